@@ -11,7 +11,8 @@ NFPM        = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 DIST       ?= dist
 PLATFORMS  ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 
-.PHONY: build demo test check soak lint compile fuzz smoke bench profile package image clean
+.PHONY: build demo test check soak lint compile fuzz smoke bench profile package image clean \
+	check-tomcat check-interop check-console check-protocols check-packaging check-cluster
 
 build:          ## the static binary, bin/quorate; -v shows progress, which the first time takes a minute
 	go build -v -pgo=$(PGO) -ldflags '$(LDFLAGS)' -o bin/quorate ./cmd/quorate
@@ -39,10 +40,41 @@ smoke: build    ## a cluster that is broken on purpose, for less than four minut
 	go build -o bin/jepsen-lite ./jepsen-lite
 	bin/jepsen-lite smoke --program bin/quorate
 
-check: build    ## a cluster that is broken on purpose, each fuzz target for FUZZTIME (3s), real workers (JDK, Maven), httpd, the console (Chromium), containers (docker), packages (debootstrap)
+# The slow suites are the TestCheck tests. check-cluster takes every one that no other suite selects, so none is left out.
+INTEROP   = Tomcat|Connectors|WildFly|WorkersLeave|FromModJK|HTTPD|AJP|OriginTomcat|PathsAtTomcat
+CONSOLE   = Console
+PROTOCOLS = HTTP2|H2Spec|GoAccess
+PACKAGING = Containers|GoInstall|Packages|Units|Alerts|Monitoring
+CHECK     = go test -p 1 -tags check -count=1 -timeout 30m -parallel 4 -v ./cmd/quorate/e2e ./proxy ./proxy/corpus
+
+check: build    ## smoke, each fuzz target for FUZZTIME (3s), and all check-* suites; needs Debian and root
 	.ci/install check
 	$(MAKE) -j 2 smoke fuzz FUZZTIME=$(or $(FUZZTIME),3s)
-	go test -p 1 -tags check -count=1 -timeout 30m -parallel 4 -v -run '^TestCheck' ./cmd/quorate/e2e ./proxy ./proxy/corpus
+	$(CHECK) -run '^TestCheck'
+
+check-tomcat:   ## one real Tomcat: registration, sticky sessions, failover
+	.ci/install java
+	$(CHECK) -run '^TestCheckTomcat$$'
+
+check-interop:  ## real Tomcats, WildFly, httpd and mod_jk
+	.ci/install check
+	$(CHECK) -run '^TestCheck($(INTEROP))'
+
+check-console:  ## the web console in Chromium
+	.ci/install check
+	$(CHECK) -run '^TestCheck($(CONSOLE))'
+
+check-protocols: ## h2spec, HTTP/2 clients and access log parsers
+	.ci/install check
+	$(CHECK) -run '^TestCheck($(PROTOCOLS))'
+
+check-packaging: ## containers, Debian and RPM packages, systemd units, alerts and the dashboard
+	.ci/install check
+	$(CHECK) -run '^TestCheck($(PACKAGING))'
+
+check-cluster:  ## mixed versions, network and disk faults, memory and request cost
+	.ci/install check
+	$(CHECK) -run '^TestCheck' -skip '^TestCheck($(INTEROP)|$(CONSOLE)|$(PROTOCOLS)|$(PACKAGING))'
 
 soak: build     ## the long versions: what takes minutes each, and an hour of faults in three pieces
 	.ci/install check
