@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bufio"
+	"bytes"
 	"compress/gzip"
 	"encoding/binary"
 	"errors"
@@ -71,17 +72,48 @@ func logToRecord() []Entry {
 		add(e)
 	}
 	add(Entry{Schema: 1, Time: now - 10_000, Commands: []Command{{Op: OpHold, Route: "w9", By: "ops"}}}) // the clock was set back
+	for _, commands := range featureCommands() {
+		add(Entry{Schema: SchemaVersion, Time: now + 1, Commands: commands})
+	}
 	return log
+}
+
+// featureCommands uses the features that were added after schema version 2, and leaves them in the final state so
+// that the recorded snapshot also contains them.
+func featureCommands() [][]Command {
+	static := func(route JVMRoute, port int, cookie string) Command {
+		return Command{Op: OpConfig, Origin: FromOperator, Route: route, Aliases: []string{"*.shop.example"}, Contexts: []Path{"/ui", "/api"},
+			Config: &NodeConfig{Balancer: "static", Type: "https", Host: "10.1.0.1", Port: port, Cookie: cookie, Fixed: true}}
+	}
+	changed := fullRule()
+	changed.Status = 308
+	wildcard := Rule{Hosts: []string{"*"}, PathPrefix: "/adm*", Action: "reject"}
+	return [][]Command{
+		{ruled(manyRules(firstMaxRules + 1)...)},
+		{ruled(Rule{PathPrefix: "/says-nothing"})},
+		{ruled(fullRule())},
+		{ruled(changed, wildcard)},
+		{static("s1", 8443, "ROUTEID"), static("s2", 8444, ""), static("s3", 8445, "")},
+		{{Op: OpEnable, Origin: FromOperator, Route: "s1", Whole: true}, {Op: OpStatus, Origin: FromOperator, Route: "s1", Load: 40}},
+		{{Op: OpStop, Origin: FromWorker, Route: "s1", Whole: true}},
+		{{Op: OpHold, Origin: FromOperator, By: "ops", Context: "/ui", Page: "Back soon."}},
+		{{Op: OpDrain, Origin: FromOperator, By: "ops", Alias: "*.shop.example", Context: "/api"}},
+		{{Op: OpHold, Origin: FromOperator, By: "ops", Context: "/old"}, {Op: OpRelease, Origin: FromOperator, By: "ops", Context: "/old"}},
+		{{Op: OpDrop, Origin: FromOperator, By: "ops", Route: "s3"}},
+	}
 }
 
 // This program makes the same states of a log as the program that has recorded it. So replicas agree
 // while a cluster is updated: the version of their state is that of the oldest program.
 //
-// The first release has recorded schema1.log.gz. Before a release with a new schema version,
-// -fixtures records the log of that version. Never rewrite it afterwards.
+// Before a release with a new schema version, -fixtures records the log of that version and a snapshot of its
+// final state. Never rewrite these files afterwards.
 func TestRecordedLogs(t *testing.T) {
 	if *fixtures {
-		writeLog(t, fmt.Sprintf("testdata/schema%d.log.gz", SchemaVersion), logToRecord())
+		final := writeLog(t, fmt.Sprintf("testdata/schema%d.log.gz", SchemaVersion), logToRecord())
+		if err := os.WriteFile(fmt.Sprintf("testdata/schema%d.snapshot", SchemaVersion), snapshot(t, final), 0o644); err != nil {
+			t.Fatal(err)
+		}
 	}
 	files, err := filepath.Glob("testdata/schema*.log.gz")
 	if err != nil || len(files) == 0 {
@@ -92,7 +124,29 @@ func TestRecordedLogs(t *testing.T) {
 	}
 }
 
-func replayLog(t *testing.T, file string) {
+// A replica that is upgraded reads the snapshots of schema version 3 and writes the same bytes, so it can exchange
+// snapshots with replicas that are not upgraded yet.
+func TestRecordedSchema3Snapshot(t *testing.T) {
+	recorded, err := os.ReadFile("testdata/schema3.snapshot")
+	if err != nil {
+		t.Fatal(err)
+	}
+	restored, err := ReadSnapshot(bytes.NewReader(recorded))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if n := restored.Node("s1"); restored.Schema() != 3 || n == nil || !n.Config.Fixed || len(restored.AppHolds()) < 2 || len(restored.Settings().Rules) != 2 {
+		t.Fatalf("the snapshot lacks features of schema version 3:\n%s", printState(restored))
+	}
+	for name, s := range map[string]*State{"restored": restored, "replayed": replayLog(t, "testdata/schema3.log.gz")} {
+		if !bytes.Equal(snapshot(t, s), recorded) {
+			t.Errorf("the snapshot of the %s state differs from the recorded snapshot", name)
+		}
+	}
+}
+
+// replayLog checks the state hash after each entry of a recorded log and returns the final state.
+func replayLog(t *testing.T, file string) *State {
 	f, err := os.Open(file)
 	if err != nil {
 		t.Fatal(err)
@@ -120,6 +174,9 @@ func replayLog(t *testing.T, file string) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if again, err := EncodeEntry(e); err != nil || !bytes.Equal(again, raw) {
+			t.Fatalf("entry %d is encoded as %x, but was recorded as %x: %v", entries, again, raw, err)
+		}
 		var results []Result
 		if s, results = mustApply(t, s, e); s.Hash() != want {
 			t.Fatalf("entry %d, %+v\ndid %+v\nand made another state than before:\n%s", entries, e, results, printState(s))
@@ -128,9 +185,10 @@ func replayLog(t *testing.T, file string) {
 	if entries < 300 {
 		t.Fatalf("only %d entries", entries)
 	}
+	return s
 }
 
-func writeLog(t *testing.T, file string, log []Entry) {
+func writeLog(t *testing.T, file string, log []Entry) *State {
 	f, err := os.Create(file)
 	if err != nil {
 		t.Fatal(err)
@@ -150,4 +208,5 @@ func writeLog(t *testing.T, file string, log []Entry) {
 	if err := errors.Join(z.Close(), f.Close()); err != nil {
 		t.Fatal(err)
 	}
+	return s
 }
