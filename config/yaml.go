@@ -31,11 +31,15 @@ func (l *loader) file(root reflect.Value, name string) error {
 	return nil
 }
 
-// text reads YAML into root. If only is given, it reads only that section.
+// text reads YAML or JSON into root. If only is given, it reads only that section.
 func (l *loader) text(root reflect.Value, text []byte, only string) {
 	text, err := smallfile.Clean(text)
 	if err != nil {
 		l.failWhole(l.line(1, 0), "not YAML: the file "+err.Error())
+		return
+	}
+	if top := parseJSON(text); top != nil {
+		l.document(root, top, only)
 		return
 	}
 	if line := lineOfRubbish(text); line > 0 {
@@ -50,16 +54,20 @@ func (l *loader) text(root reflect.Value, text []byte, only string) {
 		l.notYAML(text, err)
 		return
 	}
-	top := doc.Content[0]
-	if only != "" && top.Kind == yaml.MappingNode {
-		top.Content = sectionOf(top.Content, only)
-	}
-	l.node(root, "", top)
+	l.document(root, doc.Content[0], only)
 	if err := dec.Decode(&more); err == nil {
 		l.failWhole(l.lineOf(&more), "a second document: put everything into one")
 	} else if !errors.Is(err, io.EOF) {
 		l.notYAML(text, err)
 	}
+}
+
+// document reads the top node of a document into root. If only is given, it reads only that section.
+func (l *loader) document(root reflect.Value, top *yaml.Node, only string) {
+	if only != "" && top.Kind == yaml.MappingNode {
+		top.Content = sectionOf(top.Content, only)
+	}
+	l.node(root, "", top)
 }
 
 // sectionOf returns one key of a mapping with its value.
