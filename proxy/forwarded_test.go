@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
@@ -43,6 +44,26 @@ func TestOrigin(t *testing.T) {
 			}
 			o.logged(clients)
 		})
+	}
+}
+
+// A client behind a trusted proxy can neither choose its address nor gain the rights of the proxy.
+func TestAllowClientsBehindTrustedProxy(t *testing.T) {
+	r := run(t, func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} })
+	r.register("w1", startWorker(t, named("w1")))
+	r.rule(fsm.Rule{AllowClients: []string{"10.0.0.0/8", "127.0.0.0/8"}})
+	for line, status := range map[string]int{
+		`Forwarded: for=10.0.0.1`:                       200,
+		`Forwarded: x=", for=10.0.0.1`:                  200,
+		`Forwarded: for=10.0.0.1;x=", for=203.0.113.7`:  403,
+		`Forwarded: for=203.0.113.7, ,for=127.0.0.2`:    403,
+		`Forwarded: for=10.0.0.1, for="203.0.113.7`:     403,
+		`X-Forwarded-For: 10.0.0.1, unknown`:            403,
+		`X-Forwarded-For: 10.0.0.1, unknown, 127.0.0.2`: 403,
+	} {
+		if a := r.get("/", line); a.StatusCode != status {
+			t.Errorf("%s: status %d, want %d", line, a.StatusCode, status)
+		}
 	}
 }
 

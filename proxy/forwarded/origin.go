@@ -13,8 +13,13 @@ import (
 // replica, or to a trusted proxy in front. All that tells of the client asks here. Its strings are
 // valid as long as the buffer of the request.
 type Origin struct {
-	Address   string // of the client
-	Addr      netip.Addr
+	// Address is the client's address, or the address of the last trusted proxy if that proxy hides its client or
+	// reports it in a malformed header.
+	Address string
+	// Addr is the address for access control. It is the zero Addr, which no network contains, if the client is hidden
+	// or malformed: such a client must not gain the rights of the proxy.
+	Addr netip.Addr
+
 	Port      uint16 // of the client's connection; 0: not known
 	HTTPS     bool   // it came by https
 	Host      string // what it asked for, as in Host; "": it did not say
@@ -117,13 +122,12 @@ func (o *Origin) ServerPort() int {
 // Forwarded. Clients can send both. Since most proxies write X-Forwarded-For, Forwarded names client
 // and host only if that is missing.
 func (o *Origin) askFront() {
-	f, known := *o, false // what Forwarded says
-	if h, ok := o.forwarded(); ok {
-		f.Behind = true
-		f.client(h.client)
-		f.asksFor(h.host)
-		known = f.cameBy(h.scheme)
-	}
+	direct := *o
+	h, wellFormed := o.forwarded()
+	o.asksFor(unquote(h.host))
+	known := o.cameBy(unquote(h.scheme))
+	f := *o // according to Forwarded
+	*o = direct
 	hops := o.forwardedFor()
 	if hops == 0 {
 		*o = f
@@ -138,7 +142,7 @@ func (o *Origin) askFront() {
 		o.HTTPS = true
 	}
 	o.Behind = f.Behind || hops > 0 || scheme != "" || host != "" || port != ""
-	o.Agreed = f.Behind && f.Address == o.Address && f.HTTPS == o.HTTPS && f.Host == o.Host
+	o.Agreed = f.Behind && wellFormed && f.Address == o.Address && f.HTTPS == o.HTTPS && f.Host == o.Host
 }
 
 // cameBy notes the scheme that a proxy says, and reports whether it is one.
@@ -161,12 +165,12 @@ func (o *Origin) asksFor(host string) {
 	}
 }
 
-// client notes an address as a proxy writes it, and says whether it is one. Some add the port, or
-// write IPv4 as IPv6.
+// client records the client that a trusted proxy reports, and returns whether text is an address. Some proxies add
+// the port, or write IPv4 addresses in IPv6 form.
 func (o *Origin) client(text string) (netip.Addr, bool) {
 	address, port, a := splitAddress(text)
-	if a.IsValid() {
-		o.Address, o.Addr, o.Port = address, a, portNumber(port)
+	if o.Addr = a; a.IsValid() {
+		o.Address, o.Port = address, portNumber(port)
 	}
 	return a, a.IsValid()
 }
@@ -206,44 +210,68 @@ func (r *request) said(id http1.Name, hops int) (value string) {
 	return value
 }
 
-// forwarded finds what the proxy that the client has met says in Forwarded (RFC 7239), by the same
-// rules as forwardedFor.
-func (r *request) forwarded() (found hop, ok bool) {
-	first := true // everything before was no address
-	for i := range r.fields {
-		f := &r.fields[i]
-		if f.ID != http1.Forwarded {
+// forwarded finds the client in Forwarded (RFC 7239) by the same rules as forwardedFor, and returns the element that
+// reports it. Nothing to the left of a malformed element is used. wellFormed describes the whole header, including
+// the elements that the client has sent.
+func (o *Origin) forwarded() (found hop, wellFormed bool) {
+	searching := true
+	for list := o.list(http1.Forwarded); list.advance(); {
+		first := !o.Behind
+		o.Behind = true
+		h, before, ok := cutLastElement(list.rest)
+		if !ok {
+			if searching {
+				o.Addr = netip.Addr{}
+			}
+			return found, false
+		}
+		list.rest = before
+		if !searching {
 			continue
 		}
-		for rest := r.value(f); rest != ""; {
-			var h hop
-			h, rest = nextHop(rest)
-			_, _, a := splitAddress(h.client)
-			if first || !a.IsValid() || !Trusts(r.trusted, a) {
-				found, ok = h, true
-			}
-			first = !a.IsValid()
+		searching = false
+		isAddress := false
+		if h.client != "" {
+			_, isAddress = o.client(h.client)
+			searching = Trusts(o.trusted, o.Addr)
+		}
+		if first || isAddress {
+			found = h
 		}
 	}
-	return found, ok
+	return found, true
 }
 
-// splitAddress separates the address from the port that may follow it. a is not valid if s is no
-// address.
+// splitAddress separates an address from its optional port. a is not valid unless all of s is well-formed.
 func splitAddress(s string) (address, port string, a netip.Addr) {
-	address = strings.Trim(s, `"`)
-	if strings.HasPrefix(address, "[") {
-		address, port, _ = strings.Cut(address[1:], "]")
+	address = unquote(s)
+	if inner, bracketed := strings.CutPrefix(address, "["); bracketed {
+		var closed bool
+		address, port, closed = strings.Cut(inner, "]")
+		if !closed || port != "" && port[0] != ':' {
+			return "", "", a
+		}
 		port = strings.TrimPrefix(port, ":")
 	} else if before, after, ok := strings.Cut(address, ":"); ok && strings.IndexByte(after, ':') < 0 {
 		address, port = before, after
 	}
-	address, _, _ = strings.Cut(address, "%")
+	address, zone, zoned := strings.Cut(address, "%")
+	if !isNodePort(port) || zoned && (!http1.ValidFieldName(zone) || !strings.Contains(address, ":")) {
+		return "", "", a
+	}
 	a, _ = netip.ParseAddr(address)
 	if a.Is4In6() && strings.IndexByte(address, '.') > 0 {
 		address = address[strings.LastIndexByte(address, ':')+1:]
 	}
 	return address, port, a.Unmap()
+}
+
+// isNodePort reports whether s is empty, a port number or an obfuscated port (RFC 7239, section 6).
+func isNodePort(s string) bool {
+	if strings.HasPrefix(s, "_") {
+		return http1.ValidFieldName(s)
+	}
+	return len(s) <= 5 && strings.Trim(s, "0123456789") == ""
 }
 
 // portNumber is 0 if s is no port.
