@@ -144,6 +144,7 @@ func (d *Decision) decide(t *Table, f *Facts, tr *trace) {
 			e.user = f.userHash()
 		}
 		best, d.Why = e.failOver()
+		best = e.skipFull(best, f.MaxConnections)
 		if tr != nil {
 			tr.chosen(&e, best, d.Why)
 		}

@@ -20,6 +20,8 @@ type election struct {
 	user    uint64 // stands for the session if it is known by quorate's own cookie, see userHash
 	claim
 
+	connectionLimit int // workers that have reached it are avoided; set by skipFull
+
 	elected bool // an election took place
 	turn    turn // where the rounds are after it
 }
@@ -171,7 +173,7 @@ func (e *election) read() hand {
 }
 
 func (e *election) avoids(c *candidate) bool {
-	return slices.Contains(e.tried, c.node)
+	return slices.Contains(e.tried, c.node) || c.node.Full(e.connectionLimit)
 }
 
 // hashed says whether a hash decides.

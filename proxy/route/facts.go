@@ -8,6 +8,8 @@ type Facts struct {
 	Cookies []string // values of the Cookie lines, in order
 	Prefer  *Node    // where the client logs in; nil: nowhere
 
+	MaxConnections int // per worker; worker selection skips a worker that has reached it. 0: no limit
+
 	// For shared.rules.
 	Method      string
 	Client      netip.Addr

@@ -22,6 +22,7 @@ type Node struct {
 	record    atomic.Pointer[fsm.Node]
 	balancer  atomic.Pointer[Balancer]
 	inFlight  atomic.Int64
+	streams   atomic.Int64 // included in inFlight; see AddStreams
 	elected   atomic.Uint64
 	denied    atomic.Int64 // how many answers in a row were refusals, see Denies
 	tally     *tally       // contexts; shared with earlier registrations of the route

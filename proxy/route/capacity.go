@@ -1,0 +1,25 @@
+package route
+
+// AddStreams changes the number of the node's in-flight requests that have become long-lived streams,
+// such as WebSockets. Streams do not count towards the worker's connection limit.
+func (n *Node) AddStreams(delta int64) { n.streams.Add(delta) }
+
+// Full reports whether the node's in-flight requests on this replica, excluding streams, have reached
+// limit. A limit of 0 means no limit.
+func (n *Node) Full(limit int) bool {
+	return limit > 0 && n.inFlight.Load()-n.streams.Load() >= int64(limit)
+}
+
+// skipFull replaces a selected worker that is full with an equally eligible worker that is not. If there
+// is no such worker, the request queues at the selected one: a busy primary does not activate a standby.
+// Deterministic failover is never overridden, because all replicas must agree on its result.
+func (e *election) skipFull(selected *candidate, limit int) *candidate {
+	if selected == nil || !selected.node.Full(limit) || selected == e.last || e.hashed() {
+		return selected
+	}
+	e.connectionLimit = limit
+	if other, _ := e.electAny(e.pass(selected) + 1); other != nil {
+		return other
+	}
+	return selected
+}

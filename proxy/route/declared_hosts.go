@@ -1,0 +1,49 @@
+package route
+
+import (
+	"iter"
+	"net/netip"
+	"strings"
+)
+
+// DeclaresHost reports whether one of the worker's aliases matches host, which must be in lower case
+// and without a port. The catch-all alias "*" does not count.
+func (n *Node) DeclaresHost(host string) bool {
+	for name := range n.declaredNames() {
+		if covers([]string{name}, host) {
+			return true
+		}
+	}
+	return false
+}
+
+// PublicHost returns a Host header value that the worker is registered to serve: its first exact alias,
+// or else "www" in the domain of its first wildcard alias. It ignores the aliases of a stock Tomcat or
+// WildFly, and returns "" if the worker has no others.
+func (n *Node) PublicHost() (host string) {
+	for name := range n.declaredNames() {
+		switch addr, err := netip.ParseAddr(name); {
+		case name == "localhost" || name == "default-host":
+		case err == nil && addr.Is6():
+			return "[" + name + "]"
+		case !strings.HasPrefix(name, "."):
+			return name
+		case host == "":
+			host = "www" + name
+		}
+	}
+	return host
+}
+
+// declaredNames yields the worker's aliases except "*", normalized by nameOf, in registration order.
+func (n *Node) declaredNames() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, vhost := range n.Record().VHosts {
+			for _, alias := range vhost.Aliases {
+				if name := nameOf(alias); name != "*" && name != "" && !yield(name) {
+					return
+				}
+			}
+		}
+	}
+}
