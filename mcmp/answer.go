@@ -37,7 +37,7 @@ func (s *Server) message(ctx context.Context, source netip.Addr, method string, 
 
 func (s *Server) act(ctx context.Context, source netip.Addr, method string, req *request) (reply, error) {
 	if err := s.rate.wait(ctx, source); err != nil {
-		return reply{}, fmt.Errorf("%w (mcmp.rate)", &Error{Type: typeGeneral, Mess: "GENERAL: Too many messages from " + source.String()})
+		return reply{}, fmt.Errorf("%w (mcmp.rate)", newError(typeGeneral, "Too many messages from %s", source))
 	}
 	m, err := Parse(method, req.whole(), req.body)
 	if err != nil {
@@ -88,7 +88,7 @@ func (s *Server) change(ctx context.Context, c fsm.Command, worker bool) (reply,
 	if c.Op == fsm.OpConfig {
 		s.heard.claim(c, time.Now())
 		if n := live(s.c.State(), c.Route); worker && n != nil && s.homes.missed(c.Source, n) {
-			return reply{}, &Error{Type: typeGeneral, Mess: "GENERAL: INFO did not have this worker, ask again"}
+			return reply{}, newError(typeGeneral, "INFO did not have this worker, ask again")
 		}
 		c.Gone = s.gone(c)
 	}
@@ -111,7 +111,7 @@ func (s *Server) change(ctx context.Context, c fsm.Command, worker bool) (reply,
 func (s *Server) commit(ctx context.Context, c fsm.Command) error {
 	res, err := s.c.Propose(ctx, c)
 	if err == nil && res.Code != fsm.OK {
-		return mem("%s", clean(res.Mess))
+		return mem("%s", res.Mess)
 	}
 	return err
 }
@@ -204,7 +204,21 @@ func (s *Server) stopped(ctx context.Context, c fsm.Command) reply {
 		paths[i] = string(p)
 	}
 	return reply{body: fmt.Appendf(nil, "Type=STOP-APP-RSP&JvmRoute=%s&Alias=%s&Context=%s&Requests=%d\n",
-		c.Route, strings.Join(c.Aliases, ","), strings.Join(paths, ","), s.inFlight(ctx, c.Route, c.Contexts[0]))}
+		replyValue(string(c.Route)), replyValue(strings.Join(c.Aliases, ",")), replyValue(strings.Join(paths, ",")),
+		s.inFlight(ctx, c.Route, c.Contexts[0]))}
+}
+
+// replyValue percent-encodes the bytes of a worker's text that could end a line or a name=value pair of a reply.
+func replyValue(s string) string {
+	var b []byte
+	for i := range len(s) {
+		if c := s[i]; c < 0x20 || c >= 0x7f || c == '&' || c == '=' || c == '%' || c == '+' {
+			b = fmt.Appendf(b, "%%%02X", c)
+		} else {
+			b = append(b, c)
+		}
+	}
+	return string(b)
 }
 
 // How long the replicas are asked for the requests in flight, and how long the answer waits for the
@@ -268,7 +282,7 @@ func (s *Server) read(ctx context.Context) (st *fsm.State, r reply) {
 func (s *Server) state(kind string, r fsm.JVMRoute, ok bool) reply {
 	b := append([]byte("Type="), kind...)
 	if r != "" {
-		b = append(b, "&JVMRoute="+string(r)...)
+		b = append(b, "&JVMRoute="+replyValue(string(r))...)
 	}
 	b = append(b, "&State="...)
 	if !ok {

@@ -64,7 +64,7 @@ func (c *conn) serve(ctx context.Context) {
 
 // explainTLS says what to do if one side speaks TLS and the other one plain text.
 func explainTLS(err error) error {
-	if h, ok := errors.AsType[*http1.Error](err); ok && strings.HasPrefix(h.Reason, "TLS ") {
+	if h, ok := errors.AsType[*http1.Error](err); ok && h.IsTLS() {
 		return fmt.Errorf("%w: set tls in mcmp.listeners, or switch TLS off on the worker", err)
 	}
 	if first := (tls.RecordHeaderError{}); errors.As(err, &first) && http1.ValidMethod(first.RecordHeader[:3]) {
@@ -159,7 +159,7 @@ func (c *conn) answer(ctx context.Context, req *request) (rep reply) {
 	defer func() {
 		if p := recover(); p != nil {
 			c.s.log.ErrorContext(ctx, "message panicked", "source", c.source.String(), "command", method, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
-			rep = refusalReply(&Error{Type: typeGeneral, Mess: "GENERAL: Internal error"})
+			rep = refusalReply(newError(typeGeneral, "Internal error"))
 			rep.close = true
 		}
 	}()

@@ -27,17 +27,20 @@ type Error struct {
 	// For people, not for the worker. All are "" if the error is not about one field.
 	Field, Value string // what is wrong in the message
 	Holder       string // the worker that has the name or address: app-1 is at http://10.0.0.3:8080
+
+	reason string // Mess without the Type
 }
 
 func (e *Error) Error() string { return e.Mess }
 
-func syntax(format string, args ...any) *Error {
-	return &Error{Type: typeSyntax, Mess: "SYNTAX: " + fmt.Sprintf(format, args...)}
+// newError formats an error. The arguments can contain a worker's text, and Mess is sent as a header value.
+func newError(kind, format string, args ...any) *Error {
+	reason := clean(fmt.Sprintf(format, args...))
+	return &Error{Type: kind, Mess: kind + ": " + reason, reason: reason}
 }
 
-func mem(format string, args ...any) *Error {
-	return &Error{Type: typeMem, Mess: "MEM: " + fmt.Sprintf(format, args...)}
-}
+func syntax(format string, args ...any) *Error { return newError(typeSyntax, format, args...) }
+func mem(format string, args ...any) *Error    { return newError(typeMem, format, args...) }
 
 func unreadable(format string, args ...any) *Error {
 	return syntax("The message cannot be parsed: "+format, args...)
@@ -64,7 +67,7 @@ func refusal(err error) *Error {
 	case errors.Is(err, context.Canceled):
 		return mem("This replica is stopping")
 	}
-	return mem("%s", clean(err.Error()))
+	return mem("%s", err)
 }
 
 // clean replaces control characters, so that s can be the value of a header.

@@ -80,7 +80,7 @@ func (s *Server) refuseMessage(ctx context.Context, source netip.Addr, method st
 	if e.Type == typeGeneral || !command || !errors.As(err, new(*Error)) || e.Type == typeMem && method != methodConfig {
 		return
 	}
-	_, why, _ := strings.Cut(e.Mess, ": ")
+	why := cmp.Or(e.reason, e.Mess)
 	what := e.Holder
 	if what == "" && e.Field != "" {
 		what = e.Field + "=" + e.Value
