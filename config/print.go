@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"reflect"
@@ -113,11 +114,27 @@ func (c *Config) Effective(w io.Writer) error {
 	return err
 }
 
+// EffectiveJSON is Effective as one JSON object. Its member "config" has the structure of a configuration file, and
+// "sources" maps each key to the origin of its value.
+func (c *Config) EffectiveJSON(w io.Writer) error {
+	p := printer{places: c.places, sources: map[string]string{}}
+	p.section(reflect.ValueOf(c).Elem(), "", "")
+	var values map[string]any
+	if err := yaml.Unmarshal([]byte(p.out.String()), &values); err != nil {
+		return err
+	}
+	e := json.NewEncoder(w)
+	e.SetEscapeHTML(false)
+	return e.Encode(map[string]any{"config": values, "sources": p.sources})
+}
+
 // printer writes block YAML.
 type printer struct {
 	out    strings.Builder
 	places *places
 	brief  bool // leaves out what was not written
+
+	sources map[string]string // if not nil, receives the origin of each value by key
 }
 
 func (p *printer) section(v reflect.Value, path, indent string) {
@@ -148,7 +165,7 @@ func (p *printer) section(v reflect.Value, path, indent string) {
 
 // item writes a section of a list, its first key behind the dash.
 func (p *printer) item(v reflect.Value, path, indent string, brief bool) {
-	inner := printer{places: p.places, brief: p.brief || brief}
+	inner := printer{places: p.places, brief: p.brief || brief, sources: p.sources}
 	inner.section(v, path, indent+"  ")
 	p.out.WriteString(indent + "- " + strings.TrimLeft(inner.out.String(), " "))
 }
@@ -169,16 +186,18 @@ func (p *printer) line(text, path string, short bool) {
 		}
 	})
 	slices.SortFunc(sources, func(a, b origin) int { return cmp.Compare(a.order, b.order) })
-	comment := ""
-	for i, at := range sources {
-		if i == 0 || at.place != sources[i-1].place {
-			comment += ", " + at.place
-		}
+	var origins []string
+	for _, at := range sources {
+		origins = append(origins, at.place)
+	}
+	comment := strings.Join(slices.Compact(origins), ", ")
+	if p.sources != nil {
+		p.sources[path] = comment
 	}
 	if inside(path, "shared") {
 		comment += ", cluster-wide"
 	}
-	fmt.Fprintf(&p.out, "%-*s  # %s\n", commentColumn, text, comment[len(", "):])
+	fmt.Fprintf(&p.out, "%-*s  # %s\n", commentColumn, text, comment)
 }
 
 // flow gives a value in one line of YAML.

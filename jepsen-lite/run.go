@@ -82,11 +82,9 @@ func breakCluster(ctx context.Context, name string, args []string, stdout, stder
 	if c.Seed == 0 {
 		c.Seed = 1 + rand.Uint64N(1e9) // short enough to be typed
 	}
-	c.Repeat = fmt.Sprintf("go run ./jepsen-lite run --seed %d --for %s --replicas %d --workers %d --faults %s",
-		c.Seed, c.For, c.Replicas, c.Workers, strings.Join(c.Faults, ","))
-	if c.Old != "" {
-		c.Repeat += " --old " + c.Old
-	}
+	c.Repeat = text.Command("go", "run", "./jepsen-lite", "run").Flag("--seed", fmt.Sprint(c.Seed)).Flag("--for", c.For.String()).
+		Flag("--replicas", fmt.Sprint(c.Replicas)).Flag("--workers", fmt.Sprint(c.Workers)).
+		Flag("--faults", strings.Join(c.Faults, ",")).Flag("--old", c.Old).String()
 	c.Began = time.Now().UTC()
 	c.Faults, c.LeftOut = local.Possible(c)
 	if len(c.Faults) == 0 {

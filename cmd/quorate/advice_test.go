@@ -103,7 +103,7 @@ func TestAdvice(t *testing.T) {
 		{closed, "why /shop/a", "To end a drain or hold: quorate release --context /shop\n"},
 		{oneHost, "why http://a.example/shop/a", "To end a drain or hold: quorate release --context /shop --alias a.example\n"},
 		{closed, "workers", "/shop on all workers: hold by ops (\"new version\").\n  To use it again: quorate release --context /shop\n"},
-		{closed, "workers w1", "hold by ops (\"new version\"). To use it again: quorate release --context\n"},
+		{closed, "workers w1", "hold by ops (\"new version\").\n        To use it again: quorate release --context /shop\n"},
 		{closed, "contexts", "/shop on all workers: hold by ops (\"new version\").\n"},
 		{closed, "release --context /shop", "/shop on all workers released: "},
 		{closed, "release w1 --context /shop", "/shop of w1 was not held or draining: "},

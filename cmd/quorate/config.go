@@ -78,12 +78,18 @@ that a file can have them.`,
 				return g.printCluster(cmd.Context())
 			}
 			if !effective && g.file == "" {
+				if g.output == "json" {
+					return usageError{errors.New("-o json needs --effective or --cluster: the starter file is commented YAML")}
+				}
 				_, err := io.WriteString(g.stdout, config.Starter())
 				return err
 			}
 			conf, err := g.load()
 			if err != nil {
 				return err
+			}
+			if g.output == "json" {
+				return conf.EffectiveJSON(g.stdout)
 			}
 			return conf.Effective(text.Exact(g.stdout))
 		}),

@@ -45,40 +45,32 @@ func (d *demo) announce(took time.Duration, program string) {
 // examples are what to try: each a sentence, and commands that work as they are printed.
 func (d *demo) examples(program string) [][]string {
 	first := d.cluster.Replicas[0]
-	quorate := func(command string) string {
-		line := shellWord(program) + " " + command
-		if first.Admin != cmp.Or(os.Getenv("QUORATE_ADDR"), defaultAddr) {
-			line += " --addr " + first.Admin
-		}
-		return line
+	addr := first.Admin
+	if addr == cmp.Or(os.Getenv("QUORATE_ADDR"), defaultAddr) {
+		addr = ""
+	}
+	quorate := func(args ...string) string {
+		return text.Command(append([]string{program}, args...)...).Flag("--addr", addr).String()
 	}
 	var all [][]string
 	if d.workers > 0 {
-		what, visits := "Three visits. The session stays with its worker", `curl -b ""`
+		what, visits := "Three visits. The session stays with its worker", text.Command("curl", "-b", "")
 		if d.replicas > 1 {
 			what += ", whichever replica is asked"
 		}
 		for i := range 3 {
-			visits += " " + d.cluster.Replicas[i%d.replicas].Traffic + "/shop/"
+			visits = visits.Operands(d.cluster.Replicas[i%d.replicas].Traffic + "/shop/")
 		}
-		all = append(all, []string{what + ":", visits})
+		all = append(all, []string{what + ":", visits.String()})
 	}
 	all = append(all, []string{"How the cluster is, and which workers it has:", quorate("status"), quorate("workers")})
 	if d.workers > 0 {
 		all = append(all,
-			[]string{"Where a request goes, and why:", quorate("why http://localhost/shop/")},
-			[]string{"Take a worker out of service when its sessions have ended, and back:", quorate("drain w1 --idle 5s"), quorate("release w1")})
+			[]string{"Where a request goes, and why:", quorate("why", "http://localhost/shop/")},
+			[]string{"Take a worker out of service when its sessions have ended, and back:", quorate("drain", "w1", "--idle", "5s"), quorate("release", "w1")})
 	}
 	if leader := d.cluster.Named(*d.leader.Load()); leader != nil && d.replicas > 1 {
 		all = append(all, []string{"Kill the leader. Another one takes over, and errors stay 0:", fmt.Sprintf("kill -9 %d", leader.PID())})
 	}
-	return append(all, []string{"What has happened, from the files of a replica:", shellWord(program) + " replay log --dir " + shellWord(first.Dir)})
-}
-
-// shellWord quotes text for a shell where that is needed.
-func shellWord(text string) string {
-	if strings.Trim(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-+:@%") == "" && text != "" {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	return append(all, []string{"What has happened, from the files of a replica:", text.Command(program, "replay", "log").Flag("--dir", first.Dir).String()})
 }

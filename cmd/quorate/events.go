@@ -36,10 +36,11 @@ somebody has moved the leadership. -o json has only the changes. --since with an
 index begins after that index.`,
 		Example: `  quorate events
   quorate events -f --worker app-3
+  quorate events --context /shop
   quorate events --since 2h -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			m, err := history.ParseMoment(since, time.Now())
+			m, err := g.parseMoment(since)
 			if err != nil {
 				return usageError{fmt.Errorf("--since: %w", err)}
 			}
@@ -71,7 +72,7 @@ index begins after that index.`,
 	}
 	c.Flags().StringVar(&since, "since", "1h", "`MOMENT` to begin with: "+history.MomentHelp)
 	c.Flags().BoolVarP(&follow, "follow", "f", false, "show new changes, too, until Ctrl-C")
-	wanted.workerFlag(c)
+	wanted.flags(c)
 	g.pagerFlag(c)
 	g.clientFlags(c)
 	return c
@@ -82,15 +83,18 @@ type filter struct {
 	workers, contexts, ops []string
 }
 
-func (f *filter) workerFlag(c *cobra.Command) {
+func (f *filter) flags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&f.workers, "worker", nil, "only events of these `WORKERS`")
+	c.Flags().StringSliceVar(&f.contexts, "context", nil, "only events of these `PATHS`")
+	c.Flags().StringSliceVar(&f.ops, "op", nil, "only events with these `OPS`, as in the column OP")
 }
 
 // admits says whether to show an event. It always admits a gap, because a wanted event may be
 // missing there.
 func (f *filter) admits(e *admin.Event) bool {
 	one := func(list []string, of string) bool { return len(list) == 0 || slices.Contains(list, of) }
-	return e.Op == history.Gap || one(f.workers, e.Route) && one(f.contexts, e.Context) && one(f.ops, e.Op)
+	op := len(f.ops) == 0 || slices.ContainsFunc(f.ops, func(op string) bool { return strings.EqualFold(op, e.Op) })
+	return e.Op == history.Gap || one(f.workers, e.Route) && one(f.contexts, e.Context) && op
 }
 
 // eventPrinter prints events as a table, with the day above its events, or as JSON with one

@@ -50,7 +50,7 @@ func readerAdvice(file, reader, me string) string {
 		if number, ok := strings.CutPrefix(reader, "uid "); ok {
 			owner = number
 		}
-		return fmt.Sprintf("%s must be able to read it: chown %s %s", who, owner, file)
+		return fmt.Sprintf("%s must be able to read it: %s", who, text.Command("chown").Operands(owner, file))
 	}
 	dir := filepath.Dir(file)
 	for dir != filepath.Dir(dir) {
@@ -59,7 +59,7 @@ func readerAdvice(file, reader, me string) string {
 		}
 		dir = filepath.Dir(dir)
 	}
-	return fmt.Sprintf("%s must be able to enter the folder: chmod a+x %s", who, dir)
+	return fmt.Sprintf("%s must be able to enter the folder: %s", who, text.Command("chmod").Operands("a+x", dir))
 }
 
 // folderFirst says what to do if a file cannot be written because its folder is missing.
@@ -68,5 +68,5 @@ func folderFirst(err error, file string) error {
 	if _, missing := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || !errors.Is(missing, fs.ErrNotExist) {
 		return err
 	}
-	return text.WithHint(err, "Make the folder first: mkdir -p "+shellWord(dir))
+	return text.WithHint(err, fmt.Sprintf("Make the folder first: `%s`", text.Command("mkdir", "-p").Operands(dir)))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -31,18 +32,26 @@ func (i *intent) flags(g *globals, c *cobra.Command) {
 	g.clientFlags(c)
 }
 
-// pages is the flag of drain and hold that release does not have.
+// pages adds the flags of drain and hold that set a maintenance page.
 func (i *intent) pages(c *cobra.Command) {
-	c.Flags().Func("page", "`FILE` with a page for the users, or a text with blanks", func(v string) (err error) {
+	c.Flags().Func("page", "maintenance page: a `FILE`, or literal text if it contains a space", func(v string) (err error) {
 		i.Page, err = pageOf(v)
 		return err
 	})
+	c.Flags().Func("page-text", "maintenance page as literal `TEXT`", func(v string) error {
+		i.Page = v
+		return ruletext.CheckPage(v)
+	})
+	c.MarkFlagsMutuallyExclusive("page", "page-text")
 }
 
-// pageOf reads a page from a file. A text with a blank is the page itself.
+// pageOf reads a page from a file. A value that contains a space is the page itself.
 func pageOf(page string) (string, error) {
 	if !strings.ContainsAny(page, " \n") {
 		b, err := smallfile.Text(page)
+		if errors.Is(err, fs.ErrNotExist) {
+			return "", text.WithHint(err, "A value without a space is read as a file name. To use it as the page: `--page-text "+text.Word(page)+"`")
+		}
 		if err != nil {
 			return "", err
 		}
@@ -87,18 +96,8 @@ func (i *intent) String() string {
 }
 
 // release is the command that ends a drain or hold.
-func (i *intent) release() string {
-	command := "quorate release"
-	if i.worker != "" {
-		command += " " + text.Word(i.worker)
-	}
-	if i.Path != "" {
-		command += " --context " + text.Word(i.Path)
-	}
-	if i.Alias != "" {
-		command += " --alias " + text.Word(i.Alias)
-	}
-	return command
+func (i *intent) release() text.CommandLine {
+	return text.Command("quorate", "release").Operands(text.NonEmpty(i.worker)...).Flag("--context", i.Path).Flag("--alias", i.Alias)
 }
 
 // address is where a replica is told drain, hold or release.

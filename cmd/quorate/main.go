@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/server"
 	"github.com/quorate/quorate/internal/text"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 func main() { os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
@@ -32,13 +34,6 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	root := rootCommand(g)
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
-	if err != nil && strings.HasPrefix(err.Error(), "unknown command") { // cobra's text has several lines, the last ones with similar names
-		message, near, ok := strings.Cut(strings.Join(strings.Fields(err.Error()), " "), " Did you mean this? ")
-		if ok {
-			message += "; did you mean " + near + "?"
-		}
-		err = usageError{errors.New(message)}
-	}
 	code := exitCode(err)
 	var silent exit
 	var usage usageError
@@ -64,7 +59,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 func (g *globals) complaint(err error, hint string) string {
 	what := err.Error()
 	if errors.Is(err, context.Canceled) {
-		what = strings.ReplaceAll(what, context.Canceled.Error(), "interrupted")
+		what = "interrupted"
 	}
 	var lines strings.Builder
 	for line := range strings.Lines("quorate: " + what) {
@@ -149,6 +144,9 @@ func rootCommand(g *globals) *cobra.Command {
 		Short:         "A highly available HTTP load balancer for Tomcat, WildFly and other workers",
 		SilenceUsage:  true,
 		SilenceErrors: true,
+		Args:          unknownCommand,
+
+		SuggestionsMinimumDistance: 2,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if showVersion {
 				return writeVersion(g.stdout)
@@ -165,7 +163,12 @@ func rootCommand(g *globals) *cobra.Command {
 	root.SetHelpCommandGroupID(groupMaintain)
 	root.SetCompletionCommandGroupID(groupMaintain)
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", ".FlagUsagesWrapped 80 "))
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{plainValue(err)} })
+	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
+		if c == root && c.Flags().NArg() > 0 { // the flag belongs to a misspelled command
+			return usageError{unknownCommand(c, c.Flags().Args())}
+		}
+		return usageError{plainValue(err)}
+	})
 	root.PersistentFlags().BoolVar(&g.noColor, "no-color", false, "no colour on a terminal")
 	root.AddCommand(
 		serveCommand(g),
@@ -201,12 +204,24 @@ func rootCommand(g *globals) *cobra.Command {
 	return root
 }
 
+// unknownCommand rejects arguments of the root command, and suggests similar commands.
+func unknownCommand(root *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	suggestion := ""
+	if similar := root.SuggestionsFor(args[0]); len(similar) > 0 {
+		suggestion = "; did you mean " + strings.Join(similar, " or ") + "?"
+	}
+	return fmt.Errorf("unknown command %q for %q%s", args[0], root.CommandPath(), suggestion)
+}
+
 // wrapArgs turns cobra's errors about arguments and unknown commands into usage errors.
 func wrapArgs(c *cobra.Command) {
 	if check := c.Args; check != nil {
 		c.Args = func(cmd *cobra.Command, args []string) error {
 			if err := check(cmd, args); err != nil {
-				return usageError{errors.New(strings.TrimSpace(strings.ReplaceAll(err.Error(), "\n", " ")))}
+				return usageError{err}
 			}
 			return nil
 		}
@@ -218,14 +233,21 @@ func wrapArgs(c *cobra.Command) {
 
 // plainValue says what the value of a flag must be, in place of the name of a Go function.
 func plainValue(err error) error {
-	flag, why, found := strings.Cut(err.Error(), ": strconv.")
-	switch {
-	case !found:
+	invalid, isValue := errors.AsType[*pflag.InvalidValueError](err)
+	number, isNumber := errors.AsType[*strconv.NumError](err)
+	if !isValue || !isNumber {
 		return err
-	case strings.HasSuffix(why, "out of range"):
-		return errors.New(flag + ": out of range")
-	case strings.HasPrefix(why, "ParseBool"):
-		return errors.New(flag + ": must be true or false")
 	}
-	return errors.New(flag + ": must be a number")
+	flag, rule := invalid.GetFlag(), "must be a number"
+	switch {
+	case errors.Is(number, strconv.ErrRange):
+		rule = "out of range"
+	case flag.Value.Type() == "bool":
+		rule = "must be true or false"
+	}
+	name := "--" + flag.Name
+	if flag.Shorthand != "" {
+		name = "-" + flag.Shorthand + ", " + name
+	}
+	return fmt.Errorf("invalid argument %q for %q flag: %s", invalid.GetValue(), name, rule)
 }

@@ -25,11 +25,11 @@ func replayBisect(r *replay) *cobra.Command {
 			if err != nil {
 				return usageError{fmt.Errorf("--when: %w", err)}
 			}
-			begin, err := momentFlag("from", from)
+			begin, err := r.momentFlag("from", from)
 			if err != nil {
 				return err
 			}
-			a, end, err := r.openAt(to)
+			a, end, err := r.openAt("to", to)
 			if err != nil {
 				return err
 			}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/history"
@@ -17,11 +16,13 @@ func replayDiff(r *replay) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "diff MOMENT MOMENT",
 		Short: "Show what differs between two moments",
-		Long: `A moment is ` + history.MomentHelp + `.
+		Long: `A moment is
+` + history.MomentHelp + `.
 Write "--" before moments that begin with a minus. + is new, - is removed,
 ~ has changed.`,
 		Example: `  quorate replay diff 8402 8412
   quorate replay diff 14:05 14:10
+  quorate replay diff 5m now
   quorate replay diff -- -10m -5m`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -36,7 +37,7 @@ Write "--" before moments that begin with a minus. + is new, - is removed,
 				Changes []history.Change `json:"changes"`
 			}{}
 			for i, at := range []*uint64{&out.From, &out.To} {
-				m, err := history.ParseMoment(args[i], time.Now())
+				m, err := r.parseMoment(args[i])
 				if err != nil {
 					return usageError{err}
 				}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
-	"time"
 
 	"github.com/quorate/quorate/internal/history"
 	"github.com/quorate/quorate/raftnode/archive"
@@ -25,19 +23,16 @@ func replayLog(r *replay) *cobra.Command {
   quorate replay log --from 14:05 -f`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			begin, err := momentFlag("from", from)
+			begin, err := r.momentFlag("from", from)
 			if err != nil {
 				return err
 			}
-			end, err := momentFlag("to", to)
+			end, err := r.momentFlag("to", to)
 			if err != nil {
 				return err
 			}
 			if follow && to != "" {
 				return usageError{fmt.Errorf("--follow has no end: leave out --to")}
-			}
-			for i := range wanted.ops {
-				wanted.ops[i] = strings.ToUpper(wanted.ops[i])
 			}
 			a, err := r.open()
 			if err != nil {
@@ -72,24 +67,10 @@ func replayLog(r *replay) *cobra.Command {
 	c.Flags().StringVar(&from, "from", "", "`MOMENT` to begin with: "+history.MomentHelp)
 	c.Flags().StringVar(&to, "to", "", "last `MOMENT`")
 	c.Flags().BoolVarP(&follow, "follow", "f", false, "show new changes, too, until Ctrl-C")
-	wanted.workerFlag(c)
-	c.Flags().StringSliceVar(&wanted.contexts, "context", nil, "only events of these `PATHS`")
-	c.Flags().StringSliceVar(&wanted.ops, "op", nil, "only events with these `OPS`, as in the column OP")
+	wanted.flags(c)
 	r.pagerFlag(c)
 	r.outputFlag(c)
 	return c
-}
-
-// momentFlag reads a flag that may be empty.
-func momentFlag(name, text string) (history.Moment, error) {
-	if text == "" {
-		return history.Moment{}, nil
-	}
-	m, err := history.ParseMoment(text, time.Now())
-	if err != nil {
-		return m, usageError{fmt.Errorf("--%s: %w", name, err)}
-	}
-	return m, nil
 }
 
 // historyLog prints records. If the archive is damaged, it prints all records that can be read.

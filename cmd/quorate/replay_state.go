@@ -29,7 +29,7 @@ them.`,
   quorate replay state --at -10m -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			a, m, err := r.openAt(at)
+			a, m, err := r.openAt("at", at)
 			if err != nil {
 				return err
 			}
@@ -57,9 +57,9 @@ them.`,
 	return c
 }
 
-// openAt opens the archive and reads --at. Without --at the moment is the newest entry.
-func (r *replay) openAt(at string) (*archive.Reader, history.Moment, error) {
-	m, err := momentFlag("at", at)
+// openAt opens the archive and reads the value of a flag such as --at. Without a value the moment is the newest entry.
+func (r *replay) openAt(flag, at string) (*archive.Reader, history.Moment, error) {
+	m, err := r.momentFlag(flag, at)
 	if err != nil {
 		return nil, m, err
 	}

@@ -35,7 +35,7 @@ end.`,
 			if !text.IsTerminal(r.stdout) {
 				return usageError{errors.New("step needs a terminal; replay log and replay state print the same")}
 			}
-			a, m, err := r.openAt(at)
+			a, m, err := r.openAt("at", at)
 			if err != nil {
 				return err
 			}

@@ -47,7 +47,7 @@ func TestStep(t *testing.T) {
 		{"right", []string{"at index 8394", "+ app-4"}},
 		{"right", []string{"at index 8412", "~ app-4"}},
 		{"/ enter left", []string{"at index 8410"}},
-		{"g n o w enter", []string{"at index 8410", `"now": must be an index`}},
+		{"g s o o n enter", []string{"at index 8410", `"soon": must be an index`}},
 		{"g 9 9 9 9 enter", []string{"at index 8410", "index 9999: the history ends at 8412"}},
 		{"home", nil},
 		{"left", []string{"at index 8390", "nothing earlier"}},

@@ -31,7 +31,7 @@ often it had chosen each of them.`,
 				}
 				options = server.PathOptions(conf)
 			}
-			a, m, err := r.openAt(q.At)
+			a, m, err := r.openAt("at", q.At)
 			if err != nil {
 				return err
 			}

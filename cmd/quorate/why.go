@@ -47,10 +47,15 @@ func printWhy(w io.Writer, why *admin.Why, zone *time.Location) {
 
 // placeOf names a state: index 812, 2026-11-24 21:09:40 UTC. at is what history.TimeOf gives.
 func placeOf(index uint64, at string, zone *time.Location) string {
+	return fmt.Sprintf("index %d, %s", index, timeIn(at, zone))
+}
+
+// timeIn formats an RFC 3339 timestamp in a time zone. Any other text is returned unchanged.
+func timeIn(at string, zone *time.Location) string {
 	if t, err := time.Parse(time.RFC3339, at); err == nil {
-		at = text.Time(t, zone)
+		return text.Time(t, zone)
 	}
-	return fmt.Sprintf("index %d, %s", index, at)
+	return at
 }
 
 // questionFlags are the flags of `why` and `replay why`. They describe a request in parts. Instead
@@ -169,7 +174,7 @@ earlier moment. No worker gets a request, and no counter changes.`,
 				return err
 			}
 			if q.At != "" {
-				m, err := momentFlag("at", q.At)
+				m, err := g.momentFlag("at", q.At)
 				if err != nil {
 					return err
 				}
@@ -195,7 +200,11 @@ earlier moment. No worker gets a request, and no counter changes.`,
 				fmt.Fprintln(g.stdout, "To end a drain or hold: quorate release "+strings.Join(held, " "))
 			}
 			if len(args) == 1 && slices.ContainsFunc(g.knownWorkers(cmd.Context()), func(w admin.Worker) bool { return w.Route == args[0] }) {
-				fmt.Fprintf(g.stdout, "%s is also a worker. About that: quorate workers %s\n", args[0], args[0])
+				show := text.Command("quorate", "workers").Operands(args[0])
+				if _, rest, _ := cmd.Root().Find([]string{"workers", args[0]}); len(rest) == 0 { // the name of a subcommand
+					show = show.Separated()
+				}
+				fmt.Fprintf(g.stdout, "%s is also a worker. About that: %s\n", args[0], show)
 			}
 			return nil
 		},

@@ -40,7 +40,7 @@ func workersCommand(g *globals) *cobra.Command {
 			path := "/api/v1/workers"
 			var m history.Moment
 			if at != "" {
-				if m, err = momentFlag("at", at); err != nil {
+				if m, err = g.momentFlag("at", at); err != nil {
 					return err
 				}
 				path += "?at=" + url.QueryEscape(m.String())
@@ -167,7 +167,7 @@ func comesBack(w admin.Worker) string {
 		return "It still runs, so it will register again. It stays on " + w.Hold.Mode + "."
 	}
 	return "It still runs, so it will register again, mostly within a minute.\n" +
-		"To keep it out, stop it. Or wait until `quorate workers` shows it, then: quorate hold " + w.Route
+		"To keep it out, stop it. Or wait until `quorate workers` shows it, then: " + text.Command("quorate", "hold").Operands(w.Route).String()
 }
 
 func workerPath(name string) string { return "/api/v1/workers/" + url.PathEscape(name) }
@@ -299,7 +299,7 @@ func printApplications(w io.Writer, list []admin.Intent) {
 func printPast(w io.Writer, list *admin.Workers, m history.Moment, c text.Colour, zone *time.Location) error {
 	at := placeOf(list.Index, list.At, zone)
 	if !m.Time.IsZero() { // the last change may be much older
-		at = text.Time(m.Time, zone) + ": " + strings.Replace(at, ", ", ", since ", 1)
+		at = fmt.Sprintf("%s: index %d, since %s", text.Time(m.Time, zone), list.Index, timeIn(list.At, zone))
 	}
 	if err := printState(w, list, at, c); err != nil {
 		return err
@@ -344,7 +344,8 @@ func printWorker(w io.Writer, x admin.Worker, c text.Colour, zone *time.Location
 			if k.Hold.AllWorkers {
 				i.worker = ""
 			}
-			t.Note(holdNote(k.Hold) + ". To use it again: " + i.release())
+			t.Note(holdNote(k.Hold) + ".")
+			t.Command("To use it again", i.release())
 		}
 	}
 	t.Print(w)
@@ -370,7 +371,7 @@ func printWorker(w io.Writer, x admin.Worker, c text.Colour, zone *time.Location
 		fmt.Fprintln(w, startAgain([]string{x.Route}))
 	}
 	if x.Hold != nil {
-		fmt.Fprintf(w, "To use it again: quorate release %s\n", x.Route)
+		fmt.Fprintf(w, "To use it again: %s\n", (&intent{worker: x.Route}).release())
 	}
 }
 
@@ -387,7 +388,7 @@ func userOf(source string) string {
 // startAgain says what to do about workers that no replica can reach.
 func startAgain(names []string) string {
 	if len(names) == 1 {
-		return "Start it again. If it is gone for good: quorate workers remove " + names[0]
+		return "Start it again. If it is gone for good: " + text.Command("quorate", "workers", "remove").Operands(names[0]).String()
 	}
 	return "Start them again. If one is gone for good: quorate workers remove NAME"
 }

@@ -17,13 +17,16 @@ type Moment struct {
 }
 
 // MomentHelp says in the help of a command how to write a moment.
-const MomentHelp = "an index (812) or a time: 10m, 14:05 (UTC), 2026-11-24T14:05+01:00"
+const MomentHelp = "an index (812) or a time: now, 10m, 14:05 (UTC), 2026-11-24T14:05+01:00"
 
-// ParseMoment reads 812, 10m (ago), 14:05, 14:05:30, 2026-11-24, "2026-11-24 14:05" and RFC 3339. A time
+// ParseMoment reads 812, now, 10m (ago), 14:05, 14:05:30, 2026-11-24, "2026-11-24 14:05" and RFC 3339. A time
 // without a zone is in UTC. A time of day that is still to come today means yesterday's.
 func ParseMoment(text string, now time.Time) (Moment, error) {
 	if index, err := strconv.ParseUint(text, 10, 64); err == nil {
 		return Moment{Index: index}, nil
+	}
+	if strings.EqualFold(text, "now") {
+		return Moment{Time: now}, nil
 	}
 	if ago, ok := parseAgo(text); ok {
 		return Moment{Time: now.Add(-ago)}, nil
@@ -48,6 +51,21 @@ func ParseMoment(text string, now time.Time) (Moment, error) {
 		return Moment{Time: t}, nil
 	}
 	return Moment{}, fmt.Errorf("%q: must be %s", text, MomentHelp)
+}
+
+// InZone appends the UTC offset of a zone to a time that was written without one: 19:49 becomes 19:49+01:00. It
+// returns false for an index, a duration and a time with an offset, and if the zone's offset is zero at that time.
+func InZone(text string, now time.Time, zone *time.Location) (string, bool) {
+	if _, err := time.Parse(time.DateOnly, text); err == nil {
+		text += "T00:00"
+	}
+	if _, err := ParseMoment(text+"Z", now); err != nil {
+		return "", false
+	}
+	m, _ := ParseMoment(text, now)
+	_, offset := m.Time.In(zone).Zone()
+	local := m.Time.Add(-time.Duration(offset) * time.Second).In(zone) // the offset can differ around a change to summer time
+	return text + local.Format("-07:00"), offset != 0
 }
 
 // parseAgo reads a duration before now: 10m, 1h30m, 7d. It may have a minus sign.

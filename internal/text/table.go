@@ -17,8 +17,9 @@ type Table struct {
 	Right map[string]bool // heads of the columns that are aligned to the right
 	Width int             // of the terminal: a last cell that does not fit stands below its row; 0: all fit
 
-	rows  [][]string // not printed yet; a row of one cell is a note
-	width []int      // nil before the first Print
+	rows      [][]string   // not printed yet; a row of one cell is a note
+	unwrapped map[int]bool // indexes of rows added by Command
+	width     []int        // nil before the first Print
 }
 
 // widest is how many columns a name may take. JSON has the whole name.
@@ -41,12 +42,23 @@ func (t *Table) Add(cells ...string) {
 // Note adds a line below the last row. It is wrapped and has no influence on the columns.
 func (t *Table) Note(text string) { t.rows = append(t.rows, []string{text}) }
 
+// Command adds a line below the last row with a label and a command to copy. It is not wrapped.
+func (t *Table) Command(label string, c CommandLine) {
+	if t.unwrapped == nil {
+		t.unwrapped = map[int]bool{}
+	}
+	t.unwrapped[len(t.rows)] = true
+	t.Note(label + ": " + c.String())
+}
+
 // Len is the number of rows and notes that the next Print writes.
 func (t *Table) Len() int { return len(t.rows) }
 
 // Print writes what was added since the last Print.
 func (t *Table) Print(w io.Writer) {
+	first := 0 // index of the first row below the head
 	if t.width == nil {
+		first = 1
 		t.width = make([]int, len(t.Head))
 		t.rows = append([][]string{t.Head}, t.rows...)
 	}
@@ -61,7 +73,11 @@ func (t *Table) Print(w io.Writer) {
 	for _, width := range t.width[:len(t.width)-1] {
 		before += width + 2
 	}
-	for _, r := range t.rows {
+	for n, r := range t.rows {
+		if t.unwrapped[n-first] {
+			fmt.Fprintln(w, noteIndent+r[0])
+			continue
+		}
 		if len(r) != len(t.Head) {
 			printNote(w, r[0], 72)
 			continue
@@ -88,13 +104,15 @@ func (t *Table) Print(w io.Writer) {
 			printNote(w, below, max(32, t.Width-8))
 		}
 	}
-	t.rows = nil
+	t.rows, t.unwrapped = nil, nil
 }
+
+const noteIndent = "        "
 
 // printNote prints a text below a row, in lines of at most width columns.
 func printNote(w io.Writer, text string, width int) {
 	for _, line := range Wrap(text, width) {
-		fmt.Fprintln(w, "        "+line)
+		fmt.Fprintln(w, noteIndent+line)
 	}
 }
 

@@ -8,6 +8,7 @@ package text
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -56,12 +57,15 @@ func Size(n int64) string {
 // Seconds prints a short wait with one decimal: 1.9s.
 func Seconds(d time.Duration) string { return fmt.Sprintf("%.1fs", d.Seconds()) }
 
-// Wrap breaks text at blanks into lines of at most width columns. A longer word has a line of
-// its own.
+// unbreakable matches what Wrap keeps on one line: a word, which can contain a command between backticks.
+var unbreakable = regexp.MustCompile("(?:`(?:'[^']*'|\\\\.|[^`'\\\\])*`|\\S)+")
+
+// Wrap breaks text at spaces into lines of at most width columns. A longer word has a line of its own. A command
+// between backticks counts as one word, so that it can be copied.
 func Wrap(text string, width int) []string {
 	var lines []string
 	line := ""
-	for _, word := range strings.Fields(text) {
+	for _, word := range unbreakable.FindAllString(text, -1) {
 		if line != "" && ansi.StringWidth(line)+1+ansi.StringWidth(word) > width {
 			lines = append(lines, line)
 			line = ""

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/text"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
@@ -154,39 +155,45 @@ func (p *place) commands(r *check.Run) []Command {
 		at = p.entries[0]
 		first, last = min(first, slices.Min(p.entries)), max(last, slices.Max(p.entries))
 	}
-	all := ""
+	var all []string
 	for _, c := range r.Copies {
-		all += " --dir " + c.Replica
+		all = append(all, c.Replica)
 	}
 	where := all // what one lacks, another one has
 	for _, c := range r.Copies {
 		if p.words[c.Replica] && has(c, first) && has(c, last) {
-			where = " --dir " + c.Replica
+			where = []string{c.Replica}
 			break
 		}
 	}
-	replay := func(format string, args ...any) string {
-		command, rest, _ := strings.Cut(fmt.Sprintf(format, args...), " ")
-		return "./quorate replay " + command + where + " " + rest
+	replay := func(subcommand string, dirs []string, args ...any) string {
+		words := []string{"./quorate", "replay", subcommand}
+		for _, dir := range dirs {
+			words = append(words, "--dir", dir)
+		}
+		for _, arg := range args {
+			words = append(words, fmt.Sprint(arg))
+		}
+		return text.Command(words...).String()
 	}
 	list := []Command{
-		{"What does the log have?", replay("log --from %d --to %d", first, last)},
-		{"What was registered then?", replay("state --at %d", at)},
+		{"What does the log have?", replay("log", where, "--from", first, "--to", last)},
+		{"What was registered then?", replay("state", where, "--at", at)},
 	}
 	if len(p.entries) > 0 && at > r.Log[0].Index {
-		list = append(list, Command{"What did that entry change?", replay("diff %d %d", at-1, at)})
+		list = append(list, Command{"What did that entry change?", replay("diff", where, at-1, at)})
 	}
 	for _, o := range p.named {
 		if _, path, _ := strings.Cut(o.What, " "); o.Kind == history.Request {
-			line := replay("why --at %d %s", entryAt(r, o.Began), quoted("http://localhost"+path))
+			args := []any{"--at", entryAt(r, o.Began), "http://localhost" + path}
 			if o.Session != "" {
-				line += " --cookie " + quoted("JSESSIONID="+o.Session)
+				args = append(args, "--cookie", "JSESSIONID="+o.Session)
 			}
-			list = append(list, Command{"Where should that request go?", line})
+			list = append(list, Command{"Where should that request go?", replay("why", where, args...)})
 			break
 		}
 	}
-	return append(list, Command{"Do all replicas have the same log?", "./quorate replay verify" + all})
+	return append(list, Command{"Do all replicas have the same log?", replay("verify", all)})
 }
 
 // entryAt is the newest entry of a moment, or the first one of all.
@@ -199,14 +206,4 @@ func entryAt(r *check.Run, t time.Time) uint64 {
 func has(c check.Copy, index uint64) bool {
 	_, found := slices.BinarySearchFunc(c.Entries, index, func(e check.Entry, index uint64) int { return cmp.Compare(e.Index, index) })
 	return found
-}
-
-// quoted is a word for a shell.
-func quoted(word string) string {
-	if !strings.ContainsFunc(word, func(c rune) bool {
-		return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./:=,@%+-", c)
-	}) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }

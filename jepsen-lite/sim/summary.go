@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/text"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
@@ -109,9 +110,6 @@ func (s *summary) print(w io.Writer) {
 
 // repeat is the command that runs a seed again.
 func (o *options) repeat(seed uint64) string {
-	s := fmt.Sprintf("go run ./jepsen-lite sim --seeds 1 --seed %d --for %s", seed, o.length)
-	if o.faults != "" {
-		s += " --faults " + o.faults
-	}
-	return s
+	return text.Command("go", "run", "./jepsen-lite", "sim", "--seeds", "1").Flag("--seed", fmt.Sprint(seed)).
+		Flag("--for", o.length.String()).Flag("--faults", o.faults).String()
 }
