@@ -329,6 +329,9 @@ func (k *ajpExchange) read() error {
 	x, since := k.x, time.Now()
 	k.makeRoom()
 	for now := since; ; now = time.Now() {
+		if x.eventStreamMustClose() {
+			return errStreamClosed
+		}
 		x.arm(k.c, now, since.Add(k.timeout))
 		n, err := k.c.Read(k.in[k.n:])
 		switch {

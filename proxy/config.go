@@ -26,6 +26,10 @@ type Config struct {
 	NotReady  func() []string // why this replica should get no traffic; nil or no reasons: it should
 	Learning  func() bool     // there may be workers of which this replica has not heard yet; nil: there are none
 
+	// LastReplica reports whether no other replica can take this one's traffic. Drain then keeps accepting
+	// connections while it waits for in-flight requests. nil means false.
+	LastReplica func() bool
+
 	Tuning                 // the settings at the start
 	MaxStreams        int  // for each HTTP/2 connection
 	Underscores       bool // headers with "_" in their name are sent to workers
@@ -96,8 +100,8 @@ type Upstream struct {
 	DefaultTimeout  time.Duration // default 60 s
 	MaxRequestTime  time.Duration // for a whole request, except tunnels
 
-	MaxConnections int           // for each worker; over it a request waits up to ConnectTimeout, then gets 503
-	MaxIdle        *int          // for each worker; nil: its smax
+	MaxConnections int           // for each worker, excluding tunnels and event streams; over it a request waits up to ConnectTimeout, then gets 503
+	MaxIdle        *int          // for each worker; nil: its smax, else 8
 	IdleTimeout    time.Duration // 0: the worker's ttl, at most 15 s
 
 	Retry                  Retry
@@ -123,7 +127,7 @@ type UpstreamTLS struct {
 	Verify       string         // full, ca (any name) or none; "": full
 	RootCAs      *x509.CertPool // nil: the system's
 	Certificates []tls.Certificate
-	ServerName   string // "": the worker's host
+	ServerName   string // for SNI and verification; "": see serverName and workerTLS
 	MinVersion   uint16 // default TLS 1.2
 }
 

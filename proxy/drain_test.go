@@ -126,12 +126,12 @@ func TestDrain(t *testing.T) {
 	}
 }
 
-// What takes longer than the time given is cut off; a tunnel lives until then.
+// Requests and tunnels that are still open at the drain deadline are aborted.
 func TestDrainDeadline(t *testing.T) {
 	t.Parallel()
 	r, _ := startTunnels(t, nil, func(c net.Conn, q *received) {
 		if strings.Contains(q.line, "/ws") {
-			io.WriteString(c, switched)
+			io.WriteString(c, switched+"\x82\x7e\xff\xff") // a long frame, which is never completed
 			io.Copy(c, q.r)
 			return
 		}
@@ -139,6 +139,7 @@ func TestDrainDeadline(t *testing.T) {
 		q.r.ReadByte()
 	})
 	tunnel := upgrade(t, r, "")
+	tunnel.r.Discard(4)
 	slow := dial(t, r.addr)
 	slow.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
 	if _, err := slow.r.ReadString('f'); err != nil {

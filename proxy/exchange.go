@@ -81,6 +81,7 @@ type exchange struct {
 	lingering  bool   // the client may still be sending
 	broken     bool   // the client's connection cannot be used any more
 	tunnelled  bool   // the exchange has become a tunnel
+	streaming  bool   // the worker's connection is detached from its pool; see beginStream
 	informed   bool   // quorate has told the client to send its body
 	closedBy   string
 	cause      error // why there is no proper answer
@@ -302,7 +303,7 @@ func (x *exchange) know() {
 		}
 	}
 	f, tls := &x.facts, x.peer.TLS
-	f.Prefer = x.logins.worker()
+	f.Prefer, f.MaxConnections = x.logins.worker(), x.p.c.Upstream.MaxConnections
 	f.Method, f.Client, f.Port, f.HTTPS = x.method, x.origin.Addr, x.l.port, x.origin.HTTPS
 	f.Certificate = tls != nil && tls.Certificate != "" && !x.origin.Behind // otherwise it is that of a proxy
 	x.scratch = x.facts.Reuse(view(x.req.Host.Of(x.in)), x.cookies, x.scratch)

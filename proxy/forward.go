@@ -89,15 +89,16 @@ func (p *Proxy) forward(x *exchange, d *route.Decision) *failure {
 	repeatable := p.repeatable(x, d)
 	once := !repeatable && !u.ajp // AJP asks the worker first
 	for closed := 0; ; {
-		c := x.loggedIn(u)
+		want := pool.Criteria{Once: once, ServerName: x.serverName(u)}
+		c := x.loggedIn(u, want.ServerName)
 		if c == nil {
-			c = u.pool.GetFor(once)
+			c = u.pool.GetMatching(want)
 		}
 		if c == nil {
 			began := time.Now()
 			var err error
 			x.dialling, x.dialled = t.health, began
-			if c, err = u.pool.OpenFor(once, nil, x.waits); err == pool.ErrClosed && !t.retired.Load() {
+			if c, err = u.pool.OpenMatching(want, nil, x.waits); err == pool.ErrClosed && !t.retired.Load() {
 				u = p.upstreamFor(x, t) // the worker has another address now
 				continue
 			} else if x.awaitsOwn(d, u, err) {
@@ -157,6 +158,7 @@ func (p *Proxy) unconnected(x *exchange, t *target, u *upstream, err error) *fai
 		f.kind = failedGone
 	case errors.Is(err, pool.ErrFull):
 		f.kind = failedFull
+		p.poolTimedOut(t)
 	case errors.Is(err, pool.ErrClosed): // the worker was removed meanwhile
 		f.dial = health.Refused
 	case errors.As(err, &dial):
@@ -230,6 +232,7 @@ func (x *exchange) now() time.Time { return x.start.Add(time.Since(x.start)) }
 // seconds the worker keeps it open, -1 if it did not say.
 func (x *exchange) release(reusable bool, keepAlive int) {
 	c, from := x.held, x.heldOf
+	x.endStream()
 	x.held, x.heldOf = nil, nil
 	switch {
 	case c == nil:

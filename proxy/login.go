@@ -28,12 +28,12 @@ type logins []login
 const maxLogins = 8
 
 // loggedIn returns the client's own connection to u, nil if there is none.
-func (x *exchange) loggedIn(u *upstream) *upConn {
+func (x *exchange) loggedIn(u *upstream, serverName string) *upConn {
 	if x.logins == nil {
 		return nil
 	}
 	for i, l := range *x.logins {
-		if l.at != u {
+		if l.at != u || l.c.ServerName != serverName {
 			continue
 		}
 		if u.pool.Resume(l.c) {

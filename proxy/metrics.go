@@ -262,23 +262,25 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	descRequests    = desc("http_requests_total", "Requests of clients that were answered.", "balancer", "code")
-	descDuration    = desc("http_request_duration_seconds", "From the end of a request's head to the end of its answer.", "balancer", "code")
-	descRetries     = desc("http_retries_total", "Requests sent to another worker after one failed.")
-	descMoved       = desc("http_sessions_moved_total", "Requests of a session answered by another worker than its own.")
-	descInFlight    = desc("http_requests_in_flight", "Requests being worked on, tunnels included.")
-	descUpgraded    = desc("http_upgraded_connections", "Tunnels that are open.")
-	descClients     = desc("client_connections", "Open connections of clients.", "listener")
-	descReceived    = desc("client_received_bytes_total", "Bytes received from clients.")
-	descSent        = desc("client_sent_bytes_total", "Bytes sent to clients.")
-	descNoAccept    = desc("accept_failures_total", "Times that no connection could be accepted, for want of descriptors or memory.")
-	descUp          = desc("worker_up", "1 when the worker takes new sessions from this replica.", "worker")
-	descLoad        = desc("worker_load", "100 idle, 1 busy, 0 standby, -1 out of service.", "worker")
-	descWorkerNow   = desc("worker_requests_in_flight", "Requests the worker is working on for this replica.", "worker")
-	descWorker      = desc("worker_requests_total", "Answers of the worker.", "worker", "code")
-	descNoConnect   = desc("worker_connect_failures_total", "Connections to the worker that could not be made.", "worker")
-	descElected     = desc("worker_elected_total", "Times the worker was chosen.", "worker")
-	descWorkerTimes = desc("worker_request_duration_seconds", "From choosing the worker to the end of its answer.", "worker")
+	descRequests     = desc("http_requests_total", "Requests of clients that were answered.", "balancer", "code")
+	descDuration     = desc("http_request_duration_seconds", "From the end of a request's head to the end of its answer.", "balancer", "code")
+	descRetries      = desc("http_retries_total", "Requests sent to another worker after one failed.")
+	descMoved        = desc("http_sessions_moved_total", "Requests of a session answered by another worker than its own.")
+	descInFlight     = desc("http_requests_in_flight", "Requests being worked on, tunnels included.")
+	descUpgraded     = desc("http_upgraded_connections", "Tunnels that are open.")
+	descClients      = desc("client_connections", "Open connections of clients.", "listener")
+	descReceived     = desc("client_received_bytes_total", "Bytes received from clients.")
+	descSent         = desc("client_sent_bytes_total", "Bytes sent to clients.")
+	descNoAccept     = desc("accept_failures_total", "Times that no connection could be accepted, for want of descriptors or memory.")
+	descUp           = desc("worker_up", "1 when the worker takes new sessions from this replica.", "worker")
+	descLoad         = desc("worker_load", "100 idle, 1 busy, 0 standby, -1 out of service.", "worker")
+	descWorkerNow    = desc("worker_requests_in_flight", "Requests the worker is working on for this replica.", "worker")
+	descWorker       = desc("worker_requests_total", "Answers of the worker.", "worker", "code")
+	descNoConnect    = desc("worker_connect_failures_total", "Connections to the worker that could not be made.", "worker")
+	descSaturated    = desc("worker_pool_saturated", "1 if the worker's connection pool was full in the last 10 seconds.", "worker")
+	descPoolTimeouts = desc("worker_pool_timeouts_total", "Requests that timed out waiting for a connection from the worker's full pool.", "worker")
+	descElected      = desc("worker_elected_total", "Times the worker was chosen.", "worker")
+	descWorkerTimes  = desc("worker_request_duration_seconds", "From choosing the worker to the end of its answer.", "worker")
 )
 
 // Describe implements prometheus.Collector: a Proxy collects its own metrics.
@@ -291,7 +293,7 @@ func (p *Proxy) Describe(ch chan<- *prometheus.Desc) {
 	if !p.c.PerWorkerMetrics {
 		return
 	}
-	for _, d := range []*prometheus.Desc{descUp, descLoad, descWorkerNow, descWorker, descNoConnect, descElected, descWorkerTimes} {
+	for _, d := range []*prometheus.Desc{descUp, descLoad, descWorkerNow, descWorker, descNoConnect, descSaturated, descPoolTimeouts, descElected, descWorkerTimes} {
 		ch <- d
 	}
 }
@@ -338,6 +340,12 @@ func (p *Proxy) Collect(ch chan<- prometheus.Metric) {
 		send(descLoad, prometheus.GaugeValue, float64(n.Load()), w)
 		send(descWorkerNow, prometheus.GaugeValue, float64(n.InFlight()), w)
 		send(descNoConnect, prometheus.CounterValue, float64(t.health.ConnectFailures()), w)
+		saturated := 0.0
+		if !p.checkSaturation(t, time.Now()).IsZero() {
+			saturated = 1
+		}
+		send(descSaturated, prometheus.GaugeValue, saturated, w)
+		send(descPoolTimeouts, prometheus.CounterValue, float64(t.saturation.timeouts.Load()), w)
 		send(descElected, prometheus.CounterValue, float64(n.Elected()), w)
 		for class := 1; class < len(codes); class++ {
 			if k := t.hour.Answers(class); k > 0 || class >= 2 {

@@ -2,8 +2,10 @@ package proxy
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"log/slog"
+	"math"
 	"net/netip"
 	"runtime"
 	"runtime/debug"
@@ -46,15 +48,16 @@ type Proxy struct {
 	lingering  atomic.Int64 // connections that are closed as soon as the client stops sending
 	complained atomic.Int64 // when a failure to accept was last logged, Unix s
 
-	running   atomic.Bool // Run has begun and not ended
-	draining  atomic.Bool
-	closing   atomic.Bool   // while draining: listeners accept what is queued, then close
-	late      atomic.Int64  // how many of clients came while draining
-	graceOver atomic.Bool   // while draining: idle connections are closed
-	cutting   atomic.Bool   // life has ended
-	idleGrace time.Duration // how long Drain leaves idle connections open
-	linger    time.Duration // how long a client may go on sending a body that is not wanted
-	rest      time.Duration // how long a connection is idle before it gets a new goroutine
+	running      atomic.Bool // Run has begun and not ended
+	draining     atomic.Bool
+	closing      atomic.Bool   // while draining: listeners accept what is queued, then close
+	late         atomic.Int64  // how many of clients came while draining
+	streamCutoff atomic.Int64  // streams whose requests started before this time since born must close
+	graceOver    atomic.Bool   // while draining: idle connections are closed
+	cutting      atomic.Bool   // life has ended
+	idleGrace    time.Duration // how long Drain leaves idle connections open
+	linger       time.Duration // how long a client may go on sending a body that is not wanted
+	rest         time.Duration // how long a connection is idle before it gets a new goroutine
 
 	lookup func(ctx context.Context, host string) ([]netip.Addr, error) // of workers' names; nil: the system's
 
@@ -112,7 +115,9 @@ func New(c Config) (*Proxy, error) {
 		Settings:        u.Health,
 		ConnectTimeout:  p.c.Upstream.connectTimeout,
 		ResponseTimeout: p.c.Upstream.responseTimeout,
-		TLS:             p.tlsFor,
+		TLS:             func(host string) *tls.Config { return p.workerTLS(host, nil) },
+		VirtualHostTLS:  p.virtualHostTLS,
+		PreserveHost:    u.PreserveHost,
 		Carries:         carries,
 		Cluster:         p.clusterName,
 		Recovered:       p.changed.fire,
@@ -187,8 +192,8 @@ func (p *Proxy) Run(ctx context.Context) error {
 
 // Drain lets the requests in flight end. The queues of the listeners are accepted until they are
 // empty, then the listeners close. Each answer says that its connection closes. Idle connections
-// are closed after 5 s. If ctx ends before the last request and tunnel, these are cut off, and the
-// error says so.
+// are closed after 5 s. Tunnels and event streams never complete, so their clients are told to reconnect.
+// If ctx ends before the last request, the remaining requests are aborted, and the error reports that.
 func (p *Proxy) Drain(ctx context.Context) error {
 	p.draining.Store(true)
 	idleGrace := p.idleGrace
@@ -208,6 +213,7 @@ func (p *Proxy) Drain(ctx context.Context) error {
 	for _, l := range p.listeners {
 		l.sendAway()
 	}
+	p.closeStreams(math.MaxInt64)
 	grace, cancel := context.WithTimeout(ctx, idleGrace)
 	p.await(grace, func() bool { return p.clients.Load() == 0 })
 	cancel()
@@ -275,6 +281,7 @@ func (p *Proxy) sweep(ctx context.Context) {
 			if u := t.(*target).current.Load(); u != nil {
 				u.sweep(now)
 			}
+			p.checkSaturation(t.(*target), now)
 			return true
 		})
 	}

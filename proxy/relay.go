@@ -51,6 +51,9 @@ func (p *Proxy) relay(x *exchange, w *waiting, k *ajpExchange) (reusable bool) {
 	if p.draining.Load() {
 		x.closing = true
 	}
+	if kind != http1.NoBody && kind != http1.ByLength && isEventStream(r, x.up) {
+		x.beginStream()
+	}
 	x.status = r.Status
 	w.used = w.head
 	if err := x.down.begin(r, x.changed(r, x.up, w.u), said, none); err != nil {
@@ -76,6 +79,13 @@ func (p *Proxy) relay(x *exchange, w *waiting, k *ajpExchange) (reusable bool) {
 // broken ends an answer that cannot be completed. by is who broke it off, for the access log. If the
 // client has got nothing yet, this is a failure, and the client can be told.
 func (p *Proxy) broken(x *exchange, by string, err error) bool {
+	if err == errStreamClosed {
+		x.closedBy, x.closing = "quorate", true
+		if err = x.down.end(nil); err == nil {
+			return false
+		}
+		by = "client"
+	}
 	if by == "worker" && x.down.withdraw() {
 		x.status, x.sent = 0, 0
 		x.fails(failure{kind: failedAnswer, err: err})
@@ -201,6 +211,9 @@ func (p *Proxy) more(x *exchange, w *waiting, buf []byte) (int, error) {
 	for now := since; ; now = time.Now() {
 		if !x.limit.IsZero() && !now.Before(x.limit) {
 			return 0, errLate
+		}
+		if x.eventStreamMustClose() {
+			return 0, errStreamClosed
 		}
 		x.arm(w.c, now, since.Add(w.timeout))
 		n, err := w.c.Read(buf)

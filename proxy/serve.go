@@ -130,8 +130,8 @@ func (x *exchange) awaitChange(changed <-chan struct{}, deadline time.Time) bool
 // If no connection could be made, any request may be: for up to 3 s, and to each worker once. A
 // connection that timed out counts as a retry, and Maxattempts and the retry budget bound these. If
 // the connection ended before an answer, only an idempotent request may be whose body was not sent;
-// this is a retry, too. In all other cases no request is sent again, also if all connections to the
-// worker are in use.
+// this is a retry, too. A request that timed out in the queue of a full worker moves only if it has no
+// session and another worker has capacity. In all other cases no request is sent again.
 func (p *Proxy) again(x *exchange, d *route.Decision, f *failure) bool {
 	x.last = f
 	switch {
@@ -144,6 +144,8 @@ func (p *Proxy) again(x *exchange, d *route.Decision, f *failure) bool {
 		}
 		x.dials++
 		return x.dials <= len(p.table.Load().Nodes()) && time.Since(x.refused) < 3*time.Second
+	case f.kind == failedFull:
+		return p.hasCapacityElsewhere(x, d)
 	case f.kind == failedDial:
 	case f.kind == failedEarly && p.harmless(x):
 	default:

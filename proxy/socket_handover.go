@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// lastCall is how long before the end of a stop a socket that is kept is not accepted from any
-// more.
+// lastCall is how long before the drain deadline serveUntilHandover stops accepting.
 const lastCall = 5 * time.Second
 
-// serveUntilHandover is for a socket that systemd keeps open for the next process. It goes on
-// accepting until the connections are closed that were open before the stop. Otherwise a new client
-// would wait until this process has ended and the next one has started, which can take as long as
-// the longest download. It returns whether a socket is kept.
+// serveUntilHandover keeps accepting until the connections that were open before the shutdown have
+// closed, if new clients depend on the next process: because systemd keeps the socket open for it, or
+// because no other replica can serve them. They would otherwise be without service for as long as the
+// longest download takes. It reports whether that was the case.
 func (p *Proxy) serveUntilHandover(ctx context.Context) bool {
-	if !slices.ContainsFunc(p.listeners, func(l *listener) bool { return l.kept }) {
+	kept := slices.ContainsFunc(p.listeners, func(l *listener) bool { return l.kept })
+	if !kept && (p.c.LastReplica == nil || !p.c.LastReplica()) {
 		return false
 	}
 	if end, ok := ctx.Deadline(); ok {
@@ -27,6 +27,7 @@ func (p *Proxy) serveUntilHandover(ctx context.Context) bool {
 	for _, l := range p.listeners {
 		l.sendAway()
 	}
+	p.closeStreams(time.Since(p.born))
 	grace, cancel := context.WithTimeout(ctx, p.idleGrace)
 	defer cancel()
 	if p.await(grace, over) != nil {

@@ -86,10 +86,8 @@ func TestStopWaitsForAll(t *testing.T) {
 			t.Errorf("%s still listens", l.label)
 		}
 	}
-	b.tunnel.send("still here")
-	echo := make([]byte, 10)
-	if _, err := io.ReadFull(b.tunnel.r, echo); err != nil || string(echo) != "still here" {
-		t.Errorf("tunnel: %q %v", echo, err)
+	if got, err := io.ReadAll(b.tunnel.r); err != nil || string(got) != string(goingAwayFrame) {
+		t.Errorf("the WebSocket received %q (%v), want a Close frame", got, err)
 	}
 	b.upload.send(strings.Repeat("x", uploadSize/2))
 	a := b.upload.read("POST")
@@ -97,19 +95,15 @@ func TestStopWaitsForAll(t *testing.T) {
 	if !a.Close {
 		t.Error("upload: it does not say that this was the last")
 	}
+	select {
+	case err := <-ended:
+		t.Fatalf("Drain returned %v with responses in progress", err)
+	default:
+	}
 	close(b.more)
 	b.events.read("GET").want(t, 200, "half done")
 	if a := b.h2.answer(1); a.body != "half done" || !a.whole {
 		t.Errorf("stream: %+v", a)
-	}
-	select {
-	case err := <-ended:
-		t.Errorf("the tunnel is open, but Drain returned %v", err)
-	default:
-	}
-	b.tunnel.Conn.(*net.TCPConn).CloseWrite()
-	if rest, err := io.ReadAll(b.tunnel.r); len(rest) > 0 || err != nil {
-		t.Errorf("tunnel: %q %v", rest, err)
 	}
 	if err := <-ended; err != nil {
 		t.Error(err)

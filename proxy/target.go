@@ -26,6 +26,8 @@ type target struct {
 	mu      sync.Mutex   // held while current is replaced
 	circled atomic.Int64 // when the log last said that a request to it goes in a circle, Unix s
 
+	saturation saturation
+
 	registered int64 // node.Record().Since when its name was last looked up for that; guarded by Proxy.mu
 
 	sent, received atomic.Int64  // bytes

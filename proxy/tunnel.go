@@ -43,6 +43,7 @@ func (p *Proxy) upgradeOf(x *exchange) string {
 // is in flight.
 func (p *Proxy) tunnel(x *exchange, w *waiting) {
 	c, head := w.c, w.head
+	x.beginStream()
 	x.tunnelled, x.closing = true, true
 	client, tcp := x.down.switches(&x.resp, x.changed(&x.resp, x.up, w.u))
 	x.out = append(x.out, x.up[head:x.upN]...)
@@ -62,6 +63,11 @@ func (p *Proxy) tunnel(x *exchange, w *waiting) {
 		}
 	}
 	t := &tunnel{p: p, client: client, worker: c.Conn, idle: p.c.Upstream.Upgrade.IdleTimeout, lost: w.u.lost}
+	t.started = x.start
+	if strings.EqualFold(x.upgrade, "websocket") {
+		t.frames = new(frameScanner)
+		t.frames.scan(x.up[head:x.upN], false)
+	}
 	t.moved()
 	for _, c := range []side{client, c.Conn} {
 		c.SetReadDeadline(time.Time{}) // the deadline of the request
@@ -72,10 +78,16 @@ func (p *Proxy) tunnel(x *exchange, w *waiting) {
 	if p.isCut() {
 		return
 	}
+	if p.streamMustClose(t.started) {
+		t.goAway()
+	}
 	var wg sync.WaitGroup
-	wg.Go(func() { t.carry(c.Conn, client) })
-	x.sent += t.carry(client, c.Conn)
+	wg.Go(func() { t.carry(c.Conn, client, nil) })
+	x.sent += t.carry(client, c.Conn, t.frames)
 	wg.Wait()
+	if t.goingAway() {
+		x.closedBy = "quorate"
+	}
 }
 
 // side is one end of a tunnel: a connection, or a stream of HTTP/2.
@@ -90,12 +102,16 @@ type side interface {
 
 // tunnel is a pair of sides that are no longer read as HTTP.
 type tunnel struct {
-	p              *Proxy
-	client, worker side
-	idle           time.Duration // closed after so long without a byte in either direction; 0: never
-	lost           time.Duration // the worker's host is lost after so long
-	last           atomic.Int64  // when the last bytes came, Unix ns
-	over           atomic.Bool
+	p        *Proxy
+	client   side
+	worker   *wire.Conn
+	started  time.Time     // of the request
+	frames   *frameScanner // of the worker's output; nil if the protocol is not WebSocket
+	deadline atomic.Int64  // when sweep aborts the tunnel, as time since Proxy.born; 0 until goAway
+	idle     time.Duration // closed after so long without a byte in either direction; 0: never
+	lost     time.Duration // the worker's host is lost after so long
+	last     atomic.Int64  // when the last bytes came, Unix ns
+	over     atomic.Bool
 }
 
 // end breaks off both directions.
@@ -106,24 +122,34 @@ func (t *tunnel) end() {
 }
 
 // carry copies one direction. An orderly end is passed on as one. Anything else ends both
-// directions.
-func (t *tunnel) carry(to, from side) (moved int64) {
+// directions. frames is nil except for the direction from a WebSocket worker to its client.
+func (t *tunnel) carry(to, from side, frames *frameScanner) (moved int64) {
 	var b lent
 	for {
+		if frames != nil && t.goingAway() && !t.sendClose() {
+			t.end()
+			return moved
+		}
 		t.arm(from)
 		n, err := from.ReadIdle(&b)
 		if n > 0 {
-			moved += int64(n)
 			t.moved()
-			_, failed := to.Write(b.buf.up[:n])
 			full := n == len(b.buf.up)
+			if frames != nil {
+				n = frames.scan(b.buf.up[:n], t.goingAway())
+			}
+			moved += int64(n)
+			var failed error
+			if n > 0 {
+				_, failed = to.Write(b.buf.up[:n])
+			}
 			b.Give()
 			if failed != nil {
 				t.end()
 				return moved
 			}
 			if full { // a full buffer: much more is coming
-				k, ok, err := t.splice(to, from)
+				k, ok, err := t.splice(to, from, frames)
 				moved += k
 				if !ok {
 					continue
@@ -169,17 +195,29 @@ func (l *lent) Give() {
 }
 
 // splice lets the kernel move all that comes, until the end. ok is false if it cannot, or when
-// nothing comes for a while. An error breaks the tunnel.
-func (t *tunnel) splice(to, from side) (moved int64, ok bool, err error) {
+// nothing comes for a while. An error breaks the tunnel. With frames it moves only the payload of the
+// current frame, because the scanner must see every frame header.
+func (t *tunnel) splice(to, from side, frames *frameScanner) (moved int64, ok bool, err error) {
 	in, isConn := from.(*wire.Conn)
 	out, areConns := to.(*wire.Conn)
 	if !isConn || !areConns {
 		return 0, false, nil
 	}
 	for {
+		limit := int64(spliceMost)
+		if frames != nil {
+			limit = int64(min(frames.payload, spliceMost))
+		}
+		if limit < spliceLeast {
+			from.SetReadDeadline(time.Time{})
+			return moved, false, nil
+		}
 		from.SetReadDeadline(time.Now().Add(sliceLeast))
-		n, ok, lost, err := in.Splice(out, spliceMost)
+		n, ok, lost, err := in.Splice(out, limit)
 		moved += n
+		if frames != nil {
+			frames.payload -= uint64(n)
+		}
 		if n > 0 {
 			t.moved()
 		}
@@ -191,7 +229,7 @@ func (t *tunnel) splice(to, from side) (moved int64, ok bool, err error) {
 			return moved, true, err
 		case t.over.Load():
 			return moved, true, errCut
-		case err == nil && n == spliceMost:
+		case err == nil && n == limit:
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			from.SetReadDeadline(time.Time{})
 			return moved, false, nil // nothing comes, and other connections need the pipe
@@ -243,11 +281,12 @@ func (l *tunnels) remove(t *tunnel) {
 
 // sweep is called once a second. It ends the tunnels whose client or worker is on a host that cannot
 // be reached any more. As long as there are bytes to send, TCP's keep-alive does not look.
+// It also aborts tunnels that are still open at the deadline set by goAway.
 func (l *tunnels) sweep(client time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for t := range l.open {
-		if t.worker.Lost(t.lost) || client > 0 && t.client.Lost(client) {
+		if t.overdue() || t.worker.Lost(t.lost) || client > 0 && t.client.Lost(client) {
 			t.end()
 		}
 	}

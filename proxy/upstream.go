@@ -2,12 +2,9 @@ package proxy
 
 import (
 	"cmp"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"net/url"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -31,6 +28,7 @@ type upstream struct {
 	lost      time.Duration // its host is lost when it has acknowledged nothing for so long
 	headBytes int           // longest head of an answer
 	ajp       bool
+	sni       bool      // the TLS server name follows each request's Host header
 	upgrades  *upstream // for a node of type ajp: where requests for an upgrade go; nil: nowhere else
 	beside    bool      // this upstream is one of those
 
@@ -51,6 +49,9 @@ func (p *Proxy) newUpstream(c fsm.NodeConfig, t *target) *upstream {
 		u.lost = milliseconds(c.Ping)
 	}
 	idle := c.Smax
+	if idle < 0 {
+		idle = defaultMaxIdle
+	}
 	if conf.MaxIdle != nil {
 		idle = *conf.MaxIdle
 		if idle == 0 {
@@ -73,7 +74,8 @@ func (p *Proxy) newUpstream(c fsm.NodeConfig, t *target) *upstream {
 		pc.IdleTimeout, pc.DefaultIdle = conf.IdleTimeout, conf.IdleTimeout
 	}
 	if c.Type == "https" {
-		pc.TLS = p.tlsFor(c.Host)
+		pc.TLS = p.workerTLS(c.Host, t.node.DeclaresHost)
+		u.sni = conf.TLS.ServerName == ""
 	}
 	if c.Type == "ajp" {
 		u.ajp = true
@@ -87,6 +89,10 @@ func (p *Proxy) newUpstream(c fsm.NodeConfig, t *target) *upstream {
 	u.pool = pool.New(pc)
 	return u
 }
+
+// defaultMaxIdle is how many unused connections stay open to a worker that registers no smax. It is small
+// because blocking connectors (Tomcat 6 and 7) dedicate a thread to every open connection of every replica.
+const defaultMaxIdle = 8
 
 // lostAfter is for a worker that names no ping.
 const lostAfter = 10 * time.Second
@@ -141,37 +147,6 @@ func parseConnectors(list map[string]string) (map[string]fsm.NodeConfig, error) 
 		all[worker] = fsm.NodeConfig{Type: u.Scheme, Host: u.Hostname(), Port: port}
 	}
 	return all, nil
-}
-
-// tlsFor returns the TLS configuration for a host. For an address there is no SNI.
-func (p *Proxy) tlsFor(host string) *tls.Config {
-	c := &p.c.Upstream.TLS
-	name := strings.Trim(host, "[]")
-	if c.ServerName != "" {
-		name = c.ServerName
-	}
-	conf := &tls.Config{
-		ServerName:   name,
-		RootCAs:      c.RootCAs,
-		Certificates: c.Certificates,
-		MinVersion:   max(c.MinVersion, tls.VersionTLS12),
-		NextProtos:   []string{"http/1.1"},
-	}
-	switch c.Verify {
-	case "none":
-		conf.InsecureSkipVerify = true
-	case "ca":
-		conf.InsecureSkipVerify = true // any name is accepted; the chain is verified here
-		conf.VerifyConnection = func(s tls.ConnectionState) error {
-			o := x509.VerifyOptions{Roots: c.RootCAs, Intermediates: x509.NewCertPool()}
-			for _, cert := range s.PeerCertificates[1:] {
-				o.Intermediates.AddCert(cert)
-			}
-			_, err := s.PeerCertificates[0].Verify(o)
-			return err
-		}
-	}
-	return conf
 }
 
 // connectTimeout is how long a connection to a worker may take.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/http1"
 )
 
 // slowAfter is how long a worker may take to answer a probe before it counts as slow.
@@ -76,7 +77,7 @@ func (w *Worker) conclude(run *probing) {
 			w.silent.CompareAndSwap(0, run.began.UnixNano())
 		}
 	})
-	err := c.probe(ctx, config.Type, config.Host, config.Port, &run.accepted)
+	err := w.probeVirtualHost(ctx, &config, &run.accepted)
 	err = w.askOnce(ctx, &config, err)
 	early.Stop()
 	w.mu.Lock()
@@ -98,6 +99,27 @@ func (w *Worker) conclude(run *probing) {
 	}
 	run.err = err
 	w.judge(err, limit)
+}
+
+// probeVirtualHost probes the worker with the configured Host header, or else with a host that the worker
+// is registered to serve. Some workers have their health endpoint only on their default virtual host, so
+// if the worker rejects a host that was chosen automatically, the probe is repeated with its address.
+func (w *Worker) probeVirtualHost(ctx context.Context, config *fsm.NodeConfig, accepted *atomic.Bool) error {
+	c := w.c
+	to := endpoint{config.Type, config.Host, config.Port, c.Host}
+	if c.Host != "" || !c.PreserveHost {
+		return c.probe(ctx, to, accepted)
+	}
+	if host := w.node.PublicHost(); http1.ValidHost(host) {
+		to.virtualHost = host
+	}
+	err := c.probe(ctx, to, accepted)
+	if to.virtualHost != "" && hostRejected(err) {
+		if to.virtualHost = ""; c.probe(ctx, to, accepted) == nil {
+			return nil
+		}
+	}
+	return err
 }
 
 // askOnce asks each new address whether it is a replica, if the probe does not ask that, or was not

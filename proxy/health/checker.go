@@ -25,6 +25,7 @@ import (
 type Settings struct {
 	Probe    string        // auto, options, get, head, tcp or none; "": auto
 	Path     string        // for get and head; "" or "*": "/"
+	Host     string        // Host header and TLS server name; "": a host that the worker serves, else its address
 	Interval time.Duration // default 5 s
 	Timeout  time.Duration // 0: the worker's ping
 	Fails    int           // failed probes in a row that make a worker suspect; default 1
@@ -36,9 +37,11 @@ type Config struct {
 	ConnectTimeout  func(*fsm.NodeConfig) time.Duration // for a connection of a request
 	ResponseTimeout func(*fsm.NodeConfig) time.Duration // how long a worker may be silent
 	TLS             func(host string) *tls.Config
-	Carries         func(typ string) bool // requests are sent to workers of this type
-	Cluster         func() string         // how this cluster calls itself in headers; "" while it has no name
-	Recovered       func()                // called when a worker can be reached again
+	VirtualHostTLS  func(host, name string) *tls.Config // like TLS, for the virtual host name; nil: TLS is used
+	PreserveHost    bool                                // requests carry the client's Host header, not the worker's address
+	Carries         func(typ string) bool               // requests are sent to workers of this type
+	Cluster         func() string                       // how this cluster calls itself in headers; "" while it has no name
+	Recovered       func()                              // called when a worker can be reached again
 	Log             *slog.Logger
 	Now             func() time.Time
 }
@@ -136,7 +139,7 @@ func (c *Checker) NeedsTLS(ctx context.Context, host string, port int) bool {
 	if err != nil {
 		return false
 	}
-	err = c.probeHTTP(conn, "options", address)
+	err = c.probeHTTP(conn, "options", address, "")
 	conn.Close()
 	if err == nil {
 		return false
@@ -152,7 +155,7 @@ func (c *Checker) NeedsTLS(ctx context.Context, host string, port int) bool {
 
 // CheckAddress probes an address (ajp, http or https), and keeps nothing.
 func (c *Checker) CheckAddress(ctx context.Context, scheme, host string, port int) error {
-	err := c.probe(ctx, scheme, host, port, new(atomic.Bool))
+	err := c.probe(ctx, endpoint{scheme, host, port, c.Host}, new(atomic.Bool))
 	if isAnswer(err, malformed) {
 		return nil
 	}

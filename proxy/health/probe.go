@@ -2,6 +2,7 @@ package health
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/loop"
+	"github.com/quorate/quorate/proxy/forwarded"
 )
 
 // The packets CPING and CPONG of AJP13.
@@ -33,10 +35,11 @@ type AnswerError struct {
 type answerKind uint8
 
 const (
-	unhealthy answerKind = iota
-	foreign              // another protocol than the worker has registered
-	replica              // the address is that of a replica of this cluster
-	malformed            // 400 to OPTIONS *: the worker is alive, or the port speaks HTTPS
+	unhealthy   answerKind = iota
+	clientError            // 4xx to GET or HEAD
+	foreign                // another protocol than the worker has registered
+	replica                // the address is that of a replica of this cluster
+	malformed              // 400 to OPTIONS *: the worker is alive, or the port speaks HTTPS
 )
 
 func (e *AnswerError) Error() string { return e.problem }
@@ -56,14 +59,40 @@ type lateError struct{ error }
 
 func (e *lateError) Unwrap() error { return e.error }
 
+// handshakeError is the result of a probe whose TLS handshake failed.
+type handshakeError struct{ error }
+
+func (e *handshakeError) Unwrap() error { return e.error }
+
+// hostRejected reports whether a probe can have failed because of the host that it asked for.
+func hostRejected(err error) bool {
+	_, handshake := errors.AsType[*handshakeError](err)
+	_, late := errors.AsType[*lateError](err)
+	return handshake && !late || isAnswer(err, clientError)
+}
+
+// endpoint is the destination of a probe.
+type endpoint struct {
+	scheme, host string
+	port         int
+	virtualHost  string // the Host header; "": the address
+}
+
+func (c *Checker) tlsConfig(to endpoint) *tls.Config {
+	if to.virtualHost == "" || c.VirtualHostTLS == nil {
+		return c.TLS(to.host)
+	}
+	return c.VirtualHostTLS(to.host, forwarded.HostOf(to.virtualHost))
+}
+
 // probe checks once whether a worker answers, on a connection of its own. It sets accepted as soon as
 // there is one.
-func (c *Checker) probe(ctx context.Context, scheme, host string, port int, accepted *atomic.Bool) error {
+func (c *Checker) probe(ctx context.Context, to endpoint, accepted *atomic.Bool) error {
 	how := c.Probe
 	if how == "none" {
 		return nil
 	}
-	address := Address(host, port)
+	address := Address(to.host, to.port)
 	conn, err := dialProbe(ctx, address)
 	if err != nil {
 		return err
@@ -73,17 +102,17 @@ func (c *Checker) probe(ctx context.Context, scheme, host string, port int, acce
 	switch {
 	case how == "tcp":
 		return nil
-	case scheme == "ajp":
+	case to.scheme == "ajp":
 		err = probeAJP(conn)
-	case scheme == "https":
-		s := tls.Client(conn, c.TLS(host))
+	case to.scheme == "https":
+		s := tls.Client(conn, c.tlsConfig(to))
 		if err = s.HandshakeContext(ctx); err != nil {
-			err = fmt.Errorf("TLS with %s: %w", address, ExplainTLS(err))
+			err = &handshakeError{fmt.Errorf("TLS with %s: %w", address, ExplainTLS(err))}
 		} else {
-			err = c.probeHTTP(s, how, address)
+			err = c.probeHTTP(s, how, address, to.virtualHost)
 		}
 	default:
-		err = c.probeHTTP(conn, how, address)
+		err = c.probeHTTP(conn, how, address, to.virtualHost)
 	}
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
@@ -120,7 +149,7 @@ func (c *Checker) askReplica(ctx context.Context, address string, secure bool) e
 	if secure {
 		conn = tls.Client(conn, &tls.Config{InsecureSkipVerify: true}) // it learns nothing but the question
 	}
-	if err := c.probeHTTP(conn, "options", address); isAnswer(err, replica) {
+	if err := c.probeHTTP(conn, "options", address, ""); isAnswer(err, replica) {
 		return err
 	}
 	return nil
@@ -164,7 +193,7 @@ func probeAJP(c net.Conn) error {
 // probeHTTP sends one request. After OPTIONS * any status line means that the worker is alive. After
 // GET and HEAD it must be 2xx or 3xx. The caller decides about malformed. A replica of this cluster says
 // that it is no worker.
-func (c *Checker) probeHTTP(conn net.Conn, how, address string) error {
+func (c *Checker) probeHTTP(conn net.Conn, how, address, virtualHost string) error {
 	method, path := "OPTIONS", "*"
 	if how == "get" || how == "head" {
 		method, path = strings.ToUpper(how), c.Path
@@ -176,7 +205,7 @@ func (c *Checker) probeHTTP(conn net.Conn, how, address string) error {
 	if name := c.Cluster(); name != "" {
 		who = loop.Check + ": " + name + "\r\nConnection: close, " + loop.Check + "\r\n"
 	}
-	_, err := io.WriteString(conn, method+" "+path+" HTTP/1.1\r\nHost: "+address+"\r\nUser-Agent: quorate\r\n"+who+"\r\n")
+	_, err := io.WriteString(conn, method+" "+path+" HTTP/1.1\r\nHost: "+cmp.Or(virtualHost, address)+"\r\nUser-Agent: quorate\r\n"+who+"\r\n")
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", method, path, err)
 	}
@@ -199,7 +228,14 @@ func (c *Checker) probeHTTP(conn net.Conn, how, address string) error {
 		return &AnswerError{"OPTIONS *: status 400", malformed}
 	}
 	if method != "OPTIONS" && status[9] != '2' && status[9] != '3' {
-		return &AnswerError{fmt.Sprintf("%s %s: status %s", method, path, status[9:12]), unhealthy}
+		wrong := &AnswerError{fmt.Sprintf("%s %s: status %s", method, path, status[9:12]), unhealthy}
+		if status[9] == '4' {
+			wrong.kind = clientError
+		}
+		if virtualHost != "" {
+			wrong.problem += " for host " + virtualHost
+		}
+		return wrong
 	}
 	return nil
 }

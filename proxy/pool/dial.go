@@ -31,19 +31,26 @@ func (e *DialError) Error() string {
 
 func (e *DialError) Unwrap() error { return e.Err }
 
-// dial makes one connection. The first caller that waits then gets it. It is counted in Pool.dials.
-func (p *Pool) dial() {
+// dial makes one connection, for the first caller that is then waiting for this server name. It is counted
+// in queue.dials.
+//
+// If the worker rejects the server name, or presents a certificate for it that fails verification, dial
+// retries with the default name. The worker then decides whether it serves the host on that connection.
+func (p *Pool) dial(serverName string) {
 	began := p.elapsed()
 	ctx, cancel := context.WithTimeout(p.life, p.c.ConnectTimeout)
 	defer cancel()
-	c, err := p.connect(ctx)
+	c, err := p.connect(ctx, serverName)
+	if failed, ok := errors.AsType[*DialError](err); ok && failed.Handshake && serverName != "" && ctx.Err() == nil {
+		c, err = p.connect(ctx, "")
+	}
 	if err != nil {
-		p.dialFailed(began, err)
+		p.dialFailed(serverName, began, err)
 		return
 	}
-	c.dialled = began
+	c.dialled, c.ServerName = began, serverName
 	p.mu.Lock()
-	p.dials--
+	p.queue.count(serverName, 0, -1)
 	kept := p.keep(c, p.elapsed())
 	p.dialForWaiters()
 	p.mu.Unlock()
@@ -52,21 +59,25 @@ func (p *Pool) dial() {
 	}
 }
 
-// dialFailed gives the error to the oldest waiting call, but only if there are fewer dials left
+// dialFailed gives the error to the oldest call for the server name, but only if fewer dials are left
 // than calls, and this dial began after the call. Otherwise another dial may still serve it.
-func (p *Pool) dialFailed(began time.Duration, err error) {
+func (p *Pool) dialFailed(serverName string, began time.Duration, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.dials--
+	p.queue.count(serverName, 0, -1)
 	p.open--
-	if w := p.queue.first; w != nil && p.dials < p.queue.length && began >= w.began {
+	w := p.queue.first
+	for w != nil && w.want.ServerName != serverName {
+		w = w.next
+	}
+	if w != nil && p.queue.needsDial(w) && began >= w.began {
 		p.queue.answer(w, nil, err)
 	}
 	p.dialForWaiters()
 }
 
 // connect dials and, for https, does the TLS handshake. Errors are *DialError.
-func (p *Pool) connect(ctx context.Context) (*Conn, error) {
+func (p *Pool) connect(ctx context.Context, serverName string) (*Conn, error) {
 	to, err := p.addresses(ctx)
 	if err != nil {
 		return nil, p.dialError(err)
@@ -76,8 +87,12 @@ func (p *Pool) connect(ctx context.Context) (*Conn, error) {
 		return nil, p.dialError(err)
 	}
 	w.SetWriteTimeout(p.c.WriteTimeout)
-	if p.c.TLS != nil {
-		t := tls.Client(w.NetConn(), p.c.TLS)
+	if conf := p.c.TLS; conf != nil {
+		if serverName != "" {
+			conf = conf.Clone()
+			conf.ServerName = serverName
+		}
+		t := tls.Client(w.NetConn(), conf)
 		// Before the handshake: the worker's tickets may come right behind it, and
 		// wire must see the records from the first on.
 		w.Secure(t)

@@ -3,6 +3,7 @@ package pool
 import (
 	"net"
 	"os"
+	"strings"
 	"time"
 )
 
@@ -16,7 +17,7 @@ const (
 // waiter is a waiting call of Open. Everything but timer and result is guarded by the pool's lock.
 type waiter struct {
 	began      time.Duration
-	once       bool        // see GetFor
+	want       Criteria
 	result     chan result // with a buffer of one, so sending never blocks
 	timer      *time.Timer
 	queued     bool
@@ -38,6 +39,31 @@ func newWaiter() any {
 type queue struct {
 	first, last *waiter
 	length      int
+	dials       int               // running dials, for all server names
+	byName      map[string]demand // by Criteria.ServerName; has no zero values
+}
+
+// demand counts the waiting calls and the running dials for one server name.
+type demand struct{ waiting, dials int }
+
+// count adds to the numbers of waiting calls and running dials for a server name.
+func (q *queue) count(name string, waiting, dials int) {
+	q.length += waiting
+	q.dials += dials
+	d := q.byName[name]
+	d.waiting += waiting
+	d.dials += dials
+	if d == (demand{}) {
+		delete(q.byName, name)
+	} else {
+		q.byName[name] = d
+	}
+}
+
+// needsDial reports whether fewer dials are running than calls are waiting for w's server name.
+func (q *queue) needsDial(w *waiter) bool {
+	d := q.byName[w.want.ServerName]
+	return d.dials < d.waiting
 }
 
 func (q *queue) push(w *waiter) {
@@ -48,7 +74,7 @@ func (q *queue) push(w *waiter) {
 		q.first = w
 	}
 	q.last = w
-	q.length++
+	q.count(w.want.ServerName, 1, 0)
 }
 
 func (q *queue) remove(w *waiter) {
@@ -63,7 +89,7 @@ func (q *queue) remove(w *waiter) {
 		q.last = w.prev
 	}
 	w.queued, w.prev, w.next = false, nil, nil
-	q.length--
+	q.count(w.want.ServerName, -1, 0)
 }
 
 // answer ends a wait. The result arrives even if Open is about to give up.
@@ -88,10 +114,15 @@ func (p *Pool) Open(cancel <-chan struct{}, gone func() bool) (*Conn, error) {
 
 // OpenFor is to Open as GetFor is to Get.
 func (p *Pool) OpenFor(once bool, cancel <-chan struct{}, gone func() bool) (*Conn, error) {
+	return p.OpenMatching(Criteria{Once: once}, cancel, gone)
+}
+
+// OpenMatching is Open for a connection that meets the criteria.
+func (p *Pool) OpenMatching(want Criteria, cancel <-chan struct{}, gone func() bool) (*Conn, error) {
 	w := p.waiters.Get().(*waiter)
 	defer p.waiters.Put(w)
 	for {
-		if c := p.GetFor(once); c != nil {
+		if c := p.GetMatching(want); c != nil {
 			return c, nil
 		}
 		p.lookAtOldest()
@@ -100,12 +131,12 @@ func (p *Pool) OpenFor(once bool, cancel <-chan struct{}, gone func() bool) (*Co
 			p.mu.Unlock()
 			return nil, ErrClosed
 		}
-		if p.choose(once, p.elapsed()) < 0 {
+		if p.choose(want, p.elapsed()) < 0 {
 			break
 		}
 		p.mu.Unlock() // a connection has just become idle
 	}
-	w.began, w.once = p.elapsed(), once
+	w.began, w.want = p.elapsed(), Criteria{Once: want.Once, ServerName: strings.Clone(want.ServerName)}
 	p.queue.push(w)
 	p.dialForWaiters()
 	p.mu.Unlock()
@@ -169,11 +200,13 @@ func (p *Pool) tooLate(w *waiter) (*Conn, error) {
 	queued, full := w.queued, false
 	if queued {
 		// If there are as many dials as waiting calls up to this one, one of the dials was for it.
-		place := 1
-		for before := w.prev; before != nil && place <= p.dials; before = before.prev {
-			place++
+		place, dials := 1, p.queue.byName[w.want.ServerName].dials
+		for before := w.prev; before != nil && place <= dials; before = before.prev {
+			if before.want.ServerName == w.want.ServerName {
+				place++
+			}
 		}
-		full = place > p.dials && p.isFull()
+		full = place > dials && p.isFull()
 		p.queue.remove(w)
 	}
 	p.mu.Unlock()
@@ -195,9 +228,16 @@ func (p *Pool) isFull() bool { return p.c.MaxConnections > 0 && p.open >= p.c.Ma
 // allow. It is called when a call begins to wait, a dial ends, or a connection is closed. p.mu is
 // held.
 func (p *Pool) dialForWaiters() {
-	for !p.closed && p.dials < p.queue.length && p.dials < p.c.MaxDials && (!p.isFull() || p.makeRoom()) {
+	for w := p.queue.first; w != nil && !p.closed && p.queue.dials < p.c.MaxDials; w = w.next {
+		if !p.queue.needsDial(w) {
+			continue
+		}
+		if p.isFull() && !p.makeRoom() {
+			return
+		}
+		name := w.want.ServerName
 		p.open++
-		p.dials++
-		p.running.Go(p.dial)
+		p.queue.count(name, 0, 1)
+		p.running.Go(func() { p.dial(name) })
 	}
 }

@@ -7,7 +7,8 @@
 //
 // A private connection goes its own way: Put ──► at rest ──► Resume, by the same client.
 //
-// Only one caller at a time has a connection. There are never more than MaxConnections, dials included.
+// Only one caller at a time has a connection. There are never more than MaxConnections, including dials
+// but excluding detached connections.
 // All that wait in Open get an answer, in the order of arrival. The pool does not check whether the worker has
 // closed a connection: [wire.Conn.WriteRead] does, right before it writes. But a request can cross with the
 // end of its connection, and then nobody knows whether the worker has read it. So a request that must not be
@@ -34,7 +35,7 @@ type Config struct {
 	Address string // host:port; the host is a name, an IPv4 or an IPv6 address
 
 	// TLS is for https workers; nil: plain. The caller sets ServerName and the verification.
-	// Without a ClientSessionCache the pool makes one.
+	// Without a ClientSessionCache the pool makes one. Criteria.ServerName overrides ServerName.
 	TLS *tls.Config
 
 	MaxConnections int           // idle, in use and being made; 0: no limit
@@ -70,8 +71,7 @@ type Pool struct {
 	idle   []*Conn // the newest is last. Nothing waits in Open that may have one of them
 	unused int     // how many at the front of idle were not used since the last Sweep
 	open   int     // idle, at rest, in use, being closed, and being dialled
-	dials  int     // number of running dials
-	queue  queue   // all that wait in Open
+	queue  queue   // all that wait in Open, and the dials for them
 	closed bool
 	where  where
 	habits habits
@@ -88,12 +88,16 @@ type Conn struct {
 	Before    uint64        // Written() when it was handed out: what earlier requests have sent
 	Doubtful  bool          // it is not certain that the worker keeps it
 
+	// ServerName is the Criteria.ServerName for which the connection was dialled.
+	ServerName string
+
 	// Private is set by a holder when a client has begun to log in on the connection itself. Then no
 	// other client may ever use it: Get and Open do not return it any more, only Resume does.
 	Private bool
 
 	pool           *Pool
 	held           bool          // it is handed out
+	detached       bool          // it is not counted in Pool.open; see Detach
 	dialled        time.Duration // when its dial began, since the pool was born
 	moves          int           // value of where.moves when it was dialled
 	age            time.Duration // how long it may be idle, by the worker's last answer
@@ -101,6 +105,16 @@ type Conn struct {
 	expires        time.Duration // when it is too old; since the pool was born
 	seen           time.Duration // how long it had been idle when Sweep last found it open
 	sent, received uint64        // what was added to Config.Sent and Received
+}
+
+// Criteria specify which connections a request can use.
+type Criteria struct {
+	// Once is set for a request that must not be sent twice. It gets only a connection that the worker
+	// is known to keep open.
+	Once bool
+	// ServerName is the name to send in the TLS handshake (SNI); "" selects that of Config.TLS.
+	// A connection is never reused for another name. The pool copies the string if it needs to keep it.
+	ServerName string
 }
 
 // ErrFull: MaxConnections are in use, and none came back in time.
@@ -133,6 +147,7 @@ func New(c Config) *Pool {
 	p.dialer.KeepAliveConfig = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3}
 	p.life, p.end = context.WithCancel(context.Background())
 	p.waiters.New = newWaiter
+	p.queue.byName = map[string]demand{}
 	return p
 }
 
@@ -151,11 +166,14 @@ func (p *Pool) Get() *Conn { return p.GetFor(false) }
 
 // GetFor is Get for a request that must not be sent twice, if once is true: it returns only a
 // connection that the worker surely keeps.
-func (p *Pool) GetFor(once bool) *Conn {
+func (p *Pool) GetFor(once bool) *Conn { return p.GetMatching(Criteria{Once: once}) }
+
+// GetMatching is Get for a connection that meets the criteria.
+func (p *Pool) GetMatching(want Criteria) *Conn {
 	now := p.elapsed()
 	for {
 		p.mu.Lock()
-		i := p.choose(once, now)
+		i := p.choose(want, now)
 		if i < 0 {
 			p.mu.Unlock()
 			return nil
@@ -174,9 +192,9 @@ func (p *Pool) GetFor(once bool) *Conn {
 
 // choose returns the place in idle of the newest connection that a request may have, -1 if there is
 // none. p.mu is held.
-func (p *Pool) choose(once bool, now time.Duration) int {
+func (p *Pool) choose(want Criteria, now time.Duration) int {
 	for i := len(p.idle) - 1; i >= 0; i-- {
-		if p.habits.allow(p.idle[i], once, now) {
+		if c := p.idle[i]; c.ServerName == want.ServerName && p.habits.allow(c, want.Once, now) {
 			return i
 		}
 	}
@@ -223,11 +241,28 @@ func (p *Pool) Put(c *Conn, keepAlive int) {
 	now := p.elapsed()
 	p.mu.Lock()
 	p.habits.stayed(c.Exchanges-1, now)
-	kept := c.Private && p.rest(c, now) || !c.Private && p.keep(c, now)
+	if c.detached && !p.isFull() {
+		c.detached = false
+		p.open++
+	}
+	kept := !c.detached && (c.Private && p.rest(c, now) || !c.Private && p.keep(c, now))
 	p.mu.Unlock()
 	if !kept {
 		p.discard(c, false)
 	}
+}
+
+// Detach stops counting a connection towards MaxConnections, because it has become a long-lived stream.
+// The holder must still call Put or Drop. Put keeps the connection only if the pool has capacity for it.
+func (p *Pool) Detach(c *Conn) {
+	if c.detached {
+		return
+	}
+	c.detached = true
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.open--
+	p.dialForWaiters()
 }
 
 // release panics if the connection was given back before. Otherwise two requests would share it,
@@ -247,7 +282,12 @@ func (p *Pool) keep(c *Conn, now time.Duration) bool {
 	}
 	c.expires, c.seen = now+c.age, 0
 	for w := p.queue.first; w != nil; w = w.next {
-		if p.habits.allow(c, w.once, now) {
+		switch {
+		case w.want.ServerName != c.ServerName:
+			if c.Exchanges > 0 && p.isFull() && p.queue.needsDial(w) {
+				return false // free the slot, or later requests for c's name could starve w
+			}
+		case p.habits.allow(c, w.want.Once, now):
 			c.Doubtful = !p.habits.keeps(c, 0)
 			p.queue.answer(w, c, nil)
 			return true
@@ -296,6 +336,9 @@ func (p *Pool) discard(c *Conn, reset bool) {
 		c.Conn.Reset()
 	} else {
 		c.Close()
+	}
+	if c.detached {
+		return
 	}
 	p.mu.Lock()
 	p.open--
@@ -374,7 +417,7 @@ func (p *Pool) Wait() { p.running.Wait() }
 
 // Stats is what a pool holds at one moment.
 type Stats struct {
-	Open    int // connections: idle, in use, and being made
+	Open    int // connections that count towards MaxConnections: idle, in use, and being dialled
 	Idle    int
 	Dials   int // running
 	Waiting int // calls of Open
@@ -384,5 +427,5 @@ type Stats struct {
 func (p *Pool) Stats() Stats {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return Stats{Open: p.open, Idle: len(p.idle), Dials: p.dials, Waiting: p.queue.length}
+	return Stats{Open: p.open, Idle: len(p.idle), Dials: p.queue.dials, Waiting: p.queue.length}
 }

@@ -1,0 +1,81 @@
+package proxy
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// saturationWindow is how long a pool is reported as saturated after it was last seen full. Without it, a
+// pool at its limit would flap with every completed request.
+const saturationWindow = 10 * time.Second
+
+// saturation records when a worker's connection pool was full.
+type saturation struct {
+	timeouts atomic.Uint64 // requests that gave up waiting for a connection
+	logged   atomic.Int64  // for onceAMinute
+
+	mu          sync.Mutex
+	since, last time.Time // the first and the latest observation of the current episode
+}
+
+// observe records whether the pool is full at now. It returns the start of the current episode of
+// saturation, or the zero time if there is none.
+func (s *saturation) observe(full bool, now time.Time) time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now.Sub(s.last) > saturationWindow {
+		s.since = time.Time{}
+	}
+	if full {
+		if s.last = now; s.since.IsZero() {
+			s.since = now
+		}
+	}
+	return s.since
+}
+
+// checkSaturation samples a worker's pool, and returns the result of saturation.observe.
+func (p *Proxy) checkSaturation(t *target, now time.Time) time.Time {
+	return t.saturation.observe(t.node.Full(p.c.Upstream.MaxConnections), now)
+}
+
+// poolTimedOut records that a request got no connection because the worker's pool was full.
+func (p *Proxy) poolTimedOut(t *target) {
+	t.saturation.timeouts.Add(1)
+	t.saturation.observe(true, time.Now())
+	if onceAMinute(&t.saturation.logged) {
+		p.log.Warn("worker connection pool is full", "worker", t.node.Route,
+			"setting", "upstream.pool.max_connections", "limit", p.c.Upstream.MaxConnections)
+	}
+}
+
+// hasCapacityElsewhere reports whether a request that timed out in the queue of d's worker is free to
+// move, and another worker can take it without queueing it again.
+func (p *Proxy) hasCapacityElsewhere(x *exchange, d *route.Decision) bool {
+	if d.Sticky || d.Node == x.facts.Prefer {
+		return false
+	}
+	x.facts.Avoid(d.Node)
+	next := route.Decide(p.table.Load(), &x.facts)
+	return next.Node != nil && !next.Node.Full(x.facts.MaxConnections)
+}
+
+// SaturatedPool identifies a worker whose connection pool on this replica is full, or recently was.
+type SaturatedPool struct {
+	Worker fsm.JVMRoute
+	Since  time.Time
+}
+
+// SaturatedPools lists the saturated pools in the order of the workers' registration.
+func (p *Proxy) SaturatedPools() (pools []SaturatedPool) {
+	now := time.Now()
+	saturatedSince := func(n *route.Node) time.Time { return p.checkSaturation(p.target(n), now) }
+	for _, n := range p.table.Load().NodesThat(func(n *route.Node) bool { return !saturatedSince(n).IsZero() }) {
+		pools = append(pools, SaturatedPool{Worker: fsm.JVMRoute(n.Route), Since: saturatedSince(n)})
+	}
+	return pools
+}

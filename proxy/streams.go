@@ -1,0 +1,102 @@
+package proxy
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/proxy/http1"
+)
+
+// Tunnels and server-sent event streams stay open indefinitely. They therefore do not count towards a
+// worker's connection limit, and a graceful shutdown closes them instead of waiting for them.
+
+const (
+	// tunnelGrace is how long a tunnel stays open after goAway. A WebSocket has this long to reach a frame
+	// boundary; other protocols cannot be notified, and have this long to finish their work.
+	tunnelGrace = 4 * time.Second
+	// closeHandshakeTimeout is how long a WebSocket stays open after its client was sent a Close frame.
+	closeHandshakeTimeout = time.Second
+)
+
+var errStreamClosed = errors.New("event stream closed for a graceful shutdown")
+
+// isEventStream reports whether the response r, parsed from b, has the media type text/event-stream.
+func isEventStream(r *http1.Response, b []byte) bool {
+	for i := range r.Fields {
+		if f := &r.Fields[i]; f.ID == http1.ContentType {
+			mediaType, _, _ := strings.Cut(view(f.Value.Of(b)), ";")
+			return strings.EqualFold(strings.TrimSpace(mediaType), "text/event-stream")
+		}
+	}
+	return false
+}
+
+// beginStream frees the pool slot of the worker's connection for other requests.
+func (x *exchange) beginStream() {
+	x.streaming = true
+	x.heldOf.node.AddStreams(1)
+	x.heldOf.pool.Detach(x.held)
+}
+
+// endStream is called before the worker's connection is released.
+func (x *exchange) endStream() {
+	if x.streaming {
+		x.streaming = false
+		x.heldOf.node.AddStreams(-1)
+	}
+}
+
+// closeStreams closes the streams whose requests started before cutoff, which is a time since p.born.
+// Event streams notice it the next time they poll eventStreamMustClose.
+func (p *Proxy) closeStreams(cutoff time.Duration) {
+	p.streamCutoff.Store(int64(cutoff))
+	p.tunnels.mu.Lock()
+	defer p.tunnels.mu.Unlock()
+	for t := range p.tunnels.open {
+		if p.streamMustClose(t.started) {
+			t.goAway()
+		}
+	}
+}
+
+func (p *Proxy) streamMustClose(started time.Time) bool {
+	return int64(started.Sub(p.born)) < p.streamCutoff.Load()
+}
+
+// eventStreamMustClose reports whether the response is an event stream that a shutdown has to close. That
+// applies only to GET: an EventSource discards an incomplete event and reconnects, whereas a stream in
+// response to a POST is a finite result that the client cannot resume.
+func (x *exchange) eventStreamMustClose() bool {
+	return x.streaming && x.method == "GET" && x.p.streamMustClose(x.start)
+}
+
+// goAway starts closing the tunnel. Any goroutine can call it.
+func (t *tunnel) goAway() {
+	if t.deadline.CompareAndSwap(0, int64(time.Since(t.p.born)+tunnelGrace)) && t.frames != nil {
+		t.worker.Wake() // the reader calls sendClose
+	}
+}
+
+func (t *tunnel) goingAway() bool { return t.deadline.Load() != 0 }
+
+func (t *tunnel) overdue() bool {
+	return t.goingAway() && int64(time.Since(t.p.born)) >= t.deadline.Load()
+}
+
+// sendClose sends the client a Close frame if the worker's output is at a frame boundary. The client's
+// Close frame in reply is forwarded, so the worker also sees a normal closing handshake. The goroutine
+// that reads from the worker calls it before each read after goAway. It returns false if the tunnel is broken.
+func (t *tunnel) sendClose() bool {
+	t.worker.Resume() // undoes Wake, but also the Interrupt of end: hence the next check
+	if t.over.Load() {
+		return false
+	}
+	if !t.frames.atBoundary() || t.frames.closed {
+		return true
+	}
+	t.frames.closed = true
+	_, err := t.client.Write(goingAwayFrame)
+	t.deadline.Store(int64(time.Since(t.p.born) + closeHandshakeTimeout))
+	return err == nil
+}
