@@ -2,6 +2,9 @@ module github.com/quorate/quorate
 
 go 1.26.0
 
+// Some appliances issue certificates with a negative serial number (RFC 5280, section 4.1.2.2).
+godebug x509negativeserial=1
+
 require (
 	charm.land/bubbletea/v2 v2.2.0
 	github.com/anishathalye/porcupine v1.3.1

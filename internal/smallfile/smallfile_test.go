@@ -104,7 +104,7 @@ func TestCertificates(t *testing.T) {
 			t.Errorf("%s: an authority is missing, %v", how, err)
 		}
 	}
-	if _, err := Pool(write(t, "ca", "none")); err == nil || !strings.HasSuffix(err.Error(), "ca: no certificate in it") {
+	if _, err := Pool(write(t, "ca", "none")); err == nil || !strings.HasSuffix(err.Error(), "ca: contains no PEM certificate") {
 		t.Errorf("no certificate: %v", err)
 	}
 }

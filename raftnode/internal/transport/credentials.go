@@ -72,7 +72,7 @@ func NewCredentials(id string, secrets []Secret) (*Credentials, error) {
 func LoadCredentials(certFile, keyFile, caFile string) (*Credentials, error) {
 	leaf, err := smallfile.Pair(certFile, keyFile)
 	if err != nil {
-		return nil, fmt.Errorf("cluster certificate %s, key %s: %w", certFile, keyFile, err)
+		return nil, fmt.Errorf("cluster certificate: %w", err)
 	}
 	roots, err := smallfile.Pool(caFile)
 	if err != nil {
