@@ -81,7 +81,7 @@ func (l *loader) checkTags(path string, v reflect.Value, tag reflect.StructTag) 
 	}
 	if rule := tag.Get("rule"); rule != "" {
 		if broken := checkText(rule, v.String()); broken != "" {
-			l.refuse(path, broken, "")
+			l.refuse(path, broken, bracketAdvice(rule, v.String()))
 		}
 	}
 	if v.Kind() == reflect.String && tag.Get("rule") != "page" && tag.Get("rule") != "header_value" {
@@ -180,7 +180,9 @@ func (l *loader) checkAdvertise(m *MCMP) {
 			}
 		}
 		if !isHost(host) || isWildcard(host) {
-			l.refuse(path, "must be HOST or HOST:PORT, as workers reach it", "")
+			l.refuse(path, "must be HOST or HOST:PORT, as workers reach it", bracketAdvice("address", a.Address))
+		} else if meant := bracketed(a.Address); meant != "" {
+			l.warn(path, "is read as an IPv6 address without a port; to specify a port, write "+strconv.Quote(meant))
 		}
 		return
 	}

@@ -3,18 +3,15 @@ package config
 import (
 	"bytes"
 	"errors"
-	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/internal/smallfile"
 )
 
-// checkFile checks the file that a key names. One of kind plain and ca must have certificates, and
-// secret must have contents and must not be writable by others.
+// checkFile checks the file that a key names. A file of kind ca must contain certificates. A secret must
+// not be empty or writable by others. checkPair checks the contents of a file of kind plain.
 func (l *loader) checkFile(path, name, kind string) {
 	info, text := l.readFile(path, name)
 	if info == nil {
@@ -22,13 +19,8 @@ func (l *loader) checkFile(path, name, kind string) {
 	}
 	switch kind {
 	case "ca":
-		if _, err := smallfile.Pool(name); err != nil {
-			l.refuse(path, "has no PEM certificate", inDER(text, name))
-		}
-	case "plain":
-		if !bytes.Contains(text, []byte("-----BEGIN CERTIFICATE-----")) {
-			l.refuse(path, "has no PEM certificate", inDER(text, name))
-		}
+		_, err := smallfile.Pool(name)
+		l.refusePEM(path, err)
 	case "secret":
 		if len(bytes.TrimSpace(text)) == 0 {
 			l.refuse(path, "is empty", "")
@@ -43,6 +35,9 @@ func (l *loader) checkFile(path, name, kind string) {
 
 // readFile reads the file that the key at path names. info is nil if that fails, which is an error then.
 func (l *loader) readFile(path, name string) (info os.FileInfo, text []byte) {
+	if !l.checkLiteralPath(path, name) {
+		return nil, nil
+	}
 	info, err := os.Stat(name)
 	if err == nil && !info.Mode().IsRegular() {
 		l.refuse(path, "not a file", "")
@@ -71,6 +66,10 @@ func (l *loader) readPages() {
 
 func (l *loader) readPage(r *Rule, rule, status string) {
 	key := join(rule, "error_page_files."+status)
+	if l.size.exceeded() != "" {
+		l.bad.set(key, origin{}) // the page that exceeded the limit has the error
+		return
+	}
 	if l.sent {
 		l.refuse(key, "the file is not on this machine", "send its text, as error_pages")
 		return
@@ -85,6 +84,10 @@ func (l *loader) readPage(r *Rule, rule, status string) {
 	}
 	info, text := l.readFile(key, r.ErrorPageFiles[status])
 	if info == nil {
+		return
+	}
+	if l.size.bytes += len(text); l.size.exceeded() != "" {
+		l.refuse(key, "with its error page files, the configuration exceeds the limit of "+l.size.exceeded(), adviceOnRepetition)
 		return
 	}
 	if broken := checkText("page", string(text)); broken != "" {
@@ -102,41 +105,12 @@ func (l *loader) readPage(r *Rule, rule, status string) {
 	l.config.places.set(join(pages, status), at)
 }
 
-// inDER says how to convert a certificate that is in the binary form, as Windows exports it.
-func inDER(text []byte, name string) string {
-	if !bytes.HasPrefix(text, []byte{0x30, 0x82}) {
-		return ""
-	}
-	return "it is in DER: openssl x509 -inform der -in " + name + " -out " + name + ".pem"
-}
-
-// checkOutputs checks where the replica writes. systemd makes a folder for logs below /var/log when the
-// service starts.
-func (l *loader) checkOutputs() {
-	c := l.config
-	if info, err := os.Stat(c.Replica.DataDir); err == nil && !info.IsDir() {
-		l.refuse("replica.data_dir", "not a folder", "")
-	}
-	outputs := [][2]string{{"log.output", c.Log.Output}}
-	if c.AccessLog.Enabled {
-		outputs = append(outputs, [2]string{"access_log.output", c.AccessLog.Output})
-	}
-	switch format := c.AccessLog.Format; format {
-	case "common", "combined", "vhost_combined":
-		if len(c.AccessLog.Fields) > 0 {
-			l.refuse("access_log.fields", "only for json and text: the fields of "+format+" are fixed", "")
-		}
-	}
-	for _, o := range outputs {
-		path, name := o[0], o[1]
-		if name == "stdout" || name == "stderr" {
-			continue
-		}
-		if info, err := os.Stat(name); err == nil && info.IsDir() {
-			l.refuse(path, "is a folder: name a file", "")
-		} else if _, err := os.Stat(filepath.Dir(name)); errors.Is(err, fs.ErrNotExist) && !strings.HasPrefix(name, "/var/log/") {
-			l.warn(path, "its folder is not there")
-		}
+// refusePEM reports an error of package smallfile, if there is one, for the key at path.
+func (l *loader) refusePEM(path string, err error) {
+	if bad, ok := errors.AsType[*smallfile.PEMError](err); ok {
+		l.refuse(path, bad.Problem, bad.Advice)
+	} else if err != nil {
+		l.refuse(path, cause(err).Error(), "")
 	}
 }
 
@@ -150,10 +124,16 @@ func (l *loader) checkPair(path, cert, key string) {
 		l.refuse(keyPath, "needs cert_file", "")
 	case key == "":
 		l.refuse(certPath, "needs key_file", "")
-	case l.broken(certPath) || l.broken(keyPath):
+	case l.broken(certPath):
+	case l.broken(keyPath):
+		_, err := smallfile.Pool(cert)
+		l.refusePEM(certPath, err)
 	default:
-		if _, err := smallfile.Pair(cert, key); err != nil {
-			l.refuse(certPath, "does not belong to key_file: "+err.Error(), "")
+		_, err := smallfile.Pair(cert, key)
+		if bad, ok := errors.AsType[*smallfile.PEMError](err); ok && bad.File != cert {
+			l.refusePEM(keyPath, err)
+		} else {
+			l.refusePEM(certPath, err)
 		}
 	}
 }

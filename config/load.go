@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io/fs"
+	"math"
 	"os"
 	"reflect"
 	"slices"
@@ -93,7 +94,9 @@ type loader struct {
 	config *Config
 	errs   Errors
 	bad    *places // of errors
-	items  int     // of all lists, read so far
+	size   expansion
+
+	misspelled []string // keys that an unknown key probably stands for
 
 	sent bool // by another machine, whose files are not here
 }
@@ -105,6 +108,17 @@ func (l *loader) fail(at origin, path, value, rule, advice string) {
 		return
 	}
 	l.bad.set(path, at)
+	l.report(at, path, value, rule, advice)
+}
+
+// report adds an error without marking the value at path as invalid, so that value is still checked.
+func (l *loader) report(at origin, path, value, rule, advice string) {
+	if len(l.errs.List) == maxErrors {
+		l.failWhole(origin{place: cmp.Or(l.errs.File, "configuration"), order: math.MaxInt64}, "too many errors: the others are not listed")
+	}
+	if len(l.errs.List) > maxErrors {
+		return
+	}
 	if advice == "" {
 		advice = cmp.Or(lookalike(path), lookalike(value))
 	}
@@ -114,6 +128,12 @@ func (l *loader) fail(at origin, path, value, rule, advice string) {
 // settle sets the defaults that depend on other values.
 func (l *loader) settle() {
 	c := l.config
+	for _, key := range l.misspelled {
+		if !c.places.under(key) { // it is missing, which the error about the unknown key already explains
+			l.bad.set(key, origin{})
+		}
+	}
+	c.Log.Output, c.AccessLog.Output = canonicalOutput(c.Log.Output), canonicalOutput(c.AccessLog.Output)
 	if c.Replica.Name == "" {
 		name, err := os.Hostname()
 		if err != nil {

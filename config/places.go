@@ -108,9 +108,19 @@ func inside(path, key string) bool {
 	return found && (rest == "" || rest[0] == '.' || rest[0] == '[')
 }
 
-// parent cuts the last name or index off a path: a.b[0] → a.b → a → "".
+// maxDepth exceeds the number of names and indexes in the path of any key.
+const maxDepth = 8
+
+// parent cuts the last name or index off a path: a.b[0] → a.b → a → "". Everything beyond maxDepth counts
+// as one name, so that a map key with thousands of dots costs no more than any other key.
 func parent(path string) string {
-	return path[:max(0, strings.LastIndexAny(path, ".["))]
+	end := 0
+	for i, depth := 0, 1; i < len(path) && depth < maxDepth; i++ {
+		if path[i] == '.' || path[i] == '[' {
+			end, depth = i, depth+1
+		}
+	}
+	return path[:end]
 }
 
 // join appends a name to a path.

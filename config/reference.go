@@ -47,6 +47,23 @@ Docker's ` + "`--env-file`" + ` passes quotation marks on as a part of the value
 | restart: no | ` + "`systemctl reload quorate`" + ` or SIGHUP takes over a new value, and new contents of a file. To name a file where there was none, or none any more, needs a restart |
 
 Certificates of listeners are also read again by themselves when their files change.
+
+Paths are literal: quorate does not expand ` + "`~`" + ` or environment variables.
+
+## Size limits
+
+| What | Limit |
+|---|---|
+| The file | 4 MiB |
+| Keys, values and error page files, with YAML anchors expanded | 16 MiB |
+| Number of keys, with anchors expanded | 524,288 |
+| Number of list items, with anchors expanded | 1,048,576 |
+| ` + "`shared.rules`" + ` | 10,000 rules, and 2 MiB for all their values, including headers and error pages |
+| Rules and static workers in one change | 4 MiB |
+
+An alias or an error page counts in full each time it is used. To share one between many hosts, put it into a single rule that
+matches all of them. YAML merge keys (` + "`<<`" + `) are not supported. The limits apply to new changes: an existing Raft log, snapshot or
+backup still opens.
 `
 
 const referenceShared = `

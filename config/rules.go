@@ -175,6 +175,41 @@ func isAddress(s string, listen bool) bool {
 	return n > 0 && isHost(host) && !isWildcard(host)
 }
 
+// bracketed returns [HOST]:PORT if s is an IPv6 address and a port without the brackets, else "".
+func bracketed(s string) string {
+	i := strings.LastIndexByte(s, ':')
+	if i < 0 {
+		return ""
+	}
+	host, err := netip.ParseAddr(s[:i])
+	if with := net.JoinHostPort(s[:i], s[i+1:]); err == nil && host.Is6() && isAddress(with, true) {
+		return with
+	}
+	return ""
+}
+
+// bracketAdvice shows the correct form of an IPv6 address in s, a value that broke a rule of checkText. It
+// returns "" if missing brackets are not the problem.
+func bracketAdvice(rule, s string) string {
+	scheme := ""
+	switch rule {
+	case "address", "remote":
+	case "worker_url", "connector":
+		name, rest, _ := strings.Cut(s, "://")
+		scheme, s = name+"://", strings.TrimSuffix(rest, "/")
+	default:
+		return ""
+	}
+	meant := bracketed(s)
+	if ip, err := netip.ParseAddr(s); meant == "" && err == nil && ip.Is6() {
+		meant = "[" + s + "]:PORT"
+	}
+	if meant == "" {
+		return ""
+	}
+	return "an IPv6 address needs brackets: " + strconv.Quote(scheme+meant)
+}
+
 // isPath says whether s can be the path of a request: visible ASCII that begins with a slash, without
 // query, fragment and backslash.
 func isPath(s string) bool {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testcert"
 )
 
 // A name with something around it that nobody meant would be that of another folder: the replica would
@@ -71,9 +73,9 @@ func TestCertificatesFromWindows(t *testing.T) {
 		write(t, name, "\ufeff"+strings.ReplaceAll(string(read(t, name)), "\n", "\r\n"), 0o600)
 	}
 	load(t, Source{Set: []string{"admin.tls.cert_file=cert.pem", "admin.tls.key_file=key.pem"}})
-	write(t, "cert.cer", "\x30\x82\x01\x0a", 0o600)
+	write(t, "cert.cer", string(testcert.New("windows").TLS.Leaf.Raw), 0o600)
 	_, err := Load(Source{Set: []string{"admin.tls.cert_file=cert.cer", "admin.tls.key_file=key.pem"}})
-	want := "--set: admin.tls.cert_file: cert.cer: has no PEM certificate\n  it is in DER: openssl x509 -inform der -in cert.cer -out cert.cer.pem\nconfiguration: 1 error"
+	want := "--set: admin.tls.cert_file: cert.cer: contains a DER certificate instead of a PEM certificate\n  convert it: openssl x509 -inform der -in FILE -out cert.pem\nconfiguration: 1 error"
 	if err == nil || err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}
@@ -102,12 +104,12 @@ q.yaml: 4 errors`
 func TestOutputs(t *testing.T) {
 	inFolder(t)
 	c := load(t, Source{Set: []string{"log.output=logs/q.log", "access_log.output=secret.txt"}})
-	if want := []string{"--set: log.output: logs/q.log: its folder is not there"}; !slices.Equal(c.Warnings, want) {
+	if want := []string{"--set: log.output: logs/q.log: its directory does not exist"}; !slices.Equal(c.Warnings, want) {
 		t.Errorf("%q, want %q", c.Warnings, want)
 	}
 	_, err := Load(Source{Set: []string{"replica.data_dir=secret.txt", "log.output=.", "access_log.output=/"}})
-	want := "--set: replica.data_dir: secret.txt: not a folder\n--set: log.output: .: is a folder: name a file\n" +
-		"--set: access_log.output: /: is a folder: name a file\nconfiguration: 3 errors"
+	want := "--set: replica.data_dir: secret.txt: not a directory\n--set: log.output: .: is a directory: specify a file\n" +
+		"--set: access_log.output: /: is a directory: specify a file\nconfiguration: 3 errors"
 	if err == nil || err.Error() != want {
 		t.Errorf("%v\nwant\n%s", err, want)
 	}

@@ -67,7 +67,9 @@ func (l *loader) document(root reflect.Value, top *yaml.Node, only string) {
 	if only != "" && top.Kind == yaml.MappingNode {
 		top.Content = sectionOf(top.Content, only)
 	}
-	l.node(root, "", top)
+	if l.withinLimits(top) {
+		l.node(root, "", top)
+	}
 }
 
 // sectionOf returns one key of a mapping with its value.
@@ -253,6 +255,10 @@ func (l *loader) node(v reflect.Value, path string, n *yaml.Node) {
 				l.fail(one, join(path, name.Value), one.text, "given twice", "")
 				continue
 			}
+			if name.ShortTag() == "!!merge" {
+				l.fail(one, join(path, name.Value), one.text, noMergeKeys, "")
+				continue
+			}
 			if value.Kind != yaml.ScalarNode || isNull(value) {
 				l.fail(one, join(path, name.Value), one.text, "must be one value", "")
 				continue
@@ -278,14 +284,15 @@ func (l *loader) section(v reflect.Value, path string, n *yaml.Node) {
 		at.text = nodeText(value)
 		key := join(path, nodeText(name))
 		if line, again := first[key]; again {
-			l.fail(at, key, at.text, fmt.Sprintf("given twice, first on line %d", line), "")
+			l.report(at, key, at.text, fmt.Sprintf("given twice, first on line %d", line), "")
 			continue
 		}
 		first[key] = name.Line
 		f, found := fieldNamed(v.Type(), name.Value)
 		if !found || name.Kind != yaml.ScalarNode {
 			if meant := dotted(path, nodeText(name)); meant != "" {
-				l.fail(at, key, at.text, "no such key; nest it instead of using dots:", nested(meant, sourceText(value)))
+				l.misspelled = append(l.misspelled, key)
+				l.report(at, key, at.text, "no such key; nest it instead of using dots:", nested(meant, sourceText(value)))
 			} else {
 				l.unknown(at, path, v.Type(), nodeText(name))
 			}
@@ -298,22 +305,10 @@ func (l *loader) section(v reflect.Value, path string, n *yaml.Node) {
 	}
 }
 
-// maxItems is how many items all lists together may have. A file has room for as many only if anchors
-// repeat them.
-const maxItems = 1 << 20
-
 // list reads the items of a sequence. They replace those that the list had.
 func (l *loader) list(v reflect.Value, path string, n *yaml.Node) {
 	v.SetZero()
-	if l.items += len(n.Content); l.items > maxItems {
-		at := l.lineOf(n)
-		l.fail(at, path, at.text, fmt.Sprintf("all lists together have more than %d items", maxItems), "")
-		return
-	}
 	for i, item := range n.Content {
-		if l.items > maxItems {
-			return
-		}
 		e := reflect.New(v.Type().Elem()).Elem()
 		if isSection(e.Type()) {
 			setDefaults(e)
@@ -324,14 +319,19 @@ func (l *loader) list(v reflect.Value, path string, n *yaml.Node) {
 	}
 }
 
+const noMergeKeys = "YAML merge keys are not supported: write the keys out, or use an alias for the whole value"
+
 // unknown adds an error about a key that does not exist, and names a similar one.
 func (l *loader) unknown(at origin, path string, section reflect.Type, name string) {
+	if len(l.errs.List) > maxErrors {
+		return // the search for a similar key is expensive
+	}
 	rule := "no such key"
 	near, closed := nearest(path, section, name), closedUp(section, name)
 	switch {
 	case lookalike(name) != "": // fail says what is wrong
 	case name == "<<":
-		rule = "keys are not merged here: write them out"
+		rule = noMergeKeys
 	case closed != "":
 		rule = closed
 	case len(near) == 0:
@@ -339,7 +339,7 @@ func (l *loader) unknown(at origin, path string, section reflect.Type, name stri
 	default:
 		rule += "; did you mean " + orList(near) + "?"
 		for _, key := range near {
-			l.bad.set(join(path, key), at) // it is missing, but this error says that already
+			l.misspelled = append(l.misspelled, join(path, key))
 		}
 	}
 	l.fail(at, join(path, name), at.text, rule, "")

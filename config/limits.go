@@ -1,0 +1,78 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Limits of a configuration after its YAML aliases are expanded. MaxFile alone bounds nothing, because an
+// alias of a few bytes repeats a value of any size. The limits exceed what a cluster can store.
+const (
+	maxItems = 1 << 20  // items of all lists
+	maxKeys  = 1 << 19  // keys of all sections and maps
+	maxBytes = 16 << 20 // all keys, values and error page files
+)
+
+// maxErrors is how many errors are reported: two for each rule of the longest valid list.
+const maxErrors = 20_000
+
+// expansion is the size of a configuration with its aliases expanded.
+type expansion struct{ items, keys, bytes int }
+
+// exceeded describes the limit that is exceeded, or returns "".
+func (e *expansion) exceeded() string {
+	switch {
+	case e.items > maxItems:
+		return fmt.Sprintf("%d list items", maxItems)
+	case e.keys > maxKeys:
+		return fmt.Sprintf("%d keys", maxKeys)
+	case e.bytes > maxBytes:
+		return fmt.Sprintf("%d MiB of text", maxBytes>>20)
+	}
+	return ""
+}
+
+// add counts n and everything below it, down to the deepest level that the loader reads, which also ends
+// the recursion of an anchor that contains itself. It stops as soon as a limit is exceeded, and returns
+// the responsible node (the outermost alias, if there is one) with its path below n.
+func (e *expansion) add(n *yaml.Node, depth int) (culprit *yaml.Node, path string) {
+	value := resolve(n)
+	e.bytes += len(value.Value)
+	if value.Kind == yaml.MappingNode {
+		e.keys += len(value.Content) / 2
+	} else {
+		e.items += len(value.Content)
+	}
+	if e.exceeded() != "" {
+		return n, ""
+	}
+	if depth == maxDepth {
+		return nil, ""
+	}
+	for i, child := range value.Content {
+		switch culprit, path = e.add(child, depth+1); {
+		case culprit == nil:
+		case n.Kind == yaml.AliasNode:
+			return n, ""
+		case n.Kind == yaml.MappingNode:
+			return culprit, "." + nodeText(n.Content[i&^1]) + path
+		default:
+			return culprit, indexed("", i) + path
+		}
+	}
+	return nil, ""
+}
+
+// withinLimits measures a document before any of it is copied, and reports an error if it is too large.
+func (l *loader) withinLimits(top *yaml.Node) bool {
+	culprit, path := l.size.add(top, 0)
+	if culprit != nil {
+		at := l.lineOf(culprit)
+		l.fail(at, strings.TrimPrefix(path, "."), at.text, "with its YAML anchors expanded, the configuration exceeds the limit of "+l.size.exceeded(), adviceOnRepetition)
+	}
+	return culprit == nil
+}
+
+const adviceOnRepetition = "each repetition counts in full; put shared headers and error pages into one rule that matches all of their hosts"

@@ -1,0 +1,92 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// numbered joins n copies of format, each with its number.
+func numbered(n int, format string) string {
+	items := make([]string, n)
+	for i := range items {
+		items[i] = fmt.Sprintf(format, i)
+	}
+	return strings.Join(items, ", ")
+}
+
+// repeatedRule returns a configuration with a first rule and n copies of another.
+func repeatedRule(first, other string, n int) []byte {
+	return []byte("shared:\n  rules:\n  - " + first + "\n" + strings.Repeat("  - "+other+"\n", n))
+}
+
+func TestAnchorLimits(t *testing.T) {
+	long := strings.Repeat("a", 60_000)
+	for name, c := range map[string]struct {
+		text []byte
+		want string
+	}{
+		"map": {repeatedRule("{response_headers: {set: &a {"+numbered(2000, "X-%d: a")+"}}}", "{response_headers: {set: *a}}", 1000),
+			"q.yaml:264: shared.rules[261].response_headers.set: {...}: with its YAML anchors expanded, the configuration exceeds the limit of 524288 keys"},
+		"list":        {repeatedRule("{action: reject, hosts: &a ["+numbered(2000, "h%d")+"]}", "{action: reject, hosts: *a}", 1000), "1048576 list items"},
+		"scalar":      {repeatedRule("{error_pages: {503: &a "+long+"}}", "{error_pages: {503: *a}}", 1000), "16 MiB of text"},
+		"key":         {repeatedRule("{error_pages: {503: &a "+long+"}}", "{response_headers: {set: {*a : b}}}", 1000), "16 MiB of text"},
+		"merge key":   {repeatedRule("&a {"+numbered(2000, "k%d: a")+"}", "{<<: *a}", 1000), "524288 keys"},
+		"self-nested": {[]byte("shared: {rules: &a [" + strings.Repeat("*a, ", 100) + "]}"), "1048576 list items"},
+	} {
+		var err error
+		// Parsing allocates a few times per node in the file. Expanding would do so per repetition.
+		allocations := testing.AllocsPerRun(1, func() { _, err = LoadSent("q.yaml", c.text) })
+		if all, _ := errors.AsType[Errors](err); len(all.List) != 1 || !strings.Contains(err.Error(), c.want) || allocations > 100_000 {
+			t.Errorf("%s: %.0f allocations and the error %.400v, want %q", name, allocations, err, c.want)
+		}
+	}
+	c, err := LoadSent("q.yaml", repeatedRule("{response_headers: {set: &a {"+numbered(20, "X-%d: a")+"}}}", "{response_headers: {set: *a}}", 100))
+	if err != nil || len(c.Shared.Rules[100].ResponseHeaders.Set) != 20 {
+		t.Errorf("anchors within the limits: %v", err)
+	}
+}
+
+func TestErrorPageFilesCountTowardTheLimit(t *testing.T) {
+	inFolder(t)
+	write(t, "page.html", strings.Repeat("a", maxPage), 0o644)
+	const rule = "{error_page_files: {503: page.html}}"
+	_, err := LoadShared("q.yaml", repeatedRule(rule, rule, 300))
+	const want = "shared.rules[255].error_page_files.503: page.html: with its error page files, the configuration exceeds the limit of 16 MiB"
+	if all, _ := errors.AsType[Errors](err); len(all.List) != 1 || !strings.Contains(err.Error(), want) {
+		t.Errorf("%.400v, want only %q", err, want)
+	}
+}
+
+func TestErrorListIsBounded(t *testing.T) {
+	_, err := LoadSent("q.yaml", repeatedRule("&a {action: reject, ports: ["+numbered(200, "x%d")+"]}", "*a", 110))
+	if all, _ := errors.AsType[Errors](err); len(all.List) != maxErrors+1 || !strings.Contains(all.List[maxErrors].Rule, "too many errors") {
+		t.Errorf("%d errors, want %d and a note", len(all.List), maxErrors)
+	}
+}
+
+func TestKeyWithManyDots(t *testing.T) {
+	text := repeatedRule("{response_headers: {set: {? "+strings.Repeat("a.", 5000)+" : b}}}", "", 0)
+	if n := testing.AllocsPerRun(1, func() { LoadSent("q.yaml", text) }); n > 5000 {
+		t.Errorf("%.0f allocations", n)
+	}
+}
+
+// An error about the name of a key must not suppress errors about the value of the correctly named key.
+func TestKeyErrorsHideNoOthers(t *testing.T) {
+	inFolder(t)
+	for _, text := range []string{
+		"acess_log: {enabled: true}\naccess_log: {format: csv}\n",
+		"access_log: {format: csv}\nacess_log: {enabled: true}\n",
+		"access_log:\n  fromat: json\n  format: csv\n",
+		"access_log: {format: csv}\naccess_log.format: json\n",
+		"access_log: {format: csv}\naccess_log: {enabled: true}\n",
+	} {
+		write(t, "q.yaml", text, 0o644)
+		_, err := Load(Source{File: "q.yaml"})
+		if all, _ := errors.AsType[Errors](err); len(all.List) != 2 || !strings.Contains(err.Error(), "access_log.format: csv: must be") {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}

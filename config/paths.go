@@ -1,0 +1,81 @@
+package config
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// shellSyntax matches a path up to the end of the first segment that a shell would expand: ~, ~user,
+// $NAME or ${NAME}.
+var shellSyntax = regexp.MustCompile(`^(~|(.*?/)??\$[A-Za-z_]|.*?\$\{)[^/]*`)
+
+const notExpanded = "quorate does not expand ~ or environment variables in paths"
+
+// checkLiteralPath refuses a path that relies on expansion by a shell, and reports whether the path can be
+// used. A path that exists under its literal name only gets a warning: a replica may have its data there.
+func (l *loader) checkLiteralPath(key, name string) bool {
+	prefix := shellSyntax.FindString(name)
+	if prefix == "" {
+		return true
+	}
+	if _, err := os.Lstat(prefix); !errors.Is(err, fs.ErrNotExist) {
+		l.warn(key, notExpanded+": it uses the existing path with this literal name")
+		return true
+	}
+	l.refuse(key, notExpanded, "write the absolute path")
+	return false
+}
+
+// canonicalOutput returns the name of a standard stream in lower case, and any other output unchanged.
+func canonicalOutput(name string) string {
+	if lower := strings.ToLower(name); lower == "stdout" || lower == "stderr" {
+		return lower
+	}
+	return name
+}
+
+// isForeignOutput recognizes values that mean something other than a file to other servers.
+func isForeignOutput(name string) bool {
+	word, _, _ := strings.Cut(strings.ToLower(name), ":")
+	return strings.HasPrefix(name, "|") ||
+		slices.Contains([]string{"-", "console", "syslog", "journal", "journald", "off", "none", "null", "false"}, word)
+}
+
+// checkOutputs checks where the replica writes.
+func (l *loader) checkOutputs() {
+	c := l.config
+	l.checkLiteralPath("replica.data_dir", c.Replica.DataDir)
+	if info, err := os.Stat(c.Replica.DataDir); err == nil && !info.IsDir() {
+		l.refuse("replica.data_dir", "not a directory", "")
+	}
+	l.checkLogOutput("log.output", c.Log.Output)
+	if c.AccessLog.Enabled {
+		l.checkLogOutput("access_log.output", c.AccessLog.Output)
+	}
+	switch format := c.AccessLog.Format; format {
+	case "common", "combined", "vhost_combined":
+		if len(c.AccessLog.Fields) > 0 {
+			l.refuse("access_log.fields", "only for json and text: the fields of "+format+" are fixed", "")
+		}
+	}
+}
+
+// checkLogOutput checks the destination of a log. A missing directory below /var/log is normal, because
+// systemd creates it when the service starts.
+func (l *loader) checkLogOutput(key, name string) {
+	if name == "stdout" || name == "stderr" || !l.checkLiteralPath(key, name) {
+		return
+	}
+	if info, err := os.Stat(name); err == nil && info.IsDir() {
+		l.refuse(key, "is a directory: specify a file", "")
+	} else if isForeignOutput(name) {
+		l.warn(key, "is used as a file name: the only special values are stdout and stderr")
+	} else if _, err := os.Stat(filepath.Dir(name)); errors.Is(err, fs.ErrNotExist) && !strings.HasPrefix(name, "/var/log/") {
+		l.warn(key, "its directory does not exist")
+	}
+}
