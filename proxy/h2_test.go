@@ -510,6 +510,7 @@ func TestALPN(t *testing.T) {
 	}{
 		{1, nil, ""}, {1, []string{"http/1.1"}, "http/1.1"}, {1, []string{"h2"}, "h2"}, {1, []string{"http/1.1", "h2"}, "h2"}, {1, []string{"spdy/3"}, "-"},
 		{2, nil, ""}, {2, []string{"h2", "http/1.1"}, "http/1.1"}, {2, []string{"h2"}, "-"},
+		{1, []string{"http/1.0"}, "http/1.0"}, {3, []string{"http/1.0"}, "-"},
 		{3, []string{"h2"}, "h2"}, {3, []string{"http/1.1"}, "closed"}, {3, nil, "closed"},
 	} {
 		name := fmt.Sprintf("%v offered to %v", c.offered, r.listeners[c.listener].tls.NextProtos)
@@ -529,7 +530,7 @@ func TestALPN(t *testing.T) {
 			if a := p.answer(1); got != "h2" || a.body != "w1" {
 				t.Errorf("%s: %+v", name, a)
 			}
-		case "", "http/1.1":
+		case "", "http/1.1", "http/1.0":
 			io.WriteString(conn, "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
 			resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 			if err != nil || got != c.agreed || resp.StatusCode != 200 {

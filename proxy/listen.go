@@ -90,6 +90,9 @@ func (p *Proxy) listen(c Listener) {
 	if c.TLS != nil {
 		l.tls = c.TLS.Clone()
 		l.tls.NextProtos = names
+		if l.h1 { // crypto/tls rejects a client that offers only unlisted protocols
+			l.tls.NextProtos = append(slices.Clip(names), "http/1.0")
+		}
 		if p.httpsPort == "" {
 			_, p.httpsPort, _ = net.SplitHostPort(l.label)
 		}

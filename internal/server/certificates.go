@@ -89,6 +89,9 @@ func (c *certificates) listen(key string, files tlsFiles, base *tls.Config) (*tl
 
 // listenerTLS makes the TLS of a listener. key is that of its section tls in the configuration.
 func (s *Server) listenerTLS(key, clientAuth, minVersion string, verify func(tls.ConnectionState) error, protocols ...string) (*tls.Config, error) {
+	if slices.Contains(protocols, "http/1.1") { // crypto/tls rejects a client that offers only unlisted protocols
+		protocols = append(slices.Clip(protocols), "http/1.0")
+	}
 	base := &tls.Config{MinVersion: tlsVersion(minVersion), NextProtos: protocols, VerifyConnection: verify}
 	switch clientAuth {
 	case "ask": // whoever reads the certificate checks it, see clientCAs
@@ -111,7 +114,7 @@ func (c *certificates) clientCAs(key string) func() *x509.CertPool {
 func (c *certificates) keep(k config.Certificate) error {
 	cert, err := smallfile.Pair(k.CertFile, k.KeyFile)
 	if err != nil {
-		return fmt.Errorf("certificate %s, key %s: %w", k.CertFile, k.KeyFile, err)
+		return err
 	}
 	c.fixed[k.CertFile] = cert.Leaf.NotAfter
 	c.build()
@@ -196,9 +199,10 @@ func (c *certificates) look(settle bool) {
 func (c *certificates) build() {
 	usedPairs, usedAuthorities := map[config.Certificate]bool{}, map[string]bool{}
 	for _, l := range c.listeners {
-		t := l.base.Clone()
+		t, index := l.base.Clone(), certificateIndex{}
+		t.GetCertificate = index.get
 		for _, k := range l.files.pairs {
-			t.Certificates = append(t.Certificates, c.pairs[k].cert)
+			index.add(c.pairs[k].cert)
 			usedPairs[k] = true
 		}
 		if file := l.files.clientCA; file != "" {
@@ -220,7 +224,7 @@ func (c *certificates) build() {
 func (p *pair) load() (news bool, err error) {
 	cert, err := smallfile.Pair(p.files[0], p.files[1])
 	if err != nil {
-		return false, fmt.Errorf("certificate %s, key %s: %w", p.files[0], p.files[1], err)
+		return false, err
 	}
 	news = !slices.EqualFunc(cert.Certificate, p.cert.Certificate, bytes.Equal)
 	p.cert = cert
