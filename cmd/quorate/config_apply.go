@@ -34,6 +34,9 @@ keys when it starts. Exit 0 also if nothing had to be changed.`,
 				return server.ConfigError{Err: fmt.Errorf("config apply: %w", err)}
 			}
 			conf, err := config.LoadShared(args[0], written)
+			if err == nil {
+				err = server.CheckRules(conf)
+			}
 			if err != nil {
 				return server.ConfigError{Err: ownText{err}}
 			}

@@ -234,6 +234,9 @@ func (o operator) settle(section []byte, now *fsm.Settings) (*fsm.Settings, []ad
 	if wrong := config.WrongBeside("body", section); len(wrong) > 0 && !conf.Given("shared") { // a key in the wrong place, or a slip in its name
 		return nil, nil, admin.Wrong{Field: wrong[0].Key, Err: errors.New("nothing in section shared, and " + strings.TrimPrefix(wrong[0].String(), wrong[0].Place+": "))}
 	}
+	if err := CheckRules(conf); err != nil {
+		return nil, nil, wrongKey(err)
+	}
 	held := sharedOf(now)
 	want := conf.Over(held)
 	if !want.Voters.Given || o.standalone {

@@ -1,0 +1,53 @@
+package server
+
+import (
+	"fmt"
+	"sort"
+
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
+)
+
+// The checks in this file run before a change is proposed, so that its author learns which limit it exceeds.
+// fsm.Apply enforces most of the limits too, but its messages are replicated state and can never change.
+
+// CheckRules reports the first of shared.rules that every cluster would refuse, whatever its state.
+func CheckRules(c *config.Config) error {
+	state := newestState()
+	refusal := func(rules int) string {
+		form := formCommand(c, rules)
+		_, res := fsm.Preview(state, form)
+		return res.Mess
+	}
+	all := len(c.Shared.Rules)
+	if refusal(all) == "" || refusal(0) != "" { // in the second case the rules are not the cause
+		return nil
+	}
+	first := sort.Search(all, func(i int) bool { return refusal(i+1) != "" })
+	why := "a cluster would refuse it: " + refusal(first+1)
+	if formCommand(c, first+1).Settings.Size() > fsm.MaxCommandBytes-len(previewClusterID) {
+		why = fmt.Sprintf("the rules exceed their total size limit of %d MiB from this rule on (%d KiB in all); "+
+			"put repeated headers and error pages into one rule that matches all of their hosts",
+			fsm.MaxCommandBytes>>20, formCommand(c, all).Settings.Size()>>10)
+	}
+	return c.Refused(map[string]string{fmt.Sprintf("shared.rules[%d]", first): why})
+}
+
+// previewClusterID is the id of the cluster that the checks form in memory.
+const previewClusterID = "00000000-0000-0000-0000-000000000000"
+
+// formCommand returns the command that forms a cluster with the given number of the rules of c.
+func formCommand(c *config.Config, rules int) fsm.Command {
+	shared := c.Shared
+	shared.Rules = shared.Rules[:rules]
+	return fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: previewClusterID, Settings: settingsOf(shared, c.Voters())}
+}
+
+// newestState returns an empty state with the newest schema version, which a new cluster adopts if it needs to.
+func newestState() *fsm.State {
+	state, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: 1, Commands: []fsm.Command{{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion}}})
+	if err != nil {
+		panic(err) // Apply fails only for an entry of an unknown schema version
+	}
+	return state
+}
