@@ -96,6 +96,9 @@ func printMayStop(w io.Writer, s *admin.Status) {
 	case server.Harmless:
 		line = "Any one can be stopped: the others keep the quorum and all workers. Users who come through its own address get no answer meanwhile."
 	}
+	if name := firstUnready(s); name != "" && !worst.Harmful() {
+		line = fmt.Sprintf("Do not stop another replica until %s is ready for traffic.", name)
+	}
 	fmt.Fprintln(w, strings.Join(text.Wrap(line, 80), "\n"))
 }
 

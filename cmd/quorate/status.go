@@ -27,8 +27,9 @@ func statusCommand(g *globals) *cobra.Command {
 		Short:   "Show the cluster in words",
 		GroupID: groupLook,
 		Long: `Shows voters, leader, lag, workers, the last change and all problems.
-Exit 0 if the cluster is healthy, 3 if it is not. With --wait it may still lack
-a usable worker for an application.`,
+Exit 0 if the cluster is healthy, 3 if it is not. With --wait, exit 0 means that
+a rolling upgrade can continue: every replica is also ready for traffic, but an
+application may still lack an available worker.`,
 		Example: `  quorate status
   quorate status --addr 10.0.0.12:7302
   quorate status --wait 60s
@@ -44,19 +45,19 @@ a usable worker for an application.`,
 			} else {
 				printStatus(g.stdout, s, time.Now(), g.colour())
 			}
-			if !s.Cluster.Healthy && (wait == 0 || !whole(s)) {
+			if wait == 0 && !s.Cluster.Healthy || wait > 0 && pendingCondition(s) != "" {
 				return exit(3)
 			}
 			return nil
 		},
 	}
-	c.Flags().DurationVar(&wait, "wait", 0, "return when healthy, or after this long with exit 3")
+	c.Flags().DurationVar(&wait, "wait", 0, "return when healthy and ready, or after this long with exit 3")
 	g.clientFlags(c)
 	return c
 }
 
-// fetchStatus asks for the status. With wait it asks again until the cluster is healthy or
-// wait is over.
+// fetchStatus requests the status. With wait it polls until no condition is pending or wait has
+// elapsed.
 func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.Status, []byte, error) {
 	client, err := g.client()
 	if err != nil {
@@ -77,10 +78,10 @@ func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.St
 		left := time.Until(end)
 		var no *refusal
 		hopeless := errors.As(err, &no) && (no.code == http.StatusUnauthorized || no.code == http.StatusForbidden)
-		if left <= 0 || hopeless || err == nil && whole(s) {
+		if left <= 0 || hopeless || err == nil && pendingCondition(s) == "" {
 			return s, raw, err
 		}
-		what := "the cluster to be healthy"
+		what := pendingCondition(s)
 		if err != nil {
 			what = client.addr + " to answer"
 		}
@@ -91,13 +92,6 @@ func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.St
 		case <-time.After(min(200*time.Millisecond, left)):
 		}
 	}
-}
-
-// whole says that the next step of an update can follow.
-func whole(s *admin.Status) bool {
-	return s.Cluster.ID != "" && s.Cluster.Leader != "" && !slices.ContainsFunc(s.Problems, func(p admin.Problem) bool {
-		return problem.Hinders(p.Code)
-	})
 }
 
 func printStatus(w io.Writer, s *admin.Status, now time.Time, c text.Colour) {
