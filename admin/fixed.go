@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 
 	"github.com/quorate/quorate/fsm"
@@ -40,13 +39,9 @@ type Added struct {
 
 // add answers POST /api/v1/workers?replace=true.
 func (s *Server) add(w http.ResponseWriter, r *http.Request) {
-	who, ok := s.who(w, r, "admin")
+	who := callerOf(r).name
+	item, ok := readBody(w, r)
 	if !ok {
-		return
-	}
-	item, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxSettings))
-	if err != nil {
-		refuse(w, http.StatusBadRequest, "bad request", detailOf(err))
 		return
 	}
 	s.settling.Lock()

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -18,64 +19,133 @@ import (
 //
 //	a form, an image or a script elsewhere       cannot send X-Quorate-Request, so it changes nothing.
 //	                                             Sec-Fetch-Site tells that it asks, so it gets nothing either
-//	a page whose name was made to resolve to     has that name in Host. It can change nothing, and on
-//	the address of this replica (DNS rebinding)  loopback it can read nothing either
+//	a page whose name was made to resolve to     has that name in Host. It can neither change anything nor read
+//	the address of this replica (DNS rebinding)  what requires the admin role. On loopback it can read nothing
 //
 // A browser sends a token as the password of Basic, by itself and also for other sites. So the same rules count
 // for a password.
 //
 // Health is for everybody in an allowed network.
 
+// The roles of tokens. roleNone marks a route that requires no token.
+const (
+	roleNone  = "none"
+	roleView  = "view"
+	roleDrain = "drain"
+	roleAdmin = "admin"
+)
+
 // rank orders the roles. A higher one may do all that a lower one may.
-var rank = map[string]int{"view": 1, "drain": 2, "admin": 3}
+var rank = map[string]int{roleView: 1, roleDrain: 2, roleAdmin: 3}
 
 // userHeader has the user's name when the command line asks. No page can make a browser send a
 // header that begins with Sec-, so a request with it may call this replica by any name.
 const userHeader = "Sec-Quorate-User"
 
-// allow says whether a request may see what is for a role. If not, it has been answered.
-func (s *Server) allow(w http.ResponseWriter, r *http.Request, role string) bool {
-	_, ok := s.who(w, r, role)
-	return ok
+// caller is the authorized sender of a request.
+type caller struct {
+	name     string // for the history: the name of the token, else the name that the user states, else the address
+	role     string // admin if no tokens are configured
+	hasToken bool
 }
 
-// who returns the name of the user: that of the token, else what the user says, else the address.
-// If the request is not allowed, it has been answered.
-func (s *Server) who(w http.ResponseWriter, r *http.Request, role string) (name string, ok bool) {
-	change := r.Method != http.MethodGet && r.Method != http.MethodHead
+type callerKey struct{}
+
+// callerOf returns the caller that the router has authorized.
+func callerOf(r *http.Request) caller {
+	c, _ := r.Context().Value(callerKey{}).(caller)
+	return c
+}
+
+// UserOf returns the name and the role (view, drain or admin) of the token with which a page was requested. If no tokens
+// are configured, the name is empty and the role is admin.
+func UserOf(r *http.Request) (name, role string) {
+	c := callerOf(r)
+	if c.hasToken {
+		name = c.name
+	}
+	return name, c.role
+}
+
+// An authorizer checks that the sender of a request has a role. If the sender does not, it has sent the response.
+type authorizer func(w http.ResponseWriter, r *http.Request, role string) (caller, bool)
+
+// authorize is the authorizer of the API.
+func (s *Server) authorize(w http.ResponseWriter, r *http.Request, role string) (caller, bool) {
+	change := changesState(r)
 	marked := r.Header.Get("X-Quorate-Request") == "1"
 	if foreign(r) {
 		refuse(w, http.StatusForbidden, "forbidden", "a page of another site asks")
-		return "", false
+		return caller{}, false
 	}
 	if s.tokens.Load() != nil {
-		token, ok := credential(r)
-		switch name, may := s.holder(token, role); {
-		case !ok || !may:
-			s.unauthorized(w, role, token)
-			return "", false
-		case change && !marked && !hasBearer(r): // a browser sends a password by itself, also for other sites
+		c, ok := s.authorizeToken(w, r, role)
+		if _, bearer := bearerToken(r); ok && change && !marked && !bearer { // a browser also sends a password for other sites
 			refuse(w, http.StatusForbidden, "forbidden", "a change with a password must carry X-Quorate-Request: 1")
-			return "", false
-		default:
-			return name, true
+			return caller{}, false
 		}
+		return c, ok
 	}
 	switch user := r.Header.Get(userHeader); {
 	case change && !marked:
 		refuse(w, http.StatusForbidden, "forbidden", "a change must carry X-Quorate-Request: 1")
-		return "", false
+		return caller{}, false
 	case user != "":
-		return user, true
-	case (change || s.loopback()) && !s.ours(r.Host):
-		refuse(w, http.StatusMisdirectedRequest, "asked by a name", "without tokens ask by an address or localhost: a name may belong to another site")
-		return "", false
+		return caller{name: user, role: roleAdmin}, true
+	case (change || role == roleAdmin || s.loopback()) && !s.checkHost(w, r):
+		return caller{}, false
 	}
-	if name := typedName(r); name != "" {
-		return name, true
+	return caller{name: cmp.Or(typedName(r), remoteHost(r)), role: roleAdmin}, true
+}
+
+// authorizeBrowser is the authorizer of the console. It makes a browser prompt for a missing token.
+func (s *Server) authorizeBrowser(w http.ResponseWriter, r *http.Request, role string) (caller, bool) {
+	if s.tokens.Load() != nil {
+		w.Header().Set("WWW-Authenticate", basic)
 	}
-	host, _, err := net.SplitHostPort(r.RemoteAddr)
-	return host, err == nil
+	c, ok := s.authorize(w, r, role)
+	if ok {
+		w.Header().Del("WWW-Authenticate")
+	}
+	return c, ok
+}
+
+// authorizeToken is the authorizer that checks only the token. Tokens must be configured.
+func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, role string) (caller, bool) {
+	token, sent := credential(r)
+	why := "the one that was sent is not in admin.tokens_file"
+	switch t := s.find(token); {
+	case t != nil && sent && rank[t.Role] >= rank[role]:
+		return caller{name: t.Name, role: t.Role, hasToken: true}, true
+	case t != nil && sent:
+		why = t.Name + " has the role " + t.Role + " in admin.tokens_file"
+	case token == "":
+		why = "none was sent"
+	}
+	w.Header().Add("WWW-Authenticate", "Bearer")
+	refuse(w, http.StatusUnauthorized, "unauthorized", "a token with the role "+role+" is needed: "+why)
+	return caller{}, false
+}
+
+// stillAuthorized repeats the check of the router after a long wait, during which the token may have been revoked.
+func (s *Server) stillAuthorized(w http.ResponseWriter, r *http.Request, role string) bool {
+	_, ok := s.authorize(w, r, role)
+	return ok
+}
+
+// checkHost protects against DNS rebinding. If the Host header could belong to another site, it has sent the response.
+func (s *Server) checkHost(w http.ResponseWriter, r *http.Request) bool {
+	if s.ours(r.Host) {
+		return true
+	}
+	refuse(w, http.StatusMisdirectedRequest, "asked by a name",
+		"the host name "+quote(r.Host)+" could belong to another site: use an IP address or localhost, or set admin.tokens_file")
+	return false
+}
+
+func remoteHost(r *http.Request) string {
+	host, _, _ := net.SplitHostPort(r.RemoteAddr) // Server.network has checked the address
+	return host
 }
 
 // foreign says that a page of another site asks, and not a user who has followed a link there. Programs do not send
@@ -107,53 +177,23 @@ func (s *Server) ours(host string) bool {
 // credential returns the token of a request. A browser cannot send a bearer token by itself, so the token may
 // also be the password of Basic.
 func credential(r *http.Request) (token string, ok bool) {
-	if token, ok = strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); !ok {
+	if token, ok = bearerToken(r); !ok {
 		_, token, ok = r.BasicAuth()
 	}
 	return token, ok
 }
 
-func hasBearer(r *http.Request) bool {
-	return strings.HasPrefix(r.Header.Get("Authorization"), "Bearer ")
-}
-
-// page serves a page for people to who may view. A browser that has no token asks for one.
-func (s *Server) page(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		u := user{role: "admin"}
-		if s.tokens.Load() != nil {
-			w.Header().Set("WWW-Authenticate", basic)
-		}
-		if !s.allow(w, r, "view") {
-			return
-		}
-		w.Header().Del("WWW-Authenticate")
-		if s.tokens.Load() != nil {
-			token, _ := credential(r)
-			if t := s.find(token); t != nil {
-				u = user{t.Name, t.Role}
-			}
-		}
-		ctx, cancel := context.WithCancel(context.WithValue(r.Context(), userKey{}, u))
-		defer cancel()
-		defer context.AfterFunc(s.streams, cancel)()
-		next.ServeHTTP(w, r.WithContext(ctx))
-	})
+// bearerToken returns the token of the Bearer scheme, whose name is case-insensitive (RFC 9110, section 11.1).
+func bearerToken(r *http.Request) (token string, ok bool) {
+	scheme, token, ok := strings.Cut(r.Header.Get("Authorization"), " ")
+	if !ok || !strings.EqualFold(scheme, "Bearer") {
+		return "", false
+	}
+	return strings.TrimLeft(token, " "), true
 }
 
 // basic makes a browser ask for a password.
 const basic = `Basic realm="quorate", charset="UTF-8"`
-
-type userKey struct{}
-
-type user struct{ name, role string }
-
-// UserOf says whose token a page was asked with, and what the user may do: view, drain or admin. Where no token is
-// needed the name is empty.
-func UserOf(r *http.Request) (name, role string) {
-	u, _ := r.Context().Value(userKey{}).(user)
-	return u.name, u.role
-}
 
 // find returns the line of a token in the tokens file, that with the highest role. nil: there is none.
 func (s *Server) find(token string) (found *Token) {
@@ -165,26 +205,6 @@ func (s *Server) find(token string) (found *Token) {
 		}
 	}
 	return found
-}
-
-// holder returns the name of a token that has the role or a higher one.
-func (s *Server) holder(token, role string) (name string, ok bool) {
-	if t := s.find(token); t != nil && rank[t.Role] >= rank[role] {
-		return t.Name, true
-	}
-	return "", false
-}
-
-// unauthorized answers a request whose token is not enough.
-func (s *Server) unauthorized(w http.ResponseWriter, role, token string) {
-	why := "the one that was sent is not in admin.tokens_file"
-	if t := s.find(token); t != nil {
-		why = t.Name + " has the role " + t.Role + " in admin.tokens_file"
-	} else if token == "" {
-		why = "none was sent"
-	}
-	w.Header().Add("WWW-Authenticate", "Bearer")
-	refuse(w, http.StatusUnauthorized, "unauthorized", "a token with the role "+role+" is needed: "+why)
 }
 
 // An answer may go on for hours. It ends when the token is taken away or gets a lower role.

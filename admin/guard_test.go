@@ -102,7 +102,7 @@ func TestRefusalsSayWhatToSet(t *testing.T) {
 	for body, want := range map[string]string{
 		`{"reason":"a\nb"}`: "the reason must be one line without control characters",
 		`{"reason":"` + strings.Repeat("x", 1025) + `"}`:   "the reason has 1025 bytes, at most 1024 are possible",
-		`{"reason":"` + strings.Repeat("x", 64<<10) + `"}`: "the body is longer than 65536 bytes",
+		`{"reason":"` + strings.Repeat("x", 64<<10) + `"}`: "the request body exceeds this endpoint's limit of 64 KiB",
 	} {
 		if code, got := tell(t, "POST", url, body, "X-Quorate-Request", "1"); code != 400 || got["detail"] != want {
 			t.Errorf("%d %v, want %s", code, got, want)

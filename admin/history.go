@@ -64,9 +64,6 @@ func (w Wrong) Error() string { return w.Err.Error() }
 func (w Wrong) Unwrap() error { return w.Err }
 
 func (s *Server) why(w http.ResponseWriter, r *http.Request) {
-	if !s.allow(w, r, "view") {
-		return
-	}
 	q, err := ReadQuestion(r.URL.Query())
 	var why Why
 	if err == nil {
@@ -84,34 +81,22 @@ const StreamStops = "this replica stops"
 
 // failed answers with an error: 400 for a Wrong, else 503.
 func failed(w http.ResponseWriter, what string, err error) {
-	var wrong Wrong
-	if errors.As(err, &wrong) {
-		refuseField(w, http.StatusBadRequest, "bad request", detailOf(err), wrong.Field)
+	if _, wrong := errors.AsType[Wrong](err); wrong {
+		badRequest(w, err)
 		return
 	}
-	refuse(w, http.StatusServiceUnavailable, what, detailOf(err))
-}
-
-// detailOf puts an error in words. A body that is too long is the only one of net/http's.
-func detailOf(err error) string {
-	if large, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return fmt.Sprintf("the body is longer than %d bytes", large.Limit)
-	}
-	return err.Error()
+	refuse(w, http.StatusServiceUnavailable, what, err.Error())
 }
 
 // events sends events as they are applied, until the client closes the connection or the server
 // ends. With follow=false it sends only those that are there already.
 func (s *Server) events(w http.ResponseWriter, r *http.Request) {
-	if !s.allow(w, r, "view") {
-		return
-	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(s.streams, cancel)()
 
 	q := r.URL.Query()
-	events, err := s.c.Events(ctx, Since{Moment: q.Get("since"), ID: r.Header.Get("Last-Event-ID"), Follow: q.Get("follow") != "false", Seen: q.Get("seen") == "true"})
+	events, err := s.c.Events(ctx, Since{Moment: q.Get("since"), ID: r.Header.Get("Last-Event-ID"), Follow: boolOr(q, "follow", true), Seen: boolOr(q, "seen", false)})
 	if err != nil {
 		failed(w, "history not readable", err)
 		return
@@ -122,6 +107,9 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(http.StatusOK)
+	if r.Method == http.MethodHead {
+		return
+	}
 
 	data := json.NewEncoder(w)
 	data.SetEscapeHTML(false)

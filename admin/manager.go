@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"html/template"
 	"io"
-	"net"
 	"net/http"
 	"strconv"
 	"strings"
@@ -104,17 +103,9 @@ func newManager(s *Server, c Manager) *manager {
 	}
 }
 
-// ServeHTTP finds out who asks and for what, and answers.
+// ServeHTTP shows the page, and first runs the command in the query if the caller has the role for it.
 func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	m.guard(w.Header())
-	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		w.Header().Set("Allow", "GET, HEAD")
-		refuse(w, http.StatusMethodNotAllowed, "method not allowed", "the manager page knows GET and HEAD")
-		return
-	}
-	if _, ok := m.who(w, r, "view"); !ok {
-		return
-	}
 	q, err := parseQuery(r.URL.RawQuery)
 	if err != nil {
 		m.fail(w, http.StatusBadRequest, "Bad request", err.Error())
@@ -132,12 +123,12 @@ func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		m.show(ctx, w, what, strings.Contains(r.Header.Get("Accept"), "text/xml"))
 		return
 	case what != "" && r.Method == http.MethodGet: // a HEAD changes nothing
-		who, ok := m.who(w, r, roleFor(what))
+		user, ok := m.authorize(w, r, roleFor(what))
 		if !ok {
 			return
 		}
-		if err := m.run(ctx, who, q); err != nil {
-			m.s.c.Log.WarnContext(ctx, "message refused", "source", source(who), "command", what, "type", err.kind, "error", err)
+		if err := m.run(ctx, user.name, q); err != nil {
+			m.s.c.Log.WarnContext(ctx, "message refused", "source", source(user.name), "command", what, "type", err.kind, "error", err)
 			w.Header().Set("Version", "0.2.1")
 			w.Header().Set("Type", err.kind)
 			w.Header().Set("Mess", err.Error())
@@ -159,25 +150,18 @@ func (m *manager) guard(h http.Header) {
 	h.Set("Cache-Control", "no-store")
 }
 
-// who returns the name of the user: that of the token if tokens are configured, else the address.
-func (m *manager) who(w http.ResponseWriter, r *http.Request, role string) (string, bool) {
+// authorize is the authorizer of the manager page. Its commands are GET requests, so without tokens the Host header
+// is always checked.
+func (m *manager) authorize(w http.ResponseWriter, r *http.Request, role string) (caller, bool) {
 	if m.s.tokens.Load() == nil {
-		if !m.s.ours(r.Host) {
-			refuse(w, http.StatusMisdirectedRequest, "asked by a name", "without tokens ask by an address or localhost: a name may belong to another site")
-			return "", false
-		}
-		host, _, err := net.SplitHostPort(r.RemoteAddr)
-		return host, err == nil
-	}
-	token, ok := credential(r)
-	if ok {
-		if name, ok := m.s.holder(token, role); ok {
-			return name, true
-		}
+		return caller{name: remoteHost(r), role: roleAdmin}, m.s.checkHost(w, r)
 	}
 	w.Header().Set("WWW-Authenticate", basic)
-	m.s.unauthorized(w, role, token)
-	return "", false
+	c, ok := m.s.authorizeToken(w, r, role)
+	if ok {
+		w.Header().Del("WWW-Authenticate")
+	}
+	return c, ok
 }
 
 // elsewhere says whether a browser came by a link or an image of another site. Such a request must

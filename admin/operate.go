@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -82,6 +81,22 @@ type wish struct {
 	Idle    float64 `json:"idle"`    // for drain: how long no request may have come; default 60
 }
 
+// maxWait is the longest timeout or idle time of a drain, in seconds. It is far from overflowing a time.Duration.
+const maxWait = 1_000_000_000
+
+// check returns a Wrong for values that would otherwise be ignored, so that the change would not be the intended one.
+func (q *wish) check() error {
+	switch {
+	case q.Alias != "" && q.Context == "":
+		return Wrong{Field: "context", Err: errors.New("alias requires a context")}
+	case q.Timeout < 0 || q.Timeout > maxWait:
+		return Wrong{Field: "timeout", Err: fmt.Errorf("timeout is %v: must be 0 to %d seconds", q.Timeout, maxWait)}
+	case q.Idle < 0 || q.Idle > maxWait:
+		return Wrong{Field: "idle", Err: fmt.Errorf("idle is %v: must be 0 to %d seconds", q.Idle, maxWait)}
+	}
+	return nil
+}
+
 // intend answers POST /api/v1/workers/{route}/{drain|hold|release}?dry_run=true, and the same below /api/v1/contexts.
 func (s *Server) intend(w http.ResponseWriter, r *http.Request) {
 	op, ok := intents[r.PathValue("intent")]
@@ -89,16 +104,13 @@ func (s *Server) intend(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusNotFound, "not found", "a worker can be told drain, hold and release")
 		return
 	}
-	dry, who, ok := s.dryRun(w, r, "drain")
-	if !ok {
+	dry, who := isDryRun(r), callerOf(r).name
+	var q wish
+	if !decodeBody(w, r, &q) || !listable(w, q.Reason) {
 		return
 	}
-	var q wish
-	most := int64(mostBody)
-	if r.PathValue("route") == "" {
-		most = 8 * fsm.MaxPage // JSON may have six bytes for one of a page
-	}
-	if !decodeLong(w, r, &q, most) || !listable(w, q.Reason) {
+	if err := q.check(); err != nil {
+		badRequest(w, err)
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), budget)
@@ -136,7 +148,7 @@ func (s *Server) intend(w http.ResponseWriter, r *http.Request) {
 	if op == fsm.OpDrain && q.Timeout > 0 {
 		http.NewResponseController(w).SetReadDeadline(time.Time{}) // the server's time-out is for the request, not for the answer
 		s.awaitDrained(r.Context(), route, &q)
-		if !s.allow(w, r, "drain") { // the token may have ended meanwhile
+		if !s.stillAuthorized(w, r, roleDrain) {
 			return
 		}
 	}
@@ -210,9 +222,6 @@ func (s *Server) knows(w http.ResponseWriter, st *fsm.State, r fsm.JVMRoute, op 
 
 // drained answers GET /api/v1/workers/{route}/drain?context=PATH, and GET /api/v1/contexts/drain?context=PATH.
 func (s *Server) drained(w http.ResponseWriter, r *http.Request) {
-	if !s.allow(w, r, "view") {
-		return
-	}
 	ctx, cancel := context.WithTimeout(r.Context(), budget)
 	defer cancel()
 	q := wish{Context: r.URL.Query().Get("context")}
@@ -239,16 +248,13 @@ func readReason(w http.ResponseWriter, r *http.Request) (reason string, ok bool)
 	var q struct {
 		Reason string `json:"reason"`
 	}
-	ok = decode(w, r, &q) && listable(w, q.Reason)
+	ok = decodeBody(w, r, &q) && listable(w, q.Reason)
 	return q.Reason, ok
 }
 
 // drop answers DELETE /api/v1/workers/{route}?dry_run=true. A worker that runs registers again.
 func (s *Server) drop(w http.ResponseWriter, r *http.Request) {
-	dry, who, ok := s.dryRun(w, r, "admin")
-	if !ok {
-		return
-	}
+	dry, who := isDryRun(r), callerOf(r).name
 	reason, ok := readReason(w, r)
 	if !ok {
 		return
@@ -299,33 +305,6 @@ func (s *Server) propose(ctx context.Context, w http.ResponseWriter, r *http.Req
 		index = at
 	}
 	return index, true
-}
-
-// decode reads a JSON body. No body is an empty one. If the body is wrong, the request has been
-// answered.
-func decode(w http.ResponseWriter, r *http.Request, into any) bool {
-	return decodeLong(w, r, into, mostBody)
-}
-
-const mostBody = 64 << 10
-
-// decodeLong is decode for a body that may have more bytes.
-func decodeLong(w http.ResponseWriter, r *http.Request, into any, most int64) bool {
-	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, most))
-	d.DisallowUnknownFields()
-	err := d.Decode(into)
-	if err == nil || errors.Is(err, io.EOF) {
-		return true
-	}
-	field, detail := "", detailOf(err)
-	var wrong *json.UnmarshalTypeError
-	if errors.As(err, &wrong) {
-		field = wrong.Field
-	} else if _, name, ok := strings.Cut(detail, "unknown field "); ok {
-		field, detail = strings.Trim(name, `"`), name+" is not known here"
-	}
-	refuseField(w, http.StatusBadRequest, "bad request", detail, field)
-	return false
 }
 
 func routes(st *fsm.State) (names []string) {

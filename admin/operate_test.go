@@ -88,7 +88,7 @@ func TestOperatorsChanges(t *testing.T) {
 		{"POST", "app-9/release", ``, 404, "route", `no worker "app-9"; there are app-1, app-3`, 0, ""},
 		{"POST", "app-1/drain", `{"context":"/sho"}`, 404, "context", `app-1 has no context "/sho"; there are /, /api, /shop`, 0, ""},
 		{"POST", "app-1/stop", ``, 404, "", "a worker can be told drain, hold and release", 0, ""},
-		{"POST", "app-1/drain", `{"reasn":"x"}`, 400, "reasn", `"reasn" is not known here`, 0, ""},
+		{"POST", "app-1/drain", `{"reasn":"x"}`, 400, "reasn", `unknown field "reasn"`, 0, ""},
 		{"POST", "app-1/drain", `{"context":7}`, 400, "context", "", 0, ""},
 		{"POST", "app-1/drain", `drain`, 400, "", "", 0, ""},
 	} {

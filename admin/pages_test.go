@@ -13,10 +13,9 @@ import (
 // server answers.
 func TestEndpointsAreOnTheirPage(t *testing.T) {
 	served := map[string]bool{}
-	for _, pattern := range run(t, func(c *Config) { c.Metrics, c.Manager = prometheus.NewRegistry(), &Manager{} }).routes {
-		if pattern != "/" { // what is left
-			served[strings.TrimSuffix(strings.TrimSuffix(pattern, "{$}"), "/")] = true
-		}
+	for _, rt := range run(t, func(c *Config) { c.Metrics, c.Manager = prometheus.NewRegistry(), &Manager{} }).routeTable() {
+		pattern := strings.Replace(rt.pattern, "GET /mod_cluster", "/mod_cluster", 1) // the table has the manager page without a method
+		served[strings.TrimSuffix(strings.TrimSuffix(pattern, "{$}"), "/")] = true
 	}
 	text, err := os.ReadFile("../docs/api.md")
 	if err != nil {

@@ -88,7 +88,7 @@ type Difference struct {
 
 // history answers GET /api/v1/history.
 func (s *Server) history(w http.ResponseWriter, r *http.Request) {
-	answerPast(s, w, r, s.c.History != nil, func(v url.Values) (Past, error) {
+	answerPast(w, r, s.c.History != nil, func(v url.Values) (Past, error) {
 		q, err := readPastQuestion(v)
 		if err != nil {
 			return Past{}, err
@@ -99,32 +99,27 @@ func (s *Server) history(w http.ResponseWriter, r *http.Request) {
 
 // changes answers GET /api/v1/changes.
 func (s *Server) changes(w http.ResponseWriter, r *http.Request) {
-	answerPast(s, w, r, s.c.Changes != nil, func(v url.Values) (Changes, error) {
+	answerPast(w, r, s.c.Changes != nil, func(v url.Values) (Changes, error) {
 		if v.Get("from") == "" {
 			return Changes{}, Wrong{Field: "from", Err: errors.New("it is missing: the moment to compare with")}
 		}
-		return s.c.Changes(v.Get("from"), v.Get("to"), v.Get("loads") == "true")
+		return s.c.Changes(v.Get("from"), v.Get("to"), boolOr(v, "loads", false))
 	})
 }
 
 // nowOrThen answers with what is now, or for ?at= with what was then.
-func nowOrThen[T any](s *Server, now func() T, then func(moment string) (T, error)) http.HandlerFunc {
+func nowOrThen[T any](now func() T, then func(moment string) (T, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if at := r.URL.Query().Get("at"); at != "" {
-			answerPast(s, w, r, then != nil, func(url.Values) (T, error) { return then(at) })
+			answerPast(w, r, then != nil, func(url.Values) (T, error) { return then(at) })
 			return
 		}
-		if s.allow(w, r, "view") {
-			answer(w, http.StatusOK, now())
-		}
+		answer(w, http.StatusOK, now())
 	}
 }
 
 // answerPast answers a question about the past. known: this server has a history.
-func answerPast[T any](s *Server, w http.ResponseWriter, r *http.Request, known bool, ask func(url.Values) (T, error)) {
-	if !s.allow(w, r, "view") {
-		return
-	}
+func answerPast[T any](w http.ResponseWriter, r *http.Request, known bool, ask func(url.Values) (T, error)) {
 	if !known {
 		refuse(w, http.StatusNotFound, "no history", "this server does not know earlier moments")
 		return
@@ -141,7 +136,7 @@ func answerPast[T any](s *Server, w http.ResponseWriter, r *http.Request, known 
 const MostHappenings = 1000
 
 func readPastQuestion(v url.Values) (PastQuestion, error) {
-	q := PastQuestion{Until: v.Get("until"), Since: v.Get("since"), About: v.Get("about"), By: v.Get("by"), Loads: v.Get("loads") == "true"}
+	q := PastQuestion{Until: v.Get("until"), Since: v.Get("since"), About: v.Get("about"), By: v.Get("by"), Loads: boolOr(v, "loads", false)}
 	if !slices.Contains([]string{"", "operator", "worker", "quorate"}, q.By) {
 		return q, Wrong{Field: "by", Err: fmt.Errorf("%q: must be operator, worker or quorate", q.By)}
 	}

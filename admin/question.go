@@ -27,7 +27,7 @@ type Question struct {
 // ReadQuestion reads the parameters of GET /api/v1/why. An error is a Wrong.
 func ReadQuestion(v url.Values) (Question, error) {
 	q := Question{Host: v.Get("host"), Path: v.Get("path"), Cookies: v["cookie"], At: v.Get("at"), Method: v.Get("method"),
-		Scheme: v.Get("scheme"), Certificate: v.Get("certificate") == "true"}
+		Scheme: v.Get("scheme"), Certificate: boolOr(v, "certificate", false)}
 	if text := v.Get("url"); text != "" {
 		scheme, host, path, ok := SplitURL(text)
 		if !ok {

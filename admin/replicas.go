@@ -41,10 +41,7 @@ type Refused struct {
 func (r *Refused) Error() string { return r.Detail }
 
 func (s *Server) remove(w http.ResponseWriter, r *http.Request) {
-	who, ok := s.who(w, r, "admin")
-	if !ok {
-		return
-	}
+	who := callerOf(r).name
 	reason, ok := readReason(w, r)
 	if !ok {
 		return
@@ -69,10 +66,7 @@ func Asked(ctx context.Context) (by, reason string) {
 }
 
 func (s *Server) transfer(w http.ResponseWriter, r *http.Request) {
-	who, ok := s.who(w, r, "admin")
-	if !ok {
-		return
-	}
+	who := callerOf(r).name
 	reason, ok := readReason(w, r)
 	if !ok {
 		return

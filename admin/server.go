@@ -22,7 +22,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/quorate/quorate/internal/loop"
 	"github.com/quorate/quorate/internal/smallfile"
@@ -112,7 +111,6 @@ type Server struct {
 	http     *http.Server
 	streams  context.Context // ends answers that would go on for ever
 	settling sync.Mutex      // one change of the settings at a time
-	routes   []string        // patterns of all that is answered
 }
 
 // Open binds the address. Nothing is answered before Run.
@@ -130,7 +128,7 @@ func Open(c Config) (*Server, error) {
 		s.tokens.Store(&c.Tokens)
 	}
 	s.http = &http.Server{
-		Handler: s.handler(),
+		Handler: s.checked(s.network(s.whileValid(s.newRouter(s.routeTable())))),
 
 		DisableGeneralOptionsHandler: true, // see checked
 		TLSConfig:                    c.TLS,
@@ -191,91 +189,6 @@ func (s *Server) Run(ctx context.Context) error {
 	return err
 }
 
-func (s *Server) handler() http.Handler {
-	mux := &router{ServeMux: http.NewServeMux()}
-	home := "/api/v1/status"
-	if s.c.Manager != nil {
-		home = ManagerPath
-	}
-	if s.c.Console == nil {
-		mux.Handle("GET /{$}", http.RedirectHandler(home, http.StatusFound))
-	}
-	for pattern, page := range s.c.Console {
-		mux.Handle(pattern, s.page(page))
-	}
-	mux.HandleFunc("GET /health/live", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") })
-	mux.HandleFunc("GET /health/ready", s.ready)
-	mux.HandleFunc("GET /api/v1/status", nowOrThen(s, s.c.Status, s.c.StatusAt))
-	mux.HandleFunc("GET /api/v1/workers", nowOrThen(s, s.c.Workers, s.c.WorkersAt))
-	mux.HandleFunc("POST /api/v1/workers", s.add)
-	mux.HandleFunc("GET /api/v1/traffic", s.traffic)
-	mux.HandleFunc("GET /api/v1/why", s.why)
-	mux.HandleFunc("GET /api/v1/events", s.events)
-	mux.HandleFunc("GET /api/v1/history", s.history)
-	mux.HandleFunc("GET /api/v1/changes", s.changes)
-	mux.HandleFunc("POST /api/v1/init", s.form)
-	mux.HandleFunc("GET /api/v1/doctor", func(w http.ResponseWriter, r *http.Request) {
-		if s.allow(w, r, "view") {
-			findings := s.c.Doctor(r.Context())
-			if s.allow(w, r, "view") { // it takes up to half a minute
-				answer(w, http.StatusOK, Findings{findings})
-			}
-		}
-	})
-	mux.HandleFunc("GET /api/v1/bundle", s.bundle)
-	mux.HandleFunc("DELETE /api/v1/replicas/{replica}", s.remove)
-	mux.HandleFunc("POST /api/v1/transfer", s.transfer)
-	mux.HandleFunc("POST /api/v1/workers/{route}/{intent}", s.intend)
-	mux.HandleFunc("GET /api/v1/workers/{route}/drain", s.drained)
-	mux.HandleFunc("DELETE /api/v1/workers/{route}", s.drop)
-	mux.HandleFunc("POST /api/v1/contexts/{intent}", s.intend)
-	mux.HandleFunc("GET /api/v1/contexts/drain", s.drained)
-	mux.HandleFunc("GET /api/v1/settings", s.sharedKeys)
-	mux.HandleFunc("POST /api/v1/settings", s.settings)
-	mux.HandleFunc("GET /api/v1/backup", s.backup)
-	mux.HandleFunc("POST /api/v1/restore", s.restore)
-	if s.c.Metrics != nil {
-		metrics := promhttp.HandlerFor(s.c.Metrics, promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(s.c.Log.Handler(), slog.LevelError)})
-		mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
-			if s.allow(w, r, "view") {
-				metrics.ServeHTTP(w, r)
-			}
-		})
-	}
-	if s.c.Manager != nil {
-		m := newManager(s, *s.c.Manager)
-		for _, path := range managerPaths {
-			mux.Handle(path, m)
-			mux.Handle(path+"/{$}", m)
-		}
-	}
-	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		if m := r.Method; m != "GET" && m != "HEAD" && m != "POST" && m != "DELETE" { // perhaps a worker whose proxyList has the wrong port
-			w.Header().Set("Allow", "GET, HEAD, POST, DELETE")
-			refuse(w, http.StatusMethodNotAllowed, "method not allowed", m+" is not known here")
-			return
-		}
-		refuse(w, http.StatusNotFound, "not found", r.URL.Path+" is not known here")
-	})
-	s.routes = mux.patterns
-	return s.checked(s.network(s.whileValid(mux)))
-}
-
-// router is a ServeMux that knows its patterns.
-type router struct {
-	*http.ServeMux
-	patterns []string
-}
-
-func (m *router) Handle(pattern string, h http.Handler) {
-	m.patterns = append(m.patterns, pattern)
-	m.ServeMux.Handle(pattern, h)
-}
-
-func (m *router) HandleFunc(pattern string, h func(http.ResponseWriter, *http.Request)) {
-	m.Handle(pattern, http.HandlerFunc(h))
-}
-
 // checked tells a replica of this cluster that this is no worker, if one has registered the address.
 func (s *Server) checked(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -323,7 +236,7 @@ func (s *Server) ready(w http.ResponseWriter, _ *http.Request) {
 
 // form makes a cluster of this replica alone.
 func (s *Server) form(w http.ResponseWriter, r *http.Request) {
-	if !s.allow(w, r, "admin") {
+	if !decodeBody(w, r, &struct{}{}) {
 		return
 	}
 	cluster, err := s.c.Form(r.Context())
@@ -334,12 +247,16 @@ func (s *Server) form(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, map[string]string{"cluster": cluster})
 }
 
+func (s *Server) doctor(w http.ResponseWriter, r *http.Request) {
+	findings := s.c.Doctor(r.Context())
+	if s.stillAuthorized(w, r, roleView) { // the checks take up to half a minute
+		answer(w, http.StatusOK, Findings{findings})
+	}
+}
+
 // bundle sends its content as it is made. If it fails, the connection breaks, so that the client
 // sees that something is missing.
 func (s *Server) bundle(w http.ResponseWriter, r *http.Request) {
-	if !s.allow(w, r, "admin") {
-		return
-	}
 	w.Header().Set("Content-Type", "application/gzip")
 	if err := s.c.Bundle(r.Context(), w); err != nil {
 		s.c.Log.Warn("bundle not written", "error", err)

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -60,18 +59,11 @@ type Restored struct {
 	Unconfirmed []string `json:"unconfirmed"`
 }
 
-const (
-	maxSettings = fsm.MaxEntryBytes // error pages may be long
-	maxBackup   = 256 << 20
-	// The whole state, or thousands of rules, may take longer than a worker's message.
-	longBudget = 30 * time.Second
-)
+// The whole state, or thousands of rules, may take longer than a worker's message.
+const longBudget = 30 * time.Second
 
 // sharedKeys answers GET /api/v1/settings?at=MOMENT.
 func (s *Server) sharedKeys(w http.ResponseWriter, r *http.Request) {
-	if !s.allow(w, r, "view") {
-		return
-	}
 	if s.c.Settings == nil {
 		refuse(w, http.StatusNotFound, "not found", "this server has no shared keys")
 		return
@@ -87,14 +79,13 @@ func (s *Server) sharedKeys(w http.ResponseWriter, r *http.Request) {
 // settings answers POST /api/v1/settings?dry_run=true&reason=WHY. The body is a configuration in YAML or
 // JSON. Only the keys in its section shared are changed, all at once.
 func (s *Server) settings(w http.ResponseWriter, r *http.Request) {
-	dry, who, ok := s.dryRun(w, r, "admin")
+	dry, who := isDryRun(r), callerOf(r).name
 	reason := r.URL.Query().Get("reason")
-	if !ok || !listable(w, reason) {
+	if !listable(w, reason) {
 		return
 	}
-	text, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxSettings))
-	if err != nil {
-		refuse(w, http.StatusBadRequest, "bad request", detailOf(err))
+	text, ok := readConfiguration(w, r)
+	if !ok {
 		return
 	}
 	// The command has all keys. A change by somebody else between reading and writing would be
@@ -107,18 +98,31 @@ func (s *Server) settings(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
+	// Only the admin role may know the secrets of rules. The dry run of another role is computed without them, because
+	// "no change" would confirm a guess.
+	redact := dry && callerOf(r).role != roleAdmin
+	if redact {
+		st = st.Redacted()
+	}
 	next, changes, err := s.c.Operate.Settle(text, st.Settings())
 	if err != nil {
 		failed(w, "not available", err)
 		return
+	}
+	doubts := []string{}
+	if redacted := next.Redacted(); redact && redacted != next {
+		doubts = append(doubts, "the secrets in shared.rules were not compared: that requires the admin role")
+		if sameRules(st.Settings(), redacted) {
+			changes = slices.DeleteFunc(changes, changesRules)
+		}
 	}
 	workers, more, err := s.c.Operate.Fixed.Arrange(text, st, next)
 	if err != nil {
 		failed(w, "not available", err)
 		return
 	}
-	out := Settings{Changes: append(append([]SettingChange{}, changes...), more...), Unmet: []string{}, Doubts: []string{}, Unconfirmed: []string{}}
-	if slices.ContainsFunc(changes, func(c SettingChange) bool { return strings.HasPrefix(c.Key, "shared.rules") }) {
+	out := Settings{Changes: append(append([]SettingChange{}, changes...), more...), Unmet: []string{}, Doubts: doubts, Unconfirmed: []string{}}
+	if slices.ContainsFunc(changes, changesRules) {
 		out.Unmet = append(out.Unmet, s.c.Operate.Unmet(next)...)
 	}
 	if len(changes) > 0 {
@@ -139,12 +143,15 @@ func (s *Server) settings(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, out)
 }
 
+func changesRules(c SettingChange) bool { return strings.HasPrefix(c.Key, "shared.rules") }
+
+func sameRules(a, b *fsm.Settings) bool {
+	return len((&fsm.Settings{Rules: a.Rules}).Differences(&fsm.Settings{Rules: b.Rules})) == 0
+}
+
 // backup answers GET /api/v1/backup with the state as a file. A header Age means that no majority
 // has confirmed the state; its value is how many seconds old it may be.
 func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
-	if !s.allow(w, r, "admin") {
-		return
-	}
 	ctx, cancel := context.WithTimeout(r.Context(), budget)
 	defer cancel()
 	write, age, err := s.c.Operate.Backup(ctx)
@@ -163,13 +170,10 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 
 // restore answers POST /api/v1/restore?dry_run=true. The body is a backup.
 func (s *Server) restore(w http.ResponseWriter, r *http.Request) {
-	dry, who, ok := s.dryRun(w, r, "admin")
-	if !ok {
-		return
-	}
+	who := callerOf(r).name
 	ctx, cancel := context.WithTimeout(r.Context(), longBudget)
 	defer cancel()
-	out, err := s.c.Operate.Restore(ctx, http.MaxBytesReader(w, r.Body, maxBackup), who, sourceOf(r, who), dry)
+	out, err := s.c.Operate.Restore(ctx, r.Body, who, sourceOf(r, who), isDryRun(r))
 	if err != nil {
 		failed(w, "not available", err)
 		return
@@ -179,14 +183,4 @@ func (s *Server) restore(w http.ResponseWriter, r *http.Request) {
 		out.Unconfirmed = s.c.Operate.Unconfirmed(r.Context(), out.Index)
 	}
 	answer(w, http.StatusOK, out)
-}
-
-// dryRun allows a request for a change to those who have a role, and to all who may view if it only asks what would
-// change.
-func (s *Server) dryRun(w http.ResponseWriter, r *http.Request, role string) (dry bool, who string, ok bool) {
-	if dry = r.URL.Query().Get("dry_run") == "true"; dry {
-		role = "view"
-	}
-	who, ok = s.who(w, r, role)
-	return dry, who, ok
 }

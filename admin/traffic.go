@@ -38,7 +38,5 @@ type WorkerHour struct {
 }
 
 func (s *Server) traffic(w http.ResponseWriter, r *http.Request) {
-	if s.allow(w, r, "view") {
-		answer(w, http.StatusOK, s.c.Traffic(r.Context()))
-	}
+	answer(w, http.StatusOK, s.c.Traffic(r.Context()))
 }

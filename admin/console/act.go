@@ -108,16 +108,16 @@ func (a *act) request() string {
 	case "lead":
 		return "POST /api/v1/transfer?to=" + url.QueryEscape(a.Replica)
 	case "remove-replica":
-		return "DELETE /api/v1/replicas/" + url.PathEscape(a.Replica)
+		return "DELETE " + admin.URLFor("/api/v1/replicas/{replica}", a.Replica, nil)
 	case "add":
 		return "POST /api/v1/workers"
 	case "remove":
-		return "DELETE /api/v1/workers/" + url.PathEscape(a.Worker)
+		return "DELETE " + admin.URLFor("/api/v1/workers/{route}", a.Worker, nil)
 	}
 	if a.Worker == "" {
 		return "POST /api/v1/contexts/" + a.Do
 	}
-	return "POST /api/v1/workers/" + url.PathEscape(a.Worker) + "/" + a.Do
+	return "POST " + admin.URLFor("/api/v1/workers/{route}/"+a.Do, a.Worker, nil)
 }
 
 // Command does the same in a terminal. The script adds flags for what the user types, between its two parts.

@@ -26,6 +26,9 @@ func (c *Console) follow(w http.ResponseWriter, q *request) {
 	control := http.NewResponseController(w)
 	_ = control.SetReadDeadline(time.Time{}) // the answer takes longer than the server's time-out for a request
 	w.Header().Set("Content-Type", "text/event-stream")
+	if q.Method == http.MethodHead {
+		return
+	}
 	fmt.Fprint(w, "retry: 1000\n") // how long the browser waits before it comes back
 	beat := time.NewTicker(time.Second)
 	defer beat.Stop()

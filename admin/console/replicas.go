@@ -67,7 +67,7 @@ func (q *request) others(s *admin.Status) (list []other) {
 			o.Tunnel = "ssh -L " + local + ":" + net.JoinHostPort(host, port) + " " + machine
 			host, port = "127.0.0.1", local
 		}
-		at := url.URL{Scheme: "http", Host: net.JoinHostPort(host, port), Path: q.URL.Path, RawQuery: q.URL.RawQuery}
+		at := url.URL{Scheme: "http", Host: net.JoinHostPort(host, port), Path: q.URL.Path, RawPath: q.URL.RawPath, RawQuery: q.URL.RawQuery}
 		if q.TLS != nil {
 			at.Scheme = "https"
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/text"
 )
 
@@ -104,31 +105,29 @@ func (q *request) To(path string, parameters ...string) string {
 	if q.At != "" {
 		v.Set("at", q.At)
 	}
-	return address(path, v, parameters)
+	return address(url.URL{Path: path}, v, parameters)
 }
 
 // With is the address of this page with other parameters. An empty value takes one away.
 func (q *request) With(parameters ...string) string {
-	return address(q.URL.Path, q.URL.Query(), parameters)
+	return address(url.URL{Path: q.URL.Path, RawPath: q.URL.RawPath}, q.URL.Query(), parameters)
 }
 
 // Worker is the address of a worker's page.
 func (q *request) Worker(route string) string {
-	if route == "." || route == ".." { // a browser takes it for a folder
-		return q.To("/workers", "q", route)
-	}
-	u := url.URL{Path: "/workers/" + route, RawPath: "/workers/" + url.PathEscape(route)} // it may have a slash
+	v := url.Values{}
 	if q.At != "" {
-		u.RawQuery = url.Values{"at": {q.At}}.Encode()
+		v.Set("at", q.At)
 	}
-	return u.String()
+	return admin.URLFor("/workers/{route}", route, v)
 }
 
-func address(path string, v url.Values, parameters []string) string {
+func address(u url.URL, v url.Values, parameters []string) string {
 	for i := 0; i+1 < len(parameters); i += 2 {
 		if v.Set(parameters[i], parameters[i+1]); parameters[i+1] == "" {
 			v.Del(parameters[i])
 		}
 	}
-	return (&url.URL{Path: path, RawQuery: v.Encode()}).String()
+	u.RawQuery = v.Encode()
+	return u.String()
 }

@@ -206,7 +206,7 @@ func TestWorkerPage(t *testing.T) {
 // The menu says where a worker's page belongs. Browsers take some names for folders.
 func TestWorkerAddress(t *testing.T) {
 	q := &request{}
-	for name, want := range map[string]string{"w1": "/workers/w1", "a/../b": "/workers/a%2F..%2Fb", "..": "/workers?q=.."} {
+	for name, want := range map[string]string{"w1": "/workers/w1", "a/../b": "/workers/a%2F..%2Fb", "..": "/workers/-?route=.."} {
 		if got := q.Worker(name); got != want {
 			t.Errorf("%s: %s, want %s", name, got, want)
 		}

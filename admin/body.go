@@ -1,0 +1,119 @@
+package admin
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"mime"
+	"net/http"
+	"strconv"
+	"strings"
+)
+
+// readBody reads the request body, whose size the router limits. If that fails, it has sent the response.
+func readBody(w http.ResponseWriter, r *http.Request) (body []byte, ok bool) {
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		badRequest(w, err)
+	}
+	return body, err == nil
+}
+
+// decodeBody reads a JSON request body into a struct. If the body is invalid, it has sent the response.
+func decodeBody(w http.ResponseWriter, r *http.Request, into any) bool {
+	body, ok := readBody(w, r)
+	if !ok {
+		return false
+	}
+	err := decodeJSON(body, into)
+	if err != nil {
+		badRequest(w, err)
+	}
+	return err == nil
+}
+
+// decodeJSON decodes a JSON object that has no unknown fields. An empty body is an empty object. An error is a Wrong.
+func decodeJSON(body []byte, into any) error {
+	if len(bytes.TrimSpace(body)) == 0 {
+		return nil
+	}
+	if err := checkJSON(body); err != nil {
+		return err
+	}
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.DisallowUnknownFields()
+	err := decoder.Decode(into)
+	if err == nil {
+		return nil
+	}
+	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		if mismatch.Field == "" {
+			return Wrong{Err: errors.New("the request body must be a JSON object")}
+		}
+		expected := mismatch.Type.String()
+		if expected == "float64" {
+			expected = "number"
+		}
+		return Wrong{Field: mismatch.Field, Err: fmt.Errorf("field %q must be a %s, got %s", mismatch.Field, expected, mismatch.Value)}
+	}
+	if quoted, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok { // encoding/json has no type for this error
+		name, _ := strconv.Unquote(quoted)
+		return Wrong{Field: name, Err: fmt.Errorf("unknown field %q", name)}
+	}
+	return Wrong{Err: err}
+}
+
+// checkJSON returns a Wrong unless the body is exactly one JSON value without duplicate top-level fields. Like
+// encoding/json, it ignores the case of field names.
+func checkJSON(body []byte) error {
+	var value json.RawMessage
+	if err := json.Unmarshal(body, &value); err != nil {
+		return Wrong{Err: fmt.Errorf("the request body is not valid JSON: %w", err)}
+	}
+	decoder := json.NewDecoder(bytes.NewReader(body)) // it cannot fail on a valid body
+	if first, _ := decoder.Token(); first != json.Delim('{') {
+		return nil
+	}
+	for seen := map[string]bool{}; decoder.More(); _ = decoder.Decode(&value) {
+		token, _ := decoder.Token()
+		name, _ := token.(string)
+		folded := strings.ToLower(strings.ToUpper(name))
+		if seen[folded] {
+			return Wrong{Field: name, Err: fmt.Errorf("duplicate field %q", name)}
+		}
+		seen[folded] = true
+	}
+	return nil
+}
+
+// readConfiguration reads a request body in YAML or JSON. A body that is declared as JSON must be JSON. If the body is
+// invalid, it has sent the response.
+func readConfiguration(w http.ResponseWriter, r *http.Request) (body []byte, ok bool) {
+	if body, ok = readBody(w, r); !ok {
+		return nil, false
+	}
+	body = bytes.TrimPrefix(body, []byte("\ufeff"))
+	if mediaType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); mediaType == "application/json" || json.Valid(body) {
+		if err := checkJSON(body); err != nil {
+			badRequest(w, err)
+			return nil, false
+		}
+	}
+	return body, true
+}
+
+// badRequest responds with 400. The response names the field of a Wrong.
+func badRequest(w http.ResponseWriter, err error) {
+	wrong, _ := errors.AsType[Wrong](err)
+	detail := err.Error()
+	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		limit := fmt.Sprintf("%d KiB", tooLarge.Limit>>10)
+		if tooLarge.Limit%(1<<20) == 0 {
+			limit = fmt.Sprintf("%d MiB", tooLarge.Limit>>20)
+		}
+		detail = "the request body exceeds this endpoint's limit of " + limit
+	}
+	refuseField(w, http.StatusBadRequest, "bad request", detail, wrong.Field)
+}

@@ -1,0 +1,124 @@
+package admin
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// parameters are the query parameters that a route accepts, by name.
+type parameters map[string]parameterType
+
+type parameterType int
+
+const (
+	textParameter parameterType = iota
+	boolParameter               // exactly true or false
+)
+
+const dryRunParameter = "dry_run"
+
+// isDryRun reports whether a request must not change anything. The router has rejected any other spelling.
+func isDryRun(r *http.Request) bool { return r.URL.Query().Get(dryRunParameter) == "true" }
+
+// acceptedParameters returns the declared parameters of a route and those that its other fields imply.
+func (rt *route) acceptedParameters() parameters {
+	accepted := parameters{}
+	maps.Copy(accepted, rt.query)
+	if rt.dryRunRole != "" {
+		accepted[dryRunParameter] = boolParameter
+	}
+	if wildcard := nameWildcard(rt.pattern); wildcard != "" {
+		accepted[wildcard] = textParameter
+	}
+	return accepted
+}
+
+// check returns a Wrong if a query is malformed or has an unknown, repeated or invalid parameter.
+func (p parameters) check(rawQuery string) error {
+	query, err := url.ParseQuery(rawQuery)
+	if err != nil {
+		return Wrong{Err: fmt.Errorf("malformed query: %w", err)}
+	}
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		kind, known := p[name]
+		switch values := query[name]; {
+		case !known && name == dryRunParameter:
+			err = errors.New("this endpoint does not support dry_run; nothing was changed")
+		case !known && len(p) == 0:
+			err = fmt.Errorf("unknown query parameter %q; this endpoint accepts none", name)
+		case !known:
+			err = fmt.Errorf("unknown query parameter %q; this endpoint accepts %s", name, strings.Join(slices.Sorted(maps.Keys(p)), ", "))
+		case len(values) > 1:
+			err = fmt.Errorf("query parameter %s is given %d times", name, len(values))
+		case kind == boolParameter && values[0] != "true" && values[0] != "false":
+			err = fmt.Errorf("query parameter %s is %q: must be true or false", name, values[0])
+		}
+		if err != nil {
+			return Wrong{Field: name, Err: err}
+		}
+	}
+	return nil
+}
+
+// boolOr reads a boolean parameter of a read-only request. Such requests tolerate spellings like True and 1.
+func boolOr(query url.Values, name string, fallback bool) bool {
+	if value, err := strconv.ParseBool(query.Get(name)); err == nil {
+		return value
+	}
+	return fallback
+}
+
+// The names ".", ".." and "/" cannot be path segments even when they are percent-encoded: browsers resolve dot
+// segments, and http.ServeMux takes %2F alone for a trailing slash. Any name can therefore be given in the query
+// parameter that is named after the wildcard, with namePlaceholder in the path: /api/v1/workers/-/hold?route=..
+const namePlaceholder = "-"
+
+// nameWildcard returns the wildcard of a pattern that stands for the name of a worker or replica, or "".
+func nameWildcard(pattern string) string {
+	for _, wildcard := range []string{"route", "replica"} {
+		if strings.Contains(pattern, "{"+wildcard+"}") {
+			return wildcard
+		}
+	}
+	return ""
+}
+
+// URLFor returns the URL reference for a path in which {route} or {replica} stands for the name of a worker or replica.
+// It works for every name.
+func URLFor(pattern, name string, query url.Values) string {
+	wildcard, segment := nameWildcard(pattern), url.PathEscape(name)
+	all := url.Values{}
+	maps.Copy(all, query)
+	if name == "." || name == ".." || name == "/" {
+		segment = namePlaceholder
+		all.Set(wildcard, name)
+	}
+	reference := strings.Replace(pattern, "{"+wildcard+"}", segment, 1)
+	if len(all) > 0 {
+		reference += "?" + all.Encode()
+	}
+	return reference
+}
+
+// resolveName replaces the placeholder in the path of a request with the name in its query.
+func resolveName(pattern string, r *http.Request) error {
+	wildcard := nameWildcard(pattern)
+	if wildcard == "" || !r.URL.Query().Has(wildcard) {
+		return nil
+	}
+	name := r.URL.Query().Get(wildcard)
+	switch {
+	case r.PathValue(wildcard) != namePlaceholder:
+		return Wrong{Field: wildcard, Err: fmt.Errorf("query parameter %s requires %q in place of the name in the path", wildcard, namePlaceholder)}
+	case name == "":
+		return Wrong{Field: wildcard, Err: fmt.Errorf("query parameter %s is empty", wildcard)}
+	}
+	r.SetPathValue(wildcard, name)
+	return nil
+}

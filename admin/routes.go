@@ -1,0 +1,90 @@
+package admin
+
+import (
+	"io"
+	"log/slog"
+	"net/http"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// route is one endpoint of the admin port. The router enforces everything that it declares before the handler runs.
+type route struct {
+	pattern string // "METHOD PATH", in the syntax of http.ServeMux. GET includes HEAD
+	role    string // the lowest role that may call it
+	handler http.HandlerFunc
+
+	// authorize checks the role in the way that suits the clients of the route. nil: Server.authorize.
+	authorize authorizer
+
+	// The remaining fields apply to routes that change state, which reject every query parameter not declared here.
+	dryRunRole string // the lowest role that may call it with dry_run=true; "": it has no dry run
+	query      parameters
+	maxBody    int64 // in bytes
+}
+
+// Limits of request bodies.
+const (
+	maxSmallBody = 64 << 10
+	maxPageBody  = 8 * fsm.MaxPage   // JSON needs up to six bytes for each byte of a maintenance page
+	maxSettings  = fsm.MaxEntryBytes // error pages can be long
+
+	// MaxBackupBytes is the size of the largest backup that POST /api/v1/restore accepts.
+	MaxBackupBytes = 256 << 20
+)
+
+// routeTable lists everything that the admin port serves.
+func (s *Server) routeTable() []route {
+	table := []route{
+		{pattern: "GET /health/live", role: roleNone, handler: func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") }},
+		{pattern: "GET /health/ready", role: roleNone, handler: s.ready},
+
+		{pattern: "GET /api/v1/status", role: roleView, handler: nowOrThen(s.c.Status, s.c.StatusAt)},
+		{pattern: "GET /api/v1/workers", role: roleView, handler: nowOrThen(s.c.Workers, s.c.WorkersAt)},
+		{pattern: "GET /api/v1/workers/{route}/drain", role: roleView, handler: s.drained},
+		{pattern: "GET /api/v1/contexts/drain", role: roleView, handler: s.drained},
+		{pattern: "GET /api/v1/traffic", role: roleView, handler: s.traffic},
+		{pattern: "GET /api/v1/why", role: roleView, handler: s.why},
+		{pattern: "GET /api/v1/events", role: roleView, handler: s.events},
+		{pattern: "GET /api/v1/history", role: roleView, handler: s.history},
+		{pattern: "GET /api/v1/changes", role: roleView, handler: s.changes},
+		{pattern: "GET /api/v1/doctor", role: roleView, handler: s.doctor},
+		{pattern: "GET /api/v1/settings", role: roleView, handler: s.sharedKeys},
+		{pattern: "GET /api/v1/backup", role: roleAdmin, handler: s.backup},
+		{pattern: "GET /api/v1/bundle", role: roleAdmin, handler: s.bundle},
+
+		{pattern: "POST /api/v1/workers/{route}/{intent}", role: roleDrain, dryRunRole: roleView, maxBody: maxSmallBody, handler: s.intend},
+		{pattern: "POST /api/v1/contexts/{intent}", role: roleDrain, dryRunRole: roleView, maxBody: maxPageBody, handler: s.intend},
+		{pattern: "POST /api/v1/workers", role: roleAdmin, query: parameters{"replace": boolParameter}, maxBody: maxSettings, handler: s.add},
+		{pattern: "DELETE /api/v1/workers/{route}", role: roleAdmin, dryRunRole: roleView, maxBody: maxSmallBody, handler: s.drop},
+		{pattern: "POST /api/v1/settings", role: roleAdmin, dryRunRole: roleView, query: parameters{"reason": textParameter}, maxBody: maxSettings, handler: s.settings},
+		// The dry run of a restore compares secrets and decodes a large body, so it also requires the admin role.
+		{pattern: "POST /api/v1/restore", role: roleAdmin, dryRunRole: roleAdmin, maxBody: MaxBackupBytes, handler: s.restore},
+		{pattern: "DELETE /api/v1/replicas/{replica}", role: roleAdmin, maxBody: maxSmallBody, handler: s.remove},
+		{pattern: "POST /api/v1/transfer", role: roleAdmin, query: parameters{"to": textParameter}, maxBody: maxSmallBody, handler: s.transfer},
+		{pattern: "POST /api/v1/init", role: roleAdmin, maxBody: maxSmallBody, handler: s.form},
+	}
+	if s.c.Metrics != nil {
+		metrics := promhttp.HandlerFor(s.c.Metrics, promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(s.c.Log.Handler(), slog.LevelError)})
+		table = append(table, route{pattern: "GET /metrics", role: roleView, handler: metrics.ServeHTTP})
+	}
+	home := "/api/v1/status"
+	if s.c.Manager != nil {
+		home = ManagerPath
+		m := newManager(s, *s.c.Manager)
+		for _, path := range managerPaths { // a command in the query requires a higher role: see roleFor
+			table = append(table,
+				route{pattern: "GET " + path, role: roleView, authorize: m.authorize, handler: m.ServeHTTP},
+				route{pattern: "GET " + path + "/{$}", role: roleView, authorize: m.authorize, handler: m.ServeHTTP})
+		}
+	}
+	if s.c.Console == nil {
+		table = append(table, route{pattern: "GET /{$}", role: roleNone, handler: http.RedirectHandler(home, http.StatusFound).ServeHTTP})
+	}
+	for pattern, page := range s.c.Console {
+		table = append(table, route{pattern: pattern, role: roleView, authorize: s.authorizeBrowser, handler: s.untilShutdown(page)})
+	}
+	return table
+}

@@ -1,0 +1,411 @@
+package admin
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"iter"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// fullServer has every route, and counts the changes that reach its backend.
+type fullServer struct {
+	*Server
+	farm    *farm
+	url     string
+	changes atomic.Int64
+}
+
+func startFullServer(t *testing.T, change func(*Config)) *fullServer {
+	t.Helper()
+	s := &fullServer{farm: newFarm(t)}
+	s.farm.must(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
+	s.Server = run(t, func(c *Config) {
+		s.farm.operate(c)
+		c.Manager = s.farm.manager()
+		c.Console = map[string]http.Handler{"GET /{$}": http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
+		c.Why = func(Question) (Why, error) { return Why{}, nil }
+		c.History = func(PastQuestion) (Past, error) { return Past{}, nil }
+		c.Changes = func(string, string, bool) (Changes, error) { return Changes{}, nil }
+		c.Settings = func(string) (SharedKeys, error) { return SharedKeys{}, nil }
+		c.Events = func(context.Context, Since) (iter.Seq[Event], error) { return func(func(Event) bool) {}, nil }
+		c.Doctor = func(context.Context) []Finding { return nil }
+		c.Bundle = func(context.Context, io.Writer) error { return nil }
+		c.Form = func(context.Context) (string, error) { s.changes.Add(1); return "", nil }
+		c.Members.Remove = func(_ context.Context, name string) (Removed, error) {
+			s.changes.Add(1)
+			return Removed{Name: name}, nil
+		}
+		c.Members.Transfer = func(context.Context, string) (Leads, error) { s.changes.Add(1); return Leads{}, nil }
+		o := &c.Operate
+		o.Read = func(context.Context) (*fsm.State, time.Duration, error) { return s.farm.state(), 0, nil }
+		o.Propose = func(context.Context, fsm.Command) (fsm.Result, uint64, error) {
+			s.changes.Add(1)
+			return fsm.Result{Code: fsm.OK}, 7, nil
+		}
+		o.Settle = func(_ []byte, now *fsm.Settings) (*fsm.Settings, []SettingChange, error) {
+			return now, []SettingChange{{Key: "shared.voters"}}, nil
+		}
+		o.Backup = func(context.Context) (func(io.Writer) error, time.Duration, error) {
+			return func(io.Writer) error { return nil }, 0, nil
+		}
+		o.Restore = func(_ context.Context, _ io.Reader, _, _ string, dry bool) (Restored, error) {
+			if !dry {
+				s.changes.Add(1)
+			}
+			return Restored{}, nil
+		}
+		o.Fixed.Add = func(context.Context, []byte, bool, string, string) (Added, error) {
+			s.changes.Add(1)
+			return Added{}, nil
+		}
+		if change != nil {
+			change(c)
+		}
+	})
+	_, port, _ := net.SplitHostPort(s.Addr().String())
+	s.url = "http://127.0.0.1:" + port
+	return s
+}
+
+// request returns the status code of a request, and whether the request changed anything.
+func (s *fullServer) request(t *testing.T, method, target, body string, header ...string) (code int, changed bool) {
+	t.Helper()
+	r, err := http.NewRequest(method, s.url+target, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Close = true
+	r.Header.Set("X-Quorate-Request", "1")
+	for i := 0; i < len(header); i += 2 {
+		r.Header.Set(header[i], header[i+1])
+	}
+	r.Host = r.Header.Get("Host")
+	before := s.changes.Load()
+	resp, err := http.DefaultClient.Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp.Body.Close()
+	return resp.StatusCode, s.changes.Load() > before
+}
+
+// example returns a valid request for the pattern of a route.
+func example(pattern string) (method, target, body string) {
+	method, target, _ = strings.Cut(strings.NewReplacer("{route}", "app-1", "{replica}", "lb2", "{intent}", "hold", "{$}", "").Replace(pattern), " ")
+	switch target {
+	case "/api/v1/contexts/hold":
+		body = `{"context": "/shop"}`
+	case "/api/v1/contexts/drain":
+		target += "?context=/shop"
+	case "/api/v1/changes":
+		target += "?from=1"
+	}
+	return method, target, body
+}
+
+// expectedRoles is written independently of the route table: the role of each route, and that of its dry run.
+var expectedRoles = map[string]struct{ role, dryRun string }{
+	"GET /health/live":                      {"none", ""},
+	"GET /health/ready":                     {"none", ""},
+	"GET /{$}":                              {"view", ""},
+	"GET /metrics":                          {"view", ""},
+	"GET /mod_cluster-manager":              {"view", ""},
+	"GET /mod_cluster-manager/{$}":          {"view", ""},
+	"GET /mod_cluster_manager":              {"view", ""},
+	"GET /mod_cluster_manager/{$}":          {"view", ""},
+	"GET /api/v1/status":                    {"view", ""},
+	"GET /api/v1/workers":                   {"view", ""},
+	"GET /api/v1/workers/{route}/drain":     {"view", ""},
+	"GET /api/v1/contexts/drain":            {"view", ""},
+	"GET /api/v1/traffic":                   {"view", ""},
+	"GET /api/v1/why":                       {"view", ""},
+	"GET /api/v1/events":                    {"view", ""},
+	"GET /api/v1/history":                   {"view", ""},
+	"GET /api/v1/changes":                   {"view", ""},
+	"GET /api/v1/doctor":                    {"view", ""},
+	"GET /api/v1/settings":                  {"view", ""},
+	"GET /api/v1/backup":                    {"admin", ""},
+	"GET /api/v1/bundle":                    {"admin", ""},
+	"POST /api/v1/workers/{route}/{intent}": {"drain", "view"},
+	"POST /api/v1/contexts/{intent}":        {"drain", "view"},
+	"POST /api/v1/workers":                  {"admin", ""},
+	"DELETE /api/v1/workers/{route}":        {"admin", "view"},
+	"POST /api/v1/settings":                 {"admin", "view"},
+	"POST /api/v1/restore":                  {"admin", "admin"},
+	"DELETE /api/v1/replicas/{replica}":     {"admin", ""},
+	"POST /api/v1/transfer":                 {"admin", ""},
+	"POST /api/v1/init":                     {"admin", ""},
+}
+
+func withTokens(c *Config) {
+	c.Tokens = []Token{tokenOf("view", "view"), tokenOf("drain", "drain"), tokenOf("admin", "admin")}
+}
+
+func TestEveryRouteWithEveryRole(t *testing.T) {
+	s := startFullServer(t, withTokens)
+	table := s.routeTable()
+	if len(table) != len(expectedRoles) {
+		t.Errorf("%d routes, want %d", len(table), len(expectedRoles))
+	}
+	order := []string{"none", "view", "drain", "admin"} // "none" is not in the tokens file
+	for _, rt := range table {
+		want, ok := expectedRoles[rt.pattern]
+		if !ok {
+			t.Errorf("%s is missing from expectedRoles", rt.pattern)
+			continue
+		}
+		method, target, body := example(rt.pattern)
+		for _, token := range append([]string{""}, order...) {
+			check := func(method, target, role string, success int, changes bool) {
+				t.Helper()
+				if max(0, slices.Index(order, token)) < slices.Index(order, role) {
+					success, changes = http.StatusUnauthorized, false
+				}
+				var header []string
+				if token != "" {
+					header = []string{"Authorization", "Bearer " + token}
+				}
+				if code, changed := s.request(t, method, target, body, header...); code != success || changed != changes {
+					t.Errorf("%s %s with token %q: %d, changed %t; want %d, %t", method, target, token, code, changed, success, changes)
+				}
+			}
+			check(method, target, want.role, 200, method != "GET")
+			switch {
+			case method == "GET":
+				check("HEAD", target, want.role, 200, false)
+			case want.dryRun == "":
+				check(method, target+"?dry_run=true", want.role, 400, false)
+			default:
+				check(method, target+"?dry_run=true", want.dryRun, 200, false)
+				check(method, target+"?dry_run=false", want.role, 200, true)
+			}
+		}
+	}
+}
+
+func TestInvalidQueryChangesNothing(t *testing.T) {
+	s := startFullServer(t, nil)
+	for _, rt := range s.routeTable() {
+		method, target, body := example(rt.pattern)
+		if method == "GET" {
+			continue
+		}
+		for _, query := range []string{
+			"dry_run=True", "dry_run=1", "dry_run=yes", "dry_run=", "dry_run", "dry_run=true%20", "dry-run=true", "dryrun=true", "DRY_RUN=true",
+			"dry_run=false&dry_run=true", "dry_run=true;x=1", "dry_run=%zz", "x=1", "=true", "replace=True", "to=lb1&to=lb2", "route=app-2", "replica=lb3",
+		} {
+			if code, changed := s.request(t, method, target+"?"+query, body); code != 400 || changed {
+				t.Errorf("%s %s?%s: %d, changed %t", method, target, query, code, changed)
+			}
+		}
+	}
+	_, got := tell(t, "DELETE", s.url+"/api/v1/workers/app-1?dry_run=True", "", "X-Quorate-Request", "1")
+	if got["field"] != "dry_run" || got["detail"] != `query parameter dry_run is "True": must be true or false` {
+		t.Errorf("the response does not name the parameter and its value: %v", got)
+	}
+}
+
+func TestInvalidBodyChangesNothing(t *testing.T) {
+	s := startFullServer(t, nil)
+	for _, request := range []string{"POST /api/v1/workers/app-1/drain", "POST /api/v1/contexts/hold", "DELETE /api/v1/workers/app-1",
+		"DELETE /api/v1/replicas/lb2", "POST /api/v1/transfer", "POST /api/v1/init"} {
+		method, target, _ := strings.Cut(request, " ")
+		for _, body := range []string{
+			`{"dry_run": true}`, `{} {"dry_run": true}`, `{}}`, `{}]`, `{"context": "/shop"} x`, `{"context": "/shop",}`, `reason: x`, `[]`, `"x"`,
+			`{"reason": "a", "reason": "b"}`, `{"context": "/shop", "Context": "/api"}`, `{"reason": 7}`, `{"alias": "localhost"}`,
+			`{"context": "/shop", "timeout": -1}`, `{"context": "/shop", "idle": 1e300}`,
+		} {
+			if code, changed := s.request(t, method, target, body); code != 400 || changed {
+				t.Errorf("%s with %s: %d, changed %t", request, body, code, changed)
+			}
+		}
+	}
+	for body, contentType := range map[string]string{
+		`{"shared": {}, "shared": {"voters": 3}}`: "",
+		`{"shared": {"voters": 3,}}`:              "application/json; charset=utf-8", // valid YAML
+	} {
+		if code, changed := s.request(t, "POST", "/api/v1/settings", body, "Content-Type", contentType); code != 400 || changed {
+			t.Errorf("settings with %s: %d, changed %t", body, code, changed)
+		}
+	}
+}
+
+// These are the state-changing requests of the command line and the console of the released versions.
+func TestRequestsOfReleasedClients(t *testing.T) {
+	s := startFullServer(t, nil)
+	for _, c := range [][3]string{
+		{"POST", "/api/v1/settings?dry_run=false", "shared: {voters: 3}\n"},
+		{"POST", "/api/v1/settings?dry_run=false&reason=", "shared: {voters: 3}\n"},
+		{"POST", "/api/v1/settings?dry_run=false&reason=a+b%3B", `{"shared":{"voters":"3"}}`},
+		{"POST", "/api/v1/restore?dry_run=false", "backup"},
+		{"POST", "/api/v1/workers?replace=false", `{}`},
+		{"POST", "/api/v1/workers?replace=true", `{}`},
+		{"POST", "/api/v1/workers/app-1/drain", `{"context":"/shop","alias":"localhost","reason":"x"}`},
+		{"POST", "/api/v1/contexts/hold", `{"context":"/shop","page":"Back soon"}`},
+		{"DELETE", "/api/v1/workers/app-1", `{"reason":""}`},
+		{"DELETE", "/api/v1/replicas/lb2", ""},
+		{"POST", "/api/v1/transfer?to=", `{}`},
+		{"POST", "/api/v1/transfer?to=lb2", `{"reason":"x"}`},
+		{"POST", "/api/v1/init", ""},
+	} {
+		if code, changed := s.request(t, c[0], c[1], c[2]); code != 200 || !changed {
+			t.Errorf("%q: %d, changed %t", c, code, changed)
+		}
+	}
+}
+
+func TestWrongMethod(t *testing.T) {
+	s := startFullServer(t, nil)
+	for request, allow := range map[string]string{
+		"POST /api/v1/status":                "GET, HEAD",
+		"DELETE /api/v1/workers":             "GET, HEAD, POST",
+		"PUT /api/v1/settings":               "GET, HEAD, POST",
+		"GET /api/v1/restore":                "POST",
+		"GET /api/v1/workers/app-1":          "DELETE",
+		"GET /api/v1/workers/app-1/hold":     "POST",
+		"DELETE /api/v1/workers/app-1/drain": "GET, HEAD, POST",
+		"POST /health/live":                  "GET, HEAD",
+		"POST /":                             "GET, HEAD",
+		"GET /api/v1/workers/app-1/nothing":  "",
+		"POST /api/v1/nothing":               "",
+	} {
+		method, target, _ := strings.Cut(request, " ")
+		want := http.StatusMethodNotAllowed
+		if allow == "" {
+			want = http.StatusNotFound
+		}
+		if a := do(t, method, s.url+target); a.code != want || a.header.Get("Allow") != allow {
+			t.Errorf("%s: %d, Allow %q; want %d, %q", request, a.code, a.header.Get("Allow"), want, allow)
+		}
+	}
+}
+
+// Without tokens, a page of another site must not reach an admin route through DNS rebinding.
+func TestAdminRoutesCheckTheHost(t *testing.T) {
+	s := startFullServer(t, func(c *Config) { c.Address = "0.0.0.0:0" })
+	for pattern, want := range expectedRoles {
+		if method, target, body := example(pattern); want.role == "admin" {
+			if code, changed := s.request(t, method, target, body, "Host", "other-site.example"); code != 421 || changed {
+				t.Errorf("%s with a foreign host name: %d, changed %t", pattern, code, changed)
+			}
+		}
+	}
+	if a := get(t, s.url+"/api/v1/backup"); a.code != 200 {
+		t.Errorf("backup by IP address, without any header: %d", a.code)
+	}
+	if a := get(t, s.url+"/api/v1/backup", "Host", "lb1.example", userHeader, "ops"); a.code != 200 {
+		t.Errorf("backup from the command line by host name: %d", a.code)
+	}
+	if a := get(t, s.url+"/metrics", "Host", "lb1.example"); a.code != 200 {
+		t.Errorf("metrics by host name: %d", a.code)
+	}
+}
+
+func TestBearerSchemeIsCaseInsensitive(t *testing.T) {
+	url := startFullServer(t, withTokens).url + "/api/v1/workers/app-1/hold"
+	for credentials, want := range map[string]int{"bearer drain": 200, "BEARER drain": 200, "Bearer   drain": 200, "bearer DRAIN": 401, "Bearerdrain": 401} {
+		if a := do(t, "POST", url, "Authorization", credentials); a.code != want { // a bearer token needs no X-Quorate-Request
+			t.Errorf("%q: %d, want %d", credentials, a.code, want)
+		}
+	}
+}
+
+// exchange sends raw requests on one connection and returns a reader for the responses.
+func (s *fullServer) exchange(t *testing.T, requests string) *bufio.Reader {
+	t.Helper()
+	conn, err := net.Dial("tcp", s.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	conn.SetDeadline(time.Now().Add(20 * time.Second))
+	if _, err := io.WriteString(conn, requests); err != nil {
+		t.Fatal(err)
+	}
+	return bufio.NewReader(conn)
+}
+
+func TestHeadOfEventStreamCompletes(t *testing.T) {
+	s := startFullServer(t, func(c *Config) {
+		c.Events = func(ctx context.Context, _ Since) (iter.Seq[Event], error) {
+			return func(func(Event) bool) { <-ctx.Done() }, nil
+		}
+	})
+	response, err := io.ReadAll(s.exchange(t, "HEAD /api/v1/events HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"))
+	if err != nil || !strings.Contains(string(response), "Content-Type: text/event-stream") {
+		t.Errorf("%q, %v", response, err)
+	}
+}
+
+// The refusal comes before the client has sent any of the body.
+func TestOversizedBackupIsRefusedImmediately(t *testing.T) {
+	s := startFullServer(t, nil)
+	request := fmt.Sprintf("POST /api/v1/restore HTTP/1.1\r\nHost: localhost\r\nX-Quorate-Request: 1\r\nContent-Length: %d\r\n\r\n", MaxBackupBytes+1)
+	resp, err := http.ReadResponse(s.exchange(t, request), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if body, _ := io.ReadAll(resp.Body); resp.StatusCode != 400 || !strings.Contains(string(body), "limit of 256 MiB") || s.changes.Load() > 0 {
+		t.Errorf("%d %s", resp.StatusCode, body)
+	}
+}
+
+func TestChunkedBodyIsLimited(t *testing.T) {
+	s := startFullServer(t, nil)
+	body := "{}" + strings.Repeat(" ", maxSmallBody)
+	request := fmt.Sprintf("POST /api/v1/init HTTP/1.1\r\nHost: localhost\r\nX-Quorate-Request: 1\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", len(body), body)
+	if status, err := s.exchange(t, request).ReadString('\n'); !strings.Contains(status, " 400 ") || s.changes.Load() > 0 {
+		t.Errorf("%q, %v", status, err)
+	}
+}
+
+func TestNamesThatAreNotPathSegments(t *testing.T) {
+	s := startFullServer(t, nil)
+	for i, name := range []string{".", "..", "/", "-", "a/b", "../app-1", "%2E", "a?b#c"} {
+		s.farm.must(t, fsm.Command{Op: fsm.OpConfig, Route: fsm.JVMRoute(name), Config: &fsm.NodeConfig{Type: "http", Host: "10.0.2.1", Port: 8000 + i}})
+		for _, c := range []struct {
+			method, pattern, field string
+			query                  url.Values
+		}{
+			{"POST", "/api/v1/workers/{route}/hold", "route", nil},
+			{"GET", "/api/v1/workers/{route}/drain", "route", url.Values{"context": {""}}},
+			{"DELETE", "/api/v1/workers/{route}", "route", url.Values{"dry_run": {"true"}}},
+			{"DELETE", "/api/v1/replicas/{replica}", "name", nil},
+		} {
+			target := URLFor(c.pattern, name, c.query)
+			if code, got := tell(t, c.method, s.url+target, "", "X-Quorate-Request", "1"); code != 200 || got[c.field] != name {
+				t.Errorf("%s %s: %d %v, want %q", c.method, target, code, got, name)
+			}
+		}
+	}
+	if code, changed := s.request(t, "POST", "/api/v1/workers/-/hold?route=", `{"context": "/shop"}`); code != 400 || changed {
+		t.Errorf("an empty name must not stand for all workers: %d, changed %t", code, changed)
+	}
+}
+
+func FuzzDecodeJSON(f *testing.F) {
+	for _, seed := range []string{``, `null`, `{"reason": "a\/b", "idle": 1}`, `{"page": {"a": [1]}, "Page": 2}`, `{} {}`} {
+		f.Add([]byte(seed))
+	}
+	f.Fuzz(func(t *testing.T, body []byte) {
+		err := decodeJSON(body, new(wish))
+		if _, wrong := err.(Wrong); err != nil && !wrong {
+			t.Errorf("%T is not a Wrong", err)
+		}
+		if err == nil && decodeJSON(append(body, " {} {}"...), new(wish)) == nil {
+			t.Error("trailing data was accepted")
+		}
+	})
+}
