@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/text"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/spf13/cobra"
@@ -31,13 +32,9 @@ type backupSummary struct {
 	Bytes    int       `json:"bytes"`
 }
 
-// readBackup reads a whole backup, checks it, and counts what it has.
-func readBackup(b []byte) (c backupSummary, err error) {
-	a, err := raftnode.ReadApplied(bytes.NewReader(b))
-	if err != nil {
-		return c, err
-	}
-	c = backupSummary{Index: a.Index, Time: time.UnixMilli(a.State.Time()).UTC(), Bytes: len(b), Holds: a.State.Holds()}
+// summarizeBackup counts the contents of a backup of the given size in bytes.
+func summarizeBackup(a raftnode.Applied, size int) backupSummary {
+	c := backupSummary{Index: a.Index, Time: time.UnixMilli(a.State.Time()).UTC(), Bytes: size, Holds: a.State.Holds()}
 	for _, n := range a.State.Nodes() {
 		if n.Removed == 0 {
 			c.Workers++
@@ -46,7 +43,7 @@ func readBackup(b []byte) (c backupSummary, err error) {
 			}
 		}
 	}
-	return c, nil
+	return c
 }
 
 func (c backupSummary) String() string {
@@ -74,12 +71,16 @@ It is checked before it replaces an existing file.`,
 			if err != nil {
 				return fmt.Errorf("backup: %w", err)
 			}
-			has, err := readBackup(b)
+			applied, err := raftnode.ReadApplied(bytes.NewReader(b))
 			if err != nil {
 				return fmt.Errorf("backup: %s: %w", client.addr, err)
 			}
 			if err := replaceFile(args[0], b); err != nil {
 				return fmt.Errorf("backup: %w", err)
+			}
+			has := summarizeBackup(applied, len(b))
+			if len(b) > admin.MaxBackupBytes {
+				g.warning("the backup exceeds " + backupLimit + ", the limit of `quorate restore`")
 			}
 			if age > 0 {
 				fmt.Fprintf(g.stderr, "quorate: warning: no quorum answers: this is what %s knew %s ago\n", client.addr, text.Duration(age))

@@ -1,15 +1,18 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/raftnode"
 	"github.com/spf13/cobra"
 )
 
@@ -22,18 +25,14 @@ func restoreCommand(g *globals) *cobra.Command {
 		Long: `Shows what changes, and asks first. The members, the number of voters and the id
 of the cluster stay as they are. If a worker is removed by this and still runs,
 it registers again. If one comes back that no longer runs, it is removed after a
-while.`,
+while. The file can be at most ` + backupLimit + `.`,
 		Example: `  quorate restore state.qb
   quorate restore state.qb --yes`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			b, err := os.ReadFile(args[0])
+			b, has, err := loadBackup(args[0])
 			if err != nil {
 				return fmt.Errorf("restore: %w", err)
-			}
-			has, err := readBackup(b)
-			if err != nil {
-				return fmt.Errorf("restore: %s: not a backup: %w", args[0], err)
 			}
 			client, err := g.client()
 			if err != nil {
@@ -77,6 +76,32 @@ while.`,
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask; needed without a terminal")
 	g.clientFlags(c)
 	return c
+}
+
+// backupLimit is admin.MaxBackupBytes for messages.
+var backupLimit = fmt.Sprintf("%d MiB", admin.MaxBackupBytes>>20)
+
+// loadBackup reads and checks a backup file. It stops reading as soon as the file turns out to be too large or not to be
+// a backup, also if the file is a pipe or a device.
+func loadBackup(name string) ([]byte, backupSummary, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, backupSummary{}, err
+	}
+	defer f.Close()
+	tooLarge := fmt.Errorf("%s: the file exceeds the limit of %s for a backup", name, backupLimit)
+	if info, err := f.Stat(); err == nil && info.Size() > admin.MaxBackupBytes {
+		return nil, backupSummary{}, tooLarge
+	}
+	var content bytes.Buffer
+	applied, err := raftnode.ReadApplied(io.TeeReader(io.LimitReader(f, admin.MaxBackupBytes+1), &content))
+	switch {
+	case content.Len() > admin.MaxBackupBytes:
+		return nil, backupSummary{}, tooLarge
+	case err != nil:
+		return nil, backupSummary{}, fmt.Errorf("%s: not a backup: %w", name, err)
+	}
+	return content.Bytes(), summarizeBackup(applied, content.Len()), nil
 }
 
 // agrees asks the user a question. It returns nil for yes, and an error for no or without a
