@@ -28,6 +28,9 @@ var errLearning = errors.New("this replica does not know the workers yet")
 
 // answer sends an answer of quorate itself, in the form that the client wants. extra are whole header lines.
 func (x *exchange) answer(status int, sentence string, closing bool, extra ...string) {
+	if x.cause != nil {
+		x.restricted(x.restrictionOfCause(status), "")
+	}
 	a := answer.Answer{Status: status, Sentence: sentence, Page: x.page, Values: x.values()}
 	if a.Page == "" {
 		a.Page, _ = x.matched.ErrorPage(status)
@@ -147,6 +150,7 @@ func (p *Proxy) refuse(x *exchange, d *route.Decision) {
 	}
 	switch d.Why {
 	case route.EmptySegment:
+		x.restrictedPath(d.Why)
 		p.badRequest(x)
 	case route.NoContext:
 		if p.c.Learning != nil && p.c.Learning() {
@@ -158,6 +162,7 @@ func (p *Proxy) refuse(x *exchange, d *route.Decision) {
 		p.stats.own(ownNoContext)
 		x.answer(d.Status, sayNothing, false, extra...)
 	case route.Rejected, route.NotAllowed, route.NoCertificate:
+		x.restricted(restrictRule, d.Rule())
 		x.answer(d.Status, "", false, extra...)
 	case route.Redirected:
 		x.answer(d.Status, "", false, append(extra, "Location: "+d.Location)...)

@@ -38,6 +38,7 @@ type Proxy struct {
 	health       *health.Checker
 	connectors   map[string]fsm.NodeConfig // for upgrades, by worker
 	tunnels      tunnels
+	restrictions restrictionReports
 	date         atomic.Pointer[date]
 	httpsPort    string // of the first listener with TLS
 

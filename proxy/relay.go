@@ -93,6 +93,7 @@ func (p *Proxy) broken(x *exchange, by string, err error) bool {
 	}
 	p.log.Debug("answer broken off", "request", x.id, "by", by, "error", err)
 	x.closedBy, x.cause = by, err
+	x.restricted(x.restrictionOfCause(0), "")
 	x.closing, x.broken = true, true
 	x.stopPump()
 	x.down.abort()

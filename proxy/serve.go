@@ -203,6 +203,7 @@ func (p *Proxy) answerHere(x *exchange) bool {
 	why := p.match(x, target)
 	switch {
 	case p.disallowed(x.method):
+		x.restrictedMethod()
 		p.stats.own(ownBadRequest)
 		x.noteBody()
 		x.answer(405, "This method is not allowed.", false, "Allow: "+p.allowed())
@@ -217,6 +218,7 @@ func (p *Proxy) answerHere(x *exchange) bool {
 		p.redirect(x)
 	case why != route.None:
 		x.cause = errors.New(why.String())
+		x.restrictedPath(why)
 		p.badRequest(x)
 	case x.matched.Any() && p.answerByRules(x):
 	default:

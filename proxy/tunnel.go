@@ -35,6 +35,7 @@ func (p *Proxy) upgradeOf(x *exchange) string {
 			return token
 		}
 	}
+	x.restricted(restrictUpgrade, token)
 	return ""
 }
 

@@ -50,8 +50,9 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.Question, o ro
 		why.Steps = append(why.Steps, admin.Step{Step: s.Step, Detail: s.Detail})
 	}
 	for _, c := range x.Candidates(now.UnixMilli()) {
+		c.Why = c.Reason
 		correct(&c)
-		why.Steps = append(why.Steps, admin.Step{Step: "worker", Worker: c.Route, Detail: fmt.Sprintf("%s %s: %s", c.Route, c.Status, withoutNone(c.Why))})
+		why.Steps = append(why.Steps, admin.Step{Step: "worker", Worker: c.Route, Detail: fmt.Sprintf("%s %s: %s", c.Route, c.Status, c.Why)})
 	}
 	answer := x.Outcome
 	why.Context = x.Decision.Path

@@ -2,7 +2,6 @@ package history
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -24,14 +23,11 @@ func WorkersOf(table *route.Table, index uint64, at time.Time) admin.Workers {
 	out := admin.Workers{Index: index, Workers: []admin.Worker{}, Applications: ApplicationsOf(s)}
 	for _, n := range liveNodes(s) {
 		w := WorkerOf(table, n, at)
-		w.Why = withoutNone(w.Why) // the archive has no requests in flight
+		w.Why = table.Standing(n.Route, at.UnixMilli()).Reason // the archive has no requests in flight
 		out.Workers = append(out.Workers, w)
 	}
 	return out
 }
-
-// withoutNone takes the count of requests in flight away if it is 0.
-func withoutNone(why string) string { return strings.Replace(why, "; 0 requests left", "", 1) }
 
 // WorkerOf describes a worker by a routing table: its status now, and the counters of the
 // replica that has the table.

@@ -80,6 +80,9 @@ func (w workers) of(a raftnode.Applied, members []raftnode.Member, now time.Time
 		x := history.WorkerWith(table, n, last.of(n, next), now)
 		x.Reachable = w.reachable(n.Route, members)
 		own := x.Status
+		if x.Hold != nil {
+			x.Why = table.Standing(n.Route, now.UnixMilli()).Reason
+		}
 		x.Status, x.Why = w.agreed(n, members, x.Reachable, own, x.Why)
 		x.Usable = x.Usable && x.Status == own // else some replica cannot reach it
 		out.Workers = append(out.Workers, x)
@@ -155,7 +158,7 @@ func (w workers) status(n *fsm.Node, members []raftnode.Member) (status, why str
 // standing is how all replicas together see a worker.
 func (w workers) standing(n *fsm.Node, members []raftnode.Member) standing {
 	here := w.proxy.Table().Standing(n.Route, time.Now().UnixMilli())
-	status, why := w.agreed(n, members, w.reachable(n.Route, members), here.Status, here.Why)
+	status, why := w.agreed(n, members, w.reachable(n.Route, members), here.Status, here.Reason)
 	s := standing{node: n, status: status, why: why, since: time.UnixMilli(n.Modified)}
 	s.usable = n.Hold.Mode == fsm.HoldNone && (status == route.StatusSuspect || status == here.Status && here.Usable)
 	switch status {
@@ -174,7 +177,7 @@ func (w workers) correct() func(*route.Candidate) {
 	members, table := w.replica.Members(), w.proxy.Table()
 	return func(c *route.Candidate) {
 		if n := table.Node(c.Route); n != nil {
-			c.Status, c.Why = w.agreed(n.Record(), members, w.reachable(fsm.JVMRoute(c.Route), members), c.Status, c.Why)
+			c.Status, c.Why = w.agreed(n.Record(), members, w.reachable(fsm.JVMRoute(c.Route), members), c.Status, c.Reason)
 		}
 	}
 }
@@ -213,7 +216,7 @@ func proven(reachable map[string]bool, unchecked []string) map[string]bool {
 // statusUnreachable is that of a worker that no replica can reach.
 const statusUnreachable = "unreachable"
 
-// agreed takes the status of a worker by this replica's routing table, and returns its status
+// agreed takes the status and Reason of a worker by this replica's routing table, and returns its status
 // by all replicas.
 func (w workers) agreed(n *fsm.Node, members []raftnode.Member, reachable map[string]bool, status, why string) (string, string) {
 	if since := w.proxy.SilentSince(n.Route); status == route.StatusSlow && !since.IsZero() {
@@ -227,8 +230,8 @@ func (w workers) agreed(n *fsm.Node, members []raftnode.Member, reachable map[st
 			no = append(no, name)
 		}
 	}
-	if status == route.StatusDraining || status == route.StatusHeld {
-		why = why[:strings.LastIndex(why, "; ")+2] + stillUsed(n, members) // in place of what this replica alone knows
+	if n.Hold.Mode != fsm.HoldNone && (status == route.StatusDraining || status == route.StatusHeld) { // the whole worker, not one context
+		why += "; " + stillUsed(n, members)
 	}
 	switch {
 	case len(no) == 0 || status == "new" || status == "down":

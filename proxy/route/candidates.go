@@ -12,6 +12,7 @@ type Candidate struct {
 	Route  string
 	Status string // as in Standing, but for this context
 	Why    string
+	Reason string // as in Standing
 }
 
 // Candidates lists the workers that have the request's context, by name. now is in Unix ms.
@@ -45,11 +46,13 @@ func (c *candidate) standing(now int64) Candidate {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	x := Candidate{Route: n.Route}
-	x.Status, x.Why = n.why(now)
+	x.Status, x.Reason = n.why(now)
+	x.Why = n.withRequestsLeft(x.Status, x.Reason)
 	if c.status == enabled || !takesUsers(x.Status) {
 		return x
 	}
 	x.Why = string(c.context.Path) + " is " + c.status.String()
+	x.Reason = x.Why
 	if of := c.record(); of != nil {
 		x.hold(&of.Hold, of.Path, now)
 	}
@@ -84,4 +87,5 @@ func (x *Candidate) hold(h *fsm.Hold, p fsm.Path, now int64) {
 	case fsm.HoldDrain:
 		x.Status, x.Why = StatusDraining, hold(h, now)+": no new sessions for "+string(p)
 	}
+	x.Reason = x.Why
 }

@@ -38,12 +38,21 @@ func (d *Decision) outcome() string {
 		return fmt.Sprintf("%d to %s", d.Status, d.Location)
 	case d.Node == nil:
 		return fmt.Sprintf("%d, %s", d.Status, d.Cause())
-	case d.Changed && d.Strip:
-		return fmt.Sprintf("%s, session moved from %s, its id taken out", d.Node.Route, d.Wanted)
 	case d.Changed:
-		return fmt.Sprintf("%s, session moved from %s", d.Node.Route, d.Wanted)
+		return d.Node.Route + ", " + d.Failover()
 	}
 	return d.Node.Route
+}
+
+// Failover describes the move of the request's session to another worker, or returns "" if it does not move.
+func (d *Decision) Failover() string {
+	switch {
+	case !d.Changed:
+		return ""
+	case d.Strip:
+		return fmt.Sprintf("session moved from %s, its id taken out", d.Wanted)
+	}
+	return fmt.Sprintf("session moved from %s", d.Wanted)
 }
 
 // trace collects the steps of one decision.

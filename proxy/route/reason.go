@@ -1,8 +1,8 @@
 package route
 
 import (
+	"fmt"
 	"strconv"
-	"strings"
 )
 
 // Reason says why a request gets no worker. None: it got one.
@@ -48,24 +48,39 @@ var reasons = [...]string{
 	Unavailable:  "context not available",
 	NoWorker:     "no usable worker",
 	Forced:       "session may not move",
-	Rejected:     "rejected by a rule",
-	Redirected:   "redirected by a rule",
-
-	ToHTTPS:       "redirected to https by a rule",
-	NotAllowed:    "client not allowed by a rule",
-	NoCertificate: "no client certificate, which a rule wants",
-
-	OnHold: "application out of service",
+	OnHold:       "application out of service",
 }
 
-func (r Reason) String() string { return reasons[r] }
+// ruleReasons are the reasons that refer to a rule.
+var ruleReasons = [len(reasons)]string{
+	Rejected:      "rejected by %s",
+	Redirected:    "redirected by %s",
+	ToHTTPS:       "redirected to https by %s",
+	NotAllowed:    "client not allowed by %s",
+	NoCertificate: "no client certificate, which %s wants",
+}
+
+func (r Reason) String() string {
+	if format := ruleReasons[r]; format != "" {
+		return fmt.Sprintf(format, "a rule")
+	}
+	return reasons[r]
+}
 
 // Cause is Why in words. It names the rule that decided, as the check of a configuration does.
 func (d *Decision) Cause() string {
-	if d.rule == nil {
-		return d.Why.String()
+	if format := ruleReasons[d.Why]; format != "" && d.rule != nil {
+		return fmt.Sprintf(format, d.Rule())
 	}
-	return strings.Replace(d.Why.String(), "a rule", d.rule.name(), 1)
+	return d.Why.String()
+}
+
+// Rule returns the key of the rule that decided, such as shared.rules[2], or "" if no rule did.
+func (d *Decision) Rule() string {
+	if d.rule == nil {
+		return ""
+	}
+	return d.rule.name()
 }
 
 func (r *rule) name() string { return "shared.rules[" + strconv.Itoa(r.number) + "]" }

@@ -27,6 +27,7 @@ const (
 type Standing struct {
 	Status string // StatusNew and so on
 	Why    string // one line for people: why the worker does or does not get new sessions
+	Reason string // Why without the number of requests that are left on a drained or held worker
 	Usable bool   // it gets new sessions; a standby worker when no other one is usable
 }
 
@@ -35,13 +36,13 @@ type Standing struct {
 func (t *Table) Standing(r fsm.JVMRoute, now int64) Standing {
 	w, ok := t.nodes.get(string(r))
 	if !ok {
-		return Standing{Status: StatusRemoved, Why: "not registered"}
+		return Standing{Status: StatusRemoved, Why: "not registered", Reason: "not registered"}
 	}
 	n := w.node
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	status, why := n.why(now)
-	return Standing{Status: status, Why: why, Usable: n.usable() && !n.deniesAll()}
+	status, reason := n.why(now)
+	return Standing{Status: status, Why: n.withRequestsLeft(status, reason), Reason: reason, Usable: n.usable() && !n.deniesAll()}
 }
 
 // Why gives the status of a worker and the reason for it, see Standing.
@@ -56,9 +57,9 @@ func (n *Node) why(now int64) (status, why string) {
 	case n.removed:
 		return StatusRemoved, fmt.Sprintf("removed %s ago", since(rec.Removed, now))
 	case rec.Hold.Mode == fsm.HoldAll:
-		return StatusHeld, hold(&rec.Hold, now) + ": no requests; " + left(n.InFlight())
+		return StatusHeld, hold(&rec.Hold, now) + ": no requests"
 	case rec.Hold.Mode == fsm.HoldDrain:
-		return StatusDraining, hold(&rec.Hold, now) + ": no new sessions; " + left(n.InFlight())
+		return StatusDraining, hold(&rec.Hold, now) + ": no new sessions"
 	case !n.carried:
 		return StatusDown, "type " + rec.Config.Type + ": not in this version"
 	case rec.New:
@@ -111,7 +112,13 @@ func hold(h *fsm.Hold, now int64) string {
 	return s
 }
 
-func left(inFlight int64) string { return text.Plural(int(inFlight), "request", "requests") + " left" }
+// withRequestsLeft adds to the reason of a drained or held worker how many requests it still serves for this replica.
+func (n *Node) withRequestsLeft(status, reason string) string {
+	if status != StatusHeld && status != StatusDraining {
+		return reason
+	}
+	return reason + "; " + text.Plural(int(n.InFlight()), "request", "requests") + " left"
+}
 
 // since returns the time that has passed, in whole seconds.
 func since(from, now int64) string {

@@ -1,0 +1,89 @@
+package proxy
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// Inspection is what the settings of a replica would do to a request, apart from routing it.
+type Inspection struct {
+	Restrictions []Restriction
+	Status       int    // of the refusal; 0 if the request is left to the routing table
+	Reason       string // of the refusal
+}
+
+// Settings returns the configuration in effect.
+func (p *Proxy) Settings() *Config {
+	c := p.c
+	c.Tuning = *p.tuning.Load()
+	return &c
+}
+
+// Inspect runs the checks of the data path on a request without sending it, for `quorate why`. headers are complete
+// lines. facts describe the request for the rules; their Path is ignored.
+func (c *Config) Inspect(t *route.Table, facts route.Facts, host, target string, headers []string) (in Inspection) {
+	p := &Proxy{c: *c}
+	p.restrictions.inspect = func(r Restriction) {
+		if r.Value = strings.Clone(r.Value); !slices.Contains(in.Restrictions, r) {
+			in.Restrictions = append(in.Restrictions, r)
+		}
+	}
+	x := &exchange{p: p, method: facts.Method, facts: facts}
+	x.peer.Trusted = c.trusts(facts.Client)
+	x.in = []byte(facts.Method + " " + target + " HTTP/1.1\r\nHost: " + cmp.Or(host, "localhost") + "\r\n")
+	for _, line := range headers {
+		x.in = append(append(x.in, line...), "\r\n"...)
+	}
+	x.in = append(x.in, "\r\n"...)
+	refuse := func(status int, cause error) {
+		x.cause = cause
+		x.restricted(x.restrictionOfCause(status), "")
+		in.Status, in.Reason = status, cause.Error()
+	}
+
+	var why route.Reason
+	x.facts.Path, why = route.ParsePath(target, c.Path)
+	_, bad := x.req.Parse(x.in, http1.Limits{Line: c.Limits.RequestLineBytes, Header: c.Limits.HeaderBytes})
+	switch {
+	case bad != nil && (why == route.None || bad.Status != http.StatusBadRequest):
+		refuse(bad.Status, bad)
+		return in
+	case bad == nil && p.disallowed(x.method):
+		x.restrictedMethod()
+		in.Status, in.Reason = http.StatusMethodNotAllowed, "method not allowed"
+		return in
+	case why != route.None:
+		x.restrictedPath(why)
+		in.Status, in.Reason = http.StatusBadRequest, why.String()
+		return in
+	}
+	routed := x.facts
+	t.Match(&x.facts, &x.matched)
+	if new(route.Decision).ByRules(&x.facts) {
+		return in
+	}
+	p.upgradeOf(x)
+	if limit := x.matched.BodyBytes(c.Limits.BodyBytes); limit > 0 && x.req.Length > limit {
+		refuse(http.StatusRequestEntityTooLarge, errBodyLarge)
+		return in
+	}
+	if d := route.Explain(t, &routed).Decision; d.Node == nil {
+		x.restrictedPath(d.Why)
+		return in
+	}
+	lines := 1 // Host. The headers that quorate adds depend on the worker's protocol, and are not counted.
+	for i := range x.req.Fields {
+		if x.passes(&x.req.Fields[i], false) {
+			lines++
+		}
+	}
+	if limit := c.Limits.Headers; limit > 0 && lines > limit {
+		refuse(http.StatusRequestHeaderFieldsTooLarge, errManyFields)
+	}
+	return in
+}

@@ -1,0 +1,215 @@
+package proxy
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/proxy/ajp"
+	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/pool"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// A restriction is a case in which a setting makes quorate refuse a request or drop a part of it. The code that does
+// so calls exchange.restricted, which feeds both the log and `quorate why`. Other requests never reach this file.
+type restriction uint8
+
+const (
+	unrestricted restriction = iota
+	restrictMethod
+	restrictEncodedSlash
+	restrictDotSegment
+	restrictEmptySegment
+	restrictUpgrade
+	restrictUnderscore
+	restrictUntrusted
+	restrictRequestLine
+	restrictHeaderBytes
+	restrictHeaderCount
+	restrictBodyBytes
+	restrictRuleBodyBytes
+	restrictRule
+	restrictConnections
+	restrictProtocol
+	restrictProxyHeader
+	restrictHeaderTime
+	restrictBodyTime
+	restrictPacket
+	restrictPool
+	restrictResponseTime
+	restrictRequestTime
+	restrictResponseHeader
+	restrictionCount
+)
+
+// restrictions has the configuration key of each restriction, and its effect.
+var restrictions = [restrictionCount]struct{ setting, effect string }{
+	restrictMethod:         {"traffic.disallowed_methods", "the request is refused because its method is listed"},
+	restrictEncodedSlash:   {"traffic.path.encoded_slash", "the request is refused because its path contains %2F; keep or decode allows it"},
+	restrictDotSegment:     {"traffic.path.dot_segments", "the request is refused because its path has a . or .. segment; decode resolves it"},
+	restrictEmptySegment:   {"traffic.path.merge_slashes", "the request is refused because // makes its path ambiguous; true merges the slashes"},
+	restrictUpgrade:        {"upstream.upgrade.protocols", "the connection is not upgraded because the protocol is not listed"},
+	restrictUnderscore:     {"traffic.underscores_in_headers", "a header is dropped because its name contains an underscore; true forwards it"},
+	restrictUntrusted:      {"traffic.trusted_proxies", "a forwarding header is dropped because its sender is not listed"},
+	restrictRequestLine:    {"traffic.limits.request_line_bytes", "the request is refused because its request line is too long"},
+	restrictHeaderBytes:    {"traffic.limits.header_bytes", "the request is refused because its headers or trailers are too large"},
+	restrictHeaderCount:    {"traffic.limits.headers", "the request is refused because it has too many headers"},
+	restrictBodyBytes:      {"traffic.limits.body_bytes", "the request is refused because its body is too large"},
+	restrictRuleBodyBytes:  {"shared.rules[].body_bytes", "the request is refused because its body is too large"},
+	restrictRule:           {"shared.rules", "the request is refused by a rule"},
+	restrictConnections:    {"traffic.limits.connections", "the connection is refused because too many are open"},
+	restrictProtocol:       {"traffic.listeners[].protocols", "the request is refused because the listener accepts only HTTP/2"},
+	restrictProxyHeader:    {"traffic.listeners[].proxy_protocol", "the connection is refused because it starts with a PROXY header; true accepts it"},
+	restrictHeaderTime:     {"traffic.timeouts.header", "the request is refused because its headers arrived too slowly"},
+	restrictBodyTime:       {"traffic.timeouts.body", "the request is refused because its body stalled, or was slower than traffic.body_min_rate"},
+	restrictPacket:         {"upstream.ajp.max_packet_bytes", "the request is refused because its headers do not fit into one AJP packet"},
+	restrictPool:           {"upstream.pool.max_connections", "the request is refused because all connections to the worker are in use"},
+	restrictResponseTime:   {"upstream.response_timeout", "the request is aborted because the worker sent nothing in time; a rule's response_timeout takes precedence"},
+	restrictRequestTime:    {"upstream.max_request_time", "the request is aborted because it took too long"},
+	restrictResponseHeader: {"upstream.http.max_response_header_bytes", "the worker's response is dropped because its headers are too large"},
+}
+
+// Restriction describes how a setting affects a request.
+type Restriction struct {
+	Setting string // the configuration key
+	Effect  string
+	Value   string // the method, protocol, header name or rule concerned; "" if there is none
+}
+
+func (r Restriction) String() string {
+	if r.Value == "" {
+		return r.Setting + ": " + r.Effect
+	}
+	return r.Setting + " (" + r.Value + "): " + r.Effect
+}
+
+// restricted reports that a restriction applies to the request. value can be a view of the request buffer.
+func (x *exchange) restricted(r restriction, value string) {
+	const longestValue = 64
+	if r == unrestricted {
+		return
+	}
+	p, is := x.p, Restriction{restrictions[r].setting, restrictions[r].effect, value[:min(len(value), longestValue)]}
+	if p.restrictions.inspect != nil {
+		p.restrictions.inspect(is)
+	} else if p.restrictions.logged[r].admit(is.Value, time.Now()) {
+		p.log.Info("request restricted by a setting", "setting", is.Setting, "effect", is.Effect, "value", strings.Clone(is.Value),
+			"client", strings.Clone(x.origin.Address), "request", strings.Clone(x.id))
+	}
+}
+
+// restrictionReports says where the restrictions of a Proxy are reported.
+type restrictionReports struct {
+	logged  [restrictionCount]logLimiter
+	inspect func(Restriction) // if not nil, replaces the log
+}
+
+// logLimiter admits each value once a minute, and only a few different values, because clients choose them.
+type logLimiter struct{ window atomic.Pointer[logWindow] }
+
+type logWindow struct {
+	end    time.Time
+	values []string
+}
+
+const valuesPerMinute = 5
+
+// admit neither allocates nor writes shared memory when it returns false.
+func (l *logLimiter) admit(value string, now time.Time) bool {
+	for {
+		old := l.window.Load()
+		end, values := now.Add(time.Minute), []string(nil)
+		if old != nil && now.Before(old.end) {
+			if len(old.values) >= valuesPerMinute || slices.Contains(old.values, value) {
+				return false
+			}
+			end, values = old.end, old.values
+		}
+		if l.window.CompareAndSwap(old, &logWindow{end, append(slices.Clip(values), strings.Clone(value))}) {
+			return true
+		}
+	}
+}
+
+// restrictionOfCause returns the restriction behind x.cause. status is that of quorate's own response, or 0 if the
+// worker's response has already started.
+func (x *exchange) restrictionOfCause(status int) restriction {
+	switch x.cause {
+	case errManyFields:
+		return restrictHeaderCount
+	case errTrailers:
+		return restrictHeaderBytes
+	case errBodyLarge:
+		if x.matched.BodyBytes(-1) >= 0 {
+			return restrictRuleBodyBytes
+		}
+		return restrictBodyBytes
+	case errCrowded:
+		return restrictConnections
+	case errOnlyHTTP2:
+		return restrictProtocol
+	case lateHead:
+		return restrictHeaderTime
+	case errBodyLate:
+		return restrictBodyTime
+	case errSilent:
+		return restrictResponseTime
+	case errLate:
+		return restrictRequestTime
+	case errHead:
+		return restrictResponseHeader
+	}
+	if _, ok := errors.AsType[*ajp.SizeError](x.cause); ok {
+		return restrictPacket
+	}
+	if errors.Is(x.cause, pool.ErrFull) {
+		return restrictPool
+	}
+	switch bad, ok := errors.AsType[*http1.Error](x.cause); {
+	case !ok:
+	case bad.IsProxyHeader():
+		return restrictProxyHeader
+	case status == 414:
+		return restrictRequestLine
+	case status == 431:
+		return restrictHeaderBytes
+	case bad.Status == 414 || bad.Status == 431: // the parser found it in the worker's response
+		return restrictResponseHeader
+	}
+	return unrestricted
+}
+
+// restrictedPath reports a refused path, if a setting could allow it.
+func (x *exchange) restrictedPath(why route.Reason) {
+	switch {
+	case why == route.SlashEscaped:
+		x.restricted(restrictEncodedSlash, "")
+	case why == route.DotSegment && !x.p.c.Path.ResolveDots:
+		x.restricted(restrictDotSegment, "")
+	case why == route.EmptySegment:
+		x.restricted(restrictEmptySegment, "")
+	}
+}
+
+// restrictedMethod reports a refused method, unless it is one that no setting allows.
+func (x *exchange) restrictedMethod() {
+	if slices.Contains(x.p.c.DisallowedMethods, x.method) {
+		x.restricted(restrictMethod, x.method)
+	}
+}
+
+// restrictedHeader reports a request header that is dropped.
+func (x *exchange) restrictedHeader(r restriction, f *http1.Field) {
+	x.restricted(r, view(f.Name.Of(x.in)))
+}
+
+// fromTrustedProxy reports whether the sender of a forwarding header is trusted. If not, the header is dropped.
+func (x *exchange) fromTrustedProxy(f *http1.Field) bool {
+	if !x.peer.Trusted {
+		x.restrictedHeader(restrictUntrusted, f)
+	}
+	return x.peer.Trusted
+}
