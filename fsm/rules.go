@@ -9,7 +9,7 @@ import (
 // Rule is one of shared.rules. It has what it matches, and keys that say what happens to a request. For
 // each key the first rule counts that matches the request and has it.
 //
-// The first six fields are as old as the log. The others count from schema version 3 on.
+// The first six fields are as old as the log. The others require schema version 3, and RewriteResponse version 4.
 type Rule struct {
 	Hosts      []string
 	PathPrefix string
@@ -34,6 +34,8 @@ type Rule struct {
 	RequestHeaders    HeaderChanges
 	ResponseHeaders   HeaderChanges
 	ErrorPages        []ErrorPage
+
+	RewriteResponse *bool // whether URLs and cookie paths in responses are rewritten; nil: not set by this rule
 }
 
 // HeaderChanges are what a rule does to the headers of a request or an answer. The key is each header's
@@ -90,6 +92,9 @@ var policyFields = table[Rule]{
 	field("response_headers.add", func(r *Rule) *[]Header { return &r.ResponseHeaders.Add }, headers, nil, headerFields.checkAll),
 	field("response_headers.remove", func(r *Rule) *[]string { return &r.ResponseHeaders.Remove }, headerNames, nil, must(badHeader, each(headerName))),
 	field("error_pages", func(r *Rule) *[]ErrorPage { return &r.ErrorPages }, listOf(pageFields), nil, pageFields.checkAll),
+	later(4, table[Rule]{
+		field("rewrite_response", func(r *Rule) **bool { return &r.RewriteResponse }, autoBool, nil, nil),
+	}),
 }
 
 const badHeader = "a header has bad value"
@@ -187,11 +192,17 @@ func newerRule(rules []Rule, i int, version uint16) string {
 }
 
 func isNew(rule int, what string) string {
-	return "shared.rules[" + strconv.Itoa(rule) + "]." + what + " is new: upgrade all replicas first"
+	return needsUpgrade("rules[" + strconv.Itoa(rule) + "]." + what)
 }
+
+// needsUpgrade is the reason for refusing a key below `shared` that the cluster's schema version does not have.
+func needsUpgrade(key string) string { return "shared." + key + " is new: upgrade all replicas first" }
 
 // newer says what the log cannot have yet in a schema version, "" if there is nothing.
 func (s *Settings) newer(version uint16) string {
+	if key := settings.newer(s, version); key != "" {
+		return needsUpgrade(key)
+	}
 	for i := range s.Rules {
 		if why := newerRule(s.Rules, i, version); why != "" {
 			return why

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// fullRule has a value in each field.
+// fullRule has a value in each field of schema version 3.
 func fullRule() Rule {
 	yes, size := true, int64(2<<30)
 	changes := HeaderChanges{Set: []Header{{"X-Real-IP", "$client_ip"}}, Add: []Header{{"X-Via", "a"}}, Remove: []string{"Proxy-User"}}
@@ -68,6 +68,44 @@ func TestNewRulesWaitForAllReplicas(t *testing.T) {
 		}
 		if _, res := mustApply(t, stateOf(t, 2), Entry{Schema: 2, Commands: []Command{c}}); res[0].Code != OK {
 			t.Errorf("%+v: older programs take it, this one does not: %+v", rule, res[0])
+		}
+	}
+}
+
+// The keys of schema version 4 are refused until the last replica is upgraded, and then survive the log and a snapshot.
+func TestSchema4KeysRequireAllReplicasUpgraded(t *testing.T) {
+	for key, set := range map[string]func(*Settings){
+		"shared.rules[0].rewrite_response": func(s *Settings) { s.Rules = []Rule{{PathPrefix: "/", RewriteResponse: new(bool)}} },
+		"shared.affinity.same_site":        func(s *Settings) { s.Affinity.SameSite = "lax" },
+		"shared.affinity.secure":           func(s *Settings) { s.Affinity.Secure = new(bool) },
+	} {
+		c := ruled()
+		set(c.Settings)
+		want := key + " is new: upgrade all replicas first"
+		for version := uint16(1); version < 4; version++ {
+			s, e := stateOf(t, version), Entry{Schema: version, Commands: []Command{c}}
+			if next, res := mustApply(t, s, e); res[0].Mess != want || s.NotYet(&c) != want || next.Hash() != s.Hash() {
+				t.Errorf("%s in version %d: %+v, NotYet %q", key, version, res[0], s.NotYet(&c))
+			}
+			if _, err := EncodeEntry(e); err == nil {
+				t.Errorf("%s was encoded in version %d", key, version)
+			}
+		}
+		raw, err := EncodeEntry(Entry{Schema: 4, Commands: []Command{c}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		e, err := DecodeEntry(raw)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, _ := mustApply(t, stateOf(t, 4), e)
+		restored, err := ReadSnapshot(bytes.NewReader(snapshot(t, s)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if s.NotYet(&c) != "" || !reflect.DeepEqual(restored.Settings(), c.Settings) {
+			t.Errorf("%s in version 4: %+v, NotYet %q", key, restored.Settings(), s.NotYet(&c))
 		}
 	}
 }

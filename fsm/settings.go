@@ -8,10 +8,10 @@ import (
 // The settings that all replicas share: the `shared` keys of the configuration. They are in the
 // log, so all replicas use the same values from the same entry on.
 //
-// Each setting has two places in this file: its field, and its line in the table below. For a new
-// setting add a field, a line at the end of the table, and a schema version. Write the value only
-// if the state has that version, because until then replicas with an older program read what is
-// written. Never remove a line or change the order.
+// Each setting has two places in this file: its field, and its line in the table below. Add the line of a new
+// setting to the group `later` of the schema version that is not released yet. A group is encoded only if one of
+// its fields is set, which is refused until the state has that version. Until then, replicas with an older binary
+// can read everything that is written. Never remove a line or change the order.
 
 // Settings are the shared settings. nil means auto; so do 0 and "" for keys that have auto.
 type Settings struct {
@@ -41,6 +41,10 @@ type Affinity struct {
 	Sticky    *bool
 	Force     *bool
 	Drop      *bool
+
+	// Attributes of the affinity cookie that quorate sets for static workers. They require schema version 4.
+	SameSite string // strict, lax, none
+	Secure   *bool
 }
 
 // settings has the keys below `shared`, in the order of the log.
@@ -71,6 +75,11 @@ var settings = table[Settings]{
 	field("max_attempts", func(s *Settings) **int { return &s.MaxAttempts }, autoNumber, nil, nil),
 	field("wait_worker", func(s *Settings) **int { return &s.WaitWorker }, autoNumber, nil, nil),
 	field("rules", func(s *Settings) *[]Rule { return &s.Rules }, ruleList, nil, nil),
+	later(4, table[Settings]{
+		field("affinity.same_site", func(s *Settings) *string { return &s.Affinity.SameSite }, autoWord, "",
+			must("affinity.same_site must be strict, lax or none", in("", "strict", "lax", "none"))),
+		field("affinity.secure", func(s *Settings) **bool { return &s.Affinity.Secure }, autoBool, nil, nil),
+	}),
 }
 
 // Raised returns s with the limits of own, where s has those that were the defaults of schema version
@@ -115,6 +124,9 @@ func (s *Settings) renamed(n Names) Settings { return settings.renamed(s, n) }
 func (s *Settings) check(version uint16) string {
 	if mess := settings.check(s); mess != "" {
 		return mess
+	}
+	if key := settings.newer(s, version); key != "" {
+		return needsUpgrade(key)
 	}
 	return checkRules(s.Rules, version)
 }

@@ -113,7 +113,7 @@ func TestEverySettingIsInTheTable(t *testing.T) {
 func TestEveryNameInSettingsIsReplaced(t *testing.T) {
 	kept := []string{
 		"Settings.UseAlias", "Settings.Affinity.Mode", "Settings.Affinity.Delimiter", "Settings.Affinity.Cookie",
-		"Settings.Affinity.PathParam", "Settings.Rules.Action", "Settings.Rules.Ports", "Settings.Rules.Methods",
+		"Settings.Affinity.PathParam", "Settings.Affinity.SameSite", "Settings.Rules.Action", "Settings.Rules.Ports", "Settings.Rules.Methods",
 		"Settings.Rules.Scheme", "Settings.Rules.ClientCertificate",
 	}
 	other := func(kind, old string) string {

@@ -8,7 +8,7 @@ import (
 // SchemaVersion is the newest version of entries and snapshots that this program can write and
 // read. The version of a state, State.Schema, is lower until all replicas know this one. What Apply
 // does differently from the program before counts only from that version of the state on.
-const SchemaVersion uint16 = 3
+const SchemaVersion uint16 = 4
 
 // State is what the log says. It never changes: Apply makes a new one, which shares with the old
 // one what is equal. So readers need no lock and can keep it.

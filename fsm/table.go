@@ -129,8 +129,11 @@ func (t table[R]) read(in *reader, r *R) {
 // none.
 func (t table[R]) newer(r *R, version uint16) string {
 	last := &t[len(t)-1]
-	if last.since <= version {
+	switch {
+	case last.since == 0:
 		return ""
+	case last.since <= version:
+		return last.group.newer(r, version) // the group can end with a group of a later version
 	}
 	for l := range last.group.fields() {
 		if !l.same(r, last.none) {

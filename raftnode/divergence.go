@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/quorate/quorate/fsm"
 )
 
 // Divergence says that this replica's state at an index is not that of the majority. Either memory
@@ -17,8 +15,12 @@ type Divergence struct {
 	Since          time.Time
 }
 
-// hashQuestion asks for the hash of the state at an index. Only programs of the same schema
-// version compare hashes: others may hold different bytes for the same state.
+// firstComparedSchema is the oldest schema version whose binaries take part in hash comparisons. Binaries of
+// different versions have the same hash at the same index, because the encoding depends on the state's version.
+const firstComparedSchema = 3
+
+// hashQuestion asks for the hash of the state at an index. Schema is the version of the cluster's state: a binary
+// of schema version 3 responds only if that is its own version.
 type hashQuestion struct {
 	Index  uint64 `json:"index"`
 	Schema uint16 `json:"schema"`
@@ -30,7 +32,7 @@ type hashAnswer struct {
 }
 
 func (r *Replica) hashAt(q hashQuestion) hashAnswer {
-	if h, ok := r.machine.HashAt(q.Index); ok && q.Schema == fsm.SchemaVersion {
+	if h, ok := r.machine.HashAt(q.Index); ok && q.Schema >= firstComparedSchema {
 		return hashAnswer{h.String()}
 	}
 	return hashAnswer{}
@@ -39,7 +41,7 @@ func (r *Replica) hashAt(q hashQuestion) hashAnswer {
 // majorityAt asks every member for the hash of its state at index, and returns the hash that
 // more than half of them have, or "" if there is none. It takes a second at most.
 func (r *Replica) majorityAt(index uint64) string {
-	servers, q := r.servers(), hashQuestion{index, fsm.SchemaVersion}
+	servers, q := r.servers(), hashQuestion{index, max(r.State().State.Schema(), firstComparedSchema)}
 	votes := make(map[string]int)
 	var others []string
 	for _, m := range servers {

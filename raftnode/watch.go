@@ -7,7 +7,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
@@ -151,12 +150,11 @@ func (w *watcher) noteBehind(behind bool, now time.Time) {
 }
 
 // compare checks that another replica's state, at the index of its last report, is the one
-// that this replica had there. Replicas with different schema versions are not compared:
-// they may hold different bytes for the same state.
+// that this replica had there. This also applies during a rolling upgrade.
 func (w *watcher) compare(c contact, now time.Time) {
 	r, index := w.r, c.report.AppliedIndex
 	mine, ok := r.machine.HashAt(index)
-	if !ok || c.report.Boot || c.report.Schema != fsm.SchemaVersion || c.compared == index {
+	if !ok || c.report.Boot || c.report.Schema < firstComparedSchema || c.compared == index {
 		return
 	}
 	equal := c.report.StateHash == mine.String()

@@ -253,6 +253,14 @@ func (o operator) raised(ctx context.Context, now *fsm.State) *fsm.State {
 	return now
 }
 
+// dependsOnSchema reports whether the newest schema version would change the refusal of the commands. Other
+// refusals are returned immediately, also during a rolling upgrade.
+func dependsOnSchema(refusal error, now *fsm.State, cmds []fsm.Command) bool {
+	upgraded, _ := fsm.Preview(now, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
+	later := refusedOf(upgraded, cmds)
+	return later == nil || later.Error() != refusal.Error()
+}
+
 // refusedOf says which of some commands the state refuses, and why; nil: none.
 func refusedOf(s *fsm.State, cmds []fsm.Command) error {
 	for _, c := range cmds {
@@ -272,7 +280,7 @@ func (o operator) together(ctx context.Context, now *fsm.State, cmds []fsm.Comma
 		c.Origin, c.Replica, c.Source, c.By = fsm.FromOperator, o.name, source, by
 	}
 	no := refusedOf(now, cmds)
-	if no != nil && now.Schema() < fsm.SchemaVersion {
+	if no != nil && dependsOnSchema(no, now, cmds) {
 		no = refusedOf(o.raised(ctx, now), cmds)
 	}
 	if no != nil || dry {
