@@ -320,13 +320,15 @@ type SharedLimits struct {
 
 // Affinity is about sessions. auto: what CONFIG says.
 type Affinity struct {
-	Mode          string       `key:"mode" default:"single" oneof:"none|single|ranked" doc:"single: a session id names one worker; ranked: it may name several; none: sessions do not count"`
-	Delimiter     string       `key:"delimiter" default:"." rule:"delimiter" doc:"Between the workers that a session id names, for ranked"`
+	Mode          string       `key:"mode" default:"single" oneof:"none|single|ranked" doc:"single, ranked: sticky sessions. A route that is not the name of a worker is read as a ranked list of workers. none: no session affinity"`
+	Delimiter     string       `key:"delimiter" default:"." rule:"delimiter" doc:"Separator between the workers of a ranked session id"`
 	Cookie        Auto[string] `key:"cookie" rule:"session_name" doc:"Cookie with the session id"`
 	PathParameter Auto[string] `key:"path_parameter" rule:"session_name" doc:"Path parameter with the session id"`
 	Sticky        Auto[bool]   `key:"sticky" doc:"A session stays with its worker"`
 	Force         Auto[bool]   `key:"force" doc:"A session that cannot stay gets 503 instead of another worker"`
 	Remove        Auto[bool]   `key:"remove" doc:"A session that leaves its domain loses its id"`
+	SameSite      Auto[string] `key:"same_site" also:"samesite" oneof:"strict|lax|none" doc:"SameSite attribute of the affinity cookie (session_cookie of static workers). auto: no attribute"`
+	Secure        Auto[bool]   `key:"secure" doc:"Secure attribute of the affinity cookie. auto: if the client uses https"`
 }
 
 // Rule has what it matches, and keys that say what happens to a request. All that it matches must be as
@@ -352,7 +354,8 @@ type Rule struct {
 	AllowClients      []string            `key:"allow_clients" also:"allow|allowed_cidrs|allow_from" rule:"allowed" doc:"Networks that may come in, or all, or none. Others get 403"`
 	ClientCertificate string              `key:"client_certificate" also:"client_auth" oneof:"required|none" doc:"required: users without a valid certificate get 403. A listener must ask for it: tls.client_auth"`
 	RedirectToHTTPS   Auto[bool]          `key:"redirect_to_https" doc:"Redirects users who came by http. auto: not said"`
-	ReplacePrefix     string              `key:"replace_prefix" also:"strip_prefix|rewrite" rule:"replacement" doc:"What workers get in place of path_prefix. /: it is cut off. Location and the paths of cookies are put back"`
+	ReplacePrefix     string              `key:"replace_prefix" also:"strip_prefix|rewrite" rule:"replacement" doc:"What workers get in place of path_prefix. /: it is cut off. Responses are rewritten to match: see rewrite_response"`
+	RewriteResponse   Auto[bool]          `key:"rewrite_response" also:"proxy_redirect|proxy_pass_reverse" doc:"false: Location, Content-Location and cookie paths are forwarded as the worker sends them. auto: not set by this rule; the default is true"`
 	BodyBytes         Auto[Size]          `key:"body_bytes" also:"max_body_size|client_max_body_size" doc:"Longest body of a request; others get 413. 0: no limit. auto: not said, so traffic.limits.body_bytes"`
 	ResponseTimeout   Auto[time.Duration] `key:"response_timeout" also:"timeout|read_timeout" min:"1ms" doc:"How long a worker may take to answer. auto: not said, so upstream.response_timeout"`
 	RequestHeaders    HeaderChanges       `key:"request_headers" doc:"Changes headers on the way to workers"`

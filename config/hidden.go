@@ -28,6 +28,7 @@ func (r *Rule) says() (list []said) {
 	add(r.ClientCertificate != "", "client_certificate")
 	add(r.RedirectToHTTPS.Given, "redirect_to_https")
 	add(r.ReplacePrefix != "", "replace_prefix")
+	add(r.RewriteResponse.Given, "rewrite_response")
 	add(r.BodyBytes.Given, "body_bytes")
 	add(r.ResponseTimeout.Given, "response_timeout")
 	for _, status := range slices.Sorted(maps.Keys(r.ErrorPages)) {
@@ -56,7 +57,7 @@ func (r *Rule) needsWorker(key string) bool {
 	switch key {
 	case "redirect_to_https":
 		return r.RedirectToHTTPS.Value // false lifts that of a listener
-	case "allow_clients", "client_certificate", "replace_prefix", "body_bytes", "response_timeout":
+	case "allow_clients", "client_certificate", "replace_prefix", "rewrite_response", "body_bytes", "response_timeout":
 		return true
 	}
 	return strings.HasPrefix(key, "request_headers ")

@@ -125,8 +125,16 @@ func wrongWorkerURL(s string) string {
 	return ""
 }
 
+// checkAffinityCookie refuses attributes with which browsers reject the affinity cookie.
+func (l *loader) checkAffinityCookie() {
+	if a := l.config.Shared.Affinity; a.SameSite.Or("") == "none" && !a.Secure.Or(true) {
+		l.refuse("shared.affinity.secure", "must be true or auto with same_site: none, because browsers reject such a cookie without Secure", "")
+	}
+}
+
 // checkWorkers looks at what workers have in common.
 func (l *loader) checkWorkers() {
+	l.checkAffinityCookie()
 	names, cookies, at := map[string]string{}, map[string]string{}, map[string][]Worker{}
 	for i, w := range l.config.Shared.Workers {
 		path := indexed("shared.workers", i)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/rewrite"
 	"github.com/quorate/quorate/proxy/route"
@@ -144,10 +145,14 @@ func (x *exchange) changed(r *http1.Response, b []byte, u *upstream) []byte {
 	}
 	v := x.values()
 	a := rewrite.Answer{Headers: m.Response}
-	if u != nil {
+	if u != nil && m.RewritesResponse() {
 		a.Back = rewrite.Back{Host: view(x.req.Host.Of(x.in)), Scheme: x.origin.Scheme(), Asked: x.origin.Host, Session: u.node.SessionCookie()}
 		a.Back.Sent = cmp.Or(m.Request.Value("Host", &v), x.hostFor(u))
 		a.Back.Public, a.Back.Worker = m.Replaced()
+		if a.Back.Public != a.Back.Worker {
+			a.Back.RequestPath, a.Back.ForwardedPrefix = x.facts.Path.Sent(), m.Request.Value("X-Forwarded-Prefix", &v)
+		}
+		a.Back.HTTPSHost, a.Back.HTTPSPort = x.httpsAuthority()
 		if leads {
 			a.Back.Own = u.address
 		}
@@ -157,6 +162,15 @@ func (x *exchange) changed(r *http1.Response, b []byte, u *upstream) []byte {
 	}
 	x.changes = a.Head(r, b, x.changes[:0], &v)
 	return x.changes
+}
+
+// httpsAuthority returns where a client that uses plain HTTP reaches the same site with https. The port is "" for
+// the default port. A client that has connected directly also reaches the listener with TLS directly.
+func (x *exchange) httpsAuthority() (host, port string) {
+	if x.origin.Direct() && x.p.httpsPort != "443" {
+		port = x.p.httpsPort
+	}
+	return forwarded.HostOf(x.origin.Host), port
 }
 
 // date is the value of Date for one second.

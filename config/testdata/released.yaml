@@ -62,7 +62,7 @@ shared:                           # the same on all replicas: held in the log. R
   recalculation_interval: 5s
   remove_delay: 10s
   failover: deterministic         # deterministic|load_balanced
-  affinity: {mode: single, delimiter: ".", cookie: auto, path_parameter: auto, sticky: auto, force: auto, remove: auto}    # none|single|ranked
+  affinity: {mode: single, delimiter: ".", cookie: auto, path_parameter: auto, sticky: auto, force: auto, remove: auto, same_site: auto, secure: auto}    # none|single|ranked
   max_attempts: auto
   wait_worker: auto
   rules: []                       # first match wins: {hosts: [], path_prefix: /x, action: route|reject|redirect, balancer: "", status: 404, to: ""}

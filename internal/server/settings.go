@@ -40,6 +40,8 @@ func settingsOf(h config.Shared, voters int) *fsm.Settings {
 			Sticky:    given(h.Affinity.Sticky),
 			Force:     given(h.Affinity.Force),
 			Drop:      given(h.Affinity.Remove),
+			SameSite:  h.Affinity.SameSite.Or(""),
+			Secure:    given(h.Affinity.Secure),
 		},
 	}
 	if h.UseAlias.Given {
@@ -104,6 +106,8 @@ func sharedOf(s *fsm.Settings) config.Shared {
 			Sticky:        auto(s.Affinity.Sticky),
 			Force:         auto(s.Affinity.Force),
 			Remove:        auto(s.Affinity.Drop),
+			SameSite:      config.Auto[string]{Given: s.Affinity.SameSite != "", Value: s.Affinity.SameSite},
+			Secure:        auto(s.Affinity.Secure),
 		},
 	}
 	if s.Deterministic {

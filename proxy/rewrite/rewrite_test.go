@@ -106,6 +106,16 @@ func TestBack(t *testing.T) {
 	own.Own = "10.0.0.5:9000"
 	front.Host, front.Sent = "inner:8080", "inner:8080"
 	front.Public, front.Worker = "/api", "/v2"
+	plain, announced, outer, nested, repeated, internal, hostSession := other, stripped, stripped, same, stripped, stripped, stripped
+	plain.Scheme, plain.Host, plain.Asked, plain.HTTPSHost = "http", "shop.example:8080", "shop.example:8080", "shop.example"
+	plainWithPort := plain
+	plainWithPort.HTTPSPort, plainWithPort.Public = "8443", "/api"
+	announced.ForwardedPrefix, announced.RequestPath, announced.Sent = "/api/", "/api/x", "10.0.0.5:9000"
+	outer.ForwardedPrefix = "/outer/api"
+	nested.Public, nested.Worker = "/app", "/app/v1"
+	repeated.RequestPath = "/api/items"
+	internal.Sent = "10.0.0.5:9000"
+	hostSession.Session = "__Host-SID"
 	for _, c := range []struct {
 		back       *Back
 		name       string
@@ -147,6 +157,40 @@ func TestBack(t *testing.T) {
 		{&own, "Location", "http://10.0.0.5:9000/x", "https://shop.example/x"},
 		{&own, "Location", "http://10.0.0.6:9000/x", "http://10.0.0.6:9000/x"},
 		{&own, "Location", "http://shop.example/x", "http://shop.example/x"},
+
+		// Browsers would read these paths as another host.
+		{&below, "Location", `/v2/\evil.example`, "/evil.example"},
+		{&below, "Location", "/v2/\t/\\/evil.example", "/evil.example"},
+
+		// The application knows its public prefix from its configuration or from X-Forwarded-Prefix.
+		{&stripped, "Location", "https://shop.example/api/realms/master/login", "https://shop.example/api/realms/master/login"},
+		{&stripped, "Location", "/api?a", "/api?a"},
+		{&stripped, "Location", "/apix", "/api/apix"},
+		{&stripped, "Set-Cookie", "AUTH_SESSION_ID=1; Path=/api/realms/master/", "AUTH_SESSION_ID=1; Path=/api/realms/master/"},
+		{&stripped, "Set-Cookie", "JSESSIONID=1; Path=/api", "JSESSIONID=1; Path=/api"},
+		{&announced, "Location", "/api/login", "/api/login"},
+		{&announced, "Location", "http://10.0.0.5:9000/api/login", "https://shop.example/api/login"},
+		{&announced, "Location", "/login", "/api/login"},
+		{&outer, "Location", "/outer/api/login", "/outer/api/login"},
+		{&nested, "Location", "/app/v1/x", "/app/x"},
+		{&nested, "Location", "/app/x", "/app/x"},
+
+		// The application has paths of its own that start with the public prefix.
+		{&repeated, "Location", "/api/items/", "/api/api/items/"},
+		{&repeated, "Set-Cookie", "a=b; Path=/api/items", "a=b; Path=/api/api/items"},
+		{&internal, "Location", "http://10.0.0.5:9000/api/items", "https://shop.example/api/api/items"},
+
+		// A redirect to https is never downgraded, and does not lead to the port for plain HTTP.
+		{&plain, "Location", "HTTPS://10.0.0.5:9000/x", "https://shop.example/x"},
+		{&plain, "Location", "http://10.0.0.5:9000/x", "http://shop.example:8080/x"},
+		{&plainWithPort, "Location", "https://10.0.0.5:9000/x", "https://shop.example:8443/api/x"},
+		{&plainWithPort, "Location", "https://shop.example:8443/x", "https://shop.example:8443/api/x"},
+		{&plainWithPort, "Location", "https://shop.example:9443/x", "https://shop.example:9443/x"},
+
+		{&hostSession, "Set-Cookie", "__Host-SID=1; Secure; Path=/", "__Host-SID=1; Secure; Path=/"},
+		{&moved, "Set-Cookie", "__host-a=1; Path=/v2", "__host-a=1; Path=/v2"},
+		{&stripped, "Set-Cookie", "a=b; Path=", "a=b; Path="},
+
 		{&front, "Location", "https://shop.example/v2", "https://shop.example/api"},
 		{&front, "Location", "http://inner:8080/v2", "http://inner:8080/api"},
 	} {

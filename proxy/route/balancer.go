@@ -27,12 +27,17 @@ type Policy struct {
 	Sticky      bool          // a session stays with its worker; if not, Force and Remove are off
 	Force       bool          // a session does not leave its domain
 	Remove      bool          // a session that leaves its domain loses its id
-	Delimiter   string        // between the routes in a session id, with affinity.mode ranked; else ""
+	Delimiter   string        // between the routes of a ranked session id
 	WaitWorker  time.Duration // how long a request waits if no worker is usable
 	MaxAttempts int           // tries after the first; 0 or less: none
 
-	forced bool // Force is what the cluster's settings say
+	forced   bool   // Force is what the cluster's settings say
+	sameSite string // SameSite attribute of OwnCookie; "": none
+	secure   *bool  // Secure attribute of OwnCookie; nil: if the client uses https
 }
+
+// sameSiteAttributes maps the values of shared.affinity.same_site to those of the cookie attribute.
+var sameSiteAttributes = map[string]string{"strict": "Strict", "lax": "Lax", "none": "None"}
 
 func newPolicy(b *fsm.Balancer, s *fsm.Settings) *Policy {
 	a := &s.Affinity
@@ -43,6 +48,9 @@ func newPolicy(b *fsm.Balancer, s *fsm.Settings) *Policy {
 		Force:       b.StickyForce,
 		Remove:      b.StickyDrop,
 		MaxAttempts: b.MaxAttempts,
+		Delimiter:   a.Delimiter,
+		sameSite:    sameSiteAttributes[a.SameSite],
+		secure:      a.Secure,
 	}
 	wait := b.WaitWorker
 	override(&p.Sticky, a.Sticky)
@@ -55,9 +63,6 @@ func newPolicy(b *fsm.Balancer, s *fsm.Settings) *Policy {
 	}
 	if a.PathParam != "" {
 		p.PathParam = a.PathParam
-	}
-	if a.Mode == "ranked" {
-		p.Delimiter = a.Delimiter
 	}
 	if a.Mode == "none" || p.Cookie == "" || p.PathParam == "" {
 		p.Sticky = false

@@ -77,6 +77,7 @@ func (b *builder) configure() {
 		b.rules = append(b.rules, newRule(i, r))
 	}
 	b.ruleHosts = newRuleHosts(b.rules)
+	b.replacesPaths = slices.ContainsFunc(b.settings.Rules, func(r fsm.Rule) bool { return r.ReplacePrefix != "" })
 	for _, x := range b.state.Balancers() {
 		b.balancer(x.Name)
 	}
@@ -107,11 +108,10 @@ func (b *builder) balancer(name string) *Balancer {
 
 // known returns the balancer of that name and does not update its policy.
 func (b *builder) known(name string) *Balancer {
-	for _, x := range b.balancers {
-		if x.Name == name {
-			if now := b.state.Balancer(name); now != nil && now.Number == x.Number {
-				return x
-			}
+	if now := b.state.Balancer(name); now != nil {
+		byNumber := func(x *Balancer, number int64) int { return cmp.Compare(x.Number, number) }
+		if i, ok := slices.BinarySearchFunc(b.balancers, now.Number, byNumber); ok && b.balancers[i].Name == name {
+			return b.balancers[i]
 		}
 	}
 	return b.balancer(name)
@@ -120,15 +120,12 @@ func (b *builder) known(name string) *Balancer {
 // set updates one node. nil removes it.
 func (b *builder) set(r fsm.JVMRoute, n *fsm.Node) {
 	old, had := b.nodes.get(string(r))
-	cookie := had && old.node.ownCookieOf() != ""
 	if n == nil {
 		if had {
 			b.replace(old, &worker{node: old.node})
 			b.nodes.remove(b.edit, string(r))
 			old.node.change(old.node.leave)
-		}
-		if cookie {
-			b.ownCookie(old.balancer)
+			b.updateAffinityCookie(old, &worker{})
 		}
 		return
 	}
@@ -144,9 +141,9 @@ func (b *builder) set(r fsm.JVMRoute, n *fsm.Node) {
 		next.node = old.node
 	}
 	if n.Removed == 0 {
-		next.balancer = b.known(n.Config.Balancer)
+		next.balancer, next.cookie = b.known(n.Config.Balancer), affinityCookieOf(n)
 	}
-	if had && old.node == next.node && old.balancer == next.balancer && old.fits(n) {
+	if had && old.node == next.node && old.balancer == next.balancer && old.cookie == next.cookie && old.fits(n) {
 		next = old // at most the load, the domain or the address changed
 	} else {
 		if next.balancer != nil {
@@ -164,10 +161,7 @@ func (b *builder) set(r fsm.JVMRoute, n *fsm.Node) {
 		node.enabled = next.enabled
 		node.load = n.Load
 	})
-	if cookie || node.ownCookieOf() != "" {
-		b.ownCookie(old.balancer)
-		b.ownCookie(next.balancer)
-	}
+	b.updateAffinityCookie(old, next)
 }
 
 // fits says whether the entries of w are those of n.

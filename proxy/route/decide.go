@@ -32,7 +32,8 @@ type Decision struct {
 	Changed bool   // the session moves to Node
 	Strip   bool   // the session id must not be sent: see StripSession
 
-	turn turn // set after an election
+	turn  turn   // set after an election
+	table *Table // set with Node
 }
 
 // Begin counts the request: for the election, and as in flight at node and context until End.
@@ -157,6 +158,7 @@ func (d *Decision) decide(t *Table, f *Facts, tr *trace) {
 		return
 	}
 	d.Node, d.Context, d.Sticky, d.turn = best.node, best.context, best.node == e.node, e.turn
+	d.table = t
 	d.Changed = d.Wanted != "" && !d.Sticky && d.Node.Route != d.Wanted
 	d.Strip = e.policy.Remove && e.known && d.Changed && (e.domain == "" || d.Node.domain() != e.domain)
 }
@@ -238,6 +240,11 @@ func (t *Table) chooseAmong(e *election, f *Facts, g *group) (ok bool) {
 // enter reads the session with the names that b uses. It is for an election without a balancer.
 func (e *election) enter(f *Facts, b *Balancer) {
 	e.balancer, e.policy = b, b.Policy()
+	e.readSession(f)
+}
+
+// readSession reads the next session id of the request and looks up its route.
+func (e *election) readSession(f *Facts) {
 	e.session.next(f, e.policy)
 	if !e.policy.Sticky {
 		e.session.route = ""
@@ -254,6 +261,11 @@ func (e *election) identify(f *Facts) {
 	if e.node != nil {
 		e.mine = e.of(e.node)
 	}
+	for e.session.own && e.isForeignEntry() {
+		e.session, e.claim = session{ownSeen: e.session.ownSeen}, claim{}
+		e.readSession(f)
+		e.mine = e.of(e.node)
+	}
 	if e.findOwn(); e.own == nil && e.session.id != "" && e.policy.Sticky {
 		e.lookFurther(f)
 	}
@@ -268,7 +280,7 @@ func (e *election) lookFurther(f *Facts) {
 		}
 		x.mine = x.of(x.node)
 		x.findOwn()
-		if s := x.standing(); s > best {
+		if s := x.standing(); s > best && !(x.session.own && x.isForeignEntry()) {
 			*e, best = x, s
 		}
 	}
@@ -354,9 +366,9 @@ func (e *election) eligible(c *candidate) bool {
 }
 
 // lookUp finds what the table knows of the session's route: a node of this balancer, or the domain
-// of a removed node.
+// of a removed node. If the whole route is unknown, it is read as a ranked list of routes.
 func (e *election) lookUp() {
-	if e.meet(e.session.route) || e.policy.Delimiter == "" {
+	if e.meet(e.session.route) || e.policy.Delimiter == "" || e.session.own {
 		return
 	}
 	e.ranked = e.session.route
@@ -369,7 +381,7 @@ func (e *election) lookUp() {
 	}
 }
 
-// nextRanked cuts the first route off a list of affinity.mode ranked.
+// nextRanked cuts the first route off a ranked list.
 func (e *election) nextRanked(list string) (route, rest string) {
 	route, rest, _ = strings.Cut(list, e.policy.Delimiter)
 	return route, rest

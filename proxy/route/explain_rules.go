@@ -67,6 +67,8 @@ func (r *rule) says(k key) string {
 		return "redirect_to_https " + strconv.FormatBool(*r.RedirectToHTTPS)
 	case keyReplacePrefix:
 		return "replace_prefix " + r.ReplacePrefix
+	case keyRewriteResponse:
+		return "rewrite_response " + strconv.FormatBool(*r.RewriteResponse)
 	case keyBodyBytes:
 		return "body_bytes " + strconv.FormatInt(*r.BodyBytes, 10)
 	}

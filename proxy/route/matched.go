@@ -41,7 +41,7 @@ func (t *Table) Match(f *Facts, m *Matched) {
 	var has keySet
 	for _, r := range m.acting {
 		for left := r.keys &^ has; left != 0; left &= left - 1 {
-			m.by[bits.TrailingZeros8(uint8(left))] = r
+			m.by[bits.TrailingZeros64(uint64(left))] = r
 		}
 		has |= r.keys
 		m.Request, m.Response = m.Request.With(r.request), m.Response.With(r.response)
@@ -106,6 +106,12 @@ func (m *Matched) Replaced() (public, worker string) {
 		return r.public, r.escaped
 	}
 	return "", ""
+}
+
+// RewritesResponse reports whether URLs and cookie paths in the worker's response are rewritten for the client.
+func (m *Matched) RewritesResponse() bool {
+	r := m.by[keyRewriteResponse]
+	return r == nil || *r.RewriteResponse
 }
 
 // ErrorPage returns the text for an answer that quorate gives itself. Its variables are not filled in.

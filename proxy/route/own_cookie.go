@@ -2,50 +2,115 @@ package route
 
 import (
 	"cmp"
+	"strconv"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/rewrite"
 )
 
-// A fixed worker may know nothing of routes. If its operator has asked for that, quorate sets a session cookie of its
-// own, which has only the route: ROUTEID=.api-1. It is looked for before the session ids of applications. So it must
-// always be right: if another worker of the balancer answers, the cookie is set again.
+// A static worker may not write routes into its session ids. If it has a session_cookie, quorate sets an affinity
+// cookie that contains only the route: ROUTEID=.api-1. This cookie takes precedence over the session ids of
+// applications, so it is set again whenever another worker responds.
+//
+// The cookie covers all contexts of the worker, usually with Path=/. Workers of other applications on the same host
+// may use the same cookie name. Therefore the value has one entry for each application, ROUTEID=.api-1|.shop-2, and
+// a request uses the first entry whose worker has the request's context.
 
-// ownCookieOf is the cookie that quorate sets for a worker; "" for most.
-func (n *Node) ownCookieOf() string {
-	if c := &n.Record().Config; c.Fixed {
-		return c.Cookie
+const (
+	entrySeparator     = "|." // the dot is the start of the next entry
+	maxAffinityEntries = 16   // further entries of a request are ignored
+)
+
+// affinityCookieOf returns the name of the affinity cookie of a worker, or "" if it has none.
+func affinityCookieOf(n *fsm.Node) string {
+	if n.Config.Fixed {
+		return n.Config.Cookie
 	}
 	return ""
 }
 
-// ownCookie makes the policy of a balancer name the cookie that quorate sets there: that of the first worker which
-// has one.
-func (b *builder) ownCookie(of *Balancer) {
-	if of == nil {
+// updateAffinityCookie updates the cookie names in the policies of the balancers after next has replaced old.
+func (b *builder) updateAffinityCookie(old, next *worker) {
+	if old.cookie == next.cookie && old.balancer == next.balancer && old.node == next.node {
 		return
 	}
-	name, first := "", int64(0)
-	b.nodes.each(func(_ string, w *worker) {
-		if c := w.node.ownCookieOf(); w.balancer == of && c != "" && (name == "" || w.node.Number < first) {
-			name, first = c, w.node.Number
+	b.countCookie(old, -1)
+	b.countCookie(next, +1)
+	for _, w := range []*worker{old, next} {
+		if w.cookie == "" {
+			continue
 		}
-	})
-	if was := of.Policy(); was.OwnCookie != name {
-		p := *was
-		p.OwnCookie = name
-		of.policy.Store(&p)
+		was := w.balancer.Policy()
+		if name := b.affinityCookie(w.balancer, cmp.Or(was.OwnCookie, w.cookie)); name != was.OwnCookie {
+			p := *was
+			p.OwnCookie = name
+			w.balancer.policy.Store(&p)
+		}
 	}
 }
 
-// ownSession returns the value of quorate's own session cookie, "" without one.
-func (f *Facts) ownSession(name string) string {
+// countCookie counts a worker's cookie both under its name and, under "", in the total of its balancer.
+func (b *builder) countCookie(w *worker, delta int) {
+	if w.cookie != "" {
+		b.cookies.add(b.edit, cookieKey(w.balancer, w.cookie), delta)
+		b.cookies.add(b.edit, cookieKey(w.balancer, ""), delta)
+	}
+}
+
+func cookieKey(of *Balancer, name string) string {
+	return strconv.FormatInt(of.Number, 10) + " " + name
+}
+
+// affinityCookie returns the cookie name of a balancer: that of its first worker that has one. The workers are
+// searched only if they do not all have the expected name.
+func (b *builder) affinityCookie(of *Balancer, expected string) (name string) {
+	total, _ := b.cookies.get(cookieKey(of, ""))
+	switch matching, _ := b.cookies.get(cookieKey(of, expected)); total {
+	case 0:
+		return ""
+	case matching:
+		return expected
+	}
+	var first int64
+	b.nodes.each(func(_ string, w *worker) {
+		if w.balancer == of && w.cookie != "" && (name == "" || w.node.Number < first) {
+			name, first = w.cookie, w.node.Number
+		}
+	})
+	return name
+}
+
+// affinityEntries returns the entries of all cookies with this name, in their order. The result uses memory.
+func (f *Facts) affinityEntries(name string, memory *[maxAffinityEntries]string) []string {
+	n := 0
 	for _, line := range f.Cookies {
-		if _, start, end := findCookie(line, name, 0); end > start {
-			return unquoted(line[start:end])
+		for _, start, end := findCookie(line, name, 0); end > start; _, start, end = findCookie(line, name, end) {
+			for value := unquoted(line[start:end]); value != ""; n++ {
+				if n == len(memory) {
+					return memory[:]
+				}
+				if i := strings.Index(value[1:], entrySeparator) + 1; i > 0 {
+					memory[n], value = value[:i], value[i+1:]
+				} else {
+					memory[n], value = value, ""
+				}
+			}
 		}
 	}
-	return ""
+	return memory[:n]
+}
+
+// isForeignEntry reports whether the current entry of the affinity cookie belongs to another application: its worker
+// is registered, but does not have the request's context in this balancer. Such an entry is not a session here.
+func (e *election) isForeignEntry() bool {
+	if e.node != nil {
+		return e.mine == nil && !e.stops(e.node)
+	}
+	w, ok := e.table.nodes.get(e.session.route)
+	return ok && w.balancer != nil
 }
 
 // userHash stands for the session id when a session moves that has only quorate's own cookie. That is the same for all
@@ -60,45 +125,87 @@ func (f *Facts) userHash() uint64 {
 	return hash
 }
 
-// AppendCookie appends the value of a header Set-Cookie, if the answer of d.Node must set quorate's own session
-// cookie: the client has none that names this worker.
+// AppendCookie appends the value of a Set-Cookie header if the response of d.Node must set the affinity cookie,
+// because the client's cookie does not select this worker. Entries of other applications are kept.
 func (d *Decision) AppendCookie(to []byte, f *Facts) []byte {
-	name := d.Policy.OwnCookie
+	name, route := d.Policy.OwnCookie, d.Node.Route
 	if name == "" || !d.Policy.Sticky {
 		return to
 	}
-	switch has := f.ownSession(name); {
-	case has == "" && d.Node.ownCookieOf() == "":
-		return to // another worker's sessions are known by their own ids
-	case has != "" && has[0] == '.' && has[1:] == d.Node.Route:
-		return to
-	case strings.ContainsAny(d.Node.Route, "; \t") || strings.ContainsAny(d.Path, "; \t"):
-		return to // it would end there
+	var memory [maxAffinityEntries]string
+	entries := f.affinityEntries(name, &memory)
+	kept, outdated := entries[:0], false
+	for _, entry := range entries {
+		_, other, _ := strings.Cut(entry, ".")
+		if other == route && !outdated {
+			return to
+		}
+		switch w, ok := d.table.nodes.get(other); {
+		case !ok || w.balancer == nil:
+			// The worker was removed, so the entry has no effect if a later entry selects d.Node.
+		case d.competesWith(w, f):
+			outdated = true
+		default:
+			kept = append(kept, entry)
+		}
 	}
-	public, rest := Escape(d.Path), ""
-	if f.matched != nil {
-		public, rest = f.matched.publicPath(public)
+	if len(kept) == len(entries) && affinityCookieOf(d.Node.Record()) == "" {
+		return to // the sessions of this worker are identified by their own ids
 	}
-	to = append(append(append(to, name...), "=."...), d.Node.Route...)
-	to = append(append(append(to, "; Path="...), public...), rest...)
-	if f.HTTPS {
-		to = append(to, "; Secure"...)
+	if strings.ContainsAny(route, "; \t") || strings.Contains(route, entrySeparator) {
+		return to // the route cannot be written into a cookie
 	}
-	return append(to, "; HttpOnly"...)
+	to = append(append(to, name...), '=')
+	for _, entry := range kept[max(0, len(kept)+1-maxAffinityEntries):] {
+		_, other, _ := strings.Cut(entry, ".")
+		to = append(append(append(to, '.'), other...), '|')
+	}
+	to = append(append(to, '.'), route...)
+	to = append(append(to, "; Path="...), d.cookiePath()...)
+	return d.Policy.appendCookieAttributes(to, f.HTTPS)
 }
 
-// publicPath is where the client finds a context, in two parts. All are as they are sent. A rule may have replaced the
-// prefix of the path.
-func (m *Matched) publicPath(context string) (begin, rest string) {
-	public, worker := m.Replaced()
-	rest, inside := strings.CutPrefix(context, worker)
-	switch {
-	case public == worker:
-		return context, ""
-	case inside && rest != "" && rest != "/" && rest[0] == '/':
-		return public, rest
+// competesWith reports whether w is an alternative to d.Node for the request, whatever its status.
+func (d *Decision) competesWith(w *worker, f *Facts) bool {
+	if only := f.matched.balancer(); only != "" && only != w.balancer.Name {
+		return false
 	}
-	return cmp.Or(public, "/"), "" // the context begins there, or above
+	for i := range w.entries {
+		if string(w.entries[i].place.path) == d.Path {
+			return true
+		}
+	}
+	return false
+}
+
+// cookiePath returns a path that covers all URLs of d.Node. It is the context's path if the worker has no other
+// context and no rule can publish the context under another path. Then the cookies of different applications stay
+// separate, and concurrent first requests to them cannot overwrite each other's entries.
+func (d *Decision) cookiePath() string {
+	w, ok := d.table.nodes.get(d.Node.Route)
+	if !ok || d.table.replacesPaths || rewrite.IsHostCookie(d.Policy.OwnCookie) || strings.ContainsAny(d.Path, "; \t") {
+		return "/"
+	}
+	for i := range w.entries {
+		if string(w.entries[i].place.path) != d.Path {
+			return "/"
+		}
+	}
+	return Escape(d.Path)
+}
+
+// appendCookieAttributes appends the attributes of the affinity cookie that follow its path.
+func (p *Policy) appendCookieAttributes(to []byte, https bool) []byte {
+	secure := https
+	override(&secure, p.secure)
+	if secure = secure || rewrite.RequiresSecure(p.OwnCookie); secure {
+		to = append(to, "; Secure"...)
+	}
+	to = append(to, "; HttpOnly"...)
+	if p.sameSite != "" && (secure || p.sameSite != "None") { // browsers reject SameSite=None without Secure
+		to = append(append(to, "; SameSite="...), p.sameSite...)
+	}
+	return to
 }
 
 // mayMove says whether a session can leave its domain. StickySessionForce is said by workers that register, of their

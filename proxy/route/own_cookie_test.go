@@ -1,35 +1,188 @@
 package route
 
 import (
+	"net/http"
+	"net/http/cookiejar"
 	"net/netip"
+	"net/url"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
 )
 
-// The cookie is for the path that the client knows, whatever a rule has made of it.
-func TestPublicPath(t *testing.T) {
-	for _, x := range []struct{ prefix, replacement, context, want string }{
-		{"", "", "/shop", "/shop"},
-		{"", "", "/", "/"},
-		{"/api", "/v2", "/v2", "/api"},
-		{"/api", "/v2", "/v2/x", "/api/x"},
-		{"/api", "/v2", "/", "/api"},
-		{"/api", "/", "/", "/api"},
-		{"/api", "/", "/x", "/api/x"},
-		{"/", "/v2", "/v2/x", "/x"},
-		{"/", "/v2", "/v2", "/"},
-		{"/s p", "/v2", "/v2/x", "/s%20p/x"},
-		{"/größe", "/größe", "/gr%C3%B6%C3%9Fe", "/gr%C3%B6%C3%9Fe"},
-	} {
-		var m Matched
-		if x.prefix != "" {
-			r := newRule(0, fsm.Rule{PathPrefix: x.prefix, ReplacePrefix: x.replacement})
-			m.by[keyReplacePrefix] = &r
+// staticWorld registers static workers with the affinity cookie ROUTEID. Each is given as "NAME BALANCER PATH,PATH".
+func staticWorld(t *testing.T, configure func(*fsm.Settings), workers ...string) *world {
+	w := newWorld()
+	for i, text := range workers {
+		words := strings.Fields(text)
+		c := config(9000 + i)
+		c.Fixed, c.Cookie, c.Balancer = true, "ROUTEID", words[1]
+		for _, cmd := range []fsm.Command{
+			{Op: fsm.OpConfig, Route: fsm.JVMRoute(words[0]), Config: c},
+			app(fsm.OpEnable, words[0], "*", strings.Split(words[2], ",")...),
+			report(words[0], 100),
+		} {
+			cmd.Origin = fsm.FromOperator
+			w.apply(t, cmd)
 		}
-		if begin, rest := m.publicPath(x.context); begin+rest != x.want {
-			t.Errorf("%s in place of %s, context %s: %s, want %s", x.replacement, x.prefix, x.context, begin+rest, x.want)
+	}
+	if configure != nil {
+		s := fsm.DefaultSettings()
+		configure(&s)
+		if res := w.apply(t, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &s}); res[0].Mess != "" {
+			t.Fatal(res[0].Mess)
+		}
+	}
+	return w
+}
+
+// visit sends a request with the cookies of a browser, stores the affinity cookie and returns the decision.
+func visit(t *testing.T, w *world, jar http.CookieJar, path string) Decision {
+	t.Helper()
+	u := &url.URL{Scheme: "http", Host: "shop.example", Path: path}
+	var pairs []string
+	for _, c := range jar.Cookies(u) {
+		pairs = append(pairs, c.String())
+	}
+	f := facts(path, strings.Join(pairs, "; "))
+	w.table.Match(f, new(Matched))
+	d := Decide(w.table, f)
+	if d.Node == nil {
+		t.Fatalf("%s with %q: %s", path, pairs, d.Why)
+	}
+	d.Begin()
+	d.End()
+	if line := d.AppendCookie(nil, f); len(line) > 0 {
+		c, err := http.ParseSetCookie(string(line))
+		if err != nil {
+			t.Fatal(err)
+		}
+		jar.SetCookies(u, []*http.Cookie{c})
+	}
+	return d
+}
+
+// A client stays on one worker for all URLs of that worker, also if other applications use the same cookie name.
+func TestAffinityCookieCoversAllContexts(t *testing.T) {
+	rules := func(list ...fsm.Rule) func(*fsm.Settings) { return func(s *fsm.Settings) { s.Rules = list } }
+	for name, c := range map[string]struct {
+		world *world
+		paths []string // for each application, its paths
+	}{
+		"two contexts":     {staticWorld(t, nil, "a1 x /ui,/api", "a2 x /ui,/api"), []string{"/ui/ /api/me"}},
+		"two applications": {staticWorld(t, nil, "a1 x /ui,/api", "a2 x /ui,/api", "b1 x /shop,/cart", "b2 x /shop,/cart", "c1 x /c", "c2 x /c"), []string{"/ui /api", "/shop /cart", "/c"}},
+		"two balancers":    {staticWorld(t, nil, "a1 x /ui,/api", "a2 x /ui,/api", "b1 y /", "b2 y /"), []string{"/ui /api", "/ /other"}},
+		"published by rules": {staticWorld(t, rules(
+			fsm.Rule{PathPrefix: "/ui", ReplacePrefix: "/", Action: "route", Balancer: "x"},
+			fsm.Rule{PathPrefix: "/api", ReplacePrefix: "/v2", Action: "route", Balancer: "x"},
+			fsm.Rule{PathPrefix: "/shop", ReplacePrefix: "/", Action: "route", Balancer: "y"},
+		), "a1 x /", "a2 x /", "b1 y /", "b2 y /"), []string{"/ui /api", "/shop"}},
+	} {
+		used := map[string]bool{}
+		for client := range 4 {
+			jar, _ := cookiejar.New(nil)
+			workers := map[int]string{}
+			for range 3 {
+				for i, paths := range c.paths {
+					for path := range strings.FieldsSeq(paths) {
+						d := visit(t, c.world, jar, path)
+						if was, ok := workers[i]; ok && (was != d.Node.Route || !d.Sticky) || !ok && d.Session+d.Wanted != "" {
+							t.Errorf("%s: client %d was on %q, %s goes to %s with the route %q", name, client, was, path, d.Node.Route, d.Wanted)
+						}
+						workers[i], used[d.Node.Route] = d.Node.Route, true
+					}
+				}
+			}
+		}
+		if len(used) != 2*len(c.paths) {
+			t.Errorf("%s: only these workers got clients: %v", name, used)
+		}
+	}
+}
+
+// After a failover, all contexts follow, the client does not move back, and other applications are not affected.
+func TestAffinityCookieFailover(t *testing.T) {
+	w := staticWorld(t, nil, "a1 x /ui,/api", "a2 x /ui,/api", "b1 x /shop,/cart", "b2 x /shop,/cart")
+	jar, _ := cookiejar.New(nil)
+	first, shop := visit(t, w, jar, "/ui").Node.Route, visit(t, w, jar, "/shop").Node.Route
+	w.apply(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, By: "ops", Route: fsm.JVMRoute(first)})
+	second := visit(t, w, jar, "/ui").Node.Route
+	w.apply(t, fsm.Command{Op: fsm.OpRelease, Origin: fsm.FromOperator, By: "ops", Route: fsm.JVMRoute(first)})
+	for path, want := range map[string]string{"/ui": second, "/api": second, "/cart": shop} {
+		if got := visit(t, w, jar, path).Node.Route; got != want || got == first {
+			t.Errorf("%s goes to %s, want %s", path, got, want)
+		}
+	}
+}
+
+func TestAffinityCookieValue(t *testing.T) {
+	w := staticWorld(t, nil, "a1 x /ui,/api", "b1 x /shop,/cart", "c1 x /c")
+	for _, c := range []struct{ path, cookie, want string }{
+		{"/ui", "", "ROUTEID=.a1; Path=/; HttpOnly"},
+		{"/c", "", "ROUTEID=.c1; Path=/c; HttpOnly"},
+		{"/ui", "ROUTEID=.b1", "ROUTEID=.b1|.a1; Path=/; HttpOnly"},
+		{"/ui", "ROUTEID=.b1|.a1", ""},
+		{"/ui", "ROUTEID=.removed; ROUTEID=.a1", ""},
+		{"/ui", "ROUTEID=.removed|.b1|.<x>", "ROUTEID=.b1|.a1; Path=/; HttpOnly"},
+		{"/ui", "ROUTEID=|.|.", "ROUTEID=.a1; Path=/; HttpOnly"},
+		{"/ui", "ROUTEID=" + strings.Repeat(".b1|", 100) + ".b1", "ROUTEID=" + strings.Repeat(".b1|", maxAffinityEntries-1) + ".a1; Path=/; HttpOnly"},
+	} {
+		f, got := facts(c.path, c.cookie), make([]byte, 0, 256)
+		if n := testing.AllocsPerRun(1, func() {
+			d := Decide(w.table, f)
+			got = d.AppendCookie(got[:0], f)
+		}); string(got) != c.want || n != 0 {
+			t.Errorf("%s with %q sets %q with %v allocations, want %q", c.path, c.cookie, got, n, c.want)
+		}
+	}
+}
+
+func TestAffinityCookieAttributes(t *testing.T) {
+	yes, no := true, false
+	for _, c := range []struct {
+		name, sameSite string
+		secure         *bool
+		https          bool
+		want           string
+	}{
+		{"ROUTEID", "", nil, true, "/ui; Secure; HttpOnly"},
+		{"ROUTEID", "lax", nil, false, "/ui; HttpOnly; SameSite=Lax"},
+		{"ROUTEID", "strict", &no, true, "/ui; HttpOnly; SameSite=Strict"},
+		{"ROUTEID", "none", nil, true, "/ui; Secure; HttpOnly; SameSite=None"},
+		{"ROUTEID", "none", nil, false, "/ui; HttpOnly"},
+		{"ROUTEID", "none", &yes, false, "/ui; Secure; HttpOnly; SameSite=None"},
+		{"__Secure-ROUTE", "", nil, false, "/ui; Secure; HttpOnly"},
+		{"__Host-ROUTE", "", &no, true, "/; Secure; HttpOnly"},
+	} {
+		w := staticWorld(t, func(s *fsm.Settings) { s.Affinity.SameSite, s.Affinity.Secure = c.sameSite, c.secure }, "a1 x /ui")
+		renamed := w.state.Node("a1").Config
+		renamed.Cookie = c.name
+		w.apply(t, fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromOperator, Route: "a1", Config: &renamed, Aliases: []string{"*"}, Contexts: []fsm.Path{"/ui"}},
+			fsm.Command{Op: fsm.OpEnable, Origin: fsm.FromOperator, Route: "a1", Whole: true},
+			fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromOperator, Route: "a1", Load: 100})
+		f := facts("/ui")
+		f.HTTPS = c.https
+		d := Decide(w.table, f)
+		if got, want := string(d.AppendCookie(nil, f)), c.name+"=.a1; Path="+c.want; got != want {
+			t.Errorf("%+v: %q, want %q", c, got, want)
+		}
+	}
+}
+
+// With the default settings, a route that is no worker's name is followed as a ranked list of workers.
+func TestRankedSessionIDByDefault(t *testing.T) {
+	w := newWorld()
+	for i := range 4 {
+		w.start(t, i+1, "localhost", 100, "/app")
+	}
+	w.apply(t, report("w4", -1))
+	for routes, want := range map[string]string{"w2.w1": "w2", "w3.w2.w1": "w3", "w4.w1": "w1", "removed.w3": "w3"} {
+		for id := range 20 {
+			if d := Decide(w.table, facts("/app", "JSESSIONID="+strconv.Itoa(id)+"."+routes)); d.Node.Route != want {
+				t.Fatalf("session %d.%s goes to %s, want %s", id, routes, d.Node.Route, want)
+			}
 		}
 	}
 }

@@ -45,13 +45,16 @@ const (
 	keyClientCertificate
 	keyRedirectToHTTPS
 	keyReplacePrefix
+	keyRewriteResponse
 	keyBodyBytes
 	keyResponseTimeout
 	keys
 )
 
 // keySet has a bit for each key.
-type keySet uint8
+type keySet uint32
+
+const _ = keySet(1) << (keys - 1) // does not compile if there are more keys than bits
 
 func newRule(number int, r fsm.Rule) rule {
 	c := rule{
@@ -81,6 +84,7 @@ func newRule(number int, r fsm.Rule) rule {
 		keyClientCertificate: r.ClientCertificate != "",
 		keyRedirectToHTTPS:   r.RedirectToHTTPS != nil,
 		keyReplacePrefix:     r.ReplacePrefix != "" && !strings.HasSuffix(r.PathPrefix, "*"), // the check of a configuration refuses it
+		keyRewriteResponse:   r.RewriteResponse != nil,
 		keyBodyBytes:         r.BodyBytes != nil,
 		keyResponseTimeout:   r.ResponseTimeout > 0,
 	} {

@@ -10,24 +10,26 @@ type session struct {
 	route  string // name of the worker: what follows the first dot
 	cookie bool   // found in a cookie, not in the path
 	own    bool   // found in quorate's own cookie
-	asked  bool   // that one was looked for
 
-	seen int // how many ids were found so far
-	line int // the Cookie line where the next one is looked for, and the place in it
-	from int
-	cut  int // how much of the path's end was looked through
+	ownSeen int // how many entries of the affinity cookie were read
+	seen    int // how many ids were found so far
+	line    int // the Cookie line where the next one is looked for, and the place in it
+	from    int
+	cut     int // how much of the path's end was looked through
 }
 
 // next finds the next session id: quorate's own cookie, then cookies in their order, then path parameters, the last one first,
 // because Tomcat takes that one. The query never counts. It returns false and changes no id if
 // there is none left.
 func (s *session) next(f *Facts, p *Policy) bool {
-	if p.OwnCookie != "" && !s.asked {
-		s.asked = true
-		if s.found(f.ownSession(p.OwnCookie), true) {
-			s.own = true
+	if p.OwnCookie != "" && s.ownSeen < maxAffinityEntries {
+		var memory [maxAffinityEntries]string
+		if entries := f.affinityEntries(p.OwnCookie, &memory); s.ownSeen < len(entries) {
+			s.found(entries[s.ownSeen], true)
+			s.own, s.ownSeen = true, s.ownSeen+1
 			return true
 		}
+		s.ownSeen = maxAffinityEntries
 	}
 	for p.Cookie != "" && s.line < len(f.Cookies) {
 		line := f.Cookies[s.line]

@@ -29,14 +29,16 @@ type Table struct {
 	aliases counts        // how many vhosts have a name
 	domains int           // how many of these names stand for all hosts of a domain
 	only    int           // how many vhosts serve no other hosts than those that they name
+	cookies counts        // how many workers have an affinity cookie: see countCookie
 	sets    counts        // how many vhosts have a set of names
 	recent  *aliases      // the list that was made last
 
-	balancers []*Balancer // in order of creation
-	rules     []rule
-	ruleHosts ruleHosts
-	useAlias  useAlias
-	shared    *shared
+	balancers     []*Balancer // in order of creation
+	rules         []rule
+	ruleHosts     ruleHosts
+	replacesPaths bool // a rule has replace_prefix
+	useAlias      useAlias
+	shared        *shared
 
 	maintenance maintenance
 }
@@ -56,7 +58,8 @@ type worker struct {
 	balancer *Balancer // nil if the node is removed
 	entries  []entry   // by key and path
 	vhosts   []*aliases
-	enabled  int // how many entries are enabled
+	enabled  int    // how many entries are enabled
+	cookie   string // name of the affinity cookie; "": none
 }
 
 // entry is a candidate, and where it belongs.

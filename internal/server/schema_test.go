@@ -1,0 +1,45 @@
+package server
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
+)
+
+func TestSchema4KeysReachTheLog(t *testing.T) {
+	c, err := config.LoadShared("q.yaml", []byte("shared: {affinity: {same_site: lax, secure: true}, rules: [{path_prefix: /a, rewrite_response: false}]}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := settingsOf(c.Shared, 1)
+	if a, r := s.Affinity, s.Rules[0]; a.SameSite != "lax" || a.Secure == nil || !*a.Secure || r.RewriteResponse == nil || *r.RewriteResponse {
+		t.Errorf("settings in the log: %+v", s)
+	}
+	if back := sharedOf(s); back.Affinity != c.Shared.Affinity || !reflect.DeepEqual(back.Rules, c.Shared.Rules) {
+		t.Errorf("converted back to %+v, want %+v", back, c.Shared)
+	}
+	for affinity, want := range map[string]string{
+		"same_site: none, secure: false": "shared.affinity.secure: false: must be true or auto with same_site: none",
+		"same_site: relaxed":             "shared.affinity.same_site: relaxed",
+	} {
+		if _, err := config.LoadShared("q.yaml", []byte("shared: {affinity: {"+affinity+"}}")); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", affinity, err, want)
+		}
+	}
+}
+
+// During a rolling upgrade, only a refusal that the upgrade would change waits for the new schema version.
+func TestDependsOnSchema(t *testing.T) {
+	state := applied(t, fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: 3})
+	newKey, invalid := fsm.DefaultSettings(), fsm.DefaultSettings()
+	newKey.Affinity.SameSite, invalid.Voters = "lax", 2
+	for settings, want := range map[*fsm.Settings]bool{&newKey: true, &invalid: false} {
+		cmds := []fsm.Command{{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: settings}}
+		if refusal := refusedOf(state, cmds); refusal == nil || dependsOnSchema(refusal, state, cmds) != want {
+			t.Errorf("refusal %v: want dependsOnSchema %t", refusal, want)
+		}
+	}
+}

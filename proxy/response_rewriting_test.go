@@ -1,0 +1,51 @@
+package proxy
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+func TestRewriteResponseKey(t *testing.T) {
+	yes, no := true, false
+	r := startRules(t, []string{"Location: http://shop.internal/v2/next", "Set-Cookie: a=b; Path=/v2"},
+		fsm.Rule{PathPrefix: "/api/rewritten", RewriteResponse: &yes},
+		fsm.Rule{PathPrefix: "/api", ReplacePrefix: "/v2", RewriteResponse: &no,
+			RequestHeaders:  fsm.HeaderChanges{Set: headers("Host", "shop.internal")},
+			ResponseHeaders: fsm.HeaderChanges{Set: headers("X-Rule", "applied")}})
+	for path, want := range map[string]string{
+		"/api/x":         "/v2/next a=b; Path=/v2 applied",
+		"/api/rewritten": "/api/next a=b; Path=/api applied",
+	} {
+		for _, s := range r.ask("GET", path, "") {
+			got := s.answer("Location") + " " + s.answer("Set-Cookie") + " " + s.answer("X-Rule")
+			if !strings.HasSuffix(got, want) || strings.Contains(got, "shop.internal") != (path == "/api/x") {
+				t.Errorf("%s %s: %s, want %s", s.way, path, got, want)
+			}
+		}
+	}
+}
+
+// Whether a path already has the public prefix depends on the request: on its path and on X-Forwarded-Prefix.
+func TestPublicPrefixIsNotAddedTwice(t *testing.T) {
+	r := startRules(t, []string{"Location: /shop/login"},
+		fsm.Rule{PathPrefix: "/shop/shop/announced", RequestHeaders: fsm.HeaderChanges{Set: headers("X-Forwarded-Prefix", "/shop")}},
+		fsm.Rule{PathPrefix: "/shop", ReplacePrefix: "/"})
+	for path, want := range map[string]string{"/shop/cart": "/shop/login", "/shop/shop/cart": "/shop/shop/login", "/shop/shop/announced": "/shop/login"} {
+		for _, s := range r.ask("GET", path, "") {
+			if got := s.answer("Location"); got != want {
+				t.Errorf("%s %s: %s, want %s", s.way, path, got, want)
+			}
+		}
+	}
+}
+
+func TestRedirectToHTTPSIsNotDowngraded(t *testing.T) {
+	r := run(t, nil)
+	r.register("w1", startWorker(t, say("HTTP/1.1 302 Found\r\nLocation: https://shop.internal/login\r\nContent-Length: 0\r\n\r\n")))
+	r.rule(fsm.Rule{RequestHeaders: fsm.HeaderChanges{Set: headers("Host", "shop.internal")}})
+	if got := r.get("/login").Header.Get("Location"); got != "https://localhost/login" {
+		t.Errorf("Location: %s", got)
+	}
+}
