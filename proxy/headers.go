@@ -113,7 +113,11 @@ const reserved = 11
 
 // passes says whether a header of the client is sent on as it is.
 func (x *exchange) passes(f *http1.Field, strip bool) bool {
-	if f.Listed || f.Underscore && !x.p.c.Underscores {
+	if f.Listed {
+		return false
+	}
+	if f.Underscore && !x.p.c.Underscores {
+		x.restrictedHeader(restrictUnderscore, f)
 		return false
 	}
 	switch f.ID {
@@ -126,11 +130,11 @@ func (x *exchange) passes(f *http1.Field, strip bool) bool {
 	case http1.Cookie:
 		return !strip
 	case http1.XForwardedFor, http1.XForwardedServer, http1.XForwardedHost, http1.XForwardedProto, http1.XForwardedPort:
-		return x.peer.Trusted && !x.p.c.Upstream.XForwarded // otherwise they are written anew
+		return x.fromTrustedProxy(f) && !x.p.c.Upstream.XForwarded // otherwise they are written anew
 	case http1.Forwarded:
-		return x.origin.Agreed && !x.p.c.Upstream.Forwarded
+		return x.fromTrustedProxy(f) && x.origin.Agreed && !x.p.c.Upstream.Forwarded
 	case http1.XForwardedOther, http1.XRealIP, http1.XOriginalURL, http1.XRewriteURL:
-		return x.peer.Trusted
+		return x.fromTrustedProxy(f)
 	}
 	return true
 }

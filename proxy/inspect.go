@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -34,7 +35,7 @@ func (c *Config) Inspect(t *route.Table, facts route.Facts, host, target string,
 		}
 	}
 	x := &exchange{p: p, method: facts.Method, facts: facts}
-	x.peer.Trusted = c.trusts(facts.Client)
+	x.peer = &forwarded.Peer{Trusted: c.trusts(facts.Client)}
 	x.in = []byte(facts.Method + " " + target + " HTTP/1.1\r\nHost: " + cmp.Or(host, "localhost") + "\r\n")
 	for _, line := range headers {
 		x.in = append(append(x.in, line...), "\r\n"...)

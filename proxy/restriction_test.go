@@ -23,6 +23,8 @@ func TestRestrictionsNameTheirSetting(t *testing.T) {
 		{"traffic.path.encoded_slash", "", "GET", "/jms%2FFactory", nil, 400},
 		{"traffic.path.dot_segments", "", "GET", "/a/../b", nil, 400},
 		{"upstream.upgrade.protocols", "jboss-remoting", "GET", "/", []string{"Connection: upgrade", "Upgrade: jboss-remoting"}, 200},
+		{"traffic.underscores_in_headers", "api_key", "GET", "/", []string{"api_key: 1"}, 200},
+		{"traffic.trusted_proxies", "X-Forwarded-Proto", "GET", "/", []string{"X-Forwarded-Proto: https"}, 200},
 		{"traffic.limits.request_line_bytes", "", "GET", "/" + strings.Repeat("a", 300), nil, 414},
 		{"traffic.limits.header_bytes", "", "GET", "/", []string{"Cookie: " + strings.Repeat("a", 2000)}, 431},
 		{"traffic.limits.headers", "", "GET", "/", strings.Split(strings.Repeat("A: 1,", 30)+"A: 1", ","), 431},
