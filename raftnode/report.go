@@ -22,6 +22,8 @@ type Report struct {
 
 	Refused []Refused `json:"refused,omitempty"` // workers that this replica has refused lately
 
+	Saturated []SaturatedPool `json:"saturated,omitempty"` // connection pools of this replica that are full
+
 	Certificates map[string]time.Time `json:"certificates,omitempty"` // those that end soon, by file, with their end
 
 	ID        string    `json:"id"`
@@ -87,6 +89,13 @@ type Refused struct {
 	Source string `json:"source"`
 	Why    string `json:"why"`
 	Age    int64  `json:"age_ms"`
+}
+
+// SaturatedPool is a replica's connection pool for one worker that has reached its limit.
+type SaturatedPool struct {
+	Route fsm.JVMRoute `json:"route"`
+	Limit int          `json:"limit"`
+	Age   int64        `json:"age_ms"` // how long it has been saturated
 }
 
 // Heard says when a replica had a worker's last STATUS, and how far apart the last two were.

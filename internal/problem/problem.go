@@ -26,6 +26,7 @@ const (
 	ArchiveGap         = "archive_gap"
 	OverLimit          = "over_limit"
 	WorkerRefused      = "worker_refused"
+	PoolSaturated      = "pool_saturated"
 	OtherCluster       = "other_cluster"
 	Removed            = "removed"
 	ChangesUndone      = "changes_undone"
@@ -112,6 +113,9 @@ var kinds = []Kind{
 	{WorkerRefused, Error, false,
 		"In the last 10 minutes a message of a worker was refused, and the worker has not registered since. It or one of its applications gets no requests.",
 		"Correct what is wrong in the worker's configuration, and restart the worker. After an error of type SYNTAX it does not try again by itself.", "", ""},
+	{PoolSaturated, Warning, false,
+		"In the last 10 seconds a replica had `upstream.pool.max_connections` requests in flight to one worker. New sessions go to other workers if possible. Other requests queue for up to `upstream.connect_timeout` and then get 503.",
+		"Find out why the worker responds slowly, add workers, or raise `upstream.pool.max_connections`.", "", ""},
 	{PutBack, Warning, false,
 		"In the last hour a replica came back with an older copy of its data directory. The others have given it what it lacked.",
 		"Never restore a data directory: if another replica is down, what was acknowledged can be undone. Start the replica with an empty directory.", "", "replace-a-machine"},

@@ -25,7 +25,7 @@ func (s *Server) openAdmin() error {
 		Name:      s.conf.Replica.Name,
 		Cluster:   s.replica.ClusterID,
 		Allowed:   a.AllowedCIDRs.Or(loopback),
-		NotReady:  s.notReady,
+		NotReady:  s.pollReadiness,
 		Status:    s.status,
 		Workers:   s.workers.list,
 		Traffic:   s.hour,

@@ -36,6 +36,13 @@ func (s *Server) notReady() []string {
 	return reasons
 }
 
+// isLastReplica reports whether no other replica is ready to take this one's traffic.
+func (s *Server) isLastReplica() bool {
+	return !slices.ContainsFunc(s.replica.Members(), func(m raftnode.Member) bool {
+		return !m.Self && m.Reachable && m.Report.Ready && len(m.Report.Addresses.Traffic) > 0
+	})
+}
+
 // compare looks each second whether users should go to other replicas. It begins when this one has what its
 // cluster had decided, and ends with ctx.
 func (s *Server) compare(ctx context.Context) error {

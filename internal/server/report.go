@@ -26,6 +26,7 @@ func (s *Server) report() raftnode.Report {
 		Certificates: s.certificates.ending(time.Now()),
 		Heard:        wiring.Heard(s.mcmp.Heard()),
 		Refused:      s.refused(),
+		Saturated:    s.saturatedPools(),
 		Moved:        s.moved.Load(),
 	}
 	for _, w := range unreachable {

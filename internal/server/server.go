@@ -81,6 +81,7 @@ type Server struct {
 	accepting  atomic.Bool // all listeners accept
 	stopping   atomic.Bool // an orderly stop has begun
 	knows      atomic.Bool // this replica knows what is deployed, perhaps not the newest
+	polls      readinessPolls
 	learning   learning
 	overslept  atomic.Int64             // pauses of this process after which it has caught up
 	behind     atomic.Bool              // this replica cannot follow the log, and others can
@@ -158,11 +159,12 @@ func (s *Server) Run(ctx context.Context) error {
 	began := time.Now()
 	defer endAtNextSignal(s.options.Logs, began)()
 	s.stopping.Store(true) // not ready, from now on
-	s.supervisor.Stopping(s.stopTime())
+	readyDelay := s.readyDelay()
+	s.supervisor.Stopping(s.shutdownTimeout(readyDelay))
 	if failed != nil {
 		s.log.Error("stopping", "reason", failed)
 	} else {
-		s.stop(running, context.Cause(ctx))
+		s.stop(running, context.Cause(ctx), readyDelay)
 	}
 	running.stopAll()
 	if err := running.wait(); failed == nil {
@@ -258,9 +260,9 @@ func (s *Server) untilEnd(ctx context.Context, running *tasks) error {
 }
 
 // stop ends the service in an order that costs no user a request and no worker a registration.
-func (s *Server) stop(running *tasks, reason error) {
-	s.log.Info("stopping", "reason", reason, "in_flight", s.proxy.Stats().InFlight)
-	ctx, cancel := context.WithTimeout(context.Background(), s.stopTime())
+func (s *Server) stop(running *tasks, reason error, readyDelay time.Duration) {
+	s.log.Info("stopping", "reason", reason, "in_flight", s.proxy.Stats().InFlight, "ready_delay", readyDelay.Round(time.Millisecond))
+	ctx, cancel := context.WithTimeout(context.Background(), s.shutdownTimeout(readyDelay))
 	defer cancel()
 
 	// Workers remember the addresses that were advertised, so no further one may hear of this
@@ -269,7 +271,7 @@ func (s *Server) stop(running *tasks, reason error) {
 		running.stop("advertise")
 	}
 	// Load balancers in front of this replica need time to see that it is not ready.
-	pause.For(ctx, s.readyDelay())
+	pause.For(ctx, readyDelay)
 	handOver, done := context.WithTimeout(ctx, 5*time.Second)
 	if err := s.replica.HandOver(handOver); err != nil {
 		s.log.Warn("leadership was not handed over", "error", err)
@@ -286,18 +288,9 @@ func (s *Server) stop(running *tasks, reason error) {
 	}
 }
 
-// stopTime is how long an orderly stop may take.
-func (s *Server) stopTime() time.Duration {
-	return s.readyDelay() + s.conf.Replica.DrainTimeout + 10*time.Second
-}
-
-// readyDelay is how long this replica serves on after it has said that it is not ready.
-func (s *Server) readyDelay() time.Duration {
-	auto := time.Duration(0)
-	if s.conf.Traffic.ReadyPath != "" {
-		auto = 5 * time.Second
-	}
-	return s.conf.Replica.ReadyDelay.Or(auto)
+// shutdownTimeout is how long a graceful shutdown can take.
+func (s *Server) shutdownTimeout(readyDelay time.Duration) time.Duration {
+	return readyDelay + s.conf.Replica.DrainTimeout + 10*time.Second
 }
 
 // endAtNextSignal ends the process at the next signal, however far the orderly stop has come,

@@ -75,7 +75,8 @@ func (s *Server) known() admin.Status {
 	for _, m := range members {
 		out.Replicas = append(out.Replicas, memberOf(m, out.Replica))
 	}
-	for _, p := range slices.Concat(s.membership(), s.differences(members), expiries(members, time.Now()), overLimits(s.replica.State().State), refusals(members, time.Now())) {
+	for _, p := range slices.Concat(s.membership(), s.differences(members), expiries(members, time.Now()), overLimits(s.replica.State().State), refusals(members, time.Now()),
+		saturationProblems(members, time.Now())) {
 		if p.Code == problem.Lagging && slices.ContainsFunc(out.Replicas, func(r admin.Replica) bool { return r.Name == p.Replica && r.Reachable && !r.Ready }) {
 			p.Detail += ", not ready"
 		}
