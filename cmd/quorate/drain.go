@@ -116,7 +116,7 @@ func (d *drainer) wait(ctx context.Context, raw []byte, now admin.Drain) ([]byte
 	p := text.NewProgress(d.g.stderr)
 	defer p.End()
 	end := time.Now().Add(d.timeout)
-	path := d.address("drain") + "?context=" + url.QueryEscape(d.Path)
+	path := d.address("drain", url.Values{"context": {d.Path}})
 	missing := now.Unconfirmed
 	var err error
 	told := false

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -101,16 +102,16 @@ func (i *intent) release() text.CommandLine {
 }
 
 // address is where a replica is told drain, hold or release.
-func (i *intent) address(word string) string {
+func (i *intent) address(word string, query url.Values) string {
 	if i.worker == "" {
-		return "/api/v1/contexts/" + word
+		return (&url.URL{Path: "/api/v1/contexts/" + word, RawQuery: query.Encode()}).String()
 	}
-	return workerPath(i.worker) + "/" + word
+	return admin.URLFor(workerPattern+"/"+word, i.worker, query)
 }
 
 // send asks a replica to do it. word is drain, hold or release.
 func (i *intent) send(ctx context.Context, g *globals, c *apiClient, word string) (raw []byte, d admin.Drain, err error) {
-	path := i.address(word)
+	path := i.address(word, nil)
 	if raw, err = c.change(ctx, "POST", path, i); err == nil {
 		err = c.decode(path, raw, &d)
 	}

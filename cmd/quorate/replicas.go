@@ -114,7 +114,7 @@ refuses if the cluster would lose its quorum.`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var gone admin.Removed
-			raw, err := g.changeMembers(cmd.Context(), "remove", args[0], "DELETE", "/api/v1/replicas/"+url.PathEscape(args[0]), reason, &gone)
+			raw, err := g.changeMembers(cmd.Context(), "remove", args[0], "DELETE", admin.URLFor("/api/v1/replicas/{replica}", args[0], nil), reason, &gone)
 			if err != nil {
 				return err
 			}

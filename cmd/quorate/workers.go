@@ -73,7 +73,7 @@ func workersCommand(g *globals) *cobra.Command {
 				printWorker(g.stdout, list.Workers[0], g.colour(), g.zone())
 				if list.Workers[0].Hold != nil {
 					var now admin.Drain
-					if _, err := client.getJSON(cmd.Context(), workerPath(args[0])+"/drain", &now); err == nil && now.Hold != nil {
+					if _, err := client.getJSON(cmd.Context(), admin.URLFor(workerPattern+"/drain", args[0], nil), &now); err == nil && now.Hold != nil {
 						fmt.Fprintln(g.stdout, mayStop(now))
 					}
 				}
@@ -138,7 +138,7 @@ again.`,
 					after = comesBack(w)
 				}
 			}
-			path := workerPath(args[0])
+			path := admin.URLFor(workerPattern, args[0], nil)
 			raw, err := client.change(cmd.Context(), "DELETE", path, map[string]string{"reason": reason})
 			var did admin.Dropped
 			if err == nil {
@@ -170,7 +170,8 @@ func comesBack(w admin.Worker) string {
 		"To keep it out, stop it. Or wait until `quorate workers` shows it, then: " + text.Command("quorate", "hold").Operands(w.Route).String()
 }
 
-func workerPath(name string) string { return "/api/v1/workers/" + url.PathEscape(name) }
+// workerPattern is the API path of one worker, for admin.URLFor.
+const workerPattern = "/api/v1/workers/{route}"
 
 // completeWorkers completes the name of a worker, if a replica answers.
 func (g *globals) completeWorkers(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
