@@ -276,8 +276,8 @@ func (x *entry) compare(y *entry) int {
 // replace puts the entries of next in the place of those of old.
 func (b *builder) replace(old, next *worker) {
 	if !slices.Equal(old.vhosts, next.vhosts) {
-		b.name(old.vhosts, -1)
-		b.name(next.vhosts, +1)
+		b.countAliases(next.vhosts, +1) // first, so that the sets that both have stay in the index
+		b.countAliases(old.vhosts, -1)
 	}
 	was, is := old.entries, next.entries // both sorted
 	for len(was) > 0 || len(is) > 0 {
@@ -349,21 +349,5 @@ func (b *builder) deeper(path string, d int32) {
 	b.depths[n-1] += d
 	for n := len(b.depths); n > 0 && b.depths[n-1] == 0; n-- {
 		b.depths = b.depths[:n-1]
-	}
-}
-
-// name counts the aliases of vhosts: d is 1 or -1.
-func (b *builder) name(vhosts []*aliases, d int) {
-	for _, v := range vhosts {
-		for _, name := range v.names {
-			b.aliases.add(b.edit, name, d)
-			if strings.HasPrefix(name, ".") {
-				b.domains += d
-			}
-		}
-		b.sets.add(b.edit, v.set, d)
-		if v.only {
-			b.only += d
-		}
 	}
 }

@@ -63,7 +63,7 @@ func (d *Decision) End() {
 //  5. without a session: the worker that the client's connection prefers
 //  6. an election, see elect.go
 //
-// It only reads, and allocates nothing.
+// It changes nothing but scratch memory in f, and allocates nothing once that has grown.
 func Decide(t *Table, f *Facts) (d Decision) {
 	d.decide(t, f, nil)
 	return d
@@ -100,7 +100,10 @@ func (d *Decision) decide(t *Table, f *Facts, tr *trace) {
 		}
 	}
 	if tr != nil {
-		tr.contexts(t, f, &e.where, g)
+		tr.contexts(t, f, &e.where, g.flat())
+	}
+	if g != nil && g.index != nil {
+		g = t.narrow(g, &e.where, f)
 	}
 	hold, closed := t.held(f, &e.where, g)
 	if closed {

@@ -88,7 +88,7 @@ func (tr *trace) contexts(t *Table, f *Facts, s *search, g *group) {
 	}
 	var all []string
 	for p := range prefixes(f.Path.Match) {
-		if g, ok := t.paths.get(p); ok && s.any(g) {
+		if g, ok := t.paths.get(p); ok && t.serves(g, s) {
 			all = append(all, p)
 		}
 	}
@@ -106,6 +106,7 @@ func (t *Table) closedTo(s *search, path string) (list []string) {
 		if !ok || !s.own {
 			continue
 		}
+		g = g.flat()
 		for i := range g.parts {
 			if p := &g.parts[i]; p.aliases.only && !p.aliases.has(s.alias) {
 				for _, c := range slices.Concat(p.on, p.off) {

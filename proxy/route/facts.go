@@ -17,9 +17,10 @@ type Facts struct {
 	HTTPS       bool // it came by https
 	Certificate bool // it has shown a valid one
 
-	host    string // see hostOf
-	tried   []*Node
-	matched *Matched // nil: Match was not called
+	host     string // see hostOf
+	tried    []*Node
+	narrowed *group   // memory for Table.narrow
+	matched  *Matched // nil: Match was not called
 }
 
 // NewFacts returns the facts of a request. host is the value of the header Host (or :authority),

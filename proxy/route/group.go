@@ -10,9 +10,12 @@ import (
 // group is everything at one context path, on all nodes and vhosts. Its parts are ordered by
 // balancer (in order of creation), then by their first candidate. So the parts of one balancer are
 // neighbours.
+//
+// A group with many parts has an index instead of the list of parts: see hostIndex, flat and narrow.
 type group struct {
 	path  string
 	parts []part
+	index *hostIndex // nil: parts is the complete list
 	owner *edit
 	only  [1]part // memory of parts while there is only one, which is nearly always
 }
@@ -63,11 +66,39 @@ func (g *group) own(e *edit) *group {
 	}
 	c := newGroup(e, g.path)
 	c.parts = append(c.parts, g.parts...)
+	if g.index != nil {
+		c.index = &hostIndex{exclusive: g.index.exclusive, open: g.index.open}
+	}
 	return c
 }
 
 // with returns the group with one candidate more.
 func (g *group) with(e *edit, b *Balancer, x *entry) *group {
+	if g.index == nil && len(g.parts) < maxScannedParts {
+		return g.insert(e, b, x)
+	}
+	g = g.own(e)
+	if g.index == nil {
+		g.buildIndex(e)
+	}
+	g.index.insert(e, g.path, b, x)
+	return g
+}
+
+// without returns the group without a candidate, nil if it was the last one.
+func (g *group) without(e *edit, b *Balancer, x *entry) *group {
+	if g.index == nil {
+		return g.remove(e, b, x)
+	}
+	g = g.own(e)
+	if g.index.remove(e, b, x); g.index.exclusive.size+g.index.open.size == 0 {
+		return nil
+	}
+	return g
+}
+
+// insert is with for a group without an index.
+func (g *group) insert(e *edit, b *Balancer, x *entry) *group {
 	g = g.own(e)
 	i := g.find(b, x.aliases)
 	if i < 0 {
@@ -93,8 +124,8 @@ func (g *group) with(e *edit, b *Balancer, x *entry) *group {
 	return g
 }
 
-// without returns the group without a candidate, nil if it was the last one.
-func (g *group) without(e *edit, b *Balancer, x *entry) *group {
+// remove is without for a group without an index.
+func (g *group) remove(e *edit, b *Balancer, x *entry) *group {
 	g = g.own(e)
 	i := g.find(b, x.aliases)
 	p := &g.parts[i]

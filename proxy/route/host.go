@@ -1,6 +1,7 @@
 package route
 
 import (
+	"crypto/sha256"
 	"net/netip"
 	"slices"
 	"strings"
@@ -94,7 +95,7 @@ func covers(names []string, host string) bool {
 type aliases struct {
 	as    []string // as received
 	names []string // as nameOf returns them, sorted, each once
-	set   string   // all names in one text, and whether there are others
+	key   string   // identifies the set of names, and whether other hosts are served
 	every bool     // "*" is among them: it stands for all hosts
 	only  bool     // other hosts are never served: an operator has named these for a fixed worker
 }
@@ -106,9 +107,13 @@ func newAliases(as []string, fixed bool) *aliases {
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
-	a := &aliases{as: as, names: names, set: strings.Join(names, ","), every: slices.Contains(names, "*")} // no name can contain a comma
+	a := &aliases{as: as, names: names, key: strings.Join(names, ","), every: slices.Contains(names, "*")} // no name can contain a comma
 	if a.only = fixed && !a.every; a.only {
-		a.set += ","
+		a.key += ","
+	}
+	if len(a.key) > 2*sha256.Size { // requests hash the key, so it must be short
+		sum := sha256.Sum256([]byte(a.key))
+		a.key = string(sum[:])
 	}
 	return a
 }
@@ -130,7 +135,7 @@ func (a *aliases) has(name string) bool {
 	return found
 }
 
-func (a *aliases) equal(b *aliases) bool { return a == b || a.set == b.set }
+func (a *aliases) equal(b *aliases) bool { return a == b || a.key == b.key }
 
 // alias returns the name by which workers know a host: its own, else that of the smallest domain
 // around it. So does Tomcat.

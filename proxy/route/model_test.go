@@ -104,7 +104,7 @@ func dump(t *Table) string {
 		lines = nil
 	}
 	t.paths.each(func(path string, g *group) {
-		for i, p := range g.parts {
+		for i, p := range g.flat().parts {
 			for j, at := range p.at {
 				if at != p.on[j].node.rank {
 					lines = append(lines, "on and at differ")
@@ -122,7 +122,12 @@ func dump(t *Table) string {
 		lines = append(lines, fmt.Sprintf("%s %d load %d enabled %d removed %t class %d", route, n.Number, n.load, n.enabled, n.removed, n.class()))
 	})
 	sorted("nodes")
-	t.aliases.each(func(a string, n int) { lines = append(lines, fmt.Sprint(a, n)) })
+	t.aliases.each(func(name string, sets *aliasSets) {
+		sets.each(func(key string, _ struct{}) {
+			vhosts, _ := t.sets.get(key)
+			lines = append(lines, fmt.Sprintf("%s in %q of %d vhosts", name, key, vhosts))
+		})
+	})
 	sorted("aliases")
 	for _, x := range t.balancers {
 		lines = append(lines, fmt.Sprintf("%d %s %+v", x.Number, x.Name, *x.Policy()))

@@ -141,7 +141,7 @@ func (t *Table) arrive(r *rule, client netip.Addr, host, path string) (a arrival
 	t.Match(&f, &m)
 	d.byRules(&f, &m)
 	a.refusedBy = d.rule
-	a.group = t.find(&a.where, host, f.Path.Match, m.balancer())
+	a.group = t.find(&a.where, host, f.Path.Match, m.balancer()).flat()
 	return a
 }
 

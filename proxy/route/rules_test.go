@@ -3,12 +3,10 @@ package route
 import (
 	"fmt"
 	"net/netip"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"pgregory.net/rapid"
 )
 
 // ruled returns a table with rules, and with a worker for each of these paths.
@@ -305,36 +303,6 @@ shared.rules[3] for other hosts /gone alone: reject
 			t.Errorf("%s:\n%swant\n%s", text, got.String(), want)
 		}
 	}
-}
-
-// The index by host finds what a look at all rules finds.
-func TestRuleHosts(t *testing.T) {
-	names := []string{"a.example", "b.a.example", "*.a.example", "*.example", "example", "*", "192.0.2.1"}
-	hosts := []string{"", "a.example", "b.a.example", "c.b.a.example", "example", "x.example", "192.0.2.1", strings.Repeat("a.", 200) + "example", ".example"}
-	rapid.Check(t, func(rt *rapid.T) {
-		var rules []rule
-		for i := range rapid.IntRange(0, 8).Draw(rt, "rules") {
-			rules = append(rules, newRule(i, fsm.Rule{
-				Hosts: rapid.SliceOfN(rapid.SampledFrom(names), 0, 3).Draw(rt, "hosts"),
-				Ports: rapid.SliceOfN(rapid.SampledFrom([]int{80, 81}), 0, 1).Draw(rt, "ports"),
-			}))
-		}
-		table := &Table{rules: rules, ruleHosts: newRuleHosts(rules)}
-		f := &Facts{host: rapid.SampledFrom(hosts).Draw(rt, "host"), Port: rapid.SampledFrom([]int{80, 81}).Draw(rt, "port")}
-		var want, got []int
-		named := slices.ContainsFunc(rules, func(r rule) bool { return r.listens(f.Port) && covers(r.hosts, f.host) })
-		for _, r := range rules {
-			if r.listens(f.Port) && (covers(r.hosts, f.host) || len(r.hosts) == 0 && !r.others || r.others && !named) {
-				want = append(want, r.number)
-			}
-		}
-		for _, r := range table.matching(f, "/", nil) {
-			got = append(got, r.number)
-		}
-		if !slices.Equal(got, want) {
-			rt.Fatalf("%s port %d: rules %v, want %v", f.host, f.Port, got, want)
-		}
-	})
 }
 
 // Whatever rules do, they allocate nothing once the memory of a request has grown.

@@ -23,15 +23,15 @@ type Table struct {
 	settings *fsm.Settings
 	options  Options
 
-	paths   trie[*group]  // by context path
-	depths  []int32       // how many paths have so many slashes, less one, up to the deepest
-	nodes   trie[*worker] // by route; removed ones stay until they are forgotten
-	aliases counts        // how many vhosts have a name
-	domains int           // how many of these names stand for all hosts of a domain
-	only    int           // how many vhosts serve no other hosts than those that they name
-	cookies counts        // how many workers have an affinity cookie: see countCookie
-	sets    counts        // how many vhosts have a set of names
-	recent  *aliases      // the list that was made last
+	paths   trie[*group]     // by context path
+	depths  []int32          // how many paths have so many slashes, less one, up to the deepest
+	nodes   trie[*worker]    // by route; removed ones stay until they are forgotten
+	aliases trie[*aliasSets] // by host name
+	domains int              // how often a name for all hosts of a domain occurs in the alias sets
+	only    int              // how many vhosts serve no other hosts than those that they name
+	cookies counts           // how many workers have an affinity cookie: see countCookie
+	sets    counts           // how many vhosts have a set of names
+	recent  *aliases         // the list that was made last
 
 	balancers     []*Balancer // in order of creation
 	rules         []rule
@@ -186,7 +186,7 @@ func (t *Table) find(s *search, host, path, balancer string) *group {
 	var g *group
 	if t.only == 0 {
 		g = t.longest(path, s)
-		if t.useAlias == never || t.useAlias == auto && t.sets.size <= 1 || g != nil && g.named(host) {
+		if t.useAlias == never || t.useAlias == auto && t.sets.size <= 1 || g != nil && g.index == nil && g.named(host) {
 			return g // aliases make no difference here
 		}
 	}
@@ -233,12 +233,12 @@ func (t *Table) longest(path string, s *search) *group {
 		end = t.deepestEnd(path)
 	}
 	for end > 0 {
-		if g, ok := t.paths.get(path[:end]); ok && (s.all() || s.any(g)) {
+		if g, ok := t.paths.get(path[:end]); ok && (s.all() || t.serves(g, s)) {
 			return g
 		}
 		end = strings.LastIndexByte(path[:end], '/')
 	}
-	if g, ok := t.paths.get("/"); ok && (s.all() || s.any(g)) {
+	if g, ok := t.paths.get("/"); ok && (s.all() || t.serves(g, s)) {
 		return g
 	}
 	return nil

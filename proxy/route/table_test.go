@@ -252,8 +252,8 @@ func TestLingeringContextsShareAliases(t *testing.T) {
 	w.apply(t, fsm.Command{Op: fsm.OpRemove, Route: "w1", Whole: true})
 	w.apply(t, fsm.Command{Op: fsm.OpConfig, Route: "w1", Config: config(1)}, report("w1", 100))
 	now, _ := w.table.nodes.get("w1")
-	if n, _ := w.table.aliases.get("b.example"); n != 1 || len(now.entries) != 3 {
-		t.Errorf("%d times for %d contexts", n, len(now.entries))
+	if len(now.vhosts) != 1 || len(now.entries) != 3 {
+		t.Errorf("%d times for %d contexts", len(now.vhosts), len(now.entries))
 	}
 	if d := Decide(w.table, facts("/2", "JSESSIONID=1.w1")); d.Node == nil || d.Path != "/2" {
 		t.Errorf("%+v", d)
