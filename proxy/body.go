@@ -104,7 +104,10 @@ func (x *exchange) openBody() error {
 	if b.coded {
 		return x.decode()
 	}
-	if b.chunked || x.req.Expect || b.left > int64(len(x.in)-b.end) {
+	if b.chunked {
+		return x.readBufferedStream()
+	}
+	if x.req.Expect || b.left > int64(len(x.in)-b.end) {
 		return nil
 	}
 	for !b.whole {
@@ -117,6 +120,29 @@ func (x *exchange) openBody() error {
 			return err
 		}
 		b.raw, x.n = b.end, b.end
+	}
+	return nil
+}
+
+// readBufferedStream reads an HTTP/2 body of unknown length if all of it has arrived and fits the buffer. The worker
+// then receives it with a Content-Length, like a chunked body that arrived together with the headers.
+func (x *exchange) readBufferedStream() error {
+	b := &x.body
+	size, complete := x.h2.s.Buffered()
+	if !complete || size > len(x.in)-b.end {
+		return nil
+	}
+	if b.limit > 0 && int64(size) > b.limit {
+		return errBodyLarge
+	}
+	for !b.whole {
+		n, err := x.fill(x.in[b.end:])
+		b.end += n
+		b.total += int64(n)
+		b.raw, x.n = b.end, b.end
+		if b.whole = err == io.EOF; err != nil && !b.whole {
+			return err
+		}
 	}
 	return nil
 }
@@ -422,6 +448,16 @@ func hasTrailers(c *http1.Chunked) bool {
 		}
 	}
 	return false
+}
+
+// appendTrailerHeader announces the trailers of a message that is forwarded in chunks. It returns the number of lines.
+func appendTrailerHeader(to []byte, fields []http1.Field, b []byte) ([]byte, int) {
+	var buf [128]byte
+	names := http1.AppendTrailerNames(buf[:0], fields, b)
+	if len(names) == 0 {
+		return to, 0
+	}
+	return http1.AppendField(to, "Trailer", names), 1
 }
 
 // lastChunk appends the end of a chunked body, with the trailers that may pass.

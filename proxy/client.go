@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -360,6 +361,9 @@ func (c *client) turnAway(x *exchange) {
 	c.l.p.stats.counts.Add(x.shard, countInFlight, 1)
 	defer c.l.p.account(x)
 	x.method = "GET"
+	if strings.HasPrefix(view(x.in[:x.n]), "HEAD ") {
+		x.method = "HEAD"
+	}
 	x.identify()
 	x.lingering = true
 	x.cause = errCrowded

@@ -112,6 +112,7 @@ func (h *h1) begin(r *http1.Response, b []byte, length int64, none bool) error {
 	switch {
 	case h.chunked:
 		out = append(out, "Transfer-Encoding: chunked\r\n"...)
+		out, _ = appendTrailerHeader(out, r.Fields, b)
 	case length >= 0:
 		out = http1.AppendLength(out, length)
 	}

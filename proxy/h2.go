@@ -58,9 +58,6 @@ var (
 // read parses the head by the rules of HTTP/1.1.
 func (h *h2) read() *http1.Error {
 	x, head := h.x, h.s.Request
-	if h.s.Bad != nil {
-		return h.s.Bad
-	}
 	if len(head) > len(x.in) {
 		x.growIn(len(head))
 	}
@@ -68,6 +65,8 @@ func (h *h2) read() *http1.Error {
 	limits := &x.t.Limits
 	n, bad := x.req.Parse(x.in[:x.n], http1.Limits{Line: limits.RequestLineBytes, Header: limits.HeaderBytes})
 	switch {
+	case h.s.Bad != nil: // only the method was parsed: a response to HEAD has no body
+		return h.s.Bad
 	case bad != nil:
 		return bad
 	case n != x.n:
@@ -159,6 +158,11 @@ func (h *h2) answer(status int, r *http1.Response, b []byte, length int64) {
 	if length >= 0 {
 		var digits [20]byte
 		out = http2.AppendField(out, []byte("content-length"), strconv.AppendInt(digits[:0], length, 10))
+	} else {
+		var buf [128]byte
+		if names := http1.AppendTrailerNames(buf[:0], r.Fields, b); len(names) > 0 {
+			out = http2.AppendField(out, []byte("trailer"), names)
+		}
 	}
 	x.out = head.End(out)
 	h.head, h.left = len(x.out), length

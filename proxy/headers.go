@@ -46,7 +46,9 @@ func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upst
 		lines++
 	case b.chunked:
 		to = append(to, "Transfer-Encoding: chunked\r\n"...)
-		lines++
+		var announced int
+		to, announced = appendTrailerHeader(to, r.Fields, in)
+		lines += 1 + announced
 	case b.present, r.HasLength:
 		to = http1.AppendLength(to, max(0, r.Length))
 		lines++
@@ -133,7 +135,7 @@ func (x *exchange) passes(f *http1.Field, strip bool) bool {
 		return x.fromTrustedProxy(f) && !x.p.c.Upstream.XForwarded // otherwise they are written anew
 	case http1.Forwarded:
 		return x.fromTrustedProxy(f) && x.origin.Agreed && !x.p.c.Upstream.Forwarded
-	case http1.XForwardedOther, http1.XRealIP, http1.XOriginalURL, http1.XRewriteURL:
+	case http1.XForwardedOther, http1.XRealIP, http1.XOriginalURL, http1.XRewriteURL, http1.ClientCert:
 		return x.fromTrustedProxy(f)
 	}
 	return true

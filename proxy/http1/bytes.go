@@ -91,12 +91,12 @@ func isFold[T Text](s T, t string) bool {
 }
 
 // sameFold compares two parts of a message without regard to case.
-func sameFold(a, b []byte) bool {
+func sameFold[T Text](a, b T) bool {
 	if len(a) != len(b) {
 		return false
 	}
-	for i, c := range a {
-		if lower[c] != lower[b[i]] {
+	for i := range len(a) {
+		if lower[a[i]] != lower[b[i]] {
 			return false
 		}
 	}

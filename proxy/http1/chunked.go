@@ -215,9 +215,33 @@ func (c *Chunked) trailers(src []byte) (int, *Error) {
 // TrailerAllowed reports whether the trailer f of the buffer b may be sent on. Trailers are not
 // that belong to framing, routing or authentication, or to one connection (RFC 9110, section
 // 6.5.1).
-func TrailerAllowed(f *Field, b []byte) bool {
-	name := f.Name.Of(b)
-	if f.ID != Other || f.Underscore || len(name) > 3 && isFold(name[:3], "if-") {
+func TrailerAllowed(f *Field, b []byte) bool { return trailerAllowed(f.Name.Of(b)) }
+
+// AppendTrailerNames appends the value of the Trailer header for a message that is forwarded with its trailers: the
+// names that the Trailer lines among fields announce, except those that TrailerAllowed rejects.
+func AppendTrailerNames(to []byte, fields []Field, b []byte) []byte {
+	start := len(to)
+	for i := range fields {
+		f := &fields[i]
+		if f.ID != Trailer || f.Listed {
+			continue
+		}
+		for list := f.Value.Of(b); len(list) > 0; {
+			var name []byte
+			if name, list = element(list); !ValidFieldName(name) || !trailerAllowed(name) {
+				continue
+			}
+			if len(to) > start {
+				to = append(to, ", "...)
+			}
+			to = append(to, name...)
+		}
+	}
+	return to
+}
+
+func trailerAllowed(name []byte) bool {
+	if NameOf(name) != Other || bytes.IndexByte(name, '_') >= 0 || len(name) > 3 && isFold(name[:3], "if-") {
 		return false
 	}
 	for _, never := range notBehind {

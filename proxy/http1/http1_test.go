@@ -156,6 +156,7 @@ func TestNames(t *testing.T) {
 		"X-Real-IP": XRealIP, "X-Original-URL": XOriginalURL, "X-Rewrite-URL": XRewriteURL, "X-Request-Id": XRequestID,
 		"Cookie": Cookie, "Authorization": Authorization, "User-Agent": UserAgent, "Referer": Referer, "Date": Date,
 		"Set-Cookie": SetCookie, "Location": Location, "Content-Type": ContentType, "Server": Server,
+		"Client-Cert": ClientCert, "Client-Cert-Chain": ClientCert,
 	}
 	seen := map[Name]bool{}
 	for s, want := range names {

@@ -53,6 +53,9 @@ const (
 	Location
 	ContentType
 	Server
+
+	// ClientCert is Client-Cert or Client-Cert-Chain (RFC 9440), which only a trusted peer can set.
+	ClientCert
 )
 
 // NameOf returns the Name of s, in upper or lower case.
@@ -110,6 +113,8 @@ func NameOf[T Text](s T) Name {
 		case 's':
 			n, known = SetCookie, "set-cookie"
 		}
+	case 11:
+		n, known = ClientCert, "client-cert"
 	case 12:
 		n, known = ContentType, "content-type"
 	case 13:
@@ -129,7 +134,12 @@ func NameOf[T Text](s T) Name {
 			n, known = WWWAuthenticate, "www-authenticate"
 		}
 	case 17:
-		n, known = TransferEncoding, "transfer-encoding"
+		switch c {
+		case 't':
+			n, known = TransferEncoding, "transfer-encoding"
+		case 'c':
+			n, known = ClientCert, "client-cert-chain"
+		}
 	case 18:
 		n, known = ProxyAuthenticate, "proxy-authenticate"
 	case 19:
@@ -180,7 +190,7 @@ func (n Name) droppable() bool {
 	switch n {
 	case Host, ContentLength, TransferEncoding, Cookie, SetCookie, Authorization,
 		Forwarded, XForwardedFor, XForwardedHost, XForwardedProto, XForwardedPort, XForwardedServer, XForwardedOther,
-		XRealIP, XOriginalURL, XRewriteURL, XRequestID:
+		XRealIP, XOriginalURL, XRewriteURL, XRequestID, ClientCert:
 		return false
 	}
 	return true

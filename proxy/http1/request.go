@@ -310,7 +310,7 @@ func (r *Request) judge(b []byte) *Error {
 		return errNoHost
 	}
 	if r.authority.Len() > 0 {
-		if r.Host.Len() > 0 && !r.sameHost(b) {
+		if r.Host.Len() > 0 && !SameHost(r.authority.Of(b), r.Host.Of(b), r.https(b)) {
 			return errAuthority
 		}
 		r.reduce(b)
@@ -330,14 +330,23 @@ func (r *Request) judge(b []byte) *Error {
 	return nil
 }
 
-// sameHost reports whether Host names the host of the target. The port of the target's scheme may be
-// left out.
-func (r *Request) sameHost(b []byte) bool {
-	usual := []byte(":80")
-	if r.https(b) {
-		usual = []byte(":443")
+// SameHost reports whether two authorities are equal after normalization (RFC 9110, section 4.2.3): case is ignored,
+// and the default port of the scheme can be omitted.
+func SameHost[T Text](a, b T, https bool) bool {
+	return sameFold(withoutDefaultPort(a, https), withoutDefaultPort(b, https))
+}
+
+func withoutDefaultPort[T Text](host T, https bool) T {
+	port := ":80"
+	if https {
+		port = ":443"
 	}
-	return sameFold(bytes.TrimSuffix(r.authority.Of(b), usual), bytes.TrimSuffix(r.Host.Of(b), usual))
+	for _, suffix := range [...]string{port, ":"} {
+		if n := len(host) - len(suffix); n >= 0 && string(host[n:]) == suffix {
+			return host[:n]
+		}
+	}
+	return host
 }
 
 // https reports whether a target with a host begins with https://.

@@ -68,6 +68,9 @@ type Conn struct {
 	sent    int       // bytes of data
 	spare   int       // how many frames may ask for nothing: see nuisance
 	spared  time.Time // when time gave the last of them
+
+	updateCredit int       // bytes of sent data for which WINDOW_UPDATE frames are still expected
+	cancelsUntil time.Time // when the recent cancellations will have been paid off: see allowCancel
 }
 
 type leaving uint8

@@ -13,6 +13,45 @@ const (
 	leastPiece          = 256 // who takes less at a time of a longer answer only makes work, too
 )
 
+// Browsers cancel requests all the time, for example the tiles of a map that the user pans. A connection can cancel
+// cancelsPerSecond requests every second, also in one burst. Only cancellations above that rate are nuisances, which
+// ends a rapid reset attack (CVE-2023-44487) after a few hundred requests.
+const cancelsPerSecond = 250
+
+// A client can acknowledge response data in small steps: every bytesPerUpdate bytes pay for one WINDOW_UPDATE frame.
+const (
+	bytesPerUpdate  = 32
+	maxUpdateCredit = bytesPerUpdate << 18
+)
+
+// allowCancel reports whether one more cancelled request is within cancelsPerSecond. c.mu is held.
+func (c *Conn) allowCancel() bool {
+	now := time.Now()
+	debt := max(0, c.cancelsUntil.Sub(now)) + time.Second/cancelsPerSecond
+	if debt > time.Second {
+		return false
+	}
+	c.cancelsUntil = now.Add(debt)
+	// Like a response, it pays for the WINDOW_UPDATE and priority frames that accompany a request.
+	c.spare = max(c.spare, min(c.spare+nuisancesPerFrame, nuisances))
+	return true
+}
+
+// countSent credits the client for n bytes of a response. c.mu is held.
+func (c *Conn) countSent(n int) {
+	c.useful(n)
+	c.updateCredit = min(c.updateCredit+n, maxUpdateCredit)
+}
+
+// countWindowUpdate counts a WINDOW_UPDATE frame as a nuisance unless sent data has paid for it. c.mu is held.
+func (c *Conn) countWindowUpdate() *fault {
+	if c.updateCredit < bytesPerUpdate {
+		return c.nuisance()
+	}
+	c.updateCredit -= bytesPerUpdate
+	return nil
+}
+
 // nuisance counts a frame that asks for nothing. c.mu is held.
 func (c *Conn) nuisance() *fault {
 	if c.spare == 0 {

@@ -49,6 +49,29 @@ func TestHabits(t *testing.T) {
 			p.room(0, 100)
 			time.Sleep(50 * time.Millisecond)
 		}},
+		"a window update for every 128 bytes": {10, func(p *peer, id uint32) {
+			reply(p.ask(id, true), 1<<20)
+			for range 1 << 20 / 128 {
+				p.frames.WriteWindowUpdate(id, 128)
+				p.frames.WriteWindowUpdate(0, 128)
+			}
+			p.send()
+		}},
+		// The tile server never responds in time, so no response ever earns the client any credit.
+		"cancels all of its 100 streams twice a second": {120, func(p *peer, id uint32) {
+			first := (id-1)*100 + 1
+			p.begun = nil
+			for id := first; id < first+200; id += 2 {
+				p.ask(id, true)
+				p.room(id, 12<<20)
+				p.frames.WritePriority(id, http2.PriorityParam{Weight: 10})
+			}
+			time.Sleep(time.Second / 2)
+			for _, s := range p.begun {
+				p.cancel(s.id)
+				s.Close(NoError)
+			}
+		}},
 		// As gRPC does: small messages both ways, and a PING to measure the way.
 		"chat": {20, func(p *peer, id uint32) {
 			s := p.ask(id, false)
@@ -151,7 +174,7 @@ func TestNuisances(t *testing.T) {
 				}
 				least := uint32(nuisances)
 				if name == "requests that are reset" {
-					least /= nuisancesPerRequest
+					least = cancelsPerSecond + least/nuisancesPerRequest
 				}
 				if p.ended != ErrFlood || n < least || n > 2*least+10 { // the day before was worth as many once more
 					t.Errorf("after %d: %v", n, p.ended)
@@ -160,6 +183,25 @@ func TestNuisances(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A rapid reset attack that paces itself is still stopped, even if every request lives long enough to reach a worker.
+func TestPacedResetFlood(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		p := connect(t, Config{Streams: 100})
+		for id := uint32(1); p.ended == nil; id += 2 {
+			if id/2 > 2000 {
+				t.Fatal("the connection has survived 2000 cancellations at 1000 a second")
+			}
+			s := p.ask(id, true)
+			time.Sleep(time.Millisecond)
+			p.cancel(id)
+			s.Close(NoError)
+		}
+		if p.ended != ErrFlood {
+			t.Error(p.ended)
+		}
+	})
 }
 
 // Not even a client that has got much can make much work.

@@ -159,6 +159,9 @@ func (c *Conn) handle(f *frame) *fault {
 		if f.stream != 0 {
 			return errStreamID
 		}
+		if len(f.payload) < 8 {
+			return errSize
+		}
 	}
 	return c.nuisance()
 }
@@ -250,12 +253,16 @@ func (c *Conn) headers(f *frame) *fault {
 // dependsOn is the stream in the fields of a priority of RFC 7540, which mean nothing else any more.
 func dependsOn(b []byte) uint32 { return binary.BigEndian.Uint32(b) & maxStream }
 
+// maxBlock bounds a header block that spans several frames. A block above Config.HeaderBytes fails only its own
+// request, but it must still be decoded to keep the HPACK table in step. A block above this size is a flood.
+const maxBlock = 1 << 20
+
 func (c *Conn) continuation(f *frame) *fault {
 	if c.blockOf.stream == 0 {
 		return errStreamID
 	}
 	c.block = append(c.block, f.payload...)
-	if len(c.block) > 2*max(c.c.HeaderBytes, maxFrame) {
+	if len(c.block) > max(2*c.c.HeaderBytes, maxBlock) {
 		return ErrFlood
 	}
 	if !f.has(flagEndHeaders) {
@@ -283,6 +290,8 @@ func (c *Conn) head(f *frame, block []byte) *fault {
 	for c.fields.next() {
 		if bad == nil {
 			bad = h.add(c.fields.name, c.fields.value)
+		} else if string(c.fields.name) == ":method" {
+			h.keep(method, c.fields.value) // the error response depends on it
 		}
 	}
 	switch {
@@ -318,6 +327,9 @@ func (c *Conn) request(s *Stream, h *head, end bool) *fault {
 	if s.Bad == nil {
 		s.Request, s.Bad = h.appendTo(s.Request, end)
 	}
+	if s.Bad != nil {
+		s.Request = h.appendMethod(s.Request[:0])
+	}
 	s.order, s.whole = h.order, end
 	if h.length >= 0 && !end {
 		s.left = h.length
@@ -347,6 +359,10 @@ func (c *Conn) resetBy(f *frame) *fault {
 	s := c.streams[f.stream]
 	if s != nil {
 		s.cancelled = true
+		if !s.gone && !s.sent && c.allowCancel() {
+			c.abort(s)
+			return nil
+		}
 	}
 	return c.giveUp(s)
 }
@@ -368,7 +384,7 @@ func (c *Conn) settings(f *frame) *fault {
 		switch binary.BigEndian.Uint16(b) {
 		case settingTableSize:
 			c.resized = c.resized || value < tableSize
-		case settingEnablePush, settingConnectProtocol:
+		case settingEnablePush, settingConnectProtocol, settingNoPriorities:
 			if value > 1 {
 				return errSetting
 			}
@@ -403,6 +419,12 @@ func (c *Conn) ping(f *frame) *fault {
 		return errStreamID
 	case len(f.payload) != 8:
 		return errSize
+	case f.has(flagAck) && string(f.payload[:len(probePrefix)]) == probePrefix:
+		if s := c.streams[binary.BigEndian.Uint32(f.payload[len(probePrefix):])]; s != nil {
+			s.probes--
+			s.came.ring()
+		}
+		return c.nuisance()
 	case f.has(flagAck):
 		if c.leaving == warned {
 			c.goAway(NoError)
@@ -430,7 +452,7 @@ func (c *Conn) windowUpdate(f *frame) *fault {
 			return errWindow
 		}
 		c.giveTurn()
-		return c.nuisance()
+		return c.countWindowUpdate()
 	}
 	if !c.opened(f.stream) {
 		return errStreamID
@@ -446,7 +468,7 @@ func (c *Conn) windowUpdate(f *frame) *fault {
 		s.window += more
 		c.giveTurn()
 	}
-	return c.nuisance()
+	return c.countWindowUpdate()
 }
 
 // priority ignores the priorities of RFC 7540, but for what no client may say.
@@ -468,6 +490,8 @@ func (c *Conn) priorityUpdate(f *frame) *fault {
 		return errStreamID
 	case len(f.payload) < 4:
 		return errSize
+	case dependsOn(f.payload)%2 == 0: // stream 0, or a push stream that was never promised (RFC 9218, section 7.1)
+		return errStreamID
 	}
 	if s := c.streams[dependsOn(f.payload)]; s != nil {
 		s.order.read(f.payload[4:])

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"strconv"
+	"strings"
 	"sync"
 	"unsafe"
 
@@ -13,6 +14,8 @@ import (
 // What is wrong with a head. The request is answered, as one of HTTP/1.1 would be.
 var (
 	errPseudo        = &http1.Error{Status: 400, Reason: "pseudo-header missing, double, unknown or too late"}
+	errScheme        = &http1.Error{Status: 400, Reason: ":scheme is not a URI scheme"}
+	errLongPath      = &http1.Error{Status: 414, Reason: ":path over the limit"}
 	errUpper         = &http1.Error{Status: 400, Reason: "field name with a capital letter"}
 	errHostDiffers   = &http1.Error{Status: 400, Reason: "Host and :authority differ"}
 	errLengthDiffers = &http1.Error{Status: 400, Reason: "Content-Length and frames differ"}
@@ -85,7 +88,7 @@ func (h *head) add(name, value []byte) *http1.Error {
 		return h.addPseudo(name, value)
 	}
 	h.regular = true
-	if len(h.fields)+len(h.cookie) > h.most { // each byte of the block can stand for 4 KB
+	if h.overLimit() { // each byte of the block can stand for 4 KB
 		return errLong
 	}
 	for _, c := range name {
@@ -95,6 +98,9 @@ func (h *head) add(name, value []byte) *http1.Error {
 	}
 	switch http1.NameOf(name) {
 	case http1.Host:
+		if len(value) > h.most {
+			return errLong
+		}
 		if !h.keep(host, value) {
 			return errHostDiffers
 		}
@@ -115,12 +121,20 @@ func (h *head) add(name, value []byte) *http1.Error {
 	case http1.Trailer:
 		h.trailers = true
 	case http1.Other:
-		if string(name) == "priority" {
+		switch string(name) {
+		case "priority":
 			h.order.read(value)
+		case "sec-websocket-key":
+			if h.isWebSocket() {
+				return nil // it has no meaning in HTTP/2 (RFC 8441, section 5), and appendTo generates the worker's key
+			}
 		}
 	}
 	return h.line(name, value)
 }
+
+func (h *head) overLimit() bool   { return len(h.fields)+len(h.cookie) > h.most }
+func (h *head) isWebSocket() bool { return strings.EqualFold(h.value(protocol), "websocket") }
 
 func (h *head) addPseudo(name, value []byte) *http1.Error {
 	h.pseudo = true
@@ -137,10 +151,36 @@ func (h *head) addPseudo(name, value []byte) *http1.Error {
 	case ":protocol":
 		i = protocol
 	}
-	if i == singles || h.regular || !h.keep(i, value) {
+	switch long := len(value) > 2*max(h.most, maxFrame); {
+	case long && i == path:
+		return errLongPath
+	case long:
+		return errLong
+	case i == singles || h.regular || !h.keep(i, value):
 		return errPseudo
+	case i == scheme && !validScheme(value):
+		return errScheme
 	}
 	return nil
+}
+
+// validScheme reports whether s has the syntax of a URI scheme (RFC 3986, section 3.1).
+func validScheme(s []byte) bool {
+	for i, c := range s {
+		letter := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+		if !letter && (i == 0 || strings.IndexByte("0123456789+-.", c) < 0) {
+			return false
+		}
+	}
+	return len(s) > 0
+}
+
+// appendMethod appends the start of the request line of a request that is refused, if its method is known.
+func (h *head) appendMethod(to []byte) []byte {
+	if verb := h.value(method); len(verb) <= h.most && http1.ValidMethod(verb) {
+		to = append(append(to, verb...), ' ')
+	}
+	return to
 }
 
 // line appends a field as HTTP/1.1 has it. Workers may know its name only as X-Name.
@@ -168,6 +208,8 @@ func (h *head) appendTo(to []byte, ends bool) ([]byte, *http1.Error) {
 	verb, target, where := h.value(method), h.value(path), h.value(authority)
 	connects := h.is(method, "CONNECT")
 	switch {
+	case h.overLimit():
+		return to, errLong
 	case connects && !h.has(protocol):
 		target = "/" // there is none (RFC 9113, section 8.5), and http1 refuses the method
 	case !h.has(method), !h.has(scheme), !h.has(path), h.has(protocol) && !connects:
@@ -178,7 +220,7 @@ func (h *head) appendTo(to []byte, ends bool) ([]byte, *http1.Error) {
 	switch {
 	case !h.has(authority):
 		where = h.value(host)
-	case h.has(host) && h.value(host) != where:
+	case h.has(host) && !http1.SameHost(h.value(host), where, strings.EqualFold(h.value(scheme), "https")):
 		return to, errHostDiffers
 	}
 	to, bad := http1.AppendHead(to, verb, target, where)
@@ -200,7 +242,7 @@ func (h *head) appendTo(to []byte, ends bool) ([]byte, *http1.Error) {
 		}
 		to = http1.AppendField(to, "Connection", "Upgrade")
 		to = http1.AppendField(to, "Upgrade", h.value(protocol))
-		if h.is(protocol, "websocket") {
+		if h.isWebSocket() {
 			to = appendKey(to)
 		}
 	case !ends && (h.length < 0 || h.trailers): // only chunks can carry trailers
@@ -223,8 +265,9 @@ func appendKey(to []byte) []byte {
 // appendTrailers appends the trailers in the way in which HTTP/1.1 has them behind the last chunk. Those over the
 // limit have no end, unless whole.
 func (h *head) appendTrailers(to []byte, whole bool) []byte {
-	to = append(append(to, "0\r\n"...), h.fields...)
-	if whole {
+	kept := min(len(h.fields), 2*h.most)
+	to = append(append(to, "0\r\n"...), h.fields[:kept]...)
+	if whole && kept == len(h.fields) {
 		to = append(to, "\r\n"...)
 	}
 	return to

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,6 +34,14 @@ func TestRequest(t *testing.T) {
 		{"x-a: 1\r\nx-b: 2", false, "field value"},
 
 		{"host: localhost", false, "GET / HTTP/1.1|Host: localhost"},
+		{"host: LocalHost:443", false, "GET / HTTP/1.1|Host: localhost"},
+		{"host: localhost:", false, "GET / HTTP/1.1|Host: localhost"},
+		{"host: localhost:80", false, errHostDiffers.Reason},
+		{":method: GET|:scheme: http|:path: /|:authority: [::1]:80|host: [::1]", false, "GET / HTTP/1.1|Host: [::1]:80"},
+		{":method: GET|:scheme: http|:path: /|:authority: a|host: a:443", false, errHostDiffers.Reason},
+		{":method: GET|:scheme: |:path: /|:authority: a", false, errScheme.Reason},
+		{":method: GET|:scheme: 1http|:path: /|:authority: a", false, errScheme.Reason},
+		{":method: GET|:scheme: http://b/|:path: /|:authority: a", false, errScheme.Reason},
 		{"host: other", false, errHostDiffers.Reason},
 		{"host: localhost|host: localhost", false, errHostDiffers.Reason},
 		{":method: GET|:scheme: http|:path: /|host: a", false, "GET / HTTP/1.1|Host: a"},
@@ -63,6 +72,8 @@ func TestRequest(t *testing.T) {
 		{":method: GET|:scheme: http|:authority: a|:path: /|:protocol: websocket", false, errPseudo.Reason},
 
 		{upgrade + "|sec-websocket-version: 13", true, "GET /ws HTTP/1.1|Host: a|Sec-Websocket-Version: 13|Connection: Upgrade|Upgrade: websocket|Sec-WebSocket-Key: KEY"},
+		{upgrade + "|sec-websocket-key: own", true, "GET /ws HTTP/1.1|Host: a|Connection: Upgrade|Upgrade: websocket|Sec-WebSocket-Key: KEY"},
+		{strings.Replace(upgrade, "websocket", "WebSocket", 1), true, "GET /ws HTTP/1.1|Host: a|Connection: Upgrade|Upgrade: WebSocket|Sec-WebSocket-Key: KEY"},
 		{strings.Replace(upgrade, "websocket", "a b", 1), true, errPseudo.Reason},
 		{strings.Replace(upgrade, "websocket", "x", 1), true, "GET /ws HTTP/1.1|Host: a|Connection: Upgrade|Upgrade: x"},
 		{":method: CONNECT|:authority: a:443", true, "CONNECT / HTTP/1.1|Host: a:443|Transfer-Encoding: chunked"},
@@ -173,6 +184,62 @@ func TestHeaderBombs(t *testing.T) {
 	}
 }
 
+// An oversized header block fails its own request. The connection and its HPACK table remain usable.
+func TestOversizedHeaderBlock(t *testing.T) {
+	long := strings.Repeat("~", 300<<10)
+	for name, c := range map[string]struct {
+		fields []string
+		status int
+	}{
+		"last field":  {[]string{":method: HEAD", ":scheme: http", ":authority: a", ":path: /", "x-new: 1", "cookie: " + long}, 431},
+		"first field": {[]string{":method: HEAD", ":scheme: http", ":authority: a", ":path: /", "x-a: " + long, "x-new: 1"}, 431},
+		"path":        {[]string{":path: /" + long, ":method: HEAD", ":scheme: http", ":authority: a", "x-new: 1"}, 414},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				p := connect(t, Config{HeaderBytes: 32 << 10})
+				p.frames.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, EndStream: true})
+				for piece := range slices.Chunk(p.encode(c.fields...), maxFrame) {
+					p.frames.WriteContinuation(1, false, piece)
+				}
+				p.frames.WriteContinuation(1, true, nil)
+				p.send()
+				if p.ended != nil {
+					t.Fatal(p.ended)
+				}
+				if s := p.begun[0]; s.Bad == nil || s.Bad.Status != c.status || string(s.Request) != "HEAD " {
+					t.Errorf("%v, %.20q", s.Bad, s.Request)
+				}
+				if s := p.ask(3, true, "x-new: 1"); s.Bad != nil || !strings.Contains(string(s.Request), "X-New: 1\r\n") {
+					t.Errorf("the next request: %v, %q", s.Bad, s.Request)
+				}
+			})
+		})
+	}
+}
+
+func TestMalformedControlFrames(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind          kind
+		payload, want string
+	}{
+		"GOAWAY of one byte":                {kindGoAway, "\x00", "FRAME_SIZE_ERROR"},
+		"GOAWAY of seven bytes":             {kindGoAway, "\x00\x00\x00\x00\x00\x00\x00", "FRAME_SIZE_ERROR"},
+		"PRIORITY_UPDATE for stream 0":      {kindPriorityUpdate, "\x00\x00\x00\x00u=1", "PROTOCOL_ERROR"},
+		"PRIORITY_UPDATE for a push stream": {kindPriorityUpdate, "\x00\x00\x00\x02u=1", "PROTOCOL_ERROR"},
+		"NO_RFC7540_PRIORITIES of 2":        {kindSettings, "\x00\x09\x00\x00\x00\x02", "PROTOCOL_ERROR"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				p := connect(t, Config{})
+				p.frames.WriteRawFrame(http2.FrameType(c.kind), 0, 0, []byte(c.payload))
+				p.send()
+				p.want("away after 0 " + c.want)
+			})
+		})
+	}
+}
+
 // A long head comes in several frames.
 func TestContinuation(t *testing.T) {
 	bubble(t, func(t *testing.T) {
@@ -191,7 +258,7 @@ func TestContinuation(t *testing.T) {
 		}
 		p.got()
 		p.frames.WriteHeaders(http2.HeadersFrameParam{StreamID: 3, BlockFragment: block[:10], EndStream: true})
-		for range 8 {
+		for range maxBlock / maxFrame {
 			p.frames.WriteContinuation(3, false, make([]byte, maxFrame))
 		}
 		p.send()

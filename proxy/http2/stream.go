@@ -1,6 +1,7 @@
 package http2
 
 import (
+	"encoding/binary"
 	"errors"
 	"io"
 	"os"
@@ -28,7 +29,7 @@ const (
 
 // A Stream is a request and its answer. One goroutine at a time may read its body, and one may send.
 type Stream struct {
-	Request  []byte       // the head, in HTTP/1.1
+	Request  []byte       // the header section in HTTP/1.1; only the method and a space if Bad is set
 	Bad      *http1.Error // what is wrong with the head; nil: nothing
 	Trailers []byte       // the last chunk of HTTP/1.1, with the trailers. Valid once Read has returned io.EOF
 
@@ -42,6 +43,7 @@ type Stream struct {
 	body      body
 	left      int64 // of Content-Length; -1: not known
 	window    int   // what the client takes
+	probes    int   // pings of Linger that the client has not acknowledged
 	hungry    bool  // it waits with data, not only with a head
 	whole     bool  // the client has sent all
 	sent      bool  // quorate has sent all
@@ -88,6 +90,13 @@ func (s *Stream) Read(to []byte, until time.Time) (int, error) {
 	c.creditStream(s, n)
 	c.flush()
 	return n, nil
+}
+
+// Buffered returns how many bytes of the body have arrived and are unread, and whether the client has sent all of it.
+func (s *Stream) Buffered() (n int, complete bool) {
+	s.conn.mu.Lock()
+	defer s.conn.mu.Unlock()
+	return s.body.unread(), s.whole
 }
 
 // Await waits until Read has something to return, or an error.
@@ -163,7 +172,7 @@ func (s *Stream) Send(head, data []byte, end bool, patience time.Duration) error
 			s.window -= n
 			c.sent += n
 			if n == len(data) || n >= leastPiece {
-				c.useful(n)
+				c.countSent(n)
 			}
 			c.endTurn(s)
 			head, data = nil, data[n:]
@@ -222,21 +231,45 @@ func (s *Stream) appendData(to, data []byte, end bool) []byte {
 	}
 }
 
-// Linger reads and drops what a client still sends that has the whole answer: until the client ends the stream, or was
-// silent for silence, or most has passed. Some clients, as curl 7.88, lose an answer when the stream is reset while they
-// send. Others, as Java 17, look at it only when they have sent all.
+// probePrefix starts the payload of the PING that Linger sends. The stream id follows.
+const probePrefix = "wait"
+
+// Linger discards the rest of the request body after a complete response, until the client ends the stream, pauses for
+// silence, or most has passed. Some clients (curl 7.88) lose the response if the stream is reset while they send.
+// Others (Java 17) read the response only after they have sent everything.
+//
+// A distant client that waits for a flow control window, or for TCP, also looks silent. A pause therefore counts only
+// after the client has acknowledged a PING, which proves that it has received every WINDOW_UPDATE.
 func (s *Stream) Linger(most, silence time.Duration) {
 	end := time.Now().Add(most)
-	for c := s.conn; ; {
+	probed := false // a PING was sent, and no data has arrived since
+	for c, silent := s.conn, false; ; {
 		c.mu.Lock()
 		sending := s.sent && !s.whole && !s.gone
-		if sending {
+		switch {
+		case !sending:
+		case s.body.unread() > 0:
 			c.creditStream(s, s.body.unread())
 			s.body.free()
+			probed = false
+		case silent && probed:
+			sending = false
+		case silent:
+			o := c.out()
+			o.b = binary.BigEndian.AppendUint32(append(appendFrame(o.b, 8, kindPing, 0, 0), probePrefix...), s.id)
+			s.probes++
+			probed = true
 		}
+		awaitsAck := probed && s.probes > 0
 		c.flush()
-		now := time.Now()
-		if !sending || !now.Before(end) || !s.came.wait(now.Add(min(silence, end.Sub(now)))) {
+		now, until := time.Now(), end
+		if !sending || !now.Before(end) {
+			return
+		}
+		if !awaitsAck {
+			until = now.Add(min(silence, end.Sub(now)))
+		}
+		if silent = !s.came.wait(until); silent && until.Equal(end) {
 			return
 		}
 	}

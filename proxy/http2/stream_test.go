@@ -121,6 +121,16 @@ func TestClose(t *testing.T) {
 	}
 }
 
+// acknowledgePings acknowledges the pings that have arrived, and discards all other frames.
+func (p *peer) acknowledgePings() {
+	p.each(func(f http2.Frame) {
+		if ping, ok := f.(*http2.PingFrame); ok {
+			p.frames.WritePing(true, ping.Data)
+		}
+	})
+	p.send()
+}
+
 // A client that is still sending has time to read its answer, or to send the rest, before the stream is reset.
 func TestLinger(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -128,7 +138,29 @@ func TestLinger(t *testing.T) {
 		took time.Duration
 		want []string
 	}{
-		"is silent": {func(p *peer) {}, time.Second, []string{"1 reset NO_ERROR"}},
+		"pauses": {func(p *peer) {
+			time.Sleep(time.Second)
+			p.acknowledgePings()
+		}, 2 * time.Second, []string{"1 reset NO_ERROR"}},
+		"waits for its window for longer than the pause": {func(p *peer) {
+			for i := range 3 {
+				time.Sleep(3 * time.Second / 2)
+				p.acknowledgePings()
+				p.data(1, i == 2, 60_000)
+			}
+		}, 9 * time.Second / 2, nil},
+		"acknowledges an earlier ping while it waits for its window": {func(p *peer) {
+			time.Sleep(1100 * time.Millisecond)
+			p.got()
+			p.data(1, false, 60_000)
+			time.Sleep(1100 * time.Millisecond)
+			p.got()
+			p.frames.WritePing(true, [8]byte([]byte(probePrefix+"\x00\x00\x00\x01")))
+			p.send()
+			time.Sleep(1800 * time.Millisecond)
+			p.data(1, true, 60_000)
+		}, 4 * time.Second, nil},
+		"does not respond": {func(p *peer) {}, 5 * time.Second, []string{"ping wait\x00\x00\x00\x01", "1 reset NO_ERROR"}},
 		"goes on": {func(p *peer) {
 			for range 20 {
 				p.data(1, false, 20_000)
@@ -151,6 +183,7 @@ func TestLinger(t *testing.T) {
 				p.data(1, false, 50_000)
 				a, head := s.Head(nil, 403)
 				s.Send(a.End(head), nil, true, 0)
+				p.want("1 :status=403, end")
 				began := time.Now()
 				var took time.Duration
 				over := inBackground(func() error {
@@ -166,7 +199,7 @@ func TestLinger(t *testing.T) {
 					t.Errorf("it took %s", took)
 				}
 				got := slices.DeleteFunc(p.got(), func(line string) bool { return strings.Contains(line, " +") })
-				if !slices.Equal(got, append([]string{"1 :status=403, end"}, c.want...)) {
+				if !slices.Equal(got, c.want) {
 					t.Errorf("%q", got)
 				}
 				p.balance()
