@@ -204,7 +204,7 @@ func (k *ajpExchange) await() *failure {
 // answer waits until the head of a final answer is there.
 func (k *ajpExchange) answer() *failure {
 	x := k.x
-	for told := 0; ; {
+	for {
 		event, head, status, err := k.next()
 		if err != nil {
 			return k.failed(err)
@@ -222,8 +222,10 @@ func (k *ajpExchange) answer() *failure {
 			k.head = x.upN
 			return k.follow()
 		}
-		if told++; told > maxInformational {
-			return x.fails(failure{kind: failedAnswer, err: errChatty})
+		if now := time.Now(); now.Sub(k.began) >= sliceLeast { // see waiting.answer
+			if err := k.outOfTime(now, now, k.timeout); err != nil {
+				return k.failed(err)
+			}
 		}
 		if status != 100 { // quorate sends 100 itself
 			if err := x.down.inform(&x.resp, x.up); err != nil {

@@ -96,7 +96,7 @@ func misbehaviours(id string) []misbehaviour {
 		{name: "status 101", say: ajptest.Head(101, "Upgrade", "websocket", "Connection", "Upgrade") + data + end},
 		{name: "status 600", say: ajptest.Head(600) + data + end},
 		{name: "status 65535", say: ajptest.Head(65535) + data + end},
-		{name: "nine interim heads", say: strings.Repeat(ajptest.Head(103), 9) + good},
+		{name: "nine interim heads", kept: true, say: strings.Repeat(ajptest.Head(103), 9) + good},
 		{name: "two lengths", say: ajptest.Head(200, "Content-Length", fmt.Sprint(len(id)), "Content-Length", "3") + data + end},
 		{name: "a length that is none", say: ajptest.Head(200, "Content-Length", "-2") + data + end},
 		{name: "a list of lengths", kept: true, say: ajptest.Head(200, "Content-Length", "2, 2") + data + end},

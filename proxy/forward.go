@@ -44,15 +44,12 @@ var (
 	errSilent = errors.New("the worker fell silent")
 	errLost   = errors.New("the worker's host answers nothing any more")
 	errCut    = errors.New("this replica stops")
-	errChatty = errors.New("too many 1xx answers")
 	errShort  = errors.New("the connection ended inside the answer")
 	errEarly  = errors.New("the connection ended before an answer")
 	errHead   = errors.New("the head of the answer is over the limit")
 )
 
 const (
-	// maxInformational is how many 1xx answers are passed on.
-	maxInformational = 8
 	// While a worker is silent, quorate looks whether the client has left: first after sliceLeast
 	// to sliceMost, then again after each such slice.
 	sliceLeast, sliceMost = 250 * time.Millisecond, 500 * time.Millisecond
@@ -382,7 +379,7 @@ func (w *waiting) answer(expecting, silent bool) *failure {
 			return w.unanswered(err)
 		}
 	}
-	for told := 0; ; {
+	for {
 		x.resp.Reset()
 		x.resp.Head = x.method == "HEAD"
 		head, err := w.readHead(&since, &expecting)
@@ -405,9 +402,6 @@ func (w *waiting) answer(expecting, silent bool) *failure {
 			}
 			return nil
 		}
-		if told++; told > maxInformational {
-			return x.fails(failure{kind: failedAnswer, err: errChatty})
-		}
 		switch {
 		case r.Status != 100:
 			if err := x.down.inform(r, x.up); err != nil {
@@ -421,6 +415,14 @@ func (w *waiting) answer(expecting, silent bool) *failure {
 			x.startPump(c)
 		}
 		x.upN = copy(x.up, x.up[head:x.upN])
+		// Any number of 1xx responses can follow (RFC 9110, section 15.2). A worker that sends them without a pause
+		// is never silent, so the client and the time limits are also checked here.
+		if time.Since(w.began) >= sliceLeast {
+			since = time.Now()
+			if err := w.slice(&since, &expecting); err != nil {
+				return w.unanswered(err)
+			}
+		}
 	}
 }
 

@@ -184,7 +184,6 @@ func TestAnswers(t *testing.T) {
 			}
 		}},
 		{"hints first", "GET", early + okHead + "ok", 103, "", nil},
-		{"nine hints", "GET", strings.Repeat(early, 9) + okHead + "ok", 0, "", nil},
 		{"not HTTP", "GET", "SSH-2.0-x\r\n\r\n", 502, "502 Bad Gateway\n\nThe worker gave no proper answer.\nRequest ", nil},
 		{"two lengths", "GET", "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 3\r\n\r\nok!", 502, "", nil},
 		{"101 not asked for", "GET", "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n", 502, "", nil},
@@ -200,15 +199,6 @@ func TestAnswers(t *testing.T) {
 			r.register("w1", w)
 			client := dial(t, r.addr)
 			client.send(c.method + " / HTTP/1.1\r\nHost: localhost\r\n\r\n")
-			if c.status == 0 { // eight are passed on, then it is over
-				for range maxInformational {
-					if a := client.read(c.method); a.StatusCode != 103 {
-						t.Fatalf("status %d", a.StatusCode)
-					}
-				}
-				client.read(c.method).want(t, 502, "")
-				return
-			}
 			a := client.read(c.method)
 			a.want(t, c.status, c.text)
 			if c.check != nil {

@@ -224,9 +224,15 @@ func TestBodyAccount(t *testing.T) {
 	if next(&s, ask) != errAsks {
 		t.Error("it may not ask twice at once")
 	}
+	for range maxEmptyPackets - 1 {
+		s.Sent(0)
+		if s.Owes() || next(&s, ask) != nil {
+			t.Error("the worker can ask again after the end of the body")
+		}
+	}
 	s.Sent(0)
 	if s.Owes() || next(&s, ask) != errAsksOn {
-		t.Error("it may not ask behind the end")
+		t.Error("the worker cannot ask indefinitely after the end of the body")
 	}
 	for _, owed := range []bool{true, false} {
 		s.Reset(owed)

@@ -44,6 +44,10 @@ const (
 	getBody     = 6
 )
 
+// maxEmptyPackets is how often a worker is told that the request body has ended. A worker can ask again when its
+// application reads again, but one that never stops asking is broken.
+const maxEmptyPackets = 16
+
 // A Stream follows one request and its answer on a connection.
 type Stream struct {
 	headed  bool // a final head was there
@@ -51,7 +55,7 @@ type Stream struct {
 	reuse   bool
 	due     bool // the first body packet, for which the worker does not ask, was not sent yet
 	asked   bool // the worker has asked for a body packet, and it was not sent yet
-	emptied bool // the packet that ends the body was sent
+	empties int  // how many empty packets, which end the body, were sent
 	left    int  // missing bytes of the current SEND_BODY_CHUNK
 	tail    int  // bytes behind these, which are no data
 }
@@ -73,7 +77,9 @@ func (s *Stream) Sent(n int) {
 		return
 	}
 	s.asked = false
-	s.emptied = n == 0
+	if n == 0 {
+		s.empties++
+	}
 }
 
 // Refuses says whether the worker closes the connection after this answer.
@@ -189,7 +195,7 @@ func (s *Stream) Next(b []byte) (event Event, piece []byte, n, took int, err err
 			}
 			n := int(p[5])<<8 | int(p[6])
 			switch {
-			case s.emptied:
+			case s.empties >= maxEmptyPackets:
 				return More, nil, 0, took, errAsksOn
 			case s.asked:
 				return More, nil, 0, took, errAsks
