@@ -27,7 +27,8 @@ func migrateCommand(g *globals) *cobra.Command {
 		Long: `Writes quorate.yaml to stdout, and a report to stderr: ! to be done by hand,
 ~ converted, = copied, - not needed (with --verbose). Secrets get files of their
 own. FOLDER is /etc/httpd, /etc/apache2 or a copy. What only the old machine
-knows is asked for: --env, -D, --module, --root. Exit 3: there are lines with !`,
+knows is asked for: --env, -D, --module, --root. Exit 3: there are lines with !.
+Directives whose access restrictions are lost come first, marked "open now".`,
 		Example: `  quorate migrate /etc/httpd > quorate.yaml
   quorate migrate --env SHOP=shop.example -D TLS httpd.conf > quorate.yaml
   quorate migrate httpd.conf workers.properties > quorate.yaml
@@ -59,7 +60,7 @@ knows is asked for: --env, -D, --module, --root. Exit 3: there are lines with !`
 			if g.output == "json" {
 				e := json.NewEncoder(g.stdout)
 				e.SetIndent("", "  ")
-				err = e.Encode(map[string]any{"yaml": string(r.Document), "report": r.Items, "warnings": r.Warnings})
+				err = e.Encode(map[string]any{"yaml": string(r.Document), "report": r.Items, "warnings": r.Warnings, "hints": r.Hints})
 			} else if _, err = text.Exact(g.stdout).Write(r.Document); err == nil {
 				fmt.Fprint(g.stderr, r.Report(verbose))
 			}
@@ -75,7 +76,7 @@ knows is asked for: --env, -D, --module, --root. Exit 3: there are lines with !`
 	c.Flags().StringArrayVar(&o.Modules, "module", nil, "`NAME` of a module that httpd loads by a file which is not here, as ssl")
 	c.Flags().StringVar(&o.Root, "root", "", "copied `FOLDER` of httpd, or of a whole machine: absolute names lead into it")
 	c.Flags().StringVar(&o.Secrets, "secrets", ".", "`FOLDER` for the files with secrets")
-	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "report each directive in the order of the files, also those that are not needed")
+	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "report every directive, including those that are not needed, and hints about defaults")
 	g.outputFlag(c)
 	return c
 }

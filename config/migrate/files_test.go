@@ -63,9 +63,14 @@ func (m machine) convert(t *testing.T, o Options, names ...string) *Result {
 
 // told says whether a line of the report has all these words.
 func told(r *Result, words ...string) bool {
-	return slices.ContainsFunc(strings.Split(r.Report(true), "\n"), func(l string) bool {
+	return slices.ContainsFunc(strings.Split(unwrapped(r, true), "\n"), func(l string) bool {
 		return !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(l, w) })
 	})
+}
+
+// unwrapped returns the report with each entry on one line.
+func unwrapped(r *Result, all bool) string {
+	return strings.NewReplacer("\n       ", " ", "\n    ", " ").Replace(r.Report(all))
 }
 
 const workersHost = "Listen 10.1.0.5:6666\n<VirtualHost 10.1.0.5:6666>\n  EnableMCPMReceive\n  Require ip 10.1.0.0/16\n</VirtualHost>\n"

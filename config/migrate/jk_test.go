@@ -157,3 +157,31 @@ func TestJKStandby(t *testing.T) {
 		t.Errorf("%swants %s", tree, want)
 	}
 }
+
+func TestJKRules(t *testing.T) {
+	const all, none = "{action: route, balancer: lb}", "{action: reject}"
+	for _, c := range []struct{ name, text, want, manual string }{
+		{"a star within a segment", "JkMount /shop* lb", "{path_prefix: /shop*, action: route, balancer: lb}\n" + none, ""},
+		{"a star in JkUnMount", "JkMount /* lb\nJkMount /admin/x/* lb\nJkUnMount /adm* lb", "{path_prefix: /adm*, action: reject}\n" + all, ""},
+		{"JkUnMount within a star", "JkMount /shop* lb\nJkUnMount /shop/* lb", "{path_prefix: /shop/, action: reject}\n{path_prefix: /shop*, action: route, balancer: lb}\n" + none, ""},
+		{"no-jk by path", "SetEnvIf Request_URI ^/manager/ no-jk\nJkMount /* lb", "{path_prefix: /manager/, action: reject}\n" + all, ""},
+		{"no-jk in a Location", "<Location /manager>\nSetEnv no-jk 1\n</Location>\nJkMount /* lb", "{path_prefix: /manager, action: reject}\n" + all, ""},
+		{"redirects take precedence", "JkMount /* lb\nRedirectMatch 403 ^/manager\nRedirectMatch ^/$ /shop/",
+			"{path_prefix: /manager*, action: reject, status: 403}\n{path: /, action: redirect, to: /shop/, keep_path: true}\n" + all, ""},
+		{"a refusal by a pattern", "JkMount /* lb\nRedirectMatch 404 ^/a/.*/b", "{path_prefix: /a/, action: reject}\n" + all, "RedirectMatch"},
+		{"mod_proxy leaves an exclusion to mod_jk", "ProxyPass /a !\nJkMount /* lb", "{path_prefix: /a, action: route, balancer: lb}\n" + all, ""},
+		{"the handler of mod_jk", "JkMount /* lb\n<Location /a>\nSetHandler jakarta-servlet\n</Location>", "{path_prefix: /a, action: reject}\n" + all, "SetHandler"},
+		{"an undefined worker", "JkMount /* other", "{action: route, balancer: other}", "JkMount"},
+		{"an unknown worker type", "JkWorkerProperty worker.other.type=jni\nJkMount /* other", "{action: route, balancer: other}", "worker.other.type"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := machine{"httpd.conf": "Listen 80\n" + c.text + "\n", "workers.properties": workersProperties}.convert(t, Options{}, "httpd.conf", "workers.properties")
+			if got := listed(t, r, "shared.rules"); got != c.want || byHand(r) != c.manual {
+				t.Errorf("rules:\n%s\nwant\n%s\nmanual steps %q, want %q\n%s", got, c.want, byHand(r), c.manual, r.Report(false))
+			}
+			if strings.Contains(c.want, "/shop*") && !strings.Contains(listed(t, r, "shared.workers"), "contexts: [/]") {
+				t.Errorf("no context covers /shopping:\n%s", r.Document)
+			}
+		})
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/config/migrate/internal/result"
@@ -300,9 +301,8 @@ func TestSecretsAreHidden(t *testing.T) {
 			}
 		}
 	}
-	_, err := Convert(memory("AJPSecret \"half-open\n"), []string{"x"}, Options{})
-	if err == nil || strings.Contains(err.Error(), "half") {
-		t.Errorf("an error tells the secret: %v", err)
+	if r := converted(t, "AJPSecret \"half-open\n"); strings.Contains(r.Report(true), "half") {
+		t.Errorf("the report shows a secret with an unclosed quote:\n%s", r.Report(true))
 	}
 }
 
@@ -313,7 +313,6 @@ func TestErrors(t *testing.T) {
 		"open":          {"Listen 1\n<VirtualHost *:80>\n", "x.conf: <VirtualHost> is not closed"},
 		"closed":        {"Listen 1\n</VirtualHost>\n", "x.conf:2: </VirtualHost> closes nothing"},
 		"other":         {"<VirtualHost *:80>\n</Location>\n", "x.conf:2: </Location> closes nothing"},
-		"quote":         {"Listen \"1\n", "x.conf:1: Listen: a quote is not closed"},
 		"no end":        {"<VirtualHost *:80\nListen 1\n", "x.conf:1: <VirtualHost: > is missing"},
 		"forward proxy": {"Listen 1\nProxyRequests On\n", "x.conf:2: ProxyRequests On: a forward proxy; quorate is none, and this is not converted"},
 		"itself":        {"Include x.conf\n", "x.conf: files include each other without end"},
@@ -372,8 +371,13 @@ func laws(t *testing.T, text []byte) *Result {
 			t.Fatalf("%+v has no kind or no place", i)
 		}
 	}
-	if got, want := strings.Count(r.Report(true), "\n"), len(r.Items)+len(r.Warnings)+1; got != want {
+	if got, want := strings.Count(unwrapped(r, true), "\n"), len(r.Items)+len(r.Warnings)+len(r.Hints)+1; got != want {
 		t.Fatalf("the report has %d lines, want %d", got, want)
+	}
+	for line := range strings.SplitSeq(r.Report(true)+r.Report(false), "\n") {
+		if utf8.RuneCountInString(line) > result.ReportWidth {
+			t.Fatalf("a report line is too wide: %s", line)
+		}
 	}
 	var root yaml.Node
 	if err := yaml.Unmarshal(r.Document, &root); err != nil {

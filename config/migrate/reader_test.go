@@ -49,7 +49,7 @@ func TestConditions(t *testing.T) {
 		if got := ports(r); got != c.want {
 			t.Errorf("%s: ports %s, want %s\n%s", name, got, c.want, r.Report(true))
 		}
-		if c.ask == "" && r.Count(Manual) > 0 || !strings.Contains(r.Report(true), c.ask) {
+		if c.ask == "" && r.Count(Manual) > 0 || !strings.Contains(unwrapped(r, true), c.ask) {
 			t.Errorf("%s: want %q in\n%s", name, c.ask, r.Report(true))
 		}
 	}

@@ -82,6 +82,14 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"a pattern", `ProxyPassMatch "^/old/(.*)$" "balancer://two/new/$1"`, "{path_prefix: /old/, action: route, balancer: two, replace_prefix: /new/}\n" + rest, ""},
 		{"a pattern for whole paths", `ProxyPassMatch ^/(a|b)(/.*)?$ balancer://two`, "{path_prefix: /a, action: route, balancer: two}\n{path_prefix: /b, action: route, balancer: two}\n" + rest, ""},
 		{"a pattern that no rule has", `ProxyPassMatch \.gif$ !`, rest, "ProxyPassMatch"},
+		{"an exclusion by a pattern", "ProxyPassMatch ^/api/[^/]+/purge !", "{path_prefix: /api/, action: reject}\n" + rest, "ProxyPassMatch"},
+		{"an exclusion with a tilde", "ProxyPass ~ ^/adm !", "{path_prefix: /adm*, action: reject}\n" + rest, ""},
+		{"a pattern that ends within a segment", "ProxyPassMatch ^/rep(.*)$ balancer://two/rep$1", "{path_prefix: /rep*, action: route, balancer: two}\n" + rest, ""},
+		{"the same in a RewriteRule", "RewriteEngine On\nRewriteRule ^/rep(.*)$ balancer://two/rep$1 [P]", "{path_prefix: /rep*, action: route, balancer: two}\n" + rest, ""},
+		{"the same with another path", "ProxyPassMatch ^/rep(.*)$ balancer://two/x$1", "{path_prefix: /rep, action: route, balancer: two, replace_prefix: /x}\n" + rest, "ProxyPassMatch"},
+		{"RewriteEngine Off in a Directory", "RewriteEngine On\nRewriteRule ^/a$ - [F]\n<Directory /x>\nRewriteEngine Off\n</Directory>", "{path: /a, action: reject, status: 403}\n" + rest, ""},
+		{"a Location refuses what a RewriteRule forwards", "RewriteEngine On\nRewriteRule ^/(.*)$ balancer://one/$1 [P]\n<Location /a>\nRewriteRule ^ - [F]\n</Location>", "{path_prefix: /a, action: reject, status: 403}\n" + rest, ""},
+		{"a 404 by a pattern", "RewriteEngine On\nRewriteRule ^/a/.*/b - [R=404]", "{path_prefix: /a/, action: reject}\n" + rest, "RewriteRule"},
 		{"another protocol", "ProxyPass /php fcgi://127.0.0.1:9000/", "{path_prefix: /php, action: reject}\n" + rest, "ProxyPass"},
 		{"in a Location", "<Location /a>\nProxyPass balancer://two/a\n</Location>\n<Location /a/b>\nProxyPass !\n</Location>",
 			"{path_prefix: /a/b, action: reject}\n{path_prefix: /a, action: route, balancer: two}\n" + rest, ""},
@@ -185,13 +193,13 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"rewrite: all but a pattern", "RewriteEngine On\nRewriteCond %{REQUEST_URI} !^/a/.*/x\nRewriteRule ^ - [F]", "{action: reject, status: 403}", "RewriteCond RewriteRule"},
 		{"rewrite: a condition that is a pattern", "RewriteEngine On\nRewriteCond %{REQUEST_URI} ^/a/.*/x\nRewriteRule ^ - [F]", "{path_prefix: /a/, action: reject, status: 403}\n" + rest, "RewriteCond RewriteRule"},
 		{"rewrite: a pattern that is looked for within paths", "RewriteEngine On\nRewriteRule /adm - [F,NC]\nRewriteCond %{REQUEST_URI} /old\nRewriteRule ^ - [F]",
-			"{path_prefix: /adm*, action: reject, status: 403}\n{path_prefix: /old*, action: reject, status: 403}\n" + rest, "RewriteRule RewriteCond RewriteRule"},
+			"{path_prefix: /adm*, action: reject, status: 403}\n{path_prefix: /old*, action: reject, status: 403}\n" + rest, "RewriteRule RewriteRule RewriteCond"},
 		{"something must follow", "<LocationMatch ^/a/.+>\nRequire all denied\n</LocationMatch>", rest + "\n{path: /a/, allow_clients: [all]}\n{path_prefix: /a/, allow_clients: [none]}", ""},
 		{"rewrite: a begin of addresses", "RewriteEngine On\nRewriteCond %{REMOTE_ADDR} ^10\\.0\\.0\\.25\nRewriteRule ^/a$ - [F]",
 			"{path: /a, clients: [10.0.0.25/32 10.0.0.250/31 10.0.0.252/30], action: reject, status: 403}\n" + rest, ""},
 		{"rewrite: a begin of methods", "RewriteEngine On\nRewriteCond %{REQUEST_METHOD} ^PU\nRewriteRule ^/a$ - [F]", "{path: /a, methods: [PUT PURGE], action: reject, status: 403}\n" + rest, ""},
 		{"rewrite: the file is the path", "RewriteEngine On\nRewriteCond %{REQUEST_FILENAME} ^/x$\nRewriteRule ^ - [F]", "{path: /x, action: reject, status: 403}\n" + rest, ""},
-		{"rewrite: names that no host has", "RewriteEngine On\nRewriteCond %{HTTP_HOST} ^www\nRewriteRule ^ - [F]", "{hosts: [www.a.example], action: reject, status: 403}\n" + rest, "RewriteCond RewriteRule"},
+		{"rewrite: names that no host has", "RewriteEngine On\nRewriteCond %{HTTP_HOST} ^www\nRewriteRule ^ - [F]", "{hosts: [www.a.example], action: reject, status: 403}\n" + rest, "RewriteRule RewriteCond"},
 		{"rewrite: another path that is closed", "RewriteEngine On\nRewriteRule ^/in(.*)$ /secure/in$1 [PT]\n<Location /secure>\nRequire ip 10.0.0.0/8\n</Location>\n<Location /secure/in/x>\nRequire all denied\n</Location>",
 			rest + "\n{path_prefix: /secure/in/x, allow_clients: [none]}\n{path_prefix: /secure, allow_clients: [10.0.0.0/8]}\n{path_prefix: /in/x, allow_clients: [none]}\n{path_prefix: /in*, allow_clients: [10.0.0.0/8]}", "RewriteRule"},
 		{"not a network", "<Location /admin>\n<RequireAll>\nRequire ip 10.1.0.0/16\nRequire not ip 10.1.9.0/24\n</RequireAll>\n</Location>",
@@ -265,6 +273,10 @@ func TestHostsAndPorts(t *testing.T) {
 {response_headers: {set: {X-A: 1}}}`},
 		{"a rule for http on a port without TLS", "Listen 80\n" + strings.Replace(b, "ProxyPass", "RewriteEngine On\nRewriteCond %{HTTPS} off\nRewriteRule ^ https://%{HTTP_HOST}%{REQUEST_URI} [R]\nProxyPass", 1),
 			"{redirect_to_https: true, action: route, balancer: one}"},
+		{"refusals in the main server's Locations", "Listen 80\n<Location /m>\nAllowMethods GET\n</Location>\n<Location /a>\nRewriteEngine On\nRewriteRule ^ - [F]\n</Location>\n" + b,
+			"{path_prefix: /m, methods: [GET HEAD], action: route, balancer: one}\n{path_prefix: /m, action: reject, status: 405}\n{path_prefix: /a, action: reject, status: 403}\n{action: route, balancer: one}"},
+		{"ProxyPassInherit Off", "Listen 80\nProxyPassInherit Off\nProxyPass /x balancer://two/x\n" + strings.Replace(b, "ProxyPass", "ProxyPassInherit Off\nProxyPass", 1), "{action: route, balancer: one}"},
+		{"headers of a main server that receives MCMP", "Listen 80\nListen 6666\nEnableMCPMReceive\nRequestHeader unset X-Admin\n", "{request_headers: {remove: [X-Admin]}}"},
 		{"what the main server forwards", "Listen 80\nProxyPass /x balancer://two/x\n" + b, "{path_prefix: /x, action: route, balancer: two}\n{action: route, balancer: one}"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -312,6 +324,13 @@ func TestAddresses(t *testing.T) {
 		{"two of one Listen", "Listen 80\n" + inner + outer, both, apart, ""},
 		{"two with the same hosts", "Listen 10.0.0.1:80\nListen 192.0.2.1:80\n" + host("*:80", "one"), "{address: 10.0.0.1:80}\n{address: 192.0.2.1:80}", "{action: route, balancer: one}", ""},
 		{"one and all others", "Listen 80\n" + host("*:80", "two") + inner, "{address: 10.0.0.1:80}", "{action: route, balancer: one}", "VirtualHost"},
+		{"loopback and all others", "Listen 80\n" + host("127.0.0.1:80", "one") + host("*:80", "two"), "{address: :80}", "{action: route, balancer: two}", "VirtualHost"},
+		{"localhost and all others", "Listen 80\n" + host("localhost:80", "one") + host("*:80", "two"), "{address: :80}", "{action: route, balancer: two}", "VirtualHost"},
+		{"no Listen", host("*:80", "one"), "{address: :80}", "{action: route, balancer: one}", ""},
+		{"no Listen and no port", host("*", "one"), "{address: :80}", "{action: route, balancer: one}", ""},
+		{"no Listen and no virtual host", "ProxyPass / balancer://one/\n", "{address: :80}", "{action: route, balancer: one}", ""},
+		{"no Listen for two addresses", inner + outer, both, apart, ""},
+		{"a Listen for another port", "Listen 81\n" + host("*:81", "one") + host("*:80", "two"), "{address: :81}", "{action: route, balancer: one}", "VirtualHost"},
 		{"one that is named better", "Listen 10.0.0.1:80\n" + host("*:80", "two") + inner, "{address: 10.0.0.1:80}", "{action: route, balancer: one}", "VirtualHost"},
 		{"all ports", "Listen 80\nListen 81\n" + host("*", "two") + host("*:80", "one"), "{address: :80, rules_port: 80}\n{address: :81, rules_port: 81}",
 			"{ports: [81], action: route, balancer: two}\n{ports: [80], action: route, balancer: one}", ""},
@@ -352,7 +371,7 @@ func TestCertificates(t *testing.T) {
 func TestLeftOut(t *testing.T) {
 	r := converted(t, "Listen 80\nAllowEncodedSlashes NoDecode\n<VirtualHost *:80>\nRewriteEngine On\nRewriteCond /var/www/closed -f\nRewriteRule ^ - [R=503,L]\n"+
 		"<Else>\nRequire all denied\n</Else>\nProxyPass / balancer://one/\n</VirtualHost>\n")
-	report := r.Report(false)
+	report := unwrapped(r, false)
 	if strings.Contains(string(r.Document), "encoded_slash") || !strings.Contains(report, "quorate hold --context / --page FILE") || !strings.Contains(report, result.NowOpen+"not converted") {
 		t.Errorf("%s\n%s", r.Document, report)
 	}
@@ -360,9 +379,9 @@ func TestLeftOut(t *testing.T) {
 
 // httpd passes on what a proxy in front says of users, also if nothing names that proxy.
 func TestProxyInFront(t *testing.T) {
-	for text, want := range map[string]bool{"": true, "RemoteIPHeader X-Forwarded-For\nRemoteIPInternalProxy 10.0.0.0/8\n": false, "RemoteIPProxyProtocol On\n": false} {
+	for text, want := range map[string]bool{"": false, "LogFormat %{X-Forwarded-For}i front\n": true, "RemoteIPHeader X-Forwarded-For\nRemoteIPInternalProxy 10.0.0.0/8\n": false, "RemoteIPProxyProtocol On\n": false} {
 		r := converted(t, "Listen 80\n"+text+"<VirtualHost *:80>\nProxyPass / http://10.0.0.1/\n</VirtualHost>\n")
-		if got := strings.Contains(r.Report(false), "name its networks in traffic.trusted_proxies"); got != want {
+		if got := strings.Contains(unwrapped(r, false), "list its networks in traffic.trusted_proxies"); got != want {
 			t.Errorf("%q:\n%s", text, r.Report(false))
 		}
 	}
@@ -371,7 +390,7 @@ func TestProxyInFront(t *testing.T) {
 // With the proxy in front a rule that asks for its header is converted, as the report promises.
 func TestRedirectBehindProxy(t *testing.T) {
 	const host = "Listen 80\n<VirtualHost *:80>\nRewriteEngine On\nRewriteCond %{HTTP:X-Forwarded-Proto} !https\nRewriteRule ^ https://%{HTTP_HOST}%{REQUEST_URI} [R=301,L]\nProxyPass / http://10.0.0.1/\n</VirtualHost>\n"
-	if r := converted(t, host); byHand(r) != "RewriteCond RewriteRule" || !strings.Contains(r.Report(false), "by RemoteIPInternalProxy, and convert again") {
+	if r := converted(t, host); byHand(r) != "RewriteCond RewriteRule" || !strings.Contains(unwrapped(r, false), "by RemoteIPInternalProxy, and convert again") {
 		t.Error(r.Report(false))
 	}
 	r := converted(t, "RemoteIPHeader X-Forwarded-For\nRemoteIPInternalProxy 10.0.0.0/8\n"+host)
@@ -415,7 +434,7 @@ func TestFolders(t *testing.T) {
 		"<FilesMatch \\.php$>\nSetHandler proxy:unix:/run/php.sock|fcgi://localhost/\n</FilesMatch>\n</Directory>\n"
 	for path, manual := range map[string]string{"/api": "RewriteRule", "/": ""} {
 		r := converted(t, "Listen 80\n<VirtualHost *:80>\nDocumentRoot /srv/www\n"+folder+"ProxyPass "+path+" http://10.0.0.1"+path+"\n</VirtualHost>\n")
-		report := r.Report(false)
+		report := unwrapped(r, false)
 		if got := byHand(r); got != manual || strings.Contains(report, ".htaccess files in /srv/www.") != (manual != "") {
 			t.Errorf("%s: by hand %q\n%s", path, got, report)
 		}

@@ -74,7 +74,7 @@ func TestProperties(t *testing.T) {
 		if r.Items == nil || r.Warnings == nil {
 			t.Errorf("%s: a list is null in JSON", name)
 		}
-		if (c.ask == "") != (r.Count(Manual) == 0) || !strings.Contains(r.Report(false), c.ask) {
+		if (c.ask == "") != (r.Count(Manual) == 0) || !strings.Contains(unwrapped(r, false), c.ask) {
 			t.Errorf("%s: want %q in\n%s", name, c.ask, r.Report(false))
 		}
 	}
@@ -181,7 +181,7 @@ func TestScript(t *testing.T) {
 		}
 	}
 	alone := m.convert(t, Options{}, "balancer.cli")
-	if !strings.Contains(alone.Report(false), "give its XML, too") || strings.Contains(alone.Report(true), "swordfish") {
+	if !strings.Contains(unwrapped(alone, false), "give its XML, too") || strings.Contains(unwrapped(alone, true), "swordfish") {
 		t.Errorf("%s", alone.Report(true))
 	}
 	if _, err := Convert(machine{"x": "/subsystem=undertow:add(key=swordfish\n"}, []string{"x"}, Options{}); err == nil || err.Error() != "x:1: a bracket is not closed" {
@@ -258,8 +258,30 @@ func TestFiltersOfWildFly(t *testing.T) {
 		if got := listed(t, r, "shared.rules"); got != want {
 			t.Errorf("%s:\n%s\nwant\n%s", c.name, got, want)
 		}
-		if report := r.Report(false); !strings.Contains(report, c.note) || (c.note == "") != (r.Count(Manual) == 0) {
+		if report := unwrapped(r, false); !strings.Contains(report, c.note) || (c.note == "") != (r.Count(Manual) == 0) {
 			t.Errorf("%s: want %q in\n%s", c.name, c.note, report)
 		}
+	}
+}
+
+func TestWildFlyKeepsUnderscoresInHeaders(t *testing.T) {
+	if doc := string(machine{"s.xml": standalone}.convert(t, Options{}, "s.xml").Document); !strings.Contains(doc, "underscores_in_headers: true") {
+		t.Error(doc)
+	}
+}
+
+func TestDisabledWildFlyListenerStaysClosed(t *testing.T) {
+	text := strings.Replace(standalone, `socket-binding="http"`, `socket-binding="http" enabled="false"`, 1)
+	if clients, _ := addresses(t, machine{"s.xml": text}.convert(t, Options{}, "s.xml")); clients != "" {
+		t.Errorf("quorate listens on %s", clients)
+	}
+}
+
+// A filter for all paths also restricted MCMP, unless the mod-cluster filter has a predicate of its own.
+func TestWildFlyFilterRestrictedMCMP(t *testing.T) {
+	text := strings.NewReplacer(`<filter-ref name="lb"/>`, `<filter-ref name="f"/><filter-ref name="lb"/>`,
+		"<filters>", `<filters><expression-filter name="f" expression="ip-access-control(acl={'10.0.0.0/8 allow'})"/>`).Replace(standalone)
+	if r := (machine{"s.xml": text}).convert(t, Options{}, "s.xml"); !told(r, "mcmp.allowed_cidrs", result.NowOpen) {
+		t.Error(r.Report(true))
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
+	"github.com/quorate/quorate/internal/text"
 )
 
 // condition says whether a section that is a condition counts.
@@ -22,7 +23,7 @@ func (r *reader) condition(d *source.Directive) (holds, known bool) {
 	case "ifdefine":
 		holds = r.flags[what]
 		if !holds && !not && !r.offered[what] && !r.vars.Told {
-			r.b.Note(d, result.Manual, "", fmt.Sprintf("left out, as httpd has this part only if it is started with -D %s: give -D with all such names", what))
+			r.b.Note(d, result.Manual, "", fmt.Sprintf("left out, as httpd has this part only if it is started with -D %s: give -D with all such names", text.Word(what)))
 			return false, true
 		}
 	case "ifversion":

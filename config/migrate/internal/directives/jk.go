@@ -71,7 +71,7 @@ type jk struct {
 	files   *source.Tree
 	workers *jkWorkers
 	used    map[string]bool
-	order   []string // what is mounted
+	order   []mount // the first mount of each worker
 }
 
 // jkHost is the main server or a VirtualHost.
@@ -84,10 +84,11 @@ type jkHost struct {
 
 // mount is a JkMount, or JkUnMount.
 type mount struct {
-	d       *source.Directive
-	pattern string
-	worker  string
-	not     bool
+	d          *source.Directive
+	pattern    string
+	worker     string
+	not        bool
+	extensions string // of uriworkermap.properties
 }
 
 // take removes the directives of mod_jk from a section. In a Location they have its path.
@@ -112,8 +113,8 @@ func (h *jkHost) take(section *source.Directive) {
 
 // add adds a mount. X|Y stands for X and XY. An extension follows the worker's name.
 func (h *jkHost) add(d *source.Directive, pattern, worker string) {
-	worker, _, _ = strings.Cut(worker, ";")
-	m := mount{d: d, worker: strings.TrimSpace(worker), not: d.Is("JkUnMount")}
+	worker, extensions, _ := strings.Cut(worker, ";")
+	m := mount{d: d, extensions: extensions, worker: strings.TrimSpace(worker), not: d.Is("JkUnMount")}
 	if strings.HasPrefix(pattern, "-") {
 		return
 	}
@@ -122,7 +123,7 @@ func (h *jkHost) add(d *source.Directive, pattern, worker string) {
 	first, second, both := strings.Cut(pattern, "|")
 	if m.pattern = first; both {
 		m.pattern = first + second
-		h.mounts = append(h.mounts, mount{d, first, m.worker, m.not})
+		h.mounts = append(h.mounts, mount{d: d, pattern: first, worker: m.worker, not: m.not})
 	}
 	h.mounts = append(h.mounts, m)
 }
@@ -163,18 +164,44 @@ func (j *jk) directives(h *jkHost, main, given bool) error {
 		case "jkautoalias":
 			j.b.Note(d, result.Manual, "", "httpd served the files of applications itself; the workers do it")
 		case "jkoptions":
-			if slices.ContainsFunc(d.Args, func(o string) bool {
-				return strings.Contains(strings.ToLower(o), "address") && !strings.HasPrefix(o, "-")
-			}) {
-				j.b.Note(d, result.Manual, "", "workers get the address of the user, not that of a proxy")
-				continue
-			}
-			j.b.Note(d, result.Needless, "", "paths are sent as they came")
+			j.options(d)
 		default:
-			j.b.Note(d, result.Needless, "", "about mod_jk itself")
+			j.other(d)
 		}
 	}
 	return nil
+}
+
+// options reports JkOptions. Only options that are known to be harmless are dismissed.
+func (j *jk) options(d *source.Directive) {
+	const harmless = `ForwardURIProxy ForwardURICompat ForwardURICompatUnparsed ForwardURIEscaped ForwardKeySize ForwardDirectories FlushPackets
+		FlushHeader DisableReuse CollapseSlashesAll CollapseSlashesNone CollapseSlashesUnmount`
+	for _, option := range d.Args {
+		switch name := strings.TrimPrefix(option, "+"); {
+		case strings.HasPrefix(name, "-"), source.OneOf(name, harmless):
+		case source.OneOf(name, "RejectUnsafeURI"):
+			j.b.Note(d, result.Manual, "", result.NowOpen+"paths that still contain % after decoding are forwarded")
+			return
+		default:
+			j.b.Note(d, result.Manual, "", name+" is not converted: workers get the client's address and its own certificate only")
+			return
+		}
+	}
+	j.b.Note(d, result.Needless, "", "paths are sent as they came")
+}
+
+// other reports the remaining directives of mod_jk. Only those that are known to be harmless are dismissed.
+func (j *jk) other(d *source.Directive) {
+	const (
+		internal = "JkLogFile JkLogLevel JkLogStampFormat JkRequestLogFormat JkShmFile JkShmSize JkWatchdogInterval JkMountFileReload JkStripSession"
+		defaults = `JkExtractSSL=On JkHTTPSIndicator=HTTPS JkSessionIndicator=SSL_SESSION_ID JkCipherIndicator=SSL_CIPHER JkCertsIndicator=SSL_CLIENT_CERT
+			JkKeySizeIndicator=SSL_CIPHER_USEKEYSIZE JkSSLProtocolIndicator=SSL_PROTOCOL`
+	)
+	if source.OneOf(d.Name, internal) || source.OneOf(d.Name+"="+d.Arg(0), defaults) {
+		j.b.Note(d, result.Needless, "", "about mod_jk itself")
+		return
+	}
+	j.b.Note(d, result.Manual, "", "not converted: quorate takes the AJP attributes from the client's connection")
 }
 
 // file reads uriworkermap.properties: PATTERN=WORKER.
@@ -191,32 +218,50 @@ func (j *jk) file(h *jkHost, name string, text []byte) {
 	}
 }
 
-// prefix returns the path that a pattern stands for. below: it is for what is below the path, not for the path itself.
-func (m mount) prefix() (path string, below, ok bool) {
-	path, below = strings.CutSuffix(m.pattern, "/*")
-	if !strings.HasPrefix(m.pattern, "/") || strings.ContainsAny(path, "*?") {
-		return "", false, false
-	}
-	return path, below, true
-}
-
 // pass is a mount as a ProxyPass.
 type pass struct {
 	mount
-	path  string
-	below bool
-	both  bool // the path and what is below it
+	path    string
+	below   bool
+	both    bool // the path and what is below it
+	partial bool // every path that starts with path, as for /shop*
+}
+
+// pass returns the paths of a mount. It returns false if the pattern has a wildcard before its end.
+func (m mount) pass() (p pass, ok bool) {
+	p = pass{mount: m}
+	if m.pattern == "*" {
+		m.pattern = "/*"
+	}
+	if p.path, p.below = strings.CutSuffix(m.pattern, "/*"); !p.below {
+		p.path, p.partial = strings.CutSuffix(m.pattern, "*")
+	}
+	p.both = p.path == ""
+	return p, strings.HasPrefix(m.pattern, "/") && !strings.ContainsAny(p.path, "*?")
+}
+
+// rank orders mounts with the same path: exclusions first, and the widest pattern last.
+func (p pass) rank() int {
+	switch {
+	case p.not && !p.partial:
+		return 0
+	case !p.partial:
+		return 1
+	}
+	return 2
 }
 
 // passes adds a ProxyPass for each mount to a host. The longest path comes first, as in mod_jk.
 func (j *jk) passes(h *jkHost) {
 	var all, unmounted []pass
 	for _, m := range h.mounts {
-		path, below, ok := m.prefix()
-		p := pass{m, path, below, path == ""}
+		p, ok := m.pass()
+		if m.extensions != "" {
+			j.b.Note(m.d, result.Manual, "shared.rules", "the extensions "+m.extensions+" are not converted")
+		}
 		switch {
 		case !ok && m.not:
-			j.b.Note(m.d, result.Manual, "shared.rules", "httpd served these files itself; now workers are asked for them, as rules compare the begin of a path")
+			j.b.Note(m.d, result.Manual, "shared.rules", result.NowOpen+"workers now get these requests, because rules match only path prefixes")
 		case !ok:
 			j.b.Note(m.d, result.Manual, "shared.rules", "not forwarded, as rules compare the begin of a path: name the paths of the applications, as in JkMount /shop/* "+m.worker)
 		case j.workers.kind(m.worker) == "status": // no worker gets its path
@@ -238,10 +283,12 @@ func (j *jk) passes(h *jkHost) {
 		}
 		return dead
 	})
-	slices.SortStableFunc(all, func(a, b pass) int { return cmp.Or(len(b.path)-len(a.path), strings.Compare(a.path, b.path)) })
+	slices.SortStableFunc(all, func(a, b pass) int {
+		return cmp.Or(len(b.path)-len(a.path), strings.Compare(a.path, b.path), a.rank()-b.rank())
+	})
 	var some []pass // /shop|/* is one
 	for _, p := range all {
-		if n := len(some) - 1; n >= 0 && some[n].path == p.path && some[n].worker == p.worker && some[n].not == p.not {
+		if n := len(some) - 1; n >= 0 && some[n].path == p.path && some[n].worker == p.worker && some[n].not == p.not && some[n].partial == p.partial {
 			some[n].both = some[n].both || some[n].below != p.below
 			if p.d != some[n].d {
 				j.b.Note(p.d, result.Converted, "shared.rules", "")
@@ -254,17 +301,20 @@ func (j *jk) passes(h *jkHost) {
 		h.body.Body = append(h.body.Body, p.directive())
 		if !p.not && !j.used[p.worker] {
 			j.used[p.worker] = true
-			j.order = append(j.order, p.worker)
+			j.order = append(j.order, p.mount)
 		}
 	}
 }
 
 func (p pass) covers(q pass) bool {
-	return p.below && strings.HasPrefix(q.path+"/", p.path+"/") && (q.path != p.path || q.below) || p.path == q.path && p.below == q.below
+	if p.partial {
+		return strings.HasPrefix(q.path, p.path)
+	}
+	return p.below && strings.HasPrefix(q.path+"/", p.path+"/") && (q.path != p.path || q.below) || p.path == q.path && p.below == q.below && !q.partial
 }
 
 func (p pass) directive() *source.Directive {
-	d := &source.Directive{File: p.d.File, Line: p.d.Line, Name: "ProxyPass", Unknown: p.d.Unknown, From: p.d, Own: true}
+	d := &source.Directive{File: p.d.File, Line: p.d.Line, Name: "ProxyPass", Unknown: p.d.Unknown, From: p.d, Mount: true}
 	to := "!"
 	switch {
 	case !p.below && !p.both:
@@ -272,7 +322,9 @@ func (p pass) directive() *source.Directive {
 		if !p.not {
 			to = "balancer://" + p.worker
 		}
-		d.Args = []string{"^" + regexp.QuoteMeta(p.path) + "$", to}
+		if d.Args = []string{"^" + regexp.QuoteMeta(p.path), to}; !p.partial {
+			d.Args[0] += "$"
+		}
 		return d
 	case !p.both:
 		p.path += "/"
@@ -297,16 +349,20 @@ func (j *jk) balancers(server *source.Directive) {
 	if secret := j.workers.secret(); secret != nil {
 		server.Body = append(server.Body, secret)
 	}
-	for _, name := range j.order {
+	for _, mounted := range j.order {
+		name := mounted.worker
 		at := j.workers.first(name)
 		if at == nil {
-			j.b.Warn("mod_jk's worker %s is mounted, and no file says where it is: give workers.properties", name)
+			j.b.Note(mounted.d, result.Manual, "shared.workers", "no file defines the worker "+name+": pass workers.properties as well")
 			continue
 		}
 		section := &source.Directive{File: at.File, Line: at.Line, Name: "Proxy", Args: []string{"balancer://" + strings.ToLower(name)}, Section: true, From: at}
+		if len(j.members(name)) == 0 {
+			j.b.Note(at, result.Manual, "shared.workers", "the load balancer "+name+" has no balance_workers")
+		}
 		for _, m := range j.members(name) {
 			if !slices.Contains([]string{"ajp13", "ajp14"}, j.workers.kind(m)) {
-				j.b.Warn("mod_jk's worker %s is of type %s, which quorate does not know", m, j.workers.kind(m))
+				j.b.Note(cmp.Or(j.workers.first(m, "type"), at), result.Manual, "shared.workers", "the worker "+m+" is left out: its type must be ajp13 or ajp14, not "+j.workers.kind(m))
 				continue
 			}
 			j.used[m] = true

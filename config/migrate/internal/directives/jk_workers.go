@@ -199,6 +199,12 @@ func (w *jkWorkers) secret() *source.Directive {
 	return found
 }
 
+// tuning lists the properties that only tune mod_jk's connections, health checks and scheduling.
+const tuning = `socket_connect_timeout socket_keepalive socket_buffer ping_mode ping_timeout connection_ping_interval connection_pool_size
+	connection_pool_minsize connection_pool_timeout connection_acquire_timeout connect_timeout prepost_timeout retries retry_interval lb_retries
+	recovery_options recover_time error_escalation_time max_reply_timeouts method lock prefer_ipv6 cachesize cache_timeout recycle_timeout
+	local_worker local_worker_only session_cookie_path secret`
+
 // report says what became of the properties that nobody has told yet.
 func (w *jkWorkers) report(used map[string]bool) {
 	for _, d := range w.lines {
@@ -224,8 +230,10 @@ func (w *jkWorkers) report(used map[string]bool) {
 			w.b.Note(d, result.Manual, "upstream.ajp.max_packet_bytes", "one value for all workers: write it there")
 		case name == "busy_limit":
 			w.b.Note(d, result.Manual, "upstream.pool.max_connections", "one value for all workers: write it there")
-		default:
+		case name == "set_session_cookie" || source.OneOf(name, tuning):
 			w.b.Note(d, result.Needless, "", "connections and checks: see upstream.pool, upstream.health")
+		default:
+			w.b.Note(d, result.Manual, "", "quorate migrate does not know it")
 		}
 	}
 }

@@ -3,7 +3,6 @@
 package directives
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -165,9 +164,9 @@ func (r *reader) parse(file string, l source.Line, text string) (*source.Directi
 	if r.size += len(text); r.size > source.MaxText {
 		return nil, errors.New("too long for a configuration")
 	}
-	args, err := source.Words(text)
-	if err != nil || len(args) == 0 {
-		return nil, cmp.Or(err, errors.New("no name"))
+	args, _ := source.Words(text) // httpd accepts an unclosed quote
+	if len(args) == 0 {
+		return nil, errors.New("no name")
 	}
 	return &source.Directive{File: file, Line: l.Number, Name: args[0], Args: args[1:], Unknown: unknown}, nil
 }

@@ -19,8 +19,8 @@ func (w *walk) closing(s scope) string {
 	switch {
 	case s.manager:
 		return "admin.allowed_cidrs"
-	case s.host.mcmp:
-		return "mcmp.allowed_cidrs"
+	case s.host.mcmp, s.registration:
+		return keyRegistration
 	}
 	return "shared.rules[].allow_clients"
 }

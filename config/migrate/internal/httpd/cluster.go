@@ -118,7 +118,7 @@ func healthTemplate(w *walk, d *source.Directive, s scope) {
 		case "hcuri":
 			w.one(d, s, "upstream.health.path", v)
 		default:
-			complain("%s: no equal", arg)
+			complain("%s: health checks have no such setting", arg)
 		}
 	}
 	w.c.Note(d, kind, "upstream.health", note)

@@ -127,14 +127,19 @@ func allowed(sections []*section, where *match) (from networks.Set, alone bool) 
 	k.ask(sections, nil, &a)
 	all := slices.Concat(a.plain, a.secure)
 	alone = !slices.ContainsFunc(all, func(g guests) bool { return g != all[0] || g.cert })
-	for i, some := range k.levels(a.secure[len(a.secure)-1]) {
+	return k.networks(a.secure[len(a.secure)-1]), alone
+}
+
+// networks returns the addresses of the guests.
+func (k *kinds) networks(g guests) (from networks.Set) {
+	for i, some := range k.levels(g) {
 		if i%2 == 0 {
 			from = from.Or(some)
 		} else {
 			from = from.Without(some)
 		}
 	}
-	return from, alone
+	return from
 }
 
 // area is a part of the requests. An area that stands before it may have a part of its requests.

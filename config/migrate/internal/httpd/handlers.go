@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,13 +16,14 @@ import (
 
 // scope is where a directive stands.
 type scope struct {
-	host    *host
-	in      *section     // the innermost one
-	located bool         // it is a Location
-	manager bool         // it is that of the manager page
-	pool    *pool        // of <Proxy balancer://NAME>
-	limit   *limit       // of <Limit>
-	require *requirement // of <RequireAll> and its like
+	host         *host
+	in           *section     // the innermost one
+	located      bool         // it is a Location
+	manager      bool         // it is that of the manager page
+	registration bool         // it is a Directory that restricts MCMP
+	pool         *pool        // of <Proxy balancer://NAME>
+	limit        *limit       // of <Limit>
+	require      *requirement // of <RequireAll> and its like
 }
 
 // walk converts a tree of directives, one after the other.
@@ -48,9 +50,12 @@ func (w *walk) all(body []*source.Directive, s scope) error {
 			}
 			continue
 		}
+		if w.s.frontEnd == nil && impliesFrontEnd(d, s.host) {
+			w.s.frontEnd = d
+		}
 		h, known := w.table[strings.ToLower(d.Name)]
 		if !known {
-			h = byPrefix(strings.ToLower(d.Name))
+			h = manual(unknownReason(d))
 		}
 		h(w, d, s)
 	}
@@ -75,6 +80,18 @@ func off(s string) bool { return slices.Contains([]string{"off", "no", "0"}, str
 // needless: quorate needs no such thing.
 func needless(why string) handler {
 	return func(w *walk, d *source.Directive, _ scope) { w.c.Note(d, result.Needless, "", why) }
+}
+
+// needlessWith dismisses a directive only if each argument is one of the harmless values. Otherwise it is a manual step,
+// for the reason why.
+func needlessWith(harmless, why string) handler {
+	return func(w *walk, d *source.Directive, _ scope) {
+		if slices.ContainsFunc(d.Args, func(arg string) bool { return !source.OneOf(arg, harmless) }) {
+			w.c.Note(d, result.Manual, "", why)
+			return
+		}
+		w.c.Note(d, result.Needless, "", "")
+	}
 }
 
 // manual: quorate has no equal.
@@ -163,7 +180,7 @@ func toggle(kind result.Kind, path, whenOn, whenOff string) handler {
 // users converts a directive with h in hosts for users, and with workers in hosts for workers.
 func users(h, workers handler) handler {
 	return func(w *walk, d *source.Directive, s scope) {
-		if s.host.mcmp {
+		if s.host.onlyWorkers() {
 			workers(w, d, s)
 			return
 		}
@@ -182,28 +199,26 @@ func serverOnly(h handler) handler {
 	}
 }
 
-// byPrefix is for families of directives, and for unknown ones.
-func byPrefix(name string) handler {
-	for _, f := range []struct {
-		kind        result.Kind
-		prefix, why string
-	}{
-		{result.Needless, "setenv", "requests have no environment: see the lines that ask for it"}, {result.Needless, "browsermatch", "about old browsers"},
-		{result.Manual, "rewrite", "quorate has no such maps"},
-		{result.Needless, "auth", "see Require"}, {result.Needless, "deflate", "see the filter"}, {result.Needless, "brotli", "see the filter"},
-		{result.Needless, "index", "about local files"}, {result.Needless, "addicon", "about local files"}, {result.Needless, "addalt", "about local files"},
-		{result.Needless, "mime", "about local files"}, {result.Needless, "userdir", "about local files"}, {result.Needless, "dav", "about local files"},
-		{result.Manual, "sec", "quorate has no such filter"}, {result.Manual, "cache", "nothing is cached"},
-		{result.Manual, "expires", "set the header: response_headers of a rule"}, {result.Manual, "substitute", "bodies are not changed"},
-		{result.Manual, "sslocsp", "certificates are only checked against client_ca_file"}, {result.Manual, "ssl", "no equal"},
-		{result.Manual, "proxy", "no equal"}, {result.Manual, "balancer", "no equal"}, {result.Manual, "remoteip", "no equal"}, {result.Manual, "h2", "no equal"},
-		{result.Manual, "advertise", "no equal"}, {result.Manual, "modproxycluster", "no equal"},
+// accessModule matches the directives of modules that authenticate clients or filter requests.
+var accessModule = regexp.MustCompile(`(?i)^(auth|anonymous|sec[a-z]|mellon|shib|oidc|oauth|cas[a-z]|krb|gss|webauth|cosign|tktauth|dos[a-z]|qs_|sslocsp|perl(access|auth)|lua(hook(access|auth|check)|authz)|wsgi(access|auth))`)
+
+// unknownReason explains why a directive that has no handler is a manual step. Such a directive is never dismissed.
+func unknownReason(d *source.Directive) string {
+	if accessModule.MatchString(d.Name) {
+		return result.NowOpen + "requests that this module refused or authenticated, unless a Require denies them"
+	}
+	for _, family := range [][2]string{
+		{"rewrite", "quorate has no such maps"},
+		{"cache", "nothing is cached"},
+		{"expires", "set the header: response_headers of a rule"},
+		{"substitute", "bodies are not changed"},
+		{"ssl", "quorate has no such TLS setting"},
 	} {
-		if strings.HasPrefix(name, f.prefix) {
-			return func(w *walk, d *source.Directive, _ scope) { w.c.Note(d, f.kind, "", f.why) }
+		if strings.HasPrefix(strings.ToLower(d.Name), family[0]) {
+			return family[1]
 		}
 	}
-	return manual("quorate migrate does not know it")
+	return "quorate migrate does not know it"
 }
 
 // isIP says whether s is an address.

@@ -187,7 +187,11 @@ func changes(w *walk, d *source.Directive, s scope) {
 		return
 	}
 	if err := check(action, name); err != nil {
-		w.c.Note(d, result.Needless, "", err.Error())
+		kind := result.Manual
+		if source.OneOf(name, "Connection Keep-Alive Transfer-Encoding Content-Length") {
+			kind = result.Needless
+		}
+		w.c.Note(d, kind, "", err.Error())
 		return
 	}
 	for _, v := range values {

@@ -13,32 +13,39 @@ import (
 
 // host is a VirtualHost, or the main server.
 type host struct {
-	d        *source.Directive // nil: the main server
-	addrs    []string          // its addresses, as VirtualHost has them
-	names    []string          // ServerName, ServerAlias
-	mcmp     bool              // workers register there
-	receives *source.Directive // EnableMCMPReceive
-	proxied  bool              // it has a ProxyPass, so it is for users
-	tls      tlsFacts
-	proto    []string // Protocols
-	proxy    bool     // RemoteIPProxyProtocol
-	engine   string   // RewriteEngine
-	inherits bool     // RewriteOptions Inherit
-	preserve string   // ProxyPreserveHost
-	root     string   // DocumentRoot
-	slashes  string   // AllowEncodedSlashes
+	d              *source.Directive // nil: the main server
+	addrs          []string          // its addresses, as VirtualHost has them
+	names          []string          // ServerName, ServerAlias
+	mcmp           bool              // workers register there
+	receives       *source.Directive // EnableMCMPReceive
+	proxied        bool              // it has a ProxyPass, so it is for users
+	tls            tlsFacts
+	proto          []string // Protocols
+	proxy          bool     // RemoteIPProxyProtocol
+	engine         string   // RewriteEngine
+	sectionEngine  bool     // a section has RewriteEngine On
+	inheritsFirst  bool     // RewriteOptions InheritBefore
+	ownProxiesOnly bool     // ProxyPassInherit Off
+	inherits       bool     // RewriteOptions Inherit
+	preserve       string   // ProxyPreserveHost
+	root           string   // DocumentRoot
+	slashes        string   // AllowEncodedSlashes
 
-	top       *section          // what it says outside of Locations
-	located   []*section        // its Locations
-	toProxies []*section        // <Proxy URL>
-	rewritten []rule            // of mod_rewrite
-	passed    []match           // requests that its next lines are not for
-	turns     []turn            // of RewriteRule with PT
-	lastRule  *source.Directive // the last RewriteRule
-	proxies   []rule            // of mod_proxy
-	redirects []rule            // of mod_alias
-	always    []rule            // what no section can change
-	rules     []rule            // all that its directives become; see rulesOf
+	top         *section          // what it says outside of Locations
+	located     []*section        // its Locations
+	toProxies   []*section        // <Proxy URL>
+	rewritten   []rule            // of mod_rewrite
+	refusals    []rule            // of AllowMethods, and of mod_rewrite in sections
+	mounts      []rule            // of mod_jk
+	unmounted   []rule            // of the variable no-jk
+	directories []*section        // those that can restrict MCMP
+	passed      []match           // requests that its next lines are not for
+	turns       []turn            // of RewriteRule with PT
+	lastRule    *source.Directive // the last RewriteRule
+	proxies     []rule            // of mod_proxy
+	redirects   []rule            // of mod_alias
+	always      []rule            // what no section can change
+	rules       []rule            // all that its directives become; see rulesOf
 }
 
 // server collects what several directives of httpd decide together.
@@ -50,6 +57,11 @@ type server struct {
 	listens []*source.Directive
 	ports   []*port // for users
 	pools   []*pool
+
+	registrars     []registrar
+	narrowedRoutes []rule            // see toWholeSegments
+	handlerProxies []*host           // hosts that forward with SetHandler
+	frontEnd       *source.Directive // it implies a front-end load balancer
 
 	aliasesOf []alias
 	reversed  []reversed
@@ -75,15 +87,17 @@ type server struct {
 }
 
 // look finds out what kind of host it is, before its directives are converted.
-func (s *server) look(h *host, body []*source.Directive) {
+func (s *server) look(h *host, body []*source.Directive, nested bool) {
 	for _, d := range body {
 		switch {
 		case d.Section && !d.Is("VirtualHost"):
-			s.look(h, d.Body)
+			s.look(h, d.Body, true)
 		case d.Is("EnableMCMPReceive"), d.Is("EnableMCPMReceive"):
 			h.mcmp, h.receives, s.cluster = true, d, true
 		case d.Is("ProxyPass"), d.Is("ProxyPassMatch"):
 			h.proxied = true
+		case d.Is("RewriteEngine") && nested:
+			h.sectionEngine = h.sectionEngine || on(d.Arg(0))
 		case d.Is("RewriteEngine"):
 			h.engine = d.Arg(0)
 		case d.Is("SSLEngine"):
@@ -181,10 +195,11 @@ func (c *converter) addresses(s *server) (all []*listener) {
 	}
 	for _, h := range s.hosts {
 		if !served[h] {
-			c.Note(h.d, result.Manual, "", "no Listen for it: httpd did not serve it")
+			c.Note(h.d, result.Manual, "", "left out: no Listen leads to it. If another file has one, pass that file as well")
 		}
 	}
 	s.mainServer(all)
+	c.reportNamedAddresses(all)
 	return all
 }
 
@@ -196,6 +211,18 @@ func (c *converter) byAddress(s *server, listens []*listener, served map[*host]b
 		own := s.own(x.address)
 		if len(own) == 0 {
 			all = append(all, x)
+			continue
+		}
+		if s.prefersWildcard(x.address, own) {
+			all = append(all, x)
+			for _, address := range own {
+				for _, h := range s.at(address) {
+					if !slices.Contains(s.at(x.address), h) {
+						served[h] = true
+						c.Note(h.d, result.Manual, "traffic.listeners", "left out: quorate cannot listen on "+address+" and on all addresses of that port. Give this host a port of its own and convert again")
+					}
+				}
+			}
 			continue
 		}
 		for _, address := range own {
@@ -214,6 +241,45 @@ func (c *converter) byAddress(s *server, listens []*listener, served map[*host]b
 		}
 	}
 	return all
+}
+
+// prefersWildcard reports whether a Listen for all addresses should be kept rather than the specific addresses of some
+// hosts: they are all loopback addresses, and remote clients are served too.
+func (s *server) prefersWildcard(address string, specific []string) bool {
+	if slices.ContainsFunc(specific, func(a string) bool { return !isLoopback(a) || slices.ContainsFunc(s.at(a), (*host).onlyWorkers) }) {
+		return false
+	}
+	return len(s.at(address)) > 0 || s.main.forwards(s)
+}
+
+// isLoopback reports whether HOST:PORT is reachable only from the local host.
+func isLoopback(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
+// reportNamedAddresses reports hosts whose address is a DNS name, if they share a listener with a host for all addresses.
+// httpd served them only on the address that the name resolved to, which may have been an internal one.
+func (c *converter) reportNamedAddresses(all []*listener) {
+	for _, x := range all {
+		hosts := slices.Concat(x.users, x.workers)
+		if !slices.ContainsFunc(hosts, func(h *host) bool { return h.d != nil && !h.boundByName() }) {
+			continue
+		}
+		for _, h := range hosts {
+			if h.boundByName() {
+				c.Note(h.d, result.Manual, "traffic.listeners", result.NowOpen+"this host is now served on every address: replace the name with its IP address, or with *, and convert again")
+			}
+		}
+	}
+}
+
+// boundByName reports whether all addresses of a virtual host are DNS names.
+func (h *host) boundByName() bool {
+	return len(h.addrs) > 0 && !slices.ContainsFunc(h.addrs, func(a string) bool {
+		name := bareName(a)
+		return !isHostName(name) || isIP(name) || name == "_default_" || name == "localhost"
+	})
 }
 
 // own returns the addresses that hosts have at a Listen for all.
@@ -276,6 +342,9 @@ func (c *converter) listeners(s *server) {
 	for _, x := range all {
 		if len(x.workers) > 0 {
 			h := x.workers[0]
+			for _, h := range x.workers {
+				s.registrars = append(s.registrars, registrar{h, x.address})
+			}
 			if len(x.users) == 0 && apart {
 				c.Note(x.d, result.Converted, "mcmp.listeners", "")
 				c.mcmpListener(s, x.d, x.address, h)
@@ -351,6 +420,9 @@ func virtual(text string) (address, port string) {
 	if err != nil {
 		address, port = strings.Trim(text, "[]"), "*"
 	}
+	if strings.EqualFold(address, "localhost") {
+		address = "127.0.0.1"
+	}
 	if !isIP(address) || isWild(address) {
 		address = ""
 	}
@@ -360,6 +432,9 @@ func virtual(text string) (address, port string) {
 // fits says how well the address of a VirtualHost names that of a listener; 0: not at all. httpd looks at the address first.
 func fits(listener, text string) int {
 	lh, lp, _ := net.SplitHostPort(listener)
+	if strings.EqualFold(lh, "localhost") {
+		lh = "127.0.0.1"
+	}
 	address, port := virtual(text)
 	if address != "" && !strings.EqualFold(address, lh) || port != "*" && port != lp {
 		return 0

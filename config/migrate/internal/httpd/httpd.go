@@ -3,6 +3,8 @@
 //	table.go     has a handler for each directive; handlers.go calls them
 //	sections.go  Location, Proxy, Limit and their like; places.go says for which requests they are
 //	hosts.go     which host answers at which address
+//	listen.go    the Listen directives that a partial configuration implies
+//	mcmp.go      which workers can register
 //	rules.go     what a rule is; guests.go, headers.go, redirects.go, rewrite.go make them
 //	access.go    who may come in: admission.go decides as httpd does, and guests.go makes rules of it
 //	sites.go     joins the rules of all hosts, and writes them
@@ -35,13 +37,13 @@ func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) erro
 			h := &host{d: d, addrs: d.Args, top: newSection(d, match{prefix: "/"})}
 			s.hosts = append(s.hosts, h)
 			s.hostOf[d] = h
-			s.look(h, d.Body)
+			s.look(h, d.Body, false)
 			for _, n := range h.names {
 				s.named[n] = append(s.named[n], h)
 			}
 		}
 	}
-	s.look(s.main, tree.Body)
+	s.look(s.main, tree.Body, false)
 	for _, h := range append([]*host{s.main}, s.hosts...) {
 		if e := cmp.Or(h.tls.engine, s.main.tls.engine); e != nil && on(e.Arg(0)) {
 			h.tls.on = e
@@ -52,6 +54,9 @@ func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) erro
 		return err
 	}
 	w.forget()
+	if len(tree.Body) > 0 {
+		c.assumeListens(s, tree.Body[0])
+	}
 	for _, do := range w.later {
 		do()
 	}
@@ -62,6 +67,7 @@ func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) erro
 	c.workers(s)
 	c.hostHeader(s)
 	c.rules(s)
+	c.reportNarrowedRoutes(s)
 	c.leadsBack(s)
 	c.localFiles(s)
 	c.accessLogs(s)

@@ -154,6 +154,15 @@ func (w *walk) folder(d *source.Directive, s scope) {
 		case in.Section:
 			w.folder(in, s)
 			continue
+		case limitsAccess(in) && !deniesEverybody(in): // every distribution denies the file system root
+			w.later = append(w.later, func() {
+				if slices.ContainsFunc(w.s.handlerProxies, func(h *host) bool { return h == s.host || h == w.s.main || s.host == w.s.main }) {
+					w.c.Note(in, result.Manual, "shared.rules", result.NowOpen+"<"+d.Name+"> also applied to requests that SetHandler forwarded: move this into a <Location>")
+					return
+				}
+				w.c.Note(in, result.Needless, "", "about local files")
+			})
+			continue
 		case leadsElsewhere(in):
 			w.later = append(w.later, func() {
 				if w.servesFiles(s) {
@@ -174,6 +183,11 @@ func (w *walk) folder(d *source.Directive, s scope) {
 	}
 }
 
+// deniesEverybody reports whether a directive is "Require all denied" or "Deny from all".
+func deniesEverybody(d *source.Directive) bool {
+	return d.Is("Require") && strings.EqualFold(d.Arg(1), "denied") || d.Is("Deny") && strings.EqualFold(d.Arg(1), "all")
+}
+
 // served says whether users could ask for files in a folder.
 func (s *server) served(folder string) bool {
 	has := func(root string) bool {
@@ -189,10 +203,37 @@ func leadsElsewhere(d *source.Directive) bool {
 	case d.Is("RewriteRule"):
 		f := readFlags(d.Arg(2))
 		return f.proxy || strings.HasPrefix(f.status, "3") || strings.Contains(d.Arg(1), "://")
-	case d.Is("SetHandler"):
-		return strings.HasPrefix(d.Arg(0), "proxy:") && !strings.Contains(d.Arg(0), "fcgi:") // PHP is not forwarded
+	case d.Is("SetHandler"), d.Is("AddHandler"):
+		return forwardingHandler(d.Arg(0))
 	}
 	return d.Is("Redirect") || d.Is("RedirectMatch") || d.Is("RedirectPermanent") || d.Is("RedirectTemp")
+}
+
+// forwardingHandler reports whether a handler sends requests to workers. PHP does not count as a worker.
+func forwardingHandler(name string) bool {
+	return strings.EqualFold(name, "jakarta-servlet") || strings.HasPrefix(name, "proxy:") && !strings.Contains(name, "fcgi:")
+}
+
+func addHandler(w *walk, d *source.Directive, _ scope) {
+	if forwardingHandler(d.Arg(0)) {
+		w.c.Note(d, result.Manual, "shared.rules", "not forwarded: rules match path prefixes, not file extensions")
+		return
+	}
+	w.c.Note(d, result.Needless, "", "")
+}
+
+// defaultCharset reports AddDefaultCharset, which httpd also applies to the responses of workers.
+func defaultCharset(w *walk, d *source.Directive, s scope) {
+	const effect = "text/html and text/plain responses without a charset no longer get one: let the application set it"
+	switch {
+	case off(d.Arg(0)):
+		w.c.Note(d, result.Needless, "", "")
+	case s.in == w.s.main.top && strings.EqualFold(d.Arg(0), "UTF-8"): // Red Hat ships this line
+		w.c.Note(d, result.Converted, "", "see the warning about the charset")
+		w.c.Warn("%s: %s", d.Where(), effect)
+	default:
+		w.c.Note(d, result.Manual, "", effect)
+	}
 }
 
 // servesFiles says whether a host of a scope has paths that no ProxyPass takes.
@@ -201,9 +242,13 @@ func (w *walk) servesFiles(s scope) bool {
 	if s.host == w.s.main && len(w.s.hosts) > 0 {
 		hosts = w.s.hosts
 	}
-	whole := func(r rule) bool { return r.act.kind == "route" && r.covers(&match{prefix: "/"}) }
 	return slices.ContainsFunc(hosts, func(h *host) bool {
-		return !h.mcmp && !slices.ContainsFunc(slices.Concat(w.s.main.proxies, h.proxies), whole)
+		for _, r := range w.s.proxiesOf(h) {
+			if r.act.kind == "decline" || r.covers(&match{prefix: "/"}) {
+				return !h.onlyWorkers() && r.act.kind != "route"
+			}
+		}
+		return !h.onlyWorkers()
 	})
 }
 
@@ -214,7 +259,7 @@ func filters(w *walk, d *source.Directive, _ scope) {
 	case strings.Contains(all, "DEFLATE"), strings.Contains(all, "BROTLI"), strings.Contains(all, "COMPRESS"):
 		w.c.Warn("answers are not compressed any more: let workers do it")
 		w.c.Note(d, result.Needless, "", "see the warning about compression")
-	case strings.HasPrefix(all, "INCLUDES"):
+	case d.Is("AddOutputFilter") && strings.HasPrefix(all, "INCLUDES"):
 		w.c.Note(d, result.Needless, "", "about local files")
 	default:
 		w.c.Note(d, result.Manual, "", "bodies are not changed")
@@ -223,7 +268,6 @@ func filters(w *walk, d *source.Directive, _ scope) {
 
 // aboutFiles says whether a directive is only about local files.
 func aboutFiles(d *source.Directive) bool {
-	return slices.Contains([]string{"options", "allowoverride", "directoryindex", "directoryslash", "indexoptions", "fallbackresource",
-		"forcetype", "addtype", "addhandler", "addcharset", "addencoding", "addlanguage", "addoutputfilter", "languagepriority", "forcelanguagepriority",
-		"errordocument", "dirname", "ssloptions"}, strings.ToLower(d.Name))
+	return source.OneOf(d.Name, `Options AllowOverride DirectoryIndex DirectorySlash IndexOptions FallbackResource AddType AddCharset AddEncoding
+		AddLanguage LanguagePriority ForceLanguagePriority`) || d.Is("SSLOptions") && strings.HasSuffix(strings.Join(d.Args, " "), "StdEnvVars") && len(d.Args) == 1
 }

@@ -18,6 +18,11 @@ import (
 func proxyPass(w *walk, d *source.Directive, s scope) {
 	const key = "shared.rules"
 	where, p, args := s.in.where, &pattern{}, d.Args
+	regular := d.Is("ProxyPassMatch")
+	if d.Arg(0) == "~" {
+		regular, args = true, args[1:]
+	}
+	doubt := ""
 	if !s.located {
 		if len(args) < 2 {
 			w.wrong(d, "a path and a target")
@@ -26,10 +31,14 @@ func proxyPass(w *walk, d *source.Directive, s scope) {
 		from := args[0]
 		args = args[1:]
 		where = []match{{prefix: from}}
-		if d.Is("ProxyPassMatch") {
+		if regular {
 			known, ok := readPattern(from)
-			if !ok || len(known.except) > 0 {
-				w.c.Note(d, result.Manual, key, "a pattern: rules compare only the begin of a path")
+			ok = ok && len(known.except) == 0
+			if args[0] == "!" {
+				known, doubt, ok = readRefusal(from, ok)
+			}
+			if !ok {
+				w.c.Note(d, result.Manual, key, cmp.Or(doubt, aPattern))
 				return
 			}
 			p, where = &known, known.matches()
@@ -40,33 +49,34 @@ func proxyPass(w *walk, d *source.Directive, s scope) {
 		return
 	}
 	list := &s.host.proxies
-	if s.located {
+	switch {
+	case s.located:
 		list = &s.in.actions
+	case d.Mount:
+		list = &s.host.mounts
 	}
 	add := func(m match, a action) {
-		*list = append(*list, rule{from: d.Where(), match: m, key: keyAction, act: &a, own: d.Own})
+		*list = append(*list, rule{from: d.Where(), match: m, key: keyAction, act: &a})
 	}
 	if args[0] == "!" {
 		for _, m := range where {
 			add(m, action{kind: "decline"})
 		}
-		w.c.Note(d, result.Converted, key, "404, or what a Redirect says")
+		w.noteUnlessDoubt(d, "404, or what a Redirect says", doubt)
 		return
 	}
 	var t *target
 	var notes []string
 	problem := ""
 	for _, m := range where {
-		whole := m // a worker gets a path with another begin only in whole segments
-		whole.prefix = strings.TrimSuffix(m.prefix, "*")
 		to, more := args[0], ""
 		if strings.Contains(to, "$") {
 			keep, ok := false, false
 			if to, keep, ok = p.leads(to, m); !ok || !keep && m.path == "" {
 				problem = "a worker gets the path as it is, or with another begin"
 			}
-		} else if d.Is("ProxyPassMatch") || s.in.regular { // httpd appends the whole path
-			more = whole.path + whole.prefix
+		} else if regular || s.in.regular { // httpd appends the whole path
+			more = m.path + strings.TrimSuffix(m.prefix, "*")
 		}
 		if problem == "" {
 			t, problem = w.targetOf(d, to)
@@ -78,7 +88,9 @@ func proxyPass(w *walk, d *source.Directive, s scope) {
 		if from := m.prefix; strings.HasSuffix(from, "/") && p.re == nil && t.path != "" && !strings.HasSuffix(t.path, "/") {
 			notes = append(notes, "httpd joined "+from+"x to "+t.path+"x, which is seldom meant: now it is "+t.path+"/x")
 		}
-		add(whole, action{kind: "route", target: t.below(more)})
+		r := rule{from: d.Where(), match: m, key: keyAction}
+		w.route(&r, t, more)
+		*list = append(*list, r)
 	}
 	switch {
 	case problem != "":
@@ -86,8 +98,65 @@ func proxyPass(w *walk, d *source.Directive, s scope) {
 	case notes != nil:
 		w.params(t, d, args[1:], s)
 		w.c.Note(d, result.Manual, key, notes[0])
+	case t == nil: // its section matches no request
+		w.c.Note(d, result.Needless, "", "")
 	default:
 		w.c.Note(d, result.Converted, key, strings.Join(w.params(t, d, args[1:], s), "; "))
+	}
+}
+
+// readRefusal reads a pattern whose paths must not reach a worker. If it is not exact, all paths with the same prefix are
+// refused instead. doubt describes the difference, and ok is false if not even a prefix is known.
+func readRefusal(text string, exact bool) (p pattern, doubt string, ok bool) {
+	if p, ok = readPattern(text); !exact {
+		p, doubt, ok = outer(text)
+	}
+	switch {
+	case !ok:
+		doubt = result.NowOpen + aPattern
+	case strings.Contains(text, "(?i)"):
+		doubt = inSmallLetters
+	}
+	return p, doubt, ok
+}
+
+// noteUnlessDoubt reports a directive as converted to a rule, or as a manual step if there is a doubt.
+func (w *walk) noteUnlessDoubt(d *source.Directive, note, doubt string) {
+	if doubt != "" {
+		w.c.Note(d, result.Manual, "shared.rules", doubt)
+		return
+	}
+	w.c.Note(d, result.Converted, "shared.rules", note)
+}
+
+// route makes a rule forward to t, with more appended to the path of t. A prefix that ends within a path segment, such
+// as /shop*, is kept if the path stays the same: replace_prefix works only on whole segments.
+func (w *walk) route(r *rule, t *target, more string) {
+	t = t.below(more)
+	r.act = &action{kind: "route", target: t}
+	begin, partial := strings.CutSuffix(r.prefix, "*")
+	switch {
+	case !partial:
+	case strings.HasSuffix(begin, "/"):
+		r.prefix = begin
+	case strings.TrimRight(t.path, "/") == begin || t.path == "" && len(t.pool.members) == 0:
+		r.act.partial = true
+		t.pool.paths = append(t.pool.paths, path.Dir(begin))
+	default:
+		w.s.toWholeSegments(r)
+	}
+}
+
+// toWholeSegments narrows the prefix of a route from /shop* to /shop, and remembers that for the report.
+func (s *server) toWholeSegments(r *rule) {
+	r.prefix = strings.TrimSuffix(r.prefix, "*")
+	s.narrowedRoutes = append(s.narrowedRoutes, *r)
+}
+
+// reportNarrowedRoutes turns the routes that lost paths in toWholeSegments into manual steps.
+func (c *converter) reportNarrowedRoutes(s *server) {
+	for _, r := range s.narrowedRoutes {
+		c.Doubt(r.from, "matches "+r.prefix+" and the paths below it, but no longer "+r.prefix+"x, because replace_prefix needs whole path segments: add rules for the other paths")
 	}
 }
 
@@ -103,6 +172,7 @@ func (t *target) below(more string) *target {
 
 // params takes over the parameters of a ProxyPass.
 func (w *walk) params(t *target, d *source.Directive, params []string, s scope) (notes []string) {
+	w.checkParams(d, params)
 	if t.pool.listed || len(t.pool.members) == 0 {
 		return t.pool.balancing(d, params)
 	}
@@ -124,13 +194,16 @@ func redirect(w *walk, d *source.Directive, s scope) {
 		}
 	}
 	where, p := s.in.where, &pattern{}
-	away, all := status[0] == '3', false
+	away, all, doubt := status[0] == '3', false, ""
 	if len(args) > 1 || !away && len(args) == 1 { // it has a path of its own
 		where, all = []match{{prefix: args[0]}}, true
 		if d.Is("RedirectMatch") {
 			known, ok := readPattern(args[0])
+			if status >= "400" {
+				known, doubt, ok = readRefusal(args[0], ok)
+			}
 			if !ok {
-				w.later = append(w.later, func() { w.unreadRedirect(d, s) })
+				w.later = append(w.later, func() { w.unreadRedirect(d, s, cmp.Or(doubt, aPattern)) })
 				return
 			}
 			p, where, all = &known, known.matches(), false
@@ -156,6 +229,10 @@ func redirect(w *walk, d *source.Directive, s scope) {
 			w.leads(&r, status, to, all || keep)
 		}
 		*list = append(*list, r)
+	}
+	if doubt != "" {
+		w.later = append(w.later, func() { w.unreadRedirect(d, s, doubt) })
+		return
 	}
 	w.c.Note(d, result.Converted, key, "")
 }
@@ -200,9 +277,9 @@ func (w *walk) leads(r *rule, status, to string, keep bool) {
 }
 
 // unreadRedirect reports a RedirectMatch that no rule can say. Most often a ProxyPass takes its paths anyway.
-func (w *walk) unreadRedirect(d *source.Directive, s scope) {
+func (w *walk) unreadRedirect(d *source.Directive, s scope, why string) {
 	if s.located || w.servesFiles(s) {
-		w.c.Note(d, result.Manual, "shared.rules", "a pattern: rules compare only the begin of a path")
+		w.c.Note(d, result.Manual, "shared.rules", why)
 		return
 	}
 	w.c.Note(d, result.Needless, "", "a ProxyPass takes these paths")
@@ -245,7 +322,8 @@ func handles(w *walk, d *source.Directive, s scope) {
 	manager := strings.EqualFold(d.Arg(0), "mod_cluster-manager")
 	switch {
 	case proxied && s.located:
-		proxyPass(w, &source.Directive{File: d.File, Line: d.Line, Name: "ProxyPass", Args: []string{to}}, s)
+		w.s.handlerProxies = append(w.s.handlerProxies, s.host)
+		proxyPass(w, &source.Directive{File: d.File, Line: d.Line, Name: "ProxyPass", Args: []string{to}, From: d}, s)
 		return
 	case strings.EqualFold(d.Arg(0), "none"):
 		w.c.Note(d, result.Needless, "", "")
@@ -264,39 +342,73 @@ func handles(w *walk, d *source.Directive, s scope) {
 		w.c.Note(d, result.Converted, "admin.manager.enabled", "on admin.address, under /mod_cluster_manager")
 		return
 	}
-	w.c.Warn(result.OwnPages)
-	w.c.Note(d, result.Needless, "", "see quorate status, quorate workers and the metrics")
+	switch {
+	case source.OneOf(d.Arg(0), "server-status server-info balancer-manager ldap-status md-status http2-status"):
+		w.c.Warn(result.OwnPages)
+		w.c.Note(d, result.Needless, "", "see quorate status, quorate workers and the metrics")
+	case forwardingHandler(d.Arg(0)):
+		w.c.Note(d, result.Manual, "shared.rules", "closed with 404: replace this with JkMount PATH|/* WORKER and convert again")
+	default:
+		w.c.Note(d, result.Manual, "shared.rules", "closed with 404: a module of httpd responded to these requests")
+	}
 }
 
-// bequest returns what other hosts inherit of the ProxyPass of the main server.
-func (h *host) bequest() []rule {
-	return slices.DeleteFunc(slices.Clone(h.proxies), func(r rule) bool { return r.own })
+// proxiesOf returns the ProxyPass rules that apply to a host. httpd skips those of the main server only if both have
+// ProxyPassInherit Off.
+func (s *server) proxiesOf(h *host) []rule {
+	if h == s.main || h.ownProxiesOnly && s.main.ownProxiesOnly {
+		return h.proxies
+	}
+	return slices.Concat(s.main.proxies, h.proxies)
+}
+
+// rewritesOf returns the mod_rewrite rules that apply to a host. The refusals of sections also apply to requests that
+// a RewriteRule forwards, and every virtual host inherits those of the main server.
+func (s *server) rewritesOf(h *host) []rule {
+	all, refusals := h.rewritten, h.refusals
+	if h != s.main {
+		refusals = slices.Concat(h.refusals, s.main.refusals)
+		switch {
+		case h.inheritsFirst || s.main.inheritsFirst:
+			all = slices.Concat(s.main.rewritten, all)
+		case h.inherits || s.main.inherits:
+			all = slices.Concat(all, s.main.rewritten)
+		}
+	}
+	at := slices.IndexFunc(all, func(r rule) bool { return r.act != nil && r.act.target != nil })
+	if at < 0 {
+		at = len(all)
+	}
+	return slices.Concat(all[:at], refusals, all[at:])
 }
 
 // actions are the rules that say what happens to the requests of a host, in the order in which httpd looks: mod_rewrite,
-// the Locations, mod_proxy, mod_alias, then local files.
+// the Locations, mod_proxy, mod_alias, mod_jk, then local files.
 func (s *server) actions(h *host) []rule {
-	var located, later []rule
-	for _, in := range [][]*section{h.located, s.main.located} {
-		for i := len(in) - 1; i >= 0; i-- {
-			located = append(located, in[i].actions...)
+	owners := []*host{h, s.main}
+	if h == s.main {
+		owners = owners[:1]
+	}
+	var located, later, unmounted []rule
+	for _, of := range owners {
+		for _, in := range slices.Backward(of.located) {
+			located = append(located, in.actions...)
 		}
-		if h == s.main {
-			break
+		later, unmounted = append(later, of.redirects...), append(unmounted, of.unmounted...)
+	}
+	missing := &action{kind: "reject", late: true}
+	if h.mounts != nil {
+		later = append(later, unmounted...)
+	}
+	for _, r := range s.resolved(h, h.mounts) {
+		if r.act.kind == "decline" {
+			r.act = missing
 		}
+		later = append(later, r)
 	}
-	later = append(later, h.redirects...)
-	proxies := h.proxies
-	if h != s.main {
-		later = append(later, s.main.redirects...)
-		proxies = append(s.main.bequest(), proxies...)
-	}
-	nowhere := rule{match: match{prefix: "/"}, key: keyAction, act: &action{kind: "reject", late: true}}
-	all := slices.Clone(h.rewritten)
-	if h != s.main && (h.inherits || s.main.inherits) {
-		all = append(all, s.main.rewritten...)
-	}
-	for _, r := range append(located, proxies...) {
+	nowhere := rule{match: match{prefix: "/"}, key: keyAction, act: missing}
+	all := s.rewritesOf(h)
+	for _, r := range append(located, s.proxiesOf(h)...) {
 		if r.act == nil || r.act.kind != "decline" {
 			all = append(all, r)
 			continue
@@ -310,15 +422,23 @@ func (s *server) actions(h *host) []rule {
 			}
 		}
 	}
-	all = s.refused(h, append(append(all, later...), s.rest(h)))
-	for i, r := range all {
-		if r.act != nil && r.act.target != nil {
-			a := action{kind: "route"}
-			a.balancer, a.replace = r.act.target.leads(r.path + r.prefix)
-			all[i].act = &a
+	return s.resolved(h, s.refused(h, append(append(all, later...), s.rest(h))))
+}
+
+// resolved returns the rules with their targets replaced by a balancer and a replacement prefix.
+func (s *server) resolved(h *host, rules []rule) []rule {
+	rules = slices.Clone(rules)
+	for i, r := range rules {
+		if r.act == nil || r.act.target == nil {
+			continue
+		}
+		a := action{kind: "route", partial: r.act.partial}
+		a.balancer, a.replace = r.act.target.leads(r.path + strings.TrimSuffix(r.prefix, "*"))
+		if rules[i].act = &a; a.partial && a.replace != "" {
+			s.toWholeSegments(&rules[i])
 		}
 	}
-	return all
+	return rules
 }
 
 // refused gives 403 to clients that may not come in where others get 404, because httpd looks for a file after that.
@@ -356,7 +476,7 @@ func (s *server) rest(h *host) rule {
 		if h.d != nil {
 			r.from = h.d.Where() + ": it forwarded nothing else"
 		}
-	case s.cluster && h != s.main && len(h.proxies) == 0 && slices.ContainsFunc(s.hosts, func(o *host) bool { return o.proxied }) &&
+	case s.cluster && h != s.main && len(h.proxies)+len(h.mounts) == 0 && slices.ContainsFunc(s.hosts, func(o *host) bool { return o.proxied }) &&
 		(s.creates == nil || s.creates.Arg(0) != "0"):
 		r.act.kind, r.act.late, r.from = "reject", true, h.d.Where()+": no ProxyPass, so mod_cluster had no balancer there"
 	case s.cluster && slices.ContainsFunc(s.pools, func(p *pool) bool { return leads(p) && len(p.members) > 0 }):

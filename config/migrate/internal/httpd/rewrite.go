@@ -14,18 +14,20 @@ import (
 
 // rewriteFlags are the flags of a RewriteRule that matter.
 type rewriteFlags struct {
-	status string // of R, F or G; "": it is no answer
-	proxy  bool
-	last   bool   // L, END or PT: the next lines do not count
-	turns  bool   // PT: httpd looks at the new path again
-	folds  bool   // NC: upper and lower case are the same
-	drops  bool   // QSD: the query does not go along
-	joins  bool   // QSA: it goes along with that of the target
-	other  string // one that has no equal
+	status    string // of R, F or G; "": it is no answer
+	proxy     bool
+	last      bool     // L, END or PT: the next lines do not count
+	turns     bool     // PT: httpd looks at the new path again
+	folds     bool     // NC: upper and lower case are the same
+	drops     bool     // QSD: the query does not go along
+	joins     bool     // QSA: it goes along with that of the target
+	other     string   // one that has no equal
+	effect    string   // CO, H or T: it changes the response
+	variables []string // E
 }
 
 // refuses says whether nobody may have the path.
-func (f *rewriteFlags) refuses() bool { return f.status == "403" }
+func (f *rewriteFlags) refuses() bool { return strings.HasPrefix(f.status, "4") }
 
 func readFlags(text string) (f rewriteFlags) {
 	for flag := range strings.SplitSeq(strings.Trim(text, "[]"), ",") {
@@ -53,6 +55,10 @@ func readFlags(text string) (f rewriteFlags) {
 			f.joins = true
 		case "S", "SKIP", "C", "CHAIN", "N", "NEXT":
 			f.other = strings.ToUpper(name)
+		case "CO", "COOKIE", "H", "HANDLER", "T", "TYPE":
+			f.effect = strings.ToUpper(name)
+		case "E", "ENV":
+			f.variables = append(f.variables, value)
 		}
 	}
 	return f
@@ -65,11 +71,23 @@ func rewriteRule(w *walk, d *source.Directive, s scope) {
 	s.host.lastRule = d
 	w.later = append(w.later, func() {
 		kind, path, note := w.rewrite(d, s, conditions)
+		if lost := lostFlags(d); lost != "" && s.rewriting(w.s.main) {
+			kind, note = result.Manual, strings.TrimSuffix(lost+"; "+note, "; ")
+		}
 		w.c.Note(d, kind, path, note)
 		for _, c := range conditions {
 			w.c.Note(c.d, kind, path, map[bool]string{true: "see the RewriteRule behind it"}[kind != result.Needless])
 		}
 	})
+}
+
+// lostFlags describes the side effects of a RewriteRule that no rule reproduces. It returns "" if there are none.
+func lostFlags(d *source.Directive) string {
+	f := readFlags(d.Arg(2))
+	if effect := lostEffect(f.variables); effect != "" || f.effect == "" {
+		return effect
+	}
+	return "the flag " + f.effect + " is not converted"
 }
 
 // forget reports conditions that no RewriteRule follows.
@@ -83,16 +101,19 @@ func (w *walk) forget() {
 // rewriteOptions converts RewriteOptions: a host may have the rules of the main server, too.
 func rewriteOptions(w *walk, d *source.Directive, s scope) {
 	s.host.inherits = s.host.inherits || slices.ContainsFunc(d.Args, func(o string) bool { return strings.HasPrefix(strings.ToLower(o), "inherit") })
+	s.host.inheritsFirst = s.host.inheritsFirst || slices.ContainsFunc(d.Args, func(o string) bool { return source.OneOf(o, "InheritBefore InheritDownBefore") })
 	w.c.Note(d, result.Needless, "", "see RewriteRule")
 }
 
-// rewriting says whether a host has RewriteEngine On.
-func (h *host) rewriting(main *host) bool { return on(cmp.Or(h.engine, main.engine)) }
+// rewriting reports whether RewriteEngine is on. A section can inherit that from another section.
+func (s scope) rewriting(main *host) bool {
+	return on(cmp.Or(s.host.engine, main.engine)) || s.in != s.host.top && (s.host.sectionEngine || main.sectionEngine)
+}
 
 // rewrite adds the rules for a RewriteRule, and says what became of it.
 func (w *walk) rewrite(d *source.Directive, s scope, conditions []condition) (kind result.Kind, path, note string) {
 	const key = "shared.rules"
-	if !s.host.rewriting(w.s.main) {
+	if !s.rewriting(w.s.main) {
 		return result.Needless, "", "RewriteEngine is off here"
 	}
 	f := readFlags(d.Arg(2))
@@ -181,7 +202,11 @@ func (w *walk) rewrite(d *source.Directive, s scope, conditions []condition) (ki
 			}
 		}
 	}
-	if !passes {
+	switch {
+	case passes:
+	case s.in != s.host.top && f.refuses():
+		s.host.refusals = append(s.host.refusals, found...)
+	default:
 		s.host.rewritten = append(s.host.rewritten, found...)
 	}
 	switch {
@@ -195,6 +220,8 @@ func (w *walk) rewrite(d *source.Directive, s scope, conditions []condition) (ki
 		return result.Manual, key, inSmallLetters
 	case f.joins && strings.HasPrefix(f.status, "3") && strings.Contains(sub, "?") && !strings.Contains(sub, "?%{QUERY_STRING}"):
 		return result.Manual, key, "the query of the user is left out: a redirect has that, or one of its own"
+	case s.in != s.host.top && !f.refuses() && !passes && s.host == w.s.main && len(w.s.hosts) > 0:
+		return result.Manual, key, "virtual hosts inherited this section: copy it into each of them and convert again"
 	case found[0].key == keyToHTTPS:
 		w.c.Warn("redirects to the same address with https have status 308 (httpd: 301 or 302)")
 	}
@@ -235,8 +262,7 @@ func (w *walk) rewritten(r *rule, d *source.Directive, sub string, f rewriteFlag
 		if !keep && r.path == "" {
 			return "all paths lead to one: a worker gets the path as it is, or with another begin"
 		}
-		r.prefix = strings.TrimSuffix(r.prefix, "*")
-		r.act = &action{kind: "route", target: t.below("")}
+		w.route(r, t, "")
 	case !isTarget(completed(to)) || !isRedirect(f.status):
 		return "no address for a redirect"
 	default:
@@ -296,7 +322,7 @@ func (w *walk) socketsElsewhere(d *source.Directive, s scope, to string) string 
 	if problem != "" {
 		return "" // a balancer
 	}
-	lists := [][]rule{w.s.main.bequest(), s.host.proxies}
+	lists := [][]rule{w.s.proxiesOf(s.host), s.host.mounts}
 	for _, in := range slices.Concat(w.s.main.located, s.host.located) {
 		lists = append(lists, in.actions)
 	}

@@ -103,7 +103,6 @@ type rule struct {
 	act    *action // for "action"
 	parts  []part  // for all others
 	except []match // requests that it is not for
-	own    bool    // no other host inherits it
 }
 
 // part is a value in a rule.
@@ -128,6 +127,7 @@ type action struct {
 	keep     bool    // what follows the prefix is appended to `to`
 	target   *target // for route, until all workers are known
 	replace  string  // instead of the prefix; "": the path stays
+	partial  bool    // for route: the prefix ends within a path segment
 	late     bool    // httpd finds it out after it has looked who may come in
 }
 
@@ -263,16 +263,19 @@ func answered(all []rule, r *rule) bool {
 }
 
 // keepPaths makes rules that leave the path say so if a later one would change it: replace_prefix is a key of its own.
-func keepPaths(all []rule) {
+func (s *server) keepPaths(all []rule) {
 	var changed []match
 	for i, r := range slices.Backward(all) {
 		switch {
-		case r.act == nil || r.act.kind != "route" || strings.HasSuffix(r.prefix, "*"):
+		case r.act == nil || r.act.kind != "route" || strings.HasSuffix(r.prefix, "*") && !r.act.partial:
 		case r.act.replace != "":
 			changed = append(changed, r.match)
 		case slices.ContainsFunc(changed, func(m match) bool { _, both := m.and(r.match); return both }):
+			if strings.HasSuffix(r.prefix, "*") {
+				s.toWholeSegments(&all[i])
+			}
 			same := *r.act
-			same.replace = cmp.Or(r.path, r.prefix, "/")
+			same.replace = cmp.Or(r.path, all[i].prefix, "/")
 			all[i].act = &same
 		}
 	}

@@ -116,7 +116,7 @@ func (s *server) leading(h *host) []rule {
 	for _, l := range slices.Backward(slices.Concat(s.main.located, h.located)) {
 		lists = append(lists, l.actions)
 	}
-	return slices.Concat(append(lists, s.main.bequest(), h.proxies)...)
+	return slices.Concat(append(lists, s.proxiesOf(h), h.mounts)...)
 }
 
 // rulesOf returns the rules of a host, as if it were the only one.
@@ -136,7 +136,7 @@ func (s *server) rulesOf(h *host) []rule {
 		}
 	}
 	h.rules = pruned(flat(all))
-	keepPaths(h.rules)
+	s.keepPaths(h.rules)
 	return h.rules
 }
 
@@ -171,6 +171,11 @@ func (w *walk) section(d *source.Directive, s scope) error {
 		w.c.Note(d, result.Needless, "", "see the lines in it")
 		return w.all(d.Body, s)
 	case "directory", "directorymatch", "files", "filesmatch":
+		if w.s.cluster {
+			if converted, err := w.registrationDirectory(d, s); converted {
+				return err
+			}
+		}
 		w.folder(d, s)
 		return nil
 	}
@@ -277,9 +282,18 @@ func limitsAccess(d *source.Directive) bool {
 		return value == "require"
 	case "rewriterule":
 		f := readFlags(d.Arg(2))
-		return f.refuses()
+		if f.refuses() {
+			return true
+		}
+	case "proxypass", "proxypassmatch":
+		return slices.Contains(d.Args, "!")
+	case "redirect", "redirectmatch":
+		status, ok := statusOf(d.Arg(0))
+		return ok && status >= "400"
+	case "sethandler": // httpd responded instead of a worker
+		return value != "none" && !forwardingHandler(d.Arg(0))
 	}
-	return false
+	return accessModule.MatchString(d.Name) && !strings.HasPrefix(strings.ToLower(d.Name), "auth") || slices.ContainsFunc(assignments(d), excludesFromProxy)
 }
 
 // aboutAccess says whether a directive is about who may come in, and can count for more paths than with httpd.

@@ -13,14 +13,15 @@ import (
 // from quorate's.
 func (c *converter) settle(s *server) {
 	c.balancers(s)
-	c.access(s)
+	c.registrationAccess(s)
+	c.managerAccess(s)
 	c.workersTLS(s)
 	if s.aliases == nil {
 		c.Doc.Set("shared.use_alias", "false", "off is httpd's default for UseAlias")
 	}
 	if s.tunnels == nil {
 		c.Doc.List("upstream.upgrade.protocols", nil, "httpd did not tunnel without EnableWsTunnel")
-		c.Warn("WebSockets are off, as with httpd: remove the line upstream.upgrade.protocols to allow them")
+		c.Hint("WebSockets are off, as with httpd: remove the line upstream.upgrade.protocols to allow them")
 	}
 	if s.proxyWaits == nil && s.timeout != nil {
 		if t, ok := duration(s.timeout.Arg(0)); ok {
@@ -39,11 +40,16 @@ func (c *converter) settle(s *server) {
 	case len(s.trusted) > 0:
 		c.Doc.List("traffic.trusted_proxies", s.trusted, s.trusts.Where())
 	case len(s.ports) > 0 && !s.main.proxy && !slices.ContainsFunc(s.hosts, func(h *host) bool { return h.proxy }):
-		c.Warn("does a load balancer or proxy stand in front? Then name its networks in traffic.trusted_proxies: else workers take it for the user, and https for http")
+		const advice = "if a load balancer or proxy is in front, list its networks in traffic.trusted_proxies: otherwise workers see its address and scheme instead of the client's"
+		if d := s.frontEnd; d != nil {
+			c.Warn("%s suggests a front-end load balancer; %s", d.Where(), advice)
+		} else {
+			c.Hint(advice)
+		}
 	}
 	c.announced(s)
 	if s.secret == "" && (s.cluster || s.reaches("ajp")) {
-		c.Warn("AJP workers get no secret: give them and quorate one (upstream.ajp.secret_file)")
+		c.Hint("AJP workers get no secret: give them and quorate one (upstream.ajp.secret_file)")
 	}
 }
 
@@ -87,37 +93,9 @@ func (c *converter) balancers(s *server) {
 	}
 }
 
-// access writes who may register workers, and who may use the admin port.
-func (c *converter) access(s *server) {
-	const key = "mcmp.allowed_cidrs"
-	everywhere := &match{prefix: "/"}
-	var from networks.Set
+// managerAccess writes who can use the admin port.
+func (c *converter) managerAccess(s *server) {
 	at := ""
-	for _, h := range append([]*host{s.main}, s.hosts...) {
-		if !h.mcmp {
-			continue
-		}
-		sections := s.sections(h)
-		some, _ := allowed(sections, everywhere)
-		from = from.Or(some)
-		for _, in := range sections {
-			if in.access != nil && in.covers(everywhere) {
-				at = in.from
-			}
-		}
-	}
-	switch {
-	case s.barred || at != "" && len(from) == 0:
-		c.Doc.List(key, networks.Loopback.Strings(), at+": name the networks of the workers")
-	case at != "":
-		c.Doc.List(key, from.Strings(), at)
-	case c.Doc.Get("mcmp.listeners") != nil:
-		from = networks.Everybody
-		c.Doc.List(key, from.Strings(), "httpd let everybody in: name the networks of the workers")
-	}
-	if from.All() {
-		c.Warn("workers may register from everywhere: name their networks in mcmp.allowed_cidrs")
-	}
 	var admins networks.Set
 	for _, in := range s.managers {
 		if from, _ := allowed([]*section{in}, &in.where[0]); !from.All() {
@@ -152,7 +130,12 @@ func (c *converter) workersTLS(s *server) {
 		c.Note(verify, result.Converted, "upstream.tls.verify", "")
 		c.Set(verify, "upstream.tls.verify", how)
 	}
-	if how == "none" {
-		c.Warn("certificates of https workers are NOT verified, as with httpd: set upstream.tls.verify to full and give upstream.tls.ca_file")
+	const unverified = "certificates of https workers are NOT verified, as with httpd: set upstream.tls.verify to full and give upstream.tls.ca_file"
+	switch {
+	case how != "none":
+	case s.reaches("https"):
+		c.Warn(unverified)
+	default:
+		c.Hint(unverified)
 	}
 }

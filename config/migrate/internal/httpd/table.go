@@ -136,11 +136,11 @@ func table() map[string]handler {
 			wait(result.Converted, "replica.drain_timeout", time.Second)(w, d, s)
 		},
 		"namevirtualhost":     needless("httpd 2.4 ignores it, too"),
-		"usecanonicalname":    needless("the Host that was asked for counts"),
+		"usecanonicalname":    needlessWith("Off", "redirects and AJP workers use the Host header of the request"),
 		"allowencodedslashes": encodedSlashes,
 		"allowmethods":        allowMethods,
 		"mergeslashes":        toggle(result.Converted, "traffic.path.merge_slashes", "true", "false"),
-		"httpprotocoloptions": needless("always strict"),
+		"httpprotocoloptions": needlessWith("Strict LenientMethods Allow0.9 Require1.0", "quorate always parses strictly and accepts any method: see traffic.disallowed_methods"),
 		"traceenable": func(w *walk, d *source.Directive, s scope) {
 			if off(d.Arg(0)) {
 				w.c.Note(d, result.Needless, "", "TRACE is refused")
@@ -184,8 +184,17 @@ func table() map[string]handler {
 		"filterprovider":            filters,
 		"filterchain":               filters,
 
+		"adddefaultcharset": defaultCharset,
+		"addhandler":        addHandler,
+		"forcetype":         needlessWith("None", "responses keep the worker's Content-Type: override it with response_headers of a rule"),
+
+		// mod_env, mod_setenvif
+		"setenv": setsVariables, "passenv": setsVariables, "setenvif": setsVariables, "setenvifnocase": setsVariables,
+		"setenvifexpr": setsVariables, "browsermatch": setsVariables, "browsermatchnocase": setsVariables,
+
 		// access
-		"require": requires, "allow": allowFrom, "deny": allowFrom, "order": order, "satisfy": satisfy, "authmerging": authMerging,
+		"authtype": needlessWith("None Basic Digest Form", result.NowOpen+"paths without a Require, and headers that the module removed or set: quorate authenticates no clients"),
+		"require":  requires, "allow": allowFrom, "deny": allowFrom, "order": order, "satisfy": satisfy, "authmerging": authMerging,
 
 		// mod_proxy
 		"proxyrequests":                needless("quorate is no forward proxy"),
@@ -218,13 +227,16 @@ func table() map[string]handler {
 		},
 		"proxymaxforwards":   needless(""),
 		"proxyerroroverride": manual("answers of workers pass as they are"),
-		"proxybadheader":     needless("a malformed answer is 502"),
+		"proxybadheader":     needlessWith("IsError", "a malformed response header always results in 502"),
 		"proxystatus":        needless("see quorate workers"),
 		"proxy100continue":   needless("always"),
 		"balancerpersist":    needless("the state is always kept"),
 		"balancerinherit":    needless("every listener routes by the same table"),
 		"balancergrowth":     needless("no memory is reserved for workers"),
-		"proxypassinherit":   needless("every listener routes by the same table"),
+		"proxypassinherit": func(w *walk, d *source.Directive, s scope) {
+			s.host.ownProxiesOnly = off(d.Arg(0))
+			w.c.Note(d, result.Converted, "shared.rules", "")
+		},
 
 		// mod_ssl
 		"sslengine": sslEngine,
@@ -248,17 +260,19 @@ func table() map[string]handler {
 			s.host.tls.ca = w.c.files.FullName(d.Arg(0))
 			w.c.Note(d, result.Converted, tlsPath(s)+".client_ca_file", "")
 		},
-		"sslcacertificatepath":    manual("put the certificates into one file: client_ca_file"),
-		"sslcarevocationfile":     manual("no revocation lists: issue certificates for a short time, or list the allowed ones in client_names"),
-		"sslcarevocationpath":     manual("no revocation lists: issue certificates for a short time, or list the allowed ones in client_names"),
-		"sslcarevocationcheck":    manual("no revocation lists"),
-		"ssloptions":              needless("workers get no environment of TLS"),
-		"sslstrictsnivhostcheck":  needless("an unknown name gets the first certificate, and rules look at Host"),
+		"sslcacertificatepath": manual("put the certificates into one file: client_ca_file"),
+		"sslcarevocationfile":  manual("no revocation lists: issue certificates for a short time, or list the allowed ones in client_names"),
+		"sslcarevocationpath":  manual("no revocation lists: issue certificates for a short time, or list the allowed ones in client_names"),
+		"sslcarevocationcheck": manual("no revocation lists"),
+		"ssloptions": needlessWith("StdEnvVars +StdEnvVars -StdEnvVars ExportCertData +ExportCertData -ExportCertData StrictRequire +StrictRequire "+
+			"OptRenegotiate +OptRenegotiate -OptRenegotiate -FakeBasicAuth", "workers get no credentials derived from the client certificate"),
+		"sslstrictsnivhostcheck":  needlessWith("Off", result.NowOpen+"clients without SNI get the first certificate and are routed by their Host header"),
 		"sslsessioncache":         needless("sessions resume by tickets"),
 		"sslsessioncachetimeout":  needless("sessions resume by tickets"),
 		"sslsessiontickets":       needless("sessions resume by tickets"),
 		"sslusestapling":          needless("no stapling"),
 		"sslstaplingcache":        needless("no stapling"),
+		"sslfips":                 needlessWith("Off", "start quorate with GODEBUG=fips140=on"),
 		"sslproxyengine":          needless("https workers need no switch"),
 		"sslproxyverify":          func(w *walk, d *source.Directive, _ scope) { w.s.verify = d },
 		"sslproxycheckpeername":   checksName,
@@ -280,16 +294,25 @@ func table() map[string]handler {
 		"sslproxyprotocol":                    func(w *walk, d *source.Directive, s scope) { w.proxyProtocol(d, s) },
 		"sslproxyciphersuite":                 needless("the suites of TLS 1.2 are Go's own"),
 	}
+	// Directives that are known to have no effect on proxied requests, or whose effect another directive reports.
 	for why, all := range map[string]string{
+		"see Require": `AuthName AuthUserFile AuthGroupFile AuthBasicProvider AuthBasicAuthoritative AuthDigestProvider AuthDigestDomain AuthDBMUserFile
+			AuthDBMGroupFile AuthDBMType AuthLDAPURL AuthLDAPBindDN AuthLDAPBindPassword AuthLDAPGroupAttribute AuthLDAPGroupAttributeIsDN AuthzSendForbiddenOnFailure`,
+		"see the filter": `DeflateBufferSize DeflateCompressionLevel DeflateFilterNote DeflateMemLevel DeflateWindowSize BrotliCompressionQuality
+			BrotliCompressionWindow BrotliFilterNote`,
+		"about local files": `IndexOptions IndexIgnore IndexIgnoreReset IndexOrderDefault IndexStyleSheet IndexHeadInsert AddIcon AddIconByEncoding AddIconByType
+			AddAlt AddAltByEncoding AddAltByType UserDir Dav DavLockDB DavMinTimeout DavDepthInfinity`,
+		"no stapling": `SSLStaplingResponderTimeout SSLStaplingReturnResponderErrors SSLStaplingStandardCacheTimeout SSLStaplingErrorCacheTimeout
+			SSLStaplingFakeTryLater SSLStaplingForceURL SSLStaplingResponseMaxAge SSLStaplingResponseTimeSkew`,
 		"quorate limits connections, and has no processes or threads to set": `MaxRequestWorkers MaxClients ThreadsPerChild ThreadLimit ServerLimit StartServers MinSpareThreads MaxSpareThreads
 			MinSpareServers MaxSpareServers MaxConnectionsPerChild MaxRequestsPerChild AsyncRequestWorkerFactor ThreadStackSize MaxMemFree`,
 		"": `ListenBacklog AcceptFilter AcceptMutex PidFile ScoreBoardFile CoreDumpDirectory User Group ServerAdmin ServerSignature ServerTokens
-			HostnameLookups EnableSendfile EnableMMAP TypesConfig AddType AddHandler AddCharset AddDefaultCharset AddEncoding AddLanguage MIMEMagicFile DefaultType
-			ExtendedStatus ContentDigest FileETag AllowOverride Options DirectoryIndex DirectorySlash FallbackResource ForceType
+			HostnameLookups EnableSendfile EnableMMAP TypesConfig AddType AddCharset AddEncoding AddLanguage MIMEMagicFile DefaultType
+			ExtendedStatus ContentDigest FileETag AllowOverride Options DirectoryIndex DirectorySlash FallbackResource
 			DefaultRuntimeDir AccessFileName DefaultIcon ReadmeName HeaderName RemoveType RemoveHandler RemoveEncoding RemoveCharset RemoveLanguage
-			RemoveOutputFilter RemoveInputFilter AddDescription AddInputFilter XBitHack SSIErrorMsg SSITimeFormat MultiviewsMatch CacheNegotiatedDocs ModMimeUsePathInfo AcceptPathInfo
+			RemoveOutputFilter RemoveInputFilter AddDescription XBitHack SSIErrorMsg SSITimeFormat MultiviewsMatch CacheNegotiatedDocs ModMimeUsePathInfo AcceptPathInfo
 			ScriptSock ScriptLog CGIDScriptTimeout CGIPassAuth EnableExceptionHook SeeRequestTail ErrorLogFormat BufferedLogs CheckSpelling CheckCaseOnly QualifyRedirectURL
-			LimitInternalRecursion LimitXMLRequestBody RLimitCPU RLimitMEM RLimitNPROC SendBufferSize ReceiveBufferSize SSLFIPS SSLInsecureRenegotiation SSLCompression UseCanonicalPhysicalPort SSLRandomSeed SSLPassPhraseDialog
+			LimitInternalRecursion LimitXMLRequestBody RLimitCPU RLimitMEM RLimitNPROC SendBufferSize ReceiveBufferSize SSLInsecureRenegotiation SSLCompression UseCanonicalPhysicalPort SSLRandomSeed SSLPassPhraseDialog
 			SSLCryptoDevice H2Push H2Direct H2Upgrade H2MinWorkers H2MaxWorkers RegisterHttpMethod LanguagePriority ForceLanguagePriority`,
 	} {
 		for name := range strings.FieldsSeq(all) {

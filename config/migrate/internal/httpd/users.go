@@ -67,7 +67,7 @@ func readTimeout(w *walk, d *source.Directive, s scope) {
 		rate, rated := strings.CutPrefix(options, "minrate=")
 		switch {
 		case !ok || stage != "header" && stage != "body" && stage != "handshake":
-			kind, note = result.Manual, arg+": no equal"
+			kind, note = result.Manual, arg+": expected handshake, header or body, with a duration"
 		case stage == "header":
 			w.one(d, s, "traffic.timeouts.header", result.Seconds(t))
 		case stage == "body" && rated:
@@ -83,11 +83,27 @@ func readTimeout(w *walk, d *source.Directive, s scope) {
 
 func remoteHeader(w *walk, d *source.Directive, _ scope) {
 	if strings.EqualFold(d.Arg(0), "X-Forwarded-For") {
-		w.c.Note(d, result.Converted, "traffic.trusted_proxies", "X-Forwarded-For of trusted proxies is believed")
-		w.c.Warn("workers get the addresses of trusted proxies in X-Forwarded-For, too, behind that of the user")
+		w.later = append(w.later, func() {
+			if len(w.s.trusted) == 0 {
+				w.c.Note(d, result.Manual, "traffic.trusted_proxies", "list the networks of the front-end load balancer: until then access rules see its address instead of the client's")
+				return
+			}
+			w.c.Note(d, result.Converted, "traffic.trusted_proxies", "X-Forwarded-For is accepted from trusted proxies")
+			w.c.Warn("workers get the addresses of trusted proxies in X-Forwarded-For, too, behind that of the user")
+		})
 		return
 	}
 	w.c.Note(d, result.Manual, "traffic.trusted_proxies", "X-Forwarded-For is the only one that is read")
+}
+
+// impliesFrontEnd reports whether a directive only makes sense behind another proxy: it reads a forwarding header, or
+// claims https on a host without TLS.
+func impliesFrontEnd(d *source.Directive, h *host) bool {
+	args := strings.ToLower(strings.Join(d.Args, " "))
+	if d.Is("RequestHeader") {
+		return h.d != nil && h.tls.on == nil && strings.Contains(args, "x-forwarded-proto https")
+	}
+	return strings.Contains(args, "x-forwarded-")
 }
 
 func remoteProxies(w *walk, d *source.Directive, _ scope) {
@@ -199,7 +215,7 @@ func allowMethods(w *walk, d *source.Directive, s scope) {
 		return
 	}
 	for _, m := range s.in.where {
-		s.host.rewritten = append(s.host.rewritten, rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "reject", status: "405"},
+		s.host.refusals = append(s.host.refusals, rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "reject", status: "405"},
 			except: []match{{prefix: "/", methods: withHead(d.Args)}}})
 	}
 	w.c.Note(d, result.Converted, "shared.rules[].methods", "")
@@ -221,7 +237,7 @@ func (c *converter) hostHeader(s *server) {
 		return
 	}
 	c.Doc.Set("upstream.http.preserve_host", "false", "off is httpd's default for ProxyPreserveHost")
-	c.Warn("workers get their own address as Host, as with httpd: quorate's default, upstream.http.preserve_host: true, gives them the client's")
+	c.Hint("workers get their own address as Host, as with httpd: quorate's default, upstream.http.preserve_host: true, gives them the client's")
 	for _, h := range keep {
 		if !slices.ContainsFunc(h.top.request, func(r change) bool { return strings.EqualFold(r.name, "Host") }) {
 			h.top.request = append(h.top.request, change{from: "ProxyPreserveHost On", how: "set", name: "Host", value: "$host"})

@@ -193,8 +193,23 @@ func balancerMember(w *walk, d *source.Directive, s scope) {
 		return
 	}
 	w.upgrades(d, args[0])
+	w.checkParams(d, args[1:])
 	w.member(m, args[1:], s)
 	p.members, p.listed = append(p.members, m), true
+}
+
+// knownParams are the parameters of workers and balancers that are converted, or that only tune connections.
+const knownParams = `route domain loadfactor lbset status timeout connectiontimeout secret upgrade nocanon redirect stickysession nofailover maxattempts
+	failonstatus failontimeout lbmethod min max smax ttl acquire retry ping keepalive disablereuse enablereuse flushpackets flushwait iobuffersize
+	receivebuffersize responsefieldsize addressttl scolonpathdelim forcerecovery nonce growth`
+
+// checkParams reports any other parameter as a manual step.
+func (w *walk) checkParams(d *source.Directive, params []string) {
+	for _, p := range params {
+		if name, _, _ := strings.Cut(p, "="); !source.OneOf(name, knownParams) && !strings.HasPrefix(strings.ToLower(name), "hc") {
+			w.c.Note(d, result.Manual, "", "the parameter "+name+" is not converted")
+		}
+	}
 }
 
 // member takes over the parameters of a worker.
@@ -297,6 +312,7 @@ func proxySet(w *walk, d *source.Directive, s scope) {
 	if name, ok := strings.CutPrefix(strings.ToLower(d.Arg(0)), "balancer://"); ok {
 		p, args = w.s.pool(name), args[1:]
 	}
+	w.checkParams(d, args)
 	if p == nil && s.in.proxy != "" { // <Proxy http://HOST>
 		if t, problem := w.targetOf(d, s.in.proxy); problem == "" {
 			w.member(t.pool.members[0], args, s)

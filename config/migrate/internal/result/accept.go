@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/config"
@@ -55,7 +57,7 @@ func (b *Builder) RefusedItems(list string, items []*yaml.Node) map[int]bool {
 		if closes(items[i]) {
 			why = NowOpen + why
 		}
-		b.doubt(items[i].HeadComment, why)
+		b.Doubt(items[i].HeadComment, why)
 	}
 	return wrong
 }
@@ -67,8 +69,8 @@ func closes(item *yaml.Node) bool {
 	return says("action", "reject") || says("client_certificate", "required") || allow != nil && allow.Content[0].Value != "all"
 }
 
-// doubt makes a line of the report one to look at, because quorate cannot do all that came of it.
-func (b *Builder) doubt(from, why string) {
+// Doubt turns the report line at from (FILE:LINE) into a manual step, because quorate cannot do all that it asks for.
+func (b *Builder) Doubt(from, why string) {
 	known := false
 	for i := range b.Items {
 		item := &b.Items[i]
@@ -80,6 +82,13 @@ func (b *Builder) doubt(from, why string) {
 		}
 	}
 	if !known {
-		b.Warn("%s: %s", from, why)
+		item := Item{File: cmp.Or(from, "(generated)"), Line: 1, Directive: "(rule)", Kind: Manual, Path: "shared.rules", Note: why}
+		if m := fileAndLine.FindStringSubmatch(from); m != nil {
+			item.File = m[1]
+			item.Line, _ = strconv.Atoi(m[2]) // digits only
+		}
+		b.Items = append(b.Items, item)
 	}
 }
+
+var fileAndLine = regexp.MustCompile(`^(.+?):(\d+)`)

@@ -17,6 +17,7 @@ type Builder struct {
 	Items    []Item
 	defaults map[string]string // of all single values, as config.Effective writes them
 	warnings []string
+	hints    []string
 	kept     []Secret
 	folder   string            // for the files with secrets
 	hidden   []string          // texts that must not be shown
@@ -49,6 +50,9 @@ func (b *Builder) Note(d *source.Directive, kind Kind, path, note string) {
 			note = "; " + note
 		}
 		note = source.Ask(d.Unknown) + note
+	}
+	if strings.Contains(note, NowOpen) {
+		kind = Manual
 	}
 	if d.From != nil {
 		d = d.From
@@ -98,6 +102,10 @@ func (b *Builder) Warn(format string, args ...any) {
 	}
 }
 
+// Hint adds advice that applies to most conversions. Only the verbose report shows it, so that it does not bury the
+// warnings.
+func (b *Builder) Hint(text string) { b.hints = append(b.hints, text) }
+
 // Set writes a value unless it is the default. If it is written twice, the later one counts.
 func (b *Builder) Set(d *source.Directive, path, value string) {
 	if len(d.Unknown) > 0 && strings.Contains(value, "${") {
@@ -135,7 +143,7 @@ func (b *Builder) Refused(path, value string) string {
 	return rule
 }
 
-// Result returns what was collected, without secrets.
+// Result returns what was collected, without secrets. Items that widen access come first.
 func (b *Builder) Result() (*Result, error) {
 	b.drop("workers")
 	b.drop("rules")
@@ -151,8 +159,15 @@ func (b *Builder) Result() (*Result, error) {
 		b.warnings[i] = without(b.warnings[i])
 	}
 	slices.SortStableFunc(b.Items, func(x, y Item) int {
+		if x.widens() != y.widens() {
+			if x.widens() {
+				return -1
+			}
+			return 1
+		}
 		return cmp.Or(cmp.Compare(b.order[x.File], b.order[y.File]), cmp.Compare(x.Line, y.Line))
 	})
 	// Empty lists, not nil: programs read them in JSON.
-	return &Result{Document: text, Items: append([]Item{}, b.Items...), Warnings: append([]string{}, b.warnings...), Secrets: b.kept}, nil
+	return &Result{Document: text, Items: append([]Item{}, b.Items...), Warnings: append([]string{}, b.warnings...),
+		Hints: append([]string{}, b.hints...), Secrets: b.kept}, nil
 }

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // What several packages say.
@@ -14,17 +15,21 @@ const (
 	OwnPages = "httpd's own pages, such as server-status, are gone: see quorate status, quorate workers and the metrics"
 )
 
-// widest is the longest text before the arrows of a report that moves all arrows.
-const widest = 44
+// The layout of the report, in columns.
+const (
+	ReportWidth = 120
+	widest      = 44 // a longer location or directive does not widen its column
+)
 
-// Report returns the report as text. It begins with what is left to do, first what is about access. Equal
-// remarks are one line. With all set it has one line for each directive, in the order of the files, and those
-// of kind Needless, too.
+// Report returns the report as text. Directives that widen access come first, then the other manual steps, and equal
+// remarks share an entry. With all set there is an entry for each directive, including those of kind Needless, in the
+// order of Items, followed by the hints. An entry that does not fit continues on indented lines.
 func (r *Result) Report(all bool) string {
 	var b strings.Builder
 	if all {
 		writeRows(&b, single(r.Items))
-		warn(&b, r.Warnings)
+		writeRemarks(&b, "warning: ", r.Warnings)
+		writeRemarks(&b, "hint: ", r.Hints)
 	} else {
 		rows := grouped(r.Items)
 		left := slices.IndexFunc(rows, func(row row) bool { return row.Kind != Manual })
@@ -33,9 +38,12 @@ func (r *Result) Report(all bool) string {
 		}
 		writeRows(&b, rows[:left])
 		others := slices.DeleteFunc(slices.Clone(r.Warnings), open.MatchString)
-		warn(&b, slices.DeleteFunc(slices.Clone(r.Warnings), func(w string) bool { return !open.MatchString(w) }))
-		warn(&b, others)
+		writeRemarks(&b, "warning: ", slices.DeleteFunc(slices.Clone(r.Warnings), func(w string) bool { return !open.MatchString(w) }))
+		writeRemarks(&b, "warning: ", others)
 		writeRows(&b, rows[left:])
+		if len(r.Hints) > 0 {
+			b.WriteString("--verbose adds hints about defaults, and the directives that are not needed\n")
+		}
 	}
 	fmt.Fprintf(&b, "%d carried over, %d by hand, %d not needed\n", r.Count(Copied, Converted), r.Count(Manual), r.Count(Needless))
 	return b.String()
@@ -44,11 +52,36 @@ func (r *Result) Report(all bool) string {
 // open matches warnings about who may come in.
 var open = regexp.MustCompile(`(?i)everywhere|everybody|not verified|networks`)
 
-func warn(b *strings.Builder, all []string) {
-	for _, w := range all {
-		b.WriteString("warning: " + w + "\n")
+func writeRemarks(b *strings.Builder, label string, all []string) {
+	for _, remark := range all {
+		writeWrapped(b, label, remark)
 	}
 }
+
+// word matches what a line break must not split: a command in backquotes, or a run without spaces.
+var word = regexp.MustCompile("(?:`[^`]*`|\\S)+")
+
+// writeWrapped writes text after a label, in lines of at most ReportWidth columns. Only a word that is longer than a
+// whole line is split.
+func writeWrapped(b *strings.Builder, label, text string) {
+	const indent = "       "
+	line, space := label, ""
+	for _, w := range word.FindAllString(text, -1) {
+		if width(line+space+w) > ReportWidth {
+			b.WriteString(strings.TrimRight(line, " ") + "\n")
+			line, space = indent, ""
+		}
+		const room = ReportWidth - len(indent)
+		rest := []rune(w)
+		for ; len(rest) > room; rest = rest[room:] {
+			b.WriteString(indent + string(rest[:room]) + "\n")
+		}
+		line, space = line+space+string(rest), " "
+	}
+	b.WriteString(line + "\n")
+}
+
+func width(s string) int { return utf8.RuneCountInString(s) }
 
 // row is a line of the report.
 type row struct {
@@ -80,7 +113,7 @@ func grouped(items []Item) []row {
 		if i.Kind == Manual && access.MatchString(i.Directive+" "+i.Path) {
 			is.value = i.Value
 		}
-		if n, again := at[is]; again && !strings.HasPrefix(i.Note, NowOpen) {
+		if n, again := at[is]; again && !i.widens() {
 			rows[n].more++
 			continue
 		}
@@ -92,12 +125,12 @@ func grouped(items []Item) []row {
 }
 
 // access matches what decides who may come in.
-var access = regexp.MustCompile(`(?i)^(require|allow|deny|order|satisfy|auth|limit(except)?\b|location|sslverify|sslca)|predicate|allow|client_|verify-client|tokens_file`)
+var access = regexp.MustCompile(`(?i)^(require|allow|deny|order|satisfy|auth|limit(except)?\b|location|sslverify|sslca|include|remoteip)|predicate|allow|client_|verify-client|tokens_file`)
 
 // weight is the place of a line in the report: the lowest come first.
 func (r row) weight() int {
 	switch {
-	case strings.HasPrefix(r.Note, NowOpen):
+	case r.widens():
 		return -1
 	case r.Kind == Manual && access.MatchString(r.Directive+" "+r.Path):
 		return 0
@@ -112,13 +145,21 @@ func (r row) weight() int {
 func writeRows(b *strings.Builder, rows []row) {
 	where, what := 0, 0
 	for _, r := range rows {
-		where = max(where, len(Place(r.Item)))
-		if n := len(r.said()); n <= widest {
+		if n := width(Place(r.Item)); n <= widest {
+			where = max(where, n)
+		}
+		if n := width(r.said()); n <= widest {
 			what = max(what, n)
 		}
 	}
 	for _, r := range rows {
-		fmt.Fprintf(b, "%-*s  %c  %-*s -> %s\n", where, Place(r.Item), r.Kind, what, r.said(), became(r.Item))
+		label := fmt.Sprintf("%-*s  %c  ", where, Place(r.Item), r.Kind)
+		if line := fmt.Sprintf("%s%-*s -> %s", label, what, r.said(), became(r.Item)); width(line) <= ReportWidth {
+			b.WriteString(line + "\n")
+			continue
+		}
+		writeWrapped(b, label, r.said())
+		writeWrapped(b, "    -> ", became(r.Item))
 	}
 }
 
@@ -144,7 +185,7 @@ func became(i Item) string {
 	switch {
 	case is != "":
 	case i.Kind == Manual:
-		is = "no equal"
+		is = "no equivalent"
 	case i.Kind == Needless:
 		is = "not needed"
 	default:

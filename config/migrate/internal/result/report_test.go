@@ -20,11 +20,11 @@ func TestShortReport(t *testing.T) {
 	}}
 	const want = `b:3  !  If x                            -> shared.rules: open now, closed before: why
 b:4  !  If x                            -> shared.rules: open now, closed before: why
-a:5  !  Require user a                  -> no equal: closed
-a:5  !  LocationMatch /WEB-INF/         -> no equal: at the begin
-a:5  !  LocationMatch /old/             -> no equal: at the begin
+a:5  !  Require user a                  -> no equivalent: closed
+a:5  !  LocationMatch /WEB-INF/         -> no equivalent: at the begin
+a:5  !  LocationMatch /old/             -> no equivalent: at the begin
 a:4  !  ProxyPass /x !                  -> shared.rules: rejected
-a:3  !  RewriteRule ^/a /b (and 2 more) -> no equal: rewriting
+a:3  !  RewriteRule ^/a /b (and 2 more) -> no equivalent: rewriting
 warning: open to everybody
 warning: look
 a:1  ~  Listen 80 (and 1 more) -> traffic.listeners

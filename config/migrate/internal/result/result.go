@@ -2,7 +2,10 @@
 // directive, and files for secrets.
 package result
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Kind says what became of a directive.
 type Kind byte
@@ -28,6 +31,9 @@ type Item struct {
 	Note      string `json:"note"`
 }
 
+// widens reports whether quorate admits clients or workers that the old server refused.
+func (i Item) widens() bool { return strings.Contains(i.Note, NowOpen) }
+
 // Secret is a file for a secret. The document has its name.
 type Secret struct {
 	Name string
@@ -39,6 +45,7 @@ type Result struct {
 	Document []byte
 	Items    []Item
 	Warnings []string
+	Hints    []string // optional advice about defaults, which applies to most conversions
 	Secrets  []Secret
 }
 

@@ -1,7 +1,6 @@
 package source
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 )
@@ -17,7 +16,7 @@ type Directive struct {
 	Body    []*Directive
 	Unknown []string   // variables in it that have no value
 	From    *Directive // what the report names instead: this one was made of it
-	Own     bool       // it counts for its host alone, and no other one inherits it
+	Mount   bool       // a ProxyPass that stands for a JkMount: it is not inherited, and a Redirect takes precedence
 }
 
 // Where is the place of d: FILE:LINE.
@@ -91,9 +90,9 @@ func FirstWord(text string) string {
 }
 
 // Words splits a line as httpd does. Blanks separate words, quotes of both kinds keep them
-// together, and within quotes a backslash before a quote or a backslash is dropped.
-func Words(s string) ([]string, error) {
-	var all []string
+// together, and within quotes a backslash before a quote or a backslash is dropped. An unclosed quote,
+// such as that of "D:\apps\", extends to the end of the line, and closed is false.
+func Words(s string) (all []string, closed bool) {
 	for s = strings.TrimLeft(s, " \t"); s != ""; s = strings.TrimLeft(s, " \t") {
 		if quote := s[0]; quote == '"' || quote == '\'' {
 			var b strings.Builder
@@ -105,7 +104,7 @@ func Words(s string) ([]string, error) {
 				b.WriteByte(s[i])
 			}
 			if i >= len(s) {
-				return nil, errors.New("a quote is not closed")
+				return append(all, b.String()), false
 			}
 			all, s = append(all, b.String()), s[i+1:]
 			continue
@@ -116,5 +115,15 @@ func Words(s string) ([]string, error) {
 		}
 		all, s = append(all, s[:end]), s[end:]
 	}
-	return all, nil
+	return all, true
+}
+
+// OneOf reports whether a space-separated list contains a word, ignoring case.
+func OneOf(word, list string) bool {
+	for entry := range strings.FieldsSeq(list) {
+		if strings.EqualFold(entry, word) {
+			return true
+		}
+	}
+	return false
 }

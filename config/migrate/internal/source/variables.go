@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/text"
 )
 
 // Variables are what ${NAME} stands for in httpd's files: values of Define, then of the environment.
@@ -87,8 +89,8 @@ func (v *Variables) shell(text []byte) {
 			continue
 		}
 		literal := strings.HasPrefix(value, "'")
-		all, err := Words(value)
-		if err != nil || strings.Contains(value, "`") || strings.Contains(value, "$(") {
+		all, closed := Words(value)
+		if !closed || strings.Contains(value, "`") || strings.Contains(value, "$(") {
 			continue
 		}
 		value = strings.Join(all[:min(1, len(all))], "")
@@ -142,5 +144,5 @@ func (v *Variables) options(args []string) {
 
 // Ask says how to give the values of variables.
 func Ask(unknown []string) string {
-	return fmt.Sprintf("%s has no value here: give --env %s=VALUE", strings.Join(unknown, ", "), unknown[0])
+	return fmt.Sprintf("%s has no value here: give --env %s", strings.Join(unknown, ", "), text.Word(unknown[0]+"=VALUE"))
 }

@@ -38,7 +38,7 @@ var (
 	// statement matches PREDICATE -> HANDLER(ARGUMENTS). The predicate may be missing.
 	statement = regexp.MustCompile(`^\s*(?:(.*?)\s*->\s*)?([\w-]+)\s*[\[(](.*)[\])]\s*$`)
 	// refusal matches expressions that keep somebody out.
-	refusal = regexp.MustCompile(`access-control|response-code|allowed-methods`)
+	refusal = regexp.MustCompile(`access-control|response-code|allowed-methods|auth`)
 	// guarding matches classes that seem to do so.
 	guarding = regexp.MustCompile(`(?i)access|allow|auth|block|den(y|ied)|secur`)
 	// refused matches the arguments of response-code.
@@ -65,6 +65,9 @@ func (w *wild) guards(ref *element) (all []guard) {
 	switch {
 	case filter != nil && filter.name == "custom-filter" && guarding.MatchString(filter.get("class-name")):
 		w.b.Note(w.say(ref, "name"), result.Manual, "shared.rules", result.NowOpen+filter.get("class-name")+": write a rule with allow_clients")
+		return nil
+	case filter != nil && guarding.MatchString(filter.name): // basic-auth
+		w.b.Note(w.say(ref, "name"), result.Manual, "shared.rules", result.NowOpen+filter.name+": write a rule with allow_clients")
 		return nil
 	case filter == nil || filter.name != "expression-filter":
 		w.b.Note(w.say(ref, "name"), result.Manual, "", aFilter)
@@ -101,6 +104,9 @@ func (w *wild) guards(ref *element) (all []guard) {
 			kind, note = result.Manual, "closed to all: quorate knows networks, not this"
 		}
 		w.b.Note(d, kind, "shared.rules", note)
+		if slices.Contains(around, "/") && slices.Contains(inner, "/") && w.openToWorkers() {
+			w.b.Note(d, result.Manual, "mcmp.allowed_cidrs", result.NowOpen+"this filter no longer restricts MCMP: list the networks of the workers")
+		}
 		for _, a := range around {
 			for _, b := range inner {
 				switch {
@@ -116,6 +122,11 @@ func (w *wild) guards(ref *element) (all []guard) {
 		}
 	}
 	return all
+}
+
+// openToWorkers reports whether a mod-cluster filter has no access predicate of its own.
+func (w *wild) openToWorkers() bool {
+	return slices.ContainsFunc(w.root.find("mod-cluster"), func(f *element) bool { return f.get("management-access-predicate") == "" })
 }
 
 // prefixes is a predicate that has only paths.

@@ -19,10 +19,20 @@ func (w *wild) server(e *element) {
 	for _, l := range e.children {
 		switch l.name {
 		case "http-listener", "https-listener":
+			if l.get("enabled") == "false" && !managed[l.get("socket-binding")] {
+				w.b.Note(w.say(l, ""), result.Needless, "", "it is disabled")
+				for _, a := range l.attrs {
+					w.b.Note(w.say(l, a.name), result.Needless, "", "the listener is disabled")
+				}
+				continue
+			}
 			if managed[l.get("socket-binding")] && !w.shared {
 				w.b.Note(w.say(l, "socket-binding"), result.Converted, "mcmp.listeners", "for workers alone")
 				for _, a := range l.attrs {
-					if !slices.Contains([]string{"name", "socket-binding", "ssl-context", "security-realm", "verify-client"}, a.name) {
+					switch {
+					case a.name == "enabled" && l.get(a.name) == "false":
+						w.b.Note(w.say(l, a.name), result.Manual, "mcmp.listeners", result.NowOpen+"this listener was disabled")
+					case !slices.Contains([]string{"name", "socket-binding", "ssl-context", "security-realm", "verify-client"}, a.name):
 						w.b.Note(w.say(l, a.name), result.Needless, "", "mcmp has its own")
 					}
 				}
@@ -101,9 +111,15 @@ func (w *wild) listener(l *element) {
 			w.b.Note(d, result.Converted, "traffic.path.encoded_slash", "%2F is sent as it is")
 		case "redirect-socket":
 			w.b.Note(d, result.Needless, "", "applications redirect; redirect_to_https does it for a whole listener")
+		case "secure", "allow-unescaped-characters-in-url":
+			if value == "true" {
+				w.b.Note(d, result.Manual, "", "quorate has no such listener setting")
+				continue
+			}
+			w.b.Note(d, result.Needless, "", "")
 		case "max-parameters", "max-cookies", "tcp-backlog", "tcp-keep-alive", "decode-url", "url-charset", "worker", "buffer-pool", "enabled-protocols",
-			"record-request-start-time", "send-buffer", "receive-buffer", "rfc6265-cookie-validation", "secure", "resolve-peer-address", "always-set-keep-alive",
-			"max-buffered-request-size", "buffer-pipelined-data", "allow-equals-in-cookie-value", "require-host-http11", "allow-unescaped-characters-in-url",
+			"record-request-start-time", "send-buffer", "receive-buffer", "rfc6265-cookie-validation", "resolve-peer-address", "always-set-keep-alive",
+			"max-buffered-request-size", "buffer-pipelined-data", "allow-equals-in-cookie-value", "require-host-http11",
 			"enabled-cipher-suites", "ssl-session-cache-size", "ssl-session-timeout", "enabled":
 			w.b.Note(d, result.Needless, "", "")
 		default:

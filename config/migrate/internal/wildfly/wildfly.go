@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/networks"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
+	"github.com/quorate/quorate/internal/text"
 )
 
 // wild converts a configuration of WildFly.
@@ -103,6 +104,7 @@ func (w *wild) convert() {
 		b.Warn("point its proxies to mcmp.listeners of quorate")
 		return
 	}
+	b.Doc.Set("traffic.underscores_in_headers", "true", "Undertow forwards such headers")
 	b.Doc.List("upstream.upgrade.protocols", []string{"*"}, "Undertow tunnels every protocol")
 	b.Note(&source.Directive{File: root.file, Line: root.line, Name: "(Undertow)"}, result.Converted, "upstream.upgrade.protocols", "it tunnels every protocol")
 	b.Note(&source.Directive{File: root.file, Line: root.line, Name: "(Undertow)"}, result.Copied, "upstream.http.preserve_host, upstream.forwarded.x_forwarded", "the defaults")
@@ -137,7 +139,7 @@ func (w *wild) defaults() {
 				w.b.Note(d, result.Manual, "traffic.listeners, mcmp.listeners", "127.0.0.1 was written")
 			case name != "" && isLoopback(in.get("value")):
 				w.b.Note(d, result.Manual, "traffic.listeners, mcmp.listeners",
-					fmt.Sprintf("%s was taken, which only this machine reaches. If WildFly is started with -b or -D%s, give --env %s=ADDRESS", in.get("value"), name, name))
+					fmt.Sprintf("%s was taken, which only this machine reaches. If WildFly is started with -b or %s, give --env %s", in.get("value"), text.Word("-D"+name), text.Word(name+"=ADDRESS")))
 				delete(w.values.assumed, name)
 			}
 		}
@@ -421,7 +423,7 @@ func (w *wild) perThread(e *element, d *source.Directive, path, unknown string) 
 }
 
 func (w *wild) keyStore(d *source.Directive, path string) {
-	w.b.Note(d, result.Manual, path, "key stores become PEM: keytool -importkeystore -srckeystore STORE -destkeystore s.p12 -deststoretype PKCS12, then openssl pkcs12 -in s.p12 -out PEM -nodes")
+	w.b.Note(d, result.Manual, path, "key stores become PEM: `keytool -importkeystore -srckeystore STORE -destkeystore s.p12 -deststoretype PKCS12`, then `openssl pkcs12 -in s.p12 -out PEM -nodes`")
 }
 
 // binding is a socket binding with the address of its interface.
@@ -491,7 +493,7 @@ func (w *wild) management(e *element, d *source.Directive) {
 	address := net.JoinHostPort(b.host, strconv.Itoa(b.port))
 	w.b.Doc.Add("mcmp.listeners", result.Object("address", address), d.Where())
 	if w.bound[d.Args[0]] {
-		w.b.Warn("workers registered by TLS, and mcmp.listeners has none yet: give its certificate as PEM before this is used")
+		w.b.Note(d, result.Manual, "mcmp.listeners[].tls", result.NowOpen+"workers registered over TLS, and this listener has none yet: add its certificate as PEM")
 		w.keyStore(d, "mcmp.listeners[].tls")
 	}
 	if !w.shared {

@@ -35,6 +35,7 @@ traffic:
     # standalone-load-balancer.xml:11
     - address: ":8180"
       protocols: [http/1.1, h2]
+  underscores_in_headers: true # Undertow forwards such headers
 upstream:
   health:
     interval: 10s # standalone-load-balancer.xml:29

@@ -12,7 +12,7 @@ mcmp:
   listeners:
     # httpd.conf:3
     - address: ":6666"
-  allowed_cidrs: [0.0.0.0/0, "::/0"] # httpd.conf:17
+  allowed_cidrs: [0.0.0.0/0, "::/0"] # httpd let everybody in: name the networks of the workers
 traffic:
   listeners:
     # httpd.conf:3
@@ -33,4 +33,9 @@ shared:
     # httpd.conf:27
     - path_prefix: "/a*"
       allow_clients: [none]
+    # httpd.conf:25
+    - hosts: [x]
+      response_headers:
+        set:
+          X-Y: "z"
   use_alias: false # off is httpd's default for UseAlias

@@ -19,6 +19,7 @@ traffic:
   listeners:
     # standalone.xml:5
     - address: 127.0.0.1:8080
+  underscores_in_headers: true # Undertow forwards such headers
 upstream:
   pool:
     max_connections: 0 # standalone.xml:12

@@ -19,6 +19,7 @@ traffic:
   listeners:
     # standalone.xml:6
     - address: ":8080"
+  underscores_in_headers: true # Undertow forwards such headers
 upstream:
   upgrade:
     protocols: ["*"] # Undertow tunnels every protocol

@@ -1,0 +1,147 @@
+package migrate
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/config/migrate/internal/result"
+)
+
+// site wraps directives in a virtual host that has another manual step on an earlier line.
+func site(directives string) string {
+	return "Listen 80\nProxyVia On\nJkWorkerProperty worker.app.port=8009\n<VirtualHost *:80>\nServerName a.example\n" + directives + "\nJkMount /* app\n</VirtualHost>\n"
+}
+
+// expectWidensFirst checks that a directive is reported as widening access, at the top of both forms of the report.
+func expectWidensFirst(t *testing.T, r *Result, directive string) {
+	t.Helper()
+	for _, all := range []bool{false, true} {
+		first, _, _ := strings.Cut(unwrapped(r, all), "\n")
+		if !strings.Contains(first, "!  "+directive+" ") || !strings.Contains(first, result.NowOpen) {
+			t.Errorf("%s is not reported first as widening access:\n%s", directive, r.Report(all))
+		}
+	}
+}
+
+func TestLostRestrictionsComeFirst(t *testing.T) {
+	for text, directive := range map[string]string{
+		`ProxyPassMatch \.bak$ !`:                                   "ProxyPassMatch",
+		"ProxyPassMatch (?i)^/admin !":                              "ProxyPassMatch",
+		`RedirectMatch 404 \.git`:                                   "RedirectMatch",
+		"JkUnMount /*/admin app":                                    "JkUnMount",
+		"SetEnvIf Remote_Addr ^192 no-jk":                           "SetEnvIf",
+		"SetEnvIfExpr true no-proxy=1":                              "SetEnvIfExpr",
+		"BrowserMatch bot no-jk":                                    "BrowserMatch",
+		"AuthType shibboleth":                                       "AuthType",
+		"SecRuleEngine On":                                          "SecRuleEngine",
+		"SSLStrictSNIVHostCheck on":                                 "SSLStrictSNIVHostCheck",
+		"JkOptions +RejectUnsafeURI":                                "JkOptions",
+		"RewriteEngine On\nRewriteRule ^/a - [E=no-jk:1]":           "RewriteRule",
+		"RewriteEngine On\nRewriteRule \\.bak$ - [G]":               "RewriteRule",
+		"<LocationMatch \\.bak$>\nProxyPass !\n</LocationMatch>":    "LocationMatch",
+		"<LocationMatch \\.bak$>\nRedirect 404\n</LocationMatch>":   "LocationMatch",
+		"<LocationMatch \\.bak$>\nSetEnv no-jk 1\n</LocationMatch>": "LocationMatch",
+		"</VirtualHost>\n<VirtualHost intranet.example:80>":         "VirtualHost",
+		"<Location /a>\nSetHandler proxy:http://10.0.0.1\n</Location>\n<Directory /var/www>\nRequire local\n</Directory>": "Require",
+	} {
+		expectWidensFirst(t, converted(t, site(text)), directive)
+	}
+}
+
+// A directive is dismissed only if it is known to have no effect on proxied requests.
+func TestOnlyHarmlessDirectivesAreDismissed(t *testing.T) {
+	for text, manual := range map[string]bool{
+		"SetEnv AJP_portal portal": true, "SetEnvIf Host a JK_WORKER_NAME=b": true, "PassEnv AJP_zone": true, "SetEnv proxy-chain-auth 1": true,
+		"AddDefaultCharset UTF-8": true, "ForceType text/plain": true, "AddHandler jakarta-servlet .jsp": true, "SetOutputFilter INCLUDES": true,
+		"AuthBasicFake a b": true, "IndexAnything On": true, "UseCanonicalName On": true, "SSLOptions +FakeBasicAuth": true,
+		"HttpProtocolOptions RegisteredMethods": true, "RequestHeader unset Upgrade": true, "RemoteIPHeader X-Forwarded-For": true,
+		"JkRemoteAddrIndicator X": true, "JkWorkerProperty worker.app.unheard_of=1": true, "ProxyPass /a http://10.0.0.1/a noquery": true,
+		"RewriteEngine On\nRewriteRule ^ - [CO=a:b:a.example]": true, "<Location /a>\nSetHandler cgi-script\n</Location>": true,
+
+		`SetEnv APP_HOME "D:\apps\shop\"`: false, "SetEnv proxy-nokeepalive 1": false, "BrowserMatch MSIE nokeepalive force-response-1.0": false,
+		"AddDefaultCharset Off": false, "UseCanonicalName Off": false, "SSLOptions +StdEnvVars": false, "SSLStaplingResponderTimeout 5": false,
+		"JkLogLevel info": false, "JkExtractSSL On": false, "ProxyPass /a http://10.0.0.1/a retry=0": false,
+	} {
+		if r := converted(t, site(text)); (r.Count(Manual) > 1) != manual {
+			t.Errorf("%s: want manual step %t\n%s", text, manual, r.Report(true))
+		}
+	}
+}
+
+func TestRegistrationAccess(t *testing.T) {
+	const network, loopback, everybody = "10.1.0.0/16", "127.0.0.0/8\n::1/128", "0.0.0.0/0\n::/0"
+	const allow, stock = "Require ip 10.1.0.0/16\n", "<Directory />\nRequire all denied\n</Directory>\n"
+	for _, c := range []struct{ name, main, host, want, manual, widens string }{
+		{name: "Directory", host: "<Directory />\n" + allow + "</Directory>", want: network},
+		{name: "Directory before 2.4", main: stock, host: "<Directory />\nOrder deny,allow\nDeny from all\nAllow from 10.1.\n</Directory>", want: network},
+		{name: "another Directory", host: "<Directory /var/www>\n" + allow + "</Directory>", want: network},
+		{name: "Directory of the main server", main: "<Directory />\n" + allow + "</Directory>\n", want: network},
+		{name: "Location overrides Directory", host: "<Location />\n" + allow + "</Location>\n" + stock, want: network},
+		{name: "no restriction", main: stock, want: everybody},
+		{name: "Limit", host: "<Location />\n<Limit CONFIG>\n" + allow + "</Limit>\n</Location>", want: network},
+		{name: "LimitExcept", host: "<Location />\n<LimitExcept GET>\n" + allow + "</LimitExcept>\n</Location>", want: network},
+		{name: "nobody", host: "<Location />\nRequire all denied\n</Location>", want: loopback, manual: "EnableMCPMReceive"},
+		{name: "a certificate", host: "<Location />\nRequire ssl-verify-client\n</Location>", want: loopback, manual: "EnableMCPMReceive"},
+		{name: "Limit for other methods", host: "<Location />\n<Limit GET POST>\n" + allow + "</Limit>\n</Location>", want: everybody, widens: "Require"},
+		{name: "another path", host: "<Location /mcmp>\n" + allow + "</Location>", want: everybody, widens: "Require"},
+		{name: "mod_rewrite", host: "RewriteEngine On\nRewriteCond %{REMOTE_ADDR} !^10\\.\nRewriteRule ^ - [F]", want: everybody, widens: "RewriteRule"},
+		{name: "mod_rewrite in a host for clients", host: "ProxyPass / balancer://b/\nRewriteEngine On\nRewriteCond %{REMOTE_ADDR} !^10\\.\nRewriteRule ^ - [F]", want: everybody, widens: "RewriteRule"},
+		{name: "a certificate in a Location", host: "<Location />\nSSLVerifyClient require\n</Location>", want: everybody, widens: "SSLVerifyClient"},
+		{name: "a second, open listener", main: "Listen 6667\n<VirtualHost *:6667>\nEnableMCPMReceive\n</VirtualHost>\n",
+			host: "<Location />\n" + allow + "</Location>", want: everybody, widens: "EnableMCPMReceive"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := converted(t, "Listen 80\nListen 6666\n"+c.main+"<VirtualHost *:6666>\nEnableMCPMReceive\n"+c.host+"\n</VirtualHost>\n")
+			if got := listed(t, r, "mcmp.allowed_cidrs"); got != c.want {
+				t.Errorf("allowed networks:\n%s\nwant\n%s", got, c.want)
+			}
+			if c.widens != "" {
+				expectWidensFirst(t, r, c.widens)
+			} else if byHand(r) != c.manual {
+				t.Errorf("want manual steps %q\n%s", c.manual, r.Report(false))
+			}
+		})
+	}
+}
+
+// Workers keep their port if the file has no Listen for clients.
+func TestModClusterFileAlone(t *testing.T) {
+	const host = "<VirtualHost *:6666>\nEnableMCPMReceive\n</VirtualHost>\n"
+	for _, text := range []string{"Listen 6666\n" + host, host, "Listen 6666\nEnableMCPMReceive\n"} {
+		r := converted(t, text)
+		if clients, workers := addresses(t, r); clients != ":80" || workers != ":6666" || r.Count(Manual) > 0 || !told(r, "port", "80 was assumed") {
+			t.Errorf("clients at %s, workers at %s\n%s", clients, workers, r.Report(false))
+		}
+	}
+}
+
+// Advice that applies to nearly every configuration is a hint, which only the verbose report shows.
+func TestStockAdviceIsNoWarning(t *testing.T) {
+	r := converted(t, "Listen 80\nListen 6666\n<VirtualHost *:6666>\nEnableMCPMReceive\nRequire local\n</VirtualHost>\nProxyPass /a ajp://10.0.0.1/a\n")
+	if len(r.Warnings) > 0 || len(r.Hints) != 5 || strings.Contains(r.Report(false), "hint:") || !told(r, "hint: WebSockets") {
+		t.Error(r.Report(true))
+	}
+}
+
+func TestStockDefaultCharsetIsAWarning(t *testing.T) {
+	r := converted(t, "Listen 80\nAddDefaultCharset UTF-8\n")
+	if !slices.ContainsFunc(r.Warnings, func(w string) bool { return strings.Contains(w, "charset") }) {
+		t.Error(r.Report(true))
+	}
+}
+
+func TestUnknownDirectivesHaveAReason(t *testing.T) {
+	for _, name := range []string{"SSLOpenSSLConfCmd", "ProxyRemote", "H2Padding", "BalancerFoo", "RemoteIPProxiesHeader"} {
+		if r := converted(t, "Listen 80\n"+name+" x\n"); !told(r, name, "no equivalent: quorate ") {
+			t.Error(r.Report(true))
+		}
+	}
+}
+
+func TestSuggestedArgumentsAreQuoted(t *testing.T) {
+	r := machine{"h": "Listen 80\nTimeout ${a;b}\n<IfDefine x&y>\n</IfDefine>\n"}.convert(t, Options{}, "h")
+	if !told(r, "--env 'a;b=VALUE'") || !told(r, "-D 'x&y'") {
+		t.Error(r.Report(true))
+	}
+}

@@ -1,0 +1,73 @@
+package httpd
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/config/migrate/internal/result"
+	"github.com/quorate/quorate/config/migrate/internal/source"
+)
+
+// isClientPort reports whether clients customarily connect to a port. MCMP on such a port shares it with them.
+func isClientPort(port string) bool { return source.OneOf(port, "80 443 8080 8443") }
+
+// ports returns the ports of a virtual host. For "*" it is the default port of the host's scheme.
+func (h *host) ports() (all []string) {
+	for _, a := range h.addrs {
+		_, port := virtual(a)
+		if port == "*" {
+			port = h.defaultPort()
+		}
+		all = append(all, port)
+	}
+	return all
+}
+
+func (h *host) defaultPort() string {
+	if h.tls.on != nil {
+		return "443"
+	}
+	return "80"
+}
+
+// onlyWorkers reports whether h is a virtual host that receives MCMP and no client traffic.
+func (h *host) onlyWorkers() bool {
+	return h.mcmp && h.d != nil && !h.proxied && !slices.ContainsFunc(h.ports(), isClientPort)
+}
+
+// onlyWorkersAt reports whether a port is dedicated to MCMP.
+func (s *server) onlyWorkersAt(port string) bool {
+	return s.main.mcmp && port == result.WorkersPort ||
+		slices.ContainsFunc(s.hosts, func(h *host) bool { return h.onlyWorkers() && slices.Contains(h.ports(), port) })
+}
+
+// assumeListens adds Listen directives to a configuration that has none for clients, such as a single site file or
+// mod_cluster.conf: one for each port of the virtual hosts, and the default port if none of those is for clients. The
+// report attributes the default port to the line of first.
+func (c *converter) assumeListens(s *server, first *source.Directive) {
+	var ports []string
+	for _, l := range s.listens {
+		ports = append(ports, portOf(listenAddress(l.Arg(0))))
+	}
+	forClients := func(port string) bool { return !s.onlyWorkersAt(port) }
+	if slices.ContainsFunc(ports, forClients) {
+		return
+	}
+	given := len(ports)
+	assume := func(at *source.Directive, port string) {
+		if !slices.Contains(ports, port) {
+			ports = append(ports, port)
+			s.listens = append(s.listens, &source.Directive{File: at.File, Line: at.Line, Name: "(assumed) Listen", Args: []string{port}})
+		}
+	}
+	for _, h := range s.hosts {
+		for _, port := range h.ports() {
+			assume(h.d, port)
+		}
+	}
+	if !slices.ContainsFunc(ports, forClients) {
+		assume(first, s.main.defaultPort())
+	}
+	c.Warn("no Listen for clients was found, so port %s was assumed, on all addresses unless a VirtualHost has one. Access restrictions in files that were not passed are not converted",
+		strings.Join(ports[given:], " and "))
+}

@@ -1,0 +1,164 @@
+package httpd
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/config/migrate/internal/networks"
+	"github.com/quorate/quorate/config/migrate/internal/result"
+	"github.com/quorate/quorate/config/migrate/internal/source"
+)
+
+// Access control for MCMP. quorate has one list of networks for all listeners and all messages, so a network is listed
+// only if httpd accepted every message from it.
+
+const (
+	keyRegistration  = "mcmp.allowed_cidrs"
+	unrestrictedPort = result.NowOpen + "this no longer restricts the MCMP port: list the networks of the workers in " + keyRegistration
+)
+
+// mcmpMethods are the methods of MCMP messages.
+var mcmpMethods = strings.Fields("CONFIG ENABLE-APP DISABLE-APP STOP-APP REMOVE-APP STATUS INFO DUMP PING")
+
+// registrar is a host that receives MCMP, at the address of one Listen.
+type registrar struct {
+	*host
+	address string
+}
+
+// registrationDirectory converts the access directives of a Directory or Files section that can apply to MCMP: older
+// versions of mod_cluster map messages to the file system, and their manual restricts them with <Directory />. It
+// returns false if the section is only about local files.
+func (w *walk) registrationDirectory(d *source.Directive, s scope) (bool, error) {
+	root := d.Is("Directory") && source.OneOf(d.Arg(0), "/ /* *")
+	access, others := divided(d.Body, aboutAccess)
+	selective := slices.ContainsFunc(access, func(in *source.Directive) bool { return limitsAccess(in) && !deniesEverybody(in) })
+	// Distributions deny <Directory /> in the main server. If workers registered nevertheless, that did not apply to them.
+	if !s.host.onlyWorkers() && !(root && selective && (s.host.mcmp || s.host == w.s.main)) {
+		return false, nil
+	}
+	rest := *d
+	rest.Body = others
+	w.folder(&rest, s)
+	s.in, s.limit, s.require, s.located, s.registration = newSection(d, match{prefix: "/"}), nil, nil, true, true
+	s.in.loose = !root
+	s.host.directories = append(s.host.directories, s.in)
+	return true, w.all(access, s)
+}
+
+// registrationSections returns the sections that restrict MCMP on a host, in the order in which httpd merges them.
+func (s *server) registrationSections(h *host) []*section {
+	directories := s.main.directories
+	if h != s.main {
+		directories = slices.Concat(directories, h.directories)
+	}
+	all := s.sections(h)
+	at := slices.IndexFunc(all, func(in *section) bool { return slices.Contains(h.located, in) || slices.Contains(s.main.located, in) })
+	if at < 0 {
+		at = len(all)
+	}
+	return slices.Concat(all[:at], directories, all[at:])
+}
+
+// admitted returns the networks from which sections accept all MCMP messages without a client certificate, or with one
+// if the listener requires it.
+func admitted(sections []*section, h *host, certified bool) networks.Set {
+	k := kindsOf(sections)
+	from := networks.Everybody
+	for _, method := range mcmpMethods {
+		g := k.guests(sections, k.clients, &match{path: "/"}, visitor{method: method, tls: h.tls.on != nil})
+		if g.cert && !certified {
+			return nil
+		}
+		from = from.And(k.networks(g))
+	}
+	return from
+}
+
+// registrants returns the networks that can register on a host, and the section that decides it; "" if none does.
+func (s *server) registrants(h *host) (from networks.Set, at string) {
+	certified := h.tls.on != nil && (h.tls.clientAuth == "require" || h.tls.clientAuth == "" && s.main.tls.clientAuth == "require")
+	sections := s.registrationSections(h)
+	from = admitted(sections, h, certified)
+	for _, in := range sections {
+		if in.access != nil && in.covers(&match{path: "/"}) {
+			at = in.from
+		}
+	}
+	return from, at
+}
+
+// registrationAccess writes the networks from which workers can register.
+func (c *converter) registrationAccess(s *server) {
+	registrars := s.registrars
+	if registrars == nil && s.main.mcmp {
+		registrars = []registrar{{host: s.main}}
+	}
+	var union networks.Set
+	at, each := "", make([]networks.Set, len(registrars))
+	for i, r := range registrars {
+		from, decided := s.registrants(r.host)
+		if each[i] = from; len(registrars) > 1 && isLoopback(r.address) {
+			from = from.And(networks.Loopback)
+		}
+		if union = union.Or(from); decided != "" {
+			at = decided
+		}
+	}
+	switch {
+	case registrars == nil:
+		return
+	case s.barred || len(union) == 0:
+		c.Doc.List(keyRegistration, networks.Loopback.Strings(), at+": name the networks of the workers")
+		c.Note(registrars[0].receives, result.Manual, keyRegistration, "only loopback is allowed: list the networks of the workers")
+		return
+	case at != "":
+		c.Doc.List(keyRegistration, union.Strings(), at)
+	default:
+		c.Doc.List(keyRegistration, union.Strings(), "httpd let everybody in: name the networks of the workers")
+	}
+	if union.All() {
+		c.Warn("workers may register from everywhere: name their networks in mcmp.allowed_cidrs")
+	}
+	for i, r := range registrars {
+		reachable := union
+		if isLoopback(r.address) {
+			reachable = union.And(networks.Loopback)
+		}
+		switch {
+		case len(reachable.Without(each[i])) > 0:
+			c.Note(r.receives, result.Manual, keyRegistration, result.NowOpen+"one list applies to all MCMP listeners, so this one also accepts the networks of the others")
+		case union.All() && r.boundByName() && !isLoopback(r.address):
+			c.Note(r.receives, result.Manual, keyRegistration, result.NowOpen+"httpd received MCMP only on the address of this host's name: list the networks of the workers")
+		}
+		if r.onlyWorkers() {
+			c.reportLostRestrictions(r.d.Body, union.All())
+		}
+		for _, refusal := range s.rewritesOf(r.host) {
+			_, applies := refusal.and(match{path: "/", methods: mcmpMethods})
+			if applies && refusal.act != nil && refusal.act.kind == "reject" {
+				c.Doubt(refusal.from, unrestrictedPort)
+			}
+		}
+	}
+}
+
+// reportLostRestrictions reports the restrictions in an MCMP host that the list of networks does not reproduce. If the
+// list is unrestricted, that is all of them.
+func (c *converter) reportLostRestrictions(body []*source.Directive, unrestricted bool) {
+	for _, d := range body {
+		switch {
+		case d.Section && slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return in.Is("SetHandler") }): // not MCMP
+		case d.Section:
+			for _, in := range d.Body {
+				if in.Is("SSLVerifyClient") && limitsAccess(in) {
+					c.Note(in, result.Manual, "mcmp.listeners[].tls.client_auth", result.NowOpen+"workers need no certificate: set client_auth to require")
+				}
+			}
+			c.reportLostRestrictions(d.Body, unrestricted)
+		case !limitsAccess(d) || d.Is("SSLVerifyClient") || d.Is("SSLRequireSSL") || d.Is("Require") && strings.HasPrefix(d.Arg(0), "ssl"):
+		case unrestricted && aboutAccess(d):
+			c.Note(d, result.Manual, keyRegistration, unrestrictedPort)
+		}
+	}
+}
