@@ -1,0 +1,66 @@
+package pool
+
+import (
+	"testing"
+	"time"
+)
+
+func TestDetachFreesASlot(t *testing.T) {
+	w := newWorker(t, "127.0.0.1:0", nil)
+	p := newPool(t, Config{Address: w.address(), MaxIdle: -1, MaxConnections: 1, ConnectTimeout: time.Minute})
+	first := open(t, p)
+	waiting := opening(t, p, nil, nil)
+	p.Detach(first)
+	second, err := receive(t, waiting)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.Put(first, -1) // the pool is full again, so it is closed
+	wantStats(t, p, Stats{Open: 1})
+	eventually(t, "the first connection is closed", func() bool { return w.count() == 2 && w.open() == 1 })
+
+	p.Detach(second)
+	wantStats(t, p, Stats{})
+	p.Put(second, -1)
+	wantStats(t, p, Stats{Open: 1, Idle: 1})
+
+	third := open(t, p)
+	p.Detach(third)
+	p.Drop(third, false)
+	wantStats(t, p, Stats{})
+}
+
+// A full pool serves its queue in order of arrival, also if later calls could reuse a connection.
+func TestServerNamesShareTheQueueFairly(t *testing.T) {
+	server, client := certificate("a.example")
+	client.InsecureSkipVerify = true
+	w := newWorker(t, "127.0.0.1:0", server)
+	p := newPool(t, Config{Address: w.address(), TLS: client, MaxIdle: -1, MaxConnections: 1, ConnectTimeout: time.Minute})
+	held, err := p.OpenMatching(Criteria{ServerName: "a.example"}, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	names := []string{"b.example", "a.example", "a.example", "c.example"}
+	var queued []chan opened
+	for i, name := range names {
+		done := make(chan opened, 1)
+		queued = append(queued, done)
+		go func() {
+			c, err := p.OpenMatching(Criteria{ServerName: name}, nil, nil)
+			done <- opened{c, err}
+		}()
+		wantStats(t, p, Stats{Open: 1, Waiting: i + 1})
+	}
+	for i, name := range names {
+		p.Put(held, -1)
+		if held, err = receive(t, queued[i]); err != nil {
+			t.Fatal(err)
+		}
+		if got := held.TLS().ConnectionState().ServerName; got != name {
+			t.Errorf("call %d for %s got a connection for %s", i, name, got)
+		}
+	}
+	p.Drop(held, false)
+	wantStats(t, p, Stats{})
+	eventually(t, "4 connections were made", func() bool { return w.count() == 4 })
+}

@@ -1,0 +1,169 @@
+package proxy
+
+import (
+	"cmp"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testcert"
+)
+
+// startSNIWorker registers an https worker that responds with the server name of the connection. It presents
+// the first certificate that is valid for that name, or else the first one.
+func startSNIWorker(t *testing.T, r *rig, aliases []string, certs ...testcert.Certificate) *worker {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	conf := new(tls.Config)
+	for _, c := range certs {
+		conf.Certificates = append(conf.Certificates, c.TLS)
+	}
+	w := startWorkerOn(t, tls.NewListener(l, conf), func(c net.Conn, q *received) bool {
+		name := c.(*tls.Conn).ConnectionState().ServerName
+		return named("<"+name+">")(c, q)
+	})
+	r.register("w1", w, func(n *fsm.NodeConfig) { n.Type = "https" })
+	r.declareHosts("w1", aliases...)
+	return w
+}
+
+func (r *rig) declareHosts(worker fsm.JVMRoute, aliases ...string) {
+	r.t.Helper()
+	r.apply(fsm.Command{Op: fsm.OpEnable, Route: worker, Aliases: append([]string{"localhost"}, aliases...), Contexts: []fsm.Path{"/"}})
+}
+
+func (r *rig) getHost(host string) *reply {
+	r.t.Helper()
+	defer eventually(r.t, "the request completes", func() bool { return r.Stats().InFlight == 0 })
+	return r.do("GET / HTTP/1.1\r\nHost: " + host + "\r\n\r\n")
+}
+
+func TestServerNameFollowsTheHostHeader(t *testing.T) {
+	for _, limit := range []int{0, 1} {
+		t.Run(fmt.Sprint("max_connections ", limit), func(t *testing.T) {
+			r := run(t, func(c *Config) { c.Upstream.TLS.Verify, c.Upstream.MaxConnections = "none", limit })
+			w := startSNIWorker(t, r, nil, testcert.New("any"))
+			for range 2 {
+				for host, name := range map[string]string{
+					"shop.example": "shop.example", "Shop.Example.:8443": "shop.example", "blog.example": "blog.example",
+					"192.0.2.1": "", "[2001:db8::1]:443": "",
+				} {
+					r.getHost(host).want(t, 200, "<"+name+">")
+				}
+			}
+			if n := w.connections(); limit == 0 && n != 3 {
+				t.Errorf("%d connections for 3 server names", n)
+			}
+		})
+	}
+}
+
+func TestServerNameOverrides(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*Upstream)
+		rules  []fsm.Rule
+		want   string
+	}{
+		"server_name":         {change: func(u *Upstream) { u.TLS.ServerName = "app.internal" }, want: "app.internal"},
+		"preserve_host false": {change: func(u *Upstream) { u.PreserveHost = false }},
+		"rule that sets Host": {change: func(*Upstream) {}, rules: []fsm.Rule{{RequestHeaders: fsm.HeaderChanges{Set: headers("Host", "api.internal")}}}, want: "api.internal"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := run(t, func(conf *Config) { trustAll(conf); c.change(&conf.Upstream) })
+			startSNIWorker(t, r, nil, testcert.New("any"))
+			r.rule(c.rules...)
+			r.getHost("shop.example").want(t, 200, "<"+c.want+">")
+		})
+	}
+}
+
+// A certificate must be valid for the worker's own name or for a host that the worker declares, never
+// merely for a name that the client chose.
+func TestVerificationWithServerName(t *testing.T) {
+	ca := testcert.New("ca")
+	own, shop := ca.Issue("127.0.0.1"), ca.Issue("shop.example")
+	for name, c := range map[string]struct {
+		aliases []string
+		certs   []testcert.Certificate
+		status  int
+		sent    string
+	}{
+		"the worker's own name":           {nil, []testcert.Certificate{own}, 200, "<shop.example>"},
+		"a declared host":                 {[]string{"Shop.Example"}, []testcert.Certificate{shop}, 200, "<shop.example>"},
+		"a declared wildcard":             {[]string{"*.example"}, []testcert.Certificate{shop}, 200, "<shop.example>"},
+		"an undeclared host":              {[]string{"blog.example", "*"}, []testcert.Certificate{shop}, 503, ""},
+		"a declared host from another CA": {[]string{"shop.example"}, []testcert.Certificate{testcert.New("shop.example")}, 503, ""},
+		"fallback to the default name":    {nil, []testcert.Certificate{own, shop}, 200, "<>"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := run(t, func(conf *Config) { conf.Upstream.TLS.RootCAs = ca.Pool() })
+			startSNIWorker(t, r, c.aliases, c.certs...)
+			r.getHost("shop.example").want(t, c.status, c.sent)
+		})
+	}
+}
+
+func TestHealthCheckSendsServerName(t *testing.T) {
+	shop := testcert.New("shop.example")
+	r := run(t, func(c *Config) { c.Upstream.TLS.RootCAs, c.Upstream.Health = shop.Pool(), Health{Interval: time.Hour} })
+	w := startSNIWorker(t, r, []string{"shop.example"}, testcert.New("default"), shop)
+	if err := r.Check(t.Context(), "w1"); err != nil {
+		t.Fatal(err)
+	}
+	if host := w.requests()[0].value("Host"); host != "shop.example" {
+		t.Errorf("Host: %s", host)
+	}
+}
+
+func TestHealthCheckHost(t *testing.T) {
+	for name, c := range map[string]struct {
+		aliases     []string
+		configured  string
+		rewriteHost bool
+		status      map[string]int // by Host, with ADDRESS for the worker's address; otherwise 400
+		probes      string
+		healthy     bool
+	}{
+		"stock aliases":         {aliases: []string{"default-host"}, status: map[string]int{"ADDRESS": 200}, probes: "ADDRESS", healthy: true},
+		"first exact alias":     {aliases: []string{"*", "*.example", "Shop.Example", "b.example"}, status: map[string]int{"shop.example": 200}, probes: "shop.example", healthy: true},
+		"wildcard alias":        {aliases: []string{"*.example"}, status: map[string]int{"www.example": 200}, probes: "www.example", healthy: true},
+		"only the default host": {aliases: []string{"shop.example"}, status: map[string]int{"shop.example": 404, "ADDRESS": 200}, probes: "shop.example ADDRESS", healthy: true},
+		"application is down":   {aliases: []string{"shop.example"}, status: map[string]int{"shop.example": 503, "ADDRESS": 200}, probes: "shop.example"},
+		"every host rejected":   {aliases: []string{"shop.example"}, probes: "shop.example ADDRESS"},
+		"configured":            {aliases: []string{"shop.example"}, configured: "status.example", status: map[string]int{"ADDRESS": 200}, probes: "status.example"},
+		"preserve_host false":   {aliases: []string{"shop.example"}, rewriteHost: true, status: map[string]int{"ADDRESS": 200}, probes: "ADDRESS", healthy: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := run(t, func(conf *Config) {
+				conf.Upstream.PreserveHost = !c.rewriteHost
+				conf.Upstream.Health = Health{Probe: "get", Path: "/health", Host: c.configured, Interval: 1000 * time.Hour}
+			})
+			hostOf := func(q *received) string {
+				if strings.HasPrefix(q.value("Host"), "127.0.0.1:") {
+					return "ADDRESS"
+				}
+				return q.value("Host")
+			}
+			w := startWorker(t, func(conn net.Conn, q *received) bool {
+				fmt.Fprintf(conn, "HTTP/1.1 %d Status\r\n\r\n", cmp.Or(c.status[hostOf(q)], 400))
+				return false
+			})
+			r.register("w1", w)
+			r.declareHosts("w1", c.aliases...)
+			err := r.Check(t.Context(), "w1")
+			var probes []string
+			for _, q := range w.requests() {
+				probes = append(probes, hostOf(q))
+			}
+			if got := strings.Join(probes, " "); got != c.probes || (err == nil) != c.healthy {
+				t.Errorf("probes for %q with result %v; want %q, healthy %t", got, err, c.probes, c.healthy)
+			}
+		})
+	}
+}
