@@ -35,6 +35,9 @@ const (
 // acceptRest is the pause after an error that will last for a while, such as no free descriptors.
 const acceptRest = 20 * time.Millisecond
 
+// maxFailedAccepts is how many consecutive errors are attributed to single connections and retried without a pause.
+const maxFailedAccepts = 100
+
 // listener is a traffic address. It counts connections, refuses those over the limit, and gives
 // each of the others a goroutine.
 type listener struct {
@@ -246,7 +249,7 @@ func (l *listener) drain() {
 // listener. The queue of a socket that is kept belongs to the next process.
 func (l *listener) accept() (wire.Socket, error) {
 	quiet := false // nothing has come for queueLook
-	for {
+	for failed := 0; ; {
 		closing := l.p.closing.Load()
 		if closing && (l.kept || !l.goesOn(quiet)) {
 			l.Close()
@@ -258,15 +261,16 @@ func (l *listener) accept() (wire.Socket, error) {
 			return c, nil
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			quiet = closing
-		case isOneOf(err, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM):
+		case !errors.As(err, new(syscall.Errno)) || isOneOf(err, syscall.EBADF, syscall.EINVAL, syscall.ENOTSOCK):
+			return nil, err // the listener itself is unusable
+		case failed < maxFailedAccepts && !isOneOf(err, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM):
+			failed++ // accept(2) returns the network errors of the new connection, such as EHOSTUNREACH
+		default:
 			l.p.stats.acceptFailures.Add(1)
 			l.p.complain(err)
 			if pause.For(l.p.life, acceptRest) != nil {
 				return nil, net.ErrClosed
 			}
-		case isOneOf(err, syscall.ECONNABORTED, syscall.EINTR, syscall.EPROTO, syscall.EPERM):
-		default:
-			return nil, err
 		}
 	}
 }
