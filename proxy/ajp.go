@@ -21,14 +21,13 @@ type ajpExchange struct {
 	waiting
 	stream  ajp.Stream
 	request ajp.Forward
-	in      []byte    // what the worker sent
-	at, n   int       // of in: taken, filled
-	out     []byte    // a body packet
-	wanted  int       // how much of the body the worker asks for, at most
-	begun   bool      // some of the answer has come; that the worker asks for the body is no answer
-	lost    error     // the connection has ended; it is reported after what came before
-	asked   time.Time // since when the client is asked for the bytes that fill returns next
-	refused bool      // the client's body will not come, although the worker asks for it
+	in      []byte // what the worker sent
+	at, n   int    // of in: taken, filled
+	out     []byte // a body packet
+	wanted  int    // how much of the body the worker asks for, at most
+	begun   bool   // some of the answer has come; that the worker asks for the body is no answer
+	lost    error  // the connection has ended; it is reported after what came before
+	refused bool   // the client's body will not come, although the worker asks for it
 	here    here
 }
 

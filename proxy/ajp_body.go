@@ -86,13 +86,13 @@ func (k *ajpExchange) fill(to []byte) (int, error) {
 		return x.readBody(to)
 	}
 	if !x.sliced {
-		k.asked = time.Now()
-		x.sliced, x.until = true, x.bodyDeadline(k.asked)
+		x.sliced = true
+		x.startBodyWait()
 	}
 	n, err := x.readBody(to)
 	if err != errNoBytes {
 		x.sliced = false
-		x.body.waited += time.Since(k.asked)
+		x.body.waited += time.Since(x.body.waitStart)
 		return n, err
 	}
 	k.look()

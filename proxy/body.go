@@ -21,9 +21,6 @@ var (
 	errGone      = errors.New("the client has left")
 )
 
-// rateGrace is how long a body may be slower than traffic.body_min_rate.
-const rateGrace = 5 * time.Second
-
 // The rest of a body that nobody wants is read if it is short and already there. Then the
 // connection can be used for the next request. Otherwise it is closed.
 const (
@@ -49,7 +46,9 @@ type body struct {
 	chunks     http1.Chunked
 
 	// waited is how long the client was waited for. While the worker does not read, the client cannot send.
-	waited time.Duration
+	waited    time.Duration
+	waitStart time.Time // of the current wait
+	slow      bool      // it is exempt from the minimum rate: see admitSlowUpload
 }
 
 func (b *body) reset() {
@@ -226,28 +225,17 @@ func (x *exchange) readBody(to []byte) (int, error) {
 
 // fill waits for bytes of the client.
 func (x *exchange) fill(to []byte) (int, error) {
-	if x.sliced { // the caller counts the time, because the read may still be open
-		return x.down.fill(to)
+	if !x.sliced { // otherwise the caller measures the wait, which spans several calls
+		x.startBodyWait()
 	}
-	began := time.Now()
 	n, err := x.down.fill(to)
-	x.body.waited += time.Since(began)
+	if err == errBodyLate && x.admitSlowUpload() {
+		n, err = x.down.fill(to)
+	}
+	if !x.sliced {
+		x.body.waited += time.Since(x.body.waitStart)
+	}
 	return n, err
-}
-
-// bodyDeadline is when more of the body must have come. Zero: no limit.
-func (x *exchange) bodyDeadline(now time.Time) (deadline time.Time) {
-	b := &x.body
-	if d := x.t.Timeouts.Body; d > 0 {
-		deadline = now.Add(d)
-	}
-	if rate := x.t.BodyMinRate; rate > 0 {
-		due := now.Add(rateGrace + time.Duration(float64(b.total)/float64(rate)*float64(time.Second)) - b.waited)
-		if deadline.IsZero() || due.Before(deadline) {
-			deadline = due
-		}
-	}
-	return deadline
 }
 
 // settle deals with a body that nobody wants: if the rest is short and already there, it is read.

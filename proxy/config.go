@@ -51,6 +51,7 @@ type Tuning struct {
 	TrustedProxies []netip.Prefix // networks whose forwarding and PROXY headers are believed
 	Timeouts       Timeouts
 	BodyMinRate    int64 // bytes per second that a client must send, after the first 5 s
+	MaxSlowUploads int   // how many bodies of unknown length can be below BodyMinRate at the same time
 	Limits         Limits
 }
 

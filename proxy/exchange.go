@@ -98,7 +98,7 @@ type exchange struct {
 
 	pump   pump
 	sliced bool      // fill returns errNoBytes after a slice, and the next fill continues
-	until  time.Time // when the body is late, for a fill in slices; zero: never
+	until  time.Time // when the current wait for the body times out; zero: never
 	held   *upConn   // the worker's connection in use
 	heldOf *upstream
 	gone   func() bool // down.gone, made once
@@ -175,6 +175,7 @@ func (p *Proxy) give(x *exchange) {
 func (x *exchange) clear() {
 	x.returnBuffers()
 	x.req.Reset()
+	x.releaseSlowUpload()
 	x.body.reset()
 	x.head, x.h1.old = 0, false
 	clear(x.cookies)

@@ -25,7 +25,7 @@ func (h *h1) fill(to []byte) (int, error) {
 	if h.x.sliced {
 		return h.fillSlice(to)
 	}
-	h.conn.SetReadDeadline(h.x.bodyDeadline(time.Now()))
+	h.conn.SetReadDeadline(h.x.until)
 	n, err := h.conn.Read(to)
 	if n > 0 {
 		return n, nil

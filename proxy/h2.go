@@ -79,12 +79,11 @@ func (h *h2) read() *http1.Error {
 }
 
 func (h *h2) fill(to []byte) (int, error) {
-	x, now := h.x, time.Now()
-	until, slice := x.until, false
-	if !x.sliced {
-		until = x.bodyDeadline(now)
-	} else if most := now.Add(sliceLeast); until.IsZero() || most.Before(until) {
-		until, slice = most, true
+	until, slice := h.x.until, false
+	if h.x.sliced {
+		if most := time.Now().Add(sliceLeast); until.IsZero() || most.Before(until) {
+			until, slice = most, true
+		}
 	}
 	n, err := h.s.Read(to, until)
 	switch {

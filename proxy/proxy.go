@@ -42,12 +42,13 @@ type Proxy struct {
 	date         atomic.Pointer[date]
 	httpsPort    string // of the first listener with TLS
 
-	clients    atomic.Int64   // open client connections
-	h2Clients  atomic.Int64   // those of HTTP/2
-	serving    sync.WaitGroup // their goroutines, those of HTTP/1
-	goroutines *goroutines.Pool
-	lingering  atomic.Int64 // connections that are closed as soon as the client stops sending
-	complained atomic.Int64 // when a failure to accept was last logged, Unix s
+	clients     atomic.Int64   // open client connections
+	h2Clients   atomic.Int64   // those of HTTP/2
+	serving     sync.WaitGroup // their goroutines, those of HTTP/1
+	goroutines  *goroutines.Pool
+	slowUploads atomic.Int64 // request bodies that are exempt from the minimum rate
+	lingering   atomic.Int64 // connections that are closed as soon as the client stops sending
+	complained  atomic.Int64 // when a failure to accept was last logged, Unix s
 
 	running      atomic.Bool // Run has begun and not ended
 	draining     atomic.Bool
