@@ -108,7 +108,7 @@ func TestQueueTimeout(t *testing.T) {
 		t.Errorf("saturated %v with %v timeouts, want 1 with 2", s, n)
 	}
 	if n := strings.Count(r.logs.String(), "upstream.pool.max_connections"); n != 1 {
-		t.Errorf("the setting was logged %d times, want once", n)
+		t.Errorf("the setting was logged %d times, want once:\n%s", n, r.logs)
 	}
 }
 

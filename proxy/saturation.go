@@ -16,7 +16,6 @@ const saturationWindow = 10 * time.Second
 // saturation records when a worker's connection pool was full.
 type saturation struct {
 	timeouts atomic.Uint64 // requests that gave up waiting for a connection
-	logged   atomic.Int64  // for onceAMinute
 
 	mu          sync.Mutex
 	since, last time.Time // the first and the latest observation of the current episode
@@ -43,14 +42,10 @@ func (p *Proxy) checkSaturation(t *target, now time.Time) time.Time {
 	return t.saturation.observe(t.node.Full(p.c.Upstream.MaxConnections), now)
 }
 
-// poolTimedOut records that a request got no connection because the worker's pool was full.
-func (p *Proxy) poolTimedOut(t *target) {
-	t.saturation.timeouts.Add(1)
-	t.saturation.observe(true, time.Now())
-	if onceAMinute(&t.saturation.logged) {
-		p.log.Warn("worker connection pool is full", "worker", t.node.Route,
-			"setting", "upstream.pool.max_connections", "limit", p.c.Upstream.MaxConnections)
-	}
+// timedOut records that a request got no connection because the pool was full.
+func (s *saturation) timedOut() {
+	s.timeouts.Add(1)
+	s.observe(true, time.Now())
 }
 
 // hasCapacityElsewhere reports whether a request that timed out in the queue of d's worker is free to
