@@ -41,12 +41,15 @@ func TestDoubts(t *testing.T) {
 // A program that has written a key in the wrong place must not think that it is done.
 func TestSettleRefusesSlips(t *testing.T) {
 	for body, ok := range map[string]bool{
-		`{"rules": []}`:                          false,
-		`{"sharedd": {"voters": 3}}`:             false,
-		`{"shared": {}}`:                         true,
-		`{}`:                                     true,
-		`{"log": {"level": "debug"}}`:            true,
-		`{"shared": {"voters": 3}, "shard": {}}`: true,
+		`{"rules": []}`:                              false,
+		`{"sharedd": {"voters": 3}}`:                 false,
+		`{"shared": {}}`:                             true,
+		`{}`:                                         true,
+		`{"log": {"level": "debug"}}`:                true,
+		`{"shared": {"voters": 3}, "shard": {}}`:     false,
+		`{"shared": {"voters": 3}, "dry_run": true}`: false,
+		`{"shared": {"voters": 3}, "log": {"level": "info"}}`: true,
+		"shared: {voters: 3}\nshard: {}\n":                    true, // the command line of the first release sends the whole file
 	} {
 		if _, _, err := (operator{}).settle([]byte(body), fsm.New().Settings()); (err == nil) != ok {
 			t.Errorf("%s: %v", body, err)

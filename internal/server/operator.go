@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -231,8 +232,16 @@ func (o operator) settle(section []byte, now *fsm.Settings) (*fsm.Settings, []ad
 		}
 		return nil, nil, wrongKey(err)
 	}
-	if wrong := config.WrongBeside("body", section); len(wrong) > 0 && !conf.Given("shared") { // a key in the wrong place, or a slip in its name
-		return nil, nil, admin.Wrong{Field: wrong[0].Key, Err: errors.New("nothing in section shared, and " + strings.TrimPrefix(wrong[0].String(), wrong[0].Place+": "))}
+	// The other sections have no effect. Errors in them still matter if a key is misplaced or misspelled, and in JSON,
+	// where a field such as dry_run must not be ignored.
+	if wrong := config.WrongBeside("body", section); len(wrong) > 0 {
+		err := wrongKey(config.Errors{List: wrong})
+		if !conf.Given("shared") {
+			return nil, nil, admin.Wrong{Field: wrong[0].Key, Err: fmt.Errorf("nothing in section shared, and %w", err)}
+		}
+		if json.Valid(section) {
+			return nil, nil, err
+		}
 	}
 	if err := CheckRules(conf); err != nil {
 		return nil, nil, wrongKey(err)
