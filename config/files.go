@@ -2,7 +2,9 @@ package config
 
 import (
 	"bytes"
+	"crypto/rsa"
 	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -129,7 +131,10 @@ func (l *loader) checkPair(path, cert, key string) {
 		_, err := smallfile.Pool(cert)
 		l.refusePEM(certPath, err)
 	default:
-		_, err := smallfile.Pair(cert, key)
+		pair, err := smallfile.Pair(cert, key)
+		if k, ok := pair.PrivateKey.(*rsa.PrivateKey); ok && k.N.BitLen() < 1024 { // crypto/rsa refuses to sign with it
+			l.warn(keyPath, fmt.Sprintf("the RSA key has only %d bits, so every handshake with it fails: use at least 2048 bits", k.N.BitLen()))
+		}
 		if bad, ok := errors.AsType[*smallfile.PEMError](err); ok && bad.File != cert {
 			l.refusePEM(keyPath, err)
 		} else {

@@ -39,11 +39,13 @@ func canonicalOutput(name string) string {
 	return name
 }
 
-// isForeignOutput recognizes values that mean something other than a file to other servers.
-func isForeignOutput(name string) bool {
-	word, _, _ := strings.Cut(strings.ToLower(name), ":")
+// looksLikeKeyword recognizes outputs that are hardly meant as file names: the keywords and pipes of other
+// servers, and misspelled names of the standard streams.
+func looksLikeKeyword(name string) bool {
+	word, _, _ := strings.Cut(strings.ToLower(strings.Map(meant, name)), ":")
+	word = strings.NewReplacer(".", "", ",", "", ";", "", "-", "", "_", "", " ", "").Replace(word)
 	return strings.HasPrefix(name, "|") ||
-		slices.Contains([]string{"-", "console", "syslog", "journal", "journald", "off", "none", "null", "false"}, word)
+		slices.Contains([]string{"", "stdout", "stderr", "console", "syslog", "journal", "journald", "off", "none", "null", "false"}, word)
 }
 
 // checkOutputs checks where the replica writes.
@@ -73,7 +75,7 @@ func (l *loader) checkLogOutput(key, name string) {
 	}
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
 		l.refuse(key, "is a directory: specify a file", "")
-	} else if isForeignOutput(name) {
+	} else if looksLikeKeyword(name) {
 		l.warn(key, "is used as a file name: the only special values are stdout and stderr")
 	} else if _, err := os.Stat(filepath.Dir(name)); errors.Is(err, fs.ErrNotExist) && !strings.HasPrefix(name, "/var/log/") {
 		l.warn(key, "its directory does not exist")

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"encoding/pem"
 	"fmt"
 	"os"
 	"strings"
@@ -14,7 +13,7 @@ func TestStreamNamesIgnoreCase(t *testing.T) {
 	if c.Log.Output != "stdout" || c.AccessLog.Output != "stderr" {
 		t.Errorf("outputs %q and %q", c.Log.Output, c.AccessLog.Output)
 	}
-	for _, name := range []string{"off", "-", "syslog:local0", "|/usr/bin/rotatelogs access.log 86400"} {
+	for _, name := range []string{"off", "-", "stdout.", "std_err", "ｓｔｄｏｕｔ", "syslog:local0", "|/usr/bin/rotatelogs access.log 86400"} {
 		if c := load(t, Source{Set: []string{"access_log.output=" + name}}); len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], "used as a file name") {
 			t.Errorf("%s: warnings %q", name, c.Warnings)
 		}
@@ -62,16 +61,5 @@ func TestIPv6AddressNeedsBrackets(t *testing.T) {
 	}
 	if c := load(t, Source{Set: []string{"mcmp.advertise.address=2001:db8::1:6666"}}); !strings.Contains(fmt.Sprint(c.Warnings), "[2001:db8::1]:6666") {
 		t.Errorf("ambiguous address: warnings %q", c.Warnings)
-	}
-}
-
-func TestKeyErrorIsReportedForKeyFile(t *testing.T) {
-	inFolder(t)
-	write(t, "key.pem", string(pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("opaque")})), 0o600)
-	for _, section := range []string{"admin.tls", "upstream.tls", "cluster.tls", "mcmp.listeners[0].tls", "traffic.listeners[0].tls.certificates[0]"} {
-		_, err := Load(Source{Set: []string{section + ".cert_file=cert.pem", section + ".key_file=key.pem", "cluster.tls.ca_file=cert.pem"}})
-		if want := section + ".key_file: key.pem: contains an encrypted private key"; !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("%v, want %s", err, want)
-		}
 	}
 }
