@@ -13,13 +13,15 @@ const (
 	maxItems = 1 << 20  // items of all lists
 	maxKeys  = 1 << 19  // keys of all sections and maps
 	maxBytes = 16 << 20 // all keys, values and error page files
+
+	maxSections = 50_000 // list items that are sections, which cost far more than other items
 )
 
 // maxErrors is how many errors are reported: two for each rule of the longest valid list.
 const maxErrors = 20_000
 
 // expansion is the size of a configuration with its aliases expanded.
-type expansion struct{ items, keys, bytes int }
+type expansion struct{ items, keys, bytes, sections int }
 
 // exceeded describes the limit that is exceeded, or returns "".
 func (e *expansion) exceeded() string {
@@ -73,6 +75,19 @@ func (l *loader) withinLimits(top *yaml.Node) bool {
 		l.fail(at, strings.TrimPrefix(path, "."), at.text, "with its YAML anchors expanded, the configuration exceeds the limit of "+l.size.exceeded(), adviceOnRepetition)
 	}
 	return culprit == nil
+}
+
+// admitSections counts the items of a list of sections, and reports an error if there are too many.
+func (l *loader) admitSections(path string, list *yaml.Node) bool {
+	if l.size.sections+len(list.Content) > maxSections {
+		at := l.lineOf(list)
+		l.fail(at, path, fmt.Sprintf("%d items", len(list.Content)),
+			fmt.Sprintf("the configuration exceeds the limit of %d rules, workers, listeners and certificates in total", maxSections),
+			"shared.rules alone is limited to 10000 rules")
+		return false
+	}
+	l.size.sections += len(list.Content)
+	return true
 }
 
 const adviceOnRepetition = "each repetition counts in full; put shared headers and error pages into one rule that matches all of their hosts"

@@ -48,6 +48,13 @@ func TestAnchorLimits(t *testing.T) {
 	}
 }
 
+func TestSectionLimit(t *testing.T) {
+	_, err := LoadSent("q.yaml", repeatedRule("&a {action: reject}", "*a", maxSections))
+	if want := "q.yaml:3: shared.rules: 50001 items: the configuration exceeds the limit of 50000 rules"; !strings.HasPrefix(fmt.Sprint(err), want) {
+		t.Errorf("%.400v, want %q", err, want)
+	}
+}
+
 func TestErrorPageFilesCountTowardTheLimit(t *testing.T) {
 	inFolder(t)
 	write(t, "page.html", strings.Repeat("a", maxPage), 0o644)

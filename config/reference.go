@@ -58,6 +58,7 @@ Paths are literal: quorate does not expand ` + "`~`" + ` or environment variable
 | Keys, values and error page files, with YAML anchors expanded | 16 MiB |
 | Number of keys, with anchors expanded | 524,288 |
 | Number of list items, with anchors expanded | 1,048,576 |
+| Rules, static workers, listeners and certificates together | 50,000 |
 | ` + "`shared.rules`" + ` | 10,000 rules, and 2 MiB for all their values, including headers and error pages |
 | Rules and static workers in one change | 4 MiB |
 

@@ -308,6 +308,9 @@ func (l *loader) section(v reflect.Value, path string, n *yaml.Node) {
 // list reads the items of a sequence. They replace those that the list had.
 func (l *loader) list(v reflect.Value, path string, n *yaml.Node) {
 	v.SetZero()
+	if isObjects(v.Type()) && !l.admitSections(path, n) {
+		return
+	}
 	for i, item := range n.Content {
 		e := reflect.New(v.Type().Elem()).Elem()
 		if isSection(e.Type()) {

@@ -133,6 +133,11 @@ func (o operator) arrange(text []byte, now *fsm.State, next *fsm.Settings) (cmds
 		}
 		cmds = append(cmds, registration(w, now.Node(fsm.JVMRoute(w.Name)))...)
 	}
+	if len(cmds) > 0 { // workers that are already registered stay when a limit is lowered
+		if err := checkWorkerLimits(conf, config.SharedLimits{Workers: next.MaxWorkers, AliasesPerWorker: next.MaxAliases, ContextsPerWorker: next.MaxContexts}); err != nil {
+			return nil, nil, wrongKey(err)
+		}
+	}
 	return cmds, changes, nil
 }
 
@@ -278,6 +283,9 @@ func (o operator) together(ctx context.Context, now *fsm.State, cmds []fsm.Comma
 	for i := range cmds {
 		c := &cmds[i]
 		c.Origin, c.Replica, c.Source, c.By = fsm.FromOperator, o.name, source, by
+	}
+	if err := checkEntrySize(cmds); err != nil {
+		return 0, &admin.Refused{Detail: err.Error()}
 	}
 	no := refusedOf(now, cmds)
 	if no != nil && dependsOnSchema(no, now, cmds) {

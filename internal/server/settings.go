@@ -3,7 +3,6 @@ package server
 import (
 	"crypto/tls"
 	"net/netip"
-	"sort"
 	"strconv"
 	"time"
 
@@ -55,33 +54,6 @@ func settingsOf(h config.Shared, voters int) *fsm.Settings {
 		s.Rules = append(s.Rules, ruleInLog(r))
 	}
 	return s
-}
-
-// CheckShared says what a cluster would refuse in section `shared`, because its log has limits of its own: those of
-// the newest schema version, with which a new cluster begins if it needs them.
-func CheckShared(c *config.Config) error {
-	newest := fsm.Entry{Schema: 1, Commands: []fsm.Command{{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion}}}
-	state, _, err := fsm.Apply(fsm.New(), newest)
-	if err != nil {
-		return err
-	}
-	refused := func(rules int) string {
-		h := c.Shared
-		h.Rules = h.Rules[:rules]
-		form := fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: c.Replica.Name, Settings: settingsOf(h, c.Voters())}
-		_, res := fsm.Preview(state, form)
-		return res.Mess
-	}
-	all := len(c.Shared.Rules)
-	mess := refused(all)
-	if mess == "" {
-		return nil
-	}
-	key := "shared"
-	if bad := sort.Search(all, func(i int) bool { return refused(i) != "" }); bad > 0 {
-		key = "shared.rules[" + strconv.Itoa(bad-1) + "]"
-	}
-	return c.Refused(map[string]string{key: "a cluster does not take it: " + mess})
 }
 
 // sharedOf is the inverse of settingsOf. With it the settings in the log can be compared and

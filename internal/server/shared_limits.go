@@ -1,6 +1,8 @@
 package server
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"sort"
 
@@ -11,9 +13,25 @@ import (
 // The checks in this file run before a change is proposed, so that its author learns which limit it exceeds.
 // fsm.Apply enforces most of the limits too, but its messages are replicated state and can never change.
 
+// CheckShared reports what a new cluster would refuse in section `shared`.
+func CheckShared(c *config.Config) error {
+	if err := cmp.Or(CheckRules(c), checkWorkerLimits(c, c.Shared.Limits)); err != nil {
+		return err
+	}
+	form := formCommand(c, len(c.Shared.Rules))
+	cmds := append([]fsm.Command{form}, firstWorkers(c)...)
+	if err := checkEntrySize(cmds); err != nil {
+		return c.Refused(map[string]string{"shared.workers": err.Error()})
+	}
+	if err := refusedOf(emptyNewestState(), cmds); err != nil {
+		return c.Refused(map[string]string{"shared": "a cluster would refuse it: " + err.Error()})
+	}
+	return nil
+}
+
 // CheckRules reports the first of shared.rules that every cluster would refuse, whatever its state.
 func CheckRules(c *config.Config) error {
-	state := newestState()
+	state := emptyNewestState()
 	refusal := func(rules int) string {
 		form := formCommand(c, rules)
 		_, res := fsm.Preview(state, form)
@@ -43,11 +61,36 @@ func formCommand(c *config.Config, rules int) fsm.Command {
 	return fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: previewClusterID, Settings: settingsOf(shared, c.Voters())}
 }
 
-// newestState returns an empty state with the newest schema version, which a new cluster adopts if it needs to.
-func newestState() *fsm.State {
+// emptyNewestState returns an empty state with the newest schema version, which a new cluster adopts if it needs to.
+func emptyNewestState() *fsm.State {
 	state, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: 1, Commands: []fsm.Command{{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion}}})
 	if err != nil {
 		panic(err) // Apply fails only for an entry of an unknown schema version
 	}
 	return state
+}
+
+// checkWorkerLimits compares shared.workers with shared.limits, where 0 means no limit.
+func checkWorkerLimits(c *config.Config, limits config.SharedLimits) error {
+	refused := map[string]string{}
+	check := func(key string, n int, what, limitKey string, limit int) {
+		if limit > 0 && n > limit {
+			refused[key] = fmt.Sprintf("%d %s exceed shared.limits.%s, which is %d: raise that limit", n, what, limitKey, limit)
+		}
+	}
+	check(fmt.Sprintf("shared.workers[%d]", limits.Workers), len(c.Shared.Workers), "static workers", "workers", limits.Workers)
+	for i, w := range c.Shared.Workers {
+		w = w.Canonical("")
+		check(fmt.Sprintf("shared.workers[%d].hosts", i), len(w.Hosts), "hosts", "aliases_per_worker", limits.AliasesPerWorker)
+		check(fmt.Sprintf("shared.workers[%d].contexts", i), len(w.Contexts), "contexts", "contexts_per_worker", limits.ContextsPerWorker)
+	}
+	return c.Refused(refused)
+}
+
+// checkEntrySize reports commands that do not fit into one entry of the Raft log.
+func checkEntrySize(cmds []fsm.Command) error {
+	if _, err := fsm.EncodeEntry(fsm.Entry{Schema: fsm.SchemaVersion, Commands: cmds}); errors.Is(err, fsm.ErrTooLarge) {
+		return fmt.Errorf("the rules and static workers exceed the size limit of %d MiB for one change: add the workers in several steps", fsm.MaxEntryBytes>>20)
+	}
+	return nil
 }

@@ -1,0 +1,42 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
+)
+
+// POST /api/v1/settings refuses with the same messages as `config check`.
+func TestAPINamesTheLimit(t *testing.T) {
+	settings := fsm.DefaultSettings()
+	rules := "shared:\n  rules:\n  - &r {error_pages: {503: " + strings.Repeat("a", 60_000) + "}}\n" + strings.Repeat("  - *r\n", 40)
+	if _, _, err := (operator{}).settle([]byte(rules), &settings); !strings.Contains(fmt.Sprint(err), "size limit of 2 MiB") {
+		t.Errorf("large rules: %v", err)
+	}
+	settings.MaxWorkers = 1
+	workers := "shared: {workers: [{name: a, url: 'http://a'}, {name: b, url: 'http://b'}]}"
+	if _, _, err := (operator{}).arrange([]byte(workers), emptyNewestState(), &settings); !strings.Contains(fmt.Sprint(err), "exceed shared.limits.workers") {
+		t.Errorf("too many workers: %v", err)
+	}
+}
+
+func TestWorkersMustFitIntoOneEntry(t *testing.T) {
+	text := "shared:\n  workers:\n  - {name: w, url: 'http://w', contexts: &c ["
+	for i := range 100 {
+		text += fmt.Sprintf("/%d%s, ", i, strings.Repeat("a", 1000))
+	}
+	text += "]}\n"
+	for i := range 45 {
+		text += fmt.Sprintf("  - {name: w%d, url: 'http://w%d', contexts: *c}\n", i, i)
+	}
+	c, err := config.LoadShared("q.yaml", []byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := CheckShared(c); !strings.Contains(fmt.Sprint(err), "size limit of 4 MiB") {
+		t.Errorf("got %v", err)
+	}
+}
