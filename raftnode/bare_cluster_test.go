@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,6 +29,8 @@ type bareCluster struct {
 	apart   string        // the id of the one cut off
 	port    int           // last port given to a worker
 	led     string        // id and term of the leader that has passed a Barrier
+
+	interceptor atomic.Pointer[rpcInterceptor]
 }
 
 type bareMember struct {
@@ -125,37 +128,44 @@ func (c *bareCluster) start(m *bareMember) {
 	_, m.trans = raft.NewInmemTransport(raft.ServerAddress(m.id))
 	c.connect(m)
 	var err error
-	if m.raft, err = raft.NewRaft(conf, witness{m}, m.store, m.store, m.store.Snapshots, c.corrected(m)); err != nil {
+	if m.raft, err = raft.NewRaft(conf, witness{m}, m.store, m.store, m.store.Snapshots, c.guarded(m)); err != nil {
 		c.t.Fatal(err)
 	}
 }
 
-// correctedTransport tells raft the terms that it expects, as votingTransport does.
-type correctedTransport struct {
-	*raft.InmemTransport
+// guardedTransport passes incoming RPCs through a followerGuard, as votingTransport does. Outgoing RPCs
+// are those of the unmodified library.
+type guardedTransport struct {
+	peerTransport
 	requests chan raft.RPC
 }
 
-func (t correctedTransport) Consumer() <-chan raft.RPC { return t.requests }
+func (t guardedTransport) Consumer() <-chan raft.RPC { return t.requests }
 
-func (c *bareCluster) corrected(m *bareMember) raft.Transport {
-	t := correctedTransport{m.trans, make(chan raft.RPC)}
-	done, store := c.t.Context().Done(), m.store
+func (guardedTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
+	return nil, raft.ErrPipelineReplicationNotSupported // as in a Replica
+}
+
+// rpcInterceptor has the type of Config.RaftRPCs.
+type rpcInterceptor = func(kind RPCKind, to string, send func() error) error
+
+// intercept passes all RPCs through f from now on.
+func (c *bareCluster) intercept(f rpcInterceptor) { c.interceptor.Store(&f) }
+
+func (c *bareCluster) guarded(m *bareMember) raft.Transport {
+	t := guardedTransport{interceptedTransport{m.trans, func(kind RPCKind, to string, send func() error) error {
+		if f := c.interceptor.Load(); f != nil {
+			return (*f)(kind, to, send)
+		}
+		return send()
+	}}, make(chan raft.RPC)}
+	ctx, guard := c.t.Context(), followerGuard{m.store}
 	go func() {
 		for {
 			select {
-			case q := <-t.InmemTransport.Consumer():
-				if a, ok := q.Command.(*raft.AppendEntriesRequest); ok {
-					corrected := *a // the sender has the same one in memory
-					corrected.PrevLogTerm = store.TermInRaft(a.PrevLogEntry, a.PrevLogTerm)
-					q.Command = &corrected
-				}
-				select {
-				case t.requests <- q:
-				case <-done:
-					return
-				}
-			case <-done:
+			case q := <-t.peerTransport.Consumer():
+				guard.deliver(ctx, q, t.requests)
+			case <-ctx.Done():
 				return
 			}
 		}

@@ -65,9 +65,10 @@ type Config struct {
 
 	Log *slog.Logger // default: discard
 
-	// A simulation has a network and a disk that fail when it wants. Both are optional.
-	Network   Network                                       // of the cluster port; default: TCP
-	LogWrites func(kind LogWrite, write func() error) error // does each write to Raft's log; default: calls write
+	// A simulation has a network and a disk that fail when it wants. All are optional.
+	Network   Network                                                // of the cluster port; default: TCP
+	LogWrites func(kind LogWrite, write func() error) error          // does each write to Raft's log; default: calls write
+	RaftRPCs  func(kind RPCKind, to string, send func() error) error // performs each outgoing Raft RPC; to is a replica id; default: calls send
 
 	// Only tests set these.
 	patience membership.Patience             // of the leader with members

@@ -1,6 +1,10 @@
 package raftnode
 
-import "github.com/hashicorp/raft"
+import (
+	"time"
+
+	"github.com/hashicorp/raft"
+)
 
 // SetHeartbeatHandler implements raft.Transport. Raft v1.8.0 answers heartbeats beside its main loop, so that
 // a slow disk does not delay them. A heartbeat may also change Raft's term and state there. If an election
@@ -26,12 +30,26 @@ func (t *votingTransport) SetHeartbeatHandler(handle func(raft.RPC)) {
 	})
 }
 
-// followsIn says whether this replica is a follower in a term already.
+// isHeartbeat reports whether q carries no log position. Raft's transport uses the same test.
+func isHeartbeat(q *raft.AppendEntriesRequest) bool {
+	return len(q.Entries) == 0 && q.PrevLogEntry == 0 && q.LeaderCommitIndex == 0
+}
+
+// followsIn reports whether a heartbeat of this term can bypass Raft's main loop.
 func (r *Replica) followsIn(term uint64) bool {
 	select {
 	case <-r.ready:
-		return r.raft.State() == raft.Follower && r.raft.CurrentTerm() == term
+		return isSettledFollower(r.raft, term, r.timing.heartbeat)
 	default:
 		return false // Raft is being started
 	}
+}
+
+// isSettledFollower reports whether node is a follower in term and is not about to start an election.
+//
+// The main loop keeps running between this check and the handling of the heartbeat, so the state must
+// also hold for a while afterwards. A follower becomes a candidate on its own only after a full timeout
+// without contact. Requiring contact within half of the timeout leaves the other half for the handler.
+func isSettledFollower(node *raft.Raft, term uint64, timeout time.Duration) bool {
+	return node.State() == raft.Follower && node.CurrentTerm() == term && time.Since(node.LastContact()) < timeout/2
 }

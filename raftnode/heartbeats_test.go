@@ -20,8 +20,8 @@ func TestOnlyIdleHeartbeatsPassTheMainLoop(t *testing.T) {
 	}
 	leader, inner := open(), open()
 	defer leader.Close()
-	follower := newVotingTransport(&patientTransport{NetworkTransport: inner}, func() []raft.Server { return nil }, func(term uint64) bool { return term == 7 },
-		func(_, term uint64) uint64 { return term })
+	follower := newVotingTransport(&patientTransport{peerTransport: inner}, func() []raft.Server { return nil }, func(term uint64) bool { return term == 7 },
+		followerGuard{})
 	defer follower.Close()
 	answer := func(by uint64) func(raft.RPC) {
 		return func(q raft.RPC) { q.Respond(&raft.AppendEntriesResponse{LastLog: by}, nil) }
@@ -45,4 +45,21 @@ func TestOnlyIdleHeartbeatsPassTheMainLoop(t *testing.T) {
 			t.Errorf("term %d: answered by %d, want %d; %v", term, got.LastLog, by, err)
 		}
 	}
+}
+
+// A follower whose election timer can fire at any moment must handle heartbeats in the main loop.
+func TestFollowerWithoutRecentContactIsNotSettled(t *testing.T) {
+	t.Parallel()
+	c := newBareCluster(t, 100, "a")
+	follower := c.add("b") // as a non-voter it remains a follower without contact
+	c.start(follower)
+	if err := c.leader().raft.AddNonvoter("b", "b", 0, 0).Error(); err != nil {
+		t.Fatal(err)
+	}
+	settled := func() bool {
+		return isSettledFollower(follower.raft, follower.raft.CurrentTerm(), 200*time.Millisecond)
+	}
+	soon(t, "a settled follower", settled)
+	c.partition(follower)
+	soon(t, "a follower that is no longer settled", func() bool { return !settled() })
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode/archive"
+	"github.com/quorate/quorate/raftnode/internal/logstore"
 )
 
 // history keeps every committed command in the archive, for replay. It gets what raft has
@@ -96,6 +97,9 @@ func (h *history) fromLog(after, to uint64) ([]archive.Record, error) {
 		var l raft.Log
 		if err := h.r.store.GetLog(i, &l); err != nil {
 			return nil, fmt.Errorf("read entry %d of the log: %w", i, err)
+		}
+		if logstore.IsPlaceholder(&l) { // compacted since refill checked the range
+			return nil, fmt.Errorf("read entry %d of the log: %w", i, raft.ErrLogNotFound)
 		}
 		if l.Type != raft.LogCommand {
 			continue

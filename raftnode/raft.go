@@ -37,18 +37,21 @@ func (r *Replica) raftConfig() *raft.Config {
 	return c
 }
 
-// raftTransport returns what raft speaks through. Both kinds can do a pre-vote; a wrapper that
-// hides this would turn it off.
-func (r *Replica) raftTransport() interface {
+// peerTransport is a Raft transport with the optional interfaces that Raft detects at run time. A
+// wrapper that hides WithPreVote would turn pre-votes off.
+type peerTransport interface {
 	raft.Transport
 	raft.WithClose
 	raft.WithPreVote
-} {
+}
+
+// raftTransport returns the transport that Raft uses to reach the other replicas.
+func (r *Replica) raftTransport() peerTransport {
 	if r.alone {
 		_, t := raft.NewInmemTransport(raft.ServerAddress(r.id))
 		return t
 	}
-	t := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+	var t peerTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:  r.port.Raft(),
 		MaxPool: 3,
 		// No pipeline: when a follower refuses an entry, raft v1.8.0 may wait in the pipeline
@@ -59,6 +62,9 @@ func (r *Replica) raftTransport() interface {
 		Logger:                  newTransportLogger(r.log),
 		MsgpackUseNewTimeFormat: true,
 	})
-	patient := &patientTransport{NetworkTransport: t, sends: r.sendsEntries, heard: map[raft.ServerID]time.Time{}}
-	return newVotingTransport(patient, r.servers, r.followsIn, r.store.TermInRaft)
+	if r.c.RaftRPCs != nil {
+		t = interceptedTransport{t, r.c.RaftRPCs}
+	}
+	patient := &patientTransport{peerTransport: t, sends: r.sendsEntries, heard: map[raft.ServerID]time.Time{}}
+	return newVotingTransport(patient, r.servers, r.followsIn, followerGuard{r.store})
 }

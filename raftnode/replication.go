@@ -21,7 +21,7 @@ import (
 // Raft would begin one entry earlier each time. If it got to where the other log begins, it would send a
 // snapshot that is older than the other replica's state, again and again.
 type patientTransport struct {
-	*raft.NetworkTransport
+	peerTransport
 	sends func(to raft.ServerID, term uint64) bool // this replica still leads that term, and the other one is a member
 
 	mu    sync.Mutex
@@ -37,15 +37,19 @@ const (
 const heartbeatPause = 50 * time.Millisecond
 
 func (t *patientTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) error {
-	isHeartbeat := len(q.Entries) == 0 && q.PrevLogEntry == 0 && q.LeaderCommitIndex == 0
+	heartbeat := isHeartbeat(q)
+	q, err := guardOutgoing(q)
+	if err != nil {
+		return err
+	}
 	for tries := 1; ; tries++ {
-		err := t.NetworkTransport.AppendEntries(id, to, q, a)
+		err := t.peerTransport.AppendEntries(id, to, q, a)
 		switch {
-		case isHeartbeat && err == nil:
+		case heartbeat && err == nil:
 			t.mu.Lock()
 			t.heard[id] = time.Now()
 			t.mu.Unlock()
-		case isHeartbeat:
+		case heartbeat:
 		case err != nil:
 			t.await(id, q.Term)
 		case !a.Success && !a.NoRetryBackoff && a.Term <= q.Term:
@@ -61,7 +65,7 @@ func (t *patientTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress
 }
 
 func (t *patientTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, q *raft.InstallSnapshotRequest, a *raft.InstallSnapshotResponse, data io.Reader) error {
-	err := t.NetworkTransport.InstallSnapshot(id, to, q, a, data)
+	err := t.peerTransport.InstallSnapshot(id, to, q, a, data)
 	if err != nil {
 		t.await(id, q.Term)
 	}

@@ -25,7 +25,7 @@ type votingTransport struct {
 	servers func() []raft.Server   // this replica's configuration
 	follows func(term uint64) bool // it is a follower in this term already; see heartbeats.go
 
-	termInRaft func(index, term uint64) uint64 // see logstore.Store
+	guard followerGuard
 
 	requests chan raft.RPC // for Raft
 	open     context.Context
@@ -33,8 +33,8 @@ type votingTransport struct {
 	passing  sync.WaitGroup
 }
 
-func newVotingTransport(t *patientTransport, servers func() []raft.Server, follows func(term uint64) bool, termInRaft func(index, term uint64) uint64) *votingTransport {
-	v := &votingTransport{patientTransport: t, servers: servers, follows: follows, termInRaft: termInRaft, requests: make(chan raft.RPC)}
+func newVotingTransport(t *patientTransport, servers func() []raft.Server, follows func(term uint64) bool, guard followerGuard) *votingTransport {
+	v := &votingTransport{patientTransport: t, servers: servers, follows: follows, guard: guard, requests: make(chan raft.RPC)}
 	v.open, v.shut = context.WithCancel(context.Background())
 	v.passing.Go(v.pass)
 	return v
@@ -60,14 +60,8 @@ func (t *votingTransport) pass() {
 				c.ID = t.asVoter(c.ID)
 			case *raft.RequestVoteRequest:
 				c.ID = t.asVoter(c.ID)
-			case *raft.AppendEntriesRequest:
-				c.PrevLogTerm = t.termInRaft(c.PrevLogEntry, c.PrevLogTerm)
 			}
-			select {
-			case t.requests <- q:
-			case <-t.open.Done():
-				return
-			}
+			t.guard.deliver(t.open, q, t.requests)
 		case <-t.open.Done():
 			return
 		}

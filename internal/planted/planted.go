@@ -11,19 +11,20 @@ type Bug string
 
 // The bugs.
 const (
-	UncommittedAck Bug = "uncommitted-ack"
-	UnsyncedAck    Bug = "unsynced-ack"
-	DeposedLeader  Bug = "deposed-leader"
-	NoDedupe       Bug = "no-dedupe-window"
-	MapOrder       Bug = "map-order"
-	LocalClock     Bug = "local-clock"
-	LaggingInfo    Bug = "lagging-info"
-	OwnRequests    Bug = "own-requests"
-	LossySnapshot  Bug = "lossy-snapshot"
-	SameID         Bug = "same-id"
-	TwoClusters    Bug = "two-clusters"
-	BlamedWorker   Bug = "blamed-worker"
-	PostAgain      Bug = "post-again"
+	UncommittedAck    Bug = "uncommitted-ack"
+	UnsyncedAck       Bug = "unsynced-ack"
+	DeposedLeader     Bug = "deposed-leader"
+	NoDedupe          Bug = "no-dedupe-window"
+	MapOrder          Bug = "map-order"
+	LocalClock        Bug = "local-clock"
+	LaggingInfo       Bug = "lagging-info"
+	OwnRequests       Bug = "own-requests"
+	LossySnapshot     Bug = "lossy-snapshot"
+	SameID            Bug = "same-id"
+	TwoClusters       Bug = "two-clusters"
+	BlamedWorker      Bug = "blamed-worker"
+	PostAgain         Bug = "post-again"
+	PlaceholderCommit Bug = "placeholder-commit"
 )
 
 // Texts say what each bug does, in the order in which they are tried.
@@ -44,4 +45,5 @@ var Texts = []struct {
 	{TwoClusters, "a replica that sees no cluster forms one, without waiting for the others"},
 	{BlamedWorker, "a worker is marked as down when a client breaks off its request"},
 	{PostAgain, "a POST that a worker may have got is sent to another one"},
+	{PlaceholderCommit, "after a snapshot install, a follower commits a placeholder and skips the real entry"},
 }

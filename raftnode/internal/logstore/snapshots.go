@@ -17,7 +17,7 @@ import (
 // snapshotStore is raft's with one more checksum. Raft's covers a snapshot's content, but not its
 // description: index, term and members. The checksum of that is in the file meta.sum beside it.
 type snapshotStore struct {
-	*raft.FileSnapshotStore
+	raft.SnapshotStore
 	dir string
 }
 
@@ -28,7 +28,7 @@ func openSnapshots(dir string, retain int, logger hclog.Logger) (*snapshotStore,
 		return nil, fmt.Errorf("open snapshots: %w", err)
 	}
 	var err error
-	if s.FileSnapshotStore, err = raft.NewFileSnapshotStoreWithLogger(dir, retain, logger); err != nil {
+	if s.SnapshotStore, err = raft.NewFileSnapshotStoreWithLogger(dir, retain, logger); err != nil {
 		return nil, fmt.Errorf("open snapshots in %s: %w", dir, err)
 	}
 	return s, nil
@@ -49,6 +49,9 @@ func (s *snapshotStore) damaged() ([]badSnapshot, error) {
 	}
 	var bad []badSnapshot
 	for _, d := range list {
+		if isIncomplete(d.Name()) {
+			continue
+		}
 		err := s.check(d.Name())
 		if errno, system := errors.AsType[syscall.Errno](err); system && errno != syscall.ENOENT {
 			return nil, err
@@ -61,6 +64,9 @@ func (s *snapshotStore) damaged() ([]badSnapshot, error) {
 	}
 	return bad, nil
 }
+
+// isIncomplete reports whether a snapshot directory was still being written.
+func isIncomplete(name string) bool { return filepath.Ext(name) == ".tmp" }
 
 // removeHalfSnapshots removes snapshots that were not complete when the process ended. Raft never does.
 func removeHalfSnapshots(dir string) error {
@@ -103,7 +109,7 @@ func (s *snapshotStore) describe(id string) (string, error) {
 
 // Create implements raft.SnapshotStore.
 func (s *snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, at uint64, t raft.Transport) (raft.SnapshotSink, error) {
-	sink, err := s.FileSnapshotStore.Create(v, index, term, c, at, t)
+	sink, err := s.SnapshotStore.Create(v, index, term, c, at, t)
 	if err != nil {
 		return nil, err
 	}
@@ -135,18 +141,4 @@ func (k *snapshotSink) Cancel() error { return errors.Join(k.SnapshotSink.Cancel
 
 func (k *snapshotSink) discard() error {
 	return os.RemoveAll(filepath.Join(k.store.dir, k.ID()+".tmp"))
-}
-
-// TermInRaft returns the term that raft has for an entry, if that is not the right one. After a snapshot from the
-// leader raft goes on with the index and the term of its old last entry. If the snapshot ends at the same index, raft
-// would refuse all that follows it, and get the same snapshot again and again.
-func (s *Store) TermInRaft(index, term uint64) uint64 {
-	e := s.getExtent()
-	if !e.empty() || e.obsolete == 0 || e.believed != index {
-		return term
-	}
-	if newest, err := s.newest(); err != nil || newest != (position{index, term}) {
-		return term
-	}
-	return e.obsolete
 }

@@ -3,7 +3,6 @@
 package logstore
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -35,11 +34,8 @@ import (
 //	                                   the snapshot's term for the snapshot's index, and term 0 for
 //	                                   the indexes above it, up to the old last one.
 //
-// So the leader's next message finds the entry that it names as the one before, and nothing else that
-// could be mistaken for an entry. A replica in this state cannot be elected, so it never sends the
-// made-up entries to others. The reason: the deleted entries have a lower term than that in which the
-// snapshot's last entry was committed, and a majority has an entry of that term. If the replica led
-// all the same, its first append would leave a gap and be refused.
+// The entries that GetLog returns without having them are placeholders. See placeholder.go for the
+// invariants that keep them out of the state machine and out of the logs of other replicas.
 //
 // See docs/decisions/0002-log-store.md.
 type Store struct {
@@ -59,6 +55,8 @@ type Store struct {
 	write lock.Mutex // one at a time: raft's main loop and its snapshot loop
 	stale uint64     // if the end was cut and nothing appended since: the last index that raft still uses; guarded by write
 	file  logFile    // guarded by write
+
+	voteTerm atomic.Uint64 // of the vote that Raft is storing, see SetUint64; 0: none
 
 	mu     sync.RWMutex // guards what follows; never held during a write
 	extent extent
@@ -162,15 +160,21 @@ func (s *Store) FirstIndex() (uint64, error) { return s.getExtent().first, nil }
 // LastIndex returns the last index, 0 when the log is empty.
 func (s *Store) LastIndex() (uint64, error) { return s.getExtent().last, nil }
 
-// GetLog reads one entry. It returns raft.ErrLogNotFound if there is none. Of the entry before the first
-// it knows the term, and so the leader can go on right after a snapshot. Raft never sends that one to
-// others: before it sends an entry, it needs the term of the one before. Only entry 1 has none before it.
+// GetLog reads one entry, and returns raft.ErrLogNotFound if there is none. For the entry before the
+// first one it returns a placeholder with that entry's term, so that replication can continue directly
+// after a snapshot. Entry 1 is the exception: Raft sends it without looking up a preceding entry, and
+// must fall back to a snapshot instead.
 func (s *Store) GetLog(index uint64, l *raft.Log) error {
 	e := s.getExtent()
 	if !e.empty() {
-		if index > 1 && index == e.base.index {
-			*l = raft.Log{Type: raft.LogNoop, Index: index, Term: e.base.term}
+		switch {
+		case index > 1 && index == e.base.index:
+			*l = placeholder(index, e.base.term)
 			return nil
+		case index > e.last:
+			// The file can contain entries of an append whose fsync failed. They are not durable, so
+			// they must not pass Raft's consistency check.
+			return raft.ErrLogNotFound
 		}
 		return s.read(index, l)
 	}
@@ -181,10 +185,10 @@ func (s *Store) GetLog(index uint64, l *raft.Log) error {
 	case newest.index == 0, index < newest.index:
 		return raft.ErrLogNotFound
 	case index == newest.index:
-		*l = raft.Log{Type: raft.LogNoop, Index: index, Term: newest.term}
+		*l = placeholder(index, newest.term)
 		return nil
 	case index <= e.believed:
-		*l = raft.Log{Type: raft.LogNoop, Index: index, Term: 0}
+		*l = placeholder(index, 0)
 		return nil
 	}
 	return raft.ErrLogNotFound
@@ -524,51 +528,4 @@ func (s *Store) Damaged() error {
 		return *err
 	}
 	return nil
-}
-
-// setAgain is the pause after a value that could not be written.
-const setAgain = 100 * time.Millisecond
-
-// failure is a write that is tried again and again.
-type failure struct {
-	since time.Time
-	err   error // of the last try
-}
-
-// Set implements raft.StableStore. It returns when the value is on the disk: raft panics if it cannot write
-// its term, and users would lose a replica that routes well. So a disk that fails counts as one that hangs.
-func (s *Store) Set(key, value []byte) error {
-	defer s.failing.Store(nil)
-	began := time.Now()
-	for {
-		err := s.change(func() (cut, error) { return cut{}, s.bolt.Set(key, valueWithSum(key, value)) })
-		if err == nil || errors.Is(err, bbolterrors.ErrDatabaseNotOpen) {
-			return err
-		}
-		s.failing.Store(&failure{began, err})
-		time.Sleep(setAgain)
-	}
-}
-
-// Get implements raft.StableStore. raft recognizes an absent key by the error's text.
-func (s *Store) Get(key []byte) ([]byte, error) {
-	kept, err := s.bolt.Get(key)
-	if err != nil {
-		return nil, err
-	}
-	return takeValueSum(key, kept)
-}
-
-// SetUint64 implements raft.StableStore.
-func (s *Store) SetUint64(key []byte, value uint64) error {
-	return s.Set(key, binary.BigEndian.AppendUint64(nil, value))
-}
-
-// GetUint64 implements raft.StableStore.
-func (s *Store) GetUint64(key []byte) (uint64, error) {
-	value, err := s.Get(key)
-	if err != nil || len(value) != 8 {
-		return 0, err
-	}
-	return binary.BigEndian.Uint64(value), nil
 }

@@ -68,7 +68,7 @@ func show(t interface{ Fatal(...any) }, s *Store) string {
 		}
 		text := fmt.Sprintf("%d:%d", i, l.Term)
 		if i < first || i > last {
-			if l.Type != raft.LogNoop {
+			if !IsPlaceholder(&l) {
 				t.Fatal("made-up entry", i, "is a", l.Type)
 			}
 			text = "[" + text + "]"

@@ -1,0 +1,45 @@
+package raftnode
+
+import (
+	"io"
+
+	"github.com/hashicorp/raft"
+)
+
+// RPCKind identifies a Raft RPC for Config.RaftRPCs.
+type RPCKind string
+
+// The kinds of RPC that can be intercepted.
+const (
+	RPCHeartbeat RPCKind = "heartbeat"
+	RPCAppend    RPCKind = "append" // entries, or only the commit index
+	RPCSnapshot  RPCKind = "snapshot"
+	RPCVote      RPCKind = "vote" // including pre-votes
+)
+
+// interceptedTransport passes outgoing RPCs to Config.RaftRPCs. Connections between replicas are
+// encrypted, so a simulated network cannot drop individual messages.
+type interceptedTransport struct {
+	peerTransport
+	intercept func(kind RPCKind, to string, send func() error) error
+}
+
+func (t interceptedTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) error {
+	kind := RPCAppend
+	if isHeartbeat(q) {
+		kind = RPCHeartbeat
+	}
+	return t.intercept(kind, string(id), func() error { return t.peerTransport.AppendEntries(id, to, q, a) })
+}
+
+func (t interceptedTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, q *raft.InstallSnapshotRequest, a *raft.InstallSnapshotResponse, data io.Reader) error {
+	return t.intercept(RPCSnapshot, string(id), func() error { return t.peerTransport.InstallSnapshot(id, to, q, a, data) })
+}
+
+func (t interceptedTransport) RequestVote(id raft.ServerID, to raft.ServerAddress, q *raft.RequestVoteRequest, a *raft.RequestVoteResponse) error {
+	return t.intercept(RPCVote, string(id), func() error { return t.peerTransport.RequestVote(id, to, q, a) })
+}
+
+func (t interceptedTransport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, q *raft.RequestPreVoteRequest, a *raft.RequestPreVoteResponse) error {
+	return t.intercept(RPCVote, string(id), func() error { return t.peerTransport.RequestPreVote(id, to, q, a) })
+}
