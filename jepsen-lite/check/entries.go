@@ -16,6 +16,7 @@ type Entry struct {
 	Index    uint64
 	Time     int64 // the leader's, Unix ms
 	Commands []Command
+	Skipped  uint64 // an earlier entry that some replica had not applied when it applied this one; 0: none
 }
 
 // Command is one command of an Entry.
@@ -80,9 +81,12 @@ func replay(records iter.Seq2[archive.Record, error], stateAt func(uint64) (*fsm
 			continue // the archive that is damaged says so, too
 		}
 		entry := words.entry(&rec)
+		if rec.Previous < last {
+			entry.Skipped = last
+		}
 		log = append(log, entry)
 		var routes []fsm.JVMRoute
-		if rec.Previous == last {
+		if rec.Previous <= last {
 			var results []fsm.Result
 			if state, results, err = fsm.Apply(state, rec.Entry); err != nil {
 				return nil, nil, err

@@ -15,6 +15,9 @@ func states(f *facts) Verdict {
 		if slices.ContainsFunc(e.Commands, func(c Command) bool { return c.Origin != fsm.FromSystem }) {
 			last = e.Index
 		}
+		if e.Skipped != 0 {
+			findings = append(findings, fmt.Sprintf("a replica applied entry %d without entry %d", e.Index, e.Skipped))
+		}
 	}
 	for _, c := range f.Copies {
 		for _, d := range c.Damage {

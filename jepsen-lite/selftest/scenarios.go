@@ -48,4 +48,5 @@ var scenarios = []scenario{
 	{planted.TwoClusters, "cluster", virtual("20s", "")},
 	{planted.BlamedWorker, "reach", real("5s", "transfer")},
 	{planted.PostAgain, "posts", real("2s", "drop-posts")},
+	{planted.PlaceholderCommit, "states", virtual("20s", "divergent-tail")},
 }

@@ -25,8 +25,15 @@ func (c *config) conditions(faults []string) conditions {
 	}
 	// With few entries a replica that was away needs a snapshot. But after a power cut the log must still have
 	// what the archives, which are seldom synced, have lost.
-	if few := uint64(1 + dice.IntN(50)); dice.IntN(2) == 0 && !slices.Contains(faults, "power-cut") {
+	if slices.Contains(faults, "power-cut") {
+		return all
+	}
+	if few := uint64(1 + dice.IntN(50)); dice.IntN(2) == 0 {
 		all.trailing = few
+	}
+	// These faults are most effective if the log is compacted almost up to its last entry.
+	if slices.ContainsFunc(rpcFaults, func(f Fault) bool { return slices.Contains(faults, f.Name) }) {
+		all.snapshots, all.trailing = 1, 1
 	}
 	return all
 }

@@ -21,7 +21,7 @@ type Fault struct {
 }
 
 // Faults are all that there are.
-var Faults = slices.Concat(processFaults, networkFaults, diskFaults, memberFaults, workerFaults)
+var Faults = slices.Concat(processFaults, networkFaults, rpcFaults, diskFaults, memberFaults, workerFaults)
 
 // faultsNamed returns the faults with these names, with commas between them; "": all.
 func faultsNamed(names string) ([]Fault, error) {

@@ -58,6 +58,7 @@ type lab struct {
 	fate       *rand.Rand    // decides on the fault that happens now
 	hurry      bool          // there are more faults than time
 	healing    atomic.Bool   // the lab waits until all workers are registered: operators remove none
+	quiet      atomic.Bool   // deployers and the operator are paused, so that the log does not grow
 	over       chan struct{} // closed when nobody may ask or tell anything any more
 	group      sync.WaitGroup
 }
@@ -227,6 +228,16 @@ func (l *lab) pause(d time.Duration) bool {
 	case <-time.After(d):
 		return true
 	}
+}
+
+// awaitActive blocks while the workload is paused, and returns false when the lab stops.
+func (l *lab) awaitActive() bool {
+	for l.quiet.Load() {
+		if !l.pause(10 * time.Millisecond) {
+			return false
+		}
+	}
+	return true
 }
 
 // breakThings does what was planned, evenly over the time.

@@ -13,7 +13,7 @@ import (
 func (l *lab) operate(ctx context.Context) {
 	dice := l.source("operator")
 	pause := func(least, most int) bool {
-		return l.pause(time.Duration(least+dice.IntN(most-least)) * time.Millisecond)
+		return l.pause(time.Duration(least+dice.IntN(most-least))*time.Millisecond) && l.awaitActive()
 	}
 	// order tells one replica after the other until one says that it is done, or has a reason against it.
 	order := func(what string, c fsm.Command) {

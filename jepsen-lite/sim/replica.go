@@ -48,7 +48,8 @@ type Replica struct {
 	ReplicaConfig
 	Disk *Disk
 
-	life atomic.Pointer[life] // the last one; nil before the first Start
+	life atomic.Pointer[life]      // the last one; nil before the first Start
+	loss atomic.Pointer[rpcFilter] // decides which of its Raft RPCs are lost; nil: none
 }
 
 // NewReplica makes a replica that does not run yet.

@@ -75,6 +75,7 @@ func (l *life) openParts(r *Replica) (err error) {
 		Log:               r.Log,
 		Network:           l.net,
 		LogWrites:         l.disk.write,
+		RaftRPCs:          r.sendRPC,
 	})
 	if err != nil {
 		return err

@@ -117,7 +117,7 @@ func (l *lab) deploy(ctx context.Context, i int, s *site) {
 		return
 	}
 	began := time.Now()
-	for n := 0; l.next(began, n*deployers+i, messageRate) && d.Deploy(ctx); n++ {
+	for n := 0; l.next(began, n*deployers+i, messageRate) && l.awaitActive() && d.Deploy(ctx); n++ {
 		s.app.Store(d.App())
 	}
 }

@@ -1,0 +1,30 @@
+package check
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/raftnode/archive"
+)
+
+// An entry that one replica skipped is a violation, not a gap in the record.
+func TestSkippedEntryViolatesStates(t *testing.T) {
+	records := func(yield func(archive.Record, error) bool) {
+		entry := fsm.Entry{Schema: 1, Time: 1, Commands: []fsm.Command{{Op: fsm.OpTick, Origin: fsm.FromSystem}}}
+		for _, r := range []archive.Record{{Index: 1}, {Index: 2, Previous: 1}, {Index: 3, Previous: 1}} {
+			r.Entry, r.Results = entry, make([]fsm.Result, 1)
+			if !yield(r, nil) {
+				return
+			}
+		}
+	}
+	log, _, err := replay(records, nil, vocabulary{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := states(&facts{Run: &Run{Log: log, Common: 3}})
+	if v.Result != Violated || !slices.Equal(v.Findings, []string{"a replica applied entry 3 without entry 2"}) {
+		t.Errorf("%v: %q", v.Result, v.Findings)
+	}
+}

@@ -1,0 +1,168 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// rpcFaults drop individual Raft RPCs while other traffic on the same link passes.
+var rpcFaults = []Fault{
+	{"lose-responses", "a follower receives entries and snapshots, but its responses are lost", (*lab).loseResponses},
+	{"divergent-tail", "a deposed leader with many uncommitted entries installs a snapshot, and the next requests to it are lost", (*lab).divergentTail},
+}
+
+// rpcFilter performs an outgoing RPC by calling send, or returns errLost.
+type rpcFilter func(kind raftnode.RPCKind, to string, send func() error) error
+
+var errLost = errors.New("the message was lost")
+
+// sendRPC implements raftnode.Config.RaftRPCs.
+func (r *Replica) sendRPC(kind raftnode.RPCKind, to string, send func() error) error {
+	if filter := r.loss.Load(); filter != nil {
+		return (*filter)(kind, to, send)
+	}
+	return send()
+}
+
+// filterRPCs applies a filter to the RPCs that some replicas send, until restore is called.
+func filterRPCs(filter rpcFilter, senders ...*Replica) (restore func()) {
+	for _, r := range senders {
+		r.loss.Store(&filter)
+	}
+	return func() {
+		for _, r := range senders {
+			r.loss.Store(nil)
+		}
+	}
+}
+
+// recordIsolated records that a replica could not rely on the other replicas from began until now.
+func (l *lab) recordIsolated(r *Replica, began time.Time) {
+	l.record.Add(history.Operation{Kind: history.Cut, Who: r.Name, Via: history.Replicas, Began: began, Ended: time.Now()})
+}
+
+// loseResponses lets a follower get ahead of what the leader knows about it. The leader then resends
+// entries that the follower has compacted, and snapshots that are older than the follower's state.
+func (l *lab) loseResponses(ctx context.Context) (string, error) {
+	r, err := l.follower()
+	if err != nil {
+		return "", err
+	}
+	defer l.recordIsolated(r, time.Now())
+	id := r.Node().ID()
+	restore := filterRPCs(func(kind raftnode.RPCKind, to string, send func() error) error {
+		err := send()
+		if err == nil && to == id && (kind == raftnode.RPCAppend || kind == raftnode.RPCSnapshot) {
+			return errLost
+		}
+		return err
+	}, l.replicas...)
+	err = l.moment(ctx, time.Second, 5*time.Second)
+	restore()
+	if err != nil {
+		return r.Name, err
+	}
+	// The leader's retry backoff has grown with every loss. Only a new entry shows that it has ended.
+	index := r.Node().State().Index
+	return r.Name, l.wait(ctx, patience, func() error {
+		if r.Node().State().Index == index {
+			return errors.New("it receives no entries")
+		}
+		return l.caughtUp()()
+	})
+}
+
+// divergentTail makes a replica install a snapshot that ends before its own divergent log does. The
+// requests that follow are lost, and the workload resumes during the leader's retry backoff.
+func (l *lab) divergentTail(ctx context.Context) (string, error) {
+	old, err := l.leader()
+	if err != nil {
+		return "", err
+	}
+	l.quiet.Store(true)
+	defer l.quiet.Store(false)
+	if err := pause.For(ctx, 500*time.Millisecond); err != nil { // commands in flight complete
+		return old.Name, err
+	}
+	defer l.recordIsolated(old, time.Now())
+	if err := l.growUncommittedTail(ctx, old, uint64(6+l.fate.IntN(4))); err != nil {
+		return old.Name, err
+	}
+
+	id, losses := old.Node().ID(), int32(6+l.fate.IntN(3))
+	var installed atomic.Bool
+	var lost atomic.Int32
+	err = l.cut(l.alone(old, 0), func() error {
+		if err := l.otherLeader(ctx, old); err != nil {
+			return err
+		}
+		l.changeSettings(ctx, l.replicaBeside(old)) // a snapshot needs a new command
+		return pause.For(ctx, 5*time.Second)        // Raft checks every 2 to 4 s whether a snapshot is due
+	})
+	defer filterRPCs(func(kind raftnode.RPCKind, to string, send func() error) error {
+		if to == id && kind == raftnode.RPCAppend && installed.Load() && lost.Add(1) <= losses {
+			return errLost
+		}
+		err := send()
+		if to == id && kind == raftnode.RPCSnapshot && err == nil {
+			installed.Store(true)
+		}
+		return err
+	}, l.replicas...)()
+	if err != nil {
+		return old.Name, err
+	}
+	// With a long trailing log the leader needs no snapshot, and overwrites the tail with entries.
+	committed := l.replicaBeside(old).Node().Status().CommitIndex
+	err = l.wait(ctx, patience, func() error {
+		if lost.Load() >= losses || !installed.Load() && old.Node().Status().CommitIndex >= committed {
+			return nil
+		}
+		return errors.New("it has received neither a snapshot nor entries")
+	})
+	if err != nil {
+		return old.Name, err
+	}
+	if err := pause.For(ctx, 150*time.Millisecond); err != nil { // the backoff starts after the next heartbeat
+		return old.Name, err
+	}
+	l.quiet.Store(false)
+	return old.Name, pause.For(ctx, time.Second)
+}
+
+// changeSettings commits one command through a replica.
+func (l *lab) changeSettings(ctx context.Context, r *Replica) {
+	s := fsm.DefaultSettings()
+	s.MaxAliases = r.Node().State().State.Settings().MaxAliases + 1
+	l.order(ctx, r, "settings", fsm.Command{Op: fsm.OpSettings, Settings: &s})
+}
+
+// growUncommittedTail makes the leader append at least n entries that no other replica receives. A
+// leader waits for one entry to commit before it appends the next, so a partition alone leaves a tail
+// of one entry. Here only its vote requests arrive: it wins one election after another, and starts each
+// term with new entries.
+func (l *lab) growUncommittedTail(ctx context.Context, leader *Replica, n uint64) error {
+	for _, r := range l.replicas {
+		defer l.recordIsolated(r, time.Now())
+		defer filterRPCs(func(kind raftnode.RPCKind, _ string, send func() error) error {
+			if r == leader && kind == raftnode.RPCVote {
+				return send()
+			}
+			return errLost
+		}, r)()
+	}
+	want := leader.Node().Status().LastIndex + n
+	return l.wait(ctx, patience, func() error {
+		if s := leader.Node().Status(); s.LastIndex < want || s.Role == "leader" {
+			return errors.New("its log has not grown enough")
+		}
+		return nil
+	})
+}
