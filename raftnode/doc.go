@@ -16,6 +16,7 @@
 //
 //	replica.go, config.go     a Replica: opening, running, stopping
 //	boot.go, machine.go       the state, with snapshot.go
+//	raft.go, guard.go         hashicorp/raft and the corrections to its RPCs, with votes.go and heartbeats.go
 //	formation.go              how replicas form a cluster
 //	rejoin.go                 what happens if the log is damaged or lost
 //	members.go, operator.go   how the membership changes, by the leader itself and by operators
@@ -23,6 +24,7 @@
 //	watch.go, divergence.go   what is logged and done about it
 //	status.go, metrics.go     what people are told
 //	disk.go, ballast.go       a disk that hangs, or is full
+//	readonly.go               a start on a read-only file system
 //
 // internal/transport has the cluster port, internal/logstore the log on disk, and
 // internal/membership decides who votes. Only raftnode and these packages know hashicorp/raft.

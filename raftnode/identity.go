@@ -61,6 +61,8 @@ type home struct {
 	lock *os.File
 	made bool // there was no replica.json
 
+	readOnly bool // the file system was read-only at the start
+
 	writing sync.Mutex // orders writers of the file
 
 	mu sync.Mutex // guards is; never held during a write
@@ -73,12 +75,16 @@ func openHome(dir string, now time.Time) (*home, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	lock, err := lockDir(dir)
+	lock, readOnly, err := lockDir(dir)
 	if err != nil {
 		return nil, err
 	}
-	h := &home{dir: dir, lock: lock}
-	if err := h.read(now); err != nil {
+	h := &home{dir: dir, lock: lock, readOnly: readOnly}
+	err = h.read(now)
+	if err == nil && readOnly && h.is.ClusterID == "" { // there is no state to serve from
+		err = fmt.Errorf("data directory %s: %w", dir, syscall.EROFS)
+	}
+	if err != nil {
 		_ = h.close()
 		return nil, err
 	}
@@ -109,7 +115,7 @@ func (h *home) read(now time.Time) error {
 // claim writes that this version of the program runs here from now on, and the identity if it is
 // new. It is called once the log is known to belong to this identity.
 func (h *home) claim(version string) error {
-	if !h.made && h.get().Version == version {
+	if h.readOnly || !h.made && h.get().Version == version {
 		return nil
 	}
 	return h.change(func(is *identity) error {
@@ -179,19 +185,27 @@ func (h *home) close() error { return h.lock.Close() }
 
 // lockDir takes the directory for this process. The lock file is never removed: otherwise two
 // processes could lock two files of the same name.
-func lockDir(dir string) (*os.File, error) {
+func lockDir(dir string) (f *os.File, readOnly bool, err error) {
 	path := filepath.Join(dir, "lock")
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	f, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	if errors.Is(err, syscall.EROFS) {
+		if existing, openErr := os.Open(path); openErr == nil { // flock needs no write access
+			f, readOnly, err = existing, true, nil
+		}
+	}
 	if err != nil {
-		return nil, fmt.Errorf("data directory: %w", err)
+		return nil, false, fmt.Errorf("data directory: %w", err)
 	}
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		holder, _ := os.ReadFile(path)
 		_ = f.Close()
 		if errors.Is(err, syscall.EWOULDBLOCK) {
-			return nil, fmt.Errorf("%s: %w by process %s", dir, logstore.ErrInUse, strings.TrimSpace(string(holder)))
+			return nil, false, fmt.Errorf("%s: %w by process %s", dir, logstore.ErrInUse, strings.TrimSpace(string(holder)))
 		}
-		return nil, fmt.Errorf("lock %s: %w", path, err)
+		return nil, false, fmt.Errorf("lock %s: %w", path, err)
+	}
+	if readOnly {
+		return f, true, nil
 	}
 	err = f.Truncate(0)
 	if err == nil {
@@ -199,7 +213,7 @@ func lockDir(dir string) (*os.File, error) {
 	}
 	if err != nil {
 		_ = f.Close()
-		return nil, fmt.Errorf("write %s: %w", path, err)
+		return nil, false, fmt.Errorf("write %s: %w", path, err)
 	}
-	return f, nil
+	return f, false, nil
 }

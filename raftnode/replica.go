@@ -58,6 +58,8 @@ type Replica struct {
 	slowDisk  atomic.Pointer[time.Time]  // start of the write that hangs; nil: none does
 	trying    atomic.Bool                // see writable
 
+	storedServers []raft.Server // the membership in a read-only data directory; see runReadOnly
+
 	running atomic.Bool
 	ready   chan struct{} // closed when raft below is set
 	raft    *raft.Raft    // set once by Run, before ready is closed
@@ -114,7 +116,7 @@ func (r *Replica) open(now time.Time) error {
 		time.Sleep(unreadableFor / 10)
 		boot, err = r.load()
 	}
-	if isDamage(err) {
+	if isDamage(err) && !r.home.readOnly {
 		if err := r.rejoin(err); err != nil {
 			return err
 		}
@@ -125,6 +127,13 @@ func (r *Replica) open(now time.Time) error {
 	}
 	if err := r.home.claim(r.c.Version); err != nil {
 		return err
+	}
+	if r.home.readOnly {
+		stored, err := r.store.Configuration()
+		if err != nil {
+			return r.c.unusable(err)
+		}
+		r.storedServers = stored.Servers
 	}
 	r.history = newHistory(r)
 	r.booted = boot.Last != 0
@@ -165,14 +174,15 @@ func (r *Replica) open(now time.Time) error {
 // load opens log and snapshots, and makes the boot state of them.
 func (r *Replica) load() (b boot, err error) {
 	r.store, err = logstore.Open(logstore.Config{
-		Dir:   r.c.Dir,
-		Spare: ballastSize,
-		Log:   r.log,
-		Raft:  newRaftLogger(r.log),
-		Disk:  func(d logstore.Disk) logstore.Disk { return guardedLog{d, r.c.LogWrites} },
-		Check: r.c.CheckLog,
-		Wrote: func(d time.Duration) { r.metrics.fsync.Observe(d.Seconds()) },
-		Fatal: r.fail,
+		Dir:      r.c.Dir,
+		ReadOnly: r.home.readOnly,
+		Spare:    ballastSize,
+		Log:      r.log,
+		Raft:     newRaftLogger(r.log),
+		Disk:     func(d logstore.Disk) logstore.Disk { return guardedLog{d, r.c.LogWrites} },
+		Check:    r.c.CheckLog,
+		Wrote:    func(d time.Duration) { r.metrics.fsync.Observe(d.Seconds()) },
+		Fatal:    r.fail,
 	})
 	if err != nil {
 		return b, err
@@ -230,6 +240,9 @@ func (r *Replica) Run(ctx context.Context) error {
 
 // run returns when everything has ended, and so may never return if the disk fails.
 func (r *Replica) run(ctx context.Context) (err error) {
+	if r.home.readOnly {
+		return r.runReadOnly(ctx)
+	}
 	archiving, endArchive := context.WithCancel(context.Background())
 	var archive sync.WaitGroup
 	archive.Go(func() {
@@ -342,7 +355,7 @@ func (r *Replica) servers() []raft.Server {
 	case <-r.ready:
 		return r.raft.GetConfiguration().Configuration().Servers
 	default:
-		return nil
+		return r.storedServers
 	}
 }
 

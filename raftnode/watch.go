@@ -207,7 +207,7 @@ func (w *watcher) remember() {
 		list = append(list, k)
 	}
 	slices.SortFunc(list, func(a, b known) int { return cmp.Compare(a.ID, b.ID) })
-	if len(list) == 0 || slices.Equal(list, was) {
+	if r.home.readOnly || len(list) == 0 || slices.Equal(list, was) {
 		return
 	}
 	err := r.home.change(func(is *identity) error {

@@ -11,12 +11,14 @@ package logwriter
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -92,14 +94,41 @@ func Open(c Config) (*Writer, error) {
 	case c.Output == "stderr":
 		w.out = os.Stderr
 	default:
-		f, err := openFile(c.Output)
+		out, err := openOutput(c)
 		if err != nil {
 			return nil, err
 		}
-		w.out, w.path = f, c.Output
+		w.out, w.path = out, c.Output
 	}
 	w.inParts = sharesPipe(w.out)
 	return w, nil
+}
+
+// openOutput opens the log file. An existing file on a read-only file system is not an error: the disk
+// has failed since the last run, which must not keep a replica from serving. A file that does not
+// exist there indicates a wrong path.
+func openOutput(c Config) (io.Writer, error) {
+	f, err := openFile(c.Output)
+	if err == nil {
+		return f, nil
+	}
+	if _, missing := os.Stat(c.Output); missing != nil || !errors.Is(err, syscall.EROFS) {
+		return nil, err
+	}
+	fmt.Fprintf(os.Stderr, "warning: the %s cannot be written: %v\n", c.Name, err)
+	return unopenedFile(c.Output), nil
+}
+
+// unopenedFile is the path of a log file that could not be opened. Each write tries again.
+type unopenedFile string
+
+func (path unopenedFile) Write(b []byte) (int, error) {
+	f, err := openFile(string(path))
+	if err != nil {
+		return 0, err
+	}
+	n, err := f.Write(b)
+	return n, errors.Join(err, f.Close())
 }
 
 func openFile(path string) (*os.File, error) {

@@ -43,15 +43,20 @@ func openMark(path string) (markFile, mark, error) {
 		_ = f.Close()
 		return markFile{}, mark{}, err
 	}
+	return markFile{f}, parseMark(b[:n]), nil
+}
+
+// parseMark returns the zero mark if b is not valid.
+func parseMark(b []byte) mark {
 	end := markSize - 4
-	if n < markSize || string(b[:4]) != markMagic || crc32.Checksum(b[:end], castagnoli) != binary.BigEndian.Uint32(b[end:]) {
-		return markFile{f}, mark{}, nil
+	if len(b) < markSize || string(b[:4]) != markMagic || crc32.Checksum(b[:end], castagnoli) != binary.BigEndian.Uint32(b[end:]) {
+		return mark{}
 	}
-	return markFile{f}, mark{
+	return mark{
 		last: position{binary.BigEndian.Uint64(b[4:]), binary.BigEndian.Uint64(b[12:])},
 		size: binary.BigEndian.Uint64(b[20:]),
 		sum:  binary.BigEndian.Uint32(b[28:]),
-	}, nil
+	}
 }
 
 func (m markFile) write(k mark) error {

@@ -28,6 +28,9 @@ type Config struct {
 	Log    *slog.Logger // default: discard
 	Raft   hclog.Logger // what raft's snapshot store writes; default: discard
 
+	// ReadOnly opens an existing log without writing anything. Such a Store must not be given to Raft.
+	ReadOnly bool
+
 	// Check is the function Check, run in another process. Default: it runs in this one.
 	Check func(path string, thorough bool) error
 
@@ -83,6 +86,10 @@ func Open(c Config) (*Store, error) {
 		c.Check = Check
 	}
 	dir := filepath.Join(c.Dir, "raft")
+	c.file.path = filepath.Join(dir, "log.db")
+	if c.ReadOnly {
+		return openReadOnly(c, dir)
+	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("open log: %w", err)
 	}
@@ -90,7 +97,6 @@ func Open(c Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.file.path = filepath.Join(dir, "log.db")
 	mark, known, err := openMark(filepath.Join(dir, "log.mark"))
 	if err != nil {
 		return nil, fmt.Errorf("open log: %w", err)
@@ -241,7 +247,11 @@ func newStore(bolt Disk, snapshots raft.SnapshotStore, c Config) (*Store, error)
 		s.extent.base = newest
 	}
 	bad, err := s.contradicts(newest)
-	if err == nil && bad {
+	switch {
+	case err != nil || !bad:
+	case c.ReadOnly:
+		s.extent = extent{}
+	default:
 		_, err = s.clear(newest)
 		s.extent.believed = 0 // raft has not started, so it will use what it reads
 	}

@@ -1,0 +1,55 @@
+// Package mounttest gives tests a file system that they can make read-only, in a private mount namespace.
+package mounttest
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+const childVariable = "QUORATE_MOUNT_TEST"
+
+// Run runs the calling top-level test again in new user and mount namespaces, and calls test there with
+// the root of an empty tmpfs. It skips the test if the system does not permit that.
+func Run(t *testing.T, test func(dir string)) {
+	if os.Getenv(childVariable) == t.Name() {
+		dir := t.TempDir()
+		if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, ""); err != nil {
+			t.Skipf("cannot mount a tmpfs: %v", err)
+		}
+		t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
+		test(dir)
+		return
+	}
+	child := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
+	child.Env = append(os.Environ(), childVariable+"="+t.Name())
+	child.SysProcAttr = &syscall.SysProcAttr{
+		Cloneflags:   syscall.CLONE_NEWUSER,
+		Unshareflags: syscall.CLONE_NEWNS, // also makes all mounts private
+		UidMappings:  []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}},
+		GidMappings:  []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}},
+	}
+	out, err := child.CombinedOutput()
+	switch {
+	case child.ProcessState == nil:
+		t.Skipf("cannot create namespaces: %v", err)
+	case err != nil:
+		t.Fatalf("%v\n%s", err, out)
+	case strings.Contains(string(out), "--- SKIP"):
+		t.Skipf("%s", out)
+	}
+}
+
+// SetReadOnly remounts the tmpfs at dir. No file in it may be open for writing.
+func SetReadOnly(t *testing.T, dir string, readOnly bool) {
+	t.Helper()
+	flags := uintptr(syscall.MS_REMOUNT)
+	if readOnly {
+		flags |= syscall.MS_RDONLY
+	}
+	if err := syscall.Mount("", dir, "", flags, ""); err != nil {
+		t.Fatalf("remount %s: %v", dir, err)
+	}
+}

@@ -1,0 +1,66 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/raftnode/internal/files"
+)
+
+var errWritableAgain = errors.New("the file system is writable again: the replica must restart to rejoin its cluster")
+
+// runReadOnly replaces run for a replica that started on a read-only file system. The replica routes by
+// its boot state and exchanges reports, so that every replica shows the problem disk_fails and so that
+// it becomes not ready when the others have a newer state.
+//
+// Invariant: a replica never votes or acknowledges what it cannot store. Raft is not started at all and
+// its connections are refused, so for elections and commits this replica is simply down. Propose and
+// Read fail with ErrUnwritable.
+//
+// When the directory becomes writable, runReadOnly returns an error and the service manager restarts
+// the process, as it does for a running replica whose disk was remounted.
+func (r *Replica) runReadOnly(ctx context.Context) error {
+	if err := r.checkStandalone(); err != nil {
+		return err
+	}
+	r.log.Warn("disk fails", "error", r.store.Unwritten(), "advice", "serving from the stored state; remount "+r.c.Dir+" read-write")
+	r.resigned.Store(true) // a leader that shuts down must not choose this replica as its successor
+	close(r.formation.done)
+	if free, err := files.Free(r.c.Dir); err == nil {
+		r.ballast.free.Store(free)
+	}
+	defer context.AfterFunc(ctx, func() { r.end(whyStopped(ctx)) })()
+
+	var duties sync.WaitGroup
+	duties.Go(func() { r.pauses.run(r.done) })
+	if r.port != nil {
+		r.port.Silence(true)
+		duties.Go(func() { r.runPort(r.done) })
+		duties.Go(func() { r.exchangeReports(r.done) })
+	}
+	for pause.For(r.done, 250*time.Millisecond) == nil {
+		r.leader.set(r.reportedLeader(time.Now()), time.Now())
+		if r.writable() {
+			r.fail(fmt.Errorf("%s: %w", r.c.Dir, errWritableAgain))
+		}
+	}
+	duties.Wait()
+	if cause := context.Cause(r.done); !errors.Is(cause, ErrStopped) {
+		return cause
+	}
+	return nil
+}
+
+// reportedLeader returns the id of a reachable replica that reports that it is the leader, or "".
+func (r *Replica) reportedLeader(now time.Time) string {
+	for _, c := range r.roster.all() {
+		if c.report.Role == "leader" && c.report.ClusterID == r.ClusterID() && c.reachable(now) {
+			return c.id
+		}
+	}
+	return ""
+}
