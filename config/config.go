@@ -121,6 +121,7 @@ type Traffic struct {
 	TrustedProxies    []netip.Prefix    `key:"trusted_proxies" reload:"yes" doc:"Networks in front whose X-Forwarded, Forwarded and PROXY headers are believed"`
 	Timeouts          Timeouts          `key:"timeouts" doc:"Time-outs of a client's connection"`
 	BodyMinRate       ByteRate          `key:"body_min_rate" default:"500B/s" reload:"yes" doc:"How fast the body of a request must come at least, after 5s"`
+	MaxSlowUploads    int               `key:"max_slow_uploads" default:"32" reload:"yes" doc:"How many streaming request bodies (no Content-Length) can be slower than body_min_rate at the same time. 0: none"`
 	Limits            TrafficLimits     `key:"limits" doc:"What clients may send"`
 	HTTP2             HTTP2             `key:"http2" doc:"HTTP/2 with clients"`
 	Path              PathRules         `key:"path" doc:"Paths that two servers may read in two ways"`

@@ -157,6 +157,7 @@ func inForce(running, conf *config.Config) *config.Config {
 	next.Log.Level = conf.Log.Level
 	t, u := &next.Traffic, conf.Traffic
 	t.TrustedProxies, t.Timeouts, t.BodyMinRate, t.Limits = u.TrustedProxies, u.Timeouts, u.BodyMinRate, u.Limits
+	t.MaxSlowUploads = u.MaxSlowUploads
 	rename(&next.Cluster.SecretFile, conf.Cluster.SecretFile)
 	if next.Cluster.TLS.CertFile != "" && conf.Cluster.TLS.CertFile != "" {
 		next.Cluster.TLS = conf.Cluster.TLS

@@ -60,8 +60,8 @@ func TestInForce(t *testing.T) {
 		changed, restart string
 	}{
 		{"nothing", nil, nil, "", ""},
-		{"timeouts and limits", nil, []string{"traffic.timeouts.body=1s", "traffic.limits.headers=50", "traffic.body_min_rate=1KiB/s", "traffic.trusted_proxies=10.0.0.0/8", "log.level=warn"},
-			"traffic.trusted_proxies traffic.timeouts.body traffic.body_min_rate traffic.limits.headers log.level", ""},
+		{"timeouts and limits", nil, []string{"traffic.timeouts.body=1s", "traffic.limits.headers=50", "traffic.body_min_rate=1KiB/s", "traffic.max_slow_uploads=5", "traffic.trusted_proxies=10.0.0.0/8", "log.level=warn"},
+			"traffic.trusted_proxies traffic.timeouts.body traffic.body_min_rate traffic.max_slow_uploads traffic.limits.headers log.level", ""},
 		{"everything else", nil, []string{"replica.name=other", "traffic.listeners=:8081", "upstream.health.interval=9s", "shared.voters=3", "log.format=text", "access_log.sample=0.5", "metrics.enabled=false"},
 			"", "replica.name traffic.listeners[0].address upstream.health.interval shared.voters log.format access_log.sample metrics.enabled"},
 		{"one more listener", tls(users, "a"), append(tls(users, "b"), "traffic.listeners[1].address=:8081"), "", "traffic.listeners"},

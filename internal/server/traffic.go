@@ -131,6 +131,7 @@ func tuning(t config.Traffic, log *slog.Logger) proxy.Tuning {
 		TrustedProxies: t.TrustedProxies,
 		Timeouts:       proxy.Timeouts{Header: t.Timeouts.Header, Body: t.Timeouts.Body, Write: t.Timeouts.Write, Idle: t.Timeouts.Idle},
 		BodyMinRate:    int64(t.BodyMinRate),
+		MaxSlowUploads: t.MaxSlowUploads,
 		Limits: proxy.Limits{
 			Connections:           machine.Connections(t.Limits.Connections, log),
 			HeaderBytes:           int(t.Limits.HeaderBytes),
