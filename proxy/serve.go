@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/planted"
-	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -265,13 +264,13 @@ func (p *Proxy) answerByRules(x *exchange) bool {
 // listener by the port that it asked for, it reaches that of the listener with TLS, too. Otherwise https
 // is at its usual port.
 func (p *Proxy) redirect(x *exchange) {
-	host := forwarded.HostOf(x.origin.Host)
+	host, port := x.httpsAuthority()
 	if host == "" {
 		p.badRequest(x)
 		return
 	}
-	if x.origin.Direct() && p.httpsPort != "" && p.httpsPort != "443" {
-		host += ":" + p.httpsPort
+	if port != "" {
+		host += ":" + port
 	}
 	x.answer(308, "", false, "Location: https://"+host+route.Escape(view(x.req.Target.Of(x.in))))
 }

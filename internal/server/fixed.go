@@ -61,8 +61,13 @@ func registration(w config.Worker, was *fsm.Node) []fsm.Command {
 
 // fixedWorkers returns the fixed workers of a state as a file would have them, by name.
 func fixedWorkers(s *fsm.State, defaultBalancer string) map[string]config.Worker {
+	return staticWorkersOf(s.Nodes(), defaultBalancer)
+}
+
+// staticWorkersOf is fixedWorkers for a selection of nodes.
+func staticWorkersOf(nodes []*fsm.Node, defaultBalancer string) map[string]config.Worker {
 	all := map[string]config.Worker{}
-	for _, n := range s.Nodes() {
+	for _, n := range nodes {
 		c := &n.Config
 		if n.Removed != 0 || !c.Fixed {
 			continue
@@ -154,7 +159,7 @@ func (o operator) add(ctx context.Context, item []byte, replace bool, by, source
 	balancer := now.Settings().DefaultBalancer
 	w = w.Canonical(balancer)
 	out := admin.Added{Route: w.Name, URL: w.URL, Contexts: w.Contexts, FileDiffers: fileDiffers(o.written(), w, balancer), Also: []string{}}
-	all := fixedWorkers(now, balancer)
+	all := staticWorkersOf(relatedNodes(now, w), balancer)
 	is, known := all[w.Name]
 	var cookie *config.Worker // has another one in the same balancer
 	for _, other := range byName(all) {
@@ -187,6 +192,17 @@ func (o operator) add(ctx context.Context, item []byte, replace bool, by, source
 		out.Trouble = w.URL + " speaks TLS: its URL must begin with https://"
 	}
 	return out, nil
+}
+
+// relatedNodes returns the nodes that can conflict with w: those with its name, its address or another affinity cookie.
+func relatedNodes(s *fsm.State, w config.Worker) []*fsm.Node {
+	_, host, port := w.Address()
+	return slices.DeleteFunc(s.Nodes(), func(n *fsm.Node) bool {
+		c := &n.Config
+		sameAddress := c.Port == port && strings.EqualFold(c.Host, host)
+		otherCookie := w.SessionCookie != "" && c.Cookie != "" && c.Cookie != w.SessionCookie
+		return string(n.Route) != w.Name && !sameAddress && !otherCookie
+	})
 }
 
 // fileDiffers says whether a configuration has shared.workers, but not this one.
