@@ -74,19 +74,19 @@ func TestDirectivesBecomeRules(t *testing.T) {
 	for _, c := range []struct{ name, text, want, manual string }{
 		{"nothing", "", rest, ""},
 
-		{"another path", "ProxyPass /old/ balancer://two/new/", "{path_prefix: /old/, action: route, balancer: two, replace_prefix: /new/}\n" + rest, ""},
+		{"another path", "ProxyPass /old/ balancer://two/new/", "{path_prefix: /old/, action: route, balancer: two, replace_prefix: /new/, rewrite_response: false}\n" + rest, ""},
 		{"the same path", "ProxyPass /shop balancer://two/shop", "{path_prefix: /shop, action: route, balancer: two}\n" + rest, ""},
 		{"excluded", "ProxyPass /static !", "{path_prefix: /static, action: reject}\n" + rest, ""},
 		{"excluded and redirected", "ProxyPass /old !\nRedirect /old/a https://a.example/b\nRedirect gone /old",
 			"{path_prefix: /old/a, action: redirect, to: https://a.example/b, keep_path: true}\n{path_prefix: /old, action: reject, status: 410}\n" + rest, ""},
-		{"a pattern", `ProxyPassMatch "^/old/(.*)$" "balancer://two/new/$1"`, "{path_prefix: /old/, action: route, balancer: two, replace_prefix: /new/}\n" + rest, ""},
+		{"a pattern", `ProxyPassMatch "^/old/(.*)$" "balancer://two/new/$1"`, "{path_prefix: /old/, action: route, balancer: two, replace_prefix: /new/, rewrite_response: false}\n" + rest, ""},
 		{"a pattern for whole paths", `ProxyPassMatch ^/(a|b)(/.*)?$ balancer://two`, "{path_prefix: /a, action: route, balancer: two}\n{path_prefix: /b, action: route, balancer: two}\n" + rest, ""},
 		{"a pattern that no rule has", `ProxyPassMatch \.gif$ !`, rest, "ProxyPassMatch"},
 		{"an exclusion by a pattern", "ProxyPassMatch ^/api/[^/]+/purge !", "{path_prefix: /api/, action: reject}\n" + rest, "ProxyPassMatch"},
 		{"an exclusion with a tilde", "ProxyPass ~ ^/adm !", "{path_prefix: /adm*, action: reject}\n" + rest, ""},
 		{"a pattern that ends within a segment", "ProxyPassMatch ^/rep(.*)$ balancer://two/rep$1", "{path_prefix: /rep*, action: route, balancer: two}\n" + rest, ""},
 		{"the same in a RewriteRule", "RewriteEngine On\nRewriteRule ^/rep(.*)$ balancer://two/rep$1 [P]", "{path_prefix: /rep*, action: route, balancer: two}\n" + rest, ""},
-		{"the same with another path", "ProxyPassMatch ^/rep(.*)$ balancer://two/x$1", "{path_prefix: /rep, action: route, balancer: two, replace_prefix: /x}\n" + rest, "ProxyPassMatch"},
+		{"the same with another path", "ProxyPassMatch ^/rep(.*)$ balancer://two/x$1", "{path_prefix: /rep, action: route, balancer: two, replace_prefix: /x, rewrite_response: false}\n" + rest, "ProxyPassMatch"},
 		{"RewriteEngine Off in a Directory", "RewriteEngine On\nRewriteRule ^/a$ - [F]\n<Directory /x>\nRewriteEngine Off\n</Directory>", "{path: /a, action: reject, status: 403}\n" + rest, ""},
 		{"a Location refuses what a RewriteRule forwards", "RewriteEngine On\nRewriteRule ^/(.*)$ balancer://one/$1 [P]\n<Location /a>\nRewriteRule ^ - [F]\n</Location>", "{path_prefix: /a, action: reject, status: 403}\n" + rest, ""},
 		{"a 404 by a pattern", "RewriteEngine On\nRewriteRule ^/a/.*/b - [R=404]", "{path_prefix: /a/, action: reject}\n" + rest, "RewriteRule"},
@@ -110,7 +110,7 @@ func TestDirectivesBecomeRules(t *testing.T) {
 			"{path_prefix: /admin, clients: [10.1.0.0/16], action: route, balancer: one}\n{path_prefix: /admin, action: reject, status: 403}\n" + rest, ""},
 		{"rewrite: forbidden methods", "RewriteEngine On\nRewriteCond %{REQUEST_METHOD} ^(TRACE|TRACK)\nRewriteRule .* - [F]", "{methods: [TRACE TRACK], action: reject, status: 403}\n" + rest, ""},
 		{"rewrite: forbidden on a condition that no rule has", "RewriteEngine On\nRewriteCond %{HTTP_COOKIE} !token\nRewriteRule ^/admin(/|$) - [F]", "{path_prefix: /admin, action: reject, status: 403}\n" + rest, "RewriteCond RewriteRule"},
-		{"rewrite: proxy", "RewriteEngine On\nRewriteRule ^/api/(.*)$ balancer://two/v2/$1 [P,L]", "{path_prefix: /api/, action: route, balancer: two, replace_prefix: /v2/}\n" + rest, ""},
+		{"rewrite: proxy", "RewriteEngine On\nRewriteRule ^/api/(.*)$ balancer://two/v2/$1 [P,L]", "{path_prefix: /api/, action: route, balancer: two, replace_prefix: /v2/, rewrite_response: false}\n" + rest, ""},
 		{"rewrite: queries", "RewriteEngine On\nRewriteRule ^/r1 http://x.example/r1 [R=307]\nRewriteRule ^/r2$ http://x.example/r2? [R]\n" +
 			"RewriteRule ^/r3/(.*)$ http://x.example/$1 [R,QSD]\nRewriteRule ^/r4$ /login?a=b [R]\nRewriteRule ^/r5$ http://x.example/r5 [R]",
 			"{path_prefix: /r1*, action: redirect, status: 307, to: http://x.example/r1}\n{path: /r2, action: redirect, to: http://x.example/r2}\n" +
@@ -136,7 +136,7 @@ func TestDirectivesBecomeRules(t *testing.T) {
 			"{path_prefix: /b*, action: reject, status: 403}\n{path_prefix: /a, action: reject, status: 403}\n" + rest, ""},
 		{"rewrite: an exception that no rule has", "RewriteEngine On\nRewriteCond %{HTTP_COOKIE} x\nRewriteRule ^ - [L]\nRewriteRule ^ - [F]", "{action: reject, status: 403}", "RewriteCond RewriteRule"},
 		{"rewrite: an exception below a path that changes", "ProxyPass /a balancer://two/x\nRewriteEngine On\nRewriteCond %{REQUEST_URI} !^/a/b\nRewriteRule ^/a - [F]",
-			"{path_prefix: /a/b, action: route, balancer: two, replace_prefix: /x/b}\n{path_prefix: /a*, action: reject, status: 403}\n" + rest, ""},
+			"{path_prefix: /a/b, action: route, balancer: two, replace_prefix: /x/b, rewrite_response: false}\n{path_prefix: /a*, action: reject, status: 403}\n" + rest, ""},
 		{"rewrite: nothing follows", "RewriteEngine On\nRewriteRule ^ - [E=a:b,L]", rest, ""},
 		{"rewrite: a page of httpd", "RewriteEngine On\nRewriteRule ^/health$ - [R=200,L]", rest, "RewriteRule"},
 		{"rewrite: closed by a file", "RewriteEngine On\nRewriteCond %{DOCUMENT_ROOT}/closed -f\nRewriteRule !^/closed - [R=503,L]", rest, "RewriteCond RewriteRule"},
@@ -144,7 +144,7 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"closed", "<Location /internal>\nOrder allow,deny\nDeny from all\n</Location>", rest + "\n{path_prefix: /internal, allow_clients: [none]}", ""},
 		{"closed since 2.4", "<Location /internal>\nRequire all denied\n</Location>", rest + "\n{path_prefix: /internal, allow_clients: [none]}", ""},
 		{"blanks and other letters", "<Location /größe>\nRequire all denied\n</Location>\n<Location \"/s p\">\nRequire all denied\n</Location>\nProxyPass \"/a b\" balancer://two/",
-			"{path_prefix: /a b, action: route, balancer: two, replace_prefix: /}\n" + rest + "\n{path_prefix: /s p, allow_clients: [none]}\n{path_prefix: /größe, allow_clients: [none]}", ""},
+			"{path_prefix: /a b, action: route, balancer: two, replace_prefix: /, rewrite_response: false}\n" + rest + "\n{path_prefix: /s p, allow_clients: [none]}\n{path_prefix: /größe, allow_clients: [none]}", ""},
 		{"a status that no rule has", "<Location /x>\nRedirect 200\n</Location>", rest, "Redirect"},
 		{"for a network", "<Location /admin>\nRequire ip 10.1 192.0.2.7\n</Location>", rest + "\n{path_prefix: /admin, allow_clients: [10.1.0.0/16 192.0.2.7/32]}", ""},
 		{"for a network, before 2.4", "<Location /admin>\nOrder deny,allow\nDeny from all\nAllow from 10.1.0.0/255.255.0.0 127.0.0.1\n</Location>",
@@ -158,7 +158,7 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"in any case", "<LocationMatch (?i)^/adm>\nRequire all denied\n</LocationMatch>\nRewriteEngine On\nRewriteRule ^/x$ - [F,NC]",
 			"{path: /x, action: reject, status: 403}\n" + rest + "\n{path_prefix: /adm*, allow_clients: [none]}", "LocationMatch RewriteRule"},
 		{"a Proxy section for a part", "ProxyPass /x http://10.0.0.9/y\n<Proxy http://10.0.0.9/y/In*>\nRequire ip 10.0.0.0/8\n</Proxy>",
-			"{path_prefix: /x, action: route, balancer: 10.0.0.9, replace_prefix: /y}\n" + rest + "\n{path_prefix: /x/In*, allow_clients: [10.0.0.0/8]}", ""},
+			"{path_prefix: /x, action: route, balancer: 10.0.0.9, replace_prefix: /y, rewrite_response: false}\n" + rest + "\n{path_prefix: /x/In*, allow_clients: [10.0.0.0/8]}", ""},
 		{"a Limit beside Order", "<Location /a>\n<LimitExcept GET>\nRequire all denied\n</LimitExcept>\n</Location>\n<Location />\nOrder allow,deny\nAllow from all\n</Location>",
 			rest + "\n{path_prefix: /a, methods: [GET HEAD], allow_clients: [all]}\n{path_prefix: /a, allow_clients: [none]}", ""},
 		{"a Limit above Order", "<Location /a>\n<Limit POST>\nRequire all denied\n</Limit>\n</Location>\n<Location /a/x>\nOrder allow,deny\nAllow from all\n</Location>",
@@ -177,7 +177,7 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"a Proxy section does not open a Location", "<Location /a>\nRequire all denied\n</Location>\n<Proxy *>\nRequire all granted\n</Proxy>",
 			rest + "\n{path_prefix: /a, allow_clients: [none]}", ""},
 		{"a Proxy section is not for paths that lead elsewhere", "ProxyPass /x http://10.0.0.9/\n<Proxy http://10.0.0.9>\nRequire all denied\n</Proxy>\n<Proxy balancer://one>\nRequire all granted\n</Proxy>",
-			"{path_prefix: /x, action: route, balancer: 10.0.0.9, replace_prefix: /, allow_clients: [none]}\n" + rest, ""},
+			"{path_prefix: /x, action: route, balancer: 10.0.0.9, replace_prefix: /, rewrite_response: false, allow_clients: [none]}\n" + rest, ""},
 		{"an If counts last", "<If \"%{HTTP_HOST} == 'www.a.example'\">\nRequire all denied\n</If>\n<Location />\nRequire all granted\n</Location>",
 			rest + "\n{hosts: [www.a.example], allow_clients: [none]}", ""},
 		{"an If for all others", "<If \"%{REQUEST_URI} !~ m#^/pub(/|$)#\">\nRequire ip 10.0.0.0/8\n</If>",
@@ -452,26 +452,26 @@ func TestWorkers(t *testing.T) {
 			"{path_prefix: /shop, action: route, balancer: tomcats}\n{action: reject}", ""},
 		{"a cookie of httpd", "Header add Set-Cookie \"ROUTEID=.%{BALANCER_WORKER_ROUTE}e; path=/\" env=BALANCER_ROUTE_CHANGED\n" +
 			"<Proxy balancer://b>\nBalancerMember http://10.0.0.1:80 route=1\n</Proxy>\nProxyPass / balancer://b/ stickysession=ROUTEID",
-			"{name: 1, url: http://10.0.0.1:80, contexts: [/], balancer: b, session_cookie: ROUTEID}", "{action: route, balancer: b}", ""},
+			"{name: 1, url: http://10.0.0.1:80, contexts: [/], balancer: b, session_cookie: ROUTEID}", "{action: route, balancer: b, rewrite_response: false}", ""},
 		{"two session cookies", "<Proxy balancer://a>\nBalancerMember http://10.0.0.1 route=a1\nProxySet stickysession=SID\n</Proxy>\n" +
 			"<Proxy balancer://b>\nBalancerMember http://10.0.0.2 route=b1\nProxySet stickysession=JSESSIONID\n</Proxy>\nProxyPass /a balancer://a/a\nProxyPass / balancer://b/",
 			"{name: a1, url: http://10.0.0.1, contexts: [/a], balancer: a, session_cookie: ROUTEID}\n{name: b1, url: http://10.0.0.2, contexts: [/], balancer: b}",
-			"{path_prefix: /a, action: route, balancer: a}\n{action: route, balancer: b}", ""},
+			"{path_prefix: /a, action: route, balancer: a, rewrite_response: false}\n{action: route, balancer: b, rewrite_response: false}", ""},
 		{"two balancers with the same routes", "<Proxy balancer://a>\nBalancerMember http://10.0.0.1 route=n1\nProxySet stickysession=JSESSIONID|jsessionid\n</Proxy>\n" +
 			"<Proxy balancer://b>\nBalancerMember http://10.0.0.2 route=n1\nBalancerMember http://10.0.0.3 route=n3\nProxySet stickysession=JSESSIONID|jsessionid\n</Proxy>\n" +
 			"ProxyPass /a balancer://a/a\nProxyPass / balancer://b/",
 			"{name: n1, url: http://10.0.0.1, contexts: [/a], balancer: a}\n{name: n1-2, url: http://10.0.0.2, contexts: [/], balancer: b, session_cookie: ROUTEID}\n" +
 				"{name: n3, url: http://10.0.0.3, contexts: [/], balancer: b, session_cookie: ROUTEID}",
-			"{path_prefix: /a, action: route, balancer: a}\n{action: route, balancer: b}", ""},
-		{"an address that is none", "ProxyPass / http://10.0.0.1:99999/", "", "{action: route, balancer: 10.0.0.1-99999}", "ProxyPass"},
+			"{path_prefix: /a, action: route, balancer: a, rewrite_response: false}\n{action: route, balancer: b, rewrite_response: false}", ""},
+		{"an address that is none", "ProxyPass / http://10.0.0.1:99999/", "", "{action: route, balancer: 10.0.0.1-99999, rewrite_response: false}", "ProxyPass"},
 		{"an address", "ProxyPass /api http://10.0.0.5:9000/v1 timeout=5\nProxyPassReverse /api http://10.0.0.5:9000/v1",
 			"{name: 10.0.0.5-9000, url: http://10.0.0.5:9000, contexts: [/v1], balancer: 10.0.0.5-9000, response_timeout: 5s}",
 			"{path_prefix: /api, action: route, balancer: 10.0.0.5-9000, replace_prefix: /v1}\n{action: reject}", ""},
 		{"the path of others stays", "ProxyPass /a http://10.0.0.5/a\nProxyPass / http://10.0.0.5/base/",
 			"{name: 10.0.0.5, url: http://10.0.0.5, contexts: [/a /base], balancer: 10.0.0.5}",
-			"{path_prefix: /a, action: route, balancer: 10.0.0.5, replace_prefix: /a}\n{action: route, balancer: 10.0.0.5, replace_prefix: /base/}", ""},
+			"{path_prefix: /a, action: route, balancer: 10.0.0.5, replace_prefix: /a, rewrite_response: false}\n{action: route, balancer: 10.0.0.5, replace_prefix: /base/, rewrite_response: false}", ""},
 		{"equal balancers", "<Proxy balancer://a>\nBalancerMember http://10.0.0.1 route=1\n</Proxy>\n<Proxy balancer://b>\nBalancerMember http://10.0.0.1 route=1\n</Proxy>\nProxyPass /a balancer://a/a\nProxyPass /b balancer://b/b",
-			"{name: 1, url: http://10.0.0.1, contexts: [/a /b], balancer: a}", "{path_prefix: /a, action: route, balancer: a}\n{path_prefix: /b, action: route, balancer: a}\n{action: reject}", ""},
+			"{name: 1, url: http://10.0.0.1, contexts: [/a /b], balancer: a}", "{path_prefix: /a, action: route, balancer: a, rewrite_response: false}\n{path_prefix: /b, action: route, balancer: a, rewrite_response: false}\n{action: reject}", ""},
 		{"unknown protocol", "<Proxy balancer://a>\nBalancerMember fcgi://10.0.0.1\n</Proxy>\nProxyPass /a balancer://a/a", "", "{path_prefix: /a, action: route, balancer: a}\n{action: reject}", "BalancerMember"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -524,5 +524,29 @@ func TestManyHosts(t *testing.T) {
 	r := converted(t, b.String())
 	if n := strings.Count(listed(t, r, "shared.rules"), "\n") + 1; n != 1001 {
 		t.Errorf("%d rules", n)
+	}
+}
+
+// httpd rewrites responses only for a ProxyPassReverse or a ProxyPassReverseCookiePath.
+func TestRewriteResponseFollowsProxyPassReverse(t *testing.T) {
+	const pass, route = "ProxyPass /auth http://w/\n", "{path_prefix: /auth, action: route, balancer: w, replace_prefix: /"
+	const on, off = route + "}", route + ", rewrite_response: false}"
+	for _, c := range []struct{ main, host, want string }{
+		{"", pass, off},
+		{"", pass + "ProxyPassReverse /auth/ http://w/", on},
+		{"ProxyPassReverse /auth http://w/\n", pass, on},
+		{"", pass + "ProxyPassReverseCookiePath /x /auth/x", on},
+		{"", pass + "ProxyPassReverse /other http://w/other", off},
+		{"", pass + "<Location /auth>\nProxyPassReverse http://w/\n</Location>", on},
+		{"", pass + "<Location /other>\nProxyPassReverse http://w/\n</Location>", off},
+		{"", pass + "ProxyPassReverse /auth http://w/\nProxyPass / http://v/", route + ", rewrite_response: true}"},
+		{"", "ProxyPass /a http://w/a", "{path_prefix: /a, action: route, balancer: w, rewrite_response: false}"},
+		{"", "ProxyPass /a http://w/a\nProxyPassReverse / http://w:80/", "{path_prefix: /a, action: route, balancer: w}"},
+		{"", "ProxyPass /a ajp://w/a", "{path_prefix: /a, action: route, balancer: w}"},
+	} {
+		r := converted(t, "Listen 80\n"+c.main+"<VirtualHost *:80>\n"+c.host+"\n</VirtualHost>\n")
+		if got, _, _ := strings.Cut(listed(t, r, "shared.rules"), "\n"); got != c.want {
+			t.Errorf("%s%s\nfirst rule %s, want %s", c.main, c.host, got, c.want)
+		}
 	}
 }

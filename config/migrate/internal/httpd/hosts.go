@@ -36,6 +36,7 @@ type host struct {
 	toProxies   []*section        // <Proxy URL>
 	rewritten   []rule            // of mod_rewrite
 	refusals    []rule            // of AllowMethods, and of mod_rewrite in sections
+	reversed    []reversed        // ProxyPassReverse, ProxyPassReverseCookiePath
 	mounts      []rule            // of mod_jk
 	unmounted   []rule            // of the variable no-jk
 	directories []*section        // those that can restrict MCMP

@@ -434,6 +434,9 @@ func (s *server) resolved(h *host, rules []rule) []rule {
 		}
 		a := action{kind: "route", partial: r.act.partial}
 		a.balancer, a.replace = r.act.target.leads(r.path + strings.TrimSuffix(r.prefix, "*"))
+		if !s.rewritesResponses(h, &r, a.replace != "") {
+			a.rewrite = "false"
+		}
 		if rules[i].act = &a; a.partial && a.replace != "" {
 			s.toWholeSegments(&rules[i])
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // ProxyPassReverse and ProxyPassReverseCookiePath. quorate leads back by itself what a worker says of its own address, and of
@@ -17,10 +18,76 @@ import (
 type reversed struct {
 	d    *source.Directive
 	host *host
+	in   *section // the Location that contains it, or nil
 }
 
 func reverse(w *walk, d *source.Directive, s scope) {
-	w.s.reversed = append(w.s.reversed, reversed{d, s.host})
+	r := reversed{d: d, host: s.host}
+	if s.located {
+		r.in = s.in
+	}
+	w.s.reversed = append(w.s.reversed, r)
+	s.host.reversed = append(s.host.reversed, r)
+}
+
+// rewritesResponses reports whether a route should have its responses rewritten. httpd does that only for a
+// ProxyPassReverse or ProxyPassReverseCookiePath. The default is kept where it makes no difference: the path stays the
+// same, and no HTTP worker is configured whose address could appear in a response.
+func (s *server) rewritesResponses(h *host, route *rule, replaces bool) bool {
+	pool := route.act.target.pool
+	if !replaces && !slices.ContainsFunc(pool.members, func(m *member) bool { return strings.HasPrefix(m.url, "http") }) {
+		return true
+	}
+	applies := func(r reversed) bool { return r.appliesTo(route, replaces) }
+	return slices.ContainsFunc(h.reversed, applies) || slices.ContainsFunc(s.main.reversed, applies)
+}
+
+// appliesTo reports whether the directive is meant for the responses of a route.
+func (r reversed) appliesTo(route *rule, replaces bool) bool {
+	if r.in != nil && len(r.in.narrowed(route.match)) == 0 {
+		return false
+	}
+	prefix := strings.TrimRight(route.path+route.prefix, "/*")
+	if r.d.Is("ProxyPassReverseCookiePath") {
+		return replaces && ruletext.Within(r.d.Arg(1), prefix)
+	}
+	if r.in != nil {
+		return true
+	}
+	public := strings.TrimRight(r.d.Arg(0), "/")
+	return public == prefix || route.act.target.pool.hasURL(r.d.Arg(1)) && (!replaces || ruletext.Within(prefix, public))
+}
+
+// hasURL reports whether a URL refers to the balancer or to one of its members.
+func (p *pool) hasURL(text string) bool {
+	u, err := url.Parse(text)
+	if err != nil {
+		return false
+	}
+	if strings.EqualFold(u.Scheme, "balancer") {
+		return strings.EqualFold(u.Host, p.name)
+	}
+	return slices.ContainsFunc(p.members, func(m *member) bool {
+		own, err := url.Parse(m.url)
+		return err == nil && plainAddress(own) == plainAddress(u)
+	})
+}
+
+// protectRewriting sets rewrite_response: true on the routes that precede one with false. Each key is taken from the
+// first matching rule that has it, so they would otherwise inherit the later value.
+func protectRewriting(all []rule) {
+	disabledLater := false
+	for i, r := range slices.Backward(all) {
+		switch {
+		case r.act == nil || r.act.balancer == "":
+		case r.act.rewrite == "false":
+			disabledLater = true
+		case disabledLater:
+			explicit := *r.act
+			explicit.rewrite = "true"
+			all[i].act = &explicit
+		}
+	}
 }
 
 // leadsBack reports what becomes of these lines.
@@ -36,7 +103,7 @@ func (c *converter) leadsBack(s *server) {
 			c.Note(r.d, result.Manual, "", why)
 			continue
 		}
-		c.Note(r.d, result.Needless, "", "built in: Location and the paths of cookies are put back")
+		c.Note(r.d, result.Converted, "shared.rules[].rewrite_response", "Location and cookie paths are rewritten")
 	}
 }
 
@@ -52,13 +119,7 @@ func (s *server) foreign(h *host, args []string) string {
 	if err != nil || u.Host == "" || s.cluster || strings.EqualFold(u.Scheme, "balancer") {
 		return "" // mod_cluster's workers have addresses that no line names
 	}
-	address := plainAddress(u)
-	if slices.ContainsFunc(s.pools, func(p *pool) bool {
-		return slices.ContainsFunc(p.members, func(m *member) bool {
-			own, err := url.Parse(m.url)
-			return err == nil && plainAddress(own) == address
-		})
-	}) {
+	if slices.ContainsFunc(s.pools, func(p *pool) bool { return p.hasURL(to) }) {
 		return ""
 	}
 	if slices.Contains(h.names, strings.ToLower(u.Hostname())) {

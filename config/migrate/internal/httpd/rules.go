@@ -127,6 +127,7 @@ type action struct {
 	keep     bool    // what follows the prefix is appended to `to`
 	target   *target // for route, until all workers are known
 	replace  string  // instead of the prefix; "": the path stays
+	rewrite  string  // rewrite_response; "": the default
 	partial  bool    // for route: the prefix ends within a path segment
 	late     bool    // httpd finds it out after it has looked who may come in
 }

@@ -294,6 +294,7 @@ func (c *converter) rules(s *server) {
 			list = append(list, r)
 		}
 	}
+	protectRewriting(list)
 	w := ruleWriter{c: c, last: map[string]int{}}
 	for _, r := range c.accepted(list) {
 		w.add(r)
@@ -477,6 +478,7 @@ func (a *action) parts() []part {
 		add("keep_path", "true")
 	}
 	add("replace_prefix", a.replace)
+	add("rewrite_response", a.rewrite)
 	return all
 }
 
