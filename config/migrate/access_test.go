@@ -26,14 +26,15 @@ func expectWidensFirst(t *testing.T, r *Result, directive string) {
 
 func TestLostRestrictionsComeFirst(t *testing.T) {
 	for text, directive := range map[string]string{
-		`ProxyPassMatch \.bak$ !`:                                   "ProxyPassMatch",
-		"ProxyPassMatch (?i)^/admin !":                              "ProxyPassMatch",
-		`RedirectMatch 404 \.git`:                                   "RedirectMatch",
-		"JkUnMount /*/admin app":                                    "JkUnMount",
-		"SetEnvIf Remote_Addr ^192 no-jk":                           "SetEnvIf",
-		"SetEnvIfExpr true no-proxy=1":                              "SetEnvIfExpr",
-		"BrowserMatch bot no-jk":                                    "BrowserMatch",
-		"AuthType shibboleth":                                       "AuthType",
+		`ProxyPassMatch \.bak$ !`:         "ProxyPassMatch",
+		"ProxyPassMatch (?i)^/admin !":    "ProxyPassMatch",
+		`RedirectMatch 404 \.git`:         "RedirectMatch",
+		"JkUnMount /*/admin app":          "JkUnMount",
+		"SetEnvIf Remote_Addr ^192 no-jk": "SetEnvIf",
+		"SetEnvIfExpr true no-proxy=1":    "SetEnvIfExpr",
+		"BrowserMatch bot no-jk":          "BrowserMatch",
+		"AuthType shibboleth":             "AuthType",
+		"RewriteEngine On\nRewriteCond %{HTTP_COOKIE} !sso\nRewriteRule ^/a /login [R]": "RewriteRule",
 		"SecRuleEngine On":                                          "SecRuleEngine",
 		"SSLStrictSNIVHostCheck on":                                 "SSLStrictSNIVHostCheck",
 		"JkOptions +RejectUnsafeURI":                                "JkOptions",

@@ -329,6 +329,7 @@ func TestAddresses(t *testing.T) {
 		{"no Listen", host("*:80", "one"), "{address: :80}", "{action: route, balancer: one}", ""},
 		{"no Listen and no port", host("*", "one"), "{address: :80}", "{action: route, balancer: one}", ""},
 		{"no Listen and no virtual host", "ProxyPass / balancer://one/\n", "{address: :80}", "{action: route, balancer: one}", ""},
+		{"no Listen for loopback", "ProxyPass / balancer://one/\n" + host("127.0.0.1:80", "one"), "{address: 127.0.0.1:80}", "{action: route, balancer: one}", "(assumed) Listen"},
 		{"no Listen for two addresses", inner + outer, both, apart, ""},
 		{"a Listen for another port", "Listen 81\n" + host("*:81", "one") + host("*:80", "two"), "{address: :81}", "{action: route, balancer: one}", "VirtualHost"},
 		{"one that is named better", "Listen 10.0.0.1:80\n" + host("*:80", "two") + inner, "{address: 10.0.0.1:80}", "{action: route, balancer: one}", "VirtualHost"},

@@ -51,13 +51,14 @@ type host struct {
 
 // server collects what several directives of httpd decide together.
 type server struct {
-	main    *host
-	hosts   []*host
-	hostOf  map[*source.Directive]*host // by VirtualHost
-	named   map[string][]*host          // by name
-	listens []*source.Directive
-	ports   []*port // for users
-	pools   []*pool
+	main           *host
+	hosts          []*host
+	hostOf         map[*source.Directive]*host // by VirtualHost
+	named          map[string][]*host          // by name
+	listens        []*source.Directive
+	assumedListens bool    // see assumeListens
+	ports          []*port // for users
+	pools          []*pool
 
 	registrars     []registrar
 	narrowedRoutes []rule            // see toWholeSegments
@@ -250,7 +251,7 @@ func (s *server) prefersWildcard(address string, specific []string) bool {
 	if slices.ContainsFunc(specific, func(a string) bool { return !isLoopback(a) || slices.ContainsFunc(s.at(a), (*host).onlyWorkers) }) {
 		return false
 	}
-	return len(s.at(address)) > 0 || s.main.forwards(s)
+	return len(s.at(address)) > 0 || !s.assumedListens && s.main.forwards(s)
 }
 
 // isLoopback reports whether HOST:PORT is reachable only from the local host.

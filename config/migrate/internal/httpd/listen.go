@@ -53,6 +53,7 @@ func (c *converter) assumeListens(s *server, first *source.Directive) {
 	if slices.ContainsFunc(ports, forClients) {
 		return
 	}
+	s.assumedListens = true
 	given := len(ports)
 	assume := func(at *source.Directive, port string) {
 		if !slices.Contains(ports, port) {

@@ -74,11 +74,25 @@ func rewriteRule(w *walk, d *source.Directive, s scope) {
 		if lost := lostFlags(d); lost != "" && s.rewriting(w.s.main) {
 			kind, note = result.Manual, strings.TrimSuffix(lost+"; "+note, "; ")
 		}
+		if kind == result.Manual && !strings.Contains(note, result.NowOpen) && divertsSomeClients(d, conditions) {
+			note = result.NowOpen + "clients that this rule diverted now reach the workers; " + note
+		}
 		w.c.Note(d, kind, path, note)
 		for _, c := range conditions {
 			w.c.Note(c.d, kind, path, map[bool]string{true: "see the RewriteRule behind it"}[kind != result.Needless])
 		}
 	})
+}
+
+// identityVariable matches the variables of a RewriteCond that identify a client.
+var identityVariable = regexp.MustCompile(`(?i)REMOTE_|COOKIE|AUTH|SSL_CLIENT|X-Forwarded-For`)
+
+// divertsSomeClients reports whether a RewriteRule sends clients elsewhere depending on who they are, for example to a
+// login page.
+func divertsSomeClients(d *source.Directive, conditions []condition) bool {
+	f := readFlags(d.Arg(2))
+	return !f.refuses() && !f.proxy && (d.Arg(1) != "-" || f.status != "") &&
+		slices.ContainsFunc(conditions, func(c condition) bool { return identityVariable.MatchString(c.d.Arg(0)) })
 }
 
 // lostFlags describes the side effects of a RewriteRule that no rule reproduces. It returns "" if there are none.
