@@ -25,6 +25,9 @@ type Event struct {
 	Peer    string    `json:"peer,omitempty"` // name of another replica that it is about
 
 	Position int `json:"-"` // place among the events of one index, from 0; -1: it is not in the log
+
+	Refused bool   `json:"-"` // the command was refused and changed nothing
+	Brief   string `json:"-"` // replaces Detail where a sentence already describes the operation; "" if Detail fits
 }
 
 // Since says where the events begin.
@@ -43,6 +46,15 @@ type Why struct {
 	Status *int   `json:"status"` // of the answer, if quorate gives it; null: the worker answers
 
 	Context string `json:"context,omitempty"` // path of the application that the request is for
+
+	At   string  `json:"at,omitempty"`   // time of the state that decided, as in Workers
+	Hold *Intent `json:"hold,omitempty"` // the drain or hold on all workers that applies to the request
+
+	// The parts of the step "answer", for the console.
+	NoContext   bool   `json:"-"` // no worker has an application for the path
+	Failover    string `json:"-"` // "session moved from app-1"
+	Problem     string `json:"-"` // of the worker: "cannot be reached"
+	Consequence string `json:"-"` // of that problem: "503 unless it is back"
 }
 
 // Step is what was looked at, and what was found. The first one, "at", says how old the state is.
@@ -51,7 +63,21 @@ type Step struct {
 	Step   string `json:"step"`
 	Detail string `json:"detail"`
 
-	Worker string `json:"worker,omitempty"` // with the step "worker": the one with whose name Detail begins
+	// The parts of Detail in a step "worker".
+	Worker string `json:"worker,omitempty"`
+	Status string `json:"status,omitempty"`
+	Why    string `json:"why,omitempty"`
+
+	Setting string `json:"setting,omitempty"` // in a step "setting": the configuration key that restricts the request
+}
+
+// EarliestMoment returns the start of the history if err is about a moment before it, and "" otherwise.
+func EarliestMoment(err error) string {
+	var early interface{ EarliestMoment() string }
+	if errors.As(err, &early) {
+		return early.EarliestMoment()
+	}
+	return ""
 }
 
 // Wrong is a mistake in a request. It is answered with 400 and the parameter or key that is wrong.
@@ -83,6 +109,10 @@ const StreamStops = "this replica stops"
 func failed(w http.ResponseWriter, what string, err error) {
 	if _, wrong := errors.AsType[Wrong](err); wrong {
 		badRequest(w, err)
+		return
+	}
+	if first := EarliestMoment(err); first != "" {
+		answer(w, http.StatusServiceUnavailable, map[string]string{"error": what, "detail": err.Error(), "earliest": first})
 		return
 	}
 	refuse(w, http.StatusServiceUnavailable, what, err.Error())

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/text"
 )
 
 // failure is a refused command, with the type and text that MCMP has for it.
@@ -243,7 +244,8 @@ func spokenOf(i *fsm.Intent, h *fsm.VHost, p fsm.Path) string {
 func stays(n *fsm.Node, c *fsm.Context) *failure {
 	switch {
 	case c.Hold.All:
-		return mem("Can't enable context %q on one node: it is %s on all, by %s: quorate release --context %s", c.Path, participle(c.Hold.Mode), c.Hold.By, c.Path)
+		return mem("Can't enable context %q on one node: it is %s on all, by %s: %s", c.Path, participle(c.Hold.Mode), c.Hold.By,
+			text.Command("quorate", "release").Flag("--context", string(c.Path)))
 	case c.Hold.Mode != fsm.HoldNone:
 		return nil
 	case n.Hold.Mode != fsm.HoldNone:

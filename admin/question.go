@@ -14,7 +14,8 @@ type Question struct {
 	Host    string
 	Path    string // as in a request line, with the query
 	Cookies []string
-	At      string // an index or a time; "" is now
+	Headers []string // further header lines, each NAME: VALUE
+	At      string   // an index or a time; "" is now
 
 	// Rules may ask for these, too.
 	Method      string     // "": GET
@@ -26,7 +27,7 @@ type Question struct {
 
 // ReadQuestion reads the parameters of GET /api/v1/why. An error is a Wrong.
 func ReadQuestion(v url.Values) (Question, error) {
-	q := Question{Host: v.Get("host"), Path: v.Get("path"), Cookies: v["cookie"], At: v.Get("at"), Method: v.Get("method"),
+	q := Question{Host: v.Get("host"), Path: v.Get("path"), Cookies: v["cookie"], Headers: v["header"], At: v.Get("at"), Method: v.Get("method"),
 		Scheme: v.Get("scheme"), Certificate: boolOr(v, "certificate", false)}
 	if text := v.Get("url"); text != "" {
 		scheme, host, path, ok := SplitURL(text)
@@ -34,6 +35,11 @@ func ReadQuestion(v url.Values) (Question, error) {
 			return q, Wrong{"url", errors.New("must be http://HOST/PATH, HOST/PATH or /PATH")}
 		}
 		q.Host, q.Path, q.Scheme = host, path, cmp.Or(q.Scheme, scheme)
+	}
+	for _, line := range q.Headers {
+		if err := CheckHeader(line); err != nil {
+			return q, Wrong{"header", err}
+		}
 	}
 	if q.Scheme != "" && q.Scheme != "http" && q.Scheme != "https" {
 		return q, Wrong{"scheme", errors.New("must be http or https")}
@@ -53,6 +59,17 @@ func ReadQuestion(v url.Values) (Question, error) {
 		q.Port = int(n)
 	}
 	return q, nil
+}
+
+// CheckHeader validates an element of Question.Headers.
+func CheckHeader(line string) error {
+	switch name, _, ok := strings.Cut(line, ":"); {
+	case !ok || name == "" || strings.ContainsAny(name, " \t") || strings.ContainsAny(line, "\r\n"):
+		return errors.New("must be NAME: VALUE on one line")
+	case strings.EqualFold(name, "Host"):
+		return errors.New("the Host header is taken from the URL")
+	}
+	return nil
 }
 
 // SplitURL returns the parts of http://HOST/PATH, HOST/PATH or /PATH. The path is as it was typed, with the query,
@@ -81,7 +98,7 @@ func SplitURL(text string) (scheme, host, path string, ok bool) {
 
 // Values are the parameters by which q is asked.
 func (q *Question) Values() url.Values {
-	v := url.Values{"host": {q.Host}, "path": {q.Path}, "cookie": q.Cookies}
+	v := url.Values{"host": {q.Host}, "path": {q.Path}, "cookie": q.Cookies, "header": q.Headers}
 	for name, value := range map[string]string{"at": q.At, "method": q.Method, "scheme": q.Scheme} {
 		if value != "" {
 			v.Set(name, value)

@@ -76,25 +76,28 @@ func ReadTokens(path string) ([]Token, error) {
 	if err != nil {
 		return nil, err
 	}
+	invalid := func(line int, format string, args ...any) error {
+		return &smallfile.ContentError{Path: path, Line: line, Err: fmt.Errorf(format, args...)}
+	}
 	var tokens []Token
 	for n, line := range smallfile.Lines(text) {
 		fields := strings.Fields(line)
 		if len(fields) != 3 {
-			return nil, fmt.Errorf("%s:%d: a line is NAME ROLE HASH", path, n)
+			return nil, invalid(n, "a line is NAME ROLE HASH")
 		}
 		t := Token{Name: fields[0], Role: fields[1]}
 		if _, ok := rank[t.Role]; !ok {
-			return nil, fmt.Errorf("%s:%d: role %q: must be view, drain or admin", path, n, t.Role)
+			return nil, invalid(n, "role %q: must be view, drain or admin", t.Role)
 		}
 		hash, err := hex.DecodeString(fields[2])
 		if err != nil || len(hash) != len(t.Hash) {
-			return nil, fmt.Errorf("%s:%d: hash: must be 64 hex digits", path, n)
+			return nil, invalid(n, "hash: must be 64 hex digits")
 		}
 		copy(t.Hash[:], hash)
 		tokens = append(tokens, t)
 	}
 	if len(tokens) == 0 {
-		return nil, fmt.Errorf("%s: no token in it", path)
+		return nil, invalid(0, "no token in it")
 	}
 	return tokens, nil
 }

@@ -100,6 +100,8 @@ type Problem struct {
 	Detail  string    `json:"detail"`
 	Since   time.Time `json:"since"`
 
+	Summary string `json:"summary,omitempty"` // a short form of Detail for the headline, if the problem has one
+
 	// The first application that it is about, and a host by which users ask for it.
 	Context string `json:"context,omitempty"`
 	Alias   string `json:"alias,omitempty"`

@@ -18,9 +18,11 @@ type Error struct {
 }
 
 // String returns PLACE: KEY: VALUE: RULE, and the advice on further, indented lines.
-func (e Error) String() string {
+func (e Error) String() string { return e.Place + ": " + e.Message() }
+
+// Message is String without the place.
+func (e Error) Message() string {
 	var b strings.Builder
-	b.WriteString(e.Place + ": ")
 	if e.Key != "" {
 		b.WriteString(oneLine(e.Key) + ": " + oneLine(e.Value) + ": ")
 	}

@@ -49,25 +49,33 @@ const (
 
 // What a text must look like, for errors.
 var (
-	errText     = errors.New("must be UTF-8 without control characters, at most 4096 bytes")
-	errBool     = errors.New("must be true or false")
-	errInt      = errors.New("must be a whole number, 0 or more")
-	errDuration = errors.New("must be a duration such as 10s, 5m or 7d")
-	errSize     = errors.New("must be a size such as 512, 8KiB or 1GiB")
-	errRate     = errors.New("must be a rate such as 100/s")
-	errByteRate = errors.New("must be a rate such as 500B/s or 64KiB/s")
-	errShare    = errors.New("must be a share from 0 to 1, such as 0.2")
-	errList     = errors.New("must be a list: [a, b]")
-	errPrefix   = errors.New("must be a network such as 10.0.0.0/8")
+	errText     = mustBe("UTF-8 without control characters, at most 4096 bytes")
+	errBool     = mustBe("true or false")
+	errInt      = mustBe("a whole number, 0 or more")
+	errDuration = mustBe("a duration such as 10s, 5m or 7d")
+	errSize     = mustBe("a size such as 512, 8KiB or 1GiB")
+	errRate     = mustBe("a rate such as 100/s")
+	errByteRate = mustBe("a rate such as 500B/s or 64KiB/s")
+	errShare    = mustBe("a share from 0 to 1, such as 0.2")
+	errList     = mustBe("a list: [a, b]")
+	errPrefix   = mustBe("a network such as 10.0.0.0/8")
 )
+
+// mustBe is the error for a value of the wrong form. It describes the right form.
+type mustBe string
+
+func (e mustBe) Error() string { return "must be " + string(e) }
 
 // orAuto adds to a rule that auto is possible, too.
 func orAuto(rule error) error {
-	text := strings.Replace(rule.Error(), "must be ", "must be auto or ", 1)
-	if rule == errBool {
-		text = strings.Replace(text, " or", ",", 1)
+	form, ok := errors.AsType[mustBe](rule)
+	switch {
+	case !ok:
+		return rule
+	case form == errBool:
+		return "auto, " + form
 	}
-	return errors.New(text)
+	return "auto or " + form
 }
 
 // parseText sets v, a single value, to the text s.

@@ -1,11 +1,11 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -124,10 +124,7 @@ func (r *Replica) whyUnreachable(id string, err error) string {
 	if dial, ok := errors.AsType[*transport.DialError](err); ok {
 		return dial.Error()
 	}
-	why := err.Error()
-	if _, cause, found := strings.Cut(why, " of "+id+": "); found { // before it is what was asked
-		why = cause
-	}
+	why := cmp.Or(errors.Unwrap(err), err).Error() // the outer error only adds what was requested
 	if errors.Is(err, context.DeadlineExceeded) {
 		why = "timeout"
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"syscall"
 	"time"
 
@@ -11,12 +12,13 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/text"
 	"github.com/quorate/quorate/raftnode/internal/logstore"
 )
 
 // startOver says what to do if the data directory is of no use any more.
 func (c *Config) startOver() string {
-	empty := fmt.Sprintf("run mv %s %s-damaged and start again", c.Dir, c.Dir)
+	empty := fmt.Sprintf("run `%s` and start again", text.Command("mv").Operands(c.Dir, filepath.Clean(c.Dir)+"-damaged"))
 	switch {
 	case c.Listen == "":
 		return empty + ": workers register again, settings and holds are to be made again"

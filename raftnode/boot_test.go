@@ -277,7 +277,7 @@ func TestBootDamagedSnapshot(t *testing.T) {
 
 // Whatever is damaged, the error says what to do. It gives no such advice if nothing is damaged.
 func TestDamageIsAdvised(t *testing.T) {
-	const empty = "-damaged and start again"
+	const empty = "-damaged` and start again"
 	entry := func(data []byte) func(t *testing.T, dir string) {
 		return func(t *testing.T, dir string) {
 			s := openStore(t, dir)

@@ -93,9 +93,9 @@ func (f *formation) try(ctx context.Context) (have int, why string) {
 	promise := r.home.get().Promise
 	switch {
 	case promise != nil && len(promise.Replicas) == 1, promise == nil && r.c.BootstrapExpect == 1 && len(r.c.Join) == 0:
-		return 1, text(f.alone(promise))
+		return 1, errorText(f.alone(promise))
 	case promise != nil && promise.Replicas[0] == r.id:
-		return f.present(promise), text(f.together(ctx, promise))
+		return f.present(promise), errorText(f.together(ctx, promise))
 	case promise != nil:
 		return f.present(promise), "promised: " + f.whoIsMissing(promise)
 	}
@@ -103,7 +103,7 @@ func (f *formation) try(ctx context.Context) (have int, why string) {
 		return 1, "cluster " + id + " is there: its leader has not added this replica yet"
 	}
 	if planted.TwoClusters.On() {
-		return 1, text(f.alone(nil))
+		return 1, errorText(f.alone(nil))
 	}
 	if r.c.BootstrapExpect == 1 {
 		return 1, "no seed belongs to a cluster: run quorate init on one replica, or set cluster.bootstrap_expect to 3 on three"
@@ -123,11 +123,11 @@ func (f *formation) try(ctx context.Context) (have int, why string) {
 	if err := f.promise(p); err != nil {
 		return have, err.Error()
 	}
-	return have, text(f.together(ctx, p))
+	return have, errorText(f.together(ctx, p))
 }
 
-// text is an error's, "" without one.
-func text(err error) string {
+// errorText returns the message of an error, or "" for nil.
+func errorText(err error) string {
 	if err == nil {
 		return ""
 	}

@@ -120,27 +120,13 @@ func (a *act) request() string {
 	return "POST " + admin.URLFor("/api/v1/workers/{route}/"+a.Do, a.Worker, nil)
 }
 
-// Command does the same in a terminal. The script adds flags for what the user types, between its two parts.
-func (a *act) Command() (parts [2]string) {
-	parts[0] = "quorate " + actions[a.Do].command
-	switch name := cmp.Or(a.Worker, a.Replica); {
-	case strings.HasPrefix(name, "-"): // it would be taken for a flag
-		parts[1] = " -- " + text.Word(name)
-	case name != "":
-		parts[0] += " " + text.Word(name)
-	}
-	return parts
-}
-
-// Flags are those of the command for what is in the address.
-func (a *act) Flags() string {
-	flags := ""
-	for _, name := range []string{"context", "alias", "idle", "page", "reason"} {
-		if v := a.Fields.Get(name); v != "" {
-			flags += " --" + name + " " + text.Word(v)
-		}
-	}
-	return flags
+// Command returns the equivalent command in three parts. The script replaces the second one, the flags, as the user types.
+func (a *act) Command() [3]string {
+	c := text.Command(strings.Fields("quorate "+actions[a.Do].command)...).Operands(text.NonEmpty(cmp.Or(a.Worker, a.Replica))...).
+		Flag("--context", a.Fields.Get("context")).Flag("--alias", a.Fields.Get("alias")).Flag("--idle", a.Fields.Get("idle")).
+		Flag("--page-text", a.Fields.Get("page")).Flag("--reason", a.Fields.Get("reason"))
+	before, flags, after := c.Parts()
+	return [3]string{before, flags, after}
 }
 
 // Quiet is for how long no request must have come to a drained worker.

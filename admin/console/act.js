@@ -89,16 +89,25 @@ async function sendChange(form, request, body) {
     form.ariaBusy = null
   }
   const field = form.elements[answer.field] ?? form.elements.value
-  const said = field?.name === answer.field ? answer.detail.replace(`${answer.field}: `, '') : answer.detail // the field is marked
-  wrong.textContent = [said, answer.hint].filter(Boolean).join('. ')
+  wrong.textContent = [answer.detail, answer.hint].filter(Boolean).join('. ')
   field?.setAttribute('aria-invalid', 'true')
   field?.focus()
   return null
 }
 
-// shellWord writes an argument so that a shell takes it as it is.
+// shellWord quotes an argument so that a shell passes it on unchanged. With shellArguments it is the browser's
+// counterpart of text.CommandLine.
 function shellWord(text) {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
+  return /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
+}
+
+// shellArguments quotes a list of [flag, value] pairs, in which an operand has an empty flag. If an operand starts with a
+// hyphen, the operands go last, after "--".
+function shellArguments(pairs) {
+  const operands = pairs.filter(([flag]) => !flag).map(([, value]) => value)
+  const flags = pairs.filter(([flag]) => flag).flat()
+  const words = operands.some(value => value.startsWith('-')) ? [...flags, '--', ...operands] : [...operands, ...flags]
+  return words.map(word => ' ' + shellWord(word)).join('')
 }
 
 // fieldValue is what the API gets of a field: a text, or a list.
@@ -111,7 +120,7 @@ function fieldValue(field) {
 function showCommand(form) {
   const typed = [...form.querySelectorAll('[data-flag]')].filter(field => field.value)
   const flags = form.querySelector('.flags')
-  if (flags) flags.textContent = typed.map(field => ' ' + [field.dataset.flag, shellWord(fieldValue(field).toString())].filter(Boolean).join(' ')).join('')
+  if (flags) flags.textContent = shellArguments(typed.map(field => [field.dataset.flag, fieldValue(field).toString()]))
 }
 
 document.addEventListener('click', e => {

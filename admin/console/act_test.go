@@ -257,7 +257,7 @@ func TestHostileTarget(t *testing.T) {
 		t.Error(body)
 	}
 	a := act{Do: "drain", Worker: name, Context: "/a b", Fields: url.Values{"context": {"/a b"}}}
-	if got, want := a.Command()[0]+a.Flags()+a.Command()[1], "quorate drain --context '/a b' -- '"+name+"'"; got != want {
+	if got, want := a.Command()[0]+a.Command()[1]+a.Command()[2], "quorate drain --context '/a b' -- '"+name+"'"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }

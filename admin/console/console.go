@@ -35,7 +35,12 @@ type Config struct {
 	Manager string // address of httpd's manager page; "" if it is off
 	Log     *slog.Logger
 
-	// Headline says in a sentence whether the cluster works. It stays the same while nothing happens.
+	// HeadlineParts returns the state of the cluster, such as "Healthy", and the sentence that explains it. Both stay
+	// the same while nothing happens.
+	HeadlineParts func(*admin.Status) (state, rest string)
+	// Headline is shown as the sentence if HeadlineParts is nil.
+	//
+	// Deprecated: use HeadlineParts.
 	Headline func(*admin.Status) string
 	// MayStop says whether a replica can be stopped now, and what follows for users and workers; "" if nobody knows.
 	MayStop func(*admin.Status, *admin.Replica) (safe bool, what string)
@@ -210,7 +215,7 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, p *page) {
 }
 
 // failed is what a page shows in place of its content if there is none.
-const failed = `{{define "main"}}<h1>{{.Page.Title}}</h1><p class="problem error" role="alert">{{.Body}}{{with beginning .Body}} <a href="{{$.With (or (and (eq $.Page.Name "compare") "from") "at") .}}">Go there</a>{{end}}</p>
+const failed = `{{define "main"}}<h1>{{.Page.Title}}</h1><p class="problem error" role="alert">{{.Body.Error}}{{with earliest .Body}} <a href="{{$.With (or (and (eq $.Page.Name "compare") "from") "at") .}}">Go there</a>{{end}}</p>
 {{template "another-moment" .}}{{end}}`
 
 // page makes a whole page and its status.
@@ -227,7 +232,7 @@ func (c *Console) page(q *request) (body []byte, code int) {
 		code = http.StatusBadRequest
 	}
 	c.Log.Debug("console page failed", "path", q.URL.Path, "error", err)
-	q.Body = err.Error()
+	q.Body = err
 	if body, err = c.write(q, "", "layout.html"); err != nil {
 		body = []byte(template.HTMLEscapeString(err.Error()))
 	}

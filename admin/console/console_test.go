@@ -2,7 +2,6 @@ package console
 
 import (
 	"context"
-	"errors"
 	"io"
 	"log/slog"
 	"net/http"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/raftnode/archive"
 )
 
 // served is a replica's admin port with the pages of a cluster.
@@ -21,17 +21,17 @@ type served struct{ URL string }
 func start(t *testing.T, change func(*Config)) served {
 	t.Helper()
 	c := Config{
-		Replica:     "lb1",
-		Version:     "test",
-		Log:         slog.New(slog.DiscardHandler),
-		Headline:    func(*admin.Status) string { return "Healthy: 3 of 3 voters." },
-		MayStop:     func(*admin.Status, *admin.Replica) (bool, string) { return true, "the others keep the quorum" },
-		Registering: func() Registering { return Registering{Host: "10.0.0.11"} },
-		Status:      func() admin.Status { return cluster() },
-		Workers:     func() admin.Workers { return admin.Workers{} },
-		WorkersAt:   func(string) (admin.Workers, error) { return admin.Workers{}, nil },
-		Moment:      func(at string) (admin.Moment, error) { return admin.Moment{At: at}, nil },
-		History:     func(admin.PastQuestion) (admin.Past, error) { return admin.Past{}, nil },
+		Replica:       "lb1",
+		Version:       "test",
+		Log:           slog.New(slog.DiscardHandler),
+		HeadlineParts: func(*admin.Status) (string, string) { return "Healthy", "3 of 3 voters." },
+		MayStop:       func(*admin.Status, *admin.Replica) (bool, string) { return true, "the others keep the quorum" },
+		Registering:   func() Registering { return Registering{Host: "10.0.0.11"} },
+		Status:        func() admin.Status { return cluster() },
+		Workers:       func() admin.Workers { return admin.Workers{} },
+		WorkersAt:     func(string) (admin.Workers, error) { return admin.Workers{}, nil },
+		Moment:        func(at string) (admin.Moment, error) { return admin.Moment{At: at}, nil },
+		History:       func(admin.PastQuestion) (admin.Past, error) { return admin.Past{}, nil },
 	}
 	c.Traffic = func(context.Context) admin.Hour { return admin.Hour{} }
 	if change != nil {
@@ -126,7 +126,7 @@ func TestFailedPage(t *testing.T) {
 func TestBeforeTheHistory(t *testing.T) {
 	url := start(t, func(c *Config) {
 		c.StatusAt = func(string) (admin.Status, error) {
-			return admin.Status{}, errors.New("index 12: the history begins at 20")
+			return admin.Status{}, &archive.TooEarlyError{Asked: "index 12", Earliest: "20"}
 		}
 	}).URL
 	if _, body := get(t, url+"/?at=12"); !strings.Contains(body, `begins at 20 <a href="/?at=20">Go there</a>`) {

@@ -20,7 +20,7 @@ func TestOpenPage(t *testing.T) {
 	var leader atomic.Value
 	leader.Store("lb1")
 	url := start(t, func(c *Config) {
-		c.Headline = func(*admin.Status) string { return "Healthy: leader " + leader.Load().(string) }
+		c.HeadlineParts = func(*admin.Status) (string, string) { return "Healthy", "leader " + leader.Load().(string) }
 	}).URL + "/"
 	r, err := http.NewRequestWithContext(t.Context(), "GET", url, nil)
 	if err != nil {

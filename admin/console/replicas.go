@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/text"
@@ -25,8 +24,12 @@ func (q *request) Health() health {
 }
 
 func (c *Console) healthOf(s *admin.Status) health {
-	word, rest, _ := strings.Cut(c.Headline(s), ": ")
-	h := health{word, "some", rest}
+	h := health{Word: "Status", Colour: "some"}
+	if c.HeadlineParts != nil {
+		h.Word, h.Rest = c.HeadlineParts(s)
+	} else {
+		h.Rest = c.Headline(s)
+	}
 	switch {
 	case s.Cluster.Healthy:
 		h.Colour = "good"
@@ -64,7 +67,7 @@ func (q *request) others(s *admin.Status) (list []other) {
 		case ip.IsLoopback() && machine != here:
 			n, _ := strconv.Atoi(port)
 			local := strconv.Itoa(10000 + (n+len(list))%10000) // the reader's machine may have a replica of its own
-			o.Tunnel = "ssh -L " + local + ":" + net.JoinHostPort(host, port) + " " + machine
+			o.Tunnel = text.Command("ssh", "-L", local+":"+net.JoinHostPort(host, port)).Operands(machine).String()
 			host, port = "127.0.0.1", local
 		}
 		at := url.URL{Scheme: "http", Host: net.JoinHostPort(host, port), Path: q.URL.Path, RawPath: q.URL.RawPath, RawQuery: q.URL.RawQuery}

@@ -47,11 +47,11 @@ type advice struct {
 const mostCandidates = 20
 
 // whyFields are the parameters of the page, those of GET /api/v1/why.
-var whyFields = []string{"url", "cookie", "at", "method", "client", "scheme", "port", "certificate"}
+var whyFields = []string{"url", "cookie", "at", "method", "header", "client", "scheme", "port", "certificate"}
 
 func (c *Console) why(q *request) (any, error) {
 	v := q.URL.Query()
-	y := &why{Asked: map[string]string{}, Command: "quorate why"}
+	y := &why{Asked: map[string]string{}}
 	for _, name := range whyFields {
 		y.Asked[name] = strings.TrimSpace(v.Get(name))
 	}
@@ -59,6 +59,7 @@ func (c *Console) why(q *request) (any, error) {
 		return y, nil
 	}
 	v["cookie"] = cookieLines(y.Asked["cookie"])
+	v["header"] = text.NonEmpty(v["header"]...)
 	question, err := admin.ReadQuestion(v)
 	if err == nil {
 		var answer admin.Why
@@ -67,22 +68,26 @@ func (c *Console) why(q *request) (any, error) {
 	}
 	if err != nil {
 		y.Answer, y.Wrong = nil, err.Error()
-		y.First = beginning(y.Wrong)
+		y.First = admin.EarliestMoment(err)
 		if wrong, ok := errors.AsType[admin.Wrong](err); ok {
 			y.Field = wrong.Field
 		}
 		return y, nil
 	}
-	y.Command += " " + text.Word(y.Asked["url"])
+	command := text.Command("quorate", "why").Operands(y.Asked["url"])
 	for _, name := range whyFields[1:] {
-		switch value := strings.Join(v[name], "; "); {
-		case value == "":
-		case name == "certificate":
-			y.Command += " --certificate"
+		switch name {
+		case "certificate":
+			command = command.Switch("--certificate", question.Certificate)
+		case "header":
+			for _, line := range question.Headers {
+				command = command.Flag("--header", line)
+			}
 		default:
-			y.Command += " --" + name + " " + text.Word(value)
+			command = command.Flag("--"+name, strings.Join(v[name], "; "))
 		}
 	}
+	y.Command = command.String()
 	y.explain()
 	if q.At == "" && !y.Good && y.Answer.Context != "" {
 		list := c.Workers()
@@ -110,8 +115,7 @@ func (y *why) explain() {
 	for _, s := range y.Answer.Steps {
 		switch s.Step {
 		case "at":
-			_, at, _ := strings.Cut(s.Detail, ", ") // 812, 2026-11-24T21:09:40Z
-			y.State, _ = time.Parse(time.RFC3339, at)
+			y.State, _ = time.Parse(time.RFC3339, y.Answer.At)
 		case "answer":
 			y.Result = s.Detail
 		case "worker":
@@ -119,23 +123,22 @@ func (y *why) explain() {
 				y.More++
 				continue
 			}
-			status, why, _ := strings.Cut(strings.TrimPrefix(s.Detail, s.Worker+" "), ": ")
-			y.Workers = append(y.Workers, candidate{s.Worker, status, why})
+			y.Workers = append(y.Workers, candidate{s.Worker, s.Status, s.Why})
 		default:
 			y.Steps = append(y.Steps, s)
 		}
 	}
-	if y.Answer.Worker != "" {
-		y.Result = strings.TrimPrefix(y.Result, y.Answer.Worker)
-		wrong, found := strings.CutPrefix(y.Result, ", but it ") // ", but it cannot be reached: 503 unless it is back"
-		if y.Good = !found; found {
-			y.But, y.Result, _ = strings.Cut(wrong, ": ")
-		}
+	switch a := y.Answer; {
+	case a.Worker == "":
+	case a.Problem != "":
+		y.But, y.Result = a.Problem, a.Consequence
+	default:
+		y.Good, y.Result = true, a.Failover
 	}
 }
 
 // Unknown says that no worker has an application for the path.
-func (y *why) Unknown() bool { return strings.HasSuffix(y.Result, ", no context") }
+func (y *why) Unknown() bool { return y.Answer != nil && y.Answer.NoContext }
 
 // Meant is the path that somebody may have meant who typed a name without a slash. It was taken for a host.
 func (y *why) Meant() string {
@@ -211,6 +214,6 @@ func (q *request) Schemes() []string { return []string{"http", "https"} }
 func (q *request) Step(step string) string { return cmp.Or(stepTitles[step], step) }
 
 var stepTitles = map[string]string{
-	"rule": "Rule", "host": "Host", "context": "Application", "session": "Session", "route": "Its worker", "domain": "Its domain",
+	"setting": "Setting", "rule": "Rule", "host": "Host", "context": "Application", "session": "Session", "route": "Its worker", "domain": "Its domain",
 	"choose": "Choice", "hold": "Maintenance", "reach": "Reachable then", "dates": "Dates",
 }

@@ -1,12 +1,12 @@
 package console
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/raftnode/archive"
 )
 
 // The page explains a request in the words of the API, and says what helps against an error.
@@ -29,27 +29,27 @@ func TestWhyPage(t *testing.T) {
 		}
 		c.Why = func(q admin.Question) (admin.Why, error) {
 			asked = append(asked, q)
-			why := admin.Why{Index: 7, Context: "/shop", Steps: []admin.Step{{Step: "at", Detail: "7, 2026-11-24T21:12:06Z"}, {Step: "context", Detail: "/shop: <b>"}}}
+			why := admin.Why{Index: 7, At: "2026-11-24T21:12:06Z", Context: "/shop", Steps: []admin.Step{{Step: "at", Detail: "7, 2026-11-24T21:12:06Z"}, {Step: "context", Detail: "/shop: <b>"}}}
 			switch {
 			case q.At == "never":
-				return why, admin.Wrong{Field: "at", Err: errors.New("the history begins at 12")}
+				return why, admin.Wrong{Field: "at", Err: &archive.TooEarlyError{Asked: "never", Earliest: "12"}}
 			case q.Path == "/nothing", q.Host == "shop":
-				why.Context, why.Status = "", &unknown
+				why.Context, why.Status, why.NoContext = "", &unknown, true
 				why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: "404, no context"})
 				return why, nil
 			case q.Path == "/lost":
-				why.Worker = "app-2"
+				why.Worker, why.Problem, why.Consequence = "app-2", "cannot be reached", "503 unless it is back"
 				why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: "app-2, but it cannot be reached: 503 unless it is back"})
 				return why, nil
 			case len(q.Cookies) > 0:
-				why.Worker = "app-3"
+				why.Worker, why.Failover = "app-3", "session moved from app-1"
 				why.Steps = append(why.Steps, admin.Step{Step: "worker", Worker: "app-3", Detail: "app-3 up: takes new sessions"}, admin.Step{Step: "answer", Detail: "app-3, session moved from app-1"})
 				return why, nil
 			}
 			why.Status = &unavailable
 			for _, name := range []string{"app-1 held", "app-2 unreachable", "app-3 held", "app-9 up", "app-10 up"} {
-				worker, _, _ := strings.Cut(name, " ")
-				why.Steps = append(why.Steps, admin.Step{Step: "worker", Worker: worker, Detail: name + ": whatever"})
+				worker, status, _ := strings.Cut(name, " ")
+				why.Steps = append(why.Steps, admin.Step{Step: "worker", Worker: worker, Status: status, Why: "whatever", Detail: name + ": whatever"})
 			}
 			why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: "503, no usable worker"})
 			return why, nil
@@ -59,7 +59,7 @@ func TestWhyPage(t *testing.T) {
 	shows(t, url+"?url=/shop/", `<span class="bad">The client gets</span> <bdi>503, no usable worker</bdi>`, "<bdi>/shop: &lt;b&gt;</bdi>",
 		`<bdi>app-1</bdi></a> <bdi>is held by ops (new version).</bdi> <button type="button" data-act="release" data-worker="app-1"`,
 		"<bdi>is unreachable. Start it again", `<bdi>app-9</bdi></a>, <a href="/workers/app-10"><bdi>app-10</bdi></a> <bdi>is stopped by the worker itself`, `href="/time?about=%2Fshop"`, `data-act="release" data-worker="app-3" data-context="/shop"`, "<code>quorate why /shop/</code>")
-	shows(t, url+"?url=http://a.example/shop/&cookie=8F.app-1", `<a href="/workers/app-3"><bdi>app-3</bdi></a><bdi>, session moved from app-1</bdi>`,
+	shows(t, url+"?url=http://a.example/shop/&cookie=8F.app-1", `<a href="/workers/app-3"><bdi>app-3</bdi></a>, <bdi>session moved from app-1</bdi>`,
 		"<code>quorate why http://a.example/shop/ --cookie JSESSIONID=8F.app-1</code>")
 	shows(t, url+"?url=/nothing", "No worker has an application there.")
 	shows(t, url+"?url=/lost", `<bdi>app-2</bdi></a> <span class="bad">cannot be reached</span>: the client gets <bdi>503 unless it is back</bdi>`)

@@ -13,15 +13,15 @@ import (
 
 // words are functions that all templates have.
 var words = template.FuncMap{
-	"when":      when,
-	"ago":       ago,
-	"number":    number,
-	"took":      took,
-	"plural":    plural,
-	"lower":     strings.ToLower,
-	"marked":    marked,
-	"beginning": beginning,
-	"address":   func(path string) string { return (&url.URL{Path: path}).String() },
+	"when":     when,
+	"ago":      ago,
+	"number":   number,
+	"took":     took,
+	"plural":   plural,
+	"lower":    strings.ToLower,
+	"marked":   marked,
+	"earliest": admin.EarliestMoment,
+	"address":  func(path string) string { return (&url.URL{Path: path}).String() },
 }
 
 // marked shows a text of quorate with its commands, which stand between backticks.
@@ -49,12 +49,6 @@ func moment(t time.Time, class string) template.HTML {
 	}
 	t = t.UTC() // without parts of a second: what a replica knows from another one's report differs by some each time
 	return template.HTML("<time" + class + ` datetime="` + t.Format(time.RFC3339) + `">` + text.Time(t, time.UTC) + "</time>")
-}
-
-// beginning is the first moment of the history, if an error says that there is nothing before it.
-func beginning(err string) string {
-	_, first, _ := strings.Cut(err, "the history begins at ")
-	return first
 }
 
 // number puts commas into a large number: 1,234,567.

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -38,8 +39,9 @@ func replicaWith(t *testing.T, extra ...fsm.Command) (say func(args ...string) s
 		switch path := r.URL.Path; {
 		case path == "/api/v1/why":
 			q := r.URL.Query()
-			answer = history.Explain(table, 7, time.UnixMilli(1_000_000), admin.Question{Host: q.Get("host"), Path: q.Get("path"), Cookies: q["cookie"]},
-				route.PathOptions{}, func(*route.Candidate) {})
+			answer = history.Explain(table, 7, time.UnixMilli(1_000_000), admin.Question{Host: q.Get("host"), Path: q.Get("path"), Cookies: q["cookie"],
+				Method: q.Get("method"), Headers: q["header"]},
+				&proxy.Config{DisallowedMethods: []string{"TRACE"}}, func(*route.Candidate) {})
 		case path == "/api/v1/workers":
 			list := history.WorkersOf(table, 7, time.UnixMilli(1_000_000))
 			list.Workers[0].Reachable = map[string]bool{"lb1": true}
@@ -60,7 +62,11 @@ func replicaWith(t *testing.T, extra ...fsm.Command) (say func(args ...string) s
 	return func(args ...string) string {
 		t.Helper()
 		var out bytes.Buffer
-		if code := run(append(args, "--addr", s.Listener.Addr().String()), nil, &out, &out); code != 0 {
+		at := slices.Index(args, "--")
+		if at < 0 {
+			at = len(args)
+		}
+		if code := run(slices.Insert(args, at, "--addr", s.Listener.Addr().String()), nil, &out, &out); code != 0 {
 			t.Errorf("%v: exit %d: %s", args, code, &out)
 		}
 		return out.String()
@@ -90,6 +96,11 @@ func TestAdvice(t *testing.T) {
 		want string
 	}{
 		{named, "hold --context /shop --alias www.a.exampel", "warning: no worker names the host www.a.exampel for /shop; there are *.b.example, www.a.example\n"},
+		{healthy, "why /shop/a%2Fb", "setting  traffic.path.encoded_slash: "},
+		{healthy, "why /shop/ --method TRACE", "setting  traffic.disallowed_methods (TRACE): the request is refused because its method is listed\n405, "},
+		{healthy, "why /shop/ -H Upgrade:jboss-remoting", "setting  upstream.upgrade.protocols (jboss-remoting): "},
+		{healthy, "why /shop/ -H api_key:1", "setting  traffic.underscores_in_headers (api_key): "},
+		{healthy, "why /shop/ -H Cookie:JSESSIONID=8F.w2", "JSESSIONID names w2"},
 		{held, "why /shop/", "held on w1, held on w2; the others are unreachable; its turn by load: w3\n"},
 		{held, "why /shop/", "503 unless it is back\nTo end a drain or hold: quorate release w1 w2\n"},
 		{held, "hold w1 w2", "/shop has no other usable worker: new users get an error, and so do those of w1\n"},

@@ -180,7 +180,12 @@ type refusal struct {
 	code   int
 	Detail string
 	Field  string // the wrong field of the request, if it is one
+
+	Earliest string // the start of the history, if the request was about an earlier moment
 }
+
+// EarliestMoment is for admin.EarliestMoment.
+func (r *refusal) EarliestMoment() string { return r.Earliest }
 
 func (r *refusal) Error() string {
 	if r.Field != "" {

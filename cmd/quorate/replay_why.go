@@ -1,9 +1,9 @@
 package main
 
 import (
+	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/history"
 	"github.com/quorate/quorate/internal/server"
-	"github.com/quorate/quorate/proxy/route"
 	"github.com/spf13/cobra"
 )
 
@@ -23,13 +23,12 @@ often it had chosen each of them.`,
 			if err != nil {
 				return err
 			}
-			options := route.PathOptions{}
+			conf, err := config.Load(config.Source{}) // the defaults
 			if r.file != "" {
-				conf, err := r.load()
-				if err != nil {
-					return err
-				}
-				options = server.PathOptions(conf)
+				conf, err = r.load()
+			}
+			if err != nil {
+				return err
 			}
 			a, m, err := r.openAt("at", q.At)
 			if err != nil {
@@ -39,7 +38,7 @@ often it had chosen each of them.`,
 			if err != nil {
 				return earliest(err)
 			}
-			why := history.ExplainPast(table, index, m.Instant(table.State()), q, options, history.NotKnown)
+			why := history.ExplainPast(table, index, m.Instant(table.State()), q, server.RequestSettings(conf), history.NotKnown)
 			if r.output == "json" {
 				return r.printJSON(why)
 			}

@@ -32,8 +32,11 @@ func printWhy(w io.Writer, why *admin.Why, zone *time.Location) {
 		}
 		switch s.Step {
 		case "at":
-			_, at, _ := strings.Cut(s.Detail, ", ") // 812, 2026-11-24T21:09:40Z
-			fmt.Fprintf(w, "at %s\n", placeOf(why.Index, at, zone))
+			if why.At == "" { // from an older version
+				fmt.Fprintf(w, "at index %s\n", s.Detail)
+				continue
+			}
+			fmt.Fprintf(w, "at %s\n", placeOf(why.Index, why.At, zone))
 		case "answer":
 			if workers > mostWorkers {
 				fmt.Fprintf(w, "%-7s  and %d more: quorate workers\n", "", workers-mostWorkers)
@@ -63,6 +66,7 @@ func timeIn(at string, zone *time.Location) string {
 type questionFlags struct {
 	host, path     string
 	cookies        []string
+	headers        []string
 	at             string
 	method, scheme string
 	client         string
@@ -74,6 +78,7 @@ func (f *questionFlags) on(c *cobra.Command) {
 	c.Flags().StringVar(&f.host, "host", "", "the request's `HOST`")
 	c.Flags().StringVar(&f.path, "path", "/", "its `PATH`, with the query if there is one")
 	c.Flags().StringArrayVar(&f.cookies, "cookie", nil, "a `COOKIE` line, NAME=VALUE; repeatable")
+	c.Flags().StringArrayVarP(&f.headers, "header", "H", nil, "a request `HEADER`, such as 'Upgrade: websocket'; repeatable")
 	c.Flags().StringVar(&f.at, "at", "", "`MOMENT`: "+history.MomentHelp)
 	c.Flags().StringVar(&f.method, "method", "GET", "its `METHOD`")
 	c.Flags().StringVar(&f.client, "client", "127.0.0.1", "`ADDRESS` that it comes from")
@@ -84,11 +89,16 @@ func (f *questionFlags) on(c *cobra.Command) {
 
 // question makes a request of the flags, or of the argument.
 func (f *questionFlags) question(c *cobra.Command, args []string) (admin.Question, error) {
-	q := admin.Question{Host: f.host, Path: f.path, Cookies: f.cookies, At: f.at,
+	q := admin.Question{Host: f.host, Path: f.path, Cookies: f.cookies, Headers: f.headers, At: f.at,
 		Method: f.method, Scheme: f.scheme, Port: int(f.port), Certificate: f.certificate}
 	var err error
 	if q.Client, err = netip.ParseAddr(f.client); err != nil {
 		return q, usageError{fmt.Errorf("--client %q: must be an address", f.client)}
+	}
+	for _, line := range q.Headers {
+		if err := admin.CheckHeader(line); err != nil {
+			return q, usageError{fmt.Errorf("--header %q: %w", line, err)}
+		}
 	}
 	if q.Scheme != "" && q.Scheme != "http" && q.Scheme != "https" {
 		return q, usageError{fmt.Errorf("--scheme %q: must be http or https", f.scheme)}
@@ -113,40 +123,27 @@ func (f *questionFlags) question(c *cobra.Command, args []string) (admin.Questio
 	return q, nil
 }
 
-// missed lists the workers that operators drain or hold, if no other one can answer the request. They are the
-// arguments of a release.
-func missed(why *admin.Why) (held []string) {
+// releaseFor returns the command that ends the drains and holds because of which a request fails, if there are any.
+func releaseFor(why *admin.Why) (text.CommandLine, bool) {
+	if h := why.Hold; h != nil {
+		return (&intent{Path: h.Context, Alias: h.Alias}).release(), true
+	}
 	fails := why.Status != nil && *why.Status == http.StatusServiceUnavailable
+	var held []string
 	for _, s := range why.Steps {
-		if s.Step == "hold" { // "/shop is held on all workers, by ops", or "/shop of a.example is held …"
-			path, rest, _ := strings.Cut(s.Detail, " ")
-			if alias, one := strings.CutPrefix(rest, "of "); one {
-				alias, _, _ = strings.Cut(alias, " ")
-				path += " --alias " + alias
-			}
-			return []string{"--context " + path}
-		}
-		if s.Step != "worker" {
-			continue
-		}
-		name, status, _ := strings.Cut(s.Detail, " ") // w1 held: by ops 4s ago: no requests
-		status, _, _ = strings.Cut(status, ":")
-		switch status {
+		switch s.Status {
 		case route.StatusHeld, route.StatusDraining:
-			held = append(held, name)
+			held = append(held, s.Worker)
 		case route.StatusSuspect, "unreachable":
-			fails = fails || name == why.Worker
+			fails = fails || s.Worker == why.Worker
 		}
 	}
-	if !fails {
-		return nil
-	}
-	return held
+	return text.Command("quorate", "release").Operands(held...), fails && len(held) > 0
 }
 
 // earliest adds to an error about a moment before the history which one can be asked for.
 func earliest(err error) error {
-	if _, first, ok := strings.Cut(err.Error(), "the history begins at "); ok {
+	if first := admin.EarliestMoment(err); first != "" {
 		return text.WithHint(err, "The earliest moment: --at "+first)
 	}
 	return err
@@ -159,9 +156,11 @@ func whyCommand(g *globals) *cobra.Command {
 		Short:   "Show step by step where a request goes, and why",
 		GroupID: groupLook,
 		Long: `Asks a replica where it would send a request now, or would have sent it at an
-earlier moment. No worker gets a request, and no counter changes.`,
+earlier moment. No worker gets a request, and no counter changes. If a setting
+refuses the request or drops one of its headers, the output names that setting.`,
 		Example: `  quorate why http://localhost/shop/a
   quorate why /shop/a --cookie JSESSIONID=8F.app-4
+  quorate why /ejb -H 'Upgrade: jboss-remoting'
   quorate why --host localhost --path /shop/a --at -10m`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -196,8 +195,8 @@ earlier moment. No worker gets a request, and no counter changes.`,
 			if why.Status != nil && *why.Status == http.StatusNotFound {
 				fmt.Fprintln(g.stderr, "What workers offer: quorate contexts")
 			}
-			if held := missed(&why); len(held) > 0 && q.At == "" {
-				fmt.Fprintln(g.stdout, "To end a drain or hold: quorate release "+strings.Join(held, " "))
+			if release, ok := releaseFor(&why); ok && q.At == "" {
+				fmt.Fprintln(g.stdout, "To end a drain or hold:", release)
 			}
 			if len(args) == 1 && slices.ContainsFunc(g.knownWorkers(cmd.Context()), func(w admin.Worker) bool { return w.Route == args[0] }) {
 				show := text.Command("quorate", "workers").Operands(args[0])

@@ -141,5 +141,5 @@ func inFlags(err error) error {
 	if flag, ok := addFlags[key]; ok {
 		first.Key = flag
 	}
-	return errors.New(strings.TrimPrefix(first.String(), first.Place+": "))
+	return errors.New(first.Message())
 }

@@ -3,9 +3,9 @@
 package headline
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -37,6 +37,28 @@ var causes = map[string]string{
 // Of is the first line of `quorate status`: whether the cluster works, how many voters
 // may fail, and who leads. Without now it does not say for how long, and so stays the same while nothing happens.
 func Of(s *admin.Status, now time.Time, c text.Colour) string {
+	state, rest := Parts(s, now)
+	paint := c.Red
+	switch state {
+	case healthy, standalone:
+		paint = c.Green
+	case degraded:
+		paint = c.Yellow
+	}
+	return paint(state) + ": " + rest
+}
+
+// The states of a cluster.
+const (
+	healthy    = "Healthy"
+	standalone = "Standalone"
+	degraded   = "Degraded"
+	noQuorum   = "No quorum"
+	removed    = "Removed"
+)
+
+// Parts returns the state of the cluster, and the rest of the headline.
+func Parts(s *admin.Status, now time.Time) (state, rest string) {
 	k := s.Cluster
 	leader := fmt.Sprintf(" Leader %s (term %d).", k.Leader, k.Term)
 	if k.LeaderSince != nil && !now.IsZero() {
@@ -49,43 +71,42 @@ func Of(s *admin.Status, now time.Time, c text.Colour) string {
 		}
 	}
 	if slices.ContainsFunc(s.Problems, func(p admin.Problem) bool { return p.Code == problem.Removed }) {
-		return c.Red("Removed") + ": this replica does not belong to the cluster any more."
+		return removed, "this replica does not belong to the cluster any more."
 	}
 	voters := fmt.Sprintf("%d of %s, %s.", reachable, text.Plural(k.Voters, "voter", "voters"), text.MayFail(k.FailureTolerance))
 	switch {
 	case k.ID == "":
-		line := c.Red("No quorum") + ": this replica belongs to no cluster yet"
+		line := "this replica belongs to no cluster yet"
 		if f := k.Forming; f != nil && f.Expected > 1 {
 			line += fmt.Sprintf(", %d of %d replicas found", f.Found, f.Expected)
 		}
-		return line + "."
+		return noQuorum, line + "."
 	case k.Leader == "" && reachable > k.Voters/2:
-		return c.Yellow("Degraded") + ": " + fmt.Sprintf("%d of %s, an election is running.", reachable, text.Plural(k.Voters, "voter", "voters"))
+		return degraded, fmt.Sprintf("%d of %s, an election is running.", reachable, text.Plural(k.Voters, "voter", "voters"))
 	case k.Leader == "":
-		line := fmt.Sprintf("%s: %d of %s, %d needed. No leader", c.Red("No quorum"), reachable, text.Plural(k.Voters, "voter", "voters"), k.Voters/2+1)
+		line := fmt.Sprintf("%d of %s, %d needed. No leader", reachable, text.Plural(k.Voters, "voter", "voters"), k.Voters/2+1)
 		for _, p := range s.Problems {
 			if p.Code == problem.NoLeader && !now.IsZero() {
 				line += " for " + text.Duration(now.Sub(p.Since))
 			}
 		}
-		return line + "."
+		return noQuorum, line + "."
 	case s.Replica.Addresses.Cluster == "" && k.Healthy:
-		return c.Green("Standalone") + ": the cluster is off, none may fail." + leader
+		return standalone, "the cluster is off, none may fail." + leader
 	case k.Healthy:
-		return c.Green("Healthy") + ": " + voters + leader
+		return healthy, voters + leader
 	}
 	for _, p := range s.Problems {
 		if p.Code == problem.NoUsableWorker {
-			what, _, _ := strings.Cut(p.Detail, ": ")
-			return c.Yellow("Degraded") + ": " + what + "." + leader
+			return degraded, cmp.Or(p.Summary, p.Detail) + "." + leader
 		}
 	}
 	for _, p := range s.Problems {
 		if what := causes[p.Code]; what != "" && p.Replica != "" && reachable == k.Voters {
-			return c.Yellow("Degraded") + ": " + fmt.Sprintf(what, p.Replica) + "." + leader
+			return degraded, fmt.Sprintf(what, p.Replica) + "." + leader
 		} else if problem.Of(p.Code).Degrades {
 			break
 		}
 	}
-	return c.Yellow("Degraded") + ": " + voters + leader
+	return degraded, voters + leader
 }

@@ -18,7 +18,8 @@ type Change struct {
 	Context string `json:"context"`
 	Detail  string `json:"detail"`
 
-	ops []string // operations that can make it
+	ops  []string // operations that can make it
+	load bool     // see IsLoad
 }
 
 // The operations by which things change.
@@ -32,7 +33,7 @@ var (
 )
 
 // IsLoad says that a worker in service only has another load.
-func (c *Change) IsLoad() bool { return c.Context == "" && Routine("STATUS", c.Detail) }
+func (c *Change) IsLoad() bool { return c.load }
 
 // MadeBy says whether an event made the change. Of several the last one counts.
 func (c *Change) MadeBy(e *admin.Event) bool {
@@ -112,6 +113,9 @@ func nodeChanges(a, b *fsm.Node) (list []Change) {
 	names := slices.DeleteFunc(a.Config.Differences(&b.Config), func(name string) bool { return name == "Host" }) // URL has it
 	note(len(names) > 0, byWorker, "%s changed", strings.Join(names, ", "))
 	note(a.Load != b.Load, byLoad, "load %d -> %d", a.Load, b.Load)
+	if a.Load != b.Load {
+		list[len(list)-1].load = a.Load > 0 && b.Load > 0
+	}
 	note(!sameHold(a.Hold, b.Hold), byIntent, "%s", holdWords(b.Hold))
 	return append(list, contextChanges(a, b)...)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/text"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
@@ -44,8 +45,10 @@ func Events(r *archive.Record, last uint64) []admin.Event {
 			if v.Op == "FORGET" || v.Op == "CLOCK" { // time did it, not the command
 				e.Replica, e.Source = "", "system"
 			}
-			e.Peer = ""
+			e.Peer, e.Brief = "", ""
 			switch {
+			case v.Op == "FORM":
+				e.Brief = text.ShortID(c.ClusterID)
 			case v.Op == "BAR":
 				e.Peer = c.Reason // since the leader writes the name there
 			case v.Op == "SETTINGS" && c.Reason != "":
@@ -55,6 +58,7 @@ func Events(r *archive.Record, last uint64) []admin.Event {
 		}
 		if mess := r.Results[i].Mess; mess != "" && len(r.Results[i].Events) == 0 {
 			e.Replica, e.Source = c.Replica, c.Source
+			e.Refused, e.Brief = true, mess
 			add(e, fsm.Event{Op: c.Op.String(), Route: c.Route, Context: c.Context, Alias: c.Alias, Detail: "refused: " + mess})
 		}
 	}

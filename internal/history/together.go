@@ -22,9 +22,10 @@ type deed struct {
 	began    time.Time
 	events   int
 	what     string
-	more     string // "" if the events differ in it
-	who, by  string // who is "" for workers until all of them are known
-	from     string // where the workers' messages came from, if that is one address
+	more     string       // "" if the events differ in it
+	who, by  string       // who is "" for workers until all of them are known
+	from     string       // where the workers' messages came from, if that is one address
+	load     statusDetail // if what is anotherLoad
 	turn     int
 	workers  []string
 	contexts []string
@@ -70,7 +71,9 @@ func Tell(events []admin.Event) []admin.Happening {
 		if d.by != "worker" {
 			d.who = author(e)
 		}
-		d.what, d.more = inWords(e)
+		if d.what, d.more = inWords(e); d.what == anotherLoad {
+			d.load = decodeStatus(e.Detail)
+		}
 		if e.Route != "" {
 			d.workers = []string{e.Route}
 		}
@@ -131,9 +134,8 @@ func (g *gathering) add(key sameDeed, d *deed) {
 func (d *deed) join(o *deed) {
 	switch {
 	case d.what == anotherLoad && slices.Equal(d.workers, o.workers): // from the first to the last load
-		from, _, _ := strings.Cut(o.more, " -> ")
-		_, to, _ := strings.Cut(d.more, " -> ")
-		d.more = from + " -> " + to
+		d.load.from = o.load.from
+		_, d.more = loadInWords(d.load)
 	case d.more != o.more:
 		d.more = ""
 	}

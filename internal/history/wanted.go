@@ -2,7 +2,6 @@ package history
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/admin"
@@ -15,14 +14,7 @@ func Routine(op, detail string) bool {
 	if op != "STATUS" {
 		return op == "FORGET"
 	}
-	from, to, ok := strings.Cut(strings.TrimPrefix(detail, "load "), " -> ")
-	return ok && serving(from) && serving(to)
-}
-
-// serving says whether a worker with this load takes users: 1 to 100.
-func serving(load string) bool {
-	n, err := strconv.Atoi(load)
-	return err == nil && n > 0
+	return decodeStatus(detail).routine()
 }
 
 // Notable says the opposite of Routine about an event of an entry.

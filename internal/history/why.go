@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -20,8 +21,8 @@ import (
 const NotKnown = "the log does not say which workers could be reached then"
 
 // ExplainPast is Explain for a table of the past, at the moment that was asked for. reached says for people which workers could be reached then.
-func ExplainPast(t *route.Table, index uint64, at time.Time, q admin.Question, o route.PathOptions, reached string) admin.Why {
-	why := Explain(t, index, at, q, o, func(*route.Candidate) {})
+func ExplainPast(t *route.Table, index uint64, at time.Time, q admin.Question, settings *proxy.Config, reached string) admin.Why {
+	why := Explain(t, index, at, q, settings, func(*route.Candidate) {})
 	if last := len(why.Steps) - 1; why.Steps[last-1].Step == "worker" {
 		why.Steps = slices.Insert(why.Steps, last, admin.Step{Step: "reach", Detail: reached})
 	}
@@ -31,19 +32,24 @@ func ExplainPast(t *route.Table, index uint64, at time.Time, q admin.Question, o
 // Explain says where a routing table sends a request, step by step, and what the client gets.
 // index is that of the table's state, and now the moment it is asked for. correct gives each worker the
 // state by what others know of it.
-func Explain(t *route.Table, index uint64, now time.Time, q admin.Question, o route.PathOptions, correct func(*route.Candidate)) admin.Why {
-	why := admin.Why{Index: index, Steps: []admin.Step{{Step: "at", Detail: fmt.Sprintf("%d, %s", index, TimeOf(t.State()))}}}
-	path, reason := route.ParsePath(cmp.Or(q.Path, "/"), o)
-	if reason != route.None {
-		status := http.StatusBadRequest
-		why.Status = &status
-		why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: fmt.Sprintf("%d, %s", status, reason)})
-		return why
-	}
-	facts := route.NewFacts(q.Host, path, q.Cookies)
+func Explain(t *route.Table, index uint64, now time.Time, q admin.Question, settings *proxy.Config, correct func(*route.Candidate)) admin.Why {
+	why := admin.Why{Index: index, At: TimeOf(t.State())}
+	why.Steps = []admin.Step{{Step: "at", Detail: fmt.Sprintf("%d, %s", index, why.At)}}
+	target, headers, cookies := requestOf(&q)
+	path, _ := route.ParsePath(target, settings.Path) // Inspect reports a path that is refused
+	facts := route.NewFacts(q.Host, path, cookies)
 	facts.Method, facts.HTTPS, facts.Port, facts.Certificate = cmp.Or(q.Method, http.MethodGet), q.Scheme != "http", PortOf(&q), q.Certificate
 	if facts.Client = q.Client; !facts.Client.IsValid() {
 		facts.Client = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	}
+	in := settings.Inspect(t, facts, q.Host, target, headers)
+	for _, r := range in.Restrictions {
+		why.Steps = append(why.Steps, admin.Step{Step: "setting", Setting: r.Setting, Detail: r.String()})
+	}
+	if in.Status != 0 {
+		why.Status = &in.Status
+		why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: fmt.Sprintf("%d, %s", in.Status, in.Reason)})
+		return why
 	}
 	x := route.Explain(t, &facts)
 	for _, s := range x.Steps {
@@ -52,23 +58,48 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.Question, o ro
 	for _, c := range x.Candidates(now.UnixMilli()) {
 		c.Why = c.Reason
 		correct(&c)
-		why.Steps = append(why.Steps, admin.Step{Step: "worker", Worker: c.Route, Detail: fmt.Sprintf("%s %s: %s", c.Route, c.Status, c.Why)})
+		why.Steps = append(why.Steps, admin.Step{Step: "worker", Worker: c.Route, Status: c.Status, Why: c.Why,
+			Detail: fmt.Sprintf("%s %s: %s", c.Route, c.Status, c.Why)})
 	}
 	answer := x.Outcome
-	why.Context = x.Decision.Path
+	why.Context, why.NoContext = x.Decision.Path, x.Decision.Why == route.NoContext
+	if h := x.Decision.OnHold; h != nil {
+		why.Hold = &admin.Intent{Context: string(h.Path), Alias: h.Alias, Hold: *HoldOf(h.Hold)}
+	}
 	switch n := x.Decision.Node; {
 	case n == nil:
 		why.Status = &x.Decision.Status
 	case n.Suspect():
-		answer += ", but it cannot be reached: 503 unless it is back"
+		why.Problem, why.Consequence = "cannot be reached", "503 unless it is back"
 	case n.Slow():
-		answer += ", but it answers late: 504 if it stays silent"
+		why.Problem, why.Consequence = "answers late", "504 if it stays silent"
 	}
 	if n := x.Decision.Node; n != nil {
-		why.Worker = n.Route
+		why.Worker, why.Failover = n.Route, x.Decision.Failover()
+	}
+	if why.Problem != "" {
+		answer += ", but it " + why.Problem + ": " + why.Consequence
 	}
 	why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: answer})
 	return why
+}
+
+// requestOf returns the target, all header lines except Host, and the Cookie values of a question. An Upgrade header
+// gets the Connection header that it requires.
+func requestOf(q *admin.Question) (target string, headers, cookies []string) {
+	headers = slices.Clone(q.Headers)
+	for _, value := range q.Cookies {
+		headers = append(headers, "Cookie: "+value)
+	}
+	parsed := http.Header{}
+	for _, line := range headers {
+		name, value, _ := strings.Cut(line, ":")
+		parsed.Add(name, strings.TrimSpace(value))
+	}
+	if parsed.Get("Upgrade") != "" && parsed.Get("Connection") == "" {
+		headers = append(headers, "Connection: upgrade")
+	}
+	return cmp.Or(q.Path, "/"), headers, parsed.Values("Cookie")
 }
 
 // PortOf is the port that a request comes to: as q says, else as its Host says, else the usual one for its scheme.

@@ -33,13 +33,13 @@ func TestWhyOfWorkersInTrouble(t *testing.T) {
 	} {
 		table := proxy.TableOf(state)
 		c.trouble(table.Node("w1"))
-		why := ExplainPast(table, 7, time.UnixMilli(1000), admin.Question{Path: "/shop/a"}, route.PathOptions{}, NotKnown)
+		why := ExplainPast(table, 7, time.UnixMilli(1000), admin.Question{Path: "/shop/a"}, &proxy.Config{}, NotKnown)
 		last := len(why.Steps) - 1
 		if got := why.Steps[last].Detail; got != c.want || why.Steps[last-1].Detail != NotKnown {
 			t.Errorf("%q, want %q; before it %q", got, c.want, why.Steps[last-1].Detail)
 		}
 	}
-	why := ExplainPast(proxy.TableOf(state), 7, time.UnixMilli(1000), admin.Question{Path: "/nothing"}, route.PathOptions{}, NotKnown)
+	why := ExplainPast(proxy.TableOf(state), 7, time.UnixMilli(1000), admin.Question{Path: "/nothing"}, &proxy.Config{}, NotKnown)
 	if got := why.Steps[len(why.Steps)-1].Detail; !strings.HasPrefix(got, "404") || len(why.Steps) != 3 {
 		t.Errorf("%+v", why.Steps)
 	}
@@ -75,7 +75,7 @@ func TestWhyOfRules(t *testing.T) {
 		{admin.Question{Scheme: "http", Method: "POST"}, 405},
 		{admin.Question{Scheme: "http"}, 404},
 	} {
-		why := ExplainPast(proxy.TableOf(state), 7, time.UnixMilli(1000), c.q, route.PathOptions{}, NotKnown)
+		why := ExplainPast(proxy.TableOf(state), 7, time.UnixMilli(1000), c.q, &proxy.Config{}, NotKnown)
 		if why.Status == nil || *why.Status != c.want {
 			t.Errorf("%+v: %+v, want %d", c.q, why.Steps, c.want)
 		}

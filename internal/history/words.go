@@ -1,6 +1,8 @@
 package history
 
 import (
+	"cmp"
+	"fmt"
 	"strings"
 
 	"github.com/quorate/quorate/admin"
@@ -12,20 +14,20 @@ var verbs = map[string]string{
 	"CONFIG": "registered", "ENABLE": "enabled", "DISABLE": "disabled", "STOP": "stopped", "REMOVE": "removed",
 	"DRAIN": "drained", "HOLD": "held", "RELEASE": "released", "DROP": "removed",
 	"EXPIRE": "removed", "EVICT": "removed", "FORGET": "forgotten", "MISSING": "over a limit",
-	"FORM": "cluster formed", "SETTINGS": "shared keys changed", "SCHEMA": "version of the log raised",
-	"BAR": "removed from the cluster", "CLOCK": "clock set back", Gap: "history missing",
+	"FORM": "cluster formed", "SETTINGS": "shared keys changed", "SCHEMA": "log schema upgraded",
+	"BAR": "removed from the cluster", "CLOCK": "clock adjusted", Gap: "history missing",
 	"START": "started", "LEADER": "leads", "TRANSFER": "made leader", "LOST": "not reached", "BACK": "reached again",
 }
 
 // inWords says what an event did, and more about it: "registered", "ajp://10.0.1.21:8009".
 func inWords(e *admin.Event) (what, more string) {
-	if why, refused := strings.CutPrefix(e.Detail, "refused: "); refused {
-		return e.Op + " refused", why
+	what, more = verbs[e.Op], cmp.Or(e.Brief, e.Detail)
+	if e.Refused {
+		return e.Op + " refused", more
 	}
-	what, more = verbs[e.Op], e.Detail
 	switch e.Op {
 	case "CONFIG":
-		if _, changed, ok := strings.Cut(more, ": "); ok {
+		if changed := decodeConfig(e.Detail); changed != "" {
 			return "changed", changed
 		}
 	case "ENABLE", "DISABLE", "STOP":
@@ -39,25 +41,16 @@ func inWords(e *admin.Event) (what, more string) {
 		}
 		more = ""
 	case "STATUS":
-		return loadInWords(more)
+		return loadInWords(decodeStatus(e.Detail))
 	case "DRAIN", "HOLD", "RELEASE":
 		if e.Alias != "" {
 			more = strings.Join(text.NonEmpty("only "+e.Alias, more), ": ")
 		}
-	case "FORM":
-		more = text.ShortID(strings.TrimPrefix(more, "cluster "))
-	case "SCHEMA":
-		more = strings.TrimPrefix(more, "version ")
 	case "BAR":
 		more = text.ShortID(more)
-	case "CLOCK":
-		more = strings.TrimPrefix(more, "set back ")
-	case "START":
-		_, more, _ = strings.Cut(more, ", ")
 	case "LEADER":
-		more = strings.TrimPrefix(more, "leads, ")
 		if e.Peer == "" {
-			what, more = "no leader", strings.TrimPrefix(more, "none: ")
+			what = "no leader"
 		}
 	case "MEMBER":
 		return more, ""
@@ -68,21 +61,19 @@ func inWords(e *admin.Event) (what, more string) {
 	return what, more
 }
 
-// loadInWords is inWords for STATUS: "load 94 -> -1", perhaps with "told to deploy again".
-func loadInWords(detail string) (what, more string) {
-	change, again := strings.CutSuffix(detail, "told to deploy again")
-	from, to, _ := strings.Cut(strings.TrimPrefix(strings.TrimSuffix(change, ", "), "load "), " -> ")
+// loadInWords is inWords for STATUS.
+func loadInWords(d statusDetail) (what, more string) {
 	switch {
-	case to == "-1":
+	case d.changed && d.to < 0:
 		return "went out of service", ""
-	case to == "0":
+	case d.changed && d.to == 0:
 		return "is standby", ""
-	case to != "" && !serving(from):
-		return "came into service", "load " + to
-	case again:
+	case d.changed && d.from <= 0:
+		return "came into service", fmt.Sprintf("load %d", d.to)
+	case d.redeploy:
 		return "told to send its applications again", ""
 	}
-	return anotherLoad, from + " -> " + to
+	return anotherLoad, fmt.Sprintf("%d -> %d", d.from, d.to)
 }
 
 const anotherLoad = "load"

@@ -24,11 +24,11 @@ func (s *Server) console(o operator) map[string]http.Handler {
 		manager = admin.ManagerPath
 	}
 	return console.New(console.Config{
-		Replica:  s.conf.Replica.Name,
-		Version:  s.options.Version,
-		Manager:  manager,
-		Log:      s.log,
-		Headline: func(k *admin.Status) string { return headline.Of(k, time.Time{}, false) },
+		Replica:       s.conf.Replica.Name,
+		Version:       s.options.Version,
+		Manager:       manager,
+		Log:           s.log,
+		HeadlineParts: func(k *admin.Status) (string, string) { return headline.Parts(k, time.Time{}) },
 		MayStop: func(k *admin.Status, r *admin.Replica) (bool, string) {
 			then := StoppingOf(k, r)
 			return !then.Harmful(), then.String()

@@ -134,7 +134,7 @@ func (x *examination) replicas(ctx context.Context, members []raftnode.Member, g
 				x.ok("tcp "+m.Address, "%s answers", m.Name)
 			} else {
 				silent = m.Name
-				x.fail("tcp "+m.Address, "%s does not answer: %s. %s", m.Name, strings.TrimPrefix(m.Error, m.Address+": "), problem.Of(problem.ReplicaUnreachable).Advice(led))
+				x.fail("tcp "+m.Address, "%s does not answer: %s. %s", m.Name, m.Error, problem.Of(problem.ReplicaUnreachable).Advice(led))
 			}
 			if at := m.Report.Addresses.Gossip; at != "" {
 				x.gossip(ctx, g, at, silent)

@@ -56,16 +56,16 @@ func doubt(t *route.Table, replica string, lost map[string]admin.Event) string {
 
 // why answers GET /api/v1/why. Without a moment it asks the routing table in use.
 func (s *Server) why(q admin.Question) (admin.Why, error) {
-	options := PathOptions(s.conf)
+	settings := s.proxy.Settings()
 	q.Port = s.listenerPort(&q)
 	if q.At == "" {
-		return history.Explain(s.proxy.Table(), s.replica.State().Index, time.Now(), q, options, s.workers.correct()), nil
+		return history.Explain(s.proxy.Table(), s.replica.State().Index, time.Now(), q, settings, s.workers.correct()), nil
 	}
 	p, err := s.pastAt(q.At)
 	if err != nil {
 		return admin.Why{}, err
 	}
-	why := history.ExplainPast(p.table, p.Index, p.at, q, options, p.reached)
+	why := history.ExplainPast(p.table, p.Index, p.at, q, settings, p.reached)
 	for _, d := range p.doubts {
 		why.Steps = slices.Insert(why.Steps, 1, admin.Step{Step: "dates", Detail: d})
 	}

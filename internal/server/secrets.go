@@ -3,6 +3,8 @@ package server
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"io/fs"
 	"strings"
 	"unicode"
 
@@ -51,11 +53,12 @@ func readFor[T any](key, file string, read func(file string) (T, error)) (T, err
 		return got, nil
 	}
 	reason := err.Error()
-	if _, after, found := strings.Cut(reason, file+":"); found { // its name stands before it already
-		if strings.IndexFunc(after, unicode.IsDigit) == 0 {
-			after = "line " + after
+	if e, ok := errors.AsType[*smallfile.ContentError](err); ok { // fileError has the name of the file
+		if reason = e.Err.Error(); e.Line > 0 {
+			reason = fmt.Sprintf("line %d: %v", e.Line, e.Err)
 		}
-		reason = strings.TrimSpace(after)
+	} else if e, ok := errors.AsType[*fs.PathError](err); ok {
+		reason = e.Err.Error()
 	}
 	return none, ConfigError{Err: fileError{key, file, reason}}
 }

@@ -3,7 +3,6 @@ package server
 import (
 	"fmt"
 	"maps"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -64,17 +63,18 @@ func (o *observer) look(v *view) (news []admin.Event) {
 		news = append(news, e)
 	}
 	if !o.seen {
-		tell(admin.Event{Op: "START", Detail: fmt.Sprintf("%s ago, version %s", text.Duration(v.at.Sub(v.start)), v.version)})
+		tell(admin.Event{Op: "START", Detail: fmt.Sprintf("%s ago, version %s", text.Duration(v.at.Sub(v.start)), v.version), Brief: "version " + v.version})
 	}
 	if v.leader != o.leader || v.term != o.term && v.leader != "" {
 		if v.leader == "" {
-			tell(admin.Event{Op: "LEADER", Term: v.term, Detail: "none: an election, or no majority"})
+			const why = "an election, or no majority"
+			tell(admin.Event{Op: "LEADER", Term: v.term, Detail: "none: " + why, Brief: why})
 		} else {
-			detail := fmt.Sprintf("leads, term %d", v.term)
+			detail := fmt.Sprintf("term %d", v.term)
 			if !o.seen && !v.since.IsZero() && v.since.Before(v.start) {
 				detail += "; already before " + o.name + " started"
 			}
-			tell(admin.Event{Op: "LEADER", Term: v.term, Peer: v.leader, Detail: detail})
+			tell(admin.Event{Op: "LEADER", Term: v.term, Peer: v.leader, Detail: "leads, " + detail, Brief: detail})
 		}
 		o.leader, o.term = v.leader, v.term
 	}
@@ -141,7 +141,7 @@ func (o *observer) lookAtPeers(v *view, tell func(admin.Event)) {
 		case !m.Reachable && was.lost.IsZero():
 			is.lost = v.at
 			if o.seen {
-				tell(admin.Event{Op: "LOST", Peer: m.Name, Detail: strings.TrimPrefix(m.Error, m.Address+": ")})
+				tell(admin.Event{Op: "LOST", Peer: m.Name, Detail: m.Error})
 			}
 		case m.Reachable && !was.lost.IsZero():
 			is.lost = time.Time{}
@@ -175,14 +175,7 @@ func (s *Server) watch(members []raftnode.Member) {
 			if err == nil {
 				return ""
 			}
-			// The address is that of the worker's CONFIG.
-			cause := health.Cause(err)
-			if address, short, ok := strings.Cut(cause, ": "); ok {
-				if _, err := netip.ParseAddrPort(address); err == nil {
-					return short
-				}
-			}
-			return cause
+			return health.CauseWithoutAddress(err)
 		},
 		there: func(r fsm.JVMRoute) bool {
 			n := state.Node(r)

@@ -89,13 +89,27 @@ func sentence(err error) string {
 
 // Cause shortens the error of a connection or a probe: 10.0.1.25:8080: connection refused.
 func Cause(err error) string {
+	address, cause := causeOf(err)
+	if address == "" {
+		return cause
+	}
+	return address + ": " + cause
+}
+
+// CauseWithoutAddress is Cause for a message that already identifies the worker.
+func CauseWithoutAddress(err error) string {
+	_, cause := causeOf(err)
+	return cause
+}
+
+func causeOf(err error) (address, cause string) {
 	var op *net.OpError
 	var number syscall.Errno
 	switch {
 	case errors.Is(err, context.DeadlineExceeded) || os.IsTimeout(err):
-		return "timeout"
+		return "", "timeout"
 	case errors.As(err, &op) && op.Addr != nil && errors.As(err, &number):
-		return op.Addr.String() + ": " + number.Error()
+		return op.Addr.String(), number.Error()
 	}
-	return err.Error()
+	return "", err.Error()
 }

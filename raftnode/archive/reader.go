@@ -309,6 +309,17 @@ func (r *Reader) stateFrom(s *segment, index uint64) (*fsm.State, Record, error)
 	return state, last, nil
 }
 
+// TooEarlyError reports a moment before the start of the history.
+type TooEarlyError struct {
+	Asked    string
+	Earliest string // an index or an RFC 3339 time
+}
+
+func (e *TooEarlyError) Error() string { return e.Asked + ": the history begins at " + e.Earliest }
+
+// EarliestMoment returns Earliest, for packages that do not import this one.
+func (e *TooEarlyError) EarliestMoment() string { return e.Earliest }
+
 func (r *Reader) before(index uint64) error {
 	first := ^uint64(0)
 	for _, c := range r.copies {
@@ -316,7 +327,7 @@ func (r *Reader) before(index uint64) error {
 			first = min(first, s.base)
 		}
 	}
-	return fmt.Errorf("index %d: the history begins at %d", index, first)
+	return &TooEarlyError{fmt.Sprintf("index %d", index), fmt.Sprint(first)}
 }
 
 // beforeTime says that t is before the first entry.
@@ -332,7 +343,7 @@ func (r *Reader) beforeTime(t time.Time) error {
 	if first == math.MaxInt64 {
 		return errors.New("the history has no entries yet")
 	}
-	return fmt.Errorf("%s: the history begins at %s", t.UTC().Format(time.RFC3339), time.UnixMilli(first).UTC().Format(time.RFC3339))
+	return &TooEarlyError{t.UTC().Format(time.RFC3339), time.UnixMilli(first).UTC().Format(time.RFC3339)}
 }
 
 // IndexAt returns the index of the last entry that is not after t. Misdated says where dates are wrong.

@@ -88,9 +88,12 @@ func ReadSecretFile(path string) (all []Secret, warning string, err error) {
 	if err != nil {
 		return nil, "", fmt.Errorf("secret file: %w", err)
 	}
+	invalid := func(err error) error {
+		return fmt.Errorf("secret file %w", &smallfile.ContentError{Path: path, Err: err})
+	}
 	mode := info.Mode().Perm()
 	if mode&0o022 != 0 {
-		return nil, "", fmt.Errorf("secret file %s: mode %04o: others may write it; chmod 0600", path, mode)
+		return nil, "", invalid(fmt.Errorf("mode %04o: others may write it; chmod 0600", mode))
 	}
 	if mode&0o044 != 0 {
 		warning = fmt.Sprintf("secret file %s: mode %04o: others may read it; chmod 0600", path, mode)
@@ -100,7 +103,7 @@ func ReadSecretFile(path string) (all []Secret, warning string, err error) {
 		return nil, "", fmt.Errorf("secret file: %w", err)
 	}
 	if all, err = ParseSecrets(string(b)); err != nil {
-		return nil, "", fmt.Errorf("secret file %s: %w", path, err)
+		return nil, "", invalid(err)
 	}
 	return all, warning, nil
 }

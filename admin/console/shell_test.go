@@ -1,0 +1,41 @@
+package console
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/text/shelltest"
+)
+
+// The script quotes what the user types so that a shell reads the same words as from text.CommandLine.
+func TestScriptQuotesLikeTheServer(t *testing.T) {
+	node, err := exec.LookPath("node")
+	if err != nil {
+		t.Skip("node is not installed")
+	}
+	script, err := os.ReadFile("act.js")
+	if err != nil {
+		t.Fatal(err)
+	}
+	names := append(slices.Clone(shelltest.Names), "it's", "two\nlines")
+	encoded, _ := json.Marshal(names)
+	functions := regexp.MustCompile(`(?ms)^function shell\w+\(.*?^}$`).FindAllString(string(script), -1)
+	out, err := exec.Command(node, "-e", strings.Join(functions, "\n")+
+		"\nconsole.log(JSON.stringify("+string(encoded)+".map(name => shellArguments([['', name], ['--reason', name]]))))").Output()
+	var lines []string
+	if err != nil || json.Unmarshal(out, &lines) != nil || len(lines) != len(names) {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for i, name := range names {
+		want := shelltest.Words(t, text.Command("quorate").Operands(name).Flag("--reason", name).String())
+		if got := shelltest.Words(t, "quorate"+lines[i]); !slices.Equal(got, want) {
+			t.Errorf("%s: sh reads %q, want %q", lines[i], got, want)
+		}
+	}
+}
