@@ -125,7 +125,7 @@ func Open(c Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{c: withDefaults(c), listener: l}
+	s := &Server{c: withDefaults(c), listener: persistentListener{l}}
 	s.answers.open = map[*answering]bool{}
 	if c.Tokens != nil {
 		s.tokens.Store(&c.Tokens)

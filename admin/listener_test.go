@@ -1,0 +1,47 @@
+package admin
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"sync/atomic"
+	"syscall"
+	"testing"
+)
+
+// failingListener returns a network error from its first Accept.
+type failingListener struct {
+	net.Listener
+	failed atomic.Bool
+}
+
+func (l *failingListener) Accept() (net.Conn, error) {
+	if !l.failed.Swap(true) {
+		return nil, &net.OpError{Op: "accept", Err: syscall.EHOSTUNREACH}
+	}
+	return l.Listener.Accept()
+}
+
+func TestServerSurvivesAcceptError(t *testing.T) {
+	s, err := Open(Config{
+		Address:  "127.0.0.1:0",
+		Allowed:  []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
+		NotReady: func() []string { return nil },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.listener = persistentListener{&failingListener{Listener: s.listener.(persistentListener).Listener}}
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan error, 1)
+	go func() { done <- s.Run(ctx) }()
+	defer func() {
+		cancel()
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+	}()
+	if status, body := ask(t, "GET", "http://"+s.Addr().String()+"/health/ready", ""); status != 200 {
+		t.Errorf("%d %s", status, body)
+	}
+}
