@@ -17,7 +17,7 @@ import (
 
 // slips are mistakes that the YAML package reports in words that do not lead to them. Each function
 // returns the line without the mistake, and what to say about it.
-var slips = []func(line string) (mended, say string){tabInLine, otherCharacter, unquoted, afterColon, withoutColon, textWithColon, textInBraces}
+var slips = []func(line string) (mended, say string){codeFence, tabInLine, otherCharacter, unquoted, afterColon, withoutColon, textWithColon, textInBraces}
 
 var (
 	// A value that needs quotes: [::1]:80, or one with a first character that means something in YAML.
@@ -65,6 +65,13 @@ func firstError(text []byte) string {
 			return err.Error()
 		}
 	}
+}
+
+func codeFence(line string) (mended, say string) {
+	if !strings.HasPrefix(line, "```") {
+		return line, ""
+	}
+	return "", "the line is a Markdown code fence: remove it"
 }
 
 func tabInLine(line string) (mended, say string) {

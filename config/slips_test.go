@@ -59,6 +59,7 @@ func TestSlips(t *testing.T) {
 		"shared:\n  rules:\n  - error_pages: {503: Sorry: back soon, 502: x}\n": `3: not YAML: needs quotes: "Sorry: back soon"`,
 		"log: level: info\n": "1: not YAML: mapping values are not allowed in this context",
 		"shared: {rules: [{response_headers: {set: {<<: {A: b}}}}]}\n":         "1: shared.rules[0].response_headers.set.<<: {...}: " + noMergeKeys,
+		"```yaml\nlog: {level: info}\n```\n":                                   "1: not YAML: the line is a Markdown code fence: remove it",
 		"log: &a {level: info}\nshared: {rules: [{<<: *a, action: reject}]}\n": "2: shared.rules[0].<<: {...}: YAML merge keys are not supported: write the keys out, or use an alias for the whole value",
 
 		// Colons.
