@@ -39,7 +39,7 @@ func TestStartOnReadOnlyFileSystem(t *testing.T) {
 			t.Errorf("opening the directory twice: %v", err)
 		}
 		soon(t, "all replicas report the disk", func() bool { return hasProblem(r, "disk_fails") && hasProblem(trio[1], "disk_fails") })
-		soon(t, "it knows the leader", func() bool { s := r.Status(); return s.Leader != "" && s.Voters == 3 })
+		soon(t, "it knows the leader", func() bool { s := r.Status(); return s.Leader != "" && s.Voters == 3 && s.Term > 0 })
 		if _, _, err := r.Propose(t.Context(), config("refused")); !errors.Is(err, ErrUnwritable) {
 			t.Errorf("Propose returns %v", err)
 		}

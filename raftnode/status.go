@@ -79,6 +79,7 @@ func (r *Replica) Status() Status {
 	case <-r.ready:
 		s.Term, s.CommitIndex, s.LastIndex = r.raft.CurrentTerm(), r.raft.CommitIndex(), r.raft.LastIndex()
 	default:
+		s.Term, _ = r.store.CurrentTerm()
 	}
 	s.LostSince = r.leader.lostSince()
 	if id, since := r.leader.knownSince(); id != "" {

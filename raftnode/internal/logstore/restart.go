@@ -29,7 +29,7 @@ func (s *Store) Configuration() (raft.Configuration, error) {
 // only member. content gets index and term of the snapshot, and returns what is in it. The log now ends
 // below that snapshot, so the next Open empties it.
 func (s *Store) Restart(id string, content func(index, term uint64) raft.FSMSnapshot) error {
-	term, err := s.GetUint64([]byte("CurrentTerm")) // raft's own key
+	term, err := s.CurrentTerm()
 	if err != nil {
 		return fmt.Errorf("read the term: %w", err)
 	}

@@ -8,8 +8,9 @@ import (
 	bbolterrors "go.etcd.io/bbolt/errors"
 )
 
-// The keys under which hashicorp/raft stores its last vote.
+// The keys under which hashicorp/raft stores its term and its last vote.
 const (
+	keyCurrentTerm   = "CurrentTerm"
 	keyVoteTerm      = "LastVoteTerm"
 	keyVoteCandidate = "LastVoteCand"
 )
@@ -87,3 +88,6 @@ func (s *Store) GetUint64(key []byte) (uint64, error) {
 	}
 	return binary.BigEndian.Uint64(value), nil
 }
+
+// CurrentTerm returns the term that Raft has stored.
+func (s *Store) CurrentTerm() (uint64, error) { return s.GetUint64([]byte(keyCurrentTerm)) }
