@@ -53,7 +53,7 @@ type Replica struct {
 	Name         string              `key:"name" rule:"name" doc:"Unique in the cluster. Not set: the name of the host"`
 	DataDir      string              `key:"data_dir" default:"/var/lib/quorate" rule:"given" doc:"Folder for the state of the cluster (the Raft log and its snapshots) and the history. Without a file: ./quorate-data"`
 	DrainTimeout time.Duration       `key:"drain_timeout" default:"60s" doc:"At a stop: how long requests may take to end. 0: they are cut off at once"`
-	ReadyDelay   Auto[time.Duration] `key:"ready_delay" doc:"At a stop: how long it says that it is not ready, and still accepts. auto: 5s with traffic.ready_path, else 0s"`
+	ReadyDelay   Auto[time.Duration] `key:"ready_delay" doc:"During a graceful shutdown, how long readiness checks fail before the listeners close. auto: at least 5s with traffic.ready_path or if readiness is being polled, and until the next poll is due; otherwise 0s"`
 }
 
 // Cluster says how replicas reach each other. The ports are open only with SecretFile or TLS, see
@@ -235,8 +235,8 @@ type Upstream struct {
 
 // Pool of connections to one worker.
 type Pool struct {
-	MaxConnections int                 `key:"max_connections" default:"1024" doc:"Connections at the same time. Further requests wait up to connect_timeout"`
-	MaxIdle        Auto[int]           `key:"max_idle" doc:"Idle connections that are kept. auto: the worker's smax"`
+	MaxConnections int                 `key:"max_connections" default:"1024" doc:"Maximum number of connections, excluding upgraded connections and event streams. Further requests go to another worker if they have no session, or queue for up to connect_timeout"`
+	MaxIdle        Auto[int]           `key:"max_idle" doc:"Idle connections that are kept; the surplus is closed within 2s. auto: the worker's smax, or 8 if it has none"`
 	IdleTimeout    Auto[time.Duration] `key:"idle_timeout" doc:"How long an idle connection is kept. auto: by the worker's ttl and its Keep-Alive header"`
 }
 
@@ -266,7 +266,7 @@ type UpstreamTLS struct {
 	CAFile     string       `key:"ca_file" file:"ca" doc:"Authorities to trust. Not set: those of the system"`
 	CertFile   string       `key:"cert_file" file:"plain" doc:"Certificate of this replica, for workers that ask for one"`
 	KeyFile    string       `key:"key_file" file:"secret" doc:"Its private key"`
-	ServerName Auto[string] `key:"server_name" rule:"server_name" doc:"Name that the certificate must have. auto: the worker's host"`
+	ServerName Auto[string] `key:"server_name" rule:"server_name" doc:"Name to send in the TLS handshake (SNI) and to verify. auto: the request's Host is sent, and the certificate must be valid for the worker's host, or for that name if it is an alias of the worker"`
 	MinVersion string       `key:"min_version" default:"1.2" oneof:"1.2|1.3" doc:"Oldest version of TLS"`
 }
 
@@ -281,6 +281,7 @@ type Upgrade struct {
 type Health struct {
 	Probe       string              `key:"probe" default:"auto" oneof:"auto|options|get|head|tcp|none" doc:"What is sent. auto: options, to ajp workers CPING"`
 	Path        string              `key:"path" default:"*" rule:"probe_path" doc:"Path that get and head ask for"`
+	Host        Auto[string]        `key:"host" rule:"server_name" doc:"Host header and TLS server name of health checks. auto: a host that the worker is registered for, or else its address"`
 	Interval    time.Duration       `key:"interval" default:"5s" doc:"Time between two probes. 0: the default"`
 	Timeout     Auto[time.Duration] `key:"timeout" doc:"Time for the answer to a probe. auto: the worker's ping"`
 	Fails       int                 `key:"fails" default:"1" min:"1" doc:"Failed probes in a row after which a worker counts as unreachable"`

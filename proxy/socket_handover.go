@@ -34,7 +34,8 @@ func (p *Proxy) serveUntilHandover(ctx context.Context) bool {
 		for _, l := range p.listeners {
 			l.interrupt(idleSinceStop)
 		}
-		_ = p.await(ctx, over) // the connections that are left may use the rest of the stop's time
+		p.closeStreams(time.Since(p.born)) // clients can have reopened them on connections that were idle
+		_ = p.await(ctx, over)             // the connections that are left may use the rest of the stop's time
 	}
 	return true
 }

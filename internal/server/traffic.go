@@ -53,7 +53,7 @@ func (s *Server) openTraffic() error {
 			MaxResponseHeaderBytes: int64(u.HTTP.MaxResponseHeaderBytes),
 			AJP:                    proxy.AJP{MaxPacketBytes: int(u.AJP.MaxPacketBytes), CPingAfterIdle: u.AJP.CPingAfterIdle},
 			Upgrade:                proxy.Upgrade{Protocols: u.Upgrade.Protocols, IdleTimeout: u.Upgrade.IdleTimeout, Connectors: u.Upgrade.Connectors},
-			Health: proxy.Health{Probe: u.Health.Probe, Path: u.Health.Path, Interval: u.Health.Interval,
+			Health: proxy.Health{Probe: u.Health.Probe, Path: u.Health.Path, Host: u.Health.Host.Or(""), Interval: u.Health.Interval,
 				Timeout: u.Health.Timeout.Or(0), Fails: u.Health.Fails},
 			XForwarded: u.Forwarded.XForwarded,
 			Forwarded:  u.Forwarded.Forwarded,
