@@ -68,14 +68,18 @@ func (c *Config) Inspect(t *route.Table, facts route.Facts, host, target string,
 	if new(route.Decision).ByRules(&x.facts) {
 		return in
 	}
-	p.upgradeOf(x)
+	upgrade := p.upgradeOf(x)
 	if limit := x.matched.BodyBytes(c.Limits.BodyBytes); limit > 0 && x.req.Length > limit {
 		refuse(http.StatusRequestEntityTooLarge, errBodyLarge)
 		return in
 	}
-	if d := route.Explain(t, &routed).Decision; d.Node == nil {
+	d := route.Explain(t, &routed).Decision
+	if d.Node == nil {
 		x.restrictedPath(d.Why)
 		return in
+	}
+	if upgrade != "" && d.Node.Record().Config.Type == "ajp" && c.Upstream.Upgrade.Connectors[d.Node.Route] == "" {
+		x.restricted(restrictConnector, d.Node.Route)
 	}
 	lines := 1 // Host. The headers that quorate adds depend on the worker's protocol, and are not counted.
 	for i := range x.req.Fields {

@@ -24,6 +24,7 @@ const (
 	restrictDotSegment
 	restrictEmptySegment
 	restrictUpgrade
+	restrictConnector
 	restrictUnderscore
 	restrictUntrusted
 	restrictRequestLine
@@ -52,6 +53,7 @@ var restrictions = [restrictionCount]struct{ setting, effect string }{
 	restrictDotSegment:     {"traffic.path.dot_segments", "the request is refused because its path has a . or .. segment; decode resolves it"},
 	restrictEmptySegment:   {"traffic.path.merge_slashes", "the request is refused because // makes its path ambiguous; true merges the slashes"},
 	restrictUpgrade:        {"upstream.upgrade.protocols", "the connection is not upgraded because the protocol is not listed"},
+	restrictConnector:      {"upstream.upgrade.connectors", "the connection is not upgraded because the worker uses AJP and has no HTTP connector listed"},
 	restrictUnderscore:     {"traffic.underscores_in_headers", "a header is dropped because its name contains an underscore; true forwards it"},
 	restrictUntrusted:      {"traffic.trusted_proxies", "a forwarding header is dropped because its sender is not listed"},
 	restrictRequestLine:    {"traffic.limits.request_line_bytes", "the request is refused because its request line is too long"},
@@ -76,7 +78,7 @@ var restrictions = [restrictionCount]struct{ setting, effect string }{
 type Restriction struct {
 	Setting string // the configuration key
 	Effect  string
-	Value   string // the method, protocol, header name or rule concerned; "" if there is none
+	Value   string // the method, protocol, header name, worker or rule concerned; "" if there is none
 }
 
 func (r Restriction) String() string {

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/proxy/ajp/ajptest"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -82,6 +84,33 @@ func TestRestrictionsOfResponsesAreLogged(t *testing.T) {
 	}
 }
 
+func TestUpgradeToAJPNamesItsSetting(t *testing.T) {
+	const setting = "upstream.upgrade.connectors"
+	r := run(t, func(c *Config) { c.Upstream.Upgrade.Protocols = []string{"websocket"} })
+	r.register("w1", startAJP(t, ajpSay(ajptest.Head(200), ajptest.Body("plain"), ajptest.End)).worker, isAJP)
+	headers := []string{"Connection: upgrade", "Upgrade: websocket"}
+	r.get("/", headers...).want(t, 200, "plain")
+	facts := route.NewFacts("localhost", route.Path{}, nil)
+	facts.Method = "GET"
+	in := r.Settings().Inspect(r.Table(), facts, "localhost", "/", headers)
+	if len(in.Restrictions) != 1 || in.Restrictions[0].Setting != setting || !strings.Contains(r.logs.String(), "setting="+setting) {
+		t.Errorf("inspection: %+v, log: %s", in, r.logs)
+	}
+}
+
+// Operators search the reference for the key that a message names.
+func TestEveryRestrictionNamesADocumentedKey(t *testing.T) {
+	reference, err := os.ReadFile("../docs/configuration.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for r := unrestricted + 1; r < restrictionCount; r++ {
+		if is := restrictions[r]; is.effect == "" || !strings.Contains(string(reference), "| `"+is.setting+"` |") {
+			t.Errorf("restriction %d: %+v", r, is)
+		}
+	}
+}
+
 func TestLogLimiter(t *testing.T) {
 	var l logLimiter
 	now, admitted := time.Now(), 0
@@ -98,13 +127,5 @@ func TestLogLimiter(t *testing.T) {
 	}
 	if !l.admit("0", now.Add(time.Minute)) {
 		t.Error("the value is not logged again after a minute")
-	}
-}
-
-func TestEveryRestrictionIsDescribed(t *testing.T) {
-	for r := unrestricted + 1; r < restrictionCount; r++ {
-		if restrictions[r].setting == "" || restrictions[r].effect == "" {
-			t.Errorf("restriction %d has no description", r)
-		}
 	}
 }

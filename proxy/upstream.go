@@ -129,6 +129,9 @@ func (p *Proxy) upstreamFor(x *exchange, t *target) *upstream {
 	if u.upgrades != nil && x.upgrade != "" {
 		return u.upgrades
 	}
+	if u.ajp && x.upgrade != "" {
+		x.restricted(restrictConnector, t.node.Route)
+	}
 	return u
 }
 

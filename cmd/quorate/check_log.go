@@ -28,7 +28,7 @@ func checkLogCommand(g *globals) *cobra.Command {
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		err := raftnode.CheckLogAlone(args[0], *thorough)
 		if errors.Is(err, raftnode.ErrDamaged) {
-			fmt.Fprintf(g.stderr, "quorate: %v\n", err)
+			fmt.Fprintln(g.stdout, err)
 			return exit(3)
 		}
 		return err
@@ -52,18 +52,26 @@ func checkLog(path string, thorough bool) error {
 	cmd.SysProcAttr = child.Attributes()
 	var said bytes.Buffer
 	cmd.Stderr = &said
-	err = cmd.Run()
+	report, err := cmd.Output()
 	ended, started := errors.AsType[*exec.ExitError](err)
 	switch {
 	case err == nil:
 		return nil
 	case !started:
 		return raftnode.CheckLog(path, thorough)
-	case ended.ExitCode() > 1: // it reported damage, or the damage ended it
+	case len(report) > 0:
+		return damageReport(bytes.TrimSpace(report))
+	case ended.ExitCode() > 1: // the damage crashed it
 		return fmt.Errorf("%w: %s", raftnode.ErrDamaged, reasonOf(said.String(), err))
 	}
 	return fmt.Errorf("check it: %s", reasonOf(said.String(), err))
 }
+
+// damageReport is the error that check-log printed. It matches raftnode.ErrDamaged.
+type damageReport string
+
+func (r damageReport) Error() string { return string(r) }
+func (damageReport) Unwrap() error   { return raftnode.ErrDamaged }
 
 // reasonOf finds the line that says why a process ended: this program's error, or that of Go's
 // runtime.
@@ -72,7 +80,7 @@ func reasonOf(said string, err error) string {
 		line = strings.TrimSpace(line)
 		for _, begin := range []string{"quorate: ", "panic: ", "fatal error: ", "unexpected fault address"} {
 			if rest, ok := strings.CutPrefix(line, begin); ok {
-				return strings.TrimPrefix(rest, "damaged: ")
+				return rest
 			}
 		}
 	}

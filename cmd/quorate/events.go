@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -149,14 +148,11 @@ func (p *eventPrinter) add(e *admin.Event, wanted *filter) error {
 	return nil
 }
 
-// wholeID is the id of a cluster or a replica.
-var wholeID = regexp.MustCompile(`\b([0-9a-f]{8})(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b`)
-
 // detailOf is the detail of an event for people. They know a replica by its name.
 func detailOf(e *admin.Event) string {
 	detail := e.Detail
-	if e.Op == "FORM" || e.Op == "BAR" || e.Peer != "" {
-		detail = wholeID.ReplaceAllString(detail, "$1")
+	if e.Op == "BAR" { // the detail is the id of the replica
+		detail = text.ShortID(detail)
 	}
 	switch {
 	case e.Op == "BAR" && e.Peer == "":

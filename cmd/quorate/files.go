@@ -7,7 +7,7 @@ import (
 	"os"
 	account "os/user"
 	"path/filepath"
-	"strings"
+	"strconv"
 	"syscall"
 
 	"github.com/quorate/quorate/config"
@@ -46,9 +46,9 @@ func readerAdvice(file, reader, me string) string {
 		who = fmt.Sprintf("This command runs as %s. User %s", me, reader)
 	}
 	if _, err := os.Stat(file); !errors.Is(err, fs.ErrPermission) {
-		owner := reader + ":" // and the group of that user
-		if number, ok := strings.CutPrefix(reader, "uid "); ok {
-			owner = number
+		owner := reader + ":"                                                     // and the group of that user
+		if _, err := account.Lookup(reader); err != nil && reader == userName() { // a user without a name
+			owner = strconv.Itoa(os.Getuid())
 		}
 		return fmt.Sprintf("%s must be able to read it: %s", who, text.Command("chown").Operands(owner, file))
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/text"
 	"github.com/quorate/quorate/proxy/health"
 )
 
@@ -217,7 +218,7 @@ func wrongKey(err error) error {
 	if all, ok := errors.AsType[config.Errors](err); ok {
 		first := all.List[0]
 		bad.Field = first.Key
-		bad.Err = errors.New(strings.TrimPrefix(first.String(), first.Place+": "))
+		bad.Err = errors.New(first.Message())
 	}
 	return bad
 }
@@ -287,7 +288,7 @@ func refusedOf(s *fsm.State, cmds []fsm.Command) error {
 	for _, c := range cmds {
 		next, res := fsm.Preview(s, c)
 		if why := cmp.Or(s.NotYet(&c), res.Mess); why != "" {
-			return &admin.Refused{Detail: strings.TrimPrefix(string(c.Route)+": "+why, ": ")}
+			return &admin.Refused{Detail: strings.Join(text.NonEmpty(string(c.Route), why), ": ")}
 		}
 		s = next
 	}

@@ -15,6 +15,6 @@ func RequestSettings(c *config.Config) *proxy.Config {
 		Path:              PathOptions(c),
 		DisallowedMethods: c.Traffic.DisallowedMethods,
 		Underscores:       c.Traffic.Underscores,
-		Upstream:          proxy.Upstream{Upgrade: proxy.Upgrade{Protocols: c.Upstream.Upgrade.Protocols}},
+		Upstream:          proxy.Upstream{Upgrade: proxy.Upgrade{Protocols: c.Upstream.Upgrade.Protocols, Connectors: c.Upstream.Upgrade.Connectors}},
 	}
 }
