@@ -179,7 +179,10 @@ func TestHTTP2AllocatesNothing(t *testing.T) {
 	} {
 		t.Run(k.name, func(t *testing.T) {
 			access, _ := startAccessLog(t)
-			r := runH2(t, func(c *Config) { c.Log, c.AccessLog = slog.New(slog.DiscardHandler), access })
+			r := runH2(t, func(c *Config) {
+				c.Log, c.AccessLog = slog.New(slog.DiscardHandler), access
+				c.Upstream.MaxIdle = &k.once // replacing a surplus connection would allocate
+			})
 			r.register("w1", cheapWorker(t, k.answer))
 			r.trust("w1")
 			c := dialCheap(t, r.addr, k.method, make([]byte, k.body), k.once)

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testcert"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
+	"github.com/quorate/quorate/proxy/pool"
 )
 
 // closing is a worker whose first connections end as soon as they are made: TCP is
@@ -146,12 +147,13 @@ func TestConnectionsFromBeforeARestart(t *testing.T) {
 		held := make(chan struct{})
 		defer close(held)
 		r, w, l := runClosing(t, protocol, before, held)
+		sameName := pool.Criteria{ServerName: "localhost"} // as in the request
 		pool := r.upstream(r.targetOf("w1")).pool
 		over := make(chan struct{})
 		var all sync.WaitGroup
 		for range before {
 			all.Go(func() {
-				if c, err := pool.Open(over, nil); err == nil {
+				if c, err := pool.OpenMatching(sameName, over, nil); err == nil {
 					t.Errorf("got a connection: %v", c)
 				}
 			})
