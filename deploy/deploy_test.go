@@ -84,13 +84,13 @@ func TestContainerConfiguration(t *testing.T) {
 	}
 }
 
-// The checks run the command in the head of the Dockerfile. The README must have the same one.
-func TestDockerRunInREADME(t *testing.T) {
+// The checks run the command in the head of the Dockerfile. The installation guide must have the same one.
+func TestDockerRunInInstallGuide(t *testing.T) {
 	command := regexp.MustCompile(`docker run .* \\\n[# ]+(serve .*)`)
-	tried, told := command.FindString(read(t, "../Dockerfile")), command.FindString(read(t, "../README.md"))
+	tried, told := command.FindString(read(t, "../Dockerfile")), command.FindString(read(t, "../docs/install.md"))
 	words := func(s string) string { return strings.Join(strings.Fields(strings.ReplaceAll(s, "#", "")), " ") }
 	if tried == "" || words(tried) != words(told) {
-		t.Errorf("README.md has\n%s\nthe Dockerfile\n%s", told, tried)
+		t.Errorf("docs/install.md has\n%s\nthe Dockerfile\n%s", told, tried)
 	}
 }
 

@@ -129,10 +129,10 @@ func javac(t *testing.T, jars, classes string, sources ...string) {
 // start runs the container until the end of the test, and returns its ports.
 func (m *matrix) start(version, classes string) (ports []int) {
 	m.t.Helper()
-	readme, err := os.ReadFile("../../../README.md")
-	valve := regexp.MustCompile(`<Valve [^>]*RemoteIpValve"[^>]*/>`).Find(readme) // what users copy is what is tried
+	tutorial, err := os.ReadFile("../../../docs/getting-started-tomcat.md")
+	valve := regexp.MustCompile(`<Valve [^>]*RemoteIpValve"[^>]*/>`).Find(tutorial) // what users copy is what is tried
 	if err != nil || valve == nil {
-		m.t.Fatalf("README.md has no RemoteIpValve: %v", err)
+		m.t.Fatalf("docs/getting-started-tomcat.md has no RemoteIpValve: %v", err)
 	}
 	options := []string{"-Xmx256m", "-Dvalve=" + string(valve),
 		"-Dcert=" + filepath.Join(m.dir, "cert.pem"), "-Dkey=" + filepath.Join(m.dir, "cert-key.pem")}
