@@ -39,7 +39,7 @@ func (a *answer) feed(b []byte, slowName string) (done bool, err error) {
 		end := bytes.Index(head, []byte("\r\n\r\n"))
 		if end < 0 {
 			if len(head) > maxHead {
-				return false, fmt.Errorf("a head of more than %d bytes", maxHead)
+				return false, fmt.Errorf("response headers exceed %d bytes", maxHead)
 			}
 			if len(a.head) == 0 {
 				a.head = append(a.head, b...)
@@ -54,7 +54,7 @@ func (a *answer) feed(b []byte, slowName string) (done bool, err error) {
 	}
 	rest := a.want[a.got:]
 	if len(b) > len(rest) {
-		return false, fmt.Errorf("%d bytes behind the answer: %q", len(b)-len(rest), cut(b[len(rest):]))
+		return false, fmt.Errorf("%d extra bytes after the response: %q", len(b)-len(rest), cut(b[len(rest):]))
 	}
 	if !bytes.Equal(b, rest[:len(b)]) {
 		return false, fmt.Errorf("wrong body at byte %d: %q", a.got, cut(b))
@@ -72,7 +72,7 @@ var (
 
 func (a *answer) readHead(h []byte, slowName string) error {
 	if !bytes.HasPrefix(h, []byte("HTTP/1.1 200 ")) {
-		return fmt.Errorf("answered %q", cut(h))
+		return fmt.Errorf("unexpected response %q", cut(h))
 	}
 	length := -1
 	for {
@@ -84,7 +84,7 @@ func (a *answer) readHead(h []byte, slowName string) error {
 		colon := bytes.IndexByte(h, ':')
 		eol := bytes.IndexByte(h, '\r')
 		if colon < 0 || eol < colon {
-			return fmt.Errorf("a line without a name: %q", cut(h))
+			return fmt.Errorf("header line without a name: %q", cut(h))
 		}
 		name, value := h[:colon], bytes.TrimSpace(h[colon+1:eol])
 		switch len(name) {
@@ -92,7 +92,7 @@ func (a *answer) readHead(h []byte, slowName string) error {
 			if bytes.EqualFold(name, nameLength) {
 				n, err := strconv.Atoi(string(value))
 				if err != nil || length >= 0 {
-					return fmt.Errorf("Content-Length %q", value)
+					return fmt.Errorf("invalid Content-Length %q", value)
 				}
 				length = n
 			}
@@ -107,7 +107,7 @@ func (a *answer) readHead(h []byte, slowName string) error {
 		}
 	}
 	if length != len(a.want) {
-		return fmt.Errorf("Content-Length %d, not %d", length, len(a.want))
+		return fmt.Errorf("Content-Length is %d, want %d", length, len(a.want))
 	}
 	return nil
 }

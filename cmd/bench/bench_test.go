@@ -25,12 +25,12 @@ func TestFlags(t *testing.T) {
 		{args: "-short -pinned both -scenarios h2", want: "h2 haproxy,nginx,quorate pinned,unpinned"},
 		{args: "-profile x -scenarios h2", want: "h2 quorate pinned"},
 		{args: "-against x -scenarios h2 -peers quorate -pinned yes", want: "h2 against,quorate pinned"},
-		{args: "-profile x -against x", wrong: "measures nothing else"},
-		{args: "-scenarios get2k", wrong: `no scenario "get2k"`},
-		{args: "-peers varnish", wrong: `no peer "varnish"`},
+		{args: "-profile x -against x", wrong: "cannot be combined"},
+		{args: "-scenarios get2k", wrong: `unknown scenario "get2k"`},
+		{args: "-peers varnish", wrong: `unknown peer "varnish"`},
 		{args: "-pinned maybe", wrong: "yes, no or both"},
-		{args: "-rounds 0", wrong: "at least one round"},
-		{args: "get1k", wrong: "no arguments"},
+		{args: "-rounds 0", wrong: "-rounds must be at least 1"},
+		{args: "get1k", wrong: "unexpected arguments"},
 	} {
 		var b bench
 		err := b.parse(strings.Fields(c.args), io.Discard)

@@ -155,13 +155,13 @@ func (b *bench) load(ctx context.Context, j Job, cpus string) Result {
 	cmd.SysProcAttr = child.Attributes()
 	if err := cmd.Run(); err != nil {
 		if ctx.Err() == context.DeadlineExceeded {
-			err = fmt.Errorf("the load did not end within %s", limit)
+			err = fmt.Errorf("the load generator did not finish within %s", limit)
 		}
 		return Result{Err: fmt.Sprintf("%v %s", err, tail(errs.Bytes()))}
 	}
 	var r Result
 	if err := json.Unmarshal(out.Bytes(), &r); err != nil {
-		return Result{Err: fmt.Sprintf("result of the load: %v", err)}
+		return Result{Err: fmt.Sprintf("read the load generator's result: %v", err)}
 	}
 	return r
 }
@@ -195,7 +195,7 @@ func (j *Job) run() (Result, error) {
 	case "idle", "idletls", "idleh2":
 		return loadIdle(j)
 	}
-	return Result{}, fmt.Errorf("no kind %q", j.Kind)
+	return Result{}, fmt.Errorf("unknown load type %q", j.Kind)
 }
 
 // meter reads the proxy's processor time at both ends of the measured time.

@@ -100,7 +100,7 @@ func (c *h2Client) greet() error {
 	}
 	settings, ok := f.(*http2.SettingsFrame)
 	if !ok {
-		return fmt.Errorf("%s, not SETTINGS", f.Header())
+		return fmt.Errorf("got %s, want SETTINGS", f.Header())
 	}
 	return c.settings(settings)
 }
@@ -120,7 +120,7 @@ func (c *h2Client) serve(more func() bool) error {
 		}
 		f, err := c.framer.ReadFrame()
 		if err != nil {
-			return fmt.Errorf("%d requests without an answer: %w", busy, err)
+			return fmt.Errorf("%d requests without a response: %w", busy, err)
 		}
 		s, err := c.take(f)
 		if err != nil {
@@ -177,14 +177,14 @@ func (c *h2Client) take(f http2.Frame) (*h2Stream, error) {
 	case *http2.MetaHeadersFrame:
 		s := c.stream(f.StreamID)
 		if s == nil || s.begun {
-			return nil, fmt.Errorf("a head that nobody waits for: %v", f)
+			return nil, fmt.Errorf("unexpected response headers: %v", f)
 		}
 		s.begun = true
 		return c.complete(s, f.StreamEnded(), c.checkHead(f))
 	case *http2.DataFrame:
 		s, data := c.stream(f.StreamID), f.Data()
 		if s == nil || !s.begun {
-			return nil, fmt.Errorf("a body that nobody waits for: %v", f)
+			return nil, fmt.Errorf("unexpected response body: %v", f)
 		}
 		if c.read += int(f.Length); c.read > h2Window/4 {
 			c.framer.WriteWindowUpdate(0, uint32(c.read))
@@ -228,11 +228,11 @@ func (c *h2Client) stream(id uint32) *h2Stream {
 
 func (c *h2Client) checkHead(f *http2.MetaHeadersFrame) error {
 	if status := f.PseudoValue("status"); status != "200" {
-		return fmt.Errorf("answered %s %v", status, f.RegularFields())
+		return fmt.Errorf("unexpected response %s %v", status, f.RegularFields())
 	}
 	for _, field := range f.RegularFields() {
 		if field.Name == "content-length" && field.Value != c.length {
-			return fmt.Errorf("Content-Length %s, not %s", field.Value, c.length)
+			return fmt.Errorf("Content-Length is %s, want %s", field.Value, c.length)
 		}
 	}
 	return nil
@@ -244,9 +244,9 @@ func (c *h2Client) complete(s *h2Stream, ended bool, err error) (*h2Stream, erro
 	case err != nil || !ended:
 		return nil, err
 	case s.got < len(c.want):
-		return nil, fmt.Errorf("a body of %d bytes, not %d", s.got, len(c.want))
+		return nil, fmt.Errorf("response body has %d bytes, want %d", s.got, len(c.want))
 	case len(s.rest) > 0:
-		return nil, fmt.Errorf("an answer with %d bytes of the request still to send", len(s.rest))
+		return nil, fmt.Errorf("response arrived with %d request bytes still unsent", len(s.rest))
 	}
 	s.id = 0
 	return s, nil
@@ -260,7 +260,7 @@ func (c *h2Client) uploadAll() {
 
 func (c *h2Client) settings(f *http2.SettingsFrame) error {
 	if n, ok := f.Value(http2.SettingMaxConcurrentStreams); ok && int(n) < len(c.streams) {
-		return fmt.Errorf("the proxy allows %d streams, not %d", n, len(c.streams))
+		return fmt.Errorf("the proxy allows %d streams, want %d", n, len(c.streams))
 	}
 	if n, ok := f.Value(http2.SettingHeaderTableSize); ok {
 		c.encoder.SetMaxDynamicTableSizeLimit(n)

@@ -57,7 +57,7 @@ func loadIdle(j *Job) (r Result, err error) {
 		return conns[i].ask(j, i, a, buffer)
 	})
 	if err != nil {
-		return r, fmt.Errorf("after %s without a request: %w", j.Hold, err)
+		return r, fmt.Errorf("after being idle for %s: %w", j.Hold, err)
 	}
 	r.Requests, r.Total = j.Idle, 2*j.Idle
 	return r, nil
@@ -121,7 +121,7 @@ func each(j *Job, do func(i int, a *answer, buffer []byte) error) error {
 	}
 	group.Wait()
 	if n := len(failed); n > 0 {
-		return fmt.Errorf("%d clients failed, the first: %w", n, <-failed)
+		return fmt.Errorf("%d clients failed; first error: %w", n, <-failed)
 	}
 	return nil
 }

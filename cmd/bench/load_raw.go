@@ -153,7 +153,7 @@ func (l *raw) run() (r Result, err error) {
 			break
 		}
 		if time.Now().After(end) {
-			return r, fmt.Errorf("%d of %d clients: no answer for %s", left, l.Clients, patience)
+			return r, fmt.Errorf("%d of %d clients: no response for %s", left, l.Clients, patience)
 		}
 		if err := l.turn(100*time.Millisecond, false); err != nil {
 			return r, err
@@ -162,7 +162,7 @@ func (l *raw) run() (r Result, err error) {
 	r.Total = l.answered
 	r.All, r.Others = quantiles(l.all), quantiles(l.others)
 	if r.Requests == 0 {
-		return r, fmt.Errorf("nothing was answered in the measured time, %d before it, %d after it", before, l.answered-before)
+		return r, fmt.Errorf("no responses during the measurement (%d before it, %d after it)", before, l.answered-before)
 	}
 	return r, nil
 }
@@ -214,7 +214,7 @@ func (l *raw) turn(wait time.Duration, must bool) error {
 		return fmt.Errorf("epoll: %w", err)
 	}
 	if n == 0 && must {
-		return fmt.Errorf("no answer for %s", wait)
+		return fmt.Errorf("no response for %s", wait)
 	}
 	for _, e := range events[:n] {
 		c := l.clients[e.Fd]
@@ -328,7 +328,7 @@ func (l *raw) read(c *client) error {
 			return l.ended(c)
 		}
 		if !c.busy {
-			return fmt.Errorf("bytes nobody asked for: %q", cut(l.buffer[:n]))
+			return fmt.Errorf("unsolicited data: %q", cut(l.buffer[:n]))
 		}
 		done, err := l.take(c, l.buffer[:n])
 		if err != nil {
@@ -346,7 +346,7 @@ func (l *raw) read(c *client) error {
 // take checks what came for c.
 func (l *raw) take(c *client, b []byte) (done bool, err error) {
 	if c.sent < len(c.request) {
-		return false, fmt.Errorf("an answer before the request was sent: %q", cut(b))
+		return false, fmt.Errorf("response arrived before the request was sent: %q", cut(b))
 	}
 	if l.Kind != "websocket" {
 		return c.answer.feed(b, l.Slow)
@@ -361,10 +361,10 @@ func (l *raw) take(c *client, b []byte) (done bool, err error) {
 // ended: the proxy closed the connection, which it may once the answer is there.
 func (l *raw) ended(c *client) error {
 	if c.busy && (!c.answer.inBody || c.answer.got < len(l.want) || l.Kind == "websocket") {
-		return fmt.Errorf("closed after %d bytes of the body (answer begun: %t)", c.answer.got, c.answer.begun())
+		return fmt.Errorf("closed after %d bytes of the body (response started: %t)", c.answer.got, c.answer.begun())
 	}
 	if !c.busy {
-		return errors.New("closed while it was idle")
+		return errors.New("connection closed while idle")
 	}
 	if err := unix.Close(c.fd); err != nil {
 		return err

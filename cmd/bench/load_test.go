@@ -131,13 +131,13 @@ func TestWrongAnswers(t *testing.T) {
 		idle   bool   // closes while nothing is asked
 		says   string
 	}{
-		"status":     {answer: strings.Replace(right, "200 OK", "502 Bad Gateway", 1), says: "answered"},
+		"status":     {answer: strings.Replace(right, "200 OK", "502 Bad Gateway", 1), says: "unexpected response"},
 		"byte":       {answer: right[:len(right)-1] + "?", says: "wrong body"},
-		"too much":   {answer: right + "?", says: "behind the answer"},
+		"too much":   {answer: right + "?", says: "after the response"},
 		"short":      {answer: right[:len(right)-5], close: true, says: "closed after 1019 bytes"},
 		"nothing":    {answer: "", close: true, says: "closed after 0 bytes"},
-		"silence":    {answer: right[:len(right)-5], says: "no answer"},
-		"idle close": {answer: right, idle: true, says: "closed while it was idle"},
+		"silence":    {answer: right[:len(right)-5], says: "no response"},
+		"idle close": {answer: right, idle: true, says: "connection closed while idle"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			address := listen(t, func(l net.Listener) {
@@ -184,12 +184,12 @@ func TestWrongAnswersH2(t *testing.T) {
 	}
 	right := wantBody(pathKB)
 	for says, answer := range map[string]func(w http.ResponseWriter, r *http.Request){
-		"answered 502":    func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) },
-		"wrong body":      func(w http.ResponseWriter, _ *http.Request) { w.Write(append(right[:len(right)-1:len(right)-1], '?')) },
-		"Content-Length":  func(w http.ResponseWriter, _ *http.Request) { w.Write(right[1:]) },
-		"a body of 0":     func(w http.ResponseWriter, _ *http.Request) { w.(http.Flusher).Flush() },
-		"RST_STREAM":      func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
-		"without an answ": func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
+		"unexpected response 502":   func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) },
+		"wrong body":                func(w http.ResponseWriter, _ *http.Request) { w.Write(append(right[:len(right)-1:len(right)-1], '?')) },
+		"Content-Length":            func(w http.ResponseWriter, _ *http.Request) { w.Write(right[1:]) },
+		"response body has 0 bytes": func(w http.ResponseWriter, _ *http.Request) { w.(http.Flusher).Flush() },
+		"RST_STREAM":                func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		"without a response":        func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
 	} {
 		server := &http.Server{Handler: http.HandlerFunc(answer)}
 		address := listen(t, func(l net.Listener) { server.ServeTLS(l, cert.cert, cert.key) })

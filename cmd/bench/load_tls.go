@@ -26,7 +26,7 @@ func clientTLS(ca []byte, protocols ...string) *tls.Config {
 		InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) error {
 			if len(s.PeerCertificates) == 0 || !bytes.Equal(s.PeerCertificates[0].Raw, ca) {
-				return errors.New("not the certificate of this run")
+				return errors.New("the proxy presented an unexpected certificate")
 			}
 			return nil
 		},
@@ -84,7 +84,7 @@ func (c *crew) run(work func(i int) error) (r Result, err error) {
 	default:
 	}
 	if err == nil && r.Requests == 0 {
-		err = fmt.Errorf("nothing was answered in the measured time, %d before and after it", r.Total)
+		err = fmt.Errorf("no responses during the measurement (%d before or after it)", r.Total)
 	}
 	return r, err
 }
@@ -138,7 +138,7 @@ func loadTLS(j *Job) (Result, error) {
 		}
 		if j.NewConn || a.close {
 			if n, err := conns[i].Read(buffers[i]); n > 0 || err == nil {
-				return fmt.Errorf("bytes behind the last answer: %q", cut(buffers[i][:n]))
+				return fmt.Errorf("extra bytes after the last response: %q", cut(buffers[i][:n]))
 			}
 			conns[i].Close()
 			conns[i] = nil

@@ -73,7 +73,7 @@ func (l *raw) upgrade(c *client, i int) error {
 	}
 	if !bytes.HasPrefix(got, []byte("HTTP/1.1 101 ")) || !bytes.HasSuffix(got, []byte("\r\n\r\n")) ||
 		!bytes.Contains(got, []byte(": "+acceptKey(websocketKey)+"\r\n")) {
-		return fmt.Errorf("answered %q", cut(got))
+		return fmt.Errorf("unexpected response %q", cut(got))
 	}
 	message := pattern(frameSize)
 	c.request, l.frame = frame(message, []byte{0x3b, 0xa4, 0x71, 0xe5}), frame(message, nil)
@@ -92,5 +92,5 @@ func ready(fd int, events int16) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("nothing for %s", closeWait)
+	return fmt.Errorf("no data for %s", closeWait)
 }

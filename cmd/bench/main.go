@@ -116,7 +116,7 @@ func (b *bench) all(ctx context.Context) (code int, err error) {
 	}
 	if b.profiles != nil {
 		if b.report.code() == 1 {
-			return 1, errors.New("no profile for the compiler, because a scenario failed")
+			return 1, errors.New("no PGO profile was written because a scenario failed")
 		}
 		return 0, b.profiles.write()
 	}
@@ -157,7 +157,7 @@ func alone(ctx context.Context, name string, out io.Writer) (*os.File, error) {
 			return nil, fmt.Errorf("lock %s: %w", name, err)
 		}
 		if !said {
-			fmt.Fprintln(out, "another run is measuring; waiting for its end")
+			fmt.Fprintln(out, "waiting for another benchmark run to finish")
 		}
 		if err := pause.For(ctx, time.Second); err != nil {
 			f.Close()
@@ -169,27 +169,27 @@ func alone(ctx context.Context, name string, out io.Writer) (*os.File, error) {
 func (b *bench) parse(args []string, errs io.Writer) error {
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.SetOutput(errs)
-	scenarios := f.String("scenarios", "", "comma-separated; default all: "+namesOf(allScenarios(), func(s *scenario) string { return s.name }))
-	peers := f.String("peers", "", "comma-separated; default all that are installed: "+namesOf(allPeers(), func(p *peer) string { return p.name }))
-	pinned := f.String("pinned", "both", "yes: one processor for the proxy; no: all for all; both")
-	f.IntVar(&b.rounds, "rounds", 5, "rounds per scenario; those about latency have at least 9")
-	f.DurationVar(&b.duration, "duration", 2*time.Second, "measured time per proxy and round")
-	f.BoolVar(&b.short, "short", false, "a first look: GET, POST and connections only unless -scenarios is given, 3 rounds of 1 s, pinned; says nothing for sure")
-	f.BoolVar(&b.rerun, "rerun", true, "measure a scenario once more when a goal was missed")
-	f.StringVar(&b.to, "out", "", "`folder` that gets performance.svg and the tables in performance.md")
-	f.StringVar(&b.json, "json", "", "`file` that gets every round of every proxy")
-	f.BoolVar(&b.keep, "keep", false, "keep what the file of -json has of other scenarios, also for -out")
-	f.StringVar(&b.binary, "proxy-binary", "", "quorate's binary; default: built from ./cmd/quorate")
-	f.StringVar(&b.against, "against", "", "`binary` of another quorate, which takes part, too")
-	profile := f.String("profile", "", "`folder` that gets a CPU profile of quorate from each scenario, and default.pgo, all of them for the compiler. No other proxy takes part")
+	scenarios := f.String("scenarios", "", "comma-separated scenarios to run (default all): "+namesOf(allScenarios(), func(s *scenario) string { return s.name }))
+	peers := f.String("peers", "", "comma-separated proxies to measure (default all installed): "+namesOf(allPeers(), func(p *peer) string { return p.name }))
+	pinned := f.String("pinned", "both", "CPU pinning: yes (the proxy has one dedicated CPU), no (all processes share all CPUs) or both")
+	f.IntVar(&b.rounds, "rounds", 5, "rounds per scenario; latency scenarios run at least 9")
+	f.DurationVar(&b.duration, "duration", 2*time.Second, "measurement time per proxy and round")
+	f.BoolVar(&b.short, "short", false, "quick, approximate run: 3 pinned rounds of 1 s, with only the GET, POST and connection scenarios unless -scenarios is set")
+	f.BoolVar(&b.rerun, "rerun", true, "repeat a scenario once if it misses a goal")
+	f.StringVar(&b.to, "out", "", "`directory` in which to write performance.svg and update the tables in performance.md")
+	f.StringVar(&b.json, "json", "", "write the results of every round to this `file`")
+	f.BoolVar(&b.keep, "keep", false, "keep the results of other scenarios in the -json file, and include them in -out")
+	f.StringVar(&b.binary, "proxy-binary", "", "quorate binary to measure (default: build ./cmd/quorate)")
+	f.StringVar(&b.against, "against", "", "second quorate `binary` to measure as a baseline")
+	profile := f.String("profile", "", "run only quorate, and write a CPU profile per scenario and the merged default.pgo to this `directory`")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
 	if f.NArg() > 0 {
-		return fmt.Errorf("%q: no arguments are known, only flags", f.Args())
+		return fmt.Errorf("unexpected arguments %q: only flags are accepted", f.Args())
 	}
 	if b.keep && b.json == "" {
-		return errors.New("-keep needs -json")
+		return errors.New("-keep requires -json")
 	}
 	set := make(map[string]bool)
 	f.Visit(func(g *flag.Flag) { set[g.Name] = true })
@@ -201,7 +201,7 @@ func (b *bench) parse(args []string, errs io.Writer) error {
 	}
 	if *profile != "" {
 		if b.binary != "" || b.against != "" || set["peers"] {
-			return errors.New("-profile builds a quorate of its own, and measures nothing else")
+			return errors.New("-profile cannot be combined with -proxy-binary, -against or -peers")
 		}
 		b.profiles = &profiles{dir: *profile}
 		preset("peers", "quorate")
@@ -220,7 +220,7 @@ func (b *bench) parse(args []string, errs io.Writer) error {
 		preset("rerun", "false")
 	}
 	if b.rounds < 1 || b.duration < 100*time.Millisecond {
-		return errors.New("at least one round of 100ms")
+		return errors.New("-rounds must be at least 1 and -duration at least 100ms")
 	}
 	if b.against != "" && *peers != "" && !strings.Contains(*peers, against) {
 		*peers += "," + against
@@ -252,7 +252,7 @@ func (b *bench) parse(args []string, errs io.Writer) error {
 	case "both":
 		b.series = []series{bound, free}
 	default:
-		return fmt.Errorf("-pinned %s: yes, no or both", *pinned)
+		return fmt.Errorf("-pinned %s: must be yes, no or both", *pinned)
 	}
 	return nil
 }
@@ -278,7 +278,7 @@ func choose[T any](what, list string, all []T, name func(T) string) (chosen []T,
 		}
 	}
 	if len(wanted) > 0 {
-		return nil, fmt.Errorf("no %s %q; there are %s", what, wanted[0], namesOf(all, name))
+		return nil, fmt.Errorf("unknown %s %q; valid values: %s", what, wanted[0], namesOf(all, name))
 	}
 	return chosen, nil
 }

@@ -95,7 +95,7 @@ func (r *registrar) tell(command, body string) error {
 		return fmt.Errorf("%s: %w", command, err)
 	}
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: answered %s %q", command, resp.Status, resp.Header.Get("Mess"))
+		return fmt.Errorf("%s: unexpected response %s %q", command, resp.Status, resp.Header.Get("Mess"))
 	}
 	return nil
 }

@@ -138,7 +138,7 @@ func (s *site) serve(c net.Conn) error {
 		end := bytes.Index(b[:have], []byte("\r\n\r\n"))
 		if end < 0 {
 			if have == len(b) {
-				return errors.New("a head of more than 16 KiB")
+				return errors.New("request headers exceed 16 KiB")
 			}
 			n, err := c.Read(b[have:])
 			if n == 0 {
@@ -150,10 +150,10 @@ func (s *site) serve(c net.Conn) error {
 		head, rest := b[:end+4], b[end+4:have]
 		method, target, ok := requestLine(head)
 		if !ok {
-			return fmt.Errorf("a request that starts with %q", cut(head))
+			return fmt.Errorf("malformed request %q", cut(head))
 		}
 		if bytes.Contains(bytes.ToLower(head), []byte("\r\ntransfer-encoding:")) {
-			return fmt.Errorf("a chunked request: %q", head)
+			return fmt.Errorf("unexpected chunked request: %q", head)
 		}
 		out := s.none
 		var err error
@@ -224,18 +224,18 @@ func requestLine(head []byte) (method, target string, ok bool) {
 func (s *site) takeUpload(c net.Conn, head, rest []byte) ([]byte, error) {
 	i := bytes.Index(bytes.ToLower(head), []byte("\r\ncontent-length: "))
 	if i < 0 {
-		return nil, errors.New("a POST without Content-Length")
+		return nil, errors.New("POST without Content-Length")
 	}
 	value, _, _ := bytes.Cut(head[i+18:], []byte("\r\n"))
 	if string(value) != strconv.Itoa(postBody) {
-		return nil, fmt.Errorf("a POST of %q bytes", value)
+		return nil, fmt.Errorf("POST with unexpected Content-Length %q", value)
 	}
 	var more [4 << 10]byte
 	got := 0
 	for piece := rest; ; {
 		n := min(len(piece), postBody-got)
 		if !bytes.Equal(piece[:n], s.upload[got:got+n]) {
-			return nil, fmt.Errorf("a POST with a wrong body at byte %d: %q", got, cut(piece))
+			return nil, fmt.Errorf("POST with a wrong body at byte %d: %q", got, cut(piece))
 		}
 		got += n
 		if got == postBody {
@@ -243,7 +243,7 @@ func (s *site) takeUpload(c net.Conn, head, rest []byte) ([]byte, error) {
 		}
 		n, err := c.Read(more[:])
 		if err != nil {
-			return nil, fmt.Errorf("a POST that ended after %d bytes: %w", got, err)
+			return nil, fmt.Errorf("POST body truncated after %d bytes: %w", got, err)
 		}
 		piece = more[:n]
 	}
@@ -253,7 +253,7 @@ func (s *site) takeUpload(c net.Conn, head, rest []byte) ([]byte, error) {
 func (s *site) echo(c net.Conn, head, rest []byte) error {
 	i := bytes.Index(bytes.ToLower(head), []byte("\r\nsec-websocket-key: "))
 	if i < 0 {
-		return errors.New("an upgrade without a key")
+		return errors.New("upgrade request without Sec-WebSocket-Key")
 	}
 	key, _, _ := bytes.Cut(head[i+21:], []byte("\r\n"))
 	if _, err := fmt.Fprintf(c, "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: %s\r\n\r\n",

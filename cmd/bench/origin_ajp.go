@@ -74,7 +74,7 @@ func (s *site) serveAJP(c net.Conn) error {
 		}
 		method, target, client, ok := parseAJP(p)
 		if !ok {
-			return fmt.Errorf("a request that starts with %q", cut(p))
+			return fmt.Errorf("malformed request %q", cut(p))
 		}
 		out := s.none
 		switch {
@@ -105,7 +105,7 @@ func readAJP(r *bufio.Reader) ([]byte, error) {
 		return nil, err
 	}
 	if head[0] != 0x12 || head[1] != 0x34 {
-		return nil, fmt.Errorf("% x is no packet", head)
+		return nil, fmt.Errorf("invalid AJP packet header % x", head)
 	}
 	p, err := r.Peek(4 + int(binary.BigEndian.Uint16(head[2:])))
 	if err != nil {
@@ -153,14 +153,14 @@ func (s *site) takeUploadAJP(c net.Conn, r *bufio.Reader) error {
 		}
 		p, err := readAJP(r)
 		if err != nil {
-			return fmt.Errorf("a POST that ended after %d bytes: %w", got, err)
+			return fmt.Errorf("POST body truncated after %d bytes: %w", got, err)
 		}
 		if len(p) < 3 || int(binary.BigEndian.Uint16(p)) != len(p)-2 {
-			return fmt.Errorf("a POST of %d bytes with %q behind them", got, cut(p))
+			return fmt.Errorf("POST of %d bytes followed by extra data %q", got, cut(p))
 		}
 		p = p[2:]
 		if len(p) > postBody-got || !bytes.Equal(p, s.upload[got:got+len(p)]) {
-			return fmt.Errorf("a POST with a wrong body at byte %d: %q", got, cut(p))
+			return fmt.Errorf("POST with a wrong body at byte %d: %q", got, cut(p))
 		}
 		got += len(p)
 	}

@@ -53,7 +53,7 @@ func said(t *testing.T, r io.Reader, packet int) []byte {
 	}
 	n := int(binary.BigEndian.Uint16(head[2:]))
 	if string(head[:2]) != "AB" || n < 1 || n+4 > packet {
-		t.Fatalf("% x is no packet of at most %d bytes", head, packet)
+		t.Fatalf("invalid AJP packet header % x of at most %d bytes", head, packet)
 	}
 	p := make([]byte, n)
 	if _, err := io.ReadFull(r, p); err != nil {

@@ -8,6 +8,6 @@ import (
 )
 
 func main() {
-	fmt.Fprintln(os.Stderr, "bench: Linux alone, for it reads /proc and uses epoll")
+	fmt.Fprintln(os.Stderr, "bench: requires Linux (/proc and epoll)")
 	os.Exit(2)
 }

@@ -117,7 +117,7 @@ func (o *Outcome) print(w io.Writer) {
 		fmt.Fprintf(w, "FAILED: %s\n", o.Err)
 	}
 	if o.Others > quiet {
-		fmt.Fprintf(w, "other programs used %.0f %% of the processors: these figures are rough\n", o.Others*100)
+		fmt.Fprintf(w, "other processes used %.0f%% of the CPUs, so these results are approximate\n", o.Others*100)
 	}
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	latency, memory := false, false

@@ -100,7 +100,7 @@ func allPeers() []*peer {
 				}
 				return args
 			}},
-		{name: against, title: "the other quorate", version: []string{"version"}, conf: "quorate.yaml", register: true, args: quorate},
+		{name: against, title: "quorate (baseline)", version: []string{"version"}, conf: "quorate.yaml", register: true, args: quorate},
 		{name: "quorate", title: "quorate", version: []string{"version"}, conf: "quorate.yaml", register: true, args: quorate},
 	}
 }
@@ -115,7 +115,7 @@ func find(program string) (string, error) {
 			return path, nil
 		}
 	}
-	return "", fmt.Errorf("%s is not installed: .ci/install bench", program)
+	return "", fmt.Errorf("%s is not installed; run .ci/install bench", program)
 }
 
 var aVersion = regexp.MustCompile(`\d+\.\d+[0-9A-Za-z.+~-]*|\bdev\b|\b[0-9a-f]{7,}\b`)

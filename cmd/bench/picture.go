@@ -10,7 +10,7 @@ import (
 )
 
 // The picture has two columns of small bar charts, one for each scenario: what every
-// proxy needs, with HAProxy as the unit. A mark on quorate's bar is the goal.
+// proxy needs, with HAProxy as the unit.
 const (
 	picWidth   = 920
 	picMargin  = 24
@@ -35,8 +35,7 @@ type chart struct {
 type bar struct {
 	name  string
 	value float64
-	unit  string  // of HAProxy: what 1 stands for
-	goal  float64 // 0: none
+	unit  string // of HAProxy: what 1 stands for
 	ours  bool
 }
 
@@ -67,14 +66,7 @@ func (r *Report) charts() (charts []chart) {
 					if f.name == cpu.name {
 						one *= 100 // seconds per 10,000, in µs each
 					}
-					b.unit = fmt.Sprintf("%.3g µs", one)
-				}
-				for _, g := range o.Verdicts {
-					if b.ours && g.Figure == f.title && g.Over == "haproxy" {
-						b.goal = g.Most
-					} else if n, ok := o.ratio(g.Over, "haproxy", f); b.ours && ok && b.goal == 0 && g.Figure == f.title {
-						b.goal = g.Most * n // a goal over another peer, in this chart's unit
-					}
+					b.unit = fmt.Sprintf("%.0f µs", one)
 				}
 				c.bars = append(c.bars, b)
 			}
@@ -93,12 +85,11 @@ const picStyle = `
   .number { fill: #59636e } .number.ours { fill: #0f766e; font-weight: 600 }
   .bar { fill: #c9d1d9 } .bar.unit { fill: #9aa4b0 } .bar.ours { fill: #14a08d }
   .line { stroke: #1f2328; stroke-opacity: .35; stroke-dasharray: 2 2 }
-  .goal { stroke: #c2410c; stroke-width: 2 } .goaltext { fill: #c2410c }
   text { font-family: -apple-system, "Segoe UI", "Noto Sans", Helvetica, Arial, sans-serif; font-size: 11px }
   @media (prefers-color-scheme: dark) {
     .ground { fill: #0d1117 } .title, .head { fill: #f0f6fc } .text, .name, .number { fill: #9198a1 }
     .name.ours, .number.ours { fill: #2dd4bf } .bar { fill: #3d444d } .bar.unit { fill: #656c76 } .bar.ours { fill: #14b8a6 }
-    .line { stroke: #f0f6fc } .goal { stroke: #fb923c } .goaltext { fill: #fb923c }
+    .line { stroke: #f0f6fc }
   }
 `
 
@@ -117,15 +108,13 @@ func (r *Report) picture() []byte {
 	}
 	height := picTop + max(left, total-left) + picMargin
 	var b bytes.Buffer
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %d %d" role="img" aria-label="CPU and latency of quorate beside other proxies">`,
+	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %d %d" role="img" aria-label="CPU time and latency of quorate compared with other proxies">`,
 		picWidth, height, picWidth, height)
 	fmt.Fprintf(&b, "\n<style>%s</style>\n", picStyle)
 	fmt.Fprintf(&b, `<rect class="ground" width="%d" height="%d" rx="8"/>`+"\n", picWidth, height)
-	text(&b, picMargin, 36, "title", "What a request costs, HAProxy = 1 (shorter is better)")
+	text(&b, picMargin, 36, "title", "CPU time and latency relative to HAProxy (lower is better)")
 	series := strings.Join(r.series()[:min(1, len(r.series()))], "")
-	text(&b, picMargin, 56, "text", fmt.Sprintf("CPU seconds of the proxy per request, and p99; %s, medians of at least %s, %s", series, rounds(r.Rounds), r.Started.Format("2006-01-02")))
-	fmt.Fprintf(&b, `<line class="goal" x1="%d" y1="65" x2="%d" y2="77"/>`+"\n", picMargin+2, picMargin+2)
-	text(&b, picMargin+9, 75, "goaltext", "goal for quorate")
+	text(&b, picMargin, 56, "text", fmt.Sprintf("Proxy CPU time per request and p99 latency; %s, median of at least %s, %s", series, rounds(r.Rounds), r.Started.Format("2006-01-02")))
 	y := picTop
 	for i, c := range charts {
 		x := picMargin
@@ -169,11 +158,7 @@ func (c chart) draw(b *bytes.Buffer, x, y int) {
 		if bar.unit != "" {
 			number += " = " + bar.unit
 		}
-		label := max(at(bar.value), at(bar.goal)) + 5
-		text(b, int(label), row+9, "number"+class, number)
-		if bar.goal > 0 {
-			fmt.Fprintf(b, `<line class="goal" x1="%.1f" y1="%d" x2="%.1f" y2="%d"/>`+"\n", at(bar.goal), row-3, at(bar.goal), row+picBar+3)
-		}
+		text(b, int(at(bar.value)+5), row+9, "number"+class, number)
 	}
 }
 

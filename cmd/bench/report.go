@@ -40,7 +40,7 @@ func (r *Report) begin(b *bench) {
 
 // machine is processor, kernel and Go.
 func machine() string {
-	model := "unknown processor"
+	model := "unknown CPU"
 	if b, err := os.ReadFile("/proc/cpuinfo"); err == nil {
 		for line := range strings.Lines(string(b)) {
 			if name, value, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(name) == "model name" {
@@ -62,7 +62,7 @@ func machine() string {
 		number, _, _ := strings.Cut(string(release), "-")
 		kernel += " " + number
 	}
-	return fmt.Sprintf("%d processors (%s), %s, %s, loopback", runtime.NumCPU(), model, kernel, runtime.Version())
+	return fmt.Sprintf("%d CPUs (%s), %s, %s, loopback", runtime.NumCPU(), model, kernel, runtime.Version())
 }
 
 func (r *Report) versions() string {
@@ -84,7 +84,7 @@ func (r *Report) summary(w io.Writer) {
 	r.Took = time.Since(r.Started).Truncate(time.Second)
 	fmt.Fprintf(w, "\nAll goals (%s)\n", r.Took)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "SCENARIO\tSERIES\tFIGURE\tGOAL\tREACHED\t")
+	fmt.Fprintln(t, "SCENARIO\tSERIES\tMETRIC\tGOAL\tRESULT\t")
 	met, all := 0, 0
 	for _, o := range r.Outcomes {
 		for _, v := range o.Verdicts {
@@ -186,7 +186,7 @@ func replaceFigures(page, figures []byte) ([]byte, error) {
 	before, rest, ok := bytes.Cut(page, []byte(beginFigures))
 	_, after, ended := bytes.Cut(rest, []byte(endFigures))
 	if !ok || !ended {
-		return nil, errors.New("no place for the figures: " + strings.TrimSpace(beginFigures) + " and " + endFigures)
+		return nil, errors.New("missing the markers " + strings.TrimSpace(beginFigures) + " and " + endFigures)
 	}
 	return slices.Concat(before, []byte(beginFigures), figures, []byte(endFigures), after), nil
 }
@@ -196,61 +196,68 @@ func (r *Report) markdown() []byte {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "%s, %s. %s.\n", r.Started.Format("2006-01-02"), r.Machine, r.versions())
 	if r.Short {
-		b.WriteString("\n**A short run: a first look, not a result.**\n")
+		b.WriteString("\n**These results are from a short run and are approximate.**\n")
 	}
 	most := 0.0
 	for _, o := range r.Outcomes {
 		most = max(most, o.Others)
 	}
 	if most > quiet {
-		fmt.Fprintf(&b, "\n**Other programs used up to %.0f %% of the processors meanwhile: these figures are rough.**\n", most*100)
+		fmt.Fprintf(&b, "\n**Other processes used up to %.0f%% of the CPUs, so these results are approximate.**\n", most*100)
 	}
-	b.WriteString("\n![CPU and latency beside other proxies](performance.svg)\n")
-	fmt.Fprintf(&b, "\nEach figure is the median of at least %s of %s. A number in brackets is the ratio to haproxy: the median of the rounds' ratios.\n", rounds(r.Rounds), r.Duration)
-	r.goals(&b)
-	b.WriteString("\n### CPU seconds per 10,000 requests (messages)\n\n")
-	r.table(&b, func(o *Outcome) bool { return !hasMemory(o) }, func(o *Outcome, c *Cell) string {
-		v, ok := c.figure(cpu)
-		if !ok {
-			return failure(c)
-		}
-		text := fmt.Sprintf("%.3f", v)
-		if x, ok := o.ratio(c.Peer, "haproxy", cpu); ok && c.Peer != "haproxy" {
-			text += fmt.Sprintf(" (%.2f)", x)
-		}
-		return text
-	})
-	b.WriteString("\n### Requests per second\n\n")
-	r.table(&b, func(o *Outcome) bool { return !hasMemory(o) && !hasLatency(o) }, func(o *Outcome, c *Cell) string {
-		v, ok := c.figure(rate)
-		if !ok {
-			return failure(c)
-		}
-		return fmt.Sprintf("%.0f", v)
-	})
-	b.WriteString("\n### Latency in µs from the time a request was due: p50 / p99 / p99.9\n\n")
-	r.table(&b, hasLatency, func(o *Outcome, c *Cell) string {
-		x, ok := c.figure(p50)
-		y, _ := c.figure(p99)
-		z, _ := c.figure(p999)
-		if !ok {
-			return failure(c)
-		}
-		return fmt.Sprintf("%.0f / %.0f / %.0f", x, y, z)
-	})
-	b.WriteString("\n### Memory: RSS in MiB at the end of the load; bytes per idle connection\n\n")
-	r.table(&b, func(*Outcome) bool { return true }, func(o *Outcome, c *Cell) string {
-		f, scale, unit := rss, 1.0/(1<<20), ""
-		if hasMemory(o) {
-			f, scale, unit = idle, 1, " B"
-		}
+	b.WriteString("\n![CPU time and latency compared with other proxies](performance.svg)\n")
+	fmt.Fprintf(&b, "\nEach value is the median of at least %s of %s. Runs: %s.\n", rounds(r.Rounds), r.Duration, strings.Join(r.series(), " and "))
+	r.table(&b, "CPU time per request in µs (in parentheses: the ratio to HAProxy), and quorate's throughput and resident memory:",
+		func(o *Outcome) bool { return !hasMemory(o) },
+		append(r.proxyColumns(formatCPU),
+			column{"quorate requests/s", "quorate", formatThroughput},
+			column{"quorate MiB", "quorate", formatScaled(rss, 1.0/(1<<20))}))
+	r.table(&b, "Latency in µs (p50 / p99 / p99.9):", hasLatency, r.proxyColumns(formatLatency))
+	r.table(&b, "Memory per idle connection in bytes:", hasMemory, r.proxyColumns(formatScaled(idle, 1)))
+	return b.Bytes()
+}
+
+// cellFormat formats one proxy's result in a scenario.
+type cellFormat func(*Outcome, *Cell) string
+
+func formatCPU(o *Outcome, c *Cell) string {
+	v, ok := c.figure(cpu)
+	if !ok {
+		return failure(c)
+	}
+	text := fmt.Sprintf("%.1f", v*100) // from seconds per 10,000 requests to µs per request
+	if x, ok := o.ratio(c.Peer, "haproxy", cpu); ok && c.Peer != "haproxy" {
+		text += fmt.Sprintf(" (%.2f)", x)
+	}
+	return text
+}
+
+// formatThroughput omits scenarios that send requests at a fixed rate.
+func formatThroughput(o *Outcome, c *Cell) string {
+	if hasLatency(o) {
+		return "–"
+	}
+	return formatScaled(rate, 1)(o, c)
+}
+
+func formatLatency(_ *Outcome, c *Cell) string {
+	x, ok := c.figure(p50)
+	y, _ := c.figure(p99)
+	z, _ := c.figure(p999)
+	if !ok {
+		return failure(c)
+	}
+	return fmt.Sprintf("%.0f / %.0f / %.0f", x, y, z)
+}
+
+func formatScaled(f figure, scale float64) cellFormat {
+	return func(_ *Outcome, c *Cell) string {
 		v, ok := c.figure(f)
 		if !ok {
 			return failure(c)
 		}
-		return fmt.Sprintf("%.0f%s", v*scale, unit)
-	})
-	return b.Bytes()
+		return fmt.Sprintf("%.0f", v*scale)
+	}
 }
 
 func failure(c *Cell) string {
@@ -281,85 +288,54 @@ func (r *Report) series() (names []string) {
 	return names
 }
 
-// goals is a table with a row for each goal and a column for each series.
-func (r *Report) goals(b *bytes.Buffer) {
-	type key struct{ scenario, what string }
-	var keys []key
-	rows := make(map[key]map[string]Verdict)
-	titles := make(map[string]string)
-	for _, o := range r.Outcomes {
-		titles[o.Scenario] = o.Title
-		for _, v := range o.Verdicts {
-			k := key{o.Scenario, v.what()}
-			if rows[k] == nil {
-				keys, rows[k] = append(keys, k), make(map[string]Verdict)
-			}
-			rows[k][o.Series] = v
-		}
-	}
-	if len(keys) == 0 {
-		return
-	}
-	b.WriteString("\n### Goals\n\n| scenario | quorate's | goal |")
-	for _, s := range r.series() {
-		fmt.Fprintf(b, " %s |", s)
-	}
-	b.WriteString("\n|---|---|---|" + strings.Repeat("---|", len(r.series())) + "\n")
-	for _, k := range keys {
-		fmt.Fprintf(b, "| %s | %s |", titles[k.scenario], k.what)
-		most := ""
-		cells := ""
-		for _, s := range r.series() {
-			v, ok := rows[k][s]
-			if !ok {
-				cells += " |"
-				continue
-			}
-			most = "≤ " + v.number(v.Most)
-			if v.Met {
-				cells += fmt.Sprintf(" %s |", v.got())
-			} else {
-				cells += fmt.Sprintf(" **%s** missed |", v.got())
-			}
-		}
-		fmt.Fprintf(b, " %s |%s\n", most, cells)
-	}
+// column is a table column that shows one proxy's results.
+type column struct {
+	title, peer string
+	format      cellFormat
 }
 
-// table has a row for each scenario and series, and a column for each proxy. Rows of the same
-// scenario follow each other.
-func (r *Report) table(b *bytes.Buffer, wanted func(*Outcome) bool, text func(*Outcome, *Cell) string) {
-	var peers []*peer
+// proxyColumns returns a column for each proxy that was measured.
+func (r *Report) proxyColumns(format cellFormat) (columns []column) {
 	for _, p := range allPeers() {
 		if slices.ContainsFunc(r.Outcomes, func(o *Outcome) bool { return o.cell(p.name) != nil }) {
-			peers = append(peers, p)
+			columns = append(columns, column{p.title, p.name, format})
 		}
 	}
+	return columns
+}
+
+// table writes a row for each wanted scenario and series, or nothing if there is none. Rows of
+// the same scenario are adjacent.
+func (r *Report) table(b *bytes.Buffer, caption string, wanted func(*Outcome) bool, columns []column) {
 	var titles []string
 	for _, o := range r.Outcomes {
 		if wanted(o) && !slices.Contains(titles, o.Title) {
 			titles = append(titles, o.Title)
 		}
 	}
-	b.WriteString("| scenario | processors |")
-	for _, p := range peers {
-		fmt.Fprintf(b, " %s |", p.name)
+	if len(titles) == 0 {
+		return
 	}
-	b.WriteString("\n|---|---|" + strings.Repeat("---|", len(peers)) + "\n")
+	fmt.Fprintf(b, "\n%s\n\n| Scenario |", caption)
+	for _, col := range columns {
+		fmt.Fprintf(b, " %s |", col.title)
+	}
+	b.WriteString("\n|---|" + strings.Repeat("---|", len(columns)) + "\n")
 	for _, title := range titles {
-		first := title
 		for _, o := range r.Outcomes {
 			if o.Title != title || !wanted(o) {
 				continue
 			}
-			fmt.Fprintf(b, "| %s | %s |", first, o.Series)
-			first = ""
-			for _, p := range peers {
-				if c := o.cell(p.name); c != nil {
-					fmt.Fprintf(b, " %s |", text(o, c))
-				} else {
-					b.WriteString(" |")
+			label := title
+			if len(r.series()) > 1 {
+				label += " (" + o.Series + ")"
+			}
+			fmt.Fprintf(b, "| %s |", label)
+			for _, col := range columns {
+				if c := o.cell(col.peer); c != nil {
+					fmt.Fprintf(b, " %s", col.format(o, c))
 				}
+				b.WriteString(" |")
 			}
 			b.WriteString("\n")
 		}

@@ -95,10 +95,13 @@ func TestPicture(t *testing.T) {
 			t.Fatalf("%v in %s", err, picture)
 		}
 	}
-	for _, want := range []string{"GET 1 KB &lt;64&gt;", ">1.10<", ">1.00 = 40 µs<", ">Apache httpd<", `class="goal"`} {
+	for _, want := range []string{"GET 1 KB &lt;64&gt;", ">1.10<", ">1.00 = 40 µs<", ">Apache httpd<"} {
 		if !strings.Contains(string(picture), want) {
 			t.Errorf("no %s in the picture", want)
 		}
+	}
+	if bytes.Contains(picture, []byte("goal")) {
+		t.Error("the picture shows internal goals")
 	}
 }
 
@@ -112,9 +115,14 @@ func TestMarkdown(t *testing.T) {
 	}
 	text := string(page)
 	for _, want := range []string{"before\n<!-- bench -->\n", "<!-- /bench -->\nafter\n", "HAProxy 2.6",
-		"| CPU ÷ haproxy | ≤ 0.85 | **1.10** missed |", "| 0.400 | 2.000 (5.00) | 0.440 (1.10) |"} {
+		"| GET 1 KB <64> | 40.0 | 200.0 (5.00) | 44.0 (1.10) | 10000 | 1 |"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
+		}
+	}
+	for _, unwanted := range []string{"goal", "missed", "0.85", "Latency in", "idle connection"} {
+		if strings.Contains(text, unwanted) {
+			t.Errorf("the page shows a goal or an empty table: %q in\n%s", unwanted, text)
 		}
 	}
 	if strings.Contains(text, "old") {

@@ -53,7 +53,7 @@ func (b *bench) run(ctx context.Context) error {
 			}
 			out := b.scenario(ctx, s, sc)
 			if missed(out) && b.rerun && ctx.Err() == nil {
-				fmt.Fprintln(b.out, "a goal was missed: once more")
+				fmt.Fprintln(b.out, "a goal was missed; repeating the scenario")
 				out = b.scenario(ctx, s, sc)
 				out.Again = true
 			}
@@ -78,7 +78,7 @@ func (b *bench) scenario(ctx context.Context, s series, sc *scenario) (out *Outc
 	}
 	defer func() {
 		if said := origin.stop(); said != "" && ctx.Err() == nil {
-			out.Err = "the workers saw: " + said
+			out.Err = "the workers reported: " + said
 		}
 	}()
 	var proxies []*running
@@ -294,7 +294,7 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 			missing = append(missing, err)
 		}
 		if runtime.NumCPU() < 2 {
-			missing = append(missing, errors.New("the pinned series needs two processors: -pinned=no"))
+			missing = append(missing, errors.New("pinned runs require two CPUs; use -pinned=no"))
 		}
 	}
 	return errors.Join(missing...)

@@ -160,10 +160,10 @@ func countLines(name string) (n int, err error) {
 // check checks that the proxy answers correctly, runs as an ordinary user, tells workers the
 // client's address, and keeps a session at its worker. It collects a session of each worker.
 func (r *running) check(ctx context.Context) error {
-	err := r.process.Await(ctx, "the right answer to a GET", func() error {
+	err := r.process.Await(ctx, "a correct response to a GET request", func() error {
 		_, body, err := get(ctx, r.setup.Port, pathKB, "")
 		if err == nil && !bytes.Equal(body, wantBody(pathKB)) {
-			err = fmt.Errorf("answered %q", cut(body))
+			err = fmt.Errorf("unexpected response %q", cut(body))
 		}
 		return err
 	})
@@ -184,7 +184,7 @@ func (r *running) check(ctx context.Context) error {
 		line = ajpClient
 	}
 	if n := strings.Count(strings.ToLower(string(head)), "\r\n"+line+": 127.0.0.1\r\n"); n != 1 {
-		return fmt.Errorf("%d times %s: %q", n, line, head)
+		return fmt.Errorf("found %d occurrences of %s: %q", n, line, head)
 	}
 	for _, host := range r.setup.Hosts {
 		if err := r.checkRules(ctx, host); err != nil {
@@ -210,7 +210,7 @@ func (r *running) check(ctx context.Context) error {
 		}
 	}
 	if len(sessions) < len(r.setup.Groups[0].Workers) {
-		return fmt.Errorf("400 new sessions went to %d workers only", len(sessions))
+		return fmt.Errorf("400 new sessions reached only %d workers", len(sessions))
 	}
 	for name, cookie := range sessions {
 		r.cookies = append(r.cookies, cookie)
@@ -237,24 +237,24 @@ func (r *running) checkRules(ctx context.Context, host string) error {
 	}
 	arrived, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(head)))
 	if err != nil {
-		return fmt.Errorf("answered %s %q", resp.Status, cut(head))
+		return fmt.Errorf("unexpected response %s %q", resp.Status, cut(head))
 	}
 	got := fmt.Sprint(arrived.URL, arrived.Header["X-Tenant"], arrived.Header["X-Debug"],
 		resp.Header["Strict-Transport-Security"], resp.Header["X-Frame-Options"], resp.Header["X-Worker"])
 	if want := fmt.Sprintf("%s [%s] [] [max-age=31536000] [DENY] []", pathHead, host); got != want {
-		return fmt.Errorf("%s, not %s", got, want)
+		return fmt.Errorf("got %s, want %s", got, want)
 	}
 	if resp, _, err = ask(ctx, r.setup.Port, host, "/shop/admin/head", nil); err != nil {
 		return err
 	}
 	if resp.StatusCode != http.StatusForbidden {
-		return fmt.Errorf("a page for other networks: answered %s", resp.Status)
+		return fmt.Errorf("path restricted to other networks: unexpected response %s", resp.Status)
 	}
 	if resp, _, err = ask(ctx, r.setup.Port, host, "/old/1k", nil); err != nil {
 		return err
 	}
 	if to := resp.Header.Get("Location"); resp.StatusCode != http.StatusMovedPermanently || !strings.HasSuffix(to, pathShopKB) {
-		return fmt.Errorf("a page that has moved: answered %s, Location %q", resp.Status, to)
+		return fmt.Errorf("redirected path: unexpected response %s, Location %q", resp.Status, to)
 	}
 	return nil
 }
@@ -267,7 +267,7 @@ func get(ctx context.Context, port int, path, cookie string) (*http.Response, []
 	}
 	resp, body, err := ask(ctx, port, "localhost", path, head)
 	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("GET %s: answered %s %q", path, resp.Status, cut(body))
+		err = fmt.Errorf("GET %s: unexpected response %s %q", path, resp.Status, cut(body))
 	}
 	return resp, body, err
 }

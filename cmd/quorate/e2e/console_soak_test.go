@@ -14,7 +14,7 @@ import (
 )
 
 // What the console costs with 1,000 workers of 50 contexts each, and how soon a page says that its replica has died. A busy
-// machine takes longer, so only what is far from the goals in docs/performance.md fails.
+// machine takes longer, so only what is far from the figures in docs/performance.md fails.
 func TestSoakConsole(t *testing.T) {
 	c := prepare(t, clusterConfig{Set: []string{"mcmp.rate.per_source=0", "log.level=warn",
 		// All workers are one process here, and it is slow on a busy machine. None may count as dead for that.
