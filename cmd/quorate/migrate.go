@@ -21,14 +21,14 @@ func migrateCommand(g *globals) *cobra.Command {
 	var env []string
 	var verbose bool
 	c := &cobra.Command{
-		Use:     "migrate FILE|FOLDER...",
-		Short:   "Convert a configuration of httpd, mod_jk or WildFly",
+		Use:     "migrate FILE|DIR...",
+		Short:   "Convert an httpd, mod_jk or WildFly configuration",
 		GroupID: groupMaintain,
-		Long: `Writes quorate.yaml to stdout, and a report to stderr: ! to be done by hand,
-~ converted, = copied, - not needed (with --verbose). Secrets get files of their
-own. FOLDER is /etc/httpd, /etc/apache2 or a copy. What only the old machine
-knows is asked for: --env, -D, --module, --root. Exit 3: there are lines with !.
-Directives whose access restrictions are lost come first, marked "open now".`,
+		Long: `Convert an httpd, mod_jk or WildFly load balancer configuration for quorate.
+DIR is /etc/httpd, /etc/apache2 or a copy. The result goes to stdout, secrets to
+separate files and a report to stderr: = copied, ~ converted, - not needed,
+! manual step. The exit code is 3 if there are manual steps. Review the entries
+marked "open now" first: their access restrictions could not be converted.`,
 		Example: `  quorate migrate /etc/httpd > quorate.yaml
   quorate migrate --env SHOP=shop.example -D TLS httpd.conf > quorate.yaml
   quorate migrate httpd.conf workers.properties > quorate.yaml
@@ -70,13 +70,13 @@ Directives whose access restrictions are lost come first, marked "open now".`,
 			return err
 		}),
 	}
-	c.Flags().StringArrayVarP(&o.Defines, "define", "D", nil, "`NAME` that <IfDefine> knows, as httpd -D; may be repeated")
-	c.Flags().StringArrayVar(&env, "env", nil, "`NAME=VALUE`: a variable of httpd's environment or a system property of WildFly; NAME alone takes it from here")
-	c.Flags().StringArrayVar(&o.EnvFiles, "env-file", nil, "`FILE` with such variables, as /etc/sysconfig/httpd")
-	c.Flags().StringArrayVar(&o.Modules, "module", nil, "`NAME` of a module that httpd loads by a file which is not here, as ssl")
-	c.Flags().StringVar(&o.Root, "root", "", "copied `FOLDER` of httpd, or of a whole machine: absolute names lead into it")
-	c.Flags().StringVar(&o.Secrets, "secrets", ".", "`FOLDER` for the files with secrets")
-	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "report every directive, including those that are not needed, and hints about defaults")
+	c.Flags().StringArrayVarP(&o.Defines, "define", "D", nil, "define `NAME` for <IfDefine>, like httpd -D (repeatable)")
+	c.Flags().StringArrayVar(&env, "env", nil, "set an httpd environment variable or a WildFly system property as `NAME=VALUE`; NAME alone uses the current environment (repeatable)")
+	c.Flags().StringArrayVar(&o.EnvFiles, "env-file", nil, "read environment variables from `FILE`, such as /etc/sysconfig/httpd (repeatable)")
+	c.Flags().StringArrayVar(&o.Modules, "module", nil, "treat the httpd module `NAME`, such as ssl, as loaded (repeatable)")
+	c.Flags().StringVar(&o.Root, "root", "", "resolve absolute paths in `DIR`, a copy of httpd's directory or of the host's file system")
+	c.Flags().StringVar(&o.Secrets, "secrets", ".", "write the secret files to `DIR`")
+	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "report every directive, including those that are not needed, and show hints about defaults")
 	g.outputFlag(c)
 	return c
 }
@@ -90,7 +90,7 @@ func variables(given []string) (map[string]string, error) {
 			value, ok = os.LookupEnv(name)
 		}
 		if !ok || name == "" {
-			return nil, fmt.Errorf("--env %s: must be NAME=VALUE, or the name of a variable that is set here", name)
+			return nil, fmt.Errorf("--env %s: must be NAME=VALUE, or the name of an environment variable that is set", name)
 		}
 		all[name] = value
 	}
@@ -104,7 +104,7 @@ func keepSecret(name string, text []byte) error {
 	if errors.Is(err, os.ErrExist) {
 		old, err := os.ReadFile(name)
 		if err == nil && !bytes.Equal(old, text) {
-			err = fmt.Errorf("%s is there and holds something else: give another folder with --secrets", name)
+			err = fmt.Errorf("%s already exists with different contents: specify another directory with --secrets", name)
 		}
 		return err
 	}

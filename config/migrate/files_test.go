@@ -150,7 +150,7 @@ func TestMissingIncludes(t *testing.T) {
 func TestOtherFolders(t *testing.T) {
 	m := machine{"/wf/standalone/configuration/standalone-lb.xml": "<server><mod-cluster name='lb'/></server>", "/wf/standalone/configuration/standalone.xml": "<server/>",
 		"/worker/standalone.xml": "<server/>", "/home/x.txt": ""}
-	for folder, want := range map[string]string{"/wf": "is started with: /wf/standalone/configuration/standalone-lb.xml", "/worker": "none of its files", "/home": "is a folder without httpd.conf and apache2.conf"} {
+	for folder, want := range map[string]string{"/wf": "is started with: /wf/standalone/configuration/standalone-lb.xml", "/worker": "none of its files", "/home": "is a directory that contains neither httpd.conf nor apache2.conf"} {
 		if _, err := Convert(m, []string{folder}, Options{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", folder, err)
 		}

@@ -31,19 +31,19 @@ var strange = []struct {
 	mark *regexp.Regexp
 	what string
 }{
-	{regexp.MustCompile(`(?m)^-----BEGIN `), "a key or a certificate in PEM"},
+	{regexp.MustCompile(`(?m)^-----BEGIN `), "a PEM key or certificate"},
 	{regexp.MustCompile(`(?i)^\s*<(!doctype )?html`), "a web page"},
-	{regexp.MustCompile(`^#!`), "a program"},
-	{regexp.MustCompile(`(?m)^\s*reverse_proxy\s`), "a configuration of Caddy"},
-	{regexp.MustCompile(`(?m)^\s*((server|http|events|stream|upstream\s+\S+|location\s+\S.*)\s*\{|proxy_pass\s.*;)`), "a configuration of nginx"},
-	{regexp.MustCompile(`(?m)^((global|defaults)\s*(#.*)?$|(frontend|backend)\s+\S+)`), "a configuration of HAProxy"},
+	{regexp.MustCompile(`^#!`), "a script"},
+	{regexp.MustCompile(`(?m)^\s*reverse_proxy\s`), "a Caddy configuration"},
+	{regexp.MustCompile(`(?m)^\s*((server|http|events|stream|upstream\s+\S+|location\s+\S.*)\s*\{|proxy_pass\s.*;)`), "an nginx configuration"},
+	{regexp.MustCompile(`(?m)^((global|defaults)\s*(#.*)?$|(frontend|backend)\s+\S+)`), "an HAProxy configuration"},
 	{regexp.MustCompile(`^\S+ \S+ \S+ \[\d+/\w+/\d{4}`), "an access log"},
-	{regexp.MustCompile(`(?m)^(replica|mcmp|traffic|shared|upstream):\s*(#.*)?$`), "a configuration of quorate already"},
+	{regexp.MustCompile(`(?m)^(replica|mcmp|traffic|shared|upstream):\s*(#.*)?$`), "a quorate configuration already"},
 	{regexp.MustCompile(`^\s*[{[]\s*["{\[\]}]`), "JSON"},
-	{regexp.MustCompile(`(?m)^\[[\w.-]+\]\s*$`), "a file with sections in brackets, such as TOML"},
+	{regexp.MustCompile(`(?m)^\[[\w.-]+\]\s*$`), "an INI or TOML file"},
 	{regexp.MustCompile(`(?m)^(---|[\w.-]+:(\s.*)?)$`), "YAML"},
-	{regexp.MustCompile(`(?m)^\s*(export\s+)?[A-Z_][A-Z0-9_]*=`), "a file with variables of the environment: give it with --env-file"},
-	{regexp.MustCompile(`(?m)^\s*[\w-]+(\.[\w-]+)+\s*=`), "a file with properties"},
+	{regexp.MustCompile(`(?m)^\s*(export\s+)?[A-Z_][A-Z0-9_]*=`), "an environment file: pass it with --env-file"},
+	{regexp.MustCompile(`(?m)^\s*[\w-]+(\.[\w-]+)+\s*=`), "a properties file"},
 }
 
 // formatOf finds out what a file is written in. An error says what it seems to be instead.
@@ -74,7 +74,7 @@ func formatOf(text []byte) (format, error) {
 	}
 	for _, s := range strange {
 		if s.mark.MatchString(said) {
-			return 0, errors.New("seems to be " + s.what + ". " + source.Readable)
+			return 0, errors.New("appears to be " + s.what + ". " + source.Readable)
 		}
 	}
 	return ofHTTPD, nil

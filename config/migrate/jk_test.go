@@ -108,7 +108,7 @@ func TestJKReport(t *testing.T) {
 // The workers of mod_jk alone serve nothing. IIS has the paths in a file of its own.
 func TestJKWithoutHTTPD(t *testing.T) {
 	m := machine{"workers.properties": workersProperties, "uriworkermap.properties": "/shop|/*=lb\n"}
-	if _, err := Convert(m, []string{"workers.properties"}, Options{}); err == nil || !strings.Contains(err.Error(), "Give httpd.conf, too") {
+	if _, err := Convert(m, []string{"workers.properties"}, Options{}); err == nil || !strings.Contains(err.Error(), "also pass httpd.conf") {
 		t.Errorf("alone: %v", err)
 	}
 	r := m.convert(t, Options{}, "workers.properties", "uriworkermap.properties")

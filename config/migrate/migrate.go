@@ -64,7 +64,7 @@ type Options struct {
 // read, or is no configuration.
 func Convert(files Files, names []string, o Options) (*Result, error) {
 	if len(names) == 0 {
-		return nil, errors.New("no file was named")
+		return nil, errors.New("no file was specified")
 	}
 	b, t := result.New(o.Secrets), source.NewTree(files, o.Root)
 	given := map[format][]source.File{}
@@ -77,7 +77,7 @@ func Convert(files Files, names []string, o Options) (*Result, error) {
 	}
 	ofWildFly := len(given[ofXML]) + len(given[ofScript])
 	if ofWildFly > 0 && ofWildFly < len(names) {
-		return nil, &Error{File: names[1], Err: errors.New("httpd and WildFly together: give them one after the other")}
+		return nil, &Error{File: names[1], Err: errors.New("httpd and WildFly files cannot be converted together: convert them separately")}
 	}
 	vars, err := source.ReadVariables(t, o.Env, o.EnvFiles, o.Defines)
 	if err != nil {
@@ -125,7 +125,7 @@ func apache(b *result.Builder, t *source.Tree, given map[format][]source.File, v
 // treeOf reads files of httpd and mod_jk into one tree.
 func treeOf(b *result.Builder, t *source.Tree, given map[format][]source.File, vars *source.Variables, modules []string) (*source.Directive, error) {
 	if len(given[ofHTTPD]) == 0 && len(given[ofMounts]) == 0 {
-		return nil, &Error{File: given[ofWorkers][0].Name, Err: errors.New("mod_jk's workers alone. Give httpd.conf, too, or uriworkermap.properties: they have the paths of the applications")}
+		return nil, &Error{File: given[ofWorkers][0].Name, Err: errors.New("defines only mod_jk's workers: also pass httpd.conf or uriworkermap.properties, which map paths to the workers")}
 	}
 	server := &source.Directive{Section: true}
 	if main := given[ofHTTPD]; len(main) > 0 {
@@ -134,13 +134,13 @@ func treeOf(b *result.Builder, t *source.Tree, given map[format][]source.File, v
 			return nil, err
 		}
 		if len(server.Body) == 0 && len(b.Items) == 0 || len(server.Body) > 0 && !httpd.Familiar(server.Body) {
-			return nil, &Error{File: main[0].Name, Err: errors.New("has no directive of httpd. " + source.Readable)}
+			return nil, &Error{File: main[0].Name, Err: errors.New("contains no httpd directives. " + source.Readable)}
 		}
 	}
 	if maps := given[ofMounts]; len(server.Body) == 0 && len(maps) > 0 { // of IIS
 		from := &source.Directive{File: maps[0].Name, Line: 1, Name: "(IIS)"}
 		server.Body = append(server.Body, &source.Directive{File: from.File, Line: from.Line, Name: "Listen", Args: []string{"80"}, From: from})
-		b.Warn("no file says where users come to: port 80 was written")
+		b.Warn("no file specifies a port for client traffic, so port 80 was assumed")
 	}
 	return server, directives.AddJK(b, t, server, given[ofWorkers], given[ofMounts], vars)
 }

@@ -309,17 +309,17 @@ func TestSecretsAreHidden(t *testing.T) {
 // An error says where it is and why.
 func TestErrors(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
-		"empty":         {"# nothing\n", "x.conf: has no directive of httpd. " + source.Readable},
+		"empty":         {"# nothing\n", "x.conf: contains no httpd directives. " + source.Readable},
 		"open":          {"Listen 1\n<VirtualHost *:80>\n", "x.conf: <VirtualHost> is not closed"},
-		"closed":        {"Listen 1\n</VirtualHost>\n", "x.conf:2: </VirtualHost> closes nothing"},
-		"other":         {"<VirtualHost *:80>\n</Location>\n", "x.conf:2: </Location> closes nothing"},
-		"no end":        {"<VirtualHost *:80\nListen 1\n", "x.conf:1: <VirtualHost: > is missing"},
-		"forward proxy": {"Listen 1\nProxyRequests On\n", "x.conf:2: ProxyRequests On: a forward proxy; quorate is none, and this is not converted"},
-		"itself":        {"Include x.conf\n", "x.conf: files include each other without end"},
-		"no include":    {"Include\n", "x.conf:1: Include names no file"},
+		"closed":        {"Listen 1\n</VirtualHost>\n", "x.conf:2: </VirtualHost> has no matching opening tag"},
+		"other":         {"<VirtualHost *:80>\n</Location>\n", "x.conf:2: </Location> has no matching opening tag"},
+		"no end":        {"<VirtualHost *:80\nListen 1\n", "x.conf:1: <VirtualHost: missing closing >"},
+		"forward proxy": {"Listen 1\nProxyRequests On\n", "x.conf:2: ProxyRequests On configures a forward proxy, which cannot be converted: quorate is only a reverse proxy"},
+		"itself":        {"Include x.conf\n", "x.conf: Include directives form a loop or are nested too deeply"},
+		"no include":    {"Include\n", "x.conf:1: Include requires a file name"},
 		"xml":           {"<?xml version='1.0'?>\n<server>\n<a></b>", "x.conf:3: XML syntax error on line 3: element <a> closed by </b>"},
-		"other xml":     {"<?xml version='1.0'?>\n<project/>", "x.conf:2: <project>: no configuration of WildFly"},
-		"two elements":  {"<server/><server/>", "x.conf: no element is in it"},
+		"other xml":     {"<?xml version='1.0'?>\n<project/>", "x.conf:2: <project>: not a WildFly configuration"},
+		"two elements":  {"<server/><server/>", "x.conf: must contain exactly one root element"},
 	} {
 		dir := t.TempDir()
 		write(t, dir+"/x.conf", []byte(c.text))
@@ -331,7 +331,7 @@ func TestErrors(t *testing.T) {
 	if _, err := Convert(folder(t.TempDir()), []string{"gone.conf"}, Options{}); err == nil || err.Error() != "gone.conf: no such file or directory" {
 		t.Errorf("no file: %v", err)
 	}
-	if _, err := Convert(folder(t.TempDir()), []string{"."}, Options{}); err == nil || err.Error() != ".: is a folder without httpd.conf and apache2.conf. "+source.Readable {
+	if _, err := Convert(folder(t.TempDir()), []string{"."}, Options{}); err == nil || err.Error() != ".: is a directory that contains neither httpd.conf nor apache2.conf. "+source.Readable {
 		t.Errorf("an empty folder: %v", err)
 	}
 }

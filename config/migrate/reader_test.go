@@ -31,18 +31,18 @@ func TestConditions(t *testing.T) {
 		"a module":              {whole + "LoadModule ssl_module x\n<IfModule mod_ssl.c>\nListen 81\n</IfModule>\n<IfModule !mod_ssl.c>\nListen 82\n</IfModule>\n", Options{}, "81", ""},
 		"no such module":        {whole + "<IfModule mod_ssl.c>\nListen 81\n</IfModule>\n<IfModule !ssl_module>\nListen 82\n</IfModule>\n", Options{}, "82", ""},
 		"loaded later":          {whole + "<IfModule mod_ssl.c>\nListen 81\n</IfModule>\nLoadModule ssl_module x\n", Options{}, "81", ""},
-		"loaded elsewhere":      {"LoadModule manager_module x\n<IfModule mod_ssl.c>\nListen 81\n</IfModule>\n", Options{}, "81", "no LoadModule was read for ssl"},
+		"loaded elsewhere":      {"LoadModule manager_module x\n<IfModule mod_ssl.c>\nListen 81\n</IfModule>\n", Options{}, "81", "no LoadModule was found for ssl"},
 		"loaded by --module":    {whole + "<IfModule mod_ssl.c>\nListen 81\n</IfModule>\n", Options{Modules: []string{"ssl"}}, "81", ""},
 		"built in":              {whole + "<IfModule mod_log_config.c>\nListen 81\n</IfModule>\n", Options{}, "81", ""},
 		"its old name":          {whole + "<IfModule prefork.c>\nListen 81\n</IfModule>\n<IfModule event.c>\nListen 82\n</IfModule>\n", Options{}, "82", ""},
 		"a name":                {"<IfDefine TLS>\nListen 81\n</IfDefine>\n<IfDefine !TLS>\nListen 82\n</IfDefine>\n", Options{Defines: []string{"TLS"}}, "81", ""},
-		"maybe a name":          {"Listen 80\n<IfDefine TLS>\nListen 81\n</IfDefine>\n", Options{}, "", "give -D"},
+		"maybe a name":          {"Listen 80\n<IfDefine TLS>\nListen 81\n</IfDefine>\n", Options{}, "", "pass each -D option"},
 		"another name":          {"<IfDefine !TLS>\nListen 81\n</IfDefine>\n<IfDefine TLS>\nListen 82\n</IfDefine>\n", Options{Defines: []string{"X"}}, "81", ""},
 		"a name of the file":    {"Define TLS\n<IfDefine TLS>\nListen 81\n</IfDefine>\nUnDefine TLS\n<IfDefine !TLS>\nListen 82\n</IfDefine>\n", Options{}, "81 82", ""},
 		"a name without module": {whole + "<IfModule mod_cgi.c>\nDefine CGI\n</IfModule>\n<IfDefine CGI>\nListen 81\n</IfDefine>\nListen 82\n", Options{}, "82", ""},
 		"versions": {"<IfVersion >= 2.4>\nListen 81\n</IfVersion>\n<IfVersion < 2.4>\nListen 82\n</IfVersion>\n<IfVersion !> 2.2.31>\nListen 83\n</IfVersion>\n" +
 			"<IfVersion 2.4>\nListen 84\n</IfVersion>\n", Options{}, "81 84", ""},
-		"a pattern of versions": {"<IfVersion ~ ^2>\nListen 81\n</IfVersion>\n", Options{}, "81", "its condition was taken as true"},
+		"a pattern of versions": {"<IfVersion ~ ^2>\nListen 81\n</IfVersion>\n", Options{}, "81", "was assumed to be true"},
 		"within each other":     {whole + "<IfModule mod_ssl.c>\n<IfModule mod_so.c>\nListen 81\n</IfModule>\nListen 82\n</IfModule>\nListen 83\n", Options{}, "83", ""},
 	} {
 		r := machine{"h": c.text}.convert(t, c.o, "h")
@@ -79,8 +79,8 @@ func TestMacros(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"<Macro A>\nListen 1\n":                         "h: <Macro> is not closed",
-		"<Macro A $x>\nListen $x\n</Macro>\nUse A\n":    "h:4: Use A: 0 arguments, want 1",
-		"<Macro A>\nListen 1\nUse A\n</Macro>\nUse A\n": "h:3: macros use each other without end",
+		"<Macro A $x>\nListen $x\n</Macro>\nUse A\n":    "h:4: Use A: got 0 arguments, want 1",
+		"<Macro A>\nListen 1\nUse A\n</Macro>\nUse A\n": "h:3: macros form a loop or are nested too deeply",
 	} {
 		if _, err := Convert(machine{"h": text}, []string{"h"}, Options{}); err == nil || err.Error() != want {
 			t.Errorf("%q: %v, want %s", text, err, want)
@@ -123,12 +123,12 @@ func TestLargeTree(t *testing.T) {
 // What is longer than the limits is refused before it fills the memory.
 func TestLimits(t *testing.T) {
 	long := strings.Repeat("x", source.MaxLine-100)
-	for name, text := range map[string]string{
-		"lines":  strings.Repeat("Listen 1\n", source.MaxLines+1),
-		"values": "Define A " + long + "\n" + strings.Repeat("ServerAdmin ${A}\n", 2000),
+	for want, text := range map[string]string{
+		"the configuration has too many lines": strings.Repeat("Listen 1\n", source.MaxLines+1),
+		"the configuration is too large":       "Define A " + long + "\n" + strings.Repeat("ServerAdmin ${A}\n", 2000),
 	} {
-		if _, err := Convert(machine{"h": text}, []string{"h"}, Options{}); err == nil || !strings.Contains(err.Error(), "for a configuration") {
-			t.Errorf("%s: %v", name, err)
+		if _, err := Convert(machine{"h": text}, []string{"h"}, Options{}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
 		}
 	}
 }

@@ -373,7 +373,7 @@ func TestLeftOut(t *testing.T) {
 	r := converted(t, "Listen 80\nAllowEncodedSlashes NoDecode\n<VirtualHost *:80>\nRewriteEngine On\nRewriteCond /var/www/closed -f\nRewriteRule ^ - [R=503,L]\n"+
 		"<Else>\nRequire all denied\n</Else>\nProxyPass / balancer://one/\n</VirtualHost>\n")
 	report := unwrapped(r, false)
-	if strings.Contains(string(r.Document), "encoded_slash") || !strings.Contains(report, "quorate hold --context / --page FILE") || !strings.Contains(report, result.NowOpen+"not converted") {
+	if strings.Contains(string(r.Document), "encoded_slash") || !strings.Contains(report, "quorate hold --context / --page FILE") || !strings.Contains(report, result.NowOpen+"this section and its directives are not converted") {
 		t.Errorf("%s\n%s", r.Document, report)
 	}
 }
@@ -391,7 +391,7 @@ func TestProxyInFront(t *testing.T) {
 // With the proxy in front a rule that asks for its header is converted, as the report promises.
 func TestRedirectBehindProxy(t *testing.T) {
 	const host = "Listen 80\n<VirtualHost *:80>\nRewriteEngine On\nRewriteCond %{HTTP:X-Forwarded-Proto} !https\nRewriteRule ^ https://%{HTTP_HOST}%{REQUEST_URI} [R=301,L]\nProxyPass / http://10.0.0.1/\n</VirtualHost>\n"
-	if r := converted(t, host); byHand(r) != "RewriteCond RewriteRule" || !strings.Contains(unwrapped(r, false), "by RemoteIPInternalProxy, and convert again") {
+	if r := converted(t, host); byHand(r) != "RewriteCond RewriteRule" || !strings.Contains(unwrapped(r, false), "with RemoteIPInternalProxy and convert again") {
 		t.Error(r.Report(false))
 	}
 	r := converted(t, "RemoteIPHeader X-Forwarded-For\nRemoteIPInternalProxy 10.0.0.0/8\n"+host)

@@ -138,7 +138,7 @@ func TestDomain(t *testing.T) {
 			t.Errorf("%s: %s and %s, want %s and %s\n%s", c.files, users, workers, c.users, c.workers, r.Report(true))
 		}
 	}
-	if _, err := Convert(m, []string{"host.xml"}, Options{}); err == nil || !strings.Contains(err.Error(), "give domain.xml, too") {
+	if _, err := Convert(m, []string{"host.xml"}, Options{}); err == nil || !strings.Contains(err.Error(), "also pass domain.xml") {
 		t.Errorf("host.xml alone: %v", err)
 	}
 }
@@ -181,10 +181,10 @@ func TestScript(t *testing.T) {
 		}
 	}
 	alone := m.convert(t, Options{}, "balancer.cli")
-	if !strings.Contains(unwrapped(alone, false), "give its XML, too") || strings.Contains(unwrapped(alone, true), "swordfish") {
+	if !strings.Contains(unwrapped(alone, false), "also pass the XML file") || strings.Contains(unwrapped(alone, true), "swordfish") {
 		t.Errorf("%s", alone.Report(true))
 	}
-	if _, err := Convert(machine{"x": "/subsystem=undertow:add(key=swordfish\n"}, []string{"x"}, Options{}); err == nil || err.Error() != "x:1: a bracket is not closed" {
+	if _, err := Convert(machine{"x": "/subsystem=undertow:add(key=swordfish\n"}, []string{"x"}, Options{}); err == nil || err.Error() != "x:1: missing closing parenthesis" {
 		t.Errorf("%v", err)
 	}
 }
@@ -243,9 +243,9 @@ func TestFiltersOfWildFly(t *testing.T) {
 		{"networks", "", "path-prefix('/in') -> ip-access-control(default-allow=false, acl={'10.0.0.0/8 allow'})", "{path_prefix: /in, allow_clients: [10.0.0.0/8]}", ""},
 		{"networks of the filter-ref", "path-prefix('/in')", "ip-access-control[default-allow=false, acl={'10.1.0.0/16 deny', '10.0.0.* allow', '10.1.0.1 allow'}]", "{path_prefix: /in, allow_clients: [10.0.0.0/24]}", ""},
 		{"nobody", "path-prefix('/in')", "path-prefix('/in/x', '/out') -> response-code(403)", "{path_prefix: /in/x, action: reject, status: 403}", ""},
-		{"an unknown list", "path-prefix('/in')", "ip-access-control(acl={'intern allow'})", "{path_prefix: /in, allow_clients: [none]}", "closed to all"},
+		{"an unknown list", "path-prefix('/in')", "ip-access-control(acl={'intern allow'})", "{path_prefix: /in, allow_clients: [none]}", "all clients are denied"},
 		{"an unknown part", "equals(%p,80)", "ip-access-control(acl={'10.0.0.1 allow'})", "", result.NowOpen},
-		{"a redirect", "equals(%p,80)", "redirect('https://a.example%U')", "", "pass as they are (f)"},
+		{"a redirect", "equals(%p,80)", "redirect('https://a.example%U')", "", "forwarded without it (f)"},
 	} {
 		with := `<filter-ref name="lb"/><filter-ref name="f" predicate="` + c.ref + `"/></host><host name="b"><filter-ref name="lb"/></host>`
 		text := strings.Replace(standalone, `<filter-ref name="lb"/></host>`, with, 1)

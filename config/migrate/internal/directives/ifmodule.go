@@ -23,7 +23,7 @@ func (r *reader) condition(d *source.Directive) (holds, known bool) {
 	case "ifdefine":
 		holds = r.flags[what]
 		if !holds && !not && !r.offered[what] && !r.vars.Told {
-			r.b.Note(d, result.Manual, "", fmt.Sprintf("left out, as httpd has this part only if it is started with -D %s: give -D with all such names", text.Word(what)))
+			r.b.Note(d, result.Manual, "", fmt.Sprintf("skipped, because httpd applies this section only if it is started with -D %s: pass each -D option that httpd is started with", text.Word(what)))
 			return false, true
 		}
 	case "ifversion":
@@ -41,9 +41,9 @@ func (r *reader) condition(d *source.Directive) (holds, known bool) {
 		return false, false
 	}
 	if holds = holds != not; holds {
-		note = "its condition is true: see the lines in it"
+		note = "the condition is true, so the enclosed directives apply"
 	} else {
-		note = "its condition is false"
+		note = "the condition is false"
 	}
 	r.b.Note(d, result.Needless, "", note)
 	return holds, true
@@ -51,7 +51,7 @@ func (r *reader) condition(d *source.Directive) (holds, known bool) {
 
 // taken takes a condition as true that only the old machine can judge.
 func (r *reader) taken(d *source.Directive) (holds, known bool) {
-	r.b.Note(d, result.Manual, "", "its condition was taken as true")
+	r.b.Note(d, result.Manual, "", "the condition cannot be evaluated and was assumed to be true")
 	return true, true
 }
 
@@ -105,7 +105,7 @@ func (r *reader) doubts() {
 		}
 	}
 	if slices.Sort(names); len(names) > 0 {
-		r.b.Warn("no LoadModule was read for %s: their sections <IfModule> were taken to count. Give the file that loads modules, too, or the whole folder", strings.Join(names, ", "))
+		r.b.Warn("no LoadModule was found for %s, so the <IfModule> sections for these modules were assumed to apply. To be sure, also pass the file that loads the modules, or the whole directory", strings.Join(names, ", "))
 	}
 }
 

@@ -134,7 +134,7 @@ func (j *jk) directives(h *jkHost, main, given bool) error {
 		switch strings.ToLower(d.Name) {
 		case "jkmount", "jkunmount":
 			if len(d.Args) < 2 {
-				return d.Errorf("%s has a path and a worker", d.Name)
+				return d.Errorf("%s requires a path and a worker", d.Name)
 			}
 			h.add(d, d.Arg(0), d.Arg(1))
 		case "jkmountcopy":
@@ -142,7 +142,7 @@ func (j *jk) directives(h *jkHost, main, given bool) error {
 			j.b.Note(d, result.Needless, "", "")
 		case "jkmountfile", "jkworkersfile":
 			if given && d.Is("JkWorkersFile") {
-				j.b.Note(d, result.Needless, "", "the file that was given counts")
+				j.b.Note(d, result.Needless, "", "the file on the command line is used instead")
 				continue
 			}
 			text, err := j.files.ReadFile(d.Arg(0))
@@ -150,7 +150,7 @@ func (j *jk) directives(h *jkHost, main, given bool) error {
 				j.b.Note(d, result.Manual, "shared.workers", source.Cause(err).Error())
 				continue
 			}
-			j.b.Note(d, result.Needless, "", "read")
+			j.b.Note(d, result.Needless, "", "the file was read")
 			j.b.Reads(d.Arg(0))
 			if d.Is("JkMountFile") {
 				j.file(h, d.Arg(0), text)
@@ -160,9 +160,9 @@ func (j *jk) directives(h *jkHost, main, given bool) error {
 		case "jkworkerproperty":
 			j.workers.read(d.File, []source.Line{{Number: d.Line, Text: strings.Join(d.Args, " ")}})
 		case "jkenvvar":
-			j.b.Note(d, result.Manual, "", "workers get no variables of httpd's environment")
+			j.b.Note(d, result.Manual, "", "httpd's environment variables are not sent to workers")
 		case "jkautoalias":
-			j.b.Note(d, result.Manual, "", "httpd served the files of applications itself; the workers do it")
+			j.b.Note(d, result.Manual, "", "quorate serves no files, so the workers must serve the static files of their applications")
 		case "jkoptions":
 			j.options(d)
 		default:
@@ -180,14 +180,14 @@ func (j *jk) options(d *source.Directive) {
 		switch name := strings.TrimPrefix(option, "+"); {
 		case strings.HasPrefix(name, "-"), source.OneOf(name, harmless):
 		case source.OneOf(name, "RejectUnsafeURI"):
-			j.b.Note(d, result.Manual, "", result.NowOpen+"paths that still contain % after decoding are forwarded")
+			j.b.Note(d, result.Manual, "", result.NowOpen+"paths that still contain % after decoding are now forwarded")
 			return
 		default:
-			j.b.Note(d, result.Manual, "", name+" is not converted: workers get the client's address and its own certificate only")
+			j.b.Note(d, result.Manual, "", name+" is not converted: workers receive only the client's own address and certificate")
 			return
 		}
 	}
-	j.b.Note(d, result.Needless, "", "paths are sent as they came")
+	j.b.Note(d, result.Needless, "", "paths are forwarded as received")
 }
 
 // other reports the remaining directives of mod_jk. Only those that are known to be harmless are dismissed.
@@ -198,10 +198,10 @@ func (j *jk) other(d *source.Directive) {
 			JkKeySizeIndicator=SSL_CIPHER_USEKEYSIZE JkSSLProtocolIndicator=SSL_PROTOCOL`
 	)
 	if source.OneOf(d.Name, internal) || source.OneOf(d.Name+"="+d.Arg(0), defaults) {
-		j.b.Note(d, result.Needless, "", "about mod_jk itself")
+		j.b.Note(d, result.Needless, "", "internal to mod_jk")
 		return
 	}
-	j.b.Note(d, result.Manual, "", "not converted: quorate takes the AJP attributes from the client's connection")
+	j.b.Note(d, result.Manual, "", "quorate takes the AJP attributes from the client's connection")
 }
 
 // file reads uriworkermap.properties: PATTERN=WORKER.
@@ -211,7 +211,7 @@ func (j *jk) file(h *jkHost, name string, text []byte) {
 		pattern, worker, _ := strings.Cut(rule, "=")
 		d := &source.Directive{File: name, Line: l.Number, Name: strings.TrimSpace(pattern), Args: []string{strings.TrimSpace(worker)}}
 		if strings.HasPrefix(pattern, "-") {
-			j.b.Note(d, result.Needless, "", "it is switched off")
+			j.b.Note(d, result.Needless, "", "this mapping is disabled")
 			continue
 		}
 		h.add(d, d.Name, d.Arg(0))
@@ -257,15 +257,15 @@ func (j *jk) passes(h *jkHost) {
 	for _, m := range h.mounts {
 		p, ok := m.pass()
 		if m.extensions != "" {
-			j.b.Note(m.d, result.Manual, "shared.rules", "the extensions "+m.extensions+" are not converted")
+			j.b.Note(m.d, result.Manual, "shared.rules", "the rule extensions "+m.extensions+" are not converted")
 		}
 		switch {
 		case !ok && m.not:
-			j.b.Note(m.d, result.Manual, "shared.rules", result.NowOpen+"workers now get these requests, because rules match only path prefixes")
+			j.b.Note(m.d, result.Manual, "shared.rules", result.NowOpen+"workers now receive these requests, because rules match only path prefixes")
 		case !ok:
-			j.b.Note(m.d, result.Manual, "shared.rules", "not forwarded, as rules compare the begin of a path: name the paths of the applications, as in JkMount /shop/* "+m.worker)
+			j.b.Note(m.d, result.Manual, "shared.rules", "not forwarded, because rules match only path prefixes: mount each application by its path, as in JkMount /shop/* "+m.worker)
 		case j.workers.kind(m.worker) == "status": // no worker gets its path
-			j.b.Note(m.d, result.Needless, "", "the page of mod_jk: see quorate workers")
+			j.b.Note(m.d, result.Needless, "", "use quorate workers instead of the mod_jk status page")
 			j.b.Warn(result.OwnPages)
 			p.not = true
 			all = append(all, p)
@@ -279,7 +279,7 @@ func (j *jk) passes(h *jkHost) {
 	all = slices.DeleteFunc(all, func(p pass) bool { // what is unmounted is not forwarded, however long its path is
 		dead := !p.not && slices.ContainsFunc(unmounted, func(u pass) bool { return slices.Contains([]string{p.worker, "*"}, u.worker) && u.covers(p) })
 		if dead {
-			j.b.Note(p.d, result.Needless, "", "a JkUnMount has its path")
+			j.b.Note(p.d, result.Needless, "", "a JkUnMount excludes this path")
 		}
 		return dead
 	})
@@ -353,7 +353,7 @@ func (j *jk) balancers(server *source.Directive) {
 		name := mounted.worker
 		at := j.workers.first(name)
 		if at == nil {
-			j.b.Note(mounted.d, result.Manual, "shared.workers", "no file defines the worker "+name+": pass workers.properties as well")
+			j.b.Note(mounted.d, result.Manual, "shared.workers", "no file defines the worker "+name+": also pass workers.properties")
 			continue
 		}
 		section := &source.Directive{File: at.File, Line: at.Line, Name: "Proxy", Args: []string{"balancer://" + strings.ToLower(name)}, Section: true, From: at}
@@ -362,7 +362,7 @@ func (j *jk) balancers(server *source.Directive) {
 		}
 		for _, m := range j.members(name) {
 			if !slices.Contains([]string{"ajp13", "ajp14"}, j.workers.kind(m)) {
-				j.b.Note(cmp.Or(j.workers.first(m, "type"), at), result.Manual, "shared.workers", "the worker "+m+" is left out: its type must be ajp13 or ajp14, not "+j.workers.kind(m))
+				j.b.Note(cmp.Or(j.workers.first(m, "type"), at), result.Manual, "shared.workers", "the worker "+m+" was omitted: its type must be ajp13 or ajp14, not "+j.workers.kind(m))
 				continue
 			}
 			j.used[m] = true

@@ -46,7 +46,7 @@ func (w *jkWorkers) read(file string, all []source.Line) {
 		if old, again := w.all[name]; again && slices.Contains(several, name[strings.LastIndexByte(name, '.')+1:]) {
 			value = old.value + "," + value
 			w.told[d] = true // with the first one
-			w.b.Note(d, result.Needless, "", "see the first line of this name")
+			w.b.Note(d, result.Needless, "", "merged with the other lines for this property")
 		}
 		w.all[name] = property{d, value}
 		if !strings.HasPrefix(name, "worker.") {
@@ -191,9 +191,9 @@ func (w *jkWorkers) secret() *source.Directive {
 		case found == nil:
 			found = &source.Directive{File: p.d.File, Line: p.d.Line, Name: "AJPSecret", Args: []string{p.value}, From: p.d}
 		case found.Args[0] != p.value:
-			w.b.Note(p.d, result.Manual, "upstream.ajp.secret_file", "workers have different secrets, and quorate one for all: give them the same")
+			w.b.Note(p.d, result.Manual, "upstream.ajp.secret_file", "the workers have different secrets, but quorate uses one AJP secret: configure the same secret on all workers")
 		default:
-			w.b.Note(p.d, result.Converted, "upstream.ajp.secret_file", "the same for all")
+			w.b.Note(p.d, result.Converted, "upstream.ajp.secret_file", "all workers share this secret")
 		}
 	}
 	return found
@@ -214,26 +214,26 @@ func (w *jkWorkers) report(used map[string]bool) {
 		owner, name, _ := strings.Cut(strings.TrimPrefix(d.Name, "worker."), ".")
 		switch {
 		case !strings.HasPrefix(d.Name, "worker."):
-			w.b.Note(d, result.Needless, "", "its value was inserted where it is used")
+			w.b.Note(d, result.Needless, "", "the value was substituted where it is used")
 		case name == "": // worker.list, worker.maintain
 			w.b.Note(d, result.Needless, "", "")
 		case !used[owner] && !w.template(owner, used):
-			w.b.Note(d, result.Needless, "", "no JkMount leads to this worker")
+			w.b.Note(d, result.Needless, "", "no JkMount refers to this worker")
 		case slices.Contains([]string{"host", "port", "lbfactor", "route", "jvm_route", "domain", "redirect", "distance", "activation", "disabled", "stopped", "reply_timeout",
 			"socket_timeout", "balance_workers", "balanced_workers", "type", "reference", "mount", "session_cookie", "session_path", "sticky_session", "sticky_session_force"}, name):
 			w.b.Note(d, result.Converted, "shared.workers", "")
 		case name == "fail_on_status":
-			w.b.Note(d, result.Manual, "", "an answer never marks a worker: upstream.health has probes")
+			w.b.Note(d, result.Manual, "", "a response status never marks a worker as failed: configure health checks in upstream.health")
 		case name == "set_session_cookie" && truth(d.Arg(0)):
-			w.b.Note(d, result.Manual, "shared.workers[].session_cookie", "name a cookie of quorate's own there")
+			w.b.Note(d, result.Manual, "shared.workers[].session_cookie", "set this to the name of a cookie that quorate manages")
 		case name == "max_packet_size":
-			w.b.Note(d, result.Manual, "upstream.ajp.max_packet_bytes", "one value for all workers: write it there")
+			w.b.Note(d, result.Manual, "upstream.ajp.max_packet_bytes", "set this manually; one value applies to all workers")
 		case name == "busy_limit":
-			w.b.Note(d, result.Manual, "upstream.pool.max_connections", "one value for all workers: write it there")
+			w.b.Note(d, result.Manual, "upstream.pool.max_connections", "set this manually; one value applies to all workers")
 		case name == "set_session_cookie" || source.OneOf(name, tuning):
-			w.b.Note(d, result.Needless, "", "connections and checks: see upstream.pool, upstream.health")
+			w.b.Note(d, result.Needless, "", "connection pooling and health checks are configured in upstream.pool and upstream.health")
 		default:
-			w.b.Note(d, result.Manual, "", "quorate migrate does not know it")
+			w.b.Note(d, result.Manual, "", "quorate migrate does not recognize this property")
 		}
 	}
 }

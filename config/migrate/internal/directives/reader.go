@@ -63,7 +63,7 @@ const maxPasses = 5
 // file adds the contents of a file to a section.
 func (r *reader) file(into *source.Directive, name string, text []byte, depth int) error {
 	if depth > source.MaxDepth || r.reading[name] {
-		return &source.Error{File: name, Err: errors.New("files include each other without end")}
+		return &source.Error{File: name, Err: errors.New("Include directives form a loop or are nested too deeply")}
 	}
 	r.reading[name] = true
 	defer delete(r.reading, name)
@@ -78,7 +78,7 @@ func (r *reader) lines(into *source.Directive, name string, all []source.Line, d
 	var define *macro // the one that is being defined
 	for _, l := range all {
 		if r.read++; r.read > source.MaxLines {
-			return &source.Error{File: name, Line: l.Number, Err: errors.New("too many lines for a configuration")}
+			return &source.Error{File: name, Line: l.Number, Err: errors.New("the configuration has too many lines")}
 		}
 		fail := func(format string, args ...any) error {
 			return &source.Error{File: name, Line: l.Number, Err: fmt.Errorf(format, args...)}
@@ -95,7 +95,7 @@ func (r *reader) lines(into *source.Directive, name string, all []source.Line, d
 		case define != nil:
 			define.lines = append(define.lines, l)
 			if !closes {
-				r.pass(name, l, l.Text, "in a macro")
+				r.pass(name, l, l.Text, "part of a macro definition")
 			}
 			continue
 		case closes && skipped > 0:
@@ -103,21 +103,21 @@ func (r *reader) lines(into *source.Directive, name string, all []source.Line, d
 			continue
 		case closes:
 			if len(open) == 1 || !open[len(open)-1].Is(end) {
-				return fail("</%s> closes nothing", end)
+				return fail("</%s> has no matching opening tag", end)
 			}
 			open = open[:len(open)-1]
 			continue
 		}
 		if section {
 			if inner, section = strings.CutSuffix(inner, ">"); !section {
-				return fail("%s: > is missing", source.FirstWord(l.Text))
+				return fail("%s: missing closing >", source.FirstWord(l.Text))
 			}
 		}
 		if skipped > 0 {
 			if section {
 				skipped++
 			}
-			r.pass(name, l, inner, "the condition of its section is false")
+			r.pass(name, l, inner, "the condition of the enclosing section is false")
 			continue
 		}
 		d, err := r.parse(name, l, inner)
@@ -131,7 +131,7 @@ func (r *reader) lines(into *source.Directive, name string, all []source.Line, d
 			continue
 		}
 		if d.Section = true; len(open) > source.MaxDepth {
-			return fail("too many sections within each other")
+			return fail("sections are nested too deeply")
 		}
 		if d.Is("Macro") {
 			define = r.macro(d)
@@ -162,11 +162,11 @@ func (r *reader) lines(into *source.Directive, name string, all []source.Line, d
 func (r *reader) parse(file string, l source.Line, text string) (*source.Directive, error) {
 	text, unknown := r.vars.Insert(text)
 	if r.size += len(text); r.size > source.MaxText {
-		return nil, errors.New("too long for a configuration")
+		return nil, errors.New("the configuration is too large after variable substitution")
 	}
 	args, _ := source.Words(text) // httpd accepts an unclosed quote
 	if len(args) == 0 {
-		return nil, errors.New("no name")
+		return nil, errors.New("missing directive name")
 	}
 	return &source.Directive{File: file, Line: l.Number, Name: args[0], Args: args[1:], Unknown: unknown}, nil
 }
@@ -205,7 +205,7 @@ func (r *reader) directive(into, d *source.Directive, depth int) error {
 		if len(d.Args) > 1 {
 			r.vars.Set(d.Arg(0), d.Arg(1))
 		}
-		r.b.Note(d, result.Needless, "", "its value was inserted where it is used")
+		r.b.Note(d, result.Needless, "", "the value was substituted where it is used")
 	case "undefine":
 		delete(r.flags, d.Arg(0))
 		r.vars.Remove(d.Arg(0))
@@ -237,7 +237,7 @@ func (r *reader) directive(into, d *source.Directive, depth int) error {
 func (r *reader) include(into, d *source.Directive, depth int) error {
 	pattern := d.Arg(0)
 	if pattern == "" {
-		return d.Errorf("%s names no file", d.Name)
+		return d.Errorf("%s requires a file name", d.Name)
 	}
 	names, err := r.files.Glob(pattern)
 	if err != nil {
@@ -245,20 +245,20 @@ func (r *reader) include(into, d *source.Directive, depth int) error {
 	}
 	if len(names) == 0 {
 		if d.Is("IncludeOptional") && r.files.Complete(pattern) {
-			r.b.Note(d, result.Needless, "", "no such file")
+			r.b.Note(d, result.Needless, "", "no file matches")
 			return nil
 		}
-		r.b.Note(d, result.Manual, "", "what it says was not converted: "+r.files.Missing(pattern).Error())
+		r.b.Note(d, result.Manual, "", "the included configuration was not converted: "+r.files.Missing(pattern).Error())
 		return nil
 	}
-	r.b.Note(d, result.Needless, "", fmt.Sprintf("%d read", len(names)))
+	r.b.Note(d, result.Needless, "", fmt.Sprintf("files read: %d", len(names)))
 	return r.each(into, d, names, depth)
 }
 
 // each reads included files. If one is a folder, it reads all files in it, as httpd does.
 func (r *reader) each(into, d *source.Directive, names []string, depth int) error {
 	if depth > source.MaxDepth {
-		return d.Errorf("files include each other without end")
+		return d.Errorf("Include directives form a loop or are nested too deeply")
 	}
 	for _, name := range names {
 		text, err := r.files.Open(name)
@@ -271,7 +271,7 @@ func (r *reader) each(into, d *source.Directive, names []string, depth int) erro
 			}
 		}
 		if errors.Is(err, fs.ErrNotExist) {
-			r.b.Note(d, result.Manual, "", name+" was not converted: it is a link to a file that is not here. --root names the folder of a copy")
+			r.b.Note(d, result.Manual, "", name+" was not converted, because it is a symbolic link to a missing file. Use --root to specify the directory of a copied configuration")
 			continue
 		}
 		if err != nil {
@@ -293,7 +293,7 @@ type macro struct {
 
 // macro begins the definition of a macro.
 func (r *reader) macro(d *source.Directive) *macro {
-	r.b.Note(d, result.Needless, "", "its lines count where it is used")
+	r.b.Note(d, result.Needless, "", "the macro is expanded where it is used")
 	m := &macro{file: d.File, params: d.Args[min(1, len(d.Args)):]}
 	r.macros[strings.ToLower(d.Arg(0))] = m
 	return m
@@ -304,14 +304,14 @@ func (r *reader) use(into, d *source.Directive, depth int) error {
 	m := r.macros[strings.ToLower(d.Arg(0))]
 	switch {
 	case m == nil:
-		r.b.Note(d, result.Manual, "", "no <Macro> has this name: what it says was not converted")
+		r.b.Note(d, result.Manual, "", "no <Macro> has this name, so its directives were not converted")
 		return nil
 	case len(m.params) != len(d.Args)-1:
-		return d.Errorf("%s %s: %d arguments, want %d", d.Name, d.Arg(0), len(d.Args)-1, len(m.params))
+		return d.Errorf("%s %s: got %d arguments, want %d", d.Name, d.Arg(0), len(d.Args)-1, len(m.params))
 	case depth > source.MaxDepth:
-		return d.Errorf("macros use each other without end")
+		return d.Errorf("macros form a loop or are nested too deeply")
 	}
-	r.b.Note(d, result.Needless, "", "see the lines of the macro")
+	r.b.Note(d, result.Needless, "", "the macro was expanded: see its directives")
 	order := make([]int, len(m.params)) // the longest first: $a may begin another name
 	for i := range order {
 		order[i] = i
@@ -328,7 +328,7 @@ func (r *reader) use(into, d *source.Directive, depth int) error {
 	for i, l := range m.lines {
 		text := values.Replace(l.Text)
 		if len(text) > source.MaxLine {
-			return &source.Error{File: m.file, Line: l.Number, Err: errors.New("longer than a line may be")}
+			return &source.Error{File: m.file, Line: l.Number, Err: errors.New("the line is too long after macro expansion")}
 		}
 		all[i] = source.Line{Number: l.Number, Text: text}
 	}

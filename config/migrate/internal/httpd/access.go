@@ -57,15 +57,15 @@ func requires(w *walk, d *source.Directive, s scope) {
 	key := w.closing(s)
 	switch {
 	case problem != "" && not:
-		w.c.Note(d, result.Manual, key, problem+": closed to everybody, also to those whom other lines here let in")
+		w.c.Note(d, result.Manual, key, problem+"; all clients are denied, including those that other directives in this section allow")
 	case problem != "" && len(clients.from) == 0:
-		w.c.Note(d, result.Manual, key, problem+": nobody gets in by this line")
+		w.c.Note(d, result.Manual, key, problem+"; until then, this directive allows no client")
 	case problem != "":
 		w.c.Note(d, result.Manual, key, problem)
 	case not || !clients.everybody():
 		w.c.Note(d, result.Converted, key, "")
 	case s.host.mcmp && !s.manager:
-		w.c.Note(d, result.Manual, key, "open to everybody: name the networks of the workers")
+		w.c.Note(d, result.Manual, key, "any address can register a worker: list the networks of the workers")
 	default:
 		w.c.Note(d, result.Needless, "", "")
 	}
@@ -77,7 +77,7 @@ func (w *who) everybody() bool { return w.from.All() && w.methods == nil && !w.t
 // required returns who fulfils a Require, and what of it quorate cannot know.
 func required(args []string) (who, string) {
 	if len(args) == 0 {
-		return unknown, "it names nothing"
+		return unknown, "Require has no arguments"
 	}
 	values := args[1:]
 	switch strings.ToLower(args[0]) {
@@ -89,7 +89,7 @@ func required(args []string) (who, string) {
 	case "ip":
 		w, wrong := clientsOf(values)
 		if wrong != "" {
-			return w, wrong + " is no network"
+			return w, wrong + " is not an IP address or network"
 		}
 		return w, ""
 	case "local":
@@ -101,11 +101,11 @@ func required(args []string) (who, string) {
 	case "method":
 		return who{from: networks.Everybody, methods: withHead(values)}, ""
 	case "host", "forward-dns":
-		return unknown, "names are not resolved: give networks"
+		return unknown, "hostnames are not resolved: use IP addresses or networks"
 	case "user", "valid-user", "group", "file-owner", "file-group", "dbm-group", "dbd-group":
-		return unknown, "quorate asks for no passwords: let the application do it, then take the rule out"
+		return unknown, "quorate does not authenticate users: move authentication into the application, then remove the rule"
 	}
-	return unknown, "quorate knows networks and certificates of clients, not this"
+	return unknown, "rules can restrict access by client network or client certificate, but not by this condition"
 }
 
 // withHead adds HEAD to a list of methods that has GET, and the other way round: they are one method to httpd.
@@ -145,13 +145,13 @@ func allowFrom(w *walk, d *source.Directive, s scope) {
 	s.byHost(d, hostRule{who: clients})
 	switch {
 	case wrong != "" && d.Is("Deny"):
-		w.c.Note(d, result.Manual, key, fmt.Sprintf("%s: names are not resolved, so all are refused: give networks", wrong))
+		w.c.Note(d, result.Manual, key, fmt.Sprintf("%s: hostnames are not resolved, so all clients are denied: use IP addresses or networks", wrong))
 	case wrong != "":
-		w.c.Note(d, result.Manual, key, fmt.Sprintf("%s: names are not resolved: give networks", wrong))
+		w.c.Note(d, result.Manual, key, fmt.Sprintf("%s: hostnames are not resolved: use IP addresses or networks", wrong))
 	case d.Is("Deny") || !clients.from.All():
 		w.c.Note(d, result.Converted, key, "")
 	case s.host.mcmp && !s.manager:
-		w.c.Note(d, result.Manual, key, "open to everybody: name the networks of the workers")
+		w.c.Note(d, result.Manual, key, "any address can register a worker: list the networks of the workers")
 	default:
 		w.c.Note(d, result.Needless, "", "")
 	}
@@ -186,10 +186,10 @@ func satisfy(w *walk, d *source.Directive, s scope) {
 
 func requiresTLS(w *walk, d *source.Directive, s scope) {
 	s.said().tls = true
-	w.c.Note(d, result.Converted, w.closing(s), "403 without https")
+	w.c.Note(d, result.Converted, w.closing(s), "requests without TLS receive 403")
 }
 
 func requiresExpression(w *walk, d *source.Directive, s scope) {
 	s.said().unclear = true
-	w.c.Note(d, result.Manual, w.closing(s), "closed to all: quorate knows networks and certificates of clients, not this")
+	w.c.Note(d, result.Manual, w.closing(s), "all clients are denied, because rules cannot evaluate this expression; they can restrict access by client network or client certificate")
 }

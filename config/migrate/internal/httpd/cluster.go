@@ -17,7 +17,7 @@ import (
 // receives is for EnableMCMPReceive. The report has a line for it with the listeners.
 func receives(w *walk, d *source.Directive, s scope) {
 	if s.host.receives != d {
-		w.c.Note(d, result.Needless, "", "said again")
+		w.c.Note(d, result.Needless, "", "duplicate directive")
 	}
 }
 
@@ -30,7 +30,7 @@ func atLeast(path string, least int) handler {
 		case !ok:
 			w.c.Note(d, result.Manual, path, note)
 		case n <= least:
-			w.c.Note(d, result.Converted, path, fmt.Sprintf("the default, %d, is enough", least))
+			w.c.Note(d, result.Converted, path, fmt.Sprintf("the default of %d is sufficient", least))
 		default:
 			w.c.Note(d, result.Converted, path, w.one(d, s, path, strconv.Itoa(n)))
 		}
@@ -59,7 +59,7 @@ func (w *walk) tunnel(d *source.Directive, protocols []string) {
 func upgradeHeader(w *walk, d *source.Directive, _ scope) {
 	switch strings.ToUpper(d.Arg(0)) {
 	case "":
-		w.wrong(d, "a protocol")
+		w.wrong(d, "a protocol name")
 		return
 	case "*", "ANY", "NONE":
 		w.tunnel(d, []string{"*"})
@@ -98,14 +98,14 @@ func healthTemplate(w *walk, d *source.Directive, s scope) {
 			probe, known := map[string]string{"cping": "auto", "options": "options", "options11": "options", "get": "get", "get11": "get",
 				"head": "head", "head11": "head", "tcp": "tcp", "none": "none"}[strings.ToLower(v)]
 			if !known {
-				complain("hcmethod=%s: unknown", v)
+				complain("hcmethod=%s: unknown method", v)
 				continue
 			}
 			w.one(d, s, "upstream.health.probe", probe)
 		case "hcinterval":
 			t, ok := duration(v)
 			if !ok || t < time.Second {
-				complain("hcinterval=%s: no duration", v)
+				complain("hcinterval=%s: must be a duration of at least 1s", v)
 				continue
 			}
 			w.one(d, s, "upstream.health.interval", result.Seconds(t))
@@ -113,7 +113,7 @@ func healthTemplate(w *walk, d *source.Directive, s scope) {
 			w.one(d, s, "upstream.health.fails", v)
 		case "hcpasses":
 			if v != "1" {
-				complain("hcpasses=%s: one good probe is enough", v)
+				complain("hcpasses=%s: quorate requires only one successful health check", v)
 			}
 		case "hcuri":
 			w.one(d, s, "upstream.health.path", v)
@@ -159,7 +159,7 @@ func advertiseGroup(w *walk, d *source.Directive, s scope) {
 		group, port = h, p
 	}
 	if !isIP(group) {
-		w.wrong(d, "an address, with a port or without")
+		w.wrong(d, "an IP address with an optional port")
 		return
 	}
 	w.announce(d)
@@ -177,7 +177,7 @@ func advertiseFrequency(w *walk, d *source.Directive, s scope) {
 	a, err := strconv.Atoi(whole)
 	b, berr := strconv.Atoi(cmp.Or(ms, "0"))
 	if err != nil || berr != nil || a < 0 || b < 0 || a+b == 0 {
-		w.wrong(d, "seconds, with milliseconds behind a point")
+		w.wrong(d, "a number of seconds, optionally followed by a dot and milliseconds")
 		return
 	}
 	w.announce(d)
@@ -194,8 +194,8 @@ func advertiseBind(w *walk, d *source.Directive, _ scope) {
 	w.announce(d)
 	port := portOf(d.Arg(0))
 	if port != "" && port != "23364" {
-		w.c.Note(d, result.Manual, "", "quorate sends from any port")
+		w.c.Note(d, result.Manual, "", "quorate sends advertisements from an ephemeral port")
 		return
 	}
-	w.c.Note(d, result.Needless, "", "mcmp.advertise.interfaces says where to send")
+	w.c.Note(d, result.Needless, "", "mcmp.advertise.interfaces selects the interfaces for advertisements")
 }

@@ -36,9 +36,9 @@ func lostEffect(assignments []string) (effect string) {
 	for _, a := range assignments {
 		switch name := variableName(a); {
 		case excludesFromProxy(a):
-			return result.NowOpen + name + " kept these requests from the workers: add a rule with action: reject"
+			return result.NowOpen + name + " prevented these requests from reaching the workers: add a rule with action: reject"
 		case strings.HasPrefix(name, "AJP_"):
-			effect = "AJP workers no longer get the request attribute " + strings.TrimPrefix(name, "AJP_") + ": send it with request_headers of a rule"
+			effect = "AJP workers no longer receive the request attribute " + strings.TrimPrefix(name, "AJP_") + ": send it as a header with request_headers in a rule"
 		case reservedVariable.MatchString(name) && !tuningVariable.MatchString(name):
 			effect = name + " changed how httpd forwarded requests, and quorate has no such variable"
 		}
@@ -72,14 +72,14 @@ func setsVariables(w *walk, d *source.Directive, s scope) {
 		for _, m := range paths {
 			s.host.unmounted = append(s.host.unmounted, rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "reject", late: true}})
 		}
-		w.c.Note(d, result.Converted, "shared.rules", "404 instead of a JkMount")
+		w.c.Note(d, result.Converted, "shared.rules", "these requests receive 404 instead of being forwarded by a JkMount")
 		return
 	}
 	if effect := lostEffect(all); effect != "" {
 		w.c.Note(d, result.Manual, "", effect)
 		return
 	}
-	w.c.Note(d, result.Needless, "", "requests have no environment: see the directives that read the variable")
+	w.c.Note(d, result.Needless, "", "quorate has no request environment variables: see the directives that read this variable")
 }
 
 // unmountedPaths returns the requests for which a directive sets its variable, or nil if no rule can select them.

@@ -42,7 +42,7 @@ type handler func(w *walk, d *source.Directive, s scope)
 func (w *walk) all(body []*source.Directive, s scope) error {
 	for _, d := range body {
 		if d.Is("ProxyRequests") && on(d.Arg(0)) {
-			return d.Errorf("ProxyRequests On: a forward proxy; quorate is none, and this is not converted")
+			return d.Errorf("ProxyRequests On configures a forward proxy, which cannot be converted: quorate is only a reverse proxy")
 		}
 		if d.Section {
 			if err := w.section(d, s); err != nil {
@@ -66,7 +66,7 @@ func (w *walk) all(body []*source.Directive, s scope) error {
 func (w *walk) one(d *source.Directive, s scope, path, value string) (note string) {
 	first, seen := w.s.once[path]
 	if seen && strings.Join(first.Args, " ") != strings.Join(d.Args, " ") {
-		note = "differs from the value at " + first.Where() + ": this one counts for all"
+		note = "differs from the value at " + first.Where() + "; quorate has one global setting, which takes this value"
 	}
 	w.s.once[path] = d
 	w.c.Set(d, path, value)
@@ -192,7 +192,7 @@ func users(h, workers handler) handler {
 func serverOnly(h handler) handler {
 	return func(w *walk, d *source.Directive, s scope) {
 		if s.host != w.s.main {
-			w.c.Note(d, result.Manual, "", "httpd takes it only outside of VirtualHost")
+			w.c.Note(d, result.Manual, "", "httpd accepts this directive only outside <VirtualHost>")
 			return
 		}
 		h(w, d, s)
@@ -205,20 +205,20 @@ var accessModule = regexp.MustCompile(`(?i)^(auth|anonymous|sec[a-z]|mellon|shib
 // unknownReason explains why a directive that has no handler is a manual step. Such a directive is never dismissed.
 func unknownReason(d *source.Directive) string {
 	if accessModule.MatchString(d.Name) {
-		return result.NowOpen + "requests that this module refused or authenticated, unless a Require denies them"
+		return result.NowOpen + "quorate does not authenticate or filter requests as this module did; they are forwarded unless a Require denies them"
 	}
 	for _, family := range [][2]string{
-		{"rewrite", "quorate has no such maps"},
-		{"cache", "nothing is cached"},
-		{"expires", "set the header: response_headers of a rule"},
-		{"substitute", "bodies are not changed"},
+		{"rewrite", "quorate has no rewrite maps"},
+		{"cache", "quorate does not cache responses"},
+		{"expires", "set the header with response_headers in a rule"},
+		{"substitute", "quorate does not modify request or response bodies"},
 		{"ssl", "quorate has no such TLS setting"},
 	} {
 		if strings.HasPrefix(strings.ToLower(d.Name), family[0]) {
 			return family[1]
 		}
 	}
-	return "quorate migrate does not know it"
+	return "quorate migrate does not recognize this directive"
 }
 
 // isIP says whether s is an address.

@@ -123,7 +123,7 @@ func changes(w *walk, d *source.Directive, s scope) {
 		args = args[1:]
 	}
 	if len(args) < 2 {
-		w.wrong(d, "an action and the name of a header")
+		w.wrong(d, "an action followed by a header name")
 		return
 	}
 	how, name := strings.ToLower(args[0]), strings.TrimSuffix(args[1], ":")
@@ -145,16 +145,16 @@ func changes(w *walk, d *source.Directive, s scope) {
 		switch {
 		case !d.Is("RequestHeader") || own:
 		case needed: // without cookies nobody could log in
-			why += "; that of a client passes"
+			why += "; a header of this name from the client is forwarded unchanged"
 		default: // workers trust what httpd makes of it
 			*list = append(*list, change{from: d.Where(), how: "remove", name: name})
-			why += "; that of a client is removed"
+			why += "; a header of this name from the client is removed"
 		}
 		w.c.Note(d, result.Manual, key, why)
 	}
 	action, known := map[string]string{"set": "set", "add": "add", "append": "add", "merge": "add", "unset": "remove"}[how]
 	if !known {
-		byHand("quorate can set, add and remove headers, not " + how)
+		byHand("rules can set, add and remove headers, but do not support " + how)
 		return
 	}
 	c := change{from: d.Where(), how: action, name: name}
@@ -164,26 +164,26 @@ func changes(w *walk, d *source.Directive, s scope) {
 		}
 		scheme, ok := schemeOf(o)
 		if !ok {
-			byHand(o + ": a rule cannot ask for that")
+			byHand(o + ": rules cannot match on this condition")
 			return
 		}
 		c.scheme = scheme
 	}
 	if how != "unset" && w.c.IsSecret(name, value) {
-		byHand("a secret: write it by hand, as all replicas and backups have it")
+		byHand("the value looks like a secret: add it manually if it is acceptable that all replicas and backups store it")
 		return
 	}
 	if action == "add" && strings.EqualFold(name, "Set-Cookie") && slices.ContainsFunc(*list, func(o change) bool { return o.how == "add" && strings.EqualFold(o.name, name) }) {
-		w.c.Note(d, result.Manual, key, "a rule adds one cookie")
+		w.c.Note(d, result.Manual, key, "a rule can add only one cookie")
 		return
 	}
 	if strings.Contains(value, "${") {
-		byHand("its value is not known here")
+		byHand("the value contains an unresolved variable")
 		return
 	}
 	values, ok := headerValues(value)
 	if !ok {
-		byHand("the variables are $client_ip, $scheme, $host and $request_id")
+		byHand("only the variables $client_ip, $scheme, $host and $request_id are supported")
 		return
 	}
 	if err := check(action, name); err != nil {
@@ -256,24 +256,24 @@ func (w *walk) builtIn(d *source.Directive, how, name, value string, s scope) (n
 	if d.Is("Header") {
 		if m := routeCookie.FindStringSubmatch(value); m != nil && strings.EqualFold(name, "Set-Cookie") {
 			w.s.routeCookies = append(w.s.routeCookies, m[1])
-			return "session_cookie of shared.workers", true
+			return "replaced by session_cookie in shared.workers", true
 		}
 		return "", false
 	}
 	value = strings.ToLower(value)
 	switch strings.ToLower(name) {
 	case "x-real-ip":
-		return "built in", how == "unset"
+		return "quorate manages this header automatically", how == "unset"
 	case "x-forwarded-for":
-		return "built in", how == "unset" || strings.Contains(value, "remote_addr")
+		return "quorate manages this header automatically", how == "unset" || strings.Contains(value, "remote_addr")
 	case "x-forwarded-host", "x-forwarded-server":
-		return "built in", how == "unset" || strings.Contains(value, "http_host") || strings.Contains(value, "server_name")
+		return "quorate manages this header automatically", how == "unset" || strings.Contains(value, "http_host") || strings.Contains(value, "server_name")
 	case "x-forwarded-proto":
-		return "built in", how == "unset" || strings.Contains(value, "request_scheme") || s.host.tls.on != nil && value == "https"
+		return "quorate manages this header automatically", how == "unset" || strings.Contains(value, "request_scheme") || s.host.tls.on != nil && value == "https"
 	case "x-forwarded-port":
-		return "built in", how == "unset" || strings.Contains(value, "server_port")
+		return "quorate manages this header automatically", how == "unset" || strings.Contains(value, "server_port")
 	case "proxy": // the header of httpoxy
-		return "always removed", how == "unset"
+		return "quorate always removes this header", how == "unset"
 	}
 	return "", false
 }

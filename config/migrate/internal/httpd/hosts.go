@@ -158,7 +158,7 @@ func (c *converter) addresses(s *server) (all []*listener) {
 	for _, l := range s.listens {
 		x := &listener{d: l, address: listenAddress(l.Arg(0))}
 		if x.address == "" {
-			c.Note(l, result.Manual, "", "no port in it")
+			c.Note(l, result.Manual, "", "the address has no valid port")
 			continue
 		}
 		if rule := c.Refused("traffic.listeners[0].address", x.address); strings.HasPrefix(rule, "must be") {
@@ -170,11 +170,11 @@ func (c *converter) addresses(s *server) (all []*listener) {
 			if first.address != x.address { // 0.0.0.0 and [::] are one listener
 				first.address = net.JoinHostPort("", port)
 			}
-			c.Note(l, result.Needless, "", "with the one before")
+			c.Note(l, result.Needless, "", "merged with an earlier Listen for the same port")
 			continue
 		}
 		if slices.ContainsFunc(all, func(o *listener) bool { return o.address == x.address }) {
-			c.Note(l, result.Needless, "", "named before")
+			c.Note(l, result.Needless, "", "duplicate address")
 			continue
 		}
 		if isWild(host) {
@@ -197,7 +197,7 @@ func (c *converter) addresses(s *server) (all []*listener) {
 	}
 	for _, h := range s.hosts {
 		if !served[h] {
-			c.Note(h.d, result.Manual, "", "left out: no Listen leads to it. If another file has one, pass that file as well")
+			c.Note(h.d, result.Manual, "", "omitted, because no Listen matches this virtual host. If the Listen is in another file, also pass that file")
 		}
 	}
 	s.mainServer(all)
@@ -208,7 +208,7 @@ func (c *converter) addresses(s *server) (all []*listener) {
 // byAddress makes one listener for each address that hosts have of a Listen for all addresses. httpd asks no other hosts
 // there. quorate cannot listen on one address and on all others, so other hosts are left out.
 func (c *converter) byAddress(s *server, listens []*listener, served map[*host]bool) (all []*listener) {
-	const unserved = "nobody gets here: quorate listens on all addresses or on single ones, as other hosts have: name one in this line, too, and convert again"
+	const unserved = "not served: other virtual hosts use specific addresses on this port, and quorate cannot listen on those and on all addresses at the same time. Specify an IP address here and convert again"
 	for _, x := range listens {
 		own := s.own(x.address)
 		if len(own) == 0 {
@@ -221,7 +221,7 @@ func (c *converter) byAddress(s *server, listens []*listener, served map[*host]b
 				for _, h := range s.at(address) {
 					if !slices.Contains(s.at(x.address), h) {
 						served[h] = true
-						c.Note(h.d, result.Manual, "traffic.listeners", "left out: quorate cannot listen on "+address+" and on all addresses of that port. Give this host a port of its own and convert again")
+						c.Note(h.d, result.Manual, "traffic.listeners", "omitted: quorate cannot listen both on "+address+" and on all addresses of that port. Give this virtual host its own port and convert again")
 					}
 				}
 			}
@@ -270,7 +270,7 @@ func (c *converter) reportNamedAddresses(all []*listener) {
 		}
 		for _, h := range hosts {
 			if h.boundByName() {
-				c.Note(h.d, result.Manual, "traffic.listeners", result.NowOpen+"this host is now served on every address: replace the name with its IP address, or with *, and convert again")
+				c.Note(h.d, result.Manual, "traffic.listeners", result.NowOpen+"this virtual host is now served on every address: replace the hostname with its IP address, or with *, and convert again")
 			}
 		}
 	}
@@ -352,7 +352,7 @@ func (c *converter) listeners(s *server) {
 				c.mcmpListener(s, x.d, x.address, h)
 				for _, h := range x.workers {
 					told[h] = true
-					c.Note(h.receives, result.Converted, "mcmp.listeners", "httpd served users on this address, too; quorate does not")
+					c.Note(h.receives, result.Converted, "mcmp.listeners", "this listener accepts only MCMP, whereas httpd also served clients on it")
 				}
 				continue
 			}
@@ -363,7 +363,7 @@ func (c *converter) listeners(s *server) {
 			}
 			for _, h := range x.workers {
 				told[h] = true
-				c.Note(h.receives, result.Manual, "mcmp.listeners", "users have this port, and workers have "+portOf(moved)+" now: change it in their proxyList")
+				c.Note(h.receives, result.Manual, "mcmp.listeners", "clients keep this port, and MCMP moves to port "+portOf(moved)+": update the proxyList of each worker")
 				if !slices.Contains(x.users, h) {
 					x.users = append(x.users, h)
 				}
@@ -376,15 +376,15 @@ func (c *converter) listeners(s *server) {
 	}
 	for _, h := range append([]*host{s.main}, s.hosts...) {
 		if h.mcmp && !told[h] {
-			c.Note(h.receives, result.Manual, "mcmp.listeners", "no Listen for it: name the address")
+			c.Note(h.receives, result.Manual, "mcmp.listeners", "no Listen matches this virtual host: add the MCMP address manually")
 		}
 	}
 	if c.Doc.Get("mcmp.listeners") == nil && (s.cluster || len(s.pools) == 0) {
-		c.Warn("no host receives MCMP: mcmp.listeners has its default, 127.0.0.1:6666")
+		c.Warn("no virtual host receives MCMP, so mcmp.listeners keeps its default, 127.0.0.1:6666")
 	}
 	if users == 0 {
-		c.Doc.List("traffic.listeners", nil, "no host for users was found")
-		c.Warn("no host for users was found: traffic.listeners is empty, so the replica is a witness")
+		c.Doc.List("traffic.listeners", nil, "no virtual host for client traffic was found")
+		c.Warn("no virtual host for client traffic was found: traffic.listeners is empty, so the replica is a witness and serves no traffic")
 	}
 }
 

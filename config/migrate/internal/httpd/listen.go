@@ -69,6 +69,6 @@ func (c *converter) assumeListens(s *server, first *source.Directive) {
 	if !slices.ContainsFunc(ports, forClients) {
 		assume(first, s.main.defaultPort())
 	}
-	c.Warn("no Listen for clients was found, so port %s was assumed, on all addresses unless a VirtualHost has one. Access restrictions in files that were not passed are not converted",
+	c.Warn("no Listen for clients was found, so port %s was assumed, on all addresses unless a VirtualHost specifies one. Access restrictions in files that were not passed are not converted",
 		strings.Join(ports[given:], " and "))
 }

@@ -30,7 +30,7 @@ func logLevel(w *walk, d *source.Directive, s scope) {
 	level := "debug"
 	switch {
 	case general == "":
-		w.c.Note(d, result.Needless, "", "of modules")
+		w.c.Note(d, result.Needless, "", "quorate has no per-module log levels")
 		return
 	case slices.Contains([]string{"emerg", "alert", "crit", "error"}, general):
 		level = "error"
@@ -50,7 +50,7 @@ func errorLog(w *walk, d *source.Directive, s scope) {
 	to := outputs[d.Arg(0)]
 	note := ""
 	if to == "" {
-		to, note = "stderr", "to standard error, which the journal has; /var/log/quorate/quorate.log for a file"
+		to, note = "stderr", "logs go to standard error (the systemd journal); for a file, set this to /var/log/quorate/quorate.log"
 	}
 	w.one(d, s, "log.output", to)
 	w.c.Note(d, result.Converted, "log.output", note)
@@ -109,7 +109,7 @@ func (c *converter) accessLogs(s *server) {
 		first = slices.IndexFunc(l.all, func(a accessLog) bool { return l.known(a.format) != "" })
 	}
 	for i, a := range l.all {
-		note := "to standard output, which the journal has; access_log.output: /var/log/quorate/access.log for a file"
+		note := "logs go to standard output (the systemd journal); for a file, set access_log.output to /var/log/quorate/access.log"
 		if outputs[a.d.Arg(0)] != "" {
 			note = ""
 		}
@@ -118,13 +118,13 @@ func (c *converter) accessLogs(s *server) {
 			c.Set(a.d, "access_log.format", name)
 			c.Note(a.d, result.Converted, "access_log.format", note)
 		case first >= 0:
-			c.Note(a.d, result.Converted, "access_log", "one log for all hosts: see "+l.all[first].d.Where())
+			c.Note(a.d, result.Converted, "access_log", "all virtual hosts share one access log: see "+l.all[first].d.Where())
 		default:
 			text := a.format
 			if named := l.formats[a.format]; named != "" {
 				text = named
 			}
-			c.Note(a.d, result.Manual, "access_log.format", "programs that read this format need another one: combined, common or json. "+formatHint(text))
+			c.Note(a.d, result.Manual, "access_log.format", "custom log formats are not supported: switch your log parsers to combined, common or json. "+formatHint(text))
 		}
 	}
 }
@@ -141,7 +141,7 @@ func formatHint(format string) string {
 		}
 	}
 	if found == nil {
-		return "json has one line for each request"
+		return "The json format writes one line per request"
 	}
-	return "The fields of json are " + strings.Join(found, ", ")
+	return "The corresponding json fields are " + strings.Join(found, ", ")
 }

@@ -14,7 +14,7 @@ import (
 
 const (
 	keyRegistration  = "mcmp.allowed_cidrs"
-	unrestrictedPort = result.NowOpen + "this no longer restricts the MCMP port: list the networks of the workers in " + keyRegistration
+	unrestrictedPort = result.NowOpen + "this directive no longer restricts the MCMP port: list the networks of the workers in " + keyRegistration
 )
 
 // mcmpMethods are the methods of MCMP messages.
@@ -109,16 +109,16 @@ func (c *converter) registrationAccess(s *server) {
 	case registrars == nil:
 		return
 	case s.barred || len(union) == 0:
-		c.Doc.List(keyRegistration, networks.Loopback.Strings(), at+": name the networks of the workers")
-		c.Note(registrars[0].receives, result.Manual, keyRegistration, "only loopback is allowed: list the networks of the workers")
+		c.Doc.List(keyRegistration, networks.Loopback.Strings(), at+": list the networks of the workers")
+		c.Note(registrars[0].receives, result.Manual, keyRegistration, "only loopback addresses can register: list the networks of the workers")
 		return
 	case at != "":
 		c.Doc.List(keyRegistration, union.Strings(), at)
 	default:
-		c.Doc.List(keyRegistration, union.Strings(), "httpd let everybody in: name the networks of the workers")
+		c.Doc.List(keyRegistration, union.Strings(), "httpd allowed any address: list the networks of the workers")
 	}
 	if union.All() {
-		c.Warn("workers may register from everywhere: name their networks in mcmp.allowed_cidrs")
+		c.Warn("workers can register from any address and receive your traffic: list their networks in mcmp.allowed_cidrs")
 	}
 	for i, r := range registrars {
 		reachable := union
@@ -127,9 +127,9 @@ func (c *converter) registrationAccess(s *server) {
 		}
 		switch {
 		case len(reachable.Without(each[i])) > 0:
-			c.Note(r.receives, result.Manual, keyRegistration, result.NowOpen+"one list applies to all MCMP listeners, so this one also accepts the networks of the others")
+			c.Note(r.receives, result.Manual, keyRegistration, result.NowOpen+"one allowlist applies to all MCMP listeners, so this listener also accepts the networks of the other listeners")
 		case union.All() && r.boundByName() && !isLoopback(r.address):
-			c.Note(r.receives, result.Manual, keyRegistration, result.NowOpen+"httpd received MCMP only on the address of this host's name: list the networks of the workers")
+			c.Note(r.receives, result.Manual, keyRegistration, result.NowOpen+"httpd received MCMP only on the address that this hostname resolves to: list the networks of the workers")
 		}
 		if r.onlyWorkers() {
 			c.reportLostRestrictions(r.d.Body, union.All())
@@ -152,7 +152,7 @@ func (c *converter) reportLostRestrictions(body []*source.Directive, unrestricte
 		case d.Section:
 			for _, in := range d.Body {
 				if in.Is("SSLVerifyClient") && limitsAccess(in) {
-					c.Note(in, result.Manual, "mcmp.listeners[].tls.client_auth", result.NowOpen+"workers need no certificate: set client_auth to require")
+					c.Note(in, result.Manual, "mcmp.listeners[].tls.client_auth", result.NowOpen+"workers can register without a client certificate: set client_auth to require")
 				}
 			}
 			c.reportLostRestrictions(d.Body, unrestricted)

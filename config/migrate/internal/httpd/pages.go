@@ -41,26 +41,26 @@ func errorDocument(w *walk, d *source.Directive, s scope) {
 	}
 	switch {
 	case err != nil || page == "":
-		w.wrong(d, "a status and a page")
+		w.wrong(d, "a status code followed by a page")
 	case !slices.Contains(ownStatuses, n):
-		w.c.Note(d, result.Needless, "", "quorate never answers with it; workers' own pages pass")
+		w.c.Note(d, result.Needless, "", "quorate never generates this status, and error pages from workers are forwarded unchanged")
 	case strings.EqualFold(page, "default"), page == "/.noindex.html":
 		w.c.Note(d, result.Needless, "", "")
 	case strings.Contains(page, "%{") || strings.Contains(page, "${"):
-		w.c.Note(d, result.Manual, key, "the variables are $client_ip, $scheme, $host and $request_id")
+		w.c.Note(d, result.Manual, key, "only the variables $client_ip, $scheme, $host and $request_id are supported")
 	case strings.Contains(page, "://") && !strings.Contains(page, " "):
-		w.c.Note(d, result.Manual, key, "httpd redirected there; quorate has a text or a file")
+		w.c.Note(d, result.Manual, key, "httpd redirected to this URL, but quorate can only serve a text or a file as an error page")
 	case strings.HasPrefix(page, "/") && !strings.Contains(page, " "):
 		w.later = append(w.later, func() {
 			name := w.s.fileOf(s.host, page)
 			text, err := w.c.files.ReadFile(w.c.files.FullName(name))
 			switch {
 			case name == "":
-				w.c.Note(d, result.Manual, key, "no DocumentRoot says where this file is")
+				w.c.Note(d, result.Manual, key, "the file cannot be located, because no DocumentRoot is set")
 			case err != nil:
 				w.c.Note(d, result.Manual, "shared.rules[].error_page_files", name+": "+source.Cause(err).Error())
 			case len(text) > maxPage || !utf8.Valid(text) || strings.Contains(string(text), "<!--#"):
-				w.c.Note(d, result.Manual, "shared.rules[].error_page_files", name+": must be a text of at most 64 KiB, without commands for httpd")
+				w.c.Note(d, result.Manual, "shared.rules[].error_page_files", name+": must be UTF-8 text of at most 64 KiB, without server-side includes")
 			case strings.Contains(string(text), "$"): // it would begin a variable
 				add("error_pages", strings.ReplaceAll(string(text), "$", "$$"))
 			default:
@@ -94,7 +94,7 @@ func documentRoot(w *walk, d *source.Directive, s scope) {
 
 func aliases(w *walk, d *source.Directive, s scope) {
 	if len(d.Args) < 2 || d.Is("AliasMatch") || d.Is("ScriptAliasMatch") {
-		w.c.Note(d, result.Needless, "", "about local files")
+		w.c.Note(d, result.Needless, "", "applies only to local files")
 		return
 	}
 	w.s.aliasesOf = append(w.s.aliasesOf, alias{d: d, host: s.host, from: d.Arg(0), to: d.Arg(1)})
@@ -116,10 +116,10 @@ func (c *converter) localFiles(s *server) {
 			}
 		}
 		if served {
-			c.Note(a.d, result.Manual, "", "httpd served these files: another server or a worker must do it")
+			c.Note(a.d, result.Manual, "", "quorate serves no files: serve these from a worker or a separate web server")
 			continue
 		}
-		c.Note(a.d, result.Needless, "", "about local files")
+		c.Note(a.d, result.Needless, "", "applies only to local files")
 	}
 	var roots []string
 	for _, h := range s.hosts {
@@ -138,17 +138,17 @@ func (c *converter) localFiles(s *server) {
 		roots = append(roots[:3], "…")
 	}
 	if len(s.overrides) > 0 {
-		c.Warn("httpd read .htaccess files in %s. Redirects, rules with [P] and refusals in them are gone: write them into the host first", some(s.overrides))
+		c.Warn("httpd read .htaccess files in %s. Their redirects, [P] rules and access restrictions are not converted: move them into the virtual host and convert again", some(s.overrides))
 	}
 	if len(roots) > 0 {
-		c.Warn("quorate serves no files. What httpd had in %s needs another server, or a worker", strings.Join(roots, ", "))
+		c.Warn("quorate serves no files: serve the contents of %s from a worker or a separate web server", strings.Join(roots, ", "))
 	}
 }
 
 // folder reports a section for local files. A line in it that leads elsewhere counted for users, unless a ProxyPass takes all
 // paths.
 func (w *walk) folder(d *source.Directive, s scope) {
-	w.c.Note(d, result.Needless, "", "about local files")
+	w.c.Note(d, result.Needless, "", "applies only to local files")
 	for _, in := range d.Body {
 		switch {
 		case in.Section:
@@ -157,19 +157,19 @@ func (w *walk) folder(d *source.Directive, s scope) {
 		case limitsAccess(in) && !deniesEverybody(in): // every distribution denies the file system root
 			w.later = append(w.later, func() {
 				if slices.ContainsFunc(w.s.handlerProxies, func(h *host) bool { return h == s.host || h == w.s.main || s.host == w.s.main }) {
-					w.c.Note(in, result.Manual, "shared.rules", result.NowOpen+"<"+d.Name+"> also applied to requests that SetHandler forwarded: move this into a <Location>")
+					w.c.Note(in, result.Manual, "shared.rules", result.NowOpen+"<"+d.Name+"> also applied to requests that SetHandler forwarded: move this directive into a <Location> and convert again")
 					return
 				}
-				w.c.Note(in, result.Needless, "", "about local files")
+				w.c.Note(in, result.Needless, "", "applies only to local files")
 			})
 			continue
 		case leadsElsewhere(in):
 			w.later = append(w.later, func() {
 				if w.servesFiles(s) {
-					w.c.Note(in, result.Manual, "shared.rules", "in a folder: write it into the host, with the path that users ask for, and convert again")
+					w.c.Note(in, result.Manual, "shared.rules", "not converted inside a file system section: move it into the virtual host, using the URL path, and convert again")
 					return
 				}
-				w.c.Note(in, result.Needless, "", "a ProxyPass takes these paths")
+				w.c.Note(in, result.Needless, "", "a ProxyPass takes precedence for these paths")
 			})
 			continue
 		case in.Is("AllowOverride") && !strings.EqualFold(in.Arg(0), "None"):
@@ -179,7 +179,7 @@ func (w *walk) folder(d *source.Directive, s scope) {
 				}
 			})
 		}
-		w.c.Note(in, result.Needless, "", "about local files")
+		w.c.Note(in, result.Needless, "", "applies only to local files")
 	}
 }
 
@@ -224,7 +224,7 @@ func addHandler(w *walk, d *source.Directive, _ scope) {
 
 // defaultCharset reports AddDefaultCharset, which httpd also applies to the responses of workers.
 func defaultCharset(w *walk, d *source.Directive, s scope) {
-	const effect = "text/html and text/plain responses without a charset no longer get one: let the application set it"
+	const effect = "text/html and text/plain responses without a charset no longer have one added: set the charset in the application"
 	switch {
 	case off(d.Arg(0)):
 		w.c.Note(d, result.Needless, "", "")
@@ -257,12 +257,12 @@ func filters(w *walk, d *source.Directive, _ scope) {
 	all := strings.ToUpper(strings.Join(d.Args, " "))
 	switch {
 	case strings.Contains(all, "DEFLATE"), strings.Contains(all, "BROTLI"), strings.Contains(all, "COMPRESS"):
-		w.c.Warn("answers are not compressed any more: let workers do it")
+		w.c.Warn("responses are no longer compressed: enable compression on the workers")
 		w.c.Note(d, result.Needless, "", "see the warning about compression")
 	case d.Is("AddOutputFilter") && strings.HasPrefix(all, "INCLUDES"):
-		w.c.Note(d, result.Needless, "", "about local files")
+		w.c.Note(d, result.Needless, "", "applies only to local files")
 	default:
-		w.c.Note(d, result.Manual, "", "bodies are not changed")
+		w.c.Note(d, result.Manual, "", "quorate does not modify request or response bodies")
 	}
 }
 

@@ -19,10 +19,10 @@ type place struct {
 }
 
 const (
-	aPattern       = "a pattern: rules compare only the begin of a path"
-	inside         = result.NowOpen + "paths that have this further inside: rules compare only their begin"
-	inSmallLetters = result.NowOpen + "other ways of writing, such as /ADMIN, if workers take them: closed are small letters, and what stands here"
-	wider          = "rules have no patterns: in doubt all paths that begin so are closed. Write rules for those that are meant"
+	aPattern       = "this pattern cannot be converted, because rules match only path prefixes"
+	inside         = result.NowOpen + "the pattern is enforced only at the start of the path, whereas httpd also matched it anywhere inside the path"
+	inSmallLetters = result.NowOpen + "rules are case-sensitive and restrict only the lowercase path and the spelling used here; variants such as /ADMIN reach the workers"
+	wider          = "rules do not support patterns, so the restriction now applies to all paths with the same prefix. Write rules for the exact paths if that is too broad"
 )
 
 // placeOf returns the place of a section. limits says whether it keeps somebody out. why says that no rule can do the same.
@@ -62,7 +62,7 @@ func (w *walk) placeOf(d *source.Directive, s scope, limits bool) (p place, why 
 	}
 	if anywhere(path) {
 		path = "^" + path
-		if p.doubt = "counts for paths that begin so. httpd looked for it within paths, too"; limits {
+		if p.doubt = "now matches only at the start of the path, whereas httpd also matched it anywhere inside the path"; limits {
 			p.doubt = inside
 		}
 	}
@@ -94,7 +94,7 @@ func (w *walk) placeOf(d *source.Directive, s scope, limits bool) (p place, why 
 
 // placeOfIf is placeOf for an If.
 func (w *walk) placeOfIf(d *source.Directive, s scope, limits bool) (p place, why string) {
-	const cannot = "rules cannot ask for this"
+	const cannot = "rules cannot match on this condition"
 	c, ok := readExpression(strings.Join(d.Args, " "))
 	if !ok {
 		return p, cannot

@@ -25,7 +25,7 @@ func proxyPass(w *walk, d *source.Directive, s scope) {
 	doubt := ""
 	if !s.located {
 		if len(args) < 2 {
-			w.wrong(d, "a path and a target")
+			w.wrong(d, "a path followed by a target URL")
 			return
 		}
 		from := args[0]
@@ -45,7 +45,7 @@ func proxyPass(w *walk, d *source.Directive, s scope) {
 		}
 	}
 	if len(args) == 0 {
-		w.wrong(d, "a target")
+		w.wrong(d, "a target URL")
 		return
 	}
 	list := &s.host.proxies
@@ -62,7 +62,7 @@ func proxyPass(w *walk, d *source.Directive, s scope) {
 		for _, m := range where {
 			add(m, action{kind: "decline"})
 		}
-		w.noteUnlessDoubt(d, "404, or what a Redirect says", doubt)
+		w.noteUnlessDoubt(d, "these paths receive 404, unless a Redirect matches", doubt)
 		return
 	}
 	var t *target
@@ -73,7 +73,7 @@ func proxyPass(w *walk, d *source.Directive, s scope) {
 		if strings.Contains(to, "$") {
 			keep, ok := false, false
 			if to, keep, ok = p.leads(to, m); !ok || !keep && m.path == "" {
-				problem = "a worker gets the path as it is, or with another begin"
+				problem = "rules can forward the path unchanged or replace its prefix, but cannot rewrite it in other ways"
 			}
 		} else if regular || s.in.regular { // httpd appends the whole path
 			more = m.path + strings.TrimSuffix(m.prefix, "*")
@@ -86,7 +86,7 @@ func proxyPass(w *walk, d *source.Directive, s scope) {
 			continue
 		}
 		if from := m.prefix; strings.HasSuffix(from, "/") && p.re == nil && t.path != "" && !strings.HasSuffix(t.path, "/") {
-			notes = append(notes, "httpd joined "+from+"x to "+t.path+"x, which is seldom meant: now it is "+t.path+"/x")
+			notes = append(notes, "the trailing slashes differ: httpd mapped "+from+"x to "+t.path+"x, which is rarely intended; quorate maps it to "+t.path+"/x")
 		}
 		r := rule{from: d.Where(), match: m, key: keyAction}
 		w.route(&r, t, more)
@@ -94,7 +94,7 @@ func proxyPass(w *walk, d *source.Directive, s scope) {
 	}
 	switch {
 	case problem != "":
-		w.c.Note(d, result.Manual, key, "closed with 404: "+problem)
+		w.c.Note(d, result.Manual, key, "these requests now receive 404: "+problem)
 	case notes != nil:
 		w.params(t, d, args[1:], s)
 		w.c.Note(d, result.Manual, key, notes[0])
@@ -211,7 +211,7 @@ func redirect(w *walk, d *source.Directive, s scope) {
 		args = args[1:]
 	}
 	if away && len(args) == 0 {
-		w.wrong(d, "a target")
+		w.wrong(d, "a target URL")
 		return
 	}
 	list := &s.host.redirects
@@ -223,7 +223,7 @@ func redirect(w *walk, d *source.Directive, s scope) {
 		if away {
 			to, keep, ok := p.leads(args[0], m)
 			if to = completed(to); !ok || !isTarget(to) || !isRedirect(status) {
-				w.c.Note(d, result.Manual, key, "a rule leads to one address, and can append the rest of the path")
+				w.c.Note(d, result.Manual, key, "a rule can only use a fixed target, optionally followed by the rest of the path")
 				return
 			}
 			w.leads(&r, status, to, all || keep)
@@ -266,12 +266,12 @@ func (w *walk) leads(r *rule, status, to string, keep bool) {
 	case keep:
 		begin, part := strings.CutSuffix(r.prefix, "*")
 		if r.prefix = begin; part && path.Ext(begin) == "" {
-			w.c.Warn("a redirect that takes the rest of a path along is for %s and what is below it, not for %s.html: %s", begin, begin, r.from)
+			w.c.Warn("a redirect that keeps the rest of the path matches %s and the paths below it, but no longer %s.html: %s", begin, begin, r.from)
 		}
 	case own && query == "":
 		to = address
 	case !own:
-		w.c.Warn("a redirect of many paths to one address leaves out the query: %s", r.from)
+		w.c.Warn("a redirect from a path prefix to a fixed URL drops the query string: %s", r.from)
 	}
 	r.act = &action{kind: "redirect", status: status, to: to, keep: keep}
 }
@@ -282,7 +282,7 @@ func (w *walk) unreadRedirect(d *source.Directive, s scope, why string) {
 		w.c.Note(d, result.Manual, "shared.rules", why)
 		return
 	}
-	w.c.Note(d, result.Needless, "", "a ProxyPass takes these paths")
+	w.c.Note(d, result.Needless, "", "a ProxyPass takes precedence for these paths")
 }
 
 // completed adds a slash to a URL that ends behind the host.
@@ -329,7 +329,7 @@ func handles(w *walk, d *source.Directive, s scope) {
 		w.c.Note(d, result.Needless, "", "")
 		return
 	case !s.located && !manager:
-		w.c.Note(d, result.Manual, "", "httpd answered by itself")
+		w.c.Note(d, result.Manual, "", "an httpd module handled these requests")
 		return
 	}
 	if s.located {
@@ -339,17 +339,17 @@ func handles(w *walk, d *source.Directive, s scope) {
 	}
 	if manager {
 		w.s.managed = true
-		w.c.Note(d, result.Converted, "admin.manager.enabled", "on admin.address, under /mod_cluster_manager")
+		w.c.Note(d, result.Converted, "admin.manager.enabled", "served on admin.address at /mod_cluster-manager")
 		return
 	}
 	switch {
 	case source.OneOf(d.Arg(0), "server-status server-info balancer-manager ldap-status md-status http2-status"):
 		w.c.Warn(result.OwnPages)
-		w.c.Note(d, result.Needless, "", "see quorate status, quorate workers and the metrics")
+		w.c.Note(d, result.Needless, "", "use quorate status, quorate workers and the metrics instead")
 	case forwardingHandler(d.Arg(0)):
-		w.c.Note(d, result.Manual, "shared.rules", "closed with 404: replace this with JkMount PATH|/* WORKER and convert again")
+		w.c.Note(d, result.Manual, "shared.rules", "these requests now receive 404: replace this directive with JkMount PATH|/* WORKER and convert again")
 	default:
-		w.c.Note(d, result.Manual, "shared.rules", "closed with 404: a module of httpd responded to these requests")
+		w.c.Note(d, result.Manual, "shared.rules", "these requests now receive 404: an httpd module handled them")
 	}
 }
 
@@ -477,11 +477,11 @@ func (s *server) rest(h *host) rule {
 	case !s.cluster && slices.ContainsFunc(s.pools, leads):
 		r.act.kind, r.act.late = "reject", true
 		if h.d != nil {
-			r.from = h.d.Where() + ": it forwarded nothing else"
+			r.from = h.d.Where() + ": this virtual host forwarded no other paths"
 		}
 	case s.cluster && h != s.main && len(h.proxies)+len(h.mounts) == 0 && slices.ContainsFunc(s.hosts, func(o *host) bool { return o.proxied }) &&
 		(s.creates == nil || s.creates.Arg(0) != "0"):
-		r.act.kind, r.act.late, r.from = "reject", true, h.d.Where()+": no ProxyPass, so mod_cluster had no balancer there"
+		r.act.kind, r.act.late, r.from = "reject", true, h.d.Where()+": mod_cluster created no balancer for this virtual host, because it has no ProxyPass"
 	case s.cluster && slices.ContainsFunc(s.pools, func(p *pool) bool { return leads(p) && len(p.members) > 0 }):
 		r.act.balancer = cmp.Or(s.standard, "mycluster") // not those of shared.workers
 	}

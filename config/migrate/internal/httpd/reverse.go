@@ -103,7 +103,7 @@ func (c *converter) leadsBack(s *server) {
 			c.Note(r.d, result.Manual, "", why)
 			continue
 		}
-		c.Note(r.d, result.Converted, "shared.rules[].rewrite_response", "Location and cookie paths are rewritten")
+		c.Note(r.d, result.Converted, "shared.rules[].rewrite_response", "Location headers and cookie paths are rewritten")
 	}
 }
 
@@ -124,11 +124,11 @@ func (s *server) foreign(h *host, args []string) string {
 	}
 	if slices.Contains(h.names, strings.ToLower(u.Hostname())) {
 		if h.tls.on != nil && strings.EqualFold(u.Scheme, "http") {
-			return "redirects to http stay so: let the application go by X-Forwarded-Proto"
+			return "redirects to http are not rewritten to https: make the application honor X-Forwarded-Proto"
 		}
 		return ""
 	}
-	return "redirects of workers to this address reach users: let the application write the one that users have"
+	return "worker redirects to this address reach clients unchanged: make the application use its public URL"
 }
 
 // plainAddress is HOST:PORT, the same for all names of this machine.
@@ -163,11 +163,11 @@ func (s *server) otherPath(h *host, from, to string) string {
 			switch {
 			case !below || public+deeper != to:
 			case from == "":
-				return "cookies for / stay for the whole host, but for the session's"
+				return "cookies with Path=/ are left unchanged, except for the session cookie"
 			default:
 				return ""
 			}
 		}
 	}
-	return "the paths of cookies change only as a rule changes that of the request"
+	return "cookie paths are rewritten only to reverse the replace_prefix of a rule"
 }

@@ -75,11 +75,11 @@ func rewriteRule(w *walk, d *source.Directive, s scope) {
 			kind, note = result.Manual, strings.TrimSuffix(lost+"; "+note, "; ")
 		}
 		if kind == result.Manual && !strings.Contains(note, result.NowOpen) && divertsSomeClients(d, conditions) {
-			note = result.NowOpen + "clients that this rule diverted now reach the workers; " + note
+			note = result.NowOpen + "clients that this rule redirected now reach the workers; " + note
 		}
 		w.c.Note(d, kind, path, note)
 		for _, c := range conditions {
-			w.c.Note(c.d, kind, path, map[bool]string{true: "see the RewriteRule behind it"}[kind != result.Needless])
+			w.c.Note(c.d, kind, path, map[bool]string{true: "see the RewriteRule that follows"}[kind != result.Needless])
 		}
 	})
 }
@@ -107,7 +107,7 @@ func lostFlags(d *source.Directive) string {
 // forget reports conditions that no RewriteRule follows.
 func (w *walk) forget() {
 	for _, c := range w.conditions {
-		w.c.Note(c.d, result.Needless, "", "no RewriteRule follows it")
+		w.c.Note(c.d, result.Needless, "", "no RewriteRule follows this condition")
 	}
 	w.conditions = nil
 }
@@ -138,17 +138,17 @@ func (w *walk) rewrite(d *source.Directive, s scope, conditions []condition) (ki
 	}
 	passes := f.status == "" && !f.proxy && sub == "-"
 	if passes && f.other == "" && (!f.last || s.host.lastRule == d) {
-		return result.Needless, "", "it only sets variables"
+		return result.Needless, "", "this rule only sets variables"
 	}
 	if !f.refuses() && slices.ContainsFunc(conditions, func(c condition) bool { return c.what == oneFile }) {
-		return result.Manual, key, "a file switched this on: use `quorate hold --context / --page FILE` instead"
+		return result.Manual, key, "a file on disk enabled this rule: for maintenance mode, use `quorate hold --context / --page FILE` instead"
 	}
 	if f.proxy && slices.ContainsFunc(conditions, func(c condition) bool { return c.what == "HTTP:UPGRADE" && !c.not }) {
 		w.tunnel(d, []string{"websocket"})
 		if problem := w.socketsElsewhere(d, s, sub); problem != "" {
 			return result.Manual, "upstream.upgrade", problem
 		}
-		return result.Converted, "upstream.upgrade.protocols", "WebSockets go where the other requests of a path go"
+		return result.Converted, "upstream.upgrade.protocols", "WebSocket requests are routed like other requests for the same path"
 	}
 	p, inDoubt, ok := readRulePattern(d.Arg(0), f.folds, f.refuses() && !s.located)
 	for i := range conditions {
@@ -163,16 +163,16 @@ func (w *walk) rewrite(d *source.Directive, s scope, conditions []condition) (ki
 	situations, doubt, why := w.s.conditions(s.host, conditions, hostVariable.MatchString(sub) && !toHTTPS(sub) || strings.Contains(sub, "%1"))
 	switch {
 	case f.other != "":
-		why = "the flag " + f.other + ": a rule ends with what it does"
+		why = "the flag " + f.other + " is not supported: rules cannot be chained, skipped or repeated"
 	case !ok && f.refuses():
 		return result.Manual, key, result.NowOpen + aPattern
 	case !ok:
 		return result.Manual, key, aPattern
 	case passes && (s.located || p.except != nil || slices.ContainsFunc(situations, func(x situation) bool { return x.except != nil })):
-		why = "an exception that no rule can say: the next lines count here, too"
+		why = "this exception cannot be expressed as a rule, so the following RewriteRules also apply to these requests"
 	case f.status == "" && !f.proxy && !passes:
-		if why = "httpd went on with another path: give the rule for this one replace_prefix"; f.turns && !s.located {
-			why += ". Who may come to the other one may come to this one"
+		if why = "internal rewrites are not converted: set replace_prefix on the rule for this path"; f.turns && !s.located {
+			why += ". The access restrictions of the target path also apply to this path"
 			s.host.turned(d, &p, sub)
 		}
 	}
@@ -184,7 +184,7 @@ func (w *walk) rewrite(d *source.Directive, s scope, conditions []condition) (ki
 			return result.Manual, key, result.NowOpen + why
 		}
 		situations = []situation{{match: match{prefix: "/"}}}
-		why = "closed for all requests: " + why
+		why = "all requests for these paths are denied: " + why
 	}
 	var found []rule
 	for _, x := range situations {
@@ -229,15 +229,15 @@ func (w *walk) rewrite(d *source.Directive, s scope, conditions []condition) (ki
 	case f.refuses() && doubt+inDoubt != "":
 		return result.Manual, key, cmp.Or(doubt, inDoubt)
 	case len(found) == 0:
-		return result.Needless, "", "no request is as its conditions say"
+		return result.Needless, "", "no request can match the conditions"
 	case f.refuses() && (f.folds && strings.Trim(d.Arg(0), "^.*$/") != "" || slices.ContainsFunc(conditions, func(c condition) bool { return c.folds && c.what == "REQUEST_URI" })):
 		return result.Manual, key, inSmallLetters
 	case f.joins && strings.HasPrefix(f.status, "3") && strings.Contains(sub, "?") && !strings.Contains(sub, "?%{QUERY_STRING}"):
-		return result.Manual, key, "the query of the user is left out: a redirect has that, or one of its own"
+		return result.Manual, key, "the client's query string is dropped: a redirect can keep it or set its own, but cannot combine the two"
 	case s.in != s.host.top && !f.refuses() && !passes && s.host == w.s.main && len(w.s.hosts) > 0:
 		return result.Manual, key, "virtual hosts inherited this section: copy it into each of them and convert again"
 	case found[0].key == keyToHTTPS:
-		w.c.Warn("redirects to the same address with https have status 308 (httpd: 301 or 302)")
+		w.c.Warn("redirects from http to https use status 308, whereas httpd used 301 or 302")
 	}
 	return result.Converted, key, ""
 }
@@ -252,7 +252,7 @@ func (w *walk) rewritten(r *rule, d *source.Directive, sub string, f rewriteFlag
 	r.key = keyAction
 	if f.status != "" && f.status[0] != '3' {
 		if f.status < "400" || f.status > "599" {
-			return "quorate has no such answer. A balancer in front can ask for traffic.ready_path"
+			return "rules cannot respond with this status. For the health check of a front-end load balancer, use traffic.ready_path"
 		}
 		r.act = &action{kind: "reject", status: f.status}
 		return ""
@@ -267,18 +267,18 @@ func (w *walk) rewritten(r *rule, d *source.Directive, sub string, f rewriteFlag
 	}
 	switch {
 	case !ok:
-		return "a rule leads to one address, and can append the rest of the path"
+		return "a rule can only use a fixed target, optionally followed by the rest of the path"
 	case f.proxy:
 		t, problem := w.targetOf(d, to)
 		if problem != "" {
 			return problem
 		}
 		if !keep && r.path == "" {
-			return "all paths lead to one: a worker gets the path as it is, or with another begin"
+			return "rules can forward the path unchanged or replace its prefix, but cannot map many paths to one"
 		}
 		w.route(r, t, "")
 	case !isTarget(completed(to)) || !isRedirect(f.status):
-		return "no address for a redirect"
+		return "the redirect target or status is not supported"
 	default:
 		w.leads(r, f.status, completed(to), keep)
 	}
@@ -340,7 +340,7 @@ func (w *walk) socketsElsewhere(d *source.Directive, s scope, to string) string 
 	for _, in := range slices.Concat(w.s.main.located, s.host.located) {
 		lists = append(lists, in.actions)
 	}
-	why := "WebSockets went to another address. Here they go where the other requests of a path go: give them a path of their own, and a rule for it"
+	why := "WebSocket requests went to a different address, but quorate routes them like other requests for the same path: give them their own path and add a rule for it"
 	for _, r := range slices.Concat(lists...) {
 		if r.act == nil || r.act.target == nil {
 			continue
@@ -350,7 +350,7 @@ func (w *walk) socketsElsewhere(d *source.Directive, s scope, to string) string 
 				return ""
 			}
 			if strings.HasPrefix(m.url, "ajp:") {
-				why = "name the address for WebSockets in upstream.upgrade.connectors"
+				why = "add the WebSocket address to upstream.upgrade.connectors"
 			}
 		}
 	}

@@ -68,7 +68,7 @@ func (s *server) conditions(h *host, all []condition, byName bool) (list []situa
 			}
 		}
 		if list = next; len(list) > maxSituations {
-			return nil, "", "too many cases"
+			return nil, "", "the conditions would require too many rules"
 		}
 	}
 	for _, x := range list {
@@ -95,10 +95,10 @@ func (c *condition) matcher() (is func(string) bool, ok bool) {
 
 // condition narrows a situation.
 func (s *server) condition(h *host, c *condition, x situation, byName bool) (list []situation, why string) {
-	const cannot = "rules cannot ask for "
+	const cannot = "rules cannot match on "
 	is, ok := c.matcher()
 	if !ok {
-		return nil, "a pattern that is not understood"
+		return nil, "the pattern cannot be parsed"
 	}
 	byScheme := func(http, https string) ([]situation, string) { // the variable has one of two texts
 		plain, secure := is(http) != c.not, is(https) != c.not
@@ -121,19 +121,19 @@ func (s *server) condition(h *host, c *condition, x situation, byName bool) (lis
 		case within(ports, []string{"80", "443"}) || ports == nil:
 			return byScheme("80", "443")
 		case len(others) > 0 && len(others) < len(ports):
-			return nil, cannot + "a port here"
+			return nil, cannot + "the port within this virtual host"
 		}
 		x.never = x.never || (len(others) == 0) == c.not
 		return []situation{x}, ""
 	case "HTTP:X-FORWARDED-PROTO":
 		if len(s.trusted) == 0 {
-			return nil, "each request seems to come by http if the proxy in front is not known: name its network here by RemoteIPInternalProxy, and convert again"
+			return nil, "X-Forwarded-Proto is ignored unless the front-end load balancer is trusted: add its network with RemoteIPInternalProxy and convert again"
 		}
 		return byScheme("http", "https")
 	case "HTTP:UPGRADE", "HTTP:CONNECTION", someFiles:
 		// WebSockets go where the other requests of a path go, and there are no local files.
 		if !c.not {
-			x.never, x.doubt = true, result.NowOpen+map[bool]string{true: "paths of files that httpd had", false: "WebSockets"}[c.what == someFiles]
+			x.never, x.doubt = true, result.NowOpen+map[bool]string{true: "requests for paths that existed as local files now reach the workers", false: "WebSocket requests now reach the workers"}[c.what == someFiles]
 		}
 		return []situation{x}, ""
 	case "ENV:REDIRECT_STATUS": // it is empty until httpd begins again with another path
@@ -176,7 +176,7 @@ func (s *server) condition(h *host, c *condition, x situation, byName bool) (lis
 	case "REMOTE_ADDR", "CONN_REMOTE_ADDR":
 		n, ok := networkOf(c)
 		if !ok {
-			return nil, "rules compare networks: 10.0.0.0/8"
+			return nil, "the pattern cannot be converted to a network such as 10.0.0.0/8"
 		}
 		return c.areas(x, []match{{prefix: "/", clients: n}})
 	}
@@ -252,7 +252,7 @@ func (s *server) hostCondition(h *host, c *condition, x situation, byName bool) 
 	}
 	unwritten := func(t string) bool { return !slices.Contains(h.names, strings.ToLower(t)) }
 	if !c.not && !(known && whole) && (!known || slices.ContainsFunc(texts, unwritten)) && s.catches(h) {
-		x.doubt = result.NowOpen + "other names of this host that match"
+		x.doubt = result.NowOpen + "the restriction applies only to the hostnames listed for this virtual host, not to others that match the pattern"
 	}
 	pattern := c.pattern
 	if c.equal {
@@ -260,7 +260,7 @@ func (s *server) hostCondition(h *host, c *condition, x situation, byName bool) 
 	}
 	re, err := regexp.Compile("(?i)" + pattern)
 	if err != nil {
-		return nil, "a pattern that is not understood"
+		return nil, "the pattern cannot be parsed"
 	}
 	var others []string // names that do not match
 	for _, n := range h.names {
@@ -285,7 +285,7 @@ func (s *server) hostCondition(h *host, c *condition, x situation, byName bool) 
 		}
 		return []situation{x}, ""
 	case list == nil && !known:
-		return nil, "a pattern: rules have names of hosts"
+		return nil, "rules match hostnames, not hostname patterns"
 	case list == nil:
 		x.never = true
 		return []situation{x}, ""
@@ -308,13 +308,13 @@ func rewriteCondition(w *walk, d *source.Directive, s scope) {
 	if strings.EqualFold(text, "expr") {
 		c, ok := readExpression(d.Arg(1))
 		if !ok {
-			c.what = "this"
+			c.what = "this condition"
 		}
 		c.d = d
 		w.conditions = append(w.conditions, c.flagged(d.Arg(2)))
 		return
 	}
-	c := condition{d: d, what: "this"}
+	c := condition{d: d, what: "this condition"}
 	if m := aVariable.FindStringSubmatch(text); m != nil {
 		c.what = strings.ToUpper(m[1])
 	}
@@ -325,7 +325,7 @@ func rewriteCondition(w *walk, d *source.Directive, s scope) {
 			c.what = oneFile
 		}
 	case aComparison.MatchString(c.pattern):
-		c.what = "a comparison"
+		c.what = "a less-than, greater-than or integer comparison"
 	case c.what == "REQUEST_FILENAME" && !s.located: // httpd knows no file yet
 		c.what = "REQUEST_URI"
 	}

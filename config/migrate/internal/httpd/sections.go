@@ -146,14 +146,14 @@ func (w *walk) section(d *source.Directive, s scope) error {
 	case "virtualhost":
 		h := w.s.hostOf[d]
 		if h == nil {
-			w.c.Note(d, result.Manual, "", "a host within another section")
+			w.c.Note(d, result.Manual, "", "a <VirtualHost> cannot be nested in another section")
 			return w.all(d.Body, s)
 		}
 		path := "traffic.listeners"
 		if h.mcmp {
 			path = "mcmp.listeners"
 		}
-		w.c.Note(d, result.Converted, path, "see the lines in it")
+		w.c.Note(d, result.Converted, path, "see the enclosed directives")
 		err := w.all(d.Body, scope{host: h, in: h.top})
 		w.forget()
 		return err
@@ -164,11 +164,11 @@ func (w *walk) section(d *source.Directive, s scope) error {
 		in := s.grouped()
 		in.subs = append(in.subs, inner)
 		s.require = inner
-		w.c.Note(d, result.Needless, "", "see the lines in it")
+		w.c.Note(d, result.Needless, "", "see the enclosed directives")
 		return w.all(d.Body, s)
 	case "limit", "limitexcept":
 		s.limit = &limit{methods: withHead(d.Args), except: name == "limitexcept"}
-		w.c.Note(d, result.Needless, "", "see the lines in it")
+		w.c.Note(d, result.Needless, "", "see the enclosed directives")
 		return w.all(d.Body, s)
 	case "directory", "directorymatch", "files", "filesmatch":
 		if w.s.cluster {
@@ -179,12 +179,12 @@ func (w *walk) section(d *source.Directive, s scope) error {
 		w.folder(d, s)
 		return nil
 	}
-	why := "not converted, and neither are the lines in it"
+	why := "this section and its directives are not converted"
 	if slices.ContainsFunc(d.Body, limitsAccess) {
 		why = result.NowOpen + why
 	}
 	w.c.Note(d, result.Manual, "", why)
-	w.unread(d, func(*source.Directive) (result.Kind, string) { return result.Manual, "in <" + d.Name + ">" })
+	w.unread(d, func(*source.Directive) (result.Kind, string) { return result.Manual, "inside <" + d.Name + ">" })
 	return nil
 }
 
@@ -198,7 +198,7 @@ func (w *walk) area(d *source.Directive, s scope) error {
 		}
 		w.c.Note(d, w.weight(d.Body), "shared.rules", why)
 		w.unread(d, func(in *source.Directive) (result.Kind, string) {
-			return w.weight([]*source.Directive{in}), "in <" + d.Name + ">"
+			return w.weight([]*source.Directive{in}), "inside <" + d.Name + ">"
 		})
 		return nil
 	}
@@ -207,7 +207,7 @@ func (w *walk) area(d *source.Directive, s scope) error {
 	if p.doubt != "" {
 		w.c.Note(d, result.Manual, "shared.rules", p.doubt)
 	} else {
-		w.c.Note(d, result.Needless, "", "see the lines in it")
+		w.c.Note(d, result.Needless, "", "see the enclosed directives")
 	}
 	s.located, s.limit, s.require = !d.Is("Proxy") && !d.Is("ProxyMatch"), nil, nil
 	s.manager = slices.ContainsFunc(d.Body, func(in *source.Directive) bool {
@@ -232,7 +232,7 @@ func (w *walk) area(d *source.Directive, s scope) error {
 		others := *d
 		body, others.Body = divided(d.Body, aboutAccess)
 		w.unread(&others, func(in *source.Directive) (result.Kind, string) {
-			why := "in <" + d.Name + ">, whose pattern no rule has"
+			why := "inside <" + d.Name + ">, whose pattern cannot be expressed as a rule"
 			if limitsAccess(in) {
 				why = result.NowOpen + why
 			}

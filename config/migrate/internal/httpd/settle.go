@@ -17,11 +17,11 @@ func (c *converter) settle(s *server) {
 	c.managerAccess(s)
 	c.workersTLS(s)
 	if s.aliases == nil {
-		c.Doc.Set("shared.use_alias", "false", "off is httpd's default for UseAlias")
+		c.Doc.Set("shared.use_alias", "false", "UseAlias defaults to Off in httpd")
 	}
 	if s.tunnels == nil {
-		c.Doc.List("upstream.upgrade.protocols", nil, "httpd did not tunnel without EnableWsTunnel")
-		c.Hint("WebSockets are off, as with httpd: remove the line upstream.upgrade.protocols to allow them")
+		c.Doc.List("upstream.upgrade.protocols", nil, "httpd does not proxy WebSockets without EnableWsTunnel")
+		c.Hint("WebSockets are disabled, as they were in httpd: remove upstream.upgrade.protocols to enable them")
 	}
 	if s.proxyWaits == nil && s.timeout != nil {
 		if t, ok := duration(s.timeout.Arg(0)); ok {
@@ -32,15 +32,15 @@ func (c *converter) settle(s *server) {
 		c.Doc.Set("traffic.limits.requests_per_connection", "1", s.closes.Where())
 	}
 	if s.once["traffic.path.merge_slashes"] == nil {
-		c.Doc.Set("traffic.path.merge_slashes", "true", "on is httpd's default for MergeSlashes")
+		c.Doc.Set("traffic.path.merge_slashes", "true", "MergeSlashes defaults to On in httpd")
 	}
-	c.Doc.Set("traffic.path.dot_segments", "decode", "httpd resolves /../")
-	c.Doc.Set("traffic.underscores_in_headers", "true", "httpd passes such headers on")
+	c.Doc.Set("traffic.path.dot_segments", "decode", "httpd resolves /../ in paths")
+	c.Doc.Set("traffic.underscores_in_headers", "true", "httpd forwards headers with underscores in their names")
 	switch {
 	case len(s.trusted) > 0:
 		c.Doc.List("traffic.trusted_proxies", s.trusted, s.trusts.Where())
 	case len(s.ports) > 0 && !s.main.proxy && !slices.ContainsFunc(s.hosts, func(h *host) bool { return h.proxy }):
-		const advice = "if a load balancer or proxy is in front, list its networks in traffic.trusted_proxies: otherwise workers see its address and scheme instead of the client's"
+		const advice = "if quorate runs behind a load balancer or proxy, list its networks in traffic.trusted_proxies; otherwise workers see its address and scheme instead of the client's"
 		if d := s.frontEnd; d != nil {
 			c.Warn("%s suggests a front-end load balancer; %s", d.Where(), advice)
 		} else {
@@ -49,7 +49,7 @@ func (c *converter) settle(s *server) {
 	}
 	c.announced(s)
 	if s.secret == "" && (s.cluster || s.reaches("ajp")) {
-		c.Hint("AJP workers get no secret: give them and quorate one (upstream.ajp.secret_file)")
+		c.Hint("no AJP secret is configured: set the same secret on the workers and in upstream.ajp.secret_file")
 	}
 }
 
@@ -73,7 +73,7 @@ func (c *converter) announced(s *server) {
 			return
 		}
 	}
-	c.Note(s.advertise, result.Manual, "mcmp.advertise.enabled", "left off: mcmp.listeners has no address that workers can reach: give mcmp.advertise.address, then enabled: true")
+	c.Note(s.advertise, result.Manual, "mcmp.advertise.enabled", "disabled, because the MCMP listener has no specific address to advertise: set mcmp.advertise.address, then set enabled to true")
 	c.Doc.Remove("mcmp.advertise.enabled")
 }
 
@@ -82,11 +82,11 @@ func (c *converter) balancers(s *server) {
 	if d := s.creates; d != nil {
 		switch d.Arg(0) {
 		case "0":
-			c.Note(d, result.Needless, "", "every host routes requests")
+			c.Note(d, result.Needless, "", "every virtual host routes requests")
 		case "2":
-			c.Note(d, result.Needless, "", "hosts with a ProxyPass route requests, or all if there is none")
+			c.Note(d, result.Needless, "", "virtual hosts with a ProxyPass route requests; if none has one, all of them do")
 		case "1":
-			c.Note(d, result.Converted, "shared.rules", "only what a ProxyPass names is routed")
+			c.Note(d, result.Converted, "shared.rules", "only paths with a ProxyPass are routed")
 		default:
 			c.Note(d, result.Manual, "", "must be 0, 1 or 2")
 		}
@@ -103,7 +103,7 @@ func (c *converter) managerAccess(s *server) {
 		}
 	}
 	if len(admins) > 0 {
-		c.Warn("the manager page is at admin.address, 127.0.0.1:7302; its allowed networks (%s) count as soon as you change that address", strings.Join(admins.Strings(), ", "))
+		c.Warn("the manager page is now served on admin.address (127.0.0.1:7302); its allowed networks (%s) can reach it only after you change that address", strings.Join(admins.Strings(), ", "))
 		c.Doc.List("admin.allowed_cidrs", admins.Strings(), at)
 	}
 }
@@ -122,7 +122,7 @@ func (c *converter) workersTLS(s *server) {
 	}
 	switch {
 	case verify == nil:
-		c.Doc.Set("upstream.tls.verify", "none", "none is httpd's default for SSLProxyVerify")
+		c.Doc.Set("upstream.tls.verify", "none", "SSLProxyVerify defaults to none in httpd")
 	case how == "none":
 		c.Note(verify, result.Converted, "upstream.tls.verify", "")
 		c.Doc.Set("upstream.tls.verify", "none", verify.Where())
@@ -130,7 +130,7 @@ func (c *converter) workersTLS(s *server) {
 		c.Note(verify, result.Converted, "upstream.tls.verify", "")
 		c.Set(verify, "upstream.tls.verify", how)
 	}
-	const unverified = "certificates of https workers are NOT verified, as with httpd: set upstream.tls.verify to full and give upstream.tls.ca_file"
+	const unverified = "certificates of https workers are NOT verified, as in httpd: set upstream.tls.verify to full and set upstream.tls.ca_file"
 	switch {
 	case how != "none":
 	case s.reaches("https"):

@@ -254,7 +254,7 @@ func shield(sites []*site) (leaks []string) {
 func (c *converter) rules(s *server) {
 	all := s.sites()
 	if leaks := shield(all); leaks != nil {
-		c.Warn("what hosts say for *.DOMAIN about %s counts for all names of the domain, also for those of other hosts", strings.Join(leaks, ", "))
+		c.Warn("the settings of a *.DOMAIN virtual host for %s also apply to other virtual hosts in that domain", strings.Join(leaks, ", "))
 	}
 	sites := s.merged(all)
 	if len(sites) == 0 {
@@ -305,7 +305,7 @@ func (c *converter) rules(s *server) {
 			for _, p := range s.ports {
 				if slices.Contains(p.addresses, result.Child(l, "address").Value) {
 					number := result.Scalar(p.number)
-					number.LineComment = "rules go by it, also if the address changes"
+					number.LineComment = "the port that rules match, even if the address changes"
 					l.Content = append(l.Content, result.Scalar("rules_port"), number)
 				}
 			}

@@ -16,25 +16,25 @@ func table() map[string]handler {
 		// mod_manager
 		"enablemcmpreceive": receives,
 		"enablemcpmreceive": receives,
-		"memmanagerfile":    needless("the state is in replica.data_dir"),
-		"persistslots":      needless("the state is always kept"),
+		"memmanagerfile":    needless("the state is stored in replica.data_dir"),
+		"persistslots":      needless("the state is always persisted"),
 		"maxnode":           serverOnly(atLeast("shared.limits.workers", 1000)),
 		"maxhost":           serverOnly(atLeast("shared.limits.aliases_per_worker", 10_000)),
 		"maxcontext":        serverOnly(atLeast("shared.limits.contexts_per_worker", 10_000)),
-		"maxsessionid":      needless("sessions are not kept in a table"),
+		"maxsessionid":      needless("quorate keeps no session table"),
 		"maxjgroupsid":      needless("obsolete"),
 		"mutex":             needless(""),
 		"maxmcmpmesssize":   serverOnly(atLeast("mcmp.max_message_bytes", 1<<20)),
 		"managerbalancername": value(result.Copied, "shared.default_balancer", func(d *source.Directive) (string, string, bool) {
 			if d.Arg(0) == "" {
-				return "", "must name a balancer", false
+				return "", "must be a balancer name", false
 			}
 			return strings.ToLower(d.Arg(0)), "", true
 		}),
 		"checknonce":    toggle(result.Copied, "admin.manager.check_nonce", "true", "false"),
 		"allowcmd":      toggle(result.Copied, "admin.manager.allow_cmd", "true", "false"),
-		"allowdisplay":  needless("the manager page shows all"),
-		"reducedisplay": needless("the manager page shows all"),
+		"allowdisplay":  needless("the manager page always shows all information"),
+		"reducedisplay": needless("the manager page always shows all information"),
 		"enablewstunnel": serverOnly(func(w *walk, d *source.Directive, _ scope) {
 			w.tunnel(d, []string{"websocket"})
 			w.c.Note(d, result.Copied, "upstream.upgrade.protocols", "")
@@ -48,7 +48,7 @@ func table() map[string]handler {
 			if n == 0 {
 				n = 8192
 			}
-			return result.Size(max(8*int64(n), 64<<10)), cmp.Or(note, "httpd limits a line, quorate the whole head"), ok
+			return result.Size(max(8*int64(n), 64<<10)), cmp.Or(note, "httpd limits each header line, whereas quorate limits the total size of the headers"), ok
 		})),
 		"sethandler": handles,
 
@@ -69,11 +69,11 @@ func table() map[string]handler {
 		"waitbeforeremove":  wait(result.Copied, "shared.remove_delay", 10*time.Second),
 		"enableoptions": func(w *walk, d *source.Directive, s scope) {
 			if !off(d.Arg(0)) {
-				w.c.Note(d, result.Converted, "upstream.health.probe", "auto asks OPTIONS, too")
+				w.c.Note(d, result.Converted, "upstream.health.probe", "the default, auto, also uses OPTIONS requests")
 				return
 			}
 			w.one(d, s, "upstream.health.probe", "tcp")
-			w.c.Note(d, result.Manual, "upstream.health.probe", "tcp was written; httpd checked nothing then")
+			w.c.Note(d, result.Manual, "upstream.health.probe", "set to tcp, whereas httpd performed no health check with this value")
 		},
 		"deterministicfailover": value(result.Converted, "shared.failover", func(d *source.Directive) (string, string, bool) {
 			switch {
@@ -84,10 +84,10 @@ func table() map[string]handler {
 			}
 			return "", "must be On or Off", false
 		}),
-		"cachesharefor":                 needless("the routing table is replaced as a whole"),
+		"cachesharefor":                 needless("the routing table is replaced atomically"),
 		"modproxyclusterhctemplate":     healthTemplate,
 		"modproxyclusterthreadcount":    needless(""),
-		"usenocanon":                    needless("paths are sent as they came"),
+		"usenocanon":                    needless("paths are forwarded as received"),
 		"responsestatuscodeonnocontext": value(result.Copied, "shared.no_context_status", status),
 		"serveradvertise":               advertises,
 		"advertisegroup":                advertiseGroup,
@@ -100,10 +100,10 @@ func table() map[string]handler {
 		"listen":           func(w *walk, d *source.Directive, _ scope) { w.s.listens = append(w.s.listens, d) },
 		"servername":       names,
 		"serveralias":      names,
-		"keepalive":        users(keepAlive, needless("workers keep their connection")),
+		"keepalive":        users(keepAlive, needless("MCMP connections are always kept alive")),
 		"keepalivetimeout": users(wait(result.Converted, "traffic.timeouts.idle", 0), workerKeepAlive),
 		"maxkeepaliverequests": users(count(result.Converted, "traffic.limits.requests_per_connection", 0),
-			needless("workers' connections have no limit")),
+			needless("MCMP connections have no request limit")),
 		"timeout": users(func(w *walk, d *source.Directive, s scope) {
 			w.s.timeout = d
 			t, ok := duration(d.Arg(0))
@@ -114,11 +114,11 @@ func table() map[string]handler {
 			note := w.one(d, s, "traffic.timeouts.body", result.Seconds(t))
 			w.one(d, s, "traffic.timeouts.write", result.Seconds(t))
 			w.c.Note(d, result.Converted, "traffic.timeouts.body, .write", note)
-		}, needless("mcmp.idle_timeout and mcmp.reply_budget are for workers")),
-		"requestreadtimeout": users(readTimeout, needless("mcmp has its own")),
-		"limitrequestline":   users(bytesOf("traffic.limits.request_line_bytes", 1, 0), needless("mcmp.max_message_bytes is for workers")),
+		}, needless("MCMP uses mcmp.idle_timeout and mcmp.reply_budget")),
+		"requestreadtimeout": users(readTimeout, needless("MCMP listeners use the settings in the mcmp section")),
+		"limitrequestline":   users(bytesOf("traffic.limits.request_line_bytes", 1, 0), needless("MCMP uses mcmp.max_message_bytes")),
 		"limitrequestfieldsize": users(bytesOf("traffic.limits.header_bytes", 4, 32<<10),
-			needless("mcmp.max_message_bytes is for workers")),
+			needless("MCMP uses mcmp.max_message_bytes")),
 		"limitrequestfields": users(count(result.Converted, "traffic.limits.headers", 0), needless("")),
 		"limitrequestbody":   users(bodyLimit, needless("")),
 		"protocols": func(w *walk, d *source.Directive, s scope) {
@@ -126,16 +126,16 @@ func table() map[string]handler {
 			w.c.Note(d, result.Converted, "traffic.listeners[].protocols", "")
 		},
 		"h2maxsessionstreams": count(result.Copied, "traffic.http2.max_concurrent_streams", 1),
-		"h2windowsize":        needless("64 KiB per stream, 256 KiB per connection"),
+		"h2windowsize":        needless("the window is fixed at 64 KiB per stream and 256 KiB per connection"),
 		"h2maxdataframelen":   needless(""),
 		"gracefulshutdowntimeout": func(w *walk, d *source.Directive, s scope) {
 			if d.Arg(0) == "0" {
-				w.c.Note(d, result.Converted, "replica.drain_timeout", "0 is for ever in httpd; the default was kept")
+				w.c.Note(d, result.Converted, "replica.drain_timeout", "0 means no limit in httpd; quorate's default was kept")
 				return
 			}
 			wait(result.Converted, "replica.drain_timeout", time.Second)(w, d, s)
 		},
-		"namevirtualhost":     needless("httpd 2.4 ignores it, too"),
+		"namevirtualhost":     needless("httpd 2.4 also ignores this directive"),
 		"usecanonicalname":    needlessWith("Off", "redirects and AJP workers use the Host header of the request"),
 		"allowencodedslashes": encodedSlashes,
 		"allowmethods":        allowMethods,
@@ -143,7 +143,7 @@ func table() map[string]handler {
 		"httpprotocoloptions": needlessWith("Strict LenientMethods Allow0.9 Require1.0", "quorate always parses strictly and accepts any method: see traffic.disallowed_methods"),
 		"traceenable": func(w *walk, d *source.Directive, s scope) {
 			if off(d.Arg(0)) {
-				w.c.Note(d, result.Needless, "", "TRACE is refused")
+				w.c.Note(d, result.Needless, "", "TRACE is rejected by default")
 				return
 			}
 			w.c.Doc.List("traffic.disallowed_methods", nil, d.Where())
@@ -186,53 +186,53 @@ func table() map[string]handler {
 
 		"adddefaultcharset": defaultCharset,
 		"addhandler":        addHandler,
-		"forcetype":         needlessWith("None", "responses keep the worker's Content-Type: override it with response_headers of a rule"),
+		"forcetype":         needlessWith("None", "responses keep the worker's Content-Type: override it with response_headers in a rule"),
 
 		// mod_env, mod_setenvif
 		"setenv": setsVariables, "passenv": setsVariables, "setenvif": setsVariables, "setenvifnocase": setsVariables,
 		"setenvifexpr": setsVariables, "browsermatch": setsVariables, "browsermatchnocase": setsVariables,
 
 		// access
-		"authtype": needlessWith("None Basic Digest Form", result.NowOpen+"paths without a Require, and headers that the module removed or set: quorate authenticates no clients"),
+		"authtype": needlessWith("None Basic Digest Form", result.NowOpen+"quorate does not authenticate users, so paths without a Require are unprotected, and clients can send the headers that the module removed or set"),
 		"require":  requires, "allow": allowFrom, "deny": allowFrom, "order": order, "satisfy": satisfy, "authmerging": authMerging,
 
 		// mod_proxy
-		"proxyrequests":                needless("quorate is no forward proxy"),
+		"proxyrequests":                needless("quorate is not a forward proxy"),
 		"proxypass":                    proxyPass,
 		"proxypassmatch":               proxyPass,
 		"balancermember":               balancerMember,
 		"proxyset":                     proxySet,
 		"proxypassreverse":             reverse,
 		"proxypassreversecookiepath":   reverse,
-		"proxypassreversecookiedomain": manual("cookies keep their domain: let the application set none"),
+		"proxypassreversecookiedomain": manual("cookie domains are not rewritten: configure the application to omit the Domain attribute"),
 		"proxypreservehost":            preservesHost,
 		"proxytimeout":                 proxyTimeout,
 		"proxyiobuffersize": value(result.Converted, "upstream.ajp.max_packet_bytes", func(d *source.Directive) (string, string, bool) {
 			n, note, ok := number(d, 0, huge)
 			n = (max(8<<10, min(n, 64<<10)) + 1023) / 1024 * 1024
 			if ok && n > 8<<10 {
-				note = "give workers' AJP connectors packetSize=\"" + strconv.Itoa(n) + "\""
+				note = "configure the workers' AJP connectors with packetSize=\"" + strconv.Itoa(n) + "\""
 			}
 			return result.Size(int64(n)), note, ok
 		}),
 		"proxyreceivebuffersize": needless(""),
-		"proxysourceaddress":     manual("the kernel chooses the address"),
+		"proxysourceaddress":     manual("the operating system chooses the source address"),
 		"proxyaddheaders":        toggle(result.Converted, "upstream.forwarded.x_forwarded", "true", "false"),
 		"proxyvia": func(w *walk, d *source.Directive, _ scope) {
 			if off(d.Arg(0)) {
-				w.c.Note(d, result.Needless, "", "no Via is added")
+				w.c.Note(d, result.Needless, "", "quorate does not add a Via header")
 				return
 			}
-			w.c.Note(d, result.Manual, "", "no Via is added")
+			w.c.Note(d, result.Manual, "", "quorate does not add a Via header")
 		},
 		"proxymaxforwards":   needless(""),
-		"proxyerroroverride": manual("answers of workers pass as they are"),
+		"proxyerroroverride": manual("error responses from workers are forwarded unchanged"),
 		"proxybadheader":     needlessWith("IsError", "a malformed response header always results in 502"),
-		"proxystatus":        needless("see quorate workers"),
-		"proxy100continue":   needless("always"),
-		"balancerpersist":    needless("the state is always kept"),
-		"balancerinherit":    needless("every listener routes by the same table"),
-		"balancergrowth":     needless("no memory is reserved for workers"),
+		"proxystatus":        needless("use quorate workers instead"),
+		"proxy100continue":   needless("Expect: 100-continue is always forwarded"),
+		"balancerpersist":    needless("the state is always persisted"),
+		"balancerinherit":    needless("all listeners share one routing table"),
+		"balancergrowth":     needless("worker slots are not preallocated"),
 		"proxypassinherit": func(w *walk, d *source.Directive, s scope) {
 			s.host.ownProxiesOnly = off(d.Arg(0))
 			w.c.Note(d, result.Converted, "shared.rules", "")
@@ -248,63 +248,63 @@ func table() map[string]handler {
 			s.host.tls.keys = append(s.host.tls.keys, w.c.files.FullName(d.Arg(0)))
 			w.c.Note(d, result.Converted, tlsPath(s), "")
 		},
-		"sslcertificatechainfile": manual("append it to the certificate: cat CHAIN >> CERT"),
+		"sslcertificatechainfile": manual("append the chain to the certificate file: cat CHAIN >> CERT"),
 		"sslprotocol":             func(w *walk, d *source.Directive, s scope) { w.protocol(d, &s.host.tls.min, tlsPath(s)+".min_version") },
-		"sslciphersuite":          needless("the suites of TLS 1.2 are Go's own: ECDHE with AEAD first"),
-		"sslhonorcipherorder":     needless("the order is fixed"),
+		"sslciphersuite":          needless("quorate uses Go's TLS 1.2 cipher suites and prefers ECDHE with AEAD"),
+		"sslhonorcipherorder":     needless("the cipher suite order is fixed"),
 		"sslverifyclient":         verifyClient,
 		"sslrequiressl":           requiresTLS,
 		"sslrequire":              requiresExpression,
-		"sslverifydepth":          manual("chains of any length are accepted"),
+		"sslverifydepth":          manual("certificate chains of any length are accepted"),
 		"sslcacertificatefile": func(w *walk, d *source.Directive, s scope) {
 			s.host.tls.ca = w.c.files.FullName(d.Arg(0))
 			w.c.Note(d, result.Converted, tlsPath(s)+".client_ca_file", "")
 		},
-		"sslcacertificatepath": manual("put the certificates into one file: client_ca_file"),
-		"sslcarevocationfile":  manual("no revocation lists: issue certificates for a short time, or list the allowed ones in client_names"),
-		"sslcarevocationpath":  manual("no revocation lists: issue certificates for a short time, or list the allowed ones in client_names"),
-		"sslcarevocationcheck": manual("no revocation lists"),
+		"sslcacertificatepath": manual("concatenate the CA certificates into one file and set client_ca_file"),
+		"sslcarevocationfile":  manual("certificate revocation lists are not supported: issue short-lived certificates, or list the allowed names in client_names"),
+		"sslcarevocationpath":  manual("certificate revocation lists are not supported: issue short-lived certificates, or list the allowed names in client_names"),
+		"sslcarevocationcheck": manual("certificate revocation lists are not supported"),
 		"ssloptions": needlessWith("StdEnvVars +StdEnvVars -StdEnvVars ExportCertData +ExportCertData -ExportCertData StrictRequire +StrictRequire "+
-			"OptRenegotiate +OptRenegotiate -OptRenegotiate -FakeBasicAuth", "workers get no credentials derived from the client certificate"),
-		"sslstrictsnivhostcheck":  needlessWith("Off", result.NowOpen+"clients without SNI get the first certificate and are routed by their Host header"),
-		"sslsessioncache":         needless("sessions resume by tickets"),
-		"sslsessioncachetimeout":  needless("sessions resume by tickets"),
-		"sslsessiontickets":       needless("sessions resume by tickets"),
-		"sslusestapling":          needless("no stapling"),
-		"sslstaplingcache":        needless("no stapling"),
+			"OptRenegotiate +OptRenegotiate -OptRenegotiate -FakeBasicAuth", "workers receive no credentials derived from the client certificate"),
+		"sslstrictsnivhostcheck":  needlessWith("Off", result.NowOpen+"clients without SNI receive the first certificate and are routed by their Host header"),
+		"sslsessioncache":         needless("TLS sessions are resumed with session tickets"),
+		"sslsessioncachetimeout":  needless("TLS sessions are resumed with session tickets"),
+		"sslsessiontickets":       needless("TLS sessions are resumed with session tickets"),
+		"sslusestapling":          needless("OCSP stapling is not supported"),
+		"sslstaplingcache":        needless("OCSP stapling is not supported"),
 		"sslfips":                 needlessWith("Off", "start quorate with GODEBUG=fips140=on"),
-		"sslproxyengine":          needless("https workers need no switch"),
+		"sslproxyengine":          needless("TLS to workers is always available"),
 		"sslproxyverify":          func(w *walk, d *source.Directive, _ scope) { w.s.verify = d },
 		"sslproxycheckpeername":   checksName,
 		"sslproxycheckpeercn":     checksName,
-		"sslproxycheckpeerexpire": needless("expired certificates are refused"),
-		"sslproxyverifydepth":     manual("chains of any length are accepted"),
+		"sslproxycheckpeerexpire": needless("expired certificates are always rejected"),
+		"sslproxyverifydepth":     manual("certificate chains of any length are accepted"),
 		"sslproxycacertificatefile": func(w *walk, d *source.Directive, s scope) {
 			w.c.Note(d, result.Converted, "upstream.tls.ca_file", w.one(d, s, "upstream.tls.ca_file", w.c.files.FullName(d.Arg(0))))
 		},
-		"sslproxycacertificatepath": manual("put the certificates into one file: upstream.tls.ca_file"),
-		"sslproxycarevocationfile":  manual("no revocation lists"),
-		"sslproxycarevocationpath":  manual("no revocation lists"),
+		"sslproxycacertificatepath": manual("concatenate the CA certificates into one file and set upstream.tls.ca_file"),
+		"sslproxycarevocationfile":  manual("certificate revocation lists are not supported"),
+		"sslproxycarevocationpath":  manual("certificate revocation lists are not supported"),
 		"sslproxymachinecertificatefile": func(w *walk, d *source.Directive, s scope) {
 			w.one(d, s, "upstream.tls.cert_file", w.c.files.FullName(d.Arg(0)))
 			w.one(d, s, "upstream.tls.key_file", w.c.files.FullName(d.Arg(0)))
-			w.c.Note(d, result.Converted, "upstream.tls.cert_file, .key_file", "one file with both is taken")
+			w.c.Note(d, result.Converted, "upstream.tls.cert_file, .key_file", "one file can contain both the certificate and the key")
 		},
-		"sslproxymachinecertificatechainfile": manual("append it to upstream.tls.cert_file"),
+		"sslproxymachinecertificatechainfile": manual("append the chain to the file in upstream.tls.cert_file"),
 		"sslproxyprotocol":                    func(w *walk, d *source.Directive, s scope) { w.proxyProtocol(d, s) },
-		"sslproxyciphersuite":                 needless("the suites of TLS 1.2 are Go's own"),
+		"sslproxyciphersuite":                 needless("quorate uses Go's TLS 1.2 cipher suites"),
 	}
 	// Directives that are known to have no effect on proxied requests, or whose effect another directive reports.
 	for why, all := range map[string]string{
 		"see Require": `AuthName AuthUserFile AuthGroupFile AuthBasicProvider AuthBasicAuthoritative AuthDigestProvider AuthDigestDomain AuthDBMUserFile
 			AuthDBMGroupFile AuthDBMType AuthLDAPURL AuthLDAPBindDN AuthLDAPBindPassword AuthLDAPGroupAttribute AuthLDAPGroupAttributeIsDN AuthzSendForbiddenOnFailure`,
-		"see the filter": `DeflateBufferSize DeflateCompressionLevel DeflateFilterNote DeflateMemLevel DeflateWindowSize BrotliCompressionQuality
+		"see the compression filter": `DeflateBufferSize DeflateCompressionLevel DeflateFilterNote DeflateMemLevel DeflateWindowSize BrotliCompressionQuality
 			BrotliCompressionWindow BrotliFilterNote`,
-		"about local files": `IndexOptions IndexIgnore IndexIgnoreReset IndexOrderDefault IndexStyleSheet IndexHeadInsert AddIcon AddIconByEncoding AddIconByType
+		"applies only to local files": `IndexOptions IndexIgnore IndexIgnoreReset IndexOrderDefault IndexStyleSheet IndexHeadInsert AddIcon AddIconByEncoding AddIconByType
 			AddAlt AddAltByEncoding AddAltByType UserDir Dav DavLockDB DavMinTimeout DavDepthInfinity`,
-		"no stapling": `SSLStaplingResponderTimeout SSLStaplingReturnResponderErrors SSLStaplingStandardCacheTimeout SSLStaplingErrorCacheTimeout
+		"OCSP stapling is not supported": `SSLStaplingResponderTimeout SSLStaplingReturnResponderErrors SSLStaplingStandardCacheTimeout SSLStaplingErrorCacheTimeout
 			SSLStaplingFakeTryLater SSLStaplingForceURL SSLStaplingResponseMaxAge SSLStaplingResponseTimeSkew`,
-		"quorate limits connections, and has no processes or threads to set": `MaxRequestWorkers MaxClients ThreadsPerChild ThreadLimit ServerLimit StartServers MinSpareThreads MaxSpareThreads
+		"quorate limits connections and has no process or thread settings": `MaxRequestWorkers MaxClients ThreadsPerChild ThreadLimit ServerLimit StartServers MinSpareThreads MaxSpareThreads
 			MinSpareServers MaxSpareServers MaxConnectionsPerChild MaxRequestsPerChild AsyncRequestWorkerFactor ThreadStackSize MaxMemFree`,
 		"": `ListenBacklog AcceptFilter AcceptMutex PidFile ScoreBoardFile CoreDumpDirectory User Group ServerAdmin ServerSignature ServerTokens
 			HostnameLookups EnableSendfile EnableMMAP TypesConfig AddType AddCharset AddEncoding AddLanguage MIMEMagicFile DefaultType

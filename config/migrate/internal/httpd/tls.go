@@ -44,7 +44,7 @@ func (c *converter) trafficListener(s *server, l *source.Directive, address stri
 			return false
 		}
 	} else if strings.EqualFold(l.Arg(1), "https") {
-		c.Note(l, result.Manual, key, "https, but no host here has SSLEngine on")
+		c.Note(l, result.Manual, key, "the protocol is https, but no virtual host on this address has SSLEngine on")
 	}
 	protocols := s.main.proto
 	if first.proto != nil {
@@ -64,7 +64,7 @@ func (c *converter) trafficListener(s *server, l *source.Directive, address stri
 	switch {
 	case !s.main.proxy && !first.proxy:
 	case len(s.trusted) == 0:
-		c.Note(l, result.Manual, "traffic.listeners[].proxy_protocol", "left out: name the proxies in traffic.trusted_proxies first")
+		c.Note(l, result.Manual, "traffic.listeners[].proxy_protocol", "omitted: list the front-end load balancers in traffic.trusted_proxies, then enable this setting")
 	default:
 		proxied = "true"
 	}
@@ -95,7 +95,7 @@ func (c *converter) tlsOf(s *server, hosts []*host, key string, users bool) *yam
 		}
 	}
 	if len(certs) == 0 {
-		c.Note(first.tls.on, result.Manual, key, "left out: no SSLCertificateFile. Write the listener, with cert_file and key_file")
+		c.Note(first.tls.on, result.Manual, key, "the listener was omitted, because it has no SSLCertificateFile: add it manually with cert_file and key_file")
 		return nil
 	}
 	var more *yaml.Node
@@ -106,7 +106,7 @@ func (c *converter) tlsOf(s *server, hosts []*host, key string, users bool) *yam
 				more.Content = append(more.Content, result.Object("cert_file", p[0], "key_file", p[1]))
 			}
 		} else {
-			c.Note(first.tls.on, result.Manual, key, "one certificate here: the others were left out")
+			c.Note(first.tls.on, result.Manual, key, "an MCMP listener has only one certificate, so the others were omitted")
 		}
 	}
 	auth, ca := c.clientAuth(s, hosts, key, users)
@@ -136,7 +136,7 @@ func (c *converter) clientAuth(s *server, hosts []*host, key string, users bool)
 		if own := cmp.Or(h.tls.ca, main.tls.ca); ca == "" {
 			ca = own
 		} else if own != "" && own != ca {
-			c.Note(h.tls.on, result.Manual, key+".client_ca_file", "one file for all hosts of an address: put the authorities of "+own+" into "+ca)
+			c.Note(h.tls.on, result.Manual, key+".client_ca_file", "all virtual hosts on an address share one CA file: append the certificates in "+own+" to "+ca)
 		}
 	}
 	if asks == nil {
@@ -151,7 +151,7 @@ func (c *converter) clientAuth(s *server, hosts []*host, key string, users bool)
 	}
 	if ca == "" {
 		s.barred = s.barred || !users && needs != nil
-		c.Note(asks.tls.on, result.Manual, key+".client_ca_file", "no SSLCACertificateFile: give client_auth and client_ca_file. Until then nobody has a valid certificate")
+		c.Note(asks.tls.on, result.Manual, key+".client_ca_file", "no SSLCACertificateFile is set, so no client certificate is accepted: set client_auth and client_ca_file")
 		return "", ""
 	}
 	if needs != nil && all {
@@ -179,7 +179,7 @@ func verifyClient(w *walk, d *source.Directive, s scope) {
 	how, known := map[string]string{"none": "none", "optional": "request", "require": "require"}[strings.ToLower(d.Arg(0))]
 	switch {
 	case !known:
-		w.c.Note(d, result.Manual, tlsPath(s)+".client_auth", "a certificate that a client shows must be valid")
+		w.c.Note(d, result.Manual, tlsPath(s)+".client_auth", "this mode is not supported: quorate always verifies a certificate that a client presents")
 		return
 	case !s.located:
 		s.host.tls.clientAuth = how
@@ -217,7 +217,7 @@ func (w *walk) protocol(d *source.Directive, least *string, path string) {
 	}
 	note := ""
 	if allowed["tlsv1"] || allowed["tlsv1.1"] {
-		note = "quorate's oldest version is 1.2"
+		note = "quorate requires at least TLS 1.2"
 	}
 	*least = "1.3"
 	if allowed["tlsv1.2"] || note != "" {

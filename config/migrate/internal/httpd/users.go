@@ -16,7 +16,7 @@ import (
 func names(w *walk, d *source.Directive, s scope) {
 	for _, n := range d.Args {
 		if !isHostName(bareName(n)) {
-			w.c.Note(d, result.Manual, "shared.rules[].hosts", n+": only *.DOMAIN is known")
+			w.c.Note(d, result.Manual, "shared.rules[].hosts", n+": only hostnames and wildcards of the form *.DOMAIN are supported")
 			return
 		}
 	}
@@ -44,7 +44,7 @@ func workerKeepAlive(w *walk, d *source.Directive, s scope) {
 	}
 	note := ""
 	if t < time.Minute {
-		t, note = time.Minute, "60s is the least: workers hold one connection"
+		t, note = time.Minute, "raised to 60s, because workers keep their MCMP connection open"
 	}
 	if other := w.one(d, s, "mcmp.idle_timeout", result.Seconds(t)); other != "" {
 		note = other
@@ -85,15 +85,15 @@ func remoteHeader(w *walk, d *source.Directive, _ scope) {
 	if strings.EqualFold(d.Arg(0), "X-Forwarded-For") {
 		w.later = append(w.later, func() {
 			if len(w.s.trusted) == 0 {
-				w.c.Note(d, result.Manual, "traffic.trusted_proxies", "list the networks of the front-end load balancer: until then access rules see its address instead of the client's")
+				w.c.Note(d, result.Manual, "traffic.trusted_proxies", "list the networks of the front-end load balancer; until then, access rules see its address instead of the client's")
 				return
 			}
 			w.c.Note(d, result.Converted, "traffic.trusted_proxies", "X-Forwarded-For is accepted from trusted proxies")
-			w.c.Warn("workers get the addresses of trusted proxies in X-Forwarded-For, too, behind that of the user")
+			w.c.Warn("workers also receive the addresses of trusted proxies in X-Forwarded-For, after the client's address")
 		})
 		return
 	}
-	w.c.Note(d, result.Manual, "traffic.trusted_proxies", "X-Forwarded-For is the only one that is read")
+	w.c.Note(d, result.Manual, "traffic.trusted_proxies", "quorate reads the client address only from X-Forwarded-For, not from this header")
 }
 
 // impliesFrontEnd reports whether a directive only makes sense behind another proxy: it reads a forwarding header, or
@@ -119,7 +119,7 @@ func remoteProxies(w *walk, d *source.Directive, _ scope) {
 	}
 	w.s.trusts = d
 	if len(bad) > 0 {
-		w.c.Note(d, result.Manual, "traffic.trusted_proxies", strings.Join(bad, " ")+": names are not resolved: give networks")
+		w.c.Note(d, result.Manual, "traffic.trusted_proxies", strings.Join(bad, " ")+": hostnames are not resolved: use IP addresses or networks")
 		return
 	}
 	w.c.Note(d, result.Converted, "traffic.trusted_proxies", "")
@@ -143,7 +143,7 @@ func remoteList(w *walk, d *source.Directive, s scope) {
 
 func remoteProtocol(w *walk, d *source.Directive, s scope) {
 	s.host.proxy = on(d.Arg(0))
-	w.c.Note(d, result.Converted, "traffic.listeners[].proxy_protocol", "only traffic.trusted_proxies may send it")
+	w.c.Note(d, result.Converted, "traffic.listeners[].proxy_protocol", "accepted only from traffic.trusted_proxies")
 }
 
 // bodyLimit converts LimitRequestBody: that of the main server is for all, others are for their host or Location.
@@ -153,7 +153,7 @@ func bodyLimit(w *walk, d *source.Directive, s scope) {
 		w.c.Note(d, result.Manual, "traffic.limits.body_bytes", problem)
 		return
 	}
-	w.c.Warn("limits of bodies count for all requests, while httpd ignores LimitRequestBody where ProxyPass has the path")
+	w.c.Warn("request body limits now apply to all requests, whereas httpd ignores LimitRequestBody for paths that ProxyPass forwards")
 	if s.host == w.s.main && !s.located {
 		w.c.Note(d, result.Converted, "traffic.limits.body_bytes", w.one(d, s, "traffic.limits.body_bytes", result.Size(int64(n))))
 		return
@@ -175,7 +175,7 @@ func proxyTimeout(w *walk, d *source.Directive, s scope) {
 		return
 	}
 	s.in.others = append(s.in.others, saying(d.Where(), match{prefix: "/"}, "response_timeout", result.Seconds(t)))
-	w.c.Note(d, result.Converted, "shared.rules[].response_timeout", "also for workers that say another time")
+	w.c.Note(d, result.Converted, "shared.rules[].response_timeout", "also overrides the timeout of individual workers")
 }
 
 // preservesHost converts ProxyPreserveHost. Hosts may differ, so all are looked at in the end.
@@ -200,7 +200,7 @@ func encodedSlashes(w *walk, d *source.Directive, s scope) {
 		const key = "traffic.path.encoded_slash"
 		for _, h := range w.s.hosts {
 			if !h.mcmp && cmp.Or(h.slashes, "reject") != value && h.forwards(w.s) { // hosts do not inherit it
-				w.c.Note(d, result.Manual, key, "left out: it is one value for all hosts, and others do not say the same")
+				w.c.Note(d, result.Manual, key, "omitted: quorate has one global setting, and the virtual hosts use different values")
 				return
 			}
 		}
@@ -236,8 +236,8 @@ func (c *converter) hostHeader(s *server) {
 	if len(own) == 0 {
 		return
 	}
-	c.Doc.Set("upstream.http.preserve_host", "false", "off is httpd's default for ProxyPreserveHost")
-	c.Hint("workers get their own address as Host, as with httpd: quorate's default, upstream.http.preserve_host: true, gives them the client's")
+	c.Doc.Set("upstream.http.preserve_host", "false", "ProxyPreserveHost defaults to Off in httpd")
+	c.Hint("workers receive their own address in the Host header, as they did from httpd: remove upstream.http.preserve_host to forward the client's Host header")
 	for _, h := range keep {
 		if !slices.ContainsFunc(h.top.request, func(r change) bool { return strings.EqualFold(r.name, "Host") }) {
 			h.top.request = append(h.top.request, change{from: "ProxyPreserveHost On", how: "set", name: "Host", value: "$host"})

@@ -121,7 +121,7 @@ var schemes = map[string]string{"http": "http", "https": "https", "ajp": "ajp", 
 func (w *walk) targetOf(d *source.Directive, to string) (t *target, problem string) {
 	to, query, _ := strings.Cut(to, "?")
 	if query != "" {
-		return nil, "a worker gets the query of the user, and no other one"
+		return nil, "rules forward the client's query string and cannot replace it"
 	}
 	scheme, rest, _ := strings.Cut(to, "://")
 	if strings.EqualFold(scheme, "balancer") {
@@ -163,15 +163,15 @@ func memberOf(d *source.Directive, text string) (m *member, problem string) {
 	scheme = strings.ToLower(scheme)
 	to := schemes[scheme]
 	if !ok || to == "" {
-		return nil, "quorate sends requests by http, https and ajp, not by " + scheme
+		return nil, "quorate connects to workers with http, https or ajp, not with " + scheme
 	}
 	address, path, _ := strings.Cut(rest, "/")
 	u, err := url.Parse(to + "://" + address)
 	if err != nil || u.Hostname() == "" || strings.Contains(address, "$") {
-		return nil, "the address depends on the request: name each worker"
+		return nil, "the worker address depends on the request: list each worker explicitly"
 	}
 	if u.User != nil {
-		return nil, "with a password in it: the application must know the user in another way"
+		return nil, "credentials in a worker URL are not supported: the application must authenticate requests in another way"
 	}
 	return &member{d: d, url: strings.ToLower(u.String()), path: "/" + path, share: 1}, ""
 }
@@ -184,7 +184,7 @@ func balancerMember(w *walk, d *source.Directive, s scope) {
 		p, args = w.s.pool(name), args[1:]
 	}
 	if p == nil || len(args) == 0 {
-		w.wrong(d, "in <Proxy balancer://NAME>")
+		w.wrong(d, "inside <Proxy balancer://NAME>")
 		return
 	}
 	m, problem := memberOf(d, args[0])
@@ -253,9 +253,9 @@ func (w *walk) member(m *member, params []string, s scope) {
 				w.tunnel(m.d, []string{map[bool]string{true: "*", false: "websocket"}[strings.EqualFold(v, "ANY")]})
 			}
 		case "nocanon":
-			w.c.Warn("nocanon: workers get // in a path as /. If they need it, as Nexus does for addresses in paths, set traffic.path.merge_slashes to false: %s", m.d.Where())
+			w.c.Warn("nocanon: quorate merges // in a path into /. If the workers need // (Nexus does, for URLs inside paths), set traffic.path.merge_slashes to false: %s", m.d.Where())
 		case "redirect":
-			m.notes = append(m.notes, p+": sessions of a lost worker move by themselves")
+			m.notes = append(m.notes, p+": the sessions of a failed worker fail over automatically")
 		case "hctemplate":
 			m.notes = append(m.notes, p+": see upstream.health")
 		default:
@@ -273,7 +273,7 @@ func (w *walk) member(m *member, params []string, s scope) {
 func (w *walk) ajpSecret(d *source.Directive, value string) {
 	if w.s.secret != "" && w.s.secret != value {
 		w.c.Hide(value)
-		w.c.Note(d, result.Manual, "upstream.ajp.secret_file", "one secret for all workers: that of another line was written")
+		w.c.Note(d, result.Manual, "upstream.ajp.secret_file", "quorate uses one AJP secret for all workers, and an earlier directive set a different one")
 		return
 	}
 	w.s.secret = value
@@ -296,10 +296,10 @@ func (p *pool) balancing(d *source.Directive, params []string) (notes []string) 
 		case "maxattempts":
 			p.attempts = v
 		case "failonstatus", "failontimeout":
-			notes = append(notes, param+": an answer never takes a worker out; upstream.health.path names a page to check")
+			notes = append(notes, param+": a response never marks a worker as failed; configure a health check with upstream.health.path")
 		case "lbmethod":
 			if !slices.Contains([]string{"byrequests", "cluster"}, strings.ToLower(v)) {
-				notes = append(notes, "workers get requests in turn, by their load")
+				notes = append(notes, "quorate balances requests by weighted round-robin")
 			}
 		}
 	}
@@ -321,7 +321,7 @@ func proxySet(w *walk, d *source.Directive, s scope) {
 		}
 	}
 	if p == nil {
-		w.wrong(d, "in <Proxy balancer://NAME>")
+		w.wrong(d, "inside <Proxy balancer://NAME>")
 		return
 	}
 	w.c.Note(d, result.Converted, "shared.workers", strings.Join(p.balancing(d, args), "; "))
@@ -336,7 +336,7 @@ func (c *converter) workers(s *server) {
 		}
 		if len(p.paths) == 0 {
 			for _, m := range p.members {
-				c.Note(m.d, result.Needless, "", "no ProxyPass leads there")
+				c.Note(m.d, result.Needless, "", "no ProxyPass refers to this balancer")
 			}
 			continue
 		}
@@ -380,8 +380,8 @@ func (c *converter) workers(s *server) {
 		p.report(c)
 	}
 	if len(again) > 0 {
-		c.Warn("workers of %s have the routes of other workers. A cookie of quorate's own keeps their users, but those of today log in once more. "+
-			"To avoid that, give these workers routes of their own first, in Tomcat (jvmRoute) and in httpd, and convert again", some(again))
+		c.Warn("workers of %s have the same routes as other workers. quorate sets its own cookie to keep their sessions sticky, but current users will have to log in again once. "+
+			"To avoid that, first give these workers unique routes in Tomcat (jvmRoute) and in httpd, and convert again", some(again))
 	}
 	var listed []string
 	for _, p := range fixed {
@@ -390,7 +390,7 @@ func (c *converter) workers(s *server) {
 		}
 	}
 	if len(listed) > 0 {
-		c.Warn("the workers of %s are in shared.workers. Take them out by quorate drain and hold, in place of httpd's balancer-manager", some(listed))
+		c.Warn("the workers of %s are static workers in shared.workers. To take one out of service, use quorate drain or quorate hold instead of httpd's balancer-manager", some(listed))
 	}
 }
 
@@ -409,7 +409,7 @@ func (p *pool) sameBase() {
 	for _, m := range p.members[1:] {
 		if strings.TrimRight(m.path, "/") != p.base {
 			m.off = true
-			m.notes = append(m.notes, "left out: all workers of a balancer have the same path")
+			m.notes = append(m.notes, "omitted: all workers of a balancer must have the same path in their URL")
 		}
 	}
 }
@@ -446,7 +446,7 @@ func (p *pool) report(c *converter) {
 		case m.off && len(m.notes) > 0:
 			c.Note(m.d, result.Manual, "shared.workers", strings.Join(m.notes, "; "))
 		case m.off:
-			c.Note(m.d, result.Converted, "shared.workers", "left out, as it got no requests: quorate workers add registers it")
+			c.Note(m.d, result.Converted, "shared.workers", "omitted, because this worker is disabled: add it later with quorate workers add")
 		default:
 			c.Note(m.d, result.Converted, "shared.workers", strings.Join(m.notes, "; "))
 		}
@@ -464,7 +464,7 @@ func (m *member) named(taken map[string]string) string {
 		name = m.route
 	}
 	if owner, is := taken[name]; is && name == m.route {
-		m.notes = append(m.notes, "its route is that of "+owner+", too: it has another name here")
+		m.notes = append(m.notes, "renamed, because "+owner+" has the same route")
 	}
 	free := name
 	for n := 2; taken[free] != ""; n++ {
@@ -524,6 +524,6 @@ func (c *converter) sessions(s *server, p *pool) (cookie string) {
 		c.Set(p.d, "shared.affinity.cookie", p.sticky)
 		return ""
 	}
-	c.Note(p.d, result.Converted, "shared.workers[].session_cookie", "other workers have "+s.appCookie+", so quorate sets a cookie of its own here. Sessions of today may move once")
+	c.Note(p.d, result.Converted, "shared.workers[].session_cookie", "other workers use the session cookie "+s.appCookie+", so quorate sets its own cookie for this balancer. Existing sessions may move to another worker once")
 	return ownSessionCookie
 }

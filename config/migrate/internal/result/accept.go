@@ -53,7 +53,7 @@ func (b *Builder) RefusedItems(list string, items []*yaml.Node) map[int]bool {
 			continue
 		}
 		wrong[i] = true
-		why := "left out: " + strings.TrimSpace(key+" "+e.Rule)
+		why := "omitted: " + strings.TrimSpace(key+" "+e.Rule)
 		if closes(items[i]) {
 			why = NowOpen + why
 		}

@@ -80,11 +80,11 @@ func (b *Builder) Secret(d *source.Directive, path, name, value string) {
 		file = strings.TrimSuffix(b.folder, "/") + "/" + name
 	}
 	if value == "" || strings.Contains(value, "${") {
-		b.Note(d, Manual, path, "its value is not shown here: write it to "+file)
+		b.Note(d, Manual, path, "the value is not available in these files: write it to "+file)
 		return
 	}
 	b.Hide(value)
-	b.Note(d, Converted, path, "in a file of its own")
+	b.Note(d, Converted, path, "written to a separate file")
 	b.Set(d, path, file)
 	for i := range b.kept {
 		if b.kept[i].Name == name {
@@ -116,7 +116,7 @@ func (b *Builder) Set(d *source.Directive, path, value string) {
 		return
 	}
 	if rule := b.Refused(path, value); rule != "" {
-		b.Note(d, Manual, path, fmt.Sprintf("%s is left out: %s", value, rule))
+		b.Note(d, Manual, path, fmt.Sprintf("%s was omitted: %s", value, rule))
 		return
 	}
 	b.Doc.Set(path, value, d.Where())

@@ -11,8 +11,8 @@ import (
 
 // What several packages say.
 const (
-	NowOpen  = "open now, closed before: " // about an area that is less closed than before
-	OwnPages = "httpd's own pages, such as server-status, are gone: see quorate status, quorate workers and the metrics"
+	NowOpen  = "open now (restriction lost): " // about an area that is less closed than before
+	OwnPages = "httpd's status pages, such as server-status, are no longer available: use quorate status, quorate workers and the metrics instead"
 )
 
 // The layout of the report, in columns.
@@ -42,15 +42,15 @@ func (r *Result) Report(all bool) string {
 		writeRemarks(&b, "warning: ", others)
 		writeRows(&b, rows[left:])
 		if len(r.Hints) > 0 {
-			b.WriteString("--verbose adds hints about defaults, and the directives that are not needed\n")
+			b.WriteString("Use --verbose to also show hints about defaults and the directives that are not needed.\n")
 		}
 	}
-	fmt.Fprintf(&b, "%d carried over, %d by hand, %d not needed\n", r.Count(Copied, Converted), r.Count(Manual), r.Count(Needless))
+	fmt.Fprintf(&b, "%d converted, %d to review manually, %d not needed\n", r.Count(Copied, Converted), r.Count(Manual), r.Count(Needless))
 	return b.String()
 }
 
 // open matches warnings about who may come in.
-var open = regexp.MustCompile(`(?i)everywhere|everybody|not verified|networks`)
+var open = regexp.MustCompile(`(?i)any address|not verified|networks`)
 
 func writeRemarks(b *strings.Builder, label string, all []string) {
 	for _, remark := range all {

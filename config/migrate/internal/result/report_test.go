@@ -4,7 +4,7 @@ import "testing"
 
 // The report begins with what is left to do, and equal remarks are one line, but for areas that are open now.
 func TestShortReport(t *testing.T) {
-	r := &Result{Warnings: []string{"look", "open to everybody"}, Items: []Item{
+	r := &Result{Warnings: []string{"look", "open to any address"}, Items: []Item{
 		{"a", 1, "Listen", "80", Converted, "traffic.listeners", ""},
 		{"a", 2, "User", "x", Needless, "", ""},
 		{"a", 3, "RewriteRule", "^/a /b", Manual, "", "rewriting"},
@@ -18,17 +18,17 @@ func TestShortReport(t *testing.T) {
 		{"b", 3, "If", "x", Manual, "shared.rules", NowOpen + "why"},
 		{"b", 4, "If", "x", Manual, "shared.rules", NowOpen + "why"},
 	}}
-	const want = `b:3  !  If x                            -> shared.rules: open now, closed before: why
-b:4  !  If x                            -> shared.rules: open now, closed before: why
+	const want = `b:3  !  If x                            -> shared.rules: open now (restriction lost): why
+b:4  !  If x                            -> shared.rules: open now (restriction lost): why
 a:5  !  Require user a                  -> no equivalent: closed
 a:5  !  LocationMatch /WEB-INF/         -> no equivalent: at the begin
 a:5  !  LocationMatch /old/             -> no equivalent: at the begin
 a:4  !  ProxyPass /x !                  -> shared.rules: rejected
 a:3  !  RewriteRule ^/a /b (and 2 more) -> no equivalent: rewriting
-warning: open to everybody
+warning: open to any address
 warning: look
 a:1  ~  Listen 80 (and 1 more) -> traffic.listeners
-2 carried over, 9 by hand, 1 not needed
+2 converted, 9 to review manually, 1 not needed
 `
 	if got := r.Report(false); got != want {
 		t.Errorf("\n%s\nwant\n%s", got, want)

@@ -9,7 +9,7 @@ import (
 )
 
 // Readable is what migrate reads, for those who gave it something else.
-const Readable = "migrate reads configurations of httpd (httpd.conf, apache2.conf or their folder), of mod_jk (workers.properties) and of WildFly (XML, or a script of jboss-cli)"
+const Readable = "migrate reads httpd configurations (httpd.conf, apache2.conf or their directory), mod_jk configurations (workers.properties) and WildFly configurations (XML or a jboss-cli script)"
 
 // Files opens and lists the files that a configuration includes, by their names in the file
 // system. If it has the method Readlink, links lead into a copied folder, too.

@@ -20,7 +20,7 @@ func Clean(text []byte) ([]byte, error) {
 		return nil, err
 	}
 	if bytes.IndexByte(plain, 0) >= 0 {
-		return nil, errors.New("is no text: a program, an archive or an image; unpack archives first, and give the folder")
+		return nil, errors.New("is not a text file; if it is an archive, extract it and pass the directory")
 	}
 	if !utf8.Valid(plain) && !IsXML(plain) {
 		plain = fromLatin1(plain)

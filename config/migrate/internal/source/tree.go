@@ -56,11 +56,11 @@ func (t *Tree) Main(name string) (string, error) {
 	}
 	switch {
 	case len(balancers) > 0:
-		return "", &Error{File: name, Err: fmt.Errorf("is a folder of WildFly: give the file that the balancer is started with: %s", strings.Join(balancers, " or "))}
+		return "", &Error{File: name, Err: fmt.Errorf("is a WildFly directory: pass the file that the load balancer is started with: %s", strings.Join(balancers, " or "))}
 	case len(found) > 0:
-		return "", &Error{File: name, Err: errors.New("is a folder of WildFly, and none of its files has the mod-cluster filter of a balancer")}
+		return "", &Error{File: name, Err: errors.New("is a WildFly directory, but none of its files has a mod-cluster filter, so it does not configure a load balancer")}
 	}
-	return "", &Error{File: name, Err: errors.New("is a folder without httpd.conf and apache2.conf. " + Readable)}
+	return "", &Error{File: name, Err: errors.New("is a directory that contains neither httpd.conf nor apache2.conf. " + Readable)}
 }
 
 // Begin finds the folder of the whole configuration that a file belongs to.
@@ -183,9 +183,9 @@ func (t *Tree) Missing(name string) error { return missing(t.places(name)) }
 // missing says where a file was looked for.
 func missing(places []string) error {
 	if len(places) == 0 {
-		return fmt.Errorf("%w: it is not in the copied folder. --root names a copy that has it", fs.ErrNotExist)
+		return fmt.Errorf("%w: it is outside the copied directory. Use --root to specify a copy that contains it", fs.ErrNotExist)
 	}
-	return fmt.Errorf("%w: looked for %s. --root names the folder of a copy", fs.ErrNotExist, strings.Join(places, " and "))
+	return fmt.Errorf("%w: searched for %s. Use --root to specify the directory of a copied configuration", fs.ErrNotExist, strings.Join(places, " and "))
 }
 
 // Open reads a file by its name in the file system, and follows links that lead out of a copy.

@@ -144,5 +144,5 @@ func (v *Variables) options(args []string) {
 
 // Ask says how to give the values of variables.
 func Ask(unknown []string) string {
-	return fmt.Sprintf("%s has no value here: give --env %s", strings.Join(unknown, ", "), text.Word(unknown[0]+"=VALUE"))
+	return fmt.Sprintf("no value is known for %s: pass --env %s", strings.Join(unknown, ", "), text.Word(unknown[0]+"=VALUE"))
 }

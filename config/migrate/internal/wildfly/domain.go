@@ -23,17 +23,17 @@ func (w *wild) oneServer(trees []*element) (*element, error) {
 			into = &host
 		}
 		if *into != nil {
-			return nil, &source.Error{File: t.file, Err: errors.New("one server at a time: give domain.xml, and host.xml of the balancer's machine")}
+			return nil, &source.Error{File: t.file, Err: errors.New("only one server can be converted at a time: pass one standalone XML file, or domain.xml and the host.xml of the load balancer's host")}
 		}
 		*into = t
 	}
 	switch {
 	case domain != nil && alone != nil:
-		return nil, &source.Error{File: alone.file, Err: errors.New("a server and a domain: give them one after the other")}
+		return nil, &source.Error{File: alone.file, Err: errors.New("a standalone server and a domain cannot be converted together: convert them separately")}
 	case domain != nil:
 		return w.ofDomain(domain, host), nil
 	case host != nil:
-		return nil, &source.Error{File: host.file, Err: errors.New("is about one machine of a domain: give domain.xml, too")}
+		return nil, &source.Error{File: host.file, Err: errors.New("describes one host of a domain: also pass domain.xml")}
 	case alone == nil: // a script has all
 		alone = &element{name: "server", values: w.values}
 	}
@@ -47,7 +47,7 @@ func (w *wild) ofDomain(domain, host *element) *element {
 			profile = p
 			continue
 		}
-		w.b.Note(w.say(p, "name"), result.Needless, "", "not the profile of the balancer")
+		w.b.Note(w.say(p, "name"), result.Needless, "", "not the load balancer's profile")
 	}
 	if profile == nil {
 		return domain // of workers
@@ -64,7 +64,7 @@ func (w *wild) ofDomain(domain, host *element) *element {
 	if host != nil {
 		offset += w.onHost(server, host, group)
 	} else {
-		w.b.Warn("host.xml has the addresses of interfaces and the port offset of each server: give it, too: quorate migrate domain.xml host.xml")
+		w.b.Warn("interface addresses and port offsets are defined in host.xml, so also pass that file: quorate migrate domain.xml host.xml")
 	}
 	server.children = append(server.children, domain.find("interfaces")...)
 	if all := w.sockets(domain, profile, sockets); all != nil {
@@ -85,12 +85,12 @@ func (w *wild) group(domain, profile *element) *element {
 	for _, g := range domain.find("server-group") {
 		switch {
 		case g.get("profile") != profile.get("name"):
-			w.b.Note(w.say(g, "name"), result.Needless, "", "not that of the balancer")
+			w.b.Note(w.say(g, "name"), result.Needless, "", "not the load balancer's server group")
 		case found == nil:
 			found = g
-			w.b.Note(w.say(g, "name"), result.Converted, "traffic.listeners, mcmp.listeners", "its socket bindings")
+			w.b.Note(w.say(g, "name"), result.Converted, "traffic.listeners, mcmp.listeners", "its socket bindings are used")
 		default:
-			w.b.Note(w.say(g, "name"), result.Manual, "traffic.listeners", "another balancer. Convert it apart: take the server group "+found.get("name")+" out of a copy of the file")
+			w.b.Note(w.say(g, "name"), result.Manual, "traffic.listeners", "a second load balancer. To convert it separately, remove the server group "+found.get("name")+" from a copy of the file")
 		}
 	}
 	return found
@@ -104,7 +104,7 @@ func (w *wild) onHost(server, host, group *element) (offset int) {
 			continue
 		}
 		if !first {
-			w.b.Note(w.say(s, "name"), result.Manual, "traffic.listeners", "another balancer on this machine: give it a configuration of its own, with other ports")
+			w.b.Note(w.say(s, "name"), result.Manual, "traffic.listeners", "a second load balancer on this host: create a separate configuration with different ports for it")
 			continue
 		}
 		first = false
@@ -136,7 +136,7 @@ func (w *wild) sockets(domain, profile *element, name string) *element {
 	}
 	if len(fit) > 1 {
 		w.b.Note(w.say(fit[0], "name"), result.Manual, "traffic.listeners, mcmp.listeners",
-			fmt.Sprintf("no server group has the profile %s, so the ports of %s were taken", profile.get("name"), fit[0].get("name")))
+			fmt.Sprintf("no server group uses the profile %s, so the ports of %s were assumed", profile.get("name"), fit[0].get("name")))
 	}
 	return fit[0]
 }

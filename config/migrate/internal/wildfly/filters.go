@@ -64,10 +64,10 @@ func (w *wild) guards(ref *element) (all []guard) {
 	}
 	switch {
 	case filter != nil && filter.name == "custom-filter" && guarding.MatchString(filter.get("class-name")):
-		w.b.Note(w.say(ref, "name"), result.Manual, "shared.rules", result.NowOpen+filter.get("class-name")+": write a rule with allow_clients")
+		w.b.Note(w.say(ref, "name"), result.Manual, "shared.rules", result.NowOpen+filter.get("class-name")+" is not converted: write a rule with allow_clients")
 		return nil
 	case filter != nil && guarding.MatchString(filter.name): // basic-auth
-		w.b.Note(w.say(ref, "name"), result.Manual, "shared.rules", result.NowOpen+filter.name+": write a rule with allow_clients")
+		w.b.Note(w.say(ref, "name"), result.Manual, "shared.rules", result.NowOpen+filter.name+" is not converted: write a rule with allow_clients")
 		return nil
 	case filter == nil || filter.name != "expression-filter":
 		w.b.Note(w.say(ref, "name"), result.Manual, "", aFilter)
@@ -88,7 +88,7 @@ func (w *wild) guards(ref *element) (all []guard) {
 			inner, known = pathsOf(m[1])
 		}
 		if !known {
-			w.b.Note(d, result.Manual, "shared.rules", result.NowOpen+"rules cannot ask for this: write one with allow_clients")
+			w.b.Note(d, result.Manual, "shared.rules", result.NowOpen+"rules cannot match on this predicate: write a rule with allow_clients")
 			continue
 		}
 		g := guard{from: d.Where(), allow: []string{"none"}}
@@ -101,7 +101,7 @@ func (w *wild) guards(ref *element) (all []guard) {
 		case m[2] == "response-code" && code != nil:
 			g.allow, g.status = nil, code[1]
 		default:
-			kind, note = result.Manual, "closed to all: quorate knows networks, not this"
+			kind, note = result.Manual, "all clients are denied, because only restrictions by network can be converted"
 		}
 		w.b.Note(d, kind, "shared.rules", note)
 		if slices.Contains(around, "/") && slices.Contains(inner, "/") && w.openToWorkers() {
@@ -184,9 +184,9 @@ func networksOf(name, arguments string) (from networks.Set, ok bool) {
 // reportFilter reports a filter that no host has, and what each filter-ref says of the others.
 func (w *wild) reportFilter(f *element) {
 	used := slices.ContainsFunc(w.root.find("filter-ref"), func(r *element) bool { return r.get("name") == f.get("name") })
-	why := "see its expression"
+	why := "see the filter's expression"
 	if !used {
-		why = "no host has it"
+		why = "no host uses this filter"
 	}
 	if used && f.name != "expression-filter" {
 		w.b.Note(w.say(f, ""), result.Manual, "", aFilter)

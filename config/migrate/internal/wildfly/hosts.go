@@ -78,16 +78,16 @@ func (w *wild) host(e *element) (paths []string, refused []guard) {
 				paths = append(paths, some...)
 				w.b.Note(w.say(in, "predicate"), result.Converted, "shared.rules", "")
 			default:
-				w.b.Note(w.say(in, "predicate"), result.Manual, "shared.rules", "closed with 404, as only path-prefix is known: write rules with action: route")
+				w.b.Note(w.say(in, "predicate"), result.Manual, "shared.rules", "these requests now receive 404, because only path-prefix predicates are converted: write rules with action: route")
 			}
 		case "location":
 			if to := w.proxied(in.get("handler")); to != nil {
-				w.b.Note(d, result.Manual, "shared.workers", "a reverse proxy: add its workers, with this path as context: "+strings.Join(to, ", "))
+				w.b.Note(d, result.Manual, "shared.workers", "a reverse-proxy handler: add its backends as static workers, with this path as their context: "+strings.Join(to, ", "))
 				continue
 			}
-			w.b.Note(d, result.Manual, "", "local content")
+			w.b.Note(d, result.Manual, "", "quorate serves no files")
 		case "access-log":
-			w.b.Note(w.say(in, ""), result.Converted, "access_log.enabled", "the format is quorate's")
+			w.b.Note(w.say(in, ""), result.Converted, "access_log.enabled", "quorate uses its own log format")
 		case "http-invoker", "single-sign-on":
 			w.b.Note(w.say(in, ""), result.Needless, "", ofApplications)
 		default:

@@ -20,27 +20,27 @@ func (w *wild) server(e *element) {
 		switch l.name {
 		case "http-listener", "https-listener":
 			if l.get("enabled") == "false" && !managed[l.get("socket-binding")] {
-				w.b.Note(w.say(l, ""), result.Needless, "", "it is disabled")
+				w.b.Note(w.say(l, ""), result.Needless, "", "the listener is disabled")
 				for _, a := range l.attrs {
 					w.b.Note(w.say(l, a.name), result.Needless, "", "the listener is disabled")
 				}
 				continue
 			}
 			if managed[l.get("socket-binding")] && !w.shared {
-				w.b.Note(w.say(l, "socket-binding"), result.Converted, "mcmp.listeners", "for workers alone")
+				w.b.Note(w.say(l, "socket-binding"), result.Converted, "mcmp.listeners", "accepts only MCMP")
 				for _, a := range l.attrs {
 					switch {
 					case a.name == "enabled" && l.get(a.name) == "false":
 						w.b.Note(w.say(l, a.name), result.Manual, "mcmp.listeners", result.NowOpen+"this listener was disabled")
 					case !slices.Contains([]string{"name", "socket-binding", "ssl-context", "security-realm", "verify-client"}, a.name):
-						w.b.Note(w.say(l, a.name), result.Needless, "", "mcmp has its own")
+						w.b.Note(w.say(l, a.name), result.Needless, "", "MCMP listeners use the settings in the mcmp section")
 					}
 				}
 				continue
 			}
 			w.listener(l)
 		case "ajp-listener":
-			w.b.Note(w.say(l, "socket-binding"), result.Manual, "", "quorate takes users by HTTP only")
+			w.b.Note(w.say(l, "socket-binding"), result.Manual, "", "quorate accepts client traffic only over HTTP and HTTPS, not AJP")
 		case "host": // below
 		default:
 			w.b.Note(w.say(l, ""), result.Manual, "", "not converted")
@@ -69,35 +69,35 @@ func (w *wild) listener(l *element) {
 			w.keyStore(d, "traffic.listeners[].tls")
 		case "verify-client":
 			v := map[string]string{"NOT_REQUESTED": "none", "REQUESTED": "request", "REQUIRED": "require"}[value]
-			w.b.Note(d, result.Manual, "traffic.listeners[].tls.client_auth", "write "+cmp.Or(v, "none")+" beside the certificate")
+			w.b.Note(d, result.Manual, "traffic.listeners[].tls.client_auth", "set this to "+cmp.Or(v, "none")+" when you add the certificate")
 		case "enable-http2":
 			w.b.Note(d, result.Converted, "traffic.listeners[].protocols", "")
 		case "proxy-protocol":
 			if value == "true" {
-				w.b.Note(d, result.Manual, "traffic.listeners[].proxy_protocol", "left out: name the proxies in traffic.trusted_proxies first")
+				w.b.Note(d, result.Manual, "traffic.listeners[].proxy_protocol", "omitted: list the front-end load balancers in traffic.trusted_proxies, then enable this setting")
 				continue
 			}
 			w.b.Note(d, result.Needless, "", "")
 		case "proxy-address-forwarding":
 			kind, why := result.Needless, ""
 			if value == "true" {
-				kind, why = result.Manual, "name the proxies that are believed"
+				kind, why = result.Manual, "list the networks of the front-end load balancers"
 			}
 			w.b.Note(d, kind, "traffic.trusted_proxies", why)
 		case "certificate-forwarding":
-			w.b.Note(d, result.Manual, "", "workers do not get the certificates of users")
+			w.b.Note(d, result.Manual, "", "quorate does not read client certificates from request headers")
 		case "max-header-size":
 			if n, ok := w.numeric(l, a.name); ok {
 				note := ""
 				if n > 64<<10 {
-					n, note = 64<<10, "64KiB was written: workers take no more"
+					n, note = 64<<10, "reduced to 64KiB, the maximum that workers accept"
 				}
 				w.b.Set(d, "traffic.limits.header_bytes", result.Size(int64(n)))
 				w.b.Note(d, result.Converted, "traffic.limits.header_bytes", note)
 			}
 		case "max-headers":
 			w.b.Set(d, "traffic.limits.headers", value)
-			w.b.Note(d, result.Converted, "traffic.limits.headers", "Tomcat takes 100 header lines")
+			w.b.Note(d, result.Converted, "traffic.limits.headers", "Tomcat accepts 100 headers by default")
 		case "max-post-size":
 			w.b.Set(d, "traffic.limits.body_bytes", value)
 			w.b.Note(d, result.Converted, "traffic.limits.body_bytes", "")
@@ -108,9 +108,9 @@ func (w *wild) listener(l *element) {
 			w.b.Doc.List("traffic.disallowed_methods", strings.Fields(value), d.Where())
 			w.b.Note(d, result.Converted, "traffic.disallowed_methods", "")
 		case "allow-encoded-slash":
-			w.b.Note(d, result.Converted, "traffic.path.encoded_slash", "%2F is sent as it is")
+			w.b.Note(d, result.Converted, "traffic.path.encoded_slash", "%2F is forwarded unchanged")
 		case "redirect-socket":
-			w.b.Note(d, result.Needless, "", "applications redirect; redirect_to_https does it for a whole listener")
+			w.b.Note(d, result.Needless, "", "applications send their own redirects; redirect_to_https redirects a whole listener")
 		case "secure", "allow-unescaped-characters-in-url":
 			if value == "true" {
 				w.b.Note(d, result.Manual, "", "quorate has no such listener setting")
@@ -129,7 +129,7 @@ func (w *wild) listener(l *element) {
 			case strings.HasPrefix(a.name, "http2-"):
 				w.b.Note(d, result.Needless, "", "")
 			default:
-				w.b.Note(d, result.Manual, "", "quorate migrate does not know it")
+				w.b.Note(d, result.Manual, "", "quorate migrate does not recognize this attribute")
 			}
 		}
 	}
@@ -146,10 +146,10 @@ func (w *wild) listener(l *element) {
 		return
 	}
 	if secure {
-		w.b.Note(d, result.Manual, "traffic.listeners", "not written: it needs its certificate as PEM")
+		w.b.Note(d, result.Manual, "traffic.listeners", "the listener was omitted: export its certificate as PEM and add the listener manually")
 		return
 	}
 	w.users = true
-	w.b.Doc.Set("traffic.path.encoded_slash", "keep", "Undertow sends %2F as it is")
+	w.b.Doc.Set("traffic.path.encoded_slash", "keep", "Undertow forwards %2F unchanged")
 	w.b.Doc.Add("traffic.listeners", result.Object("address", net.JoinHostPort(b.host, strconv.Itoa(b.port)), "protocols", protocols), d.Where())
 }

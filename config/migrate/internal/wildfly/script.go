@@ -25,7 +25,7 @@ func (w *wild) script(f source.File) error {
 		command := source.FirstWord(l.Text)
 		switch command {
 		case "if", "for", "try":
-			say(result.Manual, command, "its condition was taken as true")
+			say(result.Manual, command, "the condition cannot be evaluated and was assumed to be true")
 			continue
 		case "else", "catch", "finally", "end-if", "end-for", "end-try", "done":
 			skipped = command == "else" || command == "catch"
@@ -41,7 +41,7 @@ func (w *wild) script(f source.File) error {
 			continue
 		}
 		if !strings.ContainsAny(l.Text[:1], "/:.") {
-			say(result.Needless, command, "a command of the console")
+			say(result.Needless, command, "a jboss-cli command that does not change the configuration")
 			continue
 		}
 		op, err := parseOperation(l.Text, within)
@@ -49,7 +49,7 @@ func (w *wild) script(f source.File) error {
 			return &source.Error{File: at.file, Line: at.line, Err: err}
 		}
 		if skipped {
-			say(result.Needless, op.String(), "the other case was taken")
+			say(result.Needless, op.String(), "the other branch was assumed to apply")
 			continue
 		}
 		kind, why := w.apply(op, at)
@@ -96,7 +96,7 @@ func parseOperation(s string, within []node) (op operation, err error) {
 	}
 	end := strings.LastIndexByte(rest, ')')
 	if end < 0 {
-		return op, errors.New("a bracket is not closed")
+		return op, errors.New("missing closing parenthesis")
 	}
 	for _, p := range split(rest[:end], ',') {
 		name, value, _ := strings.Cut(p, "=")
@@ -123,7 +123,7 @@ func parseAddress(s string, within []node) (address []node, rest string, err err
 		}
 		kind, name, ok := strings.Cut(step, "=")
 		if !ok {
-			return nil, "", errors.New("an address has KIND=NAME between its slashes")
+			return nil, "", errors.New("each segment of a resource address must have the form TYPE=NAME")
 		}
 		address = append(address, node{kind, unquote(name)})
 	}
@@ -165,18 +165,18 @@ func (w *wild) apply(op operation, at position) (result.Kind, string) {
 	steps := op.address
 	if len(steps) > 0 && slices.Contains([]string{"profile", "host"}, steps[0].kind) { // of a domain
 		if p := w.root.child("profile"); p != nil && steps[0].kind == "profile" && !slices.Contains([]string{"", steps[0].name}, p.get("name")) {
-			return result.Needless, "not the profile of the balancer"
+			return result.Needless, "not the load balancer's profile"
 		}
 		steps = steps[1:]
 	}
 	switch {
 	case len(steps) == 0, strings.HasPrefix(op.name, "read-"), op.name == "reload":
-		return result.Needless, "changes nothing"
+		return result.Needless, "does not change the configuration"
 	case steps[0].kind == "system-property":
 		w.values.given[steps[0].name] = op.param("value")
-		return result.Needless, "its value was inserted where it is used"
+		return result.Needless, "the value was substituted where it is used"
 	case steps[0] != node{"subsystem", "undertow"} && !slices.Contains([]string{"socket-binding-group", "interface"}, steps[0].kind):
-		return result.Needless, "not about a balancer"
+		return result.Needless, "unrelated to load balancing"
 	}
 	e := w.node(steps, at)
 	set := func(name, value string) {
@@ -198,9 +198,9 @@ func (w *wild) apply(op operation, at position) (result.Kind, string) {
 	case "remove":
 		w.root.remove(e)
 	default:
-		return result.Manual, "not carried out: give the XML that WildFly wrote after it"
+		return result.Manual, "this operation is not supported: run the script in WildFly and pass the resulting XML file"
 	}
-	return result.Needless, "carried out"
+	return result.Needless, "applied to the configuration"
 }
 
 // node returns the element of an address, and makes it if there is none.

@@ -45,10 +45,10 @@ func Convert(b *result.Builder, files, scripts []source.File, vars *source.Varia
 			return err
 		}
 		if root.name == "Server" {
-			return &source.Error{File: f.Name, Line: root.line, Err: errors.New("is Tomcat's server.xml, so it is about a worker. Workers stay as they are: name mcmp.listeners in the proxyList of their ModClusterListener")}
+			return &source.Error{File: f.Name, Line: root.line, Err: errors.New("is Tomcat's server.xml, which configures a worker and needs no conversion: add the addresses in mcmp.listeners to the proxyList of its ModClusterListener")}
 		}
 		if !slices.Contains([]string{"server", "domain", "subsystem", "host"}, root.name) {
-			return &source.Error{File: f.Name, Line: root.line, Err: fmt.Errorf("<%s>: no configuration of WildFly", root.name)}
+			return &source.Error{File: f.Name, Line: root.line, Err: fmt.Errorf("<%s>: not a WildFly configuration", root.name)}
 		}
 		trees = append(trees, root)
 		for _, all := range root.find("system-properties") {
@@ -75,7 +75,7 @@ func Convert(b *result.Builder, files, scripts []source.File, vars *source.Varia
 		}
 	}
 	if len(trees) == 0 {
-		b.Warn("a script changes a configuration, whose ports and listeners are missing here: give its XML, too")
+		b.Warn("ports and listeners are missing, because a script only modifies a configuration: also pass the XML file")
 	}
 	w.convert()
 	return nil
@@ -96,18 +96,18 @@ func (w *wild) convert() {
 	w.shared = w.onePort()
 	w.subsystems(root)
 	if w.balancer && !w.users {
-		b.Doc.List("traffic.listeners", nil, "no listener for users was converted")
-		b.Warn("no listener for users was converted: traffic.listeners is empty, so the replica is a witness")
+		b.Doc.List("traffic.listeners", nil, "no listener for client traffic was converted")
+		b.Warn("no listener for client traffic was converted: traffic.listeners is empty, so the replica is a witness and serves no traffic")
 	}
 	if !w.balancer {
-		b.Warn("it has no mod-cluster filter, so this WildFly is a worker. Workers stay as they are")
-		b.Warn("point its proxies to mcmp.listeners of quorate")
+		b.Warn("the configuration has no mod-cluster filter, so this WildFly is a worker and needs no conversion")
+		b.Warn("point the proxies of its modcluster subsystem to the addresses in quorate's mcmp.listeners")
 		return
 	}
-	b.Doc.Set("traffic.underscores_in_headers", "true", "Undertow forwards such headers")
-	b.Doc.List("upstream.upgrade.protocols", []string{"*"}, "Undertow tunnels every protocol")
-	b.Note(&source.Directive{File: root.file, Line: root.line, Name: "(Undertow)"}, result.Converted, "upstream.upgrade.protocols", "it tunnels every protocol")
-	b.Note(&source.Directive{File: root.file, Line: root.line, Name: "(Undertow)"}, result.Copied, "upstream.http.preserve_host, upstream.forwarded.x_forwarded", "the defaults")
+	b.Doc.Set("traffic.underscores_in_headers", "true", "Undertow forwards headers with underscores in their names")
+	b.Doc.List("upstream.upgrade.protocols", []string{"*"}, "Undertow allows upgrades to any protocol")
+	b.Note(&source.Directive{File: root.file, Line: root.line, Name: "(Undertow)"}, result.Converted, "upstream.upgrade.protocols", "Undertow allows upgrades to any protocol")
+	b.Note(&source.Directive{File: root.file, Line: root.line, Name: "(Undertow)"}, result.Copied, "upstream.http.preserve_host, upstream.forwarded.x_forwarded", "the defaults match Undertow's behavior")
 	w.defaults()
 }
 
@@ -136,10 +136,10 @@ func (w *wild) defaults() {
 			name := w.values.defaulted(d.Args[0])
 			switch {
 			case len(d.Unknown) > 0:
-				w.b.Note(d, result.Manual, "traffic.listeners, mcmp.listeners", "127.0.0.1 was written")
+				w.b.Note(d, result.Manual, "traffic.listeners, mcmp.listeners", "127.0.0.1 was assumed")
 			case name != "" && isLoopback(in.get("value")):
 				w.b.Note(d, result.Manual, "traffic.listeners, mcmp.listeners",
-					fmt.Sprintf("%s was taken, which only this machine reaches. If WildFly is started with -b or %s, give --env %s", in.get("value"), text.Word("-D"+name), text.Word(name+"=ADDRESS")))
+					fmt.Sprintf("%s was assumed, which is reachable only from the local host. If WildFly is started with -b or %s, pass --env %s", in.get("value"), text.Word("-D"+name), text.Word(name+"=ADDRESS")))
 				delete(w.values.assumed, name)
 			}
 		}
@@ -151,7 +151,7 @@ func (w *wild) defaults() {
 		}
 	}
 	if len(names) > 0 {
-		w.b.Warn("defaults of the file were taken for %s. If WildFly is started with other values (-b, -D), give them with --env NAME=VALUE", strings.Join(names, ", "))
+		w.b.Warn("the file's default values were assumed for %s. If WildFly is started with other values (-b, -D), pass them with --env NAME=VALUE", strings.Join(names, ", "))
 	}
 }
 
@@ -185,7 +185,7 @@ func (w *wild) subsystems(at *element) {
 		case e.subsystem("modcluster"):
 			w.worker(e)
 		case e.name == "subsystem":
-			w.b.Note(w.say(e, ""), result.Needless, "", kindOf(e.space)+": not about a balancer")
+			w.b.Note(w.say(e, ""), result.Needless, "", kindOf(e.space)+": unrelated to load balancing")
 		default:
 			w.subsystems(e)
 		}
@@ -206,7 +206,7 @@ func (w *wild) worker(e *element) {
 	for _, p := range append(e.find("proxy"), e.find("mod-cluster-config")...) {
 		for _, a := range p.attrs {
 			if slices.Contains([]string{"proxies", "proxy-list"}, a.name) {
-				w.b.Note(w.say(p, a.name), result.Needless, "", "about the worker: put the addresses of mcmp.listeners there")
+				w.b.Note(w.say(p, a.name), result.Needless, "", "a worker setting: point it to the addresses in mcmp.listeners")
 			}
 		}
 	}
@@ -214,9 +214,9 @@ func (w *wild) worker(e *element) {
 }
 
 const (
-	ofWorker       = "about the worker, which stays as it is"
-	ofApplications = "about applications"
-	aFilter        = "a filter: requests and answers pass as they are"
+	ofWorker       = "a worker setting, which needs no change"
+	ofApplications = "applies only to deployed applications"
+	aFilter        = "this filter is not converted, so requests and responses are forwarded without it"
 )
 
 // rest reports all parts of e that have no line in the report yet, so that none is left out.
@@ -228,7 +228,7 @@ func (w *wild) rest(e *element, kind result.Kind, why string) {
 		told[result.Item{File: i.File, Line: i.Line, Directive: element}] = true
 	}
 	for _, a := range e.attrs {
-		w.b.Note(w.say(e, a.name), result.Needless, "", "about the subsystem")
+		w.b.Note(w.say(e, a.name), result.Needless, "", "a subsystem attribute")
 	}
 	w.untold(e, kind, why, func(d *source.Directive) bool {
 		return told[result.Item{File: d.File, Line: d.Line, Directive: d.Name}]
@@ -291,7 +291,7 @@ func (w *wild) undertow(sub *element) {
 func (w *wild) numeric(e *element, name string) (int, bool) {
 	n, err := strconv.Atoi(e.get(name))
 	if err != nil {
-		w.b.Note(w.say(e, name), result.Manual, "", "no number")
+		w.b.Note(w.say(e, name), result.Manual, "", "must be a number")
 	}
 	return n, err == nil
 }
@@ -323,7 +323,7 @@ func (w *wild) filter(e *element) {
 			if n, ok := w.numeric(e, a.name); ok && n > 0 {
 				w.millis(e, a.name, "mcmp.advertise.interval")
 			} else if ok {
-				w.b.Note(d, result.Converted, "mcmp.advertise.enabled", "0 is off")
+				w.b.Note(d, result.Converted, "mcmp.advertise.enabled", "0 disables advertisements")
 			}
 		case "advertise-path", "advertise-protocol":
 			w.b.Note(d, result.Needless, "", "informational")
@@ -340,7 +340,7 @@ func (w *wild) filter(e *element) {
 		case "max-retries":
 			if n, ok := w.numeric(e, a.name); ok {
 				w.b.Set(d, "upstream.retry.max", strconv.Itoa(max(n, 0)))
-				w.b.Note(d, result.Converted, "upstream.retry.max", "the worker's Maxattempts does not count then")
+				w.b.Note(d, result.Converted, "upstream.retry.max", "overrides the Maxattempts value that workers register")
 			}
 		case "failover-strategy":
 			v := strings.ToLower(e.get(a.name))
@@ -357,10 +357,10 @@ func (w *wild) filter(e *element) {
 		case "connection-idle-timeout":
 			if n, ok := w.numeric(e, a.name); ok {
 				w.b.Set(d, "upstream.pool.idle_timeout", result.Seconds(time.Duration(max(n, 0))*time.Second))
-				w.b.Note(d, result.Copied, "upstream.pool.idle_timeout", "in seconds, as documented")
+				w.b.Note(d, result.Copied, "upstream.pool.idle_timeout", "interpreted as seconds, as WildFly documents it")
 			}
 		case "request-queue-size":
-			w.b.Note(d, result.Needless, "", "requests wait for a connection at most upstream.connect_timeout")
+			w.b.Note(d, result.Needless, "", "requests wait up to upstream.connect_timeout for a connection")
 		case "use-alias":
 			w.b.Set(d, "shared.use_alias", e.get(a.name))
 			w.b.Note(d, result.Copied, "shared.use_alias", "")
@@ -372,19 +372,19 @@ func (w *wild) filter(e *element) {
 		case "ssl-context", "security-realm":
 			w.keyStore(d, "upstream.tls")
 		case "enable-http2":
-			w.b.Note(d, result.Needless, "", "quorate speaks HTTP/1.1 and AJP with workers")
+			w.b.Note(d, result.Needless, "", "quorate connects to workers with HTTP/1.1 or AJP")
 		case "worker":
 			w.b.Note(d, result.Needless, "", "")
 		default:
 			if strings.HasPrefix(a.name, "http2-") {
-				w.b.Note(d, result.Needless, "", "quorate speaks HTTP/1.1 and AJP with workers")
+				w.b.Note(d, result.Needless, "", "quorate connects to workers with HTTP/1.1 or AJP")
 				continue
 			}
-			w.b.Note(d, result.Manual, "", "quorate migrate does not know it")
+			w.b.Note(d, result.Manual, "", "quorate migrate does not recognize this attribute")
 		}
 	}
 	if e.get("use-alias") == "" {
-		w.b.Doc.Set("shared.use_alias", "false", w.say(e, "").Where()+": false is the default of use-alias")
+		w.b.Doc.Set("shared.use_alias", "false", w.say(e, "").Where()+": use-alias defaults to false in WildFly")
 	}
 	for _, in := range e.children {
 		w.affinity(in)
@@ -395,7 +395,7 @@ func (w *wild) affinity(e *element) {
 	mode, known := map[string]string{"no-affinity": "none", "single-affinity": "single", "ranked-affinity": "ranked"}[e.name]
 	d := w.say(e, "")
 	if !known {
-		w.b.Note(d, result.Manual, "", "quorate migrate does not know it")
+		w.b.Note(d, result.Manual, "", "quorate migrate does not recognize this element")
 		return
 	}
 	w.b.Set(d, "shared.affinity.mode", mode)
@@ -413,17 +413,17 @@ func (w *wild) perThread(e *element, d *source.Directive, path, unknown string) 
 	case !ok:
 	case w.threads > 0:
 		w.b.Set(d, path, strconv.Itoa(n*w.threads))
-		w.b.Note(d, result.Converted, path, fmt.Sprintf("WildFly counts for each of its %d I/O threads, quorate in total", w.threads))
+		w.b.Note(d, result.Converted, path, fmt.Sprintf("WildFly's value is per I/O thread and quorate's is a total, so it was multiplied by %d threads", w.threads))
 	case unknown != "":
 		w.b.Set(d, path, unknown)
-		w.b.Note(d, result.Converted, path, "WildFly counts for each I/O thread, and their number is not in the file: no limit was written")
+		w.b.Note(d, result.Converted, path, "WildFly's value is per I/O thread, and the file does not specify the number of threads, so no limit was set")
 	default:
-		w.b.Note(d, result.Converted, path, "WildFly counts for each I/O thread, and their number is not in the file: the default was kept")
+		w.b.Note(d, result.Converted, path, "WildFly's value is per I/O thread, and the file does not specify the number of threads, so the default was kept")
 	}
 }
 
 func (w *wild) keyStore(d *source.Directive, path string) {
-	w.b.Note(d, result.Manual, path, "key stores become PEM: `keytool -importkeystore -srckeystore STORE -destkeystore s.p12 -deststoretype PKCS12`, then `openssl pkcs12 -in s.p12 -out PEM -nodes`")
+	w.b.Note(d, result.Manual, path, "export the key store to PEM: `keytool -importkeystore -srckeystore STORE -destkeystore s.p12 -deststoretype PKCS12`, then `openssl pkcs12 -in s.p12 -out PEM -nodes`")
 }
 
 // binding is a socket binding with the address of its interface.
@@ -441,7 +441,7 @@ func (w *wild) binding(name string) (b binding, err error) {
 				continue
 			}
 			if b.port, err = strconv.Atoi(cmp.Or(s.get("port"), "0")); err != nil {
-				return b, fmt.Errorf("socket binding %s: port %s", name, s.get("port"))
+				return b, fmt.Errorf("socket binding %s: invalid port %s", name, s.get("port"))
 			}
 			if b.port > 0 && s.get("fixed-port") != "true" {
 				b.port += offset
@@ -451,7 +451,7 @@ func (w *wild) binding(name string) (b binding, err error) {
 			return b, nil
 		}
 	}
-	return b, fmt.Errorf("socket binding %s is not in this file", name)
+	return b, fmt.Errorf("socket binding %s is not defined in this file", name)
 }
 
 // address is that of an interface; "" for all, or if only the machine knows it.
@@ -488,20 +488,20 @@ func (w *wild) management(e *element, d *source.Directive) {
 	}
 	if w.shared {
 		b.port, _ = strconv.Atoi(result.WorkersPort)
-		w.b.Note(d, result.Manual, "mcmp.listeners", "users have this port, and workers have "+result.WorkersPort+" now: change it in their proxies")
+		w.b.Note(d, result.Manual, "mcmp.listeners", "clients keep this port, and MCMP moves to port "+result.WorkersPort+": update the proxies of each worker")
 	}
 	address := net.JoinHostPort(b.host, strconv.Itoa(b.port))
 	w.b.Doc.Add("mcmp.listeners", result.Object("address", address), d.Where())
 	if w.bound[d.Args[0]] {
-		w.b.Note(d, result.Manual, "mcmp.listeners[].tls", result.NowOpen+"workers registered over TLS, and this listener has none yet: add its certificate as PEM")
+		w.b.Note(d, result.Manual, "mcmp.listeners[].tls", result.NowOpen+"workers registered over TLS, but this listener has no TLS yet: add its certificate as PEM")
 		w.keyStore(d, "mcmp.listeners[].tls")
 	}
 	if !w.shared {
 		w.b.Note(d, result.Converted, "mcmp.listeners", "")
 	}
 	if e.get("management-access-predicate") == "" && !isLoopback(b.host) {
-		w.b.Doc.List("mcmp.allowed_cidrs", []string{"0.0.0.0/0", "::/0"}, "WildFly let everybody in: name the networks of the workers")
-		w.b.Warn("workers may register from everywhere: name their networks in mcmp.allowed_cidrs")
+		w.b.Doc.List("mcmp.allowed_cidrs", []string{"0.0.0.0/0", "::/0"}, "WildFly allowed any address: list the networks of the workers")
+		w.b.Warn("workers can register from any address and receive your traffic: list their networks in mcmp.allowed_cidrs")
 	}
 }
 
@@ -513,7 +513,7 @@ func isLoopback(host string) bool {
 func (w *wild) advertise(e *element, d *source.Directive) {
 	b, err := w.binding(d.Args[0])
 	if err == nil && b.group == "" {
-		err = errors.New("its socket binding has no multicast address")
+		err = errors.New("the socket binding has no multicast address")
 	}
 	if err != nil {
 		w.b.Note(d, result.Manual, "mcmp.advertise", err.Error())
@@ -524,7 +524,7 @@ func (w *wild) advertise(e *element, d *source.Directive) {
 		w.b.Set(d, "mcmp.advertise.port", b.groupPort)
 	}
 	if m, err := w.binding(e.get("management-socket-binding")); err == nil && m.host == "" {
-		w.b.Note(d, result.Manual, "mcmp.advertise", "left off: the listener has no address of its own: give mcmp.advertise.address, then enabled: true")
+		w.b.Note(d, result.Manual, "mcmp.advertise", "disabled, because the MCMP listener has no specific address to advertise: set mcmp.advertise.address, then set enabled to true")
 		return
 	}
 	if e.get("advertise-frequency") != "0" {
@@ -539,8 +539,8 @@ func (w *wild) predicate(e *element, d *source.Directive) {
 		from, _ = networksOf(m[2], m[3])
 	}
 	if from == nil {
-		w.b.Note(d, result.Manual, "mcmp.allowed_cidrs", "only addresses are known: name the networks of the workers")
-		w.b.Doc.List("mcmp.allowed_cidrs", []string{"127.0.0.0/8", "::1/128"}, "name the networks of the workers")
+		w.b.Note(d, result.Manual, "mcmp.allowed_cidrs", "only IP address predicates are converted: list the networks of the workers")
+		w.b.Doc.List("mcmp.allowed_cidrs", []string{"127.0.0.0/8", "::1/128"}, "list the networks of the workers")
 		return
 	}
 	w.b.Doc.List("mcmp.allowed_cidrs", from.Strings(), d.Where())

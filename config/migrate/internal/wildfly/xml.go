@@ -82,7 +82,7 @@ func parseXML(file string, text []byte, values *properties) (*element, error) {
 		switch t := token.(type) {
 		case xml.StartElement:
 			if len(open) > source.MaxDepth*4 {
-				return nil, &source.Error{File: file, Line: line, Err: errors.New("too many elements within each other")}
+				return nil, &source.Error{File: file, Line: line, Err: errors.New("XML elements are nested too deeply")}
 			}
 			at := position{file, line}
 			e := &element{position: at, space: t.Name.Space, name: t.Name.Local, values: values}
@@ -99,7 +99,7 @@ func parseXML(file string, text []byte, values *properties) (*element, error) {
 		}
 	}
 	if len(root.children) != 1 {
-		return nil, &source.Error{File: file, Err: errors.New("no element is in it")}
+		return nil, &source.Error{File: file, Err: errors.New("must contain exactly one root element")}
 	}
 	return root.children[0], nil
 }

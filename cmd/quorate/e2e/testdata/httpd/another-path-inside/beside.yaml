@@ -5,4 +5,4 @@ requests:
   - {url: "http://app.example/login/admin", from: 127.1.0.9, status: 403}
   - {url: "http://app.example/secure/x", from: 127.9.9.9, status: 403}
 differences:
-  - {of: "/login", report: "^! RewriteRule .*another path"}
+  - {of: "/login", report: "^! RewriteRule .*internal rewrites"}

@@ -7,4 +7,4 @@ requests:
   - {url: "http://app.example/jk-status", from: 127.9.9.9, status: 403}
   - {url: "http://closed.example/reports/7", status: 403}
 differences:
-  - {of: "/jk-status", report: "own pages"}
+  - {of: "/jk-status", report: "status pages"}

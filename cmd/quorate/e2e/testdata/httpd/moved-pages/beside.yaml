@@ -13,4 +13,4 @@ requests:
   - {url: "http://late.example/older/a", status: 301}
   - {url: "http://late.example/oldest/a", status: 301}
 differences:
-  - {of: "/blog/.*Location", report: "leaves out the query"}
+  - {of: "/blog/.*Location", report: "drops the query string"}

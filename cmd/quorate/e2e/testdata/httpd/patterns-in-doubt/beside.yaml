@@ -11,6 +11,6 @@ requests:
   - {url: "http://inner.example/static/a", status: 200}
   - {url: "http://inner.example/static/private/a", status: 403}
 differences:
-  - {of: "/api/v", report: "^! LocationMatch .*in doubt"}
-  - {of: "/report/20", report: "^! RewriteRule .*in doubt"}
-  - {of: "/pub", report: "^! Location /pub.*in doubt"}
+  - {of: "/api/v", report: "^! LocationMatch .*all paths with the same prefix"}
+  - {of: "/report/20", report: "^! RewriteRule .*all paths with the same prefix"}
+  - {of: "/pub", report: "^! Location /pub.*all paths with the same prefix"}
