@@ -311,6 +311,34 @@ func TestWildcardAliases(t *testing.T) {
 	}
 }
 
+// The replace_prefix of a *.DOMAIN virtual host must not change the paths of an earlier virtual host in that domain.
+func TestWildcardHostDoesNotReplacePathsOfEarlierHosts(t *testing.T) {
+	host := func(name, directives string) string {
+		return "<VirtualHost *:80>\nServerAlias " + name + "\n" + directives + "\n</VirtualHost>\n"
+	}
+	for _, c := range []struct{ name, earlier, wildcard, want, manual string }{
+		{name: "all paths", earlier: "ProxyPass / balancer://api/", wildcard: "ProxyPass / balancer://shop/tenant/",
+			want: "{hosts: [api.shop.example], action: route, balancer: api, replace_prefix: /, rewrite_response: true}"},
+		{name: "a part of the paths", earlier: "ProxyPass / balancer://api/", wildcard: "ProxyPass /a balancer://shop/b",
+			want: "{hosts: [api.shop.example], action: route, balancer: api, replace_prefix: /, rewrite_response: true}"},
+		{name: "a prefix", earlier: "ProxyPass /v1 balancer://api/v1", wildcard: "ProxyPass / balancer://shop/tenant/",
+			want: "{hosts: [api.shop.example], path_prefix: /v1, action: route, balancer: api, replace_prefix: /v1, rewrite_response: true}"},
+		{name: "a prefix that ends within a segment", earlier: "ProxyPassMatch ^/rep(.*)$ balancer://api/rep$1", wildcard: "ProxyPass / balancer://shop/tenant/",
+			want: "{hosts: [api.shop.example], path_prefix: /rep, action: route, balancer: api, replace_prefix: /rep, rewrite_response: true}", manual: "ProxyPassMatch"},
+		{name: "other paths", earlier: "ProxyPass /v1 balancer://api/v1", wildcard: "ProxyPass /a balancer://shop/b",
+			want: "{hosts: [api.shop.example], path_prefix: /v1, action: route, balancer: api, rewrite_response: true}"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := converted(t, "Listen 80\n"+host("www.example", "ProxyPass / balancer://www/")+host("api.shop.example", c.earlier)+host("*.shop.example", c.wildcard))
+			got := listed(t, r, "shared.rules")
+			const outside = "{hosts: [www.example *], action: route, balancer: www, rewrite_response: true}\n"
+			if !strings.HasPrefix(got, outside+c.want+"\n") || byHand(r) != c.manual {
+				t.Errorf("rules:\n%s\nwant them to start with\n%s%s\nmanual steps: %q, want %q", got, outside, c.want, byHand(r), c.manual)
+			}
+		})
+	}
+}
+
 // Who comes to an address gets the hosts that httpd asks there, and no others.
 func TestAddresses(t *testing.T) {
 	host := func(address, balancer string) string {

@@ -220,7 +220,7 @@ func (o places) free(x *site, place int) bool {
 
 // shield keeps what is said for *.DOMAIN away from earlier hosts with a name in that domain: their rules say that nothing
 // changes. It returns the keys for which no rule can say so.
-func shield(sites []*site) (leaks []string) {
+func (s *server) shield(sites []*site) (leaks []string) {
 	for i, wide := range sites {
 		for _, w := range wide.names {
 			if len(w) < 2 || w[0] != '*' {
@@ -241,8 +241,12 @@ func shield(sites []*site) (leaks []string) {
 					}
 					n, _ := r.neutral().narrowed(r.match)
 					x.rules = append(slices.Clone(x.rules), n)
-					x.text = written(x.rules)
 				}
+				// The routes of x must also override the replace_prefix of the wildcard host's routes.
+				both := slices.Concat(x.rules, wide.rules)
+				s.keepPaths(both)
+				x.rules = both[:len(x.rules)]
+				x.text = written(x.rules)
 			}
 		}
 	}
@@ -253,7 +257,7 @@ func shield(sites []*site) (leaks []string) {
 // rules writes the rules of all hosts for users.
 func (c *converter) rules(s *server) {
 	all := s.sites()
-	if leaks := shield(all); leaks != nil {
+	if leaks := s.shield(all); leaks != nil {
 		c.Warn("the settings of a *.DOMAIN virtual host for %s also apply to other virtual hosts in that domain", strings.Join(leaks, ", "))
 	}
 	sites := s.merged(all)
