@@ -77,7 +77,7 @@ func (l *loader) checkTags(path string, v reflect.Value, tag reflect.StructTag) 
 	case high == "":
 		l.refuse(path, "must be at least "+low, "")
 	default:
-		l.refuse(path, "must be "+low+" to "+high, "")
+		l.refuse(path, "must be between "+low+" and "+high, "")
 	}
 	if rule := tag.Get("rule"); rule != "" {
 		if broken := checkText(rule, v.String()); broken != "" {
@@ -116,8 +116,8 @@ func (l *loader) checkCluster() {
 	c := &l.config.Cluster
 	if n := c.BootstrapExpect; n == 2 {
 		l.refuse("cluster.bootstrap_expect", "must be 1, 3, 5 or 7",
-			"two machines: add a third replica with traffic.listeners: [], a witness of a few MB that may run beside a worker; "+
-				"or give 1 and shared.voters: 1, the second replica then keeps routing when the first is lost")
+			"with two hosts, add a witness: a third replica with traffic.listeners: [], which needs only a few MB and can run on a worker's host\n"+
+				"alternatively, set this and shared.voters to 1; the second replica then keeps serving traffic if the first fails")
 	} else if !slices.Contains([]int{1, 3, 5, 7}, n) {
 		l.refuse("cluster.bootstrap_expect", "must be 1, 3, 5 or 7", "")
 	}
@@ -125,14 +125,14 @@ func (l *loader) checkCluster() {
 	switch t := c.TLS; {
 	case !certs:
 	case t.CertFile == "" && t.KeyFile == "":
-		l.refuse("cluster.tls.ca_file", "needs cert_file and key_file", "")
+		l.refuse("cluster.tls.ca_file", "requires cert_file and key_file", "")
 	case t.CAFile == "" && t.CertFile != "":
-		l.refuse("cluster.tls.cert_file", "needs key_file and ca_file", "")
+		l.refuse("cluster.tls.cert_file", "requires key_file and ca_file", "")
 	default:
 		l.checkPair("cluster.tls", t.CertFile, t.KeyFile)
 	}
 	if c.SecretFile == "" && !certs {
-		const rule, advice = "needs cluster.secret_file", "`quorate secret --out FILE` makes one, the same for all replicas"
+		const rule, advice = "requires cluster.secret_file", "generate a cluster secret with `quorate secret --out FILE` and copy it to all replicas"
 		if len(c.Join) > 0 {
 			l.refuse("cluster.join", rule, advice)
 		}
@@ -150,14 +150,14 @@ func (l *loader) checkReach() {
 	if away < 0 {
 		return
 	}
-	rule := "is loopback, but the seed " + c.Join[away] + " is not"
+	rule := "is a loopback address, but cluster.join lists the remote replica " + c.Join[away]
 	if c.AdvertiseAddress != "" {
 		if isLoopback(c.AdvertiseAddress) {
 			l.refuse("cluster.advertise_address", rule, "")
 		}
 		return
 	}
-	const advice = "give cluster.advertise_address, or listen on 0.0.0.0"
+	const advice = "set cluster.advertise_address, or listen on 0.0.0.0"
 	if isLoopback(hostOf(c.Address)) {
 		l.refuse("cluster.address", rule, advice)
 	}
@@ -175,12 +175,12 @@ func (l *loader) checkAdvertise(m *MCMP) {
 		if h, _, err := net.SplitHostPort(a.Address); err == nil {
 			host = h
 			if !isAddress(a.Address, false) {
-				l.refuse(path, "must be HOST or HOST:PORT, as workers reach it", "")
+				l.refuse(path, "must be a HOST or HOST:PORT that workers can reach", "")
 				return
 			}
 		}
 		if !isHost(host) || isWildcard(host) {
-			l.refuse(path, "must be HOST or HOST:PORT, as workers reach it", bracketAdvice("address", a.Address))
+			l.refuse(path, "must be a HOST or HOST:PORT that workers can reach", bracketAdvice("address", a.Address))
 		} else if meant := bracketed(a.Address); meant != "" {
 			l.warn(path, "is read as an IPv6 address without a port; to specify a port, write "+strconv.Quote(meant))
 		}
@@ -189,11 +189,11 @@ func (l *loader) checkAdvertise(m *MCMP) {
 	switch {
 	case !a.Enabled:
 	case len(m.Listeners) == 0:
-		l.refuse("mcmp.advertise.enabled", "there is no MCMP listener to announce", "")
+		l.refuse("mcmp.advertise.enabled", "there is no MCMP listener to advertise", "")
 	case isWildcard(hostOf(m.Listeners[0].Address)):
-		l.refuse("mcmp.advertise.enabled", "mcmp.listeners[0] is a wildcard, which no worker can reach", "give mcmp.advertise.address")
+		l.refuse("mcmp.advertise.enabled", "mcmp.listeners[0] has a wildcard address, which cannot be advertised", "set mcmp.advertise.address")
 	case isLoopback(hostOf(m.Listeners[0].Address)):
-		l.warn("mcmp.advertise.enabled", "mcmp.listeners[0] is loopback: only workers on this machine can reach it")
+		l.warn("mcmp.advertise.enabled", "mcmp.listeners[0] has a loopback address, so only workers on this host can reach it")
 	}
 }
 
@@ -201,7 +201,7 @@ func (l *loader) checkMCMP() {
 	m := &l.config.MCMP
 	l.checkAdvertise(m)
 	if m.ReplyBudget <= 0 || m.ReplyBudget >= 20*time.Second {
-		l.refuse("mcmp.reply_budget", "must be more than 0 and less than 20s, when workers give up", "")
+		l.refuse("mcmp.reply_budget", "must be greater than 0 and less than 20s, the time after which workers time out", "")
 	}
 	l.checkCIDRs("mcmp.allowed_cidrs", m.AllowedCIDRs)
 	for i, x := range m.Listeners {
@@ -213,7 +213,7 @@ func (l *loader) checkMCMP() {
 			clientAuth = x.TLS.ClientAuth
 		}
 		if !isLoopback(hostOf(x.Address)) && !m.AllowedCIDRs.Given && clientAuth != "require" && m.TokensFile == "" {
-			l.refuse(l.addressPath(path), "not loopback", "give mcmp.allowed_cidrs, tls.client_auth: require or mcmp.tokens_file")
+			l.refuse(l.addressPath(path), "a non-loopback address requires access control", "set mcmp.allowed_cidrs, tls.client_auth: require or mcmp.tokens_file")
 		}
 	}
 }
@@ -225,19 +225,19 @@ func (l *loader) checkAdmin() {
 	case t.CertFile != "" || t.KeyFile != "":
 		l.checkServer("admin.tls", t.CertFile, t.KeyFile, t.ClientAuth, t.ClientCAFile)
 	case t.ClientAuth != "none":
-		l.refuse("admin.tls.client_auth", "needs cert_file and key_file", "")
+		l.refuse("admin.tls.client_auth", "requires cert_file and key_file", "")
 	case t.ClientCAFile != "":
-		l.refuse("admin.tls.client_ca_file", "needs cert_file and key_file", "")
+		l.refuse("admin.tls.client_ca_file", "requires cert_file and key_file", "")
 	}
 	if !isLoopback(hostOf(a.Address)) && !a.AllowedCIDRs.Given && a.TLS.ClientAuth != "require" && a.TokensFile == "" {
-		l.refuse("admin.address", "not loopback", "give admin.allowed_cidrs, admin.tls.client_auth: require or admin.tokens_file")
+		l.refuse("admin.address", "a non-loopback address requires access control", "set admin.allowed_cidrs, admin.tls.client_auth: require or admin.tokens_file")
 	}
 }
 
 // checkCIDRs refuses a list that allows nobody.
 func (l *loader) checkCIDRs(path string, a Auto[[]netip.Prefix]) {
 	if a.Given && len(a.Value) == 0 && !l.broken(path) {
-		l.refuse(path, "must name a network, or be auto for loopback", "")
+		l.refuse(path, "must list at least one network, or be auto", "")
 	}
 }
 
@@ -259,17 +259,17 @@ func (l *loader) checkTraffic() {
 	for i, x := range t.Listeners {
 		path := indexed("traffic.listeners", i)
 		if x.ProxyProtocol && len(t.TrustedProxies) == 0 {
-			l.refuse(path+".proxy_protocol", "needs traffic.trusted_proxies", "name the networks whose PROXY headers are believed")
+			l.refuse(path+".proxy_protocol", "requires traffic.trusted_proxies", "list the networks whose PROXY protocol headers are trusted")
 		}
 		switch {
 		case !x.RedirectToHTTPS:
 		case x.TLS != nil:
-			l.refuse(path+".redirect_to_https", "is https already: leave it out, or leave out tls", "")
+			l.refuse(path+".redirect_to_https", "the listener already uses TLS: remove either redirect_to_https or tls", "")
 		case !secured && len(t.TrustedProxies) == 0: // otherwise a proxy in front may answer https
-			l.warn(path+".redirect_to_https", "no traffic listener has tls: something else must answer https")
+			l.warn(path+".redirect_to_https", "no traffic listener uses TLS, so another server must handle the HTTPS requests")
 		}
 		if x.Protocols.Given && len(x.Protocols.Value) == 0 && !l.broken(path+".protocols") {
-			l.refuse(path+".protocols", "must be auto or name http/1.1, h2 or both", "")
+			l.refuse(path+".protocols", "must be auto, or list http/1.1, h2 or both", "")
 		}
 		if x.TLS == nil {
 			continue
@@ -295,15 +295,15 @@ func (l *loader) checkServer(path, cert, key, clientAuth, clientCA string) {
 func (l *loader) checkClientAuth(path, clientAuth, clientCA string) {
 	switch {
 	case clientAuth == "none" && clientCA != "":
-		l.refuse(path+".client_ca_file", "needs client_auth: require or request", "")
+		l.refuse(path+".client_ca_file", "requires client_auth to be require or request", "")
 	case (clientAuth == "require" || clientAuth == "request") && clientCA == "":
-		l.refuse(path+".client_auth", "needs client_ca_file", "")
+		l.refuse(path+".client_auth", "requires client_ca_file", "")
 	}
 }
 
 func (l *loader) checkClientNames(path string, t *TLS) {
 	if len(t.ClientNames) > 0 && t.ClientAuth != "require" {
-		l.refuse(path+".client_names", "needs client_auth: require", "")
+		l.refuse(path+".client_names", "requires client_auth to be require", "")
 	}
 }
 
@@ -313,7 +313,7 @@ func (l *loader) checkUpstream() {
 		l.checkPair("upstream.tls", t.CertFile, t.KeyFile)
 	}
 	if t.Verify == "none" {
-		l.warn("upstream.tls.verify", "anybody on the network can pose as a worker")
+		l.warn("upstream.tls.verify", "anyone on the network can impersonate a worker")
 	}
 }
 
@@ -345,7 +345,7 @@ func (l *loader) checkAddresses() {
 			if !c.places.under(second) && c.places.under(first) {
 				first, second = second, first
 			}
-			l.refuse(second, "same address as "+first, "")
+			l.refuse(second, "uses the same address as "+first, "")
 			break
 		}
 		byPort[port] = append(byPort[port], a)

@@ -28,17 +28,17 @@ import (
 // Config is the whole configuration of one replica. A duration of 0 is off. A size, rate or number
 // of 0 is no limit, unless the tag doc says something else.
 type Config struct {
-	Replica   Replica   `key:"replica" doc:"This process"`
-	Cluster   Cluster   `key:"cluster" doc:"How replicas reach each other. The ports are open only with secret_file or tls"`
-	MCMP      MCMP      `key:"mcmp" doc:"Where workers register. Their proxyList has these addresses"`
-	Traffic   Traffic   `key:"traffic" doc:"Where users come in"`
-	Upstream  Upstream  `key:"upstream" doc:"How workers are reached. auto: what the worker says in CONFIG"`
-	Shared    Shared    `key:"shared" doc:"The same on all replicas. The file counts when the cluster is formed; later: quorate config apply"`
-	Admin     Admin     `key:"admin" doc:"Status, metrics and commands for operators"`
-	Archive   Archive   `key:"archive" doc:"The history, for quorate replay"`
-	Log       Log       `key:"log" doc:"The log of this replica"`
-	AccessLog AccessLog `key:"access_log" doc:"One line for each request"`
-	Metrics   Metrics   `key:"metrics" doc:"Metrics for Prometheus"`
+	Replica   Replica   `key:"replica" doc:"Identity, storage and graceful shutdown of this replica"`
+	Cluster   Cluster   `key:"cluster" doc:"Communication between replicas. The cluster ports are opened only if secret_file or tls is set"`
+	MCMP      MCMP      `key:"mcmp" doc:"Worker registration through the mod_cluster management protocol (MCMP)"`
+	Traffic   Traffic   `key:"traffic" doc:"Client connections and requests"`
+	Upstream  Upstream  `key:"upstream" doc:"Connections and requests to workers"`
+	Shared    Shared    `key:"shared" doc:"Settings that are replicated to all replicas. The values in the file are used only when the cluster is formed; change them later with quorate config apply"`
+	Admin     Admin     `key:"admin" doc:"Admin API, metrics endpoint and web console"`
+	Archive   Archive   `key:"archive" doc:"Retention of the history that quorate events and quorate replay show"`
+	Log       Log       `key:"log" doc:"Process log"`
+	AccessLog AccessLog `key:"access_log" doc:"Access log, with one line per request"`
+	Metrics   Metrics   `key:"metrics" doc:"Prometheus metrics"`
 
 	// Warnings are one line each, FILE:LINE: key: value: what is wrong. The replica runs all the
 	// same.
@@ -50,83 +50,83 @@ type Config struct {
 
 // Replica is this process.
 type Replica struct {
-	Name         string              `key:"name" rule:"name" doc:"Unique in the cluster. Not set: the name of the host"`
-	DataDir      string              `key:"data_dir" default:"/var/lib/quorate" rule:"given" doc:"Folder for the state of the cluster (the Raft log and its snapshots) and the history. Without a file: ./quorate-data"`
-	DrainTimeout time.Duration       `key:"drain_timeout" default:"60s" doc:"At a stop: how long requests may take to end. 0: they are cut off at once"`
-	ReadyDelay   Auto[time.Duration] `key:"ready_delay" doc:"During a graceful shutdown, how long readiness checks fail before the listeners close. auto: at least 5s with traffic.ready_path or if readiness is being polled, and until the next poll is due; otherwise 0s"`
+	Name         string              `key:"name" rule:"name" doc:"Replica name, unique in the cluster. Defaults to the host name"`
+	DataDir      string              `key:"data_dir" default:"/var/lib/quorate" rule:"given" doc:"Directory for the Raft log, snapshots and history. Without a configuration file, the default is ./quorate-data"`
+	DrainTimeout time.Duration       `key:"drain_timeout" default:"60s" doc:"How long a graceful shutdown waits for in-flight requests. 0: abort them immediately"`
+	ReadyDelay   Auto[time.Duration] `key:"ready_delay" doc:"How long readiness checks fail during a graceful shutdown before the listeners close. auto: 0s, or at least 5s if traffic.ready_path is set or readiness is being polled (long enough for the next poll)"`
 }
 
 // Cluster says how replicas reach each other. The ports are open only with SecretFile or TLS, see
 // Config.Standalone.
 type Cluster struct {
-	Address           string     `key:"address" also:"port|listen|bind" default:"0.0.0.0:7300" rule:"address" doc:"Port for the other replicas: TCP with TLS 1.3"`
-	GossipAddress     string     `key:"gossip_address" default:"0.0.0.0:7301" rule:"address" doc:"Port to find each other: TCP and UDP"`
-	AdvertiseAddress  string     `key:"advertise_address" rule:"host" doc:"Host, without port, at which the others reach this replica"`
-	Join              []string   `key:"join" also:"peers|seeds" rule:"remote" doc:"Gossip addresses of other replicas. DNS names are looked up at each try"`
-	BootstrapExpect   int        `key:"bootstrap_expect" default:"1" doc:"How many replicas form the cluster: 1, 3, 5 or 7"`
-	SecretFile        string     `key:"secret_file" file:"secret" reload:"yes" doc:"Secrets of the cluster, the same on all replicas, one a line. The first is used, all are accepted"`
-	TLS               ClusterTLS `key:"tls" doc:"Certificates to use instead of those made from the secret"`
-	RaftMultiplier    int        `key:"raft_multiplier" default:"1" min:"1" max:"10" doc:"Multiplies Raft's time-outs, for slow networks"`
-	SnapshotThreshold int        `key:"snapshot_threshold" default:"8192" min:"1" doc:"Entries of the Raft log between two snapshots"`
-	TrailingLogs      int        `key:"trailing_logs" default:"100000" doc:"Entries of the Raft log that are kept behind a snapshot, for replicas that were away. 0: the default"`
+	Address           string     `key:"address" also:"port|listen|bind" default:"0.0.0.0:7300" rule:"address" doc:"Listen address for Raft and other requests between replicas (TCP, TLS 1.3)"`
+	GossipAddress     string     `key:"gossip_address" default:"0.0.0.0:7301" rule:"address" doc:"Listen address for gossip, which replicas use to discover each other (TCP and UDP)"`
+	AdvertiseAddress  string     `key:"advertise_address" rule:"host" doc:"Address at which the other replicas reach this one. Detected automatically by default"`
+	Join              []string   `key:"join" also:"peers|seeds" rule:"remote" doc:"Gossip addresses of other replicas. DNS names are resolved on every attempt"`
+	BootstrapExpect   int        `key:"bootstrap_expect" default:"1" doc:"Number of replicas that form a new cluster: 1, 3, 5 or 7"`
+	SecretFile        string     `key:"secret_file" file:"secret" reload:"yes" doc:"Cluster secrets, one per line, identical on all replicas. The first is used; the others are also accepted, for rotation"`
+	TLS               ClusterTLS `key:"tls" doc:"Your own certificates for mutual TLS between replicas, instead of those derived from the cluster secret"`
+	RaftMultiplier    int        `key:"raft_multiplier" default:"1" min:"1" max:"10" doc:"Factor applied to the Raft timeouts. Raise it on slow networks"`
+	SnapshotThreshold int        `key:"snapshot_threshold" default:"8192" min:"1" doc:"Number of Raft log entries between snapshots"`
+	TrailingLogs      int        `key:"trailing_logs" default:"100000" doc:"Number of Raft log entries kept after a snapshot, so that lagging replicas can catch up. 0: the default"`
 }
 
 // ClusterTLS is on if its three files are given.
 type ClusterTLS struct {
 	CertFile string `key:"cert_file" file:"plain" reload:"yes" doc:"Certificate of this replica"`
-	KeyFile  string `key:"key_file" file:"secret" reload:"yes" doc:"Its private key"`
-	CAFile   string `key:"ca_file" file:"ca" reload:"yes" doc:"Authorities that must have signed the certificates of all replicas"`
+	KeyFile  string `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate"`
+	CAFile   string `key:"ca_file" file:"ca" reload:"yes" doc:"CA certificates for verifying the other replicas"`
 }
 
 // MCMP says where workers register.
 type MCMP struct {
-	Listeners       []MCMPListener       `key:"listeners" also:"port|address|listen|bind" default:"127.0.0.1:6666" doc:"Addresses to listen on, at which workers register"`
-	AllowedCIDRs    Auto[[]netip.Prefix] `key:"allowed_cidrs" doc:"Networks that may send messages. auto: loopback for a loopback address, else all that have a token or a client certificate"`
-	TokensFile      string               `key:"tokens_file" file:"secret" reload:"yes" doc:"Tokens, one a line. The path of a worker's proxyURL must begin with one"`
-	MaxMessageBytes Size                 `key:"max_message_bytes" default:"1MiB" min:"1KiB" doc:"Longest body of a worker's message. For requests of users: traffic.limits.body_bytes"`
-	IdleTimeout     time.Duration        `key:"idle_timeout" default:"5m" min:"60s" doc:"How long a worker's connection may idle between two messages. For users: traffic.timeouts.idle"`
-	ReplyBudget     time.Duration        `key:"reply_budget" default:"5s" doc:"How long this replica may take to answer a worker's message. Less than 20s, as workers give up then. For the answers of workers: upstream.response_timeout"`
-	Rate            MCMPRate             `key:"rate" doc:"Messages of workers from one address. More than that have to wait"`
-	Advertise       Advertise            `key:"advertise" doc:"Tells workers the address of the first MCMP listener, by UDP multicast"`
+	Listeners       []MCMPListener       `key:"listeners" also:"port|address|listen|bind" default:"127.0.0.1:6666" doc:"Addresses on which workers register. List them in the workers' proxyList"`
+	AllowedCIDRs    Auto[[]netip.Prefix] `key:"allowed_cidrs" doc:"Networks that can send MCMP messages. auto: only loopback on a loopback listener; otherwise any network, with a token or client certificate"`
+	TokensFile      string               `key:"tokens_file" file:"secret" reload:"yes" doc:"Worker tokens, one per line. The path of a worker's proxyURL must start with a token"`
+	MaxMessageBytes Size                 `key:"max_message_bytes" default:"1MiB" min:"1KiB" doc:"Maximum body size of an MCMP message"`
+	IdleTimeout     time.Duration        `key:"idle_timeout" default:"5m" min:"60s" doc:"How long an idle MCMP connection stays open"`
+	ReplyBudget     time.Duration        `key:"reply_budget" default:"5s" doc:"Maximum time to respond to an MCMP message. Must be above 0 and below 20s, when workers time out"`
+	Rate            MCMPRate             `key:"rate" doc:"Rate limit per source address. Excess messages are delayed"`
+	Advertise       Advertise            `key:"advertise" doc:"Multicast advertisements, from which workers discover the first MCMP listener"`
 }
 
 // MCMPListener is one MCMP address. TLS is on when it is not nil.
 type MCMPListener struct {
-	Address string `key:"address" also:"port|listen|bind" rule:"address" short:"yes" doc:"Address to listen on"`
-	TLS     *TLS   `key:"tls" doc:"Encrypts the listener"`
+	Address string `key:"address" also:"port|listen|bind" rule:"address" short:"yes" doc:"Listen address"`
+	TLS     *TLS   `key:"tls" doc:"TLS for the listener"`
 }
 
 // MCMPRate limits the messages of one source. More than that have to wait.
 type MCMPRate struct {
-	PerSource Rate `key:"per_source" default:"100/s" doc:"Messages per second"`
-	Burst     int  `key:"burst" default:"400" min:"1" doc:"Messages that may come at once"`
+	PerSource Rate `key:"per_source" default:"100/s" doc:"Sustained message rate. 0: no limit"`
+	Burst     int  `key:"burst" default:"400" min:"1" doc:"Maximum number of messages in a burst"`
 }
 
 // Advertise is about the UDP announcements to workers.
 type Advertise struct {
-	Enabled         bool          `key:"enabled" default:"false" doc:"Sends announcements"`
-	Group           string        `key:"group" default:"224.0.1.105" rule:"group" doc:"Multicast address"`
-	Port            int           `key:"port" default:"23364" min:"1" max:"65535" doc:"UDP port of the group, not the one where workers register"`
-	Interval        time.Duration `key:"interval" default:"10s" min:"100ms" doc:"Time between two announcements"`
-	TTL             int           `key:"ttl" default:"10" max:"255" doc:"How many hops an announcement may go"`
-	Interfaces      []string      `key:"interfaces" rule:"given" doc:"Names of network interfaces. Not set: the one that has the address"`
-	Address         string        `key:"address" doc:"HOST or HOST:PORT to announce: where workers reach the listener. Needed if the listener is a wildcard"`
-	SecurityKeyFile string        `key:"security_key_file" file:"secret" reload:"yes" doc:"Key of the workers, to sign announcements"`
+	Enabled         bool          `key:"enabled" default:"false" doc:"Send advertisements"`
+	Group           string        `key:"group" default:"224.0.1.105" rule:"group" doc:"Multicast group"`
+	Port            int           `key:"port" default:"23364" min:"1" max:"65535" doc:"UDP port of the multicast group"`
+	Interval        time.Duration `key:"interval" default:"10s" min:"100ms" doc:"Time between advertisements"`
+	TTL             int           `key:"ttl" default:"10" max:"255" doc:"Multicast time to live, in hops"`
+	Interfaces      []string      `key:"interfaces" rule:"given" doc:"Network interfaces to send from. Defaults to the interface with the advertised address"`
+	Address         string        `key:"address" doc:"HOST or HOST:PORT to advertise. Required if the listener has a wildcard address"`
+	SecurityKeyFile string        `key:"security_key_file" file:"secret" reload:"yes" doc:"The workers' security key, used to sign advertisements"`
 }
 
 // Traffic says where users come in. A replica without listeners is a witness.
 type Traffic struct {
-	Listeners         []TrafficListener `key:"listeners" also:"port|address|listen|bind" default:"0.0.0.0:8080" doc:"Addresses to listen on for requests of users. Without one the replica is a witness"`
-	ReadyPath         string            `key:"ready_path" rule:"ready_path" doc:"Path that tells a balancer in front whether to send users here, such as /.ready"`
-	TrustedProxies    []netip.Prefix    `key:"trusted_proxies" reload:"yes" doc:"Networks in front whose X-Forwarded, Forwarded and PROXY headers are believed"`
-	Timeouts          Timeouts          `key:"timeouts" doc:"Time-outs of a client's connection"`
-	BodyMinRate       ByteRate          `key:"body_min_rate" default:"500B/s" reload:"yes" doc:"How fast the body of a request must come at least, after 5s"`
-	MaxSlowUploads    int               `key:"max_slow_uploads" default:"32" reload:"yes" doc:"How many streaming request bodies (no Content-Length) can be slower than body_min_rate at the same time. 0: none"`
-	Limits            TrafficLimits     `key:"limits" doc:"What clients may send"`
-	HTTP2             HTTP2             `key:"http2" doc:"HTTP/2 with clients"`
-	Path              PathRules         `key:"path" doc:"Paths that two servers may read in two ways"`
-	DisallowedMethods []string          `key:"disallowed_methods" default:"TRACE" rule:"token" doc:"Methods that are answered with 405"`
-	Underscores       bool              `key:"underscores_in_headers" default:"false" doc:"Passes headers with _ in the name. Some workers take Content_Length for Content-Length"`
+	Listeners         []TrafficListener `key:"listeners" also:"port|address|listen|bind" default:"0.0.0.0:8080" doc:"Addresses on which clients connect. A replica with an empty list is a witness, which serves no traffic"`
+	ReadyPath         string            `key:"ready_path" rule:"ready_path" doc:"Readiness check path for a front-end load balancer, such as /.ready. Returns 200 or 503"`
+	TrustedProxies    []netip.Prefix    `key:"trusted_proxies" reload:"yes" doc:"Front-end load balancers whose X-Forwarded-*, Forwarded and PROXY protocol headers are trusted"`
+	Timeouts          Timeouts          `key:"timeouts" doc:"Client timeouts. 0 disables a timeout"`
+	BodyMinRate       ByteRate          `key:"body_min_rate" default:"500B/s" reload:"yes" doc:"Minimum upload rate of a request body after its first 5s. Slower requests get 408. 0: no minimum"`
+	MaxSlowUploads    int               `key:"max_slow_uploads" default:"32" reload:"yes" doc:"Number of concurrent streaming uploads (without Content-Length) that are exempt from body_min_rate. 0: none"`
+	Limits            TrafficLimits     `key:"limits" doc:"Limits on clients. 0 disables a limit"`
+	HTTP2             HTTP2             `key:"http2" doc:"HTTP/2 connections from clients"`
+	Path              PathRules         `key:"path" doc:"Handling of ambiguous request paths"`
+	DisallowedMethods []string          `key:"disallowed_methods" default:"TRACE" rule:"token" doc:"Methods that are rejected with 405. CONNECT is always rejected"`
+	Underscores       bool              `key:"underscores_in_headers" default:"false" doc:"Forward headers with an underscore in their name. Some workers mistake Content_Length for Content-Length"`
 }
 
 // TrafficListener is one address for users. TLS is on if it is not nil. Protocols are ALPN names.
@@ -136,12 +136,12 @@ type Traffic struct {
 // With ProxyProtocol every connection begins with a PROXY header and must come from
 // Traffic.TrustedProxies. With RedirectToHTTPS every request is answered with 308.
 type TrafficListener struct {
-	Address         string         `key:"address" also:"port|listen|bind" rule:"address" short:"yes" doc:"Address to listen on"`
-	Protocols       Auto[[]string] `key:"protocols" oneof:"http/1.1|h2" doc:"Protocols to speak. auto: http/1.1, and with tls also h2"`
-	ProxyProtocol   bool           `key:"proxy_protocol" default:"false" doc:"Each connection begins with a PROXY header. Needs traffic.trusted_proxies"`
-	RedirectToHTTPS bool           `key:"redirect_to_https" default:"false" doc:"Redirects each request to https that did not come by https"`
-	RulesPort       Auto[int]      `key:"rules_port" min:"1" max:"65535" doc:"What ports in shared.rules call it, also behind another address. auto: the port of its address"`
-	TLS             *TrafficTLS    `key:"tls" doc:"Encrypts the listener"`
+	Address         string         `key:"address" also:"port|listen|bind" rule:"address" short:"yes" doc:"Listen address"`
+	Protocols       Auto[[]string] `key:"protocols" oneof:"http/1.1|h2" doc:"Accepted protocols. auto: http/1.1, plus h2 with TLS"`
+	ProxyProtocol   bool           `key:"proxy_protocol" default:"false" doc:"Require a PROXY protocol header on every connection. Requires traffic.trusted_proxies"`
+	RedirectToHTTPS bool           `key:"redirect_to_https" default:"false" doc:"Redirect plain HTTP requests to HTTPS with 308"`
+	RulesPort       Auto[int]      `key:"rules_port" min:"1" max:"65535" doc:"Port number that shared.rules[].ports matches for this listener. auto: the listening port"`
+	TLS             *TrafficTLS    `key:"tls" doc:"TLS termination for the listener"`
 }
 
 // ALPN returns the protocols of the listener, the preferred one first.
@@ -156,19 +156,19 @@ func (l TrafficListener) ALPN() []string {
 // client's certificate must have. If there are none, every certificate is accepted that an
 // authority in ClientCAFile has signed.
 type TLS struct {
-	CertFile     string   `key:"cert_file" file:"plain" reload:"yes" doc:"Certificate, with its chain"`
-	KeyFile      string   `key:"key_file" file:"secret" reload:"yes" doc:"Its private key"`
-	ClientAuth   string   `key:"client_auth" default:"none" oneof:"none|request|require" doc:"Certificates of clients. request: checked if there is one; require: needed"`
-	ClientCAFile string   `key:"client_ca_file" file:"ca" reload:"yes" doc:"Authorities that must have signed them"`
-	ClientNames  []string `key:"client_names" rule:"given" doc:"Names, one of which they must have. Not set: any name"`
-	MinVersion   string   `key:"min_version" default:"1.2" oneof:"1.2|1.3" doc:"Oldest version of TLS"`
+	CertFile     string   `key:"cert_file" file:"plain" reload:"yes" doc:"Server certificate and its chain"`
+	KeyFile      string   `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate"`
+	ClientAuth   string   `key:"client_auth" default:"none" oneof:"none|request|require" doc:"Mutual TLS. request: a client certificate is optional; require: it is mandatory"`
+	ClientCAFile string   `key:"client_ca_file" file:"ca" reload:"yes" doc:"CA certificates for verifying clients"`
+	ClientNames  []string `key:"client_names" rule:"given" doc:"Accepted names (common name or DNS name) in client certificates. Empty: any name"`
+	MinVersion   string   `key:"min_version" default:"1.2" oneof:"1.2|1.3" doc:"Minimum TLS version"`
 }
 
 // TrafficTLS is TLS with further certificates. The host that a client asks for (SNI) decides which
 // one it gets.
 type TrafficTLS struct {
 	TLS
-	Certificates []Certificate `key:"certificates" reload:"yes" doc:"Further certificates. The host that a client asks for decides which one it gets"`
+	Certificates []Certificate `key:"certificates" reload:"yes" doc:"Additional certificates, selected by SNI"`
 }
 
 // Pairs returns all certificates of the listener, cert_file first. A client that asks for no host,
@@ -183,154 +183,154 @@ func (t TrafficTLS) Pairs() []Certificate {
 
 // Certificate names the files of a certificate, with its chain, and of its key.
 type Certificate struct {
-	CertFile string `key:"cert_file" file:"plain" reload:"yes" doc:"Certificate, with its chain"`
-	KeyFile  string `key:"key_file" file:"secret" reload:"yes" doc:"Its private key"`
+	CertFile string `key:"cert_file" file:"plain" reload:"yes" doc:"Server certificate and its chain"`
+	KeyFile  string `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate"`
 }
 
 // Timeouts of a client connection.
 type Timeouts struct {
-	Header time.Duration `key:"header" default:"20s" reload:"yes" doc:"From the first byte of a request to the end of its header"`
-	Body   time.Duration `key:"body" default:"60s" reload:"yes" doc:"Between two pieces of a request's body"`
-	Write  time.Duration `key:"write" default:"60s" reload:"yes" doc:"For a client to take up to 1 MB of an answer"`
-	Idle   time.Duration `key:"idle" default:"75s" reload:"yes" doc:"Between two requests on a connection. Longer than the 60s of most balancers in front"`
+	Header time.Duration `key:"header" default:"20s" reload:"yes" doc:"Maximum time to receive the request headers"`
+	Body   time.Duration `key:"body" default:"60s" reload:"yes" doc:"Maximum pause while receiving a request body"`
+	Write  time.Duration `key:"write" default:"60s" reload:"yes" doc:"Maximum time for a client to read each 1 MB of a response"`
+	Idle   time.Duration `key:"idle" default:"75s" reload:"yes" doc:"Keep-alive timeout between requests. Set it above that of a front-end load balancer (often 60s)"`
 }
 
 // TrafficLimits of what clients may send.
 type TrafficLimits struct {
-	Connections           int  `key:"connections" default:"20000" reload:"yes" doc:"Connections of clients, all listeners together"`
-	HeaderBytes           Size `key:"header_bytes" default:"32KiB" reload:"yes" doc:"Header of a request"`
-	Headers               int  `key:"headers" default:"100" reload:"yes" doc:"Header lines, as a worker gets them. Tomcat takes 100"`
-	RequestLineBytes      Size `key:"request_line_bytes" default:"8KiB" reload:"yes" doc:"First line of a request"`
-	BodyBytes             Size `key:"body_bytes" default:"0" reload:"yes" doc:"Body of a request"`
-	RequestsPerConnection int  `key:"requests_per_connection" default:"0" reload:"yes" doc:"Requests on one connection"`
+	Connections           int  `key:"connections" default:"20000" reload:"yes" doc:"Maximum number of client connections on all listeners. Additional clients get 503"`
+	HeaderBytes           Size `key:"header_bytes" default:"32KiB" reload:"yes" doc:"Maximum size of the request headers (431 if exceeded)"`
+	Headers               int  `key:"headers" default:"100" reload:"yes" doc:"Maximum number of headers in the forwarded request (431 if exceeded). Tomcat accepts 100"`
+	RequestLineBytes      Size `key:"request_line_bytes" default:"8KiB" reload:"yes" doc:"Maximum size of the request line (414 if exceeded)"`
+	BodyBytes             Size `key:"body_bytes" default:"0" reload:"yes" doc:"Maximum size of a request body (413 if exceeded)"`
+	RequestsPerConnection int  `key:"requests_per_connection" default:"0" reload:"yes" doc:"Number of requests after which a connection is closed"`
 }
 
 // HTTP2 has the settings of HTTP/2 with clients.
 type HTTP2 struct {
-	MaxConcurrentStreams int `key:"max_concurrent_streams" default:"100" max:"2147483647" doc:"Requests at the same time on one connection"`
+	MaxConcurrentStreams int `key:"max_concurrent_streams" default:"100" max:"2147483647" doc:"Maximum number of concurrent requests per connection. 0: no limit"`
 }
 
 // PathRules say what happens to paths that servers read in different ways.
 type PathRules struct {
-	EncodedSlash string `key:"encoded_slash" default:"reject" oneof:"reject|keep|decode" doc:"%2F in a path. keep: sent as it is; decode: sent as a slash"`
-	DotSegments  string `key:"dot_segments" default:"reject" oneof:"reject|decode" doc:"/./ and /../ in a path. decode: the resolved path is sent"`
-	MergeSlashes bool   `key:"merge_slashes" default:"false" doc:"Sends // as one slash"`
+	EncodedSlash string `key:"encoded_slash" default:"reject" oneof:"reject|keep|decode" doc:"Handling of %2F. reject: return 400; keep: forward it unchanged; decode: forward a slash"`
+	DotSegments  string `key:"dot_segments" default:"reject" oneof:"reject|decode" doc:"Handling of . and .. segments. reject: return 400; decode: forward the resolved path"`
+	MergeSlashes bool   `key:"merge_slashes" default:"false" doc:"Merge consecutive slashes in the forwarded path"`
 }
 
 // Upstream says how workers are reached.
 type Upstream struct {
-	ConnectTimeout  time.Duration       `key:"connect_timeout" default:"3s" doc:"Time to connect to a worker, or the worker's ping if that is shorter. 0: the default"`
-	ResponseTimeout Auto[time.Duration] `key:"response_timeout" doc:"How long a worker may take to answer a request, and to send each further piece of the answer. auto or 0: its Timeout, else response_timeout_default"`
-	DefaultTimeout  time.Duration       `key:"response_timeout_default" default:"60s" min:"1s" doc:"The same for workers that register no Timeout"`
-	MaxRequestTime  time.Duration       `key:"max_request_time" default:"0s" doc:"Time for a whole request, until the end of its answer. WebSockets may take longer"`
-	Pool            Pool                `key:"pool" doc:"Connections to one worker"`
-	Retry           Retry               `key:"retry" doc:"Sends a request to another worker if one fails"`
-	HTTP            UpstreamHTTP        `key:"http" doc:"Workers of type http and https"`
-	AJP             AJP                 `key:"ajp" doc:"Workers of type ajp"`
-	TLS             UpstreamTLS         `key:"tls" doc:"Workers of type https"`
-	Upgrade         Upgrade             `key:"upgrade" doc:"WebSockets and other upgrades"`
-	Health          Health              `key:"health" doc:"Probes that find out whether a worker can be reached"`
-	Forwarded       Forwarded           `key:"forwarded" doc:"Headers that tell workers about the client"`
+	ConnectTimeout  time.Duration       `key:"connect_timeout" default:"3s" doc:"Timeout for connecting to a worker. The worker's ping setting applies if it is shorter. 0: the default"`
+	ResponseTimeout Auto[time.Duration] `key:"response_timeout" doc:"Maximum time to wait for a response, and between reads of it (504 if exceeded). auto or 0: the worker's Timeout setting"`
+	DefaultTimeout  time.Duration       `key:"response_timeout_default" default:"60s" min:"1s" doc:"Response timeout if neither response_timeout nor the worker sets one"`
+	MaxRequestTime  time.Duration       `key:"max_request_time" default:"0s" doc:"Maximum total duration of a request and its response, except for WebSockets. 0: no limit"`
+	Pool            Pool                `key:"pool" doc:"Connection pool of each worker on this replica"`
+	Retry           Retry               `key:"retry" doc:"Retries of failed requests on another worker"`
+	HTTP            UpstreamHTTP        `key:"http" doc:"HTTP and HTTPS workers"`
+	AJP             AJP                 `key:"ajp" doc:"AJP workers"`
+	TLS             UpstreamTLS         `key:"tls" doc:"TLS to HTTPS workers"`
+	Upgrade         Upgrade             `key:"upgrade" doc:"WebSockets and other protocol upgrades"`
+	Health          Health              `key:"health" doc:"Active health checks of workers"`
+	Forwarded       Forwarded           `key:"forwarded" doc:"Headers that pass client information to workers"`
 }
 
 // Pool of connections to one worker.
 type Pool struct {
-	MaxConnections int                 `key:"max_connections" default:"1024" doc:"Maximum number of connections, excluding upgraded connections and event streams. Further requests go to another worker if they have no session, or queue for up to connect_timeout"`
-	MaxIdle        Auto[int]           `key:"max_idle" doc:"Idle connections that are kept; the surplus is closed within 2s. auto: the worker's smax, or 8 if it has none"`
-	IdleTimeout    Auto[time.Duration] `key:"idle_timeout" doc:"How long an idle connection is kept. auto: by the worker's ttl and its Keep-Alive header"`
+	MaxConnections int                 `key:"max_connections" default:"1024" doc:"Maximum number of connections, excluding upgraded connections and event streams. Additional requests queue for up to connect_timeout; those without a session go to another worker if possible. 0: no limit"`
+	MaxIdle        Auto[int]           `key:"max_idle" doc:"Maximum number of idle connections; the excess is closed within 2s. auto: the worker's smax setting, or 8. 0: no limit"`
+	IdleTimeout    Auto[time.Duration] `key:"idle_timeout" doc:"How long an idle connection stays open. auto or 0: derived from the worker's ttl setting and Keep-Alive header"`
 }
 
 // Retry is about requests that are sent again because their worker failed.
 type Retry struct {
-	Max       Auto[int] `key:"max" doc:"Tries after the first, by this replica. auto: shared.max_attempts"`
-	Budget    Share     `key:"budget" default:"0.2" doc:"Share of requests that may be retries. 3 a second always may"`
-	WithQuery bool      `key:"with_query" default:"true" doc:"Also requests with a query"`
+	Max       Auto[int] `key:"max" doc:"Maximum number of retries per request on this replica. auto: shared.max_attempts. 0: none"`
+	Budget    Share     `key:"budget" default:"0.2" doc:"Maximum ratio of retries to requests in a balancer. 3 retries per second are always allowed"`
+	WithQuery bool      `key:"with_query" default:"true" doc:"Also retry requests that have a query string"`
 }
 
 // UpstreamHTTP is for http and https workers.
 type UpstreamHTTP struct {
-	PreserveHost           bool `key:"preserve_host" default:"true" doc:"Workers get the client's Host header, not their own address"`
-	MaxResponseHeaderBytes Size `key:"max_response_header_bytes" default:"64KiB" doc:"Longest header of an answer. 0: the default"`
+	PreserveHost           bool `key:"preserve_host" default:"true" doc:"Forward the client's Host header. false: send the worker's address"`
+	MaxResponseHeaderBytes Size `key:"max_response_header_bytes" default:"64KiB" doc:"Maximum size of the response headers (502 if exceeded). 0: the default"`
 }
 
 // AJP is for ajp workers.
 type AJP struct {
-	MaxPacketBytes Size          `key:"max_packet_bytes" default:"8KiB" min:"8KiB" max:"64KiB" doc:"Largest packet: the same as packetSize of the workers"`
-	SecretFile     string        `key:"secret_file" file:"secret" doc:"Secret of the workers' AJP connectors, in one line"`
-	CPingAfterIdle time.Duration `key:"cping_after_idle" default:"1s" doc:"A connection that idled for longer is tested before it is used. 0: each one is"`
+	MaxPacketBytes Size          `key:"max_packet_bytes" default:"8KiB" min:"8KiB" max:"64KiB" doc:"Maximum packet size. Must match the workers' packetSize"`
+	SecretFile     string        `key:"secret_file" file:"secret" doc:"Secret of the workers' AJP connectors"`
+	CPingAfterIdle time.Duration `key:"cping_after_idle" default:"1s" doc:"Idle time after which a connection is tested with CPING before reuse. 0: always test"`
 }
 
 // UpstreamTLS is for https workers.
 type UpstreamTLS struct {
-	Verify     string       `key:"verify" default:"full" oneof:"full|ca|none" doc:"full: the certificate must be trusted and have the right name; ca: any name; none: any certificate"`
-	CAFile     string       `key:"ca_file" file:"ca" doc:"Authorities to trust. Not set: those of the system"`
-	CertFile   string       `key:"cert_file" file:"plain" doc:"Certificate of this replica, for workers that ask for one"`
-	KeyFile    string       `key:"key_file" file:"secret" doc:"Its private key"`
-	ServerName Auto[string] `key:"server_name" rule:"server_name" doc:"Name to send in the TLS handshake (SNI) and to verify. auto: the request's Host is sent, and the certificate must be valid for the worker's host, or for that name if it is an alias of the worker"`
-	MinVersion string       `key:"min_version" default:"1.2" oneof:"1.2|1.3" doc:"Oldest version of TLS"`
+	Verify     string       `key:"verify" default:"full" oneof:"full|ca|none" doc:"Certificate verification. full: chain and host name; ca: chain only; none: disabled (insecure)"`
+	CAFile     string       `key:"ca_file" file:"ca" doc:"CA certificates for verifying workers. Defaults to the system's CAs"`
+	CertFile   string       `key:"cert_file" file:"plain" doc:"Client certificate for workers that require mutual TLS"`
+	KeyFile    string       `key:"key_file" file:"secret" doc:"Private key of the certificate"`
+	ServerName Auto[string] `key:"server_name" rule:"server_name" doc:"Server name to send (SNI) and verify. auto: send the request's host, and accept a certificate for the worker's host, or for the name sent if it is one of the worker's aliases"`
+	MinVersion string       `key:"min_version" default:"1.2" oneof:"1.2|1.3" doc:"Minimum TLS version"`
 }
 
 // Upgrade is about WebSockets and other protocols that replace HTTP on a connection.
 type Upgrade struct {
-	Protocols   []string          `key:"protocols" default:"websocket" rule:"upgrade" doc:"Protocols that may be upgraded to. *: all"`
-	IdleTimeout time.Duration     `key:"idle_timeout" default:"0s" doc:"How long both sides of an upgraded connection may be silent"`
-	Connectors  map[string]string `key:"connectors" rule:"connector" doc:"Where upgrades of ajp workers go, such as app-1: http://10.0.1.21:8080"`
+	Protocols   []string          `key:"protocols" default:"websocket" rule:"upgrade" doc:"Protocols that clients can upgrade to. *: any"`
+	IdleTimeout time.Duration     `key:"idle_timeout" default:"0s" doc:"Idle time after which an upgraded connection is closed. 0: never"`
+	Connectors  map[string]string `key:"connectors" rule:"connector" doc:"HTTP connectors that handle upgrades for AJP workers, by route, such as app-1: http://10.0.1.21:8080"`
 }
 
 // Health is about the probes of workers.
 type Health struct {
-	Probe       string              `key:"probe" default:"auto" oneof:"auto|options|get|head|tcp|none" doc:"What is sent. auto: options, to ajp workers CPING"`
-	Path        string              `key:"path" default:"*" rule:"probe_path" doc:"Path that get and head ask for"`
-	Host        Auto[string]        `key:"host" rule:"server_name" doc:"Host header and TLS server name of health checks. auto: a host that the worker is registered for, or else its address"`
-	Interval    time.Duration       `key:"interval" default:"5s" doc:"Time between two probes. 0: the default"`
-	Timeout     Auto[time.Duration] `key:"timeout" doc:"Time for the answer to a probe. auto: the worker's ping"`
-	Fails       int                 `key:"fails" default:"1" min:"1" doc:"Failed probes in a row after which a worker counts as unreachable"`
-	RemoveAfter time.Duration       `key:"remove_after" default:"5m" doc:"A worker that no replica could reach for so long is removed. 0: never"`
+	Probe       string              `key:"probe" default:"auto" oneof:"auto|options|get|head|tcp|none" doc:"Type of health check. auto: options. AJP workers get CPING instead of an HTTP request"`
+	Path        string              `key:"path" default:"*" rule:"probe_path" doc:"Path requested by get and head checks"`
+	Host        Auto[string]        `key:"host" rule:"server_name" doc:"Host header and TLS server name of health checks. auto: one of the worker's aliases, or else its address"`
+	Interval    time.Duration       `key:"interval" default:"5s" doc:"Time between health checks. 0: the default"`
+	Timeout     Auto[time.Duration] `key:"timeout" doc:"Timeout of a health check. auto or 0: the worker's ping setting"`
+	Fails       int                 `key:"fails" default:"1" min:"1" doc:"Number of consecutive failed checks that mark a worker unreachable"`
+	RemoveAfter time.Duration       `key:"remove_after" default:"5m" doc:"Remove a registered worker that no replica could reach for this long. 0: never"`
 }
 
 // Forwarded says which headers name the client to workers.
 type Forwarded struct {
-	XForwarded bool `key:"x_forwarded" default:"true" doc:"X-Forwarded-For, -Host, -Proto, -Port and -Server"`
-	Forwarded  bool `key:"forwarded" default:"false" doc:"Forwarded (RFC 7239)"`
+	XForwarded bool `key:"x_forwarded" default:"true" doc:"Send X-Forwarded-For, -Host, -Proto, -Port and -Server"`
+	Forwarded  bool `key:"forwarded" default:"false" doc:"Send Forwarded (RFC 7239)"`
 }
 
 // Shared keys are the same on all replicas, because the log has them. The values of a file count
 // only when the cluster is formed. For Voters use Config.Voters.
 type Shared struct {
-	Voters                Auto[int]           `key:"voters" oneof:"1|3|5|7" doc:"Replicas that vote. auto: cluster.bootstrap_expect"`
-	DefaultBalancer       string              `key:"default_balancer" default:"mycluster" rule:"balancer" doc:"Balancer of workers that name none"`
-	Limits                SharedLimits        `key:"limits" doc:"What workers may register"`
-	UseAlias              Auto[bool]          `key:"use_alias" doc:"Whether the host of a request must be an alias. auto: only if a worker has it as an alias"`
-	NoContextStatus       int                 `key:"no_context_status" default:"404" min:"400" max:"599" doc:"Status of the answer when no worker has a context for the path"`
-	UnavailableStatus     int                 `key:"unavailable_status" default:"503" min:"400" max:"599" doc:"Status of the answer when the context is stopped, disabled or held"`
-	RecalculationInterval time.Duration       `key:"recalculation_interval" default:"5s" doc:"Without effect. The choice of a worker does not count by intervals any more"`
-	RemoveDelay           time.Duration       `key:"remove_delay" default:"10s" doc:"How long a removed worker is kept, in case it comes back"`
-	Failover              string              `key:"failover" default:"deterministic" oneof:"deterministic|load_balanced" doc:"New workers for the sessions of a lost one. deterministic: all replicas choose the same; load_balanced: the next in turn, as for new users"`
-	Affinity              Affinity            `key:"affinity" doc:"Sessions. auto: what the worker says in CONFIG"`
-	MaxAttempts           Auto[int]           `key:"max_attempts" doc:"Tries after the first when a worker fails, where upstream.retry.max is auto. auto: the balancer's Maxattempts"`
-	WaitWorker            Auto[time.Duration] `key:"wait_worker" doc:"How long a request waits if no worker is usable. auto: the balancer's WaitWorker"`
-	Rules                 []Rule              `key:"rules" brief:"yes" doc:"What happens to which requests. For each key of a rule the first rule counts that matches and has it. 10000 at most"`
-	Workers               []Worker            `key:"workers" doc:"Backends that do not register by themselves"`
+	Voters                Auto[int]           `key:"voters" oneof:"1|3|5|7" doc:"Target number of voters. auto: cluster.bootstrap_expect"`
+	DefaultBalancer       string              `key:"default_balancer" default:"mycluster" rule:"balancer" doc:"Balancer of workers that do not specify one"`
+	Limits                SharedLimits        `key:"limits" doc:"Limits on worker registrations. 0 disables a limit"`
+	UseAlias              Auto[bool]          `key:"use_alias" doc:"Route by the request's host. true: the host must be a worker's alias; false: ignore the host; auto: ignore it only if it is no worker's alias"`
+	NoContextStatus       int                 `key:"no_context_status" default:"404" min:"400" max:"599" doc:"Response status if no application matches the request"`
+	UnavailableStatus     int                 `key:"unavailable_status" default:"503" min:"400" max:"599" doc:"Response status if the application is stopped, disabled or on hold"`
+	RecalculationInterval time.Duration       `key:"recalculation_interval" default:"5s" doc:"Has no effect. Accepted for compatibility"`
+	RemoveDelay           time.Duration       `key:"remove_delay" default:"10s" doc:"How long a removed worker's registration is kept in case the worker returns"`
+	Failover              string              `key:"failover" default:"deterministic" oneof:"deterministic|load_balanced" doc:"Worker selection for session failover. deterministic: all replicas select the same worker; load_balanced: weighted round-robin, as for new sessions"`
+	Affinity              Affinity            `key:"affinity" doc:"Sticky sessions. Unless noted otherwise, auto uses the value that the workers register"`
+	MaxAttempts           Auto[int]           `key:"max_attempts" doc:"Maximum number of retries per request if upstream.retry.max is auto. auto: the workers' Maxattempts setting"`
+	WaitWorker            Auto[time.Duration] `key:"wait_worker" doc:"How long a request waits for an available worker, in whole seconds. auto: the workers' WaitWorker setting"`
+	Rules                 []Rule              `key:"rules" brief:"yes" doc:"Routing, access control and header rules, evaluated in order. Each setting is taken from the first matching rule that defines it"`
+	Workers               []Worker            `key:"workers" doc:"Static workers: backends that do not register through MCMP"`
 }
 
 // SharedLimits of what workers may register.
 type SharedLimits struct {
-	Workers           int `key:"workers" default:"1000" doc:"How many workers may register"`
-	AliasesPerWorker  int `key:"aliases_per_worker" default:"10000" doc:"Aliases of one worker"`
-	ContextsPerWorker int `key:"contexts_per_worker" default:"10000" doc:"Contexts of one worker"`
+	Workers           int `key:"workers" default:"1000" doc:"Maximum number of workers"`
+	AliasesPerWorker  int `key:"aliases_per_worker" default:"10000" doc:"Maximum number of aliases per worker"`
+	ContextsPerWorker int `key:"contexts_per_worker" default:"10000" doc:"Maximum number of context paths per worker"`
 }
 
 // Affinity is about sessions. auto: what CONFIG says.
 type Affinity struct {
-	Mode          string       `key:"mode" default:"single" oneof:"none|single|ranked" doc:"single, ranked: sticky sessions. A route that is not the name of a worker is read as a ranked list of workers. none: no session affinity"`
-	Delimiter     string       `key:"delimiter" default:"." rule:"delimiter" doc:"Separator between the workers of a ranked session id"`
-	Cookie        Auto[string] `key:"cookie" rule:"session_name" doc:"Cookie with the session id"`
-	PathParameter Auto[string] `key:"path_parameter" rule:"session_name" doc:"Path parameter with the session id"`
-	Sticky        Auto[bool]   `key:"sticky" doc:"A session stays with its worker"`
-	Force         Auto[bool]   `key:"force" doc:"A session that cannot stay gets 503 instead of another worker"`
-	Remove        Auto[bool]   `key:"remove" doc:"A session that leaves its domain loses its id"`
+	Mode          string       `key:"mode" default:"single" oneof:"none|single|ranked" doc:"none disables sticky sessions. single and ranked are equivalent: the session ID can contain one route or a ranked list of routes"`
+	Delimiter     string       `key:"delimiter" default:"." rule:"delimiter" doc:"Separator between the routes of a ranked list"`
+	Cookie        Auto[string] `key:"cookie" rule:"session_name" doc:"Name of the session cookie"`
+	PathParameter Auto[string] `key:"path_parameter" rule:"session_name" doc:"Name of the path parameter with the session ID"`
+	Sticky        Auto[bool]   `key:"sticky" doc:"Route each session to its worker (StickySession)"`
+	Force         Auto[bool]   `key:"force" doc:"Return 503 instead of failing over outside the worker's domain (StickySessionForce)"`
+	Remove        Auto[bool]   `key:"remove" doc:"Remove the session ID on failover outside the worker's domain (StickySessionRemove)"`
 	SameSite      Auto[string] `key:"same_site" also:"samesite" oneof:"strict|lax|none" doc:"SameSite attribute of the affinity cookie (session_cookie of static workers). auto: no attribute"`
-	Secure        Auto[bool]   `key:"secure" doc:"Secure attribute of the affinity cookie. auto: if the client uses https"`
+	Secure        Auto[bool]   `key:"secure" doc:"Secure attribute of the affinity cookie. auto: set if the client uses HTTPS"`
 }
 
 // Rule has what it matches, and keys that say what happens to a request. All that it matches must be as
@@ -339,92 +339,92 @@ type Affinity struct {
 // Action is one key, with Balancer, Status, To and KeepPath. Status is 404 for reject and 302 for redirect
 // unless it is given; route does not use it.
 type Rule struct {
-	Hosts      []string `key:"hosts" also:"host|server_name|domains" rule:"any_host" doc:"Hosts of the request, without port. *.example.org: all hosts of the domain; *: all that no other rule for the port names. Not set: all"`
-	PathPrefix string   `key:"path_prefix" also:"prefix|location" default:"/" rule:"path_prefix" doc:"Begin of the path, in whole segments. /old*: also of a part of one, as in /older"`
-	Action     string   `key:"action" oneof:"route|reject|redirect" doc:"What to do. Not needed if the rule has another key that says something"`
-	Balancer   string   `key:"balancer" rule:"balancer_or_none" doc:"For route: the balancer whose workers get the request. Not set: any"`
-	Status     int      `key:"status" default:"404" doc:"For reject 400 to 599; for redirect 301, 302, 303, 307 or 308, and 302 if it is not set"`
-	To         string   `key:"to" also:"url|target" rule:"target" doc:"For redirect: where to"`
-	KeepPath   bool     `key:"keep_path" default:"false" doc:"For redirect: what follows path_prefix, and the query, is appended to the target"`
+	Hosts      []string `key:"hosts" also:"host|server_name|domains" rule:"any_host" doc:"Match these hosts. *.example.org matches subdomains; * matches hosts that no other rule for the port lists. Omit to match all"`
+	PathPrefix string   `key:"path_prefix" also:"prefix|location" default:"/" rule:"path_prefix" doc:"Match paths with this prefix, in whole segments. With a trailing *, /old* also matches /older"`
+	Action     string   `key:"action" oneof:"route|reject|redirect" doc:"Forward, reject or redirect the request. Optional if the rule has another effect"`
+	Balancer   string   `key:"balancer" rule:"balancer_or_none" doc:"For route: use only the workers of this balancer"`
+	Status     int      `key:"status" default:"404" doc:"For reject: 400 to 599. For redirect: 301, 302 (the default), 303, 307 or 308"`
+	To         string   `key:"to" also:"url|target" rule:"target" doc:"For redirect: the target"`
+	KeepPath   bool     `key:"keep_path" default:"false" doc:"For redirect: append the query and the path after path_prefix to the target"`
 
-	Path    string         `key:"path" rule:"whole_path" doc:"The whole path"`
-	Ports   []int          `key:"ports" also:"port|listeners" min:"1" max:"65535" doc:"Ports of the listeners that users came to. Not set: all"`
-	Methods []string       `key:"methods" also:"method" rule:"method" doc:"Methods of the request. Not set: all"`
-	Clients []netip.Prefix `key:"clients" also:"client|client_ip|remote_ip|source" doc:"Networks of the users. Not set: all"`
-	Scheme  string         `key:"scheme" also:"protocol" oneof:"http|https" doc:"How users came, also to a trusted proxy in front. Not set: either"`
+	Path    string         `key:"path" rule:"whole_path" doc:"Match this exact path"`
+	Ports   []int          `key:"ports" also:"port|listeners" min:"1" max:"65535" doc:"Match these listener ports. Omit to match all"`
+	Methods []string       `key:"methods" also:"method" rule:"method" doc:"Match these methods. Omit to match all"`
+	Clients []netip.Prefix `key:"clients" also:"client|client_ip|remote_ip|source" doc:"Match these client networks. Omit to match all"`
+	Scheme  string         `key:"scheme" also:"protocol" oneof:"http|https" doc:"Match the scheme that the client used. Omit to match both"`
 
-	AllowClients      []string            `key:"allow_clients" also:"allow|allowed_cidrs|allow_from" rule:"allowed" doc:"Networks that may come in, or all, or none. Others get 403"`
-	ClientCertificate string              `key:"client_certificate" also:"client_auth" oneof:"required|none" doc:"required: users without a valid certificate get 403. A listener must ask for it: tls.client_auth"`
-	RedirectToHTTPS   Auto[bool]          `key:"redirect_to_https" doc:"Redirects users who came by http. auto: not said"`
-	ReplacePrefix     string              `key:"replace_prefix" also:"strip_prefix|rewrite" rule:"replacement" doc:"What workers get in place of path_prefix. /: it is cut off. Responses are rewritten to match: see rewrite_response"`
-	RewriteResponse   Auto[bool]          `key:"rewrite_response" also:"proxy_redirect|proxy_pass_reverse" doc:"false: Location, Content-Location and cookie paths are forwarded as the worker sends them. auto: not set by this rule; the default is true"`
-	BodyBytes         Auto[Size]          `key:"body_bytes" also:"max_body_size|client_max_body_size" doc:"Longest body of a request; others get 413. 0: no limit. auto: not said, so traffic.limits.body_bytes"`
-	ResponseTimeout   Auto[time.Duration] `key:"response_timeout" also:"timeout|read_timeout" min:"1ms" doc:"How long a worker may take to answer. auto: not said, so upstream.response_timeout"`
-	RequestHeaders    HeaderChanges       `key:"request_headers" doc:"Changes headers on the way to workers"`
-	ResponseHeaders   HeaderChanges       `key:"response_headers" doc:"Changes headers on the way to users"`
-	ErrorPages        map[string]string   `key:"error_pages" names:"error_status" rule:"page" doc:"Texts, by status, of the answers that quorate gives itself: 503: Back soon. May have variables"`
-	ErrorPageFiles    map[string]string   `key:"error_page_files" names:"error_status" file:"page" into:"error_pages" doc:"The same from files of at most 64 KiB, such as 503: /etc/quorate/sorry.html. They are read when the configuration is, and the log has their texts"`
+	AllowClients      []string            `key:"allow_clients" also:"allow|allowed_cidrs|allow_from" rule:"allowed" doc:"Clients that are allowed access. Others get 403"`
+	ClientCertificate string              `key:"client_certificate" also:"client_auth" oneof:"required|none" doc:"required: clients without a valid certificate get 403. The listener must set tls.client_auth"`
+	RedirectToHTTPS   Auto[bool]          `key:"redirect_to_https" doc:"Redirect plain HTTP requests to HTTPS. auto: not set by this rule"`
+	ReplacePrefix     string              `key:"replace_prefix" also:"strip_prefix|rewrite" rule:"replacement" doc:"Replacement for path_prefix in the forwarded path. / strips the prefix"`
+	RewriteResponse   Auto[bool]          `key:"rewrite_response" also:"proxy_redirect|proxy_pass_reverse" doc:"Rewrite Location, Content-Location and cookie paths to match replace_prefix. auto: not set by this rule; true if no rule sets it"`
+	BodyBytes         Auto[Size]          `key:"body_bytes" also:"max_body_size|client_max_body_size" doc:"Overrides traffic.limits.body_bytes. 0: no limit. auto: not set by this rule"`
+	ResponseTimeout   Auto[time.Duration] `key:"response_timeout" also:"timeout|read_timeout" min:"1ms" doc:"Overrides upstream.response_timeout. auto: not set by this rule"`
+	RequestHeaders    HeaderChanges       `key:"request_headers" doc:"Changes to the request headers"`
+	ResponseHeaders   HeaderChanges       `key:"response_headers" doc:"Changes to the response headers"`
+	ErrorPages        map[string]string   `key:"error_pages" names:"error_status" rule:"page" doc:"Bodies of the error responses that quorate generates, by status, such as 503: Back soon. Can contain variables"`
+	ErrorPageFiles    map[string]string   `key:"error_page_files" names:"error_status" file:"page" into:"error_pages" doc:"Like error_pages, but from files. Their contents are read with the configuration and replicated"`
 }
 
 // HeaderChanges are what a rule does to headers. The key is each header's name.
 type HeaderChanges struct {
-	Set    map[string]string `key:"set" rule:"header_value" doc:"Headers with their values, in place of those that are there. May have variables"`
-	Add    map[string]string `key:"add" rule:"header_value" doc:"Headers with their values, beside those that are there. May have variables"`
-	Remove []string          `key:"remove" doc:"Names of headers"`
+	Set    map[string]string `key:"set" rule:"header_value" doc:"Headers to set, replacing existing values. Values can contain variables"`
+	Add    map[string]string `key:"add" rule:"header_value" doc:"Headers to add, keeping existing values. Values can contain variables"`
+	Remove []string          `key:"remove" doc:"Headers to remove"`
 }
 
 // Admin is about the admin port.
 type Admin struct {
-	Address      string               `key:"address" also:"port|listen|bind" default:"127.0.0.1:7302" rule:"address" doc:"Address to listen on"`
-	TLS          AdminTLS             `key:"tls" doc:"Encrypts the admin port"`
-	AllowedCIDRs Auto[[]netip.Prefix] `key:"allowed_cidrs" doc:"Networks that may ask. auto: loopback for a loopback address, else all that have a token or a client certificate"`
-	TokensFile   string               `key:"tokens_file" file:"secret" reload:"yes" doc:"Tokens, one a line: name, role and hash. quorate token makes one"`
-	Console      bool                 `key:"console" default:"true" doc:"Serves the console, pages for people, at /"`
-	Manager      Manager              `key:"manager" doc:"The manager page of httpd, /mod_cluster-manager"`
+	Address      string               `key:"address" also:"port|listen|bind" default:"127.0.0.1:7302" rule:"address" doc:"Listen address"`
+	TLS          AdminTLS             `key:"tls" doc:"TLS for the admin port"`
+	AllowedCIDRs Auto[[]netip.Prefix] `key:"allowed_cidrs" doc:"Networks that can connect, in addition to loopback. auto: none, or all if a token or client certificate is required"`
+	TokensFile   string               `key:"tokens_file" file:"secret" reload:"yes" doc:"API tokens, one per line: name, role and hash. Generate them with quorate token"`
+	Console      bool                 `key:"console" default:"true" doc:"Serve the web console at /"`
+	Manager      Manager              `key:"manager" doc:"The httpd-compatible manager page, /mod_cluster-manager"`
 }
 
 // AdminTLS is on if CertFile is given.
 type AdminTLS struct {
-	CertFile     string `key:"cert_file" file:"plain" reload:"yes" doc:"Certificate, with its chain"`
-	KeyFile      string `key:"key_file" file:"secret" reload:"yes" doc:"Its private key"`
-	ClientAuth   string `key:"client_auth" default:"none" oneof:"none|request|require" doc:"Certificates of clients. request: checked if there is one; require: needed"`
-	ClientCAFile string `key:"client_ca_file" file:"ca" reload:"yes" doc:"Authorities that must have signed them"`
+	CertFile     string `key:"cert_file" file:"plain" reload:"yes" doc:"Server certificate and its chain"`
+	KeyFile      string `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate"`
+	ClientAuth   string `key:"client_auth" default:"none" oneof:"none|request|require" doc:"Mutual TLS. request: a client certificate is optional; require: it is mandatory"`
+	ClientCAFile string `key:"client_ca_file" file:"ca" reload:"yes" doc:"CA certificates for verifying clients"`
 }
 
 // Manager is httpd's manager page.
 type Manager struct {
-	Enabled    bool `key:"enabled" default:"true" doc:"Serves the page"`
-	CheckNonce bool `key:"check_nonce" default:"true" doc:"Obeys only links of the page itself"`
-	AllowCmd   bool `key:"allow_cmd" default:"true" doc:"The page can enable, disable and stop"`
+	Enabled    bool `key:"enabled" default:"true" doc:"Serve the page"`
+	CheckNonce bool `key:"check_nonce" default:"true" doc:"Ignore commands without the page's nonce (CSRF protection)"`
+	AllowCmd   bool `key:"allow_cmd" default:"true" doc:"Allow enabling, disabling and stopping applications from the page"`
 }
 
 // Archive is the history for quorate replay.
 type Archive struct {
-	MaxAge   time.Duration `key:"max_age" default:"7d" doc:"History older than this is removed"`
-	MaxBytes Size          `key:"max_bytes" default:"1GiB" doc:"When the history is larger, its oldest part is removed"`
+	MaxAge   time.Duration `key:"max_age" default:"7d" doc:"Delete history older than this. 0: no limit"`
+	MaxBytes Size          `key:"max_bytes" default:"1GiB" doc:"Maximum size of the archive. The oldest history is deleted first. 0: no limit"`
 }
 
 // Log is the replica's own log. Output is stderr, stdout or a file.
 type Log struct {
-	Level  string `key:"level" default:"info" oneof:"debug|info|warn|error" reload:"yes" doc:"Lines below this level are left out"`
-	Format string `key:"format" default:"auto" oneof:"auto|text|json" doc:"auto: text on a terminal, else json"`
-	Output string `key:"output" also:"file|path" default:"stderr" rule:"given" doc:"stderr, stdout or a file"`
+	Level  string `key:"level" default:"info" oneof:"debug|info|warn|error" reload:"yes" doc:"Minimum level to log"`
+	Format string `key:"format" default:"auto" oneof:"auto|text|json" doc:"auto: text on a terminal, otherwise json"`
+	Output string `key:"output" also:"file|path" default:"stderr" rule:"given" doc:"stderr, stdout or a file path"`
 }
 
 // AccessLog has one line per request. Output is stdout, stderr or a file. Sample is
 // the share of requests that get a line; those that failed always do.
 type AccessLog struct {
-	Enabled bool     `key:"enabled" default:"true" doc:"Writes the lines"`
-	Format  string   `key:"format" default:"auto" oneof:"auto|text|json|common|combined|vhost_combined" doc:"auto: text on a terminal, else json. The last three are those of httpd"`
-	Output  string   `key:"output" also:"file|path" default:"stdout" rule:"given" doc:"stdout, stderr or a file"`
-	Fields  []string `key:"fields" oneof:"user_agent|referer|user|forwarded_for|server_name|tls_version|tls_cipher" doc:"Fields beside the usual ones, for json and text"`
-	Sample  Share    `key:"sample" default:"1.0" doc:"Share of requests that get a line. Failed ones always do"`
+	Enabled bool     `key:"enabled" default:"true" doc:"Write the access log"`
+	Format  string   `key:"format" default:"auto" oneof:"auto|text|json|common|combined|vhost_combined" doc:"auto: text on a terminal, otherwise json. common, combined and vhost_combined are the httpd formats"`
+	Output  string   `key:"output" also:"file|path" default:"stdout" rule:"given" doc:"stdout, stderr or a file path"`
+	Fields  []string `key:"fields" oneof:"user_agent|referer|user|forwarded_for|server_name|tls_version|tls_cipher" doc:"Additional fields for the json and text formats"`
+	Sample  Share    `key:"sample" default:"1.0" doc:"Fraction of requests to log. Failed requests are always logged"`
 }
 
 // Metrics for Prometheus.
 type Metrics struct {
-	Enabled   bool `key:"enabled" default:"true" doc:"Answers GET /metrics"`
-	PerWorker bool `key:"per_worker" default:"true" doc:"Also metrics of each worker"`
+	Enabled   bool `key:"enabled" default:"true" doc:"Serve /metrics on the admin port"`
+	PerWorker bool `key:"per_worker" default:"true" doc:"Include per-worker metrics"`
 }
 
 // Standalone says that the replica is a cluster of one. It has no secret and no certificates, so

@@ -28,9 +28,9 @@ func (l *loader) checkFile(path, name, kind string) {
 			l.refuse(path, "is empty", "")
 		}
 		if info.Mode().Perm()&0o002 != 0 {
-			l.refuse(path, "writable by others", "chmod 600 "+name)
+			l.refuse(path, "is world-writable", "run: chmod 600 "+name)
 		} else if info.Mode().Perm()&0o004 != 0 {
-			l.warn(path, "readable by others: chmod 600 "+name)
+			l.warn(path, "is world-readable; run: chmod 600 "+name)
 		}
 	}
 }
@@ -42,7 +42,7 @@ func (l *loader) readFile(path, name string) (info os.FileInfo, text []byte) {
 	}
 	info, err := os.Stat(name)
 	if err == nil && !info.Mode().IsRegular() {
-		l.refuse(path, "not a file", "")
+		l.refuse(path, "is not a regular file", "")
 		return nil, nil
 	}
 	if err == nil {
@@ -73,7 +73,7 @@ func (l *loader) readPage(r *Rule, rule, status string) {
 		return
 	}
 	if l.sent {
-		l.refuse(key, "the file is not on this machine", "send its text, as error_pages")
+		l.refuse(key, "files cannot be referenced in an API request", "send the contents in error_pages instead")
 		return
 	}
 	if broken := checkText("error_status", status); broken != "" {
@@ -81,7 +81,7 @@ func (l *loader) readPage(r *Rule, rule, status string) {
 		return
 	}
 	if _, both := r.ErrorPages[status]; both {
-		l.refuse(key, "error_pages has "+status+", too", "")
+		l.refuse(key, "status "+status+" is also defined in error_pages", "")
 		return
 	}
 	info, text := l.readFile(key, r.ErrorPageFiles[status])
@@ -121,11 +121,11 @@ func (l *loader) checkPair(path, cert, key string) {
 	certPath, keyPath := path+".cert_file", path+".key_file"
 	switch {
 	case cert == "" && key == "":
-		l.refuse(certPath, "must be given, with key_file", "")
+		l.refuse(certPath, "is required, together with key_file", "")
 	case cert == "":
-		l.refuse(keyPath, "needs cert_file", "")
+		l.refuse(keyPath, "requires cert_file", "")
 	case key == "":
-		l.refuse(certPath, "needs key_file", "")
+		l.refuse(certPath, "requires key_file", "")
 	case l.broken(certPath):
 	case l.broken(keyPath):
 		_, err := smallfile.Pool(cert)

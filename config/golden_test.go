@@ -48,7 +48,7 @@ func read(t testing.TB, name string) []byte {
 
 var (
 	withKey    = regexp.MustCompile(`^[^:]+\.yaml:\d+: [^ :]+: .+: \S.*$`)
-	withoutKey = regexp.MustCompile(`^[^:]+\.yaml:\d+: (not YAML: .+|a second document: .+|must be a section, .+)$`)
+	withoutKey = regexp.MustCompile(`^[^:]+\.yaml:\d+: (invalid YAML: .+|multiple YAML documents .+|must be a section .+)$`)
 	countLine  = regexp.MustCompile(`^[^:]+\.yaml: \d+ errors?$`)
 )
 

@@ -82,16 +82,16 @@ func (l *loader) warnOfHidden() {
 		open := slices.DeleteFunc(slices.Clone(s.says), func(k said) bool {
 			why := ""
 			if first := slices.IndexFunc(before, func(e *scope) bool { return e.has(k.key) }); first >= 0 {
-				why = indexed("shared.rules", before[first].index) + " matches the same requests and has it"
+				why = indexed("shared.rules", before[first].index) + " matches the same requests and takes precedence"
 			} else if answered >= 0 && s.needsWorker(k.key) {
-				why = "action: " + before[answered].Action + " of " + indexed("shared.rules", before[answered].index) + " answers first"
+				why = "the " + before[answered].Action + " action of " + indexed("shared.rules", before[answered].index) + " responds first"
 			} else if s.answers() && s.needsWorker(k.key) && !routes.before(i, s) {
-				why = "action: " + s.Action + " of the same rule answers first"
+				why = "the " + s.Action + " action of the same rule responds first"
 			} else {
 				return false
 			}
 			if found++; found <= mostWarnings {
-				l.warn(indexed("shared.rules", i)+"."+k.path, "never counts: "+why)
+				l.warn(indexed("shared.rules", i)+"."+k.path, "has no effect: "+why)
 			}
 			return true
 		})
@@ -104,7 +104,7 @@ func (l *loader) warnOfHidden() {
 	}
 	if found > mostWarnings {
 		at := l.config.places.find("shared.rules")
-		l.config.Warnings = append(l.config.Warnings, fmt.Sprintf("%s: %d more keys of shared.rules never count", at.place, found-mostWarnings))
+		l.config.Warnings = append(l.config.Warnings, fmt.Sprintf("%s: %d more settings in shared.rules have no effect", at.place, found-mostWarnings))
 	}
 }
 

@@ -114,7 +114,7 @@ func (l *loader) fail(at origin, path, value, rule, advice string) {
 // report adds an error without marking the value at path as invalid, so that value is still checked.
 func (l *loader) report(at origin, path, value, rule, advice string) {
 	if len(l.errs.List) == maxErrors {
-		l.failWhole(origin{place: cmp.Or(l.errs.File, "configuration"), order: math.MaxInt64}, "too many errors: the others are not listed")
+		l.failWhole(origin{place: cmp.Or(l.errs.File, "configuration"), order: math.MaxInt64}, "too many errors: the remaining errors are not listed")
 	}
 	if len(l.errs.List) > maxErrors {
 		return
@@ -137,7 +137,7 @@ func (l *loader) settle() {
 	if c.Replica.Name == "" {
 		name, err := os.Hostname()
 		if err != nil {
-			l.fail(c.places.find("replica.name"), "replica.name", "", "no host name: "+err.Error(), "give replica.name")
+			l.fail(c.places.find("replica.name"), "replica.name", "", "cannot determine the host name: "+err.Error(), "set replica.name")
 		}
 		c.Replica.Name = name
 	}

@@ -216,13 +216,13 @@ func TestOverridesRefused(t *testing.T) {
 		env, set, want []string
 	}{
 		{set: []string{"traffic.timeouts.idel=30s"},
-			want: []string{"--set: traffic.timeouts.idel: 30s: no such key; did you mean idle?"}},
+			want: []string{"--set: traffic.timeouts.idel: 30s: unknown setting; did you mean idle?"}},
 		{set: []string{"traffic.timeouts.idle=soon"},
 			want: []string{"--set: traffic.timeouts.idle: soon: must be a duration such as 10s, 5m or 7d"}},
 		{set: []string{"traffic.timeouts=30s", "shared.rules=x", "traffic.listeners[0].tls=x"}, want: []string{
-			"--set: traffic.timeouts: 30s: is a section: set one of its keys",
-			"--set: shared.rules: x: is a list of sections: set its items by place, as in key[0].name",
-			"--set: traffic.listeners[0].tls: x: is a section: set one of its keys"}},
+			"--set: traffic.timeouts: 30s: is a section: specify a setting in it",
+			"--set: shared.rules: x: is a list of sections: set its items by index, as in key[0].name",
+			"--set: traffic.listeners[0].tls: x: is a section: specify a setting in it"}},
 		{set: []string{"shared.voters", "=3", "a..b=1", "traffic.listeners[x]=1", "traffic.listeners[0=1", "traffic.listeners[0]x=1"}, want: []string{
 			`--set: shared.voters: must be KEY=VALUE, as in traffic.timeouts.idle=30s`,
 			`--set: =3: must be KEY=VALUE, as in traffic.timeouts.idle=30s`,
@@ -231,27 +231,27 @@ func TestOverridesRefused(t *testing.T) {
 			`--set: traffic.listeners[0=1: must be KEY=VALUE, as in traffic.timeouts.idle=30s`,
 			`--set: traffic.listeners[0]x=1: must be KEY=VALUE, as in traffic.timeouts.idle=30s`}},
 		{set: []string{"traffic.listeners[2]=:1", "traffic[0]=1", "log.level.x=1"}, want: []string{
-			"--set: traffic.listeners[2]: :1: the next item is [1]",
-			"--set: traffic.0: 1: no such key; `quorate config print` lists all keys",
-			"--set: log.level.x: 1: no such key"}},
+			"--set: traffic.listeners[2]: :1: index out of range: the next item is [1]",
+			"--set: traffic.0: 1: unknown setting; `quorate config print` lists all settings",
+			"--set: log.level.x: 1: unknown setting"}},
 		{env: []string{`QUORATE_REPLICA__DATA_DIR="/srv/q"`}, set: []string{"traffic.timeouts.idle='30s'", `upstream.upgrade.connectors.w1="http://x:1"`}, want: []string{
-			`env QUORATE_REPLICA__DATA_DIR: replica.data_dir: "/srv/q": has quotation marks that are part of the value here: leave them out`,
-			`--set: traffic.timeouts.idle: '30s': has quotation marks that are part of the value here: leave them out`,
-			`--set: upstream.upgrade.connectors.w1: "http://x:1": has quotation marks that are part of the value here: leave them out`}},
+			`env QUORATE_REPLICA__DATA_DIR: replica.data_dir: "/srv/q": contains literal quotation marks: remove them`,
+			`--set: traffic.timeouts.idle: '30s': contains literal quotation marks: remove them`,
+			`--set: upstream.upgrade.connectors.w1: "http://x:1": contains literal quotation marks: remove them`}},
 		{set: []string{"mcmp.listeners=0.0.0.0:6666"}, want: []string{
-			"--set: mcmp.listeners[0]: 0.0.0.0:6666: not loopback",
-			"  give mcmp.allowed_cidrs, tls.client_auth: require or mcmp.tokens_file"}},
+			"--set: mcmp.listeners[0]: 0.0.0.0:6666: a non-loopback address requires access control",
+			"  set mcmp.allowed_cidrs, tls.client_auth: require or mcmp.tokens_file"}},
 		{set: []string{"mcmp.listeners[0].address=:6666"}, want: []string{
-			"--set: mcmp.listeners[0].address: :6666: not loopback",
-			"  give mcmp.allowed_cidrs, tls.client_auth: require or mcmp.tokens_file"}},
+			"--set: mcmp.listeners[0].address: :6666: a non-loopback address requires access control",
+			"  set mcmp.allowed_cidrs, tls.client_auth: require or mcmp.tokens_file"}},
 		{set: []string{"admin.console=perhaps", "archive.max_age=soon"}, want: []string{
 			"--set: admin.console: perhaps: must be true or false",
 			"--set: archive.max_age: soon: must be a duration such as 10s, 5m or 7d"}},
 		{env: []string{"QUORATE_TRAFFIC__TIMEOUTS__IDEL=30s", "QUORATE_SHARED__VOTERS=4", "QUORATE_TRAFIC__READY_PATH=/x", "QUORATE_LOG__=debug"}, want: []string{
-			"env QUORATE_LOG__: log.: debug: no such key; `quorate config print` lists all keys",
+			"env QUORATE_LOG__: log.: debug: unknown setting; `quorate config print` lists all settings",
 			"env QUORATE_SHARED__VOTERS: shared.voters: 4: must be 1, 3, 5 or 7",
-			"env QUORATE_TRAFFIC__TIMEOUTS__IDEL: traffic.timeouts.idel: 30s: no such key; did you mean idle?",
-			"env QUORATE_TRAFIC__READY_PATH: trafic: /x: no such key; did you mean traffic?"}},
+			"env QUORATE_TRAFFIC__TIMEOUTS__IDEL: traffic.timeouts.idel: 30s: unknown setting; did you mean idle?",
+			"env QUORATE_TRAFIC__READY_PATH: trafic: /x: unknown setting; did you mean traffic?"}},
 	} {
 		c, err := Load(Source{Env: x.env, Set: x.set})
 		if c != nil || err == nil {
@@ -271,9 +271,9 @@ func TestErrorOrder(t *testing.T) {
 	write(t, "q.yaml", "log:\n  level: loud\nreplica:\n  nam: x\n", 0o644)
 	_, err := Load(Source{File: "q.yaml", Set: []string{"x=1"}, Env: []string{"QUORATE_METRICS__ON=1"}})
 	want := "q.yaml:2: log.level: loud: must be debug, info, warn or error\n" +
-		"q.yaml:4: replica.nam: x: no such key; did you mean name?\n" +
-		"env QUORATE_METRICS__ON: metrics.on: 1: no such key; `quorate config print` lists all keys\n" +
-		"--set: x: 1: no such key; `quorate config print` lists all keys\n" +
+		"q.yaml:4: replica.nam: x: unknown setting; did you mean name?\n" +
+		"env QUORATE_METRICS__ON: metrics.on: 1: unknown setting; `quorate config print` lists all settings\n" +
+		"--set: x: 1: unknown setting; `quorate config print` lists all settings\n" +
 		"q.yaml: 4 errors"
 	if err == nil || err.Error() != want {
 		t.Errorf("%v\nwant\n%s", err, want)
@@ -299,14 +299,14 @@ func TestYAMLErrorLines(t *testing.T) {
 		text string
 		want string
 	}{
-		{"a: b: c\n", "1: not YAML: mapping values are not allowed in this context"},
-		{"log:\n  level: info\n format: text\n", "3: not YAML: did not find expected key"},
-		{"log:\n\tlevel: info\n", "2: not YAML: the line begins with a tab: YAML wants spaces there"},
-		{"log:\n  level: 'info\n\nmetrics: {}\n", "2: not YAML: found unexpected end of stream"},
-		{"log: {level: info\nmetrics: {}\n", "2: not YAML: did not find expected ',' or '}'"},
-		{"log:\n  level: *info\n", "2: not YAML: unknown anchor 'info' referenced; a value that begins with * needs quotes"},
-		{"log:\n  level: \xff\n", "2: not YAML: must be UTF-8 without control characters"},
-		{"log: {}\n---\n- a\n b\n", "2: a second document: put everything into one"},
+		{"a: b: c\n", "1: invalid YAML: mapping values are not allowed in this context"},
+		{"log:\n  level: info\n format: text\n", "3: invalid YAML: did not find expected key"},
+		{"log:\n\tlevel: info\n", "2: invalid YAML: the line is indented with a tab: YAML requires spaces"},
+		{"log:\n  level: 'info\n\nmetrics: {}\n", "2: invalid YAML: found unexpected end of stream"},
+		{"log: {level: info\nmetrics: {}\n", "2: invalid YAML: did not find expected ',' or '}'"},
+		{"log:\n  level: *info\n", "2: invalid YAML: unknown anchor 'info' referenced; a value that starts with * must be quoted"},
+		{"log:\n  level: \xff\n", "2: invalid YAML: must be UTF-8 without control characters"},
+		{"log: {}\n---\n- a\n b\n", "2: multiple YAML documents are not supported: merge them into one"},
 	} {
 		write(t, "q.yaml", x.text, 0o644)
 		_, err := Load(Source{File: "q.yaml"})
@@ -341,11 +341,11 @@ func TestSecretModes(t *testing.T) {
 		t.Errorf("0600: %q", c.Warnings)
 	}
 	write(t, "s", "secret\n", 0o644)
-	if c, want := load(t, Source{Set: set}), []string{"--set: cluster.secret_file: s: readable by others: chmod 600 s"}; !slices.Equal(c.Warnings, want) {
+	if c, want := load(t, Source{Set: set}), []string{"--set: cluster.secret_file: s: is world-readable; run: chmod 600 s"}; !slices.Equal(c.Warnings, want) {
 		t.Errorf("0644: %q, want %q", c.Warnings, want)
 	}
 	write(t, "s", "secret\n", 0o622)
-	want := "--set: cluster.secret_file: s: writable by others\n  chmod 600 s\nconfiguration: 1 error"
+	want := "--set: cluster.secret_file: s: is world-writable\n  run: chmod 600 s\nconfiguration: 1 error"
 	if _, err := Load(Source{Set: set}); err == nil || err.Error() != want {
 		t.Errorf("0622: %v, want %s", err, want)
 	}
@@ -419,7 +419,7 @@ func TestAdvertiseLoopback(t *testing.T) {
 		want []string
 	}{
 		{nil, nil},
-		{[]string{"mcmp.advertise.enabled=true"}, []string{"--set: mcmp.advertise.enabled: true: mcmp.listeners[0] is loopback: only workers on this machine can reach it"}},
+		{[]string{"mcmp.advertise.enabled=true"}, []string{"--set: mcmp.advertise.enabled: true: mcmp.listeners[0] has a loopback address, so only workers on this host can reach it"}},
 		{[]string{"mcmp.advertise.enabled=true", "mcmp.advertise.address=10.0.0.5"}, nil},
 		{[]string{"mcmp.advertise.enabled=true", "mcmp.listeners=0.0.0.0:6666", "mcmp.allowed_cidrs=10.0.0.0/8", "mcmp.advertise.address=lb1:7000"}, nil},
 	} {

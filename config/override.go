@@ -12,9 +12,9 @@ import (
 
 // Why a text cannot be the value of a key.
 var (
-	errObjects = errors.New("is a list of sections: set its items by place, as in key[0].name")
-	errSection = errors.New("is a section: set one of its keys")
-	errQuotes  = errors.New("has quotation marks that are part of the value here: leave them out")
+	errObjects = errors.New("is a list of sections: set its items by index, as in key[0].name")
+	errSection = errors.New("is a section: specify a setting in it")
+	errQuotes  = errors.New("contains literal quotation marks: remove them")
 	errMap     = errors.New("is a map: set one of its entries, as in key.name")
 )
 
@@ -161,7 +161,7 @@ func (l *loader) assign(v reflect.Value, steps []step, at origin) {
 		case isList(v.Type()) && s.index >= 0:
 			if s.index > v.Len() {
 				path = indexed(path, s.index)
-				fail(fmt.Sprintf("the next item is [%d]", v.Len()))
+				fail(fmt.Sprintf("index out of range: the next item is [%d]", v.Len()))
 				return
 			}
 			path = indexed(path, s.index)
@@ -185,7 +185,7 @@ func (l *loader) assign(v reflect.Value, steps []step, at origin) {
 			return
 		default:
 			path = join(path, s.name)
-			fail("no such key")
+			fail("unknown setting")
 			return
 		}
 	}

@@ -24,10 +24,10 @@ func (l *loader) checkLiteralPath(key, name string) bool {
 		return true
 	}
 	if _, err := os.Lstat(prefix); !errors.Is(err, fs.ErrNotExist) {
-		l.warn(key, notExpanded+": it uses the existing path with this literal name")
+		l.warn(key, notExpanded+": using the existing path with this literal name")
 		return true
 	}
-	l.refuse(key, notExpanded, "write the absolute path")
+	l.refuse(key, notExpanded, "specify an absolute path")
 	return false
 }
 
@@ -53,7 +53,7 @@ func (l *loader) checkOutputs() {
 	c := l.config
 	l.checkLiteralPath("replica.data_dir", c.Replica.DataDir)
 	if info, err := os.Stat(c.Replica.DataDir); err == nil && !info.IsDir() {
-		l.refuse("replica.data_dir", "not a directory", "")
+		l.refuse("replica.data_dir", "is not a directory", "")
 	}
 	l.checkLogOutput("log.output", c.Log.Output)
 	if c.AccessLog.Enabled {
@@ -62,7 +62,7 @@ func (l *loader) checkOutputs() {
 	switch format := c.AccessLog.Format; format {
 	case "common", "combined", "vhost_combined":
 		if len(c.AccessLog.Fields) > 0 {
-			l.refuse("access_log.fields", "only for json and text: the fields of "+format+" are fixed", "")
+			l.refuse("access_log.fields", "applies only to the json and text formats: the fields of "+format+" are fixed", "")
 		}
 	}
 }
@@ -78,6 +78,6 @@ func (l *loader) checkLogOutput(key, name string) {
 	} else if looksLikeKeyword(name) {
 		l.warn(key, "is used as a file name: the only special values are stdout and stderr")
 	} else if _, err := os.Stat(filepath.Dir(name)); errors.Is(err, fs.ErrNotExist) && !strings.HasPrefix(name, "/var/log/") {
-		l.warn(key, "its directory does not exist")
+		l.warn(key, "the parent directory does not exist")
 	}
 }

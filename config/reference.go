@@ -7,81 +7,83 @@ import (
 	"time"
 )
 
-const referenceHead = `# Configuration
+const referenceHead = `# Configuration reference
 
-All keys are optional: ` + "`quorate serve`" + ` starts without a file. This page is made from the code.
+This page lists every setting and is generated from the code. All settings are optional: ` + "`quorate serve`" + ` also starts
+without a configuration file.
 
-| you want to | |
+| Command | Purpose |
 |---|---|
-| begin with a file that has every key, commented | ` + "`quorate config print > quorate.yaml`" + ` |
-| know whether a file is valid | ` + "`quorate config check quorate.yaml`" + ` |
-| see the keys of a replica, and where each value comes from | ` + "`quorate config print --effective --config quorate.yaml`" + ` |
-| see the ` + "`shared`" + ` keys that a cluster has, as a file | ` + "`quorate config print --cluster`" + ` |
-| change a ` + "`shared`" + ` key of a cluster | [` + "`quorate config apply quorate.yaml`" + `](#shared) |
+| ` + "`quorate config print`" + ` | Print a commented starter file |
+| ` + "`quorate config check FILE`" + ` | Validate a file |
+| ` + "`quorate config print --effective --config FILE`" + ` | Show each effective value and its source |
+| ` + "`quorate config print --cluster`" + ` | Export the shared settings of a running cluster |
+| ` + "`quorate config apply FILE`" + ` | Change [shared settings](#shared) |
 
-## Ways to set a key
+## Configuration sources
 
-If a key is set in more than one way, the one further down counts:
+Flags override environment variables, which override the YAML file (` + "`--config FILE`" + ` or ` + "`QUORATE_CONFIG`" + `).
 
-| | ` + "`traffic.timeouts.idle`" + ` | an item of a list |
+| Source | Setting | List item |
 |---|---|---|
-| file, ` + "`--config FILE` or `QUORATE_CONFIG`" + ` | ` + "`traffic: {timeouts: {idle: 30s}}`" + ` | ` + "`traffic: {listeners: [{address: \":8443\"}]}`" + ` |
-| environment | ` + "`QUORATE_TRAFFIC__TIMEOUTS__IDLE=30s`" + ` | ` + "`QUORATE_TRAFFIC__LISTENERS__0__ADDRESS=:8443`" + ` |
-| command line | ` + "`--set traffic.timeouts.idle=30s`" + ` | ` + "`--set traffic.listeners[0].address=:8443`" + ` |
+| File | ` + "`traffic: {timeouts: {idle: 30s}}`" + ` | ` + "`traffic: {listeners: [{address: \":8443\"}]}`" + ` |
+| Environment | ` + "`QUORATE_TRAFFIC__TIMEOUTS__IDLE=30s`" + ` | ` + "`QUORATE_TRAFFIC__LISTENERS__0__ADDRESS=:8443`" + ` |
+| Flag | ` + "`--set traffic.timeouts.idle=30s`" + ` | ` + "`--set traffic.listeners[0].address=:8443`" + ` |
 
-In the environment and on the command line a list of plain values has commas: ` + "`--set cluster.join=lb1:7301,lb2:7301`" + `. An
-entry of a map is a key of its own: ` + "`--set upstream.upgrade.connectors.app-1=http://10.0.1.21:8080`" + `.
+In environment variables and flags, separate list values with commas (` + "`--set cluster.join=lb1:7301,lb2:7301`" + `) and set
+map entries individually (` + "`--set upstream.upgrade.connectors.app-1=http://10.0.1.21:8080`" + `). Do not quote values in a
+Docker ` + "`--env-file`" + `: Docker keeps the quotation marks, and quorate rejects them.
 
-Docker's ` + "`--env-file`" + ` passes quotation marks on as a part of the value, and quorate refuses them: write values there without.
+## Value types
 
-## Values
-
-| | |
+| Type | Format |
 |---|---|
-| duration | ` + "`10s`, `5m`, `7d`" + ` |
-| size | bytes, or ` + "`8KiB`, `1MiB`, `1GiB`" + ` |
-| 0 | switches a time-out or a limit off, unless the meaning of the key says something else |
-| auto | the replica decides; the meaning says how |
-| empty default | not set |
-| file | its name. Where it holds secrets or tokens, there is one in each line, and lines that begin with ` + "`#`" + ` are comments. It may be as Windows or an editor saves it |
-| restart: no | ` + "`systemctl reload quorate`" + ` or SIGHUP takes over a new value, and new contents of a file. To name a file where there was none, or none any more, needs a restart |
+| duration | ` + "`10s`" + `, ` + "`5m`" + `, ` + "`7d`" + ` |
+| size | Bytes, or ` + "`8KiB`" + `, ` + "`1MiB`" + `, ` + "`1GiB`" + ` |
+| rate, byte rate | ` + "`100/s`" + `, ` + "`500B/s`" + ` |
+| network | ` + "`10.0.0.0/8`" + ` or a single IP address |
+| HOST:PORT | IPv6 addresses need brackets and quotes: ` + "`\"[::1]:8080\"`" + ` |
+| file | A path. ` + "`~`" + ` and environment variables are not expanded. Certificates and keys must be PEM. Secret and token files have one entry per line; ` + "`#`" + ` starts a comment line |
 
-Certificates of listeners are also read again by themselves when their files change.
+## Reloading
 
-Paths are literal: quorate does not expand ` + "`~`" + ` or environment variables.
+` + "`systemctl reload quorate`" + ` or SIGHUP applies changes to the settings marked *Reloadable* and rereads their files. Other
+settings outside ` + "`shared`" + ` require a restart, as does setting a file for the first time or unsetting it. Listener
+certificates are reloaded automatically when their files change.
 
 ## Size limits
 
-| What | Limit |
+| Item | Limit |
 |---|---|
-| The file | 4 MiB |
+| Configuration file | 4 MiB |
 | Keys, values and error page files, with YAML anchors expanded | 16 MiB |
 | Number of keys, with anchors expanded | 524,288 |
 | Number of list items, with anchors expanded | 1,048,576 |
 | Rules, static workers, listeners and certificates together | 50,000 |
-| ` + "`shared.rules`" + ` | 10,000 rules, and 2 MiB for all their values, including headers and error pages |
+| ` + "`shared.rules`" + ` | 10,000 rules and 2 MiB, including headers and error pages |
 | Rules and static workers in one change | 4 MiB |
 
-An alias or an error page counts in full each time it is used. To share one between many hosts, put it into a single rule that
-matches all of them. YAML merge keys (` + "`<<`" + `) are not supported. The limits apply to new changes: an existing Raft log, snapshot or
-backup still opens.
+Every use of a YAML anchor or an error page counts toward these limits, so prefer one rule that matches many hosts.
+YAML merge keys (` + "`<<`" + `) are not supported. Existing Raft logs, snapshots and backups are exempt from the limits.
 `
 
 const referenceShared = `
-` + "`quorate config apply quorate.yaml`" + ` changes the keys that the file has, on all replicas at once and without a restart;
-` + "`--dry-run`" + ` shows what would change. By HTTP: [` + "`POST /api/v1/settings`" + `](api.md#post-apiv1settings). If a replica's file says something
-else, ` + "`quorate status`" + ` names the problem ` + "`config_differs`" + `.
+` + "`quorate config apply FILE`" + ` applies the settings in the file to all replicas without a restart, and ` + "`--dry-run`" + ` previews
+the changes. The [admin API](api.md) equivalent is ` + "`POST /api/v1/settings`" + `. If a replica's file differs from the
+replicated values, ` + "`quorate status`" + ` reports ` + "`config_differs`" + `. For examples of rules and their variables, see [Rules](rules.md).
 `
 
 // Reference is docs/configuration.md: every key with its default, its values and its meaning.
 func Reference() string {
 	var b strings.Builder
 	b.WriteString(referenceHead)
-	b.WriteString("\n## All keys\n\n| section | |\n|---|---|\n")
+	b.WriteString("\n## Sections\n\n")
 	root := newSection(reflect.TypeFor[Config]())
+	var links []string
 	for _, f := range fieldsOf(root.Type()) {
-		b.WriteString("| [`" + f.name + "`](#" + f.name + ") | " + f.tag.Get("doc") + " |\n")
+		links = append(links, "[`"+f.name+"`](#"+f.name+")")
 	}
+	b.WriteString(strings.Join(links, ", ") + "\n")
 	for _, f := range fieldsOf(root.Type()) {
 		referenceSection(&b, root.FieldByIndex(f.index), f.name, "## ", f.tag.Get("doc"))
 	}
@@ -91,7 +93,6 @@ func Reference() string {
 // referenceSection writes a table of the keys of v, and then the sections in it.
 func referenceSection(b *strings.Builder, v reflect.Value, path, heading, doc string) {
 	b.WriteString("\n" + heading + path + "\n\n" + doc + ".\n")
-	shared := inside(path, "shared")
 	if path == "shared" {
 		b.WriteString(referenceShared)
 	}
@@ -107,26 +108,25 @@ func referenceSection(b *strings.Builder, v reflect.Value, path, heading, doc st
 			inner = append(inner, func() { referenceSection(b, newSection(f.typ.Elem()), at, "### ", doc) })
 			continue
 		case isObjects(f.typ):
-			inner = append(inner, func() { referenceSection(b, newSection(f.typ.Elem()), at+"[]", "### ", "An item of `"+at+"`") })
+			inner = append(inner, func() { referenceSection(b, newSection(f.typ.Elem()), at+"[]", "### ", "Settings of each list item") })
 		}
 		if !rows {
 			rows = true
-			b.WriteString("\n| key | default | value | meaning |")
-			if !shared {
-				b.WriteString(" restart |")
-			}
-			b.WriteString("\n|---|---|---|---|" + map[bool]string{false: "---|"}[shared] + "\n")
+			b.WriteString("\n| Setting | Default | Type | Description |\n|---|---|---|---|\n")
 		}
-		b.WriteString("| `" + at + "` | " + code(defaultOf(fv)) + " | " + valuesOf(f, at) + " | " + doc + " |")
-		if !shared {
-			b.WriteString(map[bool]string{true: " no |", false: " yes |"}[f.tag.Get("reload") != ""])
+		b.WriteString("| `" + at + "` | " + code(defaultOf(fv)) + " | " + escapeMarkdown(valuesOf(f, at)) + " | " + escapeMarkdown(doc) + ".")
+		if f.tag.Get("reload") != "" {
+			b.WriteString(" *Reloadable.*")
 		}
-		b.WriteString("\n")
+		b.WriteString(" |\n")
 	}
 	for _, section := range inner {
 		section()
 	}
 }
+
+// escapeMarkdown keeps wildcards and angle brackets from being rendered as emphasis or HTML.
+var escapeMarkdown = strings.NewReplacer("*", `\*`, "<", `\<`).Replace
 
 func code(s string) string {
 	if s == "" {
@@ -151,10 +151,10 @@ func valuesOf(f field, path string) string {
 		auto, t = "`auto` or ", reflect.New(t).Elem().FieldByName("Value").Type()
 	}
 	if isObjects(t) {
-		if short, found := shortField(t.Elem()); found {
-			return "list: " + short.name + ", or " + items(path)
+		if _, found := shortField(t.Elem()); found {
+			return "list of addresses or " + items(path)
 		}
-		return "list: " + items(path)
+		return "list of " + items(path)
 	}
 	list := ""
 	if isList(t) {
@@ -168,7 +168,7 @@ func valuesOf(f field, path string) string {
 
 // items links to the table of an item's keys. A heading's anchor has no dots and brackets.
 func items(path string) string {
-	return "[keys of an item](#" + strings.NewReplacer(".", "", "[]", "").Replace(path) + ")"
+	return "[items](#" + strings.NewReplacer(".", "", "[]", "").Replace(path) + ")"
 }
 
 // scalarOf is valuesOf a single value of type t.
@@ -185,21 +185,21 @@ func scalarOf(t reflect.Type, tag reflect.StructTag) string {
 	text := ""
 	switch t {
 	case reflect.TypeFor[bool]():
-		return "`true`, `false`"
+		return "boolean"
 	case reflect.TypeFor[int]():
-		text = "number"
+		text = "integer"
 	case reflect.TypeFor[time.Duration]():
 		text = "duration"
 	case reflect.TypeFor[Size]():
 		text = "size"
 	case reflect.TypeFor[Rate]():
-		text = "rate: `100/s`"
+		text = "rate"
 	case reflect.TypeFor[ByteRate]():
-		text = "rate: `500B/s`"
+		text = "byte rate"
 	case reflect.TypeFor[Share]():
 		text = "0 to 1"
 	case reflect.TypeFor[netip.Prefix]():
-		text = "network: `10.0.0.0/8`"
+		text = "network"
 	default:
 		text = ruleText(tag.Get("rule"))
 	}
@@ -215,7 +215,7 @@ func scalarOf(t reflect.Type, tag reflect.StructTag) string {
 // ruleText is what a text must be.
 func ruleText(rule string) string {
 	if rule == "" || rule == "given" || rule == "header_value" {
-		return "text"
+		return "string"
 	}
 	must := checkText(rule, "\x00")
 	return strings.TrimPrefix(strings.TrimPrefix(must, "must be "), "auto or ")

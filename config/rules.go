@@ -47,9 +47,9 @@ func checkText(rule, s string) string {
 	case "address":
 		ok, must = isAddress(s, true), "must be HOST:PORT or :PORT"
 	case "remote":
-		ok, must = isAddress(s, false), "must be HOST:PORT of another replica"
+		ok, must = isAddress(s, false), "must be the HOST:PORT of another replica"
 	case "host":
-		ok, must = s == "" || isHost(s) && !isWildcard(s), "must be a host alone, as others reach it"
+		ok, must = s == "" || isHost(s) && !isWildcard(s), "must be a reachable host name or IP address, without a port"
 	case "server_name":
 		ok, must = isHost(s), "must be auto or a host name"
 	case "group":
@@ -64,36 +64,36 @@ func checkText(rule, s string) string {
 		}
 		return cmp.Or(wrongPath(s), wrongStar(rule, s), neverSent(s))
 	case "ready_path":
-		ok, must = s == "" || isPath(s), "must be a path that begins with /"
+		ok, must = s == "" || isPath(s), "must be a path that starts with /"
 	case "probe_path":
-		ok, must = s == "*" || isPath(strings.Replace(s, "?", "", 1)), "must be * or a path that begins with /"
+		ok, must = s == "*" || isPath(strings.Replace(s, "?", "", 1)), "must be * or a path that starts with /"
 	case "token":
-		ok, must = tokenForm.MatchString(s), "must be a method"
+		ok, must = tokenForm.MatchString(s), "must be an HTTP method"
 	case "method":
 		// Methods have upper and lower case, and all usual ones are in upper case: a rule for post would match nothing.
-		ok, must = tokenForm.MatchString(s) && s == strings.ToUpper(s), "must be a method in upper case"
+		ok, must = tokenForm.MatchString(s) && s == strings.ToUpper(s), "must be an uppercase HTTP method"
 	case "upgrade":
-		ok, must = isUpgrade(s), "must be a protocol such as websocket, or *; h2c, HTTP and TLS are never tunnelled"
+		ok, must = isUpgrade(s), "must be a protocol such as websocket, or *; h2c, HTTP and TLS are never tunneled"
 	case "connector":
 		ok, must = isConnector(s), "must be http://HOST:PORT or https://HOST:PORT"
 	case "session_name":
-		ok, must = s == "" || len(s) <= 29 && tokenForm.MatchString(s), "must be auto or a name of at most 29 letters"
+		ok, must = s == "" || len(s) <= 29 && tokenForm.MatchString(s), "must be auto or a name of at most 29 characters"
 	case "delimiter":
-		ok, must = len(s) == 1 && s > " " && s < "\x7f" && !strings.ContainsAny(s, `;,="`), "must be one character, none of ; , = \""
+		ok, must = len(s) == 1 && s > " " && s < "\x7f" && !strings.ContainsAny(s, `;,="`), "must be one character other than ; , = \""
 	case "balancer":
-		ok, must = isBalancer(s), "must be at most 39 characters, lower case, none of < > \" ' \\ , and blank"
+		ok, must = isBalancer(s), "must be at most 39 lowercase characters, without spaces or <>\"'\\,"
 	case "balancer_or_none":
 		return checkText("balancer", s+strings.Repeat("-", max(0, 1-len(s))))
 	case "rule_host":
-		ok, must = isRuleHost(s), "must be a host name or *.DOMAIN, without port"
+		ok, must = isRuleHost(s), "must be a host name or *.DOMAIN, without a port"
 	case "any_host":
-		ok, must = s == "*" || isRuleHost(s), "must be a host name, *.DOMAIN or *, without port"
+		ok, must = s == "*" || isRuleHost(s), "must be a host name, *.DOMAIN or *, without a port"
 	case "allowed":
 		_, network := parsePrefix(s)
-		ok, must = network || s == "all" || s == "none", "must be a network such as 10.0.0.0/8, or all or none"
+		ok, must = network || s == "all" || s == "none", "must be all, none or a network such as 10.0.0.0/8"
 	case "header_value":
 		if len(s) > maxHeader {
-			return "must be at most 8 KiB: workers and browsers refuse longer headers"
+			return "must be at most 8 KiB: workers and browsers reject longer headers"
 		}
 		if _, err := ruletext.ParseValue(s); err != nil {
 			return err.Error()
@@ -102,7 +102,7 @@ func checkText(rule, s string) string {
 	case "error_status":
 		ok, must = errorStatus.MatchString(s), "must be a status from 400 to 599"
 	case "page":
-		ok, must = isPage(s), "must be a text of at most 64 KiB, in UTF-8"
+		ok, must = isPage(s), "must be UTF-8 text of at most 64 KiB"
 		if err := ruletext.CheckPage(s); ok && err != nil {
 			return err.Error()
 		}
@@ -110,12 +110,12 @@ func checkText(rule, s string) string {
 		must = wrongWorkerURL(s)
 		ok = must == ""
 	case "domain":
-		ok, must = len(s) <= 64 && visible(s) && !strings.ContainsAny(s, `<>"'\,`), "must be at most 64 characters, none of blank < > \" ' \\ ,"
+		ok, must = len(s) <= 64 && visible(s) && !strings.ContainsAny(s, `<>"'\,`), "must be at most 64 characters, without spaces or <>\"'\\,"
 	case "own_cookie":
-		ok, must = s == "" || tokenForm.MatchString(s), "must be the name of a cookie"
+		ok, must = s == "" || tokenForm.MatchString(s), "must be a cookie name"
 	case "target":
 		path, fragment, _ := strings.Cut(s, "#")
-		ok, must = s == "" || isPath(strings.Replace(path, "?", "", 1)) && visible(fragment) || isURL(s), "must be a URL or a path that begins with /"
+		ok, must = s == "" || isPath(strings.Replace(path, "?", "", 1)) && visible(fragment) || isURL(s), "must be a URL or a path that starts with /"
 	default:
 		panic("config: no rule " + rule)
 	}
@@ -220,10 +220,10 @@ func isPath(s string) bool {
 // are compared, so it may have blanks and letters of all scripts.
 func wrongPath(s string) string {
 	if !strings.HasPrefix(s, "/") || !utf8.ValidString(s) || strings.ContainsFunc(s, unicode.IsControl) {
-		return "must be a path that begins with /"
+		return "must be a path that starts with /"
 	}
 	if at := strings.IndexAny(s, `?#\`); at >= 0 {
-		return "must be a path, without " + s[at:at+1]
+		return "must be a path without " + s[at:at+1]
 	}
 	return ""
 }
@@ -235,12 +235,12 @@ var escape = regexp.MustCompile(`%([013-9A-Fa-f][0-9A-Fa-f]|2[0-9A-Ea-e])`)
 func neverSent(s string) string {
 	if escape.MatchString(s) {
 		if read, err := url.PathUnescape(s); err == nil && wrongPath(read) == "" {
-			return "must be written as people read it: " + read
+			return "must be written without percent-encoding: " + read
 		}
-		return "must not have escapes"
+		return "must not contain percent-encoding"
 	}
 	if inner := strings.TrimSuffix(s, "/") + "/"; strings.Contains(inner, "//") || strings.Contains(inner, "/./") || strings.Contains(inner, "/../") {
-		return "must not have // or segments of dots: no request with them gets so far"
+		return "must not contain // or dot segments, because such a path never matches a request"
 	}
 	return ""
 }
@@ -259,13 +259,13 @@ func wrongStar(rule, s string) string {
 	}
 	switch rule {
 	case "path_prefix":
-		return "must have * only at its end: " + prefix + " is for all paths that begin so"
+		return "can contain * only at the end: use " + prefix + " to match all paths with that prefix"
 	case "whole_path":
-		return "must not have *: path_prefix: " + prefix + " is for all paths that begin so"
+		return "must not contain *: use path_prefix: " + prefix + " to match all paths with that prefix"
 	case "context":
-		return "must not have *: " + segments + " is for all below it, too"
+		return "must not contain *: " + segments + " already includes all paths below it"
 	}
-	return "must not have *: what follows path_prefix is kept"
+	return "must not contain *: the rest of the path after path_prefix is appended automatically"
 }
 
 func visible(s string) bool {

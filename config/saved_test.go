@@ -14,8 +14,8 @@ import (
 func TestNamesAsTheyAreMeant(t *testing.T) {
 	inFolder(t)
 	const (
-		quotes = "has quotation marks that are part of the value here: leave them out"
-		blank  = "must not begin or end with a blank"
+		quotes = "contains literal quotation marks: remove them"
+		blank  = "must not start or end with whitespace"
 	)
 	for value, want := range map[string]string{
 		"/srv/quorate":             "",
@@ -23,11 +23,11 @@ func TestNamesAsTheyAreMeant(t *testing.T) {
 		"/srv/my data":             "",
 		"/srv/größe":               "",
 		"'/srv/quorate '":          blank,
-		"/srv/quorate\u00a0":       blank + "\n  has the character U+00A0, which is no space: replace it with one",
-		"\u3000/srv/quorate":       blank + "\n  has the character U+3000, which is no space: replace it with one",
-		"“/srv/quorate”":           quotes + "\n  “ is no quotation mark in YAML: write \" or '",
+		"/srv/quorate\u00a0":       blank + "\n  contains the whitespace character U+00A0: replace it with a regular space",
+		"\u3000/srv/quorate":       blank + "\n  contains the whitespace character U+3000: replace it with a regular space",
+		"“/srv/quorate”":           quotes + "\n  “ is not a quotation mark in YAML: use \" or '",
 		`"'/srv/quorate'"`:         quotes,
-		"\u202a/srv/quorate":       "must not have characters that nobody sees\n  has the character U+202A, which nobody sees: remove it",
+		"\u202a/srv/quorate":       "must not contain invisible characters\n  contains the invisible character U+202A: remove it",
 		"/srv/\u0646\u200c\u0627/": "", // a joiner belongs to the word
 	} {
 		got := errorsOf(t, "replica:\n  data_dir: "+value+"\n")
@@ -104,11 +104,11 @@ q.yaml: 4 errors`
 func TestOutputs(t *testing.T) {
 	inFolder(t)
 	c := load(t, Source{Set: []string{"log.output=logs/q.log", "access_log.output=secret.txt"}})
-	if want := []string{"--set: log.output: logs/q.log: its directory does not exist"}; !slices.Equal(c.Warnings, want) {
+	if want := []string{"--set: log.output: logs/q.log: the parent directory does not exist"}; !slices.Equal(c.Warnings, want) {
 		t.Errorf("%q, want %q", c.Warnings, want)
 	}
 	_, err := Load(Source{Set: []string{"replica.data_dir=secret.txt", "log.output=.", "access_log.output=/"}})
-	want := "--set: replica.data_dir: secret.txt: not a directory\n--set: log.output: .: is a directory: specify a file\n" +
+	want := "--set: replica.data_dir: secret.txt: is not a directory\n--set: log.output: .: is a directory: specify a file\n" +
 		"--set: access_log.output: /: is a directory: specify a file\nconfiguration: 3 errors"
 	if err == nil || err.Error() != want {
 		t.Errorf("%v\nwant\n%s", err, want)

@@ -38,21 +38,21 @@ func (l *loader) checkRule(path string, r *Rule) {
 		}
 	}
 	if r.Path != "" && !ruletext.Within(r.Path, r.PathPrefix) {
-		l.refuse(path+".path", "is not below path_prefix: no request can match", "")
+		l.refuse(path+".path", "is outside path_prefix, so no request can match", "")
 	}
 	if r.ReplacePrefix != "" && strings.HasSuffix(r.PathPrefix, "*") {
-		l.refuse(path+".replace_prefix", "needs a path_prefix in whole segments, without *", "")
+		l.refuse(path+".replace_prefix", "requires a path_prefix without *", "")
 	}
 	switch allowed := path + ".allow_clients"; {
 	case len(r.AllowClients) == 0 && l.config.places.under(allowed) && !l.broken(allowed):
-		l.refuse(allowed, "must name a network, or be [all] or [none]", "")
+		l.refuse(allowed, "must list at least one network, or be [all] or [none]", "")
 	case len(r.AllowClients) > 1 && (slices.Contains(r.AllowClients, "all") || slices.Contains(r.AllowClients, "none")):
-		l.refuse(allowed, "all and none must stand alone", "")
+		l.refuse(allowed, "all and none cannot be combined with other values", "")
 	}
 	if hosts := path + ".hosts"; !r.onlyActs() {
 		l.refuseEmpty(hosts, len(r.Hosts))
 	} else if len(r.Hosts) == 0 && l.config.places.under(hosts) && !l.broken(hosts) { // the first version took it, too
-		l.warn(hosts, "stands for all hosts: if that is meant, leave the key out")
+		l.warn(hosts, "an empty list matches all hosts; if that is intended, omit the setting")
 	}
 	l.refuseEmpty(path+".ports", len(r.Ports))
 	l.refuseEmpty(path+".methods", len(r.Methods))
@@ -61,7 +61,7 @@ func (l *loader) checkRule(path string, r *Rule) {
 	l.checkHeaders(path+".response_headers", &r.ResponseHeaders, ruletext.CheckResponseHeader)
 	l.warnOfLetters(path, r)
 	if len(r.says()) == 0 && !l.broken(path) {
-		l.refuse(path, "says nothing", "give it an action, or another key that is not only about which requests it matches")
+		l.refuse(path, "the rule has no effect", "it has only match conditions; add an action or a setting such as allow_clients")
 	}
 }
 
@@ -72,7 +72,7 @@ func (r *Rule) onlyActs() bool { return r.Action != "" && len(r.says()) == 1 }
 // an empty list of its own, and means nobody.
 func (l *loader) refuseEmpty(path string, items int) {
 	if items == 0 && l.config.places.under(path) && !l.broken(path) {
-		l.refuse(path, "must not be empty", "for all leave the key out")
+		l.refuse(path, "must not be empty", "omit the setting to match everything")
 	}
 }
 
@@ -82,28 +82,28 @@ func (l *loader) checkAction(path string, r *Rule) {
 	switch r.Action {
 	case "", "route":
 		if l.config.places.under(status) && r.Status != 404 {
-			l.refuse(status, "needs action: reject or redirect", "")
+			l.refuse(status, "requires action: reject or redirect", "")
 		}
 	case "reject":
 		if r.Status < 400 || r.Status > 599 {
-			l.refuse(status, "must be 400 to 599", "")
+			l.refuse(status, "must be between 400 and 599", "")
 		}
 	case "redirect":
 		if !slices.Contains([]int{301, 302, 303, 307, 308}, r.Status) {
 			l.refuse(status, "must be 301, 302, 303, 307 or 308", "")
 		}
 		if r.To == "" {
-			l.refuse(path+".to", "must say where redirect leads: a URL or a path", "")
+			l.refuse(path+".to", "is required for a redirect: specify a URL or a path", "")
 		}
 	}
 	if r.Action != "redirect" && r.To != "" {
-		l.refuse(path+".to", "needs action: redirect", "")
+		l.refuse(path+".to", "requires action: redirect", "")
 	}
 	if r.Action != "redirect" && r.KeepPath {
-		l.refuse(path+".keep_path", "needs action: redirect", "")
+		l.refuse(path+".keep_path", "requires action: redirect", "")
 	}
 	if r.Action != "route" && r.Balancer != "" {
-		l.refuse(path+".balancer", "needs action: route", "")
+		l.refuse(path+".balancer", "requires action: route", "")
 	}
 }
 
@@ -116,9 +116,9 @@ func (l *loader) checkHeaders(path string, c *HeaderChanges, wrong func(change, 
 		if err := wrong(change, name); err != nil {
 			l.refuse(at, err.Error(), "")
 		} else if again && change == ruletext.Set {
-			l.refuse(at, "is there twice, in other letters", "")
+			l.refuse(at, "is set twice (header names are case-insensitive)", "")
 		} else if again && change == ruletext.Remove {
-			l.refuse(at, "is in set, too", "")
+			l.refuse(at, "is also listed under set", "")
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
@@ -158,7 +158,7 @@ func (c *Config) eachUnmet(rules []Rule, found func(key, value, what string)) {
 		path := indexed("shared.rules", i)
 		if r.ClientCertificate == "required" && !asks {
 			asks = true // one warning is enough
-			found(path+".client_certificate", r.ClientCertificate, "no traffic listener asks for certificates: give one tls.client_auth: request")
+			found(path+".client_certificate", r.ClientCertificate, "no traffic listener requests client certificates; set tls.client_auth: request on a listener")
 		}
 		for k, port := range r.Ports {
 			if !known[port] && !known[0] {

@@ -37,12 +37,12 @@ func TestErrorPageFiles(t *testing.T) {
 
 	for files, want := range map[string]string{
 		"{502: none.html}":   "502: none.html: file does not exist",
-		"{502: .}":           "502: .: not a file",
-		"{502: long.html}":   "502: long.html: must be a text of at most 64 KiB",
-		"{502: latin1.html}": "502: latin1.html: must be a text of at most 64 KiB, in UTF-8",
-		"{502: script.html}": "502: script.html: $el is none of $client_ip, $scheme, $host and $request_id; a dollar sign is $$",
+		"{502: .}":           "502: .: is not a regular file",
+		"{502: long.html}":   "502: long.html: must be UTF-8 text of at most 64 KiB",
+		"{502: latin1.html}": "502: latin1.html: must be UTF-8 text of at most 64 KiB",
+		"{502: script.html}": "502: script.html: unknown variable $el: use $client_ip, $scheme, $host or $request_id, or $$ for a literal dollar sign",
 		"{200: sorry.html}":  "200: sorry.html: the key must be a status from 400 to 599",
-		"{502: sorry.html}\n      error_pages: {502: x}": "502: sorry.html: error_pages has 502, too",
+		"{502: sorry.html}\n      error_pages: {502: x}": "502: sorry.html: status 502 is also defined in error_pages",
 	} {
 		if got := errorsOf(t, rule+files+"\n"); !strings.Contains(got, "shared.rules[0].error_page_files."+want) {
 			t.Errorf("%s: %s, want %s", files, got, want)
@@ -50,7 +50,7 @@ func TestErrorPageFiles(t *testing.T) {
 	}
 	// A text that came from another machine cannot read files of this one.
 	_, err := LoadSent("body", []byte(rule+"{502: sorry.html}\n"))
-	if want := "body:3: shared.rules[0].error_page_files.502: sorry.html: the file is not on this machine\n  send its text, as error_pages\nbody: 1 error"; err == nil || err.Error() != want {
+	if want := "body:3: shared.rules[0].error_page_files.502: sorry.html: files cannot be referenced in an API request\n  send the contents in error_pages instead\nbody: 1 error"; err == nil || err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}
 }
@@ -107,7 +107,7 @@ func TestStarInOldRule(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := "path_prefix: /shop/*/x: must have * only at its end: /shop is for all paths that begin so"
+	want := "path_prefix: /shop/*/x: can contain * only at the end: use /shop to match all paths with that prefix"
 	if len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], want) {
 		t.Errorf("warnings %q, want %q", c.Warnings, want)
 	}
@@ -119,13 +119,13 @@ func TestStarsInPaths(t *testing.T) {
 		"path_prefix: /old*":                        "",
 		"path_prefix: /old/*":                       "",
 		"path_prefix: /*":                           "",
-		"path_prefix: /shop/*/x":                    "path_prefix: /shop/*/x: must have * only at its end: /shop is for all paths that begin so",
-		"path_prefix: /shop/**":                     "path_prefix: /shop/**: must have * only at its end: /shop is for all paths that begin so",
-		"path_prefix: /*/x":                         "path_prefix: /*/x: must have * only at its end: / is for all paths that begin so",
-		"path_prefix: /a*.php":                      "path_prefix: /a*.php: must have * only at its end: /a* is for all paths that begin so",
-		"path: /shop/admin/*":                       "path: /shop/admin/*: must not have *: path_prefix: /shop/admin is for all paths that begin so",
-		"path: /old*":                               "path: /old*: must not have *: path_prefix: /old* is for all paths that begin so",
-		"path_prefix: /old, replace_prefix: /new/*": "replace_prefix: /new/*: must not have *: what follows path_prefix is kept",
+		"path_prefix: /shop/*/x":                    "path_prefix: /shop/*/x: can contain * only at the end: use /shop to match all paths with that prefix",
+		"path_prefix: /shop/**":                     "path_prefix: /shop/**: can contain * only at the end: use /shop to match all paths with that prefix",
+		"path_prefix: /*/x":                         "path_prefix: /*/x: can contain * only at the end: use / to match all paths with that prefix",
+		"path_prefix: /a*.php":                      "path_prefix: /a*.php: can contain * only at the end: use /a* to match all paths with that prefix",
+		"path: /shop/admin/*":                       "path: /shop/admin/*: must not contain *: use path_prefix: /shop/admin to match all paths with that prefix",
+		"path: /old*":                               "path: /old*: must not contain *: use path_prefix: /old* to match all paths with that prefix",
+		"path_prefix: /old, replace_prefix: /new/*": "replace_prefix: /new/*: must not contain *: the rest of the path after path_prefix is appended automatically",
 	} {
 		_, err := LoadShared("q.yaml", []byte("shared: {rules: [{allow_clients: [none], "+keys+"}]}\n"))
 		if want == "" {
@@ -142,7 +142,7 @@ func TestStarsInPaths(t *testing.T) {
 func TestEmptyLists(t *testing.T) {
 	for _, key := range []string{"hosts", "ports", "methods", "clients"} {
 		_, err := LoadShared("q.yaml", []byte("shared: {rules: [{"+key+": [], allow_clients: [all]}]}\n"))
-		want := "q.yaml:1: shared.rules[0]." + key + ": []: must not be empty\n  for all leave the key out\nq.yaml: 1 error"
+		want := "q.yaml:1: shared.rules[0]." + key + ": []: must not be empty\n  omit the setting to match everything\nq.yaml: 1 error"
 		if err == nil || err.Error() != want {
 			t.Errorf("%v, want %s", err, want)
 		}
@@ -152,7 +152,7 @@ func TestEmptyLists(t *testing.T) {
 	}
 	// The first version had such rules, and an example with hosts: [].
 	c, err := LoadShared("q.yaml", []byte("shared: {rules: [{hosts: [], action: reject}]}\n"))
-	if want := []string{"q.yaml:1: shared.rules[0].hosts: []: stands for all hosts: if that is meant, leave the key out"}; err != nil || !slices.Equal(c.Warnings, want) {
+	if want := []string{"q.yaml:1: shared.rules[0].hosts: []: an empty list matches all hosts; if that is intended, omit the setting"}; err != nil || !slices.Equal(c.Warnings, want) {
 		t.Errorf("%v, %q, want %q", err, c.Warnings, want)
 	}
 	if _, err := LoadShared("q.yaml", []byte("shared: {rules: [{clients: [], action: reject}]}\n")); err == nil {
@@ -198,7 +198,7 @@ func TestHiddenKeys(t *testing.T) {
 		var got []string
 		for _, w := range c.Warnings {
 			_, w, _ = strings.Cut(w, "shared.rules[")
-			key, by, found := strings.Cut(w, "never counts: shared.rules[")
+			key, by, found := strings.Cut(w, "has no effect: shared.rules[")
 			if !found {
 				t.Errorf("%s: %s", x.rules, w)
 			}
@@ -210,12 +210,12 @@ func TestHiddenKeys(t *testing.T) {
 			t.Errorf("%s: %q, want %q", x.rules, got, x.want)
 		}
 	}
-	want := "q.yaml:1: shared.rules[1].body_bytes: 2: never counts: shared.rules[0] matches the same requests and has it"
+	want := "q.yaml:1: shared.rules[1].body_bytes: 2: has no effect: shared.rules[0] matches the same requests and takes precedence"
 	if c, err := LoadShared("q.yaml", []byte("shared: {rules: [{body_bytes: 1}, {body_bytes: 2}]}\n")); err != nil || !slices.Equal(c.Warnings, []string{want}) {
 		t.Errorf("%v, %q, want %q", err, c.Warnings, want)
 	}
 	many := "shared: {rules: [" + strings.Repeat("{action: reject}, ", 100) + "]}\n"
-	if c, err := LoadShared("q.yaml", []byte(many)); err != nil || len(c.Warnings) != 11 || c.Warnings[10] != ("q.yaml:1: 89 more keys of shared.rules never count") {
+	if c, err := LoadShared("q.yaml", []byte(many)); err != nil || len(c.Warnings) != 11 || c.Warnings[10] != ("q.yaml:1: 89 more settings in shared.rules have no effect") {
 		t.Errorf("%v, %q", err, c.Warnings)
 	}
 }
@@ -223,17 +223,17 @@ func TestHiddenKeys(t *testing.T) {
 // An action answers before other keys of its rule, and of later rules, can count.
 func TestKeysBehindAnActionNeverCount(t *testing.T) {
 	for rules, want := range map[string]string{
-		"[{scheme: http, redirect_to_https: true, action: reject}]":                              "shared.rules[0].redirect_to_https: true: never counts: action: reject of the same rule answers first",
-		"[{path_prefix: /a, allow_clients: [10.0.0.0/8], action: redirect, to: /b}]":             "shared.rules[0].allow_clients: [10.0.0.0/8]: never counts: action: redirect of the same rule answers first",
-		"[{action: reject, request_headers: {remove: [X-A]}}]":                                   "shared.rules[0].request_headers.remove[0]: X-A: never counts: action: reject of the same rule answers first",
-		"[{path_prefix: /a, action: reject}, {path_prefix: /a/b, allow_clients: [none]}]":        "shared.rules[1].allow_clients: [none]: never counts: action: reject of shared.rules[0] answers first",
+		"[{scheme: http, redirect_to_https: true, action: reject}]":                              "shared.rules[0].redirect_to_https: true: has no effect: the reject action of the same rule responds first",
+		"[{path_prefix: /a, allow_clients: [10.0.0.0/8], action: redirect, to: /b}]":             "shared.rules[0].allow_clients: [10.0.0.0/8]: has no effect: the redirect action of the same rule responds first",
+		"[{action: reject, request_headers: {remove: [X-A]}}]":                                   "shared.rules[0].request_headers.remove[0]: X-A: has no effect: the reject action of the same rule responds first",
+		"[{path_prefix: /a, action: reject}, {path_prefix: /a/b, allow_clients: [none]}]":        "shared.rules[1].allow_clients: [none]: has no effect: the reject action of shared.rules[0] responds first",
 		"[{action: reject, redirect_to_https: false, error_pages: {404: a}}]":                    "",
 		"[{action: reject, response_headers: {set: {X-A: a}}}]":                                  "",
 		"[{action: route, allow_clients: [none]}]":                                               "",
 		"[{path_prefix: /a/b, action: route}, {path_prefix: /a, action: reject, body_bytes: 1}]": "",
-		"[{path_prefix: /b, action: route}, {path_prefix: /a, action: reject, body_bytes: 1}]":   "shared.rules[1].body_bytes: 1: never counts: action: reject of the same rule answers first",
+		"[{path_prefix: /b, action: route}, {path_prefix: /a, action: reject, body_bytes: 1}]":   "shared.rules[1].body_bytes: 1: has no effect: the reject action of the same rule responds first",
 		// What stands below the redirect lets nothing in.
-		"[{hosts: [a.example], action: reject}, {hosts: [b.example], path_prefix: /x, action: route}, {hosts: [a.example], path_prefix: /y, allow_clients: [none]}]": "shared.rules[2].allow_clients: [none]: never counts: action: reject of shared.rules[0] answers first",
+		"[{hosts: [a.example], action: reject}, {hosts: [b.example], path_prefix: /x, action: route}, {hosts: [a.example], path_prefix: /y, allow_clients: [none]}]": "shared.rules[2].allow_clients: [none]: has no effect: the reject action of shared.rules[0] responds first",
 	} {
 		c, err := LoadShared("q.yaml", []byte("shared: {rules: "+rules+"}\n"))
 		if err != nil {
@@ -274,7 +274,7 @@ func TestRulesWithoutListener(t *testing.T) {
 	}{
 		{nil, nil}, // for a cluster whose replicas have listeners of their own
 		{[]string{"replica.name=lb1"}, []string{
-			"--set: shared.rules[0].client_certificate: required: no traffic listener asks for certificates: give one tls.client_auth: request",
+			"--set: shared.rules[0].client_certificate: required: no traffic listener requests client certificates; set tls.client_auth: request on a listener",
 			"--set: shared.rules[0].ports[1]: 8443: no traffic listener has this port",
 		}},
 		{asks, nil},
@@ -288,18 +288,18 @@ func TestRulesWithoutListener(t *testing.T) {
 
 // A rule that is valid, and does what hardly anybody means, gets a warning.
 func TestUnmeantRules(t *testing.T) {
-	const circle = ": leads back to this rule, without an end"
+	const circle = ": causes a redirect loop back to this rule"
 	for rules, want := range map[string]string{
-		"[{path: '/id/[0-9]+', action: reject}]":                                       "shared.rules[0].path: /id/[0-9]+: has no patterns: [0-9] stands for these letters",
-		"[{path_prefix: '/shop/{id}', action: reject}]":                                "shared.rules[0].path_prefix: /shop/{id}: has no patterns: {id} stands for these letters",
-		"[{path_prefix: /a%20b, action: reject}]":                                      "shared.rules[0].path_prefix: /a%20b: must be written as people read it: /a b",
-		"[{path_prefix: /a/../b, action: reject}]":                                     "shared.rules[0].path_prefix: /a/../b: must not have // or segments of dots: no request with them gets so far",
+		"[{path: '/id/[0-9]+', action: reject}]":                                       "shared.rules[0].path: /id/[0-9]+: patterns are not supported: [0-9] is matched literally",
+		"[{path_prefix: '/shop/{id}', action: reject}]":                                "shared.rules[0].path_prefix: /shop/{id}: patterns are not supported: {id} is matched literally",
+		"[{path_prefix: /a%20b, action: reject}]":                                      "shared.rules[0].path_prefix: /a%20b: must be written without percent-encoding: /a b",
+		"[{path_prefix: /a/../b, action: reject}]":                                     "shared.rules[0].path_prefix: /a/../b: must not contain // or dot segments, because such a path never matches a request",
 		"[{path_prefix: /a%2fb, action: reject}]":                                      "",
-		"[{path: /a, action: redirect, to: 'https://$host/x'}]":                        "shared.rules[0].to: https://$host/x: has no variables: users are sent to $host as it is written. A path alone leads to the same host",
+		"[{path: /a, action: redirect, to: 'https://$host/x'}]":                        "shared.rules[0].to: https://$host/x: variables are not supported: $host is sent to clients literally; to redirect within the same host, specify only a path",
 		"[{path: /a, action: redirect, to: '/b?price=5$'}]":                            "",
 		"[{path: /a, action: redirect, to: '/b?c#d'}]":                                 "",
-		"[{path_prefix: /shop/b/*, allow_clients: [none]}]":                            "shared.rules[0].path_prefix: /shop/b/*: leaves /shop/b itself open. /shop/b is for all below it, too",
-		"[{path_prefix: /shop/b/, action: reject}]":                                    "shared.rules[0].path_prefix: /shop/b/: leaves /shop/b itself open. /shop/b is for all below it, too",
+		"[{path_prefix: /shop/b/*, allow_clients: [none]}]":                            "shared.rules[0].path_prefix: /shop/b/*: does not protect /shop/b itself; use /shop/b, which also covers all paths below it",
+		"[{path_prefix: /shop/b/, action: reject}]":                                    "shared.rules[0].path_prefix: /shop/b/: does not protect /shop/b itself; use /shop/b, which also covers all paths below it",
 		"[{path_prefix: /b/, action: reject}, {path: /b, action: redirect, to: /}]":    "",
 		"[{path_prefix: /b/, allow_clients: [all]}]":                                   "",
 		"[{path_prefix: /, action: redirect, to: https://b.example, keep_path: true}]": "",
@@ -337,7 +337,7 @@ func TestUnmeantRules(t *testing.T) {
 		t.Errorf("%q", c.Warnings)
 	}
 	// A rule with other keys than those of the first version is refused if its path cannot match.
-	for path, want := range map[string]string{"/a%20b": "must be written as people read it: /a b", "/a//b": "must not have // or segments of dots", "/a/.": "must not have // or", "/a%00": "must not have escapes", "/a?b": "must be a path, without ?"} {
+	for path, want := range map[string]string{"/a%20b": "must be written without percent-encoding: /a b", "/a//b": "must not contain // or dot segments", "/a/.": "must not contain // or dot segments", "/a%00": "must not contain percent-encoding", "/a?b": "must be a path without ?"} {
 		for _, key := range []string{"path", "path_prefix"} {
 			if _, err := LoadShared("q.yaml", []byte("shared: {rules: [{allow_clients: [none], "+key+": '"+path+"'}]}\n")); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s %s: %v, want %s", key, path, err, want)

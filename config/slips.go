@@ -20,7 +20,7 @@ import (
 var slips = []func(line string) (mended, say string){codeFence, tabInLine, otherCharacter, unquoted, afterColon, withoutColon, textWithColon, textInBraces}
 
 var (
-	// A value that needs quotes: [::1]:80, or one with a first character that means something in YAML.
+	// A value that the value must be quoted: [::1]:80, or one with a first character that means something in YAML.
 	needsQuotes = regexp.MustCompile("(^\\s*|- |: |[\\[{,]\\s*)(\\[[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*\\]:\\d+|[:*@%`][^\\s,\\]}]*)")
 	closeColon  = regexp.MustCompile(`^(\s*(?:- )?)([a-z][a-z0-9_]*):(\S.*)$`)
 	onlyName    = regexp.MustCompile(`^(\s*(?:- )?[a-z][a-z0-9_]*)\s*$`)
@@ -77,9 +77,9 @@ func codeFence(line string) (mended, say string) {
 func tabInLine(line string) (mended, say string) {
 	rest := strings.TrimLeft(line, " \t")
 	if indent := line[:len(line)-len(rest)]; strings.Contains(indent, "\t") {
-		return strings.ReplaceAll(indent, "\t", "  ") + rest, "the line begins with a tab: YAML wants spaces there"
+		return strings.ReplaceAll(indent, "\t", "  ") + rest, "the line is indented with a tab: YAML requires spaces"
 	}
-	return strings.ReplaceAll(line, "\t", " "), "the line has a tab: YAML wants a space there"
+	return strings.ReplaceAll(line, "\t", " "), "the line contains a tab where YAML requires a space"
 }
 
 func otherCharacter(line string) (mended, say string) {
@@ -91,7 +91,7 @@ func unquoted(line string) (mended, say string) {
 	if m == nil {
 		return line, ""
 	}
-	return needsQuotes.ReplaceAllString(line, `$1"$2"`), `needs quotes: "` + m[2] + `"`
+	return needsQuotes.ReplaceAllString(line, `$1"$2"`), `the value must be quoted: "` + m[2] + `"`
 }
 
 func afterColon(line string) (mended, say string) {
@@ -103,7 +103,7 @@ func afterColon(line string) (mended, say string) {
 }
 
 func spaceAfter(key, value string) string {
-	return "needs a space after the colon: " + key + ": " + value
+	return "missing space after the colon: " + key + ": " + value
 }
 
 func withoutColon(line string) (mended, say string) {
@@ -111,7 +111,7 @@ func withoutColon(line string) (mended, say string) {
 	if m == nil {
 		return line, ""
 	}
-	return m[1] + ":", "needs a colon: " + strings.TrimLeft(m[1], "- ") + ":"
+	return m[1] + ":", "missing colon: " + strings.TrimLeft(m[1], "- ") + ":"
 }
 
 // textWithColon knows 503: Sorry: back soon. What stands before the second colon may be a key, too.
@@ -122,7 +122,7 @@ func textWithColon(line string) (mended, say string) {
 	if !again || keyForm.MatchString(first) || strings.ContainsAny(value[:1], "\"'[{|>&*!%@`#") || strings.ContainsAny(key, "\"'[{#") {
 		return line, ""
 	}
-	return key + ": " + strconv.Quote(value), "needs quotes: " + strconv.Quote(value)
+	return key + ": " + strconv.Quote(value), "the value must be quoted: " + strconv.Quote(value)
 }
 
 // textInBraces knows {to: https://a.example/b?c=d}: in braces a question mark has a meaning, too.
@@ -134,7 +134,7 @@ func textInBraces(line string) (mended, say string) {
 			return item
 		}
 		if say == "" {
-			say = "needs quotes: " + strconv.Quote(value)
+			say = "the value must be quoted: " + strconv.Quote(value)
 		}
 		return m[1] + strconv.Quote(value)
 	})
@@ -167,14 +167,14 @@ func lookalike(s string) string {
 	for i, r := range s {
 		switch m := meant(r); {
 		case i == 0 && strings.ContainsRune("“”„‘’", r):
-			return fmt.Sprintf("%c is no quotation mark in YAML: write \" or '", r)
+			return fmt.Sprintf("%c is not a quotation mark in YAML: use \" or '", r)
 		case m == r:
 		case m < 0:
-			return fmt.Sprintf("has the character %U, which nobody sees: remove it", r)
+			return fmt.Sprintf("contains the invisible character %U: remove it", r)
 		case m == ' ':
-			return fmt.Sprintf("has the character %U, which is no space: replace it with one", r)
+			return fmt.Sprintf("contains the whitespace character %U: replace it with a regular space", r)
 		default:
-			return fmt.Sprintf("has the character %c (%U): write %c", r, r, m)
+			return fmt.Sprintf("contains the character %c (%U): replace it with %c", r, r, m)
 		}
 	}
 	return ""
@@ -187,11 +187,11 @@ func checkEnds(s string) string {
 	last, _ := utf8.DecodeLastRuneInString(s)
 	switch {
 	case unicode.IsSpace(first) || unicode.IsSpace(last):
-		return "must not begin or end with a blank"
+		return "must not start or end with whitespace"
 	case inQuotes(s):
 		return errQuotes.Error()
 	case strings.ContainsFunc(s, unseen):
-		return "must not have characters that nobody sees"
+		return "must not contain invisible characters"
 	}
 	return ""
 }

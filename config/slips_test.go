@@ -21,9 +21,9 @@ func errorsOf(t *testing.T, text string) string {
 func TestSlips(t *testing.T) {
 	inFolder(t)
 	const (
-		tab   = "not YAML: the line begins with a tab: YAML wants spaces there"
-		utf16 = "1: not YAML: the file is in UTF-16: save it as UTF-8"
-		blank = "\n  has the character U+00A0, which is no space: replace it with one"
+		tab   = "invalid YAML: the line is indented with a tab: YAML requires spaces"
+		utf16 = "1: invalid YAML: the file is encoded in UTF-16: save it as UTF-8"
+		blank = "\n  contains the whitespace character U+00A0: replace it with a regular space"
 	)
 	for text, want := range map[string]string{
 		// Tabs.
@@ -31,43 +31,43 @@ func TestSlips(t *testing.T) {
 		"traffic:\r\n\tready_path: /x\r\n":        "2: " + tab,
 		"traffic:\n  \tready_path: /x\n":          "2: " + tab,
 		"log:\n  level: info\n\tformat: text\n":   "3: " + tab,
-		"traffic:\n  listeners:\n  -\t:80\n":      "3: not YAML: the line has a tab: YAML wants a space there",
+		"traffic:\n  listeners:\n  -\t:80\n":      "3: invalid YAML: the line contains a tab where YAML requires a space",
 		"traffic:\n  ready_path:\t/x\n":           "",
 		"log: {\n\tlevel: info}\n":                "",
-		"log: {\n\tlevel: info}\nmetrics: a: b\n": "3: not YAML: mapping values are not allowed in this context",
+		"log: {\n\tlevel: info}\nmetrics: a: b\n": "3: invalid YAML: mapping values are not allowed in this context",
 		"log:\n  output: 'a\n\tb'\n":              "",
 
 		// Values that need quotes.
-		"mcmp:\n  allowed_cidrs: [127.0.0.1, ::1/128]\n":       `2: not YAML: needs quotes: "::1/128"`,
-		"mcmp:\n  allowed_cidrs: [::1/128, ::/0]\n":            `2: not YAML: needs quotes: "::1/128"`,
-		"mcmp:\n  allowed_cidrs: [\n    10.0.0.0/8,\n    ::1]": `4: not YAML: needs quotes: "::1"`,
+		"mcmp:\n  allowed_cidrs: [127.0.0.1, ::1/128]\n":       `2: invalid YAML: the value must be quoted: "::1/128"`,
+		"mcmp:\n  allowed_cidrs: [::1/128, ::/0]\n":            `2: invalid YAML: the value must be quoted: "::1/128"`,
+		"mcmp:\n  allowed_cidrs: [\n    10.0.0.0/8,\n    ::1]": `4: invalid YAML: the value must be quoted: "::1"`,
 		"mcmp:\n  allowed_cidrs:\n  - ::1/128\n":               "",
-		"traffic:\n  listeners: [:80]\n":                       `2: not YAML: needs quotes: ":80"`,
-		"traffic:\n  listeners: [[::]:80]\n":                   `2: not YAML: needs quotes: "[::]:80"`,
-		"traffic:\n  listeners:\n  - [::]:80\n":                `3: not YAML: needs quotes: "[::]:80"`,
-		"admin:\n  address: [::1]:80\nlog: {}\n":               `2: not YAML: needs quotes: "[::1]:80"`,
-		"shared:\n  rules:\n  - hosts: [*.example.org]\n":      `3: not YAML: needs quotes: "*.example.org"`,
-		"upstream:\n  health: {path: *}\n":                     `2: not YAML: needs quotes: "*"`,
-		"upstream:\n  health:\n    path: *health\n":            "3: not YAML: unknown anchor 'health' referenced; a value that begins with * needs quotes",
-		"shared:\n  default_balancer: @x\n":                    `2: not YAML: needs quotes: "@x"`,
-		"shared:\n  default_balancer: %x\n":                    `2: not YAML: needs quotes: "%x"`,
-		"shared:\n  default_balancer: `x\n":                    "2: not YAML: needs quotes: \"`x\"",
+		"traffic:\n  listeners: [:80]\n":                       `2: invalid YAML: the value must be quoted: ":80"`,
+		"traffic:\n  listeners: [[::]:80]\n":                   `2: invalid YAML: the value must be quoted: "[::]:80"`,
+		"traffic:\n  listeners:\n  - [::]:80\n":                `3: invalid YAML: the value must be quoted: "[::]:80"`,
+		"admin:\n  address: [::1]:80\nlog: {}\n":               `2: invalid YAML: the value must be quoted: "[::1]:80"`,
+		"shared:\n  rules:\n  - hosts: [*.example.org]\n":      `3: invalid YAML: the value must be quoted: "*.example.org"`,
+		"upstream:\n  health: {path: *}\n":                     `2: invalid YAML: the value must be quoted: "*"`,
+		"upstream:\n  health:\n    path: *health\n":            "3: invalid YAML: unknown anchor 'health' referenced; a value that starts with * must be quoted",
+		"shared:\n  default_balancer: @x\n":                    `2: invalid YAML: the value must be quoted: "@x"`,
+		"shared:\n  default_balancer: %x\n":                    `2: invalid YAML: the value must be quoted: "%x"`,
+		"shared:\n  default_balancer: `x\n":                    "2: invalid YAML: the value must be quoted: \"`x\"",
 
 		// Texts with characters that have a meaning.
-		"shared:\n  rules: [{action: redirect, to: https://a.example/b?c=d}]\n": `2: not YAML: needs quotes: "https://a.example/b?c=d"`,
-		"shared:\n  rules:\n  - error_pages:\n      503: Sorry: back soon\n":    `4: not YAML: needs quotes: "Sorry: back soon"`,
-		"shared:\n  rules:\n  - error_pages: {503: Sorry: back soon, 502: x}\n": `3: not YAML: needs quotes: "Sorry: back soon"`,
-		"log: level: info\n": "1: not YAML: mapping values are not allowed in this context",
+		"shared:\n  rules: [{action: redirect, to: https://a.example/b?c=d}]\n": `2: invalid YAML: the value must be quoted: "https://a.example/b?c=d"`,
+		"shared:\n  rules:\n  - error_pages:\n      503: Sorry: back soon\n":    `4: invalid YAML: the value must be quoted: "Sorry: back soon"`,
+		"shared:\n  rules:\n  - error_pages: {503: Sorry: back soon, 502: x}\n": `3: invalid YAML: the value must be quoted: "Sorry: back soon"`,
+		"log: level: info\n": "1: invalid YAML: mapping values are not allowed in this context",
 		"shared: {rules: [{response_headers: {set: {<<: {A: b}}}}]}\n":         "1: shared.rules[0].response_headers.set.<<: {...}: " + noMergeKeys,
-		"```yaml\nlog: {level: info}\n```\n":                                   "1: not YAML: the line is a Markdown code fence: remove it",
+		"```yaml\nlog: {level: info}\n```\n":                                   "1: invalid YAML: the line is a Markdown code fence: remove it",
 		"log: &a {level: info}\nshared: {rules: [{<<: *a, action: reject}]}\n": "2: shared.rules[0].<<: {...}: YAML merge keys are not supported: write the keys out, or use an alias for the whole value",
 
 		// Colons.
-		"log:\n  level:info\n":                        "2: log: level:info: needs a space after the colon: level: info",
-		"log:\n  level:info\n  format: text\n":        "2: not YAML: needs a space after the colon: level: info",
-		"log:\n  format: text\n  level:info\n":        "3: not YAML: needs a space after the colon: level: info",
-		"log: {level:info}\n":                         `1: log.level:info: "": needs a space after the colon: level: info`,
-		"log\n  level: info\n":                        "1: not YAML: needs a colon: log:",
+		"log:\n  level:info\n":                        "2: log: level:info: missing space after the colon: level: info",
+		"log:\n  level:info\n  format: text\n":        "2: invalid YAML: missing space after the colon: level: info",
+		"log:\n  format: text\n  level:info\n":        "3: invalid YAML: missing space after the colon: level: info",
+		"log: {level:info}\n":                         `1: log.level:info: "": missing space after the colon: level: info`,
+		"log\n  level: info\n":                        "1: invalid YAML: missing colon: log:",
 		"traffic:\n  listeners: ['a:1', localhost:2]": "",
 
 		// Encodings and characters that look like others.
@@ -75,15 +75,15 @@ func TestSlips(t *testing.T) {
 		"l\x00o\x00g\x00:\x00 \x00{\x00}\x00":        utf16,
 		"\xff\xfel\x00o\x00g\x00:\x00":               utf16,
 		"\xfe\xff\x00l\x00o\x00g\x00:":               utf16,
-		"log:\n\u00a0\u00a0level: info\n":            `2: "\u00a0\u00a0level": info: no such key` + blank,
-		"log:\n  level:\u00a0info\n":                 `2: log: "level:\u00a0info": must be a section, with its keys below it` + blank,
+		"log:\n\u00a0\u00a0level: info\n":            `2: "\u00a0\u00a0level": info: unknown setting` + blank,
+		"log:\n  level:\u00a0info\n":                 `2: log: "level:\u00a0info": must be a section (a YAML mapping)` + blank,
 		"log:\n  level: info\u00a0\n":                `2: log.level: "info\u00a0": must be debug, info, warn or error` + blank,
-		"log:\n  level:\u00a0info\n  format: text\n": "2: not YAML: has the character U+00A0, which is no space: replace it with one",
-		"log:\n  level: info\u200b\n":                `2: log.level: "info\u200b": must be debug, info, warn or error` + "\n  has the character U+200B, which nobody sees: remove it",
-		"log：\n  level: info\n":                      "1: not YAML: has the character ： (U+FF1A): write :",
-		"traffic:\n  listeners: ['：80']\n":           "2: traffic.listeners[0].address: ：80: must be HOST:PORT or :PORT\n  has the character ： (U+FF1A): write :",
-		"traffic:\n  body_min_rate: 500B／s\n":        "2: traffic.body_min_rate: 500B／s: must be a rate such as 500B/s or 64KiB/s\n  has the character ／ (U+FF0F): write /",
-		"log:\n  level: “info”\n":                    "2: log.level: “info”: must be debug, info, warn or error\n  “ is no quotation mark in YAML: write \" or '",
+		"log:\n  level:\u00a0info\n  format: text\n": "2: invalid YAML: contains the whitespace character U+00A0: replace it with a regular space",
+		"log:\n  level: info\u200b\n":                `2: log.level: "info\u200b": must be debug, info, warn or error` + "\n  contains the invisible character U+200B: remove it",
+		"log：\n  level: info\n":                      "1: invalid YAML: contains the character ： (U+FF1A): replace it with :",
+		"traffic:\n  listeners: ['：80']\n":           "2: traffic.listeners[0].address: ：80: must be HOST:PORT or :PORT\n  contains the character ： (U+FF1A): replace it with :",
+		"traffic:\n  body_min_rate: 500B／s\n":        "2: traffic.body_min_rate: 500B／s: must be a rate such as 500B/s or 64KiB/s\n  contains the character ／ (U+FF0F): replace it with /",
+		"log:\n  level: “info”\n":                    "2: log.level: “info”: must be debug, info, warn or error\n  “ is not a quotation mark in YAML: use \" or '",
 	} {
 		if got := errorsOf(t, text); got != want {
 			t.Errorf("%q:\n%s\nwant\n%s", text, got, want)
@@ -117,9 +117,9 @@ func TestSuggestions(t *testing.T) {
 		"data_dir: /x":                       "replica.data_dir",
 		"health: {}":                         "upstream.health",
 	} {
-		end := "no such key; `quorate config print` lists all keys"
+		end := "unknown setting; `quorate config print` lists all settings"
 		if want != "" {
-			end = "no such key; did you mean " + want + "?"
+			end = "unknown setting; did you mean " + want + "?"
 		}
 		if got := errorsOf(t, text); !strings.HasSuffix(got, ": "+end) || strings.Contains(got, "\n") {
 			t.Errorf("%s:\n%s\nwant\n%s", text, got, end)
@@ -147,7 +147,7 @@ func TestDottedKeys(t *testing.T) {
 		"traffic.listeners: [':80', \"[::1]:81\"]": "traffic:\n  listeners: [\":80\", \"[::1]:81\"]\n",
 		"traffic.listeners[0].address: ':80'":      "traffic:\n  listeners:\n    - address: \":80\"\n",
 	} {
-		_, shown, _ := strings.Cut(errorsOf(t, text), ": no such key; nest it instead of using dots:\n")
+		_, shown, _ := strings.Cut(errorsOf(t, text), ": unknown setting; nest it instead of using dots:\n")
 		got := strings.ReplaceAll("\n"+shown, "\n  ", "\n")[1:] + "\n"
 		if got != want {
 			t.Errorf("%s:\n%s\nwant\n%s", text, got, want)

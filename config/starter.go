@@ -11,11 +11,11 @@ const (
 	starterWidth  = 80
 	starterColumn = 38 // where explanations stand, if the value leaves room
 
-	starterHead = `# quorate.yaml: every key with its default. Take the # off what you change.
-# Every key can also come from the environment or the command line:
+	starterHead = `# quorate.yaml: all settings with their defaults. Uncomment a line to change it.
+# Environment variables and command-line flags override this file:
 #   QUORATE_TRAFFIC__TIMEOUTS__IDLE=30s
 #   --set traffic.timeouts.idle=30s
-# Durations 10s 5m 7d, 0 = off. Sizes 8KiB 1GiB and counts, 0 = no limit.
+# Write durations as 10s, 5m or 7d, and sizes as 512, 8KiB or 1GiB.
 `
 )
 
@@ -37,7 +37,7 @@ func starterKeys(b *strings.Builder, v reflect.Value, indent string) {
 	for _, f := range fieldsOf(v.Type()) {
 		fv, doc := v.FieldByIndex(f.index), f.tag.Get("doc")
 		if words := strings.Split(f.tag.Get("oneof"), "|"); !allIn(words, doc+f.tag.Get("default")) {
-			doc += " (" + orList(words) + ")"
+			doc += ". Values: " + orList(words)
 		}
 		if isSection(f.typ) {
 			explained(b, indent+f.name+":", doc, indent)
@@ -46,9 +46,9 @@ func starterKeys(b *strings.Builder, v reflect.Value, indent string) {
 		}
 		explained(b, indent+"#"+f.name+": "+shortFlow(fv), doc, indent)
 		if isObjects(f.typ) {
-			item := "an item has "
+			item := "Settings of each item: "
 			if short, found := shortField(f.typ.Elem()); found {
-				item = "an item is one " + short.name + ", or has "
+				item = "Each item is a plain " + short.name + " or has these settings: "
 			}
 			wrap(b, indent+"#   ", item+strings.Join(itemKeys(f.typ.Elem(), ""), ", "))
 		}

@@ -18,13 +18,13 @@ var (
 // warnOfLetters names what other programs read as a pattern or a variable, and quorate as letters.
 func (l *loader) warnOfLetters(path string, r *Rule) {
 	if found := pattern.FindString(r.PathPrefix); found != "" {
-		l.warn(path+".path_prefix", "has no patterns: "+found+" stands for these letters")
+		l.warn(path+".path_prefix", "patterns are not supported: "+found+" is matched literally")
 	}
 	if found := pattern.FindString(r.Path); found != "" {
-		l.warn(path+".path", "has no patterns: "+found+" stands for these letters")
+		l.warn(path+".path", "patterns are not supported: "+found+" is matched literally")
 	}
 	if found := variable.FindString(r.To); found != "" {
-		l.warn(path+".to", "has no variables: users are sent to "+found+" as it is written. A path alone leads to the same host")
+		l.warn(path+".to", "variables are not supported: "+found+" is sent to clients literally; to redirect within the same host, specify only a path")
 	}
 }
 
@@ -50,7 +50,7 @@ func (l *loader) warnOfOpen() {
 			continue
 		}
 		if found++; found <= mostWarnings {
-			l.warn(indexed("shared.rules", i)+".path_prefix", "leaves "+itself+" itself open. "+itself+" is for all below it, too")
+			l.warn(indexed("shared.rules", i)+".path_prefix", "does not protect "+itself+" itself; use "+itself+", which also covers all paths below it")
 		}
 	}
 }
@@ -81,7 +81,7 @@ func (l *loader) warnOfCircles() {
 			}
 			if hop > 0 && by[0].index == i {
 				if found++; found <= mostWarnings {
-					l.warn(indexed("shared.rules", i)+".to", "leads back to this rule, without an end")
+					l.warn(indexed("shared.rules", i)+".to", "causes a redirect loop back to this rule")
 				}
 				break
 			}

@@ -14,15 +14,15 @@ import (
 
 // Worker is an item of shared.workers: a backend that does not register by itself.
 type Worker struct {
-	Name            string        `key:"name" rule:"name" doc:"Name of the worker. It is also its route: what follows the dot in a session id"`
-	URL             string        `key:"url" rule:"worker_url" doc:"Where it listens. Without a port: 80, 443 for https, 8009 for ajp"`
-	Contexts        []string      `key:"contexts" default:"/" rule:"context" doc:"Paths that it serves, with all below them"`
-	Hosts           []string      `key:"hosts" rule:"rule_host" doc:"Hosts that it serves, and no others. Not set: all"`
-	Balancer        string        `key:"balancer" rule:"balancer_or_none" doc:"Its balancer. Not set: shared.default_balancer"`
-	Domain          string        `key:"domain" rule:"domain" doc:"Sessions that lose their worker move within its domain, if they can"`
-	Load            int           `key:"load" default:"100" max:"100" doc:"Its share of new sessions, 1 to 100. 0: standby, for when all others fail"`
-	SessionCookie   string        `key:"session_cookie" rule:"own_cookie" doc:"A cookie that quorate sets, so that a user stays with a worker that writes no route into its session ids. Not set: none"`
-	ResponseTimeout time.Duration `key:"response_timeout" doc:"How long it may be silent. 0: upstream.response_timeout"`
+	Name            string        `key:"name" rule:"name" doc:"Worker name, which is also its route (the suffix of its session IDs)"`
+	URL             string        `key:"url" rule:"worker_url" doc:"Worker address. The port defaults to 80 (http), 443 (https) or 8009 (ajp)"`
+	Contexts        []string      `key:"contexts" default:"/" rule:"context" doc:"Context paths that the worker serves"`
+	Hosts           []string      `key:"hosts" rule:"rule_host" doc:"The only hosts that the worker serves. Omit to serve all"`
+	Balancer        string        `key:"balancer" rule:"balancer_or_none" doc:"Defaults to shared.default_balancer"`
+	Domain          string        `key:"domain" rule:"domain" doc:"Failover domain. Sessions fail over within it if possible"`
+	Load            int           `key:"load" default:"100" max:"100" doc:"Load factor: the worker's weight for new sessions. 0: standby"`
+	SessionCookie   string        `key:"session_cookie" rule:"own_cookie" doc:"Name of an affinity cookie that quorate sets, for workers whose session IDs contain no route"`
+	ResponseTimeout time.Duration `key:"response_timeout" doc:"Response timeout of this worker. 0: use upstream.response_timeout"`
 }
 
 // defaultPorts are the ports of URLs that have none.
@@ -87,7 +87,7 @@ func LoadWorker(item []byte) (Worker, error) {
 	var text bytes.Buffer
 	text.WriteString(`{"shared": {"workers": [`)
 	if err := json.Compact(&text, item); err != nil {
-		return Worker{}, Errors{List: []Error{{Place: "body", Rule: "not JSON: " + err.Error()}}}
+		return Worker{}, Errors{List: []Error{{Place: "body", Rule: "invalid JSON: " + err.Error()}}}
 	}
 	text.WriteString(`]}}`)
 	c, err := LoadShared("body", text.Bytes())
@@ -118,9 +118,9 @@ func wrongWorkerURL(s string) string {
 	}
 	switch {
 	case u.User != nil:
-		return "must not have a user: what a worker asks for comes from the client"
+		return "must not contain credentials: workers receive those that the client sends"
 	case strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "":
-		return "must end behind the port: contexts has the paths, and replace_prefix of a rule changes them"
+		return "must end after the port: list paths in contexts, and rewrite them with replace_prefix in a rule"
 	}
 	return ""
 }
@@ -139,28 +139,28 @@ func (l *loader) checkWorkers() {
 	for i, w := range l.config.Shared.Workers {
 		path := indexed("shared.workers", i)
 		if first, taken := names[w.Name]; taken {
-			l.refuse(path+".name", "is the name of "+first+", too", "")
+			l.refuse(path+".name", "is already the name of "+first, "")
 		}
 		names[w.Name] = path
 		if !l.broken(path) {
 			same := w.Canonical("")
 			if k := slices.IndexFunc(at[same.URL], func(o Worker) bool { return same.Shares(&o) }); k >= 0 {
-				l.warn(path+".url", "is the address of "+at[same.URL][k].Name+", too: it gets the requests of both")
+				l.warn(path+".url", "is also the address of "+at[same.URL][k].Name+", so this backend receives the requests of both workers")
 			}
 			at[same.URL] = append(at[same.URL], same)
 		}
 		l.refuseEmpty(path+".hosts", len(w.Hosts))
 		if len(w.Contexts) == 0 && !l.broken(path+".contexts") {
-			l.refuse(path+".contexts", "must name a path, / for all", "")
+			l.refuse(path+".contexts", "must list at least one path; / matches all paths", "")
 		}
 		if w.SessionCookie == "" {
 			continue
 		}
 		if w.SessionCookie == l.config.Shared.Affinity.Cookie.Or("JSESSIONID") {
-			l.refuse(path+".session_cookie", "is the cookie of the applications: take another name", "")
+			l.refuse(path+".session_cookie", "is the applications' session cookie: choose another name", "")
 		}
 		if other, ok := cookies[w.Balancer]; ok && other != w.SessionCookie {
-			l.refuse(path+".session_cookie", "must be the same for all workers of a balancer, "+other+" here", "")
+			l.refuse(path+".session_cookie", "must be the same for all workers of a balancer; another worker uses "+other, "")
 		} else {
 			cookies[w.Balancer] = w.SessionCookie
 		}

@@ -16,22 +16,22 @@ func TestLoadWorker(t *testing.T) {
 		{`{"name": "api-1", "url": "ftp://10.0.0.5"}`, "url", "must be http://HOST:PORT"},
 		{`{"name": "api-1", "url": "http://10.0.0.5:90000"}`, "url", "must be http://HOST:PORT"},
 		{`{"name": "api-1", "url": "http://0.0.0.0:9000"}`, "url", "must be http://HOST:PORT"},
-		{`{"name": "api-1", "url": "http://me:secret@10.0.0.5"}`, "url", "must not have a user"},
-		{`{"name": "api-1", "url": "http://10.0.0.5/api"}`, "url", "must end behind the port"},
+		{`{"name": "api-1", "url": "http://me:secret@10.0.0.5"}`, "url", "must not contain credentials"},
+		{`{"name": "api-1", "url": "http://10.0.0.5/api"}`, "url", "must end after the port"},
 		{`{"name": "api 1", "url": "http://10.0.0.5"}`, "name", "must be 1 to 64 letters"},
 		{`{"name": "a", "url": "http://10.0.0.5", "contexts": ["api"]}`, "contexts[0]", "must be a path"},
-		{`{"name": "a", "url": "http://10.0.0.5", "contexts": ["/", "/api/*"]}`, "contexts[1]", "must not have *: /api is for all below it, too"},
-		{`{"name": "a", "url": "http://10.0.0.5", "contexts": ["/api*"]}`, "contexts[0]", "must not have *: /api is for all below it, too"},
-		{`{"name": "a", "url": "http://10.0.0.5", "contexts": ["/*"]}`, "contexts[0]", "must not have *: / is for all below it, too"},
-		{`{"name": "a", "url": "http://10.0.0.5", "contexts": []}`, "contexts", "must name a path"},
+		{`{"name": "a", "url": "http://10.0.0.5", "contexts": ["/", "/api/*"]}`, "contexts[1]", "must not contain *: /api already includes all paths below it"},
+		{`{"name": "a", "url": "http://10.0.0.5", "contexts": ["/api*"]}`, "contexts[0]", "must not contain *: /api already includes all paths below it"},
+		{`{"name": "a", "url": "http://10.0.0.5", "contexts": ["/*"]}`, "contexts[0]", "must not contain *: / already includes all paths below it"},
+		{`{"name": "a", "url": "http://10.0.0.5", "contexts": []}`, "contexts", "must list at least one path"},
 		{`{"name": "a", "url": "http://10.0.0.5", "load": 101}`, "load", "must be at most 100"},
-		{`{"name": "a", "url": "http://10.0.0.5", "session_cookie": "a b"}`, "session_cookie", "must be the name of a cookie"},
-		{`{"name": "a", "url": "http://10.0.0.5", "session_cookie": "JSESSIONID"}`, "session_cookie", "is the cookie of the applications"},
+		{`{"name": "a", "url": "http://10.0.0.5", "session_cookie": "a b"}`, "session_cookie", "must be a cookie name"},
+		{`{"name": "a", "url": "http://10.0.0.5", "session_cookie": "JSESSIONID"}`, "session_cookie", "is the applications' session cookie"},
 		{`{"name": "a", "url": "http://10.0.0.5", "weight": 1}`, "weight", ""},
-		{`{"name": "a"`, "", "not JSON"},
+		{`{"name": "a"`, "", "invalid JSON"},
 		{`[]`, "", ""},
 		{`null`, "", ""},
-		{`{}]}, "x": [{}`, "", "not JSON"},
+		{`{}]}, "x": [{}`, "", "invalid JSON"},
 	} {
 		_, err := LoadWorker([]byte(x.item))
 		if err == nil {
@@ -62,7 +62,7 @@ func TestWorkersWithOneAddress(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if warned := len(c.Warnings) == 1 && strings.HasSuffix(c.Warnings[0], ": is the address of a, too: it gets the requests of both"); warned != warns || !warns && len(c.Warnings) > 0 {
+		if warned := len(c.Warnings) == 1 && strings.HasSuffix(c.Warnings[0], ": is also the address of a, so this backend receives the requests of both workers"); warned != warns || !warns && len(c.Warnings) > 0 {
 			t.Errorf("%s: %q", second, c.Warnings)
 		}
 	}
@@ -72,7 +72,7 @@ func TestWorkersWithOneAddress(t *testing.T) {
 func TestWorkersTogether(t *testing.T) {
 	for _, x := range []struct{ workers, want string }{
 		{"{name: a, url: http://h1}, {name: b, url: http://h1}", ""},
-		{"{name: a, url: http://h1}, {name: a, url: http://h2}", "shared.workers[1].name: a: is the name of shared.workers[0], too"},
+		{"{name: a, url: http://h1}, {name: a, url: http://h2}", "shared.workers[1].name: a: is already the name of shared.workers[0]"},
 		{"{name: a, url: http://h1, session_cookie: A}, {name: b, url: http://h2, session_cookie: B}", "shared.workers[1].session_cookie: B: must be the same"},
 		{"{name: a, url: http://h1, session_cookie: A}, {name: b, url: http://h2, session_cookie: B, balancer: b}", ""},
 	} {

@@ -35,7 +35,7 @@ func (l *loader) file(root reflect.Value, name string) error {
 func (l *loader) text(root reflect.Value, text []byte, only string) {
 	text, err := smallfile.Clean(text)
 	if err != nil {
-		l.failWhole(l.line(1, 0), "not YAML: the file "+err.Error())
+		l.failWhole(l.line(1, 0), "invalid YAML: the file "+err.Error())
 		return
 	}
 	if top := parseJSON(text); top != nil {
@@ -43,7 +43,7 @@ func (l *loader) text(root reflect.Value, text []byte, only string) {
 		return
 	}
 	if line := lineOfRubbish(text); line > 0 {
-		l.failWhole(l.line(line, 0), "not YAML: must be UTF-8 without control characters")
+		l.failWhole(l.line(line, 0), "invalid YAML: must be UTF-8 without control characters")
 		return
 	}
 	dec := yaml.NewDecoder(bytes.NewReader(text))
@@ -56,7 +56,7 @@ func (l *loader) text(root reflect.Value, text []byte, only string) {
 	}
 	l.document(root, doc.Content[0], only)
 	if err := dec.Decode(&more); err == nil {
-		l.failWhole(l.lineOf(&more), "a second document: put everything into one")
+		l.failWhole(l.lineOf(&more), "multiple YAML documents are not supported: merge them into one")
 	} else if !errors.Is(err, io.EOF) {
 		l.notYAML(text, err)
 	}
@@ -114,11 +114,11 @@ func (l *loader) notYAML(text []byte, err error) {
 		line++
 	}
 	if yamlAnchor.MatchString(what) {
-		what += "; a value that begins with * needs quotes"
+		what += "; a value that starts with * must be quoted"
 	} else if n, say := explain(text, line); n > 0 {
 		line, what = n, say
 	}
-	l.failWhole(l.line(line, 0), "not YAML: "+what)
+	l.failWhole(l.line(line, 0), "invalid YAML: "+what)
 }
 
 // firstLineWith finds the line that breaks a block, because the parser names the line where the
@@ -217,7 +217,7 @@ func (l *loader) node(v reflect.Value, path string, n *yaml.Node) {
 		case closedUp(t, n.Value) != "":
 			fail(closedUp(t, n.Value))
 		default:
-			fail("must be a section, with its keys below it")
+			fail("must be a section (a YAML mapping)")
 		}
 		return
 	}
@@ -235,7 +235,7 @@ func (l *loader) node(v reflect.Value, path string, n *yaml.Node) {
 	}
 	switch {
 	case isNull(n):
-		fail("needs a value; leave the key out for its default")
+		fail("requires a value; omit the setting to use its default")
 	case isList(t):
 		if n.Kind != yaml.SequenceNode {
 			fail(or(errList))
@@ -244,7 +244,7 @@ func (l *loader) node(v reflect.Value, path string, n *yaml.Node) {
 		l.list(v, path, n)
 	case t.Kind() == reflect.Map:
 		if n.Kind != yaml.MappingNode {
-			fail("must be names of your own, each with a value")
+			fail("must be a map of names to values")
 			return
 		}
 		v.SetZero()
@@ -252,7 +252,7 @@ func (l *loader) node(v reflect.Value, path string, n *yaml.Node) {
 			name, value := resolve(n.Content[i]), resolve(n.Content[i+1])
 			one := l.lineOf(n.Content[i+1])
 			if v.MapIndex(reflect.ValueOf(name.Value)).IsValid() {
-				l.fail(one, join(path, name.Value), one.text, "given twice", "")
+				l.fail(one, join(path, name.Value), one.text, "duplicate key", "")
 				continue
 			}
 			if name.ShortTag() == "!!merge" {
@@ -260,14 +260,14 @@ func (l *loader) node(v reflect.Value, path string, n *yaml.Node) {
 				continue
 			}
 			if value.Kind != yaml.ScalarNode || isNull(value) {
-				l.fail(one, join(path, name.Value), one.text, "must be one value", "")
+				l.fail(one, join(path, name.Value), one.text, "must be a single value", "")
 				continue
 			}
 			setEntry(v, name.Value, value.Value)
 			l.config.places.set(join(path, name.Value), one)
 		}
 	case n.Kind != yaml.ScalarNode:
-		fail("must be one value")
+		fail("must be a single value")
 	default:
 		if err := parseText(v, n.Value); err != nil {
 			fail(or(err))
@@ -284,7 +284,7 @@ func (l *loader) section(v reflect.Value, path string, n *yaml.Node) {
 		at.text = nodeText(value)
 		key := join(path, nodeText(name))
 		if line, again := first[key]; again {
-			l.report(at, key, at.text, fmt.Sprintf("given twice, first on line %d", line), "")
+			l.report(at, key, at.text, fmt.Sprintf("duplicate key, first defined on line %d", line), "")
 			continue
 		}
 		first[key] = name.Line
@@ -292,7 +292,7 @@ func (l *loader) section(v reflect.Value, path string, n *yaml.Node) {
 		if !found || name.Kind != yaml.ScalarNode {
 			if meant := dotted(path, nodeText(name)); meant != "" {
 				l.misspelled = append(l.misspelled, key)
-				l.report(at, key, at.text, "no such key; nest it instead of using dots:", nested(meant, sourceText(value)))
+				l.report(at, key, at.text, "unknown setting; nest it instead of using dots:", nested(meant, sourceText(value)))
 			} else {
 				l.unknown(at, path, v.Type(), nodeText(name))
 			}
@@ -329,7 +329,7 @@ func (l *loader) unknown(at origin, path string, section reflect.Type, name stri
 	if len(l.errs.List) > maxErrors {
 		return // the search for a similar key is expensive
 	}
-	rule := "no such key"
+	rule := "unknown setting"
 	near, closed := nearest(path, section, name), closedUp(section, name)
 	switch {
 	case lookalike(name) != "": // fail says what is wrong
@@ -338,7 +338,7 @@ func (l *loader) unknown(at origin, path string, section reflect.Type, name stri
 	case closed != "":
 		rule = closed
 	case len(near) == 0:
-		rule += "; `quorate config print` lists all keys"
+		rule += "; `quorate config print` lists all settings"
 	default:
 		rule += "; did you mean " + orList(near) + "?"
 		for _, key := range near {

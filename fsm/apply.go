@@ -24,11 +24,11 @@ func Apply(s *State, e Entry) (*State, []Result, error) {
 
 func understood(e *Entry) error {
 	if !known(e.Schema) {
-		return fmt.Errorf("apply entry of version %d, this program knows up to %d: %w", e.Schema, SchemaVersion, ErrSchema)
+		return fmt.Errorf("apply entry with schema version %d (this binary supports up to %d): %w", e.Schema, SchemaVersion, ErrSchema)
 	}
 	for i := range e.Commands {
 		if c := &e.Commands[i]; c.Op == OpSchema && c.Version > SchemaVersion {
-			return fmt.Errorf("raise the schema to version %d, this program knows up to %d: %w", c.Version, SchemaVersion, ErrSchema)
+			return fmt.Errorf("raise the schema to version %d (this binary supports up to %d): %w", c.Version, SchemaVersion, ErrSchema)
 		}
 	}
 	return nil

@@ -23,7 +23,7 @@ var (
 	// ErrSchema: a newer program wrote it. The replica must stop, not skip it.
 	ErrSchema = errors.New("unknown schema version")
 	// ErrChecksum: the bytes are damaged.
-	ErrChecksum = errors.New("checksum differs")
+	ErrChecksum = errors.New("checksum mismatch")
 	// ErrTooLarge: the entry is over MaxEntryBytes.
 	ErrTooLarge = errors.New("entry too large")
 )
@@ -79,7 +79,7 @@ func decode(b []byte, read func(*reader)) error {
 	defer namesPool.Put(r.names)
 	read(&r)
 	if r.err == nil && in.Len() > 0 {
-		r.err = fmt.Errorf("%d bytes follow: %w", in.Len(), errForm)
+		r.err = fmt.Errorf("%d trailing bytes: %w", in.Len(), errForm)
 	}
 	return r.err
 }
@@ -101,10 +101,10 @@ func (e *Entry) read(r *reader) {
 	n := r.list()
 	e.Schema = uint16(r.small(1<<16 - 1))
 	if r.err == nil && !known(e.Schema) {
-		r.err = fmt.Errorf("version %d, this program knows up to %d: %w", e.Schema, SchemaVersion, ErrSchema)
+		r.err = fmt.Errorf("schema version %d (this binary supports up to %d): %w", e.Schema, SchemaVersion, ErrSchema)
 	}
 	if r.err == nil && n != 3 {
-		r.err = fmt.Errorf("entry of %d fields: %w", n, errForm)
+		r.err = fmt.Errorf("entry has %d fields: %w", n, errForm)
 	}
 	e.Time = r.int()
 	e.Commands = readList(r, func() (c Command) { c.read(r); return })

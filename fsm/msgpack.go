@@ -154,7 +154,7 @@ var errForm = errors.New("not in canonical form")
 // array reads the start of an array, which must have n elements.
 func (r *reader) array(n int) {
 	if got := r.list(); r.err == nil && got != n {
-		r.err = fmt.Errorf("array of %d where %d belong: %w", got, n, errForm)
+		r.err = fmt.Errorf("array has %d elements, expected %d: %w", got, n, errForm)
 	}
 }
 
@@ -162,7 +162,7 @@ func (r *reader) array(n int) {
 func (r *reader) arrayMore(n int) (more bool) {
 	got := r.list()
 	if r.err == nil && got != n && got != n+1 {
-		r.err = fmt.Errorf("array of %d where %d or one more belong: %w", got, n, errForm)
+		r.err = fmt.Errorf("array has %d elements, expected %d or one more: %w", got, n, errForm)
 	}
 	return got > n
 }
@@ -174,7 +174,7 @@ func (r *reader) list() int {
 	}
 	n, err := r.d.DecodeArrayLen()
 	if err == nil && n < 0 {
-		err = fmt.Errorf("nil where a list belongs: %w", errForm)
+		err = fmt.Errorf("found nil, expected a list: %w", errForm)
 	}
 	if err != nil {
 		r.err = err
@@ -196,7 +196,7 @@ func (r *reader) int() int64 {
 func (r *reader) small(most int64) int64 {
 	v := r.int()
 	if r.err == nil && (v < 0 || v > most) {
-		r.err = fmt.Errorf("%d is over %d: %w", v, most, errForm)
+		r.err = fmt.Errorf("value %d exceeds %d: %w", v, most, errForm)
 		return 0
 	}
 	return v
@@ -247,7 +247,7 @@ func (r *reader) bytes(b []byte) {
 	}
 	n, err := r.d.DecodeBytesLen()
 	if err == nil && n != len(b) {
-		err = fmt.Errorf("%d bytes where %d belong: %w", n, len(b), errForm)
+		err = fmt.Errorf("found %d bytes, expected %d: %w", n, len(b), errForm)
 	}
 	if err == nil {
 		err = r.d.ReadFull(b)

@@ -20,7 +20,7 @@ import (
 const snapshotMagic = "quorate state\n"
 
 // ErrSnapshot: not a snapshot, or not a whole one.
-var ErrSnapshot = errors.New("not a snapshot of a state")
+var ErrSnapshot = errors.New("not a valid state snapshot")
 
 // WriteSnapshot writes all of s. Apply may run at the same time, because s never changes.
 func (s *State) WriteSnapshot(w io.Writer) error {
@@ -64,12 +64,12 @@ func writeFrame(out io.Writer, kind byte, value func(*writer)) error {
 }
 
 // ReadSnapshot reads what WriteSnapshot wrote, and may read beyond its end. ErrSnapshot: it is
-// something else, or ends too early. ErrChecksum: it is damaged. ErrSchema: a newer program wrote
+// something else, or unexpected end of data. ErrChecksum: it is damaged. ErrSchema: a newer program wrote
 // it.
 func ReadSnapshot(r io.Reader) (*State, error) {
 	s, err := readSnapshot(newSummingReader(r))
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		err = fmt.Errorf("ends too early: %w", ErrSnapshot)
+		err = fmt.Errorf("unexpected end of data: %w", ErrSnapshot)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read snapshot: %w", err)
@@ -83,10 +83,10 @@ func readSnapshot(in *summingReader) (*State, error) {
 		return nil, err
 	}
 	if string(head[:len(snapshotMagic)]) != snapshotMagic {
-		return nil, fmt.Errorf("begins with %q: %w", head[:len(snapshotMagic)], ErrSnapshot)
+		return nil, fmt.Errorf("unexpected header %q: %w", head[:len(snapshotMagic)], ErrSnapshot)
 	}
 	if v := binary.BigEndian.Uint16(head[len(snapshotMagic):]); !known(v) {
-		return nil, fmt.Errorf("version %d, this program knows up to %d: %w", v, SchemaVersion, ErrSchema)
+		return nil, fmt.Errorf("schema version %d (this binary supports up to %d): %w", v, SchemaVersion, ErrSchema)
 	}
 	s, err := readRecords(in)
 	if err != nil {
@@ -105,7 +105,7 @@ func readSnapshot(in *summingReader) (*State, error) {
 		return nil, ErrChecksum
 	}
 	if s.Hash() != want {
-		return nil, fmt.Errorf("state hash %s, written as %s: %w", s.Hash(), want, ErrChecksum)
+		return nil, fmt.Errorf("computed state hash %s, recorded %s: %w", s.Hash(), want, ErrChecksum)
 	}
 	return s, nil
 }

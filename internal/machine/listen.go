@@ -67,11 +67,11 @@ func ExplainListen(err error, key, address string) error {
 	err = fmt.Errorf("listen %s (%s): %w", address, key, cause)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE) && strings.HasPrefix(key, "traffic"):
-		return text.WithHint(err, "Tomcat and WildFly use 8080 too: choose another traffic address")
+		return text.WithHint(err, "Tomcat and WildFly also use port 8080 by default. Set another address in traffic.listeners")
 	case errors.Is(err, syscall.EADDRINUSE):
-		return text.WithHint(err, "Is another quorate running here? Choose another address")
+		return text.WithHint(err, "Check whether quorate is already running on this host, or set another address")
 	case errors.Is(err, syscall.EACCES):
-		return text.WithHint(err, "Ports below 1024 need root or CAP_NET_BIND_SERVICE")
+		return text.WithHint(err, "Ports below 1024 require root or CAP_NET_BIND_SERVICE")
 	}
 	return err
 }

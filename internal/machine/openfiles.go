@@ -26,7 +26,7 @@ func ConnectionsFor(files uint64) int {
 func OpenFiles() (uint64, error) {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
-		return 0, fmt.Errorf("limit of open files: %w", err)
+		return 0, fmt.Errorf("read the open file limit: %w", err)
 	}
 	return uint64(limit.Cur), nil
 }

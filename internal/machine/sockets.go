@@ -77,6 +77,6 @@ func (all Sockets) Unused() error {
 		return nil
 	}
 	s := all[0]
-	return text.WithHint(fmt.Errorf("socket %s (%s): no address of traffic.listeners", s.Addr(), s.name),
-		"ListenStream= and traffic.listeners must agree; quorate opens all other ports itself")
+	return text.WithHint(fmt.Errorf("socket %s (%s): address is not in traffic.listeners", s.Addr(), s.name),
+		"Each ListenStream= in the socket unit must match an address in traffic.listeners. Other ports cannot use socket activation")
 }

@@ -36,7 +36,7 @@ func OpenSupervisor(log *slog.Logger) *Supervisor {
 	}
 	var err error
 	if v.conn, err = net.DialUnix("unixgram", nil, &net.UnixAddr{Name: socket, Net: "unixgram"}); err != nil { // "@": abstract
-		log.Warn("service manager not reached", "notify_socket", socket, "error", err)
+		log.Warn("cannot connect to the service manager", "notify_socket", socket, "error", err)
 		return nil
 	}
 	return v
@@ -51,7 +51,7 @@ func (v *Supervisor) Tell(assignments ...string) {
 	v.conn.SetWriteDeadline(time.Now().Add(5 * time.Second))
 	_, err := v.conn.Write([]byte(strings.Join(assignments, "\n")))
 	if was := v.deaf.Swap(err != nil); err != nil && !was {
-		v.log.Warn("service manager not told", "what", assignments[0], "error", err)
+		v.log.Warn("cannot notify the service manager", "what", assignments[0], "error", err)
 	}
 }
 

@@ -20,7 +20,7 @@ var framing = []string{"Connection", "Content-Length", "Expect", "HTTP2-Settings
 // CheckRequestHeader says why request_headers may not change a header in this way; nil: it may.
 func CheckRequestHeader(change, name string) error {
 	if change != Set && strings.EqualFold(name, "Host") {
-		return errors.New("a request has exactly one Host: it can only be set")
+		return errors.New("the Host header can be set, but not added or removed")
 	}
 	return CheckResponseHeader(change, name)
 }
@@ -28,15 +28,15 @@ func CheckRequestHeader(change, name string) error {
 // CheckResponseHeader is CheckRequestHeader for response_headers.
 func CheckResponseHeader(_, name string) error {
 	if name == "" || strings.ContainsFunc(name, func(r rune) bool { return !strings.ContainsRune(letters+"!#$%&'*+-.^`|~", r) }) {
-		return fmt.Errorf("%q is no name of a header", name)
+		return fmt.Errorf("%q is not a valid header name", name)
 	}
 	for _, own := range framing {
 		if strings.EqualFold(name, own) {
-			return fmt.Errorf("%s is about one connection: quorate writes it itself", own)
+			return fmt.Errorf("%s is a hop-by-hop or framing header, which rules cannot change", own)
 		}
 	}
 	if len(name) >= len(ours) && strings.EqualFold(name[:len(ours)], ours) {
-		return fmt.Errorf("%s: names that begin with %s are for quorate alone", name, ours)
+		return fmt.Errorf("%s: header names that start with %s are reserved", name, ours)
 	}
 	return nil
 }
@@ -47,7 +47,7 @@ const ours = "Quorate-"
 // ParseValue is Parse for the value of a header.
 func ParseValue(s string) (Text, error) {
 	if strings.ContainsFunc(s, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }) {
-		return nil, errors.New("the value of a header is one line of text")
+		return nil, errors.New("a header value must be a single line without control characters")
 	}
 	return Parse(strings.Trim(s, " \t"))
 }

@@ -33,7 +33,7 @@ func CheckPage(page string) error {
 		var name string
 		_, name, page = cutName(page)
 		if _, known := variables[name]; name != "" && !known {
-			return fmt.Errorf("$%s is none of $client_ip, $scheme, $host and $request_id; a dollar sign is $$", name)
+			return fmt.Errorf("unknown variable $%s: use $client_ip, $scheme, $host or $request_id, or $$ for a literal dollar sign", name)
 		}
 	}
 	return nil

@@ -69,7 +69,7 @@ func Parse(s string) (Text, error) {
 		name := rest[:len(rest)-len(strings.TrimLeft(rest, letters))]
 		v, known := variables[name]
 		if !known {
-			return nil, fmt.Errorf("$%s is none of $client_ip, $scheme, $host and $request_id; a dollar sign is $$", name)
+			return nil, fmt.Errorf("unknown variable $%s: use $client_ip, $scheme, $host or $request_id, or $$ for a literal dollar sign", name)
 		}
 		t, s = append(t, part{text.String(), v}), rest[len(name):]
 		text.Reset()

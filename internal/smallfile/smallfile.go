@@ -19,7 +19,7 @@ import (
 const Most = 1 << 20
 
 // ErrUTF16 is the error for a text that Windows has saved under the name Unicode.
-var ErrUTF16 = errors.New("is in UTF-16: save it as UTF-8")
+var ErrUTF16 = errors.New("is encoded in UTF-16: save it as UTF-8")
 
 // Read returns the contents of a file as they are. A file of more than most bytes is an error, and is
 // not read to its end.
@@ -88,9 +88,9 @@ func Line(text []byte) (string, error) {
 	case len(secrets) == 1:
 		return secrets[0], nil
 	case len(secrets) == 0:
-		return "", errors.New("no secret in it")
+		return "", errors.New("contains no secret")
 	}
-	return "", fmt.Errorf("%d lines: must be one", len(secrets))
+	return "", fmt.Errorf("contains %d lines, expected one", len(secrets))
 }
 
 // split returns the lines of a text without the blanks around them, and without characters there that
