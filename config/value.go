@@ -51,7 +51,7 @@ const (
 var (
 	errText     = mustBe("UTF-8 without control characters, at most 4096 bytes")
 	errBool     = mustBe("true or false")
-	errInt      = mustBe("a non-negative integer")
+	errInt      = mustBe("an integer from 0 to 2147483647")
 	errDuration = mustBe("a duration such as 10s, 5m or 7d")
 	errSize     = mustBe("a size such as 512, 8KiB or 1GiB")
 	errRate     = mustBe("a rate such as 100/s")

@@ -165,7 +165,7 @@ func TestArgumentsOfHold(t *testing.T) {
 		{[]string{"hold", "w1", "--alias", "a.example"}, "--alias needs --context"},
 		{[]string{"hold", "w1", "--context", "/shop", "--page", "back soon"}, "--page is for an application on all workers"},
 		{[]string{"hold", "--context", "/shop", "--page", "missing.html"}, "missing.html: no such file"},
-		{[]string{"hold", "--context", "/shop", "--page", page}, "$nobody is none of"},
+		{[]string{"hold", "--context", "/shop", "--page", page}, "unknown variable $nobody"},
 	} {
 		var out bytes.Buffer
 		if code := run(append(c.args, "--addr", "127.0.0.1:1"), nil, &out, &out); code != 2 || !strings.Contains(out.String(), c.want) {

@@ -68,7 +68,7 @@ func TestLine(t *testing.T) {
 	if line, err := Line([]byte("#1 of all\n")); line != "#1 of all" || err != nil {
 		t.Errorf("a secret that begins with #: %q, %v", line, err)
 	}
-	for text, want := range map[string]string{"": "no secret in it", "# a\n# b\n": "no secret in it", "a\nb\n": "2 lines: must be one"} {
+	for text, want := range map[string]string{"": "contains no secret", "# a\n# b\n": "contains no secret", "a\nb\n": "contains 2 lines, expected one"} {
 		if _, err := Line([]byte(text)); err == nil || err.Error() != want {
 			t.Errorf("%q: %v, want %s", text, err, want)
 		}

@@ -190,7 +190,7 @@ func TestServiceSockets(t *testing.T) {
 		t.Fatal("it runs")
 	}
 	b, err := os.ReadFile(r.Log)
-	if want := "quorate: socket " + strange + " (quorate.socket): no address of traffic.listeners\n"; err != nil || r.Process().State().ExitCode() != 2 || !strings.Contains(string(b), want) {
+	if want := "quorate: socket " + strange + " (quorate.socket): address is not in traffic.listeners\n"; err != nil || r.Process().State().ExitCode() != 2 || !strings.Contains(string(b), want) {
 		t.Errorf("%s, want exit 2 and %q:\n%s%v", r.Process().State(), want, b, err)
 	}
 	s.sockets = s.sockets[:1]
@@ -203,7 +203,7 @@ func TestServiceSockets(t *testing.T) {
 	c.start(0)
 	c.waitHealthy(0)
 	c.stop(0)
-	if n := len(c.logLines(0, "service manager not reached")); n != 1 {
+	if n := len(c.logLines(0, "cannot connect to the service manager")); n != 1 {
 		t.Errorf("%d warnings that nobody hears it, want one", n)
 	}
 }
