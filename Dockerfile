@@ -1,14 +1,14 @@
-# The image holds one static binary and nothing else, not even a shell.
-# GOPROXY: a module proxy of your own, e.g. --build-arg GOPROXY=https://proxy.example.
+# The image contains only the static binary and CA certificates. It has no shell.
+# To use your own Go module proxy, pass --build-arg GOPROXY=https://proxy.example.
 #
-# One replica with its data in a volume. Users reach port 8080 from everywhere. Workers reach port 6666
-# from this machine and from other containers:
+# This command runs a standalone replica with its data in a volume. Port 8080 is open to all clients.
+# Workers can register on port 6666 from this host and from other containers:
 #
 #   docker run -d --name quorate -p 8080:8080 -p 127.0.0.1:6666:6666 -v quorate:/var/lib/quorate quorate \
 #     serve --set mcmp.listeners=0.0.0.0:6666 --set mcmp.allowed_cidrs=127.0.0.0/8,172.16.0.0/12,192.168.0.0/16
 
-# The version is that of the clone, or --build-arg VERSION. Only the next stage compiles: it is
-# cached as long as sources and version are the same, whatever else changes in .git.
+# This stage takes the version from git or from --build-arg VERSION, then removes .git. The build stage
+# therefore stays cached until the sources or the version change.
 FROM golang:1.26 AS source
 ARG VERSION
 WORKDIR /src
@@ -30,11 +30,11 @@ RUN go build -pgo=$PGO -ldflags "-s -w $(cat /version)" -o /out/bin/quorate ./cm
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /out/bin/quorate /usr/bin/quorate
-# Named volumes inherit the owner of the folder they are mounted on.
+# Named volumes inherit the owner of the directory on which they are mounted.
 COPY --from=build --chown=65532:65532 /out/lib/quorate /var/lib/quorate
 COPY --from=build --chown=65532:65532 /out/run/quorate /run/quorate
 USER 65532:65532
-# Without a configuration `serve` keeps its data in ./quorate-data.
+# Without a configuration file, `serve` stores its data in ./quorate-data.
 WORKDIR /var/lib/quorate
 EXPOSE 8080 6666 7300 7301 7301/udp
 ENTRYPOINT ["/usr/bin/quorate"]

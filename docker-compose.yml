@@ -1,16 +1,16 @@
-# Three replicas and four example workers:
-#   docker compose up --build        (docker-compose 1.29 too)
-#   curl -c c -b c 127.0.0.1:8081/shop/      8082 and 8083: the same worker
+# An example cluster of three replicas and four demo workers:
+#   docker compose up --build                also works with docker-compose 1.29
+#   curl -c c -b c 127.0.0.1:8081/shop/      the session reaches the same worker through 8082 and 8083
 #   docker compose exec lb1 quorate status
-#   docker compose kill lb1                  traffic through the others goes on
+#   docker compose kill lb1                  the other replicas keep serving traffic
 #
-# From this machine alone, the last digit being the replica's:
-#   8081 8082 8083    users
-#   6661 6662 6663    workers (their proxyList). They must register an address that containers reach, such
-#                     as the gateway of the containers' network, and not 127.0.0.1.
-#   7311 7312 7313    the admin port: quorate status --addr 127.0.0.1:7311; also for Prometheus: deploy/monitoring
+# Ports are published on loopback only. The last digit identifies the replica:
+#   8081 8082 8083    client traffic
+#   6661 6662 6663    MCMP (the workers' proxyList). A worker must register an address that the containers can
+#                     reach, such as the gateway of their network. 127.0.0.1 does not work.
+#   7311 7312 7313    admin API, web console and metrics: quorate status --addr 127.0.0.1:7311
 services:
-  secret: # once: makes the secret that makes the cluster. Its image is everybody's.
+  secret: # runs once to generate the cluster secret; all services use the image that it builds
     build: .
     image: quorate
     command: [secret, --out, /run/quorate/secret]
@@ -28,7 +28,7 @@ services:
       - secret:/run/quorate:ro
       - lb1:/var/lib/quorate
     healthcheck: {test: [CMD, quorate, health], interval: 5s, timeout: 5s, retries: 6, start_period: 20s}
-    stop_grace_period: 75s # above replica.drain_timeout, 60s
+    stop_grace_period: 75s # must exceed replica.drain_timeout (60s) plus replica.ready_delay
     restart: unless-stopped
 
   lb2:
@@ -52,7 +52,7 @@ services:
   w1: &worker
     image: quorate
     command: [demo, worker, --name, w1, --mcmp, "lb1:6666,lb2:6666,lb3:6666"]
-    depends_on: [lb1, lb2, lb3] # so they stop first, and say so to replicas that run
+    depends_on: [lb1, lb2, lb3] # workers stop first, so that they can deregister
     stop_grace_period: 20s
     restart: unless-stopped
   w2:

@@ -58,7 +58,7 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
-// The dashboard works with any data source, and its panels ask what an operator asks.
+// The dashboard works with any data source, and every panel has a title and a description.
 func TestDashboard(t *testing.T) {
 	var board struct {
 		Panels []struct {
@@ -75,8 +75,8 @@ func TestDashboard(t *testing.T) {
 	taken := map[[2]int]string{}
 	ids := map[int]bool{}
 	for _, p := range board.Panels {
-		if !strings.HasSuffix(p.Title, "?") || p.Description == "" || p.Datasource.UID != "${datasource}" || len(p.Targets) == 0 || ids[p.ID] {
-			t.Errorf("%s: it must be a question with a description, and have the chosen data source, a query and an id of its own", p.Title)
+		if p.Title == "" || p.Description == "" || p.Datasource.UID != "${datasource}" || len(p.Targets) == 0 || ids[p.ID] {
+			t.Errorf("%s: a panel needs a title, a description, the selected data source, a query and a unique id", p.Title)
 		}
 		ids[p.ID] = true
 		for _, q := range p.Targets {

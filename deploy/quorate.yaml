@@ -1,31 +1,32 @@
-# /etc/quorate/quorate.yaml: one replica, valid as it is.
+# /etc/quorate/quorate.yaml: runs a standalone replica without any changes.
 #
-#   port 8080    users, from everywhere
-#   port 6666    workers (Tomcat, WildFly …), from this machine; it is their proxyList
-#   port 7302    `quorate status` and the other commands, from this machine
+#   port 8080    client traffic, on all interfaces
+#   port 6666    MCMP, where Tomcat and WildFly workers register (their proxyList); loopback only
+#   port 7302    admin API and web console, also used by `quorate status`; loopback only
 #
-# Lines that begin with "#" and a key are examples: remove the "#" to use one.
-# `quorate config print` shows every key with its default.
-# After a change:
+# Commented-out settings are examples. Remove the "#" to use them.
+# `quorate config print` lists all settings with their defaults.
+# After a change, run:
 #
 #   quorate config check /etc/quorate/quorate.yaml
 #   systemctl restart quorate
 
 traffic:
   listeners: ["0.0.0.0:8080"]
-  # Readiness for a virtual IP or a balancer in front: 200 or 503.
+  # Readiness check for a virtual IP or a front-end load balancer. Returns 200 or 503.
   #ready_path: /.ready
 
-# Workers on other machines need both lines. MCMP has no passwords: whoever may send messages here
-# decides where users go. So name the networks of your workers only. Keep loopback: a worker on
-# this machine comes from there.
+# Workers on other hosts need both of these settings.
+# Warning: anyone who can reach the MCMP port from an allowed network can register a worker and
+# receive your traffic. Narrow the list to your workers' networks. Keep the loopback entries for
+# workers on this host.
 #mcmp:
 #  listeners: ["0.0.0.0:6666"]
 #  allowed_cidrs: [127.0.0.0/8, "::1/128", 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]
 
-# Three machines as one load balancer: the same lines on each, before the first start. lb1, lb2 and
-# lb3 are the machines' host names. Ports 7300 (TCP) and 7301 (TCP and UDP) must be open between them.
-# The secret is the same file on all three. Make it on one machine, then copy it:
+# For a three-replica cluster, add the same cluster section on every host before the first start.
+# Replace lb1, lb2 and lb3 with your host names, and open ports 7300 (TCP) and 7301 (TCP and UDP)
+# between the hosts. Generate the cluster secret on one host, then copy it to the others:
 #
 #   quorate secret --out /etc/quorate/secret
 #   chown quorate: /etc/quorate/secret
@@ -35,8 +36,8 @@ traffic:
 #  join: [lb1:7301, lb2:7301, lb3:7301]
 #  secret_file: /etc/quorate/secret
 
-# Without these lines both logs are in the journal: `journalctl -u quorate`.
-# After rotating the files: systemctl kill --signal=USR1 quorate
+# By default, the process log and the access log go to the journal: `journalctl -u quorate`.
+# If you log to files, reopen them after rotation: systemctl kill --signal=USR1 quorate
 #log:
 #  output: /var/log/quorate/quorate.log
 #access_log:

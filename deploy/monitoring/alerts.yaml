@@ -1,11 +1,11 @@
-# Alerts for clusters of quorate. prometheus.yaml has the jobs that they need: one for each cluster, with a
-# name that begins with quorate.
+# Prometheus alerting rules for quorate. They expect one scrape job per cluster, with a name that starts with
+# "quorate", as in prometheus.yaml. See docs/monitoring.md.
 #
 #   promtool check rules alerts.yaml
-#   promtool test rules alerts_test.yaml    if you have changed something
+#   promtool test rules alerts_test.yaml
 #
-# critical: users or workers feel it now. warning: they will, or would at the next failure.
-# The commands in the descriptions are for a shell on any replica of the cluster.
+# critical: clients or workers are affected now. warning: they will be affected soon, or after another failure.
+# Unless a description says otherwise, run its commands on any replica of the cluster.
 groups:
   - name: quorate-users
     rules:
@@ -14,20 +14,20 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: no replica is ready for users"
+          summary: "{{ $labels.job }}: no replica is ready to serve traffic"
           description: >-
-            None of {{ $value }} replicas answers that it is ready. On each one, `quorate health` says why, and
-            `systemctl status quorate` whether it runs.
+            None of the {{ $value }} replicas reports that it is ready. On each replica, run `systemctl status quorate`
+            to check that it is running and `quorate health` to see why it is not ready.
 
       - alert: QuorateContextWithoutWorker
         expr: max by (job) (quorate_problems{code="no_usable_worker"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: an application has no usable worker"
+          summary: "{{ $labels.job }}: an application has no available worker"
           description: >-
-            Its users get 503. `quorate status` names the application, and `quorate why /PATH` says what is wrong with
-            each of its workers.
+            Requests to the application fail with 503. `quorate status` lists the application, and `quorate why /PATH`
+            shows why each of its workers is unavailable.
 
       - alert: QuorateErrors
         expr: >-
@@ -36,10 +36,10 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of the requests to {{ $labels.context }} fail"
+          summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of requests to {{ $labels.context }} fail with 5xx"
           description: >-
-            The answers are 5xx. `quorate workers` shows whether a worker is in trouble. In the access log, `worker` and
-            `error` of these requests say who failed, and why.
+            Check the state of the workers with `quorate workers`. The `worker` and `error` fields of the access log
+            show which worker failed and why.
 
       - alert: QuorateSlow
         expr: >-
@@ -48,19 +48,19 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: {{ $labels.context }} takes {{ $value | humanizeDuration }} for a request"
+          summary: "{{ $labels.job }}: {{ $labels.context }} has an average response time of {{ $value | humanizeDuration }}"
           description: >-
-            That is the average. `quorate workers` shows how busy its workers are. If the application streams or lets
-            clients wait on purpose, leave it out of this rule: context!="{{ $labels.context }}".
+            `quorate workers` shows how busy the workers are. If the application uses streaming or long polling, exclude
+            it from this rule with context!="{{ $labels.context }}".
 
       - alert: QuorateClientsRefused
         expr: sum by (job, instance) (increase(quorate_accept_failures_total[5m])) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} cannot accept all connections"
+          summary: "{{ $labels.instance }} is failing to accept connections"
           description: >-
-            It has no open files or no memory left. `quorate doctor` says how many open files it needs: raise
-            LimitNOFILE of the service.
+            The replica has probably run out of file descriptors or memory. `quorate doctor` reports how many file
+            descriptors it needs; raise LimitNOFILE in the systemd unit accordingly.
 
   - name: quorate-workers
     rules:
@@ -71,8 +71,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: {{ $value }} worker(s) {{ $labels.status }}"
           description: >-
-            `quorate workers` names them, and says why. A worker that no replica reaches for 5 minutes is removed: then
-            this alert ends, too, and `quorate events` still shows the worker.
+            `quorate workers` lists the affected workers and the reason. By default, a registered worker that no replica
+            can reach is removed after 5 minutes, which also resolves this alert. `quorate events` shows such removals.
 
   - name: quorate-cluster
     rules:
@@ -81,20 +81,21 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: no leader"
+          summary: "{{ $labels.job }}: the cluster has no leader"
           description: >-
-            Users are served as before, but workers cannot register, and nothing can be changed. `quorate status` names
-            the replicas that are missing. Start them.
+            Traffic is still served, but worker registrations and other changes fail. Start the replicas that
+            `quorate status` reports as missing. If they are lost permanently, see "Recovering from quorum loss" in
+            docs/troubleshooting.md.
 
       - alert: QuorateReplicaDown
         expr: up{job=~"quorate.*"} == 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} is down"
           description: >-
-            Prometheus gets no metrics from it. `quorate replicas` on another replica shows whether it is missed there,
-            too. On the machine: `systemctl status quorate`.
+            Prometheus cannot scrape the replica. Run `quorate replicas` on another replica to see whether the cluster
+            can reach it, and `systemctl status quorate` on its host.
 
       - alert: QuorateReplicaNotReady
         expr: quorate_ready == 0
@@ -103,7 +104,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not ready"
           description: >-
-            It should get no users, and the other replicas have its share. `quorate health` on this replica says why.
+            The replica fails its readiness check, so the other replicas have to handle its traffic. Run
+            `quorate health` on the replica to see the reason.
 
       - alert: QuorateReplicasApart
         expr: min by (job, peer) (quorate_replica_reachable) == 0 unless on (job) up{job=~"quorate.*"} == 0
@@ -112,8 +114,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: a replica cannot reach {{ $labels.peer }}"
           description: >-
-            Both run, so something is between them. `quorate doctor` on each one tries the ports, TCP 7300 and TCP and UDP
-            7301 by default.
+            Both replicas are running, so the likely cause is a firewall or a network partition. Run `quorate doctor` on
+            each to test the cluster ports (by default 7300/tcp, 7301/tcp and 7301/udp).
 
       - alert: QuorateNoReserve
         expr: >-
@@ -122,57 +124,60 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: the next failure of a replica stops registrations"
+          summary: "{{ $labels.job }}: failure tolerance is 0"
           description: >-
-            `quorate status` says which replica is missing. Start it, or replace it.
+            If another voter fails, the cluster loses quorum and workers cannot register. Start or replace the replica
+            that `quorate status` reports as missing.
 
       - alert: QuorateFewVoters
         expr: max by (job) (quorate_cluster_voters) < on (job) max by (job) (quorate_cluster_wanted_voters)
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: only {{ $value }} voter(s)"
+          summary: "{{ $labels.job }}: the cluster has only {{ $value }} voter(s)"
           description: >-
-            The cluster survives fewer failures than planned. Start another replica with an empty data directory: it
-            becomes a voter by itself. `quorate status` says how many are wanted.
+            The cluster tolerates fewer failures than intended. `quorate status` shows the target number of voters.
+            Start another replica with an empty data directory; it becomes a voter automatically.
 
       - alert: QuorateReplicaBehind
         expr: max by (job) (quorate_problems{code="lagging"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: a replica does not follow the others"
+          summary: "{{ $labels.job }}: a replica is lagging behind the Raft log"
           description: >-
-            It routes by an older state. `quorate status` names it. Look at its disk, its processor and its network.
+            The replica routes requests with outdated state. Identify it with `quorate status`, then check its disk, CPU
+            and network.
 
       - alert: QuorateStateDiffers
         expr: max by (job) (quorate_state_differs) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: a replica has another state than the others"
+          summary: "{{ $labels.job }}: a replica's state has diverged from the others"
           description: >-
-            `quorate status` names it. Stop it, keep its data directory to find the cause, and start it with an empty one.
+            Identify the replica with `quorate status` and stop it. Move its data directory aside for analysis, then
+            start it with an empty one.
 
       - alert: QuorateVersionsDiffer
         expr: count by (job) (count by (job, version) (quorate_build_info)) > 1
         for: 12h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: replicas run {{ $value }} versions"
+          summary: "{{ $labels.job }}: replicas run {{ $value }} different versions"
           description: >-
-            An update was not finished. `quorate replicas` shows the version of each one.
+            A rolling upgrade was not completed. `quorate replicas` shows the version of each replica.
 
       - alert: QuorateProblem
-        # Codes that no other alert is for. One problem, worker_refused, lasts 10 minutes only.
+        # Covers the problem codes without an alert of their own. worker_refused clears after only 10 minutes.
         expr: >-
           max by (job, code) (quorate_problems{code!~"no_usable_worker|no_leader|replica_unreachable|lagging|few_voters|state_differs|versions_differ|disk_full|disk_slow|disk_fails|certificate_expires|clock_skew"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: {{ $labels.code }}"
+          summary: "{{ $labels.job }}: the cluster reports the problem {{ $labels.code }}"
           description: >-
-            `quorate status` has the details, and says what to do.
+            `quorate status` shows the details and the recommended action. docs/problems.md describes each problem code.
 
   - name: quorate-machines
     rules:
@@ -181,64 +186,66 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value | humanize1024 }}B left on the disk"
+          summary: "{{ $labels.instance }}: only {{ $value | humanize1024 }}B of disk space left"
           description: >-
-            Make room on the disk of the data directory, /var/lib/quorate by default. With less than 4 MiB the replica
-            takes no more messages of workers. `quorate doctor` checks the disk.
+            Free up space on the file system of the data directory (/var/lib/quorate by default). Below 4 MiB, the
+            replica stops accepting MCMP messages from workers. `quorate doctor` checks the disk.
 
       - alert: QuorateDiskFails
-        # The replica may have ended meanwhile: it does so after 30 s.
+        # Looks back 5 minutes, because a replica with a failing disk exits after 30 s.
         expr: max by (job, code) (max_over_time(quorate_problems{code=~"disk_full|disk_slow|disk_fails"}[5m])) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }}: a replica cannot write to its disk ({{ $labels.code }})"
           description: >-
-            It takes no messages of workers; the others do. `quorate status` names it. Make room, or look at the disk.
+            The replica does not accept MCMP messages from workers; the other replicas still do. Identify it with
+            `quorate status`, then free up space or check the disk for errors.
 
       - alert: QuorateDiskSlow
         expr: rate(quorate_raft_fsync_duration_seconds_sum[5m]) / rate(quorate_raft_fsync_duration_seconds_count[5m]) > 0.05
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: a write to the disk takes {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.instance }}: Raft log writes take {{ $value | humanizeDuration }} on average"
           description: >-
-            Workers that register wait for it. Look at what else writes to the disk. `quorate doctor` measures it.
+            Slow writes delay worker registrations. Check which other processes write to the disk. `quorate doctor`
+            measures the write latency.
 
       - alert: QuorateCertificateEnds
         expr: quorate_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: {{ $labels.file }} ends in {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.instance }}: certificate {{ $labels.file }} expires in {{ $value | humanizeDuration }}"
           description: >-
-            Nobody has renewed the certificate. Replace the file: the replica takes the new one within two seconds, and
-            `quorate doctor` shows its end.
+            Renew the certificate and replace the file. The replica reloads a listener certificate within two seconds,
+            and `quorate doctor` shows the new expiration date.
 
       - alert: QuorateCertificateEnds
         expr: quorate_certificate_expiry_timestamp_seconds - time() < 2 * 86400
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: {{ $labels.file }} ends in {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.instance }}: certificate {{ $labels.file }} expires in {{ $value | humanizeDuration }}"
           description: >-
-            Then browsers refuse the site. Replace the file: the replica takes the new one within two seconds, and
-            `quorate doctor` shows its end.
+            TLS connections will fail when the certificate expires. Renew it and replace the file now. The replica
+            reloads a listener certificate within two seconds, and `quorate doctor` shows the new expiration date.
 
       - alert: QuorateClocksApart
         expr: max by (job, peer) (abs(quorate_replica_clock_skew_seconds)) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: the clock of {{ $labels.peer }} differs by {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.job }}: clock skew of {{ $value | humanizeDuration }} between {{ $labels.peer }} and another replica"
           description: >-
-            Or that of the replica that compares. The times in `quorate events` follow most of the clocks. Set the
-            clocks by NTP; `timedatectl` shows whether that works.
+            Either clock can be the wrong one. Timestamps in `quorate events` follow the majority of the clocks.
+            Synchronize all hosts with NTP, and verify this with `timedatectl`.
 
       - alert: QuorateLogLinesDropped
         expr: increase(quorate_log_dropped_total[10m]) > 0 or increase(quorate_access_log_dropped_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} drops lines of its log"
+          summary: "{{ $labels.instance }} is dropping log lines"
           description: >-
-            Whatever reads or stores the log is too slow, or hangs. Look at its disk, or at the program that reads the
-            output. `quorate config print --effective --config /etc/quorate/quorate.yaml` shows where the two logs go.
+            The destination of the process log or access log is too slow or blocked. Check the disk or the log
+            collector. `quorate config print --effective --config /etc/quorate/quorate.yaml` shows both destinations.

@@ -1,11 +1,11 @@
 # promtool test rules alerts_test.yaml
 #
-# In the first test nothing is wrong, and nothing fires. Each further one has one trouble, and names all alerts
-# that fire for it.
+# The first test checks that a healthy cluster fires no alert. Every other test simulates one fault and lists all
+# alerts that it fires.
 rule_files: [alerts.yaml]
 evaluation_interval: 1m
 tests:
-  - name: all is well; lb3 is restarted after 50 minutes, and another cluster has a single replica
+  - name: healthy cluster; lb3 is restarted after 50 minutes, and another cluster has a single replica
     interval: 1m
     input_series:
       - {series: 'up{job="quorate", instance="lb1:7302"}', values: 1+0x120}
@@ -81,7 +81,7 @@ tests:
           - {labels: '{alertname="QuorateNoReplicaReady", severity="critical"}', value: 1}
           - {labels: '{alertname="QuorateReplicaNotReady", severity="warning"}', value: 2}
 
-  - name: no replica runs
+  - name: no replica is running
     interval: 1m
     input_series:
       - {series: 'up{job="quorate", instance="lb1:7302"}', values: 0+0x30}
@@ -127,7 +127,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateSlow", severity="warning"}', value: 1}
 
-  - name: there are no open files left
+  - name: a replica runs out of file descriptors
     interval: 1m
     input_series:
       - {series: 'quorate_accept_failures_total{job="quorate", instance="lb1:7302"}', values: 0+0x10 0+3x20}
@@ -140,7 +140,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateClientsRefused", severity="critical"}', value: 1}
 
-  - name: a worker does not answer
+  - name: a worker is unreachable
     interval: 1m
     input_series:
       - {series: 'quorate_workers{job="quorate", instance="lb1:7302", status="up"}', values: 3+0x30}
@@ -172,7 +172,7 @@ tests:
           - {labels: '{alertname="QuorateReplicaDown", severity="warning"}', value: 2}
           - {labels: '{alertname="QuorateNoReserve", severity="warning"}', value: 1}
 
-  - name: lb3 runs, but the others do not reach it
+  - name: lb3 is running, but partitioned from the others
     interval: 1m
     input_series:
       - {series: 'up{job="quorate", instance="lb1:7302"}', values: 1+0x30}
@@ -204,7 +204,7 @@ tests:
           - {labels: '{alertname="QuorateFewVoters", severity="warning"}', value: 1}
           - {labels: '{alertname="QuorateNoReserve", severity="warning"}', value: 1}
 
-  - name: a replica does not follow the log
+  - name: a replica lags behind the Raft log
     interval: 1m
     input_series:
       - {series: 'quorate_problems{job="quorate", instance="lb1:7302", code="lagging"}', values: 1+0x30}
@@ -214,7 +214,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateReplicaBehind", severity="warning"}', value: 1}
 
-  - name: a replica has another state
+  - name: the state of a replica has diverged
     interval: 1m
     input_series:
       - {series: 'quorate_state_differs{job="quorate", instance="lb1:7302"}', values: 1+0x30}
@@ -224,7 +224,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateStateDiffers", severity="critical"}', value: 1}
 
-  - name: an update was begun, and not finished
+  - name: a rolling upgrade was not completed
     interval: 1m
     input_series:
       - {series: 'quorate_build_info{job="quorate", instance="lb1:7302", version="1.4.0"}', values: 1+0x780}
@@ -285,7 +285,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateDiskSlow", severity="warning"}', value: 1}
 
-  - name: a certificate ends after ten days, another one after one
+  - name: one certificate expires in ten days, another in one day
     interval: 1m
     input_series:
       - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="shop.pem"}', values: 864000+0x30}
@@ -307,7 +307,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateClocksApart", severity="warning"}', value: 1}
 
-  - name: one replica drops lines of its log, another one of its access log
+  - name: one replica drops process log lines, another drops access log lines
     interval: 1m
     input_series:
       - {series: 'quorate_log_dropped_total{job="quorate", instance="lb1:7302"}', values: 0+5x30}

@@ -1,4 +1,4 @@
-# The deb and the rpm. .ci/package reads this in a folder that is laid out as the tar.gz is.
+# Defines the deb and rpm packages. .ci/package runs nfpm in a directory with the layout of the release archive.
 name: quorate
 version: ${PACKAGE_VERSION}
 version_schema: none
@@ -8,16 +8,17 @@ section: net
 priority: optional
 maintainer: The quorate developers <quorate@localhost>
 description: |
-  highly available HTTP load balancer for mod_cluster workers
-  Tomcat, WildFly and all other workers that speak the mod_cluster management
-  protocol (MCMP) register themselves. Several quorate replicas are one cluster:
-  each has the same list of workers and routes as the others do.
+  highly available reverse proxy and load balancer for Tomcat and WildFly
+  quorate replaces Apache httpd with mod_cluster. Workers register through the
+  mod_cluster management protocol (MCMP). Replicas share the registrations
+  through Raft, so all of them make the same sticky-session and failover
+  decisions.
 vendor: quorate
 homepage: https://github.com/quorate/quorate
 license: Apache-2.0
 
 contents:
-  # Folders that rpm removes with the package. dpkg does so by itself.
+  # rpm removes these directories with the package only if they are listed. dpkg removes them automatically.
   - {dst: /etc/quorate, type: dir, packager: rpm}
   - {dst: /usr/share/doc/quorate, type: dir, packager: rpm}
   - {src: bin/quorate, dst: /usr/bin/quorate, file_info: {mode: 0755}}
@@ -29,7 +30,7 @@ contents:
   - {src: completions/quorate.fish, dst: /usr/share/fish/vendor_completions.d/quorate.fish}
   - {src: completions/quorate.zsh, dst: /usr/share/zsh/vendor-completions/_quorate, packager: deb}
   - {src: completions/quorate.zsh, dst: /usr/share/zsh/site-functions/_quorate, packager: rpm}
-  # As in the repository, so that the links between the pages work.
+  # Same layout as in the repository, so that relative links work.
   - {src: README.md, dst: /usr/share/doc/quorate/README.md}
   - {src: docs, dst: /usr/share/doc/quorate/docs, type: tree}
   - {src: deploy, dst: /usr/share/doc/quorate/deploy, type: tree}

@@ -21,7 +21,7 @@ import (
 const monitoring = root + "/deploy/monitoring/"
 
 // Panels of the dashboard that are empty until something is wrong.
-var emptyInPeace = map[string]bool{"What is wrong?": true}
+var emptyInPeace = map[string]bool{"Active problems": true}
 
 // Alerts that begin when a replica is killed, and the only worker of an application.
 var forTheDead = []string{"QuorateReplicaDown", "QuorateNoReserve", "QuorateWorkerOut", "QuorateContextWithoutWorker"}
