@@ -21,7 +21,7 @@ type table struct {
 }
 
 func tables() []table {
-	faults := table{title: "Faults", head: [2]string{"fault", "what happens"}}
+	faults := table{title: "Faults", head: [2]string{"Fault", "Effect"}}
 	for _, f := range local.Faults {
 		faults.rows = append(faults.rows, [2]string{f.Name, f.Text})
 	}
@@ -29,11 +29,11 @@ func tables() []table {
 	for _, f := range sim.Faults {
 		simulated.rows = append(simulated.rows, [2]string{f.Name, f.Text})
 	}
-	checks := table{title: "Checks", head: [2]string{"check", "what must hold"}}
+	checks := table{title: "Checks", head: [2]string{"Check", "Guarantee"}}
 	for _, c := range check.Checks {
 		checks.rows = append(checks.rows, [2]string{c.Name, c.Text})
 	}
-	bugs := table{title: "Planted bugs", head: [2]string{"planted bug", "what is wrong"}}
+	bugs := table{title: "Planted bugs", head: [2]string{"Planted bug", "Defect"}}
 	for _, b := range planted.Texts {
 		bugs.rows = append(bugs.rows, [2]string{string(b.Bug), b.Text})
 	}

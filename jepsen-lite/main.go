@@ -18,29 +18,29 @@ import (
 
 // command is one word that may follow jepsen-lite. It returns the exit code.
 type command struct {
-	name, args, text string
-	run              func(ctx context.Context, args []string, stdout, stderr io.Writer) int
+	name, args string
+	run        func(ctx context.Context, args []string, stdout, stderr io.Writer) int
 }
 
 func commands() []command {
 	return []command{
-		{"smoke", "", "many faults, in less than 5 minutes", smoke},
-		{"run", "", "as long and with the faults that you choose", run},
-		{"sim", "", "many seeds of a cluster in virtual time", sim.Command},
-		{"check", "DIR", "judge a recorded run again, without a cluster", judge},
-		{"self-test", "", "find bugs that were planted", selftest.Command},
-		{"list", "", "the faults, the checks and the planted bugs", list},
+		{"smoke", "", smoke},
+		{"run", "", run},
+		{"sim", "", sim.Command},
+		{"check", "DIR", judge},
+		{"self-test", "", selftest.Command},
+		{"list", "", list},
 	}
 }
 
 func usage(w io.Writer) {
-	fmt.Fprintln(w, "jepsen-lite breaks a cluster on purpose, and proves that nothing was lost.\n\nUsage:")
+	fmt.Fprintln(w, "jepsen-lite injects faults into a quorate cluster under load and checks the recorded history.\n\nUsage:")
 	for _, c := range commands() {
-		fmt.Fprintf(w, "  jepsen-lite %-11s %s\n", strings.TrimSpace(c.name+" "+c.args), c.text)
+		fmt.Fprintf(w, "  jepsen-lite %-11s %s\n", strings.TrimSpace(c.name+" "+c.args), flags.Summary(c.name))
 	}
 	fmt.Fprint(w, `
-Exit 0: everything held. 1: a violation. 2: inconclusive, which says nothing about quorate.
-The last line says it in a word. jepsen-lite COMMAND --help shows the flags of a command.
+The last line of output is the verdict: held (exit code 0), violation (1) or inconclusive (2).
+Run jepsen-lite COMMAND --help for a command's flags.
 `)
 }
 
@@ -66,6 +66,6 @@ func start(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		usage(stdout)
 		return 0
 	}
-	fmt.Fprintf(stderr, "jepsen-lite: there is no command %q. jepsen-lite --help lists them\n", args[0])
+	fmt.Fprintf(stderr, "jepsen-lite: unknown command %q. Run jepsen-lite --help for a list\n", args[0])
 	return flags.Misuse
 }

@@ -55,20 +55,20 @@ func TestProgramIsKept(t *testing.T) {
 func TestUsage(t *testing.T) {
 	for _, test := range []struct{ args, says string }{
 		{"", "jepsen-lite smoke"},
-		{"smok", `no command "smok"`},
+		{"smok", `unknown command "smok"`},
 		{"check", "DIR is missing"},
-		{"check main.go", "main.go is no record of a run"},
-		{"check report", "report is no record of a run"},
-		{"run --faults flood", `no fault "flood"`},
-		{"run --faults freeze,freeze", "freeze is there twice"},
+		{"check main.go", "main.go is not a results directory"},
+		{"check report", "report is not a results directory"},
+		{"run --faults flood", `unknown fault "flood"`},
+		{"run --faults freeze,freeze", "freeze is listed twice"},
 		{"run --for 90", "such as 90s"},
 		{"run --replicas 2", "3, 5 or 7"},
 		{"run --workers 1", "3 to 300"},
 		{"run --dir report", "report is not empty"},
 		{"run --program main.go", "--program: "},
-		{"run more", "one word too many"},
-		{"sim --seeds 0", "want --seeds"},
-		{"self-test --bug none", `no "none"`},
+		{"run more", "unexpected argument"},
+		{"sim --seeds 0", "--seeds and --jobs must be"},
+		{"self-test --bug none", `unknown bug "none"`},
 	} {
 		if code, out, _ := try(t, strings.Fields(test.args)...); code != 2 || !strings.Contains(out, test.says) {
 			t.Errorf("%q: exit %d, want 2 and %q:\n%s", test.args, code, test.says, out)
@@ -83,6 +83,17 @@ func TestUsage(t *testing.T) {
 	} {
 		if code, out, _ := try(t, strings.Fields(test.args)...); code != 0 || !strings.Contains(out, test.says) {
 			t.Errorf("%q: exit %d, want 0 and %q:\n%s", test.args, code, test.says, out)
+		}
+	}
+}
+
+func TestHelpHasSummaryAndExample(t *testing.T) {
+	for _, c := range commands() {
+		var out strings.Builder
+		code := start(t.Context(), []string{c.name, "--help"}, &out, &out)
+		summary, _, _ := strings.Cut(out.String(), "\n\nUsage:")
+		if code != 0 || len(strings.Fields(summary)) < 2 || !strings.Contains(out.String(), "Example:\n  jepsen-lite "+c.name) {
+			t.Errorf("%s --help: exit code %d\n%s", c.name, code, &out)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func folder(c *local.Config) (err error) {
 	}
 	files, err := os.ReadDir(c.Dir)
 	if err == nil && len(files) > 0 {
-		err = fmt.Errorf("--dir: %s is not empty, and the record of a run needs a folder of its own", c.Dir)
+		err = fmt.Errorf("--dir: %s is not empty; each run needs its own directory", c.Dir)
 	}
 	return err
 }
@@ -49,15 +49,15 @@ func folder(c *local.Config) (err error) {
 func program(ctx context.Context, c *local.Config, stdout io.Writer) error {
 	name, place := c.Program, filepath.Join(c.Dir, "quorate")
 	if c.Program == "" {
-		fmt.Fprintln(stdout, "building quorate, which takes a minute the first time")
+		fmt.Fprintln(stdout, "building quorate; the first build can take a few minutes")
 		out, err := exec.CommandContext(ctx, "go", "build", "-buildvcs=auto", "-o", place, "github.com/quorate/quorate/cmd/quorate").CombinedOutput()
 		switch {
 		case ctx.Err() != nil:
 			return errors.New("interrupted")
 		case errors.Is(err, exec.ErrNotFound):
-			return errors.New("there is no go on the PATH to build quorate with. Install Go, or name a quorate that is built by --program")
+			return errors.New("cannot build quorate: go is not in PATH; install Go, or pass a quorate binary with --program")
 		case err != nil:
-			return fmt.Errorf("go build: %w\n%sRun this in a clone of quorate, or name a quorate that is built by --program", err, out)
+			return fmt.Errorf("go build: %w\n%sRun this in a clone of quorate, or pass a quorate binary with --program", err, out)
 		}
 	} else {
 		// A copy, since the next build writes another program to the same place.
@@ -76,7 +76,7 @@ func program(ctx context.Context, c *local.Config, stdout io.Writer) error {
 	c.Program, name = place, cmp.Or(name, place)
 	said, err := exec.CommandContext(ctx, place, "version").Output()
 	if err != nil || !strings.HasPrefix(string(said), "quorate ") {
-		return fmt.Errorf("%s does not say its version as quorate does", name)
+		return fmt.Errorf("%s is not a quorate binary: unexpected version output", name)
 	}
 	c.Version, _, _ = strings.Cut(string(said), "\n")
 	return nil

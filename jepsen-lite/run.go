@@ -37,19 +37,19 @@ func breakCluster(ctx context.Context, name string, args []string, stdout, stder
 		usual, lasts = local.Short(), 210*time.Second
 	}
 	c.For = lasts
-	f.Func("for", fmt.Sprintf("the `TIME` in which things are broken, such as 90s (default %s)", text.Duration(lasts)), func(s string) (err error) {
+	f.Func("for", fmt.Sprintf("`DURATION` of fault injection, such as 90s (default %s)", text.Duration(lasts)), func(s string) (err error) {
 		if c.For, err = time.ParseDuration(s); err != nil || c.For < time.Second {
-			return errors.New("want a time with its unit, such as 90s or 10m, and at least 1s")
+			return errors.New("must be a duration of at least 1s, such as 90s or 10m")
 		}
 		return nil
 	})
-	f.Uint64Var(&c.Seed, "seed", 0, "decides on the faults and on what workers say; 0: a new one")
+	f.Uint64Var(&c.Seed, "seed", 0, "random seed for the faults and the workload (default: a new seed)")
 	f.IntVar(&c.Replicas, "replicas", 3, "3, 5 or 7")
 	f.IntVar(&c.Workers, "workers", 3, "3 to 300")
-	faults := f.String("faults", "", "`NAMES` of faults, with commas between them, as jepsen-lite list shows them; default: all, and for smoke those that do not take long")
-	f.StringVar(&c.Dir, "dir", "", "a new or empty `DIR` for the record; default: a new one for temporary files")
-	f.StringVar(&c.Program, "program", "", "the quorate to try; default: build it from this module")
-	f.StringVar(&c.Old, "old", "", "a `COMMIT` of this repository whose quorate is mixed with the present one")
+	faults := f.String("faults", "", "comma-separated fault `NAMES` from jepsen-lite list (default: all; smoke omits the slow ones)")
+	f.StringVar(&c.Dir, "dir", "", "new or empty `DIR` for the results (default: a temporary directory)")
+	f.StringVar(&c.Program, "program", "", "quorate `BINARY` to test (default: build it from this module)")
+	f.StringVar(&c.Old, "old", "", "git `COMMIT` of an older version to run in a mixed-version cluster")
 	if code, ok := f.Read(args, stdout, stderr); !ok {
 		return code
 	}
@@ -61,17 +61,17 @@ func breakCluster(ctx context.Context, name string, args []string, stdout, stder
 		fault = strings.TrimSpace(fault)
 		c.Faults[i] = fault
 		if !slices.Contains(names, fault) {
-			return f.Wrong(stderr, "--faults: there is no fault %q; jepsen-lite list shows them", fault)
+			return f.Wrong(stderr, "--faults: unknown fault %q (see jepsen-lite list)", fault)
 		}
 		if slices.Contains(c.Faults[:i], fault) {
-			return f.Wrong(stderr, "--faults: %s is there twice", fault)
+			return f.Wrong(stderr, "--faults: %s is listed twice", fault)
 		}
 	}
 	if !slices.Contains([]int{3, 5, 7}, c.Replicas) {
-		return f.Wrong(stderr, "--replicas %d: want 3, 5 or 7", c.Replicas)
+		return f.Wrong(stderr, "--replicas %d: must be 3, 5 or 7", c.Replicas)
 	}
 	if c.Workers < 3 || c.Workers > 300 {
-		return f.Wrong(stderr, "--workers %d: want 3 to 300", c.Workers)
+		return f.Wrong(stderr, "--workers %d: must be 3 to 300", c.Workers)
 	}
 	if c.Old != "" {
 		var err error
@@ -88,7 +88,7 @@ func breakCluster(ctx context.Context, name string, args []string, stdout, stder
 	c.Began = time.Now().UTC()
 	c.Faults, c.LeftOut = local.Possible(c)
 	if len(c.Faults) == 0 {
-		return inconclusive(stdout, stderr, fmt.Errorf("nothing can be broken: %s", strings.Join(c.LeftOut, "; ")))
+		return inconclusive(stdout, stderr, fmt.Errorf("none of the selected faults can be injected: %s", strings.Join(c.LeftOut, "; ")))
 	}
 	if err := prepare(ctx, &c, stdout); err != nil {
 		return inconclusive(stdout, stderr, err)
@@ -98,24 +98,24 @@ func breakCluster(ctx context.Context, name string, args []string, stdout, stder
 
 // record does a run and judges it.
 func record(ctx context.Context, c local.Config, stdout, stderr io.Writer) int {
-	fmt.Fprintf(stdout, "trying:  %s\nrecord:  %s\nrepeat:  %s\n", c.Version, c.Dir, c.Repeat)
+	fmt.Fprintf(stdout, "testing: %s\nresults: %s\nrepeat:  %s\n", c.Version, c.Dir, c.Repeat)
 	for _, f := range c.LeftOut {
-		fmt.Fprintln(stdout, "without:", f)
+		fmt.Fprintln(stdout, "skipped:", f)
 	}
 	line := text.NewProgress(stdout)
 	line.Say("starting %d replicas", c.Replicas)
 	c.Progress = func(p local.Progress) {
 		left := text.Duration(p.Left) + " left"
 		if p.Left == 0 {
-			left = "coming to the end"
+			left = "finishing"
 		}
 		last := ""
 		if p.Last != "" {
-			last = ", the last was " + p.Last
+			last = ", most recently " + p.Last
 		}
 		line.Say("%s: %d messages, %d requests, %s%s", left, p.Messages, p.Requests, text.Plural(p.Faults, "fault", "faults"), last)
 	}
-	finished := context.AfterFunc(ctx, func() { fmt.Fprintln(stderr, "\ninterrupted: ending all processes, which takes some seconds") })
+	finished := context.AfterFunc(ctx, func() { fmt.Fprintln(stderr, "\ninterrupted: stopping all processes, which takes a few seconds") })
 	ran := local.Run(ctx, c)
 	finished()
 	line.End()

@@ -27,7 +27,7 @@ func judge(_ context.Context, args []string, stdout, stderr io.Writer) int {
 	if info, err := os.Stat(dir); err != nil {
 		return inconclusive(stdout, stderr, err)
 	} else if _, err := os.Stat(filepath.Join(dir, "run.json")); !info.IsDir() || errors.Is(err, fs.ErrNotExist) {
-		return inconclusive(stdout, stderr, fmt.Errorf("%s is no record of a run: such a folder has a file run.json", dir))
+		return inconclusive(stdout, stderr, fmt.Errorf("%s is not a results directory: run.json is missing", dir))
 	}
 	r, err := check.Load(dir)
 	if err != nil {
@@ -46,7 +46,7 @@ func conclude(dir string, r *check.Run, verdicts []check.Verdict, stdout, stderr
 	fmt.Fprintf(stdout, "\nseed:    %d\ncounts:  %s\n", p.Seed, p.Counts)
 	// Somebody else's record may lie where nothing can be written. Its verdict stands all the same.
 	if page, err := p.Write(dir); err != nil {
-		fmt.Fprintln(stderr, "there is no report:", err)
+		fmt.Fprintln(stderr, "cannot write the report:", err)
 	} else {
 		fmt.Fprintln(stdout, "report: ", page)
 	}

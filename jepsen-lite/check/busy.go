@@ -68,7 +68,7 @@ func (f *facts) findings() *findings { return &findings{trouble: f.trouble} }
 func (x *findings) add(o *history.Operation, before time.Duration, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if now := during(o); x.trouble.busy(now) || x.trouble.busy(now.longer(before)) {
-		x.unclear = append(x.unclear, "this machine was too busy: "+text)
+		x.unclear = append(x.unclear, "the host was overloaded: "+text)
 	} else {
 		x.wrong = append(x.wrong, text)
 	}

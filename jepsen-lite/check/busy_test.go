@@ -58,7 +58,7 @@ func TestBusy(t *testing.T) {
 		s.since(4, history.Operation{Kind: history.Recovery, What: history.LeaderAgain + " after kill-all", Outcome: history.Refused})
 		x.happened(s)
 		v := recovery(study(s.end(t)))
-		if says := strings.HasPrefix(v.Findings[0], "this machine was too busy: not within 4 s"); v.Result != x.want || says != (x.want == Inconclusive) {
+		if says := strings.HasPrefix(v.Findings[0], "the host was overloaded: not within 4 s"); v.Result != x.want || says != (x.want == Inconclusive) {
 			t.Errorf("%s: %s %q, want %s", x.name, v.Result, v.Findings, x.want)
 		}
 	}

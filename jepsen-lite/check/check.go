@@ -50,30 +50,30 @@ type Check struct {
 
 // Checks are all that there are.
 var Checks = []Check{
-	{"messages", "every acknowledged message is once in the log of every replica, and nothing is there that nobody sent", messages},
-	{"operators", "every acknowledged order of an operator to drain or hold a worker is in the log", operators},
-	{"order", "a message that was acknowledged before another was sent is before it in the log", order},
-	{"states", "at equal index all replicas have equal states, and a fresh replay of the log makes the same", states},
-	{"kept", "at the end every replica has each application as its worker said last", kept},
-	{"cluster", "all replicas belong to one cluster, and one that lost its disk has a new id", cluster},
-	{"registrations", "whoever asks any replica for a worker sees all that was acknowledged before", registrations},
-	{"stopped", "a stopped or removed application gets no requests, a disabled one only those of its own sessions", stopped},
-	{"drained", "the answer to STOP counts the requests in flight through all replicas", drained},
-	{"sessions", "a session stays with its worker as long as that one can take it", sessions},
-	{"failover", "all replicas choose the same new worker for a session", failover},
-	{"posts", "a POST reaches at most one worker, once", posts},
-	{"reach", "no replica says that it cannot reach a worker that runs", reach},
-	{"requests", "no request fails at a replica that runs. One that is stopped first answers what it has", requests},
+	{"messages", "every replica's Raft log has each acknowledged message exactly once, and no message that was never sent", messages},
+	{"operators", "every acknowledged drain or hold is in the Raft log", operators},
+	{"order", "a message acknowledged before another was sent precedes it in the Raft log", order},
+	{"states", "all replicas have the same state at the same index, and a replay reproduces it", states},
+	{"kept", "every replica ends with the application status that the worker last reported", kept},
+	{"cluster", "all replicas belong to one cluster, and a replica that lost its disk has a new ID", cluster},
+	{"registrations", "reads of a worker's registration are linearizable across replicas", registrations},
+	{"stopped", "stopped and removed applications get no requests, and disabled ones only sticky sessions", stopped},
+	{"drained", "the STOP-APP response counts the in-flight requests of all replicas", drained},
+	{"sessions", "sessions stay sticky while their worker is available", sessions},
+	{"failover", "all replicas fail a session over to the same worker", failover},
+	{"posts", "a POST is delivered at most once", posts},
+	{"reach", "no replica reports a running worker as unreachable", reach},
+	{"requests", "no request fails on a running replica, even during a graceful shutdown", requests},
 	{"leaderless", "no request fails because there is no leader", leaderless},
-	{"recovery", "after each fault there is a leader within 5 s, and at the end equal indexes within 10 s", recovery},
-	{"resources", "after the faults a replica uses no more than before", resources},
-	{"enough", "every kind of fault had its effect, and enough happened meanwhile", enough},
+	{"recovery", "a leader is elected within 5 s of each fault, and replicas converge within 10 s at the end", recovery},
+	{"resources", "replicas leak no memory, goroutines, file descriptors or disk space", resources},
+	{"enough", "every fault type took effect, and the run had enough operations", enough},
 }
 
 // All does every check. On a full disk there is nothing that any could trust.
 func All(r *Run) (list []Verdict) {
 	if r.Full {
-		v := nothing("the disk of the record is full")
+		v := nothing("the disk that holds the results is full")
 		v.Check = "run"
 		return []Verdict{v}
 	}
@@ -118,7 +118,7 @@ func verdict(looked int, what string, findings []string) Verdict {
 		v.Result = Violated
 	case looked == 0:
 		v.Result, v.idle = Inconclusive, true
-		v.Findings = []string{"there was nothing to look at"}
+		v.Findings = []string{"there was nothing to check"}
 	}
 	return v
 }
@@ -133,7 +133,7 @@ func (v Verdict) unless(why string) Verdict {
 
 // unfinished is the verdict of checks that need the end of a run. Without it the replicas were killed
 // before their archives were whole, and nobody recorded what was under way.
-func unfinished() Verdict { return nothing("the run was not finished") }
+func unfinished() Verdict { return nothing("the run did not finish") }
 
 // nothing is the verdict of a check that could not look at anything.
 func nothing(why string) Verdict {

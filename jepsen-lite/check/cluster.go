@@ -36,11 +36,11 @@ func cluster(f *facts) Verdict {
 		at := o.Began.Format("15:04:05.000")
 		switch old := has[o.Who]; {
 		case o.What == history.EmptyDisk && owner[o.ID] != "":
-			findings = append(findings, fmt.Sprintf("%s started with an empty disk at %s, and with the id that %s had: %s", o.Who, at, owner[o.ID], o.ID))
+			findings = append(findings, fmt.Sprintf("%s started with an empty disk at %s, but with the previous ID of %s: %s", o.Who, at, owner[o.ID], o.ID))
 		case owner[o.ID] != "" && owner[o.ID] != o.Who:
-			findings = append(findings, fmt.Sprintf("%s has the id of %s since %s: %s", o.Who, owner[o.ID], at, o.ID))
+			findings = append(findings, fmt.Sprintf("%s has had the ID of %s since %s: %s", o.Who, owner[o.ID], at, o.ID))
 		case o.What == "" && old != "" && old != o.ID:
-			findings = append(findings, fmt.Sprintf("%s started with its data at %s, but with a new id: %s, before %s", o.Who, at, o.ID, old))
+			findings = append(findings, fmt.Sprintf("%s started with its data at %s, but with a new ID: %s (was %s)", o.Who, at, o.ID, old))
 		}
 		owner[o.ID], has[o.Who] = o.Who, o.ID
 		if o.Saw != "" && belongs[o.Saw] == "" {
@@ -50,7 +50,7 @@ func cluster(f *facts) Verdict {
 	if len(belongs) > 1 {
 		findings = append(findings, "the replicas belonged to more than one cluster: "+list(belongs, " of "))
 	}
-	return verdict(max(len(formed), len(belongs)), fmt.Sprintf("cluster, %d starts of replicas", starts), findings)
+	return verdict(max(len(formed), len(belongs)), fmt.Sprintf("cluster, %d replica starts", starts), findings)
 }
 
 func list(m map[string]string, between string) string {

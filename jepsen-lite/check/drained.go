@@ -55,8 +55,8 @@ func drained(f *facts) Verdict {
 			looked++
 		}
 		if told < n {
-			findings.add(o, time.Second, "%s was answered with %d requests in flight, but there were %d, one of them: %s", o, told, n, example)
+			findings.add(o, time.Second, "%s reported %d requests in flight, but there were %d, including %s", o, told, n, example)
 		}
 	}
-	return findings.verdict(looked, "answers to STOP with requests in flight").unless("no application was stopped while a request was in flight")
+	return findings.verdict(looked, "STOP-APP responses with requests in flight").unless("no application was stopped while a request was in flight")
 }

@@ -27,30 +27,30 @@ func enough(f *facts) Verdict {
 		case o.Kind == history.Fault:
 			missing = append(missing, "a fault had no effect: "+o.String())
 		case o.Kind == history.Measure:
-			missing = append(missing, "a replica did not say what it uses: "+o.String())
+			missing = append(missing, "a replica did not report its resource use: "+o.String())
 		}
 	}
 	if !f.finished {
-		missing = append(missing, "the run was not finished")
+		missing = append(missing, "the run did not finish")
 	}
 	for _, name := range f.About.Faults {
 		if effect[name] == 0 {
-			missing = append(missing, "there was no "+name)
+			missing = append(missing, "this fault was never injected: "+name)
 		}
 	}
 	for _, kind := range f.About.Makes {
 		if all[kind] == 0 {
-			missing = append(missing, fmt.Sprintf("the history has no %s, though this run makes some", kind))
+			missing = append(missing, fmt.Sprintf("the history has no %s operation, although the workload includes them", kind))
 		}
 	}
 	if n := good[history.Message]; n < leastMessages {
 		missing = append(missing, fmt.Sprintf("%d messages were acknowledged, want %d", n, leastMessages))
 	}
 	if n := good[history.Request]; n < leastRequests {
-		missing = append(missing, fmt.Sprintf("%d requests were answered, want %d", n, leastRequests))
+		missing = append(missing, fmt.Sprintf("%d requests succeeded, want %d", n, leastRequests))
 	}
 	v := Verdict{Result: Held, Findings: missing,
-		Looked: fmt.Sprintf("%d messages, %d requests, %d faults of %d kinds", good[history.Message], good[history.Request], good[history.Fault], len(effect))}
+		Looked: fmt.Sprintf("%d messages, %d requests, %d faults of %d types", good[history.Message], good[history.Request], good[history.Fault], len(effect))}
 	if len(missing) > 0 {
 		v.Result = Inconclusive
 	}

@@ -40,11 +40,11 @@ func failover(f *facts) Verdict {
 		case old.Via != o.Via:
 			compared++
 			if old.Worker != o.Worker {
-				findings.add(o, probed, "the session %s of %s moved to %s through %s, and to %s through %s: %s and %s", o.Session, owner, old.Worker, old.Via, o.Worker, o.Via, old, o)
+				findings.add(o, probed, "session %s of %s failed over to %s through %s, and to %s through %s: %s and %s", o.Session, owner, old.Worker, old.Via, o.Worker, o.Via, old, o)
 			}
 		}
 	}
-	return findings.verdict(compared, "choices of two replicas for the same session").unless("no session that lost its worker went through two replicas")
+	return findings.verdict(compared, "session failovers compared between two replicas").unless("no session failed over on more than one replica")
 }
 
 // eras are the places in the log at which somebody began or ceased to serve an application.

@@ -41,12 +41,12 @@ func kept(f *facts) Verdict {
 			looked++
 			op, _, _ := strings.Cut(o.What, " ")
 			if want, is := statusAfter[op], statusIn(c.Workers[key.Who], key.What); is != want {
-				findings = append(findings, fmt.Sprintf("%s has %s of %s %s at the end, but the last word was: %s", c.Replica, key.What, key.Who, orNothing(is), o))
+				findings = append(findings, fmt.Sprintf("at the end, %s shows %s on %s %s, but the last message was: %s", c.Replica, key.What, key.Who, orNothing(is), o))
 			}
 		}
 	}
 	slices.Sort(findings)
-	return verdict(looked, "applications in the states of the replicas", findings)
+	return verdict(looked, "applications in the replicas' final states", findings)
 }
 
 // statusAfter is the status of an application after a message.
@@ -64,7 +64,7 @@ func statusIn(shown, path string) string {
 
 func orNothing(status string) string {
 	if status == "" {
-		return "not at all"
+		return "as unregistered"
 	}
 	return "as " + status
 }

@@ -33,7 +33,7 @@ func messages(f *facts) Verdict {
 		findings = append(findings, f.copied(&f.Copies[i], logged)...)
 	}
 	slices.Sort(findings)
-	return verdict(acked*len(f.Copies), fmt.Sprintf("places for %d acknowledged messages in %d archives", acked, len(f.Copies)), findings)
+	return verdict(acked*len(f.Copies), fmt.Sprintf("copies of %d acknowledged messages in %d archives", acked, len(f.Copies)), findings)
 }
 
 // copied compares the archive of one replica with what was sent.
@@ -51,15 +51,15 @@ func (f *facts) copied(c *Copy, logged map[told]uint64) (findings []string) {
 			}
 			s := f.sent[cmd.told]
 			if s == nil {
-				say("has %s in entry %d, which nobody sent", cmd.told, e.Index)
+				say("has %s in entry %d, which was never sent", cmd.told, e.Index)
 			}
 			if !cmd.Changed {
 				continue
 			}
 			if first := ran[cmd.ID]; first != 0 && cmd.ID != (fsm.CommandID{}) {
-				say("has done %s twice, in the entries %d and %d, though it was one command", cmd.told, first, e.Index)
+				say("applied the command %s twice, in entries %d and %d", cmd.told, first, e.Index)
 			} else if first := at[cmd.told]; first != 0 && s != nil && s.once {
-				say("has %s more than once, in the entries %d and %d", cmd.told, first, e.Index)
+				say("has %s more than once, in entries %d and %d", cmd.told, first, e.Index)
 			}
 			ran[cmd.ID], at[cmd.told] = e.Index, e.Index
 		}

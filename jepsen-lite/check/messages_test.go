@@ -15,7 +15,7 @@ func TestMessages(t *testing.T) {
 	stop := func(s *story) { s.say("w2", "STOP /shop", "lb3") }
 	for _, x := range []tale{
 		{name: "all is there", happened: stop},
-		{"nobody sent it", "lb2 has w2 STOP /old in entry 12, which nobody sent", stop, func(r *Run) {
+		{"nobody sent it", "lb2 has w2 STOP /old in entry 12, which was never sent", stop, func(r *Run) {
 			c := &r.Copies[1]
 			c.Entries = append(c.Entries, Entry{Index: 12, Commands: []Command{{told: told{"w2", "STOP /old"}, Origin: fsm.FromWorker}}})
 		}},
@@ -27,13 +27,13 @@ func TestMessages(t *testing.T) {
 			r.Log = r.Log[:len(r.Log)-1]
 			r.Copies = nil
 		}},
-		{"twice", "lb1 has w2 STOP /shop more than once, in the entries 11 and 12", stop, func(r *Run) {
+		{"twice", "lb1 has w2 STOP /shop more than once, in entries 11 and 12", stop, func(r *Run) {
 			c := &r.Copies[0]
 			again := *last(c.Entries)
 			again.Index++
 			c.Entries = append(c.Entries, again)
 		}},
-		{"one command ran twice", "lb1 has done w2 STATUS 50 twice, in the entries 11 and 13, though it was one command", func(s *story) {
+		{"one command ran twice", "lb1 applied the command w2 STATUS 50 twice, in entries 11 and 13", func(s *story) {
 			for _, load := range []string{"50", "60", "50"} {
 				s.say("w2", "STATUS "+load, "lb1").Once = false
 			}
@@ -64,7 +64,7 @@ func TestOrder(t *testing.T) {
 		s.say("w2", "STOP /shop", "lb2")
 	}
 	tale{name: "in order", happened: happened}.try(t, order)
-	tale{"turned round", "lb2 has w1 STOP /shop in entry 11, after w2 STOP /shop in entry 12, which was sent when the other had been acknowledged",
+	tale{"turned round", "lb2 has w1 STOP /shop in entry 11, after w2 STOP /shop in entry 12, which was sent after the first had been acknowledged",
 		happened, func(r *Run) { slices.Reverse(r.Copies[1].Entries[10:]) }}.try(t, order)
 	quietly(t, order, Inconclusive)
 }

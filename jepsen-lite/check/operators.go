@@ -34,8 +34,8 @@ func operators(f *facts) Verdict {
 		worker, path, _ := strings.Cut(on, " ")
 		said := told{worker, history.MessageText(strings.ToUpper(op), false, []string{path}, 0)}
 		if logged[said]--; logged[said] < 0 {
-			findings = append(findings, fmt.Sprintf("all replicas have lost an acknowledged order: %s", o))
+			findings = append(findings, fmt.Sprintf("all replicas have lost an acknowledged operator command: %s", o))
 		}
 	}
-	return verdict(looked, "acknowledged orders", findings).unless("no operator drained or held a worker")
+	return verdict(looked, "acknowledged operator commands", findings).unless("no operator drained or held a worker")
 }

@@ -26,7 +26,7 @@ func TestOperators(t *testing.T) {
 			entry(s, fsm.Command{Op: fsm.OpDrain})
 			order(s, "drain w1")
 		}},
-		{"not in the log", "lost an acknowledged order: operator hold w2 /shop through lb2", func(s *story) { held(s); order(s, "hold w2 /shop") }, nil},
+		{"not in the log", "lost an acknowledged operator command: operator hold w2 /shop through lb2", func(s *story) { held(s); order(s, "hold w2 /shop") }, nil},
 		{"once in the log, and acknowledged twice", "operator hold w1 /shop through lb2 at 12:00:11.000", func(s *story) { held(s); order(s, "hold w1 /shop") }, nil},
 		{"of the whole worker", "operator hold w1 through lb2", func(s *story) { held(s); order(s, "hold w1") }, nil},
 	} {

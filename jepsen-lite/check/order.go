@@ -18,7 +18,7 @@ func order(f *facts) Verdict {
 				}
 				looked++
 				if l := f.sent[latest]; l != nil && s.acked != nil && s.acked.Ended.Before(l.first) {
-					findings = append(findings, fmt.Sprintf("%s has %s in entry %d, after %s in entry %d, which was sent when the other had been acknowledged",
+					findings = append(findings, fmt.Sprintf("%s has %s in entry %d, after %s in entry %d, which was sent after the first had been acknowledged",
 						c.Replica, cmd.told, e.Index, latest, entry))
 				}
 				if l := f.sent[now]; l == nil || s.first.After(l.first) {
@@ -30,5 +30,5 @@ func order(f *facts) Verdict {
 			}
 		}
 	}
-	return verdict(looked, "places in the archives", findings)
+	return verdict(looked, "positions in the archives", findings)
 }

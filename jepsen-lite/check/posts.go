@@ -23,7 +23,7 @@ func posts(f *facts) Verdict {
 		case len(at) > 1:
 			findings = append(findings, fmt.Sprintf("%s %s reached workers %d times: %v", o, o.ID, len(at), at))
 		case len(at) == 0 && o.Outcome == history.OK:
-			findings = append(findings, fmt.Sprintf("%s %s was answered, and reached no worker", o, o.ID))
+			findings = append(findings, fmt.Sprintf("%s %s succeeded without reaching a worker", o, o.ID))
 		}
 	}
 	return verdict(sent, "POST requests", findings)

@@ -12,8 +12,8 @@ func reach(f *facts) Verdict {
 		}
 		looked++
 		if o.Saw == "no" {
-			findings.add(o, probed, "%s said at %s that it cannot reach %s, which ran all the time", o.Via, o.Began.Format("15:04:05.000"), o.Who)
+			findings.add(o, probed, "%s reported at %s that it cannot reach %s, which was running", o.Via, o.Began.Format("15:04:05.000"), o.Who)
 		}
 	}
-	return findings.verdict(looked, "times that a replica was asked for a worker that ran").unless("no replica changed its mind about a worker that ran")
+	return findings.verdict(looked, "reachability reports for running workers").unless("no running worker's reachability changed")
 }

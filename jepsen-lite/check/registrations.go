@@ -33,7 +33,7 @@ func registrations(f *facts) Verdict {
 		switch {
 		case o.Kind != history.Look:
 		case o.Outcome == history.Refused:
-			findings = append(findings, fmt.Sprintf("the answer cannot be read: %s", o))
+			findings = append(findings, fmt.Sprintf("cannot parse the response: %s", o))
 		case o.Outcome == history.OK:
 			looked++
 			histories[o.What] = append(histories[o.What], porcupine.Operation{
@@ -68,10 +68,10 @@ func registrations(f *facts) Verdict {
 	}
 	slices.Sort(findings)
 	pictures := v.Pictures
-	v = verdict(looked, fmt.Sprintf("looks at %d workers", len(histories)), findings).unless("nobody looked at workers")
+	v = verdict(looked, fmt.Sprintf("reads of %d workers", len(histories)), findings).unless("no worker registration was read")
 	v.Pictures = pictures
 	if v.Result == Held && undecided > 0 {
-		v.Result, v.Findings = Inconclusive, []string{fmt.Sprintf("%d times so much happened at once that %s did not suffice to decide", undecided, patience)}
+		v.Result, v.Findings = Inconclusive, []string{fmt.Sprintf("%d linearizability checks timed out after %s because of too many concurrent operations", undecided, patience)}
 	}
 	return v
 }
@@ -151,7 +151,7 @@ func explain(part []porcupine.Operation) string {
 		return porcupine.CheckOperationsTimeout(register, until(looks[i].Return), patience) == porcupine.Illegal
 	})
 	wrong := looks[first].Input.(look).Operation
-	text := fmt.Sprintf("%s asked %s for %s at %s and saw %q", wrong.Who, wrong.Via, wrong.What, wrong.Began.Format("15:04:05.000"), wrong.Saw)
+	text := fmt.Sprintf("%s queried %s for %s at %s and saw %q", wrong.Who, wrong.Via, wrong.What, wrong.Began.Format("15:04:05.000"), wrong.Saw)
 	var newest *Change
 	var seen *history.Operation
 	for _, o := range part {
@@ -171,9 +171,9 @@ func explain(part []porcupine.Operation) string {
 	case newest != nil && newest.Shown != wrong.Saw:
 		text += fmt.Sprintf(", but %q had been acknowledged since entry %d: %s", newest.Shown, newest.Entry, newest.By)
 	case seen != nil && seen.Saw != wrong.Saw:
-		text += fmt.Sprintf(", but %s had shown %q already", seen.Via, seen.Saw)
+		text += fmt.Sprintf(", but %s had already shown %q", seen.Via, seen.Saw)
 	default:
-		text += ", which does not fit what others saw"
+		text += ", which is inconsistent with other reads"
 	}
 	return text
 }

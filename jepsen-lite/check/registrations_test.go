@@ -23,12 +23,12 @@ func TestRegistrations(t *testing.T) {
 				s.look("w1", "lb3", last(s.history).Saw)
 			}
 		}},
-		{"a replica is behind", `reader1 asked lb3 for w1 at 12:00:11.000 and saw "` + enabled + `", but "` + halted + `" had been acknowledged since entry 11: STOP /shop`, func(s *story) {
+		{"a replica is behind", `reader1 queried lb3 for w1 at 12:00:11.000 and saw "` + enabled + `", but "` + halted + `" had been acknowledged since entry 11: STOP /shop`, func(s *story) {
 			s.say("w1", "STOP /shop", "lb1")
 			s.look("w1", "lb3", enabled)
 			s.look("w1", "lb2", halted)
 		}, nil},
-		{"back and forth", "reader1 asked lb3 for w1 at 12:00:11.010 and saw \"" + enabled + "\", but lb1 had shown \"" + halted + "\" already", func(s *story) {
+		{"back and forth", "reader1 queried lb3 for w1 at 12:00:11.010 and saw \"" + enabled + "\", but lb1 had already shown \"" + halted + "\"", func(s *story) {
 			s.entry(command("w1", "STOP /shop")) // nobody knows when
 			s.look("w1", "lb1", halted)
 			s.look("w1", "lb3", enabled)
@@ -36,7 +36,7 @@ func TestRegistrations(t *testing.T) {
 			s.history[len(s.history)-2].Began = s.history[len(s.history)-2].Began.Add(step)
 			s.history[len(s.history)-2].Ended = s.history[len(s.history)-2].Ended.Add(step)
 		}, nil},
-		{"after a window", "reader1 asked lb3 for w1 at 12:00:41.000", func(s *story) {
+		{"after a window", "reader1 queried lb3 for w1 at 12:00:41.000", func(s *story) {
 			for range 30 {
 				s.look("w1", "lb2", enabled)
 			}
@@ -47,7 +47,7 @@ func TestRegistrations(t *testing.T) {
 			s.say("w1", "REMOVE *", "lb1")
 			s.look("w1", "lb2", enabled)
 		}, nil},
-		{"an answer that is no INFO", "the answer cannot be read: reader1 w1 through lb2 at 12:00:10.000", func(s *story) {
+		{"an answer that is no INFO", "cannot parse the response: reader1 w1 through lb2 at 12:00:10.000", func(s *story) {
 			s.look("w1", "lb2", "")
 			last(s.history).Outcome = history.Refused
 		}, nil},

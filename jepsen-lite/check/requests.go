@@ -13,7 +13,7 @@ func requests(f *facts) Verdict {
 		return unfinished()
 	}
 	looked, findings := f.failed(func(*history.Operation) bool { return true })
-	return findings.verdict(looked, "requests to replicas that ran")
+	return findings.verdict(looked, "requests to running replicas")
 }
 
 // leaderless is requests for the time in which no replica led.
@@ -32,9 +32,9 @@ func leaderless(f *facts) Verdict {
 	v := findings.verdict(looked, "requests while there was no leader")
 	switch {
 	case led == nil:
-		return v.unless("nobody noted who led")
+		return v.unless("leadership was not recorded")
 	case !slices.ContainsFunc(without, func(s span) bool { return s.to.Sub(s.from) >= heartbeat }):
-		return v.unless("there was always a leader, or for moments only another one was taking over")
+		return v.unless("there was always a leader, except during brief leadership transfers")
 	}
 	return v
 }

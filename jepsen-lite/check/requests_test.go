@@ -105,8 +105,8 @@ func TestResources(t *testing.T) {
 	}
 	for _, x := range []tale{
 		{name: "a little more", happened: measured(history.Memory, 50*mib, 100*mib)},
-		{"memory", "lb1 uses more memory than before the faults: 200 MiB, before 50 MiB; up to 139 MiB would be right", measured(history.Memory, 50*mib, 200*mib), nil},
-		{"goroutines", "lb1 uses more goroutines than before the faults: 400, before 100; up to 175 would be right", measured(history.Goroutines, 100, 400), nil},
+		{"memory", "lb1 uses more memory than before the faults: 200 MiB (was 50 MiB, limit 139 MiB)", measured(history.Memory, 50*mib, 200*mib), nil},
+		{"goroutines", "lb1 uses more goroutines than before the faults: 400 (was 100, limit 175)", measured(history.Goroutines, 100, 400), nil},
 		{"descriptors", "more descriptors", measured(history.Descriptors, 100, 400), nil},
 		{"disk", "more disk", measured(history.Disk, 10*mib, 100*mib), nil},
 	} {
@@ -124,7 +124,7 @@ func TestEnough(t *testing.T) {
 	r.Operations = r.Operations[:len(r.Operations)-1]
 	v := enough(study(r))
 	text := strings.Join(v.Findings, "\n")
-	for _, want := range []string{"it still answered", "no metrics", "there was no transfer", "the run was not finished", "the history has no look", "9 messages were acknowledged, want 100", "0 requests"} {
+	for _, want := range []string{"it still answered", "no metrics", "this fault was never injected: transfer", "the run did not finish", "the history has no look operation", "9 messages were acknowledged, want 100", "0 requests"} {
 		if v.Result != Inconclusive || !strings.Contains(text, want) {
 			t.Errorf("%s without %q:\n%s", v.Result, want, text)
 		}

@@ -37,14 +37,14 @@ func resources(f *facts) Verdict {
 				}
 				looked++
 				if most := was + was*room[name].part + room[name].number; now > most {
-					findings = append(findings, fmt.Sprintf("%s uses more %s than before the faults: %s, before %s; up to %s would be right",
+					findings = append(findings, fmt.Sprintf("%s uses more %s than before the faults: %s (was %s, limit %s)",
 						o.Who, name, amount(name, now), amount(name, was), amount(name, most)))
 				}
 			}
 		}
 	}
 	slices.Sort(findings)
-	return verdict(looked, "values of replicas before and after the faults", findings).unless("nobody measured the replicas before and after the faults")
+	return verdict(looked, "resource measurements compared before and after the faults", findings).unless("resource use was not measured before and after the faults")
 }
 
 func amount(name string, v float64) string {

@@ -24,11 +24,11 @@ func TestStopped(t *testing.T) {
 	const get = "GET /shop/x?y=z"
 	for _, x := range []tale{
 		{name: "all are enabled", happened: func(s *story) { s.ask("user1", get, "lb2", "", "w1") }},
-		{"stopped", "user1 GET /shop/x?y=z through lb1 at 12:00:11.000 reached w1, which takes no requests for /shop since entry 11: STOP /shop", func(s *story) {
+		{"stopped", "user1 GET /shop/x?y=z through lb1 at 12:00:11.000 reached w1, which must not receive requests for /shop since entry 11: STOP /shop", func(s *story) {
 			s.say("w1", "STOP /shop", "lb1")
 			s.ask("user1", get, "lb1", "", "w1")
 		}, nil},
-		{"stopped, and the replica lost its data later", "reached w1, which takes no requests for /shop since entry 11: STOP /shop", func(s *story) {
+		{"stopped, and the replica lost its data later", "reached w1, which must not receive requests for /shop since entry 11: STOP /shop", func(s *story) {
 			s.say("w1", "STOP /shop", "lb1")
 			s.ask("user1", get, "lb1", "", "w1")
 			s.lose("lb1")
@@ -49,11 +49,11 @@ func TestStopped(t *testing.T) {
 			s.say("w1", "ENABLE /shop", "lb1")
 			s.history[at].Began, s.history[at].Ended = s.clock.Add(time.Second), s.clock.Add(time.Second+step)
 		}},
-		{"removed, and another replica", "reached w1, which takes no requests for /shop since entry 11: REMOVE /shop", func(s *story) {
+		{"removed, and another replica", "reached w1, which must not receive requests for /shop since entry 11: REMOVE /shop", func(s *story) {
 			s.say("w1", "REMOVE /shop", "lb1")
 			s.ask("user1", get, "lb3", "", "w1")
 		}, nil},
-		{"held by an operator", "reached w1, which takes no requests for /shop since entry 11: HOLD", func(s *story) {
+		{"held by an operator", "reached w1, which must not receive requests for /shop since entry 11: HOLD", func(s *story) {
 			c := command("w1", "STOP *")
 			c.Op, c.Whole, c.Origin = 8, false, 2 // OpHold, FromOperator
 			s.entry(c)
@@ -133,29 +133,29 @@ func TestSessions(t *testing.T) {
 	moved := func(s *story) { s.ask("user1", "GET /shop/", "lb2", "8F3A.w1", "w2") }
 	for _, x := range []tale{
 		{name: "stays", happened: func(s *story) { s.wait(9); s.ask("user1", "GET /shop/", "lb2", "8F3A.w1", "w1") }},
-		{"moves", "user1 GET /shop/ through lb2 at 12:00:10.000 was answered by w2, but its session belongs to w1, which ran and could take it", moved, nil},
+		{"moves", "user1 GET /shop/ through lb2 at 12:00:10.000 was served by w2, but its session belongs to w1, which was available", moved, nil},
 		{name: "its worker was down a moment ago", happened: func(s *story) {
 			s.ask("user1", "GET /shop/", "lb2", "8F3A.w2", "w2")
 			s.down("w1", 1)
 			moved(s)
 		}},
-		{"its worker was down long ago", "was answered by w2", func(s *story) { s.down("w1", 1); s.wait(9); moved(s) }, nil},
+		{"its worker was down long ago", "was served by w2", func(s *story) { s.down("w1", 1); s.wait(9); moved(s) }, nil},
 		{name: "the replica cannot reach its worker", happened: func(s *story) {
 			s.ask("user1", "GET /shop/", "lb2", "8F3A.w2", "w2")
 			moved(s)
 			s.since(5, history.Operation{Kind: history.Cut, Who: "lb2", Via: "w1"})
 		}},
-		{"another replica cannot reach its worker", "was answered by w2", func(s *story) {
+		{"another replica cannot reach its worker", "was served by w2", func(s *story) {
 			moved(s)
 			s.since(5, history.Operation{Kind: history.Cut, Who: "lb3", Via: "w1"})
 		}, nil},
-		{"another replica was frozen", "was answered by w2", func(s *story) { s.frozen("lb3"); moved(s) }, nil},
+		{"another replica was frozen", "was served by w2", func(s *story) { s.frozen("lb3"); moved(s) }, nil},
 		{name: "the replica was frozen", happened: func(s *story) {
 			s.ask("user1", "GET /shop/", "lb2", "8F3A.w2", "w2")
 			s.frozen("lb2")
 			moved(s)
 		}},
-		{"the leader answered late", "was answered by w2", func(s *story) {
+		{"the leader answered late", "was served by w2", func(s *story) {
 			s.since(1, history.Operation{Kind: history.Late, Who: "lb3", What: history.OfLeader})
 			s.wait(2)
 			moved(s)
@@ -186,7 +186,7 @@ func TestFailover(t *testing.T) {
 	}
 	for _, x := range []tale{
 		{name: "the same", happened: func(s *story) { ended(s); s.ask("user2", "GET /shop/", "lb2", "8F3A.w1", "w2") }},
-		{"another one", "the session 8F3A.w1 of w1 moved to w2 through lb1, and to w3 through lb2", func(s *story) {
+		{"another one", "session 8F3A.w1 of w1 failed over to w2 through lb1, and to w3 through lb2", func(s *story) {
 			ended(s)
 			s.ask("user2", "GET /shop/", "lb2", "8F3A.w1", "w3")
 		}, nil},
@@ -216,7 +216,7 @@ func TestPosts(t *testing.T) {
 	for _, x := range []tale{
 		{name: "once", happened: post},
 		{"twice", "user1 POST /shop/echo through lb1 at 12:00:10.000 user1-9 reached workers 2 times: [w1 w1]", post, again},
-		{"answered by nobody", "user1-9 was answered, and reached no worker", post, func(r *Run) { r.Operations[len(r.Operations)-2].ID = "another" }},
+		{"answered by nobody", "user1-9 succeeded without reaching a worker", post, func(r *Run) { r.Operations[len(r.Operations)-2].ID = "another" }},
 		{name: "a GET may come twice", happened: func(s *story) { post(s); get(s) }, spoiled: again},
 	} {
 		x.try(t, posts)
@@ -230,7 +230,7 @@ func TestReach(t *testing.T) {
 	}
 	for _, x := range []tale{
 		{name: "yes", happened: func(s *story) { says(s, "yes") }},
-		{"no", "lb2 said at 12:00:10.000 that it cannot reach w1, which ran all the time", func(s *story) { says(s, "no") }, nil},
+		{"no", "lb2 reported at 12:00:10.000 that it cannot reach w1, which was running", func(s *story) { says(s, "no") }, nil},
 		{name: "no, and it was down", happened: func(s *story) { says(s, "yes"); s.wait(1); s.down("w1", 1); says(s, "no") }},
 	} {
 		x.try(t, reach)
@@ -252,7 +252,7 @@ func TestDrained(t *testing.T) {
 	}
 	for _, x := range []tale{
 		{name: "counted", happened: stop("1")},
-		{"not counted", "w1 STOP /shop through lb1 at 12:00:10.000 was answered with 0 requests in flight, but there were 1, one of them: user1 GET /shop/slow through lb2", stop("0"), nil},
+		{"not counted", "w1 STOP /shop through lb1 at 12:00:10.000 reported 0 requests in flight, but there were 1, including user1 GET /shop/slow through lb2", stop("0"), nil},
 		{name: "the replicas do not hear each other", happened: func(s *story) {
 			stop("0")(s)
 			s.since(5, history.Operation{Kind: history.Cut, Who: "lb1", Via: "lb2"})

@@ -45,7 +45,7 @@ func Load(dir string) (*Run, error) {
 		return nil, err
 	}
 	if r.About.Replicas < 1 || r.About.For <= 0 {
-		return nil, fmt.Errorf("%s does not say how many replicas there were, or for how long", filepath.Join(dir, "run.json"))
+		return nil, fmt.Errorf("%s does not specify the number of replicas or the duration", filepath.Join(dir, "run.json"))
 	}
 	if r.Full = history.IsFull(dir); r.Full {
 		return r, nil
@@ -61,7 +61,7 @@ func Load(dir string) (*Run, error) {
 		}
 	}
 	if missing != nil {
-		return nil, fmt.Errorf("%s has no data of %s", dir, strings.Join(missing, ", "))
+		return nil, fmt.Errorf("%s has no data for %s", dir, strings.Join(missing, ", "))
 	}
 	var places []string
 	words := vocabulary{}

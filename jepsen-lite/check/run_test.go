@@ -43,13 +43,13 @@ func TestSpoiledFiles(t *testing.T) {
 		name, check, finding string
 		spoil                func(t *testing.T, dir string)
 	}{
-		{"a message is missing in the history", "messages", "lb2 has app3 ENABLE /app3-1 in entry 50, which nobody sent", func(t *testing.T, dir string) {
+		{"a message is missing in the history", "messages", "lb2 has app3 ENABLE /app3-1 in entry 50, which was never sent", func(t *testing.T, dir string) {
 			edit(t, filepath.Join(dir, "history.jsonl"), func(text []byte) []byte {
 				lines := bytes.SplitAfter(text, []byte("\n"))
 				return bytes.Join(slices.DeleteFunc(lines, func(l []byte) bool { return bytes.Contains(l, []byte(`"ENABLE /app3-1"`)) }), nil)
 			})
 		}},
-		{"an archive has lost its end", "states", "lb1 lacks the entries", func(t *testing.T, dir string) {
+		{"an archive has lost its end", "states", "lb1 is missing entries", func(t *testing.T, dir string) {
 			edit(t, filepath.Join(dir, "lb1/archive/000000000001.seg"), func(text []byte) []byte { return text[:len(text)/2] })
 		}},
 	} {
@@ -81,10 +81,10 @@ func TestNoRecord(t *testing.T) {
 		want  string
 		spoil func(dir string) error
 	}{
-		{"run.json does not say how many replicas there were", func(dir string) error {
+		{"run.json does not specify the number of replicas", func(dir string) error {
 			return os.WriteFile(filepath.Join(dir, "run.json"), []byte("{}"), 0o600)
 		}},
-		{"has no data of lb1, lb3", func(dir string) error {
+		{"has no data for lb1, lb3", func(dir string) error {
 			return errors.Join(os.RemoveAll(filepath.Join(dir, "lb1")), os.RemoveAll(filepath.Join(dir, "lb3")))
 		}},
 	} {
@@ -112,7 +112,7 @@ func TestFullDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if all := All(r); len(all) != 1 || all[0].Result != Inconclusive || !slices.Equal(all[0].Findings, []string{"the disk of the record is full"}) {
+	if all := All(r); len(all) != 1 || all[0].Result != Inconclusive || !slices.Equal(all[0].Findings, []string{"the disk that holds the results is full"}) {
 		t.Errorf("%+v", all)
 	}
 }

@@ -20,10 +20,10 @@ func sessions(f *facts) Verdict {
 		}
 		looked++
 		if o.Worker != owner {
-			findings.add(o, probed, "%s was answered by %s, but its session belongs to %s, which ran and could take it", o, o.Worker, owner)
+			findings.add(o, probed, "%s was served by %s, but its session belongs to %s, which was available", o, o.Worker, owner)
 		}
 	}
-	v := findings.verdict(looked, "requests of sessions whose worker could take them")
+	v := findings.verdict(looked, "sticky requests whose worker was available")
 	if had == 0 {
 		return v.unless("no request had a session")
 	}

@@ -30,16 +30,16 @@ func states(f *facts) Verdict {
 			continue // a replica fills its gaps while it runs
 		}
 		for _, g := range c.Verdict.Gaps {
-			findings = append(findings, fmt.Sprintf("%s lacks the entries %d to %d", c.Replica, g.From, g.To))
+			findings = append(findings, fmt.Sprintf("%s is missing entries %d to %d", c.Replica, g.From, g.To))
 		}
 		if n := len(c.Entries); n == 0 {
 			findings = append(findings, c.Replica+" has no archive")
 		} else if c.Entries[n-1].Index < last {
-			findings = append(findings, fmt.Sprintf("%s lacks the entries %d to %d", c.Replica, c.Entries[n-1].Index+1, last))
+			findings = append(findings, fmt.Sprintf("%s is missing entries %d to %d", c.Replica, c.Entries[n-1].Index+1, last))
 		}
 	}
 	for _, d := range f.Differ {
-		findings = append(findings, fmt.Sprintf("from entry %d on the states differ: %v", d.Index, d.Hash))
+		findings = append(findings, fmt.Sprintf("the states diverge at entry %d: %v", d.Index, d.Hash))
 	}
-	return verdict(f.Common, "entries that several replicas have", findings)
+	return verdict(f.Common, "entries compared between replicas", findings)
 }

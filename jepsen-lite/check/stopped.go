@@ -30,7 +30,7 @@ func stopped(f *facts) Verdict {
 			owner := history.SessionWorker(o.Session)
 			switch {
 			case s.takes == "STOPPED" || s.takes == "":
-				findings.add(o, probed, "%s reached %s, which takes no requests for %s since entry %d: %s", o, worker, app, f.Log[s.place].Index, s.by)
+				findings.add(o, probed, "%s reached %s, which must not receive requests for %s since entry %d: %s", o, worker, app, f.Log[s.place].Index, s.by)
 			case s.takes == "DISABLED" && owner == "":
 				findings.add(o, probed, "%s reached %s without a session, but %s is disabled there since entry %d: %s", o, worker, app, f.Log[s.place].Index, s.by)
 			case s.takes == "DISABLED" && owner != worker && f.serves(o, now, owner, app):

@@ -29,14 +29,16 @@ func New(name string, words ...string) *Set {
 func (s *Set) Read(args []string, stdout, stderr io.Writer) (code int, ok bool) {
 	switch err := s.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
+		fmt.Fprintf(stdout, "%s.\n\n", Summary(s.Name()))
 		fmt.Fprintln(stdout, "Usage:", strings.Join(append([]string{"jepsen-lite", s.Name(), "[FLAGS]"}, s.words...), " "))
 		s.SetOutput(stdout)
 		s.PrintDefaults()
+		fmt.Fprintf(stdout, "\nExample:\n  jepsen-lite %s\n", commandHelp[s.Name()].example)
 		return 0, false
 	case err != nil:
 		return s.Wrong(stderr, "%v", err), false
 	case s.NArg() > len(s.words):
-		return s.Wrong(stderr, "%q is one word too many", s.Arg(len(s.words))), false
+		return s.Wrong(stderr, "unexpected argument %q", s.Arg(len(s.words))), false
 	case s.NArg() < len(s.words):
 		return s.Wrong(stderr, "%s is missing", s.words[s.NArg()]), false
 	}
@@ -45,6 +47,6 @@ func (s *Set) Read(args []string, stdout, stderr io.Writer) (code int, ok bool) 
 
 // Wrong says what is wrong with the arguments, and returns Misuse.
 func (s *Set) Wrong(stderr io.Writer, format string, args ...any) int {
-	fmt.Fprintf(stderr, "jepsen-lite %s: %s. jepsen-lite %s --help shows how it is used\n", s.Name(), fmt.Sprintf(format, args...), s.Name())
+	fmt.Fprintf(stderr, "jepsen-lite %s: %s. Run jepsen-lite %s --help for usage\n", s.Name(), fmt.Sprintf(format, args...), s.Name())
 	return Misuse
 }

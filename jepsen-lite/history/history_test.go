@@ -37,9 +37,9 @@ func TestDamagedRecord(t *testing.T) {
 		{"without its last newline", string(whole[:len(whole)-1]), 3, ""},
 		{"empty", "", 0, ""},
 		{"damaged", strings.Replace(string(whole), "\n{", "\n]", 1), 0, "history.jsonl, line 2: "},
-		{"another kind", string(whole) + "{\"a\":1}\n", 0, `history.jsonl, line 4: "" is no kind of operation`},
-		{"another outcome", strings.Replace(string(whole), `"who"`, `"outcome":"good","who"`, 1), 0, `history.jsonl, line 1: "good" is no outcome`},
-		{"no time", string(whole) + `{"kind":"end"}`, 0, "history.jsonl, line 4: it does not say when that was"},
+		{"another kind", string(whole) + "{\"a\":1}\n", 0, `history.jsonl, line 4: unknown operation kind ""`},
+		{"another outcome", strings.Replace(string(whole), `"who"`, `"outcome":"good","who"`, 1), 0, `history.jsonl, line 1: unknown outcome "good"`},
+		{"no time", string(whole) + `{"kind":"end"}`, 0, "history.jsonl, line 4: the operation has no timestamp"},
 	} {
 		if err := os.WriteFile(file, []byte(test.text), 0o600); err != nil {
 			t.Fatal(err)

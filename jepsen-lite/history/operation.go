@@ -104,15 +104,15 @@ func (o *Operation) valid() error {
 	switch o.Kind {
 	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Recovery, Leader, Identity, Late, Measure, End:
 	default:
-		return fmt.Errorf("%q is no kind of operation", o.Kind)
+		return fmt.Errorf("unknown operation kind %q", o.Kind)
 	}
 	switch o.Outcome {
 	case "", OK, Refused, Unknown, GaveUp:
 	default:
-		return fmt.Errorf("%q is no outcome", o.Outcome)
+		return fmt.Errorf("unknown outcome %q", o.Outcome)
 	}
 	if o.Began.IsZero() {
-		return errors.New("it does not say when that was")
+		return errors.New("the operation has no timestamp")
 	}
 	return nil
 }

@@ -86,7 +86,7 @@ func WithoutVDSO(program, to string) error {
 		text = bytes.ReplaceAll(text, []byte(name), []byte("no"+name[2:]))
 	}
 	if !found {
-		return fmt.Errorf("%s reads the clock in an unknown way", program)
+		return fmt.Errorf("cannot intercept the clock: %s reads it in an unsupported way", program)
 	}
 	return os.WriteFile(to, text, 0o755)
 }

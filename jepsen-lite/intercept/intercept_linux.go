@@ -86,7 +86,7 @@ func receive(conn *net.UnixConn) (int, error) {
 	}
 	messages, err := unix.ParseSocketControlMessage(control[:n])
 	if err != nil || len(messages) == 0 {
-		return 0, errors.Join(errors.New("no descriptor came"), err)
+		return 0, errors.Join(errors.New("no file descriptor was received"), err)
 	}
 	fds, err := unix.ParseUnixRights(&messages[0])
 	if err != nil {

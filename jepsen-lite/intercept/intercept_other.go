@@ -18,7 +18,7 @@ const (
 )
 
 // Available says why calls cannot be intercepted here.
-func Available() error { return errors.New("only Linux can do it") }
+func Available() error { return errors.New("system call interception requires Linux") }
 
 // Wrap fails.
 func Wrap(*exec.Cmd, []Rule, func(*Call) Answer) error { return Available() }

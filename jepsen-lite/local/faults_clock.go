@@ -46,7 +46,7 @@ func (l *lab) clockJumps(ctx context.Context) (string, error) {
 func datedWell(ctx context.Context, r *localcluster.Replica) error {
 	s, err := r.Status(ctx)
 	if err == nil && s.LastChange != nil && time.Until(s.LastChange.Time) > time.Second {
-		err = fmt.Errorf("the change at %d has the date of another clock: %s", s.LastChange.Index, s.LastChange.Time)
+		err = fmt.Errorf("the change at index %d is dated in the future: %s", s.LastChange.Index, s.LastChange.Time)
 	}
 	return err
 }

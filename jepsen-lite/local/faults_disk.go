@@ -18,15 +18,15 @@ import (
 
 // What happens to the disks, folders and clocks of replicas.
 var diskFaults = []Fault{
-	{"disk-full", "a replica finds no room on its disk for up to 3 s", (*lab).diskFull, noIntercept},
-	{"disk-fails", "writes and syncs of a replica return errors for up to 2 s; if it gives up, it is started again", (*lab).diskFails, noIntercept},
-	{"disk-hangs", "writes and syncs of the leader do not return for up to 8 s", (*lab).diskHangs, noIntercept},
-	{"disk-dies", "writes and syncs of a replica never return; it gives up after half a minute, and is started again", (*lab).diskDies, noIntercept},
-	{"power-cut", "all replicas end at once, and lose some of what they wrote and did not sync", (*lab).powerCut, noIntercept},
-	{"flipped-bits", "a few bits change in the log of a replica that does not run", (*lab).flippedBits, nil},
-	{"empty-disk", "a replica dies and comes back with an empty disk; an operator removes its old id", (*lab).emptyDisk, nil},
-	{"clock-jumps", "the leader's clock jumps by up to an hour, forward or back, and is set right again", (*lab).clockJumps, noIntercept},
-	{"old-disk", "a replica comes back with an old copy of its disk; an operator replaces it by an empty one", (*lab).oldDisk, nil},
+	{"disk-full", "a replica's disk is full for up to 3 s", (*lab).diskFull, noIntercept},
+	{"disk-fails", "a replica's writes and syncs fail for up to 2 s; it is restarted if it exits", (*lab).diskFails, noIntercept},
+	{"disk-hangs", "the leader's writes and syncs block for up to 8 s", (*lab).diskHangs, noIntercept},
+	{"disk-dies", "a replica's writes and syncs block until it exits after 30 s and is restarted", (*lab).diskDies, noIntercept},
+	{"power-cut", "all replicas crash and lose some unsynced writes", (*lab).powerCut, noIntercept},
+	{"flipped-bits", "bits are flipped in a stopped replica's Raft log", (*lab).flippedBits, nil},
+	{"empty-disk", "a replica restarts with an empty disk, and its old ID is removed", (*lab).emptyDisk, nil},
+	{"clock-jumps", "the leader's clock jumps forward or backward by up to an hour", (*lab).clockJumps, noIntercept},
+	{"old-disk", "a replica restarts from a stale copy of its disk, which is then wiped", (*lab).oldDisk, nil},
 }
 
 func noIntercept(Config) error { return intercept.Available() }
@@ -103,7 +103,7 @@ func (l *lab) sick(r *localcluster.Replica, s diskState, meanwhile func() error)
 	hits := d.hits()
 	d.set(works)
 	if err == nil && hits == 0 {
-		err = errors.New("it did not write meanwhile")
+		err = errors.New("the replica did not write during the fault")
 	}
 	return err
 }
@@ -127,7 +127,7 @@ func (l *lab) diskFails(ctx context.Context) (string, error) {
 func (l *lab) diskDies(ctx context.Context) (string, error) {
 	who, gaveUp, err := l.givesUp(ctx, hangs, patience+15*time.Second)
 	if err == nil && !gaveUp {
-		err = errors.New("it did not give up")
+		err = errors.New("the replica did not exit")
 	}
 	return who, err
 }
@@ -204,7 +204,7 @@ func (l *lab) powerCut(ctx context.Context) (string, error) {
 			lost += n
 		}
 		if lost == 0 {
-			return errors.New("everything was synced")
+			return errors.New("there were no unsynced writes")
 		}
 		return nil
 	}, l.replicas...)
@@ -242,7 +242,7 @@ func (l *lab) flippedBits(ctx context.Context) (string, error) {
 			return r.Name, errors.Join(err, l.replaced(ctx, r, old.Replica.ID))
 		}
 	}
-	return r.Name, errors.New("it did not notice")
+	return r.Name, errors.New("the replica did not detect the corruption")
 }
 
 func (l *lab) flip(file string) error {
@@ -288,10 +288,10 @@ func (l *lab) oldDisk(ctx context.Context) (string, error) {
 	if err != nil {
 		return r.Name, err
 	}
-	err = r.Process().Await(ctx, r.Name+" to have what it had", func() error {
+	err = r.Process().Await(ctx, r.Name+" to catch up", func() error {
 		s, err := r.Status(ctx)
 		if err == nil && s.Replica.AppliedIndex < before.Replica.AppliedIndex {
-			err = fmt.Errorf("it is at %d, and was at %d", s.Replica.AppliedIndex, before.Replica.AppliedIndex)
+			err = fmt.Errorf("the replica is at index %d, but was at %d before", s.Replica.AppliedIndex, before.Replica.AppliedIndex)
 		}
 		return err
 	})

@@ -18,16 +18,16 @@ import (
 
 // What happens to the membership of the cluster.
 var memberFaults = []Fault{
-	{"join", "a further replica joins with an empty disk, and is removed again", (*lab).join, nil},
-	{"remove-leader", "an operator removes the leader from the cluster; it comes back with an empty disk", (*lab).removeLeader, nil},
-	{"more-voters", "two more replicas join and vote, and leave again", (*lab).moreVoters, roomForVoters},
-	{"new-secret", "the replicas get a new secret, one after the other and without a restart", (*lab).newSecret, nil},
-	{"other-version", "a replica starts with another version of the program: that of --old, or the present one again", (*lab).otherVersion, hasOld},
+	{"join", "a new replica joins and is then removed", (*lab).join, nil},
+	{"remove-leader", "the leader is removed and rejoins with an empty disk", (*lab).removeLeader, nil},
+	{"more-voters", "two more voters join and then leave", (*lab).moreVoters, roomForVoters},
+	{"new-secret", "the cluster secret is rotated without a restart", (*lab).newSecret, nil},
+	{"other-version", "a replica is upgraded from, or rolled back to, the --old version", (*lab).otherVersion, hasOld},
 }
 
 func roomForVoters(c Config) error {
 	if c.Replicas+2 > 7 {
-		return errors.New("there are 7 voters already")
+		return errors.New("the cluster already has 7 voters")
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func (l *lab) voters(ctx context.Context, n int) error {
 	return localcluster.Wait(ctx, fmt.Sprintf("%d voters", n), func() error {
 		s, err := r.Status(ctx)
 		if err == nil && s.Cluster.Voters != n {
-			err = fmt.Errorf("there are %d", s.Cluster.Voters)
+			err = fmt.Errorf("the cluster has %d voters", s.Cluster.Voters)
 		}
 		return err
 	})
@@ -179,7 +179,7 @@ func (l *lab) reload(ctx context.Context, r *localcluster.Replica) error {
 	return r.Process().Await(ctx, r.Name+": "+says, func() error {
 		now, err := r.LogLines(says)
 		if err == nil && len(now) == len(before) {
-			err = errors.New("it says nothing")
+			err = errors.New("the replica did not log the reload")
 		}
 		return err
 	})

@@ -13,7 +13,7 @@ import (
 
 func hasOld(c Config) error {
 	if c.Old == "" {
-		return errors.New("it needs --old")
+		return errors.New("requires --old")
 	}
 	return nil
 }
@@ -26,7 +26,7 @@ func Commit(name string) (string, error) {
 		return strings.TrimSpace(string(out)), err
 	}
 	if _, err := git("rev-parse", "--show-toplevel"); err != nil {
-		return "", errors.New("it needs git, and a clone of quorate to run in")
+		return "", errors.New("requires git, and must run in a clone of quorate")
 	}
 	id, err := git("rev-parse", "--short", "--verify", name+"^{commit}")
 	if err != nil {
@@ -49,7 +49,7 @@ func (l *lab) buildOld(ctx context.Context) error {
 	defer os.RemoveAll(dir)
 	root, err := exec.CommandContext(ctx, "git", "rev-parse", "--show-toplevel").Output()
 	if err != nil {
-		return fmt.Errorf("--old needs a git repository: %w", err)
+		return fmt.Errorf("--old requires a git repository: %w", err)
 	}
 	sources, err := exec.CommandContext(ctx, "git", "-C", strings.TrimSpace(string(root)), "archive", l.Old).Output()
 	if err != nil {
@@ -89,7 +89,7 @@ func (l *lab) otherVersion(ctx context.Context) (string, error) {
 	}
 	now, err := r.Status(ctx)
 	if err == nil && now.Replica.Version == before.Replica.Version {
-		err = fmt.Errorf("its version is still %s", now.Replica.Version)
+		err = fmt.Errorf("the replica's version is still %s", now.Replica.Version)
 	}
 	return r.Name, errors.Join(err, l.cluster.WaitHealthy(ctx, l.replicas...))
 }

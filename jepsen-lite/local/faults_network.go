@@ -16,21 +16,21 @@ import (
 // What happens to the network between replicas. Meanwhile all of them serve users. One that hears no
 // leader refuses what workers say, and they tell another one.
 var networkFaults = []Fault{
-	{Name: "cut-leader", Text: "no other replica hears the leader, and it hears none", strike: (*lab).cutLeader, lacks: noNetwork},
-	{Name: "cut-follower", Text: "the same with a replica that does not lead", strike: (*lab).cutFollower, lacks: noNetwork},
-	{Name: "cut-and-kill", Text: "a replica misses messages while it is cut off. When it hears the others again, the leader is dead", strike: (*lab).cutAndKill, lacks: noNetwork},
-	{Name: "cut-all", Text: "no replica hears any other one", strike: (*lab).cutAll, lacks: noNetwork},
-	{Name: "cut-one-way", Text: "what a replica says to the others is lost, or what they say to it", strike: (*lab).cutOneWay, lacks: noNetwork},
-	{Name: "cut-pair", Text: "two replicas do not hear each other, but the others hear both", strike: (*lab).cutPair, lacks: noNetwork},
-	{Name: "cut-raft", Text: "a replica's cluster port is cut off, while gossip says that it is there", strike: (*lab).cutRaft, lacks: noNetwork},
-	{Name: "cut-gossip", Text: "gossip loses a replica that takes part in all else", strike: (*lab).cutGossip, lacks: noNetwork},
-	{Name: "delay", Text: "what a replica says to the others, and they to it, comes up to 300 ms later", strike: (*lab).delay, lacks: noNetwork},
-	{Name: "slow-link", Text: "each connection between a replica and the others carries 2 to 10 KB a second", strike: (*lab).slowLink, lacks: noNetwork},
-	{Name: "cut-messages", Text: "what workers say to a replica does not arrive, nor its answers. It still sends them requests", strike: (*lab).cutMessages},
-	{Name: "reset-replicas", Text: "the connections between replicas are reset, and what they carried is lost, or its end", strike: (*lab).resetReplicas, lacks: noNetwork},
-	{Name: "reset-users", Text: "the same with the connections of a replica's users, when they get answers", strike: (*lab).resetUsers},
-	{Name: "reset-worker", Text: "the same with a worker's connections, when it answers a request or sends a message", strike: (*lab).resetWorker},
-	{Name: "reset-messages", Text: "the same with a replica's answers to messages of workers", strike: (*lab).resetMessages},
+	{Name: "cut-leader", Text: "the leader is partitioned from the other replicas", strike: (*lab).cutLeader, lacks: noNetwork},
+	{Name: "cut-follower", Text: "a follower is partitioned from the other replicas", strike: (*lab).cutFollower, lacks: noNetwork},
+	{Name: "cut-and-kill", Text: "a partitioned replica falls behind, and the leader is killed before the partition heals", strike: (*lab).cutAndKill, lacks: noNetwork},
+	{Name: "cut-all", Text: "all replicas are partitioned from each other", strike: (*lab).cutAll, lacks: noNetwork},
+	{Name: "cut-one-way", Text: "a replica is partitioned in one direction only", strike: (*lab).cutOneWay, lacks: noNetwork},
+	{Name: "cut-pair", Text: "two replicas are partitioned from each other only", strike: (*lab).cutPair, lacks: noNetwork},
+	{Name: "cut-raft", Text: "a replica's cluster port is blocked, but gossip works", strike: (*lab).cutRaft, lacks: noNetwork},
+	{Name: "cut-gossip", Text: "a replica's gossip is blocked, but Raft works", strike: (*lab).cutGossip, lacks: noNetwork},
+	{Name: "delay", Text: "a replica's cluster traffic is delayed by up to 300 ms", strike: (*lab).delay, lacks: noNetwork},
+	{Name: "slow-link", Text: "a replica's cluster connections are throttled to 2 to 10 KB/s", strike: (*lab).slowLink, lacks: noNetwork},
+	{Name: "cut-messages", Text: "a replica's MCMP traffic is blocked, but requests still reach the workers", strike: (*lab).cutMessages},
+	{Name: "reset-replicas", Text: "connections between replicas are reset, losing data in flight", strike: (*lab).resetReplicas, lacks: noNetwork},
+	{Name: "reset-users", Text: "a replica's client connections are reset during responses", strike: (*lab).resetUsers},
+	{Name: "reset-worker", Text: "a worker's connections are reset during responses and MCMP messages", strike: (*lab).resetWorker},
+	{Name: "reset-messages", Text: "a replica's MCMP connections are reset during responses", strike: (*lab).resetMessages},
 }
 
 func noNetwork(Config) error { return localcluster.BetweenReplicas() }
@@ -75,7 +75,7 @@ func (l *lab) disturb(ctx context.Context, who, others string, where func(way) b
 	defer l.trouble(who, others, where, what)()
 	limited, cancel := context.WithTimeout(ctx, 2*LeaderWithin)
 	defer cancel()
-	if err := localcluster.Wait(limited, "the effect", func() error { return seen(limited) }); err != nil {
+	if err := localcluster.Wait(limited, "the fault to take effect", func() error { return seen(limited) }); err != nil {
 		return err
 	}
 	if able != nil {
@@ -147,7 +147,7 @@ func (l *lab) cutAndKill(ctx context.Context) (string, error) {
 	}
 	who := late.Name + " and " + leader.Name
 	heal := l.trouble(late.Name, history.Replicas, around(late), cut)
-	err = localcluster.Wait(ctx, "the effect", func() error { return alone(late)(ctx) })
+	err = localcluster.Wait(ctx, "the fault to take effect", func() error { return alone(late)(ctx) })
 	if err = errors.Join(err, l.moment(ctx)()); err != nil {
 		heal()
 		return who, err
@@ -201,7 +201,7 @@ func (l *lab) cutPair(ctx context.Context) (string, error) {
 		}
 		for _, r := range s.Replicas {
 			if r.Reachable != (r.Name != a.Name) {
-				return fmt.Errorf("%s says of %s: reachable %v", b.Name, r.Name, r.Reachable)
+				return fmt.Errorf("%s reports %s with reachable=%v", b.Name, r.Name, r.Reachable)
 			}
 		}
 		return nil
@@ -227,7 +227,7 @@ func messages(r *localcluster.Replica) func(way) bool {
 // met returns nil when something was said where there is trouble.
 func (l *lab) met(context.Context) error {
 	if len(l.network.Met()) == 0 {
-		return errors.New("nobody said anything")
+		return errors.New("no traffic crossed the faulty link")
 	}
 	return nil
 }
@@ -254,7 +254,7 @@ func (l *lab) gossips(r *localcluster.Replica, wanted bool) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("gossip with %s: want an answer: %v; doctor says:\n%s", r.Name, wanted, said)
+	return fmt.Errorf("gossip with %s: want reachable=%v; doctor output:\n%s", r.Name, wanted, said)
 }
 
 func (l *lab) delay(ctx context.Context) (string, error) {
@@ -280,7 +280,7 @@ func (l *lab) late(least time.Duration) func(context.Context) error {
 			slowest = max(slowest, a.Took)
 		}
 		if slowest < least {
-			return fmt.Errorf("INFO took %s at most, want %s", slowest, least)
+			return fmt.Errorf("the slowest INFO took %s, want at least %s", slowest, least)
 		}
 		return nil
 	}

@@ -69,7 +69,7 @@ func (l *lab) sender(worker string) workload.Send {
 					return l.dial(ctx, worker, r.Name, address)
 				}
 			}
-			return nil, errors.New("no replica is at " + address)
+			return nil, errors.New("no replica listens on " + address)
 		},
 	}}
 	return func(ctx context.Context, address, command, target, body string) (localcluster.Answer, error) {

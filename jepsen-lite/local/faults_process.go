@@ -15,13 +15,13 @@ import (
 
 // What happens to the processes of replicas.
 var processFaults = []Fault{
-	{Name: "kill-leader", Text: "kill -9 of the leader; it starts again when the others have a new one", strike: (*lab).killLeader},
-	{Name: "kill-follower", Text: "kill -9 of a replica that does not lead", strike: (*lab).killFollower},
-	{Name: "kill-all", Text: "kill -9 of all replicas at once", strike: (*lab).killAll},
-	{Name: "freeze", Text: "a replica is stopped where it is for up to 4 s: its connections stay open, and nothing answers", strike: (*lab).freeze},
-	{Name: "stop", Text: "a replica is stopped in order, and started again", strike: (*lab).stopOne},
-	{Name: "rolling-restart", Text: "each replica in turn is stopped in order and started again, as for an upgrade", strike: (*lab).rolling},
-	{Name: "transfer", Text: "an operator makes another replica the leader", strike: (*lab).transfer},
+	{Name: "kill-leader", Text: "the leader is killed (SIGKILL) and restarted after the election", strike: (*lab).killLeader},
+	{Name: "kill-follower", Text: "a follower is killed", strike: (*lab).killFollower},
+	{Name: "kill-all", Text: "all replicas are killed simultaneously", strike: (*lab).killAll},
+	{Name: "freeze", Text: "a replica is suspended for up to 4 s with its connections open", strike: (*lab).freeze},
+	{Name: "stop", Text: "a replica shuts down gracefully and restarts", strike: (*lab).stopOne},
+	{Name: "rolling-restart", Text: "each replica in turn shuts down gracefully and restarts", strike: (*lab).rolling},
+	{Name: "transfer", Text: "leadership is transferred", strike: (*lab).transfer},
 }
 
 // down ends replicas, lets meanwhile happen, starts them again and waits until they accept requests.
@@ -33,7 +33,7 @@ func (l *lab) down(ctx context.Context, end func(*localcluster.Replica) error, m
 	}
 	for _, r := range replicas {
 		if r.Running() {
-			errs = append(errs, fmt.Errorf("%s still runs", r.Name))
+			errs = append(errs, fmt.Errorf("%s is still running", r.Name))
 		}
 	}
 	return errors.Join(errors.Join(errs...), meanwhile(), l.up(ctx, began, replicas...))
@@ -50,10 +50,10 @@ func (l *lab) up(ctx context.Context, began time.Time, replicas ...*localcluster
 		errs = append(errs, r.Start())
 	}
 	for _, r := range replicas {
-		errs = append(errs, localcluster.Wait(ctx, r.Name+" to accept", func() error {
+		errs = append(errs, localcluster.Wait(ctx, r.Name+" to accept connections", func() error {
 			if !r.Running() { // it may need the others. A service is started again after a second
 				said := r.Said(1)
-				return errors.Join(fmt.Errorf("%s ended: %s", r.Name, said), pause.For(ctx, time.Second), r.Start())
+				return errors.Join(fmt.Errorf("%s exited: %s", r.Name, said), pause.For(ctx, time.Second), r.Start())
 			}
 			conn, err := net.DialTimeout("tcp", r.Traffic, time.Second)
 			if err == nil {
@@ -71,7 +71,7 @@ func (l *lab) up(ctx context.Context, began time.Time, replicas ...*localcluster
 // identify records who a replica is since its start, and what disk it found.
 func (l *lab) identify(ctx context.Context, r *localcluster.Replica, disk string) error {
 	o := history.Operation{Kind: history.Identity, Who: r.Name, What: disk, Began: time.Now()}
-	return r.Process().Await(ctx, r.Name+" to say who it is", func() error {
+	return r.Process().Await(ctx, r.Name+" to report its ID", func() error {
 		s, err := r.Status(ctx)
 		if err == nil {
 			o.ID, o.Saw, o.Ended = s.Replica.ID, s.Cluster.ID, time.Now()
@@ -112,17 +112,17 @@ func (l *lab) killLeader(ctx context.Context) (string, error) {
 // depose ends the leader, and starts it again when the others have a new one.
 func (l *lab) depose(ctx context.Context, old *localcluster.Replica, end func(*localcluster.Replica) error) error {
 	return l.down(ctx, end, func() error {
-		what := "another leader than " + old.Name
+		what := "a leader other than " + old.Name
 		if !l.recovery(ctx, what, LeaderWithin, func(ctx context.Context) error {
 			return localcluster.Wait(ctx, what, func() error {
 				now, err := l.cluster.Leader(ctx)
 				if err == nil && now == old {
-					err = errors.New("the others still name it")
+					err = errors.New("the other replicas still report the old leader")
 				}
 				return err
 			})
 		}) {
-			return errors.New("the others had no new leader in time")
+			return errors.New("the other replicas did not elect a new leader in time")
 		}
 		return nil
 	}, old)
@@ -178,9 +178,9 @@ func (l *lab) freeze(ctx context.Context) (string, error) {
 		return r.Name, err
 	}
 	if silent := time.Since(answered); silent < lasts/2 {
-		return r.Name, fmt.Errorf("it was frozen for %s, and silent for %s", lasts, silent)
+		return r.Name, fmt.Errorf("the replica was suspended for %s, but unresponsive for only %s", lasts, silent)
 	}
-	return r.Name, localcluster.Wait(ctx, r.Name+" to answer again", func() error { _, err := r.Status(ctx); return err })
+	return r.Name, localcluster.Wait(ctx, r.Name+" to respond again", func() error { _, err := r.Status(ctx); return err })
 }
 
 func (l *lab) transfer(ctx context.Context) (string, error) {
@@ -197,7 +197,7 @@ func (l *lab) transfer(ctx context.Context) (string, error) {
 	}
 	now, err := l.cluster.Leader(ctx)
 	if err == nil && now != to {
-		err = fmt.Errorf("%s leads", now.Name)
+		err = fmt.Errorf("%s is the leader", now.Name)
 	}
 	return to.Name, err
 }

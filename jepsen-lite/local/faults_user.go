@@ -12,8 +12,8 @@ import (
 
 // What users do to a replica.
 var userFaults = []Fault{
-	{Name: "users-leave", Text: "a hundred users ask a replica for something that takes long, and all leave at once", strike: (*lab).usersLeave},
-	{Name: "users-stall", Text: "a hundred users send a replica half of a POST, and nothing more for up to 2 s", strike: (*lab).usersStall},
+	{Name: "users-leave", Text: "100 clients send slow requests and disconnect simultaneously", strike: (*lab).usersLeave},
+	{Name: "users-stall", Text: "100 clients stall in the middle of a POST for up to 2 s", strike: (*lab).usersStall},
 }
 
 const many = 100
@@ -51,7 +51,7 @@ func (l *lab) crowd(ctx context.Context, r *localcluster.Replica, request string
 			return err
 		})
 	}
-	if err := inFlight("a crowd of users", func(n int) bool { return n >= many }); err != nil {
+	if err := inFlight("the clients' requests to arrive", func(n int) bool { return n >= many }); err != nil {
 		return err
 	}
 	if err := pause.For(ctx, stay); err != nil {
@@ -60,5 +60,5 @@ func (l *lab) crowd(ctx context.Context, r *localcluster.Replica, request string
 	for _, u := range users {
 		u.HangUp()
 	}
-	return inFlight("the crowd to be gone", func(n int) bool { return n < many })
+	return inFlight("the clients' requests to finish", func(n int) bool { return n < many })
 }

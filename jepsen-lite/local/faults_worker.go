@@ -15,12 +15,12 @@ import (
 
 // What happens to workers. Each counts only when every replica uses the workers again.
 var workerFaults = []Fault{
-	{Name: "kill-worker", Text: "a worker ends without a word, and comes back at another port", strike: (*lab).killWorker},
-	{Name: "freeze-worker", Text: "a worker stands still for up to 4 s: its connections stay open, and nothing answers", strike: (*lab).freezeWorker},
-	{Name: "drop-posts", Text: "a worker does what each POST wants, and closes the connection without an answer", strike: (*lab).dropPosts},
-	{Name: "swap-workers", Text: "two workers end without a word, and come back with each other's addresses", strike: (*lab).swapWorkers},
-	{Name: "remove-worker", Text: "an operator removes a worker that runs. It registers again by itself", strike: (*lab).removeWorker},
-	{Name: "storm", Text: "all workers end at once, and register at once again", strike: (*lab).storm},
+	{Name: "kill-worker", Text: "a worker crashes and restarts on another port", strike: (*lab).killWorker},
+	{Name: "freeze-worker", Text: "a worker is suspended for up to 4 s with its connections open", strike: (*lab).freezeWorker},
+	{Name: "drop-posts", Text: "a worker processes each POST but closes the connection without responding", strike: (*lab).dropPosts},
+	{Name: "swap-workers", Text: "two workers crash and restart with each other's addresses", strike: (*lab).swapWorkers},
+	{Name: "remove-worker", Text: "a running worker is removed and re-registers automatically", strike: (*lab).removeWorker},
+	{Name: "storm", Text: "all workers crash and re-register simultaneously", strike: (*lab).storm},
 }
 
 // restart ends workers, starts each at its new address, and waits until every replica uses them.
@@ -102,7 +102,7 @@ func silent(w *localcluster.Worker, lasts time.Duration) error {
 	if localcluster.IsTimeout(err) {
 		return nil
 	}
-	return fmt.Errorf("it was not silent: %v", err)
+	return fmt.Errorf("the worker was not unresponsive: %v", err)
 }
 
 // drop is a worker that answers no POST.
@@ -119,7 +119,7 @@ func (l *lab) dropPosts(ctx context.Context) (string, error) {
 	l.dropping.Store(d)
 	err := localcluster.Wait(ctx, "a POST", func() error {
 		if d.posts.Load() == 0 {
-			return errors.New(d.worker + " has got none")
+			return errors.New(d.worker + " has not received a POST")
 		}
 		return nil
 	})
@@ -134,7 +134,7 @@ func (l *lab) dropPosts(ctx context.Context) (string, error) {
 func (l *lab) removeWorker(ctx context.Context) (string, error) {
 	w := l.workers[l.fate.IntN(len(l.workers))]
 	if !l.order(ctx, l.fate, "remove "+w.Name, http.MethodDelete, "/api/v1/workers/"+w.Name, "") {
-		return w.Name, errors.New("the order was not acknowledged")
+		return w.Name, errors.New("the command was not acknowledged")
 	}
 	return w.Name, l.untilUsed(ctx, w)
 }

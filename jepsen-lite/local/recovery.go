@@ -41,7 +41,7 @@ func (l *lab) equal(ctx context.Context) error {
 		}
 		seen = append(seen, fmt.Sprintf("%d %s", s.Replica.AppliedIndex, s.Replica.StateHash))
 		if seen[0] != seen[len(seen)-1] {
-			return fmt.Errorf("the replicas are at %s", strings.Join(seen, ", "))
+			return fmt.Errorf("the replicas differ in index or state hash: %s", strings.Join(seen, ", "))
 		}
 	}
 	return nil
@@ -55,11 +55,11 @@ func (l *lab) caughtUp(ctx context.Context) error {
 			furthest = max(furthest, s.Replica.AppliedIndex)
 		}
 	}
-	return localcluster.Wait(ctx, "all to catch up", func() error {
+	return localcluster.Wait(ctx, "all replicas to catch up", func() error {
 		for _, r := range l.cluster.Running() {
 			s, err := r.Status(ctx)
 			if err == nil && s.Replica.AppliedIndex < furthest {
-				err = fmt.Errorf("%s is at %d, another one was at %d", r.Name, s.Replica.AppliedIndex, furthest)
+				err = fmt.Errorf("%s is at index %d, but another replica reached %d", r.Name, s.Replica.AppliedIndex, furthest)
 			}
 			if err != nil {
 				return err

@@ -38,7 +38,7 @@ func (l *lab) untilNew(ctx context.Context, r *localcluster.Replica, old string)
 	}
 	s, err := r.Status(ctx)
 	if err == nil && s.Replica.ID == old {
-		err = fmt.Errorf("it still has the id %s", old)
+		err = fmt.Errorf("the replica still has the ID %s", old)
 	}
 	return err
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // errFull is why a run ended early.
-var errFull = errors.New("the disk of the record is full")
+var errFull = errors.New("the disk that holds the results is full")
 
 // reserve is what a replica gives back when its disk is full.
 const reserve = 16 << 20

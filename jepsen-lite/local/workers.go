@@ -76,11 +76,11 @@ func (l *lab) used(ctx context.Context, workers ...*localcluster.Worker) error {
 			case k.Port != w.Address.Port:
 				return fmt.Errorf("%s has %s at port %d instead of %d", r.Name, w.Name, k.Port, w.Address.Port)
 			case k.Load < 1:
-				return fmt.Errorf("%s knows no load of %s", r.Name, w.Name)
+				return fmt.Errorf("%s has no load factor for %s", r.Name, w.Name)
 			case len(k.Contexts) != 1 || k.Contexts[0].Status != "ENABLED":
 				return fmt.Errorf("%s has the applications %v of %s", r.Name, k.Contexts, w.Name)
 			case !k.Reachable[r.Name]:
-				return fmt.Errorf("%s does not reach %s", r.Name, w.Name)
+				return fmt.Errorf("%s cannot reach %s", r.Name, w.Name)
 			}
 		}
 	}
@@ -88,7 +88,7 @@ func (l *lab) used(ctx context.Context, workers ...*localcluster.Worker) error {
 }
 
 func (l *lab) untilUsed(ctx context.Context, workers ...*localcluster.Worker) error {
-	return localcluster.Wait(ctx, "workers to be used by all", func() error {
+	return localcluster.Wait(ctx, "the workers to be available on all replicas", func() error {
 		err := l.used(ctx, workers...)
 		if err != nil { // the list of many workers is long, and must not keep the replicas from all else
 			pause.For(ctx, time.Duration(l.Workers)*time.Millisecond)

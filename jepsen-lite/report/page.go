@@ -84,31 +84,31 @@ func rank(r check.Result) int {
 // words are the verdict for somebody who knows nothing of the checks.
 func (p *Report) words(reasons int) (head, lead string) {
 	c := p.Counts
-	hit := "No fault"
+	hit := "no faults"
 	if c.Faults > 0 {
-		hit = plural(c.Faults, "fault") + " of " + plural(c.Kinds, "kind")
+		hit = plural(c.Faults, "fault") + " of " + plural(c.Kinds, "type")
 	}
-	happened := hit + " hit the cluster. Meanwhile workers had " +
-		plural(c.Messages, "message") + " acknowledged, and users had " + plural(c.Requests, "request") + " answered."
+	happened := "The run injected " + hit + ", with " +
+		plural(c.Messages, "acknowledged MCMP message") + " and " + plural(c.Requests, "successful request") + "."
 	switch p.Verdict {
 	case check.Held:
-		return "Everything held", happened + " Nothing was lost."
+		return "All checks held", happened + " No violations were found."
 	case check.Violated:
-		return plural(reasons, "broken promise"), happened
+		return plural(reasons, "violated guarantee"), happened
 	}
-	return "This run proves nothing", "It says neither good nor bad about quorate, because something was missing. A longer run may have it."
+	return "Inconclusive run", "Some checks could not reach a verdict, for the reasons below. A longer run may help."
 }
 
 func (p *Report) facts() []fact {
 	list := []fact{
 		{"Seed", strconv.FormatUint(p.Seed, 10)},
-		{"Program", p.Version},
-		{"Began", p.Line.Began.UTC().Format("2006-01-02 15:04:05") + " UTC"},
-		{"Lasted", text.Duration(p.Line.Lasted)},
+		{"Version", p.Version},
+		{"Started", p.Line.Began.UTC().Format("2006-01-02 15:04:05") + " UTC"},
+		{"Duration", text.Duration(p.Line.Lasted)},
 		{"Replicas", strconv.Itoa(p.Replicas)},
 	}
 	for _, f := range p.LeftOut {
-		list = append(list, fact{"Left out", f})
+		list = append(list, fact{"Skipped fault", f})
 	}
 	return slices.DeleteFunc(list, func(f fact) bool { return f.Text == "" })
 }
@@ -119,13 +119,13 @@ func (p *Report) said() (list []string) {
 	series := func(name string, s *Series, i int) string {
 		words := plural(s.OK[i], name)
 		if s.OK[i] > 0 {
-			words += " (median " + brief(s.Median[i]) + ", 99 % within " + brief(s.Most[i]) + ")"
+			words += " (median " + brief(s.Median[i]) + ", p99 " + brief(s.Most[i]) + ")"
 		}
 		if s.Failed[i] > 0 {
 			words += ", " + number(s.Failed[i]) + " failed"
 		}
 		if s.Excused[i] > 0 {
-			words += ", " + number(s.Excused[i]) + " without a chance"
+			words += ", " + number(s.Excused[i]) + " excused by a fault"
 		}
 		return words
 	}
@@ -133,12 +133,12 @@ func (p *Report) said() (list []string) {
 		from := time.Duration(i) * l.Step
 		faults, leader := l.during(Span{from, from + l.Step})
 		if leader == "" {
-			leader = "nobody"
+			leader = "none"
 		}
 		if len(faults) > 5 {
 			faults = append(faults[:5], "and more")
 		}
-		words := []string{l.Began.Add(from).UTC().Format("15:04:05"), leader + " leads", strings.Join(faults, ", "), series("message", &l.Messages, i), series("request", &l.Requests, i)}
+		words := []string{l.Began.Add(from).UTC().Format("15:04:05"), "leader: " + leader, strings.Join(faults, ", "), series("message", &l.Messages, i), series("request", &l.Requests, i)}
 		list = append(list, strings.Join(text.NonEmpty(words...), " · "))
 	}
 	return list

@@ -36,7 +36,7 @@ type Counts struct {
 }
 
 func (c Counts) String() string {
-	return plural(c.Messages, "acknowledged message") + ", " + plural(c.Requests, "answered request") + ", " + plural(c.Faults, "fault") + " of " + plural(c.Kinds, "kind")
+	return plural(c.Messages, "acknowledged message") + ", " + plural(c.Requests, "successful request") + ", " + plural(c.Faults, "fault") + " of " + plural(c.Kinds, "type")
 }
 
 // Of makes the report of a run.

@@ -53,7 +53,7 @@ func run() *check.Run {
 	return r
 }
 
-const finding = "user1 GET /shop/cart?n=1 through lb2 at 00:00:04.000 reached app1, which takes no requests for /shop since entry 21: STOP /shop"
+const finding = "user1 GET /shop/cart?n=1 through lb2 at 00:00:04.000 reached app1, which must not receive requests for /shop since entry 21: STOP /shop"
 
 func violated(findings ...string) []check.Verdict {
 	return []check.Verdict{{Check: "messages", Result: check.Held, Looked: "7 messages"},
@@ -84,7 +84,7 @@ func TestTimeLine(t *testing.T) {
 			t.Errorf("second %d: %q leads, want %q", at, leader, want)
 		}
 	}
-	if said := p.said()[8]; !strings.Contains(said, "23:59:58 · nobody leads · kill-leader lb1") || !strings.Contains(said, "1 without a chance") {
+	if said := p.said()[8]; !strings.Contains(said, "23:59:58 · leader: none · kill-leader lb1") || !strings.Contains(said, "1 excused by a fault") {
 		t.Errorf("second 8: %s", said)
 	}
 }
@@ -172,12 +172,12 @@ func TestWords(t *testing.T) {
 		result check.Result
 		says   []string
 	}{
-		{check.Held, []string{"Everything held", "Nothing was lost", "1 fault of 1 kind hit"}},
-		{check.Violated, []string{"1 broken promise", "no request fails at a replica that runs"}},
-		{check.Inconclusive, []string{"This run proves nothing", "there was no freeze"}},
+		{check.Held, []string{"All checks held", "No violations were found", "injected 1 fault of 1 type"}},
+		{check.Violated, []string{"1 violated guarantee", "no request fails on a running replica"}},
+		{check.Inconclusive, []string{"Inconclusive run", "this fault was never injected: freeze"}},
 	} {
 		var page bytes.Buffer
-		if err := Of(run(), []check.Verdict{{Check: "requests", Result: test.result, Findings: []string{"there was no freeze"}}}).HTML(&page); err != nil {
+		if err := Of(run(), []check.Verdict{{Check: "requests", Result: test.result, Findings: []string{"this fault was never injected: freeze"}}}).HTML(&page); err != nil {
 			t.Fatal(err)
 		}
 		for _, want := range test.says {
@@ -218,7 +218,7 @@ func TestEmptyRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	text, err := os.ReadFile(page)
-	if err != nil || !strings.Contains(string(text), "This run proves nothing") {
+	if err != nil || !strings.Contains(string(text), "Inconclusive run") {
 		t.Errorf("%v %s", err, text)
 	}
 	var p Report

@@ -38,15 +38,15 @@ func (p *Report) rows() (rows []row) {
 		s := Span{w.From.Sub(l.Began), w.To.Sub(l.Began)}
 		broken = append(broken, row{Name: w.Check, Paths: []path{{"bad", l.spans([]Span{s})}}})
 	}
-	group("Broken promises", "where one shows first or best", broken)
-	group("Faults", "from the blow until it was healed; grey: it had no effect", l.faultRows())
+	group("Violations", "the first or clearest occurrence of each", broken)
+	group("Faults", "from injection until healed; gray: no effect", l.faultRows())
 	var replicas []row
 	for _, r := range l.Replicas {
 		replicas = append(replicas, row{Name: r.Name, Paths: []path{{"good", l.spans(r.Led)}, {"bad", l.spans(r.Down)}}})
 	}
-	group("Replicas", "green: it led; red: it did not run", replicas)
-	group("Messages of workers", "blue: acknowledged; red: refused, as when there is no leader; grey: the replica was down or cut off", l.charts(&l.Messages))
-	group("Requests of users", "blue: answered; red: failed; grey: nobody could have answered, as when a replica is down", l.charts(&l.Requests))
+	group("Replicas", "green: leader; red: down", replicas)
+	group("MCMP messages", "blue: acknowledged; red: rejected, for example without a leader; gray: the replica was down or partitioned", l.charts(&l.Messages))
+	group("Client requests", "blue: succeeded; red: failed; gray: excused by a fault, for example the replica was down", l.charts(&l.Requests))
 	return rows
 }
 
@@ -87,7 +87,7 @@ func (l *Line) charts(s *Series) []row {
 	return []row{
 		{Name: "per second", Note: note, Chart: true, Levels: []tick{{0, short(rate), false}, {50, short(rate / 2), false}},
 			Paths: []path{{"link", bars(s.OK, nil, top)}, {"bad", bars(s.Failed, s.OK, top)}, {"quiet", bars(s.Excused, answered, top)}}},
-		{Name: "how long", Note: "median to 99 %", Chart: true, Paths: []path{{"link", bands(s.Median, s.Most)}},
+		{Name: "latency", Note: "p50 to p99", Chart: true, Paths: []path{{"link", bands(s.Median, s.Most)}},
 			Levels: []tick{{height(time.Second), "1 s", false}, {height(10 * time.Millisecond), "10 ms", false}}},
 	}
 }

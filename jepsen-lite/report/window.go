@@ -120,21 +120,21 @@ func textOf(o *history.Operation) string {
 	case history.Fault:
 		text = strings.TrimSpace(o.What + " " + o.Who)
 	case history.Down:
-		text = o.Who + " did not run, or was frozen"
+		text = o.Who + " was down or suspended"
 	case history.Cut:
-		text = o.Who + " was cut off"
+		text = o.Who + " was partitioned"
 		if o.Via != "" {
 			text += " from " + o.Via
 		}
 	case history.Identity:
-		text = strings.TrimSpace(o.Who + " started again " + o.What)
+		text = strings.TrimSpace(o.Who + " restarted " + o.What)
 	default:
 		if o.Via != "" {
 			text += " through " + o.Via
 		}
 	}
 	if o.Worker != "" {
-		text += ", answered by " + o.Worker
+		text += ", served by " + o.Worker
 	}
 	for _, more := range []string{o.Saw, o.Note} {
 		if more != "" {
@@ -177,11 +177,11 @@ func (p *place) commands(r *check.Run) []Command {
 		return text.Command(words...).String()
 	}
 	list := []Command{
-		{"What does the log have?", replay("log", where, "--from", first, "--to", last)},
-		{"What was registered then?", replay("state", where, "--at", at)},
+		{"Show the Raft log entries", replay("log", where, "--from", first, "--to", last)},
+		{"Show the registrations at that time", replay("state", where, "--at", at)},
 	}
 	if len(p.entries) > 0 && at > r.Log[0].Index {
-		list = append(list, Command{"What did that entry change?", replay("diff", where, at-1, at)})
+		list = append(list, Command{"Show what the entry changed", replay("diff", where, at-1, at)})
 	}
 	for _, o := range p.named {
 		if _, path, _ := strings.Cut(o.What, " "); o.Kind == history.Request {
@@ -189,11 +189,11 @@ func (p *place) commands(r *check.Run) []Command {
 			if o.Session != "" {
 				args = append(args, "--cookie", "JSESSIONID="+o.Session)
 			}
-			list = append(list, Command{"Where should that request go?", replay("why", where, args...)})
+			list = append(list, Command{"Trace the request", replay("why", where, args...)})
 			break
 		}
 	}
-	return append(list, Command{"Do all replicas have the same log?", replay("verify", all)})
+	return append(list, Command{"Verify that all replicas have the same history", replay("verify", all)})
 }
 
 // entryAt is the newest entry of a moment, or the first one of all.

@@ -76,7 +76,7 @@ func (p programs) try(ctx context.Context, s *scenario, bug planted.Bug, first u
 	}
 	records, err := t.read(dir)
 	if err == nil && records == 0 {
-		err = fmt.Errorf("%s: no record\n%s", cmd, said.Bytes())
+		err = fmt.Errorf("%s: no results were written\n%s", cmd, said.Bytes())
 	}
 	return t, err
 }

@@ -27,8 +27,8 @@ const tryTime = 50 * time.Second
 // Command is `jepsen-lite self-test`. It returns the exit code.
 func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	f := flags.New("self-test")
-	only := f.String("bug", "", "the `NAME` of a bug, to try no other; jepsen-lite list shows them")
-	first := f.Uint64("seed", 1, "the first one that is tried")
+	only := f.String("bug", "", "test only the planted bug with this `NAME` (see jepsen-lite list)")
+	first := f.Uint64("seed", 1, "first seed to try")
 	if code, ok := f.Read(args, stdout, stderr); !ok {
 		return code
 	}
@@ -39,14 +39,14 @@ func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		}
 	}
 	if len(chosen) == 0 {
-		return f.Wrong(stderr, "--bug: there is no %q; jepsen-lite list shows them", *only)
+		return f.Wrong(stderr, "--bug: unknown bug %q (see jepsen-lite list)", *only)
 	}
 	sum := summary{bugs: len(chosen)}
 	dir, err := os.MkdirTemp("", "jepsen-lite-self-test-")
 	if err == nil {
 		err = tryAll(ctx, chosen, *first, dir, stdout, &sum)
 		if os.Remove(dir) != nil { // it is not empty
-			fmt.Fprintln(stdout, "the records are in", dir)
+			fmt.Fprintln(stdout, "the results are in", dir)
 		}
 	}
 	if err != nil {
@@ -78,7 +78,7 @@ func tryAll(ctx context.Context, chosen []scenario, first uint64, dir string, st
 		}
 		if seeds == 0 {
 			sum.missed++
-			fmt.Fprintf(stdout, "%-16s NOT FOUND by %-20s %3.0f s   without it: not tried\n", s.bug, s.check, took.Seconds())
+			fmt.Fprintf(stdout, "%-16s NOT FOUND by %-20s %3.0f s   without it: not run\n", s.bug, s.check, took.Seconds())
 			continue
 		}
 		fmt.Fprintf(stdout, "%-16s found by %-14s seed %-4d %3.0f s   without it: ", s.bug, s.check, first+uint64(seeds)-1, took.Seconds())

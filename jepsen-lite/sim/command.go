@@ -36,20 +36,20 @@ func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	}
 	var o options
 	f := flags.New("sim")
-	f.IntVar(&o.seeds, "seeds", 200, "how many")
-	f.Uint64Var(&o.first, "seed", 0, "the first one; 0: a new one")
-	f.DurationVar(&o.length, "for", 30*time.Second, "virtual time of each, 20s or more")
-	f.StringVar(&o.faults, "faults", "", "`NAMES` of faults to choose from, with commas between them; default: all")
-	f.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "how many run at once")
-	f.StringVar(&o.dir, "dir", "", "a new or empty `DIR` for the records of seeds that did not hold; default: a new one for temporary files")
+	f.IntVar(&o.seeds, "seeds", 200, "number of seeds to run")
+	f.Uint64Var(&o.first, "seed", 0, "first seed (default: a new seed)")
+	f.DurationVar(&o.length, "for", 30*time.Second, "virtual time per seed, at least 20s")
+	f.StringVar(&o.faults, "faults", "", "comma-separated fault `NAMES` to choose from (default: all)")
+	f.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of seeds to run in parallel")
+	f.StringVar(&o.dir, "dir", "", "new or empty `DIR` for the results of seeds that did not hold (default: a temporary directory)")
 	if code, ok := f.Read(args, stdout, stderr); !ok {
 		return code
 	}
 	if o.seeds < 1 || o.jobs < 1 {
-		return f.Wrong(stderr, "want --seeds and --jobs above 0")
+		return f.Wrong(stderr, "--seeds and --jobs must be greater than 0")
 	}
 	if o.length < shortest {
-		return f.Wrong(stderr, "--for %s is too short for enough to happen: want %s or more", o.length, shortest)
+		return f.Wrong(stderr, "--for %s is too short for a conclusive run: use at least %s", o.length, shortest)
 	}
 	if _, err := faultsNamed(o.faults); err != nil {
 		return f.Wrong(stderr, "%v", err)
@@ -89,7 +89,7 @@ func (o *options) run(ctx context.Context, stdout io.Writer) (*summary, error) {
 		return sum, err
 	}
 	defer remove()
-	fmt.Fprintf(stdout, "seeds from %d on, %s each\n", o.first, o.length)
+	fmt.Fprintf(stdout, "seeds from %d, %s each\n", o.first, o.length)
 	for ctx.Err() == nil && sum.missing() > 0 && sum.verdict[check.Inconclusive] <= o.seeds/10 {
 		o.runSome(ctx, sum, scratch, stdout)
 	}

@@ -21,7 +21,7 @@ func sim(t *testing.T, args ...string) (code int, said string) {
 func TestSeeds(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "records")
 	code, said := sim(t, "--seeds", "2", "--seed", "7", "--for", "20s", "--faults", "transfer,kill-worker", "--dir", dir)
-	if lines := strings.Split(strings.TrimSpace(said), "\n"); code != 0 || lines[len(lines)-1] != "held" || !strings.Contains(said, "faults of 2 kinds") {
+	if lines := strings.Split(strings.TrimSpace(said), "\n"); code != 0 || lines[len(lines)-1] != "held" || !strings.Contains(said, "faults of 2 types") {
 		t.Errorf("exit code %d\n%s", code, said)
 	}
 	if _, err := os.Stat(dir); err == nil {
@@ -41,7 +41,7 @@ func TestShortSeed(t *testing.T) {
 	sum.print(&out)
 	said := out.String()
 	for _, want := range []string{
-		"seed 8: inconclusive", "messages were acknowledged, want 100", "record: " + filepath.Join(dir, "8"),
+		"seed 8: inconclusive", "messages were acknowledged, want 100", "results: " + filepath.Join(dir, "8"),
 		"repeat: go run ./jepsen-lite sim --seeds 1 --seed 8 --for 2s --faults transfer",
 	} {
 		if sum.worst() != check.Inconclusive || !strings.Contains(said, want) {

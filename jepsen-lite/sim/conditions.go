@@ -39,5 +39,5 @@ func (c *config) conditions(faults []string) conditions {
 }
 
 func (c conditions) String() string {
-	return fmt.Sprintf("delay %s, fsync %s, a snapshot after %d entries, %d kept behind it", c.delay, c.fsync, c.snapshots, c.trailing)
+	return fmt.Sprintf("delay %s, fsync %s, a snapshot every %d entries, %d trailing entries", c.delay, c.fsync, c.snapshots, c.trailing)
 }

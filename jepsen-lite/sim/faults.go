@@ -32,7 +32,7 @@ func faultsNamed(names string) ([]Fault, error) {
 	for name := range strings.SplitSeq(names, ",") {
 		i := slices.IndexFunc(Faults, func(f Fault) bool { return f.Name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("--faults: there is no %q; jepsen-lite list shows them", name)
+			return nil, fmt.Errorf("--faults: unknown fault %q (see jepsen-lite list)", name)
 		}
 		list = append(list, Faults[i])
 	}
@@ -93,14 +93,14 @@ func (l *lab) leader() (*Replica, error) {
 		ids, names = append(ids, s.Leader), append(names, r.Name+": "+s.LeaderName)
 	}
 	if len(ids) == 0 || slices.Contains(ids, "") || len(slices.Compact(ids)) > 1 {
-		return nil, fmt.Errorf("they name %q", names)
+		return nil, fmt.Errorf("the replicas do not agree on a leader: %q", names)
 	}
 	for _, r := range l.running() {
 		if r.Node().ID() == ids[0] {
 			return r, nil
 		}
 	}
-	return nil, fmt.Errorf("they name %s, which does not run", names[0])
+	return nil, fmt.Errorf("the reported leader is not running (%s)", names[0])
 }
 
 // running are the replicas that run.
@@ -122,7 +122,7 @@ func (l *lab) otherLeader(ctx context.Context, old *Replica) error {
 			}
 			switch s := r.Node().Status(); {
 			case s.Leader == "" || s.LeaderName == old.Name || seen != "" && s.LeaderName != seen:
-				return fmt.Errorf("%s names %q", r.Name, s.LeaderName)
+				return fmt.Errorf("%s reports %q as the leader", r.Name, s.LeaderName)
 			default:
 				seen = s.LeaderName
 			}

@@ -13,12 +13,12 @@ import (
 
 // What happens to the disks and folders of replicas.
 var diskFaults = []Fault{
-	{"power-cut-one", "a replica ends at once, and loses what it has not synced", (*lab).powerCutOne},
-	{"power-cut", "the same with all replicas", (*lab).powerCut},
-	{"disk-full", "a replica finds no room on its disk for up to 3 s", (*lab).diskFull},
-	{"disk-fails", "writes of a replica return errors for up to 2 s; if it gives up, it is started again", (*lab).diskFails},
-	{"flipped-bits", "a few bits change in the log of a replica that does not run", (*lab).flippedBits},
-	{"empty-disk", "a replica dies and comes back with an empty disk; an operator removes its old id", (*lab).emptyDisk},
+	{"power-cut-one", "a replica crashes and loses its unsynced writes", (*lab).powerCutOne},
+	{"power-cut", "all replicas crash and lose their unsynced writes", (*lab).powerCut},
+	{"disk-full", "a replica's disk is full for up to 3 s", (*lab).diskFull},
+	{"disk-fails", "a replica's writes fail for up to 2 s; it is restarted if it exits", (*lab).diskFails},
+	{"flipped-bits", "bits are flipped in a stopped replica's Raft log", (*lab).flippedBits},
+	{"empty-disk", "a replica restarts with an empty disk, and its old ID is removed", (*lab).emptyDisk},
 }
 
 func (l *lab) powerCutOne(ctx context.Context) (string, error) {
@@ -75,7 +75,7 @@ func (l *lab) flippedBits(ctx context.Context) (string, error) {
 		return nil
 	}, r)
 	if err == nil && r.Node().ID() == old {
-		err = errors.New("it did not notice")
+		err = errors.New("the replica did not detect the corruption")
 	}
 	if err != nil {
 		return r.Name, err
@@ -97,7 +97,7 @@ func (l *lab) emptyDisk(ctx context.Context) (string, error) {
 func (l *lab) replaced(ctx context.Context, r *Replica, old string) error {
 	err := l.wait(ctx, patience, func() error {
 		if r.Node().ClusterID() == "" {
-			return fmt.Errorf("%s has not joined again", r.Name)
+			return fmt.Errorf("%s has not rejoined", r.Name)
 		}
 		return nil
 	})
@@ -118,7 +118,7 @@ func (l *lab) remove(ctx context.Context, id string, r *Replica) error {
 	}
 	return l.wait(ctx, patience, func() error {
 		if s := r.Node().Status(); !s.Voter || s.Voters != len(l.replicas) {
-			return fmt.Errorf("%s: voter %t, and there are %d", r.Name, s.Voter, s.Voters)
+			return fmt.Errorf("%s: voter=%t, and the cluster has %d voters", r.Name, s.Voter, s.Voters)
 		}
 		return nil
 	})

@@ -11,8 +11,8 @@ import (
 
 // What happens to the membership of the cluster.
 var memberFaults = []Fault{
-	{"transfer", "an operator makes another replica the leader", (*lab).transfer},
-	{"replace", "a fourth replica joins, an operator removes one of the others, and later the fourth one", (*lab).replaceMember},
+	{"transfer", "leadership is transferred", (*lab).transfer},
+	{"replace", "a fourth replica joins and replaces another, and is later removed", (*lab).replaceMember},
 }
 
 func (l *lab) transfer(ctx context.Context) (string, error) {
@@ -27,7 +27,7 @@ func (l *lab) transfer(ctx context.Context) (string, error) {
 		}
 		now, err := l.leader()
 		if err == nil && now != to {
-			err = errors.New(now.Name + " leads")
+			err = errors.New(now.Name + " is the leader")
 		}
 		return err
 	})

@@ -13,15 +13,15 @@ import (
 
 // What happens to the network.
 var networkFaults = []Fault{
-	{"cut-leader", "the leader reaches no other replica, and none reaches it", (*lab).cutLeader},
-	{"cut-follower", "the same for another replica", (*lab).cutFollower},
-	{"cut-one-way", "the leader is heard by nobody, but hears the others", (*lab).cutOneWay},
-	{"cut-raft", "a replica's cluster port is cut off, while gossip says that it is there", (*lab).cutRaft},
-	{"cut-gossip", "gossip loses a replica that takes part in all else", (*lab).cutGossip},
-	{"cut-workers", "a replica and the workers do not reach each other", (*lab).cutWorkers},
-	{"cut-pair", "two replicas do not reach each other; both reach the third", (*lab).cutPair},
-	{"delay", "all that a replica sends and gets takes up to 200 ms longer", (*lab).delay},
-	{"reset-replicas", "all connections between replicas break at once, and what they carried is lost", (*lab).resetReplicas},
+	{"cut-leader", "the leader is partitioned from the other replicas", (*lab).cutLeader},
+	{"cut-follower", "a follower is partitioned from the other replicas", (*lab).cutFollower},
+	{"cut-one-way", "the leader can receive but not send", (*lab).cutOneWay},
+	{"cut-raft", "a replica's cluster port is blocked, but gossip works", (*lab).cutRaft},
+	{"cut-gossip", "a replica's gossip is blocked, but Raft works", (*lab).cutGossip},
+	{"cut-workers", "a replica is partitioned from the workers", (*lab).cutWorkers},
+	{"cut-pair", "two replicas are partitioned from each other only", (*lab).cutPair},
+	{"delay", "a replica's traffic is delayed by up to 200 ms", (*lab).delay},
+	{"reset-replicas", "connections between replicas are reset, losing data in flight", (*lab).resetReplicas},
 }
 
 // cut cuts links, lets meanwhile happen and heals them.
@@ -53,7 +53,7 @@ func (l *lab) leaderless(ctx context.Context, r *Replica) error {
 		return err
 	}
 	if s := r.Node().Status(); s.Leader != "" {
-		return fmt.Errorf("it still follows %s", s.LeaderName)
+		return fmt.Errorf("the replica still follows %s", s.LeaderName)
 	}
 	return nil
 }
@@ -149,7 +149,7 @@ func (l *lab) resetReplicas(ctx context.Context) (string, error) {
 	}
 	return "all", l.wait(ctx, patience, func() error {
 		if l.net.Reset(links...) == 0 {
-			return errors.New("there was no connection")
+			return errors.New("there was no connection to reset")
 		}
 		return nil
 	})

@@ -10,11 +10,11 @@ import (
 
 // What happens to replicas as a whole.
 var processFaults = []Fault{
-	{"kill-leader", "kill -9 of the leader; it starts again when the others have a new one", (*lab).killLeader},
-	{"kill-follower", "kill -9 of a replica that does not lead", (*lab).killFollower},
-	{"kill-all", "kill -9 of all replicas at once", (*lab).killAll},
-	{"stop", "a replica is stopped in order, and started again", (*lab).stopOne},
-	{"rolling-restart", "each replica in turn is stopped in order and started again, as for an upgrade", (*lab).rolling},
+	{"kill-leader", "the leader is killed (SIGKILL) and restarted after the election", (*lab).killLeader},
+	{"kill-follower", "a follower is killed", (*lab).killFollower},
+	{"kill-all", "all replicas are killed simultaneously", (*lab).killAll},
+	{"stop", "a replica shuts down gracefully and restarts", (*lab).stopOne},
+	{"rolling-restart", "each replica in turn shuts down gracefully and restarts", (*lab).rolling},
 }
 
 // down ends replicas, lets meanwhile happen, and starts them again.

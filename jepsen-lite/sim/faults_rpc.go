@@ -73,7 +73,7 @@ func (l *lab) loseResponses(ctx context.Context) (string, error) {
 	index := r.Node().State().Index
 	return r.Name, l.wait(ctx, patience, func() error {
 		if r.Node().State().Index == index {
-			return errors.New("it receives no entries")
+			return errors.New("the replica receives no entries")
 		}
 		return l.caughtUp()()
 	})
@@ -125,7 +125,7 @@ func (l *lab) divergentTail(ctx context.Context) (string, error) {
 		if lost.Load() >= losses || !installed.Load() && old.Node().Status().CommitIndex >= committed {
 			return nil
 		}
-		return errors.New("it has received neither a snapshot nor entries")
+		return errors.New("the replica has received neither a snapshot nor entries")
 	})
 	if err != nil {
 		return old.Name, err
@@ -161,7 +161,7 @@ func (l *lab) growUncommittedTail(ctx context.Context, leader *Replica, n uint64
 	want := leader.Node().Status().LastIndex + n
 	return l.wait(ctx, patience, func() error {
 		if s := leader.Node().Status(); s.LastIndex < want || s.Role == "leader" {
-			return errors.New("its log has not grown enough")
+			return errors.New("the replica's log has not grown enough")
 		}
 		return nil
 	})

@@ -10,9 +10,9 @@ import (
 
 // What happens to workers.
 var workerFaults = []Fault{
-	{"kill-worker", "a worker ends without a word, and comes back at another address", (*lab).killWorker},
-	{"swap-workers", "two workers end, and come back with each other's address", (*lab).swapWorkers},
-	{"storm", "all workers end at once, and register at once again", (*lab).storm},
+	{"kill-worker", "a worker crashes and restarts at another address", (*lab).killWorker},
+	{"swap-workers", "two workers crash and restart with each other's addresses", (*lab).swapWorkers},
+	{"storm", "all workers crash and re-register simultaneously", (*lab).storm},
 }
 
 func (l *lab) killWorker(ctx context.Context) (string, error) {

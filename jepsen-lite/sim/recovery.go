@@ -51,7 +51,7 @@ func (l *lab) caughtUp() func() error {
 	return func() error {
 		for _, r := range l.running() {
 			if is := r.Node().State().Index; is < furthest {
-				return fmt.Errorf("%s is at %d, another one was at %d", r.Name, is, furthest)
+				return fmt.Errorf("%s is at index %d, but another replica reached %d", r.Name, is, furthest)
 			}
 		}
 		return nil
@@ -75,7 +75,7 @@ func (l *lab) equal() error {
 		s := r.Node().State()
 		seen = append(seen, fmt.Sprintf("%d %s", s.Index, s.State.Hash()))
 		if seen[0] != seen[len(seen)-1] {
-			return fmt.Errorf("the replicas are at %s", strings.Join(seen, ", "))
+			return fmt.Errorf("the replicas differ in index or state hash: %s", strings.Join(seen, ", "))
 		}
 	}
 	return nil

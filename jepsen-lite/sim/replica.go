@@ -63,7 +63,7 @@ func NewReplica(c ReplicaConfig) *Replica {
 // Start starts a process of this replica. It returns once that process listens.
 func (r *Replica) Start() error {
 	if r.Runs() {
-		return fmt.Errorf("start %s: it runs", r.Name)
+		return fmt.Errorf("start %s: already running", r.Name)
 	}
 	if last := r.life.Load(); last != nil {
 		<-last.ended
@@ -79,7 +79,7 @@ func (r *Replica) Start() error {
 // Stop ends the replica in order, as SIGTERM does.
 func (r *Replica) Stop() error {
 	if !r.Runs() {
-		return fmt.Errorf("stop %s: it does not run", r.Name)
+		return fmt.Errorf("stop %s: not running", r.Name)
 	}
 	l := r.life.Load()
 	l.stop()

@@ -65,7 +65,7 @@ func (s *summary) seeds() int {
 }
 
 func (s *summary) progress() string {
-	return fmt.Sprintf("%d of %d seeds: %d held, %d violations, %d inconclusive; %.0f times as fast as the clock",
+	return fmt.Sprintf("%d of %d seeds: %d held, %d violations, %d inconclusive; %.0f times real time",
 		s.seeds(), s.options.seeds, s.verdict[check.Held], s.verdict[check.Violated], s.verdict[check.Inconclusive], s.speed())
 }
 
@@ -74,7 +74,7 @@ func (s *summary) speed() float64 { return s.virtual.Seconds() / time.Since(s.be
 
 func (s *summary) print(w io.Writer) {
 	fmt.Fprintln(w, s.progress())
-	fmt.Fprintf(w, "%.0f s of virtual time in %.0f s: %d messages, %d requests, %d faults of %d kinds\n", s.virtual.Seconds(),
+	fmt.Fprintf(w, "%.0f s of virtual time in %.0f s: %d messages, %d requests, %d faults of %d types\n", s.virtual.Seconds(),
 		time.Since(s.began).Seconds(), s.count[history.Message], s.count[history.Request], s.count[history.Fault], len(s.faults))
 	var kinds []string
 	for _, f := range slices.Sorted(maps.Keys(s.faults)) {
@@ -99,7 +99,7 @@ func (s *summary) print(w io.Writer) {
 				fmt.Fprintf(w, "    and %d more\n", more)
 			}
 		}
-		fmt.Fprintf(w, "  record: %s\n", r.dir)
+		fmt.Fprintf(w, "  results: %s\n", r.dir)
 		if r.page != "" {
 			fmt.Fprintf(w, "  report: %s\n", r.page)
 		}

@@ -97,7 +97,7 @@ func (l *lab) allRegistered() error {
 			case addressOf(n.Record()) != w.address:
 				return fmt.Errorf("%s knows %s at %s, not at %s", r.Name, w.name, addressOf(n.Record()), w.address)
 			case n.Load() < 1 || n.Suspect():
-				return fmt.Errorf("%s does not use %s: load %d, cannot be reached: %t", r.Name, w.name, n.Load(), n.Suspect())
+				return fmt.Errorf("%s does not route to %s: load factor %d, unreachable=%t", r.Name, w.name, n.Load(), n.Suspect())
 			}
 		}
 	}

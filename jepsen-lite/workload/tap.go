@@ -34,7 +34,7 @@ type tapped struct {
 
 func (c *tapped) Write(b []byte) (int, error) {
 	c.mu.Lock()
-	c.ended(history.Unknown, "no answer")
+	c.ended(history.Unknown, "no response")
 	c.message, c.answer = messageOf(b), nil
 	if c.message != nil {
 		c.message.Via = c.via
@@ -62,7 +62,7 @@ func (c *tapped) Read(b []byte) (int, error) {
 
 func (c *tapped) Close() error {
 	c.mu.Lock()
-	c.ended(history.Unknown, "no answer")
+	c.ended(history.Unknown, "no response")
 	c.mu.Unlock()
 	return c.Conn.Close()
 }
