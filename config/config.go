@@ -53,7 +53,7 @@ type Replica struct {
 	Name         string              `key:"name" rule:"name" doc:"Replica name, unique in the cluster. Defaults to the host name"`
 	DataDir      string              `key:"data_dir" default:"/var/lib/quorate" rule:"given" doc:"Directory for the Raft log, snapshots and history. Without a configuration file, the default is ./quorate-data"`
 	DrainTimeout time.Duration       `key:"drain_timeout" default:"60s" doc:"How long a graceful shutdown waits for in-flight requests. 0: abort them immediately"`
-	ReadyDelay   Auto[time.Duration] `key:"ready_delay" doc:"How long readiness checks fail during a graceful shutdown before the listeners close. auto: 0s, or at least 5s if traffic.ready_path is set or readiness is being polled (long enough for the next poll)"`
+	ReadyDelay   Auto[time.Duration] `key:"ready_delay" doc:"How long readiness checks fail during a graceful shutdown before the listeners close. auto: until the next readiness poll is due, and at least 5s; no delay if readiness is not polled and traffic.ready_path is not set"`
 }
 
 // Cluster says how replicas reach each other. The ports are open only with SecretFile or TLS, see
@@ -61,7 +61,7 @@ type Replica struct {
 type Cluster struct {
 	Address           string     `key:"address" also:"port|listen|bind" default:"0.0.0.0:7300" rule:"address" doc:"Listen address for Raft and other requests between replicas (TCP, TLS 1.3)"`
 	GossipAddress     string     `key:"gossip_address" default:"0.0.0.0:7301" rule:"address" doc:"Listen address for gossip, which replicas use to discover each other (TCP and UDP)"`
-	AdvertiseAddress  string     `key:"advertise_address" rule:"host" doc:"Address at which the other replicas reach this one. Detected automatically by default"`
+	AdvertiseAddress  string     `key:"advertise_address" rule:"host" doc:"Host name or IP address at which the other replicas reach this replica. Detected automatically by default"`
 	Join              []string   `key:"join" also:"peers|seeds" rule:"remote" doc:"Gossip addresses of other replicas. DNS names are resolved on every attempt"`
 	BootstrapExpect   int        `key:"bootstrap_expect" default:"1" doc:"Number of replicas that form a new cluster: 1, 3, 5 or 7"`
 	SecretFile        string     `key:"secret_file" file:"secret" reload:"yes" doc:"Cluster secrets, one per line, identical on all replicas. The first is used; the others are also accepted, for rotation"`
@@ -85,7 +85,7 @@ type MCMP struct {
 	TokensFile      string               `key:"tokens_file" file:"secret" reload:"yes" doc:"Worker tokens, one per line. The path of a worker's proxyURL must start with a token"`
 	MaxMessageBytes Size                 `key:"max_message_bytes" default:"1MiB" min:"1KiB" doc:"Maximum body size of an MCMP message"`
 	IdleTimeout     time.Duration        `key:"idle_timeout" default:"5m" min:"60s" doc:"How long an idle MCMP connection stays open"`
-	ReplyBudget     time.Duration        `key:"reply_budget" default:"5s" doc:"Maximum time to respond to an MCMP message. Must be above 0 and below 20s, when workers time out"`
+	ReplyBudget     time.Duration        `key:"reply_budget" default:"5s" doc:"Maximum time to respond to an MCMP message. Must be above 0 and below the workers' timeout of 20s"`
 	Rate            MCMPRate             `key:"rate" doc:"Rate limit per source address. Excess messages are delayed"`
 	Advertise       Advertise            `key:"advertise" doc:"Multicast advertisements, from which workers discover the first MCMP listener"`
 }
@@ -300,7 +300,7 @@ type Shared struct {
 	Voters                Auto[int]           `key:"voters" oneof:"1|3|5|7" doc:"Target number of voters. auto: cluster.bootstrap_expect"`
 	DefaultBalancer       string              `key:"default_balancer" default:"mycluster" rule:"balancer" doc:"Balancer of workers that do not specify one"`
 	Limits                SharedLimits        `key:"limits" doc:"Limits on worker registrations. 0 disables a limit"`
-	UseAlias              Auto[bool]          `key:"use_alias" doc:"Route by the request's host. true: the host must be a worker's alias; false: ignore the host; auto: ignore it only if it is no worker's alias"`
+	UseAlias              Auto[bool]          `key:"use_alias" doc:"Whether the request's host selects the workers. true: the host must match a worker's alias; false: the host is ignored; auto: a host that matches no alias is ignored"`
 	NoContextStatus       int                 `key:"no_context_status" default:"404" min:"400" max:"599" doc:"Response status if no application matches the request"`
 	UnavailableStatus     int                 `key:"unavailable_status" default:"503" min:"400" max:"599" doc:"Response status if the application is stopped, disabled or on hold"`
 	RecalculationInterval time.Duration       `key:"recalculation_interval" default:"5s" doc:"Has no effect. Accepted for compatibility"`
@@ -322,7 +322,7 @@ type SharedLimits struct {
 
 // Affinity is about sessions. auto: what CONFIG says.
 type Affinity struct {
-	Mode          string       `key:"mode" default:"single" oneof:"none|single|ranked" doc:"none disables sticky sessions. single and ranked are equivalent: the session ID can contain one route or a ranked list of routes"`
+	Mode          string       `key:"mode" default:"single" oneof:"none|single|ranked" doc:"none: disable sticky sessions. The modes single and ranked are equivalent: in both, the session ID can contain one route or a ranked list of routes"`
 	Delimiter     string       `key:"delimiter" default:"." rule:"delimiter" doc:"Separator between the routes of a ranked list"`
 	Cookie        Auto[string] `key:"cookie" rule:"session_name" doc:"Name of the session cookie"`
 	PathParameter Auto[string] `key:"path_parameter" rule:"session_name" doc:"Name of the path parameter with the session ID"`
@@ -354,7 +354,7 @@ type Rule struct {
 	Scheme  string         `key:"scheme" also:"protocol" oneof:"http|https" doc:"Match the scheme that the client used. Omit to match both"`
 
 	AllowClients      []string            `key:"allow_clients" also:"allow|allowed_cidrs|allow_from" rule:"allowed" doc:"Clients that are allowed access. Others get 403"`
-	ClientCertificate string              `key:"client_certificate" also:"client_auth" oneof:"required|none" doc:"required: clients without a valid certificate get 403. The listener must set tls.client_auth"`
+	ClientCertificate string              `key:"client_certificate" also:"client_auth" oneof:"required|none" doc:"required: clients without a valid certificate get 403 (the listener must set tls.client_auth); none: overrides a later rule that requires one"`
 	RedirectToHTTPS   Auto[bool]          `key:"redirect_to_https" doc:"Redirect plain HTTP requests to HTTPS. auto: not set by this rule"`
 	ReplacePrefix     string              `key:"replace_prefix" also:"strip_prefix|rewrite" rule:"replacement" doc:"Replacement for path_prefix in the forwarded path. / strips the prefix"`
 	RewriteResponse   Auto[bool]          `key:"rewrite_response" also:"proxy_redirect|proxy_pass_reverse" doc:"Rewrite Location, Content-Location and cookie paths to match replace_prefix. auto: not set by this rule; true if no rule sets it"`
@@ -377,7 +377,7 @@ type HeaderChanges struct {
 type Admin struct {
 	Address      string               `key:"address" also:"port|listen|bind" default:"127.0.0.1:7302" rule:"address" doc:"Listen address"`
 	TLS          AdminTLS             `key:"tls" doc:"TLS for the admin port"`
-	AllowedCIDRs Auto[[]netip.Prefix] `key:"allowed_cidrs" doc:"Networks that can connect, in addition to loopback. auto: none, or all if a token or client certificate is required"`
+	AllowedCIDRs Auto[[]netip.Prefix] `key:"allowed_cidrs" doc:"Networks that can connect. Loopback is always allowed. auto: any network if a token or client certificate is required, otherwise only loopback"`
 	TokensFile   string               `key:"tokens_file" file:"secret" reload:"yes" doc:"API tokens, one per line: name, role and hash. Generate them with quorate token"`
 	Console      bool                 `key:"console" default:"true" doc:"Serve the web console at /"`
 	Manager      Manager              `key:"manager" doc:"The httpd-compatible manager page, /mod_cluster-manager"`

@@ -3,6 +3,7 @@ package config
 import (
 	"net/netip"
 	"reflect"
+	"regexp"
 	"strings"
 	"time"
 )
@@ -114,7 +115,7 @@ func referenceSection(b *strings.Builder, v reflect.Value, path, heading, doc st
 			rows = true
 			b.WriteString("\n| Setting | Default | Type | Description |\n|---|---|---|---|\n")
 		}
-		b.WriteString("| `" + at + "` | " + code(defaultOf(fv)) + " | " + escapeMarkdown(valuesOf(f, at)) + " | " + escapeMarkdown(doc) + ".")
+		b.WriteString("| `" + at + "` | " + code(defaultOf(fv)) + " | " + escapeMarkdown(valuesOf(f, at)) + " | " + description(doc))
 		if f.tag.Get("reload") != "" {
 			b.WriteString(" *Reloadable.*")
 		}
@@ -125,8 +126,17 @@ func referenceSection(b *strings.Builder, v reflect.Value, path, heading, doc st
 	}
 }
 
-// escapeMarkdown keeps wildcards and angle brackets from being rendered as emphasis or HTML.
-var escapeMarkdown = strings.NewReplacer("*", `\*`, "<", `\<`).Replace
+// specialValue matches the value at the start of a clause such as "auto: the listening port".
+var specialValue = regexp.MustCompile(`(^|[.;] )([a-z0-9_]+):`)
+
+// description renders a doc tag as Markdown, with its special values as code.
+func description(doc string) string {
+	text := specialValue.ReplaceAllString(escapeMarkdown(doc), "$1`$2`:")
+	return strings.ReplaceAll(text, "auto or 0:", "`auto` or `0`:") + "."
+}
+
+// escapeMarkdown keeps wildcards, angle brackets and backslashes from being rendered as markup.
+var escapeMarkdown = strings.NewReplacer("*", `\*`, "<", `\<`, `\`, `\\`).Replace
 
 func code(s string) string {
 	if s == "" {

@@ -18,7 +18,7 @@ type Worker struct {
 	URL             string        `key:"url" rule:"worker_url" doc:"Worker address. The port defaults to 80 (http), 443 (https) or 8009 (ajp)"`
 	Contexts        []string      `key:"contexts" default:"/" rule:"context" doc:"Context paths that the worker serves"`
 	Hosts           []string      `key:"hosts" rule:"rule_host" doc:"The only hosts that the worker serves. Omit to serve all"`
-	Balancer        string        `key:"balancer" rule:"balancer_or_none" doc:"Defaults to shared.default_balancer"`
+	Balancer        string        `key:"balancer" rule:"balancer_or_none" doc:"Balancer that the worker belongs to. Defaults to shared.default_balancer"`
 	Domain          string        `key:"domain" rule:"domain" doc:"Failover domain. Sessions fail over within it if possible"`
 	Load            int           `key:"load" default:"100" max:"100" doc:"Load factor: the worker's weight for new sessions. 0: standby"`
 	SessionCookie   string        `key:"session_cookie" rule:"own_cookie" doc:"Name of an affinity cookie that quorate sets, for workers whose session IDs contain no route"`

@@ -14,11 +14,11 @@ func TestText(t *testing.T) {
 		"$client_ip":                       "192.0.2.7",
 		"$scheme://$host/?id=$request_id.": "https://shop.example/?id=01A.",
 		"$$5, $$host, $$$host$$":           "$5, $host, $shop.example$",
-		"no $hosts":                        "error: $hosts ",
-		"no $Host":                         "error: $Host ",
-		"5 $":                              "error: $ ",
-		"$ 5":                              "error: $ ",
-		"${host}":                          "error: $ ",
+		"no $hosts":                        "error: unknown variable $hosts:",
+		"no $Host":                         "error: unknown variable $Host:",
+		"5 $":                              "error: unknown variable $:",
+		"$ 5":                              "error: unknown variable $:",
+		"${host}":                          "error: unknown variable $:",
 	} {
 		x, err := Parse(text)
 		if err != nil {
