@@ -167,7 +167,7 @@ func TestActions(t *testing.T) {
 		"do=add":                               {"For an application server without mod_cluster", "quorate workers add"},
 		"do=lead&replica=lb3":                  {"Safe: users notice nothing.", "quorate replicas transfer lb3"},
 		"do=lead":                              {"The one whose log reaches furthest takes over.", "quorate replicas transfer"},
-		"do=remove-replica&replica=lb3":        {"The others go on without it: 2 voters, none may fail.", "quorate replicas remove lb3"},
+		"do=remove-replica&replica=lb3":        {"The others go on without it: 2 voters, failure tolerance 0.", "quorate replicas remove lb3"},
 		"do=remove-replica&replica=lb1":        {"This page comes from this very replica.", "quorate replicas remove lb1"},
 		"do=drain&worker=app-1&reason=it%27s+": {"", ` --reason &#39;it&#39;\&#39;&#39;s &#39;</span>`},
 	} {
@@ -269,12 +269,12 @@ func TestRemovalOfAReplica(t *testing.T) {
 		refused bool
 		want    string
 	}{
-		"all answer":        {func(*admin.Status) {}, false, "2 voters, none may fail"},
+		"all answer":        {func(*admin.Status) {}, false, "2 voters, failure tolerance 0"},
 		"another is dead":   {func(s *admin.Status) { s.Replicas[1].Reachable = false }, true, "1 of 2 voters"},
-		"it is dead itself": {func(s *admin.Status) { s.Replicas[2].Reachable = false }, false, "2 voters, none may fail"},
+		"it is dead itself": {func(s *admin.Status) { s.Replicas[2].Reachable = false }, false, "2 voters, failure tolerance 0"},
 		"a spare is there": {func(s *admin.Status) {
 			s.Replicas = append(s.Replicas, admin.Replica{ID: "4", Name: "lb4", Reachable: true})
-		}, false, "3 voters, 1 may fail"},
+		}, false, "3 voters, failure tolerance 1"},
 		"it is the only one": {func(s *admin.Status) { s.Replicas = s.Replicas[2:] }, true, "the only voter"},
 		"no leader":          {func(s *admin.Status) { s.Cluster.Leader = "" }, true, "no leader"},
 	} {

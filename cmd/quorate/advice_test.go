@@ -95,7 +95,7 @@ func TestAdvice(t *testing.T) {
 		args string
 		want string
 	}{
-		{named, "hold --context /shop --alias www.a.exampel", "warning: no worker names the host www.a.exampel for /shop; there are *.b.example, www.a.example\n"},
+		{named, "hold --context /shop --alias www.a.exampel", "warning: no worker has registered the alias www.a.exampel for /shop; there are *.b.example, www.a.example\n"},
 		{healthy, "why /shop/a%2Fb", "setting  traffic.path.encoded_slash: "},
 		{healthy, "why /shop/ --method TRACE", "setting  traffic.disallowed_methods (TRACE): the request is refused because its method is listed\n405, "},
 		{healthy, "why /shop/ -H Upgrade:jboss-remoting", "setting  upstream.upgrade.protocols (jboss-remoting): "},
@@ -103,31 +103,31 @@ func TestAdvice(t *testing.T) {
 		{healthy, "why /shop/ -H Cookie:JSESSIONID=8F.w2", "JSESSIONID names w2"},
 		{held, "why /shop/", "held on w1, held on w2; the others are unreachable; its turn by load: w3\n"},
 		{held, "why /shop/", "503 unless it is back\nTo end a drain or hold: quorate release w1 w2\n"},
-		{held, "hold w1 w2", "/shop has no other usable worker: new users get an error, and so do those of w1\n"},
-		{held, "hold w1 w2", "\nTo use it again: quorate release w2\n"},
+		{held, "hold w1 w2", "/shop has no other available worker: new sessions will fail, as will the existing sessions on w1\n"},
+		{held, "hold w1 w2", "\nTo release: quorate release w2\n"},
 		{held, "release w1 w2", "w2 released: "},
-		{held, "workers w1", "No request is in flight: it can be stopped now.\n"},
-		{held, "workers remove w1", "register again. It stays on hold.\n"},
-		{healthy, "workers remove w1", "Or wait until `quorate workers` shows it, then: quorate hold w1\n"},
-		{healthy, "why w1", "w1 is also a worker. About that: quorate workers w1\n"},
+		{held, "workers w1", "No requests are in flight: the worker can be stopped now.\n"},
+		{held, "workers remove w1", "register again. Its hold remains in effect.\n"},
+		{healthy, "workers remove w1", "or wait until `quorate workers` lists it and run: quorate hold w1\n"},
+		{healthy, "why w1", "w1 is also the name of a worker. To inspect it: quorate workers w1\n"},
 		{closed, "why /shop/a", "hold     /shop is held on all workers, by ops (\"new version\")\n"},
 		{closed, "why /shop/a", "To end a drain or hold: quorate release --context /shop\n"},
 		{oneHost, "why http://a.example/shop/a", "To end a drain or hold: quorate release --context /shop --alias a.example\n"},
-		{closed, "workers", "/shop on all workers: hold by ops (\"new version\").\n  To use it again: quorate release --context /shop\n"},
-		{closed, "workers w1", "hold by ops (\"new version\").\n        To use it again: quorate release --context /shop\n"},
+		{closed, "workers", "/shop on all workers: hold by ops (\"new version\").\n  To release: quorate release --context /shop\n"},
+		{closed, "workers w1", "hold by ops (\"new version\").\n        To release: quorate release --context /shop\n"},
 		{closed, "contexts", "/shop on all workers: hold by ops (\"new version\").\n"},
 		{closed, "release --context /shop", "/shop on all workers released: "},
 		{closed, "release w1 --context /shop", "/shop of w1 was not held or draining: "},
-		{healthy, "release --context /shop", "/shop on all workers was not held or draining: 2 workers take new users.\n"},
-		{healthy, "hold --context /shop --alias a.example", "a.example/shop on all workers held: its users get 503, 0 requests in flight.\nTo use it again: quorate release --context /shop --alias a.example\n"},
-		{closed, "release --context /shpo", "/shpo on all workers was not held or draining: 0 workers take new users.\nHeld or draining: /shop on all workers.\n"},
+		{healthy, "release --context /shop", "/shop on all workers was not held or draining: 2 workers accept new sessions.\n"},
+		{healthy, "hold --context /shop --alias a.example", "a.example/shop on all workers held: clients receive 503, 0 requests in flight.\nTo release: quorate release --context /shop --alias a.example\n"},
+		{closed, "release --context /shpo", "/shpo on all workers was not held or draining: 0 workers accept new sessions.\nHeld or draining: /shop on all workers.\n"},
 		{closed, "release w1", "w1 was not held or draining: no enabled context.\nHeld or draining: /shop on all workers.\n"},
-		{twice, "release --context /shop", " new users.\nAlso released: a.example/shop on all workers.\n"},
-		{twice, "release --context /shop --alias b.example", "was not held or draining: 0 workers take new users.\nHeld or draining: /shop on all workers, a.example/shop on all workers.\n"},
-		{healthy, "hold --context /shpo", "warning: no worker has /shpo now; there are /shop\n"},
-		{healthy, "drain --context /shop --no-wait", "/shop on all workers drains: no new sessions, 0 requests in flight.\nWhen it is back: quorate release --context /shop\n"},
+		{twice, "release --context /shop", " new sessions.\nAlso released: a.example/shop on all workers.\n"},
+		{twice, "release --context /shop --alias b.example", "was not held or draining: 0 workers accept new sessions.\nHeld or draining: /shop on all workers, a.example/shop on all workers.\n"},
+		{healthy, "hold --context /shpo", "warning: no worker currently serves /shpo; there are /shop\n"},
+		{healthy, "drain --context /shop --no-wait", "/shop on all workers is draining: no new sessions, 0 requests in flight.\nTo release: quorate release --context /shop\n"},
 		{draining, "why /shop/ --cookie JSESSIONID=8F.w1", "route    w1 is draining: its sessions stay\n"},
-		{draining, "workers w1", "Drained: it can be stopped now. No request came for 1m30s.\n"},
+		{draining, "workers w1", "Drained: the worker can be stopped now. Idle for 1m30s.\n"},
 	} {
 		if got := c.say(strings.Fields(c.args)...); !strings.Contains(got, c.want) {
 			t.Errorf("%s says\n%s\nwant %s", c.args, got, c.want)
@@ -158,12 +158,12 @@ func TestArgumentsOfHold(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"hold"}, "needs a WORKER, or --context PATH for an application on all workers"},
-		{[]string{"release", "--alias", "a.example"}, "needs a WORKER, or --context PATH"},
-		{[]string{"hold", "", "--context", "/shop"}, "the name of a worker is empty"},
+		{[]string{"hold"}, "specify a WORKER, or --context PATH for an application on all workers"},
+		{[]string{"release", "--alias", "a.example"}, "specify a WORKER, or --context PATH"},
+		{[]string{"hold", "", "--context", "/shop"}, "the worker name is empty"},
 		{[]string{"drain", "w1", "w2"}, "accepts 1 worker, received 2"},
-		{[]string{"hold", "w1", "--alias", "a.example"}, "--alias needs --context"},
-		{[]string{"hold", "w1", "--context", "/shop", "--page", "back soon"}, "--page is for an application on all workers"},
+		{[]string{"hold", "w1", "--alias", "a.example"}, "--alias requires --context"},
+		{[]string{"hold", "w1", "--context", "/shop", "--page", "back soon"}, "--page cannot be used with a WORKER"},
 		{[]string{"hold", "--context", "/shop", "--page", "missing.html"}, "missing.html: no such file"},
 		{[]string{"hold", "--context", "/shop", "--page", page}, "unknown variable $nobody"},
 	} {
@@ -177,9 +177,9 @@ func TestArgumentsOfHold(t *testing.T) {
 func TestDrainedWorkerMayStop(t *testing.T) {
 	drain := &admin.Hold{Mode: "drain"}
 	for want, now := range map[string]admin.Drain{
-		"Do not stop it yet: 2 requests in flight.":                                   {Hold: drain, InFlight: 2, Idle: 100},
-		"Do not stop it yet: lb2 may still send requests to it.":                      {Hold: drain, Unconfirmed: []string{"lb2"}, Idle: 100},
-		"No request came for 20s. After 1m it counts as drained, and can be stopped.": {Hold: drain, Idle: 20},
+		"Do not stop the worker yet: 2 requests in flight.":                           {Hold: drain, InFlight: 2, Idle: 100},
+		"Do not stop the worker yet: lb2 may still send requests to it.":              {Hold: drain, Unconfirmed: []string{"lb2"}, Idle: 100},
+		"Idle for 20s. After 1m the worker is considered drained and can be stopped.": {Hold: drain, Idle: 20},
 	} {
 		if got := mayStop(now); got != want {
 			t.Errorf("%s\nwant %s", got, want)
@@ -195,7 +195,7 @@ func TestReplayStateAt(t *testing.T) {
 	dir := p.Close()
 	for at, want := range map[string]string{
 		"2026-11-24T20:01:13Z": "by ops 1m11s ago",
-		"2026-11-24T19:00Z":    "\n  The earliest moment: --at 2026-11-24T20:00:00Z\n",
+		"2026-11-24T19:00Z":    "\n  Earliest available point in time: --at 2026-11-24T20:00:00Z\n",
 	} {
 		var out bytes.Buffer
 		run([]string{"replay", "state", "--dir", dir, "--at", at}, nil, &out, &out)

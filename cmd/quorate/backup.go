@@ -54,10 +54,10 @@ func (c backupSummary) String() string {
 func backupCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "backup FILE",
-		Short:   "Write the cluster's state to a file",
+		Short:   "Save the cluster state to a file",
 		GroupID: groupMaintain,
-		Long: `The file has workers, contexts, holds and shared settings, but not the replicas.
-It is checked before it replaces an existing file.`,
+		Long: `The backup contains the workers, contexts, holds and shared settings, but not
+the cluster membership. It is verified before it overwrites an existing file.`,
 		Example: `  quorate backup state.qb
   quorate backup /var/backups/quorate/$(date +%F).qb`,
 		Args: cobra.ExactArgs(1),
@@ -83,7 +83,7 @@ It is checked before it replaces an existing file.`,
 				g.warning("the backup exceeds " + backupLimit + ", the limit of `quorate restore`")
 			}
 			if age > 0 {
-				fmt.Fprintf(g.stderr, "quorate: warning: no quorum answers: this is what %s knew %s ago\n", client.addr, text.Duration(age))
+				fmt.Fprintf(g.stderr, "quorate: warning: no quorum: the backup contains the state that %s had %s ago\n", client.addr, text.Duration(age))
 			}
 			if g.output == "json" {
 				return json.NewEncoder(g.stdout).Encode(has)

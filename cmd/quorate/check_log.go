@@ -19,10 +19,11 @@ import (
 // order. bbolt can end the process that opens a damaged file, so that must be another process.
 func checkLogCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
-		Use:    "check-log FILE",
-		Short:  "Look for damage in the log of a replica that is stopped",
-		Hidden: true,
-		Args:   cobra.ExactArgs(1),
+		Use:     "check-log FILE",
+		Short:   "Check the Raft log of a stopped replica for corruption",
+		Example: "  quorate check-log /var/lib/quorate/raft/log.db\n  quorate check-log /var/lib/quorate/raft/log.db --thorough",
+		Hidden:  true,
+		Args:    cobra.ExactArgs(1),
 	}
 	thorough := c.Flags().Bool("thorough", false, "read every entry")
 	c.RunE = func(_ *cobra.Command, args []string) error {
@@ -64,7 +65,7 @@ func checkLog(path string, thorough bool) error {
 	case ended.ExitCode() > 1: // the damage crashed it
 		return fmt.Errorf("%w: %s", raftnode.ErrDamaged, reasonOf(said.String(), err))
 	}
-	return fmt.Errorf("check it: %s", reasonOf(said.String(), err))
+	return fmt.Errorf("integrity check: %s", reasonOf(said.String(), err))
 }
 
 // damageReport is the error that check-log printed. It matches raftnode.ErrDamaged.

@@ -30,8 +30,8 @@ const (
 
 // What to do about errors that several causes have.
 const (
-	askAnother = "Another replica: --addr HOST:PORT or QUORATE_ADDR"
-	whichPort  = "Is this the admin port of a replica? Name that one by --addr HOST:PORT: it is admin.address, by default port " + defaultPort
+	askAnother = "To query another replica, use --addr HOST:PORT or QUORATE_ADDR"
+	whichPort  = "Check that --addr HOST:PORT is the admin address of a replica (admin.address). The default port is " + defaultPort
 )
 
 // apiClient asks the admin listener of one replica.
@@ -55,7 +55,7 @@ func (g *globals) client() (*apiClient, error) {
 		conf.RootCAs, secure = pool, true
 	}
 	if (g.certFile == "") != (g.keyFile == "") {
-		return nil, usageError{errors.New("--cert-file and --key-file belong together")}
+		return nil, usageError{errors.New("--cert-file and --key-file must be used together")}
 	}
 	if g.certFile != "" {
 		cert, err := smallfile.Pair(g.certFile, g.keyFile)
@@ -153,7 +153,7 @@ func (c *apiClient) do(ctx context.Context, method, path string, send []byte) ([
 
 // stranger is the error after an answer that no replica gives on its admin port.
 func (c *apiClient) stranger() error {
-	return text.WithHint(fmt.Errorf("%s answers, but not as a replica", c.addr), whichPort)
+	return text.WithHint(fmt.Errorf("%s responded, but not with quorate's admin API", c.addr), whichPort)
 }
 
 // refused makes an error of an answer whose status is not 200.
@@ -163,13 +163,13 @@ func (c *apiClient) refused(path string, code int, body []byte) error {
 	case json.Unmarshal(body, no) == nil && no.Detail != "":
 		switch {
 		case code == http.StatusUnauthorized && c.token == "":
-			return text.WithHint(no, "Name a file with a token: --token-file FILE or QUORATE_TOKEN_FILE")
+			return text.WithHint(no, "Provide a token with --token-file FILE or QUORATE_TOKEN_FILE")
 		case code == http.StatusUnauthorized:
-			return text.WithHint(no, "Name a file with another token: --token-file FILE. `quorate token NAME --role ROLE` makes one, and its line for that file")
+			return text.WithHint(no, "Provide a different token with --token-file FILE. To create one, run `quorate token NAME --role ROLE`")
 		}
 		return no
 	case code == http.StatusBadRequest && bytes.Contains(body, []byte("HTTPS")) && strings.HasPrefix(c.base, "http://"):
-		return text.WithHint(fmt.Errorf("%s speaks TLS", c.addr), "Say whom to trust: --ca-file FILE, or --addr https://"+strings.TrimPrefix(c.base, "http://"))
+		return text.WithHint(fmt.Errorf("%s requires TLS", c.addr), "Use --ca-file FILE or --addr https://"+strings.TrimPrefix(c.base, "http://"))
 	}
 	return text.WithHint(fmt.Errorf("%s%s: %d %s", c.addr, path, code, http.StatusText(code)), whichPort)
 }
@@ -221,8 +221,8 @@ func (c *apiClient) open(ctx context.Context, method, path string, send []byte) 
 	resp, err := c.http.Do(r)
 	if reads := method == "GET" || strings.Contains(path, "dry_run=true"); err != nil && !reads {
 		if what := c.unanswered(err); what != "" {
-			return nil, text.WithHint(fmt.Errorf("%s: %s, so the change may be made or not", c.addr, what),
-				"`quorate events` shows it if it was made. "+askAnother)
+			return nil, text.WithHint(fmt.Errorf("%s: %s, so the change may or may not have been applied", c.addr, what),
+				"Run `quorate events` to check whether it was applied. "+askAnother)
 		}
 	}
 	if err != nil {
@@ -238,9 +238,9 @@ func (c *apiClient) unanswered(err error) string {
 	switch {
 	case errors.As(err, &op) && op.Op == "dial":
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
-		return "the connection ended without an answer"
+		return "the connection closed without a response"
 	case errors.As(err, &timeout) && timeout.Timeout():
-		return "no answer within " + text.Duration(c.http.Timeout)
+		return "no response within " + text.Duration(c.http.Timeout)
 	}
 	return ""
 }
@@ -260,17 +260,17 @@ func (c *apiClient) explain(err error) error {
 		return text.WithHint(fmt.Errorf("%s: %w", c.addr, syscall.ECONNREFUSED),
 			"Is quorate running here? "+askAnother)
 	case errors.Is(err, http.ErrSchemeMismatch):
-		return text.WithHint(fmt.Errorf("%s speaks no TLS", c.addr), "Leave out https://, --ca-file and --cert-file, or set admin.tls on the replica")
+		return text.WithHint(fmt.Errorf("%s does not use TLS", c.addr), "Omit https://, --ca-file and --cert-file, or set admin.tls on the replica")
 	case errors.As(err, &authority):
-		return text.WithHint(fmt.Errorf("%s: %w", c.addr, authority), "Name the authority of the replica's certificate: --ca-file FILE")
+		return text.WithHint(fmt.Errorf("%s: %w", c.addr, authority), "Use --ca-file FILE to trust the CA that issued the replica's certificate")
 	case errors.As(err, &name):
-		return text.WithHint(fmt.Errorf("%s: %w", c.addr, name), "Ask by a name that is in the certificate: --addr NAME:PORT")
+		return text.WithHint(fmt.Errorf("%s: %w", c.addr, name), "Use a host name that the certificate lists: --addr NAME:PORT")
 	case errors.As(err, &op) && op.Op == "remote error": // an alert of TLS
-		return text.WithHint(fmt.Errorf("%s refuses: %w", c.addr, op.Err), "The replica may want a certificate: --cert-file FILE --key-file FILE")
+		return text.WithHint(fmt.Errorf("%s rejected the TLS handshake: %w", c.addr, op.Err), "The replica may require a client certificate: --cert-file FILE --key-file FILE")
 	case errors.As(err, &timeout) && timeout.Timeout():
 		return c.silent(c.http.Timeout)
 	case errors.Is(err, io.EOF), strings.Contains(err.Error(), "malformed HTTP"):
-		return text.WithHint(fmt.Errorf("%s gives no HTTP answer", c.addr), whichPort)
+		return text.WithHint(fmt.Errorf("%s did not send an HTTP response", c.addr), whichPort)
 	}
 	for {
 		inner := errors.Unwrap(err)
@@ -283,8 +283,8 @@ func (c *apiClient) explain(err error) error {
 
 // silent is the error of a replica that does not answer in time. It may hang, or be stopped.
 func (c *apiClient) silent(limit time.Duration) error {
-	return text.WithHint(fmt.Errorf("%s: no answer within %s", c.addr, text.Duration(limit)),
-		"Restart that replica if it hangs. "+askAnother)
+	return text.WithHint(fmt.Errorf("%s: no response within %s", c.addr, text.Duration(limit)),
+		"Restart the replica if it is unresponsive. "+askAnother)
 }
 
 // operatorName is the user who runs this command. The history shows it beside the change.

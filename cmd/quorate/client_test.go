@@ -36,11 +36,11 @@ func TestClientExplainsTLS(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"--addr", address(secure)}, address(secure) + " speaks TLS\n  Say whom to trust: --ca-file FILE"},
-		{[]string{"--addr", "https://" + address(plain)}, "https://" + address(plain) + " speaks no TLS\n  Leave out https://"},
-		{[]string{"--addr", "https://" + address(secure)}, "unknown authority\n  Name the authority of the replica's certificate: --ca-file FILE"},
-		{[]string{"--addr", "localhost:" + port, "--ca-file", file}, "\n  Ask by a name that is in the certificate: --addr NAME:PORT"},
-		{[]string{"--addr", address(secure), "--ca-file", file}, ": 404 Not Found\n  Is this the admin port of a replica? Name that one by --addr HOST:PORT"},
+		{[]string{"--addr", address(secure)}, address(secure) + " requires TLS\n  Use --ca-file FILE"},
+		{[]string{"--addr", "https://" + address(plain)}, "https://" + address(plain) + " does not use TLS\n  Omit https://"},
+		{[]string{"--addr", "https://" + address(secure)}, "unknown authority\n  Use --ca-file FILE to trust the CA"},
+		{[]string{"--addr", "localhost:" + port, "--ca-file", file}, "\n  Use a host name that the certificate lists: --addr NAME:PORT"},
+		{[]string{"--addr", address(secure), "--ca-file", file}, ": 404 Not Found\n  Check that --addr HOST:PORT is the admin address of a replica"},
 	} {
 		var out, errs bytes.Buffer
 		if code := run(append([]string{"status"}, c.args...), nil, &out, &errs); code != 1 || !strings.Contains(errs.String(), c.want) {
@@ -60,7 +60,7 @@ func TestStatusDoesNotWaitForAToken(t *testing.T) {
 	defer s.Close()
 	var out, errs bytes.Buffer
 	code := run([]string{"status", "--wait", "1h", "--addr", s.Listener.Addr().String()}, nil, &out, &errs)
-	if code != 1 || asked != 1 || !strings.Contains(errs.String(), "none was sent\n  Name a file with a token: --token-file FILE") {
+	if code != 1 || asked != 1 || !strings.Contains(errs.String(), "none was sent\n  Provide a token with --token-file FILE") {
 		t.Errorf("exit %d after %d questions: %s", code, asked, &errs)
 	}
 }
@@ -109,13 +109,13 @@ func TestClientExplainsWhoAnswers(t *testing.T) {
 	if err := os.WriteFile(token, []byte(strings.Repeat("a", 43)+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	const port = "\n  Is this the admin port of a replica? Name that one by --addr HOST:PORT"
+	const port = "\n  Check that --addr HOST:PORT is the admin address of a replica"
 	for _, c := range []struct{ args, want string }{
-		{"status --addr " + l.Addr().String(), l.Addr().String() + " gives no HTTP answer" + port},
-		{"status --addr " + worker.Listener.Addr().String(), "answers, but not as a replica" + port},
-		{"health --addr " + worker.Listener.Addr().String(), "answers, but not as a replica" + port},
-		{"events --addr " + worker.Listener.Addr().String(), "answers, but not as a replica" + port},
-		{"status --addr " + known.Listener.Addr().String() + " --token-file " + token, "is not in admin.tokens_file\n  Name a file with another token: --token-file FILE"},
+		{"status --addr " + l.Addr().String(), l.Addr().String() + " did not send an HTTP response" + port},
+		{"status --addr " + worker.Listener.Addr().String(), "responded, but not with quorate's admin API" + port},
+		{"health --addr " + worker.Listener.Addr().String(), "responded, but not with quorate's admin API" + port},
+		{"events --addr " + worker.Listener.Addr().String(), "responded, but not with quorate's admin API" + port},
+		{"status --addr " + known.Listener.Addr().String() + " --token-file " + token, "is not in admin.tokens_file\n  Provide a different token with --token-file FILE"},
 	} {
 		var out, errs bytes.Buffer
 		if code := run(strings.Fields(c.args), nil, &out, &errs); code != 1 || !strings.Contains(errs.String(), c.want) {
@@ -137,12 +137,12 @@ func TestChangeWithoutAnswer(t *testing.T) {
 	}
 	addr := s.Listener.Addr().String()
 	for args, want := range map[string]string{
-		"config apply " + file:                 addr + ": the connection ended without an answer, so the change may be made or not\n  `quorate events` shows it if it was made.",
-		"config apply --dry-run " + file:       addr + " gives no HTTP answer\n",
-		"hold w1":                              "so the change may be made or not\n",
-		"workers remove w1":                    "so the change may be made or not\n",
-		"status":                               addr + " gives no HTTP answer\n",
-		"workers add f1 --url http://10.0.0.5": "so the change may be made or not\n",
+		"config apply " + file:                 addr + ": the connection closed without a response, so the change may or may not have been applied\n  Run `quorate events` to check whether it was applied.",
+		"config apply --dry-run " + file:       addr + " did not send an HTTP response\n",
+		"hold w1":                              "so the change may or may not have been applied\n",
+		"workers remove w1":                    "so the change may or may not have been applied\n",
+		"status":                               addr + " did not send an HTTP response\n",
+		"workers add f1 --url http://10.0.0.5": "so the change may or may not have been applied\n",
 	} {
 		var out, errs bytes.Buffer
 		if code := run(append(strings.Fields(args), "--addr", addr), nil, &out, &errs); code != 1 || !strings.Contains(errs.String(), want) {

@@ -43,14 +43,14 @@ func TestPrintedCommandsCanBeCopied(t *testing.T) {
 		held := replicaWith(t, append(worker, operator(fsm.OpHold, name))...)
 		closed := replicaWith(t, append(worker, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Context: fsm.Path(path), By: "ops"})...)
 
-		check(held("workers", "--", name), "To use it again: ", "quorate release", "", name)
+		check(held("workers", "--", name), "To release: ", "quorate release", "", name)
 		check(held("why", "/own/"), "To end a drain or hold: ", "quorate release", "", name)
-		check(running("hold", "--", name), "To use it again: ", "quorate release", "", name)
-		check(closed("workers", "--", name), "To use it again: ", "quorate release", "context", path)
-		check(comesBack(admin.Worker{Route: name}), "then: ", "quorate hold", "", name)
-		check(startAgain([]string{name}), "for good: ", "quorate workers remove", "", name)
+		check(running("hold", "--", name), "To release: ", "quorate release", "", name)
+		check(closed("workers", "--", name), "To release: ", "quorate release", "context", path)
+		check(comesBack(admin.Worker{Route: name}), "and run: ", "quorate hold", "", name)
+		check(startAgain([]string{name}), "or remove it: ", "quorate workers remove", "", name)
 		if name == "remove" || name == "-x" || name == "a!b" { // also valid as a host, which is what why takes them for
-			check(running("why", "--", name), "About that: ", "quorate workers", "", name)
+			check(running("why", "--", name), "To inspect it: ", "quorate workers", "", name)
 		}
 	}
 	file := t.TempDir() + "/my $(key).pem"

@@ -23,15 +23,16 @@ func interruptibly(run func(*cobra.Command, []string) error) func(*cobra.Command
 func configCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "config",
-		Short:   "Check, show and apply configurations",
+		Short:   "Validate, print and apply configuration",
 		GroupID: groupMaintain,
+		Example: "  quorate config check quorate.yaml\n  quorate config apply quorate.yaml",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	check := &cobra.Command{
 		Use:   "check [FILE]",
-		Short: "Say whether a file is valid, and what is wrong with it",
-		Long:  "Shows all errors of the file at once, each with its line.\nExit 2 if there are any.",
+		Short: "Validate a configuration file",
+		Long:  `Reports every error with its line number, and exits with 2 if there are any.`,
 		Example: `  quorate config check quorate.yaml
   quorate config check quorate.yaml --set traffic.listeners=:8000`,
 		Args: cobra.MaximumNArgs(1),
@@ -40,7 +41,7 @@ func configCommand(g *globals) *cobra.Command {
 				g.file = args[0]
 			}
 			if g.file == "" {
-				return usageError{errors.New("config check needs a file: quorate config check FILE")}
+				return usageError{errors.New("config check requires a file: quorate config check FILE")}
 			}
 			conf, err := g.load()
 			if err != nil {
@@ -49,14 +50,14 @@ func configCommand(g *globals) *cobra.Command {
 			if err := server.CheckShared(conf); err != nil {
 				return server.ConfigError{Err: ownText{err}}
 			}
-			fmt.Fprintf(g.stdout, "%s: valid, %s set\n", filepath.Base(g.file), text.Plural(conf.KeysSet(), "key", "keys"))
+			fmt.Fprintf(g.stdout, "%s: valid, %s\n", filepath.Base(g.file), text.Plural(conf.KeysSet(), "setting", "settings"))
 			would := g.wouldApply(cmd.Context(), g.file, conf)
 			for _, what := range would.Doubts {
 				g.warning(what)
 			}
 			for _, d := range would.Changes {
 				from, to := text.Differing(d.From, d.To)
-				fmt.Fprintf(g.stdout, "%s: %s here, %s in the log: `quorate config apply` changes it\n", d.Key, to, from)
+				fmt.Fprintf(g.stdout, "%s: %s in this file, %s in the cluster; run `quorate config apply` to update the cluster\n", d.Key, to, from)
 			}
 			return nil
 		}),
@@ -65,10 +66,9 @@ func configCommand(g *globals) *cobra.Command {
 	var effective, cluster bool
 	show := &cobra.Command{
 		Use:   "print",
-		Short: "Print a commented starter, all keys, or those of a cluster",
-		Long: `The shared keys of a running cluster are in its log, not in the files of its
-replicas. --cluster prints them, with workers that were added by commands, so
-that a file can have them.`,
+		Short: "Print a starter file or the current configuration",
+		Long: `Without flags, prints a commented starter file. The shared settings of a running
+cluster are stored in the Raft log and can differ from the configuration files.`,
 		Example: `  quorate config print > quorate.yaml
   quorate config print --effective --config quorate.yaml
   quorate config print --cluster > shared.yaml`,
@@ -79,7 +79,7 @@ that a file can have them.`,
 			}
 			if !effective && g.file == "" {
 				if g.output == "json" {
-					return usageError{errors.New("-o json needs --effective or --cluster: the starter file is commented YAML")}
+					return usageError{errors.New("-o json requires --effective or --cluster: the starter file is commented YAML")}
 				}
 				_, err := io.WriteString(g.stdout, config.Starter())
 				return err
@@ -96,8 +96,8 @@ that a file can have them.`,
 	}
 	g.configFlags(show)
 	g.clientFlags(show)
-	show.Flags().BoolVar(&effective, "effective", false, "every key with its value and where it comes from")
-	show.Flags().BoolVar(&cluster, "cluster", false, "the shared keys that a running cluster has, as a file")
+	show.Flags().BoolVar(&effective, "effective", false, "print every setting with its value and source")
+	show.Flags().BoolVar(&cluster, "cluster", false, "print the running cluster's shared settings, including static workers")
 	show.MarkFlagsMutuallyExclusive("effective", "cluster")
 	c.AddCommand(check, show, configApplyCommand(g))
 	return c

@@ -21,11 +21,13 @@ func configApplyCommand(g *globals) *cobra.Command {
 	var reason string
 	c := &cobra.Command{
 		Use:   "apply FILE",
-		Short: "Change the shared keys of a running cluster to those of a file",
-		Long: `Shared keys are the same on all replicas, so they are stored in the cluster's
-log. Only the shared keys that FILE has are changed. A replica reads its other
-keys when it starts. Exit 0 also if nothing had to be changed.`,
-		Example: `  quorate config apply quorate.yaml --dry-run   exit 3 if something would change
+		Short: "Apply the shared settings in a file to the running cluster",
+		Long: `Only the shared settings that FILE contains are changed. Other settings need a
+reload or restart. Exits with 0 even if nothing changed.
+
+Warning: changes affect all replicas immediately. If FILE sets shared.workers,
+static workers that it does not list are removed.`,
+		Example: `  quorate config apply quorate.yaml --dry-run
   quorate config apply quorate.yaml`,
 		Args: cobra.ExactArgs(1),
 		RunE: interruptibly(func(cmd *cobra.Command, args []string) error {
@@ -45,7 +47,7 @@ keys when it starts. Exit 0 also if nothing had to be changed.`,
 				g.warning(e.String())
 			}
 			if !conf.Given("shared") {
-				g.warning(args[0] + " has no shared keys, so it changes nothing here. A replica reads its other keys when it starts, and some at SIGHUP")
+				g.warning(args[0] + " contains no shared settings, so there is nothing to apply. A replica reads its other settings at startup, and reloads some on SIGHUP")
 			}
 			client, err := g.client()
 			if err != nil {
@@ -72,8 +74,8 @@ keys when it starts. Exit 0 also if nothing had to be changed.`,
 			return nil
 		}),
 	}
-	c.Flags().StringVar(&reason, "reason", "", "`WHY`, for the history")
-	c.Flags().BoolVar(&dry, "dry-run", false, "only say what would change; exit 3 if something would")
+	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
+	c.Flags().BoolVar(&dry, "dry-run", false, "only show the changes; exit with 3 if there are any")
 	g.clientFlags(c)
 	return c
 }

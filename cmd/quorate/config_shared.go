@@ -37,7 +37,7 @@ func (g *globals) printCluster(ctx context.Context) error {
 
 // printShared writes the shared keys of a cluster as a file may have them. Those that have their default are left out.
 func printShared(w io.Writer, all *admin.SharedKeys) {
-	fmt.Fprintf(w, "# The shared keys of the cluster at index %d. What is missing has its default.\n", all.Index)
+	fmt.Fprintf(w, "# Shared settings of the cluster at index %d. Default values are omitted.\n", all.Index)
 	keys := slices.DeleteFunc(slices.Clone(all.Keys), func(k admin.SharedKey) bool { return k.Value == k.Default })
 	if len(keys) == 0 {
 		fmt.Fprintln(w, "shared: {}")
@@ -53,7 +53,7 @@ func printShared(w io.Writer, all *admin.SharedKeys) {
 		}
 		around = section
 		if k.Secrets {
-			fmt.Fprintf(w, "%s# A * stands for each secret.\n", indent)
+			fmt.Fprintf(w, "%s# Secrets are masked with *.\n", indent)
 		}
 		switch name := indent + path[len(path)-1]; {
 		case k.List:

@@ -74,7 +74,7 @@ func TestPrintedSharedKeys(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(again.Shared, c.Shared) {
 		t.Errorf("%v\n%s", err, &text)
 	}
-	for _, want := range []string{"at index 9.", "\n  limits:\n    workers: 7\n", "\n  # A * stands for each secret.\n  rules:\n    - {"} {
+	for _, want := range []string{"at index 9.", "\n  limits:\n    workers: 7\n", "\n  # Secrets are masked with *.\n  rules:\n    - {"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("%q is missing:\n%s", want, &text)
 		}

@@ -40,7 +40,7 @@ type contextWorker struct {
 func contextsCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "contexts",
-		Short:   "Show the applications, and which workers serve them",
+		Short:   "List the applications and the workers that serve them",
 		GroupID: groupLook,
 		Example: `  quorate contexts
   quorate contexts -o json`,
@@ -89,7 +89,7 @@ func applicationsOf(workers []admin.Worker) []*contextRow {
 			case c.Hold != nil:
 				x.Why, x.everywhere = held(c.Hold), c.Hold.AllWorkers
 			case c.Effective != "ENABLED":
-				x.Why = "the worker says " + c.Effective
+				x.Why = "the worker reports " + c.Effective
 			default:
 				x.Usable, x.ordinary = true, ordinary(w)
 				row.Usable++
@@ -106,12 +106,12 @@ func applicationsOf(workers []admin.Worker) []*contextRow {
 
 func printContexts(w io.Writer, rows []*contextRow) {
 	if len(rows) == 0 {
-		fmt.Fprintln(w, "No worker has deployed anything yet.")
+		fmt.Fprintln(w, "No worker has deployed an application yet.")
 		return
 	}
 	t := &text.Table{
-		Head:  []string{"CONTEXT", "ALIASES", "BALANCER", "WORKERS", "USABLE", "IN FLIGHT"},
-		Right: map[string]bool{"WORKERS": true, "USABLE": true, "IN FLIGHT": true},
+		Head:  []string{"CONTEXT", "ALIASES", "BALANCER", "WORKERS", "AVAILABLE", "IN FLIGHT"},
+		Right: map[string]bool{"WORKERS": true, "AVAILABLE": true, "IN FLIGHT": true},
 	}
 	served := 0
 	for _, r := range rows {
@@ -127,5 +127,5 @@ func printContexts(w io.Writer, rows []*contextRow) {
 		}
 	}
 	t.Print(w)
-	fmt.Fprintf(w, "%s, %d served to new users.\n", text.Plural(len(rows), "context", "contexts"), served)
+	fmt.Fprintf(w, "%s, %d accepting new sessions.\n", text.Plural(len(rows), "context", "contexts"), served)
 }

@@ -23,11 +23,11 @@ func demoCommand(g *globals) *cobra.Command {
 	d := demo{g: g}
 	c := &cobra.Command{
 		Use:     "demo",
-		Short:   "Run three replicas, four workers and light traffic on this machine",
+		Short:   "Run a local demo cluster with example workers and traffic",
 		GroupID: groupStart,
-		Long: `The replicas are processes of their own: kill one and see what happens. The demo
-needs no root rights, no network and no Docker. It prints commands to try.
-Ctrl-C ends everything and removes its files; with --dir they are kept.`,
+		Long: `Each replica is a separate process, so you can kill one and watch the failover.
+The demo needs no root privileges, network access or Docker, and prints commands
+to try. Ctrl-C stops it.`,
 		Example: `  quorate demo
   quorate demo --workers 8 --traffic-rate 200
   quorate demo --replicas 1`,
@@ -49,7 +49,7 @@ Ctrl-C ends everything and removes its files; with --dir they are kept.`,
 	f.IntVar(&d.replicas, "replicas", 3, "number of replicas: 1, 3, 5 or 7")
 	f.IntVar(&d.workers, "workers", 4, "number of example workers")
 	f.IntVar(&d.rate, "traffic-rate", 50, "requests per second")
-	f.StringVar(&d.dir, "dir", "", "keep data, configuration and logs in `DIR`; default: a temporary folder, removed at the end")
+	f.StringVar(&d.dir, "dir", "", "keep data, configuration and logs in `DIR` (default: a temporary directory)")
 	c.AddCommand(demoWorkerCommand(g))
 	return c
 }
@@ -88,7 +88,7 @@ func (d *demo) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(d.g.stdout, "quorate demo: %s, %s, %d requests/s, this machine only\n\n",
+	fmt.Fprintf(d.g.stdout, "quorate demo: %s, %s, %d requests/s, on localhost only\n\n",
 		text.Plural(d.replicas, "replica", "replicas"), text.Plural(d.workers, "worker", "workers"), d.rate)
 
 	// The children outlive ctx: first the workers leave, then the replicas stop.
@@ -117,7 +117,7 @@ func (d *demo) run(ctx context.Context) error {
 	stopChildren()
 	err = errors.Join(err, replicas.Wait())
 	if ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)) {
-		fmt.Fprintf(d.g.stdout, "\n%d requests, %d errors. All stopped.\n", seen.Requests, seen.Failures)
+		fmt.Fprintf(d.g.stdout, "\n%d requests, %d errors. Demo stopped.\n", seen.Requests, seen.Failures)
 		return nil
 	}
 	return err
@@ -167,7 +167,7 @@ func (d *demo) tellDeath(ctx context.Context, dead *localcluster.Replica) {
 	if f, ok := text.File(out); ok && text.IsTerminal(f) {
 		out, begin, end = f, "\r", "\x1b[K\n" // over the line that tells of the traffic
 	}
-	fmt.Fprintf(out, "%s%s died (%s)%s, back in 5s%s", begin, dead.Name, why, leads, end)
+	fmt.Fprintf(out, "%s%s exited (%s)%s, restarting in 5s%s", begin, dead.Name, why, leads, end)
 }
 
 // worker runs an example worker that registers with all replicas.
@@ -211,15 +211,15 @@ func (d *demo) ready(ctx context.Context) error {
 			s, err := status(limit, r)
 			switch {
 			case !r.Running():
-				return fmt.Errorf("%s ended: %s", r.Name, r.Said(1))
+				return fmt.Errorf("%s exited: %s", r.Name, r.Said(1))
 			case err != nil:
-				missing = r.Name + " does not answer"
+				missing = r.Name + " is not responding"
 			case !s.Replica.Ready:
 				missing = r.Name + " is not ready"
 			case s.Cluster.Leader == "":
-				missing = r.Name + " knows no leader"
+				missing = r.Name + " has no leader"
 			case s.Workers.Usable < d.workers:
-				missing = fmt.Sprintf("%s uses %d of %d workers", r.Name, s.Workers.Usable, d.workers)
+				missing = fmt.Sprintf("%s has %d of %d workers available", r.Name, s.Workers.Usable, d.workers)
 			default:
 				d.leader.Store(&s.Cluster.Leader)
 			}

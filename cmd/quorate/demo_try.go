@@ -27,15 +27,15 @@ func (d *demo) announce(took time.Duration, program string) {
 		}
 		fmt.Fprintf(d.g.stdout, "Workers %s serve /shop and /api. ", strings.Join(names, " "))
 	}
-	fmt.Fprintf(d.g.stdout, "Ready in %s, leader %s.\n\nSee it in a browser: http://%s/\n\nTry in another terminal", text.Seconds(took), *d.leader.Load(), d.cluster.Replicas[0].Admin)
+	fmt.Fprintf(d.g.stdout, "Ready in %s, leader %s.\n\nWeb console: http://%s/\n\nTry in another terminal", text.Seconds(took), *d.leader.Load(), d.cluster.Replicas[0].Admin)
 	if strings.ContainsRune(program, filepath.Separator) && !filepath.IsAbs(program) {
-		fmt.Fprint(d.g.stdout, ", in the same folder")
+		fmt.Fprint(d.g.stdout, ", in the same directory")
 	}
 	fmt.Fprintln(d.g.stdout, ":")
 	for _, x := range d.examples(program) {
 		fmt.Fprintf(d.g.stdout, "\n  %s\n    %s\n", x[0], strings.Join(x[1:], "\n    "))
 	}
-	fmt.Fprint(d.g.stdout, "\nCtrl-C ends everything")
+	fmt.Fprint(d.g.stdout, "\nCtrl-C stops the demo")
 	if d.temporary {
 		fmt.Fprint(d.g.stdout, " and removes its files")
 	}
@@ -54,23 +54,23 @@ func (d *demo) examples(program string) [][]string {
 	}
 	var all [][]string
 	if d.workers > 0 {
-		what, visits := "Three visits. The session stays with its worker", text.Command("curl", "-b", "")
+		what, visits := "Send three requests. The sticky session stays on one worker", text.Command("curl", "-b", "")
 		if d.replicas > 1 {
-			what += ", whichever replica is asked"
+			what += " across replicas"
 		}
 		for i := range 3 {
 			visits = visits.Operands(d.cluster.Replicas[i%d.replicas].Traffic + "/shop/")
 		}
 		all = append(all, []string{what + ":", visits.String()})
 	}
-	all = append(all, []string{"How the cluster is, and which workers it has:", quorate("status"), quorate("workers")})
+	all = append(all, []string{"Show cluster health and list the workers:", quorate("status"), quorate("workers")})
 	if d.workers > 0 {
 		all = append(all,
-			[]string{"Where a request goes, and why:", quorate("why", "http://localhost/shop/")},
-			[]string{"Take a worker out of service when its sessions have ended, and back:", quorate("drain", "w1", "--idle", "5s"), quorate("release", "w1")})
+			[]string{"Explain how a request is routed:", quorate("why", "http://localhost/shop/")},
+			[]string{"Drain a worker, then return it to service:", quorate("drain", "w1", "--idle", "5s"), quorate("release", "w1")})
 	}
 	if leader := d.cluster.Named(*d.leader.Load()); leader != nil && d.replicas > 1 {
-		all = append(all, []string{"Kill the leader. Another one takes over, and errors stay 0:", fmt.Sprintf("kill -9 %d", leader.PID())})
+		all = append(all, []string{"Kill the leader. Its connections break; the demo's clients retry elsewhere:", fmt.Sprintf("kill -9 %d", leader.PID())})
 	}
-	return append(all, []string{"What has happened, from the files of a replica:", text.Command(program, "replay", "log").Flag("--dir", first.Dir).String()})
+	return append(all, []string{"List the history from a replica's data directory:", text.Command(program, "replay", "log").Flag("--dir", first.Dir).String()})
 }

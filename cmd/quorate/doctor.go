@@ -21,12 +21,12 @@ func doctorCommand(g *globals) *cobra.Command {
 	var bundle string
 	c := &cobra.Command{
 		Use:     "doctor",
-		Short:   "Check ports, clock, certificates, disk, limits and connections",
+		Short:   "Check ports, clock, certificates, disk, limits and connectivity",
 		GroupID: groupMaintain,
-		Long: `A running replica checks itself, as its own user and with its own limits. If
-none answers, this command checks whether the configuration would work here.
-Exit 3 if a check failed. --bundle writes a file that helps to find a fault. It
-has names, addresses and the state, but no secret.`,
+		Long: `A running replica performs the checks with its own user and limits. If none is
+running, the command checks whether the configuration would work on this host.
+Exits with 3 if a check fails. A support bundle contains names, addresses and
+the cluster state, but no secrets.`,
 		Example: `  quorate doctor
   quorate doctor --config /etc/quorate/quorate.yaml
   quorate doctor --bundle lb1.tar.gz`,
@@ -50,7 +50,7 @@ has names, addresses and the state, but no secret.`,
 			return err
 		},
 	}
-	c.Flags().StringVar(&bundle, "bundle", "", "also write a gzipped tar for support to `FILE`")
+	c.Flags().StringVar(&bundle, "bundle", "", "also write a support bundle (tar.gz) to `FILE`")
 	g.configFlags(c)
 	g.clientFlags(c)
 	return c
@@ -80,7 +80,7 @@ func (g *globals) examine(ctx context.Context) ([]admin.Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	noReplica := admin.Finding{Result: "warn", What: "replica", Detail: fmt.Sprintf("none answers at %s: what follows is seen by this command", client.addr)}
+	noReplica := admin.Finding{Result: "warn", What: "replica", Detail: fmt.Sprintf("not running at %s; this command ran the checks itself", client.addr)}
 	return append([]admin.Finding{noReplica}, server.ExamineHost(ctx, conf)...), nil
 }
 
@@ -101,7 +101,7 @@ func (g *globals) fetchBundle(ctx context.Context, file string) error {
 	if err := os.WriteFile(file, raw, 0o600); err != nil {
 		return folderFirst(fmt.Errorf("bundle: %w", err), file)
 	}
-	fmt.Fprintf(g.stderr, "%s written, %s. Read it before you send it: it has names and addresses.\n", file, text.Size(int64(len(raw))))
+	fmt.Fprintf(g.stderr, "%s written, %s. It contains names and addresses, so review it before sharing.\n", file, text.Size(int64(len(raw))))
 	return nil
 }
 

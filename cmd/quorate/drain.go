@@ -29,13 +29,16 @@ func drainCommand(g *globals) *cobra.Command {
 	d := &drainer{g: g}
 	c := &cobra.Command{
 		Use:     "drain [WORKER]",
-		Short:   "Take a worker out of service without losing a session",
+		Short:   "Stop new sessions on a worker and wait until it is idle",
 		GroupID: groupChange,
-		Long: `The worker gets no new sessions. Its existing sessions continue until no request
-has come for --idle, on any replica, and none is in flight. Then the command
-ends, and you can stop the worker. After --timeout the command ends with exit 1,
-and the worker still drains. Only "quorate release" ends that; messages of the
-worker do not.`,
+		Long: `Existing sessions keep using the worker. It is drained when no request is in
+flight and no replica has sent it one for --idle. After --timeout the command
+exits with 1. The drain stays in effect until "quorate release", even if the
+worker restarts.
+
+Warning: sessions that pause for longer than --idle are lost when you stop the
+worker, unless the application replicates them. To keep every session, set
+--idle to the session timeout (30m by default in Tomcat) and raise --timeout.`,
 		Example: `  quorate drain app-3 --reason "kernel update"
   quorate drain app-3 --idle 5m --then hold
   quorate drain app-3 --context /shop --no-wait
@@ -47,10 +50,10 @@ worker do not.`,
 				return usageError{fmt.Errorf("--then: %q: must be hold", d.then)}
 			}
 			if d.then != "" && d.noWait {
-				return usageError{errors.New("--then and --no-wait exclude each other: use hold")}
+				return usageError{errors.New("--then cannot be used with --no-wait; use `quorate hold` instead")}
 			}
 			if d.idle < 0 || d.timeout <= 0 {
-				return usageError{errors.New("--idle and --timeout: must be durations above 0")}
+				return usageError{errors.New("--idle must not be negative, and --timeout must be positive")}
 			}
 			if d.client, err = g.client(); err != nil {
 				return err
@@ -61,10 +64,10 @@ worker do not.`,
 	}
 	d.flags(g, c)
 	d.pages(c)
-	c.Flags().DurationVar(&d.idle, "idle", admin.DrainedAfter, "how long no request must have come; set it to the longest pause that users make")
-	c.Flags().DurationVar(&d.timeout, "timeout", 30*time.Minute, "how long this command waits")
-	c.Flags().StringVar(&d.then, "then", "", "`hold`: once drained, send it no request at all")
-	c.Flags().BoolVar(&d.noWait, "no-wait", false, "return at once")
+	c.Flags().DurationVar(&d.idle, "idle", admin.DrainedAfter, "time without requests after which the worker is considered drained")
+	c.Flags().DurationVar(&d.timeout, "timeout", 30*time.Minute, "maximum time to wait")
+	c.Flags().StringVar(&d.then, "then", "", "set to `hold` to hold the worker once it is drained")
+	c.Flags().BoolVar(&d.noWait, "no-wait", false, "start the drain and return immediately")
 	c.RegisterFlagCompletionFunc("then", cobra.FixedCompletions([]string{"hold"}, cobra.ShellCompDirectiveNoFileComp))
 	return c
 }
@@ -76,7 +79,7 @@ func (d *drainer) run(ctx context.Context) error {
 	}
 	d.warnOfLast(ctx, d.g, "")
 	if d.noWait {
-		return d.done(raw, "%s drains%s, %s in flight.", d, ifSure(now, ": no new sessions"), text.Plural(now.InFlight, "request", "requests"))
+		return d.done(raw, "%s is draining%s, %s in flight.", d, ifSure(now, ": no new sessions"), text.Plural(now.InFlight, "request", "requests"))
 	}
 	began := time.Now()
 	if raw, err = d.wait(ctx, raw, now); err != nil {
@@ -84,15 +87,15 @@ func (d *drainer) run(ctx context.Context) error {
 	}
 	took := text.Duration(time.Since(began))
 	if raw == nil {
-		return d.done(nil, "%s has left after %s: nothing goes to it.", d, took)
+		return d.done(nil, "%s unregistered after %s and receives no requests.", d, took)
 	}
 	if d.then == "hold" {
 		if raw, _, err = d.send(ctx, d.g, d.client, "hold"); err != nil {
 			return err
 		}
-		return d.done(raw, "%s drained after %s, and held.", d, took)
+		return d.done(raw, "%s drained after %s and is now held.", d, took)
 	}
-	return d.done(raw, "%s drained after %s: no request for %s, none in flight.", d, took, text.Duration(d.idle))
+	return d.done(raw, "%s drained after %s: idle for %s, no requests in flight.", d, took, text.Duration(d.idle))
 }
 
 // done prints the answer of the API, or a sentence. raw is nil if the worker is not registered any more. It
@@ -105,7 +108,7 @@ func (d *drainer) done(raw []byte, format string, args ...any) error {
 		_, err := d.g.stdout.Write(raw)
 		return err
 	}
-	_, err := fmt.Fprintf(d.g.stdout, format+"\nWhen it is back: %s\n", append(args, d.release())...)
+	_, err := fmt.Fprintf(d.g.stdout, format+"\nTo release: %s\n", append(args, d.release())...)
 	return err
 }
 
@@ -126,7 +129,7 @@ func (d *drainer) wait(ctx context.Context, raw []byte, now admin.Drain) ([]byte
 		case errors.As(err, &no) && no.code == http.StatusNotFound:
 			return nil, nil
 		case err == nil && now.Hold == nil:
-			return nil, fmt.Errorf("drain %s: it was released meanwhile", d)
+			return nil, fmt.Errorf("drain %s: released before the drain completed", d)
 		case err == nil && now.Over(d.idle):
 			return raw, nil
 		}
@@ -138,16 +141,16 @@ func (d *drainer) wait(ctx context.Context, raw []byte, now admin.Drain) ([]byte
 		left := time.Until(end)
 		if left <= 0 {
 			return nil, text.WithHint(fmt.Errorf("drain %s: not drained after %s: %s", d, text.Duration(d.timeout), d.waitsFor(now, err)),
-				fmt.Sprintf("It goes on draining: drain it again, or end that with `%s`", d.release()))
+				fmt.Sprintf("The drain continues. Repeat the command to keep waiting, or cancel the drain with `%s`", d.release()))
 		}
 		if !told { // a line of its own: one that is written again and again must not be wider than the terminal
-			fmt.Fprintf(d.g.stderr, "Ctrl-C ends only the wait: %s goes on draining until `%s`.\n", d, d.release())
+			fmt.Fprintf(d.g.stderr, "Ctrl-C only stops waiting: %s keeps draining until you run `%s`.\n", d, d.release())
 			told = true
 		}
 		p.Say("waiting for %s: %s, %s left", d, d.waitsFor(now, err), text.Duration(left))
 		select {
 		case <-ctx.Done():
-			return nil, text.WithHint(fmt.Errorf("drain %s: %w", d, ctx.Err()), fmt.Sprintf("It goes on draining until `%s`", d.release()))
+			return nil, text.WithHint(fmt.Errorf("drain %s: %w", d, ctx.Err()), fmt.Sprintf("The drain continues until you run `%s`", d.release()))
 		case <-time.After(min(time.Second, left)):
 		}
 		now = admin.Drain{}
@@ -162,7 +165,7 @@ func (d *drainer) waitsFor(now admin.Drain, err error) string {
 	case now.InFlight > 0:
 		return text.Plural(now.InFlight, "request", "requests") + " in flight"
 	}
-	return fmt.Sprintf("no request for %s of %s", text.Duration(time.Duration(now.Idle*float64(time.Second))), text.Duration(d.idle))
+	return fmt.Sprintf("idle for %s of %s", text.Duration(time.Duration(now.Idle*float64(time.Second))), text.Duration(d.idle))
 }
 
 // mayStop says whether a worker that operators drain or hold can be stopped now.
@@ -170,13 +173,13 @@ func mayStop(now admin.Drain) string {
 	idle := time.Duration(now.Idle * float64(time.Second))
 	switch {
 	case len(now.Unconfirmed) > 0:
-		return "Do not stop it yet: " + strings.Join(now.Unconfirmed, ", ") + " may still send requests to it."
+		return "Do not stop the worker yet: " + strings.Join(now.Unconfirmed, ", ") + " may still send requests to it."
 	case now.InFlight > 0:
-		return "Do not stop it yet: " + text.Plural(now.InFlight, "request", "requests") + " in flight."
+		return "Do not stop the worker yet: " + text.Plural(now.InFlight, "request", "requests") + " in flight."
 	case now.Hold.Mode == "hold":
-		return "No request is in flight: it can be stopped now."
+		return "No requests are in flight: the worker can be stopped now."
 	case now.Over(admin.DrainedAfter):
-		return "Drained: it can be stopped now. No request came for " + text.Duration(idle) + "."
+		return "Drained: the worker can be stopped now. Idle for " + text.Duration(idle) + "."
 	}
-	return fmt.Sprintf("No request came for %s. After %s it counts as drained, and can be stopped.", text.Duration(idle), text.Duration(admin.DrainedAfter))
+	return fmt.Sprintf("Idle for %s. After %s the worker is considered drained and can be stopped.", text.Duration(idle), text.Duration(admin.DrainedAfter))
 }

@@ -26,13 +26,12 @@ func eventsCommand(g *globals) *cobra.Command {
 	var wanted filter
 	c := &cobra.Command{
 		Use:     "events",
-		Short:   "Show what happened lately, and who did it",
+		Short:   "Show recent changes and who made them",
 		GroupID: groupLook,
-		Long: `Shows each change of the cluster's state, as ` + "`replay log`" + ` does, but asks a
-replica instead of reading files. Between them is what this replica has seen
-since its start: LOST and BACK of workers and replicas, LEADER, and TRANSFER if
-somebody has moved the leadership. -o json has only the changes. --since with an
-index begins after that index.`,
+		Long: `Queries a replica for changes to the cluster state. The text output also
+includes what that replica has observed since it started: workers and replicas
+becoming unreachable (LOST) or reachable (BACK), new leaders (LEADER) and
+leadership transfers (TRANSFER). With an index, --since starts after that index.`,
 		Example: `  quorate events
   quorate events -f --worker app-3
   quorate events --context /shop
@@ -63,14 +62,14 @@ index begins after that index.`,
 					return p.add(e, &wanted)
 				})
 				if err == nil && p.day == "" && g.output != "json" {
-					fmt.Fprintln(w, "Nothing has happened since then.")
+					fmt.Fprintln(w, "No events in this period.")
 				}
 				return err
 			})
 		},
 	}
-	c.Flags().StringVar(&since, "since", "1h", "`MOMENT` to begin with: "+history.MomentHelp)
-	c.Flags().BoolVarP(&follow, "follow", "f", false, "show new changes, too, until Ctrl-C")
+	c.Flags().StringVar(&since, "since", "1h", "start `TIME`: "+history.MomentHelp)
+	c.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new events until interrupted")
 	wanted.flags(c)
 	g.pagerFlag(c)
 	g.clientFlags(c)
@@ -83,9 +82,9 @@ type filter struct {
 }
 
 func (f *filter) flags(c *cobra.Command) {
-	c.Flags().StringSliceVar(&f.workers, "worker", nil, "only events of these `WORKERS`")
-	c.Flags().StringSliceVar(&f.contexts, "context", nil, "only events of these `PATHS`")
-	c.Flags().StringSliceVar(&f.ops, "op", nil, "only events with these `OPS`, as in the column OP")
+	c.Flags().StringSliceVar(&f.workers, "worker", nil, "filter by these `WORKERS`")
+	c.Flags().StringSliceVar(&f.contexts, "context", nil, "filter by these context `PATHS`")
+	c.Flags().StringSliceVar(&f.ops, "op", nil, "filter by these `OPERATIONS` (the OP column)")
 }
 
 // admits says whether to show an event. It always admits a gap, because a wanted event may be

@@ -59,7 +59,7 @@ func readerAdvice(file, reader, me string) string {
 		}
 		dir = filepath.Dir(dir)
 	}
-	return fmt.Sprintf("%s must be able to enter the folder: %s", who, text.Command("chmod").Operands("a+x", dir))
+	return fmt.Sprintf("%s must be able to access the directory: %s", who, text.Command("chmod").Operands("a+x", dir))
 }
 
 // folderFirst says what to do if a file cannot be written because its folder is missing.
@@ -68,5 +68,5 @@ func folderFirst(err error, file string) error {
 	if _, missing := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || !errors.Is(missing, fs.ErrNotExist) {
 		return err
 	}
-	return text.WithHint(err, fmt.Sprintf("Make the folder first: `%s`", text.Command("mkdir", "-p").Operands(dir)))
+	return text.WithHint(err, fmt.Sprintf("Create the directory first: `%s`", text.Command("mkdir", "-p").Operands(dir)))
 }

@@ -24,7 +24,7 @@ func TestTimeWithoutOffsetIsExplained(t *testing.T) {
 		return utcNote(value, m, now, zone)
 	}
 	for value, want := range map[string]string{
-		"19:49":            "quorate: 19:49 is read as 2026-12-24 19:49:00 UTC (2026-12-24 20:49:00 CET).\n  For local time, write 19:49+01:00\n",
+		"19:49":            "quorate: 19:49 is interpreted as 2026-12-24 19:49:00 UTC (2026-12-24 20:49:00 CET).\n  For local time, write 19:49+01:00\n",
 		"2026-12-20":       "write 2026-12-20T00:00+01:00\n",
 		"2026-12-20 10:00": "write '2026-12-20 10:00+01:00'\n",
 	} {

@@ -31,8 +31,8 @@ type globals struct {
 // configFlags are the flags of commands that read a configuration.
 func (g *globals) configFlags(c *cobra.Command) {
 	c.Flags().StringVar(&g.file, "config", os.Getenv("QUORATE_CONFIG"), "configuration `FILE` (QUORATE_CONFIG)")
-	c.Flags().StringArrayVar(&g.set, "set", nil, "one key, as `KEY=VALUE`; repeatable")
-	c.Flags().Var(levelFlag{g}, "log-level", "debug, info, warn or error; the same as --set log.level=`LEVEL`")
+	c.Flags().StringArrayVar(&g.set, "set", nil, "override a setting, as `KEY=VALUE`; repeatable")
+	c.Flags().Var(levelFlag{g}, "log-level", "log `LEVEL`: debug, info, warn or error (overrides log.level)")
 }
 
 // levelFlag sets the key log.level.
@@ -82,7 +82,7 @@ func (g *globals) warning(what string) {
 // unconfirmed warns of replicas that have not applied a change.
 func (g *globals) unconfirmed(names []string) {
 	if len(names) > 0 {
-		g.warning("not confirmed by " + strings.Join(names, ", ") + ": requests that come there may still be treated as before")
+		g.warning("not confirmed by " + strings.Join(names, ", ") + ": requests arriving there may still be routed as before")
 	}
 }
 
@@ -90,16 +90,16 @@ func (g *globals) unconfirmed(names []string) {
 func (g *globals) clientFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.StringVar(&g.addr, "addr", envOr("QUORATE_ADDR", defaultAddr), "admin address of a replica, `HOST:PORT` or URL (QUORATE_ADDR)")
-	f.StringVar(&g.tokenFile, "token-file", os.Getenv("QUORATE_TOKEN_FILE"), "`FILE` with a token (QUORATE_TOKEN_FILE)")
-	f.StringVar(&g.caFile, "ca-file", "", "`FILE` with the authorities to trust")
-	f.StringVar(&g.certFile, "cert-file", "", "client certificate `FILE`")
-	f.StringVar(&g.keyFile, "key-file", "", "its key `FILE`")
+	f.StringVar(&g.tokenFile, "token-file", os.Getenv("QUORATE_TOKEN_FILE"), "`FILE` that contains the admin token (QUORATE_TOKEN_FILE)")
+	f.StringVar(&g.caFile, "ca-file", "", "CA certificate bundle (PEM `FILE`)")
+	f.StringVar(&g.certFile, "cert-file", "", "client certificate for mutual TLS (PEM `FILE`)")
+	f.StringVar(&g.keyFile, "key-file", "", "private key of the client certificate (PEM `FILE`)")
 	g.outputFlag(c)
 }
 
 func (g *globals) outputFlag(c *cobra.Command) {
 	g.output = "text"
-	c.Flags().VarP(outputFlag{g}, "output", "o", "text or json")
+	c.Flags().VarP(outputFlag{g}, "output", "o", "output format: text or json")
 }
 
 type outputFlag struct{ g *globals }

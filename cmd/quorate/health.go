@@ -13,9 +13,11 @@ func healthCommand(g *globals) *cobra.Command {
 	var live bool
 	c := &cobra.Command{
 		Use:     "health",
-		Short:   "Exit 0 when this replica is ready, else 1 with the reasons",
+		Short:   "Check whether a replica is ready for traffic",
 		GroupID: groupLook,
-		Long:    "For health checks of containers and service managers. Problems of other\nreplicas do not count.",
+		Long: `Exits with 0 if the replica is ready. Otherwise it prints the reasons and exits
+with 1. Problems on other replicas are ignored. Use it as a container or service
+health check.`,
 		Example: "  quorate health\n  quorate health --live",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -52,7 +54,7 @@ func healthCommand(g *globals) *cobra.Command {
 			return fmt.Errorf("not ready: %s", strings.Join(not.Reasons, "; "))
 		},
 	}
-	c.Flags().BoolVar(&live, "live", false, "ask whether the process works, not whether it is ready")
+	c.Flags().BoolVar(&live, "live", false, "check liveness instead of readiness")
 	g.clientFlags(c)
 	return c
 }

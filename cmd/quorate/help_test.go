@@ -8,55 +8,84 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// The help of each command has examples, and a text that fits a terminal.
-func TestHelpHasExamples(t *testing.T) {
-	g := &globals{stdout: new(strings.Builder), stderr: new(strings.Builder)}
-	checked := 0
-	for _, c := range rootCommand(g).Commands() {
-		for _, c := range append(c.Commands(), c) {
-			if !c.Runnable() || c.Hidden || c.Name() == "help" || c.Parent().Name() == "completion" || c.HasSubCommands() && c.Example == "" {
-				continue
-			}
-			checked++
-			lines := strings.Split(c.Example, "\n")
-			if len(lines) < 2 || len(lines) > 4 {
-				t.Errorf("%s: %d examples, want 2 to 4", c.CommandPath(), len(lines))
-			}
-			for _, l := range lines {
-				if !strings.HasPrefix(l, "  "+c.Root().Name()+" ") {
-					t.Errorf("%s: example %q is no command line", c.CommandPath(), l)
-				}
-			}
-			for line := range strings.Lines(c.Long) {
-				if len(strings.TrimSpace(line)) > 80 {
-					t.Errorf("%s: wider than 80 columns: %s", c.CommandPath(), line)
-				}
-			}
-			if n := strings.Count(c.Long, "\n") + 1; n > 5 {
-				t.Errorf("%s: %d lines of text, want at most 5", c.CommandPath(), n)
+// allCommands returns a command and its descendants, each parent before its subcommands.
+func allCommands(c *cobra.Command) []*cobra.Command {
+	all := []*cobra.Command{c}
+	for _, sub := range c.Commands() {
+		all = append(all, allCommands(sub)...)
+	}
+	return all
+}
+
+// helpPage returns the output of `quorate COMMAND --help`.
+func helpPage(t *testing.T, command string) string {
+	t.Helper()
+	var out strings.Builder
+	if code := run(append(strings.Fields(command)[1:], "--help"), nil, &out, &out); code != 0 {
+		t.Fatalf("%s --help: exit %d: %s", command, code, &out)
+	}
+	return out.String()
+}
+
+// Every help page starts with what the command does, has examples and fits a terminal.
+func TestHelpPages(t *testing.T) {
+	commands := allCommands(rootCommand(new(globals)))
+	if len(commands) < 40 {
+		t.Errorf("only %d commands were found", len(commands))
+	}
+	for _, c := range commands {
+		name := c.CommandPath()
+		page := helpPage(t, name)
+		if c.Short == "" || !strings.HasPrefix(page, c.Short+".\n\n") {
+			t.Errorf("%s: the help does not start with the summary:\n%s", name, page)
+		}
+		if !strings.Contains(page, "Examples:\n"+c.Example) || !strings.Contains(c.Example, name) {
+			t.Errorf("%s: the help has no example of the command:\n%s", name, page)
+		}
+		if n := strings.Count(c.Example, "\n") + 1; n < 2 || n > 4 {
+			t.Errorf("%s: %d examples, want 2 to 4", name, n)
+		}
+		for line := range strings.Lines(c.Example) {
+			if !strings.HasPrefix(strings.Replace(line, "source <(", "", 1), "  quorate ") {
+				t.Errorf("%s: example %q is not a command line", name, line)
 			}
 		}
-	}
-	if checked < 10 {
-		t.Errorf("only %d commands were checked", checked)
+		if n := strings.Count(c.Long, "\n") + 1; n > 12 {
+			t.Errorf("%s: the description has %d lines, want at most 12", name, n)
+		}
+		for line := range strings.Lines(page) {
+			if n := utf8.RuneCountInString(strings.TrimRight(line, "\n")); n > 80 {
+				t.Errorf("%s: %d columns: %s", name, n, line)
+			}
+		}
 	}
 }
 
-// All that a command prints about itself fits a terminal.
-func TestHelpFitsATerminal(t *testing.T) {
-	var out strings.Builder
-	root := rootCommand(&globals{stdout: &out, stderr: &out})
-	all := []*cobra.Command{root}
-	for i := 0; i < len(all); i++ {
-		all = append(all, all[i].Commands()...)
-		out.Reset()
-		if err := all[i].Help(); err != nil {
-			t.Fatal(err)
+func TestDangerousCommandsStateTheRisk(t *testing.T) {
+	for command, risk := range map[string]string{
+		"recover":         "permanently lost",
+		"restore":         "are lost",
+		"init":            "split brain",
+		"replicas remove": "cannot be undone",
+		"workers remove":  "fail over",
+		"config apply":    "are removed",
+		"drain":           "are lost",
+		"hold":            "are lost",
+		"secret":          "can join the cluster",
+	} {
+		_, warning, _ := strings.Cut(helpPage(t, "quorate "+command), "\nWarning: ")
+		warning, _, _ = strings.Cut(warning, "\n\n")
+		if !strings.Contains(strings.ReplaceAll(warning, "\n", " "), risk) {
+			t.Errorf("%s: the warning %q does not mention %q", command, warning, risk)
 		}
-		for line := range strings.Lines(out.String()) {
-			if n := utf8.RuneCountInString(strings.TrimRight(line, "\n")); n > 80 {
-				t.Errorf("%s: %d columns: %s", all[i].CommandPath(), n, line)
-			}
+	}
+}
+
+func TestTopLevelHelpNamesTheTechnology(t *testing.T) {
+	page := helpPage(t, "quorate")
+	for _, term := range []string{"mod_cluster", "Raft", "reverse proxy", "load balancer"} {
+		if !strings.Contains(page, term) {
+			t.Errorf("the help does not mention %q:\n%s", term, page)
 		}
 	}
 }

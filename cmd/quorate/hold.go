@@ -26,9 +26,9 @@ type intent struct {
 }
 
 func (i *intent) flags(g *globals, c *cobra.Command) {
-	c.Flags().StringVar(&i.Path, "context", "", "`PATH` of one application: of WORKER, or without one of all workers")
-	c.Flags().StringVar(&i.Alias, "alias", "", "only on this virtual `HOST`")
-	c.Flags().StringVar(&i.Reason, "reason", "", "`WHY`, for the list of workers and the history")
+	c.Flags().StringVar(&i.Path, "context", "", "context `PATH` of one application (default all)")
+	c.Flags().StringVar(&i.Alias, "alias", "", "limit --context to this virtual `HOST`")
+	c.Flags().StringVar(&i.Reason, "reason", "", "`TEXT` to record in the history")
 	c.RegisterFlagCompletionFunc("context", g.completeContexts)
 	g.clientFlags(c)
 }
@@ -67,15 +67,15 @@ func (i *intent) args(most int) cobra.PositionalArgs {
 	return func(_ *cobra.Command, workers []string) error {
 		switch {
 		case len(workers) == 0 && i.Path == "":
-			return errors.New("needs a WORKER, or --context PATH for an application on all workers")
+			return errors.New("specify a WORKER, or --context PATH for an application on all workers")
 		case slices.Contains(workers, ""): // a script's variable may be empty, and all workers are not meant then
-			return errors.New("the name of a worker is empty")
+			return errors.New("the worker name is empty")
 		case most > 0 && len(workers) > most:
 			return fmt.Errorf("accepts %s, received %d", text.Plural(most, "worker", "workers"), len(workers))
 		case len(workers) > 0 && i.Page != "":
-			return errors.New("--page is for an application on all workers: users of one worker get to another")
+			return errors.New("--page cannot be used with a WORKER: its clients fail over to other workers and never see the page")
 		case i.Alias != "" && i.Path == "":
-			return errors.New("--alias needs --context")
+			return errors.New("--alias requires --context")
 		}
 		return nil
 	}
@@ -125,7 +125,7 @@ func (i *intent) send(ctx context.Context, g *globals, c *apiClient, word string
 // warn names the replicas that have not confirmed a drain, hold or release.
 func (i *intent) warn(g *globals, unconfirmed []string) {
 	if len(unconfirmed) > 0 {
-		fmt.Fprintf(g.stderr, "quorate: warning: not confirmed by %s: what goes to %s from there is not known\n", strings.Join(unconfirmed, ", "), i)
+		fmt.Fprintf(g.stderr, "quorate: warning: not confirmed by %s: the routing of requests for %s is unknown there\n", strings.Join(unconfirmed, ", "), i)
 	}
 }
 
@@ -180,13 +180,13 @@ func (i *intent) warnOfLast(ctx context.Context, g *globals, more string) {
 	if i.worker == "" {
 		rows := applicationsOf(list.Workers)
 		if !slices.ContainsFunc(rows, func(x *contextRow) bool { return x.Path == i.Path }) {
-			fmt.Fprintf(g.stderr, "quorate: warning: no worker has %s now; %s\n", i.Path, admin.ThereAre("none has deployed anything", pathsOf(rows)))
+			fmt.Fprintf(g.stderr, "quorate: warning: no worker currently serves %s; %s\n", i.Path, admin.ThereAre("no application is deployed", pathsOf(rows)))
 		}
 		i.warnOfHost(g, list.Workers)
 		return
 	}
 	for _, path := range list.Without(i.worker, i.Path, i.Alias) {
-		fmt.Fprintf(g.stderr, "quorate: warning: %s has no other usable worker: new users get an error%s\n", path, more)
+		fmt.Fprintf(g.stderr, "quorate: warning: %s has no other available worker: new sessions will fail%s\n", path, more)
 	}
 }
 
@@ -210,7 +210,7 @@ func (i *intent) warnOfHost(g *globals, workers []admin.Worker) {
 	slices.Sort(names)
 	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "localhost" }) // what Tomcat says of itself
 	if len(names) > 0 {
-		g.warning("no worker names the host " + i.Alias + " for " + i.Path + "; " + admin.ThereAre("", names))
+		g.warning("no worker has registered the alias " + i.Alias + " for " + i.Path + "; " + admin.ThereAre("", names))
 	}
 }
 
@@ -225,13 +225,15 @@ func holdCommand(g *globals) *cobra.Command {
 	var i intent
 	c := &cobra.Command{
 		Use:     "hold [WORKER...]",
-		Short:   "Send a worker or an application no request any more",
+		Short:   "Stop all requests to a worker or application (maintenance mode)",
 		GroupID: groupChange,
-		Long: `A worker's sessions move to other workers. Requests in flight are finished. If
-the sessions must stay on this worker, use drain.
-Without WORKER the application at --context is closed on all workers, also on
-those that register later. Its users get 503, with the page if there is one.`,
-		Example: `  quorate hold app-3 --reason "answers nonsense"
+		Long: `In-flight requests complete. Without WORKER, the application at --context is
+held on all current and future workers, and clients receive 503 with the
+maintenance page, if set.
+
+Warning: a held worker's sessions fail over and are lost unless the application
+replicates them. Use "quorate drain" to let them finish.`,
+		Example: `  quorate hold app-3 --reason "returns errors"
   quorate hold app-3 --context /shop
   quorate hold --context /shop --page sorry.html`,
 		Args:              i.args(0),
@@ -241,13 +243,13 @@ those that register later. Its users get 503, with the page if there is one.`,
 			if err != nil {
 				return err
 			}
-			i.warnOfLast(ctx, g, ", and so do those of "+worker)
+			i.warnOfLast(ctx, g, ", as will the existing sessions on "+worker)
 			if !printed {
-				what := ": no new request goes to it"
+				what := ": it receives no new requests"
 				if worker == "" {
-					what = ": its users get 503"
+					what = ": clients receive 503"
 				}
-				fmt.Fprintf(g.stdout, "%s held%s, %s in flight.\nTo use it again: %s\n", &i, ifSure(now, what),
+				fmt.Fprintf(g.stdout, "%s held%s, %s in flight.\nTo release: %s\n", &i, ifSure(now, what),
 					text.Plural(now.InFlight, "request", "requests"), i.release())
 			}
 			return nil
@@ -313,9 +315,10 @@ func releaseCommand(g *globals) *cobra.Command {
 	var i intent
 	c := &cobra.Command{
 		Use:     "release [WORKER...]",
-		Short:   "End a drain or hold",
+		Short:   "Return a drained or held worker or application to service",
 		GroupID: groupChange,
-		Long:    "The worker's own messages decide again which requests it gets.",
+		Long: `Routing again follows the state that the worker reports, so a context that the
+worker has disabled stays disabled.`,
 		Example: `  quorate release app-3
   quorate release app-3 app-4
   quorate release app-3 --context /shop
@@ -334,7 +337,7 @@ func releaseCommand(g *globals) *cobra.Command {
 			if err != nil || printed {
 				return err
 			}
-			why := "it is not registered now"
+			why := "it is not currently registered"
 			workers := g.knownWorkers(ctx)
 			for _, w := range workers {
 				if w.Route == i.worker {
@@ -348,7 +351,7 @@ func releaseCommand(g *globals) *cobra.Command {
 						usable += x.Usable
 					}
 				}
-				why = text.Plural(usable, "worker takes", "workers take") + " new users"
+				why = text.Plural(usable, "worker accepts", "workers accept") + " new sessions"
 			}
 			fmt.Fprintf(g.stdout, "%s %s: %s.\n%s", &i, done, why, more)
 			return nil

@@ -10,13 +10,15 @@ import (
 func initCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "init",
-		Short:   "Form a new cluster by hand, beginning with a running replica",
+		Short:   "Bootstrap a new cluster manually from a running replica",
 		GroupID: groupStart,
-		Long: `For replicas that wait for a cluster. The cluster begins with the replica that
-is asked; the others then join it and become voters. If replicas have already
-agreed to form a cluster by themselves, that no longer counts. The command
-refuses while it sees a replica that belongs to a cluster. With
-cluster.bootstrap_expect it is not needed.`,
+		Long: `The replica at --addr becomes the first member, overriding any pending automatic
+bootstrap. The other waiting replicas then join it. The command fails if the
+replica sees a member of an existing cluster. It is not needed with
+cluster.bootstrap_expect.
+
+Warning: running init on a replica that cannot reach the existing cluster
+creates a second, independent cluster (split brain). Run it only once.`,
 		Example: "  quorate init\n  quorate init --addr 10.0.0.11:7302",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -38,9 +40,9 @@ cluster.bootstrap_expect it is not needed.`,
 			}
 			others := ""
 			if s.Replica.Addresses.Gossip != "" {
-				others = " Others: cluster.join: [" + s.Replica.Addresses.Gossip + "]"
+				others = "\nTo add replicas, configure them with cluster.join: [" + s.Replica.Addresses.Gossip + "]"
 			}
-			fmt.Fprintf(g.stdout, "Cluster %s formed: %s alone.%s\n", text.ShortID(s.Cluster.ID), s.Replica.Name, others)
+			fmt.Fprintf(g.stdout, "Cluster %s formed with %s as its only member.%s\n", text.ShortID(s.Cluster.ID), s.Replica.Name, others)
 			return nil
 		},
 	}

@@ -140,8 +140,14 @@ const (
 func rootCommand(g *globals) *cobra.Command {
 	showVersion := false
 	root := &cobra.Command{
-		Use:           "quorate",
-		Short:         "A highly available HTTP load balancer for Tomcat, WildFly and other workers",
+		Use:   "quorate",
+		Short: "Run and operate a highly available load balancer for Tomcat and WildFly",
+		Long: `quorate is an HTTP reverse proxy and load balancer that replaces Apache httpd
+with mod_cluster. Workers register through mod_cluster's protocol (MCMP), and
+the replicas share the registrations through Raft.`,
+		Example: `  quorate demo
+  quorate serve --config /etc/quorate/quorate.yaml
+  quorate status`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          unknownCommand,
@@ -154,22 +160,21 @@ func rootCommand(g *globals) *cobra.Command {
 			return cmd.Help()
 		},
 	}
-	root.Flags().BoolVar(&showVersion, "version", false, "the same as the command version")
+	root.Flags().BoolVar(&showVersion, "version", false, "show version information")
 	root.SetOut(g.stdout)
 	root.SetErr(g.stderr)
-	root.AddGroup(&cobra.Group{ID: groupStart, Title: "Start:"}, &cobra.Group{ID: groupLook, Title: "Look:"},
-		&cobra.Group{ID: groupChange, Title: "Change:"}, &cobra.Group{ID: groupHistory, Title: "History:"},
-		&cobra.Group{ID: groupMaintain, Title: "Maintain:"})
+	root.AddGroup(&cobra.Group{ID: groupStart, Title: "Setup commands:"}, &cobra.Group{ID: groupLook, Title: "Inspection commands:"},
+		&cobra.Group{ID: groupChange, Title: "Traffic control commands:"}, &cobra.Group{ID: groupHistory, Title: "History commands:"},
+		&cobra.Group{ID: groupMaintain, Title: "Maintenance commands:"})
 	root.SetHelpCommandGroupID(groupMaintain)
 	root.SetCompletionCommandGroupID(groupMaintain)
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", ".FlagUsagesWrapped 80 "))
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		if c == root && c.Flags().NArg() > 0 { // the flag belongs to a misspelled command
 			return usageError{unknownCommand(c, c.Flags().Args())}
 		}
 		return usageError{plainValue(err)}
 	})
-	root.PersistentFlags().BoolVar(&g.noColor, "no-color", false, "no colour on a terminal")
+	root.PersistentFlags().BoolVar(&g.noColor, "no-color", false, "disable colored output")
 	root.AddCommand(
 		serveCommand(g),
 		demoCommand(g),
@@ -201,6 +206,7 @@ func rootCommand(g *globals) *cobra.Command {
 		checkLogCommand(g),
 	)
 	wrapArgs(root)
+	setUpHelp(root)
 	return root
 }
 

@@ -36,6 +36,6 @@ func utcNote(value string, m history.Moment, now time.Time, zone *time.Location)
 	if !differs {
 		return ""
 	}
-	return fmt.Sprintf("quorate: %s is read as %s (%s).\n  For local time, write %s\n",
+	return fmt.Sprintf("quorate: %s is interpreted as %s (%s).\n  For local time, write %s\n",
 		value, text.Time(m.Time, time.UTC), text.Time(m.Time, zone), text.Word(local))
 }

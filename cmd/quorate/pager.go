@@ -16,7 +16,7 @@ import (
 )
 
 func (g *globals) pagerFlag(c *cobra.Command) {
-	c.Flags().BoolVar(&g.noPager, "no-pager", false, "do not show long output by $PAGER")
+	c.Flags().BoolVar(&g.noPager, "no-pager", false, "do not pipe long output through $PAGER")
 }
 
 // paged lets print write a long answer. On a terminal, an answer that does not fit goes to

@@ -20,18 +20,22 @@ func recoverCommand(g *globals) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use:     "recover",
-		Short:   "Form a new cluster from one replica if the others are lost",
+		Short:   "Recover from permanent quorum loss by forming a new cluster",
 		GroupID: groupMaintain,
-		Long: `Stop the replica first, and start it afterwards. It becomes the only member of a
-new cluster, with its state. The others can join with empty data directories.
-The command refuses while another member answers.`,
+		Long: `Stop the surviving replica, run this command on its host, then start the
+replica. It becomes the only member of a new cluster and keeps its state. The
+others can join with empty data directories. The command fails if another member
+responds.
+
+Warning: changes that this replica has not received are permanently lost. If the
+other replicas are only partitioned, you get two clusters (split brain).`,
 		Example: "  quorate recover --config /etc/quorate/quorate.yaml\n  quorate recover --config /etc/quorate/quorate.yaml --yes",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return recovery(cmd.Context(), g, yes)
 		},
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	g.configFlags(c)
 	g.outputFlag(c)
 	return c
@@ -40,14 +44,14 @@ The command refuses while another member answers.`,
 func recovery(ctx context.Context, g *globals, yes bool) (err error) {
 	asks := text.IsTerminal(g.stdin) && g.stderrTerminal()
 	if !yes && !asks {
-		return usageError{errors.New("recover: needs --yes where nobody can be asked: what only the others had is lost")}
+		return usageError{errors.New("recover: --yes is required without a terminal, because changes that this replica has not received will be lost")}
 	}
 	conf, err := g.load()
 	if err != nil {
 		return err
 	}
 	if conf.Standalone() {
-		return errors.New("recover: the cluster is off: there is nothing to recover, start the replica")
+		return errors.New("recover: this replica is standalone, so there is nothing to recover; start it normally")
 	}
 	o, err := g.serverOptions(conf)
 	if err != nil {
@@ -73,7 +77,7 @@ func recovery(ctx context.Context, g *globals, yes bool) (err error) {
 	if len(found.Others) == 1 {
 		do = "does"
 	}
-	question := fmt.Sprintf("%s has all up to index %d (%s ago); %s %s not answer. What only they had is lost.",
+	question := fmt.Sprintf("%s has all changes up to index %d (%s ago); %s %s not respond. Any later changes will be lost.",
 		found.Name, found.Index, text.Duration(time.Since(found.At)), strings.Join(found.Others, ", "), do)
 	if !yes {
 		question += " Form a new cluster from " + found.Name + "? [y/N]"
@@ -91,7 +95,7 @@ func recovery(ctx context.Context, g *globals, yes bool) (err error) {
 	if g.output == "json" {
 		return json.NewEncoder(g.stdout).Encode(map[string]any{"cluster": id, "replica": found.Name, "index": found.Index})
 	}
-	fmt.Fprintf(g.stdout, "Cluster %s formed from %s: start it. Others join with an empty data directory.\n", text.ShortID(id), found.Name)
+	fmt.Fprintf(g.stdout, "Cluster %s formed from %s. Start this replica now.\nOther replicas can join with an empty data directory.\n", text.ShortID(id), found.Name)
 	return nil
 }
 

@@ -27,19 +27,19 @@ func replayCommand(g *globals) *cobra.Command {
 	r := &replay{globals: g}
 	c := &cobra.Command{
 		Use:     "replay",
-		Short:   "Read the history of a cluster from files",
+		Short:   "Inspect the history of a cluster offline",
 		GroupID: groupHistory,
-		Long: `Reads the archive in a data directory, also while the replica runs, or an
-exported file. Give --dir several times to read several replicas. It changes
-nothing and connects to no replica.`,
+		Long: `Reads the archive in a data directory, even while the replica is running, or an
+exported file. Repeat --dir to combine several replicas. The replay commands
+never modify the archive or connect to a replica.`,
 		Example: `  quorate replay info
   quorate replay verify --dir /var/lib/quorate
   quorate replay info --dir lb1.tar --dir lb2.tar`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	c.PersistentFlags().StringArrayVar(&r.dirs, "dir", nil, "data directory, archive or exported file, as `DIR`; repeatable (default: ./quorate-data, else /var/lib/quorate)")
-	c.PersistentFlags().StringVar(&g.file, "config", os.Getenv("QUORATE_CONFIG"), "take replica.data_dir of this configuration `FILE` (QUORATE_CONFIG)")
+	c.PersistentFlags().StringArrayVar(&r.dirs, "dir", nil, "`PATH` of a data directory, archive or exported file; repeatable (default: ./quorate-data, otherwise /var/lib/quorate)")
+	c.PersistentFlags().StringVar(&g.file, "config", os.Getenv("QUORATE_CONFIG"), "read replica.data_dir from this configuration `FILE` (QUORATE_CONFIG)")
 	c.AddCommand(replayInfo(r), replayLog(r), replayState(r), replayDiff(r), replayWhy(r), replayBisect(r), replayStep(r),
 		replayVerify(r), replayExport(r), replayImport(r))
 	return c
@@ -59,11 +59,11 @@ func (r *replay) open() (*archive.Reader, error) {
 	a, err := archive.OpenReader(dirs...)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && len(r.dirs) == 0, errors.Is(err, archive.ErrNone):
-		return nil, text.WithHint(err, "Name the data directory of a replica: --dir DIR. It is replica.data_dir in the replica's configuration,\n"+
-			"  which --config FILE reads. A replica from a package has its data in "+packagedDir+".\n"+
-			"  A replica that runs tells it without the folder: quorate workers --at TIME")
+		return nil, text.WithHint(err, "Specify a replica's data directory (replica.data_dir) with --dir PATH, or its configuration with --config FILE.\n"+
+			"  A packaged installation stores its data in "+packagedDir+".\n"+
+			"  To query a running replica instead: quorate workers --at TIME")
 	case errors.Is(err, fs.ErrPermission):
-		return nil, text.WithHint(err, "Run this command as the service's user or as root")
+		return nil, text.WithHint(err, "Run this command as the service user or as root")
 	case err != nil:
 		return nil, err
 	}
@@ -104,7 +104,7 @@ const packagedDir = "/var/lib/quorate"
 func replayInfo(r *replay) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "info",
-		Short: "Show which time the history covers, and which entries are missing",
+		Short: "Show the period that the history covers and any gaps",
 		Example: `  quorate replay info
   quorate replay info --dir lb1/ --dir lb2/ -o json`,
 		Args: cobra.NoArgs,
@@ -138,7 +138,7 @@ func (r *replay) printInfo(a *archive.Reader) error {
 		return json.NewEncoder(r.stdout).Encode(map[string]any{"replicas": out, "misdated": misdated})
 	}
 	for _, i := range list {
-		gaps := "no gap"
+		gaps := "no gaps"
 		if len(i.Gaps) > 0 {
 			gaps = text.Plural(len(i.Gaps), "gap", "gaps") + " (" + gapList(i.Gaps) + ")"
 		}

@@ -11,7 +11,7 @@ func replayBisect(r *replay) *cobra.Command {
 	var when, from, to string
 	c := &cobra.Command{
 		Use:   "bisect --when CONDITION",
-		Short: "Find the entry that made a condition true",
+		Short: "Find the Raft log entry that made a condition true",
 		Long:  history.ConditionHelp,
 		Example: `  quorate replay bisect --when 'worker("app-4").load < 0'
   quorate replay bisect --when '!context("w1", "/shop").enabled'
@@ -19,7 +19,7 @@ func replayBisect(r *replay) *cobra.Command {
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if when == "" {
-				return usageError{fmt.Errorf(`--when is missing: --when 'worker("w1").load < 0'`)}
+				return usageError{fmt.Errorf(`--when is required, for example --when 'worker("w1").load < 0'`)}
 			}
 			holds, err := history.ParseCondition(when)
 			if err != nil {
@@ -44,7 +44,7 @@ func replayBisect(r *replay) *cobra.Command {
 			}
 			first = max(first, history.FirstIndex(a))
 			if first > last {
-				return usageError{fmt.Errorf("--from %d is behind --to %d", first, last)}
+				return usageError{fmt.Errorf("--from %d is later than --to %d", first, last)}
 			}
 			found, err := history.Bisect(cmd.Context(), a, holds, first, last)
 			if err != nil {
@@ -58,9 +58,9 @@ func replayBisect(r *replay) *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().StringVar(&when, "when", "", "the `CONDITION`")
-	c.Flags().StringVar(&from, "from", "", "`MOMENT` to begin with")
-	c.Flags().StringVar(&to, "to", "", "last `MOMENT`")
+	c.Flags().StringVar(&when, "when", "", "`CONDITION` to search for")
+	c.Flags().StringVar(&from, "from", "", "start `TIME` or index")
+	c.Flags().StringVar(&to, "to", "", "end `TIME` or index")
 	r.outputFlag(c)
 	return c
 }

@@ -14,12 +14,12 @@ import (
 
 func replayDiff(r *replay) *cobra.Command {
 	c := &cobra.Command{
-		Use:   "diff MOMENT MOMENT",
-		Short: "Show what differs between two moments",
-		Long: `A moment is
+		Use:   "diff FROM TO",
+		Short: "Compare the state at two points in time",
+		Long: `Each argument is
 ` + history.MomentHelp + `.
-Write "--" before moments that begin with a minus. + is new, - is removed,
-~ has changed.`,
+Put "--" before arguments that start with a hyphen. The output marks additions
+with +, removals with - and changes with ~.`,
 		Example: `  quorate replay diff 8402 8412
   quorate replay diff 14:05 14:10
   quorate replay diff 5m now

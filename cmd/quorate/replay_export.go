@@ -15,10 +15,10 @@ func replayExport(r *replay) *cobra.Command {
 	redact := false
 	c := &cobra.Command{
 		Use:   "export FILE",
-		Short: "Write the history to one file, to be read elsewhere",
-		Long: `The file is a tar archive that every replay command reads with --dir. --redact
-replaces the names of workers, hosts, paths, replicas and people, and the
-reasons that people gave. The same name always gets the same replacement.`,
+		Short: "Export the history to a single file",
+		Long: `The file is a tar archive that every replay command accepts as --dir. --redact
+consistently replaces the names of workers, hosts, paths, replicas and
+operators, and any recorded reasons.`,
 		Example: `  quorate replay export history.tar
   quorate replay export --redact --dir /var/lib/quorate for-support.tar`,
 		Args: cobra.ExactArgs(1),
@@ -42,16 +42,16 @@ reasons that people gave. The same name always gets the same replacement.`,
 			return r.printPlace(args[0])
 		},
 	}
-	c.Flags().BoolVar(&redact, "redact", false, "replace names")
+	c.Flags().BoolVar(&redact, "redact", false, "replace names and reasons with pseudonyms")
 	return c
 }
 
 func replayImport(r *replay) *cobra.Command {
 	return &cobra.Command{
-		Use:   "import FILE [FOLDER]",
-		Short: "Unpack an exported file",
-		Long: `Unpacks it into a new folder, which by default is named like the file. Replay
-commands read the folder faster than the file, and print the same.`,
+		Use:   "import FILE [DIR]",
+		Short: "Unpack an exported history into a new directory",
+		Long: `By default, the directory is named after the file. The replay commands read a
+directory faster than an exported file.`,
 		Example: `  quorate replay import history.tar
   quorate replay log --dir history`,
 		Args: cobra.RangeArgs(1, 2),

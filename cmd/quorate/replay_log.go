@@ -16,7 +16,7 @@ func replayLog(r *replay) *cobra.Command {
 	var wanted filter
 	c := &cobra.Command{
 		Use:   "log",
-		Short: "Show the changes, one in each line",
+		Short: "List the recorded changes, one per line",
 		Example: `  quorate replay log --from -10m
   quorate replay log --from 8402 --to 8412 -o json
   quorate replay log --worker app-3 --op DRAIN,HOLD,RELEASE
@@ -32,7 +32,7 @@ func replayLog(r *replay) *cobra.Command {
 				return err
 			}
 			if follow && to != "" {
-				return usageError{fmt.Errorf("--follow has no end: leave out --to")}
+				return usageError{fmt.Errorf("--follow cannot be used with --to")}
 			}
 			a, err := r.open()
 			if err != nil {
@@ -64,9 +64,9 @@ func replayLog(r *replay) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().StringVar(&from, "from", "", "`MOMENT` to begin with: "+history.MomentHelp)
-	c.Flags().StringVar(&to, "to", "", "last `MOMENT`")
-	c.Flags().BoolVarP(&follow, "follow", "f", false, "show new changes, too, until Ctrl-C")
+	c.Flags().StringVar(&from, "from", "", "start `TIME`: "+history.MomentHelp)
+	c.Flags().StringVar(&to, "to", "", "end `TIME` or index")
+	c.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new events until interrupted")
 	wanted.flags(c)
 	r.pagerFlag(c)
 	r.outputFlag(c)

@@ -20,10 +20,8 @@ func replayState(r *replay) *cobra.Command {
 	var info bool
 	c := &cobra.Command{
 		Use:   "state",
-		Short: "Show the workers and contexts of a moment",
-		Long: `Without --at it shows the newest state. --info prints the answer that a worker
-got to INFO then, but with all counters 0, because the history does not have
-them.`,
+		Short: "Show the workers and contexts at a point in time",
+		Long:  `Without --at, shows the latest state.`,
 		Example: `  quorate replay state --at 14:05
   quorate replay state --at 8412 --info
   quorate replay state --at -10m -o json`,
@@ -50,8 +48,8 @@ them.`,
 			})
 		},
 	}
-	c.Flags().StringVar(&at, "at", "", "`MOMENT`: "+history.MomentHelp)
-	c.Flags().BoolVar(&info, "info", false, "print the answer to INFO instead")
+	c.Flags().StringVar(&at, "at", "", "show the state at `TIME`: "+history.MomentHelp)
+	c.Flags().BoolVar(&info, "info", false, "print the MCMP INFO response instead; its counters are 0 because they are not recorded")
 	r.pagerFlag(c)
 	r.outputFlag(c)
 	return c
@@ -104,6 +102,6 @@ func printState(out io.Writer, list *admin.Workers, at string, c text.Colour) er
 		contexts.Print(out)
 		fmt.Fprintln(out)
 	}
-	_, err := fmt.Fprintf(out, "%s, %d usable\n", text.Plural(len(list.Workers), "worker", "workers"), usable)
+	_, err := fmt.Fprintf(out, "%s, %d available\n", text.Plural(len(list.Workers), "worker", "workers"), usable)
 	return err
 }

@@ -23,17 +23,16 @@ func replayStep(r *replay) *cobra.Command {
 	var at string
 	c := &cobra.Command{
 		Use:   "step",
-		Short: "Walk through the history, change by change",
-		Long: `Shows the workers after one change, and marks what changed: + new, - removed,
-~ changed. Keys: right and left for the next and the previous change, g to jump
-to an index or a time, / to show only workers with a text in their name, q to
-end.`,
+		Short: "Step through the history interactively",
+		Long: `Shows the workers after each change, marked + (added), - (removed) or ~
+(changed). Use the left and right arrow keys to step, g to jump to an index or
+time, / to filter by worker name, and q to quit.`,
 		Example: `  quorate replay step
   quorate replay step --at 14:05`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !text.IsTerminal(r.stdout) {
-				return usageError{errors.New("step needs a terminal; replay log and replay state print the same")}
+				return usageError{errors.New("step requires a terminal; use `quorate replay log` or `quorate replay state` instead")}
 			}
 			a, m, err := r.openAt("at", at)
 			if err != nil {
@@ -51,7 +50,7 @@ end.`,
 			return err
 		},
 	}
-	c.Flags().StringVar(&at, "at", "", "`MOMENT` to begin at (default: the newest entry)")
+	c.Flags().StringVar(&at, "at", "", "start `TIME` or index (default: the latest entry)")
 	return c
 }
 
@@ -197,7 +196,7 @@ func (s *stepper) forward() {
 		}
 		return
 	}
-	s.problem = "nothing later"
+	s.problem = "no later changes"
 }
 
 // back goes to the previous such entry. Entries can only be read forward, so it reads longer
@@ -224,7 +223,7 @@ func (s *stepper) back() {
 			break
 		}
 	}
-	s.problem = "nothing earlier"
+	s.problem = "no earlier changes"
 }
 
 func (s *stepper) concerns(r *archive.Record) bool {
@@ -318,9 +317,9 @@ func (s *stepper) View() tea.View {
 	case s.problem != "":
 		b.WriteString(s.problem)
 	case s.only != "":
-		fmt.Fprintf(&b, "only workers with %q; / and Enter: all", s.only)
+		fmt.Fprintf(&b, "filter: %q (press / and Enter to clear)", s.only)
 	}
-	b.WriteString("\nright, left: next, previous change   g: jump   /: worker   q: end")
+	b.WriteString("\nleft/right: previous/next change   g: jump   /: filter   q: quit")
 	v := tea.NewView(text.Lines(b.String()))
 	v.AltScreen = true
 	return v

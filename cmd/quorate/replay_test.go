@@ -28,7 +28,7 @@ func TestReplayWithoutRights(t *testing.T) {
 		if err := os.Chmod(locked, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		if said := errs.String(); code != 1 || !strings.Contains(said, "permission denied") || !strings.Contains(said, "as the service's user or as root") {
+		if said := errs.String(); code != 1 || !strings.Contains(said, "permission denied") || !strings.Contains(said, "as the service user or as root") {
 			t.Errorf("%s cannot be read: exit %d, %s", filepath.Base(locked), code, said)
 		}
 	}
@@ -60,7 +60,7 @@ func TestReplayVerifyEnds(t *testing.T) {
 		says string
 	}{
 		"20:00:30": {3, "lb1: entries 3 to 4 are missing\n"},
-		"20:00:03": {0, "lb1: ends earlier than others, without 3 to 4\n"},
+		"20:00:03": {0, "lb1: ends earlier than the other archives; entries 3 to 4 are not included\n"},
 	} {
 		whole, short := historytest.New(t), historytest.New(t)
 		first := historytest.Config("w1", "", "ajp://10.0.1.21:8009")

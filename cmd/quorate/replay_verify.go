@@ -14,10 +14,10 @@ import (
 func replayVerify(r *replay) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "verify",
-		Short: "Check every checksum and every state hash",
-		Long: `Applies all entries again, and compares the hash of each state with the one in
-the archive. With several replicas it also compares their states with each
-other. Exit 3 if something is wrong or missing.`,
+		Short: "Verify the checksums and state hashes of the history",
+		Long: `Replays every entry and compares the resulting state hash with the recorded one.
+With several archives, it also compares the replicas with each other. Exits with
+3 if anything is corrupt, inconsistent or missing.`,
 		Example: `  quorate replay verify
   quorate replay verify --dir lb1/ --dir lb2/ --dir lb3/`,
 		Args: cobra.NoArgs,
@@ -76,16 +76,16 @@ func (r *replay) printVerdicts(verdicts []archive.Verdict, common int, differ []
 			fmt.Fprintf(r.stdout, "%sentries %s are missing\n", who, gapList(v.Gaps))
 		}
 		if len(v.Later) > 0 {
-			fmt.Fprintf(r.stdout, "%sends earlier than others, without %s\n", who, gapList(v.Later))
+			fmt.Fprintf(r.stdout, "%sends earlier than the other archives; entries %s are not included\n", who, gapList(v.Later))
 		}
 		if len(v.Unproved) > 0 {
-			fmt.Fprintf(r.stdout, "%sstates of %s not made again: an entry before is missing\n", who, gapList(v.Unproved))
+			fmt.Fprintf(r.stdout, "%sstates of entries %s not verified: an earlier entry is missing\n", who, gapList(v.Unproved))
 		}
 		switch {
 		case len(v.Findings) > 0:
-			fmt.Fprintf(r.stdout, "%s%d of %d entries agree\n", who, v.Agree, v.Entries)
+			fmt.Fprintf(r.stdout, "%s%d of %d entries verified\n", who, v.Agree, v.Entries)
 		default:
-			fmt.Fprintf(r.stdout, "%s%d entries, %s: every checksum and state hash agrees\n", who, v.Entries, text.Plural(v.Segments, "segment", "segments"))
+			fmt.Fprintf(r.stdout, "%s%d entries, %s: all checksums and state hashes match\n", who, v.Entries, text.Plural(v.Segments, "segment", "segments"))
 		}
 	}
 	for _, d := range differ {
@@ -98,7 +98,7 @@ func (r *replay) printVerdicts(verdicts []archive.Verdict, common int, differ []
 		fmt.Fprintf(r.stdout, "entry %d: states differ: %s\n", d.Index, strings.Join(list, ", "))
 	}
 	if len(verdicts) > 1 && len(differ) == 0 {
-		fmt.Fprintf(r.stdout, "%d entries are on several replicas: their states are equal\n", common)
+		fmt.Fprintf(r.stdout, "%d entries exist on several replicas, and their states match\n", common)
 	}
 }
 

@@ -23,7 +23,7 @@ import (
 func replicasCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "replicas",
-		Short:   "Show the members of the cluster, remove one, or choose the leader",
+		Short:   "List the cluster members, remove one or transfer leadership",
 		GroupID: groupLook,
 		Example: `  quorate replicas
   quorate replicas remove lb3
@@ -51,7 +51,7 @@ func printMembers(w io.Writer, s *admin.Status) {
 	for _, r := range s.Replicas {
 		last = max(last, r.AppliedIndex)
 	}
-	t := text.Table{Head: []string{"REPLICA", "ID", "ROLE", "VOTER", "BEHIND", "CLUSTER", "VERSION"}, Right: map[string]bool{"BEHIND": true}}
+	t := text.Table{Head: []string{"REPLICA", "ID", "ROLE", "VOTER", "LAG", "CLUSTER", "VERSION"}, Right: map[string]bool{"LAG": true}}
 	rows := slices.SortedFunc(slices.Values(s.Replicas), func(a, b admin.Replica) int {
 		return cmp.Or(text.Natural(a.Name, b.Name), text.Natural(a.ID, b.ID))
 	})
@@ -86,15 +86,15 @@ func printMayStop(w io.Writer, s *admin.Status) {
 	line := ""
 	switch worst {
 	case server.NoReplica:
-		line = "There is no other replica: while this one is stopped, users get no answer."
+		line = "This is the only replica: stopping it interrupts all traffic."
 	case server.NoOtherReady:
-		line = "Stop no replica that serves users now: no other one is ready for them."
+		line = "Do not stop a replica that is serving traffic: no other replica is ready to take over."
 	case server.NoQuorum:
-		line = "Stop no voter that runs: the others would serve users, but no worker could register and nothing could be changed."
+		line = "Do not stop another voter: the cluster would lose quorum. Traffic would continue, but registrations and changes would fail."
 	case server.FewerWorkers:
-		line = "Any one can be stopped: the others keep the quorum. But not all of them reach all workers, see quorate workers."
+		line = "Any one replica can be stopped without losing quorum, but some replicas cannot reach every worker; see `quorate workers`."
 	case server.Harmless:
-		line = "Any one can be stopped: the others keep the quorum and all workers. Users who come through its own address get no answer meanwhile."
+		line = "Any one replica can be stopped without losing quorum or access to a worker. Clients that connect directly to that replica must use another one."
 	}
 	if name := firstUnready(s); name != "" && !worst.Harmful() {
 		line = fmt.Sprintf("Do not stop another replica until %s is ready for traffic.", name)
@@ -106,10 +106,13 @@ func removeCommand(g *globals) *cobra.Command {
 	var reason string
 	c := &cobra.Command{
 		Use:   "remove NAME|ID",
-		Short: "Remove a replica for good",
-		Long: `If it leads, another replica becomes leader first. If it votes, a non-voter
-takes its place, if there is one. Its id can never join again. The command
-refuses if the cluster would lose its quorum.`,
+		Short: "Permanently remove a replica from the cluster",
+		Long: `A leader first transfers leadership. A voter is replaced by a non-voter if one
+exists. The command fails if the cluster would lose quorum.
+
+Warning: removal cannot be undone and can reduce the failure tolerance. The
+replica's ID is banned, so the host can rejoin only with an empty data
+directory.`,
 		Example: "  quorate replicas remove lb3\n  quorate replicas remove 8b0e4c1a",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -130,7 +133,7 @@ refuses if the cluster would lose its quorum.`,
 			return nil
 		},
 	}
-	c.Flags().StringVar(&reason, "reason", "", "`WHY`, for the replica's log")
+	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the process log")
 	g.clientFlags(c)
 	return c
 }
@@ -153,7 +156,7 @@ func settled(ctx context.Context, g *globals, gone string) (*admin.Status, error
 			return s, nil
 		}
 		if !known {
-			p.Say("waiting for %s to vote, %s left", s.Replicas[next].Name, text.Duration(left))
+			p.Say("waiting for %s to become a voter, %s left", s.Replicas[next].Name, text.Duration(left))
 		}
 		if err := pause.For(ctx, 100*time.Millisecond); err != nil {
 			return nil, err
@@ -175,7 +178,7 @@ func removedText(gone admin.Removed, s *admin.Status) string {
 	if gone.Voters < gone.WantedVoters {
 		more = ": add a replica"
 	}
-	return fmt.Sprintf("%s removed. %s, %s%s.\nIts id stays barred: to bring it back delete its data directory.",
+	return fmt.Sprintf("%s removed. %s, %s%s.\nIts ID is banned. To rejoin, delete its data directory and restart it.",
 		name, text.Plural(gone.Voters, "voter", "voters"), text.MayFail(gone.FailureTolerance), more)
 }
 
@@ -183,7 +186,8 @@ func transferCommand(g *globals) *cobra.Command {
 	var reason string
 	c := &cobra.Command{
 		Use:     "transfer [NAME|ID]",
-		Short:   "Make another replica the leader: the named one, or the best one",
+		Short:   "Transfer leadership to another replica",
+		Long:    `Without an argument, the cluster chooses the new leader.`,
 		Example: "  quorate replicas transfer\n  quorate replicas transfer lb1",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -201,14 +205,14 @@ func transferCommand(g *globals) *cobra.Command {
 			case g.output == "json":
 				_, err = g.stdout.Write(raw)
 			case now.Took == 0:
-				_, err = fmt.Fprintf(g.stdout, "%s leads already (term %d).\n", now.Name, now.Term)
+				_, err = fmt.Fprintf(g.stdout, "%s is already the leader (term %d).\n", now.Name, now.Term)
 			default:
-				_, err = fmt.Fprintf(g.stdout, "%s leads (term %d) after %s.\n", now.Name, now.Term, text.Duration(time.Duration(now.Took*float64(time.Second))))
+				_, err = fmt.Fprintf(g.stdout, "%s became the leader (term %d) after %s.\n", now.Name, now.Term, text.Duration(time.Duration(now.Took*float64(time.Second))))
 			}
 			return err
 		},
 	}
-	c.Flags().StringVar(&reason, "reason", "", "`WHY`, for the replica's log")
+	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the process log")
 	g.clientFlags(c)
 	return c
 }

@@ -25,16 +25,16 @@ func TestReplicasText(t *testing.T) {
 
 func TestRemovedText(t *testing.T) {
 	gone := admin.Removed{ID: "8b0e4c1a-1c1e", Name: "lb3", Voters: 2, WantedVoters: 3}
-	const barred = "\nIts id stays barred: to bring it back delete its data directory."
+	const barred = "\nIts ID is banned. To rejoin, delete its data directory and restart it."
 	for _, test := range []struct {
 		name string
 		s    *admin.Status
 		want string
 	}{
-		{"the asked one itself", nil, "lb3 removed. 2 voters, none may fail: add a replica."},
-		{"another took its place", &admin.Status{Cluster: admin.Cluster{Voters: 3, WantedVoters: 3, FailureTolerance: 1}}, "lb3 removed. 3 voters, 1 may fail."},
+		{"the asked one itself", nil, "lb3 removed. 2 voters, failure tolerance 0: add a replica."},
+		{"another took its place", &admin.Status{Cluster: admin.Cluster{Voters: 3, WantedVoters: 3, FailureTolerance: 1}}, "lb3 removed. 3 voters, failure tolerance 1."},
 		{"a lost disk", &admin.Status{Cluster: admin.Cluster{Voters: 3, WantedVoters: 3, FailureTolerance: 1}, Replicas: []admin.Replica{{Name: "lb3"}}},
-			"lb3 (8b0e4c1a) removed. 3 voters, 1 may fail."},
+			"lb3 (8b0e4c1a) removed. 3 voters, failure tolerance 1."},
 	} {
 		if got := removedText(gone, test.s); got != test.want+barred {
 			t.Errorf("%s: %s", test.name, got)
@@ -45,14 +45,14 @@ func TestRemovedText(t *testing.T) {
 // Whether a replica can be stopped depends on the quorum, on who serves users, and on who reaches the workers.
 func TestMayStop(t *testing.T) {
 	for want, change := range map[string]func(*admin.Status){
-		"":                            func(s *admin.Status) { s.Cluster.Leader = "" },
-		"There is no other replica":   func(s *admin.Status) { s.Replicas = s.Replicas[:1] },
-		"Stop no replica that serves": func(s *admin.Status) { s.Replicas[0].Ready, s.Replicas[1].Addresses.Traffic = false, nil },
-		"Stop no voter that runs":     func(s *admin.Status) { s.Cluster.FailureTolerance = 0 },
-		"Any one can be stopped: the others keep the quorum. But": func(s *admin.Status) {
+		"":                                      func(s *admin.Status) { s.Cluster.Leader = "" },
+		"This is the only replica":              func(s *admin.Status) { s.Replicas = s.Replicas[:1] },
+		"Do not stop a replica that is serving": func(s *admin.Status) { s.Replicas[0].Ready, s.Replicas[1].Addresses.Traffic = false, nil },
+		"Do not stop another voter":             func(s *admin.Status) { s.Cluster.FailureTolerance = 0 },
+		"Any one replica can be stopped without losing quorum, but": func(s *admin.Status) {
 			s.Workers.Trouble = []admin.WorkerTrouble{{Route: "app-1", Status: "suspect"}}
 		},
-		"Any one can be stopped: the others keep the quorum and all workers": func(*admin.Status) {},
+		"Any one replica can be stopped without losing quorum or access to a worker": func(*admin.Status) {},
 	} {
 		s := sampleStatus()
 		change(&s)

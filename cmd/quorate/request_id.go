@@ -17,7 +17,7 @@ func requestID(arg string) error {
 	}
 	at := ulid.Time(id.Time())
 	return usageError{text.WithHint(
-		fmt.Errorf("%s is the id of a request at %s, not a URL", arg, text.Time(at, time.UTC)),
-		fmt.Sprintf("The access log of a replica says where it went:\njournalctl -u quorate | grep %s\nIf access_log.output names a file: grep %s FILE\n"+
-			"Lines in a format of httpd, such as combined, have no id: grep %s FILE", arg, arg, at.Local().Format("02/Jan/2006:15:04:05")))}
+		fmt.Errorf("%s is the ID of a request made at %s, not a URL", arg, text.Time(at, time.UTC)),
+		fmt.Sprintf("To see where the request was routed, search the access log:\njournalctl -u quorate | grep %s\nIf access_log.output is a file: grep %s FILE\n"+
+			"httpd log formats such as combined omit the ID, so search by time: grep %s FILE", arg, arg, at.Local().Format("02/Jan/2006:15:04:05")))}
 }

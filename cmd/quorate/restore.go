@@ -20,12 +20,15 @@ func restoreCommand(g *globals) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use:     "restore FILE",
-		Short:   "Replace the cluster's state by that of a backup",
+		Short:   "Replace the cluster state with a backup",
 		GroupID: groupMaintain,
-		Long: `Shows what changes, and asks first. The members, the number of voters and the id
-of the cluster stay as they are. If a worker is removed by this and still runs,
-it registers again. If one comes back that no longer runs, it is removed after a
-while. The file can be at most ` + backupLimit + `.`,
+		Long: `Shows the changes and asks for confirmation. The membership, voter count and
+cluster ID are kept. Running workers that the backup lacks register again, and
+restored workers that no longer run are eventually removed. The maximum file
+size is ` + backupLimit + `.
+
+Warning: changes to workers, holds and shared settings made since the backup are
+lost on all replicas. Run "quorate backup" first.`,
 		Example: `  quorate restore state.qb
   quorate restore state.qb --yes`,
 		Args: cobra.ExactArgs(1),
@@ -53,7 +56,7 @@ while. The file can be at most ` + backupLimit + `.`,
 			if len(would.Changes) > 0 {
 				fmt.Fprintf(g.stderr, "%s: %s, %s ago\n%s\n", args[0], has, text.Duration(time.Since(has.Time)), strings.Join(would.Changes, "\n"))
 				if !yes {
-					if err := g.agrees(cmd.Context(), "Put this back?"); err != nil {
+					if err := g.agrees(cmd.Context(), "Restore this backup?"); err != nil {
 						return fmt.Errorf("restore: %w", err)
 					}
 				}
@@ -73,7 +76,7 @@ while. The file can be at most ` + backupLimit + `.`,
 			return err
 		},
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask; needed without a terminal")
+	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt; required without a terminal")
 	g.clientFlags(c)
 	return c
 }
@@ -108,7 +111,7 @@ func loadBackup(name string) ([]byte, backupSummary, error) {
 // terminal.
 func (g *globals) agrees(ctx context.Context, question string) error {
 	if !text.IsTerminal(g.stdin) || !g.stderrTerminal() {
-		return text.WithHint(errors.New("nothing was changed"), "Without a terminal it needs --yes")
+		return text.WithHint(errors.New("nothing was changed"), "Use --yes to confirm without a terminal")
 	}
 	fmt.Fprint(g.stderr, question+" [y/N] ")
 	return confirmed(ctx, g.stdin)

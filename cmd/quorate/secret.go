@@ -12,9 +12,11 @@ func secretCommand(g *globals) *cobra.Command {
 	var out string
 	c := &cobra.Command{
 		Use:     "secret",
-		Short:   "Make a new cluster secret",
+		Short:   "Generate a cluster secret",
 		GroupID: groupStart,
-		Long:    "Copy the same file to every replica. A process that has the secret can join the\ncluster.",
+		Long: `Copy the same secret file to every replica.
+
+Warning: anyone who has the secret can join the cluster.`,
 		Example: `  quorate secret --out /etc/quorate/secret
   quorate secret`,
 		Args: cobra.NoArgs,
@@ -26,12 +28,12 @@ func secretCommand(g *globals) *cobra.Command {
 			f, err := os.OpenFile(out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 			if os.IsExist(err) {
 				if info, err := os.Stat(out); err == nil && info.IsDir() {
-					return usageError{fmt.Errorf("--out: %s is a directory: name a file", out)}
+					return usageError{fmt.Errorf("--out: %s is a directory; specify a file", out)}
 				}
 				if _, _, err := raftnode.ReadSecretFile(out); err != nil {
 					return err
 				}
-				fmt.Fprintf(g.stdout, "%s is there already and was kept.\n", out)
+				fmt.Fprintf(g.stdout, "%s already exists and was kept.\n", out)
 				return nil
 			}
 			if err != nil {
@@ -48,6 +50,6 @@ func secretCommand(g *globals) *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().StringVar(&out, "out", "", "write it to `FILE`, which only you can read; an existing file is kept")
+	c.Flags().StringVar(&out, "out", "", "write the secret to `FILE` (mode 0600), unless the file exists")
 	return c
 }

@@ -18,10 +18,12 @@ func serveCommand(g *globals) *cobra.Command {
 		Use:     "serve",
 		Short:   "Run a replica",
 		GroupID: groupStart,
-		Long: `Without a configuration it runs without a cluster: workers register on
-127.0.0.1:6666, users connect to port 8080, and data is in ./quorate-data.
-SIGTERM and Ctrl-C let requests end first; a second one stops the replica at
-once. SIGHUP reads the configuration again, SIGUSR1 opens log files again.`,
+		Long: `Without a configuration file, the replica runs standalone: workers register on
+127.0.0.1:6666, clients connect to port 8080, and data is stored in
+./quorate-data.
+
+SIGTERM or Ctrl-C starts a graceful shutdown; a second signal stops the replica
+immediately. SIGHUP reloads the configuration, and SIGUSR1 reopens log files.`,
 		Example: `  quorate serve
   quorate serve --config /etc/quorate/quorate.yaml
   quorate serve --set traffic.listeners=:8000`,
@@ -67,7 +69,7 @@ func readyText(conf *config.Config, a admin.Addresses, workers int) string {
 		}
 	}
 	if workers == 0 && len(a.MCMP) > 0 {
-		fmt.Fprintf(&w, "\nNo worker has registered yet. On the worker: proxyList=\"%s\"\n", strings.Join(a.MCMP, ","))
+		fmt.Fprintf(&w, "\nNo worker has registered yet. Configure your workers with proxyList=\"%s\"\n", strings.Join(a.MCMP, ","))
 	}
 	fmt.Fprintln(&w)
 	return w.String()

@@ -24,12 +24,12 @@ func statusCommand(g *globals) *cobra.Command {
 	var wait time.Duration
 	c := &cobra.Command{
 		Use:     "status",
-		Short:   "Show the cluster in words",
+		Short:   "Show cluster health",
 		GroupID: groupLook,
-		Long: `Shows voters, leader, lag, workers, the last change and all problems.
-Exit 0 if the cluster is healthy, 3 if it is not. With --wait, exit 0 means that
-a rolling upgrade can continue: every replica is also ready for traffic, but an
-application may still lack an available worker.`,
+		Long: `Reports the voters, leader, replication lag, workers and problems. Exits with 0
+if the cluster is healthy and 3 otherwise. With --wait, exit code 0 means that a
+rolling upgrade can continue: every replica is also ready for traffic, although
+an application may still have no available worker.`,
 		Example: `  quorate status
   quorate status --addr 10.0.0.12:7302
   quorate status --wait 60s
@@ -51,7 +51,7 @@ application may still lack an available worker.`,
 			return nil
 		},
 	}
-	c.Flags().DurationVar(&wait, "wait", 0, "return when healthy and ready, or after this long with exit 3")
+	c.Flags().DurationVar(&wait, "wait", 0, "wait up to this long for the cluster to be healthy and ready")
 	g.clientFlags(c)
 	return c
 }
@@ -83,7 +83,7 @@ func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.St
 		}
 		what := pendingCondition(s)
 		if err != nil {
-			what = client.addr + " to answer"
+			what = client.addr + " to respond"
 		}
 		p.Say("waiting for %s, %s left", what, text.Duration(left))
 		select {
@@ -114,9 +114,9 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c text.Colour) {
 		printAdvice(w, p.Code, s.Cluster.Leader != "")
 	}
 	if s.Cluster.ID != "" && s.Cluster.Leader == "" {
-		fmt.Fprintf(w, "Traffic goes on by the state of index %d. Workers are told to come again.\n", s.Replica.AppliedIndex)
+		fmt.Fprintf(w, "Still routing traffic with the last known state (index %d).\nRegistrations are rejected, and workers will retry them.\n", s.Replica.AppliedIndex)
 	}
-	line := fmt.Sprintf("%s, %d usable, %s.", text.Plural(s.Workers.Total, "worker", "workers"), s.Workers.Usable,
+	line := fmt.Sprintf("%s, %d available, %s.", text.Plural(s.Workers.Total, "worker", "workers"), s.Workers.Usable,
 		text.Plural(cmp.Or(s.Workers.Applications, s.Workers.Contexts), "context", "contexts"))
 	if l := s.LastChange; l != nil {
 		what := strings.TrimSpace(text.Short(l.Route) + " " + l.Detail)
@@ -139,7 +139,7 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c text.Colour) {
 	}
 	for _, x := range s.Workers.Holds {
 		i := intent{worker: x.Route, Path: x.Context, Alias: x.Alias}
-		holds = append(holds, fmt.Sprintf("%s: %s for %s.\nTo use it again: %s", text.Short(i.String()), holdNote(&x.Hold), text.Duration(now.Sub(x.Hold.Since)), i.release()))
+		holds = append(holds, fmt.Sprintf("%s: %s for %s.\nTo release: %s", text.Short(i.String()), holdNote(&x.Hold), text.Duration(now.Sub(x.Hold.Since)), i.release()))
 	}
 	printSome(w, holds)
 	if len(s.Replicas) > 0 { // none before the cluster is formed
@@ -166,7 +166,7 @@ func printSome(w io.Writer, list []string) {
 		fmt.Fprintln(w, "- "+strings.Join(lines, "\n  "))
 	}
 	if more := len(list) - most; more > 0 {
-		fmt.Fprintf(w, "- and %d more, see quorate workers\n", more)
+		fmt.Fprintf(w, "- and %d more; see quorate workers\n", more)
 	}
 }
 
@@ -189,8 +189,8 @@ func printReplicas(w io.Writer, s *admin.Status) {
 		last = max(last, r.AppliedIndex)
 	}
 	t := text.Table{
-		Head:  []string{"REPLICA", "ROLE", "VOTER", "REACHABLE", "BEHIND", "STATE", "VERSION", "TRAFFIC"},
-		Right: map[string]bool{"BEHIND": true},
+		Head:  []string{"REPLICA", "ROLE", "VOTER", "REACHABLE", "LAG", "STATE", "VERSION", "TRAFFIC"},
+		Right: map[string]bool{"LAG": true},
 	}
 	rows := slices.SortedFunc(slices.Values(s.Replicas), func(a, b admin.Replica) int {
 		return cmp.Or(text.Natural(a.Name, b.Name), text.Natural(a.ID, b.ID))
@@ -211,6 +211,6 @@ func printReplicas(w io.Writer, s *admin.Status) {
 		t.Add(name, r.Role, text.YesNo(r.Voter), text.YesNo(r.Reachable), behind, state, text.Dash(r.Version), text.Dash(strings.Join(r.Addresses.Traffic, " ")))
 	}
 	t.Print(w)
-	fmt.Fprintln(w, "* answered")
+	fmt.Fprintln(w, "* replica queried")
 	printMayStop(w, s)
 }

@@ -16,12 +16,12 @@ func tokenCommand(g *globals) *cobra.Command {
 	var role string
 	c := &cobra.Command{
 		Use:     "token NAME",
-		Short:   "Make a token for the admin port",
+		Short:   "Generate a token for the admin API and web console",
 		GroupID: groupMaintain,
-		Long: `Shows the token, which is stored nowhere, and a line with its hash for
-admin.tokens_file. SIGHUP reads that file again. The role view can only look,
-drain can also drain, hold and release workers, admin can do everything. The
-history shows NAME beside the changes made with the token.`,
+		Long: `Prints the token, which is not stored, and a line with its hash. Add that line
+to admin.tokens_file and send SIGHUP. The view role is read-only, drain can also
+drain, hold and release workers, and admin has full access. The history
+attributes changes to NAME.`,
 		Example: `  quorate token ops --role drain
   quorate token ci --role view -o json`,
 		Args: cobra.ExactArgs(1),
@@ -38,11 +38,11 @@ history shows NAME beside the changes made with the token.`,
 			if g.output == "json" {
 				return json.NewEncoder(g.stdout).Encode(map[string]string{"name": name, "role": role, "token": token, "line": line})
 			}
-			fmt.Fprintf(g.stdout, "Token, shown this once:\n%s\nLine for admin.tokens_file:\n%s\n", token, line)
+			fmt.Fprintf(g.stdout, "Token (shown only once):\n%s\nLine for admin.tokens_file:\n%s\n", token, line)
 			return nil
 		},
 	}
-	c.Flags().StringVar(&role, "role", "", "`ROLE`: view, drain or admin")
+	c.Flags().StringVar(&role, "role", "", "`ROLE` of the token: view, drain or admin")
 	c.RegisterFlagCompletionFunc("role", cobra.FixedCompletions([]string{"view", "drain", "admin"}, cobra.ShellCompDirectiveNoFileComp))
 	g.outputFlag(c)
 	return c

@@ -28,13 +28,13 @@ func readToken(file string) (token string, err error) {
 		case line == "":
 			continue
 		case token != "":
-			wrong = "a second line: the file must have the token alone"
+			wrong = "unexpected second line: the file must contain only the token"
 		case strings.EqualFold(name, "Authorization:") || strings.EqualFold(name, "Bearer"):
-			wrong = "a header: the file must have the token alone"
+			wrong = "found an HTTP header: the file must contain only the token"
 		case tokensLine.MatchString(line):
-			wrong = "this is the line for admin.tokens_file: the file must have the token itself, which `quorate token` shows above it"
+			wrong = "this line belongs in admin.tokens_file: the file must contain the token itself, which `quorate token` prints first"
 		case strings.ContainsFunc(line, unicode.IsControl):
-			wrong = "control characters, which no token has"
+			wrong = "a token cannot contain control characters"
 		}
 		if wrong != "" {
 			return "", fmt.Errorf("%s:%d: %s", file, n, wrong)
@@ -42,7 +42,7 @@ func readToken(file string) (token string, err error) {
 		token = line
 	}
 	if token == "" {
-		return "", errors.New(file + ": no token in it")
+		return "", errors.New(file + ": the file contains no token")
 	}
 	return token, nil
 }

@@ -16,12 +16,12 @@ func TestReadToken(t *testing.T) {
 		"SESAME\n":                          "SESAME",
 		"\n  open sesame \r\n\n":            "open sesame",
 		"\ufeffSESAME":                      "SESAME",
-		"":                                  ": no token in it",
-		" \n\n":                             ": no token in it",
-		"ONE\nTWO\n":                        ":2: a second line: ",
-		"Authorization: Bearer SESAME\n":    ":1: a header: the file must have the token alone",
-		"bearer SESAME":                     ":1: a header: the file must have the token alone",
-		"\nops drain " + hash + "\n":        ":2: this is the line for admin.tokens_file",
+		"":                                  ": the file contains no token",
+		" \n\n":                             ": the file contains no token",
+		"ONE\nTWO\n":                        ":2: unexpected second line: ",
+		"Authorization: Bearer SESAME\n":    ":1: found an HTTP header: the file must contain only the token",
+		"bearer SESAME":                     ":1: found an HTTP header: the file must contain only the token",
+		"\nops drain " + hash + "\n":        ":2: this line belongs in admin.tokens_file",
 		"\xff\xfeS\x00E\x00S\x00A\x00M\x00": "UTF-16",
 	} {
 		file := filepath.Join(t.TempDir(), "token")

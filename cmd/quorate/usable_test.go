@@ -61,14 +61,14 @@ func TestStandbyIsUsable(t *testing.T) {
 		}
 		return say("contexts"), say("workers"), say("drain", "app-1", "--no-wait")
 	}
-	const warning = "/shop has no other usable worker: new users get an error"
+	const warning = "/shop has no other available worker: new sessions will fail"
 	drained := fsm.Command{Op: fsm.OpDrain, Origin: fsm.FromOperator, Route: "app-1", By: "ops"}
 	for what, older := range map[string]bool{"this version": false, "older version": true} {
 		contexts, workers, drain := ask(older, drained)
-		if !strings.Contains(contexts, "1 context, 1 served to new users.") || !strings.Contains(contexts, "app-2: load 0: new sessions only when no other worker is usable") {
+		if !strings.Contains(contexts, "1 context, 1 accepting new sessions.") || !strings.Contains(contexts, "app-2: load 0: new sessions only when no other worker is usable") {
 			t.Errorf("%s: contexts says\n%s", what, contexts)
 		}
-		if !strings.Contains(workers, "2 workers, 1 usable.") {
+		if !strings.Contains(workers, "2 workers, 1 available.") {
 			t.Errorf("%s: workers says\n%s", what, workers)
 		}
 		if strings.Contains(drain, "warning") {

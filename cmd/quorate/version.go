@@ -42,7 +42,7 @@ func recorded(info *debug.BuildInfo) (version, revision string) {
 func versionCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "version",
-		Short:   "Show the version, Go's and the libraries'",
+		Short:   "Show version information",
 		GroupID: groupMaintain,
 		Example: "  quorate version\n  quorate version -o json",
 		Args:    cobra.NoArgs,

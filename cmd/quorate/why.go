@@ -39,7 +39,7 @@ func printWhy(w io.Writer, why *admin.Why, zone *time.Location) {
 			fmt.Fprintf(w, "at %s\n", placeOf(why.Index, why.At, zone))
 		case "answer":
 			if workers > mostWorkers {
-				fmt.Fprintf(w, "%-7s  and %d more: quorate workers\n", "", workers-mostWorkers)
+				fmt.Fprintf(w, "%-7s  and %d more; see quorate workers\n", "", workers-mostWorkers)
 			}
 			fmt.Fprintln(w, s.Detail)
 		default:
@@ -75,16 +75,16 @@ type questionFlags struct {
 }
 
 func (f *questionFlags) on(c *cobra.Command) {
-	c.Flags().StringVar(&f.host, "host", "", "the request's `HOST`")
-	c.Flags().StringVar(&f.path, "path", "/", "its `PATH`, with the query if there is one")
-	c.Flags().StringArrayVar(&f.cookies, "cookie", nil, "a `COOKIE` line, NAME=VALUE; repeatable")
-	c.Flags().StringArrayVarP(&f.headers, "header", "H", nil, "a request `HEADER`, such as 'Upgrade: websocket'; repeatable")
-	c.Flags().StringVar(&f.at, "at", "", "`MOMENT`: "+history.MomentHelp)
-	c.Flags().StringVar(&f.method, "method", "GET", "its `METHOD`")
-	c.Flags().StringVar(&f.client, "client", "127.0.0.1", "`ADDRESS` that it comes from")
-	c.Flags().StringVar(&f.scheme, "scheme", "", "http or https: how it comes (default: as the URL says, else https)")
-	c.Flags().Uint16Var(&f.port, "port", 0, "`PORT` of the listener that it comes to (default: that of the URL)")
-	c.Flags().BoolVar(&f.certificate, "certificate", false, "it comes with a valid client certificate")
+	c.Flags().StringVar(&f.host, "host", "", "request `HOST`")
+	c.Flags().StringVar(&f.path, "path", "/", "request `PATH`, including any query string")
+	c.Flags().StringArrayVar(&f.cookies, "cookie", nil, "request `COOKIE`, as NAME=VALUE; repeatable")
+	c.Flags().StringArrayVarP(&f.headers, "header", "H", nil, "request `HEADER`, as 'NAME: VALUE'; repeatable")
+	c.Flags().StringVar(&f.at, "at", "", "use the state at `TIME`: "+history.MomentHelp)
+	c.Flags().StringVar(&f.method, "method", "GET", "request `METHOD`")
+	c.Flags().StringVar(&f.client, "client", "127.0.0.1", "client IP `ADDRESS`")
+	c.Flags().StringVar(&f.scheme, "scheme", "", "http or https (default: from the URL, otherwise https)")
+	c.Flags().Uint16Var(&f.port, "port", 0, "listener `PORT` (default: from the URL)")
+	c.Flags().BoolVar(&f.certificate, "certificate", false, "assume a valid client certificate")
 }
 
 // question makes a request of the flags, or of the argument.
@@ -93,7 +93,7 @@ func (f *questionFlags) question(c *cobra.Command, args []string) (admin.Questio
 		Method: f.method, Scheme: f.scheme, Port: int(f.port), Certificate: f.certificate}
 	var err error
 	if q.Client, err = netip.ParseAddr(f.client); err != nil {
-		return q, usageError{fmt.Errorf("--client %q: must be an address", f.client)}
+		return q, usageError{fmt.Errorf("--client %q: must be an IP address", f.client)}
 	}
 	for _, line := range q.Headers {
 		if err := admin.CheckHeader(line); err != nil {
@@ -105,12 +105,12 @@ func (f *questionFlags) question(c *cobra.Command, args []string) (admin.Questio
 	}
 	if len(args) == 0 {
 		if !c.Flags().Changed("host") && !c.Flags().Changed("path") {
-			return q, usageError{fmt.Errorf("%s needs a URL, or --host and --path", c.Name())}
+			return q, usageError{fmt.Errorf("%s requires a URL, or --host and --path", c.Name())}
 		}
 		return q, nil
 	}
 	if c.Flags().Changed("host") || c.Flags().Changed("path") {
-		return q, usageError{fmt.Errorf("a URL, or --host and --path, not both")}
+		return q, usageError{fmt.Errorf("specify either a URL or --host and --path, not both")}
 	}
 	if err := requestID(args[0]); err != nil {
 		return q, err
@@ -144,7 +144,7 @@ func releaseFor(why *admin.Why) (text.CommandLine, bool) {
 // earliest adds to an error about a moment before the history which one can be asked for.
 func earliest(err error) error {
 	if first := admin.EarliestMoment(err); first != "" {
-		return text.WithHint(err, "The earliest moment: --at "+first)
+		return text.WithHint(err, "Earliest available point in time: --at "+first)
 	}
 	return err
 }
@@ -153,11 +153,11 @@ func whyCommand(g *globals) *cobra.Command {
 	var f questionFlags
 	c := &cobra.Command{
 		Use:     "why [URL]",
-		Short:   "Show step by step where a request goes, and why",
+		Short:   "Explain step by step how a request is routed",
 		GroupID: groupLook,
-		Long: `Asks a replica where it would send a request now, or would have sent it at an
-earlier moment. No worker gets a request, and no counter changes. If a setting
-refuses the request or drops one of its headers, the output names that setting.`,
+		Long: `Simulates the request on a replica, without contacting a worker or changing a
+counter. If a setting rejects the request or drops one of its headers, the
+output names that setting.`,
 		Example: `  quorate why http://localhost/shop/a
   quorate why /shop/a --cookie JSESSIONID=8F.app-4
   quorate why /ejb -H 'Upgrade: jboss-remoting'
@@ -193,7 +193,7 @@ refuses the request or drops one of its headers, the output names that setting.`
 			}
 			printWhy(g.stdout, &why, g.zone())
 			if why.Status != nil && *why.Status == http.StatusNotFound {
-				fmt.Fprintln(g.stderr, "What workers offer: quorate contexts")
+				fmt.Fprintln(g.stderr, "To list the deployed applications: quorate contexts")
 			}
 			if release, ok := releaseFor(&why); ok && q.At == "" {
 				fmt.Fprintln(g.stdout, "To end a drain or hold:", release)
@@ -203,7 +203,7 @@ refuses the request or drops one of its headers, the output names that setting.`
 				if _, rest, _ := cmd.Root().Find([]string{"workers", args[0]}); len(rest) == 0 { // the name of a subcommand
 					show = show.Separated()
 				}
-				fmt.Fprintf(g.stdout, "%s is also a worker. About that: %s\n", args[0], show)
+				fmt.Fprintf(g.stdout, "%s is also the name of a worker. To inspect it: %s\n", args[0], show)
 			}
 			return nil
 		},

@@ -17,7 +17,7 @@ func TestWhyOfRequestID(t *testing.T) {
 	if code := run([]string{"why", id}, nil, &said, &said); code != 2 {
 		t.Errorf("exit %d", code)
 	}
-	for _, want := range []string{"is the id of a request", "| grep " + id, "such as combined, have no id: grep 24/Dec/2026:05:20:11 FILE"} {
+	for _, want := range []string{"is the ID of a request", "| grep " + id, "such as combined omit the ID, so search by time: grep 24/Dec/2026:05:20:11 FILE"} {
 		if !strings.Contains(said.String(), want) {
 			t.Errorf("%s\nlacks %s", &said, want)
 		}

@@ -25,7 +25,7 @@ func workersCommand(g *globals) *cobra.Command {
 	var at string
 	c := &cobra.Command{
 		Use:     "workers [NAME]",
-		Short:   "Show what is registered, and why it does or does not get traffic",
+		Short:   "List the workers and explain their status",
 		GroupID: groupLook,
 		Example: `  quorate workers
   quorate workers app-3
@@ -51,7 +51,7 @@ func workersCommand(g *globals) *cobra.Command {
 				return earliest(err)
 			}
 			if at != "" && list.At == "" {
-				return errors.New("this replica has an older version, which does not know --at: quorate replay state reads its files")
+				return errors.New("this replica runs an older version that does not support --at; run `quorate replay state` on its data directory instead")
 			}
 			if len(args) == 1 {
 				if err := only(&list, args[0]); err != nil {
@@ -84,7 +84,7 @@ func workersCommand(g *globals) *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().StringVar(&at, "at", "", "`MOMENT`: "+history.MomentHelp)
+	c.Flags().StringVar(&at, "at", "", "show the workers at `TIME`: "+history.MomentHelp)
 	c.ValidArgsFunction = g.completeWorkers
 	g.clientFlags(c)
 	c.AddCommand(workersAddCommand(g), workersRemoveCommand(g))
@@ -117,12 +117,14 @@ func workersRemoveCommand(g *globals) *cobra.Command {
 	var reason string
 	c := &cobra.Command{
 		Use:   "remove NAME",
-		Short: "Remove a worker that is gone for good",
-		Long: `For a worker that was ended without a message to quorate. quorate removes it by
-itself after upstream.health.remove_after. A worker that still runs registers
-again.`,
+		Short: "Remove a static worker, or a worker that is permanently gone",
+		Long: `A worker that stopped without unregistering is also removed automatically after
+upstream.health.remove_after.
+
+Warning: the worker's sessions fail over to other workers. A running mod_cluster
+worker registers again; use "quorate hold" to keep it out of service.`,
 		Example: `  quorate workers remove app-9
-  quorate workers remove app-9 --reason "machine sold"`,
+  quorate workers remove app-9 --reason "host retired"`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completeWorkers,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -130,10 +132,10 @@ again.`,
 			if err != nil {
 				return err
 			}
-			after := "If it lives it registers again."
+			after := "If it is still running, it will register again."
 			for _, w := range g.knownWorkers(cmd.Context()) {
 				if w.Route == args[0] && w.Fixed {
-					after = "An operator had added it, so it does not come back by itself."
+					after = "It was a static worker, so it will not register again."
 				} else if w.Route == args[0] && slices.Contains(slices.Collect(maps.Values(w.Reachable)), true) {
 					after = comesBack(w)
 				}
@@ -156,7 +158,7 @@ again.`,
 			return nil
 		},
 	}
-	c.Flags().StringVar(&reason, "reason", "", "why, for the history")
+	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
 	g.clientFlags(c)
 	return c
 }
@@ -164,10 +166,10 @@ again.`,
 // comesBack says what follows when a worker that runs is removed. It cannot be held before it is back.
 func comesBack(w admin.Worker) string {
 	if w.Hold != nil {
-		return "It still runs, so it will register again. It stays on " + w.Hold.Mode + "."
+		return "It is still running, so it will register again. Its " + w.Hold.Mode + " remains in effect."
 	}
-	return "It still runs, so it will register again, mostly within a minute.\n" +
-		"To keep it out, stop it. Or wait until `quorate workers` shows it, then: " + text.Command("quorate", "hold").Operands(w.Route).String()
+	return "It is still running, so it will register again, usually within a minute.\n" +
+		"To keep it out of service, stop it, or wait until `quorate workers` lists it and run: " + text.Command("quorate", "hold").Operands(w.Route).String()
 }
 
 // workerPattern is the API path of one worker, for admin.URLFor.
@@ -271,7 +273,7 @@ func printWorkers(w io.Writer, list *admin.Workers, c text.Colour) {
 	switch {
 	case len(workers) > 0:
 		workerTable(workers, c).Print(w)
-		fmt.Fprintf(w, "%s, %d usable. LOAD: 100 idle, 1 busy, 0 standby, -1 out of service.\n",
+		fmt.Fprintf(w, "%s, %d available.\nLOAD is the load factor: 100 idle, 1 busy, 0 standby, -1 out of service.\n",
 			text.Plural(len(workers), "worker", "workers"), usable)
 	case len(list.Away) == 0:
 		fmt.Fprintln(w, "No worker has registered yet.")
@@ -284,7 +286,7 @@ func printWorkers(w io.Writer, list *admin.Workers, c text.Colour) {
 // printRefused names the workers that want to register, and are refused.
 func printRefused(w io.Writer, list []admin.RefusedWorker) {
 	for _, r := range list {
-		fmt.Fprintln(w, text.Fold(w, fmt.Sprintf("%s from %s is refused: %s.", cmp.Or(r.Worker, "A worker without a name"), r.Source, r.Why), "  "))
+		fmt.Fprintln(w, text.Fold(w, fmt.Sprintf("%s from %s was rejected: %s.", cmp.Or(r.Worker, "An unnamed worker"), r.Source, r.Why), "  "))
 	}
 }
 
@@ -292,7 +294,7 @@ func printRefused(w io.Writer, list []admin.RefusedWorker) {
 func printApplications(w io.Writer, list []admin.Intent) {
 	for _, x := range list {
 		i := intent{Path: x.Context, Alias: x.Alias}
-		fmt.Fprintf(w, "%s: %s.\n  To use it again: %s\n", &i, holdNote(&x.Hold), i.release())
+		fmt.Fprintf(w, "%s: %s.\n  To release: %s\n", &i, holdNote(&x.Hold), i.release())
 	}
 }
 
@@ -317,7 +319,7 @@ func printPast(w io.Writer, list *admin.Workers, m history.Moment, c text.Colour
 func printAway(w io.Writer, list []admin.Away) {
 	for _, x := range list {
 		i := intent{worker: x.Route, Path: x.Context}
-		fmt.Fprintf(w, "%s is away: %s.\n  When it is back: %s\n", &i, holdNote(&x.Hold), i.release())
+		fmt.Fprintf(w, "%s is not registered: %s.\n  To release: %s\n", &i, holdNote(&x.Hold), i.release())
 	}
 }
 
@@ -325,15 +327,15 @@ func printWorker(w io.Writer, x admin.Worker, c text.Colour, zone *time.Location
 	workerTable([]admin.Worker{x}, c).Print(w)
 	from := "Registered %s from %s."
 	if x.Fixed {
-		from = "Added %s by %s: it does not register by itself."
+		from = "Static worker, added %s by %s."
 	}
 	fmt.Fprintf(w, "Balancer %s, domain %s.\n"+from+"\n", x.Balancer, text.Dash(x.Domain),
 		text.Time(x.RegisteredAt, zone), text.Dash(userOf(x.Source)))
 	if x.SessionCookie != "" {
-		fmt.Fprintf(w, "Its users get the cookie %s.\n", x.SessionCookie)
+		fmt.Fprintf(w, "quorate sets the session cookie %s.\n", x.SessionCookie)
 	}
 	fmt.Fprintln(w)
-	t := &text.Table{Head: []string{"CONTEXT", "ALIASES", "WORKER SAYS", "NOW", "IN FLIGHT"}, Right: map[string]bool{"IN FLIGHT": true}}
+	t := &text.Table{Head: []string{"CONTEXT", "ALIASES", "REPORTED", "EFFECTIVE", "IN FLIGHT"}, Right: map[string]bool{"IN FLIGHT": true}}
 	for _, k := range x.Contexts {
 		now := k.Effective
 		if now == "ENABLED" && slices.Contains([]string{"new", "down", "unreachable"}, x.Status) {
@@ -346,7 +348,7 @@ func printWorker(w io.Writer, x admin.Worker, c text.Colour, zone *time.Location
 				i.worker = ""
 			}
 			t.Note(holdNote(k.Hold) + ".")
-			t.Command("To use it again", i.release())
+			t.Command("To release", i.release())
 		}
 	}
 	t.Print(w)
@@ -372,7 +374,7 @@ func printWorker(w io.Writer, x admin.Worker, c text.Colour, zone *time.Location
 		fmt.Fprintln(w, startAgain([]string{x.Route}))
 	}
 	if x.Hold != nil {
-		fmt.Fprintf(w, "To use it again: %s\n", (&intent{worker: x.Route}).release())
+		fmt.Fprintf(w, "To release: %s\n", (&intent{worker: x.Route}).release())
 	}
 }
 
@@ -389,9 +391,9 @@ func userOf(source string) string {
 // startAgain says what to do about workers that no replica can reach.
 func startAgain(names []string) string {
 	if len(names) == 1 {
-		return "Start it again. If it is gone for good: " + text.Command("quorate", "workers", "remove").Operands(names[0]).String()
+		return "Restart the worker, or remove it: " + text.Command("quorate", "workers", "remove").Operands(names[0]).String()
 	}
-	return "Start them again. If one is gone for good: quorate workers remove NAME"
+	return "Restart the workers, or remove them: quorate workers remove NAME"
 }
 
 // heldContexts names the contexts that operators drain or hold on this worker alone.

@@ -38,11 +38,11 @@ func workersAddCommand(g *globals) *cobra.Command {
 	replace := false
 	c := &cobra.Command{
 		Use:   "add NAME --url URL",
-		Short: "Register a backend that does not register by itself",
-		Long: `For an application server without mod_cluster, or any other HTTP server. It
-stays until you remove it. A file has such workers in shared.workers. NAME is
-also the route: what follows the dot in a session id (jvmRoute). If the backend
-writes no route, --cookie has quorate set a session cookie.`,
+		Short: "Add a static worker",
+		Long: `A static worker is a backend without mod_cluster. It stays until you remove it,
+and can also be defined in shared.workers. NAME is also its route (jvmRoute),
+the session ID's suffix after the dot. If the backend adds no route, use
+--cookie for sticky sessions.`,
 		Example: `  quorate workers add api-1 --url http://10.0.0.5:9000 --context /api
   quorate workers add api-2 --url https://10.0.0.6:9443 --cookie ROUTEID
   quorate workers add old-1 --url ajp://10.0.0.7:8009 --load 0`,
@@ -54,18 +54,18 @@ writes no route, --cookie has quorate set a session cookie.`,
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&w.URL, "url", "", "where it listens: `URL` with http, https or ajp")
-	f.StringSliceVar(&w.Contexts, "context", nil, "`PATH` that it serves; repeatable (default /)")
-	f.StringSliceVar(&w.Hosts, "alias", nil, "`HOST` that it serves; repeatable (default all)")
-	f.StringVar(&w.Balancer, "balancer", "", "`NAME` of its balancer (default shared.default_balancer)")
-	f.StringVar(&w.Domain, "domain", "", "`NAME` of its domain, in which sessions move first")
-	f.IntVar(&w.Load, "load", 100, "its share of new sessions, 1 to 100; 0: standby")
-	f.StringVar(&w.SessionCookie, "cookie", "", "have quorate set a session cookie with this `NAME`")
-	f.StringVar(&w.ResponseTimeout, "response-timeout", "", "`TIME` that it may be silent (default upstream.response_timeout)")
-	f.BoolVar(&replace, "replace", false, "change the worker that has this name, with all that is given or left out here")
-	f.StringSliceVar(&w.Contexts, "contexts", nil, "as --context") // as the keys of shared.workers are called
-	f.StringSliceVar(&w.Hosts, "hosts", nil, "as --alias")
-	f.StringVar(&w.SessionCookie, "session-cookie", "", "as --cookie")
+	f.StringVar(&w.URL, "url", "", "`URL` of the backend (http, https or ajp)")
+	f.StringSliceVar(&w.Contexts, "context", nil, "context `PATH` to serve; repeatable (default /)")
+	f.StringSliceVar(&w.Hosts, "alias", nil, "`HOST` name to serve; repeatable (default all)")
+	f.StringVar(&w.Balancer, "balancer", "", "balancer `NAME` (default shared.default_balancer)")
+	f.StringVar(&w.Domain, "domain", "", "`NAME` of the domain that is preferred for failover")
+	f.IntVar(&w.Load, "load", 100, "load factor, 1 to 100, or 0 for a standby")
+	f.StringVar(&w.SessionCookie, "cookie", "", "set a sticky session cookie with this `NAME`")
+	f.StringVar(&w.ResponseTimeout, "response-timeout", "", "maximum `DURATION` to wait for response data (default upstream.response_timeout)")
+	f.BoolVar(&replace, "replace", false, "replace an existing static worker; omitted flags revert to their defaults")
+	f.StringSliceVar(&w.Contexts, "contexts", nil, "same as --context") // as the keys of shared.workers are called
+	f.StringSliceVar(&w.Hosts, "hosts", nil, "same as --alias")
+	f.StringVar(&w.SessionCookie, "session-cookie", "", "same as --cookie")
 	for _, name := range []string{"contexts", "hosts", "session-cookie"} {
 		_ = f.MarkHidden(name) // it is there
 	}
@@ -99,10 +99,10 @@ func (w *fixedWorker) add(ctx context.Context, g *globals, replace bool) error {
 		g.warning(did.Trouble)
 	}
 	if len(did.Also) > 0 {
-		g.warning(strings.Join(did.Also, ", ") + " has the same address, so it gets the requests of each")
+		g.warning(strings.Join(did.Also, ", ") + " has the same address, so the backend receives the requests for each of these workers")
 	}
 	if did.FileDiffers {
-		fmt.Fprintf(g.stderr, "quorate: warning: shared.workers in the replica's file does not have it like this: write it there, too, or the next `quorate config apply` takes it back\n")
+		fmt.Fprintf(g.stderr, "quorate: warning: shared.workers in the replica's configuration file does not match: update the file, or the next `quorate config apply` will revert this change\n")
 	}
 	if g.output == "json" {
 		_, err := g.stdout.Write(raw)
@@ -113,7 +113,7 @@ func (w *fixedWorker) add(ctx context.Context, g *globals, replace bool) error {
 	before, _ := i.inForce(ctx, g)
 	for _, x := range before { // they outlive a worker that is removed
 		if x.worker != "" || slices.Contains(did.Contexts, x.Path) {
-			fmt.Fprintf(g.stdout, "%s: drained or held since before. To use it: %s\n", &x, x.release())
+			fmt.Fprintf(g.stdout, "%s: an earlier drain or hold still applies. To release: %s\n", &x, x.release())
 		}
 	}
 	return nil
@@ -123,7 +123,7 @@ func printAdded(w io.Writer, did *admin.Added) {
 	what := "added"
 	switch {
 	case did.Index == 0:
-		what = "is there already"
+		what = "already exists"
 	case did.Replaced:
 		what = "changed"
 	}

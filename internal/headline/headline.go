@@ -19,19 +19,19 @@ func WhyNotFormed(f *admin.Forming) (lines []string) {
 		return nil
 	}
 	for _, x := range f.Silent {
-		lines = append(lines, fmt.Sprintf("%s (cluster.join) does not answer: %s", x.Address, x.Why))
+		lines = append(lines, fmt.Sprintf("%s (cluster.join) is unreachable: %s", x.Address, x.Why))
 	}
 	return append(lines, text.NonEmpty(f.Why)...)
 }
 
 // causes are the problems of a replica that are named first if all voters answer.
 var causes = map[string]string{
-	problem.StateDiffers:  "the state of %s differs",
+	problem.StateDiffers:  "the state of %s differs from the other replicas",
 	problem.DiskFull:      "the disk of %s is full",
-	problem.DiskFails:     "the disk of %s fails",
+	problem.DiskFails:     "the disk of %s is failing",
 	problem.DiskSlow:      "the disk of %s is slow",
-	problem.Lagging:       "%s lags behind",
-	problem.ConfigDiffers: "the shared keys in %s's file differ",
+	problem.Lagging:       "%s is lagging behind the leader",
+	problem.ConfigDiffers: "shared settings differ in %s's file",
 }
 
 // Of is the first line of `quorate status`: whether the cluster works, how many voters
@@ -71,20 +71,21 @@ func Parts(s *admin.Status, now time.Time) (state, rest string) {
 		}
 	}
 	if slices.ContainsFunc(s.Problems, func(p admin.Problem) bool { return p.Code == problem.Removed }) {
-		return removed, "this replica does not belong to the cluster any more."
+		return removed, "this replica is no longer a member of the cluster."
 	}
-	voters := fmt.Sprintf("%d of %s, %s.", reachable, text.Plural(k.Voters, "voter", "voters"), text.MayFail(k.FailureTolerance))
+	count := fmt.Sprintf("%d/%s", reachable, text.Plural(k.Voters, "voter", "voters"))
+	voters := count + ", " + text.MayFail(k.FailureTolerance) + "."
 	switch {
 	case k.ID == "":
-		line := "this replica belongs to no cluster yet"
+		line := "this replica has not joined a cluster yet"
 		if f := k.Forming; f != nil && f.Expected > 1 {
 			line += fmt.Sprintf(", %d of %d replicas found", f.Found, f.Expected)
 		}
 		return noQuorum, line + "."
 	case k.Leader == "" && reachable > k.Voters/2:
-		return degraded, fmt.Sprintf("%d of %s, an election is running.", reachable, text.Plural(k.Voters, "voter", "voters"))
+		return degraded, count + ", leader election in progress."
 	case k.Leader == "":
-		line := fmt.Sprintf("%d of %s, %d needed. No leader", reachable, text.Plural(k.Voters, "voter", "voters"), k.Voters/2+1)
+		line := fmt.Sprintf("%s, %d needed. No leader", count, k.Voters/2+1)
 		for _, p := range s.Problems {
 			if p.Code == problem.NoLeader && !now.IsZero() {
 				line += " for " + text.Duration(now.Sub(p.Since))
@@ -92,7 +93,7 @@ func Parts(s *admin.Status, now time.Time) (state, rest string) {
 		}
 		return noQuorum, line + "."
 	case s.Replica.Addresses.Cluster == "" && k.Healthy:
-		return standalone, "the cluster is off, none may fail." + leader
+		return standalone, "single replica, no redundancy." + leader
 	case k.Healthy:
 		return healthy, voters + leader
 	}

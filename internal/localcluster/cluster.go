@@ -223,12 +223,12 @@ func (c *Cluster) LeaderOf(ctx context.Context, replicas ...*Replica) (leader *R
 		}
 		named := c.Named(s.Cluster.Leader)
 		if named == nil || leader != nil && named != leader {
-			return nil, fmt.Errorf("%s calls %q leader", r.Name, s.Cluster.Leader)
+			return nil, fmt.Errorf("%s reports %q as the leader", r.Name, s.Cluster.Leader)
 		}
 		leader = named
 	}
 	if leader == nil {
-		return nil, errors.New("no replica runs")
+		return nil, errors.New("no replica is running")
 	}
 	return leader, nil
 }

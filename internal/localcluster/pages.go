@@ -117,7 +117,7 @@ func (w *Worker) trouble(rw http.ResponseWriter, r *http.Request, app string) {
 		io.WriteString(conn, "no HTTP at all\r\n\r\n")
 		conn.Close()
 	default:
-		http.Error(rw, "unknown do", http.StatusBadRequest)
+		http.Error(rw, "unknown value of the query parameter do", http.StatusBadRequest)
 	}
 }
 

@@ -96,7 +96,7 @@ func (p *Process) Stop(limit time.Duration) error {
 	select {
 	case <-p.ended:
 	case <-time.After(limit):
-		return errors.Join(fmt.Errorf("process %d still runs %s after SIGTERM", p.PID(), limit), p.Kill())
+		return errors.Join(fmt.Errorf("process %d is still running %s after SIGTERM", p.PID(), limit), p.Kill())
 	}
 	if code := p.State().ExitCode(); code != 0 {
 		return fmt.Errorf("process %d: exit code %d after SIGTERM", p.PID(), code)
@@ -109,7 +109,7 @@ func (p *Process) Await(ctx context.Context, what string, check func() error) er
 	var ended error
 	err := Wait(ctx, what, func() error {
 		if !p.Running() {
-			ended = fmt.Errorf("waited for %s, but process %d ended: %s", what, p.PID(), p.Said(1))
+			ended = fmt.Errorf("waited for %s, but process %d exited: %s", what, p.PID(), p.Said(1))
 			return nil
 		}
 		return check()

@@ -46,14 +46,14 @@ func TestStop(t *testing.T) {
 	for _, x := range []struct{ script, problem string }{
 		{"trap 'exit 0' TERM; echo ready; while :; do sleep 0.01; done", ""},
 		{"trap 'exit 3' TERM; echo ready; while :; do sleep 0.01; done", "exit code 3"},
-		{"trap '' TERM; echo ready; while :; do sleep 0.01; done", "still runs 300ms after SIGTERM"},
+		{"trap '' TERM; echo ready; while :; do sleep 0.01; done", "is still running 300ms after SIGTERM"},
 	} {
 		p := shell(t, x.script)
 		if !p.Running() || p.State() != nil {
 			t.Errorf("running %t, %v", p.Running(), p.State())
 		}
 		limit := time.Minute
-		if strings.HasPrefix(x.problem, "still runs") {
+		if strings.HasPrefix(x.problem, "is still running") {
 			limit = 300 * time.Millisecond
 		}
 		err := p.Stop(limit)

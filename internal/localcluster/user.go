@@ -107,7 +107,7 @@ func (me *User) Ask(path string) (*Seen, error) {
 				got.Cut++
 				return got, nil
 			}
-			return got, fmt.Errorf("answer cut after %d bytes: %w", len(body), err)
+			return got, fmt.Errorf("response truncated after %d bytes: %w", len(body), err)
 		case kept && !IsTimeout(err):
 			me.HangUp() // it was closed between two requests
 			got.Again++
@@ -117,7 +117,7 @@ func (me *User) Ask(path string) (*Seen, error) {
 			me.move(got)
 		default:
 			me.HangUp()
-			return got, fmt.Errorf("no answer: %w", err)
+			return got, fmt.Errorf("no response: %w", err)
 		}
 	}
 }

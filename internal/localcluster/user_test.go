@@ -58,7 +58,7 @@ func TestRetry(t *testing.T) {
 		if retry && (got.Failures > 0 || got.Again != 1 || got.Moves != 1 || got.Workers["w1"] != got.Requests) {
 			t.Errorf("with retries: %s, %+v", got, got)
 		}
-		if !retry && (got.Failures != got.Requests || len(got.Failed) != got.Failures || !strings.Contains(got.Failed[0], "no answer: EOF")) {
+		if !retry && (got.Failures != got.Requests || len(got.Failed) != got.Failures || !strings.Contains(got.Failed[0], "no response: EOF")) {
 			t.Errorf("without retries: %s", got)
 		}
 	}
@@ -102,7 +102,7 @@ func TestWorkerPages(t *testing.T) {
 		{"GET /shopping", 404, "404 page not found\n"},
 		{"GET /shop/?do=status&code=503", 503, "w1 /shop/\n"},
 		{"GET /shop/?do=stream&for=1ms", 200, "w1 /shop/\nw1 /shop/\n"},
-		{"GET /shop/?do=nothing", 400, "unknown do\n"},
+		{"GET /shop/?do=nothing", 400, "unknown value of the query parameter do\n"},
 	} {
 		method, path, _ := strings.Cut(x.request, " ")
 		resp, body, err := me.Send(method, method+" "+path+" HTTP/1.1\r\nHost: localhost\r\nContent-Length: 3\r\n"+cookie+"\r\nabc")

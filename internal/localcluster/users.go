@@ -53,7 +53,7 @@ type Seen struct {
 }
 
 func (y *Seen) String() string {
-	s := fmt.Sprintf("%d requests, %d failed, %d answers cut, %d sent again, slowest %s", y.Requests, y.Failures, y.Cut, y.Again, y.Slowest.Round(time.Millisecond))
+	s := fmt.Sprintf("%d requests, %d failed, %d responses truncated, %d retried, slowest %s", y.Requests, y.Failures, y.Cut, y.Again, y.Slowest.Round(time.Millisecond))
 	if y.Failures > 0 {
 		s += "; first failures: " + strings.Join(y.Failed[:min(5, len(y.Failed))], "; ")
 	}

@@ -200,6 +200,6 @@ func (w *Worker) Run(ctx context.Context) {
 	bye, cancel := context.WithTimeout(context.Background(), 15*time.Second)
 	defer cancel()
 	if err := w.Leave(bye); err != nil {
-		w.Log.Warn("a balancer was not told of the end", "error", err)
+		w.Log.Warn("could not unregister from a replica", "error", err)
 	}
 }

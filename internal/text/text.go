@@ -170,10 +170,5 @@ func Some(names []string, most int) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 }
 
-// MayFail says how many voters can fail before the quorum is lost.
-func MayFail(n int) string {
-	if n == 0 {
-		return "none may fail"
-	}
-	return fmt.Sprintf("%d may fail", n)
-}
+// MayFail formats the failure tolerance: how many voters can fail before the quorum is lost.
+func MayFail(n int) string { return fmt.Sprintf("failure tolerance %d", n) }

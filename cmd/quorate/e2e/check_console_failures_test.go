@@ -26,7 +26,7 @@ func (c *cluster) leaderDies(b *tab) {
 	at, leads := c.follower(), c.leader()
 	name := c.Replicas[leads].Name
 	b.open(c.Replicas[at].Admin, "/")
-	b.sees("Healthy: 3 of 3 voters")
+	b.sees("Healthy: 3/3 voters")
 	mustEval[chromedp.Void](b, "() => { window.neverLeft = true }")
 	c.kill(leads)
 	b.sees(name + " does not answer")

@@ -96,7 +96,7 @@ func (p *project) fromHost() string {
 	var mcmp []string
 	for _, lb := range []string{"lb1", "lb2", "lb3"} {
 		out, err := exec.Command(binary, "status", "--addr", p.admin[lb]).CombinedOutput()
-		if err != nil || !strings.HasPrefix(string(out), "Healthy: 3 of 3 voters") {
+		if err != nil || !strings.HasPrefix(string(out), "Healthy: 3/3 voters") {
 			p.t.Errorf("status of %s from the host: %v: %s", lb, err, out)
 		}
 		if host, _, err := net.SplitHostPort(p.mcmp[lb]); err != nil || host != "127.0.0.1" {

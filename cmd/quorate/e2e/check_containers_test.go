@@ -75,13 +75,13 @@ func TestCheckContainers(t *testing.T) {
 	for _, lb := range replicas {
 		traffic = append(traffic, p.traffic[lb])
 	}
-	waitFor(t, patience, "status to show 4 usable workers", func() error {
-		if out, err := p.status("lb1"); err != nil || !strings.HasPrefix(out, "Healthy: 3 of 3 voters") || !strings.Contains(out, "4 workers, 4 usable") {
+	waitFor(t, patience, "status to show 4 available workers", func() error {
+		if out, err := p.status("lb1"); err != nil || !strings.HasPrefix(out, "Healthy: 3/3 voters") || !strings.Contains(out, "4 workers, 4 available") {
 			return fmt.Errorf("%v: %s", err, out)
 		}
 		return nil
 	})
-	rows.add("exec lb1 quorate status", "Healthy: 3 of 3 voters; 4 workers, 4 usable; %s after the start", text.Seconds(time.Since(began)))
+	rows.add("exec lb1 quorate status", "Healthy: 3/3 voters; 4 workers, 4 available; %s after the start", text.Seconds(time.Since(began)))
 	rows.add("a session through the published ports", "%s", visitShop(t, traffic, 12))
 	rows.add("quorate status and a worker on the host", "%s", p.fromHost())
 
@@ -101,7 +101,7 @@ func TestCheckContainers(t *testing.T) {
 	other := replicas[(slices.Index(replicas, leader)+1)%3]
 	waitFor(t, patience, "a new leader", func() error {
 		out, err := p.status(other)
-		if code := exitOf(err); code != 3 || !strings.HasPrefix(out, "Degraded: 2 of 3 voters") {
+		if code := exitOf(err); code != 3 || !strings.HasPrefix(out, "Degraded: 2/3 voters") {
 			return fmt.Errorf("exit %d: %s", code, out)
 		}
 		return nil
@@ -109,14 +109,14 @@ func TestCheckContainers(t *testing.T) {
 	if err := p.is(other, "healthy"); err != nil {
 		t.Errorf("another replica's death is no illness: %v", err)
 	}
-	rows.add("exec "+other+" quorate status", "Degraded: 2 of 3 voters (exit 3); its container stays healthy")
+	rows.add("exec "+other+" quorate status", "Degraded: 2/3 voters (exit 3); its container stays healthy")
 	p.must("start", leader)
 	waitFor(t, 2*patience, leader+" to be healthy", func() error { return p.is(leader, "healthy") })
 	waitFor(t, patience, "the cluster to be healthy", func() error {
 		_, err := p.status(leader)
 		return err
 	})
-	rows.add("docker-compose start "+leader, "Healthy: 3 of 3 voters")
+	rows.add("docker-compose start "+leader, "Healthy: 3/3 voters")
 	rows.add("a session through the published ports", "%s", visitShop(t, traffic, 12))
 
 	began = time.Now()

@@ -290,7 +290,7 @@ func (d *debian) serves(version string) {
 		}
 		return err
 	})
-	if out := d.run("quorate status"); !strings.HasPrefix(out, "Standalone") || !strings.Contains(out, "1 worker, 1 usable") {
+	if out := d.run("quorate status"); !strings.HasPrefix(out, "Standalone") || !strings.Contains(out, "1 worker, 1 available") {
 		d.t.Errorf("quorate status: %s", out)
 	}
 }

@@ -97,10 +97,10 @@ func TestDemo(t *testing.T) {
 	if ready > limit {
 		t.Errorf("ready after %s, want %s", ready, limit)
 	}
-	says(`(?m)^quorate demo: 3 replicas, 4 workers, 50 requests/s, this machine only$`)
+	says(`(?m)^quorate demo: 3 replicas, 4 workers, 50 requests/s, on localhost only$`)
 	says(`(?m)^Workers w1 w2 w3 w4 serve /shop and /api\.`)
-	says(`(?m)^Ctrl-C ends everything and removes its files\.$`)
-	console := says(`(?m)^See it in a browser: (http://127\.0\.0\.1:\d+/)$`)[1]
+	says(`(?m)^Ctrl-C stops the demo and removes its files\.$`)
+	console := says(`(?m)^Web console: (http://127\.0\.0\.1:\d+/)$`)[1]
 	if resp, err := http.Get(console); err != nil {
 		t.Error(err)
 	} else if resp.Body.Close(); resp.StatusCode != 200 || !strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html") {
@@ -129,7 +129,7 @@ func TestDemo(t *testing.T) {
 	}
 
 	tryPrinted(t, tmp, printed.String())
-	death := says(`(?m)^` + leader + ` died \(signal 9\), leader (lb\d) after (\S+), back in 5s$`)
+	death := says(`(?m)^` + leader + ` exited \(signal 9\), leader (lb\d) after (\S+), restarting in 5s$`)
 
 	cmd.Process.Signal(os.Interrupt)
 	interrupted := time.Now()
@@ -141,7 +141,7 @@ func TestDemo(t *testing.T) {
 	if code := cmd.ProcessState.ExitCode(); code != 0 {
 		t.Errorf("exit %d after Ctrl-C, want 0", code)
 	}
-	sum := says(`(?m)^(\d+) requests, (\d+) errors\. All stopped\.$`)
+	sum := says(`(?m)^(\d+) requests, (\d+) errors\. Demo stopped\.$`)
 	if sum[2] != "0" {
 		t.Errorf("%s errors of %s requests", sum[2], sum[1])
 	}
@@ -175,7 +175,7 @@ func tryPrinted(t *testing.T, dir, printed string) {
 	t.Helper()
 	commands := regexp.MustCompile(`(?m)^    (\S.*)$`).FindAllStringSubmatch(printed, -1)
 	answers := map[string]string{ // what an answer has, by a word of the command
-		"curl": "visit 3 of this session", "status": "Healthy: ", "workers": "4 usable", "why": "w",
+		"curl": "visit 3 of this session", "status": "Healthy: ", "workers": "4 available", "why": "w",
 		"drain": "w1 drained", "release": "w1 released", "kill": "", "replay": "DRAIN",
 	}
 	for _, c := range commands {

@@ -58,7 +58,7 @@ func TestDrainUnderLoad(t *testing.T) {
 	}
 	slow := time.Since(left)
 	got := <-ended
-	if got.code != 0 || !strings.HasPrefix(got.out, "w1 drained after ") || !strings.HasSuffix(got.out, ", and held.\nWhen it is back: quorate release w1\n") || !strings.Contains(got.errors, "waiting for w1: ") {
+	if got.code != 0 || !strings.HasPrefix(got.out, "w1 drained after ") || !strings.HasSuffix(got.out, " and is now held.\nTo release: quorate release w1\n") || !strings.Contains(got.errors, "waiting for w1: ") {
 		t.Errorf("drain: %+v", got)
 	}
 	if wait := got.at.Sub(left); wait < slow+2*time.Second {
@@ -70,8 +70,8 @@ func TestDrainUnderLoad(t *testing.T) {
 
 	// The time limit ends while a session is still in use.
 	if code, out, errors := c.quorate(1, "drain", "w2", "--idle", "1h", "--timeout", "1s"); code != 1 || out != "" ||
-		!strings.Contains(errors, "quorate: warning: /shop has no other usable worker: new users get an error\n") ||
-		!strings.Contains(errors, "quorate: drain w2: not drained after 1s: no request for ") || !strings.Contains(errors, "\n  It goes on draining: ") {
+		!strings.Contains(errors, "quorate: warning: /shop has no other available worker: new sessions will fail\n") ||
+		!strings.Contains(errors, "quorate: drain w2: not drained after 1s: idle for ") || !strings.Contains(errors, "\n  The drain continues. ") {
 		t.Errorf("time-out: exit %d, %q, %q", code, out, errors)
 	}
 	for _, name := range []string{"w1", "w2"} {

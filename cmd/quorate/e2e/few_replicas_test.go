@@ -25,8 +25,8 @@ func TestFewReplicas(t *testing.T) {
 			return nil
 		})
 	}
-	silent := absent.Gossip + " (cluster.join) does not answer: connection refused"
-	says(3, "No quorum: this replica belongs to no cluster yet, 2 of 3 replicas found.\n- "+silent+"\n", "status")
+	silent := absent.Gossip + " (cluster.join) is unreachable: connection refused"
+	says(3, "No quorum: this replica has not joined a cluster yet, 2 of 3 replicas found.\n- "+silent+"\n", "status")
 	says(3, "fail  cluster: not formed, 2 of 3 replicas found; "+silent, "doctor")
 
 	c.start(2)

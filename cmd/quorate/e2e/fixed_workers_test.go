@@ -125,7 +125,7 @@ func TestFixedWorkersBesideOthers(t *testing.T) {
 			t.Errorf("CONFIG %s: %v", body, a)
 		}
 	}
-	if code, out, _ := c.quorate(0, "workers"); code != 0 || !strings.Contains(out, "api-1 from 127.0.0.1 is refused: ") || !strings.Contains(out, "other from 127.0.0.1 is refused: ") {
+	if code, out, _ := c.quorate(0, "workers"); code != 0 || !strings.Contains(out, "api-1 from 127.0.0.1 was rejected: ") || !strings.Contains(out, "other from 127.0.0.1 was rejected: ") {
 		t.Errorf("exit %d\n%s", code, out)
 	}
 }

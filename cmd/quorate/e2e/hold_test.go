@@ -25,14 +25,14 @@ func TestHoldNamesWhoHasNotConfirmed(t *testing.T) {
 			t.Errorf("%v: exit %d, %q, %q; want %q, %q", args, code, out, errors, want, warning)
 		}
 	}
-	says("w1 held: no new request goes to it, 0 requests in flight.\nTo use it again: quorate release w1\n", "", "hold", "w1")
+	says("w1 held: it receives no new requests, 0 requests in flight.\nTo release: quorate release w1\n", "", "hold", "w1")
 	says("w1 released: takes new sessions.\n", "", "release", "w1")
 	if err := c.Replicas[frozen].Process().Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	warning := "quorate: warning: not confirmed by " + name + ": what goes to w1 from there is not known\n"
-	says("w1 held, 0 requests in flight.\nTo use it again: quorate release w1\n", warning, "hold", "w1")
-	says("w1 drains, 0 requests in flight.\nWhen it is back: quorate release w1\n", warning, "drain", "w1", "--no-wait")
+	warning := "quorate: warning: not confirmed by " + name + ": the routing of requests for w1 is unknown there\n"
+	says("w1 held, 0 requests in flight.\nTo release: quorate release w1\n", warning, "hold", "w1")
+	says("w1 is draining, 0 requests in flight.\nTo release: quorate release w1\n", warning, "drain", "w1", "--no-wait")
 	if code, out, _ := c.quorate(asked, "hold", "w1", "-o", "json"); code != 0 || !strings.Contains(out, `"unconfirmed":["`+name+`"]`) {
 		t.Errorf("exit %d, %s", code, out)
 	}
@@ -40,7 +40,7 @@ func TestHoldNamesWhoHasNotConfirmed(t *testing.T) {
 	if err := os.WriteFile(file, []byte("shared: {rules: [{path_prefix: /shop, allow_clients: [none]}]}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	warning = "quorate: warning: not confirmed by " + name + ": requests that come there may still be treated as before\n"
+	warning = "quorate: warning: not confirmed by " + name + ": requests arriving there may still be routed as before\n"
 	for _, args := range []string{"config apply " + file, fmt.Sprint("workers add f1 --url http://127.0.0.1:", farm(t, 1)[0]), "workers remove f1"} {
 		if code, _, said := c.quorate(asked, strings.Fields(args)...); code != 0 || said != warning {
 			t.Errorf("%s: exit %d, %q, want %q", args, code, said, warning)
@@ -50,5 +50,5 @@ func TestHoldNamesWhoHasNotConfirmed(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.waitHealthy(0, 1, 2)
-	says("w1 held: no new request goes to it, 0 requests in flight.\nTo use it again: quorate release w1\n", "", "hold", "w1")
+	says("w1 held: it receives no new requests, 0 requests in flight.\nTo release: quorate release w1\n", "", "hold", "w1")
 }

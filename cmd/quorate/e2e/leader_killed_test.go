@@ -72,10 +72,10 @@ func TestKillOfTheLeader(t *testing.T) {
 			return nil
 		})
 	}
-	c.says(next, 3, "Degraded: 2 of 3 voters, none may fail. Leader "+c.Replicas[next].Name+" for ", "- "+c.Replicas[leader].Name+" unreachable for ")
+	c.says(next, 3, "Degraded: 2/3 voters, failure tolerance 0. Leader "+c.Replicas[next].Name+" for ", "- "+c.Replicas[leader].Name+" unreachable for ")
 	c.start(leader)
 	c.waitHealthy(0, 1, 2)
-	c.says(leader, 0, "Healthy: 3 of 3 voters, 1 may fail. Leader "+c.Replicas[next].Name+" for ")
+	c.says(leader, 0, "Healthy: 3/3 voters, failure tolerance 1. Leader "+c.Replicas[next].Name+" for ")
 	c.waitUp("w1", "w2")
 	c.sameState()
 }

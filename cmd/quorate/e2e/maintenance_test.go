@@ -47,17 +47,17 @@ func TestMaintenance(t *testing.T) {
 	}
 	// The leader raises the version of the log shortly after the cluster has formed.
 	waitFor(t, patience, "the application to be held", func() error {
-		return quorate("/shop on all workers held: its users get 503", "hold", "--context", "/shop", "--page", "We are back at ten.", "--reason", "new version")
+		return quorate("/shop on all workers held: clients receive 503", "hold", "--context", "/shop", "--page", "We are back at ten.", "--reason", "new version")
 	})
 	must(closed())
 	c.worker("w2", "/shop")
 	must(closed())
-	must(quorate("To use it again: quorate release --context /shop", "status"))
+	must(quorate("To release: quorate release --context /shop", "status"))
 	must(quorate("/shop is held on all workers", "why", "/shop/"))
 
 	file := filepath.Join(t.TempDir(), "state.qb")
 	must(quorate("1 hold", "backup", file))
-	must(quorate("/shop on all workers released: 2 workers take new users.", "release", "--context", "/shop"))
+	must(quorate("/shop on all workers released: 2 workers accept new sessions.", "release", "--context", "/shop"))
 	waitFor(t, patience, "all replicas to send users again", func() error {
 		for _, r := range c.Replicas {
 			if status, _, err := get(r.Traffic, "/shop/", ""); status != 200 {

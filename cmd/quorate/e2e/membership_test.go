@@ -43,28 +43,28 @@ func TestMembershipUnderLoad(t *testing.T) {
 
 	step("leadership moves", func() {
 		from, to := c.leader(), c.follower()
-		c.tells(from, "replicas transfer "+c.Replicas[to].Name, c.Replicas[to].Name+" leads (term ")
-		c.tells(from, "replicas transfer "+c.Replicas[to].Name, c.Replicas[to].Name+" leads already (term ")
+		c.tells(from, "replicas transfer "+c.Replicas[to].Name, c.Replicas[to].Name+" became the leader (term ")
+		c.tells(from, "replicas transfer "+c.Replicas[to].Name, c.Replicas[to].Name+" is already the leader (term ")
 	})
 	step("two more join", func() {
 		c.add("lb4")
 		c.add("lb5")
 		c.waitHealthy(0, 1, 2, 3, 4)
-		c.says(4, 0, "Healthy: 3 of 3 voters, 1 may fail.")
+		c.says(4, 0, "Healthy: 3/3 voters, failure tolerance 1.")
 	})
 	step("3 -> 5 voters", func() {
 		c.tells(1, "config apply "+c.sharedVoters(5), "shared.voters")
-		c.says(0, 0, "Healthy: 5 of 5 voters, 2 may fail.")
+		c.says(0, 0, "Healthy: 5/5 voters, failure tolerance 2.")
 	})
 	step("5 -> 3 voters", func() {
 		c.tells(0, "config apply "+c.sharedVoters(3), "shared.voters")
-		c.says(1, 0, "Healthy: 3 of 3 voters, 1 may fail.")
+		c.says(1, 0, "Healthy: 3/3 voters, failure tolerance 1.")
 	})
 	step("a disk is lost", func() {
-		c.tells(0, "replicas transfer lb1", "lb1 leads ") // if lb3 led, its death would cost an election, too
+		c.tells(0, "replicas transfer lb1", " the leader (term ") // if lb3 led, its death would cost an election, too
 		old := c.status(2).Replica.ID
 		c.kill(2)
-		c.says(0, 3, "Degraded: 2 of 3 voters, none may fail.", "- lb3 unreachable for ")
+		c.says(0, 3, "Degraded: 2/3 voters, failure tolerance 0.", "- lb3 unreachable for ")
 		c.moveReplica(2)
 		if err := os.RemoveAll(c.Replicas[2].Dir); err != nil {
 			t.Fatal(err)
@@ -81,7 +81,7 @@ func TestMembershipUnderLoad(t *testing.T) {
 		if code != 1 || !strings.Contains(complaint, "replicas remove lb3: 2 replicas are named lb3: ") {
 			t.Errorf("remove lb3, exit %d: %s", code, complaint)
 		}
-		c.tells(1, "replicas remove "+old[:8], "lb3 ("+old[:8]+") removed. 3 voters, 1 may fail.\nIts id stays barred")
+		c.tells(1, "replicas remove "+old[:8], "lb3 ("+old[:8]+") removed. 3 voters, failure tolerance 1.\nIts ID is banned")
 		if _, out, _ := c.quorate(1, "events"); !strings.Contains(out, "replica lb3 ("+old[:8]+") removed") || !strings.Contains(out, " LOST ") || !strings.Contains(out, "replica lb1: leads, term ") {
 			t.Errorf("events do not tell what became of lb3:\n%s", out)
 		}
@@ -102,8 +102,8 @@ func TestMembershipUnderLoad(t *testing.T) {
 		for !c.status(to).Replica.Voter {
 			to++
 		}
-		c.tells(0, "replicas transfer "+c.Replicas[to].Name, c.Replicas[to].Name+" leads ")
-		c.tells(1, "replicas remove "+c.Replicas[to].Name, c.Replicas[to].Name+" removed. 3 voters, 1 may fail.")
+		c.tells(0, "replicas transfer "+c.Replicas[to].Name, c.Replicas[to].Name+" became the leader ")
+		c.tells(1, "replicas remove "+c.Replicas[to].Name, c.Replicas[to].Name+" removed. 3 voters, failure tolerance 1.")
 		waitFor(t, patience, "the removed one to say so", func() error {
 			code, _, complaint := c.quorate(to, "health")
 			if code == 1 && strings.Contains(complaint, "removed from the cluster") {

@@ -31,8 +31,8 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 		}
 	}
 	code, out, complaint := c.offline("recover", "--config", c.Replicas[2].File, "--yes")
-	if code != 0 || !strings.HasPrefix(out, "Cluster ") || !strings.Contains(out, " formed from lb3: start it.") || !strings.Contains(complaint, "\nlb3 has all up to index ") ||
-		!strings.Contains(strings.Join(strings.Fields(complaint), " "), "; lb1, lb2 do not answer. What only they had is lost.") {
+	if code != 0 || !strings.HasPrefix(out, "Cluster ") || !strings.Contains(out, " formed from lb3. Start this replica now.") || !strings.Contains(complaint, "\nlb3 has all changes up to index ") ||
+		!strings.Contains(strings.Join(strings.Fields(complaint), " "), "; lb1, lb2 do not respond. Any later changes will be lost.") {
 		t.Fatalf("recover: exit %d: %s%s", code, out, complaint)
 	}
 	for _, name := range []string{"replica.json", "raft/log.db", "raft/snapshots"} {
@@ -42,7 +42,7 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 		}
 	}
 	c.start(2)
-	c.says(2, 3, "Degraded: 1 of 1 voter, none may fail. Leader lb3 for ", "- 1 of 3 voters")
+	c.says(2, 3, "Degraded: 1/1 voter, failure tolerance 0. Leader lb3 for ", "- 1 of 3 voters")
 	if status, worker, err := get(c.Replicas[2].Traffic, "/shop/", ""); status != 200 || worker != "w1" {
 		t.Errorf("the survivor answers %d from %q, %v", status, worker, err)
 	}
@@ -73,7 +73,7 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 	if is := c.status(0).Cluster.ID; is == was {
 		t.Errorf("the cluster still is %s", is)
 	}
-	c.says(0, 0, "Healthy: 3 of 3 voters, 1 may fail. Leader lb3 for ")
+	c.says(0, 0, "Healthy: 3/3 voters, failure tolerance 1. Leader lb3 for ")
 	waitFor(t, patience, "lb1 to route by what only lb3 was told", func() error {
 		if status, _, err := get(c.Replicas[0].Traffic, "/new/", ""); status != 200 {
 			return fmt.Errorf("%d, %v", status, err)

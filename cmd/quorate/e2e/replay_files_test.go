@@ -28,9 +28,9 @@ func TestReplayFiles(t *testing.T) {
 			t.Errorf("%s:\n%s\nwant\n%s", strings.Join(args, " "), out, want)
 		}
 	}
-	info := `lb1: 2 to 82, 2023-11-14T22:13:20Z to 2023-11-14T22:13:20Z, no gap, 4\.5 KiB\n`
+	info := `lb1: 2 to 82, 2023-11-14T22:13:20Z to 2023-11-14T22:13:20Z, no gaps, 4\.5 KiB\n`
 	expect(0, info, "info", "--dir", dir)
-	expect(0, `80 entries, 2 segments: every checksum and state hash agrees\n`, "verify", "--dir", dir)
+	expect(0, `80 entries, 2 segments: all checksums and state hashes match\n`, "verify", "--dir", dir)
 
 	file := filepath.Join(t.TempDir(), "past.tar")
 	expect(0, regexp.QuoteMeta(file)+":\n"+info, "export", "--dir", dir, file)
@@ -40,7 +40,7 @@ func TestReplayFiles(t *testing.T) {
 	expect(0, regexp.QuoteMeta(folder)+":\n"+info, "import", file, folder)
 	redacted := filepath.Join(t.TempDir(), "redacted.tar")
 	expect(0, `(?s).*redacted: 2 to 82, .*`, "export", "--redact", "--dir", dir, redacted)
-	expect(0, `80 entries, 1 segment: every checksum and state hash agrees\n`, "verify", "--dir", redacted)
+	expect(0, `80 entries, 1 segment: all checksums and state hashes match\n`, "verify", "--dir", redacted)
 
 	// One flipped byte in the last entries.
 	segment := filepath.Join(dir, "archive", "000000000002.seg")
@@ -52,8 +52,8 @@ func TestReplayFiles(t *testing.T) {
 	if err := os.WriteFile(segment, b, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	expect(3, `000000000002\.seg: entry 42 at byte \d+: checksum differs\n40 of 80 entries agree\n`, "verify", "--dir", dir)
-	expect(3, `(?s)lb1: 000000000002\.seg: .*\nlb1: 40 of 80 entries agree\nlb1: 80 entries, 2 segments: every checksum.*\n40 entries are on several replicas: their states are equal\n`,
+	expect(3, `000000000002\.seg: entry 42 at byte \d+: checksum differs\n40 of 80 entries verified\n`, "verify", "--dir", dir)
+	expect(3, `(?s)lb1: 000000000002\.seg: .*\nlb1: 40 of 80 entries verified\nlb1: 80 entries, 2 segments: all checksums.*\n40 entries exist on several replicas, and their states match\n`,
 		"verify", "--dir", dir, "--dir", folder)
 	expect(1, "", "info", "--dir", filepath.Join(dir, "nowhere"))
 }

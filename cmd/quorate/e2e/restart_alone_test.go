@@ -71,7 +71,7 @@ func TestRestartedAlone(t *testing.T) {
 			t.Errorf("%s alone: new CONFIG: %v after %s, want 500 MEM at once", r.Name, refused, refused.Took)
 		}
 
-		c.says(i, 3, "No quorum: 1 of 3 voters, 2 needed. No leader", "Traffic goes on by the state of index ")
+		c.says(i, 3, "No quorum: 1/3 voters, 2 needed. No leader", "Still routing traffic with the last known state (index ")
 
 		// A registered worker goes on as if nothing had happened,
 		w := workers[i]
