@@ -143,7 +143,7 @@ func (l *lab) removeLeader(ctx context.Context) (string, error) {
 	return r.Name, errors.Join(err, l.cluster.WaitHealthy(ctx, l.replicas...))
 }
 
-// newSecret does what docs/operations.md says: three rounds, in which each replica reads its file again.
+// newSecret does what docs/security.md says: three rounds, in which each replica reads its file again.
 func (l *lab) newSecret(ctx context.Context) (string, error) {
 	old, err := os.ReadFile(l.cluster.Secret)
 	if err != nil {

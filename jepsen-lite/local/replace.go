@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// replace does what docs/operations.md says for a lost disk.
+// replace does what docs/cluster.md says for a lost disk.
 func (l *lab) replace(ctx context.Context, r *localcluster.Replica, end func(*localcluster.Replica) error) error {
 	old, err := r.Status(ctx)
 	if err != nil {
