@@ -15,11 +15,11 @@ import (
 func allows(w http.ResponseWriter, st *fsm.State, q *wish) bool {
 	switch {
 	case len(q.Context) == 0 || q.Context[0] != '/':
-		refuseField(w, http.StatusBadRequest, "bad request", "an application has a path that begins with a slash", "context")
+		refuseField(w, http.StatusBadRequest, "bad request", "context is "+quote(q.Context)+": a context path must start with a slash", "context")
 	case len(q.Page) > fsm.MaxPage:
-		refuseField(w, http.StatusBadRequest, "bad request", "the page has "+strconv.Itoa(len(q.Page))+" bytes, at most "+strconv.Itoa(fsm.MaxPage)+" are possible", "page")
+		refuseField(w, http.StatusBadRequest, "bad request", "the maintenance page is "+strconv.Itoa(len(q.Page))+" bytes long; the limit is "+strconv.Itoa(fsm.MaxPage)+" bytes", "page")
 	case st.Schema() < 3:
-		refuse(w, http.StatusConflict, "refused", "an application can be held on all workers when all replicas have this version of quorate")
+		refuse(w, http.StatusConflict, "refused", "an application cannot be drained or put on hold on all workers until every replica has been upgraded to this version of quorate")
 	default:
 		return true
 	}

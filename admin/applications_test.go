@@ -17,7 +17,7 @@ func TestApplicationsOnAllWorkers(t *testing.T) {
 		return tell(t, "POST", base+path, body, "X-Quorate-Request", "1", userHeader, "ops")
 	}
 	const hold, release = "/api/v1/contexts/hold", "/api/v1/contexts/release"
-	if code, got := change(hold, `{"context":"/shop"}`); code != http.StatusConflict || !strings.Contains(got["detail"].(string), "all replicas have this version") {
+	if code, got := change(hold, `{"context":"/shop"}`); code != http.StatusConflict || !strings.Contains(got["detail"].(string), "until every replica has been upgraded") {
 		t.Errorf("while there is an older replica: %d %v", code, got)
 	}
 	f.must(t, fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
@@ -47,7 +47,7 @@ func TestApplicationsOnAllWorkers(t *testing.T) {
 	// The manager page says who wants that. It cannot end it for one worker.
 	n := f.state().Node("app-1")
 	c := n.Context("", "/shop")
-	if got := note(n, c); !strings.HasPrefix(got, "held by ops since ") || !strings.HasSuffix(got, ", on all workers") {
+	if got := note(n, c); !strings.HasPrefix(got, "put on hold by ops at ") || !strings.HasSuffix(got, ", on all workers") {
 		t.Error(got)
 	}
 	if got := stays(n, c); got == nil || !strings.HasSuffix(got.mess, "quorate release --context /shop") {

@@ -23,7 +23,7 @@ func withDefaults(c Config) Config {
 	}
 	if o.Fixed.Add == nil {
 		o.Fixed.Add = func(context.Context, []byte, bool, string, string) (Added, error) {
-			return Added{}, &Refused{Detail: "this server adds no workers"}
+			return Added{}, &Refused{Detail: "this server does not support static workers"}
 		}
 	}
 	if o.Fixed.Arrange == nil {

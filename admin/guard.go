@@ -75,20 +75,20 @@ func (s *Server) authorize(w http.ResponseWriter, r *http.Request, role string) 
 	change := changesState(r)
 	marked := r.Header.Get("X-Quorate-Request") == "1"
 	if foreign(r) {
-		refuse(w, http.StatusForbidden, "forbidden", "a page of another site asks")
+		refuse(w, http.StatusForbidden, "forbidden", "cross-site requests are not allowed")
 		return caller{}, false
 	}
 	if s.tokens.Load() != nil {
 		c, ok := s.authorizeToken(w, r, role)
 		if _, bearer := bearerToken(r); ok && change && !marked && !bearer { // a browser also sends a password for other sites
-			refuse(w, http.StatusForbidden, "forbidden", "a change with a password must carry X-Quorate-Request: 1")
+			refuse(w, http.StatusForbidden, "forbidden", "a request that changes state with Basic authentication requires the header X-Quorate-Request: 1")
 			return caller{}, false
 		}
 		return c, ok
 	}
 	switch user := r.Header.Get(userHeader); {
 	case change && !marked:
-		refuse(w, http.StatusForbidden, "forbidden", "a change must carry X-Quorate-Request: 1")
+		refuse(w, http.StatusForbidden, "forbidden", "a request that changes state requires the header X-Quorate-Request: 1")
 		return caller{}, false
 	case user != "":
 		return caller{name: user, role: roleAdmin}, true
@@ -113,17 +113,17 @@ func (s *Server) authorizeBrowser(w http.ResponseWriter, r *http.Request, role s
 // authorizeToken is the authorizer that checks only the token. Tokens must be configured.
 func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, role string) (caller, bool) {
 	token, sent := credential(r)
-	why := "the one that was sent is not in admin.tokens_file"
+	why := "the supplied token is not listed in admin.tokens_file"
 	switch t := s.find(token); {
 	case t != nil && sent && rank[t.Role] >= rank[role]:
 		return caller{name: t.Name, role: t.Role, hasToken: true}, true
 	case t != nil && sent:
-		why = t.Name + " has the role " + t.Role + " in admin.tokens_file"
+		why = "token " + t.Name + " has the " + t.Role + " role in admin.tokens_file"
 	case token == "":
-		why = "none was sent"
+		why = "no token was supplied"
 	}
 	w.Header().Add("WWW-Authenticate", "Bearer")
-	refuse(w, http.StatusUnauthorized, "unauthorized", "a token with the role "+role+" is needed: "+why)
+	refuse(w, http.StatusUnauthorized, "unauthorized", "a token with the "+role+" role is required: "+why)
 	return caller{}, false
 }
 
@@ -139,7 +139,7 @@ func (s *Server) checkHost(w http.ResponseWriter, r *http.Request) bool {
 		return true
 	}
 	refuse(w, http.StatusMisdirectedRequest, "asked by a name",
-		"the host name "+quote(r.Host)+" could belong to another site: use an IP address or localhost, or set admin.tokens_file")
+		"the Host header "+quote(r.Host)+" is rejected to prevent DNS rebinding: use an IP address or localhost, or set admin.tokens_file")
 	return false
 }
 
@@ -148,7 +148,7 @@ func remoteHost(r *http.Request) string {
 	return host
 }
 
-// foreign says that a page of another site asks, and not a user who has followed a link there. Programs do not send
+// foreign says that cross-site requests are not allowed, and not a user who has followed a link there. Programs do not send
 // these headers.
 func foreign(r *http.Request) bool {
 	site, mode := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Sec-Fetch-Mode")
@@ -210,7 +210,7 @@ func (s *Server) find(token string) (found *Token) {
 // An answer may go on for hours. It ends when the token is taken away or gets a lower role.
 
 // errTokenOver is why.
-var errTokenOver = errors.New("the token is not valid any more")
+var errTokenOver = errors.New("the token is no longer valid")
 
 // answering is a request with a token while it is answered.
 type answering struct {

@@ -61,7 +61,7 @@ func TestLongAnswersEndWithTheirToken(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, stream := range map[string]*bufio.Reader{"gone": gone, "lowered": lowered} {
-		if rest, err := io.ReadAll(stream); err != nil || string(rest) != ": the token is not valid any more\n\n" {
+		if rest, err := io.ReadAll(stream); err != nil || string(rest) != ": the token is no longer valid\n\n" {
 			t.Errorf("%s: %q, %v", name, rest, err)
 		}
 	}
@@ -84,16 +84,16 @@ func TestLongAnswersEndWithTheirToken(t *testing.T) {
 func TestRefusalsSayWhatToSet(t *testing.T) {
 	url := start(t, func(c *Config) { c.Tokens = []Token{tokenOf("ops", "view")} })
 	for token, want := range map[string]string{
-		"":      "a token with the role admin is needed: none was sent",
-		"wrong": "a token with the role admin is needed: the one that was sent is not in admin.tokens_file",
-		"ops":   "a token with the role admin is needed: ops has the role view in admin.tokens_file",
+		"":      "a token with the admin role is required: no token was supplied",
+		"wrong": "a token with the admin role is required: the supplied token is not listed in admin.tokens_file",
+		"ops":   "a token with the admin role is required: token ops has the view role in admin.tokens_file",
 	} {
 		if code, body := ask(t, "GET", url+"/api/v1/backup", token); code != 401 || !strings.Contains(body, `"`+want+`"`) {
 			t.Errorf("%q: %d %s", token, code, body)
 		}
 	}
 	url = start(t, func(c *Config) { c.Allowed = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")} })
-	if _, body := ask(t, "GET", url+"/api/v1/status", ""); !strings.Contains(body, "127.0.0.1 is in no network of admin.allowed_cidrs") {
+	if _, body := ask(t, "GET", url+"/api/v1/status", ""); !strings.Contains(body, "127.0.0.1 is not allowed by admin.allowed_cidrs") {
 		t.Errorf("%s", body)
 	}
 
@@ -101,7 +101,7 @@ func TestRefusalsSayWhatToSet(t *testing.T) {
 	url = f.operated(t, nil) + "/api/v1/workers/app-1/hold"
 	for body, want := range map[string]string{
 		`{"reason":"a\nb"}`: "the reason must be one line without control characters",
-		`{"reason":"` + strings.Repeat("x", 1025) + `"}`:   "the reason has 1025 bytes, at most 1024 are possible",
+		`{"reason":"` + strings.Repeat("x", 1025) + `"}`:   "the reason is 1025 bytes long; the limit is 1024 bytes",
 		`{"reason":"` + strings.Repeat("x", 64<<10) + `"}`: "the request body exceeds this endpoint's limit of 64 KiB",
 	} {
 		if code, got := tell(t, "POST", url, body, "X-Quorate-Request", "1"); code != 400 || got["detail"] != want {

@@ -205,7 +205,7 @@ func (m *manager) show(ctx context.Context, w http.ResponseWriter, what string, 
 func (m *manager) fail(w http.ResponseWriter, code int, title, mess string) {
 	var b bytes.Buffer
 	if err := m.write(&b, page{Failed: title, Mess: mess, Continue: m.link()}); err != nil {
-		m.s.c.Log.Error("manager page", "error", err)
+		m.s.c.Log.Error("failed to render the manager page", "error", err)
 	}
 	send(w, code, htmlType, b.Bytes())
 }
@@ -213,7 +213,7 @@ func (m *manager) fail(w http.ResponseWriter, code int, title, mess string) {
 func (m *manager) list(ctx context.Context, w http.ResponseWriter) {
 	st, age, err := m.Read(ctx)
 	if err != nil {
-		m.fail(w, http.StatusServiceUnavailable, "Not available", err.Error())
+		m.fail(w, http.StatusServiceUnavailable, "Service unavailable", err.Error())
 		return
 	}
 	if age > 0 {
@@ -221,7 +221,7 @@ func (m *manager) list(ctx context.Context, w http.ResponseWriter) {
 	}
 	m.stream(ctx, w, htmlType, func(out io.Writer) {
 		if err := m.write(out, m.model(st, age)); err != nil {
-			m.s.c.Log.DebugContext(ctx, "manager page not sent", "error", err)
+			m.s.c.Log.DebugContext(ctx, "failed to send the manager page", "error", err)
 		}
 	})
 }

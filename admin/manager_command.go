@@ -244,21 +244,21 @@ func spokenOf(i *fsm.Intent, h *fsm.VHost, p fsm.Path) string {
 func stays(n *fsm.Node, c *fsm.Context) *failure {
 	switch {
 	case c.Hold.All:
-		return mem("Can't enable context %q on one node: it is %s on all, by %s: %s", c.Path, participle(c.Hold.Mode), c.Hold.By,
+		return mem("Can't enable context %q on one node: it was %s on all workers by %s; to release it, run: %s", c.Path, participle(c.Hold.Mode), c.Hold.By,
 			text.Command("quorate", "release").Flag("--context", string(c.Path)))
 	case c.Hold.Mode != fsm.HoldNone:
 		return nil
 	case n.Hold.Mode != fsm.HoldNone:
-		return mem("Can't enable context %q alone: node %q is %s as a whole, by %s: enable the node's contexts", c.Path, n.Route, participle(n.Hold.Mode), n.Hold.By)
+		return mem("Can't enable context %q individually: the entire node %q was %s by %s; use Enable Contexts on the node", c.Path, n.Route, participle(n.Hold.Mode), n.Hold.By)
 	case c.Status != fsm.Enabled:
-		return mem("Can't enable context %q: the worker %q itself says %s", c.Path, n.Route, c.Status)
+		return mem("Can't enable context %q: worker %q reports it as %s", c.Path, n.Route, c.Status)
 	}
 	return nil
 }
 
 func participle(m fsm.HoldMode) string {
 	if m == fsm.HoldAll {
-		return "held"
+		return "put on hold"
 	}
 	return "draining"
 }

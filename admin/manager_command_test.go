@@ -114,8 +114,8 @@ func TestManagerRefuses(t *testing.T) {
 		"Cmd=STOP-APP&JVMRoute=app-1&Context=/shop&Alias=,":                  `SYNTAX: Context without Alias`,
 		"Cmd=STOP-APP&JVMRoute=app-1&Alias=localhost&Context=/none":          `MEM: Can't read context "/none" of host alias "localhost" of node "app-1"`,
 		"Cmd=STOP-APP&JVMRoute=app-1&Alias=no.example.com&Context=/shop":     `MEM: Can't read context "/shop" of host alias "no.example.com" of node "app-1"`,
-		"Cmd=ENABLE-APP&JVMRoute=app-2&Alias=localhost&Context=/api":         `MEM: Can't enable context "/api": the worker "app-2" itself says DISABLED`,
-		"Cmd=ENABLE-APP&JVMRoute=app-3&Alias=localhost&Context=/shop":        `MEM: Can't enable context "/shop" alone: node "app-3" is held as a whole, by ops: enable the node's contexts`,
+		"Cmd=ENABLE-APP&JVMRoute=app-2&Alias=localhost&Context=/api":         `MEM: Can't enable context "/api": worker "app-2" reports it as DISABLED`,
+		"Cmd=ENABLE-APP&JVMRoute=app-3&Alias=localhost&Context=/shop":        `MEM: Can't enable context "/shop" individually: the entire node "app-3" was put on hold by ops; use Enable Contexts on the node`,
 		"Cmd=%3Cscript%3E&Range=NODE&JVMRoute=%3Cscript%3Ealert(1)%3Cscript": `SYNTAX: Command "<SCRIPT>" is not supported`,
 	} {
 		a := get(t, url+"?nonce="+no+"&"+query)
@@ -128,12 +128,12 @@ func TestManagerRefuses(t *testing.T) {
 		}
 	}
 	for query, why := range map[string]string{
-		"Cmd":                   "has no =",
-		"nonce=" + no + "&Cmd":  "has no =",
-		"a=1&&b=2":              "has no =",
-		"nonce=%zz":             "cannot be decoded",
-		"JVMRoute=%":            "cannot be decoded",
-		"nonce=" + no + "&x=%4": "cannot be decoded",
+		"Cmd":                   "expected name=value",
+		"nonce=" + no + "&Cmd":  "expected name=value",
+		"a=1&&b=2":              "expected name=value",
+		"nonce=%zz":             "cannot decode query parameter",
+		"JVMRoute=%":            "cannot decode query parameter",
+		"nonce=" + no + "&x=%4": "cannot decode query parameter",
 	} {
 		if a := get(t, url+"?"+query); a.code != 400 || !strings.Contains(a.body, why) || !strings.Contains(a.body, "Continue") {
 			t.Errorf("%s: %d %s", query, a.code, a.body)

@@ -154,18 +154,18 @@ func (m *manager) context(n *fsm.Node, h *fsm.VHost, c *fsm.Context) contextView
 func note(n *fsm.Node, c *fsm.Context) string {
 	switch {
 	case c.Hold.Mode != fsm.HoldNone && c.Hold.Mode >= n.Hold.Mode:
-		text := participle(c.Hold.Mode) + " by " + c.Hold.By + " since " + time.UnixMilli(c.Hold.Since).UTC().Format(time.RFC3339)
+		text := participle(c.Hold.Mode) + " by " + c.Hold.By + " at " + time.UnixMilli(c.Hold.Since).UTC().Format(time.RFC3339)
 		if c.Hold.All {
 			text += ", on all workers"
 		}
 		if c.Status != fsm.Enabled {
-			text += "; the worker says " + c.Status.String()
+			text += "; the worker reports " + c.Status.String()
 		}
 		return text
 	case n.Hold.Mode != fsm.HoldNone:
-		return participle(n.Hold.Mode) + " with its node"
+		return "the entire node was " + participle(n.Hold.Mode)
 	case c.Status != fsm.Enabled:
-		return "the worker says so"
+		return "reported by the worker"
 	}
 	return ""
 }

@@ -20,11 +20,11 @@ func parseQuery(raw string) (query, error) {
 	for pair := range strings.SplitSeq(raw, "&") {
 		name, value, ok := strings.Cut(pair, "=")
 		if !ok {
-			return nil, fmt.Errorf("%q has no =: the parameters are name=value, joined by &", pair)
+			return nil, fmt.Errorf("malformed query parameter %q: expected name=value pairs separated by &", pair)
 		}
 		value, err := url.PathUnescape(value)
 		if err != nil {
-			return nil, fmt.Errorf("%s cannot be decoded: %w", name, err)
+			return nil, fmt.Errorf("cannot decode query parameter %s: %w", name, err)
 		}
 		name = strings.ToLower(name)
 		if before, again := q[name]; again && (name == "alias" || name == "context") {

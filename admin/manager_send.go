@@ -20,7 +20,7 @@ func (m *manager) stream(ctx context.Context, w http.ResponseWriter, contentType
 	case m.turn <- struct{}{}:
 		defer func() { <-m.turn }()
 	case <-ctx.Done():
-		m.fail(w, http.StatusServiceUnavailable, "Not available", "the page is being made for others: try again")
+		m.fail(w, http.StatusServiceUnavailable, "Service unavailable", "the server is busy rendering this page for other clients; try again later")
 		return
 	}
 	w.Header().Set("Content-Type", contentType)

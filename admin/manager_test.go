@@ -413,7 +413,7 @@ func TestManagerTakesTurns(t *testing.T) {
 	cancel()
 	w := httptest.NewRecorder()
 	m.list(gone, w)
-	if w.Code != 503 || !strings.Contains(w.Body.String(), "the page is being made for others") {
+	if w.Code != 503 || !strings.Contains(w.Body.String(), "busy rendering this page for other clients") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 	<-m.turn

@@ -101,7 +101,7 @@ func (q *wish) check() error {
 func (s *Server) intend(w http.ResponseWriter, r *http.Request) {
 	op, ok := intents[r.PathValue("intent")]
 	if !ok {
-		refuse(w, http.StatusNotFound, "not found", "a worker can be told drain, hold and release")
+		refuse(w, http.StatusNotFound, "not found", "unknown worker action: must be drain, hold or release")
 		return
 	}
 	dry, who := isDryRun(r), callerOf(r).name
@@ -202,7 +202,7 @@ func (s *Server) knows(w http.ResponseWriter, st *fsm.State, r fsm.JVMRoute, op 
 		return allows(w, st, q)
 	}
 	if q.Page != "" {
-		refuseField(w, http.StatusBadRequest, "bad request", "only an application that all workers drain or hold has a page", "page")
+		refuseField(w, http.StatusBadRequest, "bad request", "a maintenance page can be set only when an application is drained or put on hold on all workers", "page")
 		return false
 	}
 	n := st.Node(r)
@@ -210,11 +210,11 @@ func (s *Server) knows(w http.ResponseWriter, st *fsm.State, r fsm.JVMRoute, op 
 		if op == fsm.OpRelease && st.Intent(r) != nil {
 			return true // a hold outlives the worker, so it can be released without it
 		}
-		refuseField(w, http.StatusNotFound, "not found", "no worker "+quote(string(r))+"; "+ThereAre("none has registered", routes(st)), "route")
+		refuseField(w, http.StatusNotFound, "not found", "no worker "+quote(string(r))+"; "+ThereAre("no workers are registered", routes(st)), "route")
 		return false
 	}
 	if q.Context != "" && op != fsm.OpRelease && n.Context(q.Alias, fsm.Path(q.Context)) == nil {
-		refuseField(w, http.StatusNotFound, "not found", string(r)+" has no context "+quote(q.Context)+"; "+ThereAre("it has none", paths(n)), "context")
+		refuseField(w, http.StatusNotFound, "not found", string(r)+" has no context "+quote(q.Context)+"; "+ThereAre("the worker has no applications", paths(n)), "context")
 		return false
 	}
 	return true
@@ -334,9 +334,9 @@ func ThereAre(none string, names []string) string {
 	case len(names) == 0:
 		return none
 	case len(names) > most:
-		return "there are " + strings.Join(names[:most], ", ") + " and more"
+		return "known names: " + strings.Join(names[:most], ", ") + " and more"
 	}
-	return "there are " + strings.Join(names, ", ")
+	return "known names: " + strings.Join(names, ", ")
 }
 
 func quote(s string) string { return strconv.Quote(s) }
@@ -348,7 +348,7 @@ const maxReason = 1024
 func listable(w http.ResponseWriter, reason string) bool {
 	switch {
 	case len(reason) > maxReason:
-		refuseField(w, http.StatusBadRequest, "bad request", fmt.Sprintf("the reason has %d bytes, at most %d are possible", len(reason), maxReason), "reason")
+		refuseField(w, http.StatusBadRequest, "bad request", fmt.Sprintf("the reason is %d bytes long; the limit is %d bytes", len(reason), maxReason), "reason")
 	case strings.ContainsFunc(reason, unicode.IsControl):
 		refuseField(w, http.StatusBadRequest, "bad request", "the reason must be one line without control characters", "reason")
 	default:

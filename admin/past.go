@@ -101,7 +101,7 @@ func (s *Server) history(w http.ResponseWriter, r *http.Request) {
 func (s *Server) changes(w http.ResponseWriter, r *http.Request) {
 	answerPast(w, r, s.c.Changes != nil, func(v url.Values) (Changes, error) {
 		if v.Get("from") == "" {
-			return Changes{}, Wrong{Field: "from", Err: errors.New("it is missing: the moment to compare with")}
+			return Changes{}, Wrong{Field: "from", Err: errors.New("query parameter from is required: the point in time to compare with")}
 		}
 		return s.c.Changes(v.Get("from"), v.Get("to"), boolOr(v, "loads", false))
 	})
@@ -121,7 +121,7 @@ func nowOrThen[T any](now func() T, then func(moment string) (T, error)) http.Ha
 // answerPast answers a question about the past. known: this server has a history.
 func answerPast[T any](w http.ResponseWriter, r *http.Request, known bool, ask func(url.Values) (T, error)) {
 	if !known {
-		refuse(w, http.StatusNotFound, "no history", "this server does not know earlier moments")
+		refuse(w, http.StatusNotFound, "no history", "this server does not keep a history")
 		return
 	}
 	body, err := ask(r.URL.Query())
@@ -138,12 +138,12 @@ const MostHappenings = 1000
 func readPastQuestion(v url.Values) (PastQuestion, error) {
 	q := PastQuestion{Until: v.Get("until"), Since: v.Get("since"), About: v.Get("about"), By: v.Get("by"), Loads: boolOr(v, "loads", false)}
 	if !slices.Contains([]string{"", "operator", "worker", "quorate"}, q.By) {
-		return q, Wrong{Field: "by", Err: fmt.Errorf("%q: must be operator, worker or quorate", q.By)}
+		return q, Wrong{Field: "by", Err: fmt.Errorf("query parameter by is %q: must be operator, worker or quorate", q.By)}
 	}
 	if limit := v.Get("limit"); limit != "" {
 		var err error
 		if q.Limit, err = strconv.Atoi(limit); err != nil || q.Limit < 1 || q.Limit > MostHappenings {
-			return q, Wrong{Field: "limit", Err: fmt.Errorf("%q: must be a number from 1 to %d", limit, MostHappenings)}
+			return q, Wrong{Field: "limit", Err: fmt.Errorf("query parameter limit is %q: must be a number from 1 to %d", limit, MostHappenings)}
 		}
 	}
 	return q, nil

@@ -55,7 +55,7 @@ func TestPast(t *testing.T) {
 func TestNoPast(t *testing.T) {
 	url := start(t, nil)
 	for _, path := range []string{"history", "changes?from=7", "status?at=7", "workers?at=7"} {
-		if code, body := ask(t, "GET", url+"/api/v1/"+path, ""); code != 404 || !strings.Contains(body, "does not know earlier moments") {
+		if code, body := ask(t, "GET", url+"/api/v1/"+path, ""); code != 404 || !strings.Contains(body, "does not keep a history") {
 			t.Errorf("%s: %d %s", path, code, body)
 		}
 	}

@@ -47,14 +47,14 @@ func ReadQuestion(v url.Values) (Question, error) {
 	if s := v.Get("client"); s != "" {
 		a, err := netip.ParseAddr(s)
 		if err != nil {
-			return q, Wrong{"client", errors.New("must be an address")}
+			return q, Wrong{"client", errors.New("must be an IP address")}
 		}
 		q.Client = a.Unmap()
 	}
 	if s := v.Get("port"); s != "" {
 		n, err := strconv.ParseUint(s, 10, 16)
 		if err != nil {
-			return q, Wrong{"port", errors.New("must be the number of a port")}
+			return q, Wrong{"port", errors.New("must be a port number")}
 		}
 		q.Port = int(n)
 	}

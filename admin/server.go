@@ -83,7 +83,7 @@ func ReadTokens(path string) ([]Token, error) {
 	for n, line := range smallfile.Lines(text) {
 		fields := strings.Fields(line)
 		if len(fields) != 3 {
-			return nil, invalid(n, "a line is NAME ROLE HASH")
+			return nil, invalid(n, "expected NAME ROLE HASH")
 		}
 		t := Token{Name: fields[0], Role: fields[1]}
 		if _, ok := rank[t.Role]; !ok {
@@ -97,7 +97,7 @@ func ReadTokens(path string) ([]Token, error) {
 		tokens = append(tokens, t)
 	}
 	if len(tokens) == 0 {
-		return nil, invalid(0, "no token in it")
+		return nil, invalid(0, "the file contains no tokens")
 	}
 	return tokens, nil
 }
@@ -151,7 +151,7 @@ func Open(c Config) (*Server, error) {
 // by Open.
 func (s *Server) SetTokens(tokens []Token) error {
 	if s.tokens.Load() == nil || len(tokens) == 0 {
-		return errors.New("admin: tokens cannot be switched on or off while it runs")
+		return errors.New("admin: enabling or disabling token authentication requires a restart")
 	}
 	s.answers.Lock()
 	defer s.answers.Unlock()
@@ -212,7 +212,7 @@ func (s *Server) network(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		source, err := netip.ParseAddrPort(r.RemoteAddr)
 		if err != nil || !allowed(s.c.Allowed, source.Addr().Unmap()) {
-			refuse(w, http.StatusForbidden, "forbidden", source.Addr().Unmap().String()+" is in no network of admin.allowed_cidrs")
+			refuse(w, http.StatusForbidden, "forbidden", source.Addr().Unmap().String()+" is not allowed by admin.allowed_cidrs")
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -127,7 +127,7 @@ func TestTokens(t *testing.T) {
 	if code, _ := ask(t, "GET", url+"/api/v1/status", ""); code != 401 {
 		t.Errorf("without a token: %d", code)
 	}
-	if code, body := ask(t, "GET", url+"/api/v1/status", "wrong"); code != 401 || !strings.Contains(body, "role view") {
+	if code, body := ask(t, "GET", url+"/api/v1/status", "wrong"); code != 401 || !strings.Contains(body, "view role") {
 		t.Errorf("wrong token: %d %q", code, body)
 	}
 	if code, _ := ask(t, "GET", url+"/api/v1/status", "open sesame"); code != 200 {
@@ -159,11 +159,11 @@ func TestSetTokens(t *testing.T) {
 
 func TestReadTokensNamesTheLine(t *testing.T) {
 	for content, want := range map[string]string{
-		"a view":       ":1: a line is NAME ROLE HASH",
+		"a view":       ":1: expected NAME ROLE HASH",
 		"\na boss 00":  `:2: role "boss": must be view, drain or admin`,
 		"a view 00":    ":1: hash: must be 64 hex digits",
 		"a view zz00":  ":1: hash: must be 64 hex digits",
-		"# none yet\n": ": no token in it",
+		"# none yet\n": ": the file contains no tokens",
 	} {
 		file := filepath.Join(t.TempDir(), "tokens")
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {

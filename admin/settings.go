@@ -65,7 +65,7 @@ const longBudget = 30 * time.Second
 // sharedKeys answers GET /api/v1/settings?at=MOMENT.
 func (s *Server) sharedKeys(w http.ResponseWriter, r *http.Request) {
 	if s.c.Settings == nil {
-		refuse(w, http.StatusNotFound, "not found", "this server has no shared keys")
+		refuse(w, http.StatusNotFound, "not found", "this server has no shared settings")
 		return
 	}
 	keys, err := s.c.Settings(r.URL.Query().Get("at"))

@@ -39,9 +39,9 @@ var actions = map[string]struct{ title, role, command string }{
 	"drain":          {"Drain", "drain", "drain"},
 	"hold":           {"Hold", "drain", "hold"},
 	"release":        {"Release", "drain", "release"},
-	"add":            {"Add a worker", "admin", "workers add"},
+	"add":            {"Add static worker", "admin", "workers add"},
 	"remove":         {"Remove", "admin", "workers remove"},
-	"lead":           {"Move the leadership to", "admin", "replicas transfer"},
+	"lead":           {"Transfer leadership to", "admin", "replicas transfer"},
 	"remove-replica": {"Remove replica", "admin", "replicas remove"},
 }
 
@@ -61,7 +61,7 @@ func (c *Console) act(q *request) (any, error) {
 	case a.Do == "add":
 		a.Worker = v.Get("name") // once it has one
 	case a.Worker == "" && (a.Context == "" || a.Do == "remove"):
-		return nil, admin.Wrong{Field: "worker", Err: errors.New("the address does not say whom it is about")}
+		return nil, admin.Wrong{Field: "worker", Err: errors.New("the URL does not specify a worker, application or replica for this action")}
 	}
 	a.Leaderless = c.Status().Cluster.Leader == ""
 	list := c.Workers()
@@ -152,7 +152,7 @@ func (a *act) Progress() progress {
 	case a.Now.InFlight > 0:
 		p.Idle, p.Left = "0s", p.Quiet+" after the last request"
 	case idle < quiet:
-		p.Value, p.Left = int(idle.Seconds()), text.Duration(quiet-idle)+", if no request comes"
+		p.Value, p.Left = int(idle.Seconds()), text.Duration(quiet-idle)+" if no further requests arrive"
 	default:
 		p.Value, p.Left = p.Most, "none"
 	}

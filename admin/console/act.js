@@ -46,7 +46,7 @@ function followDialog() {
   })
   actStream.addEventListener('open', () => { silent.textContent = '' })
   actStream.addEventListener('error', () => {
-    silent.textContent = `${document.body.dataset.replica} does not answer now. What was begun goes on without it.`
+    silent.textContent = `${document.body.dataset.replica} is not responding. Any drain or hold that you have already started stays in effect.`
     if (!actDialog.open) actDialog.showModal()
   })
 }
@@ -84,7 +84,7 @@ async function sendChange(form, request, body) {
     answer = await response.json()
     if (response.ok) return answer
   } catch {
-    answer.detail = `${document.body.dataset.replica} gave no answer, so nobody knows whether that was done. Look again in a moment.`
+    answer.detail = `${document.body.dataset.replica} did not respond, so the change may or may not have been applied. Check the current state before you retry.`
   } finally {
     form.ariaBusy = null
   }

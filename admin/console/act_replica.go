@@ -32,15 +32,15 @@ func (a *act) ofReplica(s *admin.Status) {
 	case i < 0 && a.Replica != "": // without a name any voter may lead
 		a.Stage = "nobody"
 	case s.Cluster.Leader == "":
-		m.Refused = "The cluster has no leader now, so nothing can be changed."
+		m.Refused = "Changes are rejected while the cluster has no leader."
 	case a.Do == "remove-replica":
 		m.removal(s)
 	case a.Done, i >= 0 && m.Role == "leader":
 		a.Stage = "done"
 	case i >= 0 && !m.Voter:
-		m.Refused = "It has no vote, so it cannot lead."
+		m.Refused = "This replica is not a voter, so it cannot become the leader."
 	case i >= 0 && !m.Reachable:
-		m.Refused = "It does not answer, so it cannot lead."
+		m.Refused = "This replica is unreachable, so it cannot become the leader."
 	}
 }
 
@@ -61,10 +61,10 @@ func (m *member) removal(s *admin.Status) {
 	}
 	switch {
 	case voters == 0 && !spare:
-		m.Refused = "It is the only voter, and no other replica could take its place."
+		m.Refused = "This replica is the only voter, and no other replica can replace it."
 		return
 	case voters > 0 && live <= voters/2:
-		m.Refused = fmt.Sprintf("Without it %d of %d voters would answer: that is no quorum.", live, voters)
+		m.Refused = fmt.Sprintf("The cluster would lose quorum: only %d of %d voters would be reachable without this replica.", live, voters)
 		return
 	case m.Voter && spare: // one without a vote takes its place
 		voters, live = voters+1, live+1

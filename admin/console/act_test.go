@@ -142,33 +142,33 @@ func TestTakeAWorkerOut(t *testing.T) {
 		t.Errorf("%+v", c)
 	}
 	f.idle = 12
-	shows(t, f.url+drain, "<bdi>app-1</bdi> drains.", "<dd>12s of 1m</dd>", "<dd>48s, if no request comes</dd>", `<progress max="60" value="12"`, "by <bdi>Änne</bdi>", "<bdi>kernel update</bdi>")
+	shows(t, f.url+drain, "Draining <bdi>app-1</bdi>.", "<dd>12s of 1m</dd>", "<dd>48s if no further requests arrive</dd>", `<progress max="60" value="12"`, "by <bdi>Änne</bdi>", "<bdi>kernel update</bdi>")
 	f.idle = 70
-	shows(t, f.url+drain, "<bdi>app-1</bdi> is empty: update it now, then release it.", `data-act="release" data-worker="app-1"`)
-	shows(t, f.url+drain+"&idle=5m", "<dd>3m50s, if no request comes</dd>")
+	shows(t, f.url+drain, "<bdi>app-1</bdi> is drained. You can update it now, then release it.", `data-act="release" data-worker="app-1"`)
+	shows(t, f.url+drain+"&idle=5m", "<dd>3m50s if no further requests arrive</dd>")
 	shows(t, f.url+release, "<code>quorate release app-1<span")
 	if code, answer := f.do(t, release, `{}`); code != 200 {
 		t.Fatalf("%d %v", code, answer)
 	}
-	shows(t, f.url+release+"&done=1", "Released. Now the worker takes new sessions.")
-	shows(t, f.url+drain+"&done=1", "Somebody has released it meanwhile.")
+	shows(t, f.url+release+"&done=1", "Released. The worker is up: <bdi>takes new sessions</bdi>.")
+	shows(t, f.url+drain+"&done=1", "The drain or hold has since been released.")
 }
 
 // Each dialog names the consequence and the command, and what its form sends is a request that the API takes.
 func TestActions(t *testing.T) {
 	for address, want := range map[string][2]string{
-		"do=drain&worker=app-2":                {"Other workers serve all that it has.", "quorate drain app-2"},
+		"do=drain&worker=app-2":                {"Every affected application remains available on other workers.", "quorate drain app-2"},
 		"do=drain&worker=app-1&context=/api":   {"No other worker serves <bdi>/api</bdi>.", "quorate drain app-1"},
-		"do=hold&worker=app-1&context=/shop":   {"Other workers serve all that it has.", " --context /shop</span>"},
-		"do=hold&worker=app-1":                 {"New users, and those who are there now, get an error.", "quorate hold app-1"},
-		"do=hold&context=/shop":                {"All its users get an error, on all workers", "quorate hold"},
-		"do=drain&context=/shop&alias=a.b":     {"New users get an error, on all workers", " --context /shop --alias a.b</span>"},
-		"do=remove&worker=app-1":               {"No replica reaches it. If it runs, it registers again.", "quorate workers remove app-1"},
-		"do=add":                               {"For an application server without mod_cluster", "quorate workers add"},
-		"do=lead&replica=lb3":                  {"Safe: users notice nothing.", "quorate replicas transfer lb3"},
-		"do=lead":                              {"The one whose log reaches furthest takes over.", "quorate replicas transfer"},
-		"do=remove-replica&replica=lb3":        {"The others go on without it: 2 voters, failure tolerance 0.", "quorate replicas remove lb3"},
-		"do=remove-replica&replica=lb1":        {"This page comes from this very replica.", "quorate replicas remove lb1"},
+		"do=hold&worker=app-1&context=/shop":   {"Every affected application remains available on other workers.", " --context /shop</span>"},
+		"do=hold&worker=app-1":                 {"All requests will fail, including those of existing sessions.", "quorate hold app-1"},
+		"do=hold&context=/shop":                {"All requests to this application will fail", "quorate hold"},
+		"do=drain&context=/shop&alias=a.b":     {"Requests without a session will fail, while existing sessions continue.", " --context /shop --alias a.b</span>"},
+		"do=remove&worker=app-1":               {"No replica can reach this worker. If it is still running, it will register again.", "quorate workers remove app-1"},
+		"do=add":                               {"for an application server without mod_cluster", "quorate workers add"},
+		"do=lead&replica=lb3":                  {"Client traffic is not affected.", "quorate replicas transfer lb3"},
+		"do=lead":                              {"The voter with the most up-to-date Raft log takes over.", "quorate replicas transfer"},
+		"do=remove-replica&replica=lb3":        {"The cluster keeps its quorum without this replica: 2 voters, failure tolerance 0.", "quorate replicas remove lb3"},
+		"do=remove-replica&replica=lb1":        {"You are connected to the replica that you are removing.", "quorate replicas remove lb1"},
 		"do=drain&worker=app-1&reason=it%27s+": {"", ` --reason &#39;it&#39;\&#39;&#39;s &#39;</span>`},
 	} {
 		f := newFarm(t)
@@ -200,15 +200,15 @@ func TestActions(t *testing.T) {
 func TestNoForm(t *testing.T) {
 	f := newFarm(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: "app-2", By: "ops"})
 	for address, want := range map[string]string{
-		"do=drain&worker=app-9":                "There is no worker of that name now.",
-		"do=remove&worker=app-9":               "There is no worker of that name now.",
+		"do=drain&worker=app-9":                "No worker with this name exists.",
+		"do=remove&worker=app-9":               "No worker with this name exists.",
 		"do=remove&worker=app-9&done=1":        "<bdi>app-9</bdi> was removed.",
-		"do=add&name=app-1&done=1":             "<p>It is up: <bdi>takes new sessions</bdi>.</p>",
-		"do=release&worker=app-1":              "Nothing to release: nobody drains or holds it. Now the worker takes new sessions.",
-		"do=hold&worker=app-2":                 "No request goes to <bdi>app-2</bdi>: stop or update it now, then release it.",
-		"do=lead&replica=lb9":                  "There is no replica of that name now.",
-		"do=lead&replica=lb1":                  "<bdi>lb1</bdi> leads.",
-		"do=remove-replica&replica=lb9":        "There is no replica of that name now.",
+		"do=add&name=app-1&done=1":             "<p>The worker is up: <bdi>takes new sessions</bdi>.</p>",
+		"do=release&worker=app-1":              "Nothing to release: no drain or hold is in effect. The worker is up: <bdi>takes new sessions</bdi>.",
+		"do=hold&worker=app-2":                 "<bdi>app-2</bdi> receives no requests. You can stop or update it now, then release it.",
+		"do=lead&replica=lb9":                  "No replica with this name exists.",
+		"do=lead&replica=lb1":                  "<bdi>lb1</bdi> is the leader.",
+		"do=remove-replica&replica=lb9":        "No replica with this name exists.",
 		"do=remove-replica&replica=lb3&done=1": "<bdi>lb3</bdi> was removed.",
 	} {
 		if code, body := get(t, f.url+"/act?"+address); code != 200 || !strings.Contains(body, want) || sent.MatchString(body) {
@@ -243,7 +243,7 @@ func TestActNeedsARole(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if has, told := sent.Match(page), strings.Contains(string(page), "you have the role "+role); has != want || told == want || strings.Contains(string(page), "Your name") || !strings.Contains(string(page), "no leader") {
+		if has, told := sent.Match(page), strings.Contains(string(page), "you have the "+role+" role"); has != want || told == want || strings.Contains(string(page), "Your name") || !strings.Contains(string(page), "no leader") {
 			t.Errorf("%s as %s:\n%s", address, role, page)
 		}
 	}

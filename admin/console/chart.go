@@ -152,10 +152,7 @@ func inHour(rates []float64, h *admin.Hour) int {
 }
 
 func counted(n int) string {
-	if n == 0 {
-		return "none in the hour"
-	}
-	return number(n) + " in the hour"
+	return "Total: " + number(n)
 }
 
 // scaled fills in what follows from the largest value.

@@ -50,21 +50,21 @@ func TestCharts(t *testing.T) {
 	}
 	body := traffic()
 	for _, want := range []string{
-		"<title>Requests per second in the last hour: 100 now, at most 300</title>",
-		`6,000 in the hour, <a href="/time?at=2026-11-24T21%3A11%3A45Z">most 300, <time`,
-		"<title>Errors per second in the last hour: 0 now, at most 2</title>",
-		`30 in the hour (<a href="/workers/app-10"><bdi>app-10</bdi></a> 21, <a href="/workers/app-2"><bdi>app-2</bdi></a> 3, `,
-		`<bdi>app-3</bdi></a> 3, …), `,
-		"<title>Response time in the last hour: p50 4.2 ms p99 38 ms now, at most 1.5 s</title>",
+		"<title>Requests per second in the last hour: 100 now, peak 300</title>",
+		`Total: 6,000 · <a href="/time?at=2026-11-24T21%3A11%3A45Z">Peak: 300 (<time`,
+		"<title>Errors per second in the last hour: 0 now, peak 2</title>",
+		`Total: 30 (<a href="/workers/app-10"><bdi>app-10</bdi></a> 21, <a href="/workers/app-2"><bdi>app-2</bdi></a> 3, `,
+		`<bdi>app-3</bdi></a> 3, …) · `,
+		"<title>Response time in the last hour: p50 4.2 ms p99 38 ms now, peak 1.5 s</title>",
 		"<bdi>&lt;lb1&gt;</bdi>",
-		"does not tell its traffic",
+		"No data",
 	} {
 		if !strings.Contains(body, want) {
 			t.Errorf("%s is missing in\n%s", want, body)
 		}
 	}
 	hour = admin.Hour{Step: 15, End: end, All: make([]admin.Rate, 240)}
-	if body := traffic(); !strings.Contains(body, "No requests.") || strings.Contains(body, "<svg") {
+	if body := traffic(); !strings.Contains(body, "No requests yet.") || strings.Contains(body, "<svg") {
 		t.Errorf("without traffic:\n%s", body)
 	}
 }

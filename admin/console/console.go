@@ -81,12 +81,12 @@ func (c *Console) pages() []page {
 		{"workers", "/workers", "Workers", "workers", c.workers},
 		{"worker", "/workers/{route}", "Worker", "workers", c.worker},
 		{"applications", "/applications", "Applications", "applications", c.applications},
-		{"why", "/why", "Why", "why", c.why},
-		{"time", "/time", "Time", "time", c.time},
+		{"why", "/why", "Trace request", "why", c.why},
+		{"time", "/time", "History", "time", c.time},
 		{"compare", "/compare", "Compare", "time", c.compare},
 		{"settings", "/settings", "Settings", "settings", c.settings},
-		{"setting", "/settings/change", "Change a shared key", "settings", c.setting},
-		{"act", "/act", "Act", "", c.act},
+		{"setting", "/settings/change", "Change a shared setting", "settings", c.setting},
+		{"act", "/act", "Action", "", c.act},
 	}
 }
 
@@ -215,7 +215,7 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, p *page) {
 }
 
 // failed is what a page shows in place of its content if there is none.
-const failed = `{{define "main"}}<h1>{{.Page.Title}}</h1><p class="problem error" role="alert">{{.Body.Error}}{{with earliest .Body}} <a href="{{$.With (or (and (eq $.Page.Name "compare") "from") "at") .}}">Go there</a>{{end}}</p>
+const failed = `{{define "main"}}<h1>{{.Page.Title}}</h1><p class="problem error" role="alert">{{.Body.Error}}{{with earliest .Body}} <a href="{{$.With (or (and (eq $.Page.Name "compare") "from") "at") .}}">Go to the earliest available time</a>{{end}}</p>
 {{template "another-moment" .}}{{end}}`
 
 // page makes a whole page and its status.

@@ -91,16 +91,17 @@ func (h happening) Sign() string {
 	return ""
 }
 
-// String is a sentence: app-1, app-2 stopped /shop · ops (command line).
+// String is a sentence: /shop stopped on app-1, app-2 · ops (command line).
 func (h happening) String() string {
 	var b strings.Builder
-	b.WriteString(names(h.Workers, h.MoreWorkers) + h.Peer)
+	workers := names(h.Workers, h.MoreWorkers) + h.Peer
 	if h.Everywhere() {
-		b.WriteString("all workers")
+		workers = "all workers"
 	}
-	b.WriteString(" " + h.What)
 	if len(h.Contexts) > 0 {
-		b.WriteString(" " + names(h.Contexts, h.MoreContexts))
+		b.WriteString(names(h.Contexts, h.MoreContexts) + " " + h.What + " on " + workers)
+	} else {
+		b.WriteString(workers + " " + h.What)
 	}
 	if h.Detail != "" {
 		b.WriteString(": " + h.Short())

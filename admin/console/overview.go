@@ -136,7 +136,7 @@ func (q *request) help(p *admin.Problem) (list []link) {
 		switch {
 		case !slices.Contains(helpful[p.Code], page.Path):
 		case page.Path == "/why":
-			list = append(list, link{"Why " + text.Short(p.Context) + "?", q.To(page.Path, "url", siteOf(p.Alias)+p.Context)})
+			list = append(list, link{"Trace " + text.Short(p.Context), q.To(page.Path, "url", siteOf(p.Alias)+p.Context)})
 		default:
 			list = append(list, link{page.Title, q.To(page.Path)})
 		}

@@ -19,9 +19,9 @@ func TestProblems(t *testing.T) {
 	}
 	s.Workers.Holds = []admin.Intent{{Route: "app-1", Context: "/shop", Hold: admin.Hold{Mode: "hold", By: "ops", Reason: "tests", Since: noon}}}
 	url := start(t, func(c *Config) { c.Status = func() admin.Status { return s } }).URL
-	shows(t, url+"/", `<strong><bdi>lb3</bdi></strong> does not answer: <bdi>connection refused</bdi>`, "<code>quorate replicas remove NAME</code>",
+	shows(t, url+"/", `<strong><bdi>lb3</bdi></strong> is unreachable: <bdi>connection refused</bdi>`, "<code>quorate replicas remove NAME</code>",
 		`data-act="remove-replica" data-replica="lb3"`, `data-act="release" data-worker="app-1" data-context="/shop"`, "<q><bdi>tests</bdi></q>",
-		`<span class="some">3 of 4 workers</span>`)
+		`<span class="some">3 of 4</span>`)
 	if _, body := get(t, url+"/"); strings.Index(body, "connection refused") > strings.Index(body, "5 in the log") {
 		t.Error("a warning stands before an error")
 	}
@@ -38,8 +38,8 @@ func TestShutApplications(t *testing.T) {
 	}
 	list := []admin.Worker{offers("app-1", "STOPPED", "DISABLED"), offers("app-2", "DISABLED", "ENABLED")}
 	url := start(t, func(c *Config) { c.Workers = func() admin.Workers { return admin.Workers{Workers: list} } }).URL
-	shows(t, url+"/", `<bdi>/shop</bdi> <span class="bad">disabled or stopped</span> by all its workers`, `href="/why?url=%2Fshop"`)
-	if _, body := get(t, url+"/"); strings.Contains(body, "Why <bdi>/api") {
+	shows(t, url+"/", `<bdi>/shop</bdi> <span class="bad">disabled or stopped</span> on all of its workers`, `href="/why?url=%2Fshop"`)
+	if _, body := get(t, url+"/"); strings.Contains(body, "Trace <bdi>/api") {
 		t.Error("a worker has /api, and it counts as closed")
 	}
 }
@@ -53,7 +53,7 @@ func TestFirstVisit(t *testing.T) {
 	for i := range s.Replicas {
 		s.Replicas[i].Addresses.MCMP = []string{"127.0.0.1:6666"}
 	}
-	shows(t, url, `proxyList="127.0.0.1:6666`, "only workers on the same machine")
+	shows(t, url, `proxyList="127.0.0.1:6666`, "only workers on the same host")
 	s.Workers.Total = 1
 	if _, body := get(t, url); strings.Contains(body, "proxyList") {
 		t.Error("a worker is there, and the page still says how to register the first one")
@@ -64,10 +64,10 @@ func TestFirstVisit(t *testing.T) {
 func TestOverviewOfThePast(t *testing.T) {
 	s := cluster()
 	url := start(t, func(c *Config) { c.StatusAt = func(string) (admin.Status, error) { return s, nil } }).URL + "/?at=14:05"
-	shows(t, url, "Healthy", "This is the past", `href="/workers?at=14%3A05"`, `name="at" value="14:05"`)
-	if _, body := get(t, url); strings.Contains(body, "<button type") || strings.Contains(body, "be stopped") {
+	shows(t, url, "Healthy", "Viewing the state as of", `href="/workers?at=14%3A05"`, `name="at" value="14:05"`)
+	if _, body := get(t, url); strings.Contains(body, "<button type") || strings.Contains(body, "Safe to stop") {
 		t.Error("it offers to change the past")
 	}
 	s.Replicas, s.Cluster = nil, admin.Cluster{ID: "c"} // this replica started later
-	shows(t, url, "<h1>4 workers, 3 usable</h1>")
+	shows(t, url, "<h1>4 workers, 3 available</h1>")
 }

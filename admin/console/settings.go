@@ -32,7 +32,7 @@ type shownKey struct {
 
 // groupTitles are those of the sections; the rest of the keys are "General".
 var groupTitles = map[string]string{
-	"shared.limits": "Limits", "shared.affinity": "Sessions", "shared.rules": "Rules and workers", "shared.workers": "Rules and workers",
+	"shared.limits": "Limits", "shared.affinity": "Sticky sessions", "shared.rules": "Rules and static workers", "shared.workers": "Rules and static workers",
 }
 
 func (c *Console) settings(q *request) (any, error) {
@@ -101,16 +101,16 @@ func (c *Console) setting(q *request) (any, error) {
 	name := q.URL.Query().Get("key")
 	at := slices.IndexFunc(all.Keys, func(k admin.SharedKey) bool { return k.Key == name })
 	if at < 0 {
-		return nil, admin.Wrong{Field: "key", Err: errors.New("there is no shared key " + name)}
+		return nil, admin.Wrong{Field: "key", Err: errors.New("unknown shared setting " + name)}
 	}
 	s := &setting{SharedKey: all.Keys[at], Done: q.URL.Query().Has("done")}
 	switch {
 	case !q.May("admin"):
-		s.Fixed = "To change it takes the role admin, and you have the role " + q.Role + "."
+		s.Fixed = "Changing a setting requires the admin role, but you have the " + q.Role + " role."
 	case s.Secrets:
-		s.Fixed = "It has passwords or tokens, which are not shown here. Change it by a file."
+		s.Fixed = "This setting contains passwords or tokens, which the console does not display. To change it, edit the configuration file and apply it:"
 	case len(s.Value) > mostText:
-		s.Fixed = "It is too long for a form. Change it by a file."
+		s.Fixed = "This value is too long to edit in the console. To change it, edit the configuration file and apply it:"
 	}
 	return s, nil
 }

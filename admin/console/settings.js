@@ -34,10 +34,10 @@ function showDifference(place, answer) {
   }
   const changes = answer.changes.map(({ key, from, to }) => {
     const [was, is] = different(from, to)
-    return line(value('code', key), ': ', value('del', was), ' becomes ', value('ins', is))
+    return line(value('code', key), ': ', value('del', was), ' changes to ', value('ins', is))
   })
   place.replaceChildren(...changes, ...answer.unmet.map(what => line(what)))
-  if (!changes.length) place.replaceChildren(line('The cluster has this value already.'))
+  if (!changes.length) place.replaceChildren(line('No change: the setting already has this value.'))
 }
 
 document.addEventListener('submit', async e => {
@@ -57,7 +57,7 @@ document.addEventListener('submit', async e => {
   showDifference(form.querySelector('.difference'), answer)
   if (!answer.changes.length) return
   form.seen = body
-  form.querySelector('.does').textContent = 'Change it on all replicas'
+  form.querySelector('.does').textContent = 'Apply to all replicas'
 })
 
 document.addEventListener('input', e => {
@@ -68,5 +68,5 @@ document.addEventListener('input', e => {
   if (e.target.name !== 'value') return
   form.seen = null // what was shown is not what would be done
   form.querySelector('.difference').replaceChildren()
-  form.querySelector('.does').textContent = 'See the difference'
+  form.querySelector('.does').textContent = 'Preview change'
 })

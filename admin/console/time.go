@@ -46,7 +46,7 @@ func (c *Console) time(q *request) (any, error) {
 
 // People are those whom the list can be limited to.
 func (timePage) People() any {
-	return []struct{ Value, Text string }{{"operator", "operators"}, {"worker", "workers"}, {"quorate", "quorate itself"}}
+	return []struct{ Value, Text string }{{"operator", "operators"}, {"worker", "workers"}, {"quorate", "quorate (automatic)"}}
 }
 
 // asked reads what the list is about from the address.

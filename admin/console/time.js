@@ -2,7 +2,7 @@
 {
   const range = document.createElement('input')
   range.type = 'range'
-  range.setAttribute('aria-label', 'Moment that all pages show')
+  range.setAttribute('aria-label', 'Point in time shown on all pages')
   let wanted = '' // the address of the moment to load next
   let loading = false
 
@@ -95,7 +95,7 @@
   for (const field of document.querySelectorAll('input.moment')) {
     if (/^\d{4}-.*Z$/.test(field.value)) field.value = new Date(field.value).toLocaleString('sv') // 2026-12-24 14:05:00
   }
-  for (const note of document.querySelectorAll('.zone')) note.textContent = `Times are ${zone}.`
+  for (const note of document.querySelectorAll('.zone')) note.textContent = `Time zone: ${zone}`
 
   setInterval(place, 1000)
   place()

@@ -65,8 +65,8 @@ func TestTime(t *testing.T) {
 	if code != 200 {
 		t.Fatalf("%d\n%s", code, body)
 	}
-	contains(t, body, "Now:", `href="/time?about=%2Fapi&amp;at=812"`, "ops (command line)", "<strong class=\"some\">stopped</strong>", `class="mark some"`, "1 hour",
-		`href="/workers/app-2"`, "What happened to <bdi>/api</bdi>")
+	contains(t, body, "Now:", `href="/time?about=%2Fapi&amp;at=812"`, "ops (command line)", "<bdi>/api</bdi>\n<strong class=\"some\">stopped</strong> on <a href=\"/workers/app-2\">", "<title>/api stopped on app-2, ", `class="mark some"`, "1 hour",
+		`href="/workers/app-2"`, "Events for <bdi>/api</bdi>")
 	if want := (admin.PastQuestion{About: "/api", By: "operator", Loads: true, Limit: rowsOfTime}); len(asked) != 2 || asked[0] != want {
 		t.Errorf("asked %+v", asked)
 	}
@@ -79,7 +79,7 @@ func TestTime(t *testing.T) {
 	if code != 200 || strings.Contains(body, "at=10m") {
 		t.Errorf("%d\n%s", code, body)
 	}
-	contains(t, body, "This is the past:", "entry 1,234", "3 of 4 workers usable", "the event after", "What has changed since then?")
+	contains(t, body, "Viewing the state as of", "index 1,234", "3 of 4 workers available", "Next event", "Compare with the current state")
 	if code, body := get(t, url+"/time?at=never"); code != 400 || !strings.Contains(body, "no such moment") {
 		t.Errorf("%d\n%s", code, body)
 	}
@@ -90,8 +90,8 @@ func TestCompare(t *testing.T) {
 	if code != 200 {
 		t.Fatalf("%d\n%s", code, body)
 	}
-	contains(t, body, "What changed in 1m", "voters 3 -&gt; 5", `<a href="/workers/app-2"><bdi>app-2</bdi></a>`, "enabled -&gt; stopped", "ops (command line)", "7 workers have another load",
-		"What happened between")
+	contains(t, body, "Changes over 1m", "voters 3 -&gt; 5", `<a href="/workers/app-2"><bdi>app-2</bdi></a>`, "enabled -&gt; stopped", "ops (command line)", "The load factor of 7 workers changed",
+		"Events in this period")
 }
 
 // While somebody moves along a line it stays, and a moment outside gets another one.

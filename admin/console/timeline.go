@@ -82,7 +82,7 @@ func (q *request) timeline(ask admin.PastQuestion, list *admin.Past) (t timeline
 	}
 	t.Lanes = []lane{
 		{"Leader", t.bars(past.Leaders, "leader"), nil, unseen},
-		{"Not reached", t.bars(past.Lost, "bad"), nil, unseen},
+		{"Unreachable", t.bars(past.Lost, "bad"), nil, unseen},
 		{"Operators", nil, t.marks(past.Events, "operator"), unread},
 		{"Workers", nil, t.marks(past.Events, "worker"), unread},
 		{"quorate", nil, t.marks(past.Events, "quorate"), unread},

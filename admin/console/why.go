@@ -164,7 +164,7 @@ func (y *why) advise(list *admin.Workers) {
 	path := y.Answer.Context
 	for _, x := range list.Applications {
 		if x.Context == path {
-			y.Next = append(y.Next, advice{Context: path, Alias: x.Alias, Release: true, Text: "is " + participle(&x.Hold) + " on all workers."})
+			y.Next = append(y.Next, advice{Context: path, Alias: x.Alias, Release: true, Text: "was " + participle(&x.Hold) + " on all workers."})
 		}
 	}
 	for _, c := range y.Workers {
@@ -180,13 +180,13 @@ func (y *why) advise(list *admin.Workers) {
 		x := advice{Worker: w.Route}
 		switch own := w.Contexts[at]; {
 		case w.Hold != nil:
-			x.Release, x.Text = true, "is "+participle(w.Hold)+"."
+			x.Release, x.Text = true, "was "+participle(w.Hold)+"."
 		case own.Hold != nil && !own.Hold.AllWorkers:
-			x.Context, x.Release, x.Text = path, true, "is "+participle(own.Hold)+"."
+			x.Context, x.Release, x.Text = path, true, "was "+participle(own.Hold)+"."
 		case !w.Usable && w.Status != "up" && w.Status != "standby":
 			x.Text = "is " + w.Status + ". " + nextSteps[w.Status]
 		case own.Status != enabled:
-			x.Context, x.Text = path, "is "+strings.ToLower(own.Status)+" by the worker itself: start the application there."
+			x.Context, x.Text = path, "was "+strings.ToLower(own.Status)+" by the worker itself. Start the application on the worker."
 		default:
 			continue
 		}
@@ -200,7 +200,7 @@ func (y *why) advise(list *admin.Workers) {
 }
 
 func participle(h *admin.Hold) string {
-	word := map[string]string{"drain": "being drained", "hold": "held"}[h.Mode] + " by " + h.By
+	word := map[string]string{"drain": "drained", "hold": "put on hold"}[h.Mode] + " by " + h.By
 	if h.Reason != "" {
 		word += " (" + h.Reason + ")"
 	}
@@ -214,6 +214,6 @@ func (q *request) Schemes() []string { return []string{"http", "https"} }
 func (q *request) Step(step string) string { return cmp.Or(stepTitles[step], step) }
 
 var stepTitles = map[string]string{
-	"setting": "Setting", "rule": "Rule", "host": "Host", "context": "Application", "session": "Session", "route": "Its worker", "domain": "Its domain",
-	"choose": "Choice", "hold": "Maintenance", "reach": "Reachable then", "dates": "Dates",
+	"setting": "Setting", "rule": "Rule", "host": "Host", "context": "Application", "session": "Session", "route": "Session route", "domain": "Failover domain",
+	"choose": "Worker selection", "hold": "Maintenance", "reach": "Reachability at that time", "dates": "Dates",
 }

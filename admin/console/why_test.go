@@ -56,15 +56,15 @@ func TestWhyPage(t *testing.T) {
 		}
 	}).URL + "/why"
 	shows(t, url, `name="url" value=""`)
-	shows(t, url+"?url=/shop/", `<span class="bad">The client gets</span> <bdi>503, no usable worker</bdi>`, "<bdi>/shop: &lt;b&gt;</bdi>",
-		`<bdi>app-1</bdi></a> <bdi>is held by ops (new version).</bdi> <button type="button" data-act="release" data-worker="app-1"`,
-		"<bdi>is unreachable. Start it again", `<bdi>app-9</bdi></a>, <a href="/workers/app-10"><bdi>app-10</bdi></a> <bdi>is stopped by the worker itself`, `href="/time?about=%2Fshop"`, `data-act="release" data-worker="app-3" data-context="/shop"`, "<code>quorate why /shop/</code>")
+	shows(t, url+"?url=/shop/", `<span class="bad">The client receives</span> <bdi>503, no usable worker</bdi>`, "<bdi>/shop: &lt;b&gt;</bdi>",
+		`<bdi>app-1</bdi></a> <bdi>was put on hold by ops (new version).</bdi> <button type="button" data-act="release" data-worker="app-1"`,
+		"<bdi>is unreachable. Restart the worker", `<bdi>app-9</bdi></a>, <a href="/workers/app-10"><bdi>app-10</bdi></a> <bdi>was stopped by the worker itself`, `href="/time?about=%2Fshop"`, `data-act="release" data-worker="app-3" data-context="/shop"`, "<code>quorate why /shop/</code>")
 	shows(t, url+"?url=http://a.example/shop/&cookie=8F.app-1", `<a href="/workers/app-3"><bdi>app-3</bdi></a>, <bdi>session moved from app-1</bdi>`,
 		"<code>quorate why http://a.example/shop/ --cookie JSESSIONID=8F.app-1</code>")
-	shows(t, url+"?url=/nothing", "No worker has an application there.")
-	shows(t, url+"?url=/lost", `<bdi>app-2</bdi></a> <span class="bad">cannot be reached</span>: the client gets <bdi>503 unless it is back</bdi>`)
+	shows(t, url+"?url=/nothing", "No application matches this URL.")
+	shows(t, url+"?url=/lost", `<bdi>app-2</bdi></a> <span class="bad">cannot be reached</span>: the client receives <bdi>503 unless it is back</bdi>`)
 	shows(t, url+"?url=shop", `Did you mean <a href="/why?url=%2Fshop">`)
-	shows(t, url+"?url=/shop&at=never", `name="at" value="never" placeholder="now, 10m, 14:05" size="14" aria-invalid="true"`, `<a href="/why?at=12&amp;url=%2Fshop">Ask about that moment</a>`)
+	shows(t, url+"?url=/shop&at=never", `name="at" value="never" placeholder="now, 10m, 14:05" size="14" aria-invalid="true"`, `<a href="/why?at=12&amp;url=%2Fshop">Use the earliest available time</a>`)
 	shows(t, url+"?url=http://", "must be http://HOST/PATH, HOST/PATH or /PATH", `aria-invalid="true"`)
 	if got := fmt.Sprint(asked[1].Host, asked[1].Path, asked[1].Scheme, asked[1].Cookies); got != "a.example/shop/http[JSESSIONID=8F.app-1]" {
 		t.Error(got)

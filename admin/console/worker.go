@@ -71,11 +71,11 @@ func (c *Console) worker(q *request) (any, error) {
 
 // nextSteps are what to do about a worker, by its status.
 var nextSteps = map[string]string{
-	"new":         "It gets requests as soon as it has told its load. That takes seconds.",
-	"slow":        "All its threads are busy, or it hangs. Look at its log, or start another worker.",
-	"down":        "It runs, but takes no requests. Look at its log.",
-	"suspect":     "Look at the network between it and the replicas that do not reach it.",
-	"unreachable": "Start it again, or correct its address. If it is gone for good, remove it.",
-	"draining":    "It can be stopped when no request is left and its users are gone. Release it to use it again.",
-	"held":        "It can be stopped when no request is left. Release it to use it again.",
+	"new":         "The worker receives requests once it reports its load factor, usually within seconds.",
+	"slow":        "The worker is hung, or all of its threads are busy. Check its log, or start another worker.",
+	"down":        "The worker is running but does not accept requests. Check its log.",
+	"suspect":     "Check the network between the worker and the replicas that cannot reach it.",
+	"unreachable": "Restart the worker or correct its address. If it has been decommissioned, remove it.",
+	"draining":    "You can stop the worker once its sessions are idle and no requests are in flight. Release it to return it to service.",
+	"held":        "You can stop the worker once no requests are in flight. Release it to return it to service.",
 }

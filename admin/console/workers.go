@@ -51,18 +51,18 @@ type head struct {
 }
 
 var (
-	states    = []choice{{Title: "all"}, {Value: "off", Title: "no new users"}, {Value: "held", Title: "drained or held"}}
-	groupings = []choice{{Title: "nothing"}, {Value: "balancer", Title: "balancer"}, {Value: "domain", Title: "domain"},
+	states    = []choice{{Title: "all"}, {Value: "off", Title: "not accepting new sessions"}, {Value: "held", Title: "drained or on hold"}}
+	groupings = []choice{{Title: "none"}, {Value: "balancer", Title: "balancer"}, {Value: "domain", Title: "domain"},
 		{Value: "context", Title: "application"}}
 	heads = []head{
 		{Title: "Worker", Sort: "name", Order: "ascending"},
 		{Title: "State", Sort: "state", Order: "other"},
-		{Title: "Load", Sort: "load", Order: "ascending", Class: "number"},
+		{Title: "Load factor", Sort: "load", Order: "ascending", Class: "number"},
 		{Title: "In flight", Sort: "requests", Order: "descending", Class: "number", now: true},
 		{Title: "Sessions", Sort: "sessions", Order: "descending", Class: "number less", now: true},
 		{Title: "Errors", Sort: "errors", Order: "descending", Class: "number", now: true},
 		{Title: "Applications", Class: "number less"},
-		{Title: "Change", now: true},
+		{Title: "Actions", now: true},
 	}
 	// orders are those of the table, by the parameter sort. What is equal is in the order of the names.
 	orders = map[string]func(a, b *row) int{
@@ -109,7 +109,7 @@ func (c *Console) workers(q *request) (any, error) {
 	}
 	p.sort(rows)
 	if !q.Acts() {
-		p.Heads = slices.DeleteFunc(p.Heads, func(h head) bool { return h.Title == "Change" })
+		p.Heads = slices.DeleteFunc(p.Heads, func(h head) bool { return h.Title == "Actions" })
 	}
 	by := ""
 	for _, c := range p.By {
@@ -154,7 +154,7 @@ func choose(from []choice, value string) []choice {
 // limit notes to which groups the table is limited, and returns a func that says whether a row is in them.
 func (p *workers) limit(rows []*row) func(*row) bool {
 	balancer, domain, like := p.Kept["balancer"], p.Kept["domain"], p.Kept["like"]
-	for _, o := range []only{{"balancer", "balancer", balancer}, {"domain", "domain", domain}, {"like", "workers that run the same as", like}} {
+	for _, o := range []only{{"balancer", "balancer", balancer}, {"domain", "domain", domain}, {"like", "workers with the same applications as", like}} {
 		if o.Name != "" {
 			p.Only = append(p.Only, o)
 		}

@@ -84,7 +84,7 @@ func (q *request) rows(list *admin.Workers) []*row {
 	}
 	for i := range list.Away {
 		a := &list.Away[i]
-		r := find(a.Route, admin.Worker{Route: a.Route, Status: away, Why: "not registered now; this counts again when it is back"})
+		r := find(a.Route, admin.Worker{Route: a.Route, Status: away, Why: "not registered; the drain or hold applies again when the worker registers"})
 		if a.Context == "" {
 			r.Hold = &a.Hold
 		} else {
@@ -93,7 +93,7 @@ func (q *request) rows(list *admin.Workers) []*row {
 	}
 	for i := range list.Refused {
 		x := &list.Refused[i]
-		w := admin.Worker{Route: x.Worker, Source: x.Source, Status: refused, Why: "correct its configuration, and restart it"}
+		w := admin.Worker{Route: x.Worker, Source: x.Source, Status: refused, Why: "correct the worker's configuration and restart it"}
 		find(cmp.Or(x.Worker, x.Source), w).Refused = x
 	}
 	return rows
@@ -126,7 +126,7 @@ func (r *row) Class() string { return [...]string{"bad", "some", "good"}[r.grade
 func (r *row) Registered() bool { return r.Status != away && r.Status != refused }
 
 // Title is the name, also of a worker without one.
-func (r *row) Title() string { return cmp.Or(r.Route, "without a name") }
+func (r *row) Title() string { return cmp.Or(r.Route, "(unnamed)") }
 
 // From is who has registered the worker: its address, or the name of who has added it.
 func (r *row) From() string {

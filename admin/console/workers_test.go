@@ -96,15 +96,15 @@ func TestWhyShopIsDown(t *testing.T) {
 	base := startShop(t, nil).URL
 	for _, asked := range []string{"/shop", "/shop/cart?id=1", "http://shop.example/shop;jsessionid=1.w1"} {
 		page := read(t, base+"/workers?q="+url.QueryEscape(asked))
-		wants(t, page, "/shop is on 3 workers: no new user gets there",
-			"w1", "unreachable no replica can connect", "/shop : no new users",
-			"w2", "/shop : no requests: held by ops 2026-11-24 21:12:00 UTC : “ update ”",
-			"w10", "/shop : no requests: the worker has stopped it")
+		wants(t, page, "/shop is deployed on 3 workers: none accepting new sessions",
+			"w1", "unreachable no replica can connect", "/shop : no new sessions",
+			"w2", "/shop : no requests: put on hold by ops 2026-11-24 21:12:00 UTC : “ update ”",
+			"w10", "/shop : no requests: stopped by the worker")
 		if strings.Contains(page, "w4") {
 			t.Errorf("%s: w4 does not have it\n%s", asked, page)
 		}
 	}
-	wants(t, read(t, base+"/workers?q=/shop/admin/x"), "/shop/admin is on 2 workers: 1 takes new users", "w1", "w2")
+	wants(t, read(t, base+"/workers?q=/shop/admin/x"), "/shop/admin is deployed on 2 workers: 1 accepting new sessions", "w1", "w2")
 	closed := startShop(t, func(c *Config) {
 		c.Workers = func() admin.Workers {
 			w := shop()
@@ -113,11 +113,11 @@ func TestWhyShopIsDown(t *testing.T) {
 		}
 	}).URL
 	page := read(t, closed+"/workers?q=/shop")
-	wants(t, page, "/shop is held on all workers by ops", "new release", "Release…", "w1")
+	wants(t, page, "/shop : put on hold on all workers by ops", "new release", "Release…", "w1")
 	if strings.Contains(page, "/api") {
 		t.Errorf("another application\n%s", page)
 	}
-	wants(t, read(t, base+"/workers?q=/nothing"), "No worker has an application for this path")
+	wants(t, read(t, base+"/workers?q=/nothing"), "No application matches this path")
 }
 
 func TestWorkersFound(t *testing.T) {
@@ -158,10 +158,10 @@ func TestWorkersFound(t *testing.T) {
 func TestWorkersTable(t *testing.T) {
 	base := startShop(t, nil).URL
 	page := read(t, base+"/workers")
-	wants(t, page, "4 workers, 3 usable.", "w6 |", "refused correct its configuration", "Refused 2026-11-24 21:12:00 UTC , from 10.0.0.6 : another worker has its address",
+	wants(t, page, "4 workers, 3 available.", "w6 |", "refused correct the worker's configuration", "Registration rejected 2026-11-24 21:12:00 UTC , from 10.0.0.6 : another worker has its address",
 		"w5 |", "away", "drained by ops", "new disk", "w4 http://10.0.0.1:8080 , green | up takes new sessions | 50 | 3 lb1 2, lb2 1 | 30 | 7 of 1,200 |")
 	page = read(t, base+"/workers?by=context")
-	wants(t, page, "/shop 3 workers, no new user gets there", "/api 2 workers, all take new users", "/shop/admin 2 workers, 1 takes new users")
+	wants(t, page, "/shop 3 workers, none accepting new sessions", "/api 2 workers, all accepting new sessions", "/shop/admin 2 workers, 1 accepting new sessions")
 	past := read(t, base+"/workers?at=812")
 	wants(t, past, "lb1 reached all workers then")
 	for _, now := range []string{"In flight", "Drain…"} {
@@ -170,7 +170,7 @@ func TestWorkersTable(t *testing.T) {
 		}
 	}
 	empty := startShop(t, func(c *Config) { c.Workers = func() admin.Workers { return admin.Workers{} } }).URL
-	wants(t, read(t, empty+"/workers"), "0 workers", "No worker has registered yet.")
+	wants(t, read(t, empty+"/workers"), "0 workers", "No workers have registered yet.")
 	lost := startShop(t, func(c *Config) {
 		c.WorkersAt = func(string) (admin.Workers, error) {
 			return admin.Workers{}, admin.Wrong{Err: errors.New("not there yet")}
@@ -183,11 +183,11 @@ func TestWorkersTable(t *testing.T) {
 
 func TestWorkerPage(t *testing.T) {
 	base := startShop(t, nil).URL
-	wants(t, read(t, base+"/workers/w1"), "w1", "unreachable no replica can connect", "Start it again", "2 applications", "/shop | shop.example | no new users")
-	wants(t, read(t, base+"/workers/w4"), "lb1 | yes | 2", "lb2 | yes | 1", "What happened last", "w4 registered | the worker |")
+	wants(t, read(t, base+"/workers/w1"), "w1", "unreachable no replica can connect", "Restart the worker", "2 applications", "/shop | shop.example | no new sessions")
+	wants(t, read(t, base+"/workers/w4"), "lb1 | yes | 2", "lb2 | yes | 1", "Recent events", "w4 registered | the worker |")
 	wants(t, read(t, base+"/workers/w5"), "away", "drained by ops")
 	wants(t, read(t, base+"/workers/w9"), "w9 is not registered")
-	wants(t, read(t, base+"/workers/w2?at=812"), "lb1 reached all workers then", "held by ops")
+	wants(t, read(t, base+"/workers/w2?at=812"), "lb1 reached all workers then", "put on hold by ops")
 	odd := startShop(t, func(c *Config) {
 		c.Workers = func() admin.Workers {
 			w := shop()
@@ -226,7 +226,7 @@ func TestApplications(t *testing.T) {
 	if strings.Contains(page, "/shop") {
 		t.Errorf("more than was looked for\n%s", page)
 	}
-	wants(t, read(t, base+"/applications?q=zzz"), "No application fits.")
+	wants(t, read(t, base+"/applications?q=zzz"), "No applications match the search.")
 }
 
 // An application that is held on all workers can be released where it stands.
@@ -268,7 +268,7 @@ func TestManyWorkers(t *testing.T) {
 			t.Errorf("%s: %d, %d bytes, %d rows", path, code, len(body), rows)
 		}
 	}
-	wants(t, read(t, base+"/workers?page=20&sort=name"), "app-999", "Back 951–1,000 of 1,000")
+	wants(t, read(t, base+"/workers?page=20&sort=name"), "app-999", "Previous 951–1,000 of 1,000")
 }
 
 // An open page is made once a second.

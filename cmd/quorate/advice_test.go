@@ -95,7 +95,7 @@ func TestAdvice(t *testing.T) {
 		args string
 		want string
 	}{
-		{named, "hold --context /shop --alias www.a.exampel", "warning: no worker has registered the alias www.a.exampel for /shop; there are *.b.example, www.a.example\n"},
+		{named, "hold --context /shop --alias www.a.exampel", "warning: no worker has registered the alias www.a.exampel for /shop; known names: *.b.example, www.a.example\n"},
 		{healthy, "why /shop/a%2Fb", "setting  traffic.path.encoded_slash: "},
 		{healthy, "why /shop/ --method TRACE", "setting  traffic.disallowed_methods (TRACE): the request is refused because its method is listed\n405, "},
 		{healthy, "why /shop/ -H Upgrade:jboss-remoting", "setting  upstream.upgrade.protocols (jboss-remoting): "},
@@ -124,7 +124,7 @@ func TestAdvice(t *testing.T) {
 		{closed, "release w1", "w1 was not held or draining: no enabled context.\nHeld or draining: /shop on all workers.\n"},
 		{twice, "release --context /shop", " new sessions.\nAlso released: a.example/shop on all workers.\n"},
 		{twice, "release --context /shop --alias b.example", "was not held or draining: 0 workers accept new sessions.\nHeld or draining: /shop on all workers, a.example/shop on all workers.\n"},
-		{healthy, "hold --context /shpo", "warning: no worker currently serves /shpo; there are /shop\n"},
+		{healthy, "hold --context /shpo", "warning: no worker currently serves /shpo; known names: /shop\n"},
 		{healthy, "drain --context /shop --no-wait", "/shop on all workers is draining: no new sessions, 0 requests in flight.\nTo release: quorate release --context /shop\n"},
 		{draining, "why /shop/ --cookie JSESSIONID=8F.w1", "route    w1 is draining: its sessions stay\n"},
 		{draining, "workers w1", "Drained: the worker can be stopped now. Idle for 1m30s.\n"},

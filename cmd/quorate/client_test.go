@@ -55,12 +55,12 @@ func TestStatusDoesNotWaitForAToken(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		asked++
 		w.WriteHeader(http.StatusUnauthorized)
-		_, _ = w.Write([]byte(`{"detail":"a token with the role view is needed: none was sent"}`))
+		_, _ = w.Write([]byte(`{"detail":"a token with the view role is required: no token was supplied"}`))
 	}))
 	defer s.Close()
 	var out, errs bytes.Buffer
 	code := run([]string{"status", "--wait", "1h", "--addr", s.Listener.Addr().String()}, nil, &out, &errs)
-	if code != 1 || asked != 1 || !strings.Contains(errs.String(), "none was sent\n  Provide a token with --token-file FILE") {
+	if code != 1 || asked != 1 || !strings.Contains(errs.String(), "no token was supplied\n  Provide a token with --token-file FILE") {
 		t.Errorf("exit %d after %d questions: %s", code, asked, &errs)
 	}
 }
@@ -102,7 +102,7 @@ func TestClientExplainsWhoAnswers(t *testing.T) {
 	defer worker.Close()
 	known := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusUnauthorized)
-		_, _ = w.Write([]byte(`{"detail":"a token with the role view is needed: the one that was sent is not in admin.tokens_file"}`))
+		_, _ = w.Write([]byte(`{"detail":"a token with the view role is required: the supplied token is not listed in admin.tokens_file"}`))
 	}))
 	defer known.Close()
 	token := filepath.Join(t.TempDir(), "token")

@@ -110,7 +110,7 @@ func thereAre(workers []admin.Worker) string {
 		names = append(names, w.Route)
 	}
 	slices.SortFunc(names, text.Natural)
-	return admin.ThereAre("none has registered", names)
+	return admin.ThereAre("no workers are registered", names)
 }
 
 func workersRemoveCommand(g *globals) *cobra.Command {

@@ -8,8 +8,8 @@ package e2e
 //	b.open(address, "/workers")       waits until the page has come
 //	b.click("Drain… app-2")           a link or a button by its name
 //	b.click("Release…", "app-2")      the one in the row that has this text
-//	b.fill("Find", "/shop")           a field by its label
-//	b.sees("app-2 drains")            waits until the page shows that; lacks: until it does not
+//	b.fill("Search", "/shop")         a field by its label
+//	b.sees("Draining app-2")           waits until the page shows that; lacks: until it does not
 //	b.blameless("drain")              the browser's log has nothing against the pages
 
 import (

@@ -29,7 +29,7 @@ func (c *cluster) leaderDies(b *tab) {
 	b.sees("Healthy: 3/3 voters")
 	mustEval[chromedp.Void](b, "() => { window.neverLeft = true }")
 	c.kill(leads)
-	b.sees(name + " does not answer")
+	b.sees(name + " is unreachable")
 	waitFor(c.t, patience, "another leader", func() error {
 		if c.leader() == leads {
 			return errors.New("none yet")
@@ -45,7 +45,7 @@ func (c *cluster) leaderDies(b *tab) {
 	b.on("Workers")
 	b.click("Hold… app-1")
 	b.click("Hold")
-	b.sees("No request goes to app-1", "Do not stop it yet: "+name+" may still send requests to it")
+	b.sees("app-1 receives no requests", "Do not stop it yet: "+name+" may still send requests to it")
 	waitFor(c.t, patience, "app-1 to be held", func() error { return c.allSay("app-1", "held") })
 	c.start(leads)
 	b.lacks("Do not stop it yet")
@@ -60,14 +60,14 @@ func (c *cluster) pageDies(b *tab) {
 	b.open(r.Admin, "/settings")
 	b.renewed()
 	c.kill(at)
-	b.sees(r.Name + " does not answer.")
+	b.sees(r.Name + " is not responding.")
 	for i, other := range c.Replicas {
 		if i != at {
 			b.seesRow(fmt.Sprintf("%s: http://%s/settings", other.Name, other.Admin))
 		}
 	}
 	c.start(at)
-	b.lacks("does not answer.")
+	b.lacks("is not responding.")
 	c.kill(at)
 	b.click("http://" + next.Admin + "/settings")
 	b.on("Settings · " + next.Name)

@@ -48,10 +48,10 @@ func TestCheckConsoleNames(t *testing.T) {
 	}
 	look("/workers")
 	b.click("Hold… app-1")
-	b.fill("Reason, for the others and the history", evil)
+	b.fill("Reason (recorded in the history)", evil)
 	b.fill("Your name", evil)
 	b.click("Hold")
-	b.sees("No request goes to app-1", "Held by "+evil, ": "+evil)
+	b.sees("app-1 receives no requests", "Put on hold by "+evil, ": "+evil)
 	b.plain("the dialog")
 
 	look("/", evil, evilWorker)
@@ -65,7 +65,7 @@ func TestCheckConsoleNames(t *testing.T) {
 	look("/applications", "/"+evil)
 	look("/why?url=%2F" + written + "&cookie=" + written)
 	look("/why?url=%2Fshop&client=" + written + "&port=" + written)
-	look("/time?about="+written+"&by="+written+"&length="+written, "What happened to "+evil)
+	look("/time?about="+written+"&by="+written+"&length="+written, "Events for "+evil)
 	look("/time", evil, evilWorker)
 	look("/time?at=" + written)
 	look("/compare?from=1&loads="+written, evil, evilWorker)
@@ -76,7 +76,7 @@ func TestCheckConsoleNames(t *testing.T) {
 	look("/settings/change?key=shared.rules")
 	look("/settings/change?key="+written, evil)
 	look("/act?do=drain&worker="+worker, evilWorker)
-	look("/act?do=release&worker=app-1", "Held by "+evil)
+	look("/act?do=release&worker=app-1", "Put on hold by "+evil)
 	look("/act?do=hold&context="+written+"&alias="+written+"&reason="+written+"&page="+written, evil)
 
 	// The browser does say it when a page has something that it must not have.

@@ -56,7 +56,7 @@ func TestCheckConsolePages(t *testing.T) {
 	b.sees("No other worker serves")
 	b.judge("dialog")
 
-	state, says := "degraded", "does not answer"
+	state, says := "degraded", "is unreachable"
 	for i := range c.Replicas {
 		if i != at {
 			c.kill(i)

@@ -9,13 +9,13 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestSoakConsolePicture makes the picture of the README, docs/console-light.png and docs/console-dark.png. It shows ten
-// minutes of a cluster, so it takes as long:
+// TestSoakConsolePicture generates the README's screenshots of the Overview page, docs/console-light.png and
+// docs/console-dark.png. It first sends ten minutes of traffic to fill the charts:
 //
 //	PICTURES=$PWD/docs go test -tags soak -run TestSoakConsolePicture ./cmd/quorate/e2e
 func TestSoakConsolePicture(t *testing.T) {
 	if pictures == "" {
-		t.Skip("nobody wants a picture: see PICTURES")
+		t.Skip("PICTURES is not set")
 	}
 	c := prepare(t, clusterConfig{Set: []string{"cluster.raft_multiplier=10"}}) // a busy machine must not cause an election
 	c.startAll()
@@ -25,14 +25,14 @@ func TestSoakConsolePicture(t *testing.T) {
 	c.worker("app-3", "/shop", "/news").Load.Store(64)
 	lost := c.worker("app-4", "/shop", "/news")
 	traffic, _ := c.addresses()
-	startUsers(t, usersConfig{Targets: traffic, Rate: 20, Session: true, Move: true, Retry: true, Path: "/shop/"})
+	startUsers(t, usersConfig{Targets: traffic, Rate: 60, Session: true, Move: true, Retry: true, Path: "/shop/"})
 	b := startBrowser(t)
 
 	order := func(about, reason, name, button, answer string) func() {
 		return func() {
 			b.open(at.Admin, "/act?do="+about)
 			b.renewed()
-			b.fill("Reason, for the others and the history", reason)
+			b.fill("Reason (recorded in the history)", reason)
 			b.fill("Your name", name)
 			b.click(button)
 			b.sees(answer)
@@ -43,17 +43,17 @@ func TestSoakConsolePicture(t *testing.T) {
 		after time.Duration // since the beginning
 		do    func()
 	}{
-		{40 * time.Second, order("drain&worker=app-2", "version 2.1", "ana", "Drain", "app-2 drains")},
+		{40 * time.Second, order("drain&worker=app-2", "version 2.1", "ana", "Drain", "Draining app-2")},
 		{110 * time.Second, order("release&worker=app-2", "", "ana", "Release", "Released")},
 		{170 * time.Second, lost.Kill},
 		{225 * time.Second, func() { c.worker("app-4", "/shop", "/news") }},
 		{290 * time.Second, func() {
 			next := c.Replicas[c.follower()].Name
-			order("lead&replica="+next, "new kernel", "ben", "Move it", next+" leads")()
+			order("lead&replica="+next, "new kernel", "ben", "Transfer leadership", next+" is the leader")()
 		}},
-		{360 * time.Second, order("hold&context=/news", "wrong prices", "ana", "Hold", "get an error now")},
+		{360 * time.Second, order("hold&context=/news", "wrong prices", "ana", "Hold", "Maintenance mode is on")},
 		{430 * time.Second, order("release&context=/news", "", "ana", "Release", "Released")},
-		{500 * time.Second, order("drain&worker=app-3", "version 2.1", "ben", "Drain", "app-3 drains")},
+		{500 * time.Second, order("drain&worker=app-3", "version 2.1", "ben", "Drain", "Draining app-3")},
 		{560 * time.Second, order("release&worker=app-3", "", "ben", "Release", "Released")},
 		{585 * time.Second, func() {}},
 	} {
@@ -61,8 +61,8 @@ func TestSoakConsolePicture(t *testing.T) {
 		x.do()
 	}
 	for _, colour := range []string{"light", "dark"} {
-		b.use(screen{colour, 1160, 700})
-		b.open(at.Admin, "/time?length=10m")
+		b.use(screen{colour, 1160, 1000})
+		b.open(at.Admin, "/")
 		b.renewed()
 		b.keep("console-"+colour, chromedp.CaptureScreenshot())
 	}

@@ -26,7 +26,7 @@ func TestSoakConsole(t *testing.T) {
 	b := startBrowser(t)
 	devtools(b, network.SetCacheDisabled, network.SetCacheDisabledParams{CacheDisabled: true})
 	b.open(admin, "/")
-	b.sees("1,000 workers, 1,000 usable")
+	b.sees("1,000 workers, 1,000 available")
 	b.do(chromedp.Navigate("about:blank"))
 	waitFor(t, patience, "the replica to rest after so many messages", func() error {
 		if busy := c.share(at, time.Second); busy > .1 {
