@@ -18,8 +18,8 @@ func demoWorkerCommand(g *globals) *cobra.Command {
 		Use:   "worker --name N --mcmp ADDR,...",
 		Short: "Run an example worker",
 		Long: `A small web server that registers through MCMP, as Tomcat and WildFly do. Each
-context counts the visits of a session and serves the pages slow, echo and
-plain.`,
+context counts the visits of a session and serves the pages "slow", "echo"
+and "plain".`,
 		Example: `  quorate demo worker --name w1 --mcmp 127.0.0.1:6666
   quorate demo worker --name w5 --mcmp lb1:6666,lb2:6666 --context /shop`,
 		Args: cobra.NoArgs,

@@ -40,7 +40,7 @@ Warning: sessions that pause for longer than --idle are lost when you stop the
 worker, unless the application replicates them. To keep every session, set
 --idle to the session timeout (30m by default in Tomcat) and raise --timeout.`,
 		Example: `  quorate drain app-3 --reason "kernel update"
-  quorate drain app-3 --idle 5m --then hold
+  quorate drain app-3 --idle 30m --timeout 8h --then hold
   quorate drain app-3 --context /shop --no-wait
   quorate drain --context /shop --then hold --page sorry.html`,
 		Args:              d.args(1),
@@ -66,7 +66,7 @@ worker, unless the application replicates them. To keep every session, set
 	d.pages(c)
 	c.Flags().DurationVar(&d.idle, "idle", admin.DrainedAfter, "time without requests after which the worker is considered drained")
 	c.Flags().DurationVar(&d.timeout, "timeout", 30*time.Minute, "maximum time to wait")
-	c.Flags().StringVar(&d.then, "then", "", "set to `hold` to hold the worker once it is drained")
+	c.Flags().StringVar(&d.then, "then", "", "once drained, `hold` the worker or application")
 	c.Flags().BoolVar(&d.noWait, "no-wait", false, "start the drain and return immediately")
 	c.RegisterFlagCompletionFunc("then", cobra.FixedCompletions([]string{"hold"}, cobra.ShellCompDirectiveNoFileComp))
 	return c

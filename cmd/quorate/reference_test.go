@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/golden"
+	"github.com/quorate/quorate/internal/history"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
@@ -22,8 +23,8 @@ This page describes every quorate command and flag. Exit codes are listed in the
 ## Global flags
 
 Every command accepts ` + "`--help` and `--no-color`" + `. Each command lists which of the following groups it accepts.
-Names in parentheses are environment variables.
-`
+Uppercase names in parentheses are environment variables.
+TIME is ` + history.MomentHelp + ".\n"
 
 // flagGroup is a set of flags that several commands share. The reference lists them once.
 type flagGroup struct {
@@ -44,6 +45,8 @@ func sharedFlagGroups() []flagGroup {
 		group("Configuration", g.configFlags),
 		group("Pager", g.pagerFlag),
 		group("Filter", new(filter).flags),
+		group("Target", func(c *cobra.Command) { new(intent).flags(g, c) }),
+		group("Page", new(intent).pages),
 		group("Request", new(questionFlags).on),
 	}
 }
@@ -64,7 +67,9 @@ func flagTable(flags *pflag.FlagSet, listed map[string]bool) string {
 	flags.VisitAll(func(f *pflag.Flag) {
 		if !listed[f.Name] {
 			listed[f.Name] = true
-			rest.AddFlag(f)
+			short := *f
+			short.Usage = strings.TrimSuffix(f.Usage, ": "+history.MomentHelp) // the introduction explains it
+			rest.AddFlag(&short)
 		}
 	})
 	if !rest.HasAvailableFlags() {
@@ -117,7 +122,7 @@ func TestCLIReference(t *testing.T) {
 		fmt.Fprintf(&page, "\n### %s flags\n%s", g.name, flagTable(g.flags, listed))
 	}
 	for _, c := range slices.DeleteFunc(allCommands(rootCommand(new(globals))), func(c *cobra.Command) bool {
-		return c.Hidden || c.HasParent() && c.Parent().Name() == "completion"
+		return c.Hidden || c.Name() == "help" || c.HasParent() && c.Parent().Name() == "completion"
 	}) {
 		writeCommandReference(&page, c, groups)
 	}

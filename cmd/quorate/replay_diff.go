@@ -16,10 +16,9 @@ func replayDiff(r *replay) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "diff FROM TO",
 		Short: "Compare the state at two points in time",
-		Long: `Each argument is
-` + history.MomentHelp + `.
-Put "--" before arguments that start with a hyphen. The output marks additions
-with +, removals with - and changes with ~.`,
+		Long: `The output marks additions with +, removals with - and changes with ~. Put "--"
+before arguments that start with a hyphen. Each argument is
+` + history.MomentHelp + ".",
 		Example: `  quorate replay diff 8402 8412
   quorate replay diff 14:05 14:10
   quorate replay diff 5m now

@@ -11,9 +11,9 @@ func replayWhy(r *replay) *cobra.Command {
 	var f questionFlags
 	c := &cobra.Command{
 		Use:   "why [URL]",
-		Short: "Explain how a request would have been routed at a point in time",
-		Long: `The history does not record which workers each replica could reach or its
-round-robin position, so the selected worker can differ from the actual one.`,
+		Short: "Explain how a request was routed at a point in time",
+		Long: `The history does not record worker reachability or the round-robin position, so
+the selected worker can differ from the actual one.`,
 		Example: `  quorate replay why --at 14:05 http://localhost/shop/a
   quorate replay why --at 8412 --path /shop/a --cookie JSESSIONID=8F.app-4`,
 		Args: cobra.MaximumNArgs(1),
