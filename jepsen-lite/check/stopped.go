@@ -7,7 +7,7 @@ import (
 )
 
 // stopped looks at each request that reached a worker: did the application take it, when the user
-// sent it? See docs/routing.md, "Contexts".
+// sent it? See docs/routing.md, "Contexts and aliases".
 func stopped(f *facts) Verdict {
 	if !f.finished {
 		return unfinished()
