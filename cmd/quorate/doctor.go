@@ -25,8 +25,10 @@ func doctorCommand(g *globals) *cobra.Command {
 		GroupID: groupMaintain,
 		Long: `A running replica performs the checks with its own user and limits. If none is
 running, the command checks whether the configuration would work on this host.
-Exits with 3 if a check fails. A support bundle contains names, addresses and
-the cluster state, but no secrets.`,
+Exits with 3 if a check fails.
+
+Warning: a support bundle reveals names, addresses and the cluster state,
+including any secrets in rules. It omits key, token and secret files.`,
 		Example: `  quorate doctor
   quorate doctor --config /etc/quorate/quorate.yaml
   quorate doctor --bundle lb1.tar.gz`,
@@ -101,7 +103,7 @@ func (g *globals) fetchBundle(ctx context.Context, file string) error {
 	if err := os.WriteFile(file, raw, 0o600); err != nil {
 		return folderFirst(fmt.Errorf("bundle: %w", err), file)
 	}
-	fmt.Fprintf(g.stderr, "%s written, %s. It contains names and addresses, so review it before sharing.\n", file, text.Size(int64(len(raw))))
+	fmt.Fprintf(g.stderr, "%s written, %s. Review it before sharing: it contains names, addresses and any secrets in rules.\n", file, text.Size(int64(len(raw))))
 	return nil
 }
 

@@ -71,6 +71,7 @@ func TestDangerousCommandsStateTheRisk(t *testing.T) {
 		"config apply":    "are removed",
 		"drain":           "are lost",
 		"hold":            "are lost",
+		"doctor":          "secrets in rules",
 		"secret":          "can join the cluster",
 	} {
 		_, warning, _ := strings.Cut(helpPage(t, "quorate "+command), "\nWarning: ")

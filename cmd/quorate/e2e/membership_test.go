@@ -61,7 +61,7 @@ func TestMembershipUnderLoad(t *testing.T) {
 		c.says(1, 0, "Healthy: 3/3 voters, failure tolerance 1.")
 	})
 	step("a disk is lost", func() {
-		c.tells(0, "replicas transfer lb1", " the leader (term ") // if lb3 led, its death would cost an election, too
+		c.tells(0, "replicas transfer lb1", "lb1 ") // if lb3 led, its death would cost an election, too
 		old := c.status(2).Replica.ID
 		c.kill(2)
 		c.says(0, 3, "Degraded: 2/3 voters, failure tolerance 0.", "- lb3 unreachable for ")

@@ -32,7 +32,8 @@ func TestReplayText(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			out := output(t, append([]string{"replay", "--dir", dir}, args...)...)
-			if strings.HasSuffix(name, "_json") || strings.HasSuffix(name, "_info") {
+			// why_bad has a step longer than 80 columns, which is wrapped only on a terminal.
+			if strings.HasSuffix(name, "_json") || strings.HasSuffix(name, "_info") || name == "why_bad" {
 				golden.Equal(t, "replay_"+name, out)
 			} else {
 				golden.Text(t, "replay_"+name, out)
