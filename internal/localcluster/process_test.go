@@ -110,7 +110,7 @@ func TestAwaitGivesUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = p.Await(t.Context(), "an answer", func() error { return errors.New("none yet") })
-	if err == nil || !strings.HasSuffix(err.Error(), "ended: it is broken") {
+	if err == nil || !strings.HasSuffix(err.Error(), "exited: it is broken") {
 		t.Errorf("%v", err)
 	}
 }

@@ -70,7 +70,7 @@ func TestPast(t *testing.T) {
 	defer r.Body.Close()
 	page, err := io.ReadAll(r.Body)
 	c.must(err)
-	if r.StatusCode != http.StatusOK || !strings.Contains(string(page), ">stopped</strong> <bdi>/api</bdi>") {
+	if r.StatusCode != http.StatusOK || !strings.Contains(string(page), "<bdi>/api</bdi>\n<strong class=\"some\">stopped</strong>") {
 		t.Errorf("%s\n%s", r.Status, page)
 	}
 }
