@@ -115,7 +115,7 @@ func TestClientExplainsWhoAnswers(t *testing.T) {
 		{"status --addr " + worker.Listener.Addr().String(), "responded, but not with quorate's admin API" + port},
 		{"health --addr " + worker.Listener.Addr().String(), "responded, but not with quorate's admin API" + port},
 		{"events --addr " + worker.Listener.Addr().String(), "responded, but not with quorate's admin API" + port},
-		{"status --addr " + known.Listener.Addr().String() + " --token-file " + token, "is not in admin.tokens_file\n  Provide a different token with --token-file FILE"},
+		{"status --addr " + known.Listener.Addr().String() + " --token-file " + token, "is not listed in admin.tokens_file\n  Provide a different token with --token-file FILE"},
 	} {
 		var out, errs bytes.Buffer
 		if code := run(strings.Fields(c.args), nil, &out, &errs); code != 1 || !strings.Contains(errs.String(), c.want) {
