@@ -1,6 +1,6 @@
 // Package problem lists everything that a replica reports as a problem: its code, how bad
 // it is, what it means and what to do about it. `quorate status`, `quorate doctor`, the
-// admin API and docs/api.md all take it from here.
+// admin API and docs/problems.md all take it from here.
 package problem
 
 import (
@@ -53,78 +53,78 @@ type Kind struct {
 	Meaning  string // Markdown
 	Do       string // Markdown
 	Change   string // Markdown: what else to do, by a command that is refused while no replica leads
-	Steps    string // heading of docs/operations.md that has more, if any
+	Steps    string // page in docs/ with the detailed procedure, if any
 }
 
 // kinds has the worst ones first.
 var kinds = []Kind{
 	{NoUsableWorker, Error, true,
-		"Workers offer an application, and none of them takes new users: all are down, unreachable, drained or held. Users get 503.",
-		"Run `quorate workers`: it says what is wrong with each worker. Start one again.",
-		"Or end a drain or hold with `quorate release NAME`. If a worker is gone for good, run `quorate workers remove NAME`.", ""},
+		"All workers of an application are down, unreachable, draining or on hold. Clients receive 503.",
+		"Run `quorate workers` to see why, and restart a failed worker.",
+		"Or end a drain or hold with `quorate release NAME`. Remove a permanently lost worker with `quorate workers remove NAME`.", ""},
 	{NoLeader, Error, true,
-		"No replica leads the cluster. Users are served as before. New registrations are refused.",
-		"An election takes about a second. If it lasts longer, start the replicas that do not answer. If most voters are lost for good, run `quorate recover` on one that is left.", "", "a-majority-is-lost"},
+		"The cluster has no leader. Traffic continues, but registrations are rejected.",
+		"A leader election takes about a second. If the problem persists, start the unreachable replicas. If quorum is permanently lost, run `quorate recover` on a surviving replica.", "", "troubleshooting.md#recovering-from-quorum-loss"},
 	{Removed, Error, true,
-		"This replica was removed from the cluster. It is not ready, and takes no registrations.",
-		"Stop it. To bring it back, start it with an empty data directory.", "", "replace-a-machine"},
+		"This replica was removed from the cluster. It is not ready and rejects registrations.",
+		"Stop the replica. To rejoin, start it with an empty data directory.", "", "cluster.md"},
 	{OtherCluster, Error, true,
-		"Two replicas with the same secret belong to different clusters. They share nothing. Mostly they were started before they had the `cluster` keys.",
-		"Keep the cluster that has the right workers. Start the other replicas with empty data directories: they join it.", "", "forming-joining"},
+		"Two replicas with the same cluster secret belong to different clusters, usually because they first started without `cluster` settings.",
+		"Keep the cluster that has the correct workers. Restart the other replicas with empty data directories so that they join it.", "", "cluster.md"},
 	{ReplicaUnreachable, Error, true,
-		"A replica of the cluster has not answered the reporting one for 3 s.",
-		"Start it, or restart it if it hangs. If it runs, let the replicas reach each other: TCP 7300, TCP and UDP 7301 by default.",
-		"If it is gone for good, run `quorate replicas remove NAME`.", "replace-a-machine"},
+		"A replica has not responded for 3 seconds.",
+		"Start or restart the replica. If it is running, allow traffic between the replicas (by default TCP 7300, TCP and UDP 7301).",
+		"If it is permanently lost, run `quorate replicas remove NAME`.", "cluster.md"},
 	{StateDiffers, Error, true,
-		"A replica's state is not the one that the others have at the same index of the log. If it is not the majority's, the replica takes no more registrations. It still serves users.",
-		"Stop the replica whose state is not the majority's. Keep its data directory to find the cause, and start it with an empty one.", "", "a-state-differs"},
+		"Replicas have different states at the same Raft log index. A replica that disagrees with the majority rejects registrations but keeps serving traffic.",
+		"Stop the replica that disagrees with the majority. Save its data directory for analysis, and restart it with an empty one.", "", "troubleshooting.md"},
 	{ChangesUndone, Error, false,
-		"What the cluster had acknowledged is undone: it has elected a leader that did not know of it. Mostly a machine was put back to an older copy of its data directory while another one was down.",
-		"Repeat what operators had decided. Workers register again by themselves. Then delete the folder that is named.", "", "changes-are-undone"},
+		"Acknowledged changes were lost, usually because a replica was restored from an outdated data directory while another replica was down.",
+		"Repeat the lost operator commands, then delete the reported directory. Workers re-register automatically.", "", "troubleshooting.md"},
 	{DiskFull, Error, true,
-		"The disk below a replica's data directory has less than 4 MiB left. The replica refuses registrations until there is room.",
-		"Make room: 24 MiB are enough for it to go on.", "", "a-disk-is-full-or-slow"},
+		"Less than 4 MiB is free for a replica's data directory. The replica rejects registrations.",
+		"Free disk space. The replica resumes when 24 MiB is free.", "", "troubleshooting.md"},
 	{DiskFails, Error, true,
-		"A replica's data directory cannot be written: the file system is read-only, or the disk returns errors. The replica serves users by what it knows, and refuses registrations.",
-		"Look at the disk: `dmesg` may say why. If the file system is read-only, stop the replica, check and mount it, and start the replica again.", "", "a-disk-is-full-or-slow"},
+		"A replica cannot write to its data directory. It serves traffic from its last known state and rejects registrations.",
+		"Check `dmesg` for disk errors. If the file system is read-only, stop the replica, repair and remount the file system, and start the replica.", "", "troubleshooting.md"},
 	{DiskSlow, Error, true,
-		"A write to a replica's data directory has taken more than 5 s. The others do without it. After 30 s the replica ends.",
-		"Look at the disk and at what else writes to it.", "", "a-disk-is-full-or-slow"},
+		"A write to a replica's data directory has taken over 5 seconds. The cluster continues without the replica, which exits after 30 seconds.",
+		"Check the disk and other processes that write to it.", "", "troubleshooting.md"},
 	{ClockSkew, Error, true,
-		"The clocks of two replicas, or a clock and the time in the log, are a second or more apart. The log dates what happens by a time of its own, which follows most of the clocks.",
-		"Set the clocks by NTP on all replicas.", "", ""},
+		"A replica's clock differs by a second or more from another replica's clock or from the Raft log's time.",
+		"Synchronize the clocks of all replicas with NTP.", "", ""},
 	{FewVoters, Warning, true,
-		"The cluster has fewer voters than `shared.voters`, so it survives fewer failures.",
-		"Start another replica: it becomes a voter by itself.",
-		"Or lower `shared.voters` with `quorate config apply`.", "too-few-voters"},
+		"The cluster has fewer voters than `shared.voters`, which reduces its failure tolerance.",
+		"Start another replica. It becomes a voter automatically.",
+		"Or lower `shared.voters` with `quorate config apply`.", "troubleshooting.md"},
 	{Lagging, Warning, true,
-		"For 5 s a replica has not applied what the others have. It routes by an older state. If another one that is ready has a newer state, it is not ready.",
-		"Wait if it has just started. Otherwise make room on its disk if that is full, or look at its processor, its disk and its network.", "", "a-disk-is-full-or-slow"},
+		"A replica has lagged behind the Raft log for 5 seconds and routes with outdated state. It is not ready while a ready replica has newer state.",
+		"Wait if the replica has just started. Otherwise check its free disk space, disk latency, CPU and network.", "", "troubleshooting.md"},
 	{ConfigDiffers, Warning, true,
-		"A replica's file gives a `shared` key another value than the cluster uses. The file's value has no effect.",
-		"Correct the file.",
-		"Or make its value the cluster's: `quorate config apply FILE`.", "shared-keys"},
+		"A shared setting in a replica's configuration file differs from the cluster's value and is ignored.",
+		"Correct the configuration file.",
+		"Or apply its values to the cluster with `quorate config apply FILE`.", "operations.md#shared-settings"},
 	{CertificateExpires, Error, false,
-		"A certificate ends within two weeks, or has ended.",
-		"Renew its file. The replica takes the new one within two seconds.", "", ""},
+		"A certificate has expired or expires within two weeks.",
+		"Renew the certificate. The replica reloads the file within two seconds.", "", ""},
 	{OverLimit, Error, false,
-		"A worker has more applications or host names than a limit allows. Those that are named get no requests.",
-		"If a key is named, raise it with `quorate config apply`. Within two periods of the worker all is there.", "", ""},
+		"A worker exceeds a limit on applications or aliases. The listed ones receive no requests.",
+		"If a setting is listed, raise it with `quorate config apply`. The worker registers the rest within two STATUS intervals.", "", ""},
 	{WorkerRefused, Error, false,
-		"In the last 10 minutes a message of a worker was refused, and the worker has not registered since. It or one of its applications gets no requests.",
-		"Correct what is wrong in the worker's configuration, and restart the worker. After an error of type SYNTAX it does not try again by itself.", "", ""},
+		"A worker's message was rejected in the last 10 minutes, and the worker has not registered since. The worker or one of its applications receives no requests.",
+		"Correct the worker's configuration and restart the worker. Workers do not retry after a SYNTAX error.", "", ""},
 	{PoolSaturated, Warning, false,
-		"In the last 10 seconds a replica had `upstream.pool.max_connections` requests in flight to one worker. New sessions go to other workers if possible. Other requests queue for up to `upstream.connect_timeout` and then get 503.",
+		"A worker's connection pool was full in the last 10 seconds. New sessions prefer other workers. Other requests queue for up to `upstream.connect_timeout`, then receive 503.",
 		"Find out why the worker responds slowly, add workers, or raise `upstream.pool.max_connections`.", "", ""},
 	{PutBack, Warning, false,
-		"In the last hour a replica came back with an older copy of its data directory. The others have given it what it lacked.",
-		"Never restore a data directory: if another replica is down, what was acknowledged can be undone. Start the replica with an empty directory.", "", "replace-a-machine"},
+		"In the last hour, a replica restarted from an outdated data directory and had to catch up.",
+		"Never restore a data directory: acknowledged changes can be lost if another replica is down. Use an empty directory instead.", "", "cluster.md"},
 	{VersionsDiffer, Warning, false,
-		"Two replicas run different versions of quorate, as during an update.",
-		"Update the others, too.", "", ""},
+		"Replicas run different versions of quorate.",
+		"Complete the rolling upgrade on the remaining replicas.", "", "upgrades.md"},
 	{ArchiveGap, Warning, false,
-		"A replica's archive lacks entries of the log. `quorate replay` cannot show them. For an hour the replica asks the others for them.",
-		"Wait: most gaps are filled within seconds. If it lasts, look at the disk: it was full or too slow.", "", ""},
+		"A replica's archive is missing entries, so `quorate replay` cannot show them. The replica requests them from other replicas for an hour.",
+		"Most gaps are filled within seconds. Otherwise check whether the disk was full or slow.", "", ""},
 }
 
 // All returns every kind, the worst ones first.
@@ -158,22 +158,18 @@ func (k Kind) Markdown(led bool) string {
 
 func (k Kind) all() string { return strings.TrimSpace(k.Do + " " + k.Change) }
 
-// Markdown is the table of all problems for docs/api.md.
+// Markdown returns the reference of all problem codes for docs/problems.md, with one section per code.
 func Markdown() string {
-	var b strings.Builder
-	b.WriteString("An error makes `quorate doctor` exit with 3, a warning does not. " +
-		"While a problem with \"no\" below *healthy* lasts, the cluster is not healthy, and `quorate status` exits with 3.\n\n")
-	b.WriteString("| code | severity | healthy | what it means | what to do |\n|---|---|---|---|---|\n")
-	for _, k := range kinds {
-		healthy := "yes"
+	sections := make([]string, len(kinds))
+	for i, k := range kinds {
+		class, advice := string(k.Severity), k.all()
 		if k.Degrades {
-			healthy = "no"
+			class += ", unhealthy"
 		}
-		steps := ""
 		if k.Steps != "" {
-			steps = " [Steps](operations.md#" + k.Steps + ")"
+			advice += " [Details](" + k.Steps + ")"
 		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s%s |\n", k.Code, k.Severity, healthy, k.Meaning, k.all(), steps)
+		sections[i] = fmt.Sprintf("## `%s`\n\n%s *(%s)*\n\n%s\n", k.Code, k.Meaning, class, advice)
 	}
-	return b.String()
+	return strings.Join(sections, "\n")
 }

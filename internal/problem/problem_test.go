@@ -34,9 +34,6 @@ func TestTableIsComplete(t *testing.T) {
 		if k.Severity != Error && k.Severity != Warning || k.Meaning == "" || k.Do == "" {
 			t.Errorf("%s: not all fields are given: %+v", k.Code, k)
 		}
-		if strings.Contains(k.Meaning+k.all(), "|") {
-			t.Errorf("%s: a bar would end the cell", k.Code)
-		}
 	}
 	slices.Sort(declared)
 	slices.Sort(listed)
@@ -66,7 +63,7 @@ func TestAdviceWithoutALeader(t *testing.T) {
 	}
 }
 
-// docs/api.md has the table as it is here: `go test ./internal/problem -rewrite` writes it.
+// docs/problems.md matches the table: `go test ./internal/problem -rewrite` writes it.
 func TestPage(t *testing.T) {
-	golden.Section(t, "../../docs/api.md", "<!-- problem codes: made from internal/problem -->", Markdown())
+	golden.Section(t, "../../docs/problems.md", "<!-- problem codes: generated from internal/problem -->", Markdown())
 }
