@@ -57,7 +57,7 @@ func chooseHost(ctx context.Context, bind, advertise string, seeds []string) (_ 
 		host = local.String()
 	}
 	if ip, err := resolveOne(ctx, host); err == nil && ip.IsLoopback() && remote != "" {
-		return "", false, fmt.Errorf("advertise address %s: is loopback while the seed %s is not", host, remote)
+		return "", false, fmt.Errorf("advertise address %s: is a loopback address, but the seed %s is not", host, remote)
 	}
 	return host, guessed, nil
 }

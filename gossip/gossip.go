@@ -179,7 +179,7 @@ func (g *Gossip) Run(ctx context.Context) error {
 		}
 		if known {
 			// Nobody gets an answer at the old address now, so the others find it dead.
-			g.log.Info("others know this replica at an old address: gossip pauses", "for", 10*g.config.probe)
+			g.log.Info("pausing gossip because other replicas still have this replica's old address", "for", 10*g.config.probe)
 			_ = pause.For(ctx, 10*g.config.probe)
 		}
 	}
@@ -338,7 +338,7 @@ func (g *Gossip) Ping(addr string) (time.Duration, error) {
 	list := g.list
 	g.listMu.Unlock()
 	if list == nil {
-		return 0, fmt.Errorf("ping %s: gossip does not run", addr)
+		return 0, fmt.Errorf("ping %s: gossip is not running", addr)
 	}
 	took, err := list.Ping("", to)
 	if err != nil {
@@ -351,7 +351,7 @@ func (g *Gossip) Ping(addr string) (time.Duration, error) {
 // there is encryption at all is decided by Open.
 func (g *Gossip) UseKeys(keys [][]byte) error {
 	if g.ring == nil || len(keys) == 0 {
-		return errors.New("gossip: encryption cannot be switched on or off while it runs")
+		return errors.New("gossip: encryption cannot be enabled or disabled without a restart")
 	}
 	for _, k := range keys {
 		if err := g.ring.AddKey(k); err != nil {

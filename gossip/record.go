@@ -24,7 +24,7 @@ const (
 	flagReady     = 1
 )
 
-var errRecord = errors.New("gossip: not a record of version 1")
+var errRecord = errors.New("gossip: not a version 1 record")
 
 func (r record) encode() ([]byte, error) {
 	flags := byte(0)
@@ -39,13 +39,13 @@ func (r record) encode() ([]byte, error) {
 		{"version", r.version},
 	} {
 		if len(field.text) > 255 {
-			return nil, fmt.Errorf("gossip: %s has %d bytes: at most 255", field.what, len(field.text))
+			return nil, fmt.Errorf("gossip: %s has %d bytes: the maximum is 255", field.what, len(field.text))
 		}
 		b = append(b, byte(len(field.text)))
 		b = append(b, field.text...)
 	}
 	if len(b) > maxRecord {
-		return nil, fmt.Errorf("gossip: name, cluster id, cluster address and version take %d bytes: at most %d", len(b), maxRecord)
+		return nil, fmt.Errorf("gossip: name, cluster id, cluster address and version total %d bytes: the maximum is %d", len(b), maxRecord)
 	}
 	return b, nil
 }

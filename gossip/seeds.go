@@ -17,7 +17,7 @@ import (
 )
 
 // errSecret: the seed answers, but with another key.
-var errSecret = errors.New("refused: not the same cluster secret")
+var errSecret = errors.New("refused: cluster secret mismatch")
 
 const (
 	firstRejoin = 500 * time.Millisecond
@@ -105,7 +105,7 @@ func (s *seeds) join(ctx context.Context, list *memberlist.Memberlist, seed stri
 	}
 	port, err := strconv.ParseUint(text, 10, 16)
 	if err != nil {
-		return fmt.Errorf("join %s: port %s is not a number up to 65535", seed, text)
+		return fmt.Errorf("join %s: port %s must be a number up to 65535", seed, text)
 	}
 	ips, err := resolve(ctx, host)
 	if err != nil {

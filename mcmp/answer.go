@@ -30,7 +30,7 @@ func (s *Server) message(ctx context.Context, source netip.Addr, method string, 
 	took := time.Since(start)
 	s.metrics.count(method, kind, took)
 	if s.log.Enabled(ctx, slog.LevelDebug) {
-		s.log.DebugContext(ctx, "message answered", "source", source.String(), "command", method, "type", kind, "took", took)
+		s.log.DebugContext(ctx, "message handled", "source", source.String(), "command", method, "type", kind, "took", took)
 	}
 	return rep
 }

@@ -65,10 +65,10 @@ func (c *conn) serve(ctx context.Context) {
 // explainTLS says what to do if one side speaks TLS and the other one plain text.
 func explainTLS(err error) error {
 	if h, ok := errors.AsType[*http1.Error](err); ok && h.IsTLS() {
-		return fmt.Errorf("%w: set tls in mcmp.listeners, or switch TLS off on the worker", err)
+		return fmt.Errorf("%w: set tls in mcmp.listeners, or disable TLS on the worker", err)
 	}
 	if first := (tls.RecordHeaderError{}); errors.As(err, &first) && http1.ValidMethod(first.RecordHeader[:3]) {
-		return errors.New("the worker speaks plain HTTP, this port TLS: switch TLS on on the worker, or remove tls in mcmp.listeners")
+		return errors.New("the worker sent plain HTTP to a TLS port: enable TLS on the worker, or remove tls from mcmp.listeners")
 	}
 	return err
 }
@@ -85,7 +85,7 @@ func (c *conn) denied() string {
 	if slices.ContainsFunc(allowed, func(p netip.Prefix) bool { return p.Contains(c.source) }) {
 		return ""
 	}
-	return c.source.String() + " is in no network of mcmp.allowed_cidrs"
+	return c.source.String() + " is not in mcmp.allowed_cidrs"
 }
 
 // stranger says that a client's certificate has none of the required names. The TLS configuration
@@ -103,7 +103,7 @@ func (c *conn) stranger(chain []*x509.Certificate) string {
 	}) {
 		return ""
 	}
-	return "the client certificate has none of the client_names of this listener (mcmp.listeners)"
+	return "the client certificate matches none of this listener's client_names (mcmp.listeners)"
 }
 
 // exchange reads one request and answers it. It returns whether another may follow.
@@ -121,7 +121,7 @@ func (c *conn) exchange(ctx context.Context, deny string) bool {
 		return false
 	}
 	if deny == "" && !c.s.admits(req.path) {
-		deny = "the path does not begin with a token of mcmp.tokens_file"
+		deny = "the path does not start with a token from mcmp.tokens_file"
 	}
 	if deny != "" {
 		return c.reject(ctx, req.method, &http1.Error{Status: http.StatusForbidden, Reason: deny})
@@ -150,7 +150,7 @@ func (c *conn) exchange(ctx context.Context, deny string) bool {
 func (c *conn) answer(ctx context.Context, req *request) (rep reply) {
 	method := canonical(req.method)
 	if method == "" {
-		c.s.refuse(ctx, c.source, "", req.method, "405", errors.New("no method of MCMP"))
+		c.s.refuse(ctx, c.source, "", req.method, "405", errors.New("not an MCMP method"))
 		return reply{status: http.StatusMethodNotAllowed, body: c.signpost(req.method)}
 	}
 	if req.path == "*" {

@@ -17,11 +17,11 @@ func newMetrics() *metrics {
 	return &metrics{
 		messages: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_mcmp_messages_total",
-			Help: "MCMP messages answered, by command and result (ok, syntax, mem, general).",
+			Help: "MCMP messages handled, by command and result (ok, syntax, mem, general).",
 		}, []string{"command", "result"}),
 		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "quorate_mcmp_message_duration_seconds",
-			Help:    "Time from the last byte of an MCMP message to its answer, by command.",
+			Help:    "Time from receiving an MCMP message to sending its response, by command.",
 			Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5},
 		}, []string{"command"}),
 	}

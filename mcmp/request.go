@@ -46,7 +46,7 @@ var errNoRequest = errors.New("no request")
 var errTooLong = errors.New("message too long")
 
 // errFields is of a head with too many lines.
-var errFields = &http1.Error{Status: 431, Reason: "too many header lines"}
+var errFields = &http1.Error{Status: 431, Reason: "too many headers"}
 
 // reader takes requests off a connection, one after the other. An *http1.Error is the status
 // to refuse a request with; the connection cannot go on after any error.

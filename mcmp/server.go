@@ -125,7 +125,7 @@ type Server struct {
 func New(c Config) (*Server, error) {
 	if c.Propose == nil || c.State == nil || c.Read == nil || c.Check == nil || c.CheckAddress == nil ||
 		c.InFlight == nil || c.Counters == nil || c.Gone == nil || c.Override == nil || c.Agreed == nil {
-		return nil, errors.New("mcmp: every func of Config is required")
+		return nil, errors.New("mcmp: all function fields of Config are required")
 	}
 	for _, l := range c.Listeners {
 		if err := guarded(l, c.Tokens); err != nil {
@@ -161,7 +161,7 @@ func New(c Config) (*Server, error) {
 // SetTokens replaces the tokens while the Server runs. Only New can decide whether one is required.
 func (s *Server) SetTokens(tokens []string) error {
 	if len(*s.tokens.Load()) == 0 || len(tokens) == 0 {
-		return errors.New("mcmp: tokens cannot be begun or ended while running")
+		return errors.New("mcmp: token authentication cannot be enabled or disabled without a restart")
 	}
 	s.setTokens(tokens)
 	return nil
@@ -183,7 +183,7 @@ func guarded(l Listener, tokens []string) error {
 	if loopback || certificate || len(l.Allowed) > 0 || len(tokens) > 0 {
 		return nil
 	}
-	return fmt.Errorf("mcmp: %s is not loopback and has no networks, required client certificates or tokens", l.Addr())
+	return fmt.Errorf("mcmp: %s is not a loopback address, so it needs allowed networks, required client certificates or tokens", l.Addr())
 }
 
 func fallback[T int | int64 | float64 | time.Duration](v *T, otherwise T) {
@@ -256,7 +256,7 @@ func (s *Server) begin(ctx context.Context, l Listener, nc net.Conn, conns *sync
 	s.mu.Unlock()
 	if full {
 		nc.Close()
-		s.refuse(ctx, c.source, "", "", "connections", fmt.Errorf("%d connections are open, more are not taken", s.c.MaxConnections))
+		s.refuse(ctx, c.source, "", "", "connections", fmt.Errorf("the limit of %d open connections has been reached", s.c.MaxConnections))
 		return
 	}
 	conns.Go(func() {

@@ -51,7 +51,7 @@ func (c *conn) signpost(method string) []byte {
 	if at == "" {
 		return nil
 	}
-	return []byte("This port is for the messages of workers. The manager page is at " + at + "\n")
+	return []byte("This port accepts MCMP messages from workers. The manager page is at " + at + "\n")
 }
 
 // Info returns the answer to INFO for a state, as text. The counters are 0, because they belong to

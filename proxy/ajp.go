@@ -39,9 +39,9 @@ const headRoom = 512
 const pingMost = 3 * time.Second
 
 var (
-	errPing    = errors.New("CPING: the answer is not AJP")
-	errNoPong  = errors.New("CPING: no answer in time")
-	errNoBytes = errors.New("no byte of the body has come yet")
+	errPing    = errors.New("CPING: the response is not AJP")
+	errNoPong  = errors.New("CPING: timed out waiting for CPONG")
+	errNoBytes = errors.New("no request body data received yet")
 )
 
 // takeAJPExchange returns one that is ready for an exchange on c.

@@ -15,16 +15,16 @@ import (
 
 // Sentences for clients. They name no worker and no address.
 const (
-	sayNoWorker  = "No worker can serve this now."
-	sayNothing   = "Nothing is deployed at this path."
-	sayLearning  = "This replica does not know the workers yet."
-	sayBroken    = "The worker gave no proper answer."
-	sayLate      = "The worker did not answer in time."
+	sayNoWorker  = "No worker is available to handle this request."
+	sayNothing   = "No application is deployed at this path."
+	sayLearning  = "This replica has not loaded the worker table yet."
+	sayBroken    = "The worker did not return a valid response."
+	sayLate      = "The worker did not respond in time."
 	sayMalformed = "The request is malformed."
-	sayOnHold    = "This application is out of service for now."
+	sayOnHold    = "This application is temporarily out of service."
 )
 
-var errLearning = errors.New("this replica does not know the workers yet")
+var errLearning = errors.New("this replica has not loaded the worker table yet")
 
 // answer sends an answer of quorate itself, in the form that the client wants. extra are whole header lines.
 func (x *exchange) answer(status int, sentence string, closing bool, extra ...string) {
@@ -71,7 +71,7 @@ func (x *exchange) respond(status int, text string, closing bool, extra ...strin
 	head = append(head, "\r\n"...)
 	x.resp.Reset()
 	if n, err := x.resp.Parse(head, http1.Limits{}); err != nil || n == 0 {
-		panic("quorate made a malformed answer: " + string(head))
+		panic("quorate generated a malformed response: " + string(head))
 	}
 	x.status = status
 	none := x.method == "HEAD"
@@ -104,16 +104,16 @@ func (p *Proxy) refuseHead(x *exchange, bad *http1.Error) {
 	case 414:
 		x.cause = fmt.Errorf("%w (traffic.limits.request_line_bytes)", bad)
 		p.stats.own(ownLimit)
-		x.answer(414, "The address is too long.", true)
+		x.answer(414, "The URL is too long.", true)
 	case 431:
 		if bad != errManyFields {
 			x.cause = fmt.Errorf("%w (traffic.limits.header_bytes)", bad)
 		}
 		p.stats.own(ownLimit)
-		x.answer(431, "The header is too large.", true)
+		x.answer(431, "The request headers are too large.", true)
 	case 408:
 		p.stats.own(ownTimeout)
-		x.answer(408, "The request came too slowly.", true)
+		x.answer(408, "Timed out waiting for the request headers.", true)
 	case 405:
 		p.stats.own(ownBadRequest)
 		x.answer(405, "This method is not allowed.", true, "Allow: "+p.allowed())
@@ -209,15 +209,15 @@ func (p *Proxy) failLimit(x *exchange, err error) {
 	switch {
 	case errors.As(err, &large) && large.Target:
 		p.stats.own(ownLimit)
-		x.answer(414, "The address is too long.", true)
+		x.answer(414, "The URL is too long.", true)
 	case errors.As(err, &large):
 		p.stats.own(ownLimit)
-		x.answer(431, "The header is too large.", true)
+		x.answer(431, "The request headers are too large.", true)
 	case err == ajp.ErrName:
 		p.badRequest(x)
 	default:
 		p.stats.own(ownLimit)
-		x.answer(431, "Too many header lines.", true)
+		x.answer(431, "The request has too many headers.", true)
 	}
 }
 
@@ -227,10 +227,10 @@ func (p *Proxy) failBody(x *exchange, err error) {
 	switch err {
 	case errBodyLarge:
 		p.stats.own(ownLimit)
-		x.answer(413, "The body is too large.", true)
+		x.answer(413, "The request body is too large.", true)
 	case errBodyLate:
 		p.stats.own(ownTimeout)
-		x.answer(408, "The body came too slowly.", true)
+		x.answer(408, "Timed out waiting for the request body.", true)
 	case errTrailers:
 		p.stats.own(ownLimit)
 		x.answer(431, "The trailers are too large.", true)

@@ -13,12 +13,12 @@ import (
 
 // Errors of a client's body.
 var (
-	errBodyLarge = errors.New("the body is over traffic.limits.body_bytes, or body_bytes of a rule")
-	errBodyLate  = errors.New("the body came too slowly")
-	errBodyBad   = errors.New("malformed chunks")
-	errTrailers  = errors.New("chunk extensions and trailers over the limit")
-	errBodyOver  = errors.New("the rest of the body is not needed")
-	errGone      = errors.New("the client has left")
+	errBodyLarge = errors.New("the request body exceeds traffic.limits.body_bytes or a rule's body_bytes")
+	errBodyLate  = errors.New("timed out reading the request body")
+	errBodyBad   = errors.New("malformed chunked encoding")
+	errTrailers  = errors.New("chunk extensions and trailers too large")
+	errBodyOver  = errors.New("the rest of the request body is not needed")
+	errGone      = errors.New("the client disconnected")
 )
 
 // The rest of a body that nobody wants is read if it is short and already there. Then the

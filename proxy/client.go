@@ -286,7 +286,7 @@ func (c *client) readHead(x *exchange) bool {
 
 var errOnlyHTTP2 = &http1.Error{Status: 505, Reason: "this listener accepts HTTP/2 only"}
 
-var lateHead = &http1.Error{Status: 408, Reason: "the head came too slowly"}
+var lateHead = &http1.Error{Status: 408, Reason: "timed out reading the request headers"}
 
 // open finds out the client's address, and does the TLS handshake if the listener has TLS. False:
 // the connection is to be closed.
@@ -353,7 +353,7 @@ func (c *client) know(h wire.ProxyHeader, t *Tuning) {
 	}
 }
 
-var errCrowded = errors.New("more connections than traffic.limits.connections")
+var errCrowded = errors.New("the number of connections exceeds traffic.limits.connections")
 
 // turnAway tells a client that there are too many connections.
 func (c *client) turnAway(x *exchange) {

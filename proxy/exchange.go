@@ -241,7 +241,7 @@ func (p *Proxy) recovered(x *exchange) {
 	x.stopPump()
 	x.release(false, 0)
 	if x.status == 0 {
-		x.answer(500, "Something went wrong here.", true)
+		x.answer(500, "An internal error occurred in the load balancer.", true)
 		return
 	}
 	x.closedBy = "quorate"

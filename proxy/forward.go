@@ -40,13 +40,13 @@ const (
 )
 
 var (
-	errLate   = errors.New("max_request_time is over")
-	errSilent = errors.New("the worker fell silent")
-	errLost   = errors.New("the worker's host answers nothing any more")
-	errCut    = errors.New("this replica stops")
-	errShort  = errors.New("the connection ended inside the answer")
-	errEarly  = errors.New("the connection ended before an answer")
-	errHead   = errors.New("the head of the answer is over the limit")
+	errLate   = errors.New("max_request_time exceeded")
+	errSilent = errors.New("timed out waiting for response data from the worker")
+	errLost   = errors.New("the worker's host stopped responding")
+	errCut    = errors.New("this replica is shutting down")
+	errShort  = errors.New("the connection closed before the response was complete")
+	errEarly  = errors.New("the connection closed before a response was received")
+	errHead   = errors.New("the response headers are too large")
 )
 
 const (
@@ -172,7 +172,7 @@ func (p *Proxy) unconnected(x *exchange, t *target, u *upstream, err error) *fai
 
 func (x *exchange) fails(f failure) *failure {
 	x.failed = f
-	x.p.log.Debug("try failed", "request", x.id, "error", f.err)
+	x.p.log.Debug("attempt failed", "request", x.id, "error", f.err)
 	return &x.failed
 }
 
@@ -553,13 +553,13 @@ func (x *exchange) growUp() {
 func (x *exchange) checkSwitch() error {
 	switch to := view(x.resp.Upgrade.Of(x.up)); {
 	case x.upgrade == "":
-		return errors.New("status 101, and the request had no Upgrade")
+		return errors.New("status 101 for a request without an Upgrade header")
 	case !x.resp.ConnUpgrade:
 		return errors.New("status 101 without Connection: Upgrade")
 	case to == "":
-		return errors.New("status 101 without Upgrade, or with two values of it")
+		return errors.New("status 101 with a missing or conflicting Upgrade header")
 	case !strings.EqualFold(to, x.upgrade):
-		return errors.New("status 101 with another Upgrade than the request")
+		return errors.New("status 101 with an Upgrade header that does not match the request")
 	}
 	return nil
 }

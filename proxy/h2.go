@@ -51,8 +51,8 @@ func (x *exchange) Run() {
 const streamSilence = 100 * time.Millisecond
 
 var (
-	errManyFields = &http1.Error{Status: 431, Reason: "more header lines than traffic.limits.headers"}
-	errOther      = &http1.Error{Status: 400, Reason: "not to be written in HTTP/1.1"}
+	errManyFields = &http1.Error{Status: 431, Reason: "the number of headers exceeds traffic.limits.headers"}
+	errOther      = &http1.Error{Status: 400, Reason: "the request cannot be represented in HTTP/1.1"}
 )
 
 // read parses the head by the rules of HTTP/1.1.

@@ -281,12 +281,12 @@ func isOneOf(err error, list ...syscall.Errno) bool {
 }
 
 // errScarce: the last free descriptors are not for clients.
-var errScarce = fmt.Errorf("%w: the last file descriptors are not for clients", syscall.EMFILE)
+var errScarce = fmt.Errorf("%w: the remaining file descriptors are reserved for internal use", syscall.EMFILE)
 
 // complain logs that no connection can be accepted, once a minute.
 func (p *Proxy) complain(err error) {
 	if onceAMinute(&p.complained) {
-		p.log.Error("no connection can be accepted", "error", err)
+		p.log.Error("cannot accept connections", "error", err)
 	}
 }
 
@@ -366,7 +366,7 @@ func (c *client) handshake(rest []byte, deadline time.Time) bool {
 		if first := (tls.RecordHeaderError{}); errors.As(err, &first) && http1.ValidMethod(first.RecordHeader[:3]) {
 			c.conn.Secure(nil) // it speaks plain HTTP, and so does the answer
 			c.conn.Write([]byte("HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n" +
-				answer.Text(400, "This port speaks HTTPS: the address must begin with https://", "")))
+				answer.Text(400, "This port requires HTTPS. The URL must start with https://", "")))
 			l.lingerFor(c.conn, true)
 		}
 		return false

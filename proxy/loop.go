@@ -97,10 +97,10 @@ func (p *Proxy) refuseCircle(x *exchange, d *route.Decision) {
 	}
 	p.stats.own(ownLoop)
 	x.cause = errCircle
-	x.answer(loop.Status, "This request has come back to the balancer that sent it. The address of a worker leads there.", false)
+	x.answer(loop.Status, "Proxy loop detected. A worker's address points back to the load balancer.", false)
 }
 
-var errCircle = errors.New("the request has come back")
+var errCircle = errors.New("proxy loop detected")
 
 // appendPassed appends the line by which this cluster recognises the request, and counts it.
 func (p *Proxy) appendPassed(x *exchange, d *route.Decision, to []byte, lines int) ([]byte, int) {

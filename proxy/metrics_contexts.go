@@ -38,7 +38,7 @@ func (c *contextStats) observe(class int, took time.Duration) {
 	c.duration[class].Add(int64(max(took, 0)))
 }
 
-var descContext = desc("context_request_duration_seconds", "From the end of a request's head to the end of its answer, if a worker got it.", "context", "code")
+var descContext = desc("context_request_duration_seconds", "Time from receiving the request headers to the end of the response, for requests forwarded to a worker.", "context", "code")
 
 func (c *contextStats) collect(ch chan<- prometheus.Metric, path string) {
 	for class := 1; class < len(codes); class++ {

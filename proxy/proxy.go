@@ -227,7 +227,7 @@ func (p *Proxy) Drain(ctx context.Context) error {
 	if err != nil {
 		left := p.stats.inFlight()
 		p.cut()
-		return fmt.Errorf("drain with %d requests left: %w", left, err)
+		return fmt.Errorf("drain with %d requests in flight: %w", left, err)
 	}
 	// A client of HTTP/2 sends frames while it reads its last answer. If the connection was closed now, they would
 	// reset it, and what is on its way would be lost.

@@ -91,7 +91,7 @@ func (p *Proxy) broken(x *exchange, by string, err error) bool {
 		x.fails(failure{kind: failedAnswer, err: err})
 		return false
 	}
-	p.log.Debug("answer broken off", "request", x.id, "by", by, "error", err)
+	p.log.Debug("response aborted", "request", x.id, "by", by, "error", err)
 	x.closedBy, x.cause = by, err
 	x.restricted(x.restrictionOfCause(0), "")
 	x.closing, x.broken = true, true
@@ -112,7 +112,7 @@ func (x *exchange) withdrawn() *failure {
 // what was stated, so somebody has to find the application.
 func (p *Proxy) tooLong(x *exchange, u *upstream) {
 	if onceAMinute(&u.long) {
-		p.log.Warn("an answer is longer than its Content-Length, and was cut", "worker", x.worker, "context", x.context, "request", x.id)
+		p.log.Warn("response exceeded its Content-Length and was truncated", "worker", x.worker, "context", x.context, "request", x.id)
 	}
 }
 

@@ -77,7 +77,7 @@ func (r *Replica) ask(ctx context.Context, id string, mine Report) {
 		r.roster.answered(id, now)
 		r.roster.update(id, func(c *contact) { c.skew = skew(theirs.Clock, asked, now) })
 	case err == nil:
-		r.roster.failed(id, r.roster.addressOf(id)+": answered as "+theirs.ID, now)
+		r.roster.failed(id, r.roster.addressOf(id)+": responded with replica ID "+theirs.ID, now)
 	case errors.Is(ctx.Err(), context.Canceled), ctx.Err() != nil && now.Sub(asked) < fairTime:
 		// This replica stops, or the caller had no more time: that says nothing about the other one.
 	default:
@@ -143,7 +143,7 @@ func (r *Replica) heedRefusal(id string, err error) {
 	case errors.Is(err, ErrNameTaken):
 		r.fail(refused) // the other one has had the name for longer
 	case errors.Is(err, ErrRemoved) && !r.removed.Swap(true):
-		r.log.Warn("replica removed", "name", r.c.Name, "id", r.id, "address", r.Address(), "advice", "stop it; to bring it back delete its data directory")
+		r.log.Warn("replica removed", "name", r.c.Name, "id", r.id, "address", r.Address(), "advice", "stop this replica; to rejoin, delete its data directory")
 	}
 }
 

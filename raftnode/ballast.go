@@ -53,7 +53,7 @@ func (b *ballast) start() {
 func (b *ballast) drop(free uint64) {
 	now := time.Now()
 	b.full.Store(&now)
-	b.log.Warn("disk full", "free", free, "advice", "MCMP is refused here until there is room")
+	b.log.Warn("disk full", "free", free, "advice", "this replica rejects MCMP messages until disk space is freed")
 	_ = os.Remove(b.path())
 }
 
@@ -113,5 +113,5 @@ func (b *ballast) problems(replica string) []Problem {
 		return nil
 	}
 	return []Problem{{Code: problem.DiskFull, Replica: replica, Since: *t,
-		Detail: fmt.Sprintf("disk full: %d MiB free at %s; it takes no message of workers", b.free.Load()>>20, b.dir)}}
+		Detail: fmt.Sprintf("disk full: %d MiB free at %s; MCMP messages are rejected", b.free.Load()>>20, b.dir)}}
 }

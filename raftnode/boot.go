@@ -18,15 +18,15 @@ import (
 
 // startOver says what to do if the data directory is of no use any more.
 func (c *Config) startOver() string {
-	empty := fmt.Sprintf("run `%s` and start again", text.Command("mv").Operands(c.Dir, filepath.Clean(c.Dir)+"-damaged"))
+	empty := fmt.Sprintf("run `%s` and restart the replica", text.Command("mv").Operands(c.Dir, filepath.Clean(c.Dir)+"-damaged"))
 	switch {
 	case c.Listen == "":
-		return empty + ": workers register again, settings and holds are to be made again"
+		return empty + ". Workers re-register automatically, but you must reapply shared settings and holds"
 	case len(c.Join) == 0:
 		// It would form a cluster of its own.
-		return empty + " and, if there are other replicas, with cluster.join: it joins them as a new replica; remove the old one there (quorate replicas remove)"
+		return empty + ". If there are other replicas, set cluster.join first so that it joins as a new replica, then remove its old entry (quorate replicas remove)"
 	}
-	return empty + ": it joins as a new replica; remove the old one there (quorate replicas remove)"
+	return empty + ". It joins as a new replica; then remove its old entry (quorate replicas remove)"
 }
 
 // unusable adds what to do to an error that was met at the start. It adds nothing if another process uses the
@@ -42,7 +42,7 @@ func (c *Config) unusable(err error) error {
 		}
 		return err
 	case errors.Is(err, ErrLostIdentity):
-		return fmt.Errorf("%w: put replica.json back, or %s", err, c.startOver())
+		return fmt.Errorf("%w: restore replica.json, or %s", err, c.startOver())
 	}
 	return fmt.Errorf("%w: %s", err, c.startOver())
 }
@@ -99,7 +99,7 @@ func (b *boot) replay(s *logstore.Store, last uint64) error {
 			for i := from; i <= min(last, from+chunk-1); i++ {
 				var l raft.Log
 				if err := s.GetLog(i, &l); err != nil {
-					return fmt.Errorf("read entry %d of the log: %w", i, err)
+					return fmt.Errorf("read Raft log entry %d: %w", i, err)
 				}
 				if l.Type != raft.LogCommand {
 					continue
@@ -162,9 +162,9 @@ func bootSnapshot(s *logstore.Store) (boot, error) {
 	}
 	switch {
 	case damage != nil && (begin.Snapshot == "" || first > begin.Last+1 || last < list[0].Index):
-		return boot{}, fmt.Errorf("%w: %w; the log (%d to %d) does not reach back", ErrDamaged, damage, first, last)
+		return boot{}, fmt.Errorf("%w: %w; the Raft log (entries %d to %d) does not go back far enough", ErrDamaged, damage, first, last)
 	case last != 0 && first > begin.Last+1:
-		return boot{}, fmt.Errorf("%w: entries %d to %d are neither in a snapshot nor in the log", ErrDamaged, begin.Last+1, first-1)
+		return boot{}, fmt.Errorf("%w: entries %d to %d are neither in a snapshot nor in the Raft log", ErrDamaged, begin.Last+1, first-1)
 	}
 	return begin, nil
 }

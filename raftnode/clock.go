@@ -70,7 +70,7 @@ func (c *leaderClock) problems(replica string) []Problem {
 	if c.off == 0 {
 		return nil
 	}
-	return []Problem{{Code: problem.ClockSkew, Replica: replica, Since: c.offSince, Detail: clockDiffers(c.off, "the time in the log")}}
+	return []Problem{{Code: problem.ClockSkew, Replica: replica, Since: c.offSince, Detail: clockDiffers(c.off, "the Raft log's time")}}
 }
 
 // clockDiffers is for people: "clock 2s ahead of lb1".

@@ -86,9 +86,9 @@ func (c *Config) check() error {
 	case c.Name == "":
 		return errors.New("open replica: no name")
 	case c.Listen != "" && c.Credentials == nil && len(c.Secrets) == 0:
-		return errors.New("open replica: a cluster port needs a secret or certificates")
+		return errors.New("open replica: the cluster port requires a cluster secret or certificates")
 	case c.Multiplier < 0 || c.Multiplier > 10:
-		return fmt.Errorf("open replica: multiplier %d: must be 1 to 10", c.Multiplier)
+		return fmt.Errorf("open replica: multiplier %d: must be between 1 and 10", c.Multiplier)
 	case !slices.Contains([]int{0, 1, 3, 5, 7}, c.BootstrapExpect):
 		return fmt.Errorf("open replica: bootstrap_expect %d: must be 1, 3, 5 or 7", c.BootstrapExpect)
 	}

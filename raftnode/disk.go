@@ -29,15 +29,15 @@ var errDiskHangs = errors.New("the disk hangs or returns errors")
 func cureOf(errno syscall.Errno) string {
 	switch errno {
 	case syscall.EIO, syscall.ENXIO, syscall.ENODEV, syscall.ESTALE, syscall.ETIMEDOUT:
-		return "the disk fails, dmesg may say why"
+		return "the disk is failing; check dmesg for the cause"
 	case syscall.EROFS:
-		return "the file system is read-only, mostly after an error of the disk: dmesg may say why. Mount it again"
+		return "the file system is read-only, usually because of a disk error: check dmesg, then remount it read-write"
 	case syscall.EACCES, syscall.EPERM:
-		return "the files must belong to the user of the service"
+		return "the files must be owned by the user that runs the service"
 	case syscall.ENOSPC, syscall.EDQUOT:
-		return "make room"
+		return "free disk space"
 	case syscall.EMFILE, syscall.ENFILE:
-		return "raise the limit of open files"
+		return "raise the open file limit"
 	}
 	return ""
 }
@@ -132,7 +132,7 @@ func (r *Replica) untilEnded(ended <-chan error) error {
 		if cause := context.Cause(r.done); !errors.Is(cause, ErrStopped) {
 			return cause
 		}
-		return fmt.Errorf("%w: %s is left as after a crash", errDiskHangs, r.c.Dir)
+		return fmt.Errorf("%w: %s was not closed cleanly", errDiskHangs, r.c.Dir)
 	}
 }
 
@@ -147,7 +147,7 @@ func (r *Replica) diskProblems() []Problem {
 		list = append(list, Problem{Code: problem.DiskFails, Replica: r.c.Name, Detail: fmt.Sprintf("%s cannot be written: %v", r.c.Dir, why)})
 	} else if t := r.slowDisk.Load(); t != nil {
 		list = append(list, Problem{Code: problem.DiskSlow, Replica: r.c.Name, Since: *t,
-			Detail: fmt.Sprintf("a write to %s hangs", r.c.Dir)})
+			Detail: fmt.Sprintf("a write to %s is blocked", r.c.Dir)})
 	}
 	for _, u := range r.history.Undone() {
 		list = append(list, Problem{Code: problem.ChangesUndone, Replica: r.c.Name, Since: u.At, Detail: fmt.Sprintf("%s; see %s", u, u.Dir)})

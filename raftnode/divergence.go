@@ -75,7 +75,7 @@ func (r *Replica) diverge(s Divergence) {
 		ctx, cancel := context.WithTimeout(r.done, 2*time.Second*time.Duration(r.c.Multiplier))
 		defer cancel()
 		if err := r.transfer(ctx, ""); err != nil {
-			r.log.Warn("leadership not handed over", "error", err)
+			r.log.Warn("leadership transfer failed", "error", err)
 		}
 	}
 	if r.c.OnDivergence != nil {

@@ -23,7 +23,7 @@ var (
 	ErrUnknown = errors.New("outcome unknown")
 
 	// ErrExpired: the time was up before the command was taken.
-	ErrExpired = errors.New("no time left")
+	ErrExpired = errors.New("deadline exceeded")
 
 	// ErrStopped: this replica is stopping or has stopped.
 	ErrStopped = errors.New("replica stopped")
@@ -33,20 +33,20 @@ var (
 var (
 	// ErrLostLog: replica.json names a cluster, but the log beside it is empty. A replica that
 	// has forgotten its votes must not vote. It has to start with an empty directory.
-	ErrLostLog = errors.New("the log is gone but replica.json belongs to a cluster")
+	ErrLostLog = errors.New("the Raft log is missing, but replica.json belongs to a cluster")
 
 	// ErrLostIdentity: the log is there, but replica.json is missing. With a new id, the old id
 	// in the log would remain a voter that never answers again.
-	ErrLostIdentity = errors.New("replica.json is gone but the log is there")
+	ErrLostIdentity = errors.New("replica.json is missing, but the Raft log exists")
 
 	// ErrNotAlone: a standalone replica found the log of a cluster of several.
-	ErrNotAlone = errors.New("the log belongs to a cluster of several replicas")
+	ErrNotAlone = errors.New("the Raft log belongs to a cluster with multiple replicas")
 
 	// ErrFormed: Init found that this replica belongs to a cluster already.
-	ErrFormed = errors.New("belongs to a cluster already")
+	ErrFormed = errors.New("already belongs to a cluster")
 
 	// ErrClusterThere: Init found another live replica that belongs to a cluster.
-	ErrClusterThere = errors.New("there is a cluster already")
+	ErrClusterThere = errors.New("a cluster already exists")
 )
 
 // Why two replicas refuse each other. Both get the same error.

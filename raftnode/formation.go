@@ -100,24 +100,24 @@ func (f *formation) try(ctx context.Context) (have int, why string) {
 		return f.present(promise), "promised: " + f.whoIsMissing(promise)
 	}
 	if _, id := f.clusterSeen(); id != "" {
-		return 1, "cluster " + id + " is there: its leader has not added this replica yet"
+		return 1, "cluster " + id + " exists, but its leader has not added this replica yet"
 	}
 	if planted.TwoClusters.On() {
 		return 1, errorText(f.alone(nil))
 	}
 	if r.c.BootstrapExpect == 1 {
-		return 1, "no seed belongs to a cluster: run quorate init on one replica, or set cluster.bootstrap_expect to 3 on three"
+		return 1, "no seed belongs to a cluster: run quorate init on one replica, or set cluster.bootstrap_expect to 3 on three replicas"
 	}
 	set, have := f.candidates(time.Now())
 	stable := set != nil && slices.Equal(set, f.set)
 	f.set = set
 	switch {
 	case set == nil:
-		return have, "too few replicas that have the same cluster.bootstrap_expect and belong to no cluster"
+		return have, "not enough replicas have the same cluster.bootstrap_expect and are not yet in a cluster"
 	case set[0] != r.id:
-		return have, r.roster.nameOf(set[0]) + " has the lowest id and forms the cluster"
+		return have, r.roster.nameOf(set[0]) + " has the lowest ID and will form the cluster"
 	case !stable:
-		return have, "the replicas have just been found"
+		return have, "the replicas have just been discovered"
 	}
 	p := &Promise{ClusterID: uuid.NewString(), Replicas: set}
 	if err := f.promise(p); err != nil {
@@ -182,9 +182,9 @@ func (f *formation) missing(p *Promise) []string {
 
 func (f *formation) whoIsMissing(p *Promise) string {
 	if gone := f.missing(p); len(gone) > 0 {
-		return strings.Join(gone, ", ") + " not reachable; if gone for good run quorate init on one of the rest"
+		return strings.Join(gone, ", ") + " unreachable; if permanently lost, run quorate init on one of the remaining replicas"
 	}
-	return f.r.roster.nameOf(p.Replicas[0]) + " forms the cluster"
+	return f.r.roster.nameOf(p.Replicas[0]) + " is forming the cluster"
 }
 
 // alone makes a cluster of this replica.
@@ -209,7 +209,7 @@ func (f *formation) together(ctx context.Context, p *Promise) error {
 		err := f.r.call(ctx, id, "/v1/promise", p, &struct{}{})
 		cancel()
 		if err != nil {
-			return fmt.Errorf("promise of %s: %w; if it is gone for good run quorate init on one of the rest", f.r.roster.nameOf(id), err)
+			return fmt.Errorf("%s has not agreed to form the cluster: %w; if it is permanently lost, run quorate init on one of the remaining replicas", f.r.roster.nameOf(id), err)
 		}
 	}
 	return f.bootstrap(p)
@@ -263,15 +263,15 @@ func (f *formation) promised(from string, p Promise) error {
 	is := r.home.get()
 	switch {
 	case is.ClusterID != "" || len(r.servers()) > 0:
-		return errors.New("it belongs to a cluster")
+		return errors.New("it already belongs to a cluster")
 	case is.Promise.equal(&p):
 		return nil
 	case is.Promise != nil:
-		return fmt.Errorf("it has promised itself to %d other replicas", len(is.Promise.Replicas)-1)
+		return fmt.Errorf("it has already agreed to form a cluster with %d other replicas", len(is.Promise.Replicas)-1)
 	case len(p.Replicas) != r.c.BootstrapExpect || r.c.BootstrapExpect == 1:
 		return fmt.Errorf("its cluster.bootstrap_expect is %d, not %d", r.c.BootstrapExpect, len(p.Replicas))
 	case p.ClusterID == "" || !slices.IsSorted(p.Replicas) || p.Replicas[0] != from || !slices.Contains(p.Replicas, r.id):
-		return errors.New("not a promise it can give")
+		return errors.New("invalid request to form a cluster")
 	}
 	return f.promise(&p)
 }
@@ -331,7 +331,7 @@ func (r *Replica) Init(ctx context.Context) (string, error) {
 			return id, nil
 		}
 		if err := pause.For(ctx, 10*time.Millisecond); err != nil {
-			return "", fmt.Errorf("init: formed, but no leader yet: %w", err)
+			return "", fmt.Errorf("init: the cluster was formed but has no leader yet: %w", err)
 		}
 	}
 }
@@ -343,7 +343,7 @@ func (f *formation) init() error {
 		return fmt.Errorf("%s %w (%s)", f.r.c.Name, ErrFormed, id)
 	}
 	if name, id := f.clusterSeen(); id != "" {
-		return fmt.Errorf("%w: %s belongs to %s. Its leader adds this replica. If it has no leader and never will, run quorate recover on %s",
+		return fmt.Errorf("%w: %s belongs to %s. Its leader will add this replica. If that cluster has permanently lost quorum, run quorate recover on %s",
 			ErrClusterThere, name, id, name)
 	}
 	return f.alone(nil)

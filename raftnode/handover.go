@@ -68,24 +68,24 @@ func (r *Replica) transfer(ctx context.Context, to string) error {
 	select {
 	case err := <-done:
 		if err != nil {
-			return fmt.Errorf("hand leadership over: %w", err)
+			return fmt.Errorf("transfer leadership: %w", err)
 		}
 	case <-ctx.Done():
-		return fmt.Errorf("hand leadership over: %w", ctx.Err())
+		return fmt.Errorf("transfer leadership: %w", ctx.Err())
 	}
 	for {
 		view := r.leader.view()
 		if view.id != "" && view.id != r.id {
-			r.log.Debug("leadership handed over", "to", r.roster.nameOf(view.id), "took", time.Since(start))
+			r.log.Debug("leadership transferred", "to", r.roster.nameOf(view.id), "took", time.Since(start))
 			return nil
 		}
 		select {
 		case <-view.known.Done():
 		case <-ctx.Done():
-			return fmt.Errorf("hand leadership over: %w", ctx.Err())
+			return fmt.Errorf("transfer leadership: %w", ctx.Err())
 		}
 		if r.done.Err() != nil {
-			return fmt.Errorf("hand leadership over: %w", context.Cause(r.done))
+			return fmt.Errorf("transfer leadership: %w", context.Cause(r.done))
 		}
 	}
 }

@@ -63,7 +63,7 @@ func (r *Replica) replaced(from uint64) {
 	}
 	r.history.Undo(from, applied)
 	if applied {
-		r.fail(fmt.Errorf("acknowledged entries from %d on are undone: the next start has the state without them", from))
+		r.fail(fmt.Errorf("acknowledged entries from index %d onward were rolled back: the replica must restart to rebuild its state without them", from))
 	}
 }
 
@@ -96,10 +96,10 @@ func (h *history) fromLog(after, to uint64) ([]archive.Record, error) {
 	for i, size := after+1, 0; i <= to && size < refillBytes; i++ {
 		var l raft.Log
 		if err := h.r.store.GetLog(i, &l); err != nil {
-			return nil, fmt.Errorf("read entry %d of the log: %w", i, err)
+			return nil, fmt.Errorf("read Raft log entry %d: %w", i, err)
 		}
 		if logstore.IsPlaceholder(&l) { // compacted since refill checked the range
-			return nil, fmt.Errorf("read entry %d of the log: %w", i, raft.ErrLogNotFound)
+			return nil, fmt.Errorf("read Raft log entry %d: %w", i, raft.ErrLogNotFound)
 		}
 		if l.Type != raft.LogCommand {
 			continue

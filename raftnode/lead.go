@@ -102,7 +102,7 @@ func (l *leadership) run() {
 	l.wg.Go(func() { l.verifier.run(l.ctx) })
 	l.wg.Go(l.batch)
 	if err := l.form(); err != nil && l.ctx.Err() == nil {
-		l.r.log.Error("cluster not recorded", "error", err)
+		l.r.log.Error("failed to record the cluster in the Raft log", "error", err)
 	}
 	l.r.leading.Store(l)
 	defer l.r.leading.CompareAndSwap(l, nil)
@@ -119,7 +119,7 @@ func (l *leadership) form() error {
 	for told := false; l.state().ClusterID() == ""; {
 		first := l.r.formation.command()
 		if first.ClusterID == "" {
-			return errors.New("this replica was never told the cluster's id")
+			return errors.New("this replica never received the cluster ID")
 		}
 		cmds := append([]fsm.Command{first}, l.r.c.Workers...)
 		if s := l.state(); s.Schema() < fsm.SchemaVersion {
@@ -130,7 +130,7 @@ func (l *leadership) form() error {
 				}
 				if !told {
 					told = true
-					l.r.log.Warn("cluster not recorded yet: its settings wait for the other replicas", "why", why)
+					l.r.log.Warn("cluster not recorded yet: waiting for the other replicas before applying its settings", "why", why)
 				}
 				if err := pause.For(l.ctx, 100*time.Millisecond); err != nil {
 					return err

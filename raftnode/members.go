@@ -122,13 +122,13 @@ func upToDate(c contact, committed Applied, now time.Time) bool {
 func (r *Replica) whyNotJoin(c contact, s *fsm.State, now time.Time) error {
 	switch {
 	case s.Barred(c.id):
-		return fmt.Errorf("%w: delete its data directory to bring it back", ErrRemoved)
+		return fmt.Errorf("%w: delete its data directory to rejoin", ErrRemoved)
 	case c.report.ClusterID != "" && c.report.ClusterID != s.ClusterID():
 		return transport.OtherCluster(r.c.Name, s.ClusterID(), c.name, c.report.ClusterID)
 	case c.report.Promise != nil && c.report.Promise.ClusterID != s.ClusterID():
-		return errors.New("promised itself to other replicas")
+		return errors.New("has already agreed to form a cluster with other replicas")
 	case c.report.Schema < s.Schema():
-		return fmt.Errorf("its program reads entries up to version %d, the cluster writes %d", c.report.Schema, s.Schema())
+		return fmt.Errorf("its binary supports log schema versions up to %d, but the cluster uses version %d", c.report.Schema, s.Schema())
 	case c.name == r.c.Name:
 		return fmt.Errorf("replica.name: %s is %w (%s)", c.name, ErrNameTaken, r.Address())
 	}

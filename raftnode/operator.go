@@ -128,9 +128,9 @@ func (r *Replica) member(who string) (Member, error) {
 			list = append(list, m.Name)
 		}
 		if len(list) == 0 {
-			return Member{}, &Refusal{Why: r.c.Name + " belongs to no cluster"}
+			return Member{}, &Refusal{Why: r.c.Name + " does not belong to a cluster"}
 		}
-		return Member{}, &Refusal{Why: fmt.Sprintf("no replica %q; there are %s", who, strings.Join(list, ", ")), Unknown: true}
+		return Member{}, &Refusal{Why: fmt.Sprintf("no replica %q; the replicas are %s", who, strings.Join(list, ", ")), Unknown: true}
 	}
 	for _, m := range found { // after the loss of a disk the new replica has the old one's name
 		state := "answers"
@@ -139,7 +139,7 @@ func (r *Replica) member(who string) (Member, error) {
 		}
 		list = append(list, fmt.Sprintf("%s (%s)", m.ID[:8], state))
 	}
-	return Member{}, &Refusal{Why: fmt.Sprintf("%d replicas are named %s: %s", len(found), who, strings.Join(list, ", ")), Help: "Give the id"}
+	return Member{}, &Refusal{Why: fmt.Sprintf("%d replicas are named %s: %s", len(found), who, strings.Join(list, ", ")), Help: "Specify the replica by its ID"}
 }
 
 // AskedBy notes in a context who asks for what is done in it, for the history.
@@ -227,7 +227,7 @@ func (l *leadership) noQuorum(c membership.Cluster) *Refusal {
 		are, them = "are", "them"
 	}
 	return &Refusal{
-		Why:  fmt.Sprintf("%s %s unreachable; %d of %d voters would be left, no quorum", names, are, c.LiveVoters(), c.Voters()),
+		Why:  fmt.Sprintf("%s %s unreachable; only %d of %d voters would be reachable, which is not a quorum", names, are, c.LiveVoters(), c.Voters()),
 		Help: fmt.Sprintf("Bring %s back, or remove %s first", names, them),
 	}
 }
@@ -280,13 +280,13 @@ func (l *leadership) mayLead(c membership.Cluster, id string) error {
 	i := slices.IndexFunc(c.Members, func(m membership.Member) bool { return m.ID == id })
 	switch {
 	case i < 0:
-		return &Refusal{Why: "it was removed", Unknown: true}
+		return &Refusal{Why: "the replica was removed", Unknown: true}
 	case !c.Members[i].Voter:
-		return &Refusal{Why: fmt.Sprintf("%s is a non-voter; one of %s can lead", l.r.roster.nameOf(id), strings.Join(voters, ", "))}
+		return &Refusal{Why: fmt.Sprintf("%s is a non-voter; the leader must be one of %s", l.r.roster.nameOf(id), strings.Join(voters, ", "))}
 	case c.Members[i].Unreachable > 0:
 		return &Refusal{
 			Why:  l.r.roster.nameOf(id) + " is unreachable",
-			Help: "Bring it back first, or name no replica: then the best one leads",
+			Help: "Bring it back first, or omit the name to select the new leader automatically",
 		}
 	}
 	return nil

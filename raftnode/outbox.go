@@ -116,7 +116,7 @@ func (o *outbox) deliver(ctx context.Context, all []*forwarded) {
 		return
 	}
 	if err == nil && len(answers) != len(all) {
-		err = fmt.Errorf("leader: %d answers to %d commands", len(answers), len(all))
+		err = fmt.Errorf("leader: %d responses to %d commands", len(answers), len(all))
 	}
 	for i, f := range all {
 		if f.err = err; err == nil {

@@ -98,7 +98,7 @@ func (r *Replica) admit(h transport.Hello) error {
 	mine := r.home.get().ClusterID
 	switch {
 	case r.machine.Committed().State.Barred(h.ID): // not by the boot state: that may have removals that never committed
-		return fmt.Errorf("%w: delete its data directory to bring it back", ErrRemoved)
+		return fmt.Errorf("%w: delete its data directory to rejoin", ErrRemoved)
 	case h.Name == r.c.Name && h.ClusterID == "" && (mine != "" || r.id < h.ID):
 		return fmt.Errorf("replica.name: %s is %w (%s)", h.Name, ErrNameTaken, r.Address())
 	}

@@ -48,7 +48,7 @@ func (r *Replica) Survey(ctx context.Context) (Survivor, error) {
 	case len(last.Servers) == 0 || a.State.ClusterID() == "":
 		return s, &Refusal{Why: r.c.Name + " never belonged to a cluster", Help: "Start it, or run quorate init"}
 	case len(ids) == 0:
-		return s, &Refusal{Why: r.c.Name + " is a cluster of its own: nothing is lost", Help: "Start it"}
+		return s, &Refusal{Why: r.c.Name + " is a single-replica cluster and needs no recovery", Help: "Start it"}
 	}
 	return s, r.noneAnswers(ctx, ids)
 }
@@ -63,8 +63,8 @@ func (r *Replica) noneAnswers(ctx context.Context, ids []string) error {
 			for pause.For(ctx, 200*time.Millisecond) == nil {
 				if err := r.port.Greet(ctx, id); err == nil || transport.Refusal(err) != nil {
 					cancel(&Refusal{
-						Why:  fmt.Sprintf("%s answers (%s)", r.roster.nameOf(id), r.roster.addressOf(id)),
-						Help: "Start this replica again: together they may have a quorum. If not, stop all others first",
+						Why:  fmt.Sprintf("%s is reachable (%s)", r.roster.nameOf(id), r.roster.addressOf(id)),
+						Help: "Restart this replica, which may restore quorum. If it does not, stop all other replicas before you recover",
 					})
 				}
 			}

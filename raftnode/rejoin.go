@@ -45,7 +45,7 @@ func (r *Replica) rejoin(damage error) error {
 	}
 	leader, err := r.leaderElsewhere()
 	if err != nil {
-		return fmt.Errorf("%w; it can be refilled from the others, but %w: start them, then this one again", damage, err)
+		return fmt.Errorf("%w; it can be restored from the other replicas, but %w: start them, then restart this replica", damage, err)
 	}
 	aside := filepath.Join(r.c.Dir, "damaged")
 	if !errors.Is(damage, ErrLostLog) {
@@ -113,7 +113,7 @@ func (r *Replica) leaderElsewhere() (string, error) {
 		}
 		if pause.For(ctx, 200*time.Millisecond) != nil {
 			if len(silent) > 0 {
-				return "", fmt.Errorf("they have no leader, %s not reachable", strings.Join(silent, ", "))
+				return "", fmt.Errorf("they have no leader (unreachable: %s)", strings.Join(silent, ", "))
 			}
 			return "", errors.New("they have no leader")
 		}

@@ -226,7 +226,7 @@ func (r *Replica) Close() error {
 // keeps parts from ending: the process must end then.
 func (r *Replica) Run(ctx context.Context) error {
 	if !r.running.CompareAndSwap(false, true) {
-		return errors.New("run replica: it ran before")
+		return errors.New("run replica: it has already been run")
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- errors.Join(r.run(ctx), r.Close()) }()
@@ -247,7 +247,7 @@ func (r *Replica) run(ctx context.Context) (err error) {
 	var archive sync.WaitGroup
 	archive.Go(func() {
 		if err := r.history.Run(archiving); err != nil {
-			r.log.Warn("history not complete", "error", err)
+			r.log.Warn("archive is incomplete", "error", err)
 		}
 	})
 	defer func() { // after raft, which feeds it
@@ -295,7 +295,7 @@ func (r *Replica) run(ctx context.Context) (err error) {
 		why := whyStopped(ctx)
 		if why == ErrStopped {
 			if err := r.HandOver(context.WithoutCancel(ctx)); err != nil {
-				r.log.Warn("leadership not handed over", "error", err)
+				r.log.Warn("leadership transfer failed", "error", err)
 			}
 		}
 		r.end(why)
@@ -337,7 +337,7 @@ func (r *Replica) checkStandalone() error {
 	if !r.alone || len(servers) == 0 || len(servers) == 1 && string(servers[0].ID) == r.id {
 		return nil
 	}
-	return fmt.Errorf("%s: %w (%d): give cluster.secret_file", r.c.Dir, ErrNotAlone, len(servers))
+	return fmt.Errorf("%s: %w (%d): set cluster.secret_file", r.c.Dir, ErrNotAlone, len(servers))
 }
 
 // ID is this replica's id. It does not change as long as the data directory lives.
@@ -367,7 +367,7 @@ func (r *Replica) noteCluster(s *fsm.State) {
 		return
 	}
 	if was.ClusterID != "" {
-		r.fail(fmt.Errorf("%s belongs to cluster %s, its log to %s", r.c.Dir, was.ClusterID, id))
+		r.fail(fmt.Errorf("%s belongs to cluster %s, but its Raft log belongs to %s", r.c.Dir, was.ClusterID, id))
 		return
 	}
 	err := r.home.change(func(is *identity) error {

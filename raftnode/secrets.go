@@ -64,9 +64,9 @@ func (r *Replica) CheckSecrets(next []Secret) error {
 		switch {
 		case m.Self || !m.Reachable || len(theirs) == 0:
 		case !slices.Contains(theirs, names[0]):
-			return fmt.Errorf("%s does not accept the first secret: add it there first, as a second line", m.Name)
+			return fmt.Errorf("%s does not accept the first secret: first add it as the second line of that replica's secret file", m.Name)
 		case !slices.Contains(names, theirs[0]):
-			return fmt.Errorf("%s uses a secret that is missing here: keep it until another is the first line there", m.Name)
+			return fmt.Errorf("%s uses a secret that is missing from this file: keep that secret until it is no longer the first line on that replica", m.Name)
 		}
 	}
 	return nil

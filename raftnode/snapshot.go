@@ -69,7 +69,7 @@ func readSnapshot(r io.Reader) (Applied, error) {
 	}
 	body, sum := b[:snapshotHeader-4], binary.BigEndian.Uint32(b[snapshotHeader-4:])
 	if string(b[:4]) != snapshotMagic || crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)) != sum {
-		return Applied{}, errors.New("read snapshot: header: checksum differs")
+		return Applied{}, errors.New("read snapshot: header: checksum mismatch")
 	}
 	state, err := fsm.ReadSnapshot(r)
 	if err != nil {

@@ -245,11 +245,11 @@ func (r *Replica) Problems() []Problem {
 	}
 	if o := r.diverged.Load(); o != nil {
 		list = append(list, Problem{Code: problem.StateDiffers, Replica: r.c.Name, Since: o.Since,
-			Detail: fmt.Sprintf("state is not the majority's at index %d", o.Index)})
+			Detail: fmt.Sprintf("state differs from the majority at index %d", o.Index)})
 	}
 	if gaps, since := r.history.Gaps(); len(gaps) > 0 && now.Sub(since) >= gapLasts {
 		list = append(list, Problem{Code: problem.ArchiveGap, Replica: r.c.Name, Since: since,
-			Detail: fmt.Sprintf("history lacks entries %d to %d", gaps[0].From, gaps[len(gaps)-1].To)})
+			Detail: fmt.Sprintf("archive is missing entries %d to %d", gaps[0].From, gaps[len(gaps)-1].To)})
 	}
 	list = append(list, r.diskProblems()...)
 	if l := r.leading.Load(); l != nil {
@@ -271,7 +271,7 @@ func (r *Replica) Problems() []Problem {
 		list = append(list, p.report.Trouble...)
 		if !p.putBack.IsZero() && now.Sub(p.putBack) < putBackFor {
 			list = append(list, Problem{Code: problem.PutBack, Replica: name, Since: p.putBack,
-				Detail: fmt.Sprintf("had entry %d and came back with entry %d", p.had, p.has)})
+				Detail: fmt.Sprintf("had entry %d but restarted with entries only up to %d", p.had, p.has)})
 		}
 		if !p.behind.IsZero() && now.Sub(p.behind) >= lagsFor {
 			list = append(list, Problem{Code: problem.Lagging, Replica: name, Since: p.behind,

@@ -126,7 +126,7 @@ func (w *watcher) lookAtStates(now time.Time) {
 		}
 		reached(c.report.AppliedIndex, c.report.Boot)
 		if c.putBack.After(w.last) {
-			r.log.Warn("replica put back", "name", c.name, "had", c.had, "has", c.has, "advice", "never restore a data directory: what was acknowledged can be undone")
+			r.log.Warn("replica put back", "name", c.name, "had", c.had, "has", c.has, "advice", "never restore a data directory: acknowledged changes can be lost")
 		}
 		r.roster.update(c.id, func(c *contact) {
 			if c.report.AppliedIndex >= target {
@@ -215,6 +215,6 @@ func (w *watcher) remember() {
 		return nil
 	})
 	if err != nil {
-		r.log.Warn("members not remembered", "error", err)
+		r.log.Warn("failed to save the member list", "error", err)
 	}
 }

@@ -31,14 +31,14 @@ func (t *Found) String() string {
 	if e := t.Event; e != nil {
 		line += ": " + strings.Join(text.NonEmpty(e.Op, e.Route, e.Context, e.Detail), " ")
 	} else {
-		line = fmt.Sprintf("true from the beginning on, at %d", t.Index)
+		line = fmt.Sprintf("already true at the start of the range, at %d", t.Index)
 	}
 	line += fmt.Sprintf(" (%s)", text.Plural(t.Steps, "step", "steps"))
 	if t.Until != 0 {
-		line += fmt.Sprintf("\nnot true at %d: it may have been true earlier, too", t.Until)
+		line += fmt.Sprintf("\nnot true at %d: the condition may also have been true earlier", t.Until)
 	}
 	if t.Missing != nil {
-		line += fmt.Sprintf("\nentries %d to %d are missing: the search began behind them", t.Missing.From, t.Missing.To)
+		line += fmt.Sprintf("\nentries %d to %d are missing: the search started after the gap", t.Missing.From, t.Missing.To)
 	}
 	return line
 }

@@ -16,11 +16,14 @@ import (
 )
 
 // ConditionHelp describes the language of conditions in short; docs/replay.md has all of it.
-const ConditionHelp = `A condition compares numbers and words with == != < > <= >= and joins with
-&& || !. It knows workers, contexts, holds (how many), usable("/shop") (workers
-that take new sessions there), worker("w1").load .exists .hold .address
-.balancer .domain .contexts, context("w1", "/shop").enabled .disabled .stopped
-.exists .hold`
+const ConditionHelp = `A condition compares numbers and strings with == != < > <= >= and combines
+the comparisons with && || !. These values are available:
+
+  workers, contexts, holds   the number of each
+  usable("/shop")            number of workers that accept new sessions there
+  worker("w1")               .load .exists .hold .address .balancer .domain
+                             .contexts
+  context("w1", "/shop")     .enabled .disabled .stopped .exists .hold`
 
 // conditionWorld has the names that a condition can use. The tags are the names.
 type conditionWorld struct {
@@ -219,7 +222,7 @@ func explainCondition(err error) error {
 	if near := config.Nearest(wrong, known); near != "" {
 		return fmt.Errorf("%s; did you mean %s?", text, near)
 	}
-	return fmt.Errorf("%s; there are %s", text, strings.Join(known, ", "))
+	return fmt.Errorf("%s; valid names are %s", text, strings.Join(known, ", "))
 }
 
 func tagsOf(t reflect.Type) (names []string) {

@@ -108,11 +108,11 @@ func nodeChanges(a, b *fsm.Node) (list []Change) {
 			list = append(list, Change{Change: "changed", Route: string(b.Route), Detail: fmt.Sprintf(format, args...), ops: ops})
 		}
 	}
-	note(a.Number != b.Number, byWorker, "registered again")
+	note(a.Number != b.Number, byWorker, "re-registered")
 	note(a.Config.URL() != b.Config.URL(), byWorker, "%s -> %s", a.Config.URL(), b.Config.URL())
 	names := slices.DeleteFunc(a.Config.Differences(&b.Config), func(name string) bool { return name == "Host" }) // URL has it
 	note(len(names) > 0, byWorker, "%s changed", strings.Join(names, ", "))
-	note(a.Load != b.Load, byLoad, "load %d -> %d", a.Load, b.Load)
+	note(a.Load != b.Load, byLoad, "load factor %d -> %d", a.Load, b.Load)
 	if a.Load != b.Load {
 		list[len(list)-1].load = a.Load > 0 && b.Load > 0
 	}

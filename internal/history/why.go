@@ -18,7 +18,7 @@ import (
 )
 
 // NotKnown is what the log says of workers that were lost.
-const NotKnown = "the log does not say which workers could be reached then"
+const NotKnown = "the history does not record which workers were reachable at that time"
 
 // ExplainPast is Explain for a table of the past, at the moment that was asked for. reached says for people which workers could be reached then.
 func ExplainPast(t *route.Table, index uint64, at time.Time, q admin.Question, settings *proxy.Config, reached string) admin.Why {
@@ -70,9 +70,9 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.Question, sett
 	case n == nil:
 		why.Status = &x.Decision.Status
 	case n.Suspect():
-		why.Problem, why.Consequence = "cannot be reached", "503 unless it is back"
+		why.Problem, why.Consequence = "is unreachable", "503 unless it recovers"
 	case n.Slow():
-		why.Problem, why.Consequence = "answers late", "504 if it stays silent"
+		why.Problem, why.Consequence = "responds slowly", "504 if it does not respond"
 	}
 	if n := x.Decision.Node; n != nil {
 		why.Worker, why.Failover = n.Route, x.Decision.Failover()

@@ -13,10 +13,10 @@ import (
 var verbs = map[string]string{
 	"CONFIG": "registered", "ENABLE": "enabled", "DISABLE": "disabled", "STOP": "stopped", "REMOVE": "removed",
 	"DRAIN": "drained", "HOLD": "held", "RELEASE": "released", "DROP": "removed",
-	"EXPIRE": "removed", "EVICT": "removed", "FORGET": "forgotten", "MISSING": "over a limit",
-	"FORM": "cluster formed", "SETTINGS": "shared keys changed", "SCHEMA": "log schema upgraded",
+	"EXPIRE": "removed", "EVICT": "removed", "FORGET": "forgotten", "MISSING": "exceeded a limit",
+	"FORM": "cluster formed", "SETTINGS": "shared settings changed", "SCHEMA": "log schema upgraded",
 	"BAR": "removed from the cluster", "CLOCK": "clock adjusted", Gap: "history missing",
-	"START": "started", "LEADER": "leads", "TRANSFER": "made leader", "LOST": "not reached", "BACK": "reached again",
+	"START": "started", "LEADER": "became leader", "TRANSFER": "received leadership", "LOST": "became unreachable", "BACK": "became reachable",
 }
 
 // inWords says what an event did, and more about it: "registered", "ajp://10.0.1.21:8009".
@@ -67,16 +67,16 @@ func loadInWords(d statusDetail) (what, more string) {
 	case d.changed && d.to < 0:
 		return "went out of service", ""
 	case d.changed && d.to == 0:
-		return "is standby", ""
+		return "went on standby", ""
 	case d.changed && d.from <= 0:
-		return "came into service", fmt.Sprintf("load %d", d.to)
+		return "came into service", fmt.Sprintf("load factor %d", d.to)
 	case d.redeploy:
-		return "told to send its applications again", ""
+		return "was asked to re-register its applications", ""
 	}
 	return anotherLoad, fmt.Sprintf("%d -> %d", d.from, d.to)
 }
 
-const anotherLoad = "load"
+const anotherLoad = "load factor"
 
 // ways are those by which operators ask for changes: the first part of a source.
 var ways = map[string]string{"cli": "command line", "api": "API", "console": "console", "manager": "manager page"}

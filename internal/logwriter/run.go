@@ -48,7 +48,7 @@ func (w *Writer) Run(ctx context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ended = true
-	return fmt.Errorf("%s to %s: nothing was taken for %v: up to %d bytes are lost", w.c.Name, w.name, lastFlush, w.held)
+	return fmt.Errorf("%s to %s: the output was blocked for %v: up to %d bytes are lost", w.c.Name, w.name, lastFlush, w.held)
 }
 
 func (w *Writer) tellDropped(told uint64) uint64 {
@@ -139,7 +139,7 @@ func (w *Writer) part(b []byte) []byte {
 }
 
 // errLeft says that a write hangs in a file that is no longer the one to write to.
-var errLeft = errors.New("write left to itself")
+var errLeft = errors.New("blocked write abandoned")
 
 // hand writes in a goroutine of its own, because a write may hang. It is kept from one write to the next.
 type hand struct {
@@ -216,9 +216,9 @@ func (w *Writer) tell(err error) {
 	}
 	w.broken = err != nil
 	if w.broken {
-		w.c.Log.Error(w.c.Name+" not written", "output", w.name, "error", err)
+		w.c.Log.Error(w.c.Name+" write failed", "output", w.name, "error", err)
 	} else {
-		w.c.Log.Info(w.c.Name+" written again", "output", w.name, "dropped", w.Dropped())
+		w.c.Log.Info(w.c.Name+" writes resumed", "output", w.name, "dropped", w.Dropped())
 	}
 }
 
@@ -246,7 +246,7 @@ func (w *Writer) swap() bool {
 	}
 	go func(old io.Writer) { // its disk may hang
 		if err := w.close(old); err != nil {
-			w.c.Log.Warn(w.c.Name+" not closed", "output", w.name, "error", err)
+			w.c.Log.Warn(w.c.Name+" close failed", "output", w.name, "error", err)
 		}
 	}(w.out)
 	w.letGo()

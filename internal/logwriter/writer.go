@@ -300,7 +300,7 @@ func (w *Writer) Reopen() error {
 	case err := <-done:
 		return err
 	case <-late.C:
-		return fmt.Errorf("reopen %s: %s is not open after %s", w.c.Name, w.path, openWithin)
+		return fmt.Errorf("reopen %s: %s could not be opened within %s", w.c.Name, w.path, openWithin)
 	}
 }
 

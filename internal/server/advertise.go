@@ -40,8 +40,8 @@ func (s *Server) openAdvertise() error {
 	counter := func(name, help string, value func() uint64) {
 		s.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
 	}
-	counter("quorate_advertisements_sent_total", "Datagrams that announced this replica to workers.", s.adverts.Sent)
-	counter("quorate_advertisements_failed_total", "Datagrams that could not be sent.", s.adverts.Failed)
+	counter("quorate_advertisements_sent_total", "Advertisement datagrams sent to workers.", s.adverts.Sent)
+	counter("quorate_advertisements_failed_total", "Advertisement datagrams that could not be sent.", s.adverts.Failed)
 	return nil
 }
 

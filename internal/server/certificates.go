@@ -171,7 +171,7 @@ func (c *certificates) look(settle bool) {
 	tell := func(file string, news bool, err error, more ...any) {
 		switch {
 		case err != nil:
-			c.log.Error("certificate not reloaded", "file", file, "error", err, "advice", "the one before stays in use")
+			c.log.Error("certificate not reloaded", "file", file, "error", err, "advice", "the previous certificate remains in use")
 		case news:
 			some = true
 			c.log.Info("certificate reloaded", append([]any{"file", file}, more...)...)
@@ -293,7 +293,7 @@ func (c *certificates) ends() map[string]time.Time {
 	return nil
 }
 
-var expiryDesc = prometheus.NewDesc("quorate_certificate_expiry_timestamp_seconds", "When a certificate in use ends.", []string{"file"}, nil)
+var expiryDesc = prometheus.NewDesc("quorate_certificate_expiry_timestamp_seconds", "Expiry time of a certificate in use, as a Unix timestamp.", []string{"file"}, nil)
 
 func (*certificates) Describe(ch chan<- *prometheus.Desc) { ch <- expiryDesc }
 

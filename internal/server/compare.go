@@ -40,7 +40,7 @@ func (s *Server) changes(from, to string, loads bool) (admin.Changes, error) {
 	}
 	events, whole := s.between(a.Index, b.Index)
 	if !whole {
-		out.Notes = append(out.Notes, "so much happened between these moments that it is not known of every change who made it")
+		out.Notes = append(out.Notes, "there are too many events between these points in time to show the author of every change")
 	}
 	causes := causesIn(events)
 	for _, c := range changes {
@@ -62,7 +62,7 @@ func (s *Server) firstMoment(why error) (*then, error) {
 	t, err := s.then("from", history.Moment{Index: first}.String())
 	if err == nil {
 		t.At = history.Moment{Time: t.Time}.String()
-		t.doubts = append(t.doubts, "the history has nothing before that")
+		t.doubts = append(t.doubts, "no earlier history is available")
 	}
 	return t, err
 }

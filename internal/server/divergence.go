@@ -29,14 +29,14 @@ func (s *Server) endRegistrations(running *tasks, o raftnode.Divergence) {
 	select {
 	case err = <-written:
 	case <-time.After(DoctorTime + 5*time.Second):
-		err = fmt.Errorf("write %s: the disk hangs", file)
+		err = fmt.Errorf("write %s: the disk is not responding", file)
 	}
 	if err != nil {
 		file = ""
-		s.log.Warn("bundle not written", "error", err)
+		s.log.Warn("failed to write the support bundle", "error", err)
 	}
-	s.log.Error("registrations ended here", "reason", "state differs from the majority's", "index", o.Index, "hash", o.Hash,
-		"majority", o.Majority, "bundle", file, "advice", "stop this replica, keep its data directory, start it with an empty one")
+	s.log.Error("registrations ended here", "reason", "state differs from the majority of replicas", "index", o.Index, "hash", o.Hash,
+		"majority", o.Majority, "bundle", file, "advice", "stop this replica, save its data directory for analysis, and restart it with an empty one")
 }
 
 func (s *Server) bundleTo(file string) error {

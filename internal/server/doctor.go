@@ -83,7 +83,7 @@ func (x *examination) traffic(addresses []string) {
 		if err := reach(context.Background(), "tcp", address); err != nil {
 			x.fail("traffic "+address, "%v", err)
 		} else {
-			x.ok("traffic "+address, "accepts")
+			x.ok("traffic "+address, "accepts connections")
 		}
 	}
 }
@@ -131,10 +131,10 @@ func (x *examination) replicas(ctx context.Context, members []raftnode.Member, g
 		checks = append(checks, func(x *examination) {
 			silent := ""
 			if m.Reachable {
-				x.ok("tcp "+m.Address, "%s answers", m.Name)
+				x.ok("tcp "+m.Address, "%s responds", m.Name)
 			} else {
 				silent = m.Name
-				x.fail("tcp "+m.Address, "%s does not answer: %s. %s", m.Name, m.Error, problem.Of(problem.ReplicaUnreachable).Advice(led))
+				x.fail("tcp "+m.Address, "%s does not respond: %s. %s", m.Name, m.Error, problem.Of(problem.ReplicaUnreachable).Advice(led))
 			}
 			if at := m.Report.Addresses.Gossip; at != "" {
 				x.gossip(ctx, g, at, silent)
@@ -151,7 +151,7 @@ func (x *examination) join(formed bool, g *gossip.Gossip, members []raftnode.Mem
 		return
 	}
 	for _, seed := range stillSilent(g.SilentSeeds(), members) {
-		x.warn("cluster.join "+seed.Addr, "no replica answers there: %s. If it is gone for good, name one that runs", seed.Why)
+		x.warn("cluster.join "+seed.Addr, "no replica responds at this address: %s. If that replica is permanently lost, list a running replica instead", seed.Why)
 	}
 }
 
@@ -176,14 +176,14 @@ func (x *examination) workers(all []admin.Worker, replica string) {
 		x.fail("worker "+w.Route, "%s: %s", w.Address(), w.Why)
 	}
 	if len(all) == 0 || reached > 0 {
-		x.ok("workers", "%d of %d within reach", reached, len(all))
+		x.ok("workers", "%d of %d reachable", reached, len(all))
 	}
 }
 
 // room warns if no further worker can register.
 func (x *examination) room(workers, limit int) {
 	if limit > 0 && workers >= limit {
-		x.warn("workers", "shared.limits.workers (%d) is reached: no further one can register", limit)
+		x.warn("workers", "shared.limits.workers (%d) has been reached: no more workers can register", limit)
 	}
 }
 
@@ -214,8 +214,8 @@ func (x *examination) advertising(ctx context.Context, conf *config.Config, mcmp
 		return err == nil && strings.HasSuffix(address, own)
 	})
 	if err != nil {
-		x.warn("advertising", "%s was not heard on %s within %s: workers on other machines may hear it all the same", own, group, text.Duration(wait))
+		x.warn("advertising", "no advertisement for %s was received on %s within %s; workers on other hosts may still receive it", own, group, text.Duration(wait))
 		return
 	}
-	x.ok("advertising", "%s is heard on %s", own, group)
+	x.ok("advertising", "advertisement for %s received on %s", own, group)
 }

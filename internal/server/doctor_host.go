@@ -70,9 +70,9 @@ func (x *examination) directory(dir string) {
 	measured := fmt.Sprintf("writable, %s free, fsync %.1fms", text.Size(free), float64(sync.Microseconds())/1000)
 	switch {
 	case free < 1<<30:
-		x.warn(what, "%s: the log and the archive may need more than 1 GiB", measured)
+		x.warn(what, "%s: the Raft log and the archive may need more than 1 GiB", measured)
 	case sync > 50*time.Millisecond:
-		x.warn(what, "%s: registrations wait for it", measured)
+		x.warn(what, "%s: slow fsync delays registrations", measured)
 	default:
 		x.ok(what, "%s", measured)
 	}
@@ -86,7 +86,7 @@ func (x *examination) openFiles(connections int) {
 	case err != nil:
 		x.warn(what, "%v", err)
 	case connections > machine.ConnectionsFor(limit):
-		x.warn(what, "limit %d, %d connections need %d (LimitNOFILE)", limit, connections, machine.FilesFor(connections))
+		x.warn(what, "the limit is %d, but %d connections need %d; raise LimitNOFILE", limit, connections, machine.FilesFor(connections))
 	default:
 		x.ok(what, "limit %d", limit)
 	}
@@ -99,7 +99,7 @@ func (x *examination) configuration(conf *config.Config) {
 		x.warn("configuration", "%s", w)
 	}
 	if len(conf.Warnings) == 0 {
-		x.ok("configuration", "valid, %s set", text.Plural(conf.KeysSet(), "key", "keys"))
+		x.ok("configuration", "valid, %s specified", text.Plural(conf.KeysSet(), "setting", "settings"))
 	}
 }
 
@@ -109,11 +109,11 @@ func (x *examination) expiry(ends map[string]time.Time, soon func(what, format s
 	for _, file := range slices.Sorted(maps.Keys(ends)) {
 		switch left := time.Until(ends[file]); {
 		case left <= 0:
-			x.fail("certificate "+file, "ended %s ago. %s", text.Duration(-left), advice)
+			x.fail("certificate "+file, "expired %s ago. %s", text.Duration(-left), advice)
 		case left < endSoon:
-			soon("certificate "+file, "ends in %s. %s", text.Duration(left), advice)
+			soon("certificate "+file, "expires in %s. %s", text.Duration(left), advice)
 		default:
-			x.ok("certificate "+file, "ends in %s", text.Duration(left))
+			x.ok("certificate "+file, "expires in %s", text.Duration(left))
 		}
 	}
 }
@@ -150,7 +150,7 @@ func (x *examination) ports(conf *config.Config) {
 	for _, key := range slices.Sorted(maps.Keys(addresses)) {
 		l, err := machine.Bind(addresses[key], key, nil)
 		if errors.Is(err, syscall.EADDRNOTAVAIL) {
-			x.warn("port", "%s (%s) is no address of this machine now", addresses[key], key)
+			x.warn("port", "%s (%s) is not currently assigned to this host", addresses[key], key)
 			continue
 		}
 		if err != nil {
@@ -187,7 +187,7 @@ func (x *examination) seeds(ctx context.Context, conf *config.Config) {
 	for len(g.Members()) == 0 { // gossip lists itself as soon as it runs
 		select {
 		case <-ended:
-			x.fail("gossip", "does not start on %s", conf.Cluster.GossipAddress)
+			x.fail("gossip", "failed to start on %s", conf.Cluster.GossipAddress)
 			return
 		case <-time.After(10 * time.Millisecond):
 		}
@@ -212,13 +212,13 @@ func (x *examination) gossip(ctx context.Context, g *gossip.Gossip, address, sil
 	_, port, _ := net.SplitHostPort(address)
 	switch {
 	case tcp == nil && udp == nil:
-		x.ok("udp "+address, "answers, tcp too")
+		x.ok("udp "+address, "reachable over UDP and TCP")
 	case tcp == nil && silent != "": // the system accepts connections for a process that hangs
-		x.fail("gossip "+address, "%s accepts connections and answers nothing: restart it. If that does not help, look whether both have the same secret", silent)
+		x.fail("gossip "+address, "%s accepts connections but does not respond: restart it. If that does not help, check that both replicas have the same cluster secret", silent)
 	case tcp == nil:
-		x.fail("udp "+address, "no answer, tcp answers: let UDP %s through, and look whether both have the same secret", port)
+		x.fail("udp "+address, "no response over UDP, but TCP works: allow UDP port %s in the firewall, and check that both replicas have the same cluster secret", port)
 	case udp == nil:
-		x.fail("tcp "+address, "%v, udp answers: let TCP %s through", tcp, port)
+		x.fail("tcp "+address, "%v, but UDP works: allow TCP port %s in the firewall", tcp, port)
 	default:
 		x.fail("gossip "+address, "%v", tcp)
 	}

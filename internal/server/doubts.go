@@ -27,18 +27,18 @@ func doubts(s *fsm.State, commands []fsm.Command) (list []string) {
 	for _, x := range found[:min(mostDoubts, len(found))] {
 		by := x.Host
 		if by == "" {
-			by = `any name that no rule has. A rule with hosts: ["*"] is for these`
+			by = `any host name that no rule lists. Add a rule with hosts: ["*"] to cover those names`
 		}
-		list = append(list, fmt.Sprintf("shared.rules[%d].%s closes %s for %s, but it is open by %s", x.Rule, x.Key, x.Path, text.Some(rules[x.Rule].Hosts, 2), by))
+		list = append(list, fmt.Sprintf("shared.rules[%d].%s restricts %s for %s, but the path is still reachable through %s", x.Rule, x.Key, x.Path, text.Some(rules[x.Rule].Hosts, 2), by))
 	}
 	if more := len(found) - mostDoubts; more > 0 {
-		list = append(list, fmt.Sprintf("shared.rules: %s more like this", text.Plural(more, "rule", "rules")))
+		list = append(list, fmt.Sprintf("shared.rules: the same applies to %s not shown here", text.Plural(more, "rule", "rules")))
 	}
 	missing := map[string]bool{}
 	for i, r := range rules {
 		if name := fsm.Lower(r.Balancer); name != "" && s.Balancer(name) == nil && !missing[name] && len(missing) < mostDoubts {
 			missing[name] = true
-			list = append(list, fmt.Sprintf("shared.rules[%d].balancer: %s: no worker has this balancer, so users get %d", i, strings.ToValidUTF8(r.Balancer, "?"), s.Settings().NoContextStatus))
+			list = append(list, fmt.Sprintf("shared.rules[%d].balancer: %s: no worker belongs to this balancer, so clients receive %d", i, strings.ToValidUTF8(r.Balancer, "?"), s.Settings().NoContextStatus))
 		}
 	}
 	return list

@@ -177,9 +177,9 @@ func (o operator) add(ctx context.Context, item []byte, replace bool, by, source
 	switch {
 	case known && sameFixed(is, w):
 	case known && !replace:
-		return out, &admin.Refused{Detail: fmt.Sprintf("%s is there already, at %s. To change it, say so: --replace, or ?replace=true", w.Name, is.URL)}
+		return out, &admin.Refused{Detail: fmt.Sprintf("%s already exists with the URL %s. To change it, use --replace (API: ?replace=true)", w.Name, is.URL)}
 	case cookie != nil:
-		return out, &admin.Refused{Detail: fmt.Sprintf("the session cookie of this balancer is %s, by %s: take that one, or another balancer", cookie.SessionCookie, cookie.Name)}
+		return out, &admin.Refused{Detail: fmt.Sprintf("this balancer uses the session cookie %s, set by worker %s: use the same cookie or a different balancer", cookie.SessionCookie, cookie.Name)}
 	default:
 		if err := o.free(ctx, now, w); err != nil {
 			return out, err
@@ -190,7 +190,7 @@ func (o operator) add(ctx context.Context, item []byte, replace bool, by, source
 		out.Replaced = known
 	}
 	if out.Trouble = o.trouble(ctx, fsm.JVMRoute(w.Name)); o.needsTLS(ctx, w) {
-		out.Trouble = w.URL + " speaks TLS: its URL must begin with https://"
+		out.Trouble = w.URL + " expects TLS: its URL must start with https://"
 	}
 	return out, nil
 }
@@ -233,9 +233,9 @@ func (o operator) free(ctx context.Context, now *fsm.State, w config.Worker) err
 		at := n.Config.URL()
 		switch {
 		case string(n.Route) == w.Name:
-			return &admin.Refused{Detail: fmt.Sprintf("%s has registered by itself, from %s. Take another name, or stop that worker and remove it", w.Name, at)}
+			return &admin.Refused{Detail: fmt.Sprintf("%s is already registered through MCMP, from %s. Choose another name, or stop and remove that worker", w.Name, at)}
 		case n.Config.Port == port && strings.EqualFold(n.Config.Host, host):
-			return &admin.Refused{Detail: fmt.Sprintf("%s has registered %s by itself, so it gets requests already", n.Route, at)}
+			return &admin.Refused{Detail: fmt.Sprintf("%s has registered %s through MCMP, so that address already receives requests", n.Route, at)}
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
@@ -317,7 +317,7 @@ func (o operator) together(ctx context.Context, now *fsm.State, cmds []fsm.Comma
 	}
 	for _, c := range cmds { // another change may have come first
 		if n := o.replica.State().State.Node(c.Route); c.Op == fsm.OpConfig && (n == nil || n.Config.URL() != c.Config.URL() || !n.Config.Fixed) {
-			return 0, &admin.Refused{Detail: string(c.Route) + " was changed by somebody else at the same moment"}
+			return 0, &admin.Refused{Detail: string(c.Route) + " was modified concurrently by another operation"}
 		}
 	}
 	return index, nil

@@ -131,9 +131,9 @@ func (s *Server) then(field, moment string) (*then, error) {
 	t := &then{Moment: admin.Moment{At: m.String(), Index: last.Index, Time: m.Time.UTC()}, state: last.State}
 	switch {
 	case m.Time.After(time.Now().Add(time.Minute)) && m.Time.UnixMilli() > last.State.Time(): // clocks differ a little
-		return nil, admin.Wrong{Field: field, Err: fmt.Errorf("%s is still to come", m)}
+		return nil, admin.Wrong{Field: field, Err: fmt.Errorf("%s is in the future", m)}
 	case m.Index > last.Index:
-		return nil, admin.Wrong{Field: field, Err: fmt.Errorf("index %d is not there yet: the last one is %d", m.Index, last.Index)}
+		return nil, admin.Wrong{Field: field, Err: fmt.Errorf("index %d does not exist yet: the latest index is %d", m.Index, last.Index)}
 	case m.Time.IsZero() && m.Index == last.Index, !m.Time.IsZero() && m.Instant(last.State).UnixMilli() >= last.State.Time():
 		// perhaps the archive does not have it yet
 	default:

@@ -45,10 +45,10 @@ func (x Stopping) Harmful() bool { return x < FewerWorkers }
 // String is what users and workers would notice; "" if nobody knows.
 func (x Stopping) String() string {
 	return [...]string{
-		NoReplica:    "there is no other replica: users would get no answer",
-		NoOtherReady: "no other replica is ready for users",
-		NoQuorum:     "the others would serve users, but no worker could register and nothing could be changed",
-		FewerWorkers: "the others keep the quorum, but not all of them reach all workers",
-		Harmless:     "the others keep the quorum and all workers",
+		NoReplica:    "there is no other replica, so all traffic would fail",
+		NoOtherReady: "no other replica is ready to serve traffic",
+		NoQuorum:     "the cluster would lose quorum; traffic would continue, but registrations and changes would fail",
+		FewerWorkers: "the other replicas keep quorum, but some of them cannot reach every worker",
+		Harmless:     "the other replicas keep quorum and can reach all workers",
 	}[x]
 }

@@ -14,21 +14,21 @@ import (
 func (s *Server) registerMetrics() {
 	build := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name:        "quorate_build_info",
-		Help:        "1, with the program's version as labels.",
+		Help:        "Always 1. The labels contain the version of the binary.",
 		ConstLabels: prometheus.Labels{"version": s.options.Version, "revision": s.options.Revision, "goversion": runtime.Version()},
 	}, func() float64 { return 1 })
-	ready := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_ready", Help: "1 when this replica should get traffic."},
+	ready := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_ready", Help: "1 if this replica is ready to receive traffic."},
 		func() float64 { return oneIf(len(s.notReady()) == 0) })
-	differs := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_config_differs", Help: "Shared keys whose value in a file is not that of the log, on all replicas."},
+	differs := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_config_differs", Help: "Shared settings whose value in a configuration file differs from the cluster's value, across all replicas."},
 		func() float64 { return float64(len(s.differences(s.replica.Members()))) })
 	s.registry.MustRegister(build, ready, differs, s.certificates, workerGauges{s.workers}, problemGauges{s}, s.replica, s.proxy,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	s.registry.MustRegister(s.mcmp.Collectors()...)
 	s.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "quorate_log_dropped_total",
-		Help: "Lines of the replica's log that were not written."}, func() float64 { return float64(s.options.Logs.Dropped()) }))
+		Help: "Process log lines that were dropped."}, func() float64 { return float64(s.options.Logs.Dropped()) }))
 	if s.access != nil {
 		s.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "quorate_access_log_dropped_total",
-			Help: "Lines of the access log that were not written."}, func() float64 { return float64(s.access.Dropped()) }))
+			Help: "Access log lines that were dropped."}, func() float64 { return float64(s.access.Dropped()) }))
 	}
 }
 
@@ -45,7 +45,7 @@ type workerGauges struct{ workers workers }
 var (
 	workersDesc  = prometheus.NewDesc("quorate_workers", "Registered workers by status.", []string{"status"}, nil)
 	contextsDesc = prometheus.NewDesc("quorate_contexts", "Contexts by effective status.", []string{"status"}, nil)
-	holdsDesc    = prometheus.NewDesc("quorate_holds", "Operators' drains and holds, of workers and contexts.", nil, nil)
+	holdsDesc    = prometheus.NewDesc("quorate_holds", "Active drains and holds on workers and applications.", nil, nil)
 )
 
 func (workerGauges) Describe(ch chan<- *prometheus.Desc) {
@@ -81,7 +81,7 @@ func (g workerGauges) Collect(ch chan<- prometheus.Metric) {
 // problemGauges count the problems that `quorate status` shows, by code. Codes without any are 0.
 type problemGauges struct{ s *Server }
 
-var problemsDesc = prometheus.NewDesc("quorate_problems", "Problems that quorate status shows, of all replicas, by code.", []string{"code"}, nil)
+var problemsDesc = prometheus.NewDesc("quorate_problems", "Problems reported by quorate status across all replicas, by code.", []string{"code"}, nil)
 
 func (problemGauges) Describe(ch chan<- *prometheus.Desc) { ch <- problemsDesc }
 

@@ -84,17 +84,17 @@ func (o operator) membership() admin.Membership {
 func plain(err error) error {
 	switch {
 	case errors.Is(err, raftnode.ErrUnknown):
-		return notMade{"the change was not confirmed in time, so it may be made or not. `quorate status` tells more", err}
+		return notMade{"the change was not confirmed in time, so it may or may not have been applied. Run `quorate status` for details", err}
 	case errors.Is(err, raftnode.ErrNoLeader):
-		return notMade{"the cluster has no leader now, so nothing can be changed. `quorate status` tells more", err}
+		return notMade{"the cluster has no leader, so changes are not possible. Run `quorate status` for details", err}
 	case errors.Is(err, raftnode.ErrExpired):
-		return notMade{"the leader did not answer in time, and nothing was changed. `quorate status` tells more", err}
+		return notMade{"the leader did not respond in time, and nothing was changed. Run `quorate status` for details", err}
 	case errors.Is(err, raftnode.ErrUnwritable):
-		why := "it fails"
+		why := "disk error"
 		if no, ok := errors.AsType[syscall.Errno](err); ok {
 			why = no.Error()
 		}
-		return notMade{"nothing was changed, because the disk of this replica cannot be written: " + why + ". `quorate status` names the folder and says what to do", err}
+		return notMade{"nothing was changed because this replica cannot write to its disk: " + why + ". Run `quorate status` to see the affected directory and how to fix it", err}
 	}
 	return err
 }
@@ -237,7 +237,7 @@ func (o operator) settle(section []byte, now *fsm.Settings) (*fsm.Settings, []ad
 	if wrong := config.WrongBeside("body", section); len(wrong) > 0 {
 		err := wrongKey(config.Errors{List: wrong})
 		if !conf.Given("shared") {
-			return nil, nil, admin.Wrong{Field: wrong[0].Key, Err: fmt.Errorf("nothing in section shared, and %w", err)}
+			return nil, nil, admin.Wrong{Field: wrong[0].Key, Err: fmt.Errorf("the shared section is missing, and %w", err)}
 		}
 		if json.Valid(section) {
 			return nil, nil, err
@@ -278,7 +278,7 @@ func (o operator) restore(ctx context.Context, backup io.Reader, by, source stri
 		return admin.Restored{}, err
 	}
 	if now.Schema() < 3 && len(fixedWorkers(old.State, "")) > 0 {
-		return admin.Restored{}, admin.Wrong{Err: errors.New("it has fixed workers, which need this version of quorate on all replicas: update them first")}
+		return admin.Restored{}, admin.Wrong{Err: errors.New("the backup contains static workers, which require this version of quorate on all replicas: complete the upgrade first")}
 	}
 	cmds := now.TowardBeside(old.State, o.living())
 	out := admin.Restored{Changes: restoreLines(now, cmds)}

@@ -44,14 +44,14 @@ func doubt(t *route.Table, replica string, lost map[string]admin.Event) string {
 		if !ok || e.Time.UnixMilli() < n.Record().Since { // it has registered again since then
 			continue
 		}
-		n.Doubt(strings.Join(text.NonEmpty(replica+" did not reach it", e.Detail), ": "), false)
+		n.Doubt(strings.Join(text.NonEmpty(replica+" could not reach it", e.Detail), ": "), false)
 		names = append(names, n.Route)
 	}
 	if names == nil {
-		return replica + " reached all workers then"
+		return replica + " could reach all workers at that time"
 	}
 	slices.SortFunc(names, text.Natural)
-	return fmt.Sprintf("%s did not reach %s then", replica, text.Some(names, 3))
+	return fmt.Sprintf("%s could not reach %s at that time", replica, text.Some(names, 3))
 }
 
 // why answers GET /api/v1/why. Without a moment it asks the routing table in use.

@@ -21,17 +21,17 @@ func (s *Server) notReady() []string {
 	if s.replica.ClusterID() == "" {
 		reasons = append(reasons, "cluster not formed")
 	} else if !s.knows.Load() {
-		reasons = append(reasons, "workers not known yet")
+		reasons = append(reasons, "worker table not loaded yet")
 	} else if !s.learning.over() || !s.conf.Standalone() && s.replica.Pauses() != int(s.overslept.Load()) {
 		reasons = append(reasons, "catching up")
 	} else if s.behind.Load() {
 		reasons = append(reasons, "behind the other replicas")
 	}
 	if s.cutOff.Load() {
-		reasons = append(reasons, "reaches no worker, other replicas do")
+		reasons = append(reasons, "cannot reach any worker, but other replicas can")
 	}
 	if s.replica.IsRemoved() {
-		reasons = append(reasons, "removed from the cluster: delete the data directory to bring it back")
+		reasons = append(reasons, "removed from the cluster: delete the data directory to rejoin")
 	}
 	return reasons
 }
@@ -79,7 +79,7 @@ func cutOff(unreachable, workers int, members []raftnode.Member) bool {
 func (s *Server) lookCutOff(off bool) {
 	switch was := s.cutOff.Swap(off); {
 	case off && !was:
-		s.log.Warn("no worker reachable from here", "advice", "users should go to the others: not ready; look at routes and firewalls")
+		s.log.Warn("no worker reachable from here", "advice", "this replica reports not ready so that traffic goes to the other replicas; check network routes and firewalls")
 	case was && !off:
 		s.log.Info("workers reachable again")
 	}
@@ -89,7 +89,7 @@ func (s *Server) lookCutOff(off bool) {
 func (s *Server) lookBehind(behind bool) {
 	switch was := s.behind.Swap(behind); {
 	case behind && !was:
-		s.log.Warn("behind the other replicas", "index", s.replica.State().Index, "advice", "users should go to the others: not ready")
+		s.log.Warn("behind the other replicas", "index", s.replica.State().Index, "advice", "this replica reports not ready so that traffic goes to the other replicas")
 	case was && !behind:
 		s.log.Info("caught up with the other replicas", "index", s.replica.State().Index)
 	}

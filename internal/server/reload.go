@@ -208,12 +208,12 @@ func rename(file *string, by string) {
 func (r *reloader) reopen() {
 	err := r.s.options.Logs.Reopen()
 	if err != nil {
-		r.s.log.Error("log not reopened", "output", r.running.Log.Output, "error", err)
+		r.s.log.Error("failed to reopen a log file", "output", r.running.Log.Output, "error", err)
 	}
 	if r.s.access != nil {
 		if e := r.s.access.Reopen(); e != nil {
 			err = e
-			r.s.log.Error("log not reopened", "output", r.running.AccessLog.Output, "error", e)
+			r.s.log.Error("failed to reopen a log file", "output", r.running.AccessLog.Output, "error", e)
 		}
 	}
 	if err == nil {

@@ -61,12 +61,12 @@ func (s *Server) openReplica() error {
 			return ConfigError{Err: fmt.Errorf("cluster.tls: %w", err)}
 		}
 		if len(keys) == 0 {
-			s.log.Warn("gossip is not encrypted", "advice", "give cluster.secret_file beside cluster.tls")
+			s.log.Warn("gossip is not encrypted", "advice", "set cluster.secret_file in addition to cluster.tls")
 		}
 	}
 	var err error
 	if s.replica, err = raftnode.Open(rc); errors.Is(err, fsm.ErrSchema) {
-		return text.WithHint(err, "A newer quorate wrote it: install that version again")
+		return text.WithHint(err, "The data was written by a newer version of quorate: reinstall that version")
 	} else if err != nil {
 		return machine.ExplainListen(err, "cluster.address", c.Cluster.Address)
 	}

@@ -83,7 +83,7 @@ func mcmpTokens(c *config.Config) ([]string, error) {
 			tokens = append(tokens, line)
 		}
 		if len(tokens) == 0 {
-			return nil, errors.New("no token in it")
+			return nil, errors.New("contains no token")
 		}
 		return tokens, nil
 	})
@@ -119,7 +119,7 @@ func oneLine(file string) (string, error) {
 	}
 	line, err := smallfile.Line(text)
 	if err == nil && strings.ContainsFunc(line, unicode.IsControl) {
-		err = errors.New("has a control character")
+		err = errors.New("contains a control character")
 	}
 	return line, err
 }

@@ -172,7 +172,7 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 	accessLog.stopAll()
 	if err := accessLog.wait(); err != nil {
-		s.log.Warn("access log is not complete", "error", err)
+		s.log.Warn("access log is incomplete", "error", err)
 	}
 	s.log.Info("stopped", "took", time.Since(began).Round(time.Millisecond))
 	return failed
@@ -198,7 +198,7 @@ func (s *Server) openBefore(ctx context.Context) error {
 	case err := <-opened:
 		return err
 	case <-time.After(3 * time.Second):
-		return fmt.Errorf("stopped while it opened %s, which takes long", s.conf.Replica.DataDir)
+		return fmt.Errorf("stopped while still opening the data directory %s", s.conf.Replica.DataDir)
 	}
 }
 
@@ -274,13 +274,13 @@ func (s *Server) stop(running *tasks, reason error, readyDelay time.Duration) {
 	pause.For(ctx, readyDelay)
 	handOver, done := context.WithTimeout(ctx, 5*time.Second)
 	if err := s.replica.HandOver(handOver); err != nil {
-		s.log.Warn("leadership was not handed over", "error", err)
+		s.log.Warn("leadership transfer failed", "error", err)
 	}
 	done()
 	running.stop("mcmp")
 	drain, done := context.WithTimeout(ctx, s.conf.Replica.DrainTimeout)
 	if err := s.proxy.Drain(drain); err != nil {
-		s.log.Warn("requests were cut off", "in_flight", s.proxy.Stats().InFlight, "error", err)
+		s.log.Warn("in-flight requests were aborted", "in_flight", s.proxy.Stats().InFlight, "error", err)
 	}
 	done()
 	if s.gossip != nil {
@@ -302,7 +302,7 @@ func endAtNextSignal(log *ownlog.Log, began time.Time) (cancel func()) {
 	go func() {
 		select {
 		case <-signals:
-			log.Warn("stopped at once", "after", time.Since(began).Round(time.Millisecond))
+			log.Warn("stopped immediately", "after", time.Since(began).Round(time.Millisecond))
 			log.Flush(time.Second)
 			os.Exit(1)
 		case <-done:

@@ -24,7 +24,7 @@ func CheckShared(c *config.Config) error {
 		return c.Refused(map[string]string{"shared.workers": err.Error()})
 	}
 	if err := refusedOf(emptyNewestState(), cmds); err != nil {
-		return c.Refused(map[string]string{"shared": "a cluster would refuse it: " + err.Error()})
+		return c.Refused(map[string]string{"shared": "the cluster would reject this configuration: " + err.Error()})
 	}
 	return nil
 }
@@ -42,9 +42,9 @@ func CheckRules(c *config.Config) error {
 		return nil
 	}
 	first := sort.Search(all, func(i int) bool { return refusal(i+1) != "" })
-	why := "a cluster would refuse it: " + refusal(first+1)
+	why := "the cluster would reject this configuration: " + refusal(first+1)
 	if formCommand(c, first+1).Settings.Size() > fsm.MaxCommandBytes-len(previewClusterID) {
-		why = fmt.Sprintf("the rules exceed their total size limit of %d MiB from this rule on (%d KiB in all); "+
+		why = fmt.Sprintf("the rules exceed their total size limit of %d MiB from this rule on (%d KiB in total); "+
 			"put repeated headers and error pages into one rule that matches all of their hosts",
 			fsm.MaxCommandBytes>>20, formCommand(c, all).Settings.Size()>>10)
 	}

@@ -67,14 +67,14 @@ func (o *observer) look(v *view) (news []admin.Event) {
 	}
 	if v.leader != o.leader || v.term != o.term && v.leader != "" {
 		if v.leader == "" {
-			const why = "an election, or no majority"
+			const why = "election in progress or quorum lost"
 			tell(admin.Event{Op: "LEADER", Term: v.term, Detail: "none: " + why, Brief: why})
 		} else {
 			detail := fmt.Sprintf("term %d", v.term)
 			if !o.seen && !v.since.IsZero() && v.since.Before(v.start) {
-				detail += "; already before " + o.name + " started"
+				detail += "; elected before " + o.name + " started"
 			}
-			tell(admin.Event{Op: "LEADER", Term: v.term, Peer: v.leader, Detail: "leads, " + detail, Brief: detail})
+			tell(admin.Event{Op: "LEADER", Term: v.term, Peer: v.leader, Detail: "is the leader, " + detail, Brief: detail})
 		}
 		o.leader, o.term = v.leader, v.term
 	}
@@ -111,7 +111,7 @@ func (o *observer) lookAtWorkers(v *view, tell func(admin.Event)) {
 			since = v.at
 			earlier := ""
 			if v.at.Sub(v.start) < justStarted {
-				earlier = "perhaps already before " + o.name + " started"
+				earlier = "possibly since before " + o.name + " started"
 			}
 			tell(admin.Event{Op: "LOST", Route: string(r), Detail: strings.Join(text.NonEmpty(v.why(r), earlier), "; ")})
 		}
@@ -153,7 +153,7 @@ func (o *observer) lookAtPeers(v *view, tell func(admin.Event)) {
 		case known && m.Voter && !was.voter:
 			tell(admin.Event{Op: "MEMBER", Peer: m.Name, Detail: memberVotes})
 		case known && !m.Voter && was.voter:
-			tell(admin.Event{Op: "MEMBER", Peer: m.Name, Detail: "does not vote any more"})
+			tell(admin.Event{Op: "MEMBER", Peer: m.Name, Detail: "is no longer a voter"})
 		}
 		peers[m.ID] = is
 	}

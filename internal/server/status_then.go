@@ -37,7 +37,7 @@ func (s *Server) statusAt(moment string) (admin.Status, error) {
 		list, _ := s.entries.sightsFrom(0)
 		replicasThen(&out, membersAt(s.replica.Members(), list, p.at), leader, silent)
 	} else {
-		out.Notes = append(out.Notes, s.conf.Replica.Name+" started later, and does not know who led then")
+		out.Notes = append(out.Notes, s.conf.Replica.Name+" started later and does not know which replica was the leader at that time")
 	}
 	out.Cluster.Healthy = out.Cluster.Leader != "" && !slices.ContainsFunc(out.Problems, degrades)
 	return out, nil

@@ -30,7 +30,7 @@ func (t *tasks) run(name string, run func(context.Context) error) {
 		}
 		if ctx.Err() == nil {
 			if err == nil {
-				err = fmt.Errorf("%s ended by itself", name)
+				err = fmt.Errorf("%s exited unexpectedly", name)
 			}
 			select {
 			case t.failed <- err:

@@ -160,7 +160,7 @@ func clientNamed(names []string) func(tls.ConnectionState) error {
 				return nil
 			}
 		}
-		return fmt.Errorf("client certificate %q is not among client_names", c.PeerCertificates[0].Subject.CommonName)
+		return fmt.Errorf("client certificate %q is not listed in client_names", c.PeerCertificates[0].Subject.CommonName)
 	}
 }
 

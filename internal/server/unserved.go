@@ -133,7 +133,7 @@ func unserved(workers []standing, byAlias bool) []admin.Problem {
 			p.Since = since.UTC()
 		}
 	}
-	p.Summary = "no usable worker for " + text.Some(names, 3)
+	p.Summary = "no available worker for " + text.Some(names, 3)
 	p.Detail = p.Summary + ": " + text.Some(slices.SortedFunc(maps.Keys(states), text.Natural), 3)
 	return []admin.Problem{p}
 }

@@ -220,7 +220,7 @@ const statusUnreachable = "unreachable"
 // by all replicas.
 func (w workers) agreed(n *fsm.Node, members []raftnode.Member, reachable map[string]bool, status, why string) (string, string) {
 	if since := w.proxy.SilentSince(n.Route); status == route.StatusSlow && !since.IsZero() {
-		why = fmt.Sprintf("accepts connections, but has answered nothing for %s; its sessions stay, new ones go to others if they can", text.Duration(time.Since(since)))
+		why = fmt.Sprintf("accepts connections, but has not responded for %s; it keeps its sessions, and new sessions prefer other workers", text.Duration(time.Since(since)))
 	}
 	var yes, no []string
 	for name, ok := range reachable {
@@ -253,7 +253,7 @@ func (w workers) agreed(n *fsm.Node, members []raftnode.Member, reachable map[st
 			why = "no replica can connect" + lasts(n.Route, members)
 		}
 		if source := n.Source; source != "" && !n.Config.Fixed && !sameHost(source, n.Config.Host) {
-			why += fmt.Sprintf(". It registered from %s as %s: set the connector's address on the worker", hostOf(source), n.Config.Host)
+			why += fmt.Sprintf(". It registered from %s with the address %s: correct the connector address on the worker", hostOf(source), n.Config.Host)
 		}
 		return statusUnreachable, why
 	}
@@ -266,10 +266,10 @@ func (w workers) agreed(n *fsm.Node, members []raftnode.Member, reachable map[st
 func stillUsed(n *fsm.Node, members []raftnode.Member) string {
 	d := admin.Drain{Route: string(n.Route)}
 	addDraining(&d, members, 0, 0)
-	quiet := "no request for " + text.Duration(time.Duration(d.Idle)*time.Second)
+	quiet := "no requests for " + text.Duration(time.Duration(d.Idle)*time.Second)
 	switch {
 	case d.InFlight > 0 || n.Hold.Mode == fsm.HoldAll:
-		return text.Plural(d.InFlight, "request", "requests") + " left"
+		return text.Plural(d.InFlight, "request", "requests") + " in flight"
 	case len(d.Unconfirmed) == 0 && d.Over(admin.DrainedAfter):
 		return "empty, " + quiet
 	}

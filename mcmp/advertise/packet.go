@@ -42,7 +42,7 @@ func Salt(key []byte, given bool) (salt [16]byte) {
 func CheckKey(key []byte) error {
 	for _, c := range key {
 		if c < 0x20 || c > 0x7e {
-			return errors.New("the key must be ASCII: workers replace what is not")
+			return errors.New("the key must be ASCII: workers replace non-ASCII characters")
 		}
 	}
 	return nil
@@ -69,9 +69,9 @@ func (p Packet) Append(b []byte, salt [16]byte) []byte {
 }
 
 var (
-	errNotOurs  = errors.New("no announcement: HTTP/1 is not how it begins")
+	errNotOurs  = errors.New("not an advertisement: it does not start with HTTP/1")
 	errLine     = errors.New("malformed status line")
-	errUnsigned = errors.New("a Server without Date, Sequence or Digest: it would end the Java client's listener")
+	errUnsigned = errors.New("Server header without Date, Sequence or Digest, which would crash the Java client's listener")
 )
 
 // Parse reads a datagram as the Java client does. It returns the packet and the digest in it. A
@@ -125,7 +125,7 @@ func Parse(b []byte) (p Packet, digest string, err error) {
 	}
 	if p.Server != "" {
 		if p.Sequence, err = strconv.ParseUint(sequence, 10, 64); err != nil {
-			return p, "", fmt.Errorf("sequence %q: no number", sequence)
+			return p, "", fmt.Errorf("sequence %q: not a number", sequence)
 		}
 	}
 	return p, digest, nil
@@ -145,8 +145,8 @@ func NewFinder(key []byte, given bool) *Finder {
 }
 
 var (
-	errNoServer = errors.New("no Server in it")
-	errDigest   = errors.New("the digest is wrong: another key?")
+	errNoServer = errors.New("missing Server header")
+	errDigest   = errors.New("digest mismatch: the security keys may differ")
 )
 
 // Hear returns the address that a datagram adds to a worker's list. "": none, because the server is

@@ -53,21 +53,21 @@ type path struct {
 func New(c Config) (*Sender, error) {
 	host, port, err := net.SplitHostPort(c.Address)
 	if err != nil || port == "" || port == "0" {
-		return nil, fmt.Errorf("announce %q: no HOST:PORT", c.Address)
+		return nil, fmt.Errorf("advertise %q: must be HOST:PORT", c.Address)
 	}
 	ip, err := netip.ParseAddr(host)
 	ip = ip.Unmap()
 	switch {
 	case host == "" || err == nil && ip.IsUnspecified():
-		return nil, fmt.Errorf("announce %s: workers cannot reach a wildcard", c.Address)
+		return nil, fmt.Errorf("advertise %s: workers cannot connect to a wildcard address", c.Address)
 	case err == nil:
 		host = ip.WithZone("").String()
 	}
 	if !c.Group.Addr().IsMulticast() || c.Group.Addr().Is4In6() {
-		return nil, fmt.Errorf("announce to %s: no multicast group", c.Group)
+		return nil, fmt.Errorf("advertise to %s: not a multicast group", c.Group)
 	}
 	if c.Interval <= 0 {
-		return nil, fmt.Errorf("announce every %s: no interval", c.Interval)
+		return nil, fmt.Errorf("advertise every %s: the interval must be positive", c.Interval)
 	}
 	if err := CheckKey(c.Key); err != nil {
 		return nil, err
@@ -176,9 +176,9 @@ func (s *Sender) announce(status int) {
 		switch {
 		case text == way.trouble:
 		case text != "":
-			s.c.Log.Warn("advertising fails", "interface", way.name, "group", s.c.Group, "error", err)
+			s.c.Log.Warn("advertising failed", "interface", way.name, "group", s.c.Group, "error", err)
 		default:
-			s.c.Log.Info("advertising works again", "interface", way.name, "group", s.c.Group)
+			s.c.Log.Info("advertising resumed", "interface", way.name, "group", s.c.Group)
 		}
 		way.trouble = text
 	}

@@ -41,7 +41,7 @@ import (
 var ErrStopped = errors.New("worker is stopped")
 
 // errInfo: an INFO answer could not be parsed. It ends the period for all balancers.
-var errInfo = errors.New("unreadable INFO answer")
+var errInfo = errors.New("malformed INFO response")
 
 // Config is what a Client needs. The zero value of an optional field means its default.
 type Config struct {
@@ -116,7 +116,7 @@ func New(c Config) (*Client, error) {
 		return nil, fmt.Errorf("worker %s: port %d is not in 1-65535", c.Node.Route, c.Node.Port)
 	}
 	if len(c.Proxies) == 0 {
-		return nil, fmt.Errorf("worker %s: no balancer to register with", c.Node.Route)
+		return nil, fmt.Errorf("worker %s: no load balancer to register with", c.Node.Route)
 	}
 	if c.Node.Type == "" {
 		c.Node.Type = "http"
@@ -188,7 +188,7 @@ func (c *Client) Run(ctx context.Context) error {
 	for {
 		// Cycle's other errors are in the log already, once per outage.
 		if err := c.Cycle(ctx); errors.Is(err, errInfo) {
-			c.log.WarnContext(ctx, "INFO unreadable", "error", err)
+			c.log.WarnContext(ctx, "malformed INFO response", "error", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -290,7 +290,7 @@ type ReplyError struct {
 }
 
 func (e *ReplyError) Error() string {
-	return fmt.Sprintf("%s to %s: answered %d %s %q", e.Message, e.Proxy, e.Status, e.Type, e.Mess)
+	return fmt.Sprintf("%s to %s: returned %d %s %q", e.Message, e.Proxy, e.Status, e.Type, e.Mess)
 }
 
 // broadcast sends a message to each balancer in turn. Call take before.
@@ -323,14 +323,14 @@ func (c *Client) send(ctx context.Context, p *proxy, r request) Answer {
 			break // the connection was closed here, but the message may be lost
 		}
 		if before == OK || !p.complained {
-			log.WarnContext(ctx, "balancer unreachable", "error", err)
+			log.WarnContext(ctx, "load balancer unreachable", "error", err)
 		}
 		p.complained = true
 	case rep.status == 200:
 		a.Body = rep.body
 		p.become(OK)
 		if before != OK {
-			log.InfoContext(ctx, "balancer reached")
+			log.InfoContext(ctx, "load balancer reachable")
 		}
 		p.complained = false
 	default:
@@ -338,7 +338,7 @@ func (c *Client) send(ctx context.Context, p *proxy, r request) Answer {
 		log = log.With("status", rep.status, "type", rep.kind, "mess", rep.mess)
 		if rep.kind == "SYNTAX" {
 			p.become(Down)
-			log.ErrorContext(ctx, "balancer given up")
+			log.ErrorContext(ctx, "no longer retrying the load balancer")
 			break
 		}
 		p.become(Error)

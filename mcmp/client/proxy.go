@@ -43,14 +43,14 @@ func newProxy(p Proxy, timeout time.Duration, dial func(context.Context, string,
 		host, port = strings.Trim(p.Address, "[]"), "8000"
 	}
 	if host == "" {
-		return nil, fmt.Errorf("balancer address %q: want host:port", p.Address)
+		return nil, fmt.Errorf("load balancer address %q: must be host:port", p.Address)
 	}
 	q := &proxy{address: net.JoinHostPort(host, port), timeout: timeout, dial: dial, state: Error}
 	if prefix := strings.Trim(p.Prefix, "/"); prefix != "" {
 		q.prefix = "/" + prefix
 	}
 	if strings.ContainsAny(q.address+q.prefix, " \r\n") {
-		return nil, fmt.Errorf("balancer address %q with prefix %q: blank or line end", p.Address, p.Prefix)
+		return nil, fmt.Errorf("load balancer address %q with prefix %q: must not contain spaces or line breaks", p.Address, p.Prefix)
 	}
 	if p.TLS != nil {
 		q.tls = p.TLS.Clone()

@@ -17,7 +17,7 @@ const (
 	maxBody = 64 << 20
 )
 
-var errTooLong = errors.New("reply too long")
+var errTooLong = errors.New("response too long")
 
 // reply is what a balancer answered.
 type reply struct {

@@ -47,13 +47,13 @@ func Open(c Config) (*Log, error) {
 		return nil, err
 	}
 	if !(c.Sample >= 0 && c.Sample <= 1) {
-		return nil, fmt.Errorf("access_log.sample: %v: must be 0 to 1", c.Sample)
+		return nil, fmt.Errorf("access_log.sample: %v: must be between 0 and 1", c.Sample)
 	}
 	switch c.Format {
 	case "", "auto", "text", "json":
 	case "common", "combined", "vhost_combined":
 		if len(c.Fields) > 0 {
-			return nil, fmt.Errorf("access_log.fields: the format %s has fields of its own", c.Format)
+			return nil, fmt.Errorf("access_log.fields: cannot be used with the format %s, which has fixed fields", c.Format)
 		}
 	default:
 		return nil, fmt.Errorf("access_log.format: %s: must be auto, text, json, common, combined or vhost_combined", c.Format)

@@ -24,7 +24,7 @@ const (
 )
 
 // ErrName: a header name is too long. Undertow would take its length for a code.
-var ErrName = errors.New("header name of more than 255 bytes")
+var ErrName = errors.New("header name longer than 255 bytes")
 
 // SizeError is a request that does not fit a packet. Nothing of it may be written.
 type SizeError struct {
@@ -33,7 +33,7 @@ type SizeError struct {
 }
 
 func (e *SizeError) Error() string {
-	return fmt.Sprintf("the request takes %d bytes in AJP, and a packet holds %d", e.Size, e.Limit)
+	return fmt.Sprintf("the request needs %d bytes in AJP, but the maximum packet size is %d", e.Size, e.Limit)
 }
 
 // A Start is what precedes the headers of a request.

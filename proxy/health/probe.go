@@ -107,7 +107,7 @@ func (c *Checker) probe(ctx context.Context, to endpoint, accepted *atomic.Bool)
 	case to.scheme == "https":
 		s := tls.Client(conn, c.tlsConfig(to))
 		if err = s.HandshakeContext(ctx); err != nil {
-			err = &handshakeError{fmt.Errorf("TLS with %s: %w", address, ExplainTLS(err))}
+			err = &handshakeError{fmt.Errorf("TLS handshake with %s: %w", address, ExplainTLS(err))}
 		} else {
 			err = c.probeHTTP(s, how, address, to.virtualHost)
 		}
@@ -182,10 +182,10 @@ func probeAJP(c net.Conn) error {
 	}
 	got := make([]byte, len(cpong))
 	if _, err := io.ReadFull(c, got); err != nil {
-		return fmt.Errorf("CPING: no answer: %w", err)
+		return fmt.Errorf("CPING: no response: %w", err)
 	}
 	if string(got) != string(cpong) {
-		return &AnswerError{fmt.Sprintf("CPING: answered % x: not ajp", got), foreign}
+		return &AnswerError{fmt.Sprintf("CPING: received % x, which is not AJP", got), foreign}
 	}
 	return nil
 }
@@ -212,11 +212,11 @@ func (c *Checker) probeHTTP(conn net.Conn, how, address, virtualHost string) err
 	r := bufio.NewReaderSize(io.LimitReader(conn, 4096), 512)
 	line, err := r.ReadSlice('\n')
 	if err != nil && !errors.Is(err, bufio.ErrBufferFull) && len(line) == 0 {
-		return fmt.Errorf("%s %s: no answer: %w", method, path, err)
+		return fmt.Errorf("%s %s: no response: %w", method, path, err)
 	}
 	status := string(line)
 	if len(status) < 12 || !strings.HasPrefix(status, "HTTP/1.") || status[8] != ' ' {
-		return &AnswerError{fmt.Sprintf("%s %s: answered %.20q: not HTTP", method, path, status), foreign}
+		return &AnswerError{fmt.Sprintf("%s %s: received %.20q, which is not HTTP", method, path, status), foreign}
 	}
 	if status[9:12] == strconv.Itoa(loop.Status) {
 		head, _ := textproto.NewReader(r).ReadMIMEHeader()

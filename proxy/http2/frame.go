@@ -68,7 +68,7 @@ func cut(b []byte) (f frame, n int, failed *fault) {
 	}
 	length := lengthOf(b)
 	if length > maxFrame {
-		return f, 0, &fault{FrameSizeError, "frame over SETTINGS_MAX_FRAME_SIZE"}
+		return f, 0, &fault{FrameSizeError, "frame exceeds SETTINGS_MAX_FRAME_SIZE"}
 	}
 	n = frameHead + length
 	if len(b) < n {

@@ -14,19 +14,19 @@ type fault struct {
 }
 
 var (
-	errPreface  = &fault{ProtocolError, "it does not begin as HTTP/2"}
-	errStreamID = &fault{ProtocolError, "frame for a stream that cannot have it"}
-	errBlock    = &fault{ProtocolError, "frame within a head"}
-	errPadding  = &fault{ProtocolError, "more padding than payload"}
-	errSize     = &fault{FrameSizeError, "frame of a wrong size"}
-	errSetting  = &fault{ProtocolError, "setting that is not allowed"}
-	errWindow   = &fault{FlowControlError, "window over its limit"}
-	errEnded    = &fault{StreamClosed, "frame for a stream that has ended"}
+	errPreface  = &fault{ProtocolError, "invalid HTTP/2 connection preface"}
+	errStreamID = &fault{ProtocolError, "frame with an invalid stream ID"}
+	errBlock    = &fault{ProtocolError, "unexpected frame inside a header block"}
+	errPadding  = &fault{ProtocolError, "padding exceeds the frame payload"}
+	errSize     = &fault{FrameSizeError, "invalid frame size"}
+	errSetting  = &fault{ProtocolError, "invalid SETTINGS value"}
+	errWindow   = &fault{FlowControlError, "flow-control window exceeded"}
+	errEnded    = &fault{StreamClosed, "frame on a closed stream"}
 	errFields   = &fault{CompressionError, "malformed HPACK"}
 )
 
 // ErrFlood is what Receive returns when a client makes too much work.
-var ErrFlood = &fault{EnhanceYourCalm, "too many frames that ask for nothing"}
+var ErrFlood = &fault{EnhanceYourCalm, "too many frames that carry no request"}
 
 // Receive handles what has come on the connection, and returns how much of b it has taken: all whole frames. An
 // error ends the connection. The client has been told why.

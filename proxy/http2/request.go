@@ -13,13 +13,13 @@ import (
 
 // What is wrong with a head. The request is answered, as one of HTTP/1.1 would be.
 var (
-	errPseudo        = &http1.Error{Status: 400, Reason: "pseudo-header missing, double, unknown or too late"}
+	errPseudo        = &http1.Error{Status: 400, Reason: "missing, duplicate, unknown or misplaced pseudo-header"}
 	errScheme        = &http1.Error{Status: 400, Reason: ":scheme is not a URI scheme"}
-	errLongPath      = &http1.Error{Status: 414, Reason: ":path over the limit"}
-	errUpper         = &http1.Error{Status: 400, Reason: "field name with a capital letter"}
+	errLongPath      = &http1.Error{Status: 414, Reason: ":path too long"}
+	errUpper         = &http1.Error{Status: 400, Reason: "uppercase letter in a header name"}
 	errHostDiffers   = &http1.Error{Status: 400, Reason: "Host and :authority differ"}
-	errLengthDiffers = &http1.Error{Status: 400, Reason: "Content-Length and frames differ"}
-	errLong          = &http1.Error{Status: 431, Reason: "header fields over the limit"}
+	errLengthDiffers = &http1.Error{Status: 400, Reason: "Content-Length does not match the DATA frames"}
+	errLong          = &http1.Error{Status: 431, Reason: "headers too large"}
 )
 
 // head collects the fields of a request. It becomes a head of HTTP/1.1.

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrGone: the client has ended the stream, or the connection is over.
-var ErrGone = errors.New("the client has ended the stream")
+var ErrGone = errors.New("the client closed the stream")
 
 // ErrInterrupted is what reads return between Interrupt and Resume.
 var ErrInterrupted = errors.New("interrupted")

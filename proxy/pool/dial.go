@@ -24,7 +24,7 @@ type DialError struct {
 
 func (e *DialError) Error() string {
 	if e.Handshake {
-		return "TLS with " + e.Address + ": " + e.Err.Error()
+		return "TLS handshake with " + e.Address + ": " + e.Err.Error()
 	}
 	return e.Err.Error()
 }
@@ -149,7 +149,7 @@ func (p *Pool) connectOne(ctx context.Context, to netip.AddrPort, n int) (*wire.
 	}
 	if new(wire.Files).Scarce(c) {
 		c.Close()
-		return nil, fmt.Errorf("dial %s: %w: the last file descriptors are not for clients", to, syscall.EMFILE)
+		return nil, fmt.Errorf("dial %s: %w: the remaining file descriptors are reserved for internal use", to, syscall.EMFILE)
 	}
 	return c, nil
 }

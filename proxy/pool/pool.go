@@ -118,13 +118,13 @@ type Criteria struct {
 }
 
 // ErrFull: MaxConnections are in use, and none came back in time.
-var ErrFull = errors.New("all connections of the worker are busy")
+var ErrFull = errors.New("all connections to the worker are in use")
 
 // ErrClosed: the worker was removed, or has another address now.
-var ErrClosed = errors.New("pool closed: the worker is gone or has moved")
+var ErrClosed = errors.New("pool closed: the worker was removed or its address changed")
 
 // ErrGone: the caller of Open does not want the connection any more. It is a context.Canceled.
-var ErrGone = fmt.Errorf("client gone while waiting for a connection: %w", context.Canceled)
+var ErrGone = fmt.Errorf("client disconnected while waiting for a connection: %w", context.Canceled)
 
 // New makes a pool without connections, and starts nothing. If Address is not host:port, every dial
 // fails.
@@ -269,7 +269,7 @@ func (p *Pool) Detach(c *Conn) {
 // and one client would read the other's answer.
 func (c *Conn) release() {
 	if !c.held {
-		panic("pool: connection given back twice")
+		panic("pool: connection released twice")
 	}
 	c.held = false
 }

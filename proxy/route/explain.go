@@ -50,7 +50,7 @@ func (d *Decision) Failover() string {
 	case !d.Changed:
 		return ""
 	case d.Strip:
-		return fmt.Sprintf("session moved from %s, its id taken out", d.Wanted)
+		return fmt.Sprintf("session moved from %s, session ID removed", d.Wanted)
 	}
 	return fmt.Sprintf("session moved from %s", d.Wanted)
 }
@@ -71,19 +71,19 @@ func (tr *trace) contexts(t *Table, f *Facts, s *search, g *group) {
 	if s.byHost {
 		switch _, known := t.aliases.get(s.alias); {
 		case !known && g != nil:
-			tr.add("host", "%s: only contexts for all hosts count", f.host)
+			tr.add("host", "%s: only applications that serve all hosts are considered", f.host)
 		case !known:
-			tr.add("host", "%q is no alias of any worker", f.host)
+			tr.add("host", "%q is not an alias of any worker", f.host)
 		case s.alias == f.host:
-			tr.add("host", "%s: only contexts of this alias count", f.host)
+			tr.add("host", "%s: only applications with this alias are considered", f.host)
 		default:
-			tr.add("host", "%s: only contexts of the alias %s count", f.host, shown(s.alias))
+			tr.add("host", "%s: only applications with the alias %s are considered", f.host, shown(s.alias))
 		}
 	} else if others := t.closedTo(s, f.Path.Match); len(others) > 0 {
-		tr.add("host", "%q is none of the hosts of %s", f.host, text.Some(others, 3))
+		tr.add("host", "%q is not among the hosts served by %s", f.host, text.Some(others, 3))
 	}
 	if g == nil {
-		tr.add("context", "none matches %s", f.Path.Match)
+		tr.add("context", "no context path matches %s", f.Path.Match)
 		return
 	}
 	var all []string
@@ -93,10 +93,10 @@ func (tr *trace) contexts(t *Table, f *Facts, s *search, g *group) {
 		}
 	}
 	if len(all) == 1 {
-		tr.add("context", "%s: the only one that matches", g.path)
+		tr.add("context", "%s: the only matching context path", g.path)
 		return
 	}
-	tr.add("context", "%s: longest of %d that match (%s)", g.path, len(all), strings.Join(all, ", "))
+	tr.add("context", "%s: longest of %d matching context paths (%s)", g.path, len(all), strings.Join(all, ", "))
 }
 
 // closedTo lists the workers that have the path, but not for this host: they serve only those that they name.
@@ -183,30 +183,30 @@ func (tr *trace) session(e *election) {
 	others := ""
 	switch {
 	case e.session.seen > 1 && e.own != nil:
-		others = "; no id before it names a worker that can take the request"
+		others = "; no earlier session ID has the route of an available worker"
 	case e.session.seen > 1:
-		others = "; no id before it names a worker with this context"
+		others = "; no earlier session ID has the route of a worker with this application"
 	}
 	switch {
 	case e.session.id == "":
 		tr.add("session", "none")
 	case !e.policy.Sticky:
-		tr.add("session", "%s, but stickiness is off", name)
+		tr.add("session", "%s, but sticky sessions are disabled", name)
 	case e.session.route == "":
-		tr.add("session", "%s names no worker%s", name, others)
+		tr.add("session", "%s has no route%s", name, others)
 	default:
-		tr.add("session", "%s names %s%s", name, e.session.route, others)
+		tr.add("session", "%s has route %s%s", name, e.session.route, others)
 	}
 }
 
 func (tr *trace) own(e *election) {
-	force := "StickySessionForce is off: sessions may move"
+	force := "StickySessionForce is off: sessions can fail over"
 	switch {
 	case e.mayMove():
 	case e.domain != "":
-		force = "StickySessionForce is on: sessions may move only in its domain"
+		force = "StickySessionForce is on: sessions can fail over only within the domain"
 	default:
-		force = "StickySessionForce is on: sessions may not move"
+		force = "StickySessionForce is on: sessions cannot fail over"
 	}
 	switch {
 	case e.session.route == "":
@@ -214,16 +214,16 @@ func (tr *trace) own(e *election) {
 	case e.own != nil:
 		state := e.own.node.state()
 		if state == "is up" && e.own.word() == StatusDraining {
-			state = "is draining: its sessions stay"
+			state = "is draining and keeps its existing sessions"
 		}
 		tr.add("route", "%s %s", e.own.node.Route, state)
 		return
 	case e.node != nil:
 		tr.add("route", "%s; %s", e.whyNot(), force)
 	case e.known:
-		tr.add("route", "%s is gone, its domain is remembered; %s", e.route, force)
+		tr.add("route", "%s was removed, but its domain is still known; %s", e.route, force)
 	default:
-		tr.add("route", "%s is not known", e.session.route)
+		tr.add("route", "%s is not registered", e.session.route)
 		return
 	}
 	if e.domain != "" {
@@ -236,7 +236,7 @@ func (e *election) whyNot() string {
 	c, r := e.of(e.node), e.node.Route
 	switch {
 	case slices.Contains(e.tried, e.node):
-		return r + " was tried already"
+		return r + " was already tried"
 	case c != nil:
 		return r + " " + e.node.state()
 	}
@@ -247,7 +247,7 @@ func (e *election) whyNot() string {
 			}
 		}
 	}
-	return r + " does not have this context"
+	return r + " does not have this application"
 }
 
 // neighbours lists the workers of the route's domain that can take its sessions.
@@ -264,7 +264,7 @@ func (e *election) neighbours() string {
 		}
 	}
 	if list == nil {
-		return "no usable worker"
+		return "no available worker"
 	}
 	return strings.Join(slices.Compact(list), ", ")
 }
@@ -281,28 +281,28 @@ func (tr *trace) chosen(e *election, best *candidate, why Reason) {
 	only := ""
 	switch class := best.node.class(); {
 	case class&suspect != 0:
-		only = "all are unreachable; "
+		only = "all workers are unreachable; "
 		if off := e.where.off(e.parts); off != "" && best.status == enabled {
-			only = off + "; the others are unreachable; "
+			only = off + "; the other workers are unreachable; "
 		}
 	case best.status == disabled && e.pass(best) != passDomain:
-		only = "nothing enabled is usable; "
+		only = "no available worker has the application enabled; "
 	case best.node.Slow():
 		only = "only slow and standby workers are left; "
 	case class&standby != 0:
-		only = "only standby is left; "
+		only = "only standby workers are left; "
 	}
 	switch {
 	case best == e.last:
-		tr.add("choose", "%sits own: %s", only, best.node.Route)
+		tr.add("choose", "%ssticky session: %s", only, best.node.Route)
 	case e.hashed() && e.session.own:
-		tr.add("choose", "%srendezvous of the client's address and cookies: %s", only, best.node.Route)
+		tr.add("choose", "%srendezvous hash of the client address and cookies: %s", only, best.node.Route)
 	case e.hashed():
-		tr.add("choose", "%srendezvous of session %s: %s", only, e.session.base, best.node.Route)
+		tr.add("choose", "%srendezvous hash of session %s: %s", only, e.session.base, best.node.Route)
 	case best.node.class()&standby != 0:
-		tr.add("choose", "%sits turn: %s", only, best.node.Route)
+		tr.add("choose", "%sround-robin: %s", only, best.node.Route)
 	default:
-		tr.add("choose", "%sits turn by load: %s", only, best.node.Route)
+		tr.add("choose", "%sweighted round-robin: %s", only, best.node.Route)
 	}
 }
 
@@ -336,19 +336,19 @@ func (n *Node) state() string {
 	r := n.record.Load()
 	switch {
 	case !n.carried:
-		return "has type " + r.Config.Type + ", not in this version"
+		return "has type " + r.Config.Type + ", which this version does not support"
 	case r.New:
 		return "is new (no STATUS yet)"
 	case n.load < 0:
-		return "is down (load -1)"
+		return "is down (load factor -1)"
 	case n.suspect && n.doubt != "":
 		return "is unreachable: " + n.doubt
 	case n.suspect:
 		return "is unreachable"
 	case n.slow:
-		return "is slow to answer checks"
+		return "responds slowly to health checks"
 	case n.load == 0:
-		return "is standby"
+		return "is on standby"
 	}
 	return "is up"
 }

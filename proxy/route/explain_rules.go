@@ -89,16 +89,16 @@ func (r *rule) where() string {
 	}
 	words := []string{strings.Join(hosts, ", "), strings.Join(ports, ", "), strings.Join(r.Methods, ", "), r.PathPrefix}
 	if r.Path != "" {
-		words[3] = r.Path + " alone"
+		words[3] = r.Path + " (exact path)"
 	}
 	if len(r.Clients) > 0 {
 		words = append(words, "from "+strings.Join(r.Clients, ", "))
 	}
 	if r.Scheme != "" {
-		words = append(words, "by "+r.Scheme)
+		words = append(words, "over "+r.Scheme)
 	}
 	if words = text.NonEmpty(words...); len(words) == 0 {
-		return "all"
+		return "all requests"
 	}
 	return strings.Join(words, " ")
 }

@@ -93,7 +93,7 @@ const maintenanceRetry = 60
 func (tr *trace) onHold(h *fsm.AppHold) {
 	where, status, reason := "", StatusDraining, ""
 	if h.Alias != "" {
-		where = " of " + h.Alias
+		where = " on " + h.Alias
 	}
 	if h.Hold.Mode == fsm.HoldAll {
 		status = StatusHeld

@@ -36,18 +36,18 @@ const (
 
 var reasons = [...]string{
 	None:         "ok",
-	BadTarget:    "target does not begin with a slash",
-	BadByte:      "byte not allowed in a target",
-	BadEscape:    "bad percent escape",
+	BadTarget:    "request target does not start with a slash",
+	BadByte:      "invalid character in the request target",
+	BadEscape:    "invalid percent-encoding",
 	EncodedNUL:   "encoded NUL",
 	Backslash:    "backslash in the path",
 	SlashEscaped: "encoded slash",
 	DotSegment:   "dot segment",
-	EmptySegment: "empty segment that changes the context",
-	NoContext:    "no context",
-	Unavailable:  "context not available",
-	NoWorker:     "no usable worker",
-	Forced:       "session may not move",
+	EmptySegment: "empty path segment changes the matching application",
+	NoContext:    "no matching application",
+	Unavailable:  "application not available",
+	NoWorker:     "no available worker",
+	Forced:       "session failover not allowed",
 	OnHold:       "application out of service",
 }
 
@@ -57,7 +57,7 @@ var ruleReasons = [len(reasons)]string{
 	Redirected:    "redirected by %s",
 	ToHTTPS:       "redirected to https by %s",
 	NotAllowed:    "client not allowed by %s",
-	NoCertificate: "no client certificate, which %s wants",
+	NoCertificate: "no client certificate, which %s requires",
 }
 
 func (r Reason) String() string {

@@ -61,23 +61,23 @@ func (n *Node) why(now int64) (status, why string) {
 	case rec.Hold.Mode == fsm.HoldDrain:
 		return StatusDraining, hold(&rec.Hold, now) + ": no new sessions"
 	case !n.carried:
-		return StatusDown, "type " + rec.Config.Type + ": not in this version"
+		return StatusDown, "type " + rec.Config.Type + ": not supported by this version"
 	case rec.New:
 		return StatusNew, "no STATUS yet"
 	case n.load < 0:
-		return StatusDown, fmt.Sprintf("says load -1 for %s: its connector does not accept", since(rec.Modified, now))
+		return StatusDown, fmt.Sprintf("has reported load factor -1 for %s: its connector is not accepting requests", since(rec.Modified, now))
 	case n.suspect:
 		return StatusSuspect, cmp.Or(n.doubt, "this replica cannot connect")
 	case n.deniesAll():
-		return word(n.load), "answers 403 to everything: wrong AJP secret?"
+		return word(n.load), "responds to every request with 403: check the AJP secret"
 	case n.enabled == 0:
-		return word(n.load), "no enabled context"
+		return word(n.load), "no enabled application"
 	case n.slow:
-		return StatusSlow, "slow to answer checks; its sessions stay, new ones go to others if they can"
+		return StatusSlow, "responds slowly to health checks; it keeps its sessions, and new sessions prefer other workers"
 	case n.load == 0:
-		return StatusStandby, "load 0: new sessions only when no other worker is usable"
+		return StatusStandby, "load factor 0: new sessions only if no other worker is available"
 	}
-	return StatusUp, "takes new sessions"
+	return StatusUp, "accepts new sessions"
 }
 
 // deniedLeast is how many answers in a row must be refusals before a worker counts as one
@@ -117,7 +117,7 @@ func (n *Node) withRequestsLeft(status, reason string) string {
 	if status != StatusHeld && status != StatusDraining {
 		return reason
 	}
-	return reason + "; " + text.Plural(int(n.InFlight()), "request", "requests") + " left"
+	return reason + "; " + text.Plural(int(n.InFlight()), "request", "requests") + " in flight"
 }
 
 // since returns the time that has passed, in whole seconds.

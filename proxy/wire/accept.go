@@ -15,7 +15,7 @@ func acceptFrom(l net.Listener) (Socket, error) {
 	socket, ok := c.(Socket)
 	if !ok {
 		c.Close()
-		return nil, errors.New("the listener gives no TCP connections")
+		return nil, errors.New("the listener does not provide TCP connections")
 	}
 	return socket, nil
 }
@@ -23,7 +23,7 @@ func acceptFrom(l net.Listener) (Socket, error) {
 func setDeadline(l net.Listener, t time.Time) error {
 	d, ok := l.(interface{ SetDeadline(time.Time) error })
 	if !ok {
-		return errors.New("the listener has no deadline")
+		return errors.New("the listener does not support deadlines")
 	}
 	return d.SetDeadline(t)
 }

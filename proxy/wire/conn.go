@@ -30,7 +30,7 @@ import (
 
 // ErrStale: the peer has closed the connection, or sent unexpected bytes. Nothing was written, so
 // any request may be sent on another connection.
-var ErrStale = errors.New("the connection was closed, or not empty, before the request was sent")
+var ErrStale = errors.New("the connection was closed or had unread data before the request was sent")
 
 // progress is how many bytes are written under one deadline, at most.
 const progress = 1 << 20

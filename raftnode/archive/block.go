@@ -90,9 +90,9 @@ func (k *block) end() int64 { return k.at + blockHeader + int64(k.length) }
 
 var (
 	// errDamaged: the bytes are not those that were written.
-	errDamaged = errors.New("checksum differs")
+	errDamaged = errors.New("checksum mismatch")
 	// errTorn: the file ends inside a block. Its writer was killed, or is writing it now.
-	errTorn = errors.New("ends inside a block")
+	errTorn = errors.New("truncated block")
 )
 
 // damage is a place in a segment that cannot be read.
@@ -155,7 +155,7 @@ func blocks(f io.ReaderAt, size int64, p place) iter.Seq2[block, error] {
 // after returns the place behind k.
 func (k *block) after() place { return place{k.end(), k.check, k.last} }
 
-var errOrder = errors.New("what follows was written behind something else")
+var errOrder = errors.New("the next block does not follow from the previous block")
 
 // nextMark returns where the next valid header begins, at or after at. It returns size if there is none.
 func nextMark(f io.ReaderAt, at, size int64) (int64, error) {

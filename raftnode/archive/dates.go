@@ -48,7 +48,7 @@ type Misdated struct {
 }
 
 func (m Misdated) String() string {
-	return fmt.Sprintf("entries %d to %d may have wrong dates (clock set back by %s)", m.From, m.To, m.By.Round(time.Second))
+	return fmt.Sprintf("entries %d to %d may have incorrect timestamps (clock set back by %s)", m.From, m.To, m.By.Round(time.Second))
 }
 
 // Misdated lists the entries whose dates cannot be trusted, in the order of the history.

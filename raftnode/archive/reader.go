@@ -304,7 +304,7 @@ func (r *Reader) stateFrom(s *segment, index uint64) (*fsm.State, Record, error)
 		return nil, Record{}, err
 	}
 	if state.Hash() != last.Hash {
-		return nil, Record{}, fmt.Errorf("entry %d: the state it made is another one than archived", last.Index)
+		return nil, Record{}, fmt.Errorf("entry %d: the replayed state differs from the archived state", last.Index)
 	}
 	return state, last, nil
 }
@@ -315,7 +315,7 @@ type TooEarlyError struct {
 	Earliest string // an index or an RFC 3339 time
 }
 
-func (e *TooEarlyError) Error() string { return e.Asked + ": the history begins at " + e.Earliest }
+func (e *TooEarlyError) Error() string { return e.Asked + ": the history starts at " + e.Earliest }
 
 // EarliestMoment returns Earliest, for packages that do not import this one.
 func (e *TooEarlyError) EarliestMoment() string { return e.Earliest }

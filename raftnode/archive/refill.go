@@ -93,7 +93,7 @@ func (w *Writer) filled(g Gap, index uint64) {
 	}
 }
 
-var errElsewhere = errors.New("another history")
+var errElsewhere = errors.New("the histories diverge")
 
 // fill writes the entries that Config.Missing returns for a gap to segments of their own, and returns the
 // last index that is there now. It applies each entry to find its results and the state's hash. If the
@@ -155,7 +155,7 @@ func (r *Record) follow(last uint64, s *fsm.State) (*fsm.State, error) {
 	}
 	if hash := next.Hash(); r.Hash != hash {
 		if r.Hash != (fsm.Hash{}) {
-			return nil, fmt.Errorf("entry %d makes state %s here, %s there: %w", r.Index, hash, r.Hash, errElsewhere)
+			return nil, fmt.Errorf("entry %d produces state %s on this replica but %s on the other: %w", r.Index, hash, r.Hash, errElsewhere)
 		}
 		r.Hash = hash
 	}

@@ -27,7 +27,7 @@ const (
 )
 
 // ErrVersion: a newer program wrote it.
-var ErrVersion = errors.New("unknown version of the archive")
+var ErrVersion = errors.New("unsupported archive version")
 
 func newTitle(replica string) []byte {
 	return fmt.Appendf(nil, "%s%d %s\n", titleMagic, formatVersion, replica)
@@ -49,7 +49,7 @@ func readTitle(f io.ReaderAt, size int64) (replica string, p place, err error) {
 	case !whole || !magic || err != nil || bytes.ContainsFunc(line, unicode.IsControl):
 		return "", p, &damage{err: errDamaged}
 	case v != formatVersion:
-		return "", p, fmt.Errorf("version %d, this program knows %d: %w", v, formatVersion, ErrVersion)
+		return "", p, fmt.Errorf("version %d, but this binary supports %d: %w", v, formatVersion, ErrVersion)
 	}
 	end := len(line) + 1
 	return replica, place{at: int64(end), check: castagnoli(b[:end])}, nil
@@ -287,7 +287,7 @@ func (s *segment) state(z *zstd.Decoder) (*fsm.State, uint64, error) {
 		}
 		return state, term, nil
 	}
-	return nil, 0, s.named(&damage{err: errors.New("does not begin with a state")})
+	return nil, 0, s.named(&damage{err: errors.New("does not start with a state snapshot")})
 }
 
 func (k *block) state(in io.ReaderAt, z *zstd.Decoder) (*fsm.State, uint64, error) {

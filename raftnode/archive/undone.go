@@ -139,7 +139,7 @@ func (w *Writer) findUndone() {
 			continue
 		}
 		if err := u.read(); err != nil {
-			w.log.Warn("undone history not read", "dir", dir, "error", err)
+			w.log.Warn("failed to read the rolled-back history", "dir", dir, "error", err)
 		}
 		list = append(list, u)
 	}

@@ -113,7 +113,7 @@ func (v *verifier) begins(in io.ReaderAt, k *block, note func(uint64, int64, err
 	v.state, v.last = state, k.last
 }
 
-var errState = errors.New("state hash differs")
+var errState = errors.New("state hash mismatch")
 
 func (v *verifier) entry(r *Record, at int64, note func(uint64, int64, error)) {
 	if r.Previous != v.last {

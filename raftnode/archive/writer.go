@@ -96,7 +96,7 @@ func (w *Writer) read() {
 	names, wrong := matching(w.c.Dir, "*.seg")
 	done, unread := segments(w.c.Dir, nil, w.setAside)
 	if err = errors.Join(err, wrong, unread); err != nil {
-		w.log.Warn("archive not read", "error", err)
+		w.log.Warn("failed to read the archive", "error", err)
 	}
 	for i, s := range done {
 		if i > 0 && s.base > w.last {
@@ -124,7 +124,7 @@ func (w *Writer) read() {
 // must start all the same. The entries in it are a gap that other replicas may fill.
 func (w *Writer) setAside(s *segment, why error) {
 	aside := s.path + ".aside"
-	w.log.Error("history put aside", "file", aside, "error", errors.Join(why, os.Rename(s.path, aside)))
+	w.log.Error("archive segment moved aside", "file", aside, "error", errors.Join(why, os.Rename(s.path, aside)))
 }
 
 // goOn continues the newest segment if there is room in it. It cuts off a block that is not complete
@@ -134,11 +134,11 @@ func (w *Writer) goOn(newest *segment) *output {
 		return nil
 	}
 	if torn := newest.file.Size() - newest.end.at; torn > 0 {
-		w.log.Warn("archive cut at its last whole entry", "segment", newest.name, "entry", newest.last(), "bytes", torn)
+		w.log.Warn("archive truncated to its last complete entry", "segment", newest.name, "entry", newest.last(), "bytes", torn)
 	}
 	live, err := resume(newest, w.enc)
 	if err != nil {
-		w.log.Warn("history goes on in another segment", "error", err)
+		w.log.Warn("archive continues in a new segment", "error", err)
 		return nil
 	}
 	return live
@@ -297,7 +297,7 @@ func (w *Writer) rotate() {
 	w.size = 0
 	w.mu.Unlock()
 	if err := w.keep(live); err != nil {
-		w.log.Warn("history not packed", "segment", live.name, "error", err)
+		w.log.Warn("failed to compress an archive segment", "segment", live.name, "error", err)
 	}
 	w.last = live.segment.last() // entries that could not be written are a gap
 }
@@ -305,7 +305,7 @@ func (w *Writer) rotate() {
 // giveUp ends the live segment after a failed write. Until the next try only the newest state is kept. The
 // next segment begins with it, and the entries before it are a gap.
 func (w *Writer) giveUp(err error, batch []item) {
-	w.log.Warn("history not written", "error", err, "retry", retryAfter)
+	w.log.Warn("failed to write the archive", "error", err, "retry", retryAfter)
 	w.breakOff()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -363,7 +363,7 @@ func (w *Writer) file(s *segment) {
 func (w *Writer) removeOld(now time.Time) {
 	for _, s := range w.old(now) { // without the lock: Append must not wait for this
 		if err := os.Remove(s.path); err != nil {
-			w.log.Warn("old history not removed", "segment", s.name, "error", err)
+			w.log.Warn("failed to remove an old archive segment", "segment", s.name, "error", err)
 		}
 	}
 }

@@ -145,7 +145,7 @@ func (t *Trace) payload(piece string, want int) (int, error) {
 		return 0, err
 	}
 	if want == 0 || len(data) > want {
-		return 0, fmt.Errorf("%d bytes of payload where %d are due", len(data), want)
+		return 0, fmt.Errorf("%d bytes of payload where %d are expected", len(data), want)
 	}
 	e := &t.Events[len(t.Events)-1]
 	e.Data = append(e.Data, data...)

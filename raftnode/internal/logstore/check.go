@@ -66,7 +66,7 @@ func checkPages(db *bbolt.DB) (first, last uint64, err error) {
 			if logs == nil && conf == nil {
 				return nil // there was a crash before the first write
 			}
-			return fmt.Errorf("%w: half of it is missing", ErrDamaged)
+			return fmt.Errorf("%w: the file is incomplete", ErrDamaged)
 		}
 		if err := conf.ForEach(func(k, v []byte) error {
 			_, err := takeValueSum(k, v)
@@ -106,7 +106,7 @@ func checkMetas(path string, pageSize int) error {
 		sum := fnv.New64a()
 		sum.Write(b[header : header+body])
 		if sum.Sum64() != binary.NativeEndian.Uint64(b[header+body:]) {
-			return fmt.Errorf("%w: meta page %d: checksum differs", ErrDamaged, page)
+			return fmt.Errorf("%w: meta page %d: checksum mismatch", ErrDamaged, page)
 		}
 	}
 	return nil

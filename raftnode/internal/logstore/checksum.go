@@ -38,7 +38,7 @@ func takeSum(l *raft.Log, index uint64) error {
 		good = good && !errors.Is(err, fsm.ErrChecksum)
 	}
 	if !good {
-		return fmt.Errorf("entry %d: %w: checksum differs", index, ErrDamaged)
+		return fmt.Errorf("entry %d: %w: checksum mismatch", index, ErrDamaged)
 	}
 	l.Extensions = nil
 	return nil
@@ -66,5 +66,5 @@ func takeValueSum(key, kept []byte) ([]byte, error) {
 	if len(kept) == 8 || len(kept) == 36 { // a term or an id, of an earlier version
 		return kept, nil
 	}
-	return nil, fmt.Errorf("%s: %w: checksum differs", key, ErrDamaged)
+	return nil, fmt.Errorf("%s: %w: checksum mismatch", key, ErrDamaged)
 }

@@ -11,5 +11,5 @@ var (
 
 	// ErrUnwritable: the log cannot be written, because the disk is full, for example. The
 	// replica applies nothing until it can be, and takes no command.
-	ErrUnwritable = errors.New("the log cannot be written")
+	ErrUnwritable = errors.New("the Raft log cannot be written")
 )

@@ -91,7 +91,7 @@ func Open(c Config) (*Store, error) {
 		return openReadOnly(c, dir)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("open log: %w", err)
+		return nil, fmt.Errorf("open Raft log: %w", err)
 	}
 	snapshots, err := openSnapshots(dir, c.Retain, c.Raft)
 	if err != nil {
@@ -99,7 +99,7 @@ func Open(c Config) (*Store, error) {
 	}
 	mark, known, err := openMark(filepath.Join(dir, "log.mark"))
 	if err != nil {
-		return nil, fmt.Errorf("open log: %w", err)
+		return nil, fmt.Errorf("open Raft log: %w", err)
 	}
 	c.file.mark = mark
 	known, err = setAside(snapshots, filepath.Join(dir, "damaged"), mark, known, c.Log)
@@ -134,7 +134,7 @@ func setAside(s *snapshotStore, to string, m markFile, known mark, log *slog.Log
 	}
 	for _, b := range bad {
 		if err := files.MoveAside(filepath.Join(s.dir, b.id), filepath.Join(to, b.id)); err != nil {
-			return known, fmt.Errorf("move damaged snapshot away: %w", err)
+			return known, fmt.Errorf("move damaged snapshot aside: %w", err)
 		}
 		log.Warn("snapshot damaged", "snapshot", b.id, "moved_to", to, "error", b.err)
 	}
@@ -162,9 +162,9 @@ func openLog(c Config, known mark, snapshots raft.SnapshotStore) (*Store, error)
 		}
 		began := time.Now()
 		if err := compact(path, size-free, c.Spare); err != nil {
-			c.Log.Warn("log not compacted", "size", size, "free", free, "error", err)
+			c.Log.Warn("Raft log compaction failed", "size", size, "free", free, "error", err)
 		} else {
-			c.Log.Info("log compacted", "size", size, "free", free, "took", time.Since(began).Round(time.Millisecond))
+			c.Log.Info("Raft log compacted", "size", size, "free", free, "took", time.Since(began).Round(time.Millisecond))
 		}
 		if bolt, err = openBolt(path); err != nil {
 			return nil, err
@@ -193,14 +193,14 @@ func checkLog(path string, known mark, check func(path string, thorough bool) er
 	case errors.Is(err, fs.ErrNotExist), err == nil && size == 0:
 		return nil // bbolt will make it
 	case err != nil:
-		return fmt.Errorf("open log: %w", err)
+		return fmt.Errorf("open Raft log: %w", err)
 	case known.size > suspect && known.size == size && known.sum == sum:
 		return nil
 	}
 	if err := check(path, known.size != 0); err != nil {
 		// A page that the disk does not return ends the process that looks, like damage.
 		if _, _, unread := sumFile(path); unread != nil {
-			return fmt.Errorf("open log: %w", unread)
+			return fmt.Errorf("open Raft log: %w", unread)
 		}
 		return fmt.Errorf("%s: %w", path, err)
 	}
@@ -266,13 +266,13 @@ func (s *Store) reaches(p, newest position) error {
 	e := s.getExtent()
 	switch last := max(e.last, newest.index); {
 	case p.index > last:
-		return fmt.Errorf("%w: it ends at entry %d and had entry %d", ErrDamaged, last, p.index)
+		return fmt.Errorf("%w: it ends at entry %d but previously contained entry %d", ErrDamaged, last, p.index)
 	case p.index == 0 || p.index < e.first || p.index > e.last:
 		return nil
 	}
 	term, err := s.termAt(p.index)
 	if err == nil && term != p.term {
-		err = fmt.Errorf("%w: entry %d is of term %d, it was of term %d", ErrDamaged, p.index, term, p.term)
+		err = fmt.Errorf("%w: entry %d has term %d but previously had term %d", ErrDamaged, p.index, term, p.term)
 	}
 	return err
 }

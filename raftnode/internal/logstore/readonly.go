@@ -23,7 +23,7 @@ import (
 func openReadOnly(c Config, dir string) (*Store, error) {
 	b, err := os.ReadFile(filepath.Join(dir, "log.mark"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("open log: %w", err)
+		return nil, fmt.Errorf("open Raft log: %w", err)
 	}
 	known := parseMark(b)
 	c.file.least = known.last

@@ -90,7 +90,7 @@ func (s *snapshotStore) check(id string) error {
 	// A power cut may leave a part of the checksum, or zeros: nobody waits until it is on the disk.
 	whole := len(was) >= len(sum) && !bytes.Contains(was, []byte{0})
 	if whole && string(was) != sum {
-		return fmt.Errorf("snapshot %s: %w: its description has another checksum", id, ErrDamaged)
+		return fmt.Errorf("snapshot %s: %w: the checksum does not match the snapshot metadata", id, ErrDamaged)
 	}
 	_, r, err := s.Open(id) // raft compares the content's checksum here
 	if err != nil {

@@ -205,7 +205,7 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 	}
 	for i, l := range logs {
 		if l.Index != logs[0].Index+uint64(i) {
-			return fmt.Errorf("append to the log: entry %d follows entry %d", l.Index, logs[i-1].Index)
+			return fmt.Errorf("append to the Raft log: entry %d follows entry %d", l.Index, logs[i-1].Index)
 		}
 	}
 	return s.change(func() (cut, error) { return s.append(logs) })
@@ -230,7 +230,7 @@ func (s *Store) append(logs []*raft.Log) (cut, error) {
 		}
 	}
 	if from > e.last+1 || from < e.first {
-		return c, fmt.Errorf("append to the log: entry %d does not follow entry %d", from, e.last)
+		return c, fmt.Errorf("append to the Raft log: entry %d does not follow entry %d", from, e.last)
 	}
 	if from <= e.last {
 		var err error
@@ -255,11 +255,11 @@ func (s *Store) append(logs []*raft.Log) (cut, error) {
 	}
 	if err != nil {
 		err = cause(err)
-		err = fmt.Errorf("append entries %d to %d to the log: %w", from, logs[len(logs)-1].Index, err)
+		err = fmt.Errorf("append entries %d to %d to the Raft log: %w", from, logs[len(logs)-1].Index, err)
 		s.unwritten.Store(&err)
 		if s.stale != 0 && s.fatal != nil {
 			// raft goes on as if it still had the removed entries, and could be elected because of them.
-			s.fatal(fmt.Errorf("%w (raft still counts on entry %d)", err, s.stale))
+			s.fatal(fmt.Errorf("%w (Raft still depends on entry %d)", err, s.stale))
 		}
 		return c, err
 	}
@@ -314,7 +314,7 @@ func (s *Store) DeleteRange(min, max uint64) error {
 			c.replaced = c.from
 			return c, err
 		}
-		return cut{}, fmt.Errorf("delete entries %d to %d of a log from %d to %d: it would leave a gap", min, max, e.first, e.last)
+		return cut{}, fmt.Errorf("delete entries %d to %d of a Raft log that spans %d to %d: it would leave a gap", min, max, e.first, e.last)
 	})
 }
 
@@ -427,7 +427,7 @@ func (s *Store) clear(newest position) (cut, error) {
 func (s *Store) remove(from, to uint64) error {
 	err := s.log.DeleteRange(from, to)
 	if err != nil && !errors.Is(s.bolt.GetLog(from, new(raft.Log)), raft.ErrLogNotFound) {
-		return fmt.Errorf("delete entries %d to %d of the log: %w", from, to, err)
+		return fmt.Errorf("delete entries %d to %d of the Raft log: %w", from, to, err)
 	}
 	return nil
 }
@@ -486,7 +486,7 @@ func (s *Store) newest() (position, error) {
 func (s *Store) termAt(index uint64) (uint64, error) {
 	var l raft.Log
 	if err := s.read(index, &l); err != nil {
-		return 0, fmt.Errorf("read entry %d of the log: %w", index, err)
+		return 0, fmt.Errorf("read Raft log entry %d: %w", index, err)
 	}
 	return l.Term, nil
 }
@@ -496,7 +496,7 @@ func (s *Store) lastCommand(first, last uint64) (uint64, error) {
 	for i := last; i >= first; i-- {
 		var l raft.Log
 		if err := s.read(i, &l); err != nil {
-			return 0, fmt.Errorf("read entry %d of the log: %w", i, err)
+			return 0, fmt.Errorf("read Raft log entry %d: %w", i, err)
 		}
 		if l.Type == raft.LogCommand {
 			return i, nil

@@ -39,7 +39,7 @@ type AnswerError struct {
 }
 
 func (e *AnswerError) Error() string {
-	return fmt.Sprintf("answered %d: %s", e.Status, strings.TrimSpace(string(e.Body)))
+	return fmt.Sprintf("returned %d: %s", e.Status, strings.TrimSpace(string(e.Body)))
 }
 
 // Call sends one request to the replica id and returns the body of its answer. After an error that is
@@ -61,7 +61,7 @@ func (l *Port) Call(ctx context.Context, id, method, path string, body []byte) (
 	defer res.Body.Close()
 	answer, err := io.ReadAll(io.LimitReader(res.Body, maxAPIBody+1))
 	if err == nil && len(answer) > maxAPIBody {
-		err = fmt.Errorf("answer above %d bytes", maxAPIBody)
+		err = fmt.Errorf("response exceeds %d bytes", maxAPIBody)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s of %s: %w", path, id, err)

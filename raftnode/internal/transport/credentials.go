@@ -76,7 +76,7 @@ func LoadCredentials(certFile, keyFile, caFile string) (*Credentials, error) {
 	}
 	roots, err := smallfile.Pool(caFile)
 	if err != nil {
-		return nil, fmt.Errorf("cluster authority: %w", err)
+		return nil, fmt.Errorf("cluster CA: %w", err)
 	}
 	return &Credentials{leaf: leaf, roots: roots, now: time.Now, untrusted: ErrUntrusted}, nil
 }
@@ -97,7 +97,7 @@ func (s Secret) authority() (*x509.Certificate, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("cluster authority: %w", err)
+		return nil, fmt.Errorf("cluster CA: %w", err)
 	}
 	return x509.ParseCertificate(der)
 }
@@ -179,7 +179,7 @@ func (c *Credentials) verify(state tls.ConnectionState) error {
 // proves checks that the certificate belongs to the replica id.
 func (c *Credentials) proves(state tls.ConnectionState, id string) error {
 	if name := state.PeerCertificates[0].Subject.CommonName; c.nameIsID && name != id {
-		return fmt.Errorf("%w: the certificate of %s says it is %s", ErrWrongReplica, name, id)
+		return fmt.Errorf("%w: the certificate belongs to %s, but the peer claims to be %s", ErrWrongReplica, name, id)
 	}
 	return nil
 }

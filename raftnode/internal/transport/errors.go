@@ -8,35 +8,35 @@ import (
 // Why two replicas refuse each other. Both sides of a connection get the same error.
 var (
 	// ErrWrongSecret: TLS refused, because the other replica uses a secret that is unknown here.
-	ErrWrongSecret = errors.New("refused: not the same cluster secret")
+	ErrWrongSecret = errors.New("refused: cluster secret mismatch")
 
 	// ErrUntrusted: TLS refused an operator's own certificate.
 	ErrUntrusted = errors.New("refused: certificate not trusted")
 
 	// ErrWrongCluster: the same secret, but another cluster. Either the secret was copied, or the
 	// cluster was recovered without this replica.
-	ErrWrongCluster = errors.New("refused: not the same cluster")
+	ErrWrongCluster = errors.New("refused: cluster ID mismatch")
 
 	// ErrWrongReplica: another replica answers at the address.
-	ErrWrongReplica = errors.New("another replica")
+	ErrWrongReplica = errors.New("wrong replica")
 
 	// ErrSelf: the address is this replica's own.
-	ErrSelf = errors.New("this replica itself")
+	ErrSelf = errors.New("connected to this replica itself")
 
 	// ErrDuplicateID: a replica with this id is running already. The later of the two gets this
 	// error and must stop: Port.Run returns it.
-	ErrDuplicateID = errors.New("another live replica has this id: is the data directory a copy?")
+	ErrDuplicateID = errors.New("another running replica has the same ID: check whether the data directory was copied")
 
 	// ErrRemoved: the cluster has removed this replica's id.
 	ErrRemoved = errors.New("removed from the cluster")
 
 	// ErrNameTaken: another live replica has this replica's name.
-	ErrNameTaken = errors.New("taken by a live replica")
+	ErrNameTaken = errors.New("already used by a running replica")
 )
 
 // OtherCluster returns ErrWrongCluster and says which replica belongs to which cluster.
 func OtherCluster(mine, myCluster, theirs, theirCluster string) error {
-	return fmt.Errorf("%w: %s is of cluster %s, %s of %s", ErrWrongCluster, mine, myCluster, theirs, theirCluster)
+	return fmt.Errorf("%w: %s belongs to cluster %s, but %s belongs to %s", ErrWrongCluster, mine, myCluster, theirs, theirCluster)
 }
 
 // lasting are the errors that keep two replicas apart until a person does something.
@@ -57,7 +57,7 @@ func Refusal(err error) error {
 var ErrUnreachable = errors.New("unreachable")
 
 // errSilent: this replica has cut Raft's connections on purpose; see Port.Silence.
-var errSilent = errors.New("raft is silent on this replica")
+var errSilent = errors.New("Raft traffic is suspended on this replica")
 
 // verdicts are the words for refusals in a greeting.
 var verdicts = []struct {

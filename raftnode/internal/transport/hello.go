@@ -62,7 +62,7 @@ func writeMessage(w io.Writer, message any) error {
 		return err
 	}
 	if len(body) > maxHello {
-		return fmt.Errorf("message of %d bytes: at most %d", len(body), maxHello)
+		return fmt.Errorf("message of %d bytes: the maximum is %d", len(body), maxHello)
 	}
 	_, err = w.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(body))), body...))
 	return err
@@ -76,7 +76,7 @@ func readMessage(r io.Reader, message any) error {
 	}
 	n := binary.BigEndian.Uint16(head[:])
 	if n > maxHello {
-		return fmt.Errorf("message of %d bytes: at most %d", n, maxHello)
+		return fmt.Errorf("message of %d bytes: the maximum is %d", n, maxHello)
 	}
 	body := make([]byte, n)
 	if _, err := io.ReadFull(r, body); err != nil {

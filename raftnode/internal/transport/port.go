@@ -279,7 +279,7 @@ func (l *Port) dial(ctx context.Context, addr, want, proto string) (*tls.Conn, H
 	w.proof = state
 	theirs, err := greet(conn, l.self(), func(theirs Hello) error {
 		if want != "" && theirs.ID != want {
-			return fmt.Errorf("%w: %s answers, not %s", ErrWrongReplica, theirs.ID, want)
+			return fmt.Errorf("%w: %s responded instead of %s", ErrWrongReplica, theirs.ID, want)
 		}
 		if theirs.ID == l.id && theirs.Start != l.start {
 			return nil // a copy of this replica, which is older: it will refuse
