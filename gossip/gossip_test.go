@@ -184,7 +184,7 @@ func TestAnotherSecretNeverJoins(t *testing.T) {
 	until(t, "a sees itself", sees(a, "a"))
 	start(t, x)
 	until(t, "x sees itself", sees(x, "x"))
-	want := `level=WARN msg="seed refused" seed=` + a.Addr() + ` error="join ` + a.Addr() + `: refused: not the same cluster secret"`
+	want := `level=WARN msg="seed refused" seed=` + a.Addr() + ` error="join ` + a.Addr() + `: refused: cluster secret mismatch"`
 	until(t, "x says why", func() bool { return strings.Contains(logs.String(), want) })
 	if !sees(a, "a")() || !sees(x, "x")() {
 		t.Errorf("a sees %v, x sees %v", a.Members(), x.Members())

@@ -266,7 +266,7 @@ func TestAJPSecret(t *testing.T) {
 		return s
 	}
 	for i := range 3 {
-		if s := why(); s != "takes new sessions" {
+		if s := why(); s != "accepts new sessions" {
 			t.Errorf("after %d: %s", i, s)
 		}
 		r.get("/").want(t, 403, "go away")
@@ -274,10 +274,10 @@ func TestAJPSecret(t *testing.T) {
 	if err := r.Check(t.Context(), "w1"); err != nil {
 		t.Error(err)
 	}
-	eventually(t, "it is shown", func() bool { return why() == "answers 403 to everything: wrong AJP secret?" })
+	eventually(t, "it is shown", func() bool { return why() == "responds to every request with 403: check the AJP secret" })
 	w.does(wants("s3cret"))
 	r.get("/").want(t, 200, "")
-	eventually(t, "it is not shown any more", func() bool { return why() == "takes new sessions" })
+	eventually(t, "it is not shown any more", func() bool { return why() == "accepts new sessions" })
 }
 
 // A request for an upgrade goes to the worker's other connector, and what else there is

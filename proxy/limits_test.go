@@ -36,10 +36,10 @@ func TestLimits(t *testing.T) {
 		{"far more header bytes", "GET / HTTP/1.1\r\nHost: localhost\r\nX: " + strings.Repeat("x", 60<<10) + "\r\n\r\n", 431, "", true, false},
 		// Host, X-Forwarded-For, -Host, -Proto, -Port, -Server and X-Request-Id are lines too.
 		{"headers fit", "GET / HTTP/1.1\r\nHost: localhost\r\n" + head(93) + "\r\n", 200, "ok", false, true},
-		{"headers", "GET / HTTP/1.1\r\nHost: localhost\r\n" + head(94) + "\r\n", 431, "Too many header lines.", true, false},
+		{"headers", "GET / HTTP/1.1\r\nHost: localhost\r\n" + head(94) + "\r\n", 431, "The request has too many headers.", true, false},
 		{"headers of a POST fit", "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n" + head(92) + "\r\n", 200, "ok", false, true},
-		{"headers of a POST", "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n" + head(93) + "\r\n", 431, "Too many header lines.", true, false},
-		{"headers with trailers", "POST / HTTP/1.1\r\nHost: localhost\r\nTrailer: X\r\nTransfer-Encoding: chunked\r\n" + head(93) + "\r\n0\r\nX: 1\r\n\r\n", 431, "Too many header lines.", true, false},
+		{"headers of a POST", "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n" + head(93) + "\r\n", 431, "The request has too many headers.", true, false},
+		{"headers with trailers", "POST / HTTP/1.1\r\nHost: localhost\r\nTrailer: X\r\nTransfer-Encoding: chunked\r\n" + head(93) + "\r\n0\r\nX: 1\r\n\r\n", 431, "The request has too many headers.", true, false},
 		{"body fits", "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\n0123456789", 200, "ok", false, true},
 		{"body", "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 11\r\n\r\n01234567890", 413, "413 Request Entity Too Large\n\n", true, false},
 		{"body in chunks", "POST / HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\nb\r\n01234567890\r\n0\r\n\r\n", 413, "", true, false},

@@ -65,7 +65,7 @@ func TestFormsOfOwnAnswers(t *testing.T) {
 			retry        string
 		}{
 			{"/none", "text/html,*/*;q=0.8", 404, html, "<p>127.0.0.1 by http", ""},
-			{"/none", "application/json", 404, program, `{"status":404,"error":"Nothing is deployed at this path.","request_id":"`, ""},
+			{"/none", "application/json", 404, program, `{"status":404,"error":"No application is deployed at this path.","request_id":"`, ""},
 			{"/stopped", "", 503, text, "Back soon. 0", "1"},
 			{"/stopped", "application/json, text/plain, */*", 503, program, `{"status":503,`, "1"},
 			{"/busy", "application/json", 503, "", "busy", ""},
@@ -131,7 +131,7 @@ func TestAccessLogSaysWhyRefused(t *testing.T) {
 		"/gone":    "rejected by shared.rules[2]",
 		"/shop":    "application out of service",
 		"/a%5cb":   "backslash in the path",
-		"//office": "empty segment that changes the context",
+		"//office": "empty path segment changes the matching application",
 	}
 	for path := range want {
 		r.get(path)

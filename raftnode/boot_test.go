@@ -260,7 +260,7 @@ func TestBootDamagedSnapshot(t *testing.T) {
 			s := openStore(t, m.dir)
 			b2, err := bootState(s)
 			if c.fails {
-				if err == nil || !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "neither in a snapshot nor in the log") {
+				if err == nil || !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "neither in a snapshot nor in the Raft log") {
 					t.Errorf("boot gives %v", err)
 				}
 				return
@@ -277,7 +277,7 @@ func TestBootDamagedSnapshot(t *testing.T) {
 
 // Whatever is damaged, the error says what to do. It gives no such advice if nothing is damaged.
 func TestDamageIsAdvised(t *testing.T) {
-	const empty = "-damaged` and start again"
+	const empty = "-damaged` and restart the replica"
 	entry := func(data []byte) func(t *testing.T, dir string) {
 		return func(t *testing.T, dir string) {
 			s := openStore(t, dir)
@@ -315,8 +315,8 @@ func TestDamageIsAdvised(t *testing.T) {
 		says   string // of the error
 		ends   string // "" = no advice
 	}{
-		{"an entry", entry([]byte("garbage")), alone, "boot state: ", empty + ": workers register again, settings and holds are to be made again"},
-		{"an entry, in a cluster", entry([]byte("garbage")), several, "boot state: ", empty + ": it joins as a new replica; remove the old one there (quorate replicas remove)"},
+		{"an entry", entry([]byte("garbage")), alone, "boot state: ", empty + ": Workers re-register automatically, but you must reapply shared settings and holds"},
+		{"an entry, in a cluster", entry([]byte("garbage")), several, "boot state: ", empty + ": It joins as a new replica; then remove its old entry (quorate replicas remove)"},
 		{"the log", file("raft/log.db", "garbage", 0o600), several, "log.db: ", "(quorate replicas remove)"},
 		{"replica.json", file("replica.json", "{", 0o600), several, "replica.json: ", "(quorate replicas remove)"},
 		{"the id", file("replica.json", `{"id":"x"}`, 0o600), alone, "replica.json: id ", "to be made again"},

@@ -62,11 +62,11 @@ func TestRemove(t *testing.T) {
 	soon(t, "it is missed", func() bool { return leader.Status().Tolerance == 0 })
 	_, err = leader.Remove(ctx, rest[1].name)
 	r, ok := errors.AsType[*Refusal](err)
-	if !ok || r.Why != rest[0].name+" is unreachable; 1 of 2 voters would be left, no quorum" || r.Help != "Bring "+rest[0].name+" back, or remove "+rest[0].name+" first" {
+	if !ok || r.Why != rest[0].name+" is unreachable; 1 of 2 voters would be reachable, which is not a quorum" || r.Help != "Bring "+rest[0].name+" back, or remove "+rest[0].name+" first" {
 		t.Errorf("a removal that costs the quorum: %#v", err)
 	}
 	_, err = leader.Transfer(ctx, rest[0].name)
-	if r, ok := errors.AsType[*Refusal](err); !ok || r.Why != rest[0].name+" is unreachable" || r.Help != "Bring it back first, or name no replica: then the best one leads" {
+	if r, ok := errors.AsType[*Refusal](err); !ok || r.Why != rest[0].name+" is unreachable" || r.Help != "Bring it back first, or omit the name to select the new leader automatically" {
 		t.Errorf("transfer to a dead one: %#v", err)
 	}
 	if left, err := rest[1].Remove(ctx, rest[0].name); err != nil || left.Voters != 2 {
@@ -100,7 +100,7 @@ func TestTransfer(t *testing.T) {
 		t.Errorf("transfer to whomever: %+v, %v", now, err)
 	}
 	_, err := leader.Transfer(ctx, "lb4")
-	if r, ok := errors.AsType[*Refusal](err); !ok || r.Why != "lb4 is a non-voter; one of lb1, lb2, lb3 can lead" {
+	if r, ok := errors.AsType[*Refusal](err); !ok || r.Why != "lb4 is a non-voter; the leader must be one of lb1, lb2, lb3" {
 		t.Errorf("transfer to a non-voter: %v", err)
 	}
 }

@@ -72,7 +72,7 @@ func TestTwoClustersInOneGossip(t *testing.T) {
 	meet.Store(true)
 	for _, p := range [][2]*testReplica{{one, two}, {two, one}} {
 		me, other := p[0], p[1]
-		want := fmt.Sprintf("WARN replica refused name=%s id=%s address=%s error=refused: not the same cluster: %s is of cluster %s, %s of %s",
+		want := fmt.Sprintf("WARN replica refused name=%s id=%s address=%s error=refused: not the same cluster: %s belongs to cluster %s, %s of %s",
 			other.name, other.ID(), other.Address(), me.name, me.ClusterID(), other.name, other.ClusterID())
 		soon(t, "the other cluster is told of", func() bool { return len(me.lines(want)) > 0 })
 		for range 3 {

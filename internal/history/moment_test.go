@@ -76,8 +76,8 @@ func TestDoubts(t *testing.T) {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]string{
-		"2026-11-24 12:00:30": "entries 3 to 4 may have wrong dates (clock set back by 1h59m11s)",
-		"2026-11-24 14:00:10": "entries 3 to 4 may have wrong dates (clock set back by 1h59m11s)",
+		"2026-11-24 12:00:30": "entries 3 to 4 may have incorrect timestamps (clock set back by 1h59m11s)",
+		"2026-11-24 14:00:10": "entries 3 to 4 may have incorrect timestamps (clock set back by 1h59m11s)",
 		"2026-11-24 11:59:00": "", "2026-11-24 12:01:30": "", "2026-11-24 13:00": "", "2026-11-24 15:00": "", "3": "",
 	} {
 		m, err := ParseMoment(text, time.Now())

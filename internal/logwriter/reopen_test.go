@@ -183,7 +183,7 @@ func TestReopenHangs(t *testing.T) {
 	if err := errors.Join(os.Rename(path, path+".1"), syscall.Mkfifo(path, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if err := w.Reopen(); err == nil || !strings.HasSuffix(err.Error(), "is not open after 2s") {
+	if err := w.Reopen(); err == nil || !strings.HasSuffix(err.Error(), "could not be opened within 2s") {
 		t.Errorf("%v", err)
 	}
 	numbered(w, 0, 1)

@@ -42,10 +42,10 @@ func TestCheckShared(t *testing.T) {
 	for name, x := range map[string]struct{ text, want string }{
 		"defaults":       {"", ""},
 		"10000 rules":    {"shared:\n  rules:\n" + strings.Repeat("  - {action: reject}\n", 10_000), ""},
-		"too many rules": {"shared:\n  rules:\n" + strings.Repeat("  - {action: reject}\n", 12_000), ":10003: shared.rules[10000]: {...}: a cluster would refuse it: too many rules: there may be 10000"},
+		"too many rules": {"shared:\n  rules:\n" + strings.Repeat("  - {action: reject}\n", 12_000), ":10003: shared.rules[10000]: {...}: the cluster would reject this configuration: too many rules: there may be 10000"},
 		"a new key":      {"shared: {rules: [{allow_clients: [10.0.0.0/8]}]}\n", ""},
 		"long rules": {"shared:\n  rules:\n    - &r {action: reject, error_pages: {503: " + strings.Repeat("a", 60_000) + "}}\n" + strings.Repeat("    - *r\n", 40),
-			":37: shared.rules[34]: {...}: the rules exceed their total size limit of 2 MiB from this rule on (2403 KiB in all); put repeated headers and error pages into one rule that matches all of their hosts"},
+			":37: shared.rules[34]: {...}: the rules exceed their total size limit of 2 MiB from this rule on (2403 KiB in total); put repeated headers and error pages into one rule that matches all of their hosts"},
 		"too many workers": {"shared: {limits: {workers: 1}, workers: [{name: a, url: 'http://a'}, {name: b, url: 'http://b'}]}",
 			":1: shared.workers[1]: {...}: 2 static workers exceed shared.limits.workers, which is 1: raise that limit"},
 		"no limit": {"shared: {limits: {workers: 0}, workers: [{name: a, url: 'http://a'}, {name: b, url: 'http://b'}]}", ""},

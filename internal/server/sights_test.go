@@ -47,9 +47,9 @@ func TestObserver(t *testing.T) {
 		{"lb2", 3, []raftnode.Member{lb1, lb2, lb3}, "w1", "BACK w2 after 1m; MEMBER lb3 joined"},
 		{"lb2", 3, []raftnode.Member{lb1, lb2, lb3}, "w1", ""},
 		{"", 4, []raftnode.Member{lb1, member("lb2", true, false), member("lb3", true, true)}, "w1",
-			"LEADER  none: an election, or no majority; LOST lb2 connection refused; MEMBER lb3 votes"},
+			"LEADER  none: election in progress or quorum lost; LOST lb2 connection refused; MEMBER lb3 votes"},
 		{"lb3", 5, []raftnode.Member{lb1, member("lb2", false, false), member("lb3", true, true)}, "gone",
-			"LEADER lb3 leads, term 5; LOST gone timeout; BACK w1 after 4m; MEMBER lb2 does not vote any more"},
+			"LEADER lb3 leads, term 5; LOST gone timeout; BACK w1 after 4m; MEMBER lb2 is no longer a voter"},
 		{"lb3", 5, []raftnode.Member{moved(lb1, 5), member("lb2", false, true)}, "", `TRANSFER lb3 "update"; BACK lb2 after 2m`}, // the log has how gone and lb3 were removed
 	} {
 		clock = clock.Add(time.Minute)
@@ -81,7 +81,7 @@ func TestObserverAfterRestart(t *testing.T) {
 			there: func(fsm.JVMRoute) bool { return true }}))
 	}
 	look(0)
-	if got := look(time.Second, "w1"); got != "LOST w1 timeout; perhaps already before lb1 started" {
+	if got := look(time.Second, "w1"); got != "LOST w1 timeout; possibly since before lb1 started" {
 		t.Error(got)
 	}
 	if got := look(time.Minute, "w2"); got != "LOST w2 timeout; BACK w1 after at least 59s" {
@@ -150,10 +150,10 @@ func TestDoubt(t *testing.T) {
 	}
 	table := proxy.TableOf(state)
 	got := doubt(table, "lb1", map[string]admin.Event{"w1": {Time: time.UnixMilli(6000), Detail: "connection refused"}, "w2": {Time: time.UnixMilli(4000)}})
-	if got != "lb1 did not reach w1 then" || !table.Node("w1").Suspect() || table.Node("w2").Suspect() || table.Node("w3").Suspect() {
+	if got != "lb1 could not reach w1 at that time" || !table.Node("w1").Suspect() || table.Node("w2").Suspect() || table.Node("w3").Suspect() {
 		t.Errorf("%s, w1 %t, w2 %t, w3 %t", got, table.Node("w1").Suspect(), table.Node("w2").Suspect(), table.Node("w3").Suspect())
 	}
-	if got := doubt(proxy.TableOf(state), "lb1", nil); got != "lb1 reached all workers then" {
+	if got := doubt(proxy.TableOf(state), "lb1", nil); got != "lb1 could reach all workers at that time" {
 		t.Error(got)
 	}
 }

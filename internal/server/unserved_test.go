@@ -30,17 +30,17 @@ func TestUnserved(t *testing.T) {
 		"nothing is deployed": {nil, "", 0},
 		"one of two serves":   {[]standing{worker("w1", "down", false, site("a", on("/shop"))), worker("w2", "standby", true, site("a", on("/shop")))}, "", 0},
 		"none serves": {[]standing{worker("w1", "down", false, site("a", on("/shop"), on("/api"))), worker("w2", "unreachable", false, site("a", on("/shop")))},
-			"no usable worker for /api, /shop: w1 down, w2 unreachable", 3000},
+			"no available worker for /api, /shop: w1 down, w2 unreachable", 3000},
 		"the workers have disabled it": {[]standing{worker("w1", "up", true, site("a", off))}, "", 0},
-		"the only one that offers it":  {[]standing{worker("w1", "up", true, site("a", off)), worker("w2", "held", false, site("a", on("/shop")))}, "no usable worker for /shop: w2 held", 3000},
-		"the application is held":      {[]standing{worker("w1", "up", true, site("a", held, on("/")))}, "no usable worker for /shop: w1 held", 5000},
+		"the only one that offers it":  {[]standing{worker("w1", "up", true, site("a", off)), worker("w2", "held", false, site("a", on("/shop")))}, "no available worker for /shop: w2 held", 3000},
+		"the application is held":      {[]standing{worker("w1", "up", true, site("a", held, on("/")))}, "no available worker for /shop: w1 held", 5000},
 		"maintenance":                  {[]standing{worker("w1", "up", true, site("a", closed, on("/")))}, "", 0},
-		"another site serves the path": {[]standing{worker("w1", "up", true, site("a", on("/"))), worker("w2", "down", false, site("b", on("/")))}, "no usable worker for / on b: w2 down", 3000},
+		"another site serves the path": {[]standing{worker("w1", "up", true, site("a", on("/"))), worker("w2", "down", false, site("b", on("/")))}, "no available worker for / on b: w2 down", 3000},
 		"another order of the aliases": {[]standing{worker("w1", "down", false, fsm.VHost{Aliases: []string{"a", "b"}, Contexts: []fsm.Context{on("/")}}),
 			worker("w2", "up", true, fsm.VHost{Aliases: []string{"b", "a"}, Contexts: []fsm.Context{on("/")}})}, "", 0},
 		"a worker that begins": {[]standing{worker("w1", "new", false, site("a", on("/shop")))}, "", 0},
 		"many": {[]standing{worker("w1", "down", false, site("a", on("/a"), on("/b"), on("/c"), on("/d"), on("/e")))},
-			"no usable worker for /a, /b, /c and 2 more: w1 down", 3000},
+			"no available worker for /a, /b, /c and 2 more: w1 down", 3000},
 	} {
 		got := unserved(c.workers, true)
 		if c.want == "" {
@@ -51,7 +51,7 @@ func TestUnserved(t *testing.T) {
 		}
 		if len(got) != 1 || got[0].Detail != c.want || got[0].Since.UnixMilli() != c.since {
 			t.Errorf("%s: %+v, want %s", what, got, c.want)
-		} else if !strings.HasPrefix(c.want, "no usable worker for "+got[0].Context) || got[0].Alias != c.workers[len(c.workers)-1].node.VHosts[0].Aliases[0] {
+		} else if !strings.HasPrefix(c.want, "no available worker for "+got[0].Context) || got[0].Alias != c.workers[len(c.workers)-1].node.VHosts[0].Aliases[0] {
 			t.Errorf("%s: the first application is %s on %s", what, got[0].Context, got[0].Alias)
 		}
 	}

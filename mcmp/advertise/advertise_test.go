@@ -130,15 +130,15 @@ func TestNew(t *testing.T) {
 		want   string
 	}{
 		"good":         {func(*Config) {}, ""},
-		"wildcard":     {func(c *Config) { c.Address = "0.0.0.0:6666" }, "announce 0.0.0.0:6666: workers cannot reach a wildcard"},
-		"wildcard6":    {func(c *Config) { c.Address = "[::]:6666" }, "announce [::]:6666: workers cannot reach a wildcard"},
-		"no host":      {func(c *Config) { c.Address = ":6666" }, "announce :6666: workers cannot reach a wildcard"},
-		"no port":      {func(c *Config) { c.Address = "10.0.0.5" }, `announce "10.0.0.5": no HOST:PORT`},
-		"no group":     {func(c *Config) { c.Group = netip.MustParseAddrPort("10.0.0.1:23364") }, "announce to 10.0.0.1:23364: no multicast group"},
-		"mapped":       {func(c *Config) { c.Group = netip.MustParseAddrPort("[::ffff:224.0.1.105]:23364") }, "announce to [::ffff:224.0.1.105]:23364: no multicast group"},
-		"no pause":     {func(c *Config) { c.Interval = 0 }, "announce every 0s: no interval"},
-		"key":          {func(c *Config) { c.Key, c.Keyed = []byte("schlüssel"), true }, "the key must be ASCII: workers replace what is not"},
-		"wildcard4in6": {func(c *Config) { c.Address = "[::ffff:0.0.0.0]:6666" }, "announce [::ffff:0.0.0.0]:6666: workers cannot reach a wildcard"},
+		"wildcard":     {func(c *Config) { c.Address = "0.0.0.0:6666" }, "advertise 0.0.0.0:6666: workers cannot connect to a wildcard address"},
+		"wildcard6":    {func(c *Config) { c.Address = "[::]:6666" }, "advertise [::]:6666: workers cannot connect to a wildcard address"},
+		"no host":      {func(c *Config) { c.Address = ":6666" }, "advertise :6666: workers cannot connect to a wildcard address"},
+		"no port":      {func(c *Config) { c.Address = "10.0.0.5" }, `announce "10.0.0.5": must be HOST:PORT`},
+		"no group":     {func(c *Config) { c.Group = netip.MustParseAddrPort("10.0.0.1:23364") }, "advertise to 10.0.0.1:23364: not a multicast group"},
+		"mapped":       {func(c *Config) { c.Group = netip.MustParseAddrPort("[::ffff:224.0.1.105]:23364") }, "advertise to [::ffff:224.0.1.105]:23364: not a multicast group"},
+		"no pause":     {func(c *Config) { c.Interval = 0 }, "advertise every 0s: the interval must be positive"},
+		"key":          {func(c *Config) { c.Key, c.Keyed = []byte("schlüssel"), true }, "the key must be ASCII: workers replace non-ASCII characters"},
+		"wildcard4in6": {func(c *Config) { c.Address = "[::ffff:0.0.0.0]:6666" }, "advertise [::ffff:0.0.0.0]:6666: workers cannot connect to a wildcard address"},
 	} {
 		conf := good
 		c.change(&conf)
@@ -257,7 +257,7 @@ func TestTrouble(t *testing.T) {
 				s.announce(200)
 			}
 			text := log.String()
-			if strings.Count(text, "advertising fails") != 1 || strings.Count(text, "advertising works again") != 1 || strings.Count(text, "\n") != 2 {
+			if strings.Count(text, "advertising fails") != 1 || strings.Count(text, "advertising resumed") != 1 || strings.Count(text, "\n") != 2 {
 				t.Errorf("logged:\n%s", text)
 			}
 		})

@@ -169,7 +169,7 @@ func queued(t *testing.T, c *Conn) (n int) {
 
 func TestDialErrorUnwraps(t *testing.T) {
 	err := &DialError{Address: "worker:8443", Handshake: true, Err: context.DeadlineExceeded}
-	if want := "TLS with worker:8443: context deadline exceeded"; err.Error() != want || !errors.Is(err, context.DeadlineExceeded) {
+	if want := "TLS handshake with worker:8443: context deadline exceeded"; err.Error() != want || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %q", err)
 	}
 }

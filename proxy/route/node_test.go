@@ -177,13 +177,13 @@ func TestStandingIsWhatDecides(t *testing.T) {
 		status string
 		usable bool
 	}{
-		"up":                 {100, nil, StatusUp, true},
-		"standby":            {0, nil, StatusStandby, true},
-		"down":               {-1, nil, StatusDown, false},
-		"drained":            {100, []fsm.Command{hold(fsm.OpDrain)}, StatusDraining, false},
-		"held":               {100, []fsm.Command{hold(fsm.OpHold)}, StatusHeld, false},
-		"no enabled context": {100, []fsm.Command{app(fsm.OpDisable, "w1", "localhost", "/app")}, StatusUp, false},
-		"removed":            {100, []fsm.Command{{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: "w1", Whole: true}}, StatusRemoved, false},
+		"up":                     {100, nil, StatusUp, true},
+		"standby":                {0, nil, StatusStandby, true},
+		"down":                   {-1, nil, StatusDown, false},
+		"drained":                {100, []fsm.Command{hold(fsm.OpDrain)}, StatusDraining, false},
+		"held":                   {100, []fsm.Command{hold(fsm.OpHold)}, StatusHeld, false},
+		"no enabled application": {100, []fsm.Command{app(fsm.OpDisable, "w1", "localhost", "/app")}, StatusUp, false},
+		"removed":                {100, []fsm.Command{{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: "w1", Whole: true}}, StatusRemoved, false},
 	} {
 		w := newWorld()
 		w.start(t, 1, "localhost", 100, "/app")

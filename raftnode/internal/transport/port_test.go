@@ -173,7 +173,7 @@ func TestForeignSecretIsRefusedOnBothSides(t *testing.T) {
 			if !errors.Is(err, ErrWrongSecret) || !errors.Is(err, ErrUnreachable) {
 				t.Errorf("the client sees %v", err)
 			}
-			if want := server.Addr().String() + ": refused: not the same cluster secret"; err.Error() != want {
+			if want := server.Addr().String() + ": refused: cluster secret mismatch"; err.Error() != want {
 				t.Errorf("got  %s\nwant %s", err, want)
 			}
 			soon(t, "the server sees it too", func() bool { return server.log.has(ErrWrongSecret) })
@@ -261,7 +261,7 @@ func TestHelloRefusals(t *testing.T) {
 		{
 			name:   "a hello that is not the certificate's",
 			client: func(c *Config) { c.Self = helloOf("liar", "") },
-			want:   ErrWrongReplica, text: "the certificate of client says it is liar",
+			want:   ErrWrongReplica, text: "the certificate belongs to client but the peer claims to be liar",
 		},
 		{
 			name: "removed",
