@@ -270,7 +270,7 @@ func TestOpenRefuses(t *testing.T) {
 		{"short key", func(c *Config) { c.Keys = [][]byte{key(1), {1}} }, "key 2 has 1 bytes"},
 		{"port taken", func(c *Config) { c.Bind = taken.Addr().String() }, "address already in use"},
 		{"long field", func(c *Config) { c.Name = strings.Repeat("n", 256) }, "name has 256 bytes"},
-		{"long record", func(c *Config) { c.Name, c.ClusterAddress = strings.Repeat("n", 255), strings.Repeat("a", 255) }, "at most 512"},
+		{"long record", func(c *Config) { c.Name, c.ClusterAddress = strings.Repeat("n", 255), strings.Repeat("a", 255) }, "the maximum is 512"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			conf := Config{ID: "a", Bind: "127.0.0.1:0", Version: "0.1.0"}

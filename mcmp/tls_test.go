@@ -82,7 +82,7 @@ func TestTLSMismatch(t *testing.T) {
 	c := secure.dial(t)
 	defer c.Close()
 	c.say("CONFIG / HTTP/1.1\r\nHost: h\r\n\r\n")
-	eventually(t, "plain HTTP is explained", func() bool { return secure.logs.count("switch TLS on on the worker") == 1 })
+	eventually(t, "plain HTTP is explained", func() bool { return secure.logs.count("enable TLS on the worker") == 1 })
 
 	plain := newRig(t, nil)
 	if nc, err := tls.Dial("tcp", plain.addr, &tls.Config{InsecureSkipVerify: true}); err == nil {

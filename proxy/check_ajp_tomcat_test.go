@@ -64,7 +64,7 @@ func TestCheckAJPTomcat(t *testing.T) {
 		if err := r.Check(t.Context(), "w1"); err != nil {
 			t.Errorf("CPING: %v", err)
 		}
-		if _, why := r.Table().Why("w1", r.clock); !strings.Contains(why, "wrong AJP secret") {
+		if _, why := r.Table().Why("w1", r.clock); !strings.Contains(why, "check the AJP secret") {
 			t.Errorf("secret %q: why says %q", wrong, why)
 		}
 		if n := idle(r); n != 0 {

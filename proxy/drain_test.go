@@ -153,7 +153,7 @@ func TestDrainDeadline(t *testing.T) {
 	if b, err := tunnel.r.ReadByte(); b != 'x' {
 		t.Errorf("while draining: %q %v", b, err)
 	}
-	if err := <-ended; err == nil || !strings.Contains(err.Error(), "2 requests left") {
+	if err := <-ended; err == nil || !strings.Contains(err.Error(), "2 requests in flight") {
 		t.Errorf("Drain: %v", err)
 	}
 	if _, err := io.ReadAll(tunnel.r); err != nil && !errors.Is(err, syscall.ECONNRESET) {

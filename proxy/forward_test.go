@@ -184,7 +184,7 @@ func TestAnswers(t *testing.T) {
 			}
 		}},
 		{"hints first", "GET", early + okHead + "ok", 103, "", nil},
-		{"not HTTP", "GET", "SSH-2.0-x\r\n\r\n", 502, "502 Bad Gateway\n\nThe worker gave no proper answer.\nRequest ", nil},
+		{"not HTTP", "GET", "SSH-2.0-x\r\n\r\n", 502, "502 Bad Gateway\n\nThe worker did not return a valid response.\nRequest ", nil},
 		{"two lengths", "GET", "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 3\r\n\r\nok!", 502, "", nil},
 		{"101 not asked for", "GET", "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n", 502, "", nil},
 		{"head too long", "GET", "HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", 70<<10) + "\r\nContent-Length: 2\r\n\r\nok", 502, "", nil},
@@ -300,7 +300,7 @@ func TestSlowWorker(t *testing.T) {
 				t.Errorf("%s %q %v", a.Status, a.text, a.err)
 			}
 			if c.status == 504 {
-				a.want(t, 504, "504 Gateway Timeout\n\nThe worker did not answer in time.\nRequest ")
+				a.want(t, 504, "504 Gateway Timeout\n\nThe worker did not respond in time.\nRequest ")
 			}
 			if n := len(w.requests()); n != 1 {
 				t.Errorf("the worker got %d requests", n)

@@ -132,7 +132,7 @@ func TestClientTimes(t *testing.T) {
 	for request, want := range map[string]string{
 		"":                        "",
 		"\r\n":                    "",
-		"GET / HTTP/1.1\r\nHost:": "408 Request Timeout\n\nThe request came too slowly.\nRequest ",
+		"GET / HTTP/1.1\r\nHost:": "408 Request Timeout\n\nTimed out waiting for the request headers.\nRequest ",
 	} {
 		c := dial(t, r.addr)
 		c.send(request)
@@ -145,7 +145,7 @@ func TestClientTimes(t *testing.T) {
 	if b, err := io.ReadAll(c.r); err != nil || len(b) > 0 {
 		t.Errorf("idle: %q %v", b, err)
 	}
-	r.do("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\nab").want(t, 408, "408 Request Timeout\n\nThe body came too slowly.\nRequest ")
+	r.do("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\nab").want(t, 408, "408 Request Timeout\n\nTimed out waiting for the request body.\nRequest ")
 	if r.table.Load().Node("w1").Suspect() {
 		t.Error("a slow client made the worker suspect")
 	}
@@ -229,7 +229,7 @@ func TestReadyPath(t *testing.T) {
 	})
 	r.get("/.ready").want(t, 200, "ready\n")
 	r.get("/.ready?x").want(t, 200, "ready\n")
-	r.get("/.ready/x").want(t, 404, "404 Not Found\n\nNothing is deployed at this path.\nRequest ")
+	r.get("/.ready/x").want(t, 404, "404 Not Found\n\nNo application is deployed at this path.\nRequest ")
 	reasons.Store(&[]string{"stopping", "cluster not formed"})
 	r.get("/.ready").want(t, 503, "not ready: stopping, cluster not formed\n")
 }

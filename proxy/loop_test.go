@@ -153,7 +153,7 @@ func TestCircle(t *testing.T) {
 			r, addr, client := runTLS(t, ofCluster("one"))
 			w := startWorker(t, forwarder(r.addr, c.path))
 			r.register("w1", w)
-			r.get("/a").want(t, 508, "come back")
+			r.get("/a").want(t, 508, "Proxy loop detected")
 			if n := len(w.requests()); n != c.most {
 				t.Errorf("%d requests", n)
 			}

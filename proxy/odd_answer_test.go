@@ -69,7 +69,7 @@ func TestAnswerLongerThanStated(t *testing.T) {
 			if n := byAJP.connections(); c.connections == 1 && n != 1 || c.connections > 1 && n < 2 {
 				t.Errorf("%s: %d connections", name, n)
 			}
-			if n := strings.Count(r.logs.String(), "longer than its Content-Length"); n != 1 {
+			if n := strings.Count(r.logs.String(), "exceeded its Content-Length"); n != 1 {
 				t.Errorf("%s: the log says it %d times", name, n)
 			}
 			r.stop()

@@ -131,7 +131,7 @@ func TestManyRefused(t *testing.T) {
 	}
 	// And when it goes too: everything is tried, nothing is left.
 	w.kill()
-	r.get("/").want(t, 503, "503 Service Unavailable\n\nNo worker can serve this now.\nRequest ")
+	r.get("/").want(t, 503, "503 Service Unavailable\n\nNo worker is available to handle this request.\nRequest ")
 }
 
 // If every worker is suspect, requests go to them anyway, and an answer clears.

@@ -209,7 +209,7 @@ func TestStopCutsOff(t *testing.T) {
 	defer close(b.more)
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
-	if err := b.Drain(ctx); err == nil || !strings.Contains(err.Error(), "4 requests left") {
+	if err := b.Drain(ctx); err == nil || !strings.Contains(err.Error(), "4 requests in flight") {
 		t.Errorf("Drain: %v", err)
 	}
 	eventually(t, "nothing is left", func() bool { s := b.Stats(); return s.InFlight == 0 && s.ClientConnections == 0 })

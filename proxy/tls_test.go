@@ -281,7 +281,7 @@ func TestHTTPWhereTLSIs(t *testing.T) {
 	for _, body := range []int{0, 500_000} {
 		c := dial(t, secure)
 		c.send(fmt.Sprintf("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s", body, strings.Repeat("x", body)))
-		c.read("POST").want(t, 400, "must begin with https://")
+		c.read("POST").want(t, 400, "must start with https://")
 	}
 	c := dial(t, secure)
 	c.send("\x00\x01\x02\x03\x04\x05\x06")

@@ -315,11 +315,11 @@ func TestDamageIsAdvised(t *testing.T) {
 		says   string // of the error
 		ends   string // "" = no advice
 	}{
-		{"an entry", entry([]byte("garbage")), alone, "boot state: ", empty + ": Workers re-register automatically, but you must reapply shared settings and holds"},
-		{"an entry, in a cluster", entry([]byte("garbage")), several, "boot state: ", empty + ": It joins as a new replica; then remove its old entry (quorate replicas remove)"},
+		{"an entry", entry([]byte("garbage")), alone, "boot state: ", empty + ". Workers re-register automatically, but you must reapply shared settings and holds"},
+		{"an entry, in a cluster", entry([]byte("garbage")), several, "boot state: ", empty + ". It joins as a new replica; then remove its old entry (quorate replicas remove)"},
 		{"the log", file("raft/log.db", "garbage", 0o600), several, "log.db: ", "(quorate replicas remove)"},
 		{"replica.json", file("replica.json", "{", 0o600), several, "replica.json: ", "(quorate replicas remove)"},
-		{"the id", file("replica.json", `{"id":"x"}`, 0o600), alone, "replica.json: id ", "to be made again"},
+		{"the id", file("replica.json", `{"id":"x"}`, 0o600), alone, "replica.json: id ", "reapply shared settings and holds"},
 		{"a newer schema", entry(unread), several, "version", ""},
 		{"a file for a folder", file("raft", "", 0o600), several, "not a directory", ""},
 	} {

@@ -198,7 +198,7 @@ func TestUnreadableAtStart(t *testing.T) {
 		switch {
 		case fails == 2 && err == nil:
 			_ = r.Close()
-		case fails == 2 || !errors.Is(err, syscall.EIO) || errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "log.db: input/output error: the disk fails, ") || strings.Contains(err.Error(), "mv "):
+		case fails == 2 || !errors.Is(err, syscall.EIO) || errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "log.db: input/output error: the disk is failing; ") || strings.Contains(err.Error(), "mv "):
 			t.Errorf("after %d errors: %v", tries.Load(), err)
 		}
 	}

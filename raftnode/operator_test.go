@@ -62,7 +62,7 @@ func TestRemove(t *testing.T) {
 	soon(t, "it is missed", func() bool { return leader.Status().Tolerance == 0 })
 	_, err = leader.Remove(ctx, rest[1].name)
 	r, ok := errors.AsType[*Refusal](err)
-	if !ok || r.Why != rest[0].name+" is unreachable; 1 of 2 voters would be reachable, which is not a quorum" || r.Help != "Bring "+rest[0].name+" back, or remove "+rest[0].name+" first" {
+	if !ok || r.Why != rest[0].name+" is unreachable; only 1 of 2 voters would be reachable, which is not a quorum" || r.Help != "Bring "+rest[0].name+" back, or remove "+rest[0].name+" first" {
 		t.Errorf("a removal that costs the quorum: %#v", err)
 	}
 	_, err = leader.Transfer(ctx, rest[0].name)

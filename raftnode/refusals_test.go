@@ -72,7 +72,7 @@ func TestTwoClustersInOneGossip(t *testing.T) {
 	meet.Store(true)
 	for _, p := range [][2]*testReplica{{one, two}, {two, one}} {
 		me, other := p[0], p[1]
-		want := fmt.Sprintf("WARN replica refused name=%s id=%s address=%s error=refused: not the same cluster: %s belongs to cluster %s, %s of %s",
+		want := fmt.Sprintf("WARN replica refused name=%s id=%s address=%s error=refused: cluster ID mismatch: %s belongs to cluster %s, but %s belongs to %s",
 			other.name, other.ID(), other.Address(), me.name, me.ClusterID(), other.name, other.ClusterID())
 		soon(t, "the other cluster is told of", func() bool { return len(me.lines(want)) > 0 })
 		for range 3 {
@@ -103,8 +103,8 @@ func TestCallFromAnotherCluster(t *testing.T) {
 	meet.Store(true)
 	const refused = "WARN replica refused name=%s id=%s address=%s error="
 	soon(t, "both tell", func() bool {
-		caller := two.lines(fmt.Sprintf(refused+"%s: refused: not the same cluster: ", "lb1", one.ID(), one.Address(), one.Address()))
-		called := one.lines(fmt.Sprintf(refused+"refused: not the same cluster: ", "lb2", two.ID(), two.Address()))
+		caller := two.lines(fmt.Sprintf(refused+"%s: refused: cluster ID mismatch: ", "lb1", one.ID(), one.Address(), one.Address()))
+		called := one.lines(fmt.Sprintf(refused+"refused: cluster ID mismatch: ", "lb2", two.ID(), two.Address()))
 		return len(caller) == 1 && len(called) == 1
 	})
 	for range 3 {

@@ -68,7 +68,7 @@ func TestDamagedLogIsRefilled(t *testing.T) {
 			c.stop(other)
 			test.damage(t, other.c.Dir)
 			_, err := Open(other.c)
-			if !isDamage(err) || !strings.Contains(err.Error(), "not reachable: start them, then restart this replica") {
+			if !isDamage(err) || !strings.Contains(err.Error(), "): start them, then restart this replica") {
 				t.Errorf("without a quorum: %v", err)
 			}
 			if _, err := os.Stat(filepath.Join(other.c.Dir, "damaged")); !errors.Is(err, fs.ErrNotExist) {

@@ -128,7 +128,7 @@ func TestMachinePutBackLoses(t *testing.T) {
 		t.Skip("the machine is busy: lb1 was not the first candidate")
 	}
 	for i, r := range trio[1:] {
-		if err := c.gone(r); err == nil || !strings.Contains(err.Error(), " are undone: the next start has the state without them") {
+		if err := c.gone(r); err == nil || !strings.Contains(err.Error(), " were rolled back: the replica must restart to rebuild its state without them") {
 			t.Errorf("%s ended with %v", r.name, err)
 		}
 		trio[1+i] = c.start(r.name)

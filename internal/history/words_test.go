@@ -51,7 +51,7 @@ func TestTell(t *testing.T) {
 		{admin.Event{Op: "BAR", Source: "api:ops", Peer: "lb3", Detail: "5c0e0000-0000"}, "lb3 removed from the cluster: 5c0e0000 (ops (API), 1)"},
 		{admin.Event{Op: "LEADER", Position: -1, Replica: "lb1", Peer: "lb2", Brief: "term 3"}, "lb2 leads: term 3 (seen by lb1, 1)"},
 		{admin.Event{Op: "LEADER", Position: -1, Replica: "lb1", Brief: "election in progress or quorum lost"}, "no leader: election in progress or quorum lost (seen by lb1, 1)"},
-		{admin.Event{Op: "TRANSFER", Position: -1, Replica: "lb1", Peer: "lb2", Source: "console:ops", Detail: `"new disk"`}, `lb2 made leader: "new disk" (ops (console), 1)`},
+		{admin.Event{Op: "TRANSFER", Position: -1, Replica: "lb1", Peer: "lb2", Source: "console:ops", Detail: `"new disk"`}, `lb2 received leadership: "new disk" (ops (console), 1)`},
 		{admin.Event{Op: "START", Position: -1, Replica: "lb1", Brief: "version 1.0.0"}, "lb1 started: version 1.0.0 (seen by lb1, 1)"},
 		{admin.Event{Op: "MEMBER", Position: -1, Replica: "lb1", Peer: "lb4", Detail: "joined"}, "lb4 joined (seen by lb1, 1)"},
 		{admin.Event{Op: "LOST", Position: -1, Replica: "lb1", Route: "app-4", Detail: "timeout"}, "app-4 not reached: timeout (seen by lb1, 1)"},
@@ -158,7 +158,7 @@ func TestTellLost(t *testing.T) {
 	for _, h := range Tell(events) {
 		got = append(got, line(h))
 	}
-	want := []string{"app-1 not reached (seen by lb1, 2)", "app-1,app-2,app-3 reached again (seen by lb1, 3)", "app-2,app-3 not reached (seen by lb1, 2)"}
+	want := []string{"app-1 became unreachable (seen by lb1, 2)", "app-1,app-2,app-3 became reachable (seen by lb1, 3)", "app-2,app-3 became unreachable (seen by lb1, 2)"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}

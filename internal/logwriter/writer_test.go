@@ -306,10 +306,10 @@ func TestWriteError(t *testing.T) {
 			out.got.Reset()
 			out.mu.Unlock()
 		}
-		if n := strings.Count(told.String(), `level=ERROR msg="test log not written"`); n != 2 {
+		if n := strings.Count(told.String(), `level=ERROR msg="test log write failed"`); n != 2 {
 			t.Errorf("told %d times:\n%s", n, told.String())
 		}
-		if n := strings.Count(told.String(), `level=INFO msg="test log written again"`); n != 2 {
+		if n := strings.Count(told.String(), `level=INFO msg="test log writes resumed"`); n != 2 {
 			t.Errorf("told %d times:\n%s", n, told.String())
 		}
 		// Broken to the end: the lines count as dropped, and Run ends at once.

@@ -25,7 +25,7 @@ func TestDoctorNamesACertificateOnce(t *testing.T) {
 	for _, f := range x.findings {
 		got = append(got, f.Result+" "+f.What+": "+f.Detail)
 	}
-	if all := strings.Join(got, "\n"); len(got) != 2 || !strings.HasPrefix(got[0], "fail certificate own.pem: ends in 2d1h. Renew its file") ||
+	if all := strings.Join(got, "\n"); len(got) != 2 || !strings.HasPrefix(got[0], "fail certificate own.pem: expires in 2d1h. Renew the certificate") ||
 		!strings.HasPrefix(got[1], "fail certificate expires: lb2 certificate other.pem") {
 		t.Error(all)
 	}

@@ -20,7 +20,7 @@ func TestDoubts(t *testing.T) {
 		{PathPrefix: "/b", Action: "route", Balancer: "nix"},
 	}
 	want := []string{
-		"shared.rules[0].allow_clients closes /manager for admin.example, but the path is still reachable through www.example",
+		"shared.rules[0].allow_clients restricts /manager for admin.example, but the path is still reachable through www.example",
 		"shared.rules[2].balancer: Nix: no worker belongs to this balancer, so clients receive 404",
 	}
 	change := fsm.Command{Op: fsm.OpSettings, Settings: &next}
@@ -32,7 +32,7 @@ func TestDoubts(t *testing.T) {
 		t.Errorf("with the balancer: %q, want %q", got, want[:1])
 	}
 	next.Rules = next.Rules[:1]
-	want[0] = `shared.rules[0].allow_clients closes /manager for admin.example, but the path is still reachable through any host name that no rule lists. Add a rule with hosts: ["*"] to cover those names`
+	want[0] = `shared.rules[0].allow_clients restricts /manager for admin.example, but the path is still reachable through any host name that no rule lists. Add a rule with hosts: ["*"] to cover those names`
 	if got := doubts(applied(t, s, change), nil); !slices.Equal(got, want[:1]) {
 		t.Errorf("%q, want %q", got, want[:1])
 	}

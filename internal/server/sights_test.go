@@ -42,14 +42,14 @@ func TestObserver(t *testing.T) {
 		lost    string
 		want    string
 	}{
-		{"lb2", 3, []raftnode.Member{lb1, moved(lb2, 2)}, "", "START  0s ago, version v1; LEADER lb2 leads, term 3; already before lb1 started"},
+		{"lb2", 3, []raftnode.Member{lb1, moved(lb2, 2)}, "", "START  0s ago, version v1; LEADER lb2 is the leader, term 3; elected before lb1 started"},
 		{"lb2", 3, []raftnode.Member{lb1, lb2}, "w1 w2", "LOST w1 timeout; LOST w2 timeout"},
 		{"lb2", 3, []raftnode.Member{lb1, lb2, lb3}, "w1", "BACK w2 after 1m; MEMBER lb3 joined"},
 		{"lb2", 3, []raftnode.Member{lb1, lb2, lb3}, "w1", ""},
 		{"", 4, []raftnode.Member{lb1, member("lb2", true, false), member("lb3", true, true)}, "w1",
 			"LEADER  none: election in progress or quorum lost; LOST lb2 connection refused; MEMBER lb3 votes"},
 		{"lb3", 5, []raftnode.Member{lb1, member("lb2", false, false), member("lb3", true, true)}, "gone",
-			"LEADER lb3 leads, term 5; LOST gone timeout; BACK w1 after 4m; MEMBER lb2 is no longer a voter"},
+			"LEADER lb3 is the leader, term 5; LOST gone timeout; BACK w1 after 4m; MEMBER lb2 is no longer a voter"},
 		{"lb3", 5, []raftnode.Member{moved(lb1, 5), member("lb2", false, true)}, "", `TRANSFER lb3 "update"; BACK lb2 after 2m`}, // the log has how gone and lb3 were removed
 	} {
 		clock = clock.Add(time.Minute)

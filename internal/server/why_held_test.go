@@ -22,7 +22,7 @@ func TestWhyOfHeldWorkersAndContexts(t *testing.T) {
 	}{
 		{fsm.Command{Context: "/shop"}, `by ops 0s ago: no requests for /shop`},
 		{fsm.Command{Route: "w1", Context: "/shop", Reason: "a; b"}, `by ops 0s ago ("a; b"): no requests for /shop`},
-		{fsm.Command{Route: "w1", Reason: "a; 0 requests left"}, `by ops 0s ago ("a; 0 requests left"): no requests; 0 requests left`},
+		{fsm.Command{Route: "w1", Reason: "a; 0 requests in flight"}, `by ops 0s ago ("a; 0 requests in flight"): no requests; 0 requests in flight`},
 	} {
 		c.hold.Op, c.hold.Origin, c.hold.By = fsm.OpHold, fsm.FromOperator, "ops"
 		state, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Time: now.UnixMilli(), Commands: []fsm.Command{

@@ -79,17 +79,17 @@ func TestFinder(t *testing.T) {
 		"twice":              {[]string{example, example}, []string{"10.0.0.5:6666", ""}},
 		"undertow":           {[]string{strings.TrimSuffix(example, "\r\n")}, []string{"10.0.0.5:6666"}},
 		"digest in capitals": {[]string{with("a0c2719b8e84bf4bfb1dfae43298ca2e", "A0C2719B8E84BF4BFB1DFAE43298CA2E")}, []string{"10.0.0.5:6666"}},
-		"other key":          {[]string{with("a0c2", "a0c3"), example}, []string{"!the digest", "10.0.0.5:6666"}},
+		"other key":          {[]string{with("a0c2", "a0c3"), example}, []string{"!digest mismatch", "10.0.0.5:6666"}},
 		"status first":       {[]string{with("200 OK", "403 Forbidden")[:strings.Index(example, "X-Manager")+7], example}, []string{"", ""}},
 		"no reason":          {[]string{with("200 OK", "200")}, []string{"!malformed"}},
 		"low status":         {[]string{with("200 OK", "99 x")}, []string{"!malformed"}},
 		"no number":          {[]string{with("200 OK", "abc OK")}, []string{"!malformed"}},
 		"address first":      {[]string{with("Date:", "X-Manager-Address: 10.0.0.5:6666\r\nDate:")[:strings.Index(example, "X-Manager")+35]}, []string{""}},
-		"no blank":           {[]string{with("Server: ", "Server:")}, []string{"!no Server"}},
-		"no date":            {[]string{with("Date: "+vectorDate+"\r\n", "")}, []string{"!a Server without"}},
-		"no sequence":        {[]string{with("Sequence: 42\r\n", "")}, []string{"!a Server without"}},
-		"other":              {[]string{"M-SEARCH * HTTP/1.1\r\n\r\n"}, []string{"!no announcement"}},
-		"empty":              {[]string{""}, []string{"!no announcement"}},
+		"no blank":           {[]string{with("Server: ", "Server:")}, []string{"!missing Server"}},
+		"no date":            {[]string{with("Date: "+vectorDate+"\r\n", "")}, []string{"!Server header without"}},
+		"no sequence":        {[]string{with("Sequence: 42\r\n", "")}, []string{"!Server header without"}},
+		"other":              {[]string{"M-SEARCH * HTTP/1.1\r\n\r\n"}, []string{"!not an advertisement"}},
+		"empty":              {[]string{""}, []string{"!not an advertisement"}},
 	} {
 		f := NewFinder(nil, false)
 		for i, d := range c.datagrams {
@@ -133,7 +133,7 @@ func TestNew(t *testing.T) {
 		"wildcard":     {func(c *Config) { c.Address = "0.0.0.0:6666" }, "advertise 0.0.0.0:6666: workers cannot connect to a wildcard address"},
 		"wildcard6":    {func(c *Config) { c.Address = "[::]:6666" }, "advertise [::]:6666: workers cannot connect to a wildcard address"},
 		"no host":      {func(c *Config) { c.Address = ":6666" }, "advertise :6666: workers cannot connect to a wildcard address"},
-		"no port":      {func(c *Config) { c.Address = "10.0.0.5" }, `announce "10.0.0.5": must be HOST:PORT`},
+		"no port":      {func(c *Config) { c.Address = "10.0.0.5" }, `advertise "10.0.0.5": must be HOST:PORT`},
 		"no group":     {func(c *Config) { c.Group = netip.MustParseAddrPort("10.0.0.1:23364") }, "advertise to 10.0.0.1:23364: not a multicast group"},
 		"mapped":       {func(c *Config) { c.Group = netip.MustParseAddrPort("[::ffff:224.0.1.105]:23364") }, "advertise to [::ffff:224.0.1.105]:23364: not a multicast group"},
 		"no pause":     {func(c *Config) { c.Interval = 0 }, "advertise every 0s: the interval must be positive"},
@@ -257,7 +257,7 @@ func TestTrouble(t *testing.T) {
 				s.announce(200)
 			}
 			text := log.String()
-			if strings.Count(text, "advertising fails") != 1 || strings.Count(text, "advertising resumed") != 1 || strings.Count(text, "\n") != 2 {
+			if strings.Count(text, "advertising failed") != 1 || strings.Count(text, "advertising resumed") != 1 || strings.Count(text, "\n") != 2 {
 				t.Errorf("logged:\n%s", text)
 			}
 		})

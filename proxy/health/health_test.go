@@ -111,7 +111,7 @@ func TestProbe(t *testing.T) {
 		{"options, HTTP/1.0", "auto", "*", "http", "HTTP/1.0 500 No\r\n\r\n", "", ""},
 		{"options, malformed", "options", "*", "http", "HTTP/1.1 400 No\r\n\r\n", "", ""},
 		{"not HTTP", "options", "*", "http", "SSH-2.0-OpenSSH\r\n", "", "not HTTP"},
-		{"silence", "options", "*", "http", "", "", "no answer"},
+		{"silence", "options", "*", "http", "", "", "no response"},
 		{"get", "get", "/up", "http", "HTTP/1.1 200 OK\r\n\r\n", "GET /up HTTP/1.1\r\n", ""},
 		{"get fails", "get", "/up", "http", "HTTP/1.1 503 No\r\n\r\n", "", "status 503"},
 		{"get finds nothing", "get", "/up", "http", "HTTP/1.1 404 No\r\n\r\n", "", "status 404"},

@@ -30,8 +30,8 @@ func TestRequest(t *testing.T) {
 		{"x-a: ", false, "GET / HTTP/1.1|Host: localhost|X-A: "},
 		{"X-a: 1", false, errUpper.Reason},
 		{"x-A: 1", false, errUpper.Reason},
-		{"x a: 1", false, "field name"},
-		{"x-a: 1\r\nx-b: 2", false, "field value"},
+		{"x a: 1", false, "header name"},
+		{"x-a: 1\r\nx-b: 2", false, "header value"},
 
 		{"host: localhost", false, "GET / HTTP/1.1|Host: localhost"},
 		{"host: LocalHost:443", false, "GET / HTTP/1.1|Host: localhost"},
@@ -58,10 +58,10 @@ func TestRequest(t *testing.T) {
 		{"content-length: 5|trailer: x-sum", true, "GET / HTTP/1.1|Host: localhost|Trailer: x-sum|Transfer-Encoding: chunked"},
 
 		{"te: trailers", false, "GET / HTTP/1.1|Host: localhost|Te: trailers"},
-		{"te: gzip", false, "that HTTP/2 has not"},
-		{"connection: close", false, "that HTTP/2 has not"},
-		{"transfer-encoding: chunked", true, "that HTTP/2 has not"},
-		{"upgrade: websocket", false, "that HTTP/2 has not"},
+		{"te: gzip", false, "not allowed in HTTP/2"},
+		{"connection: close", false, "not allowed in HTTP/2"},
+		{"transfer-encoding: chunked", true, "not allowed in HTTP/2"},
+		{"upgrade: websocket", false, "not allowed in HTTP/2"},
 
 		{":method: GET|:scheme: http|:authority: a", false, errPseudo.Reason},
 		{":method: GET|:authority: a|:path: /", false, errPseudo.Reason},

@@ -261,7 +261,7 @@ func TestHelloRefusals(t *testing.T) {
 		{
 			name:   "a hello that is not the certificate's",
 			client: func(c *Config) { c.Self = helloOf("liar", "") },
-			want:   ErrWrongReplica, text: "the certificate belongs to client but the peer claims to be liar",
+			want:   ErrWrongReplica, text: "the certificate belongs to client, but the peer claims to be liar",
 		},
 		{
 			name: "removed",

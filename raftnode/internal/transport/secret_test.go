@@ -81,7 +81,7 @@ func TestParseSecrets(t *testing.T) {
 		{"one", one.Text(), []Secret{one}, ""},
 		{"one with line end", one.Text() + "\n", []Secret{one}, ""},
 		{"rotation", "# new\n" + one.Text() + "\r\n\n  " + two.Text() + "\n", []Secret{one, two}, ""},
-		{"nothing", "\n# none\n", nil, "holds no secret"},
+		{"nothing", "\n# none\n", nil, "contains no secret"},
 		{"too short", one.Text() + "\n" + two.Text()[:62], nil, "line 2: not a cluster secret"},
 		{"not hex", strings.Repeat("x", 64), nil, "line 1: not a cluster secret"},
 		{"one line of all", one.Text() + two.Text(), nil, "line 1: not a cluster secret"},
@@ -109,10 +109,10 @@ func TestReadSecretFile(t *testing.T) {
 	}{
 		{0o600, "", ""},
 		{0o400, "", ""},
-		{0o640, "others may read it", ""},
-		{0o444, "others may read it", ""},
-		{0o620, "", "others may write it"},
-		{0o602, "", "others may write it"},
+		{0o640, "readable by other users", ""},
+		{0o444, "readable by other users", ""},
+		{0o620, "", "writable by other users"},
+		{0o602, "", "writable by other users"},
 	} {
 		t.Run(fmt.Sprintf("%04o", c.mode), func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "secret")
