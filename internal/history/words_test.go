@@ -40,21 +40,21 @@ func TestTell(t *testing.T) {
 		{admin.Event{Op: "DISABLE", Route: "app-2", Source: "10.0.1.22", Detail: "3 contexts"}, "app-2 disabled all applications (the worker (10.0.1.22), 1)"},
 		{admin.Event{Op: "REMOVE", Route: "app-2", Source: "10.0.1.22", Detail: "ajp://10.0.1.22:8009"}, "app-2 left (the worker (10.0.1.22), 1)"},
 		{admin.Event{Op: "STATUS", Route: "app-4", Source: "10.0.1.24", Detail: "load 94 -> -1"}, "app-4 went out of service (the worker (10.0.1.24), 1)"},
-		{admin.Event{Op: "STATUS", Route: "app-4", Source: "10.0.1.24", Detail: "load -1 -> 94, told to deploy again"}, "app-4 came into service: load 94 (the worker (10.0.1.24), 1)"},
+		{admin.Event{Op: "STATUS", Route: "app-4", Source: "10.0.1.24", Detail: "load -1 -> 94, told to deploy again"}, "app-4 came into service: load factor 94 (the worker (10.0.1.24), 1)"},
 		{admin.Event{Op: "STATUS", Route: "app-4", Source: "10.0.1.24", Detail: "told to deploy again"}, "app-4 was asked to re-register its applications (the worker (10.0.1.24), 1)"},
-		{admin.Event{Op: "STATUS", Route: "app-4", Source: "10.0.1.24", Detail: "load 94 -> 80"}, "app-4 load: 94 -> 80 (the worker (10.0.1.24), 1)"},
+		{admin.Event{Op: "STATUS", Route: "app-4", Source: "10.0.1.24", Detail: "load 94 -> 80"}, "app-4 load factor: 94 -> 80 (the worker (10.0.1.24), 1)"},
 		{admin.Event{Op: "CONFIG", Route: "app-5", Source: "10.0.1.24", Refused: true, Brief: "Another for the same worker already exist"}, "app-5 CONFIG refused: Another for the same worker already exist (the worker (10.0.1.24), 1)"},
 		{admin.Event{Op: "HOLD", Route: "app-3", Context: "/api", Alias: "a.example", Source: "manager:ops", Detail: `"update"`}, `app-3 held /api: only a.example: "update" (ops (manager page), 1)`},
 		{admin.Event{Op: "DRAIN", Context: "/api", Source: "console:ops"}, "drained /api (ops (console), 1)"},
 		{admin.Event{Op: "EXPIRE", Route: "app-9", Source: "system", Detail: "unreachable for 5m"}, "app-9 removed: unreachable for 5m (quorate, 1)"},
 		{admin.Event{Op: "SETTINGS", Source: "cli:root", Detail: "voters 3 -> 5"}, "shared settings changed: voters 3 -> 5 (root (command line), 1)"},
 		{admin.Event{Op: "BAR", Source: "api:ops", Peer: "lb3", Detail: "5c0e0000-0000"}, "lb3 removed from the cluster: 5c0e0000 (ops (API), 1)"},
-		{admin.Event{Op: "LEADER", Position: -1, Replica: "lb1", Peer: "lb2", Brief: "term 3"}, "lb2 leads: term 3 (seen by lb1, 1)"},
+		{admin.Event{Op: "LEADER", Position: -1, Replica: "lb1", Peer: "lb2", Brief: "term 3"}, "lb2 became leader: term 3 (seen by lb1, 1)"},
 		{admin.Event{Op: "LEADER", Position: -1, Replica: "lb1", Brief: "election in progress or quorum lost"}, "no leader: election in progress or quorum lost (seen by lb1, 1)"},
 		{admin.Event{Op: "TRANSFER", Position: -1, Replica: "lb1", Peer: "lb2", Source: "console:ops", Detail: `"new disk"`}, `lb2 received leadership: "new disk" (ops (console), 1)`},
 		{admin.Event{Op: "START", Position: -1, Replica: "lb1", Brief: "version 1.0.0"}, "lb1 started: version 1.0.0 (seen by lb1, 1)"},
 		{admin.Event{Op: "MEMBER", Position: -1, Replica: "lb1", Peer: "lb4", Detail: "joined"}, "lb4 joined (seen by lb1, 1)"},
-		{admin.Event{Op: "LOST", Position: -1, Replica: "lb1", Route: "app-4", Detail: "timeout"}, "app-4 not reached: timeout (seen by lb1, 1)"},
+		{admin.Event{Op: "LOST", Position: -1, Replica: "lb1", Route: "app-4", Detail: "timeout"}, "app-4 became unreachable: timeout (seen by lb1, 1)"},
 		{admin.Event{Op: "NEWER", Route: "app-4", Source: "system"}, "app-4 newer (quorate, 1)"},
 	} {
 		x.e.Time = clock
@@ -98,13 +98,13 @@ func TestTellTogether(t *testing.T) {
 		got = append(got, line(h))
 	}
 	want := []string{
-		`lb2 not reached: timeout (quorate, 1)`,
-		`app-4 not reached: timeout (quorate, 1)`,
+		`lb2 became unreachable: timeout (quorate, 1)`,
+		`app-4 became unreachable: timeout (quorate, 1)`,
 		`app-3 drained: "other" (ops (command line), 1)`,
 		`app-1,app-2 drained: "update" (ops (command line), 2)`,
 		`app-1 released (ops (command line), 1)`,
 		`app-1 drained: "update" (ops (command line), 1)`,
-		`app-1 load: 90 -> 70 (the worker (10.0.1.1), 2)`,
+		`app-1 load factor: 90 -> 70 (the worker (10.0.1.1), 2)`,
 		`app-1 enabled /c0,/c1,/c2,/c3,/c4,+3 (the worker (10.0.1.1), 8)`,
 		`app-2,app-3,app-4,app-5,app-6,+2 enabled /c0,/c1,/c2,/c3,/c4,+2 (the workers, 49)`,
 		`app-1,app-2,app-3,app-4,app-5,+3 registered (the workers, 8)`,
@@ -240,7 +240,7 @@ func TestMadeBy(t *testing.T) {
 		}
 		what := strings.TrimSpace(c.Change + " " + c.Route + " " + c.Context + " " + c.Detail)
 		want := map[string]string{
-			"changed app-1  load 90 -> 80":          "STATUS",
+			"changed app-1  load factor 90 -> 80":   "STATUS",
 			`changed app-1  drain "update"`:         "DRAIN",
 			"changed app-1 /api enabled -> stopped": "STOP",
 			"changed app-1 /shop hold":              "DRAIN HOLD", // the last one counts

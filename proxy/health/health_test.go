@@ -119,7 +119,7 @@ func TestProbe(t *testing.T) {
 		{"head without a path", "head", "*", "http", "HTTP/1.1 302 x\r\n\r\n", "HEAD / HTTP/1.1\r\n", ""},
 		{"tcp", "tcp", "*", "http", "", "", ""},
 		{"ajp", "", "*", "ajp", "\x41\x42\x00\x01\x09", "\x12\x34\x00\x01\x0a", ""},
-		{"ajp, rubbish", "", "*", "ajp", "HTTP/", "", "not ajp"},
+		{"ajp, rubbish", "", "*", "ajp", "HTTP/", "", "not AJP"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := make(chan string, 1)

@@ -286,11 +286,11 @@ func TestExplainRules(t *testing.T) {
 		fsm.Rule{Path: "/gone", Hosts: []string{"*"}, Action: "reject", Status: 410},
 	)
 	for text, want := range map[string]string{
-		"http://shop.example/api/x": `shared.rules[0] for shop.example, *.shop.example port 80 GET /api from 192.0.2.0/24 by http: only balancer mycluster, replace_prefix /v2, request_headers X-A
-shared.rules[1] for all: allow_clients all, client_certificate none, redirect_to_https false, body_bytes 1048576, response_timeout 1m30s, request_headers X-B, response_headers Server, error_pages 503
+		"http://shop.example/api/x": `shared.rules[0] for shop.example, *.shop.example port 80 GET /api from 192.0.2.0/24 over http: only balancer mycluster, replace_prefix /v2, request_headers X-A
+shared.rules[1] for all requests: allow_clients all, client_certificate none, redirect_to_https false, body_bytes 1048576, response_timeout 1m30s, request_headers X-B, response_headers Server, error_pages 503
 `,
-		"/gone": `shared.rules[1] for all: response_headers Server, error_pages 503
-shared.rules[3] for other hosts /gone alone: reject
+		"/gone": `shared.rules[1] for all requests: response_headers Server, error_pages 503
+shared.rules[3] for other hosts /gone (exact path): reject
 `,
 	} {
 		var got strings.Builder
