@@ -127,7 +127,7 @@ func TestAccessLogSaysWhyRefused(t *testing.T) {
 		"/":        "",
 		"/old":     "",
 		"/office":  "client not allowed by shared.rules[0]",
-		"/secret":  "no client certificate, which shared.rules[1] wants",
+		"/secret":  "no client certificate, which shared.rules[1] requires",
 		"/gone":    "rejected by shared.rules[2]",
 		"/shop":    "application out of service",
 		"/a%5cb":   "backslash in the path",

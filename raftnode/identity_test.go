@@ -59,7 +59,7 @@ func TestIdentityIsGone(t *testing.T) {
 	}
 	for range 2 { // the refused start must not write one
 		_, err := Open(r.c)
-		if !errors.Is(err, ErrLostIdentity) || !strings.Contains(err.Error(), "restore replica.json, or run mv ") {
+		if !errors.Is(err, ErrLostIdentity) || !strings.Contains(err.Error(), "restore replica.json, or run `mv ") {
 			t.Errorf("opened without replica.json: %v", err)
 		}
 	}

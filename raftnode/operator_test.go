@@ -29,7 +29,7 @@ func TestRemove(t *testing.T) {
 	defer cancel()
 
 	_, err := others[0].Remove(ctx, "lb9")
-	if r, ok := errors.AsType[*Refusal](err); !ok || !r.Unknown || r.Why != `no replica "lb9"; there are lb1, lb2, lb3` {
+	if r, ok := errors.AsType[*Refusal](err); !ok || !r.Unknown || r.Why != `no replica "lb9"; the replicas are lb1, lb2, lb3` {
 		t.Errorf("remove a stranger: %v", err)
 	}
 

@@ -33,7 +33,7 @@ func TestRecover(t *testing.T) {
 		defer cancel()
 		return survivor.Survey(ctx)
 	}
-	if _, err := survey(time.Minute); err == nil || !strings.HasPrefix(err.Error(), "lb3 answers (127.0.0.1:") {
+	if _, err := survey(time.Minute); err == nil || !strings.HasPrefix(err.Error(), "lb3 is reachable (127.0.0.1:") {
 		t.Errorf("while another one lives: %v", err)
 	}
 	c.stop(trio[2])

@@ -43,8 +43,8 @@ func TestReplayGap(t *testing.T) {
 	p.Add(5, "20:00:03", historytest.Load("w1", 20))
 	dir := p.Close()
 	for when, want := range map[string]string{
-		`worker("w1").load < 25`: "first true at 5, 20:00:03 UTC: STATUS w1 load 30 -> 20 (3 steps)\nentries 3 to 3 are missing: the search began behind them\n",
-		`worker("w1").load < 90`: "true from the beginning on, at 3 (1 step)\nentries 3 to 3 are missing: the search began behind them\n",
+		`worker("w1").load < 25`: "first true at 5, 20:00:03 UTC: STATUS w1 load 30 -> 20 (3 steps)\nentries 3 to 3 are missing: the search started after the gap\n",
+		`worker("w1").load < 90`: "already true at the start of the range, at 3 (1 step)\nentries 3 to 3 are missing: the search started after the gap\n",
 	} {
 		var out, errs bytes.Buffer
 		if code := run([]string{"replay", "bisect", "--dir", dir, "--when", when}, nil, &out, &errs); code != 0 || out.String() != want {

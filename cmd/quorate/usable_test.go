@@ -65,7 +65,7 @@ func TestStandbyIsUsable(t *testing.T) {
 	drained := fsm.Command{Op: fsm.OpDrain, Origin: fsm.FromOperator, Route: "app-1", By: "ops"}
 	for what, older := range map[string]bool{"this version": false, "older version": true} {
 		contexts, workers, drain := ask(older, drained)
-		if !strings.Contains(contexts, "1 context, 1 accepting new sessions.") || !strings.Contains(contexts, "app-2: load 0: new sessions only when no other worker is usable") {
+		if !strings.Contains(contexts, "1 context, 1 accepting new sessions.") || !strings.Contains(contexts, "app-2: load factor 0: new sessions only if no other worker is available") {
 			t.Errorf("%s: contexts says\n%s", what, contexts)
 		}
 		if !strings.Contains(workers, "2 workers, 1 available.") {

@@ -34,7 +34,7 @@ func TestDoctorNamesACertificateOnce(t *testing.T) {
 // An operator whose change was refused by a full disk is told what to do.
 func TestRefusedByAFullDisk(t *testing.T) {
 	err := plain(fmt.Errorf("propose HOLD w1: %w: %w", raftnode.ErrUnwritable, syscall.ENOSPC))
-	if !strings.Contains(err.Error(), "cannot be written: no space left on device. `quorate status`") {
+	if !strings.Contains(err.Error(), "cannot write to its disk: no space left on device. Run `quorate status`") {
 		t.Error(err)
 	}
 }

@@ -43,7 +43,7 @@ func TestStillUsed(t *testing.T) {
 	}{
 		{fsm.HoldDrain, []raftnode.Member{says("lb1", 0, time.Hour), says("lb2", 0, 75*time.Second)}, "empty, no requests for 1m15s"},
 		{fsm.HoldDrain, []raftnode.Member{says("lb1", 0, time.Hour), says("lb2", 0, 1500*time.Millisecond)}, "no requests for 1s"},
-		{fsm.HoldDrain, []raftnode.Member{says("lb1", 0, time.Hour), says("lb2", 1, time.Hour)}, "1 request left"},
+		{fsm.HoldDrain, []raftnode.Member{says("lb1", 0, time.Hour), says("lb2", 1, time.Hour)}, "1 request in flight"},
 		{fsm.HoldDrain, []raftnode.Member{says("lb1", 0, time.Hour), {Name: "lb2", LastContact: 2 * time.Minute}}, "no requests for 2m"},
 		{fsm.HoldAll, []raftnode.Member{says("lb1", 0, time.Second), says("lb2", 3, 0)}, "3 requests in flight"},
 		{fsm.HoldAll, []raftnode.Member{says("lb1", 0, time.Second)}, "0 requests in flight"},

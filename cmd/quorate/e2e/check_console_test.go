@@ -115,8 +115,8 @@ func TestCheckConsoleJobs(t *testing.T) {
 	b.lacks("Viewing the state as of")
 	b.lacks("wrong prices")
 
-	job("is it safe to restart lb1?", "the others keep the quorum", func() {
-		b.seesRow("lb1", "yes: the others keep the quorum")
+	job("is it safe to restart lb1?", "the other replicas keep quorum", func() {
+		b.seesRow("lb1", "yes: the other replicas keep quorum")
 	}, "status")
 
 	job("what changed between 14:00 and 14:10?", "wrong prices", func() {

@@ -16,7 +16,7 @@ func TestNoDescriptorLeft(t *testing.T) {
 	c.startAll()
 	c.origin("w1", answerHello, "/shop")
 	c.recovers(t)
-	c.expected = "no connection can be accepted"
+	c.expected = "cannot accept connections"
 	const room, comers = 100, 400
 	at := c.descriptors(0) + room
 	before := limitFiles(t, c.Replicas[0].PID(), uint64(at))

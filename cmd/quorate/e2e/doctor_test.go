@@ -15,7 +15,7 @@ func TestDoctorOfTrio(t *testing.T) {
 		t.Fatalf("exit %d\n%s%s", code, out, errors)
 	}
 	for _, r := range c.Replicas[1:] {
-		for _, want := range []string{"ok    tcp " + r.Cluster + ": " + r.Name + " answers\n", "ok    udp " + r.Gossip + ": answers, tcp too\n"} {
+		for _, want := range []string{"ok    tcp " + r.Cluster + ": " + r.Name + " responds\n", "ok    udp " + r.Gossip + ": reachable over UDP and TCP\n"} {
 			if !strings.Contains(out, want) {
 				t.Errorf("no %q in\n%s", want, out)
 			}
@@ -26,7 +26,7 @@ func TestDoctorOfTrio(t *testing.T) {
 	c.kill(2)
 	waitFor(t, patience, "a word on the seed", func() error {
 		_, out, _ := c.quorate(0, "doctor")
-		if want := "warn  cluster.join " + gone.Gossip + ": no replica answers there: connection refused."; !strings.Contains(out, want) {
+		if want := "warn  cluster.join " + gone.Gossip + ": no replica responds at this address: connection refused."; !strings.Contains(out, want) {
 			return fmt.Errorf("no %q in\n%s", want, out)
 		}
 		return nil

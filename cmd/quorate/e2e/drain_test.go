@@ -75,7 +75,7 @@ func TestDrainUnderLoad(t *testing.T) {
 		t.Errorf("time-out: exit %d, %q, %q", code, out, errors)
 	}
 	for _, name := range []string{"w1", "w2"} {
-		if code, out, errors := c.quorate(2, "release", name); code != 0 || out != name+" released: takes new sessions.\n" {
+		if code, out, errors := c.quorate(2, "release", name); code != 0 || out != name+" released: accepts new sessions.\n" {
 			t.Errorf("release: exit %d, %q, %q", code, out, errors)
 		}
 	}

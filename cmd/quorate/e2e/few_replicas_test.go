@@ -45,7 +45,7 @@ func TestFewReplicas(t *testing.T) {
 	}
 	for _, args := range [][]string{{"hold", "w1"}, {"drain", "w1"}, {"release", "w1"}, {"workers", "remove", "w1"},
 		{"replicas", "remove", absent.Name}, {"config", "apply", file}} {
-		says(1, ": the cluster has no leader now, so nothing can be changed. `quorate status` tells more\n", args...)
+		says(1, ": the cluster has no leader, so changes are not possible. Run `quorate status` for details\n", args...)
 	}
 	waitFor(t, patience, "a metric of the problems", func() error {
 		if n := c.metric(0, "quorate_problems", `code="replica_unreachable"`); n != 2 {

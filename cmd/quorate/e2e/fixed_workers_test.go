@@ -164,7 +164,7 @@ func TestFixedWorkerWithTLS(t *testing.T) {
 			t.Errorf("exit %d, %q, want %q", code, errors, warning)
 		}
 	}
-	if _, _, errors := c.quorate(0, "workers", "add", "plain", "--url", "http://"+l.Addr().String()); !strings.Contains(errors, " speaks TLS: its URL must begin with https://") {
+	if _, _, errors := c.quorate(0, "workers", "add", "plain", "--url", "http://"+l.Addr().String()); !strings.Contains(errors, " expects TLS: its URL must start with https://") {
 		t.Errorf("added by http: %q", errors)
 	}
 	c.quorate(0, "workers", "remove", "plain")

@@ -41,7 +41,7 @@ func TestHistoryOfRunningReplica(t *testing.T) {
 
 	for url, want := range map[string]string{
 		"http://any/app/x?y=z": "w1",
-		"http://any/other":     "404, no context",
+		"http://any/other":     "404, no matching application",
 		"http://any/a/%00":     "400, encoded NUL",
 	} {
 		code, out, complaints := c.quorate(0, "why", url)
@@ -53,13 +53,13 @@ func TestHistoryOfRunningReplica(t *testing.T) {
 	if code, out, complaints := c.quorate(0, "workers", "--at", at); code != 0 || !strings.HasPrefix(out, "at index "+at+", ") || !strings.Contains(out, "\nw1 ") {
 		t.Errorf("workers --at %s: exit %d, %s%s", at, code, out, complaints)
 	}
-	if code, _, complaints := c.quorate(0, "workers", "--at", "99999"); code != 1 || !strings.Contains(complaints, "99999 is not there yet") {
+	if code, _, complaints := c.quorate(0, "workers", "--at", "99999"); code != 1 || !strings.Contains(complaints, "99999 does not exist yet") {
 		t.Errorf("workers --at 99999: exit %d, %s", code, complaints)
 	}
-	if code, _, complaints := c.quorate(0, "workers", "--at", time.Now().Add(time.Hour).UTC().Format(time.RFC3339)); code != 1 || !strings.Contains(complaints, "is still to come") {
+	if code, _, complaints := c.quorate(0, "workers", "--at", time.Now().Add(time.Hour).UTC().Format(time.RFC3339)); code != 1 || !strings.Contains(complaints, "is in the future") {
 		t.Errorf("a moment in the future: %d %s", code, complaints)
 	}
-	if code, _, complaints := c.quorate(0, "why", "--path", "/app", "--at", "99999"); code != 1 || !strings.Contains(complaints, "99999 is not there yet") {
+	if code, _, complaints := c.quorate(0, "why", "--path", "/app", "--at", "99999"); code != 1 || !strings.Contains(complaints, "99999 does not exist yet") {
 		t.Errorf("why --at 99999: exit %d, %s", code, complaints)
 	}
 }

@@ -26,7 +26,7 @@ func TestHoldNamesWhoHasNotConfirmed(t *testing.T) {
 		}
 	}
 	says("w1 held: it receives no new requests, 0 requests in flight.\nTo release: quorate release w1\n", "", "hold", "w1")
-	says("w1 released: takes new sessions.\n", "", "release", "w1")
+	says("w1 released: accepts new sessions.\n", "", "release", "w1")
 	if err := c.Replicas[frozen].Process().Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}

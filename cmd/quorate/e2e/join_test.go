@@ -77,7 +77,7 @@ func TestWrongSecretIsRefused(t *testing.T) {
 	}
 	i := c.add("stranger")
 	c.Secret = good
-	const want = "refused: not the same cluster secret"
+	const want = "refused: cluster secret mismatch"
 	r := c.Replicas[i]
 	waitFor(t, patience, "the reason", func() error {
 		b, err := os.ReadFile(r.Log)

@@ -161,7 +161,7 @@ func TestSecondSignal(t *testing.T) {
 		if code := r.Process().State().ExitCode(); code != 1 {
 			t.Errorf("log hangs %v: exit code %d", hangs, code)
 		}
-		if text := log.read(t); !hangs && !strings.Contains(text, `"msg":"stopped at once"`) {
+		if text := log.read(t); !hangs && !strings.Contains(text, `"msg":"stopped immediately"`) {
 			t.Errorf("the log does not say why it ended:\n%s", text)
 		}
 	}

@@ -255,7 +255,7 @@ func TestFewOpenFiles(t *testing.T) {
 	}
 	c.recovers(t)
 	t.Logf("figure: %s", w.leave())
-	if lines := c.logLines(0, "no connection can be accepted"); len(lines) > 0 {
+	if lines := c.logLines(0, "cannot accept connections"); len(lines) > 0 {
 		t.Errorf("it came to the limit of open files: %v", lines[0])
 	}
 }

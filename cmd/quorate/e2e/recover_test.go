@@ -20,7 +20,7 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 	c.kill(0)
 	c.stop(2)
 	code, _, complaint := c.offline("recover", "--config", c.Replicas[2].File, "--yes")
-	if code != 1 || !strings.Contains(complaint, "\nquorate: recover: lb2 answers ("+c.Replicas[1].Cluster+")\n  Start this replica again: ") {
+	if code != 1 || !strings.Contains(complaint, "\nquorate: recover: lb2 is reachable ("+c.Replicas[1].Cluster+")\n  Restart this replica, ") {
 		t.Errorf("recover while lb2 lives: exit %d: %s", code, complaint)
 	}
 	c.kill(1)
@@ -83,7 +83,7 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 	c.sameState()
 	// The recovery is a gap in the history.
 	out = output(t, "replay", "bisect", "--dir", c.Replicas[2].Dir, "--when", `worker("raw").exists`)
-	if !strings.HasPrefix(out, "first true at ") || !strings.Contains(out, " raw ") || !strings.HasSuffix(out, " are missing: the search began behind them\n") {
+	if !strings.HasPrefix(out, "first true at ") || !strings.Contains(out, " raw ") || !strings.HasSuffix(out, " are missing: the search started after the gap\n") {
 		t.Errorf("replay bisect: %s", out)
 	}
 }

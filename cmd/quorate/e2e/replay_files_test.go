@@ -52,7 +52,7 @@ func TestReplayFiles(t *testing.T) {
 	if err := os.WriteFile(segment, b, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	expect(3, `000000000002\.seg: entry 42 at byte \d+: checksum differs\n40 of 80 entries verified\n`, "verify", "--dir", dir)
+	expect(3, `000000000002\.seg: entry 42 at byte \d+: checksum mismatch\n40 of 80 entries verified\n`, "verify", "--dir", dir)
 	expect(3, `(?s)lb1: 000000000002\.seg: .*\nlb1: 40 of 80 entries verified\nlb1: 80 entries, 2 segments: all checksums.*\n40 entries exist on several replicas, and their states match\n`,
 		"verify", "--dir", dir, "--dir", folder)
 	expect(1, "", "info", "--dir", filepath.Join(dir, "nowhere"))

@@ -213,7 +213,7 @@ func TestCheckTwoVersions(t *testing.T) {
 	case <-time.After(patience):
 		t.Fatal("the old program runs on a newer log")
 	}
-	if last := c.lastLine(0); c.Replicas[0].Process().State().ExitCode() != 1 || last != "  A newer quorate wrote it: install that version again" {
+	if last := c.lastLine(0); c.Replicas[0].Process().State().ExitCode() != 1 || last != "  The data was written by a newer version of quorate: reinstall that version" {
 		t.Errorf("the old program on a newer log: %s, %q", c.Replicas[0].Process().State(), last)
 	}
 }

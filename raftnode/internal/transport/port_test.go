@@ -257,7 +257,7 @@ func TestHelloRefusals(t *testing.T) {
 			name:   "a cluster and none yet",
 			server: func(c *Config) { c.Self = helloOf("server", "one") },
 		},
-		{name: "another replica at the address", ask: "somebody", want: ErrWrongReplica, text: "server answers, not somebody"},
+		{name: "another replica at the address", ask: "somebody", want: ErrWrongReplica, text: "server responded instead of somebody"},
 		{
 			name:   "a hello that is not the certificate's",
 			client: func(c *Config) { c.Self = helloOf("liar", "") },
@@ -275,7 +275,7 @@ func TestHelloRefusals(t *testing.T) {
 			server: func(c *Config) {
 				c.Admit = func(h Hello) error { return fmt.Errorf("replica.name: %s is %w", h.Name, ErrNameTaken) }
 			},
-			want: ErrNameTaken, text: "replica.name: name-client is taken",
+			want: ErrNameTaken, text: "replica.name: name-client is already used",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
