@@ -150,7 +150,7 @@ func TestTakeAWorkerOut(t *testing.T) {
 	if code, answer := f.do(t, release, `{}`); code != 200 {
 		t.Fatalf("%d %v", code, answer)
 	}
-	shows(t, f.url+release+"&done=1", "Released. The worker is up: <bdi>takes new sessions</bdi>.")
+	shows(t, f.url+release+"&done=1", "Released. The worker is up: <bdi>accepts new sessions</bdi>.")
 	shows(t, f.url+drain+"&done=1", "The drain or hold has since been released.")
 }
 
@@ -203,8 +203,8 @@ func TestNoForm(t *testing.T) {
 		"do=drain&worker=app-9":                "No worker with this name exists.",
 		"do=remove&worker=app-9":               "No worker with this name exists.",
 		"do=remove&worker=app-9&done=1":        "<bdi>app-9</bdi> was removed.",
-		"do=add&name=app-1&done=1":             "<p>The worker is up: <bdi>takes new sessions</bdi>.</p>",
-		"do=release&worker=app-1":              "Nothing to release: no drain or hold is in effect. The worker is up: <bdi>takes new sessions</bdi>.",
+		"do=add&name=app-1&done=1":             "<p>The worker is up: <bdi>accepts new sessions</bdi>.</p>",
+		"do=release&worker=app-1":              "Nothing to release: no drain or hold is in effect. The worker is up: <bdi>accepts new sessions</bdi>.",
 		"do=hold&worker=app-2":                 "<bdi>app-2</bdi> receives no requests. You can stop or update it now, then release it.",
 		"do=lead&replica=lb9":                  "No replica with this name exists.",
 		"do=lead&replica=lb1":                  "<bdi>lb1</bdi> is the leader.",

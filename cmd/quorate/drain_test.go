@@ -13,9 +13,9 @@ func TestContextsText(t *testing.T) {
 		return admin.Context{Path: path, Aliases: []string{"localhost"}, Status: "ENABLED", Effective: effective, Hold: hold, Requests: 2}
 	}
 	workers := []admin.Worker{
-		{Route: "app-10", Balancer: "mycluster", Status: "up", Usable: true, Why: "takes new sessions", Contexts: []admin.Context{on("/shop", "ENABLED", nil), on("/api", "STOPPED", nil)}},
-		{Route: "app-2", Balancer: "mycluster", Why: `by ops 4m ago ("kernel update"): no new sessions; 2 requests left`, Contexts: []admin.Context{on("/shop", "DISABLED", nil)}},
-		{Route: "app-3", Balancer: "mycluster", Status: "up", Usable: true, Why: "takes new sessions", Contexts: []admin.Context{on("/api", "DISABLED", &admin.Hold{Mode: "drain", By: "ops"})}},
+		{Route: "app-10", Balancer: "mycluster", Status: "up", Usable: true, Why: "accepts new sessions", Contexts: []admin.Context{on("/shop", "ENABLED", nil), on("/api", "STOPPED", nil)}},
+		{Route: "app-2", Balancer: "mycluster", Why: `by ops 4m ago ("kernel update"): no new sessions; 2 requests in flight`, Contexts: []admin.Context{on("/shop", "DISABLED", nil)}},
+		{Route: "app-3", Balancer: "mycluster", Status: "up", Usable: true, Why: "accepts new sessions", Contexts: []admin.Context{on("/api", "DISABLED", &admin.Hold{Mode: "drain", By: "ops"})}},
 	}
 	var b bytes.Buffer
 	printContexts(&b, applicationsOf(workers))

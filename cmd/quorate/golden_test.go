@@ -40,12 +40,12 @@ func TestStatusText(t *testing.T) {
 			s.Replicas[2].Reachable = false
 			s.Problems = []admin.Problem{
 				{Code: "replica_unreachable", Replica: "lb3", Detail: "10.0.0.13:7300: connection refused", Since: ago(192 * time.Second)},
-				{Code: "config_differs", Replica: "lb1", Detail: "shared.voters: 5 in its file, 3 in the log", Since: ago(time.Hour)},
+				{Code: "config_differs", Replica: "lb1", Detail: "shared.voters: 5 in its file, 3 in the cluster", Since: ago(time.Hour)},
 			}
 		},
 		"workers_in_trouble": func(s *admin.Status) {
 			s.Workers.Trouble = []admin.WorkerTrouble{
-				{Route: "app-1", Status: "slow", Why: "slow to answer checks; its sessions stay, new ones go to others if they can"},
+				{Route: "app-1", Status: "slow", Why: "responds slowly to health checks; it keeps its sessions, and new sessions prefer other workers"},
 				{Route: "app-2", Status: "unreachable", Why: "no replica can connect (10.0.1.22:8080: connection refused)"},
 			}
 			for range 5 {
@@ -62,11 +62,11 @@ func TestStatusText(t *testing.T) {
 		"no_usable_worker": func(s *admin.Status) {
 			s.Cluster.Healthy = false
 			s.Problems = []admin.Problem{{Code: "no_usable_worker",
-				Summary: "no usable worker for /api, /shop", Detail: "no usable worker for /api, /shop: app-1 held, app-2 unreachable", Since: ago(time.Minute)}}
+				Summary: "no available worker for /api, /shop", Detail: "no available worker for /api, /shop: app-1 held, app-2 unreachable", Since: ago(time.Minute)}}
 		},
 		"config_differs": func(s *admin.Status) {
 			s.Cluster.Healthy = false
-			s.Problems = []admin.Problem{{Code: "config_differs", Replica: "lb1", Detail: "shared.no_context_status: 404 in its file, 410 in the log", Since: ago(time.Hour)}}
+			s.Problems = []admin.Problem{{Code: "config_differs", Replica: "lb1", Detail: "shared.no_context_status: 404 in its file, 410 in the cluster", Since: ago(time.Hour)}}
 		},
 		"no_quorum": func(s *admin.Status) {
 			s.Cluster = admin.Cluster{ID: "3f7d19aa", Term: 4, Voters: 3, WantedVoters: 3}
@@ -79,7 +79,7 @@ func TestStatusText(t *testing.T) {
 		},
 		"election": func(s *admin.Status) {
 			s.Cluster.Leader, s.Cluster.Healthy, s.Cluster.LeaderSince = "", false, nil
-			s.Problems = []admin.Problem{{Code: "no_usable_worker", Summary: "no usable worker for /api", Detail: "no usable worker for /api: app-1 held", Since: ago(time.Minute)},
+			s.Problems = []admin.Problem{{Code: "no_usable_worker", Summary: "no available worker for /api", Detail: "no available worker for /api: app-1 held", Since: ago(time.Minute)},
 				{Code: "no_leader", Since: ago(400 * time.Millisecond)}}
 		},
 		"standalone": func(s *admin.Status) {
@@ -106,11 +106,11 @@ func TestStatusText(t *testing.T) {
 func TestWorkersText(t *testing.T) {
 	workers := []admin.Worker{
 		{Route: "app-10", Type: "http", Host: "10.0.1.30", Port: 8080, Load: 50, Status: "new", Why: "no STATUS yet"},
-		{Route: "app-1", Type: "ajp", Host: "10.0.1.21", Port: 8009, Load: 97, Status: "up", Usable: true, Why: "takes new sessions",
+		{Route: "app-1", Type: "ajp", Host: "10.0.1.21", Port: 8009, Load: 97, Status: "up", Usable: true, Why: "accepts new sessions",
 			Contexts: []admin.Context{{Path: "/shop", Aliases: []string{"localhost"}, Status: "ENABLED", Effective: "ENABLED", Requests: 12}, {Path: "/api", Aliases: []string{"localhost"}, Status: "STOPPED", Effective: "STOPPED"}}},
-		{Route: "app-3", Type: "https", Host: "10.0.1.23", Port: 8443, Load: 99, Status: "draining", Why: `by ops 4m ago ("kernel update"): no new sessions; 2 requests left`},
+		{Route: "app-3", Type: "https", Host: "10.0.1.23", Port: 8443, Load: 99, Status: "draining", Why: `by ops 4m ago ("kernel update"): no new sessions; 2 requests in flight`},
 		{Route: "app-5", Type: "http", Host: "127.0.0.1", Port: 8080, Load: 100, Status: "unreachable",
-			Why: "no replica can connect. It registered from 10.0.1.25 as 127.0.0.1: set the connector's address on the worker", Reachable: map[string]bool{"lb1": false, "lb2": false}},
+			Why: "no replica can connect. It registered from 10.0.1.25 with the address 127.0.0.1: correct the connector address on the worker", Reachable: map[string]bool{"lb1": false, "lb2": false}},
 	}
 	workers[0].Contexts = []admin.Context{{Path: "/shop", Hold: &admin.Hold{Mode: "hold", By: "ops"}}}
 	var b bytes.Buffer
@@ -132,7 +132,7 @@ func TestWorkersText(t *testing.T) {
 	}}, false)
 	golden.Text(t, "workers_refused", b.String())
 	b.Reset()
-	fixed := admin.Worker{Route: "api-1", Type: "http", Host: "10.0.1.40", Port: 9000, Load: 100, Status: "up", Usable: true, Why: "takes new sessions", Balancer: "api",
+	fixed := admin.Worker{Route: "api-1", Type: "http", Host: "10.0.1.40", Port: 9000, Load: 100, Status: "up", Usable: true, Why: "accepts new sessions", Balancer: "api",
 		Fixed: true, SessionCookie: "ROUTEID", Source: "cli:ops", RegisteredAt: ago(time.Hour), Reachable: map[string]bool{"lb1": true},
 		Contexts: []admin.Context{{Path: "/api", Aliases: []string{"*"}, Status: "ENABLED", Effective: "ENABLED"}}}
 	printWorker(&b, fixed, false, time.UTC)

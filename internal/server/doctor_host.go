@@ -86,7 +86,7 @@ func (x *examination) openFiles(connections int) {
 	case err != nil:
 		x.warn(what, "%v", err)
 	case connections > machine.ConnectionsFor(limit):
-		x.warn(what, "the limit is %d, but %d connections need %d; raise LimitNOFILE", limit, connections, machine.FilesFor(connections))
+		x.warn(what, "limit %d, but %d connections need %d (LimitNOFILE)", limit, connections, machine.FilesFor(connections))
 	default:
 		x.ok(what, "limit %d", limit)
 	}

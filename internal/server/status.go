@@ -231,7 +231,7 @@ func (s *Server) differentSettings(conf *config.Config, log *fsm.Settings) map[s
 
 func inFileAndLog(d config.Difference) string {
 	here, there := text.Differing(d.A, d.B)
-	return fmt.Sprintf("%s in its configuration file, %s in the cluster", here, there)
+	return fmt.Sprintf("%s in its file, %s in the cluster", here, there)
 }
 
 // differences makes a problem of each key that sharedKeys has on any replica.

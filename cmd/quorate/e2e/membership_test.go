@@ -82,7 +82,7 @@ func TestMembershipUnderLoad(t *testing.T) {
 			t.Errorf("remove lb3, exit %d: %s", code, complaint)
 		}
 		c.tells(1, "replicas remove "+old[:8], "lb3 ("+old[:8]+") removed. 3 voters, failure tolerance 1.\nIts ID is banned")
-		if _, out, _ := c.quorate(1, "events"); !strings.Contains(out, "replica lb3 ("+old[:8]+") removed") || !strings.Contains(out, " LOST ") || !strings.Contains(out, "replica lb1: leads, term ") {
+		if _, out, _ := c.quorate(1, "events"); !strings.Contains(out, "replica lb3 ("+old[:8]+") removed") || !strings.Contains(out, " LOST ") || !strings.Contains(out, "replica lb1: is the leader, term ") {
 			t.Errorf("events do not tell what became of lb3:\n%s", out)
 		}
 		c.waitHealthy(0, 1, 2, 3, 4)
