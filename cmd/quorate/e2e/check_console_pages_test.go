@@ -85,7 +85,7 @@ func (c *cluster) inhabit() (before uint64) {
 	}}), 300)
 	before = c.status(0).Replica.AppliedIndex
 	lost.Kill()
-	c.must(c.obeys(0, "app-2 drains", "drain", "app-2", "--no-wait", "--reason", "version 2"))
+	c.must(c.obeys(0, "app-2 is draining", "drain", "app-2", "--no-wait", "--reason", "version 2"))
 	c.must(c.obeys(0, "app-3 held", "hold", "app-3", "--reason", "new disk"))
 	waitFor(c.t, patience, "app-4 to be missed", func() error { return c.allSay("app-4", "unreachable") })
 	return before
