@@ -129,7 +129,7 @@ func TestBeforeTheHistory(t *testing.T) {
 			return admin.Status{}, &archive.TooEarlyError{Asked: "index 12", Earliest: "20"}
 		}
 	}).URL
-	if _, body := get(t, url+"/?at=12"); !strings.Contains(body, `begins at 20 <a href="/?at=20">Go to the earliest available time</a>`) {
+	if _, body := get(t, url+"/?at=12"); !strings.Contains(body, `starts at 20 <a href="/?at=20">Go to the earliest available time</a>`) {
 		t.Error(body)
 	}
 }
