@@ -13,7 +13,7 @@ func TestPagesAreListed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, _ := strings.Cut(string(text), "\n### The console\n")
+	_, table, _ := strings.Cut(string(text), "\n### Web console routes\n")
 	table, _, _ = strings.Cut(table, "\n### ")
 	told := map[string]bool{}
 	for _, row := range regexp.MustCompile("(?m)^\\| (`[^|]+`) \\|").FindAllStringSubmatch(table, -1) {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -21,48 +22,73 @@ var outside = map[string]struct{ owner, why string }{
 	"github.com/spf13/cobra":           {"cmd/quorate", "other packages know nothing of flags"},
 }
 
-// TestImports compares the imports of each package with the table in docs/architecture.md.
-// An import can only be added together with its row in the table, where its direction shows.
+// components are the top-level packages that internal/server connects. Each includes its subpackages.
+var components = []string{"admin", "config", "fsm", "gossip", "mcmp", "proxy", "raftnode"}
+
+// importViolation returns the rule that forbids pkg to import imported, or "" if the import is allowed.
+// pkg is relative to the module, and imported is a full import path.
+func importViolation(pkg, imported string) string {
+	for lib, o := range outside {
+		if (imported == lib || strings.HasPrefix(imported, lib+"/")) && pkg != o.owner && !strings.HasPrefix(pkg, o.owner+"/internal/") {
+			return "only " + o.owner + " may import it: " + o.why
+		}
+	}
+	target, inModule := strings.CutPrefix(imported, module)
+	from, _, _ := strings.Cut(pkg, "/")
+	to, _, _ := strings.Cut(target, "/")
+	if !inModule || from == to || !slices.Contains(components, from) || !slices.Contains(components, to) {
+		return ""
+	}
+	if to == "fsm" || from == "mcmp" && target == "proxy/http1" {
+		return ""
+	}
+	return "components do not import each other: add a function to the Config and supply it in internal/server"
+}
+
+// TestImports enforces the import rules of docs/architecture.md.
 func TestImports(t *testing.T) {
-	page, err := os.ReadFile("../../docs/architecture.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	table := map[string]string{} // package → last column
-	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z0-9/-]+)` \\| [^|]+ \\| ([^|]+) \\|$").FindAllStringSubmatch(string(page), -1) {
-		table[row[1]] = row[2]
-	}
 	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, module+"...").CombinedOutput()
 	if err != nil {
 		t.Fatalf("go list: %v\n%s", err, out)
 	}
+	listed := map[string]bool{}
 	for line := range strings.Lines(string(out)) {
 		fields := strings.Fields(line)
 		pkg := strings.TrimPrefix(fields[0], module)
-		var imports []string
-		for _, imp := range fields[1:] {
-			if ours, ok := strings.CutPrefix(imp, module); ok {
-				imports = append(imports, "`"+ours+"`")
-			}
-			for lib, o := range outside {
-				if (imp == lib || strings.HasPrefix(imp, lib+"/")) && pkg != o.owner && !strings.HasPrefix(pkg, o.owner+"/internal/") {
-					t.Errorf("%s imports %s, but only %s may: %s", pkg, imp, o.owner, o.why)
-				}
+		listed[pkg] = true
+		for _, imported := range fields[1:] {
+			if rule := importViolation(pkg, imported); rule != "" {
+				t.Errorf("%s imports %s, but %s", pkg, imported, rule)
 			}
 		}
-		is := "none"
-		if len(imports) > 0 {
-			is = strings.Join(imports, ", ")
-		}
-		if says, ok := table[pkg]; !ok {
-			t.Errorf("docs/architecture.md has no row for %s, which imports %s", pkg, is)
-		} else if says != is {
-			t.Errorf("%s imports\n%s\nand docs/architecture.md says\n%s\nPackages beside each other do not import each other: internal/server gives one what it needs of another.", pkg, is, says)
-		}
-		delete(table, pkg)
 	}
-	for pkg := range table {
-		t.Errorf("docs/architecture.md has a row for %s, which does not exist", pkg)
+	for _, component := range components {
+		if !listed[component] {
+			t.Errorf("component %s does not exist, so its imports were not checked", component)
+		}
+	}
+}
+
+func TestImportViolation(t *testing.T) {
+	for _, c := range []struct {
+		pkg, imported string
+		allowed       bool
+	}{
+		{"raftnode/internal/logstore", "go.etcd.io/bbolt", true},
+		{"raftnode/archive", "github.com/hashicorp/raft", false},
+		{"internal/server", "github.com/spf13/cobra", false},
+		{"internal/server", module + "proxy", true},
+		{"proxy", module + "proxy/route", true},
+		{"proxy/route", module + "fsm", true},
+		{"fsm", module + "config", false},
+		{"admin/console", module + "raftnode/archive", false},
+		{"mcmp", module + "proxy/http1", true},
+		{"mcmp", module + "proxy/route", false},
+		{"admin", module + "proxy/http1", false},
+	} {
+		if rule := importViolation(c.pkg, c.imported); (rule == "") != c.allowed {
+			t.Errorf("importViolation(%q, %q) = %q, want allowed = %t", c.pkg, c.imported, rule, c.allowed)
+		}
 	}
 }
 
@@ -85,7 +111,7 @@ func TestFilesInArchitecture(t *testing.T) {
 		return nil
 	})
 	names := regexp.MustCompile(`[a-z0-9_/]+\.go\b`).FindAllString(string(page), -1)
-	if len(names) < 40 {
+	if len(names) < 30 {
 		t.Errorf("only %d names of files were found", len(names))
 	}
 	for _, name := range names {

@@ -56,17 +56,17 @@ func namedIn(t *testing.T, file, pattern string) map[string]bool {
 	return names
 }
 
-// docs/api.md names each metric of a replica, and no other.
+// docs/metrics.md names each metric of a replica, and no other.
 func TestMetricsAreOnTheirPage(t *testing.T) {
-	registered, told := metricNames(t), namedIn(t, "../../docs/api.md", "`(quorate_[a-z_]+)`")
+	registered, told := metricNames(t), namedIn(t, "../../docs/metrics.md", "`(quorate_[a-z_]+)`")
 	for name := range registered {
 		if !told[name] {
-			t.Errorf("%s is not in docs/api.md", name)
+			t.Errorf("%s is not in docs/metrics.md", name)
 		}
 	}
 	for name := range told {
 		if !registered[name] {
-			t.Errorf("docs/api.md has %s, which no replica has", name)
+			t.Errorf("docs/metrics.md has %s, which no replica has", name)
 		}
 	}
 }
