@@ -3,7 +3,7 @@ package raftnode
 import "github.com/prometheus/client_golang/prometheus"
 
 // metrics are the counters of a replica. The gauges are read when somebody asks for them.
-// docs/api.md lists all of them.
+// docs/metrics.md lists all of them.
 type metrics struct {
 	leaderChanges prometheus.Counter
 	commands      prometheus.Counter

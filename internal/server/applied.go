@@ -62,7 +62,7 @@ var contextMessages = map[string]string{
 	"ENABLE": "context enabled", "DISABLE": "context disabled", "STOP": "context stopped", "REMOVE": "context removed",
 }
 
-// logEvent writes one line for an event that people want to know of. docs/api.md lists the
+// logEvent writes one line for an event that people want to know of. docs/logging.md lists the
 // messages and their keys.
 func logEvent(log *slog.Logger, a raftnode.Applied, c *fsm.Command, v fsm.Event) {
 	worker := func(more ...any) []any {

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/problem"
 )
 
-// registerMetrics collects the metrics of all parts. docs/api.md lists them.
+// registerMetrics collects the metrics of all parts. docs/metrics.md lists them.
 func (s *Server) registerMetrics() {
 	build := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name:        "quorate_build_info",

@@ -10,7 +10,7 @@ import (
 )
 
 // Some facts never enter the log: each replica has its own, and tells the others once a
-// second. See "What is in the log, and what is soft" in docs/architecture.md.
+// second. See "Replicated and local state" in docs/architecture.md.
 
 // report is what this replica tells the others. It is called only while the replica runs, when
 // every part is open.
