@@ -340,7 +340,7 @@ func (n *Node) state() string {
 	case r.New:
 		return "is new (no STATUS yet)"
 	case n.load < 0:
-		return "is down (load factor -1)"
+		return "is down"
 	case n.suspect && n.doubt != "":
 		return "is unreachable: " + n.doubt
 	case n.suspect:

@@ -65,7 +65,7 @@ func (n *Node) why(now int64) (status, why string) {
 	case rec.New:
 		return StatusNew, "no STATUS yet"
 	case n.load < 0:
-		return StatusDown, fmt.Sprintf("has reported load factor -1 for %s: its connector is not accepting requests", since(rec.Modified, now))
+		return StatusDown, fmt.Sprintf("load factor -1 for %s: its connector accepts no requests", since(rec.Modified, now))
 	case n.suspect:
 		return StatusSuspect, cmp.Or(n.doubt, "this replica cannot connect")
 	case n.deniesAll():
