@@ -260,5 +260,5 @@ func participle(m fsm.HoldMode) string {
 	if m == fsm.HoldAll {
 		return "put on hold"
 	}
-	return "drained"
+	return "set to drain"
 }

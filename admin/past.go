@@ -39,8 +39,8 @@ type Past struct {
 	Notes   []string    `json:"notes"`   // what is not certain, or missing
 }
 
-// Happening is one thing that happened: an event, or several that belong together. In words it is "WORKERS WHAT
-// CONTEXTS: DETAIL", by WHO.
+// Happening is one thing that happened: an event, or several that belong together. It reads "WORKERS WHAT: DETAIL", or
+// "CONTEXTS WHAT on WORKERS: DETAIL" if it has contexts.
 type Happening struct {
 	At     string    `json:"at"` // the moment of the last event
 	Index  uint64    `json:"index"`

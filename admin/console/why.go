@@ -200,7 +200,7 @@ func (y *why) advise(list *admin.Workers) {
 }
 
 func participle(h *admin.Hold) string {
-	word := map[string]string{"drain": "drained", "hold": "put on hold"}[h.Mode] + " by " + h.By
+	word := map[string]string{"drain": "set to drain", "hold": "put on hold"}[h.Mode] + " by " + h.By
 	if h.Reason != "" {
 		word += " (" + h.Reason + ")"
 	}

@@ -159,7 +159,7 @@ func TestWorkersTable(t *testing.T) {
 	base := startShop(t, nil).URL
 	page := read(t, base+"/workers")
 	wants(t, page, "4 workers, 3 available.", "w6 |", "refused correct the worker's configuration", "Registration rejected 2026-11-24 21:12:00 UTC , from 10.0.0.6 : another worker has its address",
-		"w5 |", "away", "drained by ops", "new disk", "w4 http://10.0.0.1:8080 , green | up takes new sessions | 50 | 3 lb1 2, lb2 1 | 30 | 7 of 1,200 |")
+		"w5 |", "away", "set to drain by ops", "new disk", "w4 http://10.0.0.1:8080 , green | up takes new sessions | 50 | 3 lb1 2, lb2 1 | 30 | 7 of 1,200 |")
 	page = read(t, base+"/workers?by=context")
 	wants(t, page, "/shop 3 workers, none accepting new sessions", "/api 2 workers, all accepting new sessions", "/shop/admin 2 workers, 1 accepting new sessions")
 	past := read(t, base+"/workers?at=812")
@@ -185,7 +185,7 @@ func TestWorkerPage(t *testing.T) {
 	base := startShop(t, nil).URL
 	wants(t, read(t, base+"/workers/w1"), "w1", "unreachable no replica can connect", "Restart the worker", "2 applications", "/shop | shop.example | no new sessions")
 	wants(t, read(t, base+"/workers/w4"), "lb1 | yes | 2", "lb2 | yes | 1", "Recent events", "w4 registered | the worker |")
-	wants(t, read(t, base+"/workers/w5"), "away", "drained by ops")
+	wants(t, read(t, base+"/workers/w5"), "away", "set to drain by ops")
 	wants(t, read(t, base+"/workers/w9"), "w9 is not registered")
 	wants(t, read(t, base+"/workers/w2?at=812"), "lb1 reached all workers then", "put on hold by ops")
 	odd := startShop(t, func(c *Config) {

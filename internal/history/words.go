@@ -12,7 +12,7 @@ import (
 // verbs say what an operation did to a worker, a replica or an application.
 var verbs = map[string]string{
 	"CONFIG": "registered", "ENABLE": "enabled", "DISABLE": "disabled", "STOP": "stopped", "REMOVE": "removed",
-	"DRAIN": "drained", "HOLD": "held", "RELEASE": "released", "DROP": "removed",
+	"DRAIN": "set to drain", "HOLD": "put on hold", "RELEASE": "released", "DROP": "removed",
 	"EXPIRE": "removed", "EVICT": "removed", "FORGET": "forgotten", "MISSING": "exceeded a limit",
 	"FORM": "cluster formed", "SETTINGS": "shared settings changed", "SCHEMA": "log schema upgraded",
 	"BAR": "removed from the cluster", "CLOCK": "clock adjusted", Gap: "history missing",

@@ -115,9 +115,10 @@ func TestCheckConsoleJobs(t *testing.T) {
 	b.lacks("Viewing the state as of")
 	b.lacks("wrong prices")
 
-	job("is it safe to restart lb1?", "the other replicas keep quorum", func() {
+	job("is it safe to restart lb1?", "quorum", func() {
 		b.seesRow("lb1", "yes: the other replicas keep quorum")
 	}, "status")
+	c.must(c.obeys(0, "Any one replica can be stopped", "status"))
 
 	job("what changed between 14:00 and 14:10?", "wrong prices", func() {
 		b.click("History")

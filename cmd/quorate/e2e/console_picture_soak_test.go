@@ -61,7 +61,7 @@ func TestSoakConsolePicture(t *testing.T) {
 		x.do()
 	}
 	for _, colour := range []string{"light", "dark"} {
-		b.use(screen{colour, 1160, 1000})
+		b.use(screen{colour, 1280, 1060})
 		b.open(at.Admin, "/")
 		b.renewed()
 		b.keep("console-"+colour, chromedp.CaptureScreenshot())
