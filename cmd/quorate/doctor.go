@@ -27,8 +27,8 @@ func doctorCommand(g *globals) *cobra.Command {
 running, the command checks whether the configuration would work on this host.
 Exits with 3 if a check fails.
 
-Warning: a support bundle reveals names, addresses and the cluster state,
-including any secrets in rules. It omits key, token and secret files.`,
+Warning: a support bundle reveals names, addresses and the cluster state.
+It omits key, token and secret files, and masks the secrets in rules.`,
 		Example: `  quorate doctor
   quorate doctor --config /etc/quorate/quorate.yaml
   quorate doctor --bundle lb1.tar.gz`,

@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// bundle writes a gzipped tar with everything that helps to find a fault. It has no secrets:
-// those are in files that the configuration names, and bundle does not read them.
+// bundle writes a support bundle as a gzipped tar archive. It does not read key, token or secret
+// files, and it masks the secrets in rules as the archive does.
 func (s *Server) bundle(ctx context.Context, w io.Writer) error {
 	zipped := gzip.NewWriter(w)
 	t := tar.NewWriter(zipped)
@@ -34,12 +34,12 @@ func (s *Server) bundle(ctx context.Context, w io.Writer) error {
 		write func(io.Writer) error
 	}{
 		{"version.txt", s.options.WriteVersion},
-		{"config.yaml", s.written.Load().Effective},
+		{"config.yaml", s.writeConfigWithoutRules},
 		{"status.json", asJSON(func() any { return s.status() })},
 		{"workers.json", asJSON(func() any { return s.workers.list() })},
 		{"doctor.json", asJSON(func() any { return admin.Findings{Findings: s.doctor(ctx)} })},
 		{"hashes.json", asJSON(func() any { return s.replica.Hashes() })},
-		{"state.snapshot", s.replica.State().State.WriteSnapshot},
+		{"state.snapshot", s.replica.State().State.Redacted().WriteSnapshot},
 		{"metrics.txt", s.writeMetrics},
 		{"files.txt", s.listFiles},
 		{"goroutines.txt", func(w io.Writer) error { return pprof.Lookup("goroutine").WriteTo(w, 1) }},
@@ -59,6 +59,15 @@ func (s *Server) bundle(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	return zipped.Close()
+}
+
+// writeConfigWithoutRules writes the effective configuration without shared.rules, which can contain
+// secrets. The rules that are in effect are part of the state.
+func (s *Server) writeConfigWithoutRules(w io.Writer) error {
+	cfg := *s.written.Load()
+	cfg.Shared.Rules = nil
+	fmt.Fprintln(w, "# shared.rules is omitted. state.snapshot has the rules in effect, with secrets masked.")
+	return cfg.Effective(w)
 }
 
 func (s *Server) writeMetrics(w io.Writer) error {
