@@ -21,17 +21,17 @@ func (s *Server) notReady() []string {
 	if s.replica.ClusterID() == "" {
 		reasons = append(reasons, "cluster not formed")
 	} else if !s.knows.Load() {
-		reasons = append(reasons, "worker table not loaded yet")
+		reasons = append(reasons, "workers not known yet")
 	} else if !s.learning.over() || !s.conf.Standalone() && s.replica.Pauses() != int(s.overslept.Load()) {
 		reasons = append(reasons, "catching up")
 	} else if s.behind.Load() {
 		reasons = append(reasons, "behind the other replicas")
 	}
 	if s.cutOff.Load() {
-		reasons = append(reasons, "cannot reach any worker, but other replicas can")
+		reasons = append(reasons, "reaches no worker, other replicas do")
 	}
 	if s.replica.IsRemoved() {
-		reasons = append(reasons, "removed from the cluster: delete the data directory to rejoin")
+		reasons = append(reasons, "removed from the cluster: delete the data directory to bring it back")
 	}
 	return reasons
 }
