@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/rewrite"
@@ -156,7 +157,7 @@ func (x *exchange) changed(r *http1.Response, b []byte, u *upstream) []byte {
 		a.Back.Sent = cmp.Or(m.Request.Value("Host", &v), x.hostFor(u))
 		a.Back.Public, a.Back.Worker = m.Replaced()
 		if a.Back.Public != a.Back.Worker {
-			a.Back.RequestPath, a.Back.ForwardedPrefix = x.facts.Path.Sent(), m.Request.Value("X-Forwarded-Prefix", &v)
+			a.Back.RequestPath, a.Back.ForwardedPrefix = x.facts.Path.Sent(), x.forwardedPrefix(&v)
 		}
 		a.Back.HTTPSHost, a.Back.HTTPSPort = x.httpsAuthority()
 		if leads {
@@ -168,6 +169,19 @@ func (x *exchange) changed(r *http1.Response, b []byte, u *upstream) []byte {
 	}
 	x.changes = a.Head(r, b, x.changes[:0], &v)
 	return x.changes
+}
+
+// forwardedPrefix returns the X-Forwarded-Prefix that the worker receives from a rule or from a trusted proxy.
+func (x *exchange) forwardedPrefix(v *ruletext.Values) string {
+	const name = "X-Forwarded-Prefix"
+	if x.peer.Trusted && !x.matched.Request.Drops(name) {
+		for i := range x.req.Fields {
+			if f := &x.req.Fields[i]; f.ID == http1.XForwardedOther && !f.Listed && strings.EqualFold(view(f.Name.Of(x.in)), name) {
+				return view(f.Value.Of(x.in))
+			}
+		}
+	}
+	return x.matched.Request.FirstLine(name, v)
 }
 
 // httpsAuthority returns where a client that uses plain HTTP reaches the same site with https. The port is "" for

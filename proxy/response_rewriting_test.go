@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -47,5 +48,35 @@ func TestRedirectToHTTPSIsNotDowngraded(t *testing.T) {
 	r.rule(fsm.Rule{RequestHeaders: fsm.HeaderChanges{Set: headers("Host", "shop.internal")}})
 	if got := r.get("/login").Header.Get("Location"); got != "https://localhost/login" {
 		t.Errorf("Location: %s", got)
+	}
+}
+
+// The application also knows its prefix if a trusted proxy sends X-Forwarded-Prefix, or if a rule adds the header.
+func TestForwardedPrefixFromOtherSources(t *testing.T) {
+	const known, unknown = "/portal/shop/login", "/shop/portal/shop/login"
+	prefix := headers("X-Forwarded-Prefix", "/portal/shop")
+	for name, c := range map[string]struct {
+		trusted bool
+		changes fsm.HeaderChanges
+		want    string
+	}{
+		"trusted proxy":     {trusted: true, want: known},
+		"untrusted client":  {want: unknown},
+		"added by a rule":   {changes: fsm.HeaderChanges{Add: prefix}, want: known},
+		"removed by a rule": {trusted: true, changes: fsm.HeaderChanges{Remove: []string{"X-Forwarded-Prefix"}}, want: unknown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := run(t, func(config *Config) {
+				if c.trusted {
+					config.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+				}
+			})
+			r.register("w1", startWorker(t, say("HTTP/1.1 302 Found\r\nLocation: "+known+"\r\nContent-Length: 0\r\n\r\n")))
+			r.rule(fsm.Rule{PathPrefix: "/shop", ReplacePrefix: "/", RequestHeaders: c.changes})
+			response := r.do("GET /shop/cart HTTP/1.1\r\nHost: localhost\r\nX-Forwarded-Prefix: /portal/shop\r\n\r\n")
+			if got := response.Header.Get("Location"); got != c.want {
+				t.Errorf("Location: %s, want %s", got, c.want)
+			}
+		})
 	}
 }

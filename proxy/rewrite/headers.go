@@ -125,6 +125,14 @@ func (all Headers) Value(name string, v *ruletext.Values) string {
 	return ""
 }
 
+// FirstLine returns the first value that the rules set or add for a header, or "" if there is none.
+func (all Headers) FirstLine(name string, v *ruletext.Values) string {
+	if h := all.find(name); h != nil && len(h.Lines) > 0 {
+		return h.Lines[0].String(v)
+	}
+	return ""
+}
+
 // Request changes the header lines of a request, which begin at from in head and have no empty line behind them
 // yet. lines is their number.
 func (all Headers) Request(head []byte, from, lines int, v *ruletext.Values) ([]byte, int) {

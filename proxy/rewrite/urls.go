@@ -14,7 +14,7 @@ type Back struct {
 	Session        string // name of the application's session cookie
 
 	RequestPath     string // path of the request to the worker
-	ForwardedPrefix string // value of the X-Forwarded-Prefix header that a rule sets; "": none
+	ForwardedPrefix string // value of the X-Forwarded-Prefix header that the worker receives; "": none
 
 	// Where a client that uses plain HTTP reaches the site with https. HTTPSPort is "" for the default port.
 	HTTPSHost, HTTPSPort string
