@@ -26,14 +26,18 @@ func expectWidensFirst(t *testing.T, r *Result, directive string) {
 
 func TestLostRestrictionsComeFirst(t *testing.T) {
 	for text, directive := range map[string]string{
-		`ProxyPassMatch \.bak$ !`:         "ProxyPassMatch",
-		"ProxyPassMatch (?i)^/admin !":    "ProxyPassMatch",
-		`RedirectMatch 404 \.git`:         "RedirectMatch",
-		"JkUnMount /*/admin app":          "JkUnMount",
-		"SetEnvIf Remote_Addr ^192 no-jk": "SetEnvIf",
-		"SetEnvIfExpr true no-proxy=1":    "SetEnvIfExpr",
-		"BrowserMatch bot no-jk":          "BrowserMatch",
-		"AuthType shibboleth":             "AuthType",
+		`ProxyPassMatch \.bak$ !`:                   "ProxyPassMatch",
+		"ProxyPassMatch (?i)^/admin !":              "ProxyPassMatch",
+		`RedirectMatch 404 \.git`:                   "RedirectMatch",
+		"JkUnMount /*/admin app":                    "JkUnMount",
+		"SetEnvIf Remote_Addr ^192 no-jk":           "SetEnvIf",
+		"SetEnvIfExpr true no-proxy=1":              "SetEnvIfExpr",
+		"BrowserMatch bot no-jk":                    "BrowserMatch",
+		"SSLCARevocationFile crl.pem":               "SSLCARevocationFile",
+		"SSLCARevocationCheck chain":                "SSLCARevocationCheck",
+		"RemoteIPHeader X-Real-IP":                  "RemoteIPHeader",
+		"<Proxy */admin*>\nRequire local\n</Proxy>": "Proxy",
+		"AuthType shibboleth":                       "AuthType",
 		"RewriteEngine On\nRewriteCond %{HTTP_COOKIE} !sso\nRewriteRule ^/a /login [R]": "RewriteRule",
 		"SecRuleEngine On":                                          "SecRuleEngine",
 		"SSLStrictSNIVHostCheck on":                                 "SSLStrictSNIVHostCheck",
@@ -79,6 +83,7 @@ func TestRegistrationAccess(t *testing.T) {
 		{name: "another Directory", host: "<Directory /var/www>\n" + allow + "</Directory>", want: network},
 		{name: "Directory of the main server", main: "<Directory />\n" + allow + "</Directory>\n", want: network},
 		{name: "Location overrides Directory", host: "<Location />\n" + allow + "</Location>\n" + stock, want: network},
+		{name: "Proxy section of a balancer", main: "<Proxy balancer://mycluster>\n" + allow + "</Proxy>\n", want: everybody},
 		{name: "no restriction", main: stock, want: everybody},
 		{name: "Limit", host: "<Location />\n<Limit CONFIG>\n" + allow + "</Limit>\n</Location>", want: network},
 		{name: "LimitExcept", host: "<Location />\n<LimitExcept GET>\n" + allow + "</LimitExcept>\n</Location>", want: network},
@@ -144,5 +149,38 @@ func TestSuggestedArgumentsAreQuoted(t *testing.T) {
 	r := machine{"h": "Listen 80\nTimeout ${a;b}\n<IfDefine x&y>\n</IfDefine>\n"}.convert(t, Options{}, "h")
 	if !told(r, "--env 'a;b=VALUE'") || !told(r, "-D 'x&y'") {
 		t.Error(r.Report(true))
+	}
+}
+
+// A <Proxy> section applies to the requests that httpd forwards to its URL, and to no others.
+func TestProxySectionScope(t *testing.T) {
+	const (
+		cluster = "Listen 6666\n<VirtualHost *:6666>\nEnableMCPMReceive\n</VirtualHost>\n"
+		office  = "Require ip 10.0.0.0/8"
+		granted = "Require all granted"
+		allowed = "allow_clients: [10.0.0.0/8]}"
+	)
+	proxy := func(url, body string) string { return "<Proxy " + url + ">\n" + body + "\n</Proxy>\n" }
+	static := proxy("balancer://b", "BalancerMember ajp://10.0.0.1") + "ProxyPass /x balancer://b/x\n"
+	const route, reject = "{path_prefix: /x, action: route, balancer: b}\n", "{action: reject}\n"
+	for _, c := range []struct{ name, text, want string }{
+		{"restricted path of a balancer", static + proxy("balancer://b/x/admin", office), route + reject + "{path_prefix: /x/admin*, " + allowed},
+		{"public path of a restricted balancer", static + proxy("balancer://b", office) + proxy("balancer://b/x/public", granted),
+			route + reject + "{path_prefix: /x/public*, allow_clients: [all]}\n{path_prefix: /x, " + allowed},
+		{"another balancer", static + proxy("balancer://b2/x", office), route + "{action: reject}"},
+		{"registered contexts", cluster + proxy("balancer://mycluster", office), "{" + allowed},
+		{"path of registered contexts", cluster + proxy("balancer://mycluster/admin", office), "{path_prefix: /admin*, " + allowed},
+		{"static route next to registered contexts", cluster + static + proxy("balancer://mycluster", office),
+			"{path_prefix: /x, action: route, balancer: b, allow_clients: [all]}\n{action: route, balancer: mycluster, " + allowed},
+		{"WebSocket URL", "ProxyPass /x ws://b/x\n" + proxy("ws://b", office),
+			"{path_prefix: /x, action: route, balancer: b, rewrite_response: false, " + allowed + "\n{action: reject}"},
+		{"WebSocket URL does not open HTTP", "ProxyPass /x http://b/x\n" + proxy("http://b", office) + proxy("ws://b", granted),
+			"{path_prefix: /x, action: route, balancer: b, rewrite_response: false, " + allowed + "\n{action: reject}"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			if got := listed(t, converted(t, "Listen 80\n"+c.text), "shared.rules"); got != c.want {
+				t.Errorf("rules:\n%s\nwant\n%s", got, c.want)
+			}
+		})
 	}
 }

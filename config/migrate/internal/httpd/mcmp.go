@@ -52,7 +52,7 @@ func (s *server) registrationSections(h *host) []*section {
 	if h != s.main {
 		directories = slices.Concat(directories, h.directories)
 	}
-	all := s.sections(h)
+	all := slices.DeleteFunc(s.sections(h), func(in *section) bool { return in.proxy != "" }) // MCMP is not forwarded to a URL
 	at := slices.IndexFunc(all, func(in *section) bool { return slices.Contains(h.located, in) || slices.Contains(s.main.located, in) })
 	if at < 0 {
 		at = len(all)

@@ -33,7 +33,7 @@ func (w *walk) placeOf(d *source.Directive, s scope, limits bool) (p place, why 
 		path, regular = d.Args[1], true
 	}
 	switch {
-	case d.Is("ProxyMatch"), d.Is("Proxy") && (regular || strings.ContainsAny(strings.Trim(path, "*"), "*?")):
+	case d.Is("ProxyMatch"), d.Is("Proxy") && (regular || strings.ContainsAny(strings.TrimRight(path, "*"), "*?")):
 		return p, aPattern
 	case d.Is("Proxy"):
 		p.where = []match{{prefix: "/"}}

@@ -91,6 +91,7 @@ func (s *server) proxied(h, of *host) (all []*section) {
 			continue
 		}
 		here := *in
+		var routed []spot
 		for _, r := range s.leading(h) {
 			if r.act == nil {
 				continue
@@ -102,12 +103,29 @@ func (s *server) proxied(h, of *host) (all []*section) {
 				}
 			}
 			if len(r.except) == 0 {
+				routed = append(routed, spot{match: r.match, out: true})
 				here.first = append(here.first, spot{match: r.match, out: true})
 			}
 		}
 		all = append(all, &here)
+		if m, ok := s.registeredPaths(in.proxy); ok && in.access != nil {
+			// Workers of other balancers may register these paths too, so the section can only restrict access.
+			all = append(all, &section{from: in.from, proxy: in.proxy, where: []match{m}, first: routed, loose: true, access: in.access})
+		}
 	}
 	return all
+}
+
+// registeredPaths returns the paths that mod_cluster can forward to the URL of a <Proxy> section without a ProxyPass.
+func (s *server) registeredPaths(url string) (m match, ok bool) {
+	name, isBalancer := strings.CutPrefix(url, "balancer://")
+	if !s.cluster || !isBalancer || len(s.pool(name).members) > 0 {
+		return m, false
+	}
+	if _, path, _ := strings.Cut(name, "/"); path != "" {
+		return match{prefix: "/" + path + "*"}, true
+	}
+	return match{prefix: "/"}, true
 }
 
 // leading returns the rules of a host that may lead to workers, in the order in which httpd looks.
@@ -221,6 +239,10 @@ func (w *walk) area(d *source.Directive, s scope) error {
 	} else {
 		if !strings.HasPrefix(d.Arg(0), "*") {
 			s.in.proxy, s.in.where = proxyURL(d.Arg(0)), nil
+			if scheme, rest, _ := strings.Cut(s.in.proxy, "://"); schemes[scheme] != "" && schemes[scheme] != scheme {
+				// Routes to ws:// and h2:// become HTTP routes, so the section now also covers other requests.
+				s.in.proxy, s.in.loose = schemes[scheme]+"://"+rest, true
+			}
 		}
 		s.host.toProxies = append(s.host.toProxies, s.in)
 	}

@@ -261,9 +261,9 @@ func table() map[string]handler {
 			w.c.Note(d, result.Converted, tlsPath(s)+".client_ca_file", "")
 		},
 		"sslcacertificatepath": manual("concatenate the CA certificates into one file and set client_ca_file"),
-		"sslcarevocationfile":  manual("certificate revocation lists are not supported: issue short-lived certificates, or list the allowed names in client_names"),
-		"sslcarevocationpath":  manual("certificate revocation lists are not supported: issue short-lived certificates, or list the allowed names in client_names"),
-		"sslcarevocationcheck": manual("certificate revocation lists are not supported"),
+		"sslcarevocationfile":  manual(revokedClientsAccepted),
+		"sslcarevocationpath":  manual(revokedClientsAccepted),
+		"sslcarevocationcheck": needlessWith("None", revokedClientsAccepted),
 		"ssloptions": needlessWith("StdEnvVars +StdEnvVars -StdEnvVars ExportCertData +ExportCertData -ExportCertData StrictRequire +StrictRequire "+
 			"OptRenegotiate +OptRenegotiate -OptRenegotiate -FakeBasicAuth", "workers receive no credentials derived from the client certificate"),
 		"sslstrictsnivhostcheck":  needlessWith("Off", result.NowOpen+"clients without SNI receive the first certificate and are routed by their Host header"),
@@ -321,3 +321,6 @@ func table() map[string]handler {
 	}
 	return t
 }
+
+const revokedClientsAccepted = result.NowOpen + "revoked client certificates are accepted, because revocation lists are not supported: " +
+	"issue short-lived certificates, or list the allowed names in client_names"

@@ -93,7 +93,8 @@ func remoteHeader(w *walk, d *source.Directive, _ scope) {
 		})
 		return
 	}
-	w.c.Note(d, result.Manual, "traffic.trusted_proxies", "quorate reads the client address only from X-Forwarded-For, not from this header")
+	w.c.Note(d, result.Manual, "traffic.trusted_proxies", result.NowOpen+"quorate reads the client address from X-Forwarded-For, not from this header. "+
+		"Configure the front-end load balancer to set X-Forwarded-For; until then, access rules see its address or one that the client chose")
 }
 
 // impliesFrontEnd reports whether a directive only makes sense behind another proxy: it reads a forwarding header, or

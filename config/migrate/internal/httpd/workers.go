@@ -70,14 +70,18 @@ func (t *target) leads(prefix string) (balancer, replace string) {
 // within returns those of some requests that <Proxy URL> is for. They all lead to t. httpd compares the whole address,
 // with the path that a worker gets.
 func (t *target) within(url string, requests match) (match, bool) {
-	if name, ok := strings.CutPrefix(url, "balancer://"); ok {
-		name, _, _ = strings.Cut(name, "/")
+	var to string
+	switch name, isBalancer := strings.CutPrefix(url, "balancer://"); {
+	case isBalancer && !strings.Contains(name, "/"):
 		return requests, strings.HasPrefix(t.pool.name, name)
-	}
-	if len(t.pool.members) == 0 {
+	case isBalancer && strings.HasPrefix(name, t.pool.name+"/"):
+		to = "balancer://" + t.pool.name
+	case isBalancer, len(t.pool.members) == 0:
 		return requests, false
+	default:
+		to = t.pool.members[0].url
 	}
-	to := strings.TrimRight(t.pool.members[0].url+t.path, "/")
+	to = strings.TrimRight(to+t.path, "/")
 	rest, deeper := strings.CutPrefix(url, to)
 	switch {
 	case strings.HasPrefix(to+"/", url):
