@@ -249,19 +249,30 @@ func (w *walk) area(d *source.Directive, s scope) error {
 	if name, ok := strings.CutPrefix(s.in.proxy, "balancer://"); ok {
 		s.pool = w.s.pool(name)
 	}
-	body := d.Body
-	if p.partly {
-		others := *d
-		body, others.Body = divided(d.Body, aboutAccess)
-		w.unread(&others, func(in *source.Directive) (result.Kind, string) {
-			why := "inside <" + d.Name + ">, whose pattern cannot be expressed as a rule"
-			if limitsAccess(in) {
-				why = result.NowOpen + why
-			}
-			return w.weight([]*source.Directive{in}), why
-		})
+	body, skipped, reason := d.Body, *d, ""
+	switch {
+	case p.partly:
+		body, skipped.Body = divided(d.Body, aboutAccess)
+		reason = "inside <" + d.Name + ">, whose pattern cannot be expressed as a rule"
+	case s.in.proxy != "":
+		skipped.Body, body = divided(d.Body, needsPaths)
+		reason = "not converted inside <Proxy URL>: move it to a <Location> and convert again"
+	default:
+		skipped.Body = nil
 	}
+	w.unread(&skipped, func(in *source.Directive) (result.Kind, string) {
+		if limitsAccess(in) {
+			return result.Manual, result.NowOpen + reason
+		}
+		return w.weight([]*source.Directive{in}), reason
+	})
 	return w.all(body, s)
+}
+
+// needsPaths reports whether a directive can be converted only if the paths of its section are already known. Those
+// of a <Proxy URL> are not known until all routes have been read.
+func needsPaths(d *source.Directive) bool {
+	return source.OneOf(d.Name, "If AllowMethods Redirect RedirectMatch RedirectPermanent RedirectTemp")
 }
 
 // divided returns the directives that are so, and the others.
