@@ -59,6 +59,9 @@ type Config struct {
 	Changes   func(from, to string, loads bool) (Changes, error) // to: "" is now
 	Settings  func(moment string) (SharedKeys, error)            // "" is now; nil: they cannot be seen
 	Events    func(context.Context, Since) (iter.Seq[Event], error)
+
+	// ReadyPolled is called with the address of the client for every request for /health/ready. It can be nil.
+	ReadyPolled func(source netip.Addr)
 }
 
 // Token is one line of admin.tokens_file.
@@ -228,7 +231,11 @@ func allowed(networks []netip.Prefix, source netip.Addr) bool {
 	return false
 }
 
-func (s *Server) ready(w http.ResponseWriter, _ *http.Request) {
+func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
+	if s.c.ReadyPolled != nil {
+		source, _ := netip.ParseAddrPort(r.RemoteAddr) // Server.network has checked the address
+		s.c.ReadyPolled(source.Addr().Unmap())
+	}
 	reasons := s.c.NotReady()
 	if len(reasons) == 0 {
 		io.WriteString(w, "ok\n")

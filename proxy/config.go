@@ -26,6 +26,9 @@ type Config struct {
 	NotReady  func() []string // why this replica should get no traffic; nil or no reasons: it should
 	Learning  func() bool     // there may be workers of which this replica has not heard yet; nil: there are none
 
+	// ReadyPolled is called with the address of the peer for every request for ReadyPath. It can be nil.
+	ReadyPolled func(source netip.Addr)
+
 	// LastReplica reports whether no other replica can take this one's traffic. Drain then keeps accepting
 	// connections while it waits for in-flight requests. nil means false.
 	LastReplica func() bool

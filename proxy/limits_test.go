@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -223,8 +224,14 @@ func TestPoolFull(t *testing.T) {
 func TestReadyPath(t *testing.T) {
 	var reasons atomic.Pointer[[]string]
 	reasons.Store(new([]string))
+	var polls atomic.Int64
 	r := run(t, func(c *Config) {
 		c.ReadyPath = "/.ready"
+		c.ReadyPolled = func(source netip.Addr) {
+			if source.IsLoopback() {
+				polls.Add(1)
+			}
+		}
 		c.NotReady = func() []string { return *reasons.Load() }
 	})
 	r.get("/.ready").want(t, 200, "ready\n")
@@ -232,6 +239,9 @@ func TestReadyPath(t *testing.T) {
 	r.get("/.ready/x").want(t, 404, "404 Not Found\n\nNo application is deployed at this path.\nRequest ")
 	reasons.Store(&[]string{"stopping", "cluster not formed"})
 	r.get("/.ready").want(t, 503, "not ready: stopping, cluster not formed\n")
+	if n := polls.Load(); n != 3 {
+		t.Errorf("%d polls from loopback were reported, want 3", n)
+	}
 }
 
 // A replica that has just begun with an empty disk sends users to another one. It cannot know yet that

@@ -276,6 +276,9 @@ func (p *Proxy) redirect(x *exchange) {
 }
 
 func (p *Proxy) answerReady(x *exchange) {
+	if p.c.ReadyPolled != nil {
+		p.c.ReadyPolled(x.peer.Addr)
+	}
 	var reasons []string
 	if p.c.NotReady != nil {
 		reasons = p.c.NotReady()

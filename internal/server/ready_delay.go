@@ -1,6 +1,8 @@
 package server
 
 import (
+	"maps"
+	"net/netip"
 	"sync"
 	"time"
 )
@@ -13,20 +15,18 @@ const (
 	pollWindow = 35 * time.Second
 	// pollMargin allows for a poll that is late, and for the poller to act on its result.
 	pollMargin = time.Second
+	// maxPollers bounds the sources that are tracked individually, because anyone can request traffic.ready_path.
+	maxPollers = 256
 )
 
-// readinessPolls tracks the requests for the readiness endpoints, so that a graceful shutdown can wait for
-// the next one.
-type readinessPolls struct {
-	mu       sync.Mutex
+// poller is the polling history of one source.
+type poller struct {
 	last     time.Time
 	interval time.Duration // the longest recent gap between two polls
 	measured time.Time     // when that gap ended
 }
 
-func (p *readinessPolls) record(now time.Time) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (p *poller) record(now time.Time) {
 	switch gap := now.Sub(p.last); {
 	case gap > pollWindow:
 		p.interval = 0
@@ -36,22 +36,53 @@ func (p *readinessPolls) record(now time.Time) {
 	p.last = now
 }
 
-// delay returns how long the listeners must stay open from now for a poller to see that the replica is
-// not ready. It is 0 if nobody is polling.
-func (p *readinessPolls) delay(now time.Time) time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+// delay returns how long the listeners must stay open from now for the poller to see that the replica is
+// not ready. It is 0 if the poller has stopped.
+func (p *poller) delay(now time.Time) time.Duration {
 	if now.Sub(p.last) > pollWindow {
 		return 0
 	}
 	return max(minReadyDelay, p.last.Add(p.interval+pollMargin).Sub(now))
 }
 
-// pollReadiness is notReady for /health/ready and traffic.ready_path.
-func (s *Server) pollReadiness() []string {
-	s.polls.record(time.Now())
-	return s.notReady()
+// readinessPolls tracks the requests for /health/ready and traffic.ready_path, so that a graceful shutdown can wait
+// for the next one of every source.
+type readinessPolls struct {
+	mu       sync.Mutex
+	all      poller // all sources combined, which covers a poller whose address changes
+	bySource map[netip.Addr]poller
 }
+
+func (p *readinessPolls) record(source netip.Addr, now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.all.record(now)
+	history, known := p.bySource[source]
+	if !known {
+		maps.DeleteFunc(p.bySource, func(_ netip.Addr, other poller) bool { return other.delay(now) == 0 })
+		if len(p.bySource) >= maxPollers {
+			return
+		}
+	}
+	if p.bySource == nil {
+		p.bySource = map[netip.Addr]poller{}
+	}
+	history.record(now)
+	p.bySource[source] = history
+}
+
+// delay returns the longest delay that any poller needs.
+func (p *readinessPolls) delay(now time.Time) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	longest := p.all.delay(now)
+	for _, history := range p.bySource {
+		longest = max(longest, history.delay(now))
+	}
+	return longest
+}
+
+func (s *Server) readinessPolled(source netip.Addr) { s.polls.record(source, time.Now()) }
 
 // readyDelay returns how long a shutdown that starts now keeps serving after readiness has begun to fail.
 func (s *Server) readyDelay() time.Duration {

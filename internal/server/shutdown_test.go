@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -37,11 +38,45 @@ func TestReadyDelayCoversTheNextPoll(t *testing.T) {
 		at := func(second int) time.Time { return time.Unix(1e9+int64(second), 0) }
 		var p readinessPolls
 		for _, second := range c.polls {
-			p.record(at(second))
+			p.record(netip.IPv6Loopback(), at(second))
 		}
 		if got := p.delay(at(c.stop)); got != time.Duration(c.want)*time.Second {
 			t.Errorf("%s: delay %v, want %d s", c.name, got, c.want)
 		}
+	}
+}
+
+func TestReadyDelayCoversEverySource(t *testing.T) {
+	at := func(second int) time.Time { return time.Unix(1e9+int64(second), 0) }
+	source := func(n int) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, byte(n >> 8), byte(n)}) }
+	var p readinessPolls
+	want := func(name string, second int, delay time.Duration) {
+		t.Helper()
+		if got := p.delay(at(second)); got != delay {
+			t.Errorf("%s: delay %v, want %v", name, got, delay)
+		}
+	}
+	for second := range 61 {
+		if p.record(source(0), at(second)); second%30 == 0 {
+			p.record(source(1), at(second))
+		}
+	}
+	want("a slow poller next to a fast one", 61, 30*time.Second)
+
+	for n := range 2 * maxPollers {
+		p.record(source(2+n), at(61))
+	}
+	want("after requests from many sources", 61, 30*time.Second)
+	if len(p.bySource) > maxPollers {
+		t.Errorf("%d sources are tracked, want at most %d", len(p.bySource), maxPollers)
+	}
+
+	for n := range 3 {
+		p.record(source(1000+n), at(200+20*n))
+	}
+	want("a poller whose address changes", 240, 21*time.Second)
+	if len(p.bySource) != 2 {
+		t.Errorf("%d sources are tracked, want the 2 recent ones", len(p.bySource))
 	}
 }
 
