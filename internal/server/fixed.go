@@ -208,8 +208,8 @@ func relatedNodes(s *fsm.State, w config.Worker) []*fsm.Node {
 
 // fileDiffers says whether a configuration has shared.workers, but not this one.
 func fileDiffers(c *config.Config, w config.Worker, defaultBalancer string) bool {
-	in, listed := writtenWorkers(c.Shared.Workers, defaultBalancer)[w.Name]
-	return c.Given("shared.workers") && !(listed && sameFixed(in, w))
+	i := slices.IndexFunc(c.Shared.Workers, func(in config.Worker) bool { return in.Name == w.Name })
+	return c.Given("shared.workers") && (i < 0 || !sameFixed(c.Shared.Workers[i].Canonical(defaultBalancer), w))
 }
 
 // wrongKey names the first key of a body that is wrong.
@@ -321,16 +321,6 @@ func (o operator) together(ctx context.Context, now *fsm.State, cmds []fsm.Comma
 		}
 	}
 	return index, nil
-}
-
-// otherWorkers says how the workers of this replica's file differ from those that the cluster has.
-func otherWorkers(conf *config.Config, now *fsm.State) []config.Difference {
-	if !conf.Given("shared.workers") {
-		return nil
-	}
-	balancer := now.Settings().DefaultBalancer
-	written, are := byName(writtenWorkers(conf.Shared.Workers, balancer)), byName(fixedWorkers(now, balancer))
-	return config.Differences(config.Shared{Workers: written}, config.Shared{Workers: are})
 }
 
 // firstWorkers returns the commands that register the workers of a configuration when the cluster is formed.

@@ -54,15 +54,16 @@ type Options struct {
 
 // Server is one replica: its parts, and what each of them needs to know of the others.
 type Server struct {
-	options  Options
-	conf     *config.Config                // as at the start
-	written  atomic.Pointer[config.Config] // as last read
-	compared atomic.Pointer[compared]
-	deployed atomic.Pointer[deployed]
-	shown    shownKeys
-	log      *slog.Logger
-	eventLog *ownlog.Sheet // lines of the log about the entry that is applied
-	start    time.Time
+	options     Options
+	conf        *config.Config                // as at the start
+	written     atomic.Pointer[config.Config] // as last read
+	compared    atomic.Pointer[compared]
+	workerDrift workerDrift
+	deployed    atomic.Pointer[deployed]
+	shown       shownKeys
+	log         *slog.Logger
+	eventLog    *ownlog.Sheet // lines of the log about the entry that is applied
+	start       time.Time
 
 	replica *raftnode.Replica
 	cluster wiring.Cluster // replica, for those who register workers

@@ -204,7 +204,7 @@ func (s *Server) sharedKeys() map[string]string {
 	}
 	conf, now := s.written.Load(), s.replica.State().State
 	keys := s.differentSettings(conf, now.Settings())
-	if others := otherWorkers(conf, now); len(others) > 0 {
+	if others := s.workerDrift.differences(conf, now); len(others) > 0 {
 		keys = maps.Clone(keys)
 		keys[others[0].Key] = inFileAndLog(others[0])
 	}
