@@ -112,6 +112,19 @@ func TestQueueTimeout(t *testing.T) {
 	}
 }
 
+func TestPoolStaysSaturatedAfterTheRequestCompletes(t *testing.T) {
+	r := runWithPoolLimit(t, 1, patience)
+	w := startGatedWorker(t, r, "w1")
+	c := w.occupy()
+	full := r.SaturatedPools()
+	w.release <- true
+	c.read("GET").want(t, 200, "w1")
+	eventually(t, "the request completes", func() bool { return r.InFlight("w1", "/") == 0 })
+	if after := r.SaturatedPools(); len(full) != 1 || len(after) != 1 || after[0] != full[0] {
+		t.Errorf("saturated pools: %v while the pool is full, and %v afterwards", full, after)
+	}
+}
+
 func TestSaturationExpires(t *testing.T) {
 	var s saturation
 	start := time.Now()

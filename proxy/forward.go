@@ -155,7 +155,7 @@ func (p *Proxy) unconnected(x *exchange, t *target, u *upstream, err error) *fai
 		f.kind = failedGone
 	case errors.Is(err, pool.ErrFull):
 		f.kind = failedFull
-		t.saturation.timedOut()
+		p.poolTimedOut(t)
 	case errors.Is(err, pool.ErrClosed): // the worker was removed meanwhile
 		f.dial = health.Refused
 	case errors.As(err, &dial):

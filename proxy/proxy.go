@@ -30,6 +30,7 @@ type Proxy struct {
 	cluster      atomic.Pointer[string]      // see clusterName; nil while it has no name
 	changed      change                      // fires after each new table, and when a node becomes reachable again
 	targets      sync.Map                    // *route.Node → *target
+	unchecked    sync.Map                    // the subset of targets whose first health check may not have completed; see Unchecked
 	tuning       atomic.Pointer[Tuning]
 	listeners    []*listener
 	stats        *stats
@@ -42,13 +43,14 @@ type Proxy struct {
 	date         atomic.Pointer[date]
 	httpsPort    string // of the first listener with TLS
 
-	clients     atomic.Int64   // open client connections
-	h2Clients   atomic.Int64   // those of HTTP/2
-	serving     sync.WaitGroup // their goroutines, those of HTTP/1
-	goroutines  *goroutines.Pool
-	slowUploads atomic.Int64 // request bodies that are exempt from the minimum rate
-	lingering   atomic.Int64 // connections that are closed as soon as the client stops sending
-	complained  atomic.Int64 // when a failure to accept was last logged, Unix s
+	clients        atomic.Int64   // open client connections
+	h2Clients      atomic.Int64   // those of HTTP/2
+	serving        sync.WaitGroup // their goroutines, those of HTTP/1
+	goroutines     *goroutines.Pool
+	slowUploads    atomic.Int64 // request bodies that are exempt from the minimum rate
+	lingering      atomic.Int64 // connections that are closed as soon as the client stops sending
+	complained     atomic.Int64 // when a failure to accept was last logged, Unix s
+	saturatedUntil atomic.Int64 // no pool is reported as saturated after this time since born, unless it is full
 
 	running      atomic.Bool // Run has begun and not ended
 	draining     atomic.Bool

@@ -39,13 +39,20 @@ func (s *saturation) observe(full bool, now time.Time) time.Time {
 
 // checkSaturation samples a worker's pool, and returns the result of saturation.observe.
 func (p *Proxy) checkSaturation(t *target, now time.Time) time.Time {
-	return t.saturation.observe(t.node.Full(p.c.Upstream.MaxConnections), now)
+	return p.observeSaturation(t, t.node.Full(p.c.Upstream.MaxConnections), now)
 }
 
-// timedOut records that a request got no connection because the pool was full.
-func (s *saturation) timedOut() {
-	s.timeouts.Add(1)
-	s.observe(true, time.Now())
+func (p *Proxy) observeSaturation(t *target, full bool, now time.Time) time.Time {
+	if full {
+		p.saturatedUntil.Store(int64(now.Sub(p.born) + saturationWindow))
+	}
+	return t.saturation.observe(full, now)
+}
+
+// poolTimedOut records that a request got no connection because the pool was full.
+func (p *Proxy) poolTimedOut(t *target) {
+	t.saturation.timeouts.Add(1)
+	p.observeSaturation(t, true, time.Now())
 }
 
 // hasCapacityElsewhere reports whether a request that timed out in the queue of d's worker is free to
@@ -69,7 +76,11 @@ type SaturatedPool struct {
 func (p *Proxy) SaturatedPools() (pools []SaturatedPool) {
 	now := time.Now()
 	saturatedSince := func(n *route.Node) time.Time { return p.checkSaturation(p.target(n), now) }
-	for _, n := range p.table.Load().NodesThat(func(n *route.Node) bool { return !saturatedSince(n).IsZero() }) {
+	recently := int64(now.Sub(p.born)) <= p.saturatedUntil.Load() // if not, most workers need no lookup
+	saturated := func(n *route.Node) bool {
+		return (recently || n.Full(p.c.Upstream.MaxConnections)) && !saturatedSince(n).IsZero()
+	}
+	for _, n := range p.table.Load().NodesThat(saturated) {
 		pools = append(pools, SaturatedPool{Worker: fsm.JVMRoute(n.Route), Since: saturatedSince(n)})
 	}
 	return pools

@@ -102,6 +102,7 @@ func (p *Proxy) follow(r fsm.JVMRoute, node *route.Node) {
 	if old != nil {
 		delete(p.followed, r)
 		p.targets.Delete(old.node)
+		p.unchecked.Delete(old.node)
 		old.retire()
 	}
 	if node == nil {
@@ -110,6 +111,7 @@ func (p *Proxy) follow(r fsm.JVMRoute, node *route.Node) {
 		t := p.newTarget(node, p.stats.hour.Worker(string(r)))
 		p.followed[r] = t
 		p.targets.Store(node, t)
+		p.unchecked.Store(node, t)
 		t.health.Watch()
 	}
 }

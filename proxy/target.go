@@ -185,6 +185,19 @@ func (p *Proxy) Checked(r fsm.JVMRoute) bool {
 	return t != nil && t.health.Checked()
 }
 
+// Unchecked lists the workers for which Checked is false, in no particular order. It does not visit workers that an
+// earlier call has found checked.
+func (p *Proxy) Unchecked() (list []fsm.JVMRoute) {
+	for node, t := range p.unchecked.Range {
+		if t := t.(*target); t.health.Checked() {
+			p.unchecked.Delete(node)
+		} else {
+			list = append(list, fsm.JVMRoute(t.node.Route))
+		}
+	}
+	return list
+}
+
 // SilentSince is when a worker last began to answer nothing, though it accepts connections. Zero: it answers.
 func (p *Proxy) SilentSince(r fsm.JVMRoute) time.Time {
 	t := p.targetOf(r)

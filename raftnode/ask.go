@@ -56,6 +56,9 @@ func (r *Replica) AskPresent(ctx context.Context) {
 }
 
 func (r *Replica) askAll(ctx context.Context, ids []string) {
+	if len(ids) == 0 {
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
 	mine := r.report()

@@ -5,7 +5,6 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/wiring"
-	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -15,7 +14,7 @@ import (
 // report is what this replica tells the others. It is called only while the replica runs, when
 // every part is open.
 func (s *Server) report() raftnode.Report {
-	unchecked := s.unchecked() // before Unreachable: a check may end between the two
+	unchecked := s.proxy.Unchecked() // before Unreachable: a check may end between the two
 	unreachable := s.proxy.Unreachable()
 	r := raftnode.Report{
 		Ready:        len(s.notReady()) == 0,
@@ -44,14 +43,6 @@ func (s *Server) report() raftnode.Report {
 		r.Draining = append(r.Draining, raftnode.Draining{Route: d.Route, Context: d.Path, Requests: d.Requests, Idle: d.Idle.Milliseconds()})
 	}
 	return r
-}
-
-// unchecked lists the workers of which this replica does not know yet whether it reaches them.
-func (s *Server) unchecked() (list []fsm.JVMRoute) {
-	for _, n := range s.proxy.Table().NodesThat(func(n *route.Node) bool { return !s.proxy.Checked(fsm.JVMRoute(n.Route)) }) {
-		list = append(list, fsm.JVMRoute(n.Route))
-	}
-	return list
 }
 
 // hints are the other replicas that gossip shows.

@@ -1,6 +1,8 @@
 package route
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -23,7 +25,14 @@ func (t *Table) Draining(running time.Duration) (list []Draining) {
 		inFlight, ended := t.Use(r, path)
 		list = append(list, Draining{r, path, int(inFlight), running - ended})
 	}
-	for _, n := range t.NodesThat(func(n *Node) bool { return t.state.Intent(fsm.JVMRoute(n.Route)) != nil }) {
+	var held []*Node
+	for _, i := range t.state.Intents() {
+		if n := t.Node(string(i.Route)); n != nil {
+			held = append(held, n)
+		}
+	}
+	slices.SortFunc(held, func(a, b *Node) int { return cmp.Compare(a.Number, b.Number) })
+	for _, n := range held {
 		i := t.state.Intent(fsm.JVMRoute(n.Route))
 		if i.Hold.Mode != fsm.HoldNone {
 			add(i.Route, "")
