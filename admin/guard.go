@@ -148,8 +148,8 @@ func remoteHost(r *http.Request) string {
 	return host
 }
 
-// foreign says that cross-site requests are not allowed, and not a user who has followed a link there. Programs do not send
-// these headers.
+// foreign reports whether a page of another site has made the request, as opposed to a user who has followed a link
+// from there. Only browsers send these headers.
 func foreign(r *http.Request) bool {
 	site, mode := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Sec-Fetch-Mode")
 	return (site == "cross-site" || site == "same-site") && mode != "" && mode != "navigate"

@@ -63,9 +63,8 @@ func writeFrame(out io.Writer, kind byte, value func(*writer)) error {
 	return err
 }
 
-// ReadSnapshot reads what WriteSnapshot wrote, and may read beyond its end. ErrSnapshot: it is
-// something else, or unexpected end of data. ErrChecksum: it is damaged. ErrSchema: a newer program wrote
-// it.
+// ReadSnapshot reads what WriteSnapshot wrote, and may read beyond its end. It returns ErrSnapshot if the input is
+// not a snapshot or is truncated, ErrChecksum if it is corrupt, and ErrSchema if a newer version wrote it.
 func ReadSnapshot(r io.Reader) (*State, error) {
 	s, err := readSnapshot(newSummingReader(r))
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
