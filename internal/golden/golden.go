@@ -71,7 +71,7 @@ func Section(t testing.TB, page, begin, got string) {
 		return
 	}
 	if !*rewrite {
-		t.Fatalf("%s, after the line %q, is not what the code says. Run this test with -rewrite.", page, begin)
+		t.Fatalf("%s: the generated section after the line %q is out of date. Run this test with -rewrite.", page, begin)
 	}
 	if err := os.WriteFile(page, []byte(head+begin+"\n"+got+end+tail), 0o644); err != nil {
 		t.Fatal(err)

@@ -49,6 +49,6 @@ func (x Stopping) String() string {
 		NoOtherReady: "no other replica is ready to serve traffic",
 		NoQuorum:     "the cluster would lose quorum; traffic would continue, but registrations and changes would fail",
 		FewerWorkers: "the other replicas keep quorum, but some of them cannot reach every worker",
-		Harmless:     "the other replicas keep quorum and can reach all workers",
+		Harmless:     "the other replicas keep quorum, and no worker would become unreachable",
 	}[x]
 }

@@ -64,7 +64,7 @@ func TestOrder(t *testing.T) {
 		s.say("w2", "STOP /shop", "lb2")
 	}
 	tale{name: "in order", happened: happened}.try(t, order)
-	tale{"turned round", "lb2 has w1 STOP /shop in entry 11, after w2 STOP /shop in entry 12, which was sent after the first had been acknowledged",
+	tale{"turned round", "lb2 committed w1 STOP /shop (entry 11) after w2 STOP /shop (entry 12), although the former was acknowledged before the latter was sent",
 		happened, func(r *Run) { slices.Reverse(r.Copies[1].Entries[10:]) }}.try(t, order)
 	quietly(t, order, Inconclusive)
 }

@@ -18,7 +18,7 @@ func order(f *facts) Verdict {
 				}
 				looked++
 				if l := f.sent[latest]; l != nil && s.acked != nil && s.acked.Ended.Before(l.first) {
-					findings = append(findings, fmt.Sprintf("%s has %s in entry %d, after %s in entry %d, which was sent after the first had been acknowledged",
+					findings = append(findings, fmt.Sprintf("%s committed %s (entry %d) after %s (entry %d), although the former was acknowledged before the latter was sent",
 						c.Replica, cmd.told, e.Index, latest, entry))
 				}
 				if l := f.sent[now]; l == nil || s.first.After(l.first) {

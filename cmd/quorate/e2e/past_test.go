@@ -37,7 +37,7 @@ func TestPast(t *testing.T) {
 		for _, h := range past.Events {
 			did = append(did, strings.Join(h.Workers, ",")+" "+h.What+" "+h.By)
 		}
-		if got := strings.Join(did, "; "); !strings.HasPrefix(got, "w1 held operator; w1 stopped worker; ") || !strings.HasSuffix(got, "w1 registered worker") {
+		if got := strings.Join(did, "; "); !strings.HasPrefix(got, "w1 put on hold operator; w1 stopped worker; ") || !strings.HasSuffix(got, "w1 registered worker") {
 			t.Errorf("%s: %s", when, got)
 		}
 

@@ -157,7 +157,7 @@ func (w *walk) folder(d *source.Directive, s scope) {
 		case limitsAccess(in) && !deniesEverybody(in): // every distribution denies the file system root
 			w.later = append(w.later, func() {
 				if slices.ContainsFunc(w.s.handlerProxies, func(h *host) bool { return h == s.host || h == w.s.main || s.host == w.s.main }) {
-					w.c.Note(in, result.Manual, "shared.rules", result.NowOpen+"<"+d.Name+"> also applied to requests that SetHandler forwarded: move this directive into a <Location> and convert again")
+					w.c.Note(in, result.Manual, "shared.rules", result.NowOpen+"httpd also enforces this <"+d.Name+"> restriction on requests proxied with SetHandler; move the directive into a <Location> and convert again")
 					return
 				}
 				w.c.Note(in, result.Needless, "", "applies only to local files")
