@@ -1,177 +1,150 @@
 package admin
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
 	"time"
 )
 
-// Event is one line of the history: what one command did. GET /api/v1/events sends it as data.
-type Event struct {
-	Index   uint64    `json:"index"`
-	Term    uint64    `json:"term"`
-	Time    time.Time `json:"time"`
-	Replica string    `json:"replica"` // the one that received the command
-	Source  string    `json:"source"`
-	Op      string    `json:"op"`
-	Route   string    `json:"route"`
-	Context string    `json:"context"`
-	Alias   string    `json:"alias"`
-	Detail  string    `json:"detail"`
-	Hash    string    `json:"hash"`           // of the state after all commands of this index
-	Peer    string    `json:"peer,omitempty"` // name of another replica that it is about
-
-	Position int `json:"-"` // place among the events of one index, from 0; -1: it is not in the log
-
-	Refused bool   `json:"-"` // the command was refused and changed nothing
-	Brief   string `json:"-"` // replaces Detail where a sentence already describes the operation; "" if Detail fits
+// Moment is a place in the history.
+type Moment struct {
+	At    string    `json:"at"`    // as parameters take it: an index, or a time in UTC. It never means another moment
+	Index uint64    `json:"index"` // of the state then
+	Time  time.Time `json:"time"`
 }
 
-// Since says where the events begin.
-type Since struct {
-	Moment string // an index or a time, as the client wrote it; "" is now
-	ID     string // INDEX.POSITION of the last event that the client has; it counts more than Moment
-	Follow bool   // also send what is applied from now on
-	Seen   bool   // also send what the replica has seen and the log does not have
+// PastQuestion asks what happened. The zero one asks for the last 100 things.
+type PastQuestion struct {
+	Until string // moment; "" is now
+	Since string // moment; "" is as far back as needed
+	About string // a worker, a replica, or an application: app-1, lb2, /shop; "" is all
+	By    string // operator, worker or quorate; "" is all
+	Loads bool   // also that a worker has another load
+	Limit int    // how many at most; 0: 100
 }
 
-// Why is a decision about a request, step by step: the answer to GET /api/v1/why.
-type Why struct {
-	Index  uint64 `json:"index"`
-	Steps  []Step `json:"steps"`
-	Worker string `json:"worker"` // "": no worker gets the request
-	Status *int   `json:"status"` // of the answer, if quorate gives it; null: the worker answers
-
-	Context string `json:"context,omitempty"` // path of the application that the request is for
-
-	At   string  `json:"at,omitempty"`   // time of the state that decided, as in Workers
-	Hold *Intent `json:"hold,omitempty"` // the drain or hold on all workers that applies to the request
-
-	// The parts of the step "answer", for the console.
-	NoContext   bool   `json:"-"` // no worker has an application for the path
-	Failover    string `json:"-"` // "session moved from app-1"
-	Problem     string `json:"-"` // of the worker: "cannot be reached"
-	Consequence string `json:"-"` // of that problem: "503 unless it is back"
+// Past is the answer to GET /api/v1/history.
+type Past struct {
+	Until   Moment      `json:"until"`
+	Events  []Happening `json:"events"`  // the newest first
+	Since   time.Time   `json:"since"`   // all was looked at that happened after this time
+	Earlier string      `json:"earlier"` // asks for what happened before, as until; "": there is nothing before
+	Next    string      `json:"next"`    // the first moment after until at which something happened; "": nothing yet
+	Leaders []Span      `json:"leaders"` // who led in this time, as far as this replica knows
+	Lost    []Span      `json:"lost"`    // workers and replicas that this replica did not reach
+	Notes   []string    `json:"notes"`   // what is not certain, or missing
 }
 
-// Step is what was looked at, and what was found. The first one, "at", says how old the state is.
-// The last one, "answer", says what the client gets.
-type Step struct {
-	Step   string `json:"step"`
-	Detail string `json:"detail"`
+// Happening is one thing that happened: an event, or several that belong together. It reads "WORKERS WHAT: DETAIL", or
+// "CONTEXTS WHAT on WORKERS: DETAIL" if it has contexts.
+type Happening struct {
+	At     string    `json:"at"` // the moment of the last event
+	Index  uint64    `json:"index"`
+	Time   time.Time `json:"time"`
+	Began  time.Time `json:"began"`  // time of the first event
+	Events int       `json:"events"` // how many
 
-	// The parts of Detail in a step "worker".
-	Worker string `json:"worker,omitempty"`
-	Status string `json:"status,omitempty"`
-	Why    string `json:"why,omitempty"`
-
-	Setting string `json:"setting,omitempty"` // in a step "setting": the configuration key that restricts the request
+	Op           string   `json:"op"`
+	Workers      []string `json:"workers"` // the first ones
+	MoreWorkers  int      `json:"more_workers"`
+	Peer         string   `json:"peer,omitempty"` // a replica that it is about
+	What         string   `json:"what"`           // "stopped"
+	Contexts     []string `json:"contexts"`       // the first ones
+	MoreContexts int      `json:"more_contexts"`
+	Detail       string   `json:"detail"`
+	Who          string   `json:"who"` // "ops (command line)"
+	By           string   `json:"by"`  // operator, worker, quorate
 }
 
-// EarliestMoment returns the start of the history if err is about a moment before it, and "" otherwise.
-func EarliestMoment(err error) string {
-	var early interface{ EarliestMoment() string }
-	if errors.As(err, &early) {
-		return early.EarliestMoment()
-	}
-	return ""
+// Span is a time in which something lasted.
+type Span struct {
+	Name   string     `json:"name"` // of a worker or replica; "": no replica led
+	Detail string     `json:"detail"`
+	From   time.Time  `json:"from"`
+	To     *time.Time `json:"to"` // null: it still lasts
 }
 
-// Wrong is a mistake in a request. It is answered with 400 and the parameter or key that is wrong.
-type Wrong struct {
-	Field string // "": the whole body
-	Err   error
+// Changes is the answer to GET /api/v1/changes: what differs between two moments.
+type Changes struct {
+	From    Moment       `json:"from"`
+	To      Moment       `json:"to"`
+	Changes []Difference `json:"changes"`
+	Loads   int          `json:"loads"` // how many workers have another load; they are left out if not asked for
+	Notes   []string     `json:"notes"`
 }
 
-func (w Wrong) Error() string { return w.Err.Error() }
-func (w Wrong) Unwrap() error { return w.Err }
-
-func (s *Server) why(w http.ResponseWriter, r *http.Request) {
-	q, err := ReadQuestion(r.URL.Query())
-	var why Why
-	if err == nil {
-		why, err = s.c.Why(q)
-	}
-	if err != nil {
-		failed(w, "history not readable", err)
-		return
-	}
-	answer(w, http.StatusOK, why)
+// Difference is one thing that differs between two moments.
+type Difference struct {
+	Change  string     `json:"change"` // added, removed, changed
+	Route   string     `json:"route"`  // "" for a setting, and for an application on all workers
+	Context string     `json:"context"`
+	Detail  string     `json:"detail"`
+	Cause   *Happening `json:"cause"` // the last event that made it so; null if it was not found
 }
 
-// StreamStops is the comment at the end of a stream whose replica stops.
-const StreamStops = "this replica stops"
-
-// failed answers with an error: 400 for a Wrong, else 503.
-func failed(w http.ResponseWriter, what string, err error) {
-	if _, wrong := errors.AsType[Wrong](err); wrong {
-		badRequest(w, err)
-		return
-	}
-	if first := EarliestMoment(err); first != "" {
-		answer(w, http.StatusServiceUnavailable, map[string]string{"error": what, "detail": err.Error(), "earliest": first})
-		return
-	}
-	refuse(w, http.StatusServiceUnavailable, what, err.Error())
-}
-
-// events sends events as they are applied, until the client closes the connection or the server
-// ends. With follow=false it sends only those that are there already.
-func (s *Server) events(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithCancel(r.Context())
-	defer cancel()
-	defer context.AfterFunc(s.streams, cancel)()
-
-	q := r.URL.Query()
-	events, err := s.c.Events(ctx, Since{Moment: q.Get("since"), ID: r.Header.Get("Last-Event-ID"), Follow: boolOr(q, "follow", true), Seen: boolOr(q, "seen", false)})
-	if err != nil {
-		failed(w, "history not readable", err)
-		return
-	}
-	// This answer may take longer than the server's time-out for reading a request.
-	control := http.NewResponseController(w)
-	control.SetReadDeadline(time.Time{})
-	w.Header().Set("Content-Type", "text/event-stream")
-	w.Header().Set("Cache-Control", "no-store")
-	w.WriteHeader(http.StatusOK)
-	if r.Method == http.MethodHead {
-		return
-	}
-
-	data := json.NewEncoder(w)
-	data.SetEscapeHTML(false)
-	quiet := false // nothing was sent since the last flush
-	for e := range events {
-		if ctx.Err() != nil {
-			break
-		}
-		if e.Index != 0 {
-			if e.Position >= 0 {
-				fmt.Fprintf(w, "id: %d.%d\n", e.Index, e.Position)
-			}
-			fmt.Fprint(w, "data: ")
-			data.Encode(&e) // Encode adds the end of the line
-			_, err = fmt.Fprintln(w)
-			quiet = false
-		} else {
-			if quiet {
-				_, err = fmt.Fprint(w, ":\n\n") // a comment, to find out whether the client is still there
-			}
-			err = errors.Join(err, control.Flush())
-			quiet = true
-		}
+// history answers GET /api/v1/history.
+func (s *Server) history(w http.ResponseWriter, r *http.Request) {
+	answerPast(w, r, s.c.History != nil, func(v url.Values) (Past, error) {
+		q, err := readPastQuestion(v)
 		if err != nil {
+			return Past{}, err
+		}
+		return s.c.History(q)
+	})
+}
+
+// changes answers GET /api/v1/changes.
+func (s *Server) changes(w http.ResponseWriter, r *http.Request) {
+	answerPast(w, r, s.c.Changes != nil, func(v url.Values) (Changes, error) {
+		if v.Get("from") == "" {
+			return Changes{}, Wrong{Field: "from", Err: errors.New("query parameter from is required: the point in time to compare with")}
+		}
+		return s.c.Changes(v.Get("from"), v.Get("to"), boolOr(v, "loads", false))
+	})
+}
+
+// nowOrThen answers with what is now, or for ?at= with what was then.
+func nowOrThen[T any](now func() T, then func(moment string) (T, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if at := r.URL.Query().Get("at"); at != "" {
+			answerPast(w, r, then != nil, func(url.Values) (T, error) { return then(at) })
 			return
 		}
+		answer(w, http.StatusOK, now())
 	}
-	// A comment says why a stream ends that the client has not closed.
-	switch {
-	case context.Cause(r.Context()) == errTokenOver:
-		fmt.Fprintf(w, ": %v\n\n", errTokenOver)
-	case s.streams.Err() != nil:
-		fmt.Fprintf(w, ": %s\n\n", StreamStops)
+}
+
+// answerPast answers a question about the past. known: this server has a history.
+func answerPast[T any](w http.ResponseWriter, r *http.Request, known bool, ask func(url.Values) (T, error)) {
+	if !known {
+		refuse(w, http.StatusNotFound, "no history", "this server does not keep a history")
+		return
 	}
+	body, err := ask(r.URL.Query())
+	if err != nil {
+		failed(w, "history not readable", err)
+		return
+	}
+	answer(w, http.StatusOK, body)
+}
+
+// MostHappenings is the largest Limit of a PastQuestion.
+const MostHappenings = 1000
+
+func readPastQuestion(v url.Values) (PastQuestion, error) {
+	q := PastQuestion{Until: v.Get("until"), Since: v.Get("since"), About: v.Get("about"), By: v.Get("by"), Loads: boolOr(v, "loads", false)}
+	if !slices.Contains([]string{"", "operator", "worker", "quorate"}, q.By) {
+		return q, Wrong{Field: "by", Err: fmt.Errorf("query parameter by is %q: must be operator, worker or quorate", q.By)}
+	}
+	if limit := v.Get("limit"); limit != "" {
+		var err error
+		if q.Limit, err = strconv.Atoi(limit); err != nil || q.Limit < 1 || q.Limit > MostHappenings {
+			return q, Wrong{Field: "limit", Err: fmt.Errorf("query parameter limit is %q: must be a number from 1 to %d", limit, MostHappenings)}
+		}
+	}
+	return q, nil
 }

@@ -1,0 +1,116 @@
+package admin
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"net/http"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestEvents(t *testing.T) {
+	var asked []Since
+	more := make(chan struct{})
+	url := start(t, func(c *Config) {
+		c.Events = func(ctx context.Context, since Since) (iter.Seq[Event], error) {
+			if since.Moment == "never" {
+				return nil, Wrong{Field: "since", Err: errors.New("no moment")}
+			}
+			asked = append(asked, since)
+			return func(yield func(Event) bool) {
+				yield(Event{Index: 8412, Position: 1, Time: time.Unix(0, 0).UTC(), Op: "STATUS", Detail: "load 94 -> -1"})
+				for since.Follow && yield(Event{}) {
+					select {
+					case <-more:
+					case <-ctx.Done():
+						return
+					}
+				}
+			}, nil
+		}
+	})
+	const one = "id: 8412.1\ndata: {\"index\":8412,\"term\":0,\"time\":\"1970-01-01T00:00:00Z\",\"replica\":\"\",\"source\":\"\"," +
+		"\"op\":\"STATUS\",\"route\":\"\",\"context\":\"\",\"alias\":\"\",\"detail\":\"load 94 -> -1\",\"hash\":\"\"}\n\n"
+	if code, body := ask(t, "GET", url+"/api/v1/events?since=14:05&follow=false", ""); code != 200 || body != one {
+		t.Errorf("%d %q, want %q", code, body, one)
+	}
+	if code, body := ask(t, "GET", url+"/api/v1/events?since=never", ""); code != 400 || body != `{"detail":"no moment","error":"bad request","field":"since"}`+"\n" {
+		t.Errorf("%d %q", code, body)
+	}
+
+	// A stream sends at once what is there, and then signs of life until the server ends.
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	r, err := http.NewRequestWithContext(ctx, "GET", url+"/api/v1/events", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Header.Set("Last-Event-ID", "8411.0")
+	resp, err := http.DefaultClient.Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if kind := resp.Header.Get("Content-Type"); kind != "text/event-stream" {
+		t.Errorf("content type %q", kind)
+	}
+	lines := bufio.NewReader(resp.Body)
+	var got strings.Builder
+	for range strings.Count(one, "\n") + 2 {
+		line, err := lines.ReadString('\n')
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got.WriteString(line); got.String() == one {
+			more <- struct{}{}
+		}
+	}
+	if got.String() != one+":\n\n" {
+		t.Errorf("%q", got.String())
+	}
+	want := []Since{{Moment: "14:05"}, {ID: "8411.0", Follow: true}}
+	if len(asked) != 2 || asked[0] != want[0] || asked[1] != want[1] {
+		t.Errorf("asked %+v, want %+v", asked, want)
+	}
+}
+
+func TestWhy(t *testing.T) {
+	url := start(t, func(c *Config) {
+		c.Why = func(q Question) (Why, error) {
+			if q.At != "" {
+				return Why{}, errors.New("no archive")
+			}
+			status := 404
+			return Why{Index: 7, Steps: []Step{{Step: q.Host, Detail: q.Path + " " + strings.Join(q.Cookies, "; ")}}, Status: &status}, nil
+		}
+	})
+	const want = `{"index":7,"steps":[{"step":"shop.example","detail":"/a?b=c d=e; f=g"}],"worker":"","status":404}` + "\n"
+	if code, body := ask(t, "GET", url+"/api/v1/why?host=shop.example&path=/a%3fb%3dc&cookie=d=e&cookie=f=g", ""); code != 200 || body != want {
+		t.Errorf("%d %q, want %q", code, body, want)
+	}
+	if code, body := ask(t, "GET", url+"/api/v1/why?at=5", ""); code != 503 || !strings.Contains(body, "no archive") {
+		t.Errorf("%d %q", code, body)
+	}
+}
+
+// What `quorate why` asks is what the replica reads.
+func TestQuestion(t *testing.T) {
+	full := Question{Host: "shop.example", Path: "/a?b", Cookies: []string{"c=d", "e=f"}, At: "7", Method: "POST", Client: netip.MustParseAddr("10.0.0.1"),
+		Scheme: "http", Port: 8080, Certificate: true}
+	for _, q := range []Question{{}, full} {
+		if got, err := ReadQuestion(q.Values()); err != nil || fmt.Sprint(got) != fmt.Sprint(q) {
+			t.Errorf("%+v became %+v, %v", q, got, err)
+		}
+	}
+	for field, value := range map[string]string{"client": "10.0.0", "port": "70000", "scheme": "ftp", "url": "http://"} {
+		var wrong Wrong
+		if _, err := ReadQuestion(map[string][]string{field: {value}}); !errors.As(err, &wrong) || wrong.Field != field {
+			t.Errorf("%s %s: %v", field, value, err)
+		}
+	}
+}
