@@ -26,7 +26,7 @@ test:           ## all that needs Go alone; RACE=1 adds the race detector (needs
 lint:           ## gofmt, vet, staticcheck
 	@files=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$files" || { echo "gofmt would change:"; echo "$$files"; exit 1; }
 	go vet -tags check,soak,pages,profile ./...
-	go vet -tags planted ./internal/planted
+	go vet -tags planted ./internal/base/planted
 	go run $(STATICCHECK) -tags check,soak,pages,profile ./...
 
 compile:        ## programs and tests for the other systems that are served

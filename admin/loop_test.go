@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/quorate/quorate/internal/loop"
+	"github.com/quorate/quorate/internal/base/loopdetect"
 )
 
 // A replica that checks this port as if it were a worker learns what it is, before it needs a token.
@@ -18,24 +18,24 @@ func TestCheckByReplica(t *testing.T) {
 		status              int
 		replica             string
 	}{
-		{"GET", "/health/live", loop.Name("one"), loop.Status, "admin lb1"},
-		{"HEAD", "/x", loop.Name("one"), loop.Status, "admin lb1"},
-		{"OPTIONS", "*", loop.Name("one"), loop.Status, "admin lb1"},
+		{"GET", "/health/live", loopdetect.Name("one"), loopdetect.Status, "admin lb1"},
+		{"HEAD", "/x", loopdetect.Name("one"), loopdetect.Status, "admin lb1"},
+		{"OPTIONS", "*", loopdetect.Name("one"), loopdetect.Status, "admin lb1"},
 		{"OPTIONS", "*", "", 200, ""},
-		{"GET", "/health/live", loop.Name("two"), 200, ""},
+		{"GET", "/health/live", loopdetect.Name("two"), 200, ""},
 	} {
 		q, _ := http.NewRequest(c.method, url, nil)
 		q.URL.Path = c.path
 		if c.path == "*" {
 			q.URL.Path, q.URL.Opaque = "", "*"
 		}
-		q.Header.Set(loop.Check, c.check)
+		q.Header.Set(loopdetect.Check, c.check)
 		a, err := http.DefaultTransport.RoundTrip(q)
 		if err != nil {
 			t.Fatal(err)
 		}
 		a.Body.Close()
-		if got := a.Header.Get(loop.Replica); a.StatusCode != c.status || got != c.replica {
+		if got := a.Header.Get(loopdetect.Replica); a.StatusCode != c.status || got != c.replica {
 			t.Errorf("%s %s %q: %d, %q", c.method, c.path, c.check, a.StatusCode, got)
 		}
 	}

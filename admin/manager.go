@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/style"
+	"github.com/quorate/quorate/internal/base/webstyle"
 )
 
 // Manager is what the manager page of httpd needs. All funcs are required, and are called from
@@ -75,7 +75,7 @@ var (
 	//go:embed manager.css
 	managerCSS string
 
-	managerStyle = style.Pages + managerCSS
+	managerStyle = webstyle.Pages + managerCSS
 )
 
 // manager answers the manager page.

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // failure is a refused command, with the type and text that MCMP has for it.
@@ -245,7 +245,7 @@ func stays(n *fsm.Node, c *fsm.Context) *failure {
 	switch {
 	case c.Hold.All:
 		return mem("Can't enable context %q on one node: it was %s on all workers by %s; to release it, run: %s", c.Path, participle(c.Hold.Mode), c.Hold.By,
-			text.Command("quorate", "release").Flag("--context", string(c.Path)))
+			textfmt.Command("quorate", "release").Flag("--context", string(c.Path)))
 	case c.Hold.Mode != fsm.HoldNone:
 		return nil
 	case n.Hold.Mode != fsm.HoldNone:

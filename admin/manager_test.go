@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/golden"
+	"github.com/quorate/quorate/internal/testutil/golden"
 )
 
 // farm is a cluster of one state: what the page reads and where its commands go.

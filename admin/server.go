@@ -23,8 +23,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/internal/loop"
-	"github.com/quorate/quorate/internal/smallfile"
+	"github.com/quorate/quorate/internal/base/loopdetect"
+	"github.com/quorate/quorate/internal/base/textfile"
 )
 
 // Config is what a Server needs. All funcs are required, and are called from many goroutines at
@@ -75,15 +75,15 @@ type Token struct {
 // token in hex. Blank lines and # comments are skipped. A file without a token is an error,
 // because a Server without tokens asks for none.
 func ReadTokens(path string) ([]Token, error) {
-	text, err := smallfile.Text(path)
+	text, err := textfile.Text(path)
 	if err != nil {
 		return nil, err
 	}
 	invalid := func(line int, format string, args ...any) error {
-		return &smallfile.ContentError{Path: path, Line: line, Err: fmt.Errorf(format, args...)}
+		return &textfile.ContentError{Path: path, Line: line, Err: fmt.Errorf(format, args...)}
 	}
 	var tokens []Token
-	for n, line := range smallfile.Lines(text) {
+	for n, line := range textfile.Lines(text) {
 		fields := strings.Fields(line)
 		if len(fields) != 3 {
 			return nil, invalid(n, "expected NAME ROLE HASH")
@@ -199,9 +199,9 @@ func (s *Server) Run(ctx context.Context) error {
 func (s *Server) checked(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case s.c.Cluster != nil && loop.IsOwn(r.Header.Get(loop.Check), s.c.Cluster()):
-			w.Header().Set(loop.Replica, "admin "+s.c.Name)
-			http.Error(w, strings.TrimSpace(loop.Text("admin", s.c.Name)), loop.Status)
+		case s.c.Cluster != nil && loopdetect.IsOwn(r.Header.Get(loopdetect.Check), s.c.Cluster()):
+			w.Header().Set(loopdetect.Replica, "admin "+s.c.Name)
+			http.Error(w, strings.TrimSpace(loopdetect.Text("admin", s.c.Name)), loopdetect.Status)
 		case r.RequestURI == "*" && r.Method == http.MethodOptions:
 			w.Header().Set("Content-Length", "0")
 		default:

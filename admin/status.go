@@ -95,7 +95,7 @@ type Replica struct {
 
 // Problem is something an operator should know.
 type Problem struct {
-	Code    string    `json:"code"` // of internal/problem; programs can rely on it
+	Code    string    `json:"code"` // of internal/base/problem; programs can rely on it
 	Replica string    `json:"replica"`
 	Detail  string    `json:"detail"`
 	Since   time.Time `json:"since"`

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/golden"
-	"github.com/quorate/quorate/internal/testcert"
+	"github.com/quorate/quorate/internal/testutil/golden"
+	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
 // inFolder makes a folder the working directory that has a secret, a certificate

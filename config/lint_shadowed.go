@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
 // said is one key that a rule has beside those that say what it matches.
@@ -235,7 +235,7 @@ func (s *scope) around() (list []area) {
 
 // covers says that s matches each request that o matches.
 func (s *scope) covers(o *scope) bool {
-	return (s.Path == "" || s.Path == o.Path) && ruletext.Within(o.start(), s.PathPrefix) &&
+	return (s.Path == "" || s.Path == o.Path) && ruletemplate.Within(o.start(), s.PathPrefix) &&
 		(s.Scheme == "" || s.Scheme == o.Scheme) &&
 		all(s.Ports, o.Ports, func(a, b int) bool { return a == b }) &&
 		all(s.Methods, o.Methods, func(a, b string) bool { return a == b }) &&

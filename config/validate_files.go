@@ -9,7 +9,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/quorate/quorate/internal/smallfile"
+	"github.com/quorate/quorate/internal/base/textfile"
 )
 
 // checkFile checks the file that a key names. A file of kind ca must contain certificates. A secret must
@@ -21,7 +21,7 @@ func (l *loader) checkFile(path, name, kind string) {
 	}
 	switch kind {
 	case "ca":
-		_, err := smallfile.Pool(name)
+		_, err := textfile.Pool(name)
 		l.refusePEM(path, err)
 	case "secret":
 		if len(bytes.TrimSpace(text)) == 0 {
@@ -46,7 +46,7 @@ func (l *loader) readFile(path, name string) (info os.FileInfo, text []byte) {
 		return nil, nil
 	}
 	if err == nil {
-		text, err = smallfile.Text(name)
+		text, err = textfile.Text(name)
 	}
 	if err != nil {
 		l.refuse(path, cause(err).Error(), "")
@@ -109,7 +109,7 @@ func (l *loader) readPage(r *Rule, rule, status string) {
 
 // refusePEM reports an error of package smallfile, if there is one, for the key at path.
 func (l *loader) refusePEM(path string, err error) {
-	if bad, ok := errors.AsType[*smallfile.PEMError](err); ok {
+	if bad, ok := errors.AsType[*textfile.PEMError](err); ok {
 		l.refuse(path, bad.Problem, bad.Advice)
 	} else if err != nil {
 		l.refuse(path, cause(err).Error(), "")
@@ -128,14 +128,14 @@ func (l *loader) checkPair(path, cert, key string) {
 		l.refuse(certPath, "requires key_file", "")
 	case l.broken(certPath):
 	case l.broken(keyPath):
-		_, err := smallfile.Pool(cert)
+		_, err := textfile.Pool(cert)
 		l.refusePEM(certPath, err)
 	default:
-		pair, err := smallfile.Pair(cert, key)
+		pair, err := textfile.Pair(cert, key)
 		if k, ok := pair.PrivateKey.(*rsa.PrivateKey); ok && k.N.BitLen() < 1024 { // crypto/rsa refuses to sign with it
 			l.warn(keyPath, fmt.Sprintf("the RSA key has only %d bits, so every handshake with it fails: use at least 2048 bits", k.N.BitLen()))
 		}
-		if bad, ok := errors.AsType[*smallfile.PEMError](err); ok && bad.File != cert {
+		if bad, ok := errors.AsType[*textfile.PEMError](err); ok && bad.File != cert {
 			l.refusePEM(keyPath, err)
 		} else {
 			l.refusePEM(certPath, err)

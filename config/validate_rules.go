@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
 // checkRules checks shared.rules: each rule by itself, then what they mean together.
@@ -37,7 +37,7 @@ func (l *loader) checkRule(path string, r *Rule) {
 			l.refuse(path+".path_prefix", must, "")
 		}
 	}
-	if r.Path != "" && !ruletext.Within(r.Path, r.PathPrefix) {
+	if r.Path != "" && !ruletemplate.Within(r.Path, r.PathPrefix) {
 		l.refuse(path+".path", "is outside path_prefix, so no request can match", "")
 	}
 	if r.ReplacePrefix != "" && strings.HasSuffix(r.PathPrefix, "*") {
@@ -57,8 +57,8 @@ func (l *loader) checkRule(path string, r *Rule) {
 	l.refuseEmpty(path+".ports", len(r.Ports))
 	l.refuseEmpty(path+".methods", len(r.Methods))
 	l.refuseEmpty(path+".clients", len(r.Clients))
-	l.checkHeaders(path+".request_headers", &r.RequestHeaders, ruletext.CheckRequestHeader)
-	l.checkHeaders(path+".response_headers", &r.ResponseHeaders, ruletext.CheckResponseHeader)
+	l.checkHeaders(path+".request_headers", &r.RequestHeaders, ruletemplate.CheckRequestHeader)
+	l.checkHeaders(path+".response_headers", &r.ResponseHeaders, ruletemplate.CheckResponseHeader)
 	l.warnOfLetters(path, r)
 	if len(r.says()) == 0 && !l.broken(path) {
 		l.refuse(path, "the rule has no effect", "it has only match conditions; add an action or a setting such as allow_clients")
@@ -115,21 +115,21 @@ func (l *loader) checkHeaders(path string, c *HeaderChanges, wrong func(change, 
 		again := set[strings.ToLower(name)]
 		if err := wrong(change, name); err != nil {
 			l.refuse(at, err.Error(), "")
-		} else if again && change == ruletext.Set {
+		} else if again && change == ruletemplate.Set {
 			l.refuse(at, "is set twice (header names are case-insensitive)", "")
-		} else if again && change == ruletext.Remove {
+		} else if again && change == ruletemplate.Remove {
 			l.refuse(at, "is also listed under set", "")
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
-		check(path+".set."+name, ruletext.Set, name)
+		check(path+".set."+name, ruletemplate.Set, name)
 		set[strings.ToLower(name)] = true
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Add)) {
-		check(path+".add."+name, ruletext.Add, name)
+		check(path+".add."+name, ruletemplate.Add, name)
 	}
 	for i, name := range c.Remove {
-		check(indexed(path+".remove", i), ruletext.Remove, name)
+		check(indexed(path+".remove", i), ruletemplate.Remove, name)
 	}
 }
 

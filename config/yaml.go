@@ -14,7 +14,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/quorate/quorate/internal/smallfile"
+	"github.com/quorate/quorate/internal/base/textfile"
 	"go.yaml.in/yaml/v3"
 )
 
@@ -23,7 +23,7 @@ const MaxFile = 4 << 20
 
 // file reads the YAML file into root. It returns an error only if the file cannot be read.
 func (l *loader) file(root reflect.Value, name string) error {
-	text, err := smallfile.Read(name, MaxFile)
+	text, err := textfile.Read(name, MaxFile)
 	if err != nil {
 		return fmt.Errorf("configuration %s: %w", name, cause(err))
 	}
@@ -33,7 +33,7 @@ func (l *loader) file(root reflect.Value, name string) error {
 
 // text reads YAML or JSON into root. If only is given, it reads only that section.
 func (l *loader) text(root reflect.Value, text []byte, only string) {
-	text, err := smallfile.Clean(text)
+	text, err := textfile.Clean(text)
 	if err != nil {
 		l.failWhole(l.line(1, 0), "invalid YAML: the file "+err.Error())
 		return

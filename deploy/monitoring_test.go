@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/problem"
+	"github.com/quorate/quorate/internal/base/problem"
 	"go.yaml.in/yaml/v3"
 )
 

@@ -27,8 +27,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/quorate/quorate/internal/lock"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // label is in every packet and stream. It is the same for all clusters, because a new replica does
@@ -86,7 +85,7 @@ type Gossip struct {
 	ring      *memberlist.Keyring    // nil: no encryption
 	meta      atomic.Pointer[[]byte] // this replica's record, as memberlist sends it
 
-	listMu lock.Mutex             // keeps Update and Leave apart from the end of Run
+	listMu syncutil.Mutex         // keeps Update and Leave apart from the end of Run
 	list   *memberlist.Memberlist // nil before Run and after it
 
 	mu      sync.Mutex        // never held while calling memberlist
@@ -130,7 +129,7 @@ func Open(c Config) (*Gossip, error) {
 	g := &Gossip{
 		config: c,
 		log:    c.Log,
-		listMu: lock.New(),
+		listMu: syncutil.NewMutex(),
 	}
 	if len(c.Keys) > 0 {
 		ring, err := memberlist.NewKeyring(c.Keys, c.Keys[0])
@@ -180,7 +179,7 @@ func (g *Gossip) Run(ctx context.Context) error {
 		if known {
 			// Nobody gets an answer at the old address now, so the others find it dead.
 			g.log.Info("pausing gossip because other replicas still have this replica's old address", "for", 10*g.config.probe)
-			_ = pause.For(ctx, 10*g.config.probe)
+			_ = syncutil.Sleep(ctx, 10*g.config.probe)
 		}
 	}
 	return nil
@@ -241,7 +240,7 @@ func (g *Gossip) takePart(ctx context.Context) (known bool, err error) {
 
 // lookForAddress calls moved when the address to tell has changed.
 func (g *Gossip) lookForAddress(ctx context.Context, moved func()) {
-	for pause.For(ctx, g.config.look) == nil {
+	for syncutil.Sleep(ctx, g.config.look) == nil {
 		told := g.transport.advertised().Addr()
 		host, ip, other := g.config.again(ctx, told)
 		if !other {

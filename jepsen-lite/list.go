@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/quorate/quorate/internal/planted"
+	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/flags"
 	"github.com/quorate/quorate/jepsen-lite/local"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/golden"
+	"github.com/quorate/quorate/internal/testutil/golden"
 )
 
 // docs/jepsen-lite.md has the tables that `list` prints: `go test ./jepsen-lite -rewrite` writes them.

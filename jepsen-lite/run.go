@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/flags"
 	"github.com/quorate/quorate/jepsen-lite/local"
@@ -37,7 +37,7 @@ func breakCluster(ctx context.Context, name string, args []string, stdout, stder
 		usual, lasts = local.Short(), 210*time.Second
 	}
 	c.For = lasts
-	f.Func("for", fmt.Sprintf("`DURATION` of fault injection, such as 90s (default %s)", text.Duration(lasts)), func(s string) (err error) {
+	f.Func("for", fmt.Sprintf("`DURATION` of fault injection, such as 90s (default %s)", textfmt.Duration(lasts)), func(s string) (err error) {
 		if c.For, err = time.ParseDuration(s); err != nil || c.For < time.Second {
 			return errors.New("must be a duration of at least 1s, such as 90s or 10m")
 		}
@@ -82,7 +82,7 @@ func breakCluster(ctx context.Context, name string, args []string, stdout, stder
 	if c.Seed == 0 {
 		c.Seed = 1 + rand.Uint64N(1e9) // short enough to be typed
 	}
-	c.Repeat = text.Command("go", "run", "./jepsen-lite", "run").Flag("--seed", fmt.Sprint(c.Seed)).Flag("--for", c.For.String()).
+	c.Repeat = textfmt.Command("go", "run", "./jepsen-lite", "run").Flag("--seed", fmt.Sprint(c.Seed)).Flag("--for", c.For.String()).
 		Flag("--replicas", fmt.Sprint(c.Replicas)).Flag("--workers", fmt.Sprint(c.Workers)).
 		Flag("--faults", strings.Join(c.Faults, ",")).Flag("--old", c.Old).String()
 	c.Began = time.Now().UTC()
@@ -102,10 +102,10 @@ func record(ctx context.Context, c local.Config, stdout, stderr io.Writer) int {
 	for _, f := range c.LeftOut {
 		fmt.Fprintln(stdout, "skipped:", f)
 	}
-	line := text.NewProgress(stdout)
+	line := textfmt.NewProgress(stdout)
 	line.Say("starting %d replicas", c.Replicas)
 	c.Progress = func(p local.Progress) {
-		left := text.Duration(p.Left) + " left"
+		left := textfmt.Duration(p.Left) + " left"
 		if p.Left == 0 {
 			left = "finishing"
 		}
@@ -113,7 +113,7 @@ func record(ctx context.Context, c local.Config, stdout, stderr io.Writer) int {
 		if p.Last != "" {
 			last = ", most recently " + p.Last
 		}
-		line.Say("%s: %d messages, %d requests, %s%s", left, p.Messages, p.Requests, text.Plural(p.Faults, "fault", "faults"), last)
+		line.Say("%s: %d messages, %d requests, %s%s", left, p.Messages, p.Requests, textfmt.Plural(p.Faults, "fault", "faults"), last)
 	}
 	finished := context.AfterFunc(ctx, func() { fmt.Fprintln(stderr, "\ninterrupted: stopping all processes, which takes a few seconds") })
 	ran := local.Run(ctx, c)

@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/loop"
+	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
@@ -115,8 +115,8 @@ func (c *conn) exchange(ctx context.Context, deny string) bool {
 	if err != nil {
 		return c.reject(ctx, "", err)
 	}
-	if c.s.c.Cluster != nil && loop.IsOwn(req.check, c.s.c.Cluster()) { // a worker has registered this address
-		rep := reply{status: loop.Status, replica: c.s.c.Name, body: []byte(loop.Text("mcmp", c.s.c.Name)), close: true}
+	if c.s.c.Cluster != nil && loopdetect.IsOwn(req.check, c.s.c.Cluster()) { // a worker has registered this address
+		rep := reply{status: loopdetect.Status, replica: c.s.c.Name, body: []byte(loopdetect.Text("mcmp", c.s.c.Name)), close: true}
 		c.send(rep, req.method == "HEAD")
 		return false
 	}
@@ -305,7 +305,7 @@ func (r reply) head(now time.Time, length int) []byte {
 		b = fmt.Appendf(b, "Version: %s\r\nType: %s\r\nMess: %s\r\n", protocol, r.err.Type, r.err.Mess)
 	}
 	if r.replica != "" {
-		b = fmt.Appendf(b, "%s: mcmp %s\r\n", loop.Replica, r.replica)
+		b = fmt.Appendf(b, "%s: mcmp %s\r\n", loopdetect.Replica, r.replica)
 	}
 	if r.status == http.StatusMethodNotAllowed {
 		b = append(b, "Allow: "+allow+"\r\n"...)

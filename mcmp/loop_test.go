@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/loop"
+	"github.com/quorate/quorate/internal/base/loopdetect"
 )
 
 // A replica that checks this port as if it were a worker learns what it is, also without a token. Other
@@ -21,20 +21,20 @@ func TestCheckByReplica(t *testing.T) {
 		status        int
 		replica       string
 	}{
-		{"GET", loop.Name("one"), loop.Status, "mcmp lb1"},
-		{"HEAD", loop.Name("one"), loop.Status, "mcmp lb1"},
-		{"OPTIONS", loop.Name("one"), loop.Status, "mcmp lb1"},
-		{"GET", loop.Name("two"), 403, ""},
+		{"GET", loopdetect.Name("one"), loopdetect.Status, "mcmp lb1"},
+		{"HEAD", loopdetect.Name("one"), loopdetect.Status, "mcmp lb1"},
+		{"OPTIONS", loopdetect.Name("one"), loopdetect.Status, "mcmp lb1"},
+		{"GET", loopdetect.Name("two"), 403, ""},
 		{"GET", "", 403, ""},
 	} {
 		q, _ := http.NewRequest(c.method, "http://"+r.addr+"/", nil)
-		q.Header.Set(loop.Check, c.check)
+		q.Header.Set(loopdetect.Check, c.check)
 		a, err := http.DefaultTransport.RoundTrip(q)
 		if err != nil {
 			t.Fatal(err)
 		}
 		a.Body.Close()
-		if got := a.Header.Get(loop.Replica); a.StatusCode != c.status || got != c.replica {
+		if got := a.Header.Get(loopdetect.Replica); a.StatusCode != c.status || got != c.replica {
 			t.Errorf("%s %q: %d, %q", c.method, c.check, a.StatusCode, got)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/loop"
+	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
@@ -119,7 +119,7 @@ func requestOf(h *http1.Request, b []byte) *request {
 		switch name := string(f.Name.Of(b)); {
 		case strings.EqualFold(name, "accept"):
 			req.accept += "," + string(f.Value.Of(b))
-		case strings.EqualFold(name, loop.Check):
+		case strings.EqualFold(name, loopdetect.Check):
 			req.check = string(f.Value.Of(b))
 		case strings.EqualFold(name, "user-agent"):
 			req.worker = strings.HasPrefix(string(f.Value.Of(b)), workerAgent)

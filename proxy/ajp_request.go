@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/loop"
+	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
@@ -69,8 +69,8 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 	}
 	k.stream.Reset(length > 0)
 	if p.clusterName() != "" {
-		var b [loop.PassedSize]byte
-		f.Header(loop.Passed, view(x.appendPassed(b[:0], d)))
+		var b [loopdetect.PassedSize]byte
+		f.Header(loopdetect.Passed, view(x.appendPassed(b[:0], d)))
 	}
 	k.header("X-Request-Id", x.id)
 	k.addHeaders()

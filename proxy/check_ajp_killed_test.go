@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/javatest"
+	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
 // TestCheckAJPKilled kills one of two Tomcats under load. The application reads the body of each GET,

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/javatest"
+	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
 // startAJPTomcat builds testdata/tomcat and runs it until the test ends. open takes

@@ -20,8 +20,8 @@ import (
 
 	"golang.org/x/net/websocket"
 
-	"github.com/quorate/quorate/internal/javatest"
-	"github.com/quorate/quorate/internal/testcert"
+	"github.com/quorate/quorate/internal/testutil/javatest"
+	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
 // h2Site is a Proxy that speaks nothing but HTTP/2, before a worker with something for each client.

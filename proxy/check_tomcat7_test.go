@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/javatest"
+	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
 // Tomcat 7 has 200 threads and dedicates one to each open AJP connection. Bursts through three replicas

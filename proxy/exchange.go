@@ -9,7 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/oklog/ulid/v2"
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/base/ruletemplate"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/health"
@@ -311,7 +311,7 @@ func (x *exchange) know() {
 }
 
 // values are what the variables of rules stand for.
-func (x *exchange) values() ruletext.Values {
+func (x *exchange) values() ruletemplate.Values {
 	o := &x.origin
-	return ruletext.Values{ClientIP: o.Address, Scheme: o.Scheme(), Host: forwarded.HostOf(o.Host), RequestID: x.id}
+	return ruletemplate.Values{ClientIP: o.Address, Scheme: o.Scheme(), Host: forwarded.HostOf(o.Host), RequestID: x.id}
 }

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/planted"
+	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/pool"

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/http2"
 )
 
@@ -222,7 +222,7 @@ func (h *h2Conn) calm() {
 	if h.End() {
 		h.Give()
 		p := h.c.l.p
-		p.whileFewLinger(func() { _ = pause.For(p.life, calmTime) }) // it is cut short when everything ends
+		p.whileFewLinger(func() { _ = syncutil.Sleep(p.life, calmTime) }) // it is cut short when everything ends
 	}
 }
 

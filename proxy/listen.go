@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/answer"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
@@ -268,7 +268,7 @@ func (l *listener) accept() (wire.Socket, error) {
 		default:
 			l.p.stats.acceptFailures.Add(1)
 			l.p.complain(err)
-			if pause.For(l.p.life, acceptRest) != nil {
+			if syncutil.Sleep(l.p.life, acceptRest) != nil {
 				return nil, net.ErrClosed
 			}
 		}

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/quorate/quorate/internal/loop"
+	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -21,7 +21,7 @@ const maxPassed = 10
 // learnCluster asks for the name of the cluster until there is one.
 func (p *Proxy) learnCluster() {
 	if p.c.Cluster != nil && p.cluster.Load() == nil {
-		if name := loop.Name(p.c.Cluster()); name != "" {
+		if name := loopdetect.Name(p.c.Cluster()); name != "" {
 			p.cluster.Store(&name)
 		}
 	}
@@ -49,7 +49,7 @@ func (x *exchange) named(name string, at int) (*http1.Field, int) {
 
 // isCheck says whether a request is a check by a replica of this cluster.
 func (x *exchange) isCheck() bool {
-	f, _ := x.named(loop.Check, 0)
+	f, _ := x.named(loopdetect.Check, 0)
 	name := x.p.clusterName()
 	return f != nil && name != "" && view(f.Value.Of(x.in)) == name
 }
@@ -60,25 +60,25 @@ func (p *Proxy) answerCheck(x *exchange) bool {
 		return false
 	}
 	x.noteBody()
-	x.plain(loop.Status, loop.Text("traffic", p.c.Name), true, loop.Replica+": traffic "+p.c.Name)
+	x.plain(loopdetect.Status, loopdetect.Text("traffic", p.c.Name), true, loopdetect.Replica+": traffic "+p.c.Name)
 	return true
 }
 
 // appendPassed appends the value of loop.Passed for a request to the worker of d.
 func (x *exchange) appendPassed(to []byte, d *route.Decision) []byte {
-	return loop.AppendPassed(to, x.p.clusterName(), view(x.req.Host.Of(x.in)), x.facts.Path.Target, d.Node.Route, x.method)
+	return loopdetect.AppendPassed(to, x.p.clusterName(), view(x.req.Host.Of(x.in)), x.facts.Path.Target, d.Node.Route, x.method)
 }
 
 // circles says whether the worker has had this request before, or the request has passed this cluster
 // too often.
 func (p *Proxy) circles(x *exchange, d *route.Decision) bool {
-	f, next := x.named(loop.Passed, 0)
+	f, next := x.named(loopdetect.Passed, 0)
 	if f == nil || p.clusterName() == "" {
 		return false
 	}
-	var b [loop.PassedSize]byte
+	var b [loopdetect.PassedSize]byte
 	here := view(x.appendPassed(b[:0], d))
-	for passed := 0; f != nil; f, next = x.named(loop.Passed, next) {
+	for passed := 0; f != nil; f, next = x.named(loopdetect.Passed, next) {
 		value := view(f.Value.Of(x.in))
 		if strings.HasPrefix(value, p.clusterName()) {
 			passed++
@@ -97,7 +97,7 @@ func (p *Proxy) refuseCircle(x *exchange, d *route.Decision) {
 	}
 	p.stats.own(ownLoop)
 	x.cause = errCircle
-	x.answer(loop.Status, "Proxy loop detected. A worker's address points back to the load balancer.", false)
+	x.answer(loopdetect.Status, "Proxy loop detected. A worker's address points back to the load balancer.", false)
 }
 
 var errCircle = errors.New("proxy loop detected")
@@ -107,6 +107,6 @@ func (p *Proxy) appendPassed(x *exchange, d *route.Decision, to []byte, lines in
 	if p.clusterName() == "" {
 		return to, lines
 	}
-	to = x.appendPassed(append(to, loop.Passed+": "...), d)
+	to = x.appendPassed(append(to, loopdetect.Passed+": "...), d)
 	return append(to, "\r\n"...), lines + 1
 }

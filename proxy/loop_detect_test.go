@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/loop"
+	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
@@ -105,15 +105,15 @@ func TestChainOfClusters(t *testing.T) {
 			if scheme == "ajp" {
 				w := startAJP(t, ajpSay(ajptest.Head(200, "Content-Length", "0"), ajptest.End))
 				back.register("w1", w.worker, isAJP)
-				passed = func() string { return w.requests()[0].Header(loop.Passed) }
+				passed = func() string { return w.requests()[0].Header(loopdetect.Passed) }
 			} else {
 				w := startWorker(t, named(""))
 				back.register("w1", w)
-				passed = func() string { return w.requests()[0].value(loop.Passed) }
+				passed = func() string { return w.requests()[0].value(loopdetect.Passed) }
 			}
 			front.get("/").want(t, 200, "")
 			first, second, _ := strings.Cut(passed(), "|")
-			if !strings.HasPrefix(first, loop.Name("front")+"-") || !strings.HasPrefix(second, loop.Name("back")+"-") || strings.Contains(second, "|") {
+			if !strings.HasPrefix(first, loopdetect.Name("front")+"-") || !strings.HasPrefix(second, loopdetect.Name("back")+"-") || strings.Contains(second, "|") {
 				t.Errorf("the worker got %q and %q", first, second)
 			}
 		})

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/goroutines"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/route"
@@ -242,7 +242,7 @@ func (p *Proxy) Drain(ctx context.Context) error {
 // await waits until so returns true, or ctx ends.
 func (p *Proxy) await(ctx context.Context, so func() bool) error {
 	for !so() {
-		if err := pause.For(ctx, 2*time.Millisecond); err != nil {
+		if err := syncutil.Sleep(ctx, 2*time.Millisecond); err != nil {
 			return err
 		}
 	}
@@ -266,7 +266,7 @@ func (p *Proxy) isCut() bool { return p.cutting.Load() }
 // long, stops accepting where the listener was closed by its owner, and starts a new second of the retry budgets.
 func (p *Proxy) sweep(ctx context.Context) {
 	var s shrink
-	for pause.For(ctx, time.Second) == nil {
+	for syncutil.Sleep(ctx, time.Second) == nil {
 		p.signalAlive()
 		s.look(p)
 		for _, l := range p.listeners {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testcert"
+	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
 // startSNIWorker registers an https worker that responds with the server name of the connection. It presents

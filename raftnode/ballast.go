@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
-	"github.com/quorate/quorate/internal/problem"
-	"github.com/quorate/quorate/raftnode/internal/files"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/raftnode/internal/fsutil"
 )
 
 const (
@@ -39,7 +39,7 @@ func (b *ballast) path() string { return filepath.Join(b.dir, "ballast") }
 // start makes room before anything is written, if the disk is full. The disk also counts as
 // full if there is no ballast and no room for it.
 func (b *ballast) start() {
-	free, err := files.Free(b.dir)
+	free, err := fsutil.Free(b.dir)
 	if err != nil {
 		return
 	}
@@ -61,11 +61,11 @@ func (b *ballast) drop(free uint64) {
 // be written, if so.
 func (b *ballast) watch(ctx context.Context, unwritten func() error) {
 	for {
-		if free, err := files.Free(b.dir); err == nil {
+		if free, err := fsutil.Free(b.dir); err == nil {
 			b.free.Store(free)
 			b.adjust(free, noSpace(unwritten()))
 		}
-		if pause.For(ctx, 500*time.Millisecond) != nil {
+		if syncutil.Sleep(ctx, 500*time.Millisecond) != nil {
 			return
 		}
 	}
@@ -81,7 +81,7 @@ func (b *ballast) adjust(free uint64, refused bool) {
 		b.drop(free)
 	case there && !full, refused, free < ballastSize+2*diskLow:
 	default:
-		if err := files.Fill(b.path(), ballastSize); err != nil {
+		if err := fsutil.Fill(b.path(), ballastSize); err != nil {
 			_ = os.Remove(b.path())
 			return
 		}

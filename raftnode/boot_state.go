@@ -12,13 +12,13 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode/internal/logstore"
 )
 
 // startOver says what to do if the data directory is of no use any more.
 func (c *Config) startOver() string {
-	empty := fmt.Sprintf("run `%s` and restart the replica", text.Command("mv").Operands(c.Dir, filepath.Clean(c.Dir)+"-damaged"))
+	empty := fmt.Sprintf("run `%s` and restart the replica", textfmt.Command("mv").Operands(c.Dir, filepath.Clean(c.Dir)+"-damaged"))
 	switch {
 	case c.Listen == "":
 		return empty + ". Workers re-register automatically, but you must reapply shared settings and holds"

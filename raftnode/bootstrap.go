@@ -13,9 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/lock"
-	"github.com/quorate/quorate/internal/pause"
-	"github.com/quorate/quorate/internal/planted"
+	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 const (
@@ -36,7 +35,7 @@ type formation struct {
 	r    *Replica
 	done chan struct{} // closed when this replica has a configuration
 
-	mu lock.Mutex // held where this replica promises or forms
+	mu syncutil.Mutex // held where this replica promises or forms
 
 	waits atomic.Pointer[Waiting] // as seen the last time
 
@@ -330,7 +329,7 @@ func (r *Replica) Init(ctx context.Context) (string, error) {
 		if id := r.ClusterID(); id != "" {
 			return id, nil
 		}
-		if err := pause.For(ctx, 10*time.Millisecond); err != nil {
+		if err := syncutil.Sleep(ctx, 10*time.Millisecond); err != nil {
 			return "", fmt.Errorf("init: the cluster was formed but has no leader yet: %w", err)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/problem"
+	"github.com/quorate/quorate/internal/base/problem"
 )
 
 // leaderClock gives the time of the log's entries. It begins with the clock of this replica and then runs by

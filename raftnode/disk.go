@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
-	"github.com/quorate/quorate/internal/problem"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 const (
@@ -69,7 +69,7 @@ func (r *Replica) writable() bool {
 // watchDisk looks at the write under way until ctx ends.
 func (r *Replica) watchDisk(ctx context.Context) {
 	failed := false
-	for pause.For(ctx, 250*time.Millisecond) == nil {
+	for syncutil.Sleep(ctx, 250*time.Millisecond) == nil {
 		if err := r.store.Damaged(); err != nil {
 			r.fail(fmt.Errorf("read %s/raft/log.db: %w", r.c.Dir, err)) // the next start deals with it
 			return

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // tellTime is how long a replica that stops waits for the others to hear of it.
@@ -32,7 +32,7 @@ func (r *Replica) HandOver(ctx context.Context) error {
 	defer cancel()
 	r.AskPresent(telling)
 	err := r.transfer(handing, "")
-	for err != nil && pause.For(handing, 50*time.Millisecond) == nil {
+	for err != nil && syncutil.Sleep(handing, 50*time.Millisecond) == nil {
 		r.Ask(handing) // the chosen one may be gone: choose another one then
 		err = r.transfer(handing, "")
 	}

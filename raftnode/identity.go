@@ -15,8 +15,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/quorate/quorate/internal/planted"
-	"github.com/quorate/quorate/raftnode/internal/files"
+	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/raftnode/internal/fsutil"
 	"github.com/quorate/quorate/raftnode/internal/logstore"
 )
 
@@ -173,7 +173,7 @@ func (h *home) write(is identity) error {
 		err = os.Rename(f.Name(), h.path())
 	}
 	if err == nil {
-		err = files.SyncDir(h.dir)
+		err = fsutil.SyncDir(h.dir)
 	}
 	if err != nil {
 		return fmt.Errorf("write %s: %w", h.path(), err)

@@ -10,9 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/lock"
-	"github.com/quorate/quorate/internal/pause"
-	"github.com/quorate/quorate/internal/planted"
+	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // Bounds of one entry. Fewer and larger entries gain more speed than any option of raft. Raft
@@ -39,7 +38,7 @@ type leadership struct {
 
 	clock leaderClock // begins before anything else
 
-	changing      lock.Mutex           // held where the membership is changed
+	changing      syncutil.Mutex       // held where the membership is changed
 	upToDateSince map[string]time.Time // since when a member has been up to date; guarded by changing
 
 	// Only manageMembers:
@@ -73,7 +72,7 @@ func (r *Replica) lead(ctx context.Context, term uint64) *leadership {
 		r:             r,
 		term:          term,
 		queue:         make(chan *proposal, maxQueue),
-		changing:      lock.New(),
+		changing:      syncutil.NewMutex(),
 		upToDateSince: make(map[string]time.Time),
 	}
 	l.ctx, l.end = context.WithCancel(ctx)
@@ -92,7 +91,7 @@ func (l *leadership) run() {
 	// Everything from earlier terms must be applied before this replica decides by its own
 	// state whether a command changes anything.
 	for l.wait(l.r.raft.Barrier(time.Second)) != nil {
-		if pause.For(l.ctx, 20*time.Millisecond) != nil {
+		if syncutil.Sleep(l.ctx, 20*time.Millisecond) != nil {
 			return
 		}
 	}
@@ -132,7 +131,7 @@ func (l *leadership) form() error {
 					told = true
 					l.r.log.Warn("cluster not recorded yet: waiting for the other replicas before applying its settings", "why", why)
 				}
-				if err := pause.For(l.ctx, 100*time.Millisecond); err != nil {
+				if err := syncutil.Sleep(l.ctx, 100*time.Millisecond); err != nil {
 					return err
 				}
 				continue
@@ -145,7 +144,7 @@ func (l *leadership) form() error {
 		if a.err == nil || l.ctx.Err() != nil {
 			return a.err
 		}
-		if err := pause.For(l.ctx, 100*time.Millisecond); err != nil {
+		if err := syncutil.Sleep(l.ctx, 100*time.Millisecond); err != nil {
 			return err
 		}
 	}
@@ -394,7 +393,7 @@ func (l *leadership) ticks() {
 				wait = 5 * least
 			}
 		}
-		if pause.For(l.ctx, min(max(wait, least), most)) != nil {
+		if syncutil.Sleep(l.ctx, min(max(wait, least), most)) != nil {
 			return
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode/internal/membership"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
@@ -26,7 +26,7 @@ func (l *leadership) manageMembers() {
 		}
 		l.raiseSchema(time.Now())
 		l.expire(time.Now())
-		if pause.For(l.ctx, wait) != nil {
+		if syncutil.Sleep(l.ctx, wait) != nil {
 			return
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode/internal/membership"
 )
 
@@ -94,7 +94,7 @@ func (r *Replica) Transfer(ctx context.Context, who string) (NewLeader, error) {
 	})
 	// This replica may be the last to learn who leads.
 	for err == nil && before != "" && (r.leader.view().id == before || r.leader.view().id == "") {
-		err = pause.For(ctx, 2*time.Millisecond)
+		err = syncutil.Sleep(ctx, 2*time.Millisecond)
 	}
 	if err != nil {
 		return NewLeader{}, fmt.Errorf("transfer leadership: %w", err)

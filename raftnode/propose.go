@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/planted"
+	"github.com/quorate/quorate/internal/base/planted"
 )
 
 // defaultBudget is how long a command may take if its context has no deadline. It is the

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
-	"github.com/quorate/quorate/raftnode/internal/files"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/raftnode/internal/fsutil"
 )
 
 var errWritableAgain = errors.New("the file system is writable again: the replica must restart to rejoin its cluster")
@@ -30,7 +30,7 @@ func (r *Replica) runReadOnly(ctx context.Context) error {
 	r.log.Warn("disk fails", "error", r.store.Unwritten(), "advice", "serving from the stored state; remount "+r.c.Dir+" read-write")
 	r.resigned.Store(true) // a leader that shuts down must not choose this replica as its successor
 	close(r.formation.done)
-	if free, err := files.Free(r.c.Dir); err == nil {
+	if free, err := fsutil.Free(r.c.Dir); err == nil {
 		r.ballast.free.Store(free)
 	}
 	defer context.AfterFunc(ctx, func() { r.end(whyStopped(ctx)) })()
@@ -42,7 +42,7 @@ func (r *Replica) runReadOnly(ctx context.Context) error {
 		duties.Go(func() { r.runPort(r.done) })
 		duties.Go(func() { r.exchangeReports(r.done) })
 	}
-	for pause.For(r.done, 250*time.Millisecond) == nil {
+	for syncutil.Sleep(r.done, 250*time.Millisecond) == nil {
 		r.leader.set(r.reportedLeader(time.Now()), time.Now())
 		if r.writable() {
 			r.fail(fmt.Errorf("%s: %w", r.c.Dir, errWritableAgain))

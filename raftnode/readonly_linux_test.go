@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/mounttest"
+	"github.com/quorate/quorate/internal/testutil/mounttest"
 	"github.com/quorate/quorate/raftnode/internal/logstore"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
@@ -60,7 +60,7 @@ func (r *Replica) noneAnswers(ctx context.Context, ids []string) error {
 	var asked sync.WaitGroup
 	for _, id := range ids {
 		asked.Go(func() {
-			for pause.For(ctx, 200*time.Millisecond) == nil {
+			for syncutil.Sleep(ctx, 200*time.Millisecond) == nil {
 				if err := r.port.Greet(ctx, id); err == nil || transport.Refusal(err) != nil {
 					cancel(&Refusal{
 						Why:  fmt.Sprintf("%s is reachable (%s)", r.roster.nameOf(id), r.roster.addressOf(id)),

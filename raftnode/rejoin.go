@@ -15,8 +15,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/pause"
-	"github.com/quorate/quorate/raftnode/internal/files"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/raftnode/internal/fsutil"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
@@ -53,7 +53,7 @@ func (r *Replica) rejoin(damage error) error {
 			return err
 		}
 		// The log first: a crash here leaves an identity without a log, which can rejoin, too.
-		if err := files.MoveAside(filepath.Join(r.c.Dir, "raft"), filepath.Join(aside, "raft")); err != nil {
+		if err := fsutil.MoveAside(filepath.Join(r.c.Dir, "raft"), filepath.Join(aside, "raft")); err != nil {
 			return err
 		}
 	}
@@ -111,7 +111,7 @@ func (r *Replica) leaderElsewhere() (string, error) {
 				return k.Name, nil
 			}
 		}
-		if pause.For(ctx, 200*time.Millisecond) != nil {
+		if syncutil.Sleep(ctx, 200*time.Millisecond) != nil {
 			if len(silent) > 0 {
 				return "", fmt.Errorf("they have no leader (unreachable: %s)", strings.Join(silent, ", "))
 			}

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/lock"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode/internal/logstore"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
@@ -88,7 +88,7 @@ func Open(c Config) (*Replica, error) {
 		refusals: refusals{log: c.Log},
 		ready:    make(chan struct{}),
 	}
-	r.formation = formation{r: r, done: make(chan struct{}), mu: lock.New()}
+	r.formation = formation{r: r, done: make(chan struct{}), mu: syncutil.NewMutex()}
 	r.outbox = outbox{leader: r.otherLeader, ask: r.askLeader, queue: make(chan *forwarded, maxQueue)}
 	r.pauses = newPauses(r.timing.lease)
 	r.done, r.end = context.WithCancelCause(context.Background())

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
@@ -31,7 +31,7 @@ func (r *Replica) exchangeReports(ctx context.Context) {
 		default:
 			every = formEvery
 		}
-		if pause.For(ctx, every-time.Since(began)) != nil {
+		if syncutil.Sleep(ctx, every-time.Since(began)) != nil {
 			return
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/problem"
+	"github.com/quorate/quorate/internal/base/problem"
 )
 
 // Status is what this replica knows of the cluster and of itself.
@@ -179,7 +179,7 @@ func (r *Replica) Members() []Member {
 
 // Problem is something an operator should know of.
 type Problem struct {
-	Code    string // of internal/problem
+	Code    string // of internal/base/problem
 	Replica string // name, "" for the cluster as a whole
 	Detail  string
 	Since   time.Time

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // verifier asks raft whether this replica still leads. All who wait when a question is asked
@@ -83,7 +83,7 @@ func (v *verifier) ask(ctx context.Context) error {
 				return nil
 			}
 		}
-		if pause.For(ctx, v.lease) != nil {
+		if syncutil.Sleep(ctx, v.lease) != nil {
 			return errNotLeader
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 const testLease = 250 * time.Millisecond
@@ -19,7 +19,7 @@ const testLease = 250 * time.Millisecond
 func TestConfirmationIsShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
-		verify := func(ctx context.Context) error { asked++; return pause.For(ctx, 10*time.Millisecond) }
+		verify := func(ctx context.Context) error { asked++; return syncutil.Sleep(ctx, 10*time.Millisecond) }
 		p := newPauses(testLease)
 		c := newVerifier(verify, p, testLease)
 		ctx, end := context.WithCancel(t.Context())

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // act is what the dialog behind a button shows: what will happen, who is hurt by it, and the command that does the
@@ -122,7 +122,7 @@ func (a *act) request() string {
 
 // Command returns the equivalent command in three parts. The script replaces the second one, the flags, as the user types.
 func (a *act) Command() [3]string {
-	c := text.Command(strings.Fields("quorate "+actions[a.Do].command)...).Operands(text.NonEmpty(cmp.Or(a.Worker, a.Replica))...).
+	c := textfmt.Command(strings.Fields("quorate "+actions[a.Do].command)...).Operands(textfmt.NonEmpty(cmp.Or(a.Worker, a.Replica))...).
 		Flag("--context", a.Fields.Get("context")).Flag("--alias", a.Fields.Get("alias")).Flag("--idle", a.Fields.Get("idle")).
 		Flag("--page-text", a.Fields.Get("page")).Flag("--reason", a.Fields.Get("reason"))
 	before, flags, after := c.Parts()
@@ -147,12 +147,12 @@ type progress struct {
 // Progress says how long it takes until the worker is empty.
 func (a *act) Progress() progress {
 	quiet, idle := a.Quiet(), time.Duration(a.Now.Idle*float64(time.Second))
-	p := progress{Requests: a.Now.InFlight, Idle: text.Duration(idle), Quiet: text.Duration(quiet), Most: int(quiet.Seconds())}
+	p := progress{Requests: a.Now.InFlight, Idle: textfmt.Duration(idle), Quiet: textfmt.Duration(quiet), Most: int(quiet.Seconds())}
 	switch {
 	case a.Now.InFlight > 0:
 		p.Idle, p.Left = "0s", p.Quiet+" after the last request"
 	case idle < quiet:
-		p.Value, p.Left = int(idle.Seconds()), text.Duration(quiet-idle)+" if no further requests arrive"
+		p.Value, p.Left = int(idle.Seconds()), textfmt.Duration(quiet-idle)+" if no further requests arrive"
 	default:
 		p.Value, p.Left = p.Most, "none"
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // member is what the dialog says of a replica that shall lead or go.
@@ -69,5 +69,5 @@ func (m *member) removal(s *admin.Status) {
 	case m.Voter && spare: // one without a vote takes its place
 		voters, live = voters+1, live+1
 	}
-	m.Left = text.Plural(voters, "voter", "voters") + ", " + text.MayFail(max(0, live-voters/2-1))
+	m.Left = textfmt.Plural(voters, "voter", "voters") + ", " + textfmt.MayFail(max(0, live-voters/2-1))
 }

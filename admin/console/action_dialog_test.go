@@ -16,8 +16,8 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/history"
-	"github.com/quorate/quorate/internal/history/historytest"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/history/historytest"
 )
 
 // farm is a cluster of one state, with the pages and the API of one replica.

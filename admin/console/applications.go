@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 const (
@@ -92,7 +92,7 @@ func (c *Console) applications(q *request) (any, error) {
 		p.Fleets = p.Fleets[:mostFleets]
 	}
 	for _, f := range p.Fleets {
-		f.First = slices.MinFunc(f.Workers, func(a, b *admin.Worker) int { return text.Natural(a.Route, b.Route) }).Route
+		f.First = slices.MinFunc(f.Workers, func(a, b *admin.Worker) int { return textfmt.Natural(a.Route, b.Route) }).Route
 	}
 	for i := range list.Workers {
 		if w := &list.Workers[i]; len(w.Missing) > 0 && len(p.Missing) < mostMissing {
@@ -127,7 +127,7 @@ func applicationsOn(fleets []*fleet) (all []*application) {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b *application) int {
-		return cmp.Or(cmp.Compare(min(a.Takes, 1), min(b.Takes, 1)), text.Natural(a.Path, b.Path), text.Natural(a.Alias, b.Alias))
+		return cmp.Or(cmp.Compare(min(a.Takes, 1), min(b.Takes, 1)), textfmt.Natural(a.Path, b.Path), textfmt.Natural(a.Alias, b.Alias))
 	})
 	return all
 }

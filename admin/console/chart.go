@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // charts is what the template "chart" shows: the traffic of the last hour. The server draws it.
@@ -98,7 +98,7 @@ func (q *request) Charts() charts {
 func mostFailing(workers map[string]admin.WorkerHour) (list []failing) {
 	routes := slices.Collect(maps.Keys(workers))
 	slices.SortFunc(routes, func(a, b string) int {
-		return cmp.Or(cmp.Compare(workers[b].Errors, workers[a].Errors), text.Natural(a, b))
+		return cmp.Or(cmp.Compare(workers[b].Errors, workers[a].Errors), textfmt.Natural(a, b))
 	})
 	for _, route := range routes {
 		n := workers[route].Errors

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // comparison is what differs between two moments, and all that happened between them.
@@ -55,7 +55,7 @@ func (c *Console) compare(q *request) (any, error) {
 	if p.Changes, err = c.Changes(from, v.Get("to"), p.Shown); err != nil {
 		return nil, err
 	}
-	p.Took = text.Duration(p.To.Time.Sub(p.From.Time))
+	p.Took = textfmt.Duration(p.To.Time.Sub(p.From.Time))
 	for i, d := range p.Changes.Changes {
 		if i == mostDifferences {
 			p.More = len(p.Changes.Changes) - i

@@ -24,7 +24,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/style"
+	"github.com/quorate/quorate/internal/base/webstyle"
 )
 
 // Config is what the pages need. All funcs are required, and are called from many goroutines at once.
@@ -110,7 +110,7 @@ type asset struct {
 // New returns the console.
 func New(c Config) *Console {
 	console := &Console{Config: c, templates: map[string]*template.Template{}, assets: map[string]asset{
-		"/console.css": newAsset("text/css; charset=utf-8", style.Pages, "*.css"),
+		"/console.css": newAsset("text/css; charset=utf-8", webstyle.Pages, "*.css"),
 		"/console.js":  newAsset("text/javascript; charset=utf-8", "'use strict'\n", "*.js"),
 	}}
 	layout := template.Must(template.New("layout.html").Funcs(words).ParseFS(files, console.parts()...))

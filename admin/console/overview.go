@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/problem"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // overview is the first page: does the cluster work, if not why, and what to do next. For an earlier moment it shows the
@@ -99,7 +99,7 @@ func shut(workers []admin.Worker) (paths []string) {
 	for at := range closed {
 		paths = append(paths, at.path)
 	}
-	slices.SortFunc(paths, text.Natural)
+	slices.SortFunc(paths, textfmt.Natural)
 	return slices.Compact(paths)
 }
 
@@ -136,7 +136,7 @@ func (q *request) help(p *admin.Problem) (list []link) {
 		switch {
 		case !slices.Contains(helpful[p.Code], page.Path):
 		case page.Path == "/why":
-			list = append(list, link{"Trace " + text.Short(p.Context), q.To(page.Path, "url", siteOf(p.Alias)+p.Context)})
+			list = append(list, link{"Trace " + textfmt.Short(p.Context), q.To(page.Path, "url", siteOf(p.Alias)+p.Context)})
 		default:
 			list = append(list, link{page.Title, q.To(page.Path)})
 		}

@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // health is the state of the cluster in short.
@@ -67,7 +67,7 @@ func (q *request) others(s *admin.Status) (list []other) {
 		case ip.IsLoopback() && machine != here:
 			n, _ := strconv.Atoi(port)
 			local := strconv.Itoa(10000 + (n+len(list))%10000) // the reader's machine may have a replica of its own
-			o.Tunnel = text.Command("ssh", "-L", local+":"+net.JoinHostPort(host, port)).Operands(machine).String()
+			o.Tunnel = textfmt.Command("ssh", "-L", local+":"+net.JoinHostPort(host, port)).Operands(machine).String()
 			host, port = "127.0.0.1", local
 		}
 		at := url.URL{Scheme: "http", Host: net.JoinHostPort(host, port), Path: q.URL.Path, RawPath: q.URL.RawPath, RawQuery: q.URL.RawQuery}
@@ -83,10 +83,10 @@ func (q *request) others(s *admin.Status) (list []other) {
 // inOrder sorts replicas by their names.
 func inOrder(replicas []admin.Replica) []admin.Replica {
 	return slices.SortedFunc(slices.Values(replicas), func(a, b admin.Replica) int {
-		if n := text.Natural(a.Name, b.Name); n != 0 {
+		if n := textfmt.Natural(a.Name, b.Name); n != 0 {
 			return n
 		}
-		return text.Natural(a.ID, b.ID)
+		return textfmt.Natural(a.ID, b.ID)
 	})
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // settings are the shared keys as the cluster has them.
@@ -59,7 +59,7 @@ func (c *Console) settings(q *request) (any, error) {
 			differ[name] = true
 		}
 	}
-	s.Differ = slices.SortedFunc(maps.Keys(differ), text.Natural)
+	s.Differ = slices.SortedFunc(maps.Keys(differ), textfmt.Natural)
 	return s, nil
 }
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/text"
-	"github.com/quorate/quorate/internal/text/shelltest"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/testutil/shelltest"
 )
 
 // The script quotes what the user types so that a shell reads the same words as from text.CommandLine.
@@ -33,7 +33,7 @@ func TestScriptQuotesLikeTheServer(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	for i, name := range names {
-		want := shelltest.Words(t, text.Command("quorate").Operands(name).Flag("--reason", name).String())
+		want := shelltest.Words(t, textfmt.Command("quorate").Operands(name).Flag("--reason", name).String())
 		if got := shelltest.Words(t, "quorate"+lines[i]); !slices.Equal(got, want) {
 			t.Errorf("%s: sh reads %q, want %q", lines[i], got, want)
 		}

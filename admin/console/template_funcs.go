@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // words are functions that all templates have.
@@ -48,7 +48,7 @@ func moment(t time.Time, class string) template.HTML {
 		return "–"
 	}
 	t = t.UTC() // without parts of a second: what a replica knows from another one's report differs by some each time
-	return template.HTML("<time" + class + ` datetime="` + t.Format(time.RFC3339) + `">` + text.Time(t, time.UTC) + "</time>")
+	return template.HTML("<time" + class + ` datetime="` + t.Format(time.RFC3339) + `">` + textfmt.Time(t, time.UTC) + "</time>")
 }
 
 // number puts commas into a large number: 1,234,567.

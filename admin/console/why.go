@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // why explains where a request goes, and what helps if its user gets an error.
@@ -59,7 +59,7 @@ func (c *Console) why(q *request) (any, error) {
 		return y, nil
 	}
 	v["cookie"] = cookieLines(y.Asked["cookie"])
-	v["header"] = text.NonEmpty(v["header"]...)
+	v["header"] = textfmt.NonEmpty(v["header"]...)
 	question, err := admin.ReadQuestion(v)
 	if err == nil {
 		var answer admin.Why
@@ -74,7 +74,7 @@ func (c *Console) why(q *request) (any, error) {
 		}
 		return y, nil
 	}
-	command := text.Command("quorate", "why").Operands(y.Asked["url"])
+	command := textfmt.Command("quorate", "why").Operands(y.Asked["url"])
 	for _, name := range whyFields[1:] {
 		switch name {
 		case "certificate":

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // mostApplications is how many applications of a worker a page shows.
@@ -53,7 +53,7 @@ func (c *Console) worker(q *request) (any, error) {
 	for name := range p.Hour.InFlight {
 		names[name] = true
 	}
-	for _, name := range slices.SortedFunc(maps.Keys(names), text.Natural) {
+	for _, name := range slices.SortedFunc(maps.Keys(names), textfmt.Natural) {
 		reaches, known := p.Reachable[name]
 		p.Replicas = append(p.Replicas, view{name, reaches, known, p.Hour.InFlight[name]})
 	}
@@ -64,7 +64,7 @@ func (c *Console) worker(q *request) (any, error) {
 			fit = append(fit, appOf(p.Worker, c))
 		}
 	}
-	slices.SortStableFunc(fit, func(a, b app) int { return text.Natural(a.Path, b.Path) })
+	slices.SortStableFunc(fit, func(a, b app) int { return textfmt.Natural(a.Path, b.Path) })
 	p.Table, p.Pager = part(q, fit, mostApplications)
 	return p, nil
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 const (
@@ -191,7 +191,7 @@ func (p *workers) sort(rows []*row) {
 		if first := orders[by](a, b); first != 0 {
 			return first
 		}
-		return text.Natural(a.Route, b.Route)
+		return textfmt.Natural(a.Route, b.Route)
 	})
 	for _, h := range heads {
 		if h.Sorted = h.Sort == by; !h.now || p.Kept["at"] == "" {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // group has the first workers of a balancer, a domain or an application. Those to which no new user gets come
@@ -58,7 +58,7 @@ func groupsOf(rows []*row, by string, s *search) (list []*group) {
 		}
 	}
 	slices.SortFunc(list, func(a, b *group) int {
-		return cmp.Or(cmp.Compare(min(a.Takes, 1), min(b.Takes, 1)), text.Natural(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(min(a.Takes, 1), min(b.Takes, 1)), textfmt.Natural(a.Name, b.Name))
 	})
 	return list
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // row is a worker as the tables show it. One that is refused, or that operators hold while it is away, has a
@@ -157,6 +157,6 @@ func (r *row) Where() string {
 			list = append(list, name+" "+strconv.FormatInt(n, 10))
 		}
 	}
-	slices.SortFunc(list, text.Natural)
+	slices.SortFunc(list, textfmt.Natural)
 	return strings.Join(list, ", ")
 }

@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorate/quorate/internal/child"
+	"github.com/quorate/quorate/internal/base/childproc"
 )
 
 // Job is one load on one proxy. A child process reads it as JSON from its standard
@@ -152,7 +152,7 @@ func (b *bench) load(ctx context.Context, j Job, cpus string) Result {
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	var out, errs bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(in), &out, &errs
-	cmd.SysProcAttr = child.Attributes()
+	cmd.SysProcAttr = childproc.Attributes()
 	if err := cmd.Run(); err != nil {
 		if ctx.Err() == context.DeadlineExceeded {
 			err = fmt.Errorf("the load generator did not finish within %s", limit)

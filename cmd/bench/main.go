@@ -39,7 +39,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // options are the flags, taken apart.
@@ -159,7 +159,7 @@ func alone(ctx context.Context, name string, out io.Writer) (*os.File, error) {
 		if !said {
 			fmt.Fprintln(out, "waiting for another benchmark run to finish")
 		}
-		if err := pause.For(ctx, time.Second); err != nil {
+		if err := syncutil.Sleep(ctx, time.Second); err != nil {
 			f.Close()
 			return nil, err
 		}

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // statusPeriod is how often a worker's mod_cluster reports its load.
@@ -59,7 +59,7 @@ func (r *registrar) run(ctx context.Context, groups []group) error {
 	defer stop()
 	defer r.conn.Close()
 	for {
-		if pause.For(ctx, statusPeriod) != nil {
+		if syncutil.Sleep(ctx, statusPeriod) != nil {
 			return nil
 		}
 		for _, g := range groups {

@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/child"
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/base/childproc"
 )
 
 const ticks = 100 // USER_HZ: what /proc counts processor time in
@@ -57,7 +57,7 @@ func startProcess(dir string, u *syscall.Credential, env, argv []string) (*local
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Dir = dir
 	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir}, env...)
-	cmd.SysProcAttr = child.Attributes()
+	cmd.SysProcAttr = childproc.Attributes()
 	cmd.SysProcAttr.Credential = u
 	return localcluster.Start(cmd, filepath.Join(dir, outputLog))
 }

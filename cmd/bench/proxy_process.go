@@ -19,8 +19,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // running is one proxy that takes requests.
@@ -92,7 +92,7 @@ func (b *bench) start(ctx context.Context, p *peer, s setup, cpus string) (_ *ru
 		// A balancer that has just started may refuse a worker, which tries again.
 		reg, err := register(ctx, address(s.PortMCMP), kind, s.Groups)
 		for err != nil {
-			if pause.For(ctx, 200*time.Millisecond) != nil {
+			if syncutil.Sleep(ctx, 200*time.Millisecond) != nil {
 				return nil, err
 			}
 			reg, err = register(ctx, address(s.PortMCMP), kind, s.Groups)

@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/child"
+	"github.com/quorate/quorate/internal/base/childproc"
 )
 
 // bench is one run.
@@ -211,7 +211,7 @@ func (b *bench) startOrigin(s series, sc *scenario) (*origin, []worker, error) {
 	}
 	defer errs.Close()
 	o.process.Stderr = errs
-	o.process.SysProcAttr = child.Attributes()
+	o.process.SysProcAttr = childproc.Attributes()
 	in, err := o.process.StdinPipe()
 	if err != nil {
 		return nil, nil, err

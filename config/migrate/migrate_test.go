@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/golden"
-	"github.com/quorate/quorate/internal/testcert"
+	"github.com/quorate/quorate/internal/testutil/golden"
+	"github.com/quorate/quorate/internal/testutil/testcert"
 	"go.yaml.in/yaml/v3"
 )
 

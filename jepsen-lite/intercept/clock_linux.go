@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/internal/child"
+	"github.com/quorate/quorate/internal/base/childproc"
 )
 
 // A process asks for the time thousands of times a second, and waits for each answer. So the answers come
@@ -47,7 +47,7 @@ func Clock(cmd *exec.Cmd, file string) error {
 		listener := os.NewFile(uintptr(fd), "listener")
 		defer listener.Close()
 		own := exec.Command("/proc/self/exe")
-		own.Args, own.ExtraFiles, own.Stderr, own.SysProcAttr = []string{clock, file}, []*os.File{listener}, os.Stderr, child.Attributes()
+		own.Args, own.ExtraFiles, own.Stderr, own.SysProcAttr = []string{clock, file}, []*os.File{listener}, os.Stderr, childproc.Attributes()
 		_ = own.Run() // if it ends too early, the process gets an error instead of the time, and says strange things
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
@@ -37,7 +37,7 @@ func withRoom(ctx context.Context, dir string, least uint64, run func(context.Co
 			if full() {
 				end(errFull)
 			}
-			pause.For(ctx, 100*time.Millisecond)
+			syncutil.Sleep(ctx, 100*time.Millisecond)
 		}
 	}()
 	err := run(ctx)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
@@ -100,7 +100,7 @@ func (l *lab) breakThings(ctx context.Context, end time.Time) error {
 		// How often a fault draws depends on who leads. So each has its own source, and the next one is
 		// the same for the same seed.
 		l.fate = rand.New(rand.NewPCG(l.Seed, ^n))
-		if err := pause.For(ctx, time.Duration(l.fate.IntN(600))*time.Millisecond); err != nil {
+		if err := syncutil.Sleep(ctx, time.Duration(l.fate.IntN(600))*time.Millisecond); err != nil {
 			return err
 		}
 		if !time.Now().Before(end) {

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/intercept"
 )
 
@@ -34,7 +34,7 @@ func (l *lab) clockJumps(ctx context.Context) (string, error) {
 		if l.fate.IntN(2) == 0 {
 			ahead = -ahead
 		}
-		err = errors.Join(intercept.SetClock(file, ahead), l.problemSaid(ctx, other, r, "clock_skew", true), l.moment(ctx)(), pause.For(ctx, time.Second),
+		err = errors.Join(intercept.SetClock(file, ahead), l.problemSaid(ctx, other, r, "clock_skew", true), l.moment(ctx)(), syncutil.Sleep(ctx, time.Second),
 			datedWell(ctx, other), intercept.SetClock(file, 0))
 	}
 	l.programs[r.Name] = usual

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/intercept"
 )
@@ -114,7 +114,7 @@ func (l *lab) diskFull(ctx context.Context) (string, error) {
 		return r.Name, err
 	}
 	err := l.sick(r, full, func() error {
-		return errors.Join(l.problem(ctx, r, "disk_full", true), pause.For(ctx, lasts))
+		return errors.Join(l.problem(ctx, r, "disk_full", true), syncutil.Sleep(ctx, lasts))
 	})
 	return r.Name, errors.Join(err, l.problem(ctx, r, "disk_full", false), l.down(ctx, inOrder, nothing, r))
 }
@@ -171,7 +171,7 @@ func (l *lab) diskHangs(ctx context.Context) (string, error) {
 		if long { // then it steps down, and says why
 			err = l.problem(ctx, r, "disk_slow", true)
 		}
-		return errors.Join(err, pause.For(ctx, lasts))
+		return errors.Join(err, syncutil.Sleep(ctx, lasts))
 	})
 	return r.Name, errors.Join(err, l.problem(ctx, r, "disk_slow", false), l.down(ctx, inOrder, nothing, r))
 }
@@ -187,7 +187,7 @@ func (l *lab) powerCut(ctx context.Context) (string, error) {
 	end := time.Now().Add(time.Second)
 	for _, r := range l.replicas {
 		for l.disks[r.Name].hits() == 0 && time.Now().Before(end) {
-			if err := pause.For(ctx, time.Millisecond); err != nil {
+			if err := syncutil.Sleep(ctx, time.Millisecond); err != nil {
 				return "all", err
 			}
 		}

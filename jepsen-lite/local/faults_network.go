@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
@@ -93,7 +93,7 @@ func (l *lab) disturb(ctx context.Context, who, others string, where func(way) b
 	if l.fate.IntN(4) == 0 {
 		lasts *= 6 // the replicas give each other up
 	}
-	return pause.For(ctx, lasts)
+	return syncutil.Sleep(ctx, lasts)
 }
 
 func names(replicas []*localcluster.Replica) string {
@@ -238,7 +238,7 @@ func (l *lab) cutGossip(ctx context.Context) (string, error) {
 	return r.Name, l.disturb(ctx, r.Name, history.Replicas, func(w way) bool {
 		return w.Gossip && around(r)(w)
 	}, cut, l.cluster.Running(), func(ctx context.Context) error {
-		return errors.Join(l.gossips(r, false), pause.For(ctx, 5*time.Second))
+		return errors.Join(l.gossips(r, false), syncutil.Sleep(ctx, 5*time.Second))
 	})
 }
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
@@ -53,7 +53,7 @@ func (l *lab) up(ctx context.Context, began time.Time, replicas ...*localcluster
 		errs = append(errs, localcluster.Wait(ctx, r.Name+" to accept connections", func() error {
 			if !r.Running() { // it may need the others. A service is started again after a second
 				said := r.Said(1)
-				return errors.Join(fmt.Errorf("%s exited: %s", r.Name, said), pause.For(ctx, time.Second), r.Start())
+				return errors.Join(fmt.Errorf("%s exited: %s", r.Name, said), syncutil.Sleep(ctx, time.Second), r.Start())
 			}
 			conn, err := net.DialTimeout("tcp", r.Traffic, time.Second)
 			if err == nil {
@@ -83,7 +83,7 @@ func (l *lab) identify(ctx context.Context, r *localcluster.Replica, disk string
 
 func (l *lab) moment(ctx context.Context) func() error {
 	d := time.Duration(l.fate.IntN(1000)) * time.Millisecond
-	return func() error { return pause.For(ctx, d) }
+	return func() error { return syncutil.Sleep(ctx, d) }
 }
 
 func (l *lab) any() *localcluster.Replica {
@@ -172,7 +172,7 @@ func (l *lab) freeze(ctx context.Context) (string, error) {
 		if _, err := r.Status(short); err == nil {
 			answered = time.Now()
 		}
-		pause.For(short, 5*time.Millisecond)
+		syncutil.Sleep(short, 5*time.Millisecond)
 	}
 	if err := p.Thaw(); err != nil {
 		return r.Name, err

@@ -6,8 +6,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // What users do to a replica.
@@ -54,7 +54,7 @@ func (l *lab) crowd(ctx context.Context, r *localcluster.Replica, request string
 	if err := inFlight("the clients' requests to arrive", func(n int) bool { return n >= many }); err != nil {
 		return err
 	}
-	if err := pause.For(ctx, stay); err != nil {
+	if err := syncutil.Sleep(ctx, stay); err != nil {
 		return err
 	}
 	for _, u := range users {

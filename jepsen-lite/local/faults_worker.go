@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
@@ -124,7 +124,7 @@ func (l *lab) dropPosts(ctx context.Context) (string, error) {
 		return nil
 	})
 	if err == nil {
-		err = pause.For(ctx, lasts)
+		err = syncutil.Sleep(ctx, lasts)
 	}
 	l.dropping.Store(nil)
 	l.record.Add(history.Operation{Kind: history.Cut, Who: history.Replicas, Via: d.worker, Began: began, Ended: time.Now()})

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
@@ -22,7 +22,7 @@ var metrics = map[string]string{
 
 // measure records what each replica uses once the workload has run for a moment.
 func (l *lab) measure(ctx context.Context, when string) error {
-	if err := pause.For(ctx, settled); err != nil {
+	if err := syncutil.Sleep(ctx, settled); err != nil {
 		return err
 	}
 	var all sync.WaitGroup
@@ -54,7 +54,7 @@ func uses(ctx context.Context, r *localcluster.Replica) (map[string]float64, err
 				least[name] = v
 			}
 		}
-		if err := pause.For(ctx, 50*time.Millisecond); err != nil {
+		if err := syncutil.Sleep(ctx, 50*time.Millisecond); err != nil {
 			return nil, err
 		}
 	}

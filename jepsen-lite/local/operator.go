@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
@@ -41,13 +41,13 @@ func (l *lab) takeOut(ctx context.Context, fate *rand.Rand, intent, route, app s
 	body := fmt.Sprintf(`{"context": %q, "reason": "jepsen-lite"}`, app)
 	what := strings.TrimSpace(route + " " + app)
 	l.order(ctx, fate, intent+" "+what, http.MethodPost, "/api/v1/workers/"+route+"/"+intent, body)
-	pause.For(ctx, time.Duration(200+fate.IntN(800))*time.Millisecond)
+	syncutil.Sleep(ctx, time.Duration(200+fate.IntN(800))*time.Millisecond)
 	// Even if nobody acknowledged the order: it may have happened. If the cluster never comes back, the run
 	// must end all the same.
 	ctx, cancel := context.WithTimeout(ctx, 2*patience)
 	defer cancel()
 	for !l.order(ctx, fate, "release "+what, http.MethodPost, "/api/v1/workers/"+route+"/release", body) {
-		if pause.For(ctx, 100*time.Millisecond) != nil {
+		if syncutil.Sleep(ctx, 100*time.Millisecond) != nil {
 			return
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/workload"
 )
@@ -91,7 +91,7 @@ func (l *lab) untilUsed(ctx context.Context, workers ...*localcluster.Worker) er
 	return localcluster.Wait(ctx, "the workers to be available on all replicas", func() error {
 		err := l.used(ctx, workers...)
 		if err != nil { // the list of many workers is long, and must not keep the replicas from all else
-			pause.For(ctx, time.Duration(l.Workers)*time.Millisecond)
+			syncutil.Sleep(ctx, time.Duration(l.Workers)*time.Millisecond)
 		}
 		return err
 	})

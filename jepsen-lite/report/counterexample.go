@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
@@ -174,7 +174,7 @@ func (p *place) commands(r *check.Run) []Command {
 		for _, arg := range args {
 			words = append(words, fmt.Sprint(arg))
 		}
-		return text.Command(words...).String()
+		return textfmt.Command(words...).String()
 	}
 	list := []Command{
 		{"Show the Raft log entries", replay("log", where, "--from", first, "--to", last)},

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/style"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/base/webstyle"
 	"github.com/quorate/quorate/jepsen-lite/check"
 )
 
@@ -51,7 +51,7 @@ const mostFindings = 10
 
 // HTML writes the page.
 func (p *Report) HTML(w io.Writer) error {
-	v := view{Report: p, Style: template.CSS(style.Pages + pageCSS), Facts: p.facts(), Rows: p.rows(), Ticks: p.Line.ticks(), Steps: p.Line.steps(), Said: p.said()}
+	v := view{Report: p, Style: template.CSS(webstyle.Pages + pageCSS), Facts: p.facts(), Rows: p.rows(), Ticks: p.Line.ticks(), Steps: p.Line.steps(), Said: p.said()}
 	for _, c := range p.Checks {
 		j := judged{Verdict: c, Class: class(c.Result)}
 		for _, known := range check.Checks {
@@ -104,7 +104,7 @@ func (p *Report) facts() []fact {
 		{"Seed", strconv.FormatUint(p.Seed, 10)},
 		{"Version", p.Version},
 		{"Started", p.Line.Began.UTC().Format("2006-01-02 15:04:05") + " UTC"},
-		{"Duration", text.Duration(p.Line.Lasted)},
+		{"Duration", textfmt.Duration(p.Line.Lasted)},
 		{"Replicas", strconv.Itoa(p.Replicas)},
 	}
 	for _, f := range p.LeftOut {
@@ -139,7 +139,7 @@ func (p *Report) said() (list []string) {
 			faults = append(faults[:5], "and more")
 		}
 		words := []string{l.Began.Add(from).UTC().Format("15:04:05"), "leader: " + leader, strings.Join(faults, ", "), series("message", &l.Messages, i), series("request", &l.Requests, i)}
-		list = append(list, strings.Join(text.NonEmpty(words...), " · "))
+		list = append(list, strings.Join(textfmt.NonEmpty(words...), " · "))
 	}
 	return list
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
@@ -111,7 +111,7 @@ func (l *Line) rows(r *check.Run) {
 	for _, p := range replicas {
 		l.Replicas = append(l.Replicas, *p)
 	}
-	slices.SortFunc(l.Replicas, func(a, b Replica) int { return text.Natural(a.Name, b.Name) })
+	slices.SortFunc(l.Replicas, func(a, b Replica) int { return textfmt.Natural(a.Name, b.Name) })
 	slices.SortStableFunc(l.Faults, func(a, b Fault) int { return int(a.From - b.From) })
 }
 

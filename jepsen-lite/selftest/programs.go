@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/quorate/quorate/internal/child"
-	"github.com/quorate/quorate/internal/planted"
+	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/jepsen-lite/check"
 )
 
@@ -54,7 +54,7 @@ func (p programs) try(ctx context.Context, s *scenario, bug planted.Bug, first u
 	defer cancel()
 	cmd := exec.CommandContext(limited, filepath.Join(string(p), "jepsen-lite"), args...)
 	cmd.Env = append(os.Environ(), planted.Variable+"="+string(bug))
-	cmd.SysProcAttr = child.Attributes()
+	cmd.SysProcAttr = childproc.Attributes()
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // then it ends its replicas, and judges
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &said, &said

@@ -3,7 +3,7 @@ package selftest
 import (
 	"runtime"
 
-	"github.com/quorate/quorate/internal/planted"
+	"github.com/quorate/quorate/internal/base/planted"
 )
 
 // scenario is how a bug shows itself.

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/flags"
 )
@@ -140,7 +140,7 @@ func (o *options) runSome(ctx context.Context, sum *summary, scratch string, std
 }
 
 func sayEvery(w io.Writer) time.Duration {
-	if text.IsTerminal(w) {
+	if textfmt.IsTerminal(w) {
 		return 5 * time.Second
 	}
 	return 30 * time.Second

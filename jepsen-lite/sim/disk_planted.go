@@ -4,7 +4,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/quorate/quorate/internal/planted"
+	"github.com/quorate/quorate/internal/base/planted"
 )
 
 // late is how many writes the disk is behind at most if nobody syncs them.

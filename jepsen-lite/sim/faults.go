@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
@@ -157,5 +157,5 @@ func (l *lab) replicaBeside(r *Replica) *Replica {
 
 // moment waits between least and most.
 func (l *lab) moment(ctx context.Context, least, most time.Duration) error {
-	return pause.For(ctx, least+time.Duration(l.fate.Int64N(int64(most-least))))
+	return syncutil.Sleep(ctx, least+time.Duration(l.fate.Int64N(int64(most-least))))
 }

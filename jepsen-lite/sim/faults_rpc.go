@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -88,7 +88,7 @@ func (l *lab) divergentTail(ctx context.Context) (string, error) {
 	}
 	l.quiet.Store(true)
 	defer l.quiet.Store(false)
-	if err := pause.For(ctx, 500*time.Millisecond); err != nil { // commands in flight complete
+	if err := syncutil.Sleep(ctx, 500*time.Millisecond); err != nil { // commands in flight complete
 		return old.Name, err
 	}
 	defer l.recordIsolated(old, time.Now())
@@ -104,7 +104,7 @@ func (l *lab) divergentTail(ctx context.Context) (string, error) {
 			return err
 		}
 		l.changeSettings(ctx, l.replicaBeside(old)) // a snapshot needs a new command
-		return pause.For(ctx, 5*time.Second)        // Raft checks every 2 to 4 s whether a snapshot is due
+		return syncutil.Sleep(ctx, 5*time.Second)   // Raft checks every 2 to 4 s whether a snapshot is due
 	})
 	defer filterRPCs(func(kind raftnode.RPCKind, to string, send func() error) error {
 		if to == id && kind == raftnode.RPCAppend && installed.Load() && lost.Add(1) <= losses {
@@ -130,11 +130,11 @@ func (l *lab) divergentTail(ctx context.Context) (string, error) {
 	if err != nil {
 		return old.Name, err
 	}
-	if err := pause.For(ctx, 150*time.Millisecond); err != nil { // the backoff starts after the next heartbeat
+	if err := syncutil.Sleep(ctx, 150*time.Millisecond); err != nil { // the backoff starts after the next heartbeat
 		return old.Name, err
 	}
 	l.quiet.Store(false)
-	return old.Name, pause.For(ctx, time.Second)
+	return old.Name, syncutil.Sleep(ctx, time.Second)
 }
 
 // changeSettings commits one command through a replica.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/raftnode/archive"
 )
@@ -36,7 +36,7 @@ func (l *lab) wait(ctx context.Context, limit time.Duration, there func() error)
 		if err == nil || !time.Now().Before(end) {
 			return err
 		}
-		if err := pause.For(ctx, 10*time.Millisecond); err != nil {
+		if err := syncutil.Sleep(ctx, 10*time.Millisecond); err != nil {
 			return err
 		}
 	}

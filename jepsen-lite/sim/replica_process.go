@@ -9,13 +9,13 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
-	"github.com/quorate/quorate/internal/wiring"
+	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/raftnode"
 )
 
-// life is one process of a replica. It has the parts that package internal/server opens, but for the
+// life is one process of a replica. It has the parts that package internal/app/server opens, but for the
 // proxy and the admin port.
 type life struct {
 	net    *memnet.Process
@@ -162,7 +162,7 @@ func (l *life) run() {
 	}()
 }
 
-// stop ends the parts in the order of internal/server.
+// stop ends the parts in the order of internal/app/server.
 func (l *life) stop() {
 	l.because(nil)
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 	"github.com/quorate/quorate/raftnode"
@@ -113,7 +113,7 @@ const room = 16 << 20
 
 // tell says each virtual second that time passes, and notes if there is no room.
 func (l *lab) tell(ctx context.Context) {
-	for pause.For(ctx, time.Second) == nil {
+	for syncutil.Sleep(ctx, time.Second) == nil {
 		l.progress(time.Since(begin))
 		if free, err := history.Free(l.dir); err == nil && free < room {
 			history.SetFull(l.dir)
@@ -247,12 +247,12 @@ func (l *lab) breakThings(ctx context.Context, plan []Fault) error {
 		l.fate = l.source(fmt.Sprint("fault ", i))
 		due := began.Add(l.length * time.Duration(i) / time.Duration(len(plan)))
 		l.hurry = time.Now().After(due)
-		pause.For(ctx, time.Until(due)+time.Duration(500+l.fate.IntN(1000))*time.Millisecond)
+		syncutil.Sleep(ctx, time.Until(due)+time.Duration(500+l.fate.IntN(1000))*time.Millisecond)
 		if err := l.fault(ctx, f); err != nil {
 			return err
 		}
 	}
-	return pause.For(ctx, time.Until(began.Add(l.length)))
+	return syncutil.Sleep(ctx, time.Until(began.Add(l.length)))
 }
 
 // finish waits until all replicas agree, and stops them in order, so that their archives are whole.

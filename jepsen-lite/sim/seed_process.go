@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/child"
+	"github.com/quorate/quorate/internal/base/childproc"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/report"
@@ -95,7 +95,7 @@ func (o *options) follow(ctx context.Context, r *result, dir, output string) err
 	cmd := exec.CommandContext(ctx, self, "sim", oneSeed,
 		"--seed", fmt.Sprint(r.Seed), "--for", o.length.String(), "--faults", o.faults, "--dir", dir, "--repeat", o.repeat(r.Seed))
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=400", "GOTRACEBACK=all")
-	cmd.SysProcAttr = child.Attributes()
+	cmd.SysProcAttr = childproc.Attributes()
 	cmd.Stderr = out
 	lines, err := cmd.StdoutPipe()
 	if err != nil {

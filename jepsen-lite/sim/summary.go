@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
@@ -110,6 +110,6 @@ func (s *summary) print(w io.Writer) {
 
 // repeat is the command that runs a seed again.
 func (o *options) repeat(seed uint64) string {
-	return text.Command("go", "run", "./jepsen-lite", "sim", "--seeds", "1").Flag("--seed", fmt.Sprint(seed)).
+	return textfmt.Command("go", "run", "./jepsen-lite", "sim", "--seeds", "1").Flag("--seed", fmt.Sprint(seed)).
 		Flag("--for", o.length.String()).Flag("--faults", o.faults).String()
 }

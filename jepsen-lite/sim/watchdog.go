@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
 // A seed may take so long without progress. A virtual second takes some milliseconds.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
@@ -128,7 +128,7 @@ func (d *Deployer) say(ctx context.Context, op, path, body string) bool {
 		if o.Outcome == history.OK {
 			return true
 		}
-		if pause.For(ctx, 20*time.Millisecond) != nil {
+		if syncutil.Sleep(ctx, 20*time.Millisecond) != nil {
 			return false
 		}
 	}

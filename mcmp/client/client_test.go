@@ -16,7 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/internal/testcert"
+	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
 // A balancer on a real socket. answer gets each request as "STATUS / JVMRoute=..."

@@ -1,7 +1,7 @@
 // Package accesslog writes one line for each request, without a request ever waiting
 // for the line.
 //
-// Formatting is done here, and the rest by package internal/logwriter. A line reaches the output
+// Formatting is done here, and the rest by package internal/base/logwriter. A line reaches the output
 // within 100 ms, or when a buffer is full. Lines stand in the order in which their requests ended.
 //
 // # JSON

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/logwriter"
+	"github.com/quorate/quorate/internal/base/logwriter"
 	"golang.org/x/term"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/base/ruletemplate"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
@@ -26,7 +26,7 @@ type Answer struct {
 	Sentence string // what has happened, for people; "": the status says it
 	Page     string // the operator's; "": none. HTML if it begins with "<"
 	Wants    Wants  // what the client wants
-	ruletext.Values
+	ruletemplate.Values
 }
 
 // Body returns the body and its type.
@@ -37,9 +37,9 @@ func (a *Answer) Body() (body, kind string) {
 	case a.Status < 400 || a.Page == "":
 		return Text(a.Status, a.Sentence, a.RequestID), plainText
 	case strings.HasPrefix(strings.TrimLeft(a.Page, "\ufeff \t\r\n"), "<"):
-		return string(ruletext.AppendPage(nil, a.Page, &a.Values, escape)), markup
+		return string(ruletemplate.AppendPage(nil, a.Page, &a.Values, escape)), markup
 	}
-	return string(ruletext.AppendPage(nil, a.Page, &a.Values, nil)), plainText
+	return string(ruletemplate.AppendPage(nil, a.Page, &a.Values, nil)), plainText
 }
 
 // Text is the body if there is no page. id is that of the request, "" if there is none.

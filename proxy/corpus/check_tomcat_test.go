@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/javatest"
+	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
 // For each path that is sent on, a real Tomcat finds the same context, or refuses

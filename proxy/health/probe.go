@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/loop"
+	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/proxy/forwarded"
 )
 
@@ -203,7 +203,7 @@ func (c *Checker) probeHTTP(conn net.Conn, how, address, virtualHost string) err
 	}
 	who := "Connection: close\r\n"
 	if name := c.Cluster(); name != "" {
-		who = loop.Check + ": " + name + "\r\nConnection: close, " + loop.Check + "\r\n"
+		who = loopdetect.Check + ": " + name + "\r\nConnection: close, " + loopdetect.Check + "\r\n"
 	}
 	_, err := io.WriteString(conn, method+" "+path+" HTTP/1.1\r\nHost: "+cmp.Or(virtualHost, address)+"\r\nUser-Agent: quorate\r\n"+who+"\r\n")
 	if err != nil {
@@ -218,9 +218,9 @@ func (c *Checker) probeHTTP(conn net.Conn, how, address, virtualHost string) err
 	if len(status) < 12 || !strings.HasPrefix(status, "HTTP/1.") || status[8] != ' ' {
 		return &AnswerError{fmt.Sprintf("%s %s: received %.20q, which is not HTTP", method, path, status), foreign}
 	}
-	if status[9:12] == strconv.Itoa(loop.Status) {
+	if status[9:12] == strconv.Itoa(loopdetect.Status) {
 		head, _ := textproto.NewReader(r).ReadMIMEHeader()
-		if port, name, ok := strings.Cut(head.Get(loop.Replica), " "); ok {
+		if port, name, ok := strings.Cut(head.Get(loopdetect.Replica), " "); ok {
 			return &AnswerError{fmt.Sprintf("%s is the %s port of replica %s, not a worker", address, port, name), replica}
 		}
 	}

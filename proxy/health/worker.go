@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -66,7 +66,7 @@ func (w *Worker) start() {
 	ctx, cancel := context.WithCancel(c.life)
 	w.cancel = cancel
 	c.loops.Go(func() {
-		for wait := time.Duration(rand.Int64N(int64(c.Interval))); pause.For(ctx, wait) == nil; wait = jittered(c.Interval) {
+		for wait := time.Duration(rand.Int64N(int64(c.Interval))); syncutil.Sleep(ctx, wait) == nil; wait = jittered(c.Interval) {
 			if !c.Carries(w.node.Record().Config.Type) {
 				continue // no requests are sent to it; STATUS checks it
 			}

@@ -7,14 +7,14 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
 // Header is what is done to the headers with one name.
 type Header struct {
 	Name  string
-	Drop  bool            // the lines that are there go
-	Lines []ruletext.Text // these values come
+	Drop  bool                // the lines that are there go
+	Lines []ruletemplate.Text // these values come
 }
 
 // Headers are the changes to one head. Each name is there once.
@@ -22,10 +22,10 @@ type Headers []*Header
 
 // ForRequests reads request_headers of a rule. What may not be changed is left out: the configuration was
 // checked, but the log may be older than a check.
-func ForRequests(c *fsm.HeaderChanges) Headers { return read(c, ruletext.CheckRequestHeader) }
+func ForRequests(c *fsm.HeaderChanges) Headers { return read(c, ruletemplate.CheckRequestHeader) }
 
 // ForAnswers reads response_headers of a rule.
-func ForAnswers(c *fsm.HeaderChanges) Headers { return read(c, ruletext.CheckResponseHeader) }
+func ForAnswers(c *fsm.HeaderChanges) Headers { return read(c, ruletemplate.CheckResponseHeader) }
 
 func read(c *fsm.HeaderChanges, check func(change, name string) error) (all Headers) {
 	change := func(how, name string, values ...fsm.Header) {
@@ -37,21 +37,21 @@ func read(c *fsm.HeaderChanges, check func(change, name string) error) (all Head
 			at = &Header{Name: name}
 			all = append(all, at)
 		}
-		at.Drop = at.Drop || how != ruletext.Add
+		at.Drop = at.Drop || how != ruletemplate.Add
 		for _, v := range values {
-			if text, err := ruletext.ParseValue(v.Value); err == nil {
+			if text, err := ruletemplate.ParseValue(v.Value); err == nil {
 				at.Lines = append(at.Lines, text)
 			}
 		}
 	}
 	for _, name := range c.Remove {
-		change(ruletext.Remove, name)
+		change(ruletemplate.Remove, name)
 	}
 	for _, h := range c.Set {
-		change(ruletext.Set, h.Name, h)
+		change(ruletemplate.Set, h.Name, h)
 	}
 	for _, h := range c.Add {
-		change(ruletext.Add, h.Name, h)
+		change(ruletemplate.Add, h.Name, h)
 	}
 	return all
 }
@@ -118,7 +118,7 @@ func fold(c byte) byte {
 }
 
 // Value is what a header is set to, "" if the rules do not set it.
-func (all Headers) Value(name string, v *ruletext.Values) string {
+func (all Headers) Value(name string, v *ruletemplate.Values) string {
 	if h := all.find(name); h != nil && h.Drop && len(h.Lines) > 0 {
 		return h.Lines[0].String(v)
 	}
@@ -126,7 +126,7 @@ func (all Headers) Value(name string, v *ruletext.Values) string {
 }
 
 // FirstLine returns the first value that the rules set or add for a header, or "" if there is none.
-func (all Headers) FirstLine(name string, v *ruletext.Values) string {
+func (all Headers) FirstLine(name string, v *ruletemplate.Values) string {
 	if h := all.find(name); h != nil && len(h.Lines) > 0 {
 		return h.Lines[0].String(v)
 	}
@@ -135,7 +135,7 @@ func (all Headers) FirstLine(name string, v *ruletext.Values) string {
 
 // Request changes the header lines of a request, which begin at from in head and have no empty line behind them
 // yet. lines is their number.
-func (all Headers) Request(head []byte, from, lines int, v *ruletext.Values) ([]byte, int) {
+func (all Headers) Request(head []byte, from, lines int, v *ruletemplate.Values) ([]byte, int) {
 	if len(all) == 0 {
 		return head, lines
 	}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unsafe"
 
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/base/ruletemplate"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
@@ -16,7 +16,7 @@ type Answer struct {
 
 // Head copies the head r, which was parsed from b, into the buffer to, and changes it there. What is new stands behind
 // the old text, so the places of all else in r stay as they are.
-func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletext.Values) []byte {
+func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletemplate.Values) []byte {
 	end := r.Reason.End
 	if n := len(r.Fields); n > 0 {
 		end = r.Fields[n-1].Value.End

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // Candidate is a worker that has the context of a request, and how this replica treats it there.
@@ -36,7 +36,7 @@ func (x *Explanation) Candidates(now int64) []Candidate {
 			}
 		}
 	}
-	slices.SortFunc(list, func(a, b Candidate) int { return text.Natural(a.Route, b.Route) })
+	slices.SortFunc(list, func(a, b Candidate) int { return textfmt.Natural(a.Route, b.Route) })
 	return slices.CompactFunc(list, func(a, b Candidate) bool { return a.Route == b.Route })
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // Step is one line of an explanation: what was looked at, and what was found.
@@ -80,7 +80,7 @@ func (tr *trace) contexts(t *Table, f *Facts, s *search, g *group) {
 			tr.add("host", "%s: only applications with the alias %s are considered", f.host, shown(s.alias))
 		}
 	} else if others := t.closedTo(s, f.Path.Match); len(others) > 0 {
-		tr.add("host", "%q is not among the hosts served by %s", f.host, text.Some(others, 3))
+		tr.add("host", "%q is not among the hosts served by %s", f.host, textfmt.Some(others, 3))
 	}
 	if g == nil {
 		tr.add("context", "no context path matches %s", f.Path.Match)
@@ -115,7 +115,7 @@ func (t *Table) closedTo(s *search, path string) (list []string) {
 			}
 		}
 	}
-	slices.SortFunc(list, text.Natural)
+	slices.SortFunc(list, textfmt.Natural)
 	return slices.Compact(list)
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy/rewrite"
 )
 
@@ -72,7 +72,7 @@ func (r *rule) says(k key) string {
 	case keyBodyBytes:
 		return "body_bytes " + strconv.FormatInt(*r.BodyBytes, 10)
 	}
-	return "response_timeout " + text.Duration(time.Duration(r.ResponseTimeout)*time.Millisecond)
+	return "response_timeout " + textfmt.Duration(time.Duration(r.ResponseTimeout)*time.Millisecond)
 }
 
 // where says which requests a rule is for.
@@ -97,7 +97,7 @@ func (r *rule) where() string {
 	if r.Scheme != "" {
 		words = append(words, "over "+r.Scheme)
 	}
-	if words = text.NonEmpty(words...); len(words) == 0 {
+	if words = textfmt.NonEmpty(words...); len(words) == 0 {
 		return "all requests"
 	}
 	return strings.Join(words, " ")

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
 // Opening is an application that a rule closes for the hosts that it names, and that others reach by another name.
@@ -83,7 +83,7 @@ func (r *rule) entries(contexts []string) func(yield func(string) bool) {
 		}
 		at, _ := slices.BinarySearch(contexts, begin)
 		for ; at < len(contexts) && strings.HasPrefix(contexts[at], begin); at++ {
-			if ruletext.Within(contexts[at], r.begin) && !yield(contexts[at]) {
+			if ruletemplate.Within(contexts[at], r.begin) && !yield(contexts[at]) {
 				return
 			}
 		}

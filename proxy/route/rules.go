@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/base/ruletemplate"
 	"github.com/quorate/quorate/proxy/rewrite"
 )
 
@@ -117,7 +117,7 @@ func contains(list []netip.Prefix, a netip.Addr) bool {
 
 // matches says whether a rule that is for the host and the port of a request is for the rest of it, too.
 func (r *rule) matches(f *Facts, path string) bool {
-	return ruletext.Within(path, r.begin) && (!r.picky || r.picks(f, path))
+	return ruletemplate.Within(path, r.begin) && (!r.picky || r.picks(f, path))
 }
 
 func (r *rule) picks(f *Facts, path string) bool {

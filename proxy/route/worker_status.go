@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // The statuses of a worker as one replica sees it. The admin API has one more: "unreachable",
@@ -117,10 +117,10 @@ func (n *Node) withRequestsLeft(status, reason string) string {
 	if status != StatusHeld && status != StatusDraining {
 		return reason
 	}
-	return reason + "; " + text.Plural(int(n.InFlight()), "request", "requests") + " in flight"
+	return reason + "; " + textfmt.Plural(int(n.InFlight()), "request", "requests") + " in flight"
 }
 
 // since returns the time that has passed, in whole seconds.
 func since(from, now int64) string {
-	return text.Duration((time.Duration(now-from) * time.Millisecond).Truncate(time.Second))
+	return textfmt.Duration((time.Duration(now-from) * time.Millisecond).Truncate(time.Second))
 }

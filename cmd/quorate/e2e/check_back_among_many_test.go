@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
 // A replica comes back to a cluster of 1,000 workers with 50 contexts each, after a pause, a stop, and the loss

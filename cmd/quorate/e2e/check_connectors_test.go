@@ -19,9 +19,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/javatest"
-	"github.com/quorate/quorate/internal/testcert"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/testutil/javatest"
+	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/mcmp/client"
 )
 
@@ -180,7 +180,7 @@ func (m *matrix) register(x *cell, kind string, port int) {
 func (m *matrix) print(whose string) {
 	rows := report{t: m.t}
 	for _, x := range m.cells {
-		text := fmt.Sprintf("%2d of %d passed, %s", x.passed, len(x.cases()), text.Seconds(x.took))
+		text := fmt.Sprintf("%2d of %d passed, %s", x.passed, len(x.cases()), textfmt.Seconds(x.took))
 		if x.late > 0 {
 			text += fmt.Sprintf(", events after at most %s", x.late.Round(time.Millisecond))
 		}

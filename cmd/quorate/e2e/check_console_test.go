@@ -13,7 +13,7 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/jepsen-lite/intercept"
 )
 
@@ -59,8 +59,8 @@ func TestCheckConsoleJobs(t *testing.T) {
 		began := time.Now()
 		clicks()
 		b.sees(answer)
-		t.Logf("figure: %s: %s, %s to type, %s; in a terminal: quorate %s", what, text.Plural(b.clicks, "click", "clicks"),
-			text.Plural(b.texts, "text", "texts"), time.Since(began).Round(time.Millisecond), strings.Join(command, " "))
+		t.Logf("figure: %s: %s, %s to type, %s; in a terminal: quorate %s", what, textfmt.Plural(b.clicks, "click", "clicks"),
+			textfmt.Plural(b.texts, "text", "texts"), time.Since(began).Round(time.Millisecond), strings.Join(command, " "))
 		where := []string{"--addr", at.Admin}
 		if command[0] == "replay" {
 			where = []string{"--dir", at.Dir}

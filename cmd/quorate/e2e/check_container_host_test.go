@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/quorate/quorate/internal/child"
+	"github.com/quorate/quorate/internal/base/childproc"
 )
 
 // runDocumented runs the `docker run` command of the Dockerfile's head, with a name, a volume and
@@ -63,7 +63,7 @@ func runDocumented(t *testing.T) string {
 func workerOnHost(t *testing.T, name, gateway string, mcmp ...string) (stop func()) {
 	t.Helper()
 	cmd := exec.Command(binary, "demo", "worker", "--name", name, "--context", "/"+name, "--listen", gateway+":0", "--mcmp", strings.Join(mcmp, ","))
-	cmd.SysProcAttr = child.Attributes()
+	cmd.SysProcAttr = childproc.Attributes()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

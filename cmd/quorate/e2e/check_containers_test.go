@@ -22,7 +22,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // The image is built and docker-compose.yml is started as users do it. If the Dockerfile's builder
@@ -40,7 +40,7 @@ func TestCheckContainers(t *testing.T) {
 	base, made := builder(t)
 	how := "was there or could be pulled"
 	if made {
-		how = "made of the Go tree in " + text.Seconds(time.Since(began))
+		how = "made of the Go tree in " + textfmt.Seconds(time.Since(began))
 	}
 	rows.add("builder image "+base, "%s", how)
 
@@ -57,7 +57,7 @@ func TestCheckContainers(t *testing.T) {
 		args = append(args, "--build-arg", "GOPROXY=file:///modules")
 	}
 	p.must(append(args, "secret")...)
-	rows.add("docker-compose build", "%s (every service has this image)", text.Seconds(time.Since(began)))
+	rows.add("docker-compose build", "%s (every service has this image)", textfmt.Seconds(time.Since(began)))
 	rows.add("the image", "%s", inspectImage(t))
 	rows.add("docker run quorate version", "%s", imageVersion(t))
 	rows.add("docker run quorate", "%s", runAlone(t))
@@ -70,7 +70,7 @@ func TestCheckContainers(t *testing.T) {
 	for _, lb := range replicas {
 		waitFor(t, 2*patience, lb+" to be healthy", func() error { return p.is(lb, "healthy") })
 	}
-	rows.add("docker-compose up", "3 replicas healthy after %s", text.Seconds(time.Since(began)))
+	rows.add("docker-compose up", "3 replicas healthy after %s", textfmt.Seconds(time.Since(began)))
 	var traffic []string
 	for _, lb := range replicas {
 		traffic = append(traffic, p.traffic[lb])
@@ -81,7 +81,7 @@ func TestCheckContainers(t *testing.T) {
 		}
 		return nil
 	})
-	rows.add("exec lb1 quorate status", "Healthy: 3/3 voters; 4 workers, 4 available; %s after the start", text.Seconds(time.Since(began)))
+	rows.add("exec lb1 quorate status", "Healthy: 3/3 voters; 4 workers, 4 available; %s after the start", textfmt.Seconds(time.Since(began)))
 	rows.add("a session through the published ports", "%s", visitShop(t, traffic, 12))
 	rows.add("quorate status and a worker on the host", "%s", p.fromHost())
 
@@ -121,7 +121,7 @@ func TestCheckContainers(t *testing.T) {
 
 	began = time.Now()
 	p.must("stop")
-	rows.add("docker-compose stop", "%s: %s", text.Seconds(time.Since(began)), p.ends(append(replicas, "w1", "w2", "w3", "w4")))
+	rows.add("docker-compose stop", "%s: %s", textfmt.Seconds(time.Since(began)), p.ends(append(replicas, "w1", "w2", "w3", "w4")))
 	p.must("down", "-v")
 	label := "label=com.docker.compose.project=" + p.name
 	for what, list := range map[string][]string{
@@ -250,7 +250,7 @@ func runAlone(t *testing.T) string {
 	if code := docker(t, "inspect", "-f", "{{.State.ExitCode}}", id); code != "0" {
 		t.Errorf("exit %s after docker stop, want 0", code)
 	}
-	return "standalone, ready after " + text.Seconds(ready) + ", exit 0 after docker stop"
+	return "standalone, ready after " + textfmt.Seconds(ready) + ", exit 0 after docker stop"
 }
 
 func checkStatic(t *testing.T, binary []byte) {
@@ -376,7 +376,7 @@ func (p *project) ends(services []string) string {
 	slices.SortFunc(services, func(a, b string) int { return at[a].Compare(at[b]) })
 	first := at[services[0]]
 	for i, s := range services {
-		services[i] = fmt.Sprintf("%s +%s", s, text.Seconds(at[s].Sub(first)))
+		services[i] = fmt.Sprintf("%s +%s", s, textfmt.Seconds(at[s].Sub(first)))
 	}
 	return "exit 0 of all, in the order " + strings.Join(services, ", ")
 }

@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/child"
+	"github.com/quorate/quorate/internal/base/childproc"
 )
 
 // startDocker returns a Docker daemon. If none answers, it starts one that keeps everything in a
@@ -47,7 +47,7 @@ func startDocker(t *testing.T) string {
 	cmd := exec.Command(dockerd, "--host", socket, "--data-root", filepath.Join(dir, "data"),
 		"--exec-root", filepath.Join(dir, "exec"), "--pidfile", filepath.Join(dir, "pid"))
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = child.Attributes()
+	cmd.SysProcAttr = childproc.Attributes()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
 // Two Tomcats behind mod_jk move to quorate: what migrate makes of workers.properties and httpd.conf starts,

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // `go install github.com/quorate/quorate/cmd/quorate@v0.9.0` works in an empty folder, outside of any
@@ -57,7 +57,7 @@ func TestCheckGoInstall(t *testing.T) {
 	}
 	began := time.Now()
 	run(empty, "go", "install", "github.com/quorate/quorate/cmd/quorate@v0.9.0")
-	rows.add("go install …@v0.9.0", "%s", text.Seconds(time.Since(began)))
+	rows.add("go install …@v0.9.0", "%s", textfmt.Seconds(time.Since(began)))
 	installed := filepath.Join(dir, "bin", "quorate")
 	version, _, _ := strings.Cut(run(empty, installed, "version"), "\n")
 	if !strings.HasPrefix(version, "quorate v0.9.0 (") {

@@ -19,8 +19,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/localcluster"
-	"github.com/quorate/quorate/internal/testcert"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/mcmp/client"
 	"go.yaml.in/yaml/v3"
 )

@@ -17,7 +17,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testcert"
+	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 

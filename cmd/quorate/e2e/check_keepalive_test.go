@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
 // shortKeepAlive sends about ten POSTs a second to a Tomcat that closes connections after a second

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/javatest"
+	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
 // A real Tomcat has more host names and applications than the limits allow, and some with long and

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
 const monitoring = root + "/deploy/monitoring/"

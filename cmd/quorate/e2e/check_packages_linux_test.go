@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 const installedUnit = "/usr/lib/systemd/system/quorate.service"
@@ -29,7 +29,7 @@ func TestCheckPackages(t *testing.T) {
 	defer rows.print()
 	began := time.Now()
 	old, next := makePackages(t, "v0.9.0"), makePackages(t, "v0.9.1-rc1")
-	rows.add("make package, twice", "%s", text.Seconds(time.Since(began)))
+	rows.add("make package, twice", "%s", textfmt.Seconds(time.Since(began)))
 	for _, file := range slices.Sorted(maps.Values(next)) {
 		info, err := os.Stat(file)
 		if err != nil {
@@ -39,7 +39,7 @@ func TestCheckPackages(t *testing.T) {
 	}
 	began = time.Now()
 	clean := bootstrap(t)
-	rows.add("a clean Debian", "%s", text.Seconds(time.Since(began)))
+	rows.add("a clean Debian", "%s", textfmt.Seconds(time.Since(began)))
 	for name, try := range map[string]func(*debian){
 		"deb":              func(d *debian) { tryDeb(d, old["deb"], next["deb"]) },
 		"rpm":              func(d *debian) { tryRPM(d, next["rpm"]) },
@@ -48,7 +48,7 @@ func TestCheckPackages(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			began := time.Now()
 			try(boot(t, clean))
-			rows.add(name, "installed, served, removed in %s", text.Seconds(time.Since(began)))
+			rows.add(name, "installed, served, removed in %s", textfmt.Seconds(time.Since(began)))
 		})
 	}
 }

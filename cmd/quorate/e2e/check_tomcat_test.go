@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/javatest"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
 // shopVisits is what users of the shop do: pages of their session, pages without one that any
@@ -36,7 +36,7 @@ func TestCheckTomcat(t *testing.T) {
 	defer k.print()
 	began := time.Now()
 	k.classes = buildTomcat(t)
-	k.add("worker built by Maven", "%s", text.Seconds(time.Since(began)))
+	k.add("worker built by Maven", "%s", textfmt.Seconds(time.Since(began)))
 	const group, interval = "239.255.77.10", time.Second
 	key := filepath.Join(t.TempDir(), "key")
 	k.c = prepare(t, clusterConfig{Set: []string{"mcmp.advertise.enabled=true", "mcmp.advertise.group=" + group,
@@ -146,7 +146,7 @@ func (k *tomcats) register() {
 		k.c.waitUsable(route, "/shop", "/api")
 		slowest = max(slowest, time.Since(began))
 	}
-	k.add("registration: all 3 replicas route to a Tomcat", "%s after it listens, at most (3 Tomcats)", text.Seconds(slowest))
+	k.add("registration: all 3 replicas route to a Tomcat", "%s after it listens, at most (3 Tomcats)", textfmt.Seconds(slowest))
 }
 
 func (k *tomcats) redeploy(route string) {
@@ -222,7 +222,7 @@ func (k *tomcats) killLeader() {
 		k.t.Errorf("%d sessions moved when a replica was killed", total.moved)
 	}
 	k.total("kill -9 of the leader "+name, total, true)
-	k.add("  the next leader", "%s after %s", k.c.Replicas[next].Name, text.Seconds(elected))
+	k.add("  the next leader", "%s after %s", k.c.Replicas[next].Name, textfmt.Seconds(elected))
 	k.c.start(leader)
 	k.c.waitHealthy(0, 1, 2)
 	for route := range k.workers {

@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/child"
-	"github.com/quorate/quorate/internal/javatest"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
 // A WildFly has the three replicas as static proxies. It leaves and returns in every way, while a Tomcat
@@ -40,7 +40,7 @@ func tryWildFly(t *testing.T, listener string) {
 	defer k.print()
 	began := time.Now()
 	k.home = unpackWildFly(t)
-	k.add("WildFly fetched by Maven and unpacked", "%s", text.Seconds(time.Since(began)))
+	k.add("WildFly fetched by Maven and unpacked", "%s", textfmt.Seconds(time.Since(began)))
 	m := newMatrix(t, t.TempDir(), "upstream.tls.verify=none") // WildFly makes its own certificate
 	defer m.print("WildFly 39")
 	m.deploy(k.home)
@@ -52,7 +52,7 @@ func tryWildFly(t *testing.T, listener string) {
 	k.traffic, k.mcmp = traffic, append(slices.Clone(mcmp), m.c.Replicas[0].MCMP)
 	began = time.Now()
 	w := k.start("wf", listener, nil)
-	k.add("with its "+listener+" listener", "registered at all 3 replicas %s after its start", text.Seconds(time.Since(began)))
+	k.add("with its "+listener+" listener", "registered at all 3 replicas %s after its start", textfmt.Seconds(time.Since(began)))
 	k.add("a session through the 3 replicas in turn", "%s", oneSession(t, traffic, "/shop/session", 12))
 	m.wildfly(listener, "wf")
 	mate := startTomcat(t, buildTomcat(t), "stays", mcmp)
@@ -183,7 +183,7 @@ func startWildFly(t *testing.T, home, name, listener string, mcmp []string, port
 	}
 	w.cmd = exec.Command("bash", args...)
 	w.cmd.Env = append(os.Environ(), "JAVA_OPTS=-Xms64m -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Djava.net.preferIPv4Stack=true")
-	w.cmd.SysProcAttr = child.Attributes() // a process group: the script and its java
+	w.cmd.SysProcAttr = childproc.Attributes() // a process group: the script and its java
 	if err := w.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -245,7 +245,7 @@ func (w *wildfly) reload() {
 	before := starts()
 	cmd := exec.Command("bash", filepath.Join(w.home, "bin", "jboss-cli.sh"), "--connect",
 		"--controller=127.0.0.1:"+w.ports["management.http"], "--timeout=60000", "--command=:reload")
-	cmd.SysProcAttr = child.Attributes()
+	cmd.SysProcAttr = childproc.Attributes()
 	if out, err := cmd.CombinedOutput(); err != nil {
 		w.t.Fatalf("reload: %v\n%s", err, out)
 	}

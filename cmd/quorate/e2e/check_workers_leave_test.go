@@ -8,7 +8,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/quorate/quorate/internal/javatest"
+	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
 // otherTomcats is what another version of Tomcat changes in testdata/tomcat.

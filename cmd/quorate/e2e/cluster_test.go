@@ -1,6 +1,6 @@
 package e2e
 
-// A thin layer over internal/localcluster: what fails there fails the test here.
+// A thin layer over internal/app/localcluster: what fails there fails the test here.
 //
 //	c := startCluster(t)               three replicas, formed, healthy
 //	c := prepare(t, clusterConfig{...})   files and addresses only; then c.start(i)
@@ -30,7 +30,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
 // patience bounds what must happen but has no limit of its own: a loaded machine is slow.

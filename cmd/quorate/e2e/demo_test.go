@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/child"
+	"github.com/quorate/quorate/internal/base/childproc"
 )
 
 // transcript is what a child has printed so far.
@@ -45,7 +45,7 @@ func TestDemo(t *testing.T) {
 	cmd.Args[0] = "bin/quorate"
 	cmd.Dir = tmp
 	cmd.Env = append(os.Environ(), "TMPDIR="+tmp)
-	cmd.SysProcAttr = child.Attributes()
+	cmd.SysProcAttr = childproc.Attributes()
 	stdout, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testcert"
+	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
 // backend is a web server that knows nothing of quorate.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/history"
+	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 

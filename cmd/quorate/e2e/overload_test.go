@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
 // watchmen ask the admin and the MCMP listener, each time on a new connection, while something else

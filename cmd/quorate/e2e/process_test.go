@@ -5,7 +5,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
 // cpu is what replica i's process has used of processors so far, in steps of 10 ms.

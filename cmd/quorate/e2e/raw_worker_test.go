@@ -37,7 +37,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testcert"
+	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/mcmp/client"
 )
 

@@ -21,7 +21,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testcert"
+	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
 // signal sends a signal to the first replica.

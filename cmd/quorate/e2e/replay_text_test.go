@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/golden"
-	"github.com/quorate/quorate/internal/history/historytest"
+	"github.com/quorate/quorate/internal/app/history/historytest"
+	"github.com/quorate/quorate/internal/testutil/golden"
 )
 
 // What `quorate replay` prints about a small history.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/golden"
-	"github.com/quorate/quorate/internal/testcert"
+	"github.com/quorate/quorate/internal/testutil/golden"
+	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/rogpeppe/go-internal/testscript"
 )
 

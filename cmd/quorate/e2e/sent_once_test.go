@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
 // A worker is restarted between requests, so that every kept connection to it is dead. No user sees

@@ -10,7 +10,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
-	"github.com/quorate/quorate/raftnode/internal/files"
+	"github.com/quorate/quorate/raftnode/internal/fsutil"
 )
 
 // bbolt never makes its file smaller. After a burst of entries, or with fewer trailing logs than before,
@@ -36,7 +36,7 @@ func compact(path string, used int64, spare uint64) (err error) {
 	if err := removeHalfCompacted(path); err != nil {
 		return err
 	}
-	room, err := files.Free(filepath.Dir(path))
+	room, err := fsutil.Free(filepath.Dir(path))
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func compact(path string, used int64, spare uint64) (err error) {
 	if err := os.Rename(next, path); err != nil {
 		return err
 	}
-	return files.SyncDir(filepath.Dir(path))
+	return fsutil.SyncDir(filepath.Dir(path))
 }
 
 func removeHalfCompacted(path string) error {

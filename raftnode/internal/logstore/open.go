@@ -14,9 +14,9 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
-	"github.com/quorate/quorate/internal/lock"
-	"github.com/quorate/quorate/internal/planted"
-	"github.com/quorate/quorate/raftnode/internal/files"
+	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/raftnode/internal/fsutil"
 )
 
 // Config says where a replica keeps its log, and who is told about it. Only Dir is required.
@@ -133,7 +133,7 @@ func setAside(s *snapshotStore, to string, m markFile, known mark, log *slog.Log
 		return known, err
 	}
 	for _, b := range bad {
-		if err := files.MoveAside(filepath.Join(s.dir, b.id), filepath.Join(to, b.id)); err != nil {
+		if err := fsutil.MoveAside(filepath.Join(s.dir, b.id), filepath.Join(to, b.id)); err != nil {
 			return known, fmt.Errorf("move damaged snapshot aside: %w", err)
 		}
 		log.Warn("snapshot damaged", "snapshot", b.id, "moved_to", to, "error", b.err)
@@ -229,7 +229,7 @@ func newStore(bolt Disk, snapshots raft.SnapshotStore, c Config) (*Store, error)
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{bolt: bolt, log: log, Snapshots: snapshots, wrote: c.Wrote, fatal: c.Fatal, write: lock.New(), file: c.file}
+	s := &Store{bolt: bolt, log: log, Snapshots: snapshots, wrote: c.Wrote, fatal: c.Fatal, write: syncutil.NewMutex(), file: c.file}
 	if s.extent.first, err = bolt.FirstIndex(); err != nil {
 		return nil, err
 	}

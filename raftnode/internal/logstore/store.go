@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 	bbolterrors "go.etcd.io/bbolt/errors"
 
-	"github.com/quorate/quorate/internal/lock"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // Store is raft's log and its stable store, which has term and vote. It also knows the snapshots.
@@ -52,9 +52,9 @@ type Store struct {
 
 	damaged atomic.Pointer[error] // for an entry that was not what had been written
 
-	write lock.Mutex // one at a time: raft's main loop and its snapshot loop
-	stale uint64     // if the end was cut and nothing appended since: the last index that raft still uses; guarded by write
-	file  logFile    // guarded by write
+	write syncutil.Mutex // one at a time: raft's main loop and its snapshot loop
+	stale uint64         // if the end was cut and nothing appended since: the last index that raft still uses; guarded by write
+	file  logFile        // guarded by write
 
 	voteTerm atomic.Uint64 // of the vote that Raft is storing, see SetUint64; 0: none
 

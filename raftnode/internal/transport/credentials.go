@@ -12,7 +12,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/quorate/quorate/internal/smallfile"
+	"github.com/quorate/quorate/internal/base/textfile"
 )
 
 // Protocols on the cluster port, told apart by ALPN.
@@ -70,11 +70,11 @@ func NewCredentials(id string, secrets []Secret) (*Credentials, error) {
 // cluster.tls of the configuration. Their validity is checked against the clock. Every certificate
 // of that authority is accepted, so a replica's id is what its hello says.
 func LoadCredentials(certFile, keyFile, caFile string) (*Credentials, error) {
-	leaf, err := smallfile.Pair(certFile, keyFile)
+	leaf, err := textfile.Pair(certFile, keyFile)
 	if err != nil {
 		return nil, fmt.Errorf("cluster certificate: %w", err)
 	}
-	roots, err := smallfile.Pool(caFile)
+	roots, err := textfile.Pool(caFile)
 	if err != nil {
 		return nil, fmt.Errorf("cluster CA: %w", err)
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testcert"
+	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
 // operator is somebody's own certificate authority, in files.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // condition says whether a section that is a condition counts.
@@ -23,7 +23,7 @@ func (r *reader) condition(d *source.Directive) (holds, known bool) {
 	case "ifdefine":
 		holds = r.flags[what]
 		if !holds && !not && !r.offered[what] && !r.vars.Told {
-			r.b.Note(d, result.Manual, "", fmt.Sprintf("skipped, because httpd applies this section only if it is started with -D %s: pass each -D option that httpd is started with", text.Word(what)))
+			r.b.Note(d, result.Manual, "", fmt.Sprintf("skipped, because httpd applies this section only if it is started with -D %s: pass each -D option that httpd is started with", textfmt.Word(what)))
 			return false, true
 		}
 	case "ifversion":

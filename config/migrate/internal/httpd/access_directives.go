@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/config/migrate/internal/networks"
+	"github.com/quorate/quorate/config/migrate/internal/ipset"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
@@ -93,13 +93,13 @@ func required(args []string) (who, string) {
 		}
 		return w, ""
 	case "local":
-		return who{from: networks.Loopback}, ""
+		return who{from: ipset.Loopback}, ""
 	case "ssl":
-		return who{from: networks.Everybody, tls: true}, ""
+		return who{from: ipset.Everybody, tls: true}, ""
 	case "ssl-verify-client":
-		return who{from: networks.Everybody, cert: true}, ""
+		return who{from: ipset.Everybody, cert: true}, ""
 	case "method":
-		return who{from: networks.Everybody, methods: withHead(values)}, ""
+		return who{from: ipset.Everybody, methods: withHead(values)}, ""
 	case "host", "forward-dns":
 		return unknown, "hostnames are not resolved: use IP addresses or networks"
 	case "user", "valid-user", "group", "file-owner", "file-group", "dbm-group", "dbd-group":
@@ -121,7 +121,7 @@ func withHead(methods []string) []string {
 // clientsOf reads a list of networks. wrong is the first word that is none.
 func clientsOf(words []string) (w who, wrong string) {
 	for _, a := range words {
-		n, ok := networks.Read(a)
+		n, ok := ipset.Read(a)
 		if !ok {
 			w.unknown = true
 			wrong = cmp.Or(wrong, a)

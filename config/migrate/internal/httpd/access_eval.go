@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/quorate/quorate/config/migrate/internal/networks"
+	"github.com/quorate/quorate/config/migrate/internal/ipset"
 )
 
 // How httpd decides who may come in. Its modules look at a request one after the other, and each one merges the sections
@@ -26,14 +26,14 @@ type visitor struct {
 
 // who is for whom a Require, an Allow or a Deny is.
 type who struct {
-	from      networks.Set
+	from      ipset.Set
 	methods   []string // nil: all
 	tls, cert bool
 	unknown   bool // there may be others, and quorate cannot know them: those with a password
 }
 
 var (
-	anyone  = who{from: networks.Everybody}
+	anyone  = who{from: ipset.Everybody}
 	nobody  = who{}
 	unknown = who{unknown: true}
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/config/migrate/internal/networks"
+	"github.com/quorate/quorate/config/migrate/internal/ipset"
 )
 
 // From what httpd decides to rules. Sections divide the requests of a host into areas, and directives name networks and
@@ -20,8 +20,8 @@ type kinds struct {
 
 func kindsOf(sections []*section) *kinds {
 	k := &kinds{}
-	clients := slices.Clone(networks.Everybody)
-	note := func(methods []string, from networks.Set) {
+	clients := slices.Clone(ipset.Everybody)
+	note := func(methods []string, from ipset.Set) {
 		for _, m := range methods {
 			if !slices.Contains(k.methods, m) {
 				k.methods = append(k.methods, m)
@@ -60,7 +60,7 @@ func kindsOf(sections []*section) *kinds {
 		}
 	}
 	k.methods = append(k.methods, "")
-	slices.SortFunc(clients, networks.Compare)
+	slices.SortFunc(clients, ipset.Compare)
 	k.clients = slices.Compact(clients)
 	for i, c := range k.clients {
 		at := i - 1
@@ -82,7 +82,7 @@ type guests struct {
 func (k *kinds) guests(sections []*section, named []netip.Prefix, where *match, v visitor) (g guests) {
 	in := make([]byte, len(k.clients))
 	for i, c := range k.clients {
-		if _, is := slices.BinarySearchFunc(named, c, networks.Compare); !is {
+		if _, is := slices.BinarySearchFunc(named, c, ipset.Compare); !is {
 			in[i] = in[k.around[i]]
 			continue
 		}
@@ -102,8 +102,8 @@ func (k *kinds) guests(sections []*section, named []netip.Prefix, where *match, 
 }
 
 // levels are the networks that may come in, those in them that may not, those in these that may, and so on.
-func (k *kinds) levels(g guests) []networks.Set {
-	all := make([]networks.Set, 1)
+func (k *kinds) levels(g guests) []ipset.Set {
+	all := make([]ipset.Set, 1)
 	level := make([]int, len(k.clients)) // -1: it may not, and neither may those around it
 	for i, c := range k.clients {
 		level[i] = -1
@@ -121,7 +121,7 @@ func (k *kinds) levels(g guests) []networks.Set {
 }
 
 // allowed returns the networks that may come to an area. alone says whether only the network counts there.
-func allowed(sections []*section, where *match) (from networks.Set, alone bool) {
+func allowed(sections []*section, where *match) (from ipset.Set, alone bool) {
 	k := kindsOf(sections)
 	a := area{match: *where}
 	k.ask(sections, nil, &a)
@@ -131,7 +131,7 @@ func allowed(sections []*section, where *match) (from networks.Set, alone bool) 
 }
 
 // networks returns the addresses of the guests.
-func (k *kinds) networks(g guests) (from networks.Set) {
+func (k *kinds) networks(g guests) (from ipset.Set) {
 	for i, some := range k.levels(g) {
 		if i%2 == 0 {
 			from = from.Or(some)

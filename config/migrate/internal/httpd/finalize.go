@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/config/migrate/internal/networks"
+	"github.com/quorate/quorate/config/migrate/internal/ipset"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 )
 
@@ -96,7 +96,7 @@ func (c *converter) balancers(s *server) {
 // managerAccess writes who can use the admin port.
 func (c *converter) managerAccess(s *server) {
 	at := ""
-	var admins networks.Set
+	var admins ipset.Set
 	for _, in := range s.managers {
 		if from, _ := allowed([]*section{in}, &in.where[0]); !from.All() {
 			admins, at = admins.Or(from), in.from

@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
 // Header and RequestHeader. httpd carries out all lines that count for a request, one after the other. For quorate
@@ -135,9 +135,9 @@ func changes(w *walk, d *source.Directive, s scope) {
 		w.c.Note(d, result.Needless, "", note)
 		return
 	}
-	check := ruletext.CheckResponseHeader
+	check := ruletemplate.CheckResponseHeader
 	if d.Is("RequestHeader") {
-		check = ruletext.CheckRequestHeader
+		check = ruletemplate.CheckRequestHeader
 	}
 	byHand := func(why string) {
 		_, own := w.builtIn(d, "unset", name, "", s)

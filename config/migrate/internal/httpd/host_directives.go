@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/config/migrate/internal/networks"
+	"github.com/quorate/quorate/config/migrate/internal/ipset"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
@@ -110,7 +110,7 @@ func impliesFrontEnd(d *source.Directive, h *host) bool {
 func remoteProxies(w *walk, d *source.Directive, _ scope) {
 	var bad []string
 	for _, a := range d.Args {
-		if p, ok := networks.ReadOne(a); ok {
+		if p, ok := ipset.ReadOne(a); ok {
 			if !slices.Contains(w.s.trusted, p) {
 				w.s.trusted = append(w.s.trusted, p)
 			}

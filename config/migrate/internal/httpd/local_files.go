@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
 // What httpd served itself: local files, and its error pages.
@@ -76,7 +76,7 @@ func errorDocument(w *walk, d *source.Directive, s scope) {
 func (s *server) fileOf(h *host, page string) string {
 	for _, of := range []*host{h, s.main} {
 		for _, a := range s.aliasesOf {
-			if a.host == of && ruletext.Within(page, a.from) {
+			if a.host == of && ruletemplate.Within(page, a.from) {
 				return path.Join(a.to, rest(page, a.from))
 			}
 		}
@@ -191,7 +191,7 @@ func deniesEverybody(d *source.Directive) bool {
 // served says whether users could ask for files in a folder.
 func (s *server) served(folder string) bool {
 	has := func(root string) bool {
-		return root != "" && (ruletext.Within(root, folder) || ruletext.Within(folder, root))
+		return root != "" && (ruletemplate.Within(root, folder) || ruletemplate.Within(folder, root))
 	}
 	return has(s.main.root) || slices.ContainsFunc(s.hosts, func(h *host) bool { return has(h.root) }) ||
 		slices.ContainsFunc(s.aliasesOf, func(a alias) bool { return has(a.to) })

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/config/migrate/internal/networks"
+	"github.com/quorate/quorate/config/migrate/internal/ipset"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
@@ -62,9 +62,9 @@ func (s *server) registrationSections(h *host) []*section {
 
 // admitted returns the networks from which sections accept all MCMP messages without a client certificate, or with one
 // if the listener requires it.
-func admitted(sections []*section, h *host, certified bool) networks.Set {
+func admitted(sections []*section, h *host, certified bool) ipset.Set {
 	k := kindsOf(sections)
-	from := networks.Everybody
+	from := ipset.Everybody
 	for _, method := range mcmpMethods {
 		g := k.guests(sections, k.clients, &match{path: "/"}, visitor{method: method, tls: h.tls.on != nil})
 		if g.cert && !certified {
@@ -76,7 +76,7 @@ func admitted(sections []*section, h *host, certified bool) networks.Set {
 }
 
 // registrants returns the networks that can register on a host, and the section that decides it; "" if none does.
-func (s *server) registrants(h *host) (from networks.Set, at string) {
+func (s *server) registrants(h *host) (from ipset.Set, at string) {
 	certified := h.tls.on != nil && (h.tls.clientAuth == "require" || h.tls.clientAuth == "" && s.main.tls.clientAuth == "require")
 	sections := s.registrationSections(h)
 	from = admitted(sections, h, certified)
@@ -94,12 +94,12 @@ func (c *converter) registrationAccess(s *server) {
 	if registrars == nil && s.main.mcmp {
 		registrars = []registrar{{host: s.main}}
 	}
-	var union networks.Set
-	at, each := "", make([]networks.Set, len(registrars))
+	var union ipset.Set
+	at, each := "", make([]ipset.Set, len(registrars))
 	for i, r := range registrars {
 		from, decided := s.registrants(r.host)
 		if each[i] = from; len(registrars) > 1 && isLoopback(r.address) {
-			from = from.And(networks.Loopback)
+			from = from.And(ipset.Loopback)
 		}
 		if union = union.Or(from); decided != "" {
 			at = decided
@@ -109,7 +109,7 @@ func (c *converter) registrationAccess(s *server) {
 	case registrars == nil:
 		return
 	case s.barred || len(union) == 0:
-		c.Doc.List(keyRegistration, networks.Loopback.Strings(), at+": list the networks of the workers")
+		c.Doc.List(keyRegistration, ipset.Loopback.Strings(), at+": list the networks of the workers")
 		c.Note(registrars[0].receives, result.Manual, keyRegistration, "only loopback addresses can register: list the networks of the workers")
 		return
 	case at != "":
@@ -123,7 +123,7 @@ func (c *converter) registrationAccess(s *server) {
 	for i, r := range registrars {
 		reachable := union
 		if isLoopback(r.address) {
-			reachable = union.And(networks.Loopback)
+			reachable = union.And(ipset.Loopback)
 		}
 		switch {
 		case len(reachable.Without(each[i])) > 0:

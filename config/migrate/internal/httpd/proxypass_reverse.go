@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
 // ProxyPassReverse and ProxyPassReverseCookiePath. quorate leads back by itself what a worker says of its own address, and of
@@ -49,13 +49,13 @@ func (r reversed) appliesTo(route *rule, replaces bool) bool {
 	}
 	prefix := strings.TrimRight(route.path+route.prefix, "/*")
 	if r.d.Is("ProxyPassReverseCookiePath") {
-		return replaces && ruletext.Within(r.d.Arg(1), prefix)
+		return replaces && ruletemplate.Within(r.d.Arg(1), prefix)
 	}
 	if r.in != nil {
 		return true
 	}
 	public := strings.TrimRight(r.d.Arg(0), "/")
-	return public == prefix || route.act.target.pool.hasURL(r.d.Arg(1)) && (!replaces || ruletext.Within(prefix, public))
+	return public == prefix || route.act.target.pool.hasURL(r.d.Arg(1)) && (!replaces || ruletemplate.Within(prefix, public))
 }
 
 // hasURL reports whether a URL refers to the balancer or to one of its members.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
 // rewriteFlags are the flags of a RewriteRule that matter.
@@ -261,7 +261,7 @@ func (w *walk) rewritten(r *rule, d *source.Directive, sub string, f rewriteFlag
 	if f.drops && !strings.Contains(to, "?") {
 		to += "?"
 	}
-	if !ok && f.status != "" && toHTTPS(sub) && r.scheme != "https" && (strings.HasSuffix(sub, "}") || r.path == "" && ruletext.Within("/", r.prefix)) {
+	if !ok && f.status != "" && toHTTPS(sub) && r.scheme != "https" && (strings.HasSuffix(sub, "}") || r.path == "" && ruletemplate.Within("/", r.prefix)) {
 		r.key, r.scheme, r.parts = keyToHTTPS, "", saying("", match{}, keyToHTTPS, "true").parts
 		return ""
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/config/migrate/internal/networks"
+	"github.com/quorate/quorate/config/migrate/internal/ipset"
 	"github.com/quorate/quorate/config/migrate/internal/regex"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
@@ -218,9 +218,9 @@ func (c *condition) areas(x situation, areas []match) (list []situation, why str
 }
 
 // networkOf reads a pattern for addresses, such as "^10\.0\.", or a network.
-func networkOf(c *condition) (n networks.Set, ok bool) {
+func networkOf(c *condition) (n ipset.Set, ok bool) {
 	if c.equal {
-		return networks.Read(c.pattern)
+		return ipset.Read(c.pattern)
 	}
 	text := c.pattern
 	if !strings.HasSuffix(text, `\.`) {
@@ -228,9 +228,9 @@ func networkOf(c *condition) (n networks.Set, ok bool) {
 	}
 	texts, whole, ok := regex.Begins(text)
 	for _, t := range texts {
-		one, known := networks.Beginning(t)
+		one, known := ipset.Beginning(t)
 		if whole {
-			one, known = networks.Read(t)
+			one, known = ipset.Read(t)
 			known = known && isIP(t)
 		}
 		ok = ok && known

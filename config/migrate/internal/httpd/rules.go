@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/config/migrate/internal/networks"
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/config/migrate/internal/ipset"
+	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
 // match says which requests a rule is for, by the keys of shared.rules. What is empty does not count.
@@ -17,12 +17,12 @@ type match struct {
 	path    string // the whole path
 	prefix  string // its begin, in whole segments. "/" and "": each path
 	methods []string
-	clients networks.Set // of users
+	clients ipset.Set // of users
 }
 
 // covers says whether m is for all requests that n is for.
 func (m *match) covers(n *match) bool {
-	if m.path != "" && m.path != n.path || m.path == "" && !ruletext.Within(cmp.Or(n.path, n.prefix, "/"), m.prefix) {
+	if m.path != "" && m.path != n.path || m.path == "" && !ruletemplate.Within(cmp.Or(n.path, n.prefix, "/"), m.prefix) {
 		return false
 	}
 	return within(n.hosts, m.hosts) && within(n.ports, m.ports) && within(n.methods, m.methods) &&
@@ -47,17 +47,17 @@ func within(some, all []string) bool {
 func (m match) and(n match) (match, bool) {
 	switch {
 	case m.path != "":
-		if n.path != "" && n.path != m.path || n.path == "" && !ruletext.Within(m.path, n.prefix) {
+		if n.path != "" && n.path != m.path || n.path == "" && !ruletemplate.Within(m.path, n.prefix) {
 			return m, false
 		}
 	case n.path != "":
-		if !ruletext.Within(n.path, m.prefix) {
+		if !ruletemplate.Within(n.path, m.prefix) {
 			return m, false
 		}
 		m.path, m.prefix = n.path, ""
-	case ruletext.Within(cmp.Or(n.prefix, "/"), m.prefix):
+	case ruletemplate.Within(cmp.Or(n.prefix, "/"), m.prefix):
 		m.prefix = cmp.Or(n.prefix, "/")
-	case !ruletext.Within(cmp.Or(m.prefix, "/"), n.prefix):
+	case !ruletemplate.Within(cmp.Or(m.prefix, "/"), n.prefix):
 		return m, false
 	}
 	hosts, h := common(m.hosts, n.hosts)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
 // pool is a balancer of mod_proxy_balancer, or the one address of a ProxyPass. Without members it is a balancer whose
@@ -433,7 +433,7 @@ func (p *pool) contexts() (all []string) {
 	}
 	slices.SortFunc(paths, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
 	for _, path := range paths {
-		if !slices.ContainsFunc(all, func(c string) bool { return c == "/" || ruletext.Within(path, c) }) {
+		if !slices.ContainsFunc(all, func(c string) bool { return c == "/" || ruletemplate.Within(path, c) }) {
 			all = append(all, path)
 		}
 	}

@@ -6,14 +6,14 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"github.com/quorate/quorate/internal/smallfile"
+	"github.com/quorate/quorate/internal/base/textfile"
 )
 
 // Clean returns a text in UTF-8 whose lines end in \n, whatever system or editor saved it. XML says
 // itself in which encoding it is.
 func Clean(text []byte) ([]byte, error) {
-	plain, err := smallfile.Clean(text)
-	if errors.Is(err, smallfile.ErrUTF16) {
+	plain, err := textfile.Clean(text)
+	if errors.Is(err, textfile.ErrUTF16) {
 		plain, err = fromUTF16(text), nil
 	}
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // Variables are what ${NAME} stands for in httpd's files: values of Define, then of the environment.
@@ -144,5 +144,5 @@ func (v *Variables) options(args []string) {
 
 // Ask says how to give the values of variables.
 func Ask(unknown []string) string {
-	return fmt.Sprintf("no value is known for %s: pass --env %s", strings.Join(unknown, ", "), text.Word(unknown[0]+"=VALUE"))
+	return fmt.Sprintf("no value is known for %s: pass --env %s", strings.Join(unknown, ", "), textfmt.Word(unknown[0]+"=VALUE"))
 }

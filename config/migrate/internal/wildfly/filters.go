@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/config/migrate/internal/networks"
+	"github.com/quorate/quorate/config/migrate/internal/ipset"
 	"github.com/quorate/quorate/config/migrate/internal/result"
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/base/ruletemplate"
 	"go.yaml.in/yaml/v3"
 )
 
@@ -110,9 +110,9 @@ func (w *wild) guards(ref *element) (all []guard) {
 		for _, a := range around {
 			for _, b := range inner {
 				switch {
-				case ruletext.Within(b, strings.TrimSuffix(a, "/")):
+				case ruletemplate.Within(b, strings.TrimSuffix(a, "/")):
 					g.path = b
-				case ruletext.Within(a, strings.TrimSuffix(b, "/")):
+				case ruletemplate.Within(a, strings.TrimSuffix(b, "/")):
 					g.path = a
 				default:
 					continue
@@ -149,7 +149,7 @@ func pathsOf(predicate string) (paths []string, ok bool) {
 
 // networksOf returns the networks that ip-access-control lets in. It returns false if it is something else, or has more
 // than networks.
-func networksOf(name, arguments string) (from networks.Set, ok bool) {
+func networksOf(name, arguments string) (from ipset.Set, ok bool) {
 	list := acl.FindStringSubmatch(arguments)
 	if name != "ip-access-control" || list == nil {
 		return nil, false
@@ -157,7 +157,7 @@ func networksOf(name, arguments string) (from networks.Set, ok bool) {
 	for p := range strings.SplitSeq(strings.Replace(arguments, list[0], "", 1), ",") {
 		switch key, value, _ := strings.Cut(strings.ReplaceAll(p, " ", ""), "="); {
 		case key == "default-allow" && value == "true":
-			from = networks.Everybody
+			from = ipset.Everybody
 		case key != "" && key != "default-allow" && key != "failure-status":
 			return nil, false
 		}
@@ -168,7 +168,7 @@ func networksOf(name, arguments string) (from networks.Set, ok bool) {
 		if len(words) != 2 {
 			return nil, false
 		}
-		n, known := networks.Read(strings.ReplaceAll(words[0], ".*", ""))
+		n, known := ipset.Read(strings.ReplaceAll(words[0], ".*", ""))
 		switch {
 		case known && words[1] == "allow":
 			from = from.Or(n)

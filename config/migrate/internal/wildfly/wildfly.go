@@ -15,10 +15,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/config/migrate/internal/networks"
+	"github.com/quorate/quorate/config/migrate/internal/ipset"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/text"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // wild converts a configuration of WildFly.
@@ -139,7 +139,7 @@ func (w *wild) defaults() {
 				w.b.Note(d, result.Manual, "traffic.listeners, mcmp.listeners", "127.0.0.1 was assumed")
 			case name != "" && isLoopback(in.get("value")):
 				w.b.Note(d, result.Manual, "traffic.listeners, mcmp.listeners",
-					fmt.Sprintf("%s was assumed, which is reachable only from the local host. If WildFly is started with -b or %s, pass --env %s", in.get("value"), text.Word("-D"+name), text.Word(name+"=ADDRESS")))
+					fmt.Sprintf("%s was assumed, which is reachable only from the local host. If WildFly is started with -b or %s, pass --env %s", in.get("value"), textfmt.Word("-D"+name), textfmt.Word(name+"=ADDRESS")))
 				delete(w.values.assumed, name)
 			}
 		}
@@ -534,7 +534,7 @@ func (w *wild) advertise(e *element, d *source.Directive) {
 }
 
 func (w *wild) predicate(e *element, d *source.Directive) {
-	var from networks.Set
+	var from ipset.Set
 	if m := statement.FindStringSubmatch(e.get("management-access-predicate")); m != nil && m[1] == "" {
 		from, _ = networksOf(m[2], m[3])
 	}

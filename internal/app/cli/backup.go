@@ -1,0 +1,131 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/raftnode"
+	"github.com/spf13/cobra"
+)
+
+// stateTimeout is for requests that send or receive the whole state, or thousands of rules.
+const stateTimeout = time.Minute
+
+// backupSummary counts what a backup has.
+type backupSummary struct {
+	Index    uint64    `json:"index"`
+	Time     time.Time `json:"time"` // of the last change
+	Workers  int       `json:"workers"`
+	Contexts int       `json:"contexts"`
+	Holds    int       `json:"holds"`
+	Bytes    int       `json:"bytes"`
+}
+
+// summarizeBackup counts the contents of a backup of the given size in bytes.
+func summarizeBackup(a raftnode.Applied, size int) backupSummary {
+	c := backupSummary{Index: a.Index, Time: time.UnixMilli(a.State.Time()).UTC(), Bytes: size, Holds: a.State.Holds()}
+	for _, n := range a.State.Nodes() {
+		if n.Removed == 0 {
+			c.Workers++
+			for i := range n.VHosts {
+				c.Contexts += len(n.VHosts[i].Contexts)
+			}
+		}
+	}
+	return c
+}
+
+func (c backupSummary) String() string {
+	return fmt.Sprintf("index %d, %s, %s, %s, %s", c.Index, textfmt.Plural(c.Workers, "worker", "workers"), textfmt.Plural(c.Contexts, "context", "contexts"),
+		textfmt.Plural(c.Holds, "hold", "holds"), textfmt.Size(int64(c.Bytes)))
+}
+
+func backupCommand(g *globals) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "backup FILE",
+		Short:   "Save the cluster state to a file",
+		GroupID: groupMaintain,
+		Long: `The backup contains the workers, contexts, holds and shared settings, but not
+the cluster membership. It is verified before it overwrites an existing file.`,
+		Example: `  quorate backup state.qb
+  quorate backup /var/backups/quorate/$(date +%F).qb`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			client, err := g.client()
+			if err != nil {
+				return err
+			}
+			client.http.Timeout = stateTimeout
+			b, age, err := client.backup(cmd.Context())
+			if err != nil {
+				return fmt.Errorf("backup: %w", err)
+			}
+			applied, err := raftnode.ReadApplied(bytes.NewReader(b))
+			if err != nil {
+				return fmt.Errorf("backup: %s: %w", client.addr, err)
+			}
+			if err := replaceFile(args[0], b); err != nil {
+				return fmt.Errorf("backup: %w", err)
+			}
+			has := summarizeBackup(applied, len(b))
+			if len(b) > admin.MaxBackupBytes {
+				g.warning("the backup exceeds " + backupLimit + ", the limit of `quorate restore`")
+			}
+			if age > 0 {
+				fmt.Fprintf(g.stderr, "quorate: warning: no quorum: the backup contains the state that %s had %s ago\n", client.addr, textfmt.Duration(age))
+			}
+			if g.output == "json" {
+				return json.NewEncoder(g.stdout).Encode(has)
+			}
+			fmt.Fprintf(g.stdout, "%s: %s\n", args[0], has)
+			return nil
+		},
+	}
+	g.clientFlags(c)
+	return c
+}
+
+// backup fetches the state. age is how old it may be; 0 if a quorum has confirmed that it is
+// the newest.
+func (c *apiClient) backup(ctx context.Context) (b []byte, age time.Duration, err error) {
+	const path = "/api/v1/backup"
+	resp, err := c.open(ctx, "GET", path, nil)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer resp.Body.Close()
+	if b, err = io.ReadAll(resp.Body); err == nil && resp.StatusCode != http.StatusOK {
+		err = c.refused(path, resp.StatusCode, b)
+	}
+	seconds, _ := strconv.Atoi(resp.Header.Get("Age")) // absent: 0
+	return b, time.Duration(seconds) * time.Second, err
+}
+
+// replaceFile writes a file that only its owner can read. After an error the old file is still
+// there.
+func replaceFile(name string, b []byte) error {
+	f, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+".*")
+	if err != nil {
+		return folderFirst(err, name)
+	}
+	defer os.Remove(f.Name()) // does nothing after the rename
+	_, err = f.Write(b)
+	if err == nil {
+		err = f.Sync()
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	return os.Rename(f.Name(), name)
+}

@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/raftnode"
+	"github.com/spf13/cobra"
+)
+
+// checkLogCommand is hidden: a replica runs it before it opens a log that was not closed in
+// order. bbolt can end the process that opens a damaged file, so that must be another process.
+func checkLogCommand(g *globals) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "check-log FILE",
+		Short:   "Check the Raft log of a stopped replica for corruption",
+		Example: "  quorate check-log /var/lib/quorate/raft/log.db\n  quorate check-log /var/lib/quorate/raft/log.db --thorough",
+		Hidden:  true,
+		Args:    cobra.ExactArgs(1),
+	}
+	thorough := c.Flags().Bool("thorough", false, "read every entry")
+	c.RunE = func(_ *cobra.Command, args []string) error {
+		err := raftnode.CheckLogAlone(args[0], *thorough)
+		if errors.Is(err, raftnode.ErrDamaged) {
+			fmt.Fprintln(g.stdout, err)
+			return exit(3)
+		}
+		return err
+	}
+	return c
+}
+
+// checkLog runs check-log in another process of this program.
+func checkLog(path string, thorough bool) error {
+	self, err := os.Executable()
+	if err != nil {
+		return raftnode.CheckLog(path, thorough)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	defer cancel()
+	args := []string{"check-log", path}
+	if thorough {
+		args = append(args, "--thorough")
+	}
+	cmd := exec.CommandContext(ctx, self, args...)
+	cmd.SysProcAttr = childproc.Attributes()
+	var said bytes.Buffer
+	cmd.Stderr = &said
+	report, err := cmd.Output()
+	ended, started := errors.AsType[*exec.ExitError](err)
+	switch {
+	case err == nil:
+		return nil
+	case !started:
+		return raftnode.CheckLog(path, thorough)
+	case len(report) > 0:
+		return damageReport(bytes.TrimSpace(report))
+	case ended.ExitCode() > 1: // the damage crashed it
+		return fmt.Errorf("%w: %s", raftnode.ErrDamaged, reasonOf(said.String(), err))
+	}
+	return fmt.Errorf("integrity check: %s", reasonOf(said.String(), err))
+}
+
+// damageReport is the error that check-log printed. It matches raftnode.ErrDamaged.
+type damageReport string
+
+func (r damageReport) Error() string { return string(r) }
+func (damageReport) Unwrap() error   { return raftnode.ErrDamaged }
+
+// reasonOf finds the line that says why a process ended: this program's error, or that of Go's
+// runtime.
+func reasonOf(said string, err error) string {
+	for line := range strings.Lines(said) {
+		line = strings.TrimSpace(line)
+		for _, begin := range []string{"quorate: ", "panic: ", "fatal error: ", "unexpected fault address"} {
+			if rest, ok := strings.CutPrefix(line, begin); ok {
+				return rest
+			}
+		}
+	}
+	return err.Error()
+}

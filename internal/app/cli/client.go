@@ -1,0 +1,306 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	account "os/user"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+const (
+	defaultPort = "7302"
+	defaultAddr = "127.0.0.1:" + defaultPort
+)
+
+// What to do about errors that several causes have.
+const (
+	askAnother = "To query another replica, use --addr HOST:PORT or QUORATE_ADDR"
+	whichPort  = "Check that --addr HOST:PORT is the admin address of a replica (admin.address). The default port is " + defaultPort
+)
+
+// apiClient asks the admin listener of one replica.
+type apiClient struct {
+	addr     string // as the user gave it, with its port
+	portless bool   // the user gave no port
+	base     string // URL
+	token    string
+	http     *http.Client
+}
+
+func (g *globals) client() (*apiClient, error) {
+	c := &apiClient{addr: g.addr, base: strings.TrimSuffix(g.addr, "/")}
+	conf := &tls.Config{}
+	secure := false
+	if g.caFile != "" {
+		pool, err := textfile.Pool(g.caFile)
+		if err != nil {
+			return nil, usageError{fmt.Errorf("--ca-file: %w", err)}
+		}
+		conf.RootCAs, secure = pool, true
+	}
+	if (g.certFile == "") != (g.keyFile == "") {
+		return nil, usageError{errors.New("--cert-file and --key-file must be used together")}
+	}
+	if g.certFile != "" {
+		cert, err := textfile.Pair(g.certFile, g.keyFile)
+		if err != nil {
+			return nil, usageError{fmt.Errorf("--cert-file, --key-file: %w", err)}
+		}
+		conf.Certificates = []tls.Certificate{cert}
+		secure = true
+	}
+	short := !strings.Contains(c.base, "://")
+	if short {
+		scheme := "http://"
+		if secure {
+			scheme = "https://"
+		}
+		if strings.HasPrefix(c.base, ":") {
+			c.base = "127.0.0.1" + c.base
+		}
+		c.base = scheme + c.base
+	}
+	u, err := url.Parse(c.base)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || !validPort(u.Port()) {
+		return nil, usageError{fmt.Errorf("--addr: %q: must be HOST:PORT or an http or https URL", g.addr)}
+	}
+	if short && u.Port() == "" { // it is that of the scheme, as in a URL: something may stand before the admin port
+		c.addr = net.JoinHostPort(u.Hostname(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
+		c.portless = true
+	}
+	if g.tokenFile != "" {
+		if c.token, err = readToken(g.tokenFile); err != nil {
+			return nil, usageError{fmt.Errorf("--token-file: %w", err)}
+		}
+	}
+	c.http = &http.Client{
+		Timeout:   10 * time.Second,
+		Transport: &http.Transport{TLSClientConfig: conf, DisableKeepAlives: true},
+	}
+	return c, nil
+}
+
+// validPort says whether p is a port or empty.
+func validPort(p string) bool {
+	_, err := strconv.ParseUint(p, 10, 16)
+	return p == "" || err == nil
+}
+
+// get returns the JSON of an answer with status 200. Any other answer is an error.
+func (c *apiClient) get(ctx context.Context, path string) ([]byte, error) {
+	return c.do(ctx, "GET", path, nil)
+}
+
+// getJSON is get, and decodes the body into a value.
+func (c *apiClient) getJSON(ctx context.Context, path string, into any) ([]byte, error) {
+	body, err := c.get(ctx, path)
+	if err == nil {
+		err = c.decode(path, body, into)
+	}
+	return body, err
+}
+
+func (c *apiClient) decode(path string, body []byte, into any) error {
+	if err := json.Unmarshal(body, into); err != nil {
+		return fmt.Errorf("%s%s: %w", c.addr, path, err)
+	}
+	return nil
+}
+
+// post is get with the method POST.
+func (c *apiClient) post(ctx context.Context, path string) ([]byte, error) {
+	return c.do(ctx, "POST", path, nil)
+}
+
+// change sends a value as JSON.
+func (c *apiClient) change(ctx context.Context, method, path string, what any) ([]byte, error) {
+	body, err := json.Marshal(what)
+	if err != nil {
+		return nil, err
+	}
+	return c.do(ctx, method, path, body)
+}
+
+func (c *apiClient) do(ctx context.Context, method, path string, send []byte) ([]byte, error) {
+	code, body, err := c.ask(ctx, method, path, send)
+	if err != nil {
+		return nil, err
+	}
+	if code != http.StatusOK {
+		return nil, c.refused(path, code, body)
+	}
+	if !json.Valid(body) {
+		return nil, c.stranger()
+	}
+	return body, nil
+}
+
+// stranger is the error after an answer that no replica gives on its admin port.
+func (c *apiClient) stranger() error {
+	return textfmt.WithHint(fmt.Errorf("%s responded, but not with quorate's admin API", c.addr), whichPort)
+}
+
+// refused makes an error of an answer whose status is not 200.
+func (c *apiClient) refused(path string, code int, body []byte) error {
+	no := &refusal{addr: c.addr, code: code}
+	switch {
+	case json.Unmarshal(body, no) == nil && no.Detail != "":
+		switch {
+		case code == http.StatusUnauthorized && c.token == "":
+			return textfmt.WithHint(no, "Provide a token with --token-file FILE or QUORATE_TOKEN_FILE")
+		case code == http.StatusUnauthorized:
+			return textfmt.WithHint(no, "Provide a different token with --token-file FILE. To create one, run `quorate token NAME --role ROLE`")
+		}
+		return no
+	case code == http.StatusBadRequest && bytes.Contains(body, []byte("HTTPS")) && strings.HasPrefix(c.base, "http://"):
+		return textfmt.WithHint(fmt.Errorf("%s requires TLS", c.addr), "Use --ca-file FILE or --addr https://"+strings.TrimPrefix(c.base, "http://"))
+	}
+	return textfmt.WithHint(fmt.Errorf("%s%s: %d %s", c.addr, path, code, http.StatusText(code)), whichPort)
+}
+
+// refusal is the reason why a replica did not do what it was asked.
+type refusal struct {
+	addr   string
+	code   int
+	Detail string
+	Field  string // the wrong field of the request, if it is one
+
+	Earliest string // the start of the history, if the request was about an earlier moment
+}
+
+// EarliestMoment is for admin.EarliestMoment.
+func (r *refusal) EarliestMoment() string { return r.Earliest }
+
+func (r *refusal) Error() string {
+	if r.Field != "" {
+		return r.Detail // it is about the arguments, not about the replica
+	}
+	return r.addr + ": " + r.Detail
+}
+
+func (c *apiClient) ask(ctx context.Context, method, path string, send []byte) (int, []byte, error) {
+	resp, err := c.open(ctx, method, path, send)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return 0, nil, fmt.Errorf("%s: %w", c.addr, err)
+	}
+	return resp.StatusCode, body, nil
+}
+
+// open sends a request and returns when the answer begins.
+func (c *apiClient) open(ctx context.Context, method, path string, send []byte) (*http.Response, error) {
+	r, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(send))
+	if err != nil {
+		return nil, usageError{fmt.Errorf("--addr: %w", err)}
+	}
+	r.Header.Set("X-Quorate-Request", "1")
+	r.Header.Set("Sec-Quorate-User", operatorName())
+	if c.token != "" {
+		r.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	resp, err := c.http.Do(r)
+	if reads := method == "GET" || strings.Contains(path, "dry_run=true"); err != nil && !reads {
+		if what := c.unanswered(err); what != "" {
+			return nil, textfmt.WithHint(fmt.Errorf("%s: %s, so the change may or may not have been applied", c.addr, what),
+				"Run `quorate events` to check whether it was applied. "+askAnother)
+		}
+	}
+	if err != nil {
+		return nil, c.explain(err)
+	}
+	return resp, nil
+}
+
+// unanswered says what has happened if a request may have arrived, and no answer came; else "".
+func (c *apiClient) unanswered(err error) string {
+	var op *net.OpError
+	var timeout net.Error
+	switch {
+	case errors.As(err, &op) && op.Op == "dial":
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
+		return "the connection closed without a response"
+	case errors.As(err, &timeout) && timeout.Timeout():
+		return "no response within " + textfmt.Duration(c.http.Timeout)
+	}
+	return ""
+}
+
+// explain shortens the error of a connection, and says what to do if nothing listens there.
+func (c *apiClient) explain(err error) error {
+	var authority x509.UnknownAuthorityError
+	var name x509.HostnameError
+	var op *net.OpError
+	var timeout net.Error
+	switch {
+	case errors.Is(err, context.Canceled):
+		return context.Canceled
+	case errors.Is(err, syscall.ECONNREFUSED) && c.portless:
+		return textfmt.WithHint(fmt.Errorf("%s: %w", c.addr, syscall.ECONNREFUSED), whichPort)
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return textfmt.WithHint(fmt.Errorf("%s: %w", c.addr, syscall.ECONNREFUSED),
+			"Is quorate running here? "+askAnother)
+	case errors.Is(err, http.ErrSchemeMismatch):
+		return textfmt.WithHint(fmt.Errorf("%s does not use TLS", c.addr), "Omit https://, --ca-file and --cert-file, or set admin.tls on the replica")
+	case errors.As(err, &authority):
+		return textfmt.WithHint(fmt.Errorf("%s: %w", c.addr, authority), "Use --ca-file FILE to trust the CA that issued the replica's certificate")
+	case errors.As(err, &name):
+		return textfmt.WithHint(fmt.Errorf("%s: %w", c.addr, name), "Use a host name that the certificate lists: --addr NAME:PORT")
+	case errors.As(err, &op) && op.Op == "remote error": // an alert of TLS
+		return textfmt.WithHint(fmt.Errorf("%s rejected the TLS handshake: %w", c.addr, op.Err), "The replica may require a client certificate: --cert-file FILE --key-file FILE")
+	case errors.As(err, &timeout) && timeout.Timeout():
+		return c.silent(c.http.Timeout)
+	case errors.Is(err, io.EOF), strings.Contains(err.Error(), "malformed HTTP"):
+		return textfmt.WithHint(fmt.Errorf("%s did not send an HTTP response", c.addr), whichPort)
+	}
+	for {
+		inner := errors.Unwrap(err)
+		if inner == nil {
+			return fmt.Errorf("%s: %w", c.addr, err)
+		}
+		err = inner
+	}
+}
+
+// silent is the error of a replica that does not answer in time. It may hang, or be stopped.
+func (c *apiClient) silent(limit time.Duration) error {
+	return textfmt.WithHint(fmt.Errorf("%s: no response within %s", c.addr, textfmt.Duration(limit)),
+		"Restart the replica if it is unresponsive. "+askAnother)
+}
+
+// operatorName is the user who runs this command. The history shows it beside the change.
+func operatorName() string {
+	for _, key := range []string{"SUDO_USER", "USER"} {
+		if name := os.Getenv(key); name != "" {
+			return name
+		}
+	}
+	return userName()
+}
+
+// userName is the user as whom this process runs.
+func userName() string {
+	if u, err := account.LookupId(strconv.Itoa(os.Getuid())); err == nil {
+		return u.Username
+	}
+	return "uid " + strconv.Itoa(os.Getuid())
+}

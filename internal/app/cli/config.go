@@ -1,0 +1,104 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+// interruptibly makes SIGTERM and Ctrl-C end a command also while it reads or checks its files, which may
+// be long or on a disk that hangs.
+func interruptibly(run func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		return interruptible(cmd.Context(), func() error { return run(cmd, args) })
+	}
+}
+
+func configCommand(g *globals) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "config",
+		Short:   "Validate, print and apply configuration",
+		GroupID: groupMaintain,
+		Example: "  quorate config check quorate.yaml\n  quorate config apply quorate.yaml",
+		Args:    cobra.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	check := &cobra.Command{
+		Use:   "check [FILE]",
+		Short: "Validate a configuration file",
+		Long:  `Reports every error with its line number, and exits with 2 if there are any.`,
+		Example: `  quorate config check quorate.yaml
+  quorate config check quorate.yaml --set traffic.listeners=:8000`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: interruptibly(func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				g.file = args[0]
+			}
+			if g.file == "" {
+				return usageError{errors.New("config check requires a file: quorate config check FILE")}
+			}
+			conf, err := g.load()
+			if err != nil {
+				return err
+			}
+			if err := server.CheckShared(conf); err != nil {
+				return server.ConfigError{Err: ownText{err}}
+			}
+			fmt.Fprintf(g.stdout, "%s: valid, %s\n", filepath.Base(g.file), textfmt.Plural(conf.KeysSet(), "setting", "settings"))
+			would := g.wouldApply(cmd.Context(), g.file, conf)
+			for _, what := range would.Doubts {
+				g.warning(what)
+			}
+			for _, d := range would.Changes {
+				from, to := textfmt.Differing(d.From, d.To)
+				fmt.Fprintf(g.stdout, "%s: %s in this file, %s in the cluster; run `quorate config apply` to update the cluster\n", d.Key, to, from)
+			}
+			return nil
+		}),
+	}
+	g.configFlags(check)
+	var effective, cluster bool
+	show := &cobra.Command{
+		Use:   "print",
+		Short: "Print a starter file or the current configuration",
+		Long: `Without flags, prints a commented starter file. The shared settings of a running
+cluster are stored in the Raft log and can differ from the configuration files.`,
+		Example: `  quorate config print > quorate.yaml
+  quorate config print --effective --config quorate.yaml
+  quorate config print --cluster > shared.yaml`,
+		Args: cobra.NoArgs,
+		RunE: interruptibly(func(cmd *cobra.Command, _ []string) error {
+			if cluster {
+				return g.printCluster(cmd.Context())
+			}
+			if !effective && g.file == "" {
+				if g.output == "json" {
+					return usageError{errors.New("-o json requires --effective or --cluster: the starter file is commented YAML")}
+				}
+				_, err := io.WriteString(g.stdout, config.Starter())
+				return err
+			}
+			conf, err := g.load()
+			if err != nil {
+				return err
+			}
+			if g.output == "json" {
+				return conf.EffectiveJSON(g.stdout)
+			}
+			return conf.Effective(textfmt.Exact(g.stdout))
+		}),
+	}
+	g.configFlags(show)
+	g.clientFlags(show)
+	show.Flags().BoolVar(&effective, "effective", false, "print every setting with its value and source")
+	show.Flags().BoolVar(&cluster, "cluster", false, "print the running cluster's shared settings, including static workers")
+	show.MarkFlagsMutuallyExclusive("effective", "cluster")
+	c.AddCommand(check, show, configApplyCommand(g))
+	return c
+}

@@ -1,0 +1,129 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+func configApplyCommand(g *globals) *cobra.Command {
+	var dry bool
+	var reason string
+	c := &cobra.Command{
+		Use:   "apply FILE",
+		Short: "Apply the shared settings in a file to the running cluster",
+		Long: `Only the shared settings that FILE contains are changed. Other settings need a
+reload or restart. Exits with 0 even if nothing changed.
+
+Warning: changes affect all replicas immediately. If FILE sets shared.workers,
+static workers that it does not list are removed.`,
+		Example: `  quorate config apply quorate.yaml --dry-run
+  quorate config apply quorate.yaml`,
+		Args: cobra.ExactArgs(1),
+		RunE: interruptibly(func(cmd *cobra.Command, args []string) error {
+			written, err := textfile.Read(args[0], config.MaxFile)
+			if err != nil {
+				return server.ConfigError{Err: fmt.Errorf("config apply: %w", err)}
+			}
+			conf, err := config.LoadShared(args[0], written)
+			if err == nil {
+				err = server.CheckRules(conf)
+			}
+			if err != nil {
+				return server.ConfigError{Err: ownText{err}}
+			}
+			g.warn(conf)
+			for _, e := range config.WrongBeside(args[0], written) {
+				g.warning(e.String())
+			}
+			if !conf.Given("shared") {
+				g.warning(args[0] + " contains no shared settings, so there is nothing to apply. A replica reads its other settings at startup, and reloads some on SIGHUP")
+			}
+			client, err := g.client()
+			if err != nil {
+				return err
+			}
+			var did admin.Settings
+			client.http.Timeout = stateTimeout
+			raw, err := client.apply(cmd.Context(), conf, dry, reason, &did)
+			if err != nil {
+				return fmt.Errorf("config apply: %w", err)
+			}
+			for _, what := range append(did.Unmet, did.Doubts...) {
+				g.warning(what)
+			}
+			g.unconfirmed(did.Unconfirmed)
+			if g.output == "json" {
+				g.stdout.Write(raw)
+			} else {
+				printSettings(g.stdout, &did)
+			}
+			if dry && len(did.Changes) > 0 {
+				return exit(3)
+			}
+			return nil
+		}),
+	}
+	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
+	c.Flags().BoolVar(&dry, "dry-run", false, "only show the changes; exit with 3 if there are any")
+	g.clientFlags(c)
+	return c
+}
+
+// apply sends the shared keys that a configuration has.
+func (c *apiClient) apply(ctx context.Context, conf *config.Config, dry bool, reason string, did *admin.Settings) ([]byte, error) {
+	path := fmt.Sprintf("/api/v1/settings?dry_run=%v&reason=%s", dry, url.QueryEscape(reason))
+	raw, err := c.do(ctx, "POST", path, conf.SharedText())
+	if err == nil {
+		err = c.decode(path, raw, did)
+	}
+	return raw, err
+}
+
+func printSettings(w io.Writer, did *admin.Settings) {
+	if len(did.Changes) == 0 {
+		fmt.Fprintln(w, "No change.")
+		return
+	}
+	width := 0
+	for _, c := range did.Changes {
+		width = max(width, len(c.Key))
+	}
+	for _, c := range did.Changes {
+		from, to := textfmt.Differing(c.From, c.To)
+		fmt.Fprintf(w, "%-*s   %s -> %s\n", width, c.Key, from, to)
+	}
+	if did.Index > 0 {
+		fmt.Fprintf(w, "Applied at index %d.\n", did.Index)
+	}
+}
+
+// wouldApply says what `config apply` of a file would do. It asks the replica that the file is for; if that does not
+// answer, it says nothing.
+func (g *globals) wouldApply(ctx context.Context, file string, conf *config.Config) (would admin.Settings) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	g.addr, g.tokenFile = envOr("QUORATE_ADDR", conf.Admin.Address), os.Getenv("QUORATE_TOKEN_FILE")
+	client, err := g.client()
+	if err != nil {
+		return would
+	}
+	written, err := textfile.Read(file, config.MaxFile)
+	if err != nil {
+		return would
+	}
+	if shared, err := config.LoadShared(file, written); err == nil { // without what the environment and --set say
+		client.apply(ctx, shared, true, "", &would)
+	}
+	return would
+}

@@ -1,0 +1,67 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// plainText is a value that YAML takes as it is.
+var plainText = regexp.MustCompile(`^[A-Za-z0-9./_-]+$`)
+
+// printCluster asks a replica for the shared keys of its cluster.
+func (g *globals) printCluster(ctx context.Context) error {
+	client, err := g.client()
+	if err != nil {
+		return err
+	}
+	var all admin.SharedKeys
+	raw, err := client.getJSON(ctx, "/api/v1/settings", &all)
+	if err != nil {
+		return fmt.Errorf("config print: %w", err)
+	}
+	if g.output == "json" {
+		_, err := g.stdout.Write(raw)
+		return err
+	}
+	printShared(textfmt.Exact(g.stdout), &all)
+	return nil
+}
+
+// printShared writes the shared keys of a cluster as a file may have them. Those that have their default are left out.
+func printShared(w io.Writer, all *admin.SharedKeys) {
+	fmt.Fprintf(w, "# Shared settings of the cluster at index %d. Default values are omitted.\n", all.Index)
+	keys := slices.DeleteFunc(slices.Clone(all.Keys), func(k admin.SharedKey) bool { return k.Value == k.Default })
+	if len(keys) == 0 {
+		fmt.Fprintln(w, "shared: {}")
+		return
+	}
+	fmt.Fprintln(w, "shared:")
+	around := ""
+	for _, k := range keys {
+		path := strings.Split(k.Key, ".")[1:]
+		section, indent := strings.Join(path[:len(path)-1], "."), strings.Repeat("  ", len(path))
+		if section != "" && section != around {
+			fmt.Fprintf(w, "  %s:\n", section)
+		}
+		around = section
+		if k.Secrets {
+			fmt.Fprintf(w, "%s# Secrets are masked with *.\n", indent)
+		}
+		switch name := indent + path[len(path)-1]; {
+		case k.List:
+			fmt.Fprintf(w, "%s:\n%s  %s\n", name, indent, strings.ReplaceAll(strings.TrimSuffix(k.Value, "\n"), "\n", "\n"+indent+"  "))
+		case plainText.MatchString(k.Value):
+			fmt.Fprintf(w, "%s: %s\n", name, k.Value)
+		default:
+			fmt.Fprintf(w, "%s: %s\n", name, strconv.Quote(k.Value))
+		}
+	}
+}

@@ -1,0 +1,86 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"os"
+	"reflect"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/config"
+)
+
+// A signal ends a command that waits for its file.
+func TestCommandsOfFilesCanBeInterrupted(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := syscall.Mkfifo("pipe", 0o600); err != nil {
+		t.Skip(err)
+	}
+	for _, args := range []string{"config apply pipe", "config check pipe", "config print --effective --config pipe", "migrate pipe"} {
+		ctx, cancel := context.WithCancel(t.Context())
+		root := rootCommand(&globals{stdout: &bytes.Buffer{}, stderr: &bytes.Buffer{}})
+		root.SetArgs(strings.Fields(args))
+		ended := make(chan error, 1)
+		go func() { ended <- root.ExecuteContext(ctx) }()
+		end, err := os.OpenFile("pipe", os.O_WRONLY, 0) // as soon as the command reads
+		if err != nil {
+			t.Fatal(err)
+		}
+		cancel()
+		if err := <-ended; !errors.Is(err, context.Canceled) {
+			t.Errorf("%s: %v", args, err)
+		}
+		end.Close()
+	}
+}
+
+// A configuration has a limit, also for apply.
+func TestApplyTakesNoHugeFile(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("q.yaml", bytes.Repeat([]byte("#\n"), config.MaxFile), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var said bytes.Buffer
+	if code := run([]string{"config", "apply", "q.yaml", "--addr", "127.0.0.1:1"}, nil, &said, &said); code != 2 || said.String() != "quorate: config apply: read q.yaml: larger than 4 MiB\n" {
+		t.Errorf("%d %s", code, said.String())
+	}
+}
+
+// What is printed of a cluster can be applied again, and changes nothing.
+func TestPrintedSharedKeys(t *testing.T) {
+	c, err := config.LoadShared("a", []byte(`shared:
+  voters: 5
+  no_context_status: 410
+  limits: {workers: 7}
+  affinity: {delimiter: ":", cookie: SID, sticky: false}
+  max_attempts: 2
+  rules: [{path_prefix: /a, action: redirect, to: "/b?c=d"}, {hosts: [x.example, "*"], error_pages: {503: "a\nb: \"c\""}}]
+  workers: [{name: api-1, url: "http://10.0.0.5:9000", hosts: [x.example]}]
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := admin.SharedKeys{Index: 9}
+	for _, k := range c.Shared.Keys() {
+		all.Keys = append(all.Keys, admin.SharedKey{Key: k.Name, Value: k.Value, Default: k.Default, List: k.List, Secrets: k.Name == "shared.rules"})
+	}
+	var text bytes.Buffer
+	printShared(&text, &all)
+	again, err := config.LoadShared("b", text.Bytes())
+	if err != nil || !reflect.DeepEqual(again.Shared, c.Shared) {
+		t.Errorf("%v\n%s", err, &text)
+	}
+	for _, want := range []string{"at index 9.", "\n  limits:\n    workers: 7\n", "\n  # Secrets are masked with *.\n  rules:\n    - {"} {
+		if !strings.Contains(text.String(), want) {
+			t.Errorf("%q is missing:\n%s", want, &text)
+		}
+	}
+	text.Reset()
+	if printShared(&text, &admin.SharedKeys{}); !strings.HasSuffix(text.String(), "\nshared: {}\n") {
+		t.Errorf("%s", &text)
+	}
+}

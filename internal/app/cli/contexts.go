@@ -1,0 +1,131 @@
+package cli
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy/route"
+	"github.com/spf13/cobra"
+)
+
+// contextRow is an application with all workers that have it.
+type contextRow struct {
+	Path     string          `json:"path"`
+	Aliases  []string        `json:"aliases"`
+	More     int             `json:"more_aliases,omitempty"`
+	Balancer string          `json:"balancer"`
+	Usable   int             `json:"usable"` // workers that take new sessions for it
+	Requests int64           `json:"requests"`
+	Workers  []contextWorker `json:"workers"`
+
+	hosts string // the aliases for people
+}
+
+type contextWorker struct {
+	Route  string `json:"route"`
+	Usable bool   `json:"usable"`
+	Why    string `json:"why"`
+
+	ordinary   bool // Why explains nothing
+	everywhere bool // Why is true on all workers
+}
+
+func contextsCommand(g *globals) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "contexts",
+		Short:   "List the applications and the workers that serve them",
+		GroupID: groupLook,
+		Example: `  quorate contexts
+  quorate contexts -o json`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			client, err := g.client()
+			if err != nil {
+				return err
+			}
+			var list admin.Workers
+			if _, err := client.getJSON(cmd.Context(), "/api/v1/workers", &list); err != nil {
+				return err
+			}
+			rows := applicationsOf(list.Workers)
+			if g.output == "json" {
+				return json.NewEncoder(g.stdout).Encode(map[string]any{"index": list.Index, "contexts": rows})
+			}
+			printContexts(g.stdout, rows)
+			printApplications(g.stdout, list.Applications)
+			return nil
+		},
+	}
+	g.clientFlags(c)
+	return c
+}
+
+// applicationsOf makes a list of applications from a list of workers. An application is a path
+// with its aliases and its balancer.
+func applicationsOf(workers []admin.Worker) []*contextRow {
+	rows := []*contextRow{}
+	byKey := map[string]*contextRow{}
+	for _, w := range workers {
+		for _, c := range w.Contexts {
+			key := strings.Join(append([]string{c.Path, w.Balancer}, c.Aliases...), "\n")
+			row := byKey[key]
+			if row == nil {
+				row = &contextRow{Path: c.Path, Aliases: c.Aliases, More: c.More, Balancer: w.Balancer, hosts: c.Hosts()}
+				byKey[key] = row
+				rows = append(rows, row)
+			}
+			x := contextWorker{Route: w.Route, Why: w.Why}
+			switch {
+			case w.Status == route.StatusHeld || w.Status == route.StatusDraining:
+				x.Why = w.Status + " " + w.Why
+			case !w.Usable:
+			case c.Hold != nil:
+				x.Why, x.everywhere = held(c.Hold), c.Hold.AllWorkers
+			case c.Effective != "ENABLED":
+				x.Why = "the worker reports " + c.Effective
+			default:
+				x.Usable, x.ordinary = true, ordinary(w)
+				row.Usable++
+			}
+			row.Requests += c.Requests
+			row.Workers = append(row.Workers, x)
+		}
+	}
+	slices.SortStableFunc(rows, func(a, b *contextRow) int {
+		return cmp.Or(textfmt.Natural(a.Path, b.Path), textfmt.Natural(a.Balancer, b.Balancer))
+	})
+	return rows
+}
+
+func printContexts(w io.Writer, rows []*contextRow) {
+	if len(rows) == 0 {
+		fmt.Fprintln(w, "No worker has deployed an application yet.")
+		return
+	}
+	t := &textfmt.Table{
+		Head:  []string{"CONTEXT", "ALIASES", "BALANCER", "WORKERS", "AVAILABLE", "IN FLIGHT"},
+		Right: map[string]bool{"WORKERS": true, "AVAILABLE": true, "IN FLIGHT": true},
+	}
+	served := 0
+	for _, r := range rows {
+		t.Add(r.Path, r.hosts, r.Balancer, strconv.Itoa(len(r.Workers)), strconv.Itoa(r.Usable), strconv.FormatInt(r.Requests, 10))
+		slices.SortFunc(r.Workers, func(a, b contextWorker) int { return textfmt.Natural(a.Route, b.Route) })
+		for _, x := range r.Workers {
+			if !x.ordinary && !x.everywhere {
+				t.Note(textfmt.Short(x.Route) + ": " + x.Why)
+			}
+		}
+		if r.Usable > 0 {
+			served++
+		}
+	}
+	t.Print(w)
+	fmt.Fprintf(w, "%s, %d accepting new sessions.\n", textfmt.Plural(len(rows), "context", "contexts"), served)
+}

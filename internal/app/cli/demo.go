@@ -1,0 +1,267 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+)
+
+func demoCommand(g *globals) *cobra.Command {
+	d := demo{g: g}
+	c := &cobra.Command{
+		Use:     "demo",
+		Short:   "Run a local demo cluster with example workers and traffic",
+		GroupID: groupStart,
+		Long: `Each replica is a separate process, so you can kill one and watch the failover.
+The demo needs no root privileges, network access or Docker, and prints commands
+to try. Ctrl-C stops it.`,
+		Example: `  quorate demo
+  quorate demo --workers 8 --traffic-rate 200
+  quorate demo --replicas 1`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if n := d.replicas; n != 1 && n != 3 && n != 5 && n != 7 {
+				return usageError{fmt.Errorf("demo: --replicas: %d: must be 1, 3, 5 or 7", n)}
+			}
+			if d.workers < 0 || d.workers > 100 {
+				return usageError{fmt.Errorf("demo: --workers: %d: must be 0 to 100", d.workers)}
+			}
+			if d.rate < 0 || d.rate > 10000 {
+				return usageError{fmt.Errorf("demo: --traffic-rate: %d: must be 0 to 10000", d.rate)}
+			}
+			return d.run(cmd.Context())
+		},
+	}
+	f := c.Flags()
+	f.IntVar(&d.replicas, "replicas", 3, "number of replicas: 1, 3, 5 or 7")
+	f.IntVar(&d.workers, "workers", 4, "number of example workers")
+	f.IntVar(&d.rate, "traffic-rate", 50, "requests per second")
+	f.StringVar(&d.dir, "dir", "", "keep data, configuration and logs in `DIR` (default: a temporary directory)")
+	c.AddCommand(demoWorkerCommand(g))
+	return c
+}
+
+// demo owns its replicas (child processes), its workers and its traffic.
+type demo struct {
+	g                       *globals
+	replicas, workers, rate int
+	dir                     string
+	temporary               bool // dir goes at the end
+
+	cluster *localcluster.Cluster
+	leader  atomic.Pointer[string]
+}
+
+func (d *demo) run(ctx context.Context) error {
+	start := time.Now()
+	program, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	if d.dir == "" {
+		if d.dir, err = os.MkdirTemp("", "quorate-demo-"); err != nil {
+			return err
+		}
+		d.temporary = true
+		defer os.RemoveAll(d.dir)
+	} else if d.dir, err = filepath.Abs(d.dir); err != nil {
+		return err
+	} else if err = os.MkdirAll(d.dir, 0o700); err != nil {
+		return err
+	}
+	d.cluster, err = localcluster.New(localcluster.Config{
+		Program: program, Dir: d.dir, Replicas: d.replicas, UsualPorts: true, LogFormat: "text", Drain: 5 * time.Second,
+	})
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(d.g.stdout, "quorate demo: %s, %s, %d requests/s, on localhost only\n\n",
+		textfmt.Plural(d.replicas, "replica", "replicas"), textfmt.Plural(d.workers, "worker", "workers"), d.rate)
+
+	// The children outlive ctx: first the workers leave, then the replicas stop.
+	children, stopChildren := context.WithCancel(context.Background())
+	defer stopChildren()
+	var replicas errgroup.Group
+	for _, r := range d.cluster.Replicas {
+		if err := r.Start(); err != nil {
+			stopChildren()
+			return errors.Join(err, replicas.Wait())
+		}
+		replicas.Go(func() error { return d.keep(children, r) })
+	}
+	workers, stopWorkers := context.WithCancel(context.Background())
+	var apps errgroup.Group
+	for i := range d.workers {
+		apps.Go(func() error { return d.worker(workers, "w"+strconv.Itoa(i+1)) })
+	}
+	var seen localcluster.Seen
+	if err = d.ready(ctx); err == nil {
+		d.announce(time.Since(start), os.Args[0])
+		seen = d.work(ctx)
+	}
+	stopWorkers()
+	err = errors.Join(err, apps.Wait())
+	stopChildren()
+	err = errors.Join(err, replicas.Wait())
+	if ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)) {
+		fmt.Fprintf(d.g.stdout, "\n%d requests, %d errors. Demo stopped.\n", seen.Requests, seen.Failures)
+		return nil
+	}
+	return err
+}
+
+// keep starts a replica again five seconds after it died, until ctx ends; then it stops it.
+func (d *demo) keep(ctx context.Context, r *localcluster.Replica) error {
+	for {
+		select {
+		case <-ctx.Done():
+			if r.Running() {
+				_ = r.Stop(20 * time.Second) // its log says what was wrong
+			}
+			return nil
+		case <-r.Process().Ended():
+			d.tellDeath(ctx, r)
+			if syncutil.Sleep(ctx, 5*time.Second) != nil {
+				return nil
+			}
+			if err := r.Start(); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// tellDeath says how a replica ended, and who leads once that is known.
+func (d *demo) tellDeath(ctx context.Context, dead *localcluster.Replica) {
+	since := time.Now()
+	why := dead.Process().State().String()
+	if s, ok := dead.Process().State().Sys().(syscall.WaitStatus); ok && s.Signaled() {
+		why = fmt.Sprintf("signal %d", s.Signal())
+	}
+	leads := ""
+	for leads == "" && time.Since(since) < 4*time.Second {
+		for _, r := range d.cluster.Running() {
+			if s, err := status(ctx, r); err == nil && s.Cluster.Leader != "" && s.Cluster.Leader != dead.Name {
+				leads = fmt.Sprintf(", leader %s after %s", s.Cluster.Leader, textfmt.Seconds(time.Since(since)))
+				break
+			}
+		}
+		if leads == "" && syncutil.Sleep(ctx, 20*time.Millisecond) != nil {
+			return
+		}
+	}
+	out, begin, end := d.g.stdout, "", "\n"
+	if f, ok := textfmt.File(out); ok && textfmt.IsTerminal(f) {
+		out, begin, end = f, "\r", "\x1b[K\n" // over the line that tells of the traffic
+	}
+	fmt.Fprintf(out, "%s%s exited (%s)%s, restarting in 5s%s", begin, dead.Name, why, leads, end)
+}
+
+// worker runs an example worker that registers with all replicas.
+func (d *demo) worker(ctx context.Context, name string) error {
+	conf := localcluster.WorkerConfig{Name: name, Contexts: []string{"/shop", "/api"}, Listen: "127.0.0.1:0"}
+	for _, r := range d.cluster.Replicas {
+		conf.Balancers = append(conf.Balancers, r.MCMP)
+		// A message before the cluster has a leader would be answered "again later", and
+		// later is the worker's next period.
+		for {
+			if s, err := status(ctx, r); err == nil && s.Cluster.Leader != "" {
+				break
+			}
+			if syncutil.Sleep(ctx, 20*time.Millisecond) != nil {
+				return nil
+			}
+		}
+	}
+	w, err := localcluster.NewWorker(conf)
+	if err != nil {
+		return err
+	}
+	w.Run(ctx)
+	return nil
+}
+
+// status asks a replica that may be dead or frozen.
+func status(ctx context.Context, r *localcluster.Replica) (*admin.Status, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	return r.Status(ctx)
+}
+
+// ready waits until all replicas are ready, agree on a leader and use all workers.
+func (d *demo) ready(ctx context.Context) error {
+	limit, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for {
+		missing := ""
+		for _, r := range d.cluster.Replicas {
+			s, err := status(limit, r)
+			switch {
+			case !r.Running():
+				return fmt.Errorf("%s exited: %s", r.Name, r.Said(1))
+			case err != nil:
+				missing = r.Name + " is not responding"
+			case !s.Replica.Ready:
+				missing = r.Name + " is not ready"
+			case s.Cluster.Leader == "":
+				missing = r.Name + " has no leader"
+			case s.Workers.Usable < d.workers:
+				missing = fmt.Sprintf("%s has %d of %d workers available", r.Name, s.Workers.Usable, d.workers)
+			default:
+				d.leader.Store(&s.Cluster.Leader)
+			}
+		}
+		if missing == "" {
+			return nil
+		}
+		if syncutil.Sleep(limit, 50*time.Millisecond) != nil {
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			return fmt.Errorf("not ready after a minute: %s", missing)
+		}
+	}
+}
+
+// work makes traffic and tells about it until ctx ends.
+func (d *demo) work(ctx context.Context) (seen localcluster.Seen) {
+	requests, failures := func() int { return 0 }, func() int { return 0 }
+	if d.rate > 0 && d.workers > 0 {
+		// Like a browser that knows several addresses of a site, a user tries the next one when a
+		// connection breaks. It ends its session after some seconds, so that a worker can be drained.
+		conf := localcluster.UsersConfig{Users: 8, Rate: float64(d.rate), Session: true, Stay: 5 * time.Second, Move: true, Retry: true, Paths: func(user, n int) string {
+			return []string{"/shop/", "/api/plain", "/shop/", "/api/"}[(user+n)%4]
+		}}
+		for _, r := range d.cluster.Replicas {
+			conf.Targets = append(conf.Targets, r.Traffic)
+		}
+		users := localcluster.StartUsers(conf)
+		requests, failures = users.SoFar, users.Failures
+		defer func() { seen = *users.End() }()
+	}
+	p := textfmt.NewProgress(d.g.stdout)
+	for syncutil.Sleep(ctx, 200*time.Millisecond) == nil {
+		for _, r := range d.cluster.Running() {
+			if s, err := status(ctx, r); err == nil && s.Cluster.Leader != "" {
+				d.leader.Store(&s.Cluster.Leader)
+				break
+			}
+		}
+		p.Say("%s  %d requests, %d errors, leader %s", time.Now().UTC().Format("15:04:05"), requests(), failures(), *d.leader.Load())
+	}
+	p.End()
+	return seen
+}

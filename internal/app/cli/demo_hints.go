@@ -1,0 +1,76 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// announce shows the replicas, and commands to try. program is what the user called.
+func (d *demo) announce(took time.Duration, program string) {
+	t := textfmt.Table{Head: []string{"REPLICA", "PID", "TRAFFIC", "MCMP", "ADMIN"}, Right: map[string]bool{"PID": true}}
+	for _, r := range d.cluster.Replicas {
+		t.Add(r.Name, strconv.Itoa(r.PID()), "http://"+r.Traffic, r.MCMP, "http://"+r.Admin)
+	}
+	t.Print(d.g.stdout)
+	fmt.Fprintln(d.g.stdout)
+	if d.workers > 0 {
+		var names []string
+		for i := range d.workers {
+			names = append(names, "w"+strconv.Itoa(i+1))
+		}
+		fmt.Fprintf(d.g.stdout, "Workers %s serve /shop and /api. ", strings.Join(names, " "))
+	}
+	fmt.Fprintf(d.g.stdout, "Ready in %s, leader %s.\n\nWeb console: http://%s/\n\nTry in another terminal", textfmt.Seconds(took), *d.leader.Load(), d.cluster.Replicas[0].Admin)
+	if strings.ContainsRune(program, filepath.Separator) && !filepath.IsAbs(program) {
+		fmt.Fprint(d.g.stdout, ", in the same directory")
+	}
+	fmt.Fprintln(d.g.stdout, ":")
+	for _, x := range d.examples(program) {
+		fmt.Fprintf(d.g.stdout, "\n  %s\n    %s\n", x[0], strings.Join(x[1:], "\n    "))
+	}
+	fmt.Fprint(d.g.stdout, "\nCtrl-C stops the demo")
+	if d.temporary {
+		fmt.Fprint(d.g.stdout, " and removes its files")
+	}
+	fmt.Fprint(d.g.stdout, ".\n\n")
+}
+
+// examples are what to try: each a sentence, and commands that work as they are printed.
+func (d *demo) examples(program string) [][]string {
+	first := d.cluster.Replicas[0]
+	addr := first.Admin
+	if addr == cmp.Or(os.Getenv("QUORATE_ADDR"), defaultAddr) {
+		addr = ""
+	}
+	quorate := func(args ...string) string {
+		return textfmt.Command(append([]string{program}, args...)...).Flag("--addr", addr).String()
+	}
+	var all [][]string
+	if d.workers > 0 {
+		what, visits := "Send three requests. The sticky session stays on one worker", textfmt.Command("curl", "-b", "")
+		if d.replicas > 1 {
+			what += " across replicas"
+		}
+		for i := range 3 {
+			visits = visits.Operands(d.cluster.Replicas[i%d.replicas].Traffic + "/shop/")
+		}
+		all = append(all, []string{what + ":", visits.String()})
+	}
+	all = append(all, []string{"Show cluster health and list the workers:", quorate("status"), quorate("workers")})
+	if d.workers > 0 {
+		all = append(all,
+			[]string{"Explain how a request is routed:", quorate("why", "http://localhost/shop/")},
+			[]string{"Drain a worker, then return it to service:", quorate("drain", "w1", "--idle", "5s"), quorate("release", "w1")})
+	}
+	if leader := d.cluster.Named(*d.leader.Load()); leader != nil && d.replicas > 1 {
+		all = append(all, []string{"Kill the leader. Its connections break; the demo's clients retry elsewhere:", fmt.Sprintf("kill -9 %d", leader.PID())})
+	}
+	return append(all, []string{"List the history from a replica's data directory:", textfmt.Command(program, "replay", "log").Flag("--dir", first.Dir).String()})
+}

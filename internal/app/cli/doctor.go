@@ -1,0 +1,140 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"syscall"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+func doctorCommand(g *globals) *cobra.Command {
+	var bundle string
+	c := &cobra.Command{
+		Use:     "doctor",
+		Short:   "Check ports, clock, certificates, disk, limits and connectivity",
+		GroupID: groupMaintain,
+		Long: `A running replica performs the checks with its own user and limits. If none is
+running, the command checks whether the configuration would work on this host.
+Exits with 3 if a check fails.
+
+Warning: a support bundle reveals names, addresses and the cluster state.
+It omits key, token and secret files, and masks the secrets in rules.`,
+		Example: `  quorate doctor
+  quorate doctor --config /etc/quorate/quorate.yaml
+  quorate doctor --bundle lb1.tar.gz`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			findings, err := g.examine(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if g.output == "json" {
+				err = json.NewEncoder(g.stdout).Encode(admin.Findings{Findings: findings})
+			} else {
+				printFindings(g.stdout, findings, g.colour())
+			}
+			if err == nil && bundle != "" {
+				err = g.fetchBundle(cmd.Context(), bundle)
+			}
+			if err == nil && count(findings, "fail") > 0 {
+				return exit(3)
+			}
+			return err
+		},
+	}
+	c.Flags().StringVar(&bundle, "bundle", "", "also write a support bundle (tar.gz) to `FILE`")
+	g.configFlags(c)
+	g.clientFlags(c)
+	return c
+}
+
+// examine asks the running replica for its findings. If none runs, it examines this machine.
+func (g *globals) examine(ctx context.Context) ([]admin.Finding, error) {
+	client, err := g.client()
+	if err != nil {
+		return nil, err
+	}
+	client.http.Timeout = server.DoctorTime
+	p := textfmt.NewProgress(g.stderr)
+	if g.stderrTerminal() {
+		p.Say("checking, up to %s", textfmt.Duration(server.DoctorTime))
+	}
+	defer p.End()
+	raw, err := client.get(ctx, "/api/v1/doctor")
+	if !errors.Is(err, syscall.ECONNREFUSED) {
+		var all admin.Findings
+		if err == nil {
+			err = json.Unmarshal(raw, &all)
+		}
+		return all.Findings, err
+	}
+	conf, err := g.load()
+	if err != nil {
+		return nil, err
+	}
+	noReplica := admin.Finding{Result: "warn", What: "replica", Detail: fmt.Sprintf("not running at %s; this command ran the checks itself", client.addr)}
+	return append([]admin.Finding{noReplica}, server.ExamineHost(ctx, conf)...), nil
+}
+
+func (g *globals) fetchBundle(ctx context.Context, file string) error {
+	client, err := g.client()
+	if err != nil {
+		return err
+	}
+	client.http.Timeout = server.DoctorTime
+	const path = "/api/v1/bundle"
+	code, raw, err := client.ask(ctx, "GET", path, nil)
+	if err == nil && code != http.StatusOK {
+		err = client.refused(path, code, raw)
+	}
+	if err != nil {
+		return fmt.Errorf("bundle: %w", err)
+	}
+	if err := os.WriteFile(file, raw, 0o600); err != nil {
+		return folderFirst(fmt.Errorf("bundle: %w", err), file)
+	}
+	fmt.Fprintf(g.stderr, "%s written, %s. Review it before sharing: it contains names, addresses and any secrets in rules.\n", file, textfmt.Size(int64(len(raw))))
+	return nil
+}
+
+func count(findings []admin.Finding, result string) (n int) {
+	for _, f := range findings {
+		if f.Result == result {
+			n++
+		}
+	}
+	return n
+}
+
+func printFindings(w io.Writer, findings []admin.Finding, c textfmt.Colour) {
+	for _, f := range findings {
+		mark := fmt.Sprintf("%-4s", f.Result)
+		switch f.Result {
+		case "ok":
+			mark = c.Green(mark)
+		case "warn":
+			mark = c.Yellow(mark)
+		default:
+			mark = c.Red(mark)
+		}
+		fmt.Fprintf(w, "%s  %s\n", mark, textfmt.Fold(w, f.What+": "+f.Detail, "      "))
+	}
+	var sums []string
+	if n := count(findings, "fail"); n > 0 {
+		sums = append(sums, fmt.Sprintf("%d failed", n))
+	}
+	if n := count(findings, "warn"); n > 0 {
+		sums = append(sums, textfmt.Plural(n, "warning", "warnings"))
+	}
+	fmt.Fprintln(w, strings.Join(append(sums, fmt.Sprintf("%d ok", count(findings, "ok"))), ", "))
+}

@@ -1,0 +1,32 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/quorate/quorate/config"
+)
+
+func TestAdviseReaders(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(file, nil, 0); err != nil {
+		t.Fatal(err)
+	}
+	for me, want := range map[string]string{
+		"quorate": "User quorate must be able to read it: chown quorate: " + file,
+		"ops":     "This command runs as ops. User quorate must be able to read it: chown quorate: " + file,
+	} {
+		all := config.Errors{List: []config.Error{
+			{Key: "cluster.secret_file", Value: file, Rule: "permission denied"},
+			{Key: "cluster.tls.ca_file", Value: file, Rule: "has no PEM certificate"},
+		}}
+		adviseReaders(all, "quorate", me)
+		if got := all.List[0].Advice; got != want {
+			t.Errorf("as %s: %q, want %q", me, got, want)
+		}
+		if got := all.List[1].Advice; got != "" {
+			t.Errorf("a file that can be read gets the advice %q", got)
+		}
+	}
+}

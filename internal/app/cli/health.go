@@ -1,0 +1,60 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+func healthCommand(g *globals) *cobra.Command {
+	var live bool
+	c := &cobra.Command{
+		Use:     "health",
+		Short:   "Check whether a replica is ready for traffic",
+		GroupID: groupLook,
+		Long: `Exits with 0 if the replica is ready. Otherwise it prints the reasons and exits
+with 1. Problems on other replicas are ignored. Use it as a container or service
+health check.`,
+		Example: "  quorate health\n  quorate health --live",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			client, err := g.client()
+			if err != nil {
+				return err
+			}
+			path := "/health/ready"
+			if live {
+				path = "/health/live"
+			}
+			code, body, err := client.ask(cmd.Context(), "GET", path, nil)
+			if err != nil {
+				return err
+			}
+			ok := code == http.StatusOK
+			if ok && string(body) != "ok\n" { // a worker's answer on the traffic port, for example
+				return client.stranger()
+			}
+			var not struct{ Reasons []string }
+			if !ok && (json.Unmarshal(body, &not) != nil || len(not.Reasons) == 0) {
+				return client.refused(path, code, body)
+			}
+			switch {
+			case g.output == "json":
+				if err := json.NewEncoder(g.stdout).Encode(map[string]any{"ok": ok, "reasons": append([]string{}, not.Reasons...)}); err != nil || ok {
+					return err
+				}
+				return exit(1)
+			case ok:
+				fmt.Fprintln(g.stdout, "ok")
+				return nil
+			}
+			return fmt.Errorf("not ready: %s", strings.Join(not.Reasons, "; "))
+		},
+	}
+	c.Flags().BoolVar(&live, "live", false, "check liveness instead of readiness")
+	g.clientFlags(c)
+	return c
+}

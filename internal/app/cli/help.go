@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// helpTemplate starts every help page with the command's summary, which cobra omits if there is a description.
+const helpTemplate = `{{.Short}}.
+
+{{with .Long}}{{.}}
+
+{{end}}{{.UsageString}}`
+
+// completionExamples show how to load the completion script of each shell, once and permanently.
+var completionExamples = map[string]string{
+	"bash":       "  source <(quorate completion bash)\n  quorate completion bash > /etc/bash_completion.d/quorate",
+	"zsh":        "  source <(quorate completion zsh)\n  quorate completion zsh > \"${fpath[1]}/_quorate\"",
+	"fish":       "  quorate completion fish | source\n  quorate completion fish > ~/.config/fish/completions/quorate.fish",
+	"powershell": "  quorate completion powershell | Out-String | Invoke-Expression\n  quorate completion powershell >> $PROFILE",
+}
+
+// setUpHelp sets the layout of the help pages, and describes cobra's built-in commands in the same style as the others.
+func setUpHelp(root *cobra.Command) {
+	root.SetHelpTemplate(helpTemplate)
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", ".FlagUsagesWrapped 80 "))
+	root.InitDefaultHelpCmd()
+	root.InitDefaultCompletionCmd()
+	for _, c := range root.Commands() {
+		switch c.Name() {
+		case "help":
+			c.Short, c.Long = "Show help for a command", ""
+			c.Example = "  quorate help drain\n  quorate help replay log"
+		case "completion":
+			c.Short, c.Long = "Generate a completion script for bash, zsh, fish or PowerShell", ""
+			c.Example = completionExamples["bash"]
+			for _, shell := range c.Commands() {
+				shell.Short, shell.Long = "Generate the completion script for "+shell.Name(), ""
+				shell.Example = completionExamples[shell.Name()]
+				if shell.Name() == "bash" {
+					shell.Long = "The script requires the bash-completion package."
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"fmt"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+func initCommand(g *globals) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "init",
+		Short:   "Bootstrap a new cluster manually from a running replica",
+		GroupID: groupStart,
+		Long: `The replica at --addr becomes the first member, overriding any pending automatic
+bootstrap. The other waiting replicas then join it. The command fails if the
+replica sees a member of an existing cluster. It is not needed with
+cluster.bootstrap_expect.
+
+Warning: running init on a replica that cannot reach the existing cluster
+creates a second, independent cluster (split brain). Run it only once.`,
+		Example: "  quorate init\n  quorate init --addr 10.0.0.11:7302",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			client, err := g.client()
+			if err != nil {
+				return err
+			}
+			raw, err := client.post(cmd.Context(), "/api/v1/init")
+			if err != nil {
+				return fmt.Errorf("init: %w", err)
+			}
+			if g.output == "json" {
+				_, err := g.stdout.Write(raw)
+				return err
+			}
+			s, _, err := fetchStatus(cmd.Context(), g, 0)
+			if err != nil {
+				return err
+			}
+			others := ""
+			if s.Replica.Addresses.Gossip != "" {
+				others = "\nTo add replicas, configure them with cluster.join: [" + s.Replica.Addresses.Gossip + "]"
+			}
+			fmt.Fprintf(g.stdout, "Cluster %s formed with %s as its only member.%s\n", textfmt.ShortID(s.Cluster.ID), s.Replica.Name, others)
+			return nil
+		},
+	}
+	g.clientFlags(c)
+	return c
+}

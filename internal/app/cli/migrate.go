@@ -1,0 +1,126 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/quorate/quorate/config/migrate"
+	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+func migrateCommand(g *globals) *cobra.Command {
+	var o migrate.Options
+	var env []string
+	var verbose bool
+	c := &cobra.Command{
+		Use:     "migrate FILE|DIR...",
+		Short:   "Convert an httpd, mod_jk or WildFly configuration",
+		GroupID: groupMaintain,
+		Long: `DIR is /etc/httpd, /etc/apache2 or a copy. The result goes to stdout, secrets to
+separate files and a report to stderr: = copied, ~ converted, - not needed,
+! manual step. The exit code is 3 if there are manual steps. Review the entries
+marked "open now" first: their access restrictions could not be converted.`,
+		Example: `  quorate migrate /etc/httpd > quorate.yaml
+  quorate migrate --env SHOP=shop.example -D TLS httpd.conf > quorate.yaml
+  quorate migrate httpd.conf workers.properties > quorate.yaml
+  quorate migrate standalone-load-balancer.xml > quorate.yaml`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: interruptibly(func(_ *cobra.Command, args []string) error {
+			folder, err := filepath.Abs(o.Secrets)
+			if err != nil {
+				return err
+			}
+			o.Secrets = folder
+			if o.Env, err = variables(env); err != nil {
+				return server.ConfigError{Err: err}
+			}
+			r, err := migrate.Convert(disk{}, args, o)
+			if err != nil {
+				return server.ConfigError{Err: err}
+			}
+			if len(r.Secrets) > 0 {
+				if err := os.MkdirAll(folder, 0o700); err != nil {
+					return err
+				}
+			}
+			for _, s := range r.Secrets {
+				if err := keepSecret(filepath.Join(folder, s.Name), s.Text); err != nil {
+					return err
+				}
+			}
+			if g.output == "json" {
+				e := json.NewEncoder(g.stdout)
+				e.SetIndent("", "  ")
+				err = e.Encode(map[string]any{"yaml": string(r.Document), "report": r.Items, "warnings": r.Warnings, "hints": r.Hints})
+			} else if _, err = textfmt.Exact(g.stdout).Write(r.Document); err == nil {
+				fmt.Fprint(g.stderr, r.Report(verbose))
+			}
+			if err == nil && r.Count(migrate.Manual) > 0 {
+				return exit(3)
+			}
+			return err
+		}),
+	}
+	c.Flags().StringArrayVarP(&o.Defines, "define", "D", nil, "define `NAME` for <IfDefine>, like httpd -D (repeatable)")
+	c.Flags().StringArrayVar(&env, "env", nil, "set an httpd environment variable or a WildFly system property as `NAME=VALUE`; NAME alone uses the current environment (repeatable)")
+	c.Flags().StringArrayVar(&o.EnvFiles, "env-file", nil, "read environment variables from `FILE`, such as /etc/sysconfig/httpd (repeatable)")
+	c.Flags().StringArrayVar(&o.Modules, "module", nil, "treat the httpd module `NAME`, such as ssl, as loaded (repeatable)")
+	c.Flags().StringVar(&o.Root, "root", "", "resolve absolute paths in `DIR`, a copy of httpd's directory or of the host's file system")
+	c.Flags().StringVar(&o.Secrets, "secrets", ".", "write the secret files to `DIR`")
+	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "report every directive, including those that are not needed, and show hints about defaults")
+	g.outputFlag(c)
+	return c
+}
+
+// variables reads NAME=VALUE. A NAME alone is taken from the environment of this command, as docker does.
+func variables(given []string) (map[string]string, error) {
+	all := map[string]string{}
+	for _, v := range given {
+		name, value, ok := strings.Cut(v, "=")
+		if !ok {
+			value, ok = os.LookupEnv(name)
+		}
+		if !ok || name == "" {
+			return nil, fmt.Errorf("--env %s: must be NAME=VALUE, or the name of an environment variable that is set", name)
+		}
+		all[name] = value
+	}
+	return all, nil
+}
+
+// keepSecret writes a file that only its owner can read. An existing file is kept if it has
+// the same contents, else it is an error.
+func keepSecret(name string, text []byte) error {
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, os.ErrExist) {
+		old, err := os.ReadFile(name)
+		if err == nil && !bytes.Equal(old, text) {
+			err = fmt.Errorf("%s already exists with different contents: specify another directory with --secrets", name)
+		}
+		return err
+	}
+	if err != nil {
+		return folderFirst(err, name)
+	}
+	_, err = f.Write(text)
+	return errors.Join(err, f.Close())
+}
+
+// maxMigrated is how long a configuration to convert may be, in bytes. A longer file is something else, such
+// as a log.
+const maxMigrated = 8 << 20
+
+// disk implements migrate.Files.
+type disk struct{}
+
+func (disk) ReadFile(name string) ([]byte, error)  { return textfile.Read(name, maxMigrated) }
+func (disk) Glob(pattern string) ([]string, error) { return filepath.Glob(pattern) }
+func (disk) Readlink(name string) (string, error)  { return os.Readlink(name) }

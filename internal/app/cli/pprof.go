@@ -1,0 +1,22 @@
+//go:build profile
+
+package cli
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	_ "net/http/pprof"
+	"os"
+)
+
+// With the build tag `profile` the program also serves its profiles, at the address that PROFILE names.
+// `make profile` builds it so.
+func init() {
+	l, err := net.Listen("tcp", os.Getenv("PROFILE"))
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "PROFILE:", err)
+		os.Exit(1)
+	}
+	go http.Serve(l, nil)
+}

@@ -1,0 +1,18 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"io"
+	"testing"
+)
+
+func TestPromptHeedsCtrlC(t *testing.T) {
+	terminal, keys := io.Pipe()
+	defer keys.Close()
+	ctx, ctrlC := context.WithCancel(t.Context())
+	ctrlC()
+	if err := confirmed(ctx, terminal); !errors.Is(err, context.Canceled) {
+		t.Errorf("confirmed: %v, want the end of ctx", err)
+	}
+}

@@ -1,0 +1,198 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/raftnode/archive"
+)
+
+// replay has the flags that its subcommands share: where the archive is.
+type replay struct {
+	*globals
+	dirs []string
+}
+
+func replayCommand(g *globals) *cobra.Command {
+	r := &replay{globals: g}
+	c := &cobra.Command{
+		Use:     "replay",
+		Short:   "Inspect the history of a cluster offline",
+		GroupID: groupHistory,
+		Long: `Reads the archive in a data directory, even while the replica is running, or an
+exported file. Repeat --dir to combine several replicas. The replay commands
+never modify the archive or connect to a replica.`,
+		Example: `  quorate replay info
+  quorate replay verify --dir /var/lib/quorate
+  quorate replay info --dir lb1.tar --dir lb2.tar`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	c.PersistentFlags().StringArrayVar(&r.dirs, "dir", nil, "`PATH` of a data directory, archive or exported file; repeatable (default: ./quorate-data, otherwise /var/lib/quorate)")
+	c.PersistentFlags().StringVar(&g.file, "config", os.Getenv("QUORATE_CONFIG"), "read replica.data_dir from this configuration `FILE` (QUORATE_CONFIG)")
+	c.AddCommand(replayInfo(r), replayLog(r), replayState(r), replayDiff(r), replayWhy(r), replayBisect(r), replayStep(r),
+		replayVerify(r), replayExport(r), replayImport(r))
+	return c
+}
+
+// open opens the archive. If no flag names a folder, it prints which one it reads.
+func (r *replay) open() (*archive.Reader, error) {
+	dirs := r.dirs
+	if len(dirs) == 0 {
+		dir, err := r.defaultDir()
+		if err != nil {
+			return nil, err
+		}
+		fmt.Fprintf(r.stderr, "Reading %s\n", dir)
+		dirs = []string{dir}
+	}
+	a, err := archive.OpenReader(dirs...)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && len(r.dirs) == 0, errors.Is(err, archive.ErrNone):
+		return nil, textfmt.WithHint(err, "Specify a replica's data directory (replica.data_dir) with --dir PATH, or its configuration with --config FILE.\n"+
+			"  A packaged installation stores its data in "+packagedDir+".\n"+
+			"  To query a running replica instead: quorate workers --at TIME")
+	case errors.Is(err, fs.ErrPermission):
+		return nil, textfmt.WithHint(err, "Run this command as the service user or as root")
+	case err != nil:
+		return nil, err
+	}
+	return a, nil
+}
+
+// doubt warns if the dates of the history may be wrong at one of some moments.
+func (r *replay) doubt(a *archive.Reader, moments ...history.Moment) {
+	var told []string
+	for _, m := range moments {
+		doubts, _ := m.Doubts(a) // what is damaged there is reported when it is read
+		for _, d := range doubts {
+			if !slices.Contains(told, d) {
+				told = append(told, d)
+				fmt.Fprintf(r.stderr, "quorate: warning: %s\n", d)
+			}
+		}
+	}
+}
+
+// defaultDir is the data directory of the configuration. Without a configuration file it is
+// the one in this folder, or else the one that the Linux packages use.
+func (r *replay) defaultDir() (string, error) {
+	c, err := r.load()
+	if err != nil {
+		return "", err
+	}
+	if _, err := os.Stat(c.Replica.DataDir); r.file == "" && errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(packagedDir); err == nil {
+			return packagedDir, nil
+		}
+	}
+	return c.Replica.DataDir, nil
+}
+
+const packagedDir = "/var/lib/quorate"
+
+func replayInfo(r *replay) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "info",
+		Short: "Show the period that the history covers and any gaps",
+		Example: `  quorate replay info
+  quorate replay info --dir lb1/ --dir lb2/ -o json`,
+		Args: cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			a, err := r.open()
+			if err != nil {
+				return err
+			}
+			return r.printInfo(a)
+		},
+	}
+	r.outputFlag(c)
+	return c
+}
+
+func (r *replay) printInfo(a *archive.Reader) error {
+	list := a.Info()
+	wrong, err := a.Misdated()
+	if err != nil {
+		return err
+	}
+	if r.output == "json" {
+		out := make([]replicaInfo, 0, len(list))
+		for _, i := range list {
+			out = append(out, infoJSON(i))
+		}
+		misdated := make([]misdatedInfo, 0, len(wrong))
+		for _, m := range wrong {
+			misdated = append(misdated, misdatedInfo{m.From, m.To, int(m.By.Seconds())})
+		}
+		return json.NewEncoder(r.stdout).Encode(map[string]any{"replicas": out, "misdated": misdated})
+	}
+	for _, i := range list {
+		gaps := "no gaps"
+		if len(i.Gaps) > 0 {
+			gaps = textfmt.Plural(len(i.Gaps), "gap", "gaps") + " (" + gapList(i.Gaps) + ")"
+		}
+		fmt.Fprintf(r.stdout, "%s: %d to %d, %s to %s, %s, %s\n", i.Replica, i.First, i.Last,
+			i.From.In(r.zone()).Format(time.RFC3339), i.To.In(r.zone()).Format(time.RFC3339), gaps, textfmt.Size(i.Bytes))
+	}
+	for _, m := range wrong {
+		fmt.Fprintln(r.stdout, m)
+	}
+	return nil
+}
+
+// gapList lists missing entries: "401 to 600, 812 to 900".
+func gapList(gaps []archive.Gap) string {
+	var list []string
+	for _, g := range gaps {
+		list = append(list, fmt.Sprintf("%d to %d", g.From, g.To))
+	}
+	return strings.Join(list, ", ")
+}
+
+// replicaInfo is archive.Info as JSON.
+type replicaInfo struct {
+	Replica  string    `json:"replica"`
+	First    uint64    `json:"first"`
+	Last     uint64    `json:"last"`
+	From     time.Time `json:"from"`
+	To       time.Time `json:"to"`
+	Gaps     []gapInfo `json:"gaps"`
+	Entries  int       `json:"entries"`
+	Segments int       `json:"segments"`
+	Bytes    int64     `json:"bytes"`
+}
+
+// misdatedInfo is archive.Misdated as JSON.
+type misdatedInfo struct {
+	From  uint64 `json:"from"`
+	To    uint64 `json:"to"`
+	Ahead int    `json:"ahead_seconds"`
+}
+
+type gapInfo struct {
+	From uint64 `json:"from"`
+	To   uint64 `json:"to"`
+}
+
+func infoJSON(i archive.Info) replicaInfo {
+	return replicaInfo{i.Replica, i.First, i.Last, i.From, i.To, gapsJSON(i.Gaps), i.Entries, i.Segments, i.Bytes}
+}
+
+func gapsJSON(gaps []archive.Gap) []gapInfo {
+	out := make([]gapInfo, 0, len(gaps))
+	for _, g := range gaps {
+		out = append(out, gapInfo(g))
+	}
+	return out
+}

@@ -1,0 +1,66 @@
+package cli
+
+import (
+	"fmt"
+
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/spf13/cobra"
+)
+
+func replayBisect(r *replay) *cobra.Command {
+	var when, from, to string
+	c := &cobra.Command{
+		Use:   "bisect --when CONDITION",
+		Short: "Find the Raft log entry that made a condition true",
+		Long:  history.ConditionHelp,
+		Example: `  quorate replay bisect --when 'worker("app-4").load < 0'
+  quorate replay bisect --when '!context("w1", "/shop").enabled'
+  quorate replay bisect --from 14:00 --when 'usable("/shop") == 0'`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if when == "" {
+				return usageError{fmt.Errorf(`--when is required, for example --when 'worker("w1").load < 0'`)}
+			}
+			holds, err := history.ParseCondition(when)
+			if err != nil {
+				return usageError{fmt.Errorf("--when: %w", err)}
+			}
+			begin, err := r.momentFlag("from", from)
+			if err != nil {
+				return err
+			}
+			a, end, err := r.openAt("to", to)
+			if err != nil {
+				return err
+			}
+			r.doubt(a, begin)
+			first, err := begin.FirstIn(a)
+			if err != nil {
+				return err
+			}
+			last, err := end.LastIn(a)
+			if err != nil {
+				return err
+			}
+			first = max(first, history.FirstIndex(a))
+			if first > last {
+				return usageError{fmt.Errorf("--from %d is later than --to %d", first, last)}
+			}
+			found, err := history.Bisect(cmd.Context(), a, holds, first, last)
+			if err != nil {
+				return fmt.Errorf("bisect: %w", err)
+			}
+			if r.output == "json" {
+				return r.printJSON(found)
+			}
+			found.Time = found.Time.In(r.zone())
+			fmt.Fprintln(r.stdout, found)
+			return nil
+		},
+	}
+	c.Flags().StringVar(&when, "when", "", "`CONDITION` to search for")
+	c.Flags().StringVar(&from, "from", "", "start `TIME` or index")
+	c.Flags().StringVar(&to, "to", "", "end `TIME` or index")
+	r.outputFlag(c)
+	return c
+}

@@ -1,0 +1,86 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+func replayDiff(r *replay) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "diff FROM TO",
+		Short: "Compare the state at two points in time",
+		Long: `The output marks additions with +, removals with - and changes with ~. Put "--"
+before arguments that start with a hyphen. Each argument is
+` + history.MomentHelp + ".",
+		Example: `  quorate replay diff 8402 8412
+  quorate replay diff 14:05 14:10
+  quorate replay diff 5m now
+  quorate replay diff -- -10m -5m`,
+		Args: cobra.ExactArgs(2),
+		RunE: func(_ *cobra.Command, args []string) error {
+			a, err := r.open()
+			if err != nil {
+				return err
+			}
+			var states [2]*fsm.State
+			out := struct {
+				From    uint64           `json:"from"`
+				To      uint64           `json:"to"`
+				Changes []history.Change `json:"changes"`
+			}{}
+			for i, at := range []*uint64{&out.From, &out.To} {
+				m, err := r.parseMoment(args[i])
+				if err != nil {
+					return usageError{err}
+				}
+				r.doubt(a, m)
+				state, last, err := history.StateAt(a, m)
+				if err != nil {
+					return err
+				}
+				states[i], *at = state, last.Index
+			}
+			out.Changes = history.Changes(states[0], states[1])
+			if r.output == "json" {
+				return r.printJSON(out)
+			}
+			return r.paged(false, func(w io.Writer) error { return printChanges(w, out.Changes) })
+		},
+	}
+	r.pagerFlag(c)
+	r.outputFlag(c)
+	return c
+}
+
+var signs = map[string]string{"added": "+", "removed": "-", "changed": "~"}
+
+func printChanges(w io.Writer, list []history.Change) error {
+	if len(list) == 0 {
+		_, err := fmt.Fprintln(w, "No change.")
+		return err
+	}
+	of := func(c history.Change) string {
+		if c.Route == "" && c.Context != "" {
+			return "all workers"
+		}
+		return cmp.Or(c.Route, "shared")
+	}
+	width := 0
+	for _, c := range list {
+		width = max(width, len(of(c)))
+	}
+	for _, c := range list {
+		line := fmt.Sprintf("%s %-*s  %s", signs[c.Change], width, of(c), strings.Join(textfmt.NonEmpty(c.Context, c.Detail), " "))
+		if _, err := fmt.Fprintln(w, strings.TrimRight(line, " ")); err != nil {
+			return err
+		}
+	}
+	return nil
+}

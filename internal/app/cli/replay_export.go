@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/quorate/quorate/raftnode/archive"
+	"github.com/spf13/cobra"
+)
+
+func replayExport(r *replay) *cobra.Command {
+	redact := false
+	c := &cobra.Command{
+		Use:   "export FILE",
+		Short: "Export the history to a single file",
+		Long: `The file is a tar archive that every replay command accepts as --dir. --redact
+consistently replaces the names of workers, hosts, paths, replicas and
+operators, and any recorded reasons.`,
+		Example: `  quorate replay export history.tar
+  quorate replay export --redact --dir /var/lib/quorate for-support.tar`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			a, err := r.open()
+			if err != nil {
+				return err
+			}
+			f, err := os.OpenFile(args[0], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+			if err != nil {
+				return folderFirst(fmt.Errorf("export: %w", err), args[0])
+			}
+			write := a.Export
+			if redact {
+				write = a.ExportRedacted
+			}
+			err = interruptible(cmd.Context(), func() error { return write(f) })
+			if err := errors.Join(err, f.Close()); err != nil {
+				return fmt.Errorf("export %s: %w", args[0], errors.Join(err, os.Remove(args[0])))
+			}
+			return r.printPlace(args[0])
+		},
+	}
+	c.Flags().BoolVar(&redact, "redact", false, "replace names and reasons with pseudonyms")
+	return c
+}
+
+func replayImport(r *replay) *cobra.Command {
+	return &cobra.Command{
+		Use:   "import FILE [DIR]",
+		Short: "Unpack an exported history into a new directory",
+		Long: `By default, the directory is named after the file. The replay commands read a
+directory faster than an exported file.`,
+		Example: `  quorate replay import history.tar
+  quorate replay log --dir history`,
+		Args: cobra.RangeArgs(1, 2),
+		RunE: func(_ *cobra.Command, args []string) error {
+			dir := strings.TrimSuffix(filepath.Base(args[0]), filepath.Ext(args[0]))
+			if len(args) == 2 {
+				dir = args[1]
+			}
+			if err := archive.Import(args[0], dir); err != nil {
+				return fmt.Errorf("import: %w", err)
+			}
+			return r.printPlace(dir)
+		},
+	}
+}
+
+// printPlace describes the archive that was written to a place.
+func (r *replay) printPlace(place string) error {
+	a, err := archive.OpenReader(place)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(r.stdout, "%s:\n", place)
+	return r.printInfo(a)
+}

@@ -1,0 +1,124 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/raftnode/archive"
+	"github.com/spf13/cobra"
+)
+
+func replayLog(r *replay) *cobra.Command {
+	var from, to string
+	var follow bool
+	var wanted filter
+	c := &cobra.Command{
+		Use:   "log",
+		Short: "List the recorded changes, one per line",
+		Example: `  quorate replay log --from -10m
+  quorate replay log --from 8402 --to 8412 -o json
+  quorate replay log --worker app-3 --op DRAIN,HOLD,RELEASE
+  quorate replay log --from 14:05 -f`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			begin, err := r.momentFlag("from", from)
+			if err != nil {
+				return err
+			}
+			end, err := r.momentFlag("to", to)
+			if err != nil {
+				return err
+			}
+			if follow && to != "" {
+				return usageError{fmt.Errorf("--follow cannot be used with --to")}
+			}
+			a, err := r.open()
+			if err != nil {
+				return err
+			}
+			r.doubt(a, begin, end)
+			first, err := begin.FirstIn(a)
+			if err != nil {
+				return err
+			}
+			last := uint64(0)
+			if to != "" {
+				if last, err = end.LastIn(a); err != nil {
+					return err
+				}
+				if end.Before(begin) {
+					return usageError{fmt.Errorf("--from %s is later than --to %s", from, to)}
+				}
+				if last < first { // nothing happened then
+					if r.output != "json" {
+						fmt.Fprintln(r.stdout, "No change.")
+					}
+					return nil
+				}
+			}
+			return r.paged(follow, func(w io.Writer) error {
+				l := historyLog{r: r, p: newEventPrinter(r.globals, w), wanted: &wanted, last: max(first, 1) - 1}
+				return l.print(cmd.Context(), a, first, last, follow)
+			})
+		},
+	}
+	c.Flags().StringVar(&from, "from", "", "start `TIME`: "+history.MomentHelp)
+	c.Flags().StringVar(&to, "to", "", "end `TIME` or index")
+	c.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new events until interrupted")
+	wanted.flags(c)
+	r.pagerFlag(c)
+	r.outputFlag(c)
+	return c
+}
+
+// historyLog prints records. If the archive is damaged, it prints all records that can be read.
+type historyLog struct {
+	r       *replay
+	p       *eventPrinter
+	wanted  *filter
+	last    uint64 // index of the last entry printed
+	damaged bool
+}
+
+func (l *historyLog) print(ctx context.Context, a *archive.Reader, first, last uint64, follow bool) error {
+	for rec, err := range a.Records(first, last) {
+		if err := l.add(&rec, err); err != nil || ctx.Err() != nil {
+			return err
+		}
+	}
+	if err := l.p.flush(); err != nil {
+		return err
+	}
+	if follow {
+		for rec, err := range a.Follow(ctx, max(l.last+1, first)) {
+			if err := l.add(&rec, err); err != nil {
+				return err
+			}
+			if err := l.p.flush(); err != nil {
+				return err
+			}
+		}
+	}
+	if l.damaged {
+		return exit(3)
+	}
+	return nil
+}
+
+func (l *historyLog) add(rec *archive.Record, damage error) error {
+	if damage != nil {
+		l.damaged = true
+		fmt.Fprintf(l.r.stderr, "quorate: warning: %v\n", damage)
+		return nil
+	}
+	events := history.Events(rec, l.last)
+	l.last = rec.Index
+	for _, e := range events {
+		if err := l.p.add(&e, l.wanted); err != nil {
+			return err
+		}
+	}
+	return nil
+}

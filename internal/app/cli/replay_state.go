@@ -1,0 +1,107 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/mcmp"
+	"github.com/quorate/quorate/raftnode/archive"
+	"github.com/spf13/cobra"
+)
+
+func replayState(r *replay) *cobra.Command {
+	var at string
+	var info bool
+	c := &cobra.Command{
+		Use:   "state",
+		Short: "Show the workers and contexts at a point in time",
+		Long:  `Without --at, shows the latest state.`,
+		Example: `  quorate replay state --at 14:05
+  quorate replay state --at 8412 --info
+  quorate replay state --at -10m -o json`,
+		Args: cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			a, m, err := r.openAt("at", at)
+			if err != nil {
+				return err
+			}
+			state, last, err := history.StateAt(a, m)
+			if err != nil {
+				return earliest(err)
+			}
+			if info {
+				_, err := textfmt.Exact(r.stdout).Write(mcmp.Info(state))
+				return err
+			}
+			w := history.WorkersIn(state, last.Index, m)
+			if r.output == "json" {
+				return r.printJSON(w)
+			}
+			return r.paged(false, func(out io.Writer) error {
+				return printState(out, &w, placeOf(last.Index, history.TimeOf(state), r.zone()), r.colour())
+			})
+		},
+	}
+	c.Flags().StringVar(&at, "at", "", "show the state at `TIME`: "+history.MomentHelp)
+	c.Flags().BoolVar(&info, "info", false, "print the MCMP INFO response instead; its counters are 0 because they are not recorded")
+	r.pagerFlag(c)
+	r.outputFlag(c)
+	return c
+}
+
+// openAt opens the archive and reads the value of a flag such as --at. Without a value the moment is the newest entry.
+func (r *replay) openAt(flag, at string) (*archive.Reader, history.Moment, error) {
+	m, err := r.momentFlag(flag, at)
+	if err != nil {
+		return nil, m, err
+	}
+	a, err := r.open()
+	if err != nil {
+		return nil, m, err
+	}
+	if at == "" {
+		m.Index = history.LastIndex(a)
+	}
+	r.doubt(a, m)
+	return a, m, nil
+}
+
+func printState(out io.Writer, list *admin.Workers, at string, c textfmt.Colour) error {
+	workers := textfmt.Table{Head: []string{"WORKER", "ADDRESS", "LOAD", "STATUS"}, Right: map[string]bool{"LOAD": true}}
+	contexts := textfmt.Table{Head: []string{"WORKER", "CONTEXT", "ALIASES", "STATUS"}}
+	usable := 0
+	slices.SortFunc(list.Workers, func(a, b admin.Worker) int { return textfmt.Natural(a.Route, b.Route) })
+	for _, w := range list.Workers {
+		workers.Add(w.Route, w.Address(), strconv.Itoa(w.Load), paintStatus(w.Status, c))
+		if w.Usable {
+			usable++
+		}
+		if !ordinary(w) {
+			workers.Note(w.Why)
+		}
+		for _, k := range w.Contexts {
+			contexts.Add(w.Route, k.Path, k.Hosts(), strings.ToLower(k.Effective))
+			if k.Hold != nil {
+				contexts.Note(holdNote(k.Hold))
+			}
+		}
+	}
+	total := contexts.Len()
+	fmt.Fprintf(out, "at %s\n", at)
+	if len(list.Workers) > 0 {
+		workers.Print(out)
+		fmt.Fprintln(out)
+	}
+	if total > 0 {
+		contexts.Print(out)
+		fmt.Fprintln(out)
+	}
+	_, err := fmt.Fprintf(out, "%s, %d available\n", textfmt.Plural(len(list.Workers), "worker", "workers"), usable)
+	return err
+}

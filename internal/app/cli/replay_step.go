@@ -1,0 +1,326 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	tea "charm.land/bubbletea/v2"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/raftnode/archive"
+)
+
+func replayStep(r *replay) *cobra.Command {
+	var at string
+	c := &cobra.Command{
+		Use:   "step",
+		Short: "Step through the history interactively",
+		Long: `Shows the workers after each change, marked + (added), - (removed) or ~
+(changed). Use the left and right arrow keys to step, g to jump to an index or
+time, / to filter by worker name, and q to quit.`,
+		Example: `  quorate replay step
+  quorate replay step --at 14:05`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !textfmt.IsTerminal(r.stdout) {
+				return usageError{errors.New("step requires a terminal; use `quorate replay log` or `quorate replay state` instead")}
+			}
+			a, m, err := r.openAt("at", at)
+			if err != nil {
+				return err
+			}
+			s := newStepper(a, r.colour())
+			s.zone = r.zone()
+			if s.jump(m); s.problem != "" {
+				return errors.New(s.problem)
+			}
+			_, err = tea.NewProgram(s, tea.WithContext(cmd.Context())).Run()
+			if errors.Is(err, tea.ErrInterrupted) {
+				return nil
+			}
+			return err
+		},
+	}
+	c.Flags().StringVar(&at, "at", "", "start `TIME` or index (default: the latest entry)")
+	return c
+}
+
+// stepper shows one entry of the history on the terminal.
+type stepper struct {
+	a      *archive.Reader
+	colour textfmt.Colour
+	height int
+	zone   *time.Location
+
+	entry       archive.Record
+	before, now *fsm.State
+	events      []string // what the entry did
+
+	only    string // only workers with this text in their name are shown
+	top     int    // first row on the screen
+	asking  string // "jump to", "worker": the prompt that is open
+	typed   string
+	problem string // why the last key did nothing
+}
+
+func newStepper(a *archive.Reader, c textfmt.Colour) *stepper {
+	return &stepper{a: a, colour: c, height: 24, zone: time.UTC}
+}
+
+func (s *stepper) Init() tea.Cmd { return nil }
+
+func (s *stepper) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
+	switch msg := msg.(type) {
+	case tea.WindowSizeMsg:
+		s.height = msg.Height
+	case tea.KeyPressMsg:
+		s.problem = ""
+		if msg.String() == "ctrl+c" {
+			return s, tea.Quit
+		}
+		if s.asking != "" {
+			s.answer(msg)
+			return s, nil
+		}
+		return s, s.key(msg.String())
+	}
+	return s, nil
+}
+
+func (s *stepper) key(k string) tea.Cmd {
+	switch k {
+	case "q", "esc":
+		return tea.Quit
+	case "right", "l", "n", "space":
+		s.forward()
+	case "left", "h", "p":
+		s.back()
+	case "home":
+		s.jump(history.Moment{Index: history.FirstIndex(s.a)})
+	case "end":
+		s.jump(history.Moment{Index: history.LastIndex(s.a)})
+	case "g":
+		s.asking = "jump to"
+	case "/":
+		s.asking = "worker"
+	case "up", "k":
+		s.top--
+	case "down", "j":
+		s.top++
+	case "pgup":
+		s.top -= s.room()
+	case "pgdown":
+		s.top += s.room()
+	}
+	return nil
+}
+
+// answer takes a key while a prompt is open.
+func (s *stepper) answer(k tea.KeyPressMsg) {
+	switch k.String() {
+	case "esc":
+		s.asking, s.typed = "", ""
+	case "backspace":
+		_, last := utf8.DecodeLastRuneInString(s.typed)
+		s.typed = s.typed[:len(s.typed)-last]
+	case "enter":
+		asked, text := s.asking, strings.TrimSpace(s.typed)
+		s.asking, s.typed = "", ""
+		if asked == "worker" {
+			s.only, s.top = text, 0
+			return
+		}
+		m, err := history.ParseMoment(text, time.Now())
+		if err != nil {
+			s.problem = err.Error()
+			return
+		}
+		s.jump(m)
+	default:
+		s.typed += k.Text
+	}
+}
+
+// jump goes to the last entry at a moment.
+func (s *stepper) jump(m history.Moment) {
+	index, err := m.LastIn(s.a)
+	if err == nil {
+		err = s.show(index)
+	}
+	if err != nil {
+		s.problem = err.Error()
+	}
+}
+
+// show goes to an index: it reads the state there and the one before.
+func (s *stepper) show(index uint64) error {
+	now, entry, err := s.a.StateAt(index)
+	if err != nil {
+		return err
+	}
+	before := now // the archive begins with this state, so it shows no change
+	if len(entry.Entry.Commands) > 0 {
+		if b, _, err := s.a.StateAt(entry.Previous); err == nil {
+			before = b
+		}
+	}
+	s.entry, s.before, s.now = entry, before, now
+	s.events = nil
+	for _, e := range history.Events(&entry, 0) {
+		s.events = append(s.events, strings.Join(textfmt.NonEmpty(e.Op, e.Route, e.Context, e.Detail), " "))
+	}
+	s.scroll()
+	return nil
+}
+
+// forward goes to the next entry that changed one of the workers shown.
+func (s *stepper) forward() {
+	for next, err := range s.a.Records(s.entry.Index+1, 0) {
+		if err == nil && !s.concerns(&next) {
+			continue
+		}
+		if err == nil {
+			err = s.show(next.Index)
+		}
+		if err != nil {
+			s.problem = err.Error()
+		}
+		return
+	}
+	s.problem = "no later changes"
+}
+
+// back goes to the previous such entry. Entries can only be read forward, so it reads longer
+// and longer pieces of the history before this entry.
+func (s *stepper) back() {
+	first := history.FirstIndex(s.a)
+	for span := uint64(64); s.entry.Index > first; span *= 8 {
+		from, found := first, uint64(0)
+		if s.entry.Index > first+span {
+			from = s.entry.Index - span
+		}
+		for r, err := range s.a.Records(from, s.entry.Index-1) {
+			if err == nil && s.concerns(&r) {
+				found = r.Index
+			}
+		}
+		if found != 0 {
+			if err := s.show(found); err != nil {
+				s.problem = err.Error()
+			}
+			return
+		}
+		if from == first {
+			break
+		}
+	}
+	s.problem = "no earlier changes"
+}
+
+func (s *stepper) concerns(r *archive.Record) bool {
+	for _, e := range history.Events(r, 0) {
+		if strings.Contains(e.Route, s.only) {
+			return true
+		}
+	}
+	return false
+}
+
+// row is one line of the table of workers and contexts.
+type row struct {
+	sign string // "+", "-", "~", " "
+	text string
+}
+
+// rows lists the workers with their contexts, including those that this entry removed.
+func (s *stepper) rows() []row {
+	signed := map[[2]string]string{}
+	for _, c := range history.Changes(s.before, s.now) {
+		at := [2]string{c.Route, c.Context}
+		signed[at] = cmp.Or(signed[at], signs[c.Change])
+	}
+	list := history.WorkersIn(s.now, s.entry.Index, history.Moment{}).Workers
+	for _, was := range history.WorkersIn(s.before, 0, history.Moment{}).Workers {
+		i := slices.IndexFunc(list, func(w admin.Worker) bool { return w.Route == was.Route })
+		if i < 0 {
+			was.Status, was.Contexts = "removed", nil
+			list = append(list, was)
+			continue
+		}
+		for _, k := range was.Contexts {
+			if signed[[2]string{was.Route, k.Path}] == "-" {
+				k.Effective = "removed"
+				list[i].Contexts = append(list[i].Contexts, k)
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b admin.Worker) int { return textfmt.Natural(a.Route, b.Route) })
+	var out []row
+	for _, w := range list {
+		if !strings.Contains(w.Route, s.only) {
+			continue
+		}
+		out = append(out, row{signed[[2]string{w.Route, ""}], fmt.Sprintf("%-12s load %3d  %-9s %s", w.Route, w.Load, w.Status, w.Address())})
+		for _, k := range w.Contexts {
+			out = append(out, row{signed[[2]string{w.Route, k.Path}], fmt.Sprintf("    %-20s %-9s %s", k.Path, strings.ToLower(k.Effective), k.Hosts())})
+		}
+	}
+	return out
+}
+
+// frame is the number of lines around the rows.
+const frame = 7
+
+func (s *stepper) room() int { return max(1, s.height-frame) }
+
+// scroll moves the rows so that the first change is visible.
+func (s *stepper) scroll() {
+	first := slices.IndexFunc(s.rows(), func(r row) bool { return r.sign != "" })
+	if first >= 0 && (first < s.top || first >= s.top+s.room()) {
+		s.top = first
+	}
+}
+
+func (s *stepper) View() tea.View {
+	var b strings.Builder
+	fmt.Fprintf(&b, "at %s  (%d to %d)\n", placeOf(s.entry.Index, history.TimeOf(s.now), s.zone), history.FirstIndex(s.a), history.LastIndex(s.a))
+	what := "nothing changed"
+	if len(s.events) > 0 {
+		what = s.events[0]
+	}
+	if more := len(s.events) - 1; more > 0 {
+		what += fmt.Sprintf(" (and %d more)", more)
+	}
+	fmt.Fprintf(&b, "%s\n\n", what)
+	rows := s.rows()
+	s.top = max(0, min(s.top, len(rows)-s.room()))
+	for _, r := range rows[s.top:min(len(rows), s.top+s.room())] {
+		line := fmt.Sprintf("%1s %s", r.sign, r.text)
+		if r.sign != "" {
+			line = s.colour.Yellow(line)
+		}
+		fmt.Fprintln(&b, line)
+	}
+	fmt.Fprintln(&b)
+	switch {
+	case s.asking != "":
+		fmt.Fprintf(&b, "%s: %s_", s.asking, s.typed)
+	case s.problem != "":
+		b.WriteString(s.problem)
+	case s.only != "":
+		fmt.Fprintf(&b, "filter: %q (press / and Enter to clear)", s.only)
+	}
+	b.WriteString("\nleft/right: previous/next change   g: jump   /: filter   q: quit")
+	v := tea.NewView(textfmt.Lines(b.String()))
+	v.AltScreen = true
+	return v
+}

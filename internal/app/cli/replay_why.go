@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/server"
+	"github.com/spf13/cobra"
+)
+
+func replayWhy(r *replay) *cobra.Command {
+	var f questionFlags
+	c := &cobra.Command{
+		Use:   "why [URL]",
+		Short: "Explain how a request was routed at a point in time",
+		Long: `The history does not record worker reachability or the round-robin position, so
+the selected worker can differ from the actual one.`,
+		Example: `  quorate replay why --at 14:05 http://localhost/shop/a
+  quorate replay why --at 8412 --path /shop/a --cookie JSESSIONID=8F.app-4`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			q, err := f.question(cmd, args)
+			if err != nil {
+				return err
+			}
+			conf, err := config.Load(config.Source{}) // the defaults
+			if r.file != "" {
+				conf, err = r.load()
+			}
+			if err != nil {
+				return err
+			}
+			a, m, err := r.openAt("at", q.At)
+			if err != nil {
+				return err
+			}
+			table, index, err := history.TableAt(a, m)
+			if err != nil {
+				return earliest(err)
+			}
+			why := history.ExplainPast(table, index, m.Instant(table.State()), q, server.RequestSettings(conf), history.NotKnown)
+			if r.output == "json" {
+				return r.printJSON(why)
+			}
+			printWhy(r.stdout, &why, r.zone())
+			return nil
+		},
+	}
+	f.on(c)
+	r.outputFlag(c)
+	return c
+}

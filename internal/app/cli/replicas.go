@@ -1,0 +1,251 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+func replicasCommand(g *globals) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "replicas",
+		Short:   "List the cluster members, remove one or transfer leadership",
+		GroupID: groupLook,
+		Example: `  quorate replicas
+  quorate replicas remove lb3
+  quorate replicas transfer lb1`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s, _, err := fetchStatus(cmd.Context(), g, 0)
+			if err != nil {
+				return err
+			}
+			if g.output == "json" {
+				return json.NewEncoder(g.stdout).Encode(map[string]any{"replicas": s.Replicas})
+			}
+			printMembers(g.stdout, s)
+			return nil
+		},
+	}
+	g.clientFlags(c)
+	c.AddCommand(removeCommand(g), transferCommand(g))
+	return c
+}
+
+func printMembers(w io.Writer, s *admin.Status) {
+	var last uint64
+	for _, r := range s.Replicas {
+		last = max(last, r.AppliedIndex)
+	}
+	t := textfmt.Table{Head: []string{"REPLICA", "ID", "ROLE", "VOTER", "LAG", "CLUSTER", "VERSION"}, Right: map[string]bool{"LAG": true}}
+	rows := slices.SortedFunc(slices.Values(s.Replicas), func(a, b admin.Replica) int {
+		return cmp.Or(textfmt.Natural(a.Name, b.Name), textfmt.Natural(a.ID, b.ID))
+	})
+	for _, r := range rows {
+		name, behind := r.Name, "-"
+		if r.ID == s.Replica.ID {
+			name += " *"
+		}
+		if r.Reachable {
+			behind = strconv.FormatUint(last-r.AppliedIndex, 10)
+		}
+		t.Add(name, textfmt.ShortID(r.ID), r.Role, textfmt.YesNo(r.Voter), behind, textfmt.Dash(r.Addresses.Cluster), textfmt.Dash(r.Version))
+	}
+	t.Print(w)
+	if s.Cluster.ID != "" {
+		fmt.Fprintf(w, "%s, %s.\n", textfmt.Plural(s.Cluster.Voters, "voter", "voters"), textfmt.MayFail(s.Cluster.FailureTolerance))
+	}
+	printMayStop(w, s)
+}
+
+// printMayStop says whether a replica can be stopped now, and what that means for users and workers.
+func printMayStop(w io.Writer, s *admin.Status) {
+	if s.Cluster.Leader == "" { // the first line of the status says what is wrong
+		return
+	}
+	worst := server.Harmless
+	for i := range s.Replicas {
+		if s.Replicas[i].Reachable {
+			worst = min(worst, server.StoppingOf(s, &s.Replicas[i]))
+		}
+	}
+	line := ""
+	switch worst {
+	case server.NoReplica:
+		line = "This is the only replica: stopping it interrupts all traffic."
+	case server.NoOtherReady:
+		line = "Do not stop a replica that is serving traffic: no other replica is ready to take over."
+	case server.NoQuorum:
+		line = "Do not stop another voter: the cluster would lose quorum. Traffic would continue, but registrations and changes would fail."
+	case server.FewerWorkers:
+		line = "Any one replica can be stopped without losing quorum, but some replicas cannot reach every worker; see `quorate workers`."
+	case server.Harmless:
+		line = "Any one replica can be stopped without losing quorum or access to a worker. Clients that connect directly to that replica must use another one."
+	}
+	if name := firstUnready(s); name != "" && !worst.Harmful() {
+		line = fmt.Sprintf("Do not stop another replica until %s is ready for traffic.", name)
+	}
+	fmt.Fprintln(w, strings.Join(textfmt.Wrap(line, 80), "\n"))
+}
+
+func removeCommand(g *globals) *cobra.Command {
+	var reason string
+	c := &cobra.Command{
+		Use:   "remove NAME|ID",
+		Short: "Permanently remove a replica from the cluster",
+		Long: `A leader first transfers leadership. A voter is replaced by a non-voter if one
+exists. The command fails if the cluster would lose quorum.
+
+Warning: removal cannot be undone and can reduce the failure tolerance. The
+replica's ID is banned, so the host can rejoin only with an empty data
+directory.`,
+		Example: "  quorate replicas remove lb3\n  quorate replicas remove 8b0e4c1a",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var gone admin.Removed
+			raw, err := g.changeMembers(cmd.Context(), "remove", args[0], "DELETE", admin.URLFor("/api/v1/replicas/{replica}", args[0], nil), reason, &gone)
+			if err != nil {
+				return err
+			}
+			if g.output == "json" {
+				_, err := g.stdout.Write(raw)
+				return err
+			}
+			s, err := settled(cmd.Context(), g, gone.ID)
+			if err != nil {
+				return err
+			}
+			fmt.Fprintln(g.stdout, removedText(gone, s))
+			return nil
+		},
+	}
+	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the process log")
+	g.clientFlags(c)
+	return c
+}
+
+// settled waits until the asked replica no longer lists the removed one, and until a non-voter
+// has taken its place. The result is nil if the asked replica was removed itself, or does not
+// answer.
+func settled(ctx context.Context, g *globals, gone string) (*admin.Status, error) {
+	p := textfmt.NewProgress(g.stderr)
+	defer p.End()
+	for end := time.Now().Add(10 * time.Second); ; {
+		s, _, err := fetchStatus(ctx, g, 0)
+		if err != nil || s.Replica.ID == gone {
+			return nil, ctx.Err()
+		}
+		next := slices.IndexFunc(s.Replicas, func(r admin.Replica) bool { return !r.Voter && r.Reachable && r.ID != gone })
+		known := slices.ContainsFunc(s.Replicas, func(r admin.Replica) bool { return r.ID == gone })
+		left := time.Until(end)
+		if left <= 0 || !known && (s.Cluster.Voters >= s.Cluster.WantedVoters || next < 0) {
+			return s, nil
+		}
+		if !known {
+			p.Say("waiting for %s to become a voter, %s left", s.Replicas[next].Name, textfmt.Duration(left))
+		}
+		if err := syncutil.Sleep(ctx, 100*time.Millisecond); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// removedText says which replica was removed and how many may fail now. s is the status since
+// then; nil if it is not known.
+func removedText(gone admin.Removed, s *admin.Status) string {
+	name := gone.Name
+	if s != nil {
+		gone.Voters, gone.WantedVoters, gone.FailureTolerance = s.Cluster.Voters, s.Cluster.WantedVoters, s.Cluster.FailureTolerance
+		if slices.ContainsFunc(s.Replicas, func(r admin.Replica) bool { return r.Name == gone.Name }) {
+			name += " (" + textfmt.ShortID(gone.ID) + ")" // after a lost disk the new replica has the same name
+		}
+	}
+	more := ""
+	if gone.Voters < gone.WantedVoters {
+		more = ": add a replica"
+	}
+	return fmt.Sprintf("%s removed. %s, %s%s.\nIts ID is banned. To rejoin, delete its data directory and restart it.",
+		name, textfmt.Plural(gone.Voters, "voter", "voters"), textfmt.MayFail(gone.FailureTolerance), more)
+}
+
+func transferCommand(g *globals) *cobra.Command {
+	var reason string
+	c := &cobra.Command{
+		Use:     "transfer [NAME|ID]",
+		Short:   "Transfer leadership to another replica",
+		Long:    `Without an argument, the cluster chooses the new leader.`,
+		Example: "  quorate replicas transfer\n  quorate replicas transfer lb1",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			path, to := "/api/v1/transfer", ""
+			if len(args) == 1 {
+				to = args[0]
+				path += "?to=" + url.QueryEscape(to)
+			}
+			var now admin.Leads
+			raw, err := g.changeMembers(cmd.Context(), "transfer", to, "POST", path, reason, &now)
+			if err != nil {
+				return err
+			}
+			switch {
+			case g.output == "json":
+				_, err = g.stdout.Write(raw)
+			case now.Took == 0:
+				_, err = fmt.Fprintf(g.stdout, "%s is already the leader (term %d).\n", now.Name, now.Term)
+			default:
+				_, err = fmt.Fprintf(g.stdout, "%s became the leader (term %d) after %s.\n", now.Name, now.Term, textfmt.Duration(time.Duration(now.Took*float64(time.Second))))
+			}
+			return err
+		},
+	}
+	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the process log")
+	g.clientFlags(c)
+	return c
+}
+
+// changeMembers asks a replica to change the membership. A refusal is printed in the replica's
+// words.
+func (g *globals) changeMembers(ctx context.Context, what, who, method, path, reason string, into any) ([]byte, error) {
+	client, err := g.client()
+	if err != nil {
+		return nil, err
+	}
+	what = "replicas " + what
+	why, err := json.Marshal(map[string]string{"reason": reason})
+	if err != nil {
+		return nil, err
+	}
+	code, body, err := client.ask(ctx, method, path, why)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", what, err)
+	}
+	if code == http.StatusOK {
+		return body, json.Unmarshal(body, into)
+	}
+	var no struct{ Detail, Hint string }
+	if json.Unmarshal(body, &no) != nil || no.Detail == "" {
+		return nil, fmt.Errorf("%s: %w", what, client.refused(path, code, body))
+	}
+	if who != "" && code != http.StatusNotFound {
+		what += " " + who
+	}
+	err = fmt.Errorf("%s: %s", what, no.Detail)
+	if no.Hint != "" {
+		err = textfmt.WithHint(err, no.Hint)
+	}
+	return nil, err
+}

@@ -1,0 +1,23 @@
+package cli
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// requestID returns an error if somebody asks about the id of a request, as the error page shows it, and not
+// about a URL. Only the access log knows the request.
+func requestID(arg string) error {
+	id, err := ulid.ParseStrict(arg)
+	if err != nil {
+		return nil
+	}
+	at := ulid.Time(id.Time())
+	return usageError{textfmt.WithHint(
+		fmt.Errorf("%s is the ID of a request made at %s, not a URL", arg, textfmt.Time(at, time.UTC)),
+		fmt.Sprintf("To see where the request was routed, search the access log:\njournalctl -u quorate | grep %s\nIf access_log.output is a file: grep %s FILE\n"+
+			"httpd log formats such as combined omit the ID, so search by time: grep %s FILE", arg, arg, at.Local().Format("02/Jan/2006:15:04:05")))}
+}

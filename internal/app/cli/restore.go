@@ -1,0 +1,118 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/raftnode"
+	"github.com/spf13/cobra"
+)
+
+func restoreCommand(g *globals) *cobra.Command {
+	var yes bool
+	c := &cobra.Command{
+		Use:     "restore FILE",
+		Short:   "Replace the cluster state with a backup",
+		GroupID: groupMaintain,
+		Long: `Shows the changes and asks for confirmation. The membership, voter count and
+cluster ID are kept. Running workers that the backup lacks register again, and
+restored workers that no longer run are eventually removed. The maximum file
+size is ` + backupLimit + `.
+
+Warning: changes to workers, holds and shared settings made since the backup are
+lost on all replicas. Run "quorate backup" first.`,
+		Example: `  quorate restore state.qb
+  quorate restore state.qb --yes`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			b, has, err := loadBackup(args[0])
+			if err != nil {
+				return fmt.Errorf("restore: %w", err)
+			}
+			client, err := g.client()
+			if err != nil {
+				return err
+			}
+			client.http.Timeout = stateTimeout
+			send := func(dry bool) (raw []byte, did admin.Restored, err error) {
+				path := fmt.Sprintf("/api/v1/restore?dry_run=%v", dry)
+				if raw, err = client.do(cmd.Context(), "POST", path, b); err == nil {
+					err = client.decode(path, raw, &did)
+				}
+				return raw, did, err
+			}
+			raw, would, err := send(true)
+			if err != nil {
+				return fmt.Errorf("restore: %w", err)
+			}
+			if len(would.Changes) > 0 {
+				fmt.Fprintf(g.stderr, "%s: %s, %s ago\n%s\n", args[0], has, textfmt.Duration(time.Since(has.Time)), strings.Join(would.Changes, "\n"))
+				if !yes {
+					if err := g.agrees(cmd.Context(), "Restore this backup?"); err != nil {
+						return fmt.Errorf("restore: %w", err)
+					}
+				}
+				if raw, would, err = send(false); err != nil {
+					return fmt.Errorf("restore: %w", err)
+				}
+			}
+			g.unconfirmed(would.Unconfirmed)
+			switch {
+			case g.output == "json":
+				_, err = g.stdout.Write(raw)
+			case would.Index == 0:
+				fmt.Fprintln(g.stdout, "No change.")
+			default:
+				fmt.Fprintf(g.stdout, "Restored at index %d: %s.\n", would.Index, textfmt.Plural(len(would.Changes), "change", "changes"))
+			}
+			return err
+		},
+	}
+	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt; required without a terminal")
+	g.clientFlags(c)
+	return c
+}
+
+// backupLimit is admin.MaxBackupBytes for messages.
+var backupLimit = fmt.Sprintf("%d MiB", admin.MaxBackupBytes>>20)
+
+// loadBackup reads and checks a backup file. It stops reading as soon as the file turns out to be too large or not to be
+// a backup, also if the file is a pipe or a device.
+func loadBackup(name string) ([]byte, backupSummary, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, backupSummary{}, err
+	}
+	defer f.Close()
+	tooLarge := fmt.Errorf("%s: the file exceeds the limit of %s for a backup", name, backupLimit)
+	if info, err := f.Stat(); err == nil && info.Size() > admin.MaxBackupBytes {
+		return nil, backupSummary{}, tooLarge
+	}
+	var content bytes.Buffer
+	applied, err := raftnode.ReadApplied(io.TeeReader(io.LimitReader(f, admin.MaxBackupBytes+1), &content))
+	switch {
+	case content.Len() > admin.MaxBackupBytes:
+		return nil, backupSummary{}, tooLarge
+	case err != nil:
+		return nil, backupSummary{}, fmt.Errorf("%s: not a backup: %w", name, err)
+	}
+	return content.Bytes(), summarizeBackup(applied, content.Len()), nil
+}
+
+// agrees asks the user a question. It returns nil for yes, and an error for no or without a
+// terminal.
+func (g *globals) agrees(ctx context.Context, question string) error {
+	if !textfmt.IsTerminal(g.stdin) || !g.stderrTerminal() {
+		return textfmt.WithHint(errors.New("nothing was changed"), "Use --yes to confirm without a terminal")
+	}
+	fmt.Fprint(g.stderr, question+" [y/N] ")
+	return confirmed(ctx, g.stdin)
+}

@@ -1,0 +1,36 @@
+package cli
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/raftnode"
+)
+
+func TestLoadBackup(t *testing.T) {
+	var backup bytes.Buffer
+	if err := (raftnode.Applied{Index: 7, State: fsm.New()}).Write(&backup); err != nil {
+		t.Fatal(err)
+	}
+	name := filepath.Join(t.TempDir(), "state.qb")
+	if err := os.WriteFile(name, backup.Bytes(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if content, summary, err := loadBackup(name); err != nil || !bytes.Equal(content, backup.Bytes()) || summary.Index != 7 || summary.Bytes != backup.Len() {
+		t.Errorf("valid backup: %d bytes, %v, %v", len(content), summary, err)
+	}
+	if err := os.Truncate(name, admin.MaxBackupBytes+1); err != nil { // a sparse file
+		t.Fatal(err)
+	}
+	if _, _, err := loadBackup(name); err == nil || !strings.Contains(err.Error(), "limit of 256 MiB") {
+		t.Errorf("oversized file: %v", err)
+	}
+	if _, _, err := loadBackup("/dev/zero"); err == nil || !strings.Contains(err.Error(), "not a backup") {
+		t.Errorf("endless file: %v", err)
+	}
+}

@@ -1,0 +1,55 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+
+	"github.com/quorate/quorate/raftnode"
+	"github.com/spf13/cobra"
+)
+
+func secretCommand(g *globals) *cobra.Command {
+	var out string
+	c := &cobra.Command{
+		Use:     "secret",
+		Short:   "Generate a cluster secret",
+		GroupID: groupStart,
+		Long: `Copy the same secret file to every replica.
+
+Warning: anyone who has the secret can join the cluster.`,
+		Example: `  quorate secret --out /etc/quorate/secret
+  quorate secret`,
+		Args: cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			if out == "" {
+				_, err := fmt.Fprintln(g.stdout, raftnode.NewSecret().Text())
+				return err
+			}
+			f, err := os.OpenFile(out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+			if os.IsExist(err) {
+				if info, err := os.Stat(out); err == nil && info.IsDir() {
+					return usageError{fmt.Errorf("--out: %s is a directory; specify a file", out)}
+				}
+				if _, _, err := raftnode.ReadSecretFile(out); err != nil {
+					return err
+				}
+				fmt.Fprintf(g.stdout, "%s already exists and was kept.\n", out)
+				return nil
+			}
+			if err != nil {
+				return folderFirst(err, out)
+			}
+			defer f.Close()
+			if _, err := fmt.Fprintln(f, raftnode.NewSecret().Text()); err != nil {
+				return err
+			}
+			if err := f.Sync(); err != nil {
+				return err
+			}
+			fmt.Fprintf(g.stdout, "%s written: copy it to every replica.\n", out)
+			return nil
+		},
+	}
+	c.Flags().StringVar(&out, "out", "", "write the secret to `FILE` (mode 0600), unless the file exists")
+	return c
+}

@@ -1,0 +1,76 @@
+package cli
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/app/logging"
+	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+func serveCommand(g *globals) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "serve",
+		Short:   "Run a replica",
+		GroupID: groupStart,
+		Long: `Without a configuration file, the replica runs standalone: workers register on
+127.0.0.1:6666, clients connect to port 8080, and data is stored in
+./quorate-data.
+
+SIGTERM or Ctrl-C starts a graceful shutdown; a second signal stops the replica
+immediately. SIGHUP reloads the configuration, and SIGUSR1 reopens log files.`,
+		Example: `  quorate serve
+  quorate serve --config /etc/quorate/quorate.yaml
+  quorate serve --set traffic.listeners=:8000`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			conf, err := g.load()
+			if err != nil {
+				return err
+			}
+			o, err := g.serverOptions(conf)
+			if err != nil {
+				return err
+			}
+			defer o.Logs.Close()
+			if textfmt.IsTerminal(g.stderr) {
+				o.Ready = func(listening admin.Addresses, workers int) {
+					say(g.stderr, readyText(conf, listening, workers))
+				}
+			}
+			return server.New(o).Run(cmd.Context())
+		},
+	}
+	g.configFlags(c)
+	return c
+}
+
+// serverOptions are what the commands that open a replica give it: serve and recover.
+func (g *globals) serverOptions(conf *config.Config) (server.Options, error) {
+	logs, err := logging.Open(conf, textfmt.Exact(g.stdout), textfmt.Exact(g.stderr))
+	return server.Options{Config: conf, ConfigFile: g.file, Reload: g.read, Logs: logs,
+		Version: version, Revision: revision, WriteVersion: writeVersion, CheckLog: checkLog}, err
+}
+
+// readyText says where a replica listens, and what to configure on the first worker.
+func readyText(conf *config.Config, a admin.Addresses, workers int) string {
+	var w strings.Builder
+	data, _ := filepath.Abs(conf.Replica.DataDir)
+	fmt.Fprintf(&w, "quorate %s: replica %s, data in %s\n\n", version, conf.Replica.Name, data)
+	for _, row := range [][2]string{{"traffic", strings.Join(a.Traffic, " ")}, {"mcmp", strings.Join(a.MCMP, " ")}, {"admin", a.Admin},
+		{"cluster", a.Cluster}, {"gossip", a.Gossip}, {"console", server.ConsoleURL(conf, a.Admin)}} {
+		if row[1] != "" {
+			fmt.Fprintf(&w, "  %-8s %s\n", row[0], row[1])
+		}
+	}
+	if workers == 0 && len(a.MCMP) > 0 {
+		fmt.Fprintf(&w, "\nNo worker has registered yet. Configure your workers with proxyList=\"%s\"\n", strings.Join(a.MCMP, ","))
+	}
+	fmt.Fprintln(&w)
+	return w.String()
+}

@@ -1,0 +1,216 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/statusline"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+func statusCommand(g *globals) *cobra.Command {
+	var wait time.Duration
+	c := &cobra.Command{
+		Use:     "status",
+		Short:   "Show cluster health",
+		GroupID: groupLook,
+		Long: `Reports the voters, leader, replication lag, workers and problems. Exits with 0
+if the cluster is healthy and 3 otherwise. With --wait, exit code 0 means that a
+rolling upgrade can continue: every replica is also ready for traffic, although
+an application may still have no available worker.`,
+		Example: `  quorate status
+  quorate status --addr 10.0.0.12:7302
+  quorate status --wait 60s
+  quorate status -o json`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s, raw, err := fetchStatus(cmd.Context(), g, wait)
+			if err != nil {
+				return err
+			}
+			if g.output == "json" {
+				g.stdout.Write(raw)
+			} else {
+				printStatus(g.stdout, s, time.Now(), g.colour())
+			}
+			if wait == 0 && !s.Cluster.Healthy || wait > 0 && pendingCondition(s) != "" {
+				return exit(3)
+			}
+			return nil
+		},
+	}
+	c.Flags().DurationVar(&wait, "wait", 0, "wait up to this long for the cluster to be healthy and ready")
+	g.clientFlags(c)
+	return c
+}
+
+// fetchStatus requests the status. With wait it polls until no condition is pending or wait has
+// elapsed.
+func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.Status, []byte, error) {
+	client, err := g.client()
+	if err != nil {
+		return nil, nil, err
+	}
+	p := textfmt.NewProgress(g.stderr)
+	defer p.End()
+	end := time.Now().Add(wait)
+	for {
+		if wait > 0 { // a replica that does not answer must not make the wait longer
+			client.http.Timeout = max(time.Second, min(client.http.Timeout, time.Until(end)))
+		}
+		raw, err := client.get(ctx, "/api/v1/status")
+		s := new(admin.Status)
+		if err == nil {
+			err = json.Unmarshal(raw, s)
+		}
+		left := time.Until(end)
+		var no *refusal
+		hopeless := errors.As(err, &no) && (no.code == http.StatusUnauthorized || no.code == http.StatusForbidden)
+		if left <= 0 || hopeless || err == nil && pendingCondition(s) == "" {
+			return s, raw, err
+		}
+		what := pendingCondition(s)
+		if err != nil {
+			what = client.addr + " to respond"
+		}
+		p.Say("waiting for %s, %s left", what, textfmt.Duration(left))
+		select {
+		case <-ctx.Done():
+			return nil, nil, ctx.Err()
+		case <-time.After(min(200*time.Millisecond, left)):
+		}
+	}
+}
+
+func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) {
+	fmt.Fprintln(w, textfmt.Fold(w, statusline.Of(s, now, c), ""))
+	for _, why := range statusline.WhyNotFormed(s.Cluster.Forming) {
+		fmt.Fprintln(w, "- "+strings.Join(textfmt.Wrap(why, 78), "\n  "))
+	}
+	if slices.ContainsFunc(s.Problems, func(p admin.Problem) bool { return p.Code == problem.NoLeader }) {
+		printAdvice(w, problem.NoLeader, false) // the first line names the problem
+	}
+	for i, p := range s.Problems {
+		if p.Code == problem.NoLeader {
+			continue
+		}
+		fmt.Fprintln(w, textfmt.Fold(w, "- "+problemLine(p, now), "  "))
+		same := func(q admin.Problem) bool { return q.Code == p.Code }
+		if slices.ContainsFunc(s.Problems[i+1:], same) {
+			continue // what to do is said once, below the last one of a kind
+		}
+		printAdvice(w, p.Code, s.Cluster.Leader != "")
+	}
+	if s.Cluster.ID != "" && s.Cluster.Leader == "" {
+		fmt.Fprintf(w, "Still routing traffic with the last known state (index %d).\nRegistrations are rejected, and workers will retry them.\n", s.Replica.AppliedIndex)
+	}
+	line := fmt.Sprintf("%s, %d available, %s.", textfmt.Plural(s.Workers.Total, "worker", "workers"), s.Workers.Usable,
+		textfmt.Plural(cmp.Or(s.Workers.Applications, s.Workers.Contexts), "context", "contexts"))
+	if l := s.LastChange; l != nil {
+		what := strings.TrimSpace(textfmt.Short(l.Route) + " " + l.Detail)
+		if l.Op != "STATUS" {
+			what = strings.Join(textfmt.NonEmpty(l.Op, textfmt.Short(l.Route), textfmt.Short(l.Context)), " ")
+		}
+		line += fmt.Sprintf(" Last change %s ago: %s.", textfmt.Duration(now.Sub(l.Time)), what)
+	}
+	fmt.Fprintln(w, textfmt.Fold(w, line, ""))
+	var trouble, lost, holds []string
+	for _, x := range s.Workers.Trouble {
+		trouble = append(trouble, textfmt.Short(x.Route)+": "+x.Why)
+		if x.Status == "unreachable" {
+			lost = append(lost, textfmt.Short(x.Route))
+		}
+	}
+	printSome(w, trouble)
+	if len(lost) > 0 {
+		fmt.Fprintln(w, "  "+startAgain(lost))
+	}
+	for _, x := range s.Workers.Holds {
+		i := intent{worker: x.Route, Path: x.Context, Alias: x.Alias}
+		holds = append(holds, fmt.Sprintf("%s: %s for %s.\nTo release: %s", textfmt.Short(i.String()), holdNote(&x.Hold), textfmt.Duration(now.Sub(x.Hold.Since)), i.release()))
+	}
+	printSome(w, holds)
+	if len(s.Replicas) > 0 { // none before the cluster is formed
+		fmt.Fprintln(w)
+		printReplicas(w, s)
+	}
+}
+
+// printAdvice says what to do about a problem.
+func printAdvice(w io.Writer, code string, led bool) {
+	if advice := problem.Of(code).Advice(led); advice != "" {
+		fmt.Fprintln(w, "  "+strings.Join(textfmt.Wrap(advice, 78), "\n  "))
+	}
+}
+
+// printSome prints the first entries of a list about workers. The command for all is `quorate workers`.
+func printSome(w io.Writer, list []string) {
+	const most = 5
+	for _, x := range list[:min(len(list), most)] {
+		var lines []string
+		for line := range strings.SplitSeq(x, "\n") {
+			lines = append(lines, textfmt.Wrap(line, 78)...)
+		}
+		fmt.Fprintln(w, "- "+strings.Join(lines, "\n  "))
+	}
+	if more := len(list) - most; more > 0 {
+		fmt.Fprintf(w, "- and %d more; see quorate workers\n", more)
+	}
+}
+
+func problemLine(p admin.Problem, now time.Time) string {
+	if p.Code == problem.ReplicaUnreachable {
+		return fmt.Sprintf("%s unreachable for %s (%s)", p.Replica, textfmt.Duration(now.Sub(p.Since)), p.Detail)
+	}
+	return strings.Join(textfmt.NonEmpty(p.Replica, p.Detail), " ")
+}
+
+func printReplicas(w io.Writer, s *admin.Status) {
+	differs := map[string]bool{}
+	for _, p := range s.Problems {
+		if p.Code == problem.StateDiffers {
+			differs[p.Replica] = true
+		}
+	}
+	var last uint64
+	for _, r := range s.Replicas {
+		last = max(last, r.AppliedIndex)
+	}
+	t := textfmt.Table{
+		Head:  []string{"REPLICA", "ROLE", "VOTER", "REACHABLE", "LAG", "STATE", "VERSION", "TRAFFIC"},
+		Right: map[string]bool{"LAG": true},
+	}
+	rows := slices.SortedFunc(slices.Values(s.Replicas), func(a, b admin.Replica) int {
+		return cmp.Or(textfmt.Natural(a.Name, b.Name), textfmt.Natural(a.ID, b.ID))
+	})
+	for _, r := range rows {
+		name := r.Name
+		if r.ID == s.Replica.ID {
+			name += " *"
+		}
+		behind, state := "-", "-"
+		if r.Reachable {
+			behind = strconv.FormatUint(last-r.AppliedIndex, 10)
+			state = "equal"
+		}
+		if differs[r.Name] {
+			state = "differs"
+		}
+		t.Add(name, r.Role, textfmt.YesNo(r.Voter), textfmt.YesNo(r.Reachable), behind, state, textfmt.Dash(r.Version), textfmt.Dash(strings.Join(r.Addresses.Traffic, " ")))
+	}
+	t.Print(w)
+	fmt.Fprintln(w, "* replica queried")
+	printMayStop(w, s)
+}

@@ -1,0 +1,39 @@
+package cli
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/problem"
+)
+
+// pendingCondition returns what `status --wait` is waiting for, or "" if a rolling upgrade can
+// continue.
+//
+// The absence of problems is not sufficient. A replica that is catching up after a restart, or that
+// has not been contacted yet, is not reported as a problem, but printMayStop advises against stopping
+// another replica. Once no condition is pending, that advice remains only where waiting cannot change
+// it: in a cluster that is configured without redundancy.
+func pendingCondition(s *admin.Status) string {
+	hinders := func(p admin.Problem) bool { return problem.Hinders(p.Code) }
+	if s.Cluster.ID == "" || s.Cluster.Leader == "" || slices.ContainsFunc(s.Problems, hinders) {
+		return "the cluster to be healthy"
+	}
+	if name := firstUnready(s); name != "" {
+		return name + " to be ready"
+	}
+	if s.Cluster.Voters >= 3 && s.Cluster.FailureTolerance == 0 {
+		return "all voters to be reachable"
+	}
+	return ""
+}
+
+// firstUnready returns the name of a replica that is not ready for traffic, or "" if all are ready.
+func firstUnready(s *admin.Status) string {
+	for _, r := range s.Replicas {
+		if !r.Ready {
+			return r.Name
+		}
+	}
+	return ""
+}

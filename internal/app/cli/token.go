@@ -1,0 +1,49 @@
+package cli
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/cobra"
+)
+
+func tokenCommand(g *globals) *cobra.Command {
+	var role string
+	c := &cobra.Command{
+		Use:     "token NAME",
+		Short:   "Generate a token for the admin API and web console",
+		GroupID: groupMaintain,
+		Long: `Prints the token, which is not stored, and a line with its hash. Add that line
+to admin.tokens_file and send SIGHUP. The "view" role is read-only, "drain" can
+also drain, hold and release workers, and "admin" has full access. The history
+attributes changes to NAME.`,
+		Example: `  quorate token ops --role drain
+  quorate token ci --role view -o json`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			name := args[0]
+			if name == "" || len(name) > 255 || strings.HasPrefix(name, "#") || strings.ContainsFunc(name, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }) {
+				return usageError{fmt.Errorf("token: %q: must be one word", name)}
+			}
+			if role != "view" && role != "drain" && role != "admin" {
+				return usageError{errors.New("--role: must be view, drain or admin")}
+			}
+			token := rand.Text()
+			line := fmt.Sprintf("%s %s %x", name, role, sha256.Sum256([]byte(token)))
+			if g.output == "json" {
+				return json.NewEncoder(g.stdout).Encode(map[string]string{"name": name, "role": role, "token": token, "line": line})
+			}
+			fmt.Fprintf(g.stdout, "Token (shown only once):\n%s\nLine for admin.tokens_file:\n%s\n", token, line)
+			return nil
+		},
+	}
+	c.Flags().StringVar(&role, "role", "", "`ROLE` of the token: view, drain or admin")
+	c.RegisterFlagCompletionFunc("role", cobra.FixedCompletions([]string{"view", "drain", "admin"}, cobra.ShellCompDirectiveNoFileComp))
+	g.outputFlag(c)
+	return c
+}

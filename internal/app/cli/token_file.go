@@ -1,0 +1,48 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode"
+
+	"github.com/quorate/quorate/internal/base/textfile"
+)
+
+// tokensLine is a line of admin.tokens_file: the name, the role and the hash of a token.
+var tokensLine = regexp.MustCompile(`^\S+ (view|drain|admin) [0-9a-fA-F]{64}$`)
+
+// readToken reads a file that has one token and nothing else. Its errors name the line and what is wrong there.
+func readToken(file string) (token string, err error) {
+	text, err := textfile.Text(file)
+	if err != nil {
+		return "", err
+	}
+	n := 0
+	for line := range strings.Lines(string(text)) {
+		n++
+		line = strings.TrimSpace(line)
+		wrong := ""
+		switch name, _, _ := strings.Cut(line, " "); {
+		case line == "":
+			continue
+		case token != "":
+			wrong = "unexpected second line: the file must contain only the token"
+		case strings.EqualFold(name, "Authorization:") || strings.EqualFold(name, "Bearer"):
+			wrong = "found an HTTP header: the file must contain only the token"
+		case tokensLine.MatchString(line):
+			wrong = "this line belongs in admin.tokens_file: the file must contain the token itself, which `quorate token` prints first"
+		case strings.ContainsFunc(line, unicode.IsControl):
+			wrong = "a token cannot contain control characters"
+		}
+		if wrong != "" {
+			return "", fmt.Errorf("%s:%d: %s", file, n, wrong)
+		}
+		token = line
+	}
+	if token == "" {
+		return "", errors.New(file + ": the file contains no token")
+	}
+	return token, nil
+}

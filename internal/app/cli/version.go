@@ -1,0 +1,83 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"runtime"
+	"runtime/debug"
+	"strings"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+// Main sets these from the linker's values, or else from the build information.
+var (
+	version  = "dev"
+	revision = ""
+)
+
+// recorded returns the module's version, and the commit if the program was built in a clone.
+// `go install …@v1.2.3` records v1.2.3. A build without version control records neither.
+func recorded(info *debug.BuildInfo) (version, revision string) {
+	version = "dev"
+	if v := info.Main.Version; v != "" && v != "(devel)" {
+		version = v
+	}
+	for _, s := range info.Settings {
+		if s.Key == "vcs.revision" {
+			revision = s.Value[:min(7, len(s.Value))]
+		}
+	}
+	return version, revision
+}
+
+func versionCommand(g *globals) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "version",
+		Short:   "Show version information",
+		GroupID: groupMaintain,
+		Example: "  quorate version\n  quorate version -o json",
+		Args:    cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			if g.output != "json" {
+				return writeVersion(g.stdout)
+			}
+			libraries := map[string]string{}
+			for _, l := range libraryVersions() {
+				libraries[l[0]] = l[1]
+			}
+			return json.NewEncoder(g.stdout).Encode(map[string]any{"version": version, "revision": revision,
+				"go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH, "libraries": libraries})
+		},
+	}
+	g.outputFlag(c)
+	return c
+}
+
+func writeVersion(w io.Writer) error {
+	parts := textfmt.NonEmpty(revision, runtime.Version(), runtime.GOOS+"/"+runtime.GOARCH)
+	var libraries []string
+	for _, l := range libraryVersions() {
+		libraries = append(libraries, l[0]+" "+l[1])
+	}
+	_, err := fmt.Fprintf(w, "quorate %s (%s)\n%s\n", version, strings.Join(parts, ", "), strings.Join(libraries, ", "))
+	return err
+}
+
+// libraryVersions has the name and version of each library that decides how a cluster behaves.
+func libraryVersions() [][2]string {
+	versions := map[string]string{}
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, d := range info.Deps {
+			versions[d.Path] = d.Version
+		}
+	}
+	return [][2]string{
+		{"raft", versions["github.com/hashicorp/raft"]},
+		{"raft-boltdb", versions["github.com/hashicorp/raft-boltdb/v2"]},
+		{"bbolt", versions["go.etcd.io/bbolt"]},
+		{"memberlist", versions["github.com/hashicorp/memberlist"]},
+	}
+}

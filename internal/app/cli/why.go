@@ -1,0 +1,214 @@
+package cli
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy/route"
+	"github.com/spf13/cobra"
+)
+
+// mostWorkers is how many workers printWhy prints.
+const mostWorkers = 20
+
+// printWhy prints the steps of a decision, one in each line.
+func printWhy(w io.Writer, why *admin.Why, zone *time.Location) {
+	workers := 0
+	for _, s := range why.Steps {
+		if s.Step == "worker" {
+			if workers++; workers > mostWorkers {
+				continue
+			}
+		}
+		switch s.Step {
+		case "at":
+			if why.At == "" { // from an older version
+				fmt.Fprintf(w, "at index %s\n", s.Detail)
+				continue
+			}
+			fmt.Fprintf(w, "at %s\n", placeOf(why.Index, why.At, zone))
+		case "answer":
+			if workers > mostWorkers {
+				fmt.Fprintf(w, "%-7s  and %d more; see quorate workers\n", "", workers-mostWorkers)
+			}
+			fmt.Fprintln(w, s.Detail)
+		default:
+			fmt.Fprintf(w, "%-7s  %s\n", s.Step, textfmt.Fold(w, s.Detail, strings.Repeat(" ", 9)))
+		}
+	}
+}
+
+// placeOf names a state: index 812, 2026-11-24 21:09:40 UTC. at is what history.TimeOf gives.
+func placeOf(index uint64, at string, zone *time.Location) string {
+	return fmt.Sprintf("index %d, %s", index, timeIn(at, zone))
+}
+
+// timeIn formats an RFC 3339 timestamp in a time zone. Any other text is returned unchanged.
+func timeIn(at string, zone *time.Location) string {
+	if t, err := time.Parse(time.RFC3339, at); err == nil {
+		return textfmt.Time(t, zone)
+	}
+	return at
+}
+
+// questionFlags are the flags of `why` and `replay why`. They describe a request in parts. Instead
+// of them the command takes a URL, also without http:// or without the host.
+type questionFlags struct {
+	host, path     string
+	cookies        []string
+	headers        []string
+	at             string
+	method, scheme string
+	client         string
+	port           uint16
+	certificate    bool
+}
+
+func (f *questionFlags) on(c *cobra.Command) {
+	c.Flags().StringVar(&f.host, "host", "", "request `HOST`")
+	c.Flags().StringVar(&f.path, "path", "/", "request `PATH`, including any query string")
+	c.Flags().StringArrayVar(&f.cookies, "cookie", nil, "request `COOKIE`, as NAME=VALUE; repeatable")
+	c.Flags().StringArrayVarP(&f.headers, "header", "H", nil, "request `HEADER`, as 'NAME: VALUE'; repeatable")
+	c.Flags().StringVar(&f.at, "at", "", "use the state at `TIME`: "+history.MomentHelp)
+	c.Flags().StringVar(&f.method, "method", "GET", "request `METHOD`")
+	c.Flags().StringVar(&f.client, "client", "127.0.0.1", "client IP `ADDRESS`")
+	c.Flags().StringVar(&f.scheme, "scheme", "", "http or https (default: from the URL, otherwise https)")
+	c.Flags().Uint16Var(&f.port, "port", 0, "listener `PORT` (default: from the URL)")
+	c.Flags().BoolVar(&f.certificate, "certificate", false, "assume a valid client certificate")
+}
+
+// question makes a request of the flags, or of the argument.
+func (f *questionFlags) question(c *cobra.Command, args []string) (admin.Question, error) {
+	q := admin.Question{Host: f.host, Path: f.path, Cookies: f.cookies, Headers: f.headers, At: f.at,
+		Method: f.method, Scheme: f.scheme, Port: int(f.port), Certificate: f.certificate}
+	var err error
+	if q.Client, err = netip.ParseAddr(f.client); err != nil {
+		return q, usageError{fmt.Errorf("--client %q: must be an IP address", f.client)}
+	}
+	for _, line := range q.Headers {
+		if err := admin.CheckHeader(line); err != nil {
+			return q, usageError{fmt.Errorf("--header %q: %w", line, err)}
+		}
+	}
+	if q.Scheme != "" && q.Scheme != "http" && q.Scheme != "https" {
+		return q, usageError{fmt.Errorf("--scheme %q: must be http or https", f.scheme)}
+	}
+	if len(args) == 0 {
+		if !c.Flags().Changed("host") && !c.Flags().Changed("path") {
+			return q, usageError{fmt.Errorf("%s requires a URL, or --host and --path", c.Name())}
+		}
+		return q, nil
+	}
+	if c.Flags().Changed("host") || c.Flags().Changed("path") {
+		return q, usageError{fmt.Errorf("specify either a URL or --host and --path, not both")}
+	}
+	if err := requestID(args[0]); err != nil {
+		return q, err
+	}
+	scheme, host, path, ok := admin.SplitURL(args[0])
+	if !ok {
+		return q, usageError{fmt.Errorf("%q: must be http://HOST/PATH, HOST/PATH or /PATH", args[0])}
+	}
+	q.Host, q.Path, q.Scheme = host, path, cmp.Or(q.Scheme, scheme)
+	return q, nil
+}
+
+// releaseFor returns the command that ends the drains and holds because of which a request fails, if there are any.
+func releaseFor(why *admin.Why) (textfmt.CommandLine, bool) {
+	if h := why.Hold; h != nil {
+		return (&intent{Path: h.Context, Alias: h.Alias}).release(), true
+	}
+	fails := why.Status != nil && *why.Status == http.StatusServiceUnavailable
+	var held []string
+	for _, s := range why.Steps {
+		switch s.Status {
+		case route.StatusHeld, route.StatusDraining:
+			held = append(held, s.Worker)
+		case route.StatusSuspect, "unreachable":
+			fails = fails || s.Worker == why.Worker
+		}
+	}
+	return textfmt.Command("quorate", "release").Operands(held...), fails && len(held) > 0
+}
+
+// earliest adds to an error about a moment before the history which one can be asked for.
+func earliest(err error) error {
+	if first := admin.EarliestMoment(err); first != "" {
+		return textfmt.WithHint(err, "Earliest available point in time: --at "+first)
+	}
+	return err
+}
+
+func whyCommand(g *globals) *cobra.Command {
+	var f questionFlags
+	c := &cobra.Command{
+		Use:     "why [URL]",
+		Short:   "Explain step by step how a request is routed",
+		GroupID: groupLook,
+		Long: `Simulates the request on a replica, without contacting a worker or changing a
+counter. If a setting rejects the request or drops one of its headers, the
+output names that setting.`,
+		Example: `  quorate why http://localhost/shop/a
+  quorate why /shop/a --cookie JSESSIONID=8F.app-4
+  quorate why /ejb -H 'Upgrade: jboss-remoting'
+  quorate why --host localhost --path /shop/a --at -10m`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			q, err := f.question(cmd, args)
+			if err != nil {
+				return err
+			}
+			client, err := g.client()
+			if err != nil {
+				return err
+			}
+			if q.At != "" {
+				m, err := g.momentFlag("at", q.At)
+				if err != nil {
+					return err
+				}
+				q.At = m.String()
+			}
+			raw, err := client.get(cmd.Context(), "/api/v1/why?"+q.Values().Encode())
+			if err != nil {
+				return earliest(err)
+			}
+			if g.output == "json" {
+				_, err := g.stdout.Write(raw)
+				return err
+			}
+			var why admin.Why
+			if err := json.Unmarshal(raw, &why); err != nil {
+				return fmt.Errorf("%s/api/v1/why: %w", client.addr, err)
+			}
+			printWhy(g.stdout, &why, g.zone())
+			if why.Status != nil && *why.Status == http.StatusNotFound {
+				fmt.Fprintln(g.stderr, "To list the deployed applications: quorate contexts")
+			}
+			if release, ok := releaseFor(&why); ok && q.At == "" {
+				fmt.Fprintln(g.stdout, "To end a drain or hold:", release)
+			}
+			if len(args) == 1 && slices.ContainsFunc(g.knownWorkers(cmd.Context()), func(w admin.Worker) bool { return w.Route == args[0] }) {
+				show := textfmt.Command("quorate", "workers").Operands(args[0])
+				if _, rest, _ := cmd.Root().Find([]string{"workers", args[0]}); len(rest) == 0 { // the name of a subcommand
+					show = show.Separated()
+				}
+				fmt.Fprintf(g.stdout, "%s is also the name of a worker. To inspect it: %s\n", args[0], show)
+			}
+			return nil
+		},
+	}
+	f.on(c)
+	g.clientFlags(c)
+	return c
+}

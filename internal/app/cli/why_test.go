@@ -1,0 +1,25 @@
+package cli
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+)
+
+// Who asks about the id of an error page learns how to find the request, also in a log that has no ids.
+func TestWhyOfRequestID(t *testing.T) {
+	at := time.Date(2026, 12, 24, 5, 20, 11, 999e6, time.Local)
+	id := ulid.MustNew(ulid.Timestamp(at), bytes.NewReader(make([]byte, 10))).String()
+	var said bytes.Buffer
+	if code := run([]string{"why", id}, nil, &said, &said); code != 2 {
+		t.Errorf("exit %d", code)
+	}
+	for _, want := range []string{"is the ID of a request", "| grep " + id, "such as combined omit the ID, so search by time: grep 24/Dec/2026:05:20:11 FILE"} {
+		if !strings.Contains(said.String(), want) {
+			t.Errorf("%s\nlacks %s", &said, want)
+		}
+	}
+}

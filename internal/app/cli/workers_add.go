@@ -1,0 +1,145 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/config"
+	"github.com/spf13/cobra"
+)
+
+// fixedWorker is an item of shared.workers. What is not given has the default of that key.
+type fixedWorker struct {
+	Name            string   `json:"name"`
+	URL             string   `json:"url"`
+	Contexts        []string `json:"contexts,omitempty"`
+	Hosts           []string `json:"hosts,omitempty"`
+	Balancer        string   `json:"balancer,omitempty"`
+	Domain          string   `json:"domain,omitempty"`
+	Load            int      `json:"load"`
+	SessionCookie   string   `json:"session_cookie,omitempty"`
+	ResponseTimeout string   `json:"response_timeout,omitempty"`
+}
+
+// addFlags are the flags for these keys. name is the argument.
+var addFlags = map[string]string{
+	"url": "--url", "contexts": "--context", "hosts": "--alias", "balancer": "--balancer", "domain": "--domain", "load": "--load",
+	"session_cookie": "--cookie", "response_timeout": "--response-timeout",
+}
+
+func workersAddCommand(g *globals) *cobra.Command {
+	var w fixedWorker
+	replace := false
+	c := &cobra.Command{
+		Use:   "add NAME --url URL",
+		Short: "Add a static worker",
+		Long: `A static worker is a backend without mod_cluster. It stays until you remove it,
+and can also be defined in shared.workers. NAME is also its route (jvmRoute),
+the session ID's suffix after the dot. If the backend adds no route, use
+--cookie for sticky sessions.`,
+		Example: `  quorate workers add api-1 --url http://10.0.0.5:9000 --context /api
+  quorate workers add api-2 --url https://10.0.0.6:9443 --cookie ROUTEID
+  quorate workers add old-1 --url ajp://10.0.0.7:8009 --load 0`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			w.Name = args[0]
+			return w.add(cmd.Context(), g, replace)
+		},
+	}
+	f := c.Flags()
+	f.StringVar(&w.URL, "url", "", "`URL` of the backend (http, https or ajp)")
+	f.StringSliceVar(&w.Contexts, "context", nil, "context `PATH` to serve; repeatable (default /)")
+	f.StringSliceVar(&w.Hosts, "alias", nil, "`HOST` name to serve; repeatable (default all)")
+	f.StringVar(&w.Balancer, "balancer", "", "balancer `NAME` (default shared.default_balancer)")
+	f.StringVar(&w.Domain, "domain", "", "`NAME` of the domain that is preferred for failover")
+	f.IntVar(&w.Load, "load", 100, "load factor, 1 to 100, or 0 for a standby")
+	f.StringVar(&w.SessionCookie, "cookie", "", "set a sticky session cookie with this `NAME`")
+	f.StringVar(&w.ResponseTimeout, "response-timeout", "", "maximum `DURATION` to wait for response data (default upstream.response_timeout)")
+	f.BoolVar(&replace, "replace", false, "replace an existing static worker; omitted flags revert to their defaults")
+	f.StringSliceVar(&w.Contexts, "contexts", nil, "same as --context") // as the keys of shared.workers are called
+	f.StringSliceVar(&w.Hosts, "hosts", nil, "same as --alias")
+	f.StringVar(&w.SessionCookie, "session-cookie", "", "same as --cookie")
+	for _, name := range []string{"contexts", "hosts", "session-cookie"} {
+		_ = f.MarkHidden(name) // it is there
+	}
+	g.clientFlags(c)
+	return c
+}
+
+func (w *fixedWorker) add(ctx context.Context, g *globals, replace bool) error {
+	item, err := json.Marshal(w)
+	if err != nil {
+		return err
+	}
+	if _, err := config.LoadWorker(item); err != nil {
+		return usageError{fmt.Errorf("workers add: %w", inFlags(err))}
+	}
+	client, err := g.client()
+	if err != nil {
+		return err
+	}
+	path := fmt.Sprintf("/api/v1/workers?replace=%v", replace)
+	raw, err := client.do(ctx, "POST", path, item)
+	var did admin.Added
+	if err == nil {
+		err = client.decode(path, raw, &did)
+	}
+	if err != nil {
+		return fmt.Errorf("workers add: %w", err)
+	}
+	g.unconfirmed(did.Unconfirmed)
+	if did.Trouble != "" {
+		g.warning(did.Trouble)
+	}
+	if len(did.Also) > 0 {
+		g.warning(strings.Join(did.Also, ", ") + " has the same address, so the backend receives the requests for each of these workers")
+	}
+	if did.FileDiffers {
+		fmt.Fprintf(g.stderr, "quorate: warning: shared.workers in the replica's configuration file does not match: update the file, or the next `quorate config apply` will revert this change\n")
+	}
+	if g.output == "json" {
+		_, err := g.stdout.Write(raw)
+		return err
+	}
+	printAdded(g.stdout, &did)
+	i := intent{worker: w.Name}
+	before, _ := i.inForce(ctx, g)
+	for _, x := range before { // they outlive a worker that is removed
+		if x.worker != "" || slices.Contains(did.Contexts, x.Path) {
+			fmt.Fprintf(g.stdout, "%s: an earlier drain or hold still applies. To release: %s\n", &x, x.release())
+		}
+	}
+	return nil
+}
+
+func printAdded(w io.Writer, did *admin.Added) {
+	what := "added"
+	switch {
+	case did.Index == 0:
+		what = "already exists"
+	case did.Replaced:
+		what = "changed"
+	}
+	fmt.Fprintf(w, "%s %s: %s serves %s.\n", did.Route, what, did.URL, strings.Join(did.Contexts, ", "))
+}
+
+// inFlags names the flag of the first key that is wrong.
+func inFlags(err error) error {
+	all, ok := errors.AsType[config.Errors](err)
+	if !ok {
+		return err
+	}
+	first := all.List[0]
+	key, _, _ := strings.Cut(first.Key, "[")
+	if flag, ok := addFlags[key]; ok {
+		first.Key = flag
+	}
+	return errors.New(first.Message())
+}

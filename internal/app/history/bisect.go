@@ -1,0 +1,199 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/raftnode/archive"
+)
+
+// Found is the entry that made a condition true.
+type Found struct {
+	Index uint64       `json:"index"`
+	Time  time.Time    `json:"time"`
+	Event *admin.Event `json:"event"` // null: the condition was true from the beginning on
+	Steps int          `json:"steps"` // number of states looked at
+	// Until is a later index at which the condition was false; 0 if none was seen. So the
+	// condition may have been true before Index, too.
+	Until uint64 `json:"until"`
+	// Missing are entries that the history lacks. The search began behind them.
+	Missing *archive.Gap `json:"missing,omitempty"`
+}
+
+func (t *Found) String() string {
+	line := fmt.Sprintf("first true at %d, %s", t.Index, t.Time.Format("15:04:05 MST"))
+	if e := t.Event; e != nil {
+		line += ": " + strings.Join(textfmt.NonEmpty(e.Op, e.Route, e.Context, e.Detail), " ")
+	} else {
+		line = fmt.Sprintf("already true at the start of the range, at %d", t.Index)
+	}
+	line += fmt.Sprintf(" (%s)", textfmt.Plural(t.Steps, "step", "steps"))
+	if t.Until != 0 {
+		line += fmt.Sprintf("\nnot true at %d: the condition may also have been true earlier", t.Until)
+	}
+	if t.Missing != nil {
+		line += fmt.Sprintf("\nentries %d to %d are missing: the search started after the gap", t.Missing.From, t.Missing.To)
+	}
+	return line
+}
+
+// Bisect looks for the entry, from index first to last, that made a condition true.
+//
+// In a long history it tries nine states first, at equal distances. If the condition is true in one of
+// them, Bisect halves the distance to the state before. Else it applies all entries one by one, because
+// the condition may have been true for a short time only.
+//
+// If entries are missing, it begins behind the last gap.
+func Bisect(ctx context.Context, a *archive.Reader, holds Condition, first, last uint64) (*Found, error) {
+	begin, gap := a.BehindGap(first, last)
+	b := bisection{a: a, holds: holds, from: begin, to: last}
+	found, err := b.run(ctx)
+	if begin == first {
+		return found, err
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w; entries %d to %d are missing", err, gap.From, gap.To)
+	}
+	found.Missing = &gap
+	return found, nil
+}
+
+// bisection is one search.
+type bisection struct {
+	a        *archive.Reader
+	holds    Condition
+	from, to uint64
+	steps    int // states looked at
+}
+
+// readAtOnce is how many entries are read one by one without another search. To make a single state may take as long.
+const readAtOnce = 1 << 14
+
+func (b *bisection) run(ctx context.Context) (*Found, error) {
+	if b.to-b.from <= readAtOnce {
+		return b.scan(ctx)
+	}
+	const parts = 8
+	var no, yes, until uint64
+	for i := range uint64(parts + 1) {
+		at := b.from + (b.to-b.from)*i/parts
+		ok, err := b.look(ctx, at)
+		switch {
+		case err != nil:
+			return nil, err
+		case ok && yes == 0:
+			yes = at
+		case !ok && yes == 0:
+			no = at
+		case !ok && until == 0:
+			until = at
+		}
+	}
+	if yes == 0 {
+		return b.scan(ctx)
+	}
+	for no != 0 && yes-no > 1 {
+		middle := no + (yes-no)/2
+		ok, err := b.look(ctx, middle)
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			yes = middle
+		} else {
+			no = middle
+		}
+	}
+	t, err := b.turnAt(yes, no == 0)
+	if err == nil {
+		t.Until = until
+	}
+	return t, err
+}
+
+func (b *bisection) look(ctx context.Context, index uint64) (bool, error) {
+	s, _, err := b.a.StateAt(index)
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		return false, err
+	}
+	b.steps++
+	return b.holds.Holds(s)
+}
+
+// scan applies the entries one by one until the condition is true.
+func (b *bisection) scan(ctx context.Context) (*Found, error) {
+	s, _, err := b.a.StateAt(b.from)
+	if err != nil {
+		return nil, err
+	}
+	seen, replay := newCensus(s), fsm.NewReplay(s)
+	b.steps++
+	if ok, err := b.holds.in(seen); err != nil {
+		return nil, err
+	} else if ok {
+		return b.turnAt(b.from, true)
+	}
+	for rec, err := range b.a.Records(b.from+1, b.to) {
+		if err == nil {
+			err = ctx.Err()
+		}
+		if err == nil {
+			err = seen.next(replay, rec.Entry)
+		}
+		if err != nil {
+			return nil, err
+		}
+		b.steps++
+		ok, err := b.holds.in(seen)
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			return b.turnAt(rec.Index, false)
+		}
+	}
+	return nil, fmt.Errorf("never true from %d to %d", b.from, b.to)
+}
+
+// turnAt finds the command that made the condition true at an index.
+func (b *bisection) turnAt(index uint64, already bool) (*Found, error) {
+	s, rec, err := b.a.StateAt(index)
+	if err != nil {
+		return nil, err
+	}
+	t := &Found{Index: rec.Index, Time: time.UnixMilli(s.Time()).UTC(), Steps: b.steps}
+	if already {
+		return t, nil
+	}
+	before, _, err := b.a.StateAt(rec.Previous)
+	if err != nil {
+		return nil, err
+	}
+	all := Events(&rec, 0)
+	seen, replay := newCensus(before), fsm.NewReplay(before)
+	for i := range rec.Entry.Commands {
+		one := rec.Entry
+		one.Commands = one.Commands[i : i+1]
+		if err := seen.next(replay, one); err != nil {
+			return nil, err
+		}
+		if ok, err := b.holds.in(seen); err != nil {
+			return nil, err
+		} else if ok {
+			part := rec
+			part.Entry.Commands, part.Results = rec.Entry.Commands[:i+1], rec.Results[:i+1]
+			all = Events(&part, 0)
+			break
+		}
+	}
+	if len(all) > 0 {
+		t.Event = &all[len(all)-1]
+	}
+	return t, nil
+}

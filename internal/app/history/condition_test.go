@@ -1,0 +1,51 @@
+package history
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/app/history/historytest"
+)
+
+func TestConditions(t *testing.T) {
+	p := historytest.New(t)
+	p.Add(2, "20:00:00", historytest.Config("w1", "blue", "ajp://10.0.1.21:8009"), historytest.Enable("w1", "/shop", "/api"), historytest.Load("w1", 10))
+	p.Add(3, "20:00:01", historytest.Config("w2", "", "ajp://10.0.1.22:8009"), historytest.Enable("w2", "/shop"))
+	p.Close()
+	for text, want := range map[string]bool{
+		`worker("w1").load < 20 && context("w1","/shop").enabled`:                         true,
+		`worker("w2").load == -1`:                                                         true,
+		`worker("w9").load < 20`:                                                          false, // who is not there has no load
+		`worker("w9").load >= 20`:                                                         false,
+		`worker("w9").exists`:                                                             false,
+		`context("w9","/shop").enabled || context("w1","/x").exists`:                      false,
+		`!context("w1","/x").enabled`:                                                     true,
+		`workers == 2 && contexts == 3 && holds == 0`:                                     true,
+		`usable("/shop") == 1 and usable("/x") == 0`:                                      true,
+		`worker("w1").domain == "blue" && worker("w1").address == "ajp://10.0.1.21:8009"`: true,
+	} {
+		holds, err := ParseCondition(text)
+		if err != nil {
+			t.Errorf("%s: %v", text, err)
+			continue
+		}
+		if got, err := holds.Holds(p.State); err != nil || got != want {
+			t.Errorf("%s: %t, %v; want %t", text, got, err, want)
+		}
+	}
+	for text, want := range map[string]string{
+		`worker("w1").laod < 20`:      "a worker has no field laod; did you mean load?",
+		`context("w1","/").enable`:    "a context has no field enable; did you mean enabled?",
+		`wroker("w1").load < 20`:      "unknown name wroker; did you mean worker?",
+		`now() == now()`:              "unknown name now; valid names are workers, contexts, holds, usable, worker, context",
+		`worker("w1").load <`:         "at character 19: unexpected token EOF",
+		`worker("w1").load`:           "expected bool",
+		`worker("w1").load == "high"`: "mismatched types",
+		`worker(1).load < 2`:          "cannot use int as argument (type string)",
+		``:                            "unexpected token EOF",
+	} {
+		if _, err := ParseCondition(text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v; want %s", text, err, want)
+		}
+	}
+}

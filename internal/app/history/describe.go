@@ -1,0 +1,110 @@
+package history
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// verbs say what an operation did to a worker, a replica or an application.
+var verbs = map[string]string{
+	"CONFIG": "registered", "ENABLE": "enabled", "DISABLE": "disabled", "STOP": "stopped", "REMOVE": "removed",
+	"DRAIN": "set to drain", "HOLD": "put on hold", "RELEASE": "released", "DROP": "removed",
+	"EXPIRE": "removed", "EVICT": "removed", "FORGET": "forgotten", "MISSING": "exceeded a limit",
+	"FORM": "cluster formed", "SETTINGS": "shared settings changed", "SCHEMA": "log schema upgraded",
+	"BAR": "removed from the cluster", "CLOCK": "clock adjusted", Gap: "history missing",
+	"START": "started", "LEADER": "became leader", "TRANSFER": "received leadership", "LOST": "became unreachable", "BACK": "became reachable",
+}
+
+// inWords says what an event did, and more about it: "registered", "ajp://10.0.1.21:8009".
+func inWords(e *admin.Event) (what, more string) {
+	what, more = verbs[e.Op], cmp.Or(e.Brief, e.Detail)
+	if e.Refused {
+		return e.Op + " refused", more
+	}
+	switch e.Op {
+	case "CONFIG":
+		if changed := decodeConfig(e.Detail); changed != "" {
+			return "changed", changed
+		}
+	case "ENABLE", "DISABLE", "STOP":
+		if e.Context == "" {
+			what += " all applications"
+		}
+		more = "" // host names
+	case "REMOVE":
+		if e.Context == "" {
+			what = "left"
+		}
+		more = ""
+	case "STATUS":
+		return loadInWords(decodeStatus(e.Detail))
+	case "DRAIN", "HOLD", "RELEASE":
+		if e.Alias != "" {
+			more = strings.Join(textfmt.NonEmpty("only "+e.Alias, more), ": ")
+		}
+	case "BAR":
+		more = textfmt.ShortID(more)
+	case "LEADER":
+		if e.Peer == "" {
+			what = "no leader"
+		}
+	case "MEMBER":
+		return more, ""
+	}
+	if what == "" { // of a newer version
+		what = strings.ToLower(e.Op)
+	}
+	return what, more
+}
+
+// loadInWords is inWords for STATUS.
+func loadInWords(d statusDetail) (what, more string) {
+	switch {
+	case d.changed && d.to < 0:
+		return "went out of service", ""
+	case d.changed && d.to == 0:
+		return "went on standby", ""
+	case d.changed && d.from <= 0:
+		return "came into service", fmt.Sprintf("load factor %d", d.to)
+	case d.redeploy:
+		return "was asked to re-register its applications", ""
+	}
+	return anotherLoad, fmt.Sprintf("%d -> %d", d.from, d.to)
+}
+
+const anotherLoad = "load factor"
+
+// ways are those by which operators ask for changes: the first part of a source.
+var ways = map[string]string{"cli": "command line", "api": "API", "console": "console", "manager": "manager page"}
+
+// kindOf says who did it: operator, worker or quorate.
+func kindOf(e *admin.Event) string {
+	way, _, _ := strings.Cut(e.Source, ":")
+	switch {
+	case ways[way] != "":
+		return "operator"
+	case e.Position < 0 || e.Source == "" || e.Source == "system" || e.Source == "shared.workers":
+		return "quorate"
+	}
+	return "worker"
+}
+
+// author says in words who did it: "ops (command line)".
+func author(e *admin.Event) string {
+	way, name, _ := strings.Cut(e.Source, ":")
+	switch kind := kindOf(e); {
+	case kind == "operator":
+		return name + " (" + ways[way] + ")"
+	case e.Position < 0:
+		return "seen by " + e.Replica
+	case kind == "worker":
+		return "the worker (" + e.Source + ")"
+	case e.Source == "shared.workers":
+		return e.Source
+	}
+	return "quorate"
+}

@@ -1,0 +1,186 @@
+package history
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// Change is one difference between two states.
+type Change struct {
+	Change  string `json:"change"` // added, removed, changed
+	Route   string `json:"route"`  // "" for a setting, and for an application on all workers
+	Context string `json:"context"`
+	Detail  string `json:"detail"`
+
+	ops  []string // operations that can make it
+	load bool     // see IsLoad
+}
+
+// The operations by which things change.
+var (
+	bySettings    = []string{"SETTINGS", "FORM", "SCHEMA"}
+	byIntent      = []string{"DRAIN", "HOLD", "RELEASE"}
+	byWorker      = []string{"CONFIG"}
+	byRemoval     = []string{"REMOVE", "DROP", "EXPIRE", "EVICT"}
+	byLoad        = []string{"STATUS", "CONFIG"}
+	byApplication = []string{"ENABLE", "DISABLE", "STOP", "REMOVE", "CONFIG"}
+)
+
+// IsLoad says that a worker in service only has another load.
+func (c *Change) IsLoad() bool { return c.load }
+
+// MadeBy says whether an event made the change. Of several the last one counts.
+func (c *Change) MadeBy(e *admin.Event) bool {
+	return slices.Contains(c.ops, e.Op) && e.Route == c.Route && (e.Context == c.Context || e.Context == "")
+}
+
+// Changes lists the differences between two states: first the settings, then what operators want of all
+// workers, then worker by worker in natural order.
+func Changes(a, b *fsm.State) []Change {
+	list := []Change{}
+	for _, d := range a.Settings().Differences(b.Settings()) {
+		list = append(list, Change{Change: "changed", Detail: d, ops: bySettings})
+	}
+	list = append(list, applicationChanges(a.AppHolds(), b.AppHolds())...)
+	var routes []string
+	for _, n := range append(liveNodes(a), liveNodes(b)...) {
+		routes = append(routes, string(n.Route))
+	}
+	slices.SortFunc(routes, textfmt.Natural)
+	for _, r := range slices.Compact(routes) {
+		was, is := liveNode(a, r), liveNode(b, r)
+		if was == is {
+			continue
+		}
+		if is == nil {
+			list = append(list, Change{Change: "removed", Route: r, ops: byRemoval})
+			continue
+		}
+		if was == nil {
+			list = append(list, Change{Change: "added", Route: r, Detail: is.Config.URL(), ops: byWorker})
+			was = &fsm.Node{Number: is.Number, Config: is.Config, Load: is.Load}
+		}
+		list = append(list, nodeChanges(was, is)...)
+	}
+	return list
+}
+
+// applicationChanges lists what operators want of applications on all workers.
+func applicationChanges(a, b []fsm.AppHold) (list []Change) {
+	find := func(in []fsm.AppHold, h fsm.AppHold) fsm.Hold {
+		for _, x := range in {
+			if x.Path == h.Path && x.Alias == h.Alias {
+				return x.Hold
+			}
+		}
+		return fsm.Hold{}
+	}
+	note := func(h fsm.AppHold, now fsm.Hold) {
+		detail := holdWords(now)
+		if h.Alias != "" {
+			detail = "on " + h.Alias + " " + detail
+		}
+		list = append(list, Change{Change: "changed", Context: string(h.Path), Detail: detail, ops: byIntent})
+	}
+	for _, h := range a {
+		if now := find(b, h); !sameHold(h.Hold, now) {
+			note(h, now)
+		}
+	}
+	for _, h := range b {
+		if find(a, h).Mode == fsm.HoldNone {
+			note(h, h.Hold)
+		}
+	}
+	return list
+}
+
+// nodeChanges lists what differs between two states of a worker.
+func nodeChanges(a, b *fsm.Node) (list []Change) {
+	note := func(differs bool, ops []string, format string, args ...any) {
+		if differs {
+			list = append(list, Change{Change: "changed", Route: string(b.Route), Detail: fmt.Sprintf(format, args...), ops: ops})
+		}
+	}
+	note(a.Number != b.Number, byWorker, "re-registered")
+	note(a.Config.URL() != b.Config.URL(), byWorker, "%s -> %s", a.Config.URL(), b.Config.URL())
+	names := slices.DeleteFunc(a.Config.Differences(&b.Config), func(name string) bool { return name == "Host" }) // URL has it
+	note(len(names) > 0, byWorker, "%s changed", strings.Join(names, ", "))
+	note(a.Load != b.Load, byLoad, "load factor %d -> %d", a.Load, b.Load)
+	if a.Load != b.Load {
+		list[len(list)-1].load = a.Load > 0 && b.Load > 0
+	}
+	note(!sameHold(a.Hold, b.Hold), byIntent, "%s", holdWords(b.Hold))
+	return append(list, contextChanges(a, b)...)
+}
+
+func sameHold(a, b fsm.Hold) bool { return a.Mode == b.Mode && a.Reason == b.Reason }
+
+func holdWords(h fsm.Hold) string {
+	if h.Mode == fsm.HoldNone {
+		return "released"
+	}
+	if h.Reason == "" {
+		return h.Mode.String()
+	}
+	return fmt.Sprintf("%s %q", h.Mode, h.Reason)
+}
+
+// place identifies a context of a worker. The first alias identifies the virtual host.
+type place struct {
+	path  fsm.Path
+	alias string
+}
+
+func contextChanges(a, b *fsm.Node) (list []Change) {
+	was, is := contextsOf(a), contextsOf(b)
+	places := make([]place, 0, len(is))
+	for p := range is {
+		places = append(places, p)
+	}
+	for p := range was {
+		if _, ok := is[p]; !ok {
+			places = append(places, p)
+		}
+	}
+	slices.SortFunc(places, func(a, b place) int { return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.alias, b.alias)) })
+	add := func(kind string, p place, detail string, ops []string) {
+		if len(b.VHosts) > 1 {
+			detail = strings.TrimSpace("on " + p.alias + " " + detail)
+		}
+		list = append(list, Change{Change: kind, Route: string(b.Route), Context: string(p.path), Detail: detail, ops: ops})
+	}
+	for _, p := range places {
+		x, had := was[p]
+		y, has := is[p]
+		switch {
+		case !has:
+			add("removed", p, "", byApplication)
+			continue
+		case !had:
+			add("added", p, strings.ToLower(y.Status.String()), byApplication)
+		case x.Status != y.Status:
+			add("changed", p, strings.ToLower(x.Status.String()+" -> "+y.Status.String()), byApplication)
+		}
+		if !sameHold(x.Hold, y.Hold) && !x.Hold.All && !y.Hold.All {
+			add("changed", p, holdWords(y.Hold), byIntent)
+		}
+	}
+	return list
+}
+
+func contextsOf(n *fsm.Node) map[place]fsm.Context {
+	all := map[place]fsm.Context{}
+	for _, v := range n.VHosts {
+		for _, c := range v.Contexts {
+			all[place{c.Path, strings.Join(v.Aliases[:min(1, len(v.Aliases))], "")}] = c
+		}
+	}
+	return all
+}

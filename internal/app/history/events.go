@@ -1,0 +1,66 @@
+package history
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/raftnode/archive"
+)
+
+// Gap is the OP of an event that stands for missing entries.
+const Gap = "GAP"
+
+// Events lists what an entry of the log did: one event for each thing that its commands
+// changed, and one for each command that was refused. `replay log`, `events` and GET
+// /api/v1/events all print these.
+//
+// last is the index of the entry before it that the caller has shown, 0 if there is none. If
+// entries between the two are missing, a GAP comes first.
+func Events(r *archive.Record, last uint64) []admin.Event {
+	entry := admin.Event{Index: r.Index, Term: r.Term, Time: time.UnixMilli(r.Entry.Time).UTC(), Hash: r.Hash.String()}
+	var list []admin.Event
+	if last != 0 && r.Previous > last {
+		list = append(list, admin.Event{Index: r.Previous, Term: r.Term, Time: entry.Time, Op: Gap,
+			Detail: fmt.Sprintf("entries %d to %d are missing", last+1, r.Previous)})
+	}
+	position := 0
+	add := func(e admin.Event, v fsm.Event) {
+		e.Op, e.Route, e.Context, e.Alias, e.Detail = v.Op, string(v.Route), string(v.Context), v.Alias, v.Detail
+		e.Position = position
+		position++
+		list = append(list, e)
+	}
+	for i := range r.Results {
+		e := entry
+		var c fsm.Command // an entry without commands has one result all the same
+		if i < len(r.Entry.Commands) {
+			c = r.Entry.Commands[i]
+		}
+		for _, v := range r.Results[i].Events {
+			e.Replica, e.Source = c.Replica, c.Source
+			if v.Op == "FORGET" || v.Op == "CLOCK" { // time did it, not the command
+				e.Replica, e.Source = "", "system"
+			}
+			e.Peer, e.Brief = "", ""
+			switch {
+			case v.Op == "FORM":
+				e.Brief = textfmt.ShortID(c.ClusterID)
+			case v.Op == "BAR":
+				e.Peer = c.Reason // since the leader writes the name there
+			case v.Op == "SETTINGS" && c.Reason != "":
+				v.Detail += " (" + strconv.Quote(c.Reason) + ")"
+			}
+			add(e, v)
+		}
+		if mess := r.Results[i].Mess; mess != "" && len(r.Results[i].Events) == 0 {
+			e.Replica, e.Source = c.Replica, c.Source
+			e.Refused, e.Brief = true, mess
+			add(e, fsm.Event{Op: c.Op.String(), Route: c.Route, Context: c.Context, Alias: c.Alias, Detail: "refused: " + mess})
+		}
+	}
+	return list
+}

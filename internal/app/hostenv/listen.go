@@ -1,0 +1,77 @@
+// Package hostenv is what the machine gives to a server: addresses to listen on, sockets and messages of systemd,
+// open files.
+package hostenv
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"strings"
+	"syscall"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// Listen opens an address of the configuration. key is its key there. The address may be a virtual IP
+// that another machine has now: the listener serves as soon as it comes here.
+func Listen(address, key string, log *slog.Logger) (net.Listener, error) {
+	l, err := Bind(address, key, nil)
+	if !errors.Is(err, syscall.EADDRNOTAVAIL) {
+		return l, err
+	}
+	if l, free := Bind(address, key, freeBind); free == nil {
+		log.Warn("address not on this machine yet", "address", address, "key", key)
+		return l, nil
+	}
+	return nil, err
+}
+
+// Bind is Listen for an address that this machine has, or for any that control allows.
+func Bind(address, key string, control func(network, address string, c syscall.RawConn) error) (net.Listener, error) {
+	c := net.ListenConfig{Control: control}
+	if strings.HasPrefix(key, "traffic.") {
+		// The proxy's own timeouts close idle connections. Without keep-alive each connection
+		// saves four system calls. splice(2) and TCP_INFO work with TCP only, not with
+		// multipath TCP.
+		c.KeepAlive = -1
+		c.SetMultipathTCP(false)
+	}
+	if strings.HasPrefix(address, ":") {
+		address = "0.0.0.0" + address
+		if l, err := c.Listen(context.Background(), "tcp", address[len("0.0.0.0"):]); err == nil {
+			return l, nil
+		}
+	}
+	l, err := c.Listen(context.Background(), "tcp", address)
+	if err != nil {
+		return nil, ExplainListen(err, key, address)
+	}
+	return l, nil
+}
+
+// ExplainListen adds to the error of a listener the key of its address, and what to do if the
+// port is taken.
+func ExplainListen(err error, key, address string) error {
+	var op *net.OpError
+	if !errors.As(err, &op) || op.Op != "listen" {
+		return err
+	}
+	cause := op.Err
+	var call *os.SyscallError
+	if errors.As(err, &call) {
+		cause = call.Err
+	}
+	err = fmt.Errorf("listen %s (%s): %w", address, key, cause)
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE) && strings.HasPrefix(key, "traffic"):
+		return textfmt.WithHint(err, "Tomcat and WildFly also use port 8080 by default. Set another address in traffic.listeners")
+	case errors.Is(err, syscall.EADDRINUSE):
+		return textfmt.WithHint(err, "Check whether quorate is already running on this host, or set another address")
+	case errors.Is(err, syscall.EACCES):
+		return textfmt.WithHint(err, "Ports below 1024 require root or CAP_NET_BIND_SERVICE")
+	}
+	return err
+}

@@ -1,0 +1,23 @@
+package hostenv
+
+import (
+	"testing"
+)
+
+// 20000 connections need 41000 open files. With any limit there are enough files for the
+// connections that it allows.
+func TestConnectionsForFiles(t *testing.T) {
+	if n := FilesFor(20000); n != 41000 {
+		t.Errorf("20000 connections need %d", n)
+	}
+	for files, want := range map[uint64]int{
+		41000: 20000, 65536: 32268, 20000: 9500, 4096: 1548, 1024: 384, 600: 225, 256: 96, 8: 3, 2: 1, 0: 1, 1 << 63: 1<<31 - 1,
+	} {
+		if got := ConnectionsFor(files); got != want {
+			t.Errorf("%d files carry %d connections, want %d", files, got, want)
+		}
+		if n := ConnectionsFor(files); n > 1 && n < 1<<31-1 && uint64(2*n) > files {
+			t.Errorf("%d files cannot carry %d connections and their workers'", files, n)
+		}
+	}
+}

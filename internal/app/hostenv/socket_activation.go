@@ -1,0 +1,82 @@
+package hostenv
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// Sockets are listening sockets that this process got at its start, by socket activation
+// (sd_listen_fds(3)). The service manager keeps them open, so a client that connects while no
+// process runs is served by the next one.
+type Sockets []socket
+
+type socket struct {
+	net.Listener
+	name string // of its unit, or FileDescriptorName=
+}
+
+// InheritedSockets takes the sockets over, and removes their variables from the environment,
+// which child processes inherit.
+func InheritedSockets() (Sockets, error) {
+	pid, count, names := os.Getenv("LISTEN_PID"), os.Getenv("LISTEN_FDS"), strings.Split(os.Getenv("LISTEN_FDNAMES"), ":")
+	for _, name := range []string{"LISTEN_PID", "LISTEN_FDS", "LISTEN_FDNAMES"} {
+		os.Unsetenv(name)
+	}
+	if pid != strconv.Itoa(os.Getpid()) {
+		return nil, nil // none, or meant for the parent process
+	}
+	n, err := strconv.Atoi(count)
+	if err != nil {
+		return nil, fmt.Errorf("LISTEN_FDS: %w", err)
+	}
+	var all Sockets
+	for i := range n {
+		const first = 3 // after standard input, output and error
+		s := socket{name: strconv.Itoa(first + i)}
+		if i < len(names) && names[i] != "" {
+			s.name = names[i]
+		}
+		file := os.NewFile(uintptr(first+i), s.name)
+		s.Listener, err = net.FileListener(file) // a copy
+		file.Close()
+		if err != nil {
+			return nil, fmt.Errorf("socket %s: %w", s.name, err)
+		}
+		all = append(all, s)
+	}
+	return all, nil
+}
+
+// Take returns the socket that listens on an address of the configuration, and removes it from
+// the list; nil if there is none.
+func (all *Sockets) Take(address string) net.Listener {
+	want, err := net.ResolveTCPAddr("tcp", address)
+	if err != nil {
+		return nil // listen reports the error
+	}
+	for i, s := range *all {
+		if a, ok := s.Addr().(*net.TCPAddr); ok && a.Port == want.Port && (a.IP.Equal(want.IP) || everyAddress(a.IP) && everyAddress(want.IP)) {
+			*all = slices.Delete(*all, i, i+1)
+			return s.Listener
+		}
+	}
+	return nil
+}
+
+func everyAddress(ip net.IP) bool { return ip == nil || ip.IsUnspecified() }
+
+// Unused is an error if a socket is left. Clients would connect to it and never get an answer.
+func (all Sockets) Unused() error {
+	if len(all) == 0 {
+		return nil
+	}
+	s := all[0]
+	return textfmt.WithHint(fmt.Errorf("socket %s (%s): address is not in traffic.listeners", s.Addr(), s.name),
+		"Each ListenStream= in the socket unit must match an address in traffic.listeners. Other ports cannot use socket activation")
+}

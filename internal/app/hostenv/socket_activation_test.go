@@ -1,0 +1,41 @@
+package hostenv
+
+import (
+	"net"
+	"testing"
+)
+
+// A socket belongs to the listener with its address. 0.0.0.0 and :: are the same.
+func TestSocketsTake(t *testing.T) {
+	var all Sockets
+	listen := func(address string) string {
+		l, err := net.Listen("tcp", address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { l.Close() })
+		all = append(all, socket{l, address})
+		_, port, _ := net.SplitHostPort(l.Addr().String())
+		return port
+	}
+	one, every := listen("127.0.0.1:0"), listen(":0")
+	for _, x := range []struct {
+		address string
+		want    bool
+	}{
+		{"0.0.0.0:" + one, false},
+		{"127.0.0.1:" + every, false},
+		{"127.0.0.1:0", false},
+		{"nonsense", false},
+		{"127.0.0.1:" + one, true},
+		{"127.0.0.1:" + one, false}, // once
+		{"0.0.0.0:" + every, true},
+	} {
+		if l := all.Take(x.address); (l != nil) != x.want {
+			t.Errorf("%s takes %v", x.address, l)
+		}
+	}
+	if err := all.Unused(); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,163 @@
+package logging
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/config"
+)
+
+func loaded(t *testing.T, set ...string) *config.Config {
+	t.Helper()
+	c, err := config.Load(config.Source{Set: set})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// open is a replica's log that goes to w.
+func open(t *testing.T, conf *config.Config, w io.Writer) *Log {
+	t.Helper()
+	l, err := Open(conf, io.Discard, w)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(l.Close)
+	return l
+}
+
+// stuck is an output whose writes wait until it is closed.
+type stuck struct {
+	goOn chan struct{}
+	got  bytes.Buffer
+}
+
+func (s *stuck) Write(b []byte) (int, error) {
+	<-s.goOn
+	return s.got.Write(b)
+}
+
+// While the output hangs, lines wait, and then they are dropped. Whoever logs waits for a moment,
+// once. Later a line says how many are missing, where they are missing.
+func TestLogGoesOnWhileOutputHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		out := &stuck{goOn: make(chan struct{})}
+		l := open(t, loaded(t, "replica.name=lb1"), out)
+		const lines, size = 1000, 10_000
+		began := time.Now()
+		for n := range lines {
+			l.Info("event", "n", n, "text", strings.Repeat("x", size))
+		}
+		if took := time.Since(began); took > patience {
+			t.Errorf("%d lines took %s", lines, took)
+		}
+		close(out.goOn)
+		l.Flush(time.Second)
+		l.Info("event", "n", lines)
+		l.Close()
+
+		next, dropped := 0, 0
+		for text := range strings.Lines(out.got.String()) {
+			var line struct {
+				Msg, Replica    string
+				N, Lines, Total int
+			}
+			if err := json.Unmarshal([]byte(text), &line); err != nil || line.Replica != "lb1" {
+				t.Fatalf("%q: %v", text, err)
+			}
+			if line.Msg == "log lines dropped" {
+				dropped = line.Lines
+				next += dropped
+				continue
+			}
+			if line.N != next {
+				t.Fatalf("line %d, want %d", line.N, next)
+			}
+			next++
+		}
+		if next != lines+1 || dropped < lines/2 || uint64(dropped) != l.out.Dropped() {
+			t.Errorf("%d lines and %d told as dropped, %d counted", next, dropped, l.out.Dropped())
+		}
+	})
+}
+
+// An output that hangs does not keep the process from its end.
+func TestLogEndsWhileOutputHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		out := &stuck{goOn: make(chan struct{})}
+		l := open(t, loaded(t), out)
+		l.Error("the reason")
+		began := time.Now()
+		l.Close()
+		if took := time.Since(began); took > 5*time.Second {
+			t.Errorf("it took %s", took)
+		}
+		close(out.goOn)
+	})
+}
+
+// After a rotation lines go to the new file, and the old one keeps its own.
+func TestLogFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "quorate.log")
+	l := open(t, loaded(t, "log.output="+file, "log.level=warn"), nil)
+	l.Warn("before")
+	l.Flush(time.Minute)
+	if err := os.Rename(file, file+".1"); err != nil {
+		t.Fatal(err)
+	}
+	if err := l.Reopen(); err != nil {
+		t.Fatal(err)
+	}
+	l.Info("below the level")
+	if err := l.SetLevel("info"); err != nil {
+		t.Fatal(err)
+	}
+	l.Info("after")
+	l.Close()
+	for name, want := range map[string]string{file + ".1": "before", file: "after"} {
+		text, err := os.ReadFile(name)
+		if err != nil || strings.Count(string(text), "\n") != 1 || !strings.Contains(string(text), fmt.Sprintf(`"msg":%q`, want)) {
+			t.Errorf("%s: %s %v", name, text, err)
+		}
+	}
+	if _, err := Open(loaded(t, "log.output="+file+"/x"), nil, nil); err == nil || !strings.HasPrefix(err.Error(), "log.output: open "+file) {
+		t.Errorf("a folder that is a file: %v", err)
+	}
+}
+
+// What a sheet collects is written as a whole, in order, and obeys a change of the level.
+func TestLogSheet(t *testing.T) {
+	var out bytes.Buffer
+	l := open(t, loaded(t, "replica.name=lb1", "log.format=json"), &out)
+	s := l.Sheet()
+	const lines = 1000 // more than it holds
+	for n := range lines {
+		s.Info("event", "n", n, "took", 1500*time.Millisecond)
+	}
+	if err := l.SetLevel("warn"); err != nil {
+		t.Fatal(err)
+	}
+	s.Info("below the level")
+	s.Flush()
+	s.Flush() // nothing is left
+	l.Close()
+	n := 0
+	for text := range strings.Lines(out.String()) {
+		if want := fmt.Sprintf(`"level":"INFO","msg":"event","replica":"lb1","n":%d,"took":1.5}`, n); !strings.HasSuffix(text, want+"\n") {
+			t.Fatalf("%q, want %s", text, want)
+		}
+		n++
+	}
+	if n != lines {
+		t.Errorf("%d lines, want %d", n, lines)
+	}
+}

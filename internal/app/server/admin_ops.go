@@ -1,0 +1,333 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// operator does what people ask for on the admin port: drain workers, change shared settings,
+// back up and restore the state, remove replicas and choose the leader.
+type operator struct {
+	replica    *raftnode.Replica
+	name       string // of this replica
+	standalone bool
+	started    time.Time
+	read       func(context.Context) (*fsm.State, time.Duration, error)
+	living     func() func(fsm.JVMRoute) bool // which workers some replica reaches now
+	proxy      *proxy.Proxy
+	written    func() *config.Config // the configuration as last read
+	moved      *atomic.Pointer[raftnode.Moved]
+}
+
+// changes are the functions for workers, settings and the whole state.
+func (o operator) changes() admin.Operate {
+	return admin.Operate{
+		Replica: o.name,
+		Read:    o.read,
+		Propose: func(ctx context.Context, c fsm.Command) (fsm.Result, uint64, error) {
+			res, index, err := o.replica.Propose(ctx, c)
+			return res, index, plain(err)
+		},
+		Drained:     o.drained,
+		Unconfirmed: o.unconfirmed,
+		Settle:      o.settle,
+		Unmet:       func(s *fsm.Settings) []string { return o.written().Unmet(sharedOf(s).Rules) },
+		Doubts:      doubts,
+		Backup:      o.backup,
+		Restore:     o.restore,
+		Fixed:       admin.Fixed{Add: o.add, Arrange: o.arrange, Together: o.together},
+	}
+}
+
+// membership are the functions for the replicas of the cluster.
+func (o operator) membership() admin.Membership {
+	return admin.Membership{
+		Remove: func(ctx context.Context, who string) (admin.Removed, error) {
+			ctx, cancel := context.WithTimeout(ctx, 8*time.Second) // a leader hands over first
+			defer cancel()
+			by, _ := admin.Asked(ctx)
+			left, err := o.replica.Remove(raftnode.AskedBy(ctx, by), who)
+			return admin.Removed{ID: left.ID, Name: left.Name, Voters: left.Voters, WantedVoters: left.Wanted, FailureTolerance: left.Tolerance}, refusedBy(err)
+		},
+		Transfer: func(ctx context.Context, who string) (admin.Leads, error) {
+			ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+			defer cancel()
+			now, err := o.replica.Transfer(ctx, who)
+			if err == nil && now.Took > 0 { // else it led already
+				by, reason := admin.Asked(ctx)
+				o.moved.Store(&raftnode.Moved{Leader: now.Name, Term: now.Term, By: by, Reason: reason})
+			}
+			return admin.Leads{ID: now.ID, Name: now.Name, Term: now.Term, Took: now.Took.Seconds()}, refusedBy(err)
+		},
+	}
+}
+
+// plain says in an operator's words why a change was not made. Other errors stay as they are.
+func plain(err error) error {
+	switch {
+	case errors.Is(err, raftnode.ErrUnknown):
+		return notMade{"the change was not confirmed in time, so it may or may not have been applied. Run `quorate status` for details", err}
+	case errors.Is(err, raftnode.ErrNoLeader):
+		return notMade{"the cluster has no leader, so changes are not possible. Run `quorate status` for details", err}
+	case errors.Is(err, raftnode.ErrExpired):
+		return notMade{"the leader did not respond in time, and nothing was changed. Run `quorate status` for details", err}
+	case errors.Is(err, raftnode.ErrUnwritable):
+		why := "disk error"
+		if no, ok := errors.AsType[syscall.Errno](err); ok {
+			why = no.Error()
+		}
+		return notMade{"nothing was changed because this replica cannot write to its disk: " + why + ". Run `quorate status` to see the affected directory and how to fix it", err}
+	}
+	return err
+}
+
+// notMade is an error in other words.
+type notMade struct {
+	text string
+	error
+}
+
+func (e notMade) Error() string { return e.text }
+func (e notMade) Unwrap() error { return e.error }
+
+// refusedBy turns a refusal of package raftnode into one of package admin. Other errors are put
+// in plain words.
+func refusedBy(err error) error {
+	if no, ok := errors.AsType[*raftnode.Refusal](err); ok {
+		return &admin.Refused{Detail: no.Why, Hint: no.Help, Unknown: no.Unknown}
+	}
+	return plain(err)
+}
+
+// confirmTime is how long an answer waits for the replicas that have not applied a change.
+const confirmTime = 2 * time.Second
+
+// hear asks all replicas how they are until that is enough. A replica applies a change some milliseconds after the
+// first one, so those that answer get a moment.
+func (o operator) hear(ctx context.Context, enough func([]raftnode.Member) bool) {
+	ctx, cancel := context.WithTimeout(ctx, confirmTime)
+	defer cancel()
+	for {
+		ask, done := context.WithTimeout(ctx, 300*time.Millisecond)
+		o.replica.Ask(ask)
+		done()
+		if enough(o.replica.Members()) || syncutil.Sleep(ctx, 20*time.Millisecond) != nil {
+			return
+		}
+	}
+}
+
+// unconfirmed names the replicas that have not applied an entry, as far as is known.
+func (o operator) unconfirmed(ctx context.Context, index uint64) (names []string) {
+	o.hear(ctx, func(members []raftnode.Member) (enough bool) {
+		names, enough = behind(members, index)
+		return enough
+	})
+	return names
+}
+
+// behind names the members that have not applied an entry. silent: none of them answers.
+func behind(members []raftnode.Member, index uint64) (names []string, silent bool) {
+	names, silent = []string{}, true
+	for _, m := range members {
+		if !m.Reachable || m.Report.AppliedIndex < index {
+			names = append(names, m.Name)
+			silent = silent && !m.Reachable
+		}
+	}
+	return names, silent
+}
+
+// drained asks all replicas what they still send to a worker, or to one of its contexts.
+func (o operator) drained(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (d admin.Drain) {
+	now := o.replica.State()
+	var hold *admin.Hold
+	if i := now.State.Intent(r); i != nil {
+		hold = history.HoldOf(i.Hold)
+		for _, c := range i.Contexts {
+			if p != "" && c.Path == p {
+				hold = history.HoldOf(c.Hold)
+			}
+		}
+	}
+	for _, h := range now.State.AppHolds() {
+		if r == "" && h.Path == p {
+			hold = history.HoldOf(h.Hold)
+		}
+	}
+	o.hear(ctx, func(members []raftnode.Member) bool {
+		d = admin.Drain{Route: string(r), Context: string(p), Hold: hold, Silent: []string{}, Unconfirmed: []string{}}
+		addDraining(&d, members, now.Index, time.Since(o.started))
+		return len(d.Unconfirmed) == len(d.Silent)
+	})
+	return d
+}
+
+// addDraining adds what the members report about a worker. index is that of a state with the change
+// that they should have applied.
+//
+// A member that does not answer may have sent requests to the worker until it was last heard.
+// Since then it may be dead or cut off, so it does not delay the end of the drain for longer
+// than --idle. running is how long this replica has run.
+func addDraining(d *admin.Drain, members []raftnode.Member, index uint64, running time.Duration) {
+	drains := func(m raftnode.Member) int {
+		return slices.IndexFunc(m.Report.Draining, func(x raftnode.Draining) bool {
+			return string(x.Route) == d.Route && string(x.Context) == d.Context
+		})
+	}
+	here := slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self && drains(m) >= 0 })
+	idle := time.Duration(1<<63 - 1)
+	for _, m := range members {
+		if !m.Reachable {
+			d.Silent = append(d.Silent, m.Name)
+			d.Unconfirmed = append(d.Unconfirmed, m.Name)
+			if m.LastContact >= 0 {
+				idle = min(idle, m.LastContact)
+			} else {
+				idle = min(idle, running)
+			}
+			continue
+		}
+		at := drains(m)
+		if m.Report.AppliedIndex < index || (at < 0) == here {
+			d.Unconfirmed = append(d.Unconfirmed, m.Name)
+		}
+		if at < 0 {
+			idle = 0 // it has not applied the command yet, and may still send new sessions
+			continue
+		}
+		x := m.Report.Draining[at]
+		d.InFlight += x.Requests
+		idle = min(idle, time.Duration(x.Idle)*time.Millisecond)
+	}
+	d.Idle = idle.Seconds()
+}
+
+// settle returns the settings now with the keys changed that section `shared` of a
+// configuration has, and the list of changes. The number of voters changes only if the section
+// has a number, and never in a cluster of one.
+func (o operator) settle(section []byte, now *fsm.Settings) (*fsm.Settings, []admin.SettingChange, error) {
+	conf, err := config.LoadSent("body", section)
+	if err != nil {
+		if all, ok := errors.AsType[config.Errors](err); ok && len(all.List) > 1 {
+			return nil, nil, admin.Wrong{Field: all.List[0].Key, Err: err}
+		}
+		return nil, nil, wrongKey(err)
+	}
+	// The other sections have no effect. Errors in them still matter if a key is misplaced or misspelled, and in JSON,
+	// where a field such as dry_run must not be ignored.
+	if wrong := config.WrongBeside("body", section); len(wrong) > 0 {
+		err := wrongKey(config.Errors{List: wrong})
+		if !conf.Given("shared") {
+			return nil, nil, admin.Wrong{Field: wrong[0].Key, Err: fmt.Errorf("the shared section is missing, and %w", err)}
+		}
+		if json.Valid(section) {
+			return nil, nil, err
+		}
+	}
+	if err := CheckRules(conf); err != nil {
+		return nil, nil, wrongKey(err)
+	}
+	held := sharedOf(now)
+	want := conf.Over(held)
+	if !want.Voters.Given || o.standalone {
+		want.Voters = held.Voters
+	}
+	next := settingsOf(want, want.Voters.Value)
+	var changes []admin.SettingChange
+	for _, d := range settingsDifferences(now, next) {
+		changes = append(changes, admin.SettingChange{Key: d.Key, From: d.A, To: d.B})
+	}
+	return next, changes, nil
+}
+
+// backup returns a function that writes the state, and how old the state may be: 0 if a quorum
+// has confirmed it.
+func (o operator) backup(ctx context.Context) (func(io.Writer) error, time.Duration, error) {
+	_, age, err := o.read(ctx) // from here on the local state has every change that was acknowledged
+	return o.replica.State().Write, age, err
+}
+
+// restore changes the state to that of a backup by ordinary commands, in one entry if they fit
+// (docs/decisions/0043-restore.md).
+func (o operator) restore(ctx context.Context, backup io.Reader, by, source string, dry bool) (admin.Restored, error) {
+	old, err := raftnode.ReadApplied(backup)
+	if err != nil {
+		return admin.Restored{}, admin.Wrong{Err: fmt.Errorf("not a backup: %w", err)}
+	}
+	now, _, err := o.read(ctx)
+	if err != nil {
+		return admin.Restored{}, err
+	}
+	if now.Schema() < 3 && len(fixedWorkers(old.State, "")) > 0 {
+		return admin.Restored{}, admin.Wrong{Err: errors.New("the backup contains static workers, which require this version of quorate on all replicas: complete the upgrade first")}
+	}
+	cmds := now.TowardBeside(old.State, o.living())
+	out := admin.Restored{Changes: restoreLines(now, cmds)}
+	if dry || len(cmds) == 0 {
+		return out, nil
+	}
+	for i := range cmds {
+		c := &cmds[i]
+		c.Origin = fsm.FromOperator
+		c.Replica, c.Source, c.By = cmp.Or(c.Replica, o.name), cmp.Or(c.Source, source), cmp.Or(c.By, by)
+	}
+	for _, entry := range fsm.Parts(cmds) {
+		if out.Index, err = o.replica.ProposeAll(ctx, entry); err != nil {
+			return out, plain(err)
+		}
+	}
+	return out, nil
+}
+
+// restoreLines describes the commands of a restore, one line for each thing that changes.
+func restoreLines(now *fsm.State, cmds []fsm.Command) (lines []string) {
+	dropped := map[fsm.JVMRoute]bool{}
+	for _, c := range cmds {
+		dropped[c.Route] = dropped[c.Route] || c.Op == fsm.OpDrop
+	}
+	for _, c := range cmds {
+		if c.Op == fsm.OpConfig && c.Config.Balancer != fsm.Away {
+			sign := "+"
+			if dropped[c.Route] {
+				sign = "~"
+			}
+			lines = append(lines, fmt.Sprintf("%s %s  %s", sign, c.Route, c.Config.URL()))
+			dropped[c.Route] = false
+		}
+	}
+	for _, c := range cmds {
+		what := strings.Join(textfmt.NonEmpty(strings.ToLower(c.Op.String()), string(c.Context), c.Reason), " ")
+		switch c.Op {
+		case fsm.OpSettings:
+			for _, d := range now.Settings().Differences(c.Settings) {
+				lines = append(lines, "~ shared."+d)
+			}
+		case fsm.OpDrop:
+			if dropped[c.Route] && now.Node(c.Route) != nil {
+				lines = append(lines, "- "+string(c.Route))
+			}
+		case fsm.OpDrain, fsm.OpHold, fsm.OpRelease:
+			lines = append(lines, fmt.Sprintf("~ %s  %s", cmp.Or(string(c.Route), "all workers"), what))
+		}
+	}
+	return lines
+}

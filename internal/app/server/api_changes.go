@@ -1,0 +1,117 @@
+package server
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/raftnode/archive"
+)
+
+// changes answers GET /api/v1/changes: what differs between two moments, and who made it so.
+func (s *Server) changes(from, to string, loads bool) (admin.Changes, error) {
+	a, err := s.then("from", from)
+	if _, wrong := errors.AsType[admin.Wrong](err); err != nil && !wrong {
+		a, err = s.firstMoment(err)
+	}
+	if err != nil {
+		return admin.Changes{}, err
+	}
+	b, err := s.then("to", to)
+	if err != nil {
+		return admin.Changes{}, err
+	}
+	if a.Index > b.Index {
+		a, b = b, a
+	}
+	out := admin.Changes{From: a.Moment, To: b.Moment, Changes: []admin.Difference{}, Notes: append(a.doubts, b.doubts...)}
+	changes := history.Changes(a.state, b.state)
+	if !loads {
+		changes = slices.DeleteFunc(changes, func(c history.Change) bool {
+			if c.IsLoad() {
+				out.Loads++
+			}
+			return c.IsLoad()
+		})
+	}
+	if len(changes) == 0 {
+		return out, nil
+	}
+	events, whole := s.between(a.Index, b.Index)
+	if !whole {
+		out.Notes = append(out.Notes, "there are too many events between these points in time to show the author of every change")
+	}
+	causes := causesIn(events)
+	for _, c := range changes {
+		out.Changes = append(out.Changes, admin.Difference{Change: c.Change, Route: c.Route, Context: c.Context, Detail: c.Detail, Cause: causes(&c)})
+	}
+	return out, nil
+}
+
+// firstMoment is that of the first entry. why says why no earlier one can be looked at.
+func (s *Server) firstMoment(why error) (*then, error) {
+	first := uint64(0)
+	_ = s.library.read(func(r *archive.Reader) error {
+		first = history.FirstIndex(r)
+		return nil
+	})
+	if first == 0 { // there is no history at all
+		return nil, why
+	}
+	t, err := s.then("from", history.Moment{Index: first}.String())
+	if err == nil {
+		t.At = history.Moment{Time: t.Time}.String()
+		t.doubts = append(t.doubts, "no earlier history is available")
+	}
+	return t, err
+}
+
+// causesIn returns a function that finds the last event that made a change. The events come with the newest first.
+func causesIn(events []admin.Event) func(*history.Change) *admin.Happening {
+	by := map[string][]int{} // places in events, by worker
+	for i := range events {
+		by[events[i].Route] = append(by[events[i].Route], i)
+	}
+	told := map[int]*admin.Happening{}
+	return func(c *history.Change) *admin.Happening {
+		for _, i := range by[c.Route] {
+			if !c.MadeBy(&events[i]) {
+				continue
+			}
+			if told[i] == nil {
+				told[i] = &history.Tell(events[i : i+1])[0]
+			}
+			return told[i]
+		}
+		return nil
+	}
+}
+
+// between returns what the entries after one index and up to another did, the newest first, without what is routine.
+// whole: nothing is left out.
+func (s *Server) between(after, to uint64) (events []admin.Event, whole bool) {
+	news := s.chronicle.read()
+	if after >= news.after {
+		events = slices.Clone(news.events[news.until(after):news.until(to)])
+		slices.Reverse(events)
+		return events, true
+	}
+	err := s.library.read(func(r *archive.Reader) error {
+		read := 0
+		for p, damaged := range r.SearchBack(to, history.Notable) {
+			events = append(events, backward(p.Records, notable)...)
+			if whole = damaged == nil && p.After <= after; whole {
+				break
+			}
+			if read++; read == mostPieces || len(events) > mostNews {
+				break
+			}
+		}
+		return nil
+	})
+	if err != nil && !errors.Is(err, archive.ErrNone) {
+		s.log.Debug("archive not readable", "error", err)
+	}
+	return slices.DeleteFunc(events, func(e admin.Event) bool { return e.Index <= after }), whole
+}

@@ -1,0 +1,284 @@
+package server
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/raftnode/archive"
+)
+
+const (
+	usualHappenings = 100  // that an answer has if nobody asks for another number
+	mostLoads       = 2000 // events of entries in memory that an answer is made of if loads are wanted, too
+)
+
+// answers are those about the past that were given since something happened. All who look at a page ask the same.
+type answers struct {
+	mu    sync.Mutex
+	when  occasion
+	given map[admin.PastQuestion]admin.Past
+}
+
+// occasion changes when something happens.
+type occasion struct {
+	news   int    // how much the chronicle has
+	after  uint64 // where it begins
+	sights int    // how much this replica has seen
+	to     uint64 // the last entry, if loads count
+}
+
+// happened answers GET /api/v1/history.
+func (s *Server) happened(q admin.PastQuestion) (admin.Past, error) {
+	until, err := s.then("until", q.Until)
+	if err != nil {
+		return admin.Past{}, err
+	}
+	now := q.Until == ""
+	q.Until, q.Limit = until.At, cmp.Or(q.Limit, usualHappenings)
+	since, err := s.begin(&q)
+	if err != nil {
+		return admin.Past{}, err
+	}
+	news := s.chronicle.read()
+	_, sights := s.entries.sightsFrom(0)
+	when := occasion{news: len(news.events), after: news.after, sights: sights}
+	if q.Loads {
+		when.to = news.to
+	}
+
+	past, known := s.answers.get(when, q)
+	if !known {
+		x := search{s: s, q: q, now: now, until: until, since: since, wanted: history.WantedBy(q, until.state)}
+		past = x.run(&news)
+		s.answers.put(when, q, past)
+	}
+	past.Until = until.Moment
+	return past, nil
+}
+
+// begin returns the time at which the answer begins, zero if none is given. It writes the moment into the question so that
+// it does not move.
+func (s *Server) begin(q *admin.PastQuestion) (time.Time, error) {
+	if q.Since == "" {
+		return time.Time{}, nil
+	}
+	m, err := history.ParseMoment(q.Since, time.Now())
+	if err != nil {
+		return time.Time{}, admin.Wrong{Field: "since", Err: err}
+	}
+	q.Since = m.String()
+	if !m.Time.IsZero() {
+		return m.Time, nil
+	}
+	t, err := s.then("since", q.Since)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return t.Time, nil
+}
+
+func (a *answers) get(when occasion, q admin.PastQuestion) (past admin.Past, known bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	past, known = a.given[q]
+	return past, known && a.when == when
+}
+
+func (a *answers) put(when occasion, q admin.PastQuestion, past admin.Past) {
+	const most = 16
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.when != when || len(a.given) >= most {
+		a.when, a.given = when, map[admin.PastQuestion]admin.Past{}
+	}
+	a.given[q] = past
+}
+
+// search collects what somebody asks for.
+type search struct {
+	s      *Server
+	q      admin.PastQuestion
+	now    bool
+	until  *then
+	since  time.Time // zero: as far back as needed
+	wanted history.Wanted
+
+	// What was found, with what is not wanted.
+	events []admin.Event // the newest first
+	after  uint64        // all entries after this index were looked at
+	began  time.Time     // time of that index, about
+	whole  bool          // the history has nothing before that
+}
+
+func (x *search) run(news *recent) admin.Past {
+	if x.q.Loads {
+		x.fromMemory()
+	} else {
+		x.fromNews(news)
+	}
+	if !x.now { // for a page that is open it would cost too much, each second
+		x.fromArchive()
+	}
+	seen, _ := x.s.entries.sightsFrom(0)
+	from := x.since
+	if x.began.After(from) && !x.whole {
+		from = x.began
+	}
+	out := admin.Past{Events: []admin.Happening{}, Since: x.began.UTC(), Leaders: leadersIn(seen, from, x.until.at),
+		Lost: lostIn(seen, news.events, from, x.until.at), Notes: append([]string{}, x.until.doubts...)}
+	out.Notes = append(out.Notes, x.s.library.missing(x.after, x.until.Index)...)
+
+	all := x.tell(x.wanted.Of(x.withSights(seen, from), x.until.state))
+	for i, h := range all {
+		if i >= x.q.Limit && h.At != all[i-1].At { // what one entry did stays together
+			out.Earlier, out.Since = h.At, h.Time
+			break
+		}
+		out.Events = append(out.Events, h)
+	}
+	if out.Earlier == "" && !x.whole && x.began.After(x.since) {
+		out.Earlier = history.Moment{Index: x.after}.String()
+	}
+	if !x.now {
+		out.Next = x.next(news, seen)
+	}
+	return out
+}
+
+// fromNews takes what the chronicle has.
+func (x *search) fromNews(news *recent) {
+	x.after, x.began = x.until.Index, x.until.at
+	if n := news.until(x.until.Index); x.until.Index >= news.after {
+		x.events = slices.Clone(news.events[:n])
+		slices.Reverse(x.events)
+		x.after, x.began, x.whole = news.after, news.since, news.whole
+	}
+}
+
+// fromMemory takes the last entries with all that they did.
+func (x *search) fromMemory() {
+	x.after, x.began = x.until.Index, x.until.at
+	_, base, _ := x.s.entries.after(math.MaxUint64)
+	records, _, _ := x.s.entries.after(base)
+	for i := len(records) - 1; i >= 0 && len(x.events) < mostLoads; i-- {
+		if r := &records[i]; r.Index <= x.until.Index {
+			x.events = append(x.events, backward(records[i:i+1], everything)...)
+			x.after, x.began = r.Previous, time.UnixMilli(r.Entry.Time)
+		}
+	}
+}
+
+// fromArchive goes on back until there is enough.
+func (x *search) fromArchive() {
+	if x.whole || x.enough() {
+		return
+	}
+	wanted, of := history.Notable, notable
+	if x.q.Loads {
+		wanted, of = func(fsm.Event) bool { return true }, everything
+	}
+	err := x.s.library.read(func(r *archive.Reader) error {
+		x.whole = true
+		read := 0
+		for p, damaged := range r.SearchBack(x.after, wanted) {
+			if damaged != nil {
+				x.until.doubts = append(x.until.doubts, damaged.Error())
+			}
+			x.events = append(x.events, backward(p.Records, of)...)
+			x.after, x.began = p.After, p.Since
+			if read++; read == mostPieces || len(x.events) > mostNews || x.enough() {
+				x.whole = p.After == 0
+				break
+			}
+		}
+		return nil
+	})
+	if err != nil && !errors.Is(err, archive.ErrNone) {
+		x.until.doubts = append(x.until.doubts, err.Error())
+	}
+}
+
+// enough says whether the answer is complete.
+func (x *search) enough() bool {
+	return !x.since.IsZero() && !x.began.After(x.since) || len(history.Tell(x.wanted.Of(x.events, x.until.state))) > x.q.Limit
+}
+
+// withSights adds what this replica has seen, and takes away what was before a time.
+func (x *search) withSights(seen []admin.Event, from time.Time) []admin.Event {
+	list := make([]admin.Event, 0, len(x.events)+len(seen))
+	add := func(e admin.Event) {
+		if !e.Time.Before(from) && (e.Position >= 0 || !e.Time.After(x.until.at)) {
+			list = append(list, e)
+		}
+	}
+	at := len(seen) - 1 // both are in order
+	for _, e := range x.events {
+		for ; at >= 0 && seen[at].Index >= e.Index; at-- {
+			add(seen[at])
+		}
+		add(e)
+	}
+	for ; at >= 0; at-- {
+		add(seen[at])
+	}
+	return list
+}
+
+// tell puts events into words, as many as are needed. Thousands may be told as one.
+func (x *search) tell(events []admin.Event) []admin.Happening {
+	for n := 20 * x.q.Limit; ; n *= 4 {
+		all := history.Tell(events[:min(n, len(events))])
+		if n >= len(events) || len(all) > 2*x.q.Limit {
+			return all
+		}
+	}
+}
+
+// newestFirst orders events. A sight has the index of the state then, so it was after that entry.
+func newestFirst(a, b admin.Event) int {
+	if c := cmp.Compare(b.Index, a.Index); c != 0 || a.Position >= 0 && b.Position >= 0 {
+		return c
+	}
+	if a.Position < 0 && b.Position < 0 {
+		return b.Time.Compare(a.Time)
+	}
+	return cmp.Compare(a.Position, b.Position)
+}
+
+// next returns the first moment after the one that was asked for at which something wanted happened. If that is not
+// found in the next part of the history, it returns the end of that part.
+func (x *search) next(news *recent, seen []admin.Event) string {
+	var later []admin.Event // the oldest first
+	far := ""
+	if x.until.Index >= news.after {
+		later = slices.Clone(news.events[news.until(x.until.Index):])
+	} else {
+		const ahead = 1 << 16
+		_ = x.s.library.read(func(r *archive.Reader) error {
+			for rec, err := range r.Search(x.until.Index+1, x.until.Index+ahead, history.Notable) {
+				if err == nil {
+					later = append(later, notable(&rec)...)
+				}
+			}
+			return nil
+		})
+		far = history.Moment{Index: min(x.until.Index+ahead, news.to)}.String()
+	}
+	for _, v := range seen {
+		if v.Time.After(x.until.at) {
+			later = append(later, v)
+		}
+	}
+	slices.SortStableFunc(later, func(a, b admin.Event) int { return newestFirst(b, a) })
+	if wanted := x.wanted.Of(later, x.until.state); len(wanted) > 0 {
+		return history.MomentOf(&wanted[0]).String()
+	}
+	return far
+}

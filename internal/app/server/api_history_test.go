@@ -1,0 +1,258 @@
+package server
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/history/historytest"
+	"github.com/quorate/quorate/raftnode/archive"
+)
+
+// historian is a server that has only a history: entries up to 6 are in the archive, 8 is in memory, too.
+func historian(t *testing.T) (*Server, *fsm.State) {
+	w := historytest.New(t)
+	w.Add(2, "20:00:00", historytest.Config("w1", "", "http://10.0.0.1:80"), historytest.Enable("w1", "/a"))
+	w.Add(3, "20:00:10", historytest.Load("w1", 90))
+	w.Add(4, "20:10:00", historytest.Load("w1", 80))
+	w.Add(6, "20:20:00", fsm.Command{Origin: fsm.FromOperator, Source: "cli:ops", Op: fsm.OpDrain, Route: "w1"})
+	late := w.Add(8, "20:30:00", historytest.Load("w1", -1))
+	s := &Server{log: slog.New(slog.DiscardHandler)}
+	s.library.dir = w.Close()
+	s.entries = entries{dir: s.library.dir, log: s.log}
+	s.entries.reset(6)
+	s.entries.add(late)
+	at := func(clock string) time.Time {
+		at, err := time.Parse(time.DateTime, "2026-11-24 "+clock)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return at
+	}
+	s.entries.see([]admin.Event{
+		{Index: 6, Position: -1, Replica: "lb1", Op: "LEADER", Peer: "lb1", Detail: "leads, term 4", Term: 4, Time: at("20:21:00")},
+		{Index: 6, Position: -1, Replica: "lb1", Op: "LOST", Route: "w1", Detail: "timeout", Time: at("20:22:00")},
+		{Index: 6, Position: -1, Replica: "lb1", Op: "BACK", Route: "w1", Detail: "after 1m", Time: at("20:23:00")},
+		{Index: 8, Position: -1, Replica: "lb1", Op: "LEADER", Peer: "lb2", Detail: "leads, term 5", Term: 5, Time: at("20:31:00")},
+	})
+	s.chronicle = chronicle{entries: &s.entries, library: &s.library, log: s.log}
+	return s, w.State
+}
+
+// ask answers a question at a moment: an index, or 0 for now.
+func ask(s *Server, state *fsm.State, index uint64, at string, q admin.PastQuestion) admin.Past {
+	until := &then{Moment: admin.Moment{Index: index}, state: state}
+	until.at, _ = time.Parse(time.DateTime, "2026-11-24 "+at)
+	if q.Limit == 0 {
+		q.Limit = usualHappenings
+	}
+	news := s.chronicle.read()
+	x := search{s: s, q: q, now: q.Until == "", until: until, wanted: history.WantedBy(q, state)}
+	if q.Since != "" {
+		m, _ := history.ParseMoment(q.Since, time.Now())
+		x.since = m.Time
+	}
+	return x.run(&news)
+}
+
+func told(p admin.Past) string {
+	var list []string
+	for _, h := range p.Events {
+		list = append(list, strings.TrimSpace(fmt.Sprintf("%s %s%s", h.Op, strings.Join(h.Workers, ","), h.Peer)))
+	}
+	return strings.Join(list, "; ")
+}
+
+func TestHappened(t *testing.T) {
+	s, state := historian(t)
+	for _, x := range []struct {
+		name  string
+		index uint64
+		at    string
+		q     admin.PastQuestion
+		want  string
+	}{
+		{"now", 8, "21:00:00", admin.PastQuestion{}, "LEADER lb2; STATUS w1; BACK w1; LOST w1; LEADER lb1; DRAIN w1; STATUS w1; ENABLE w1; CONFIG w1"},
+		{"operators", 8, "21:00:00", admin.PastQuestion{By: "operator"}, "DRAIN w1"},
+		{"a replica", 8, "21:00:00", admin.PastQuestion{About: "lb2"}, "LEADER lb2"},
+		{"an application", 8, "21:00:00", admin.PastQuestion{About: "a", By: "worker"}, "STATUS w1; STATUS w1; ENABLE w1; CONFIG w1"},
+		{"since", 8, "21:00:00", admin.PastQuestion{Since: "2026-11-24T20:22:30Z"}, "LEADER lb2; STATUS w1; BACK w1"},
+		{"loads in memory", 8, "21:00:00", admin.PastQuestion{Loads: true, By: "worker"}, "STATUS w1"},
+		{"then", 6, "20:22:10", admin.PastQuestion{Until: "20:22:10"}, "LOST w1; LEADER lb1; DRAIN w1; STATUS w1; ENABLE w1; CONFIG w1"},
+		{"then with loads", 6, "20:20:00", admin.PastQuestion{Until: "6", Loads: true}, "DRAIN w1; STATUS w1; STATUS w1; ENABLE w1; CONFIG w1"},
+		{"the first ones", 3, "20:00:10", admin.PastQuestion{Until: "3"}, "STATUS w1; ENABLE w1; CONFIG w1"},
+	} {
+		if got := told(ask(s, state, x.index, x.at, x.q)); got != x.want {
+			t.Errorf("%s: %s\nwant %s", x.name, got, x.want)
+		}
+	}
+}
+
+// From each answer one comes to the earlier ones, and from each moment to the next thing that happened. Nothing is left out.
+func TestEarlierAndNext(t *testing.T) {
+	s, state := historian(t)
+	whole := ask(s, state, 8, "21:00:00", admin.PastQuestion{})
+	if whole.Earlier != "" || whole.Next != "" {
+		t.Errorf("all: earlier %q, next %q", whole.Earlier, whole.Next)
+	}
+	moments := map[string]struct {
+		index uint64
+		at    string
+	}{}
+	for _, h := range whole.Events {
+		moments[h.At] = struct {
+			index uint64
+			at    string
+		}{h.Index, h.Time.Format(time.TimeOnly)}
+	}
+	var back []string
+	q := admin.PastQuestion{Limit: 2}
+	index, at := uint64(8), "21:00:00"
+	for range 20 {
+		p := ask(s, state, index, at, q)
+		for _, h := range p.Events {
+			if name := h.At + " " + h.Op; !slices.Contains(back, name) {
+				back = append(back, name)
+			}
+		}
+		if p.Earlier == "" {
+			break
+		}
+		m, known := moments[p.Earlier]
+		if !known {
+			t.Fatalf("earlier is %q, where nothing happened", p.Earlier)
+		}
+		q.Until, index, at = p.Earlier, m.index, m.at
+	}
+	var want, on []string
+	for _, h := range whole.Events {
+		want = append(want, h.At+" "+h.Op)
+	}
+	if !slices.Equal(back, want) {
+		t.Errorf("back: %v\nwant %v", back, want)
+	}
+	for next := "3"; next != ""; {
+		m := moments[next]
+		on = append(on, next)
+		next = ask(s, state, m.index, m.at, admin.PastQuestion{Until: next}).Next
+	}
+	slices.Reverse(on)
+	var steps []string
+	for _, h := range whole.Events {
+		if !slices.Contains(steps, h.At) {
+			steps = append(steps, h.At)
+		}
+	}
+	if !slices.Equal(on, steps[:len(steps)-1]) { // all but the first one, 2
+		t.Errorf("on: %v\nwant %v", on, steps)
+	}
+}
+
+// The chronicle reads what is new, and keeps what readers have.
+func TestChronicle(t *testing.T) {
+	s, _ := historian(t)
+	before := s.chronicle.read()
+	if !before.whole || before.to != 8 || len(before.events) != 5 { // without the load of entry 4
+		t.Errorf("%d events up to %d, whole %t", len(before.events), before.to, before.whole)
+	}
+	kept := slices.Clone(before.events)
+	w := historytest.New(t)
+	for i := range 3 {
+		rec := w.Add(uint64(9+i), "20:40:00", historytest.Config(fmt.Sprintf("w%d", i), "", fmt.Sprintf("http://10.0.0.%d:80", i+1)), historytest.Load("w2", 50+i))
+		s.entries.add(rec)
+		if now := s.chronicle.read(); now.to != rec.Index || len(now.events) < len(before.events)+i+1 {
+			t.Errorf("entry %d: %d events up to %d", rec.Index, len(now.events), now.to)
+		}
+	}
+	if !slices.Equal(before.events, kept) {
+		t.Error("a reader's events have changed")
+	}
+	if n := before.until(3); n != 3 || before.events[n].Index != 6 {
+		t.Errorf("%d events until entry 3", n)
+	}
+}
+
+// A span ends when what was lost is back, or when a worker is removed.
+func TestSpans(t *testing.T) {
+	at := func(minute int) time.Time { return time.Date(2026, 11, 24, 21, minute, 0, 0, time.UTC) }
+	seen := []admin.Event{
+		{Op: "LEADER", Peer: "lb1", Time: at(0)}, {Op: "LOST", Route: "w1", Time: at(1)}, {Op: "LOST", Route: "w2", Time: at(2)},
+		{Op: "LOST", Peer: "lb3", Time: at(3)}, {Op: "LEADER", Time: at(4)}, {Op: "LEADER", Peer: "lb2", Time: at(5)}, {Op: "BACK", Route: "w1", Time: at(6)},
+	}
+	news := []admin.Event{{Op: "CONFIG", Route: "w2", Time: at(1)}, {Op: "STOP", Route: "w2", Context: "/a", Time: at(3)}, {Op: "EXPIRE", Route: "w2", Time: at(7)}}
+	show := func(list []admin.Span) string {
+		var out []string
+		for _, s := range list {
+			end := "…"
+			if s.To != nil {
+				end = s.To.Format("04")
+			}
+			out = append(out, fmt.Sprintf("%s %s-%s", s.Name, s.From.Format("04"), end))
+		}
+		return strings.Join(out, ", ")
+	}
+	if got := show(leadersIn(seen, at(0), at(9))); got != "lb1 00-04,  04-05, lb2 05-…" {
+		t.Error("leaders:", got)
+	}
+	if got := show(lostIn(seen, news, at(0), at(9))); got != "w1 01-06, w2 02-07, lb3 03-…" {
+		t.Error("lost:", got)
+	}
+	if got := show(lostIn(seen, news, at(8), at(9))); got != "lb3 03-…" {
+		t.Error("lost lately:", got)
+	}
+}
+
+// When more has happened than there is room for, nobody reads what was before, again and again.
+func TestChronicleIsFull(t *testing.T) {
+	s, _ := historian(t)
+	const each = 900 // entries stay whole, so there is some room left
+	for i := range mostNews/each + 10 {
+		events := make([]fsm.Event, each)
+		for k := range events {
+			events[k] = fsm.Event{Op: "ENABLE", Route: "w1", Context: fsm.Path(fmt.Sprintf("/%d", k))}
+		}
+		s.entries.add(archive.Record{Index: uint64(9 + i), Results: []fsm.Result{{Events: events}}})
+	}
+	if news := s.chronicle.read(); news.whole || len(news.events) > mostNews || len(news.events) < mostNews-each {
+		t.Errorf("%d events are kept, want about %d; all that ever happened: %t", len(news.events), mostNews, news.whole)
+	}
+}
+
+// BenchmarkHappened asks after a thousand workers have registered with fifty applications each, and were lost.
+func BenchmarkHappened(b *testing.B) {
+	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
+	s := &Server{log: slog.New(slog.DiscardHandler)}
+	var seen []admin.Event
+	s.library.dir = b.TempDir()
+	s.chronicle = chronicle{entries: &s.entries, library: &s.library, log: s.log, recent: recent{since: clock, whole: true}}
+	news := &s.chronicle.events
+	for w := range 1000 {
+		name, address := fmt.Sprintf("app-%d", w), fmt.Sprintf("10.0.%d.%d", w/200, w%200+1)
+		for c := range 51 {
+			clock = clock.Add(time.Millisecond)
+			e := admin.Event{Index: uint64(len(*news) + 2), Time: clock, Source: address, Op: "CONFIG", Route: name, Detail: "http://" + address + ":8080"}
+			if c > 0 {
+				e.Op, e.Context, e.Detail = "ENABLE", fmt.Sprintf("/ctx-%d", c), "localhost"
+			}
+			*news = append(*news, e)
+		}
+		seen = append(seen, admin.Event{Index: 60_000, Position: -1, Replica: "lb1", Op: "LOST", Route: name, Detail: "timeout", Time: clock.Add(time.Hour)})
+	}
+	s.entries.see(seen)
+	*news = (*news)[len(*news)-mostNews:]
+	s.chronicle.to = 60_000
+	until := &then{Moment: admin.Moment{Index: 60_000}, state: fsm.New(), at: clock.Add(2 * time.Hour)}
+	for b.Loop() {
+		recent := s.chronicle.read()
+		x := search{s: s, q: admin.PastQuestion{Limit: 50}, now: true, until: until}
+		if p := x.run(&recent); len(p.Events) > 5 {
+			b.Fatal(told(p))
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// past is how requests were routed at an earlier moment.
+type past struct {
+	*then
+	table   *route.Table
+	reached string // which workers this replica reached then, for people
+}
+
+// pastAt builds the routing table of a moment. The log does not have which workers were lost then, so it
+// takes that from what this replica has seen.
+func (s *Server) pastAt(moment string) (*past, error) {
+	t, err := s.then("at", moment)
+	if err != nil {
+		return nil, err
+	}
+	p := &past{then: t, table: proxy.TableOf(t.state), reached: history.NotKnown}
+	if lost, known := s.entries.lostAt(p.at); known {
+		p.reached = doubt(p.table, s.conf.Replica.Name, lost)
+	}
+	return p, nil
+}
+
+// doubt marks the workers of a table that a replica had lost, and returns a sentence that names them.
+func doubt(t *route.Table, replica string, lost map[string]admin.Event) string {
+	var names []string
+	for _, n := range t.Nodes() {
+		e, ok := lost[n.Route]
+		if !ok || e.Time.UnixMilli() < n.Record().Since { // it has registered again since then
+			continue
+		}
+		n.Doubt(strings.Join(textfmt.NonEmpty(replica+" could not reach it", e.Detail), ": "), false)
+		names = append(names, n.Route)
+	}
+	if names == nil {
+		return replica + " could reach all workers at that time"
+	}
+	slices.SortFunc(names, textfmt.Natural)
+	return fmt.Sprintf("%s could not reach %s at that time", replica, textfmt.Some(names, 3))
+}
+
+// why answers GET /api/v1/why. Without a moment it asks the routing table in use.
+func (s *Server) why(q admin.Question) (admin.Why, error) {
+	settings := s.proxy.Settings()
+	q.Port = s.listenerPort(&q)
+	if q.At == "" {
+		return history.Explain(s.proxy.Table(), s.replica.State().Index, time.Now(), q, settings, s.workers.correct()), nil
+	}
+	p, err := s.pastAt(q.At)
+	if err != nil {
+		return admin.Why{}, err
+	}
+	why := history.ExplainPast(p.table, p.Index, p.at, q, settings, p.reached)
+	for _, d := range p.doubts {
+		why.Steps = slices.Insert(why.Steps, 1, admin.Step{Step: "dates", Detail: d})
+	}
+	return why, nil
+}
+
+// listenerPort is the port of this replica that a request reaches. If no listener has the one that it asks for, a port
+// mapping is in front of the first one for its scheme.
+func (s *Server) listenerPort(q *admin.Question) int {
+	asked, fits := history.PortOf(q), 0
+	for i, address := range s.addresses.Traffic {
+		a, err := netip.ParseAddrPort(address)
+		if port := int(a.Port()); port == asked {
+			return asked
+		} else if err == nil && fits == 0 && (q.Scheme == "" || (s.conf.Traffic.Listeners[i].TLS != nil) == (q.Scheme == "https")) {
+			fits = port
+		}
+	}
+	return cmp.Or(fits, asked)
+}
+
+// workersAt answers GET /api/v1/workers for an earlier moment.
+func (s *Server) workersAt(moment string) (admin.Workers, error) {
+	p, err := s.pastAt(moment)
+	if err != nil {
+		return admin.Workers{}, err
+	}
+	list := history.WorkersOf(p.table, p.Index, p.at)
+	list.At, list.Away = history.TimeOf(p.state), away(p.state)
+	list.Notes = append(p.doubts, p.reached)
+	return list, nil
+}

@@ -1,0 +1,139 @@
+package server
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// standing is how all replicas together see a worker.
+type standing struct {
+	node   *fsm.Node
+	status string
+	usable bool // some replica sends new users to it
+	why    string
+	since  time.Time // when it got its status
+}
+
+// place is an application where users find it.
+type place struct {
+	balancer, alias string
+	path            fsm.Path
+}
+
+// offer is an application of a worker.
+type offer struct {
+	worker  *standing
+	context *fsm.Context
+	places  []place // one for each alias, at least one
+}
+
+// serves says whether new users get to an application of a worker.
+func (w *standing) serves(c *fsm.Context) bool {
+	return w.usable && w.node.Effective(c) == fsm.EffEnabled
+}
+
+// offers lists those of the applications that workers offer to new users which are wanted. Without byAlias, aliases do
+// not count.
+func offers(workers []standing, byAlias bool, wanted func(*standing, *fsm.Context) bool) (list []offer) {
+	for i := range workers {
+		w := &workers[i]
+		if w.status == route.StatusNew {
+			continue // it has not said its load yet
+		}
+		for _, v := range w.node.VHosts {
+			aliases := v.Aliases
+			if !byAlias || len(aliases) == 0 {
+				aliases = []string{""}
+			}
+			for k := range v.Contexts {
+				c := &v.Contexts[k]
+				if c.Status != fsm.Enabled || c.Hold.All || !wanted(w, c) { // who holds it everywhere knows that nobody gets there
+					continue
+				}
+				o := offer{worker: w, context: c}
+				for _, alias := range aliases {
+					o.places = append(o.places, place{w.node.Config.Balancer, alias, c.Path})
+				}
+				list = append(list, o)
+			}
+		}
+	}
+	return list
+}
+
+// unserved makes a problem of the applications that workers offer, and to which no new user gets. It is asked once a
+// second. Mostly each worker serves what it offers, so it looks at the others only for what one does not serve.
+func unserved(workers []standing, byAlias bool) []admin.Problem {
+	all := offers(workers, byAlias, func(w *standing, c *fsm.Context) bool { return !w.serves(c) })
+	if len(all) == 0 {
+		return nil
+	}
+	paths := map[fsm.Path]bool{}
+	for _, o := range all {
+		paths[o.context.Path] = true
+	}
+	served := map[place]bool{}
+	for _, o := range offers(workers, byAlias, func(w *standing, c *fsm.Context) bool { return paths[c.Path] && w.serves(c) }) {
+		for _, at := range o.places {
+			served[at] = true
+		}
+	}
+	all = slices.DeleteFunc(all, func(o offer) bool {
+		return slices.ContainsFunc(o.places, func(at place) bool { return served[at] })
+	})
+	if len(all) == 0 {
+		return nil
+	}
+	dead := map[place]bool{} // by the first alias
+	for _, o := range all {
+		dead[o.places[0]] = true
+	}
+	sites := map[fsm.Path]int{} // at how many places a path is
+	for at := range served {
+		sites[at.path]++
+	}
+	for at := range dead {
+		sites[at.path]++
+	}
+	p := admin.Problem{Code: problem.NoUsableWorker}
+	var names []string
+	for _, at := range slices.SortedFunc(maps.Keys(dead), func(a, b place) int {
+		return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.alias, b.alias), cmp.Compare(a.balancer, b.balancer))
+	}) {
+		name := string(at.path)
+		if sites[at.path] > 1 && at.alias != "" {
+			name += " on " + at.alias
+		}
+		names = append(names, name)
+		if p.Context == "" {
+			p.Context, p.Alias = string(at.path), at.alias
+		}
+	}
+
+	states := map[string]bool{} // "app-1 held"
+	for _, o := range all {
+		w, c := o.worker, o.context
+		status, since := w.status, w.since
+		if w.usable { // the application alone is out of service
+			status, since = route.StatusHeld, time.UnixMilli(c.Hold.Since)
+			if c.Hold.Mode == fsm.HoldDrain {
+				status = route.StatusDraining
+			}
+		}
+		states[textfmt.Short(string(w.node.Route))+" "+status] = true
+		if since.After(p.Since) {
+			p.Since = since.UTC()
+		}
+	}
+	p.Summary = "no available worker for " + textfmt.Some(names, 3)
+	p.Detail = p.Summary + ": " + textfmt.Some(slices.SortedFunc(maps.Keys(states), textfmt.Natural), 3)
+	return []admin.Problem{p}
+}

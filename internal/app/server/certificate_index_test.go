@@ -1,0 +1,146 @@
+package server
+
+import (
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+	"math/big"
+	"net"
+	"testing"
+
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/testutil/testcert"
+)
+
+// handshakeInMemory returns the client's view of a handshake.
+func handshakeInMemory(tb testing.TB, server, client *tls.Config) tls.ConnectionState {
+	tb.Helper()
+	a, b := net.Pipe()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer a.Close()
+		tls.Server(a, server).Handshake() // the client sees a failure too
+	}()
+	client.InsecureSkipVerify = true
+	conn := tls.Client(b, client)
+	err := conn.Handshake()
+	b.Close()
+	<-done
+	if err != nil {
+		tb.Fatalf("handshake for %q: %v", client.ServerName, err)
+	}
+	return conn.ConnectionState()
+}
+
+func TestExactCertificateBeforeWildcard(t *testing.T) {
+	s := newCertFolder(t)
+	wild, exact, later := s.write("wild", "*.shop.example"), s.write("exact", "Pay.shop.example"), s.write("later", "pay.shop.example")
+	address := s.serve(tlsFiles{pairs: []config.Certificate{wild, exact, later}}, &tls.Config{})
+	s.wantShown(address, "pay.shop.example", exact)
+	s.wantShown(address, "PAY.shop.example", exact)
+	s.wantShown(address, "www.shop.example", wild)
+}
+
+func TestCertificateByKeyType(t *testing.T) {
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	if err != nil {
+		t.Fatal(err)
+	}
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"shop.example", "*.shop.example"}}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	leaf, err := x509.ParseCertificate(der)
+	if err != nil {
+		t.Fatal(err)
+	}
+	index := certificateIndex{}
+	index.add(testcert.New("shop.example", "pay.shop.example").TLS)
+	index.add(tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf})
+	for _, name := range []string{"shop.example", "pay.shop.example", "unknown.example", ""} {
+		for suite, want := range map[uint16]x509.PublicKeyAlgorithm{
+			tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256:   x509.RSA,
+			tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256: x509.ECDSA,
+		} {
+			state := handshakeInMemory(t, &tls.Config{GetCertificate: index.get},
+				&tls.Config{ServerName: name, MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{suite}})
+			if got := state.PeerCertificates[0].PublicKeyAlgorithm; got != want {
+				t.Errorf("%q: got the %v certificate, want %v", name, got, want)
+			}
+		}
+	}
+}
+
+// manyCertificates returns a listener with certificates for host0.example to host<n-1>.example.
+func manyCertificates(tb testing.TB, n int) (*certificates, *tls.Config) {
+	tb.Helper()
+	dir, ca := tb.TempDir(), testcert.New("ca")
+	var files tlsFiles
+	for i := range n {
+		name := fmt.Sprintf("host%d.example", i)
+		cert, key, err := ca.Issue(name, "www."+name).Write(dir, name)
+		if err != nil {
+			tb.Fatal(err)
+		}
+		files.pairs = append(files.pairs, config.Certificate{CertFile: cert, KeyFile: key})
+	}
+	c := newCertificates(slog.New(slog.DiscardHandler))
+	server, err := c.listen("traffic.listeners[0].tls", files, &tls.Config{SessionTicketsDisabled: true})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return c, server
+}
+
+// Trying a certificate allocates, so allocations count the certificates that a handshake tries.
+func TestCertificateLookupDoesNotScan(t *testing.T) {
+	const n = 300
+	_, server := manyCertificates(t, n)
+	allocations := func(name string) float64 {
+		return testing.AllocsPerRun(5, func() { handshakeInMemory(t, server, &tls.Config{ServerName: name}) })
+	}
+	first := allocations("host0.example")
+	for _, name := range []string{fmt.Sprintf("host%d.example", n-1), "unknown.example"} {
+		if got := allocations(name); got > first+n/2 {
+			t.Errorf("%s: %.0f allocations, compared with %.0f for the first certificate", name, got, first)
+		}
+	}
+}
+
+func TestALPNOffersHTTP10(t *testing.T) {
+	s := newCertFolder(t)
+	pair := s.write("admin", "localhost")
+	conf := &config.Config{Admin: config.Admin{TLS: config.AdminTLS{CertFile: pair.CertFile, KeyFile: pair.KeyFile}}}
+	server, err := (&Server{conf: conf, certificates: s.certificates}).listenerTLS("admin.tls", "none", "1.2", nil, "h2", "http/1.1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, offered := range map[string][]string{"http/1.0": {"http/1.0"}, "http/1.1": {"http/1.0", "http/1.1"}, "h2": {"http/1.0", "h2"}} {
+		if got := handshakeInMemory(t, server, &tls.Config{NextProtos: offered}).NegotiatedProtocol; got != want {
+			t.Errorf("offered %v: negotiated %q, want %q", offered, got, want)
+		}
+	}
+}
+
+func BenchmarkTwoThousandCertificates(b *testing.B) {
+	c, server := manyCertificates(b, 2000)
+	for _, x := range [][2]string{{"first", "host0.example"}, {"last", "host1999.example"}} {
+		b.Run("handshake-"+x[0], func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				handshakeInMemory(b, server, &tls.Config{ServerName: x[1]})
+			}
+		})
+	}
+	b.Run("file-watch", func(b *testing.B) {
+		b.ReportAllocs()
+		for b.Loop() {
+			c.look(true)
+		}
+	})
+}

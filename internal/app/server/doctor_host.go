@@ -1,0 +1,238 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/gossip"
+	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// ExamineHost checks what a replica with this configuration would find on this machine, while
+// none runs.
+func ExamineHost(ctx context.Context, conf *config.Config) []admin.Finding {
+	x := &examination{}
+	x.together(
+		func(x *examination) { x.directory(conf.Replica.DataDir) },
+		func(x *examination) { x.openFiles(conf.Traffic.Limits.Connections) },
+		func(x *examination) { x.configuration(conf) },
+		func(x *examination) { x.certificateFiles(conf) },
+		func(x *examination) { x.ports(conf) },
+		func(x *examination) { x.seeds(ctx, conf) },
+	)
+	return x.findings
+}
+
+// directory checks that data can be written, how much room there is, and how long a write
+// takes until it is durable. Each registration waits for such a write. The time is the median
+// of nine writes of 4 KiB.
+func (x *examination) directory(dir string) {
+	const what = "data directory"
+	for _, err := os.Stat(dir); os.IsNotExist(err) && dir != filepath.Dir(dir); _, err = os.Stat(dir) {
+		dir = filepath.Dir(dir) // a replica makes the missing folders
+	}
+	f, err := os.CreateTemp(dir, "doctor-*")
+	if err != nil {
+		x.fail(what, "%v", err)
+		return
+	}
+	defer os.Remove(f.Name())
+	defer f.Close()
+	var took []time.Duration
+	for range 9 {
+		start := time.Now()
+		_, err := f.Write(make([]byte, 4096))
+		if err := errors.Join(err, f.Sync()); err != nil {
+			x.fail(what, "%v", err)
+			return
+		}
+		took = append(took, time.Since(start))
+	}
+	slices.Sort(took)
+	var disk syscall.Statfs_t
+	if err := syscall.Statfs(dir, &disk); err != nil {
+		x.fail(what, "%v", err)
+		return
+	}
+	free, sync := int64(disk.Bavail)*int64(disk.Bsize), took[len(took)/2]
+	measured := fmt.Sprintf("writable, %s free, fsync %.1fms", textfmt.Size(free), float64(sync.Microseconds())/1000)
+	switch {
+	case free < 1<<30:
+		x.warn(what, "%s: the Raft log and the archive may need more than 1 GiB", measured)
+	case sync > 50*time.Millisecond:
+		x.warn(what, "%s: slow fsync delays registrations", measured)
+	default:
+		x.ok(what, "%s", measured)
+	}
+}
+
+// openFiles compares the limit of open files with what so many client connections need.
+func (x *examination) openFiles(connections int) {
+	const what = "open files"
+	limit, err := hostenv.OpenFiles()
+	switch {
+	case err != nil:
+		x.warn(what, "%v", err)
+	case connections > hostenv.ConnectionsFor(limit):
+		x.warn(what, "limit %d, but %d connections need %d (LimitNOFILE)", limit, connections, hostenv.FilesFor(connections))
+	default:
+		x.ok(what, "limit %d", limit)
+	}
+}
+
+// configuration repeats the warnings from reading the configuration, for example about secrets
+// that other users can read.
+func (x *examination) configuration(conf *config.Config) {
+	for _, w := range conf.Warnings {
+		x.warn("configuration", "%s", w)
+	}
+	if len(conf.Warnings) == 0 {
+		x.ok("configuration", "valid, %s specified", textfmt.Plural(conf.KeysSet(), "setting", "settings"))
+	}
+}
+
+// expiry says when certificates end. ends has their files. soon notes those that end within two weeks.
+func (x *examination) expiry(ends map[string]time.Time, soon func(what, format string, args ...any)) {
+	advice := problem.Of(problem.CertificateExpires).Advice(true)
+	for _, file := range slices.Sorted(maps.Keys(ends)) {
+		switch left := time.Until(ends[file]); {
+		case left <= 0:
+			x.fail("certificate "+file, "expired %s ago. %s", textfmt.Duration(-left), advice)
+		case left < endSoon:
+			soon("certificate "+file, "expires in %s. %s", textfmt.Duration(left), advice)
+		default:
+			x.ok("certificate "+file, "expires in %s", textfmt.Duration(left))
+		}
+	}
+}
+
+// certificateFiles reads the certificates of all listeners.
+func (x *examination) certificateFiles(conf *config.Config) {
+	c := newCertificates(nil)
+	for key, files := range filesOf(conf) {
+		if err := c.add(files); err != nil {
+			x.fail(key, "%v", err)
+		}
+	}
+	ends := map[string]time.Time{}
+	for k, p := range c.pairs {
+		if p.cert.Leaf != nil {
+			ends[k.CertFile] = p.cert.Leaf.NotAfter
+		}
+	}
+	x.expiry(ends, x.warn)
+}
+
+// ports checks that every address of the configuration is free.
+func (x *examination) ports(conf *config.Config) {
+	addresses := map[string]string{"admin.address": conf.Admin.Address}
+	for i, l := range conf.Traffic.Listeners {
+		addresses[listenerKey("traffic", i)] = l.Address
+	}
+	for i, l := range conf.MCMP.Listeners {
+		addresses[listenerKey("mcmp", i)] = l.Address
+	}
+	if !conf.Standalone() {
+		addresses["cluster.address"] = conf.Cluster.Address
+	}
+	for _, key := range slices.Sorted(maps.Keys(addresses)) {
+		l, err := hostenv.Bind(addresses[key], key, nil)
+		if errors.Is(err, syscall.EADDRNOTAVAIL) {
+			x.warn("port", "%s (%s) is not currently assigned to this host", addresses[key], key)
+			continue
+		}
+		if err != nil {
+			x.fail("port", "%v", err)
+			continue
+		}
+		l.Close()
+		x.ok("port", "%s (%s) is free", addresses[key], key)
+	}
+}
+
+// seeds tries the addresses of cluster.join as a replica would.
+func (x *examination) seeds(ctx context.Context, conf *config.Config) {
+	if conf.Standalone() || len(conf.Cluster.Join) == 0 {
+		return
+	}
+	secrets, err := secretsOf(conf)
+	if err != nil {
+		x.fail("cluster.secret_file", "%v", err)
+		return
+	}
+	g, err := gossip.Open(gossip.Config{ID: "doctor", Bind: conf.Cluster.GossipAddress, Advertise: conf.Cluster.AdvertiseAddress, Keys: gossipKeys(secrets)})
+	if err != nil {
+		x.fail("port", "%v", hostenv.ExplainListen(err, "cluster.gossip_address", conf.Cluster.GossipAddress))
+		return
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		_ = g.Run(ctx) // an error shows in the pings below
+	}()
+	defer func() { cancel(); <-ended }()
+	for len(g.Members()) == 0 { // gossip lists itself as soon as it runs
+		select {
+		case <-ended:
+			x.fail("gossip", "failed to start on %s", conf.Cluster.GossipAddress)
+			return
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
+	var checks []func(*examination)
+	for _, seed := range conf.Cluster.Join {
+		checks = append(checks, func(x *examination) { x.gossip(ctx, g, seed, "") })
+	}
+	x.together(checks...)
+}
+
+// gossip tries one address by TCP and by UDP, because firewalls often let through only one of
+// them. silent names the replica if it does not answer on the cluster port either.
+func (x *examination) gossip(ctx context.Context, g *gossip.Gossip, address, silent string) {
+	tcp := reach(ctx, "tcp", address)
+	var udp error
+	for range 3 { // a packet may be lost
+		if _, udp = g.Ping(address); udp == nil || ctx.Err() != nil {
+			break
+		}
+	}
+	_, port, _ := net.SplitHostPort(address)
+	switch {
+	case tcp == nil && udp == nil:
+		x.ok("udp "+address, "reachable over UDP and TCP")
+	case tcp == nil && silent != "": // the system accepts connections for a process that hangs
+		x.fail("gossip "+address, "%s accepts connections but does not respond: restart it. If that does not help, check that both replicas have the same cluster secret", silent)
+	case tcp == nil:
+		x.fail("udp "+address, "no response over UDP, but TCP works: allow UDP port %s in the firewall, and check that both replicas have the same cluster secret", port)
+	case udp == nil:
+		x.fail("tcp "+address, "%v, but UDP works: allow TCP port %s in the firewall", tcp, port)
+	default:
+		x.fail("gossip "+address, "%v", tcp)
+	}
+}
+
+// reach connects and hangs up.
+func reach(ctx context.Context, network, address string) error {
+	conn, err := (&net.Dialer{Timeout: 3 * time.Second}).DialContext(ctx, network, address)
+	if err != nil {
+		var op *net.OpError
+		if errors.As(err, &op) {
+			return op.Err
+		}
+		return err
+	}
+	return conn.Close()
+}

@@ -1,0 +1,52 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/gossip"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// A certificate of this replica that ends soon is one finding, and so is that of another one.
+func TestDoctorNamesACertificateOnce(t *testing.T) {
+	var x examination
+	x.expiry(map[string]time.Time{"own.pem": time.Now().Add(50 * time.Hour)}, x.fail)
+	x.cluster(admin.Status{Cluster: admin.Cluster{ID: "c", Leader: "lb1"}, Replica: admin.Self{Name: "lb1"}, Problems: []admin.Problem{
+		{Code: problem.CertificateExpires, Replica: "lb1", Detail: "certificate own.pem expires in 2d"},
+		{Code: problem.CertificateExpires, Replica: "lb2", Detail: "certificate other.pem expires in 3d"},
+	}})
+	var got []string
+	for _, f := range x.findings {
+		got = append(got, f.Result+" "+f.What+": "+f.Detail)
+	}
+	if all := strings.Join(got, "\n"); len(got) != 2 || !strings.HasPrefix(got[0], "fail certificate own.pem: expires in 2d1h. Renew the certificate") ||
+		!strings.HasPrefix(got[1], "fail certificate expires: lb2 certificate other.pem") {
+		t.Error(all)
+	}
+}
+
+// An operator whose change was refused by a full disk is told what to do.
+func TestRefusedByAFullDisk(t *testing.T) {
+	err := plain(fmt.Errorf("propose HOLD w1: %w: %w", raftnode.ErrUnwritable, syscall.ENOSPC))
+	if !strings.Contains(err.Error(), "cannot write to its disk: no space left on device. Run `quorate status`") {
+		t.Error(err)
+	}
+}
+
+// A replica that has only just come back answers, though the last try to join it failed.
+func TestStillSilent(t *testing.T) {
+	seeds := []gossip.SilentSeed{{Addr: "10.0.0.2:7301"}, {Addr: "10.0.0.3:7301"}}
+	members := []raftnode.Member{
+		{Reachable: true, Report: raftnode.Report{Addresses: raftnode.Addresses{Gossip: "10.0.0.2:7301"}}},
+		{Report: raftnode.Report{Addresses: raftnode.Addresses{Gossip: "10.0.0.3:7301"}}},
+	}
+	if got := stillSilent(seeds, members); len(got) != 1 || got[0].Addr != "10.0.0.3:7301" {
+		t.Errorf("%+v", got)
+	}
+}

@@ -1,0 +1,262 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"math"
+	"slices"
+	"sort"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/raftnode/archive"
+)
+
+const (
+	// commandsInMemory is how many commands entries keeps, about. One with many names counts more.
+	commandsInMemory = 10_000
+
+	// heartbeat is the longest silence on a stream of events. Without it a proxy between would
+	// close the connection.
+	heartbeat = 15 * time.Second
+)
+
+// entries are those of the log, for clients that follow the history. The last ones are in
+// memory, all before in the archive.
+type entries struct {
+	dir string // data directory, with the archive
+	log *slog.Logger
+
+	mu       sync.Mutex
+	base     uint64           // records has every entry after this index
+	records  []archive.Record // never changed in place, because readers keep slices of it
+	commands int              // weight of the commands in records
+	more     chan struct{}    // closed by the next change; nil before the first reset
+	sights   sights
+}
+
+// add takes the entry after the last one.
+func (e *entries) add(rec archive.Record) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	rec.Previous = e.last()
+	e.records = append(e.records, rec)
+	for e.commands += weight(&rec); e.commands > commandsInMemory && len(e.records) > 1; e.records = e.records[1:] {
+		e.base = e.records[0].Index
+		e.commands -= weight(&e.records[0])
+	}
+	e.changed()
+}
+
+// weight is the number of commands of a record. Each further ten aliases or contexts count as one.
+func weight(r *archive.Record) (n int) {
+	for i := range r.Entry.Commands {
+		c := &r.Entry.Commands[i]
+		n += 1 + (len(c.Aliases)+len(c.Contexts))/10
+	}
+	return n
+}
+
+// reset begins anew after the state was replaced as a whole. index is that of the new state.
+func (e *entries) reset(index uint64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.base, e.records, e.commands = index, nil, 0
+	e.changed()
+}
+
+// see takes what this replica has seen, and the log does not have.
+func (e *entries) see(news []admin.Event) {
+	if len(news) == 0 {
+		return
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.sights.add(news)
+	e.changed()
+}
+
+// sightsFrom returns the sights from a number on, and the number after the last one.
+func (e *entries) sightsFrom(number int) ([]admin.Event, int) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.sights.from(number)
+}
+
+// lostAt returns the workers that this replica did not reach at a moment, if it knows.
+func (e *entries) lostAt(t time.Time) (lost map[string]admin.Event, known bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.sights.lostAt(t)
+}
+
+// replicasAt returns who led at a moment, and the replicas that did not answer this one, if it knows.
+func (e *entries) replicasAt(t time.Time) (leader admin.Event, silent map[string]admin.Event, known bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.sights.replicasAt(t)
+}
+
+// firstSight is the number of the first sight for a client that has all entries up to last.
+func (e *entries) firstSight(since admin.Since, last uint64) int {
+	all, end := e.sightsFrom(0)
+	if since.Moment == "" && since.ID == "" {
+		return end
+	}
+	m, _ := history.ParseMoment(since.Moment, time.Now()) // start has read it
+	i := slices.IndexFunc(all, func(v admin.Event) bool { return v.Index >= last && !v.Time.Before(m.Time) })
+	if i < 0 {
+		return end
+	}
+	return end - len(all) + i
+}
+
+func (e *entries) changed() {
+	if e.more != nil {
+		close(e.more)
+	}
+	e.more = make(chan struct{})
+}
+
+func (e *entries) last() uint64 {
+	if len(e.records) == 0 {
+		return e.base
+	}
+	return e.records[len(e.records)-1].Index
+}
+
+// after returns the entries after an index if memory has all of them. Else the archive has
+// those up to base. more is closed by the next change.
+func (e *entries) after(index uint64) (records []archive.Record, base uint64, more <-chan struct{}) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if index < e.base {
+		return nil, e.base, e.more
+	}
+	from := sort.Search(len(e.records), func(i int) bool { return e.records[i].Index > index })
+	return e.records[from:], e.base, e.more
+}
+
+// archived reads entries from the archive. Entries that cannot be read are left out; the
+// client sees a GAP there.
+func (e *entries) archived(from, to uint64) iter.Seq[archive.Record] {
+	return func(yield func(archive.Record) bool) {
+		r, err := archive.OpenReader(e.dir)
+		if err != nil {
+			e.log.Debug("archive not readable", "error", err)
+			return
+		}
+		for rec, err := range r.Records(from, to) {
+			if err != nil {
+				e.log.Debug("archive not readable", "error", err)
+				continue
+			}
+			if !yield(rec) {
+				return
+			}
+		}
+	}
+}
+
+// events answers GET /api/v1/events. newest is the index of the state now. An event without an
+// Op means that nothing more has happened for now.
+func (e *entries) events(ctx context.Context, since admin.Since, newest uint64) (iter.Seq[admin.Event], error) {
+	last, position, err := e.start(since, newest)
+	if err != nil {
+		return nil, err
+	}
+	return func(yield func(admin.Event) bool) {
+		shown := last // index of the last entry that the client has
+		sight := e.firstSight(since, last)
+		// tell shows what was seen before an entry.
+		tell := func(next uint64) bool {
+			news, end := e.sightsFrom(sight)
+			sight = end - len(news) // some may be forgotten
+			for _, v := range news {
+				if !since.Seen || v.Index >= next {
+					break
+				}
+				sight++
+				if !yield(v) {
+					return false
+				}
+			}
+			return true
+		}
+		show := func(r archive.Record) bool {
+			if !tell(r.Index) {
+				return false
+			}
+			events := history.Events(&r, shown)
+			shown = r.Index
+			for _, v := range events {
+				if had := v.Index == last+1 && v.Position < position; !had && !yield(v) {
+					return false
+				}
+			}
+			return true
+		}
+		for at := last; ; {
+			records, base, more := e.after(at)
+			if at < base {
+				for r := range e.archived(at+1, base) {
+					if !show(r) {
+						return
+					}
+				}
+				at = base
+				continue
+			}
+			for _, r := range records {
+				if !show(r) {
+					return
+				}
+				at = r.Index
+			}
+			if !tell(math.MaxUint64) || !since.Follow || !yield(admin.Event{}) {
+				return
+			}
+			select {
+			case <-ctx.Done():
+				return
+			case <-more:
+			case <-time.After(heartbeat):
+			}
+		}
+	}, nil
+}
+
+// start returns the index of the last entry that the client has as a whole, and how many
+// events of the next entry it has.
+func (e *entries) start(since admin.Since, newest uint64) (index uint64, events int, err error) {
+	if since.ID != "" {
+		if _, err := fmt.Sscanf(since.ID, "%d.%d", &index, &events); err != nil || index == 0 {
+			return 0, 0, admin.Wrong{Field: "Last-Event-ID", Err: fmt.Errorf("%q: must be INDEX.POSITION", since.ID)}
+		}
+		return index - 1, events + 1, nil
+	}
+	if since.Moment == "" {
+		return newest, 0, nil
+	}
+	m, err := history.ParseMoment(since.Moment, time.Now())
+	if err != nil {
+		return 0, 0, admin.Wrong{Field: "since", Err: err}
+	}
+	if m.Time.IsZero() {
+		return m.Index, 0, nil
+	}
+	r, err := archive.OpenReader(e.dir)
+	if errors.Is(err, archive.ErrNone) {
+		return 0, 0, nil // all entries are in memory
+	}
+	if err != nil {
+		return 0, 0, err
+	}
+	first, err := m.FirstIn(r)
+	return max(first, 1) - 1, 0, err
+}

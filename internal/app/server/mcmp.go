@@ -1,0 +1,73 @@
+package server
+
+import (
+	"context"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/mcmp"
+)
+
+// openMCMP opens the listeners for workers.
+func (s *Server) openMCMP() error {
+	m := s.conf.MCMP
+	mc := mcmp.Config{
+		MaxMessage:   int64(m.MaxMessageBytes),
+		IdleTimeout:  m.IdleTimeout,
+		ReplyBudget:  m.ReplyBudget,
+		Rate:         float64(m.Rate.PerSource),
+		Burst:        m.Rate.Burst,
+		Name:         s.conf.Replica.Name,
+		Cluster:      s.replica.ClusterID,
+		Manager:      s.managerURL,
+		Version:      s.options.Version,
+		StartTime:    s.start,
+		Log:          s.log,
+		Propose:      s.propose,
+		State:        s.cluster.State,
+		Read:         s.cluster.Read,
+		Check:        s.proxy.Check,
+		CheckAddress: s.proxy.CheckAddress,
+		InFlight: func(ctx context.Context, r fsm.JVMRoute, p fsm.Path) int {
+			return s.cluster.InFlight(ctx, r, p, s.proxy.InFlight)
+		},
+		Counters: func(r fsm.JVMRoute) mcmp.Counters {
+			c := s.proxy.Counters(r)
+			return mcmp.Counters{Elected: int64(c.Elected), Read: int64(c.Read), Transferred: int64(c.Transferred), Connected: int64(c.Connected)}
+		},
+		Gone: func(r fsm.JVMRoute) bool {
+			return s.cluster.Gone(r, s.mcmp.Silent, func(r fsm.JVMRoute) bool { ok, _ := s.proxy.Reachable(r); return ok })
+		},
+		Override: s.proxy.Override,
+		Agreed:   s.proxy.Agreed,
+	}
+	if mc.Rate == 0 {
+		mc.Rate = -1 // no limit
+	}
+	var err error
+	if m.TokensFile != "" {
+		if mc.Tokens, err = mcmpTokens(s.conf); err != nil {
+			return err
+		}
+	}
+	for i, l := range m.Listeners {
+		key := listenerKey("mcmp", i)
+		ml := mcmp.Listener{Allowed: m.AllowedCIDRs.Or(nil)}
+		if l.TLS != nil {
+			if ml.TLS, err = s.listenerTLS(key+".tls", l.TLS.ClientAuth, l.TLS.MinVersion, nil); err != nil {
+				return err
+			}
+			ml.ClientNames = l.TLS.ClientNames
+		}
+		if ml.Listener, err = hostenv.Listen(l.Address, key, s.log); err != nil {
+			for _, open := range mc.Listeners {
+				open.Close()
+			}
+			return err
+		}
+		mc.Listeners = append(mc.Listeners, ml)
+		s.addresses.MCMP = append(s.addresses.MCMP, ml.Addr().String())
+	}
+	s.mcmp, err = mcmp.New(mc)
+	return err
+}

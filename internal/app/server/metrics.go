@@ -1,0 +1,99 @@
+package server
+
+import (
+	"runtime"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"github.com/quorate/quorate/internal/base/problem"
+)
+
+// registerMetrics collects the metrics of all parts. docs/metrics.md lists them.
+func (s *Server) registerMetrics() {
+	build := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name:        "quorate_build_info",
+		Help:        "Always 1. The labels contain the version of the binary.",
+		ConstLabels: prometheus.Labels{"version": s.options.Version, "revision": s.options.Revision, "goversion": runtime.Version()},
+	}, func() float64 { return 1 })
+	ready := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_ready", Help: "1 if this replica is ready to receive traffic."},
+		func() float64 { return oneIf(len(s.notReady()) == 0) })
+	differs := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_config_differs", Help: "Shared settings whose value in a configuration file differs from the cluster's value, across all replicas."},
+		func() float64 { return float64(len(s.differences(s.replica.Members()))) })
+	s.registry.MustRegister(build, ready, differs, s.certificates, workerGauges{s.workers}, problemGauges{s}, s.replica, s.proxy,
+		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	s.registry.MustRegister(s.mcmp.Collectors()...)
+	s.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "quorate_log_dropped_total",
+		Help: "Process log lines that were dropped."}, func() float64 { return float64(s.options.Logs.Dropped()) }))
+	if s.access != nil {
+		s.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "quorate_access_log_dropped_total",
+			Help: "Access log lines that were dropped."}, func() float64 { return float64(s.access.Dropped()) }))
+	}
+}
+
+func oneIf(b bool) float64 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// workerGauges count workers, contexts and holds by status.
+type workerGauges struct{ workers workers }
+
+var (
+	workersDesc  = prometheus.NewDesc("quorate_workers", "Registered workers by status.", []string{"status"}, nil)
+	contextsDesc = prometheus.NewDesc("quorate_contexts", "Contexts by effective status.", []string{"status"}, nil)
+	holdsDesc    = prometheus.NewDesc("quorate_holds", "Active drains and holds on workers and applications.", nil, nil)
+)
+
+func (workerGauges) Describe(ch chan<- *prometheus.Desc) {
+	ch <- workersDesc
+	ch <- contextsDesc
+	ch <- holdsDesc
+}
+
+func (g workerGauges) Collect(ch chan<- prometheus.Metric) {
+	workers, contexts, holds := map[string]int{}, map[string]int{}, 0
+	list := g.workers.list()
+	for _, w := range list.Workers {
+		workers[w.Status]++
+		if w.Hold != nil {
+			holds++
+		}
+		for _, c := range w.Contexts {
+			contexts[strings.ToLower(c.Effective)]++
+			if c.Hold != nil && !c.Hold.AllWorkers {
+				holds++
+			}
+		}
+	}
+	for status, n := range workers {
+		ch <- prometheus.MustNewConstMetric(workersDesc, prometheus.GaugeValue, float64(n), status)
+	}
+	for status, n := range contexts {
+		ch <- prometheus.MustNewConstMetric(contextsDesc, prometheus.GaugeValue, float64(n), status)
+	}
+	ch <- prometheus.MustNewConstMetric(holdsDesc, prometheus.GaugeValue, float64(holds+len(list.Applications)))
+}
+
+// problemGauges count the problems that `quorate status` shows, by code. Codes without any are 0.
+type problemGauges struct{ s *Server }
+
+var problemsDesc = prometheus.NewDesc("quorate_problems", "Problems reported by quorate status across all replicas, by code.", []string{"code"}, nil)
+
+func (problemGauges) Describe(ch chan<- *prometheus.Desc) { ch <- problemsDesc }
+
+func (g problemGauges) Collect(ch chan<- prometheus.Metric) {
+	count := map[string]int{}
+	for _, k := range problem.All() {
+		count[k.Code] = 0
+	}
+	for _, p := range g.s.known().Problems {
+		count[p.Code]++
+	}
+	for code, n := range count {
+		ch <- prometheus.MustNewConstMetric(problemsDesc, prometheus.GaugeValue, float64(n), code)
+	}
+}

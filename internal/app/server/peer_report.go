@@ -1,0 +1,54 @@
+package server
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/wiring"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// Some facts never enter the log: each replica has its own, and tells the others once a
+// second. See "Replicated and local state" in docs/architecture.md.
+
+// report is what this replica tells the others. It is called only while the replica runs, when
+// every part is open.
+func (s *Server) report() raftnode.Report {
+	unchecked := s.proxy.Unchecked() // before Unreachable: a check may end between the two
+	unreachable := s.proxy.Unreachable()
+	r := raftnode.Report{
+		Ready:        len(s.notReady()) == 0,
+		Addresses:    raftnode.Addresses(s.listens()),
+		Unreachable:  unreachable,
+		Unchecked:    unchecked,
+		Shared:       s.sharedKeys(),
+		Certificates: s.certificates.ending(time.Now()),
+		Heard:        wiring.Heard(s.mcmp.Heard()),
+		Refused:      s.refused(),
+		Saturated:    s.saturatedPools(),
+		Moved:        s.moved.Load(),
+	}
+	for _, w := range unreachable {
+		if since := s.proxy.ReachableSince(w); !since.IsZero() {
+			if r.LostFor == nil {
+				r.LostFor = map[fsm.JVMRoute]int64{}
+			}
+			r.LostFor[w] = time.Since(since).Milliseconds()
+		}
+	}
+	for _, f := range s.proxy.InFlightAll() {
+		r.InFlight = append(r.InFlight, raftnode.InFlight{Route: f.Route, Context: f.Path, Requests: f.Requests})
+	}
+	for _, d := range s.proxy.Draining() {
+		r.Draining = append(r.Draining, raftnode.Draining{Route: d.Route, Context: d.Path, Requests: d.Requests, Idle: d.Idle.Milliseconds()})
+	}
+	return r
+}
+
+// hints are the other replicas that gossip shows.
+func (s *Server) hints() []raftnode.Hint {
+	if s.gossip == nil {
+		return nil
+	}
+	return wiring.Hints(s.gossip.Members(), s.replica.ID())
+}

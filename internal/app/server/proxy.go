@@ -1,0 +1,184 @@
+package server
+
+import (
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/proxy/accesslog"
+)
+
+// openAccessLog opens the access log. A replica without listeners for users has no requests to
+// log.
+func (s *Server) openAccessLog() error {
+	c := s.conf.AccessLog
+	if !c.Enabled || len(s.conf.Traffic.Listeners) == 0 {
+		return nil
+	}
+	var err error
+	s.access, err = accesslog.Open(accesslog.Config{Output: c.Output, Format: c.Format, Fields: c.Fields, Sample: float64(c.Sample), Log: s.log})
+	return err
+}
+
+// openTraffic opens the listeners for users, and builds the first routing table.
+func (s *Server) openTraffic() error {
+	t, u := s.conf.Traffic, s.conf.Upstream
+	pc := proxy.Config{
+		Name:              s.conf.Replica.Name,
+		Cluster:           s.replica.ClusterID,
+		ReadyPath:         t.ReadyPath,
+		NotReady:          s.notReady,
+		ReadyPolled:       s.readinessPolled,
+		LastReplica:       s.isLastReplica,
+		Learning:          func() bool { return !s.knows.Load() },
+		Tuning:            tuning(t, s.log),
+		MaxStreams:        t.HTTP2.MaxConcurrentStreams,
+		Path:              PathOptions(s.conf),
+		DisallowedMethods: t.DisallowedMethods,
+		Underscores:       t.Underscores,
+		Upstream: proxy.Upstream{
+			ConnectTimeout:         u.ConnectTimeout,
+			ResponseTimeout:        u.ResponseTimeout.Or(0),
+			DefaultTimeout:         u.DefaultTimeout,
+			MaxRequestTime:         u.MaxRequestTime,
+			MaxConnections:         u.Pool.MaxConnections,
+			MaxIdle:                given(u.Pool.MaxIdle),
+			IdleTimeout:            u.Pool.IdleTimeout.Or(0),
+			Retry:                  proxy.Retry{Max: given(u.Retry.Max), Budget: float64(u.Retry.Budget), WithQuery: u.Retry.WithQuery},
+			PreserveHost:           u.HTTP.PreserveHost,
+			MaxResponseHeaderBytes: int64(u.HTTP.MaxResponseHeaderBytes),
+			AJP:                    proxy.AJP{MaxPacketBytes: int(u.AJP.MaxPacketBytes), CPingAfterIdle: u.AJP.CPingAfterIdle},
+			Upgrade:                proxy.Upgrade{Protocols: u.Upgrade.Protocols, IdleTimeout: u.Upgrade.IdleTimeout, Connectors: u.Upgrade.Connectors},
+			Health: proxy.Health{Probe: u.Health.Probe, Path: u.Health.Path, Host: u.Health.Host.Or(""), Interval: u.Health.Interval,
+				Timeout: u.Health.Timeout.Or(0), Fails: u.Health.Fails},
+			XForwarded: u.Forwarded.XForwarded,
+			Forwarded:  u.Forwarded.Forwarded,
+		},
+		Alive:            s.supervisor.Alive(),
+		AccessLog:        s.access,
+		PerWorkerMetrics: s.conf.Metrics.PerWorker,
+		Log:              s.log,
+	}
+	if m := pc.Upstream.MaxIdle; m != nil && *m == 0 {
+		*m = -1 // in the file 0 means no limit; for the proxy, as in a worker's smax, it means that none is kept
+	}
+	var err error
+	if pc.Upstream.TLS, err = upstreamTLS(u.TLS); err != nil {
+		return fmt.Errorf("upstream.tls: %w", err)
+	}
+	if pc.Upstream.AJP.Secret, err = ajpSecret(s.conf); err != nil {
+		return err
+	}
+	if u.TLS.CertFile != "" {
+		if err := s.certificates.keep(config.Certificate{CertFile: u.TLS.CertFile, KeyFile: u.TLS.KeyFile}); err != nil {
+			return fmt.Errorf("upstream.tls: %w", err)
+		}
+	}
+	sockets, err := hostenv.InheritedSockets()
+	if err != nil {
+		return err
+	}
+	for i, l := range t.Listeners {
+		key := listenerKey("traffic", i)
+		pl := proxy.Listener{Protocols: l.ALPN(), ProxyProtocol: l.ProxyProtocol, RedirectToHTTPS: l.RedirectToHTTPS, RulesPort: l.RulesPort.Or(0)}
+		if l.TLS != nil {
+			var verify func(tls.ConnectionState) error
+			if names := l.TLS.ClientNames; len(names) > 0 {
+				verify = clientNamed(names)
+			}
+			auth := l.TLS.ClientAuth
+			if auth == "request" {
+				auth = "ask"
+			}
+			if pl.TLS, err = s.listenerTLS(key+".tls", auth, l.TLS.MinVersion, verify, l.ALPN()...); err != nil {
+				closeAll(pc.Listeners)
+				return err
+			}
+			if auth == "ask" {
+				pl.ClientCAs = s.certificates.clientCAs(key + ".tls")
+			}
+		}
+		if pl.Listener = sockets.Take(l.Address); pl.Listener != nil {
+			pl.Kept = true
+		} else if pl.Listener, err = hostenv.Listen(l.Address, key, s.log); err != nil {
+			closeAll(pc.Listeners)
+			return err
+		}
+		pc.Listeners = append(pc.Listeners, pl)
+		s.addresses.Traffic = append(s.addresses.Traffic, pl.Listener.Addr().String())
+	}
+	if err := sockets.Unused(); err != nil {
+		closeAll(pc.Listeners)
+		return ConfigError{Err: err}
+	}
+	if s.proxy, err = proxy.New(pc); err != nil {
+		closeAll(pc.Listeners)
+		return err
+	}
+	s.workers = workers{s.replica, s.proxy, new(atomic.Pointer[contexts])}
+	s.route(s.replica.State()) // the first routing table; nothing else runs yet
+	s.entries.reset(s.replica.State().Index)
+	return nil
+}
+
+// tuning has the settings that SIGHUP changes in the running proxy.
+func tuning(t config.Traffic, log *slog.Logger) proxy.Tuning {
+	return proxy.Tuning{
+		TrustedProxies: t.TrustedProxies,
+		Timeouts:       proxy.Timeouts{Header: t.Timeouts.Header, Body: t.Timeouts.Body, Write: t.Timeouts.Write, Idle: t.Timeouts.Idle},
+		BodyMinRate:    int64(t.BodyMinRate),
+		MaxSlowUploads: t.MaxSlowUploads,
+		Limits: proxy.Limits{
+			Connections:           hostenv.Connections(t.Limits.Connections, log),
+			HeaderBytes:           int(t.Limits.HeaderBytes),
+			Headers:               t.Limits.Headers,
+			RequestLineBytes:      int(t.Limits.RequestLineBytes),
+			BodyBytes:             int64(t.Limits.BodyBytes),
+			RequestsPerConnection: t.Limits.RequestsPerConnection,
+		},
+	}
+}
+
+func closeAll(ls []proxy.Listener) {
+	for _, l := range ls {
+		l.Listener.Close()
+	}
+}
+
+// clientNamed refuses clients whose certificate has none of the names.
+func clientNamed(names []string) func(tls.ConnectionState) error {
+	return func(c tls.ConnectionState) error {
+		if len(c.PeerCertificates) == 0 {
+			return nil // client_auth decides whether a client needs one
+		}
+		for _, n := range names {
+			if c.PeerCertificates[0].Subject.CommonName == n || c.PeerCertificates[0].VerifyHostname(n) == nil {
+				return nil
+			}
+		}
+		return fmt.Errorf("client certificate %q is not listed in client_names", c.PeerCertificates[0].Subject.CommonName)
+	}
+}
+
+func upstreamTLS(c config.UpstreamTLS) (proxy.UpstreamTLS, error) {
+	out := proxy.UpstreamTLS{Verify: c.Verify, ServerName: c.ServerName.Or(""), MinVersion: tlsVersion(c.MinVersion)}
+	var err error
+	if c.CAFile != "" {
+		if out.RootCAs, err = textfile.Pool(c.CAFile); err != nil {
+			return out, err
+		}
+	}
+	if c.CertFile != "" {
+		cert, err := textfile.Pair(c.CertFile, c.KeyFile)
+		if err != nil {
+			return out, err
+		}
+		out.Certificates = []tls.Certificate{cert}
+	}
+	return out, nil
+}

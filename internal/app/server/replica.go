@@ -1,0 +1,109 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/gossip"
+	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/app/wiring"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// openReplica opens the data directory and the cluster port, and gossip if there is a cluster.
+func (s *Server) openReplica() error {
+	c := s.conf
+	rc := raftnode.Config{
+		Dir:               c.Replica.DataDir,
+		Name:              c.Replica.Name,
+		Version:           s.options.Version,
+		Join:              c.Cluster.Join,
+		BootstrapExpect:   c.Cluster.BootstrapExpect,
+		WantedVoters:      c.Voters(),
+		Settings:          settingsOf(c.Shared, c.Voters()),
+		Workers:           firstWorkers(c),
+		Multiplier:        c.Cluster.RaftMultiplier,
+		SnapshotThreshold: uint64(c.Cluster.SnapshotThreshold),
+		TrailingLogs:      uint64(c.Cluster.TrailingLogs),
+		ExpireAfter:       c.Upstream.Health.RemoveAfter,
+		ArchiveAge:        c.Archive.MaxAge,
+		ArchiveBytes:      int64(c.Archive.MaxBytes),
+		Hints:             s.hints,
+		Report:            s.report,
+		Traffic:           func() any { return s.proxy.Hour() },
+		OnApply:           s.applied,
+		OnReset:           s.reset,
+		OnDivergence:      s.onDivergence,
+		CheckLog:          s.options.CheckLog,
+		Log:               s.log,
+	}
+	var keys [][]byte
+	host := ""
+	if !c.Standalone() {
+		var err error
+		if host, err = gossip.AdvertiseHost(c.Cluster.GossipAddress, c.Cluster.AdvertiseAddress, c.Cluster.Join); err != nil {
+			return fmt.Errorf("cluster.advertise_address: %w", err)
+		}
+		rc.Listen, rc.Advertise = c.Cluster.Address, host
+		secrets, err := secretsOf(c)
+		if err != nil {
+			return err
+		}
+		keys = gossipKeys(secrets)
+		if c.Cluster.TLS.CertFile == "" {
+			rc.Secrets = secrets
+		} else if rc.Credentials, err = raftnode.LoadCredentials(c.Cluster.TLS.CertFile, c.Cluster.TLS.KeyFile, c.Cluster.TLS.CAFile); err != nil {
+			return ConfigError{Err: fmt.Errorf("cluster.tls: %w", err)}
+		} else if err := s.certificates.keep(config.Certificate{CertFile: c.Cluster.TLS.CertFile, KeyFile: c.Cluster.TLS.KeyFile}); err != nil {
+			return ConfigError{Err: fmt.Errorf("cluster.tls: %w", err)}
+		}
+		if len(keys) == 0 {
+			s.log.Warn("gossip is not encrypted", "advice", "set cluster.secret_file in addition to cluster.tls")
+		}
+	}
+	var err error
+	if s.replica, err = raftnode.Open(rc); errors.Is(err, fsm.ErrSchema) {
+		return textfmt.WithHint(err, "The data was written by a newer version of quorate: reinstall that version")
+	} else if err != nil {
+		return hostenv.ExplainListen(err, "cluster.address", c.Cluster.Address)
+	}
+	if s.replica.ClusterID() == "" { // it may form one, by this configuration
+		if err := CheckShared(c); err != nil {
+			return ConfigError{Err: err}
+		}
+	}
+	s.knows.Store(c.Standalone() || s.replica.State().Index > 0)
+	s.cluster = wiring.Cluster{Replica: s.replica}
+	if c.Standalone() {
+		return nil
+	}
+	s.gossip, err = gossip.Open(gossip.Config{
+		ID:             s.replica.ID(),
+		Name:           c.Replica.Name,
+		ClusterID:      s.replica.ClusterID,
+		Ready:          func() bool { return len(s.notReady()) == 0 },
+		Version:        s.options.Version,
+		ClusterAddress: s.replica.Address(),
+		Bind:           c.Cluster.GossipAddress,
+		Advertise:      c.Cluster.AdvertiseAddress,
+		Host:           host,
+		Join:           c.Cluster.Join,
+		Keys:           keys,
+		Moved:          s.replica.Advertise,
+		Log:            s.log,
+	})
+	if err != nil {
+		return hostenv.ExplainListen(err, "cluster.gossip_address", c.Cluster.GossipAddress)
+	}
+	return nil
+}
+
+func gossipKeys(secrets []raftnode.Secret) (keys [][]byte) {
+	for _, secret := range secrets {
+		keys = append(keys, secret.GossipKey())
+	}
+	return keys
+}

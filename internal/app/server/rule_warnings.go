@@ -1,0 +1,45 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy"
+)
+
+// mostDoubts is how many doubts of one kind are told.
+const mostDoubts = 3
+
+// doubts says what the rules of a cluster do after some commands, with its workers, that hardly anybody means: only
+// the cluster knows which workers there are.
+func doubts(s *fsm.State, commands []fsm.Command) (list []string) {
+	for _, c := range commands {
+		c.Origin = fsm.FromOperator
+		s, _ = fsm.Preview(s, c)
+	}
+	rules := s.Settings().Rules
+	if len(rules) == 0 {
+		return nil
+	}
+	found := proxy.TableOf(s).Openings()
+	for _, x := range found[:min(mostDoubts, len(found))] {
+		by := x.Host
+		if by == "" {
+			by = `any host name that no rule lists. Add a rule with hosts: ["*"] to cover those names`
+		}
+		list = append(list, fmt.Sprintf("shared.rules[%d].%s restricts %s for %s, but the path is still reachable through %s", x.Rule, x.Key, x.Path, textfmt.Some(rules[x.Rule].Hosts, 2), by))
+	}
+	if more := len(found) - mostDoubts; more > 0 {
+		list = append(list, fmt.Sprintf("shared.rules: the same applies to %s not shown here", textfmt.Plural(more, "rule", "rules")))
+	}
+	missing := map[string]bool{}
+	for i, r := range rules {
+		if name := fsm.Lower(r.Balancer); name != "" && s.Balancer(name) == nil && !missing[name] && len(missing) < mostDoubts {
+			missing[name] = true
+			list = append(list, fmt.Sprintf("shared.rules[%d].balancer: %s: no worker belongs to this balancer, so clients receive %d", i, strings.ToValidUTF8(r.Balancer, "?"), s.Settings().NoContextStatus))
+		}
+	}
+	return list
+}

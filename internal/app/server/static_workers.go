@@ -1,0 +1,335 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy/health"
+)
+
+// A fixed worker does not speak MCMP: an operator registers it, by `quorate workers add` or by shared.workers. In the
+// log it is CONFIG, ENABLE-APP and STATUS, in one entry.
+
+// everyHost is the alias of a worker that serves all hosts.
+const everyHost = "*"
+
+// registration returns the commands that make a fixed worker what w says. was is its present record, nil if there is
+// none.
+func registration(w config.Worker, was *fsm.Node) []fsm.Command {
+	w = w.Canonical("")
+	scheme, host, port := w.Address()
+	route, hosts := fsm.JVMRoute(w.Name), w.Hosts
+	if len(hosts) == 0 {
+		hosts = []string{everyHost}
+	}
+	var paths []fsm.Path
+	for _, c := range w.Contexts {
+		paths = append(paths, fsm.Path(c))
+	}
+	cmds := []fsm.Command{{Op: fsm.OpConfig, Route: route, Gone: []fsm.JVMRoute{route}, Config: &fsm.NodeConfig{
+		Fixed: true, Type: scheme, Host: host, Port: port, Balancer: w.Balancer, Domain: w.Domain,
+		Cookie: w.SessionCookie, Timeout: w.ResponseTimeout.Milliseconds(),
+		Ping: 10_000, TTL: 60_000, Smax: -1, FlushWait: 10, Sticky: true, PathParam: "jsessionid", MaxAttempts: 1,
+	}}}
+	if was != nil {
+		for _, v := range was.VHosts {
+			var gone []fsm.Path
+			for _, c := range v.Contexts {
+				if !slices.Equal(v.Aliases, hosts) || !slices.Contains(paths, c.Path) {
+					gone = append(gone, c.Path)
+				}
+			}
+			if len(gone) > 0 {
+				cmds = append(cmds, fsm.Command{Op: fsm.OpRemove, Route: route, Aliases: v.Aliases, Contexts: gone})
+			}
+		}
+	}
+	return append(cmds,
+		fsm.Command{Op: fsm.OpEnable, Route: route, Aliases: hosts, Contexts: paths},
+		fsm.Command{Op: fsm.OpStatus, Route: route, Load: w.Load})
+}
+
+// fixedWorkers returns the fixed workers of a state as a file would have them, by name.
+func fixedWorkers(s *fsm.State, defaultBalancer string) map[string]config.Worker {
+	return staticWorkersOf(s.Nodes(), defaultBalancer)
+}
+
+// staticWorkersOf is fixedWorkers for a selection of nodes.
+func staticWorkersOf(nodes []*fsm.Node, defaultBalancer string) map[string]config.Worker {
+	all := map[string]config.Worker{}
+	for _, n := range nodes {
+		c := &n.Config
+		if n.Removed != 0 || !c.Fixed {
+			continue
+		}
+		w := config.Worker{Name: string(n.Route), URL: c.URL(), Balancer: c.Balancer, Domain: c.Domain, Load: n.Load,
+			SessionCookie: c.Cookie, ResponseTimeout: time.Duration(c.Timeout) * time.Millisecond}
+		for _, v := range n.VHosts {
+			for _, k := range v.Contexts {
+				w.Contexts = append(w.Contexts, string(k.Path))
+			}
+			if !slices.Contains(v.Aliases, everyHost) {
+				w.Hosts = append(w.Hosts, v.Aliases...)
+			}
+		}
+		all[w.Name] = w.Canonical(defaultBalancer)
+	}
+	return all
+}
+
+// byName lists fixed workers so that two lists can be compared.
+func byName(all map[string]config.Worker) (list []config.Worker) {
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		list = append(list, all[name])
+	}
+	return list
+}
+
+// writtenWorkers are those of a configuration in the same form. The default balancer is that of the cluster.
+func writtenWorkers(list []config.Worker, defaultBalancer string) map[string]config.Worker {
+	all := map[string]config.Worker{}
+	for _, w := range list {
+		all[w.Name] = w.Canonical(defaultBalancer)
+	}
+	return all
+}
+
+// sameFixed compares two workers in their canonical form.
+func sameFixed(a, b config.Worker) bool { return a.String() == b.String() }
+
+// arrange returns the commands that make the fixed workers of a state those of shared.workers in the text of a
+// configuration, and what they change. Without the key that is nothing. next are the settings that the cluster
+// gets.
+func (o operator) arrange(text []byte, now *fsm.State, next *fsm.Settings) (cmds []fsm.Command, changes []admin.SettingChange, err error) {
+	conf, err := config.LoadSent("body", text)
+	if err != nil || !conf.Given("shared.workers") {
+		return nil, nil, err
+	}
+	are, wanted := fixedWorkers(now, next.DefaultBalancer), writtenWorkers(conf.Shared.Workers, next.DefaultBalancer)
+	change := func(name, from, to string) {
+		changes = append(changes, admin.SettingChange{Key: "shared.workers[" + name + "]", From: cmp.Or(from, "none"), To: cmp.Or(to, "none")})
+	}
+	for _, w := range byName(are) {
+		if _, stays := wanted[w.Name]; !stays {
+			change(w.Name, w.String(), "")
+			cmds = append(cmds, fsm.Command{Op: fsm.OpDrop, Route: fsm.JVMRoute(w.Name), Reason: "not in shared.workers"})
+		}
+	}
+	for _, w := range conf.Shared.Workers {
+		is, known := are[w.Name]
+		w = wanted[w.Name]
+		switch {
+		case !known:
+			change(w.Name, "", w.String())
+		case !sameFixed(is, w):
+			change(w.Name, is.String(), w.String())
+		default:
+			continue
+		}
+		cmds = append(cmds, registration(w, now.Node(fsm.JVMRoute(w.Name)))...)
+	}
+	if len(cmds) > 0 { // workers that are already registered stay when a limit is lowered
+		if err := checkWorkerLimits(conf, config.SharedLimits{Workers: next.MaxWorkers, AliasesPerWorker: next.MaxAliases, ContextsPerWorker: next.MaxContexts}); err != nil {
+			return nil, nil, wrongKey(err)
+		}
+	}
+	return cmds, changes, nil
+}
+
+// add registers one fixed worker, or changes it. item is an item of shared.workers.
+func (o operator) add(ctx context.Context, item []byte, replace bool, by, source string) (admin.Added, error) {
+	w, err := config.LoadWorker(item)
+	if err != nil {
+		return admin.Added{}, wrongKey(err)
+	}
+	now, _, err := o.read(ctx)
+	if err != nil {
+		return admin.Added{}, err
+	}
+	balancer := now.Settings().DefaultBalancer
+	w = w.Canonical(balancer)
+	out := admin.Added{Route: w.Name, URL: w.URL, Contexts: w.Contexts, FileDiffers: fileDiffers(o.written(), w, balancer), Also: []string{}}
+	all := staticWorkersOf(relatedNodes(now, w), balancer)
+	is, known := all[w.Name]
+	var cookie *config.Worker // has another one in the same balancer
+	for _, other := range byName(all) {
+		if other.Name == w.Name {
+			continue
+		}
+		if w.Shares(&other) {
+			out.Also = append(out.Also, other.Name)
+		}
+		if other.Balancer == w.Balancer && w.SessionCookie != "" && other.SessionCookie != "" && other.SessionCookie != w.SessionCookie {
+			cookie = &other
+		}
+	}
+	switch {
+	case known && sameFixed(is, w):
+	case known && !replace:
+		return out, &admin.Refused{Detail: fmt.Sprintf("%s already exists with the URL %s. To change it, use --replace (API: ?replace=true)", w.Name, is.URL)}
+	case cookie != nil:
+		return out, &admin.Refused{Detail: fmt.Sprintf("this balancer uses the session cookie %s, set by worker %s: use the same cookie or a different balancer", cookie.SessionCookie, cookie.Name)}
+	default:
+		if err := o.free(ctx, now, w); err != nil {
+			return out, err
+		}
+		if out.Index, err = o.together(ctx, now, registration(w, now.Node(fsm.JVMRoute(w.Name))), by, source, false); err != nil {
+			return out, err
+		}
+		out.Replaced = known
+	}
+	if out.Trouble = o.trouble(ctx, fsm.JVMRoute(w.Name)); o.needsTLS(ctx, w) {
+		out.Trouble = w.URL + " expects TLS: its URL must start with https://"
+	}
+	return out, nil
+}
+
+// relatedNodes returns the nodes that can conflict with w: those with its name, its address or another affinity cookie.
+func relatedNodes(s *fsm.State, w config.Worker) []*fsm.Node {
+	_, host, port := w.Address()
+	return slices.DeleteFunc(s.Nodes(), func(n *fsm.Node) bool {
+		c := &n.Config
+		sameAddress := c.Port == port && strings.EqualFold(c.Host, host)
+		otherCookie := w.SessionCookie != "" && c.Cookie != "" && c.Cookie != w.SessionCookie
+		return string(n.Route) != w.Name && !sameAddress && !otherCookie
+	})
+}
+
+// fileDiffers says whether a configuration has shared.workers, but not this one.
+func fileDiffers(c *config.Config, w config.Worker, defaultBalancer string) bool {
+	i := slices.IndexFunc(c.Shared.Workers, func(in config.Worker) bool { return in.Name == w.Name })
+	return c.Given("shared.workers") && (i < 0 || !sameFixed(c.Shared.Workers[i].Canonical(defaultBalancer), w))
+}
+
+// wrongKey names the first key of a body that is wrong.
+func wrongKey(err error) error {
+	bad := admin.Wrong{Err: err}
+	if all, ok := errors.AsType[config.Errors](err); ok {
+		first := all.List[0]
+		bad.Field = first.Key
+		bad.Err = errors.New(first.Message())
+	}
+	return bad
+}
+
+// free says why a fixed worker cannot have its name and address.
+func (o operator) free(ctx context.Context, now *fsm.State, w config.Worker) error {
+	scheme, host, port := w.Address()
+	for _, n := range now.Nodes() {
+		if n.Removed != 0 || n.Config.Fixed {
+			continue
+		}
+		at := n.Config.URL()
+		switch {
+		case string(n.Route) == w.Name:
+			return &admin.Refused{Detail: fmt.Sprintf("%s is already registered through MCMP, from %s. Choose another name, or stop and remove that worker", w.Name, at)}
+		case n.Config.Port == port && strings.EqualFold(n.Config.Host, host):
+			return &admin.Refused{Detail: fmt.Sprintf("%s has registered %s through MCMP, so that address already receives requests", n.Route, at)}
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	if err := o.proxy.CheckAddress(ctx, scheme, host, port); health.IsReplica(err) {
+		return &admin.Refused{Detail: err.Error()}
+	}
+	return nil
+}
+
+// trouble says why this replica cannot reach a worker, "" if it can.
+func (o operator) trouble(ctx context.Context, r fsm.JVMRoute) string {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	_ = o.proxy.Check(ctx, r) // Reachable has the result
+	if ok, err := o.proxy.Reachable(r); !ok && err != nil {
+		return o.name + " cannot reach it: " + health.Cause(err)
+	}
+	return ""
+}
+
+// needsTLS says whether the URL of a worker says http, and the worker speaks TLS.
+func (o operator) needsTLS(ctx context.Context, w config.Worker) bool {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	scheme, host, port := w.Address()
+	return scheme == "http" && o.proxy.NeedsTLS(ctx, host, port)
+}
+
+// raised waits a moment for the newest schema version: a new cluster gets it within a second.
+func (o operator) raised(ctx context.Context, now *fsm.State) *fsm.State {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	for now.Schema() < fsm.SchemaVersion && syncutil.Sleep(ctx, 20*time.Millisecond) == nil {
+		now = o.replica.State().State
+	}
+	return now
+}
+
+// dependsOnSchema reports whether the newest schema version would change the refusal of the commands. Other
+// refusals are returned immediately, also during a rolling upgrade.
+func dependsOnSchema(refusal error, now *fsm.State, cmds []fsm.Command) bool {
+	upgraded, _ := fsm.Preview(now, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
+	later := refusedOf(upgraded, cmds)
+	return later == nil || later.Error() != refusal.Error()
+}
+
+// refusedOf says which of some commands the state refuses, and why; nil: none.
+func refusedOf(s *fsm.State, cmds []fsm.Command) error {
+	for _, c := range cmds {
+		next, res := fsm.Preview(s, c)
+		if why := cmp.Or(s.NotYet(&c), res.Mess); why != "" {
+			return &admin.Refused{Detail: strings.Join(textfmt.NonEmpty(string(c.Route), why), ": ")}
+		}
+		s = next
+	}
+	return nil
+}
+
+// together writes an operator's commands as one entry. If one of them would be refused, none is written.
+func (o operator) together(ctx context.Context, now *fsm.State, cmds []fsm.Command, by, source string, dry bool) (uint64, error) {
+	for i := range cmds {
+		c := &cmds[i]
+		c.Origin, c.Replica, c.Source, c.By = fsm.FromOperator, o.name, source, by
+	}
+	if err := checkEntrySize(cmds); err != nil {
+		return 0, &admin.Refused{Detail: err.Error()}
+	}
+	no := refusedOf(now, cmds)
+	if no != nil && dependsOnSchema(no, now, cmds) {
+		no = refusedOf(o.raised(ctx, now), cmds)
+	}
+	if no != nil || dry {
+		return 0, no
+	}
+	index, err := o.replica.ProposeAll(ctx, cmds)
+	if err != nil {
+		return 0, plain(err)
+	}
+	for _, c := range cmds { // another change may have come first
+		if n := o.replica.State().State.Node(c.Route); c.Op == fsm.OpConfig && (n == nil || n.Config.URL() != c.Config.URL() || !n.Config.Fixed) {
+			return 0, &admin.Refused{Detail: string(c.Route) + " was modified concurrently by another operation"}
+		}
+	}
+	return index, nil
+}
+
+// firstWorkers returns the commands that register the workers of a configuration when the cluster is formed.
+func firstWorkers(c *config.Config) (cmds []fsm.Command) {
+	for _, w := range c.Shared.Workers {
+		for _, cmd := range registration(w, nil) {
+			cmd.Origin, cmd.Replica, cmd.Source = fsm.FromSystem, c.Replica.Name, "shared.workers"
+			cmds = append(cmds, cmd)
+		}
+	}
+	return cmds
+}

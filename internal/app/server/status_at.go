@@ -1,0 +1,110 @@
+package server
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// statusAt answers GET /api/v1/status for an earlier moment. The log says what was registered then. Who led, and which
+// replicas and workers answered, is what this replica has seen.
+func (s *Server) statusAt(moment string) (admin.Status, error) {
+	p, err := s.pastAt(moment)
+	if err != nil {
+		return admin.Status{}, err
+	}
+	out := admin.Status{
+		At:       &p.Moment,
+		Notes:    append(p.doubts, p.reached),
+		Cluster:  admin.Cluster{ID: s.replica.ClusterID()},
+		Replica:  admin.Self{ID: s.replica.ID(), Name: s.conf.Replica.Name, AppliedIndex: p.Index, StateHash: p.state.Hash().String()},
+		Replicas: []admin.Replica{},
+		Problems: []admin.Problem{},
+	}
+	workers := standingsAt(p)
+	count(workers, &out.Workers)
+	d := countDeployed(p.table.Nodes(), nil)
+	out.Workers.Contexts, out.Workers.Applications = d.contexts, d.applications
+	out.Workers.Holds = append(history.ApplicationsOf(p.state), intents(p.state)...)
+	out.Problems = append(out.Problems, unserved(workers, p.state.Settings().UseAlias != "false")...)
+	if leader, silent, known := s.entries.replicasAt(p.at); known {
+		list, _ := s.entries.sightsFrom(0)
+		replicasThen(&out, membersAt(s.replica.Members(), list, p.at), leader, silent)
+	} else {
+		out.Notes = append(out.Notes, s.conf.Replica.Name+" started later and does not know which replica was the leader at that time")
+	}
+	out.Cluster.Healthy = out.Cluster.Leader != "" && !slices.ContainsFunc(out.Problems, degrades)
+	return out, nil
+}
+
+// standingsAt is how one replica saw the workers at a moment.
+func standingsAt(p *past) (list []standing) {
+	for _, n := range p.table.Nodes() {
+		as := p.table.Standing(fsm.JVMRoute(n.Route), p.at.UnixMilli())
+		list = append(list, standing{node: n.Record(), status: as.Status, why: as.Why, since: time.UnixMilli(n.Record().Modified),
+			usable: as.Usable && as.Status != route.StatusSuspect})
+	}
+	return list
+}
+
+// membersAt takes back what has changed in the list of replicas since a moment, by what this replica has seen. Those that
+// were removed since then are missing.
+func membersAt(now []raftnode.Member, seen []admin.Event, at time.Time) []raftnode.Member {
+	list := slices.Clone(now)
+	for _, e := range slices.Backward(seen) {
+		i := slices.IndexFunc(list, func(m raftnode.Member) bool { return m.Name == e.Peer })
+		switch {
+		case !e.Time.After(at):
+			return list
+		case e.Op != "MEMBER" || i < 0:
+		case e.Detail == memberJoined:
+			list = slices.Delete(list, i, i+1)
+		default:
+			list[i].Voter = e.Detail != memberVotes
+		}
+	}
+	return list
+}
+
+// replicasThen writes into a status who led and who answered.
+func replicasThen(out *admin.Status, members []raftnode.Member, leader admin.Event, silent map[string]admin.Event) {
+	k := &out.Cluster
+	k.Leader, k.Term = leader.Peer, leader.Term
+	if k.Leader != "" {
+		k.LeaderSince = &leader.Time
+	} else {
+		out.Problems = append(out.Problems, admin.Problem{Code: problem.NoLeader, Detail: leader.Detail, Since: leader.Time})
+	}
+	answering := 0
+	for _, m := range members {
+		lost, away := silent[m.Name]
+		r := admin.Replica{ID: m.ID, Name: m.Name, Role: "follower", Voter: m.Voter, Reachable: !away, Ready: !away}
+		switch {
+		case m.Name == k.Leader:
+			r.Role = "leader"
+		case !m.Voter:
+			r.Role = "non-voter"
+		}
+		if away {
+			out.Problems = append(out.Problems, admin.Problem{Code: problem.ReplicaUnreachable, Replica: m.Name, Detail: lost.Detail, Since: lost.Time})
+		}
+		if m.Voter {
+			k.Voters++
+			if !away {
+				answering++
+			}
+		}
+		if m.Self {
+			out.Replica.Role, out.Replica.Voter, out.Replica.Ready = r.Role, r.Voter, true
+		}
+		out.Replicas = append(out.Replicas, r)
+	}
+	k.WantedVoters = k.Voters
+	k.FailureTolerance = max(0, answering-k.Voters/2-1)
+}

@@ -1,0 +1,293 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// workers describes the workers as all replicas see them together. Each replica knows by
+// itself only which workers it reaches and what it sends to them; the others tell that in
+// their reports.
+type workers struct {
+	replica  *raftnode.Replica
+	proxy    *proxy.Proxy
+	contexts *atomic.Pointer[contexts]
+}
+
+// contexts are those of all workers, as list has shown them last. There can be thousands, an open page asks once a
+// second, and mostly nothing was deployed since.
+type contexts map[offered][]admin.Context
+
+// offered is what the contexts of a worker depend on. State is never changed, so after a change there is another
+// first vhost.
+type offered struct {
+	first *fsm.VHost
+	hold  fsm.HoldMode
+}
+
+// of returns the contexts of a worker, and notes them in next.
+func (c contexts) of(n *fsm.Node, next contexts) []admin.Context {
+	if len(n.VHosts) == 0 {
+		return []admin.Context{}
+	}
+	key := offered{&n.VHosts[0], n.Hold.Mode}
+	list, known := c[key]
+	if !known {
+		list = history.ContextsOf(n)
+	}
+	next[key] = list
+	return list
+}
+
+// list answers GET /api/v1/workers.
+func (w workers) list() admin.Workers {
+	return w.of(w.replica.State(), w.replica.Members(), time.Now())
+}
+
+// of is list for a state, and for what the members have reported.
+func (w workers) of(a raftnode.Applied, members []raftnode.Member, now time.Time) admin.Workers {
+	table := w.proxy.Table()
+	out := admin.Workers{Index: a.Index, Workers: []admin.Worker{}, Away: away(a.State), Refused: refusedWorkers(members, now), Applications: history.ApplicationsOf(a.State),
+		AnyHost: a.State.Settings().UseAlias == "false"}
+	var last contexts
+	if p := w.contexts.Load(); p != nil {
+		last = *p
+	}
+	next := make(contexts, len(last))
+	defer w.contexts.Store(&next)
+	for _, n := range a.State.Nodes() {
+		if n.Removed != 0 {
+			continue
+		}
+		if routed := table.Node(string(n.Route)); routed != nil {
+			n = routed.Record() // without a leader it can be newer than the log's
+		}
+		x := history.WorkerWith(table, n, last.of(n, next), now)
+		x.Reachable = w.reachable(n.Route, members)
+		own := x.Status
+		if x.Hold != nil {
+			x.Why = table.Standing(n.Route, now.UnixMilli()).Reason
+		}
+		x.Status, x.Why = w.agreed(n, members, x.Reachable, own, x.Why)
+		x.Usable = x.Usable && x.Status == own // else some replica cannot reach it
+		out.Workers = append(out.Workers, x)
+	}
+	return out
+}
+
+// away lists what operators want of workers that are not registered now.
+func away(s *fsm.State) []admin.Away {
+	return slices.DeleteFunc(intents(s), func(i admin.Intent) bool {
+		n := s.Node(fsm.JVMRoute(i.Route))
+		return n != nil && n.Removed == 0
+	})
+}
+
+// intents lists all that operators want of workers.
+func intents(s *fsm.State) (list []admin.Intent) {
+	for _, i := range s.Intents() {
+		if h := history.HoldOf(i.Hold); h != nil {
+			list = append(list, admin.Intent{Route: string(i.Route), Hold: *h})
+		}
+		for _, c := range i.Contexts {
+			if h := history.HoldOf(c.Hold); h != nil {
+				list = append(list, admin.Intent{Route: string(i.Route), Context: string(c.Path), Hold: *h})
+			}
+		}
+	}
+	return list
+}
+
+// living returns a function that says whether some replica reaches a worker now.
+func (w workers) living() func(fsm.JVMRoute) bool {
+	members := w.replica.Members()
+	answers := map[fsm.JVMRoute]bool{} // a restore asks several times, and needs one answer
+	return func(r fsm.JVMRoute) bool {
+		lives, asked := answers[r]
+		if !asked {
+			for _, reached := range w.reachable(r, members) {
+				lives = lives || reached
+			}
+			answers[r] = lives
+		}
+		return lives
+	}
+}
+
+// seen describes a worker for httpd's manager page.
+func (w workers) seen(n *fsm.Node, members []raftnode.Member) admin.Seen {
+	if routed := w.proxy.Table().Node(string(n.Route)); routed != nil {
+		n = routed.Record() // without a leader it can be newer than the log's
+	}
+	status, why := w.status(n, members)
+	here, _ := w.proxy.Reachable(n.Route)
+	c := w.proxy.Counters(n.Route)
+	return admin.Seen{
+		Node:        n,
+		OK:          here && n.Load >= 0,
+		Status:      status,
+		Why:         why,
+		Elected:     int64(c.Elected),
+		Read:        int64(c.Read),
+		Transferred: int64(c.Transferred),
+		Connected:   int64(c.Connected),
+	}
+}
+
+// status is that of a worker by all replicas, and the reason.
+func (w workers) status(n *fsm.Node, members []raftnode.Member) (status, why string) {
+	s := w.standing(n, members)
+	return s.status, s.why
+}
+
+// standing is how all replicas together see a worker.
+func (w workers) standing(n *fsm.Node, members []raftnode.Member) standing {
+	here := w.proxy.Table().Standing(n.Route, time.Now().UnixMilli())
+	status, why := w.agreed(n, members, w.reachable(n.Route, members), here.Status, here.Reason)
+	s := standing{node: n, status: status, why: why, since: time.UnixMilli(n.Modified)}
+	s.usable = n.Hold.Mode == fsm.HoldNone && (status == route.StatusSuspect || status == here.Status && here.Usable)
+	switch status {
+	case route.StatusHeld, route.StatusDraining:
+		s.since = time.UnixMilli(n.Hold.Since)
+	case route.StatusSuspect, statusUnreachable:
+		if longest, _ := lostFor(n.Route, members); longest > 0 {
+			s.since = time.Now().Add(-longest)
+		}
+	}
+	return s
+}
+
+// correct returns a function that gives a worker in an explanation the state by all replicas, the same as in list.
+func (w workers) correct() func(*route.Candidate) {
+	members, table := w.replica.Members(), w.proxy.Table()
+	return func(c *route.Candidate) {
+		if n := table.Node(c.Route); n != nil {
+			c.Status, c.Why = w.agreed(n.Record(), members, w.reachable(fsm.JVMRoute(c.Route), members), c.Status, c.Reason)
+		}
+	}
+}
+
+// reachable says for each replica, by name, whether it reaches a worker. A replica that does
+// not answer is missing.
+func (w workers) reachable(r fsm.JVMRoute, members []raftnode.Member) map[string]bool {
+	by := map[string]bool{}
+	var unchecked []string
+	for _, m := range members {
+		switch {
+		case m.Self:
+			if !w.proxy.Checked(r) {
+				unchecked = append(unchecked, m.Name)
+			}
+			by[m.Name], _ = w.proxy.Reachable(r)
+		case m.Reachable:
+			by[m.Name] = !slices.Contains(m.Report.Unreachable, r)
+			if slices.Contains(m.Report.Unchecked, r) {
+				unchecked = append(unchecked, m.Name)
+			}
+		}
+	}
+	return proven(by, unchecked)
+}
+
+// proven takes away the replicas that have only just started, and so have not checked the worker yet, if
+// others cannot reach it.
+func proven(reachable map[string]bool, unchecked []string) map[string]bool {
+	if slices.Contains(slices.Collect(maps.Values(reachable)), false) {
+		maps.DeleteFunc(reachable, func(name string, yes bool) bool { return yes && slices.Contains(unchecked, name) })
+	}
+	return reachable
+}
+
+// statusUnreachable is that of a worker that no replica can reach.
+const statusUnreachable = "unreachable"
+
+// agreed takes the status and Reason of a worker by this replica's routing table, and returns its status
+// by all replicas.
+func (w workers) agreed(n *fsm.Node, members []raftnode.Member, reachable map[string]bool, status, why string) (string, string) {
+	if since := w.proxy.SilentSince(n.Route); status == route.StatusSlow && !since.IsZero() {
+		why = fmt.Sprintf("accepts connections, but has not responded for %s; it keeps its sessions, and new sessions prefer other workers", textfmt.Duration(time.Since(since)))
+	}
+	var yes, no []string
+	for name, ok := range reachable {
+		if ok {
+			yes = append(yes, name)
+		} else {
+			no = append(no, name)
+		}
+	}
+	if n.Hold.Mode != fsm.HoldNone && (status == route.StatusDraining || status == route.StatusHeld) { // the whole worker, not one context
+		why += "; " + stillUsed(n, members)
+	}
+	switch {
+	case len(no) == 0 || status == "new" || status == "down":
+		return status, why
+	case status == route.StatusHeld:
+		if len(yes) == 0 { // it may be dead, too
+			why += ", and no replica can connect" + lasts(n.Route, members)
+		}
+		return status, why
+	case len(yes) == 0:
+		_, err := w.proxy.Reachable(n.Route)
+		var wrong *health.AnswerError
+		switch {
+		case errors.As(err, &wrong):
+			why = wrong.Error()
+		case err != nil:
+			why = "no replica can connect" + lasts(n.Route, members) + " (" + health.Cause(err) + ")"
+		default:
+			why = "no replica can connect" + lasts(n.Route, members)
+		}
+		if source := n.Source; source != "" && !n.Config.Fixed && !sameHost(source, n.Config.Host) {
+			why += fmt.Sprintf(". It registered from %s with the address %s: correct the connector address on the worker", hostOf(source), n.Config.Host)
+		}
+		return statusUnreachable, why
+	}
+	slices.SortFunc(yes, textfmt.Natural)
+	slices.SortFunc(no, textfmt.Natural)
+	return route.StatusSuspect, fmt.Sprintf("%s cannot connect%s, %s can", strings.Join(no, ", "), lasts(n.Route, members), strings.Join(yes, ", "))
+}
+
+// stillUsed says how far a worker is that operators drain or hold, by all replicas.
+func stillUsed(n *fsm.Node, members []raftnode.Member) string {
+	d := admin.Drain{Route: string(n.Route)}
+	addDraining(&d, members, 0, 0)
+	quiet := "no requests for " + textfmt.Duration(time.Duration(d.Idle)*time.Second)
+	switch {
+	case d.InFlight > 0 || n.Hold.Mode == fsm.HoldAll:
+		return textfmt.Plural(d.InFlight, "request", "requests") + " in flight"
+	case len(d.Unconfirmed) == 0 && d.Over(admin.DrainedAfter):
+		return "empty, " + quiet
+	}
+	return quiet
+}
+
+// hostOf cuts the port off an address, if there is one.
+func hostOf(source string) string {
+	if host, _, err := net.SplitHostPort(source); err == nil {
+		return host
+	}
+	return source
+}
+
+// sameHost says whether a worker registered from the address that it gave. It is true if that
+// cannot be told without DNS.
+func sameHost(source, host string) bool {
+	given := net.ParseIP(strings.Trim(host, "[]"))
+	from := net.ParseIP(hostOf(source))
+	return given == nil || from == nil || given.Equal(from)
+}

@@ -1,0 +1,23 @@
+package loopdetect
+
+import (
+	"encoding/binary"
+	"encoding/hex"
+	"math/bits"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// PassedSize is the length of a value of Passed.
+const PassedSize = 16 + 1 + 16
+
+// AppendPassed appends the value of Passed for a request to a worker.
+func AppendPassed(to []byte, cluster, host, target, worker, method string) []byte {
+	h := xxhash.Sum64String(host)
+	for _, s := range [...]string{target, worker, method} {
+		h = bits.RotateLeft64(h, 21) ^ xxhash.Sum64String(s)
+	}
+	var b [8]byte
+	binary.BigEndian.PutUint64(b[:], h)
+	return hex.AppendEncode(append(append(to, cluster...), '-'), b[:])
+}

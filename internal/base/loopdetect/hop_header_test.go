@@ -1,0 +1,11 @@
+package loopdetect
+
+import "testing"
+
+// Replicas of several versions compare these values, so they stay as they are.
+func TestAppendPassed(t *testing.T) {
+	got := string(AppendPassed(nil, "0123456789abcdef", "shop.example", "/a?b=c", "w1", "GET"))
+	if want := "0123456789abcdef-eb93409867afdea2"; got != want || len(got) != PassedSize {
+		t.Errorf("%s, not %s", got, want)
+	}
+}

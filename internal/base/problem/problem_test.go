@@ -1,0 +1,69 @@
+package problem
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/golden"
+)
+
+// Every code that is declared has a whole entry in the table, and no entry is there twice.
+func TestTableIsComplete(t *testing.T) {
+	file, err := parser.ParseFile(token.NewFileSet(), "problem.go", nil, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var declared []string
+	ast.Inspect(file, func(n ast.Node) bool {
+		if c, ok := n.(*ast.ValueSpec); ok && c.Type == nil && len(c.Values) == 1 {
+			if text, ok := c.Values[0].(*ast.BasicLit); ok {
+				code, _ := strconv.Unquote(text.Value)
+				declared = append(declared, code)
+			}
+		}
+		return true
+	})
+	var listed []string
+	for _, k := range All() {
+		listed = append(listed, k.Code)
+		if k.Severity != Error && k.Severity != Warning || k.Meaning == "" || k.Do == "" {
+			t.Errorf("%s: not all fields are given: %+v", k.Code, k)
+		}
+	}
+	slices.Sort(declared)
+	slices.Sort(listed)
+	if len(declared) == 0 || !slices.Equal(declared, listed) {
+		t.Errorf("declared: %q\n  listed: %q", declared, listed)
+	}
+}
+
+// A replica with a newer version may report a code that this program does not know.
+func TestUnknownCode(t *testing.T) {
+	if k := Of("from_the_future"); k.Severity != Error || !k.Degrades || k.Advice(true) != "" {
+		t.Errorf("%+v", k)
+	}
+}
+
+// Without a leader no command is advised that would be refused then.
+func TestAdviceWithoutALeader(t *testing.T) {
+	for _, k := range All() {
+		for _, command := range []string{"quorate replicas remove", "quorate workers remove", "quorate release"} {
+			if strings.Contains(k.Advice(false), command) {
+				t.Errorf("%s: %s", k.Code, k.Advice(false))
+			}
+		}
+	}
+	if k := Of(ReplicaUnreachable); !strings.Contains(k.Advice(true), "quorate replicas remove NAME") {
+		t.Error(k.Advice(true))
+	}
+}
+
+// docs/problems.md matches the table: `go test ./internal/base/problem -rewrite` writes it.
+func TestPage(t *testing.T) {
+	golden.Section(t, "../../../docs/problems.md", "<!-- problem codes: generated from internal/base/problem -->", Markdown())
+}

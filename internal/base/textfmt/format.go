@@ -1,0 +1,174 @@
+// Package textfmt writes values as people read them on a terminal: durations, sizes and
+// tables.
+//
+// Each kind of value has one function here, so that all commands and the log say it the same
+// way. Programs read JSON instead, which has plain numbers.
+package textfmt
+
+import (
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/charmbracelet/x/ansi"
+	"golang.org/x/term"
+)
+
+// Duration prints the two largest units of d: 38ms, 14s, 3m12s, 6d2h.
+func Duration(d time.Duration) string {
+	switch {
+	case d < time.Millisecond:
+		return "0s"
+	case d < time.Second:
+		return fmt.Sprintf("%dms", d.Milliseconds())
+	case d < time.Minute:
+		return fmt.Sprintf("%ds", int(d.Seconds()))
+	case d < time.Hour:
+		return two(int(d.Minutes()), "m", int(d.Seconds())%60, "s")
+	case d < 24*time.Hour:
+		return two(int(d.Hours()), "h", int(d.Minutes())%60, "m")
+	}
+	return two(int(d.Hours())/24, "d", int(d.Hours())%24, "h")
+}
+
+func two(a int, unit string, b int, unit2 string) string {
+	if b == 0 {
+		return strconv.Itoa(a) + unit
+	}
+	return strconv.Itoa(a) + unit + strconv.Itoa(b) + unit2
+}
+
+// Size prints a number of bytes: 512 B, 14.2 KiB, 41.0 MiB.
+func Size(n int64) string {
+	if n < 1024 {
+		return strconv.FormatInt(n, 10) + " B"
+	}
+	v, unit := float64(n)/1024, 0
+	for ; v >= 1024 && unit < 3; unit++ {
+		v /= 1024
+	}
+	return fmt.Sprintf("%.1f %ciB", v, "KMGT"[unit])
+}
+
+// Seconds prints a short wait with one decimal: 1.9s.
+func Seconds(d time.Duration) string { return fmt.Sprintf("%.1fs", d.Seconds()) }
+
+// unbreakable matches what Wrap keeps on one line: a word, which can contain a command between backticks.
+var unbreakable = regexp.MustCompile("(?:`(?:'[^']*'|\\\\.|[^`'\\\\])*`|\\S)+")
+
+// Wrap breaks text at spaces into lines of at most width columns. A longer word has a line of its own. A command
+// between backticks counts as one word, so that it can be copied.
+func Wrap(text string, width int) []string {
+	var lines []string
+	line := ""
+	for _, word := range unbreakable.FindAllString(text, -1) {
+		if line != "" && ansi.StringWidth(line)+1+ansi.StringWidth(word) > width {
+			lines = append(lines, line)
+			line = ""
+		}
+		if line != "" {
+			line += " "
+		}
+		line += word
+	}
+	return append(lines, line)
+}
+
+// Natural compares two names for sorting, with numbers by their value: app-2 comes before
+// app-10.
+func Natural(a, b string) int {
+	for a != "" && b != "" {
+		da, db := digits(a), digits(b)
+		if da > 0 && db > 0 {
+			na, nb := strings.TrimLeft(a[:da], "0"), strings.TrimLeft(b[:db], "0")
+			if len(na) != len(nb) {
+				return len(na) - len(nb)
+			}
+			if na != nb {
+				return strings.Compare(na, nb)
+			}
+			a, b = a[da:], b[db:]
+			continue
+		}
+		if a[0] != b[0] {
+			return int(a[0]) - int(b[0])
+		}
+		a, b = a[1:], b[1:]
+	}
+	return len(a) - len(b)
+}
+
+func digits(s string) int {
+	n := 0
+	for n < len(s) && s[n] >= '0' && s[n] <= '9' {
+		n++
+	}
+	return n
+}
+
+// Plural prints a number with its noun: 1 worker, 3 workers.
+func Plural(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return strconv.Itoa(n) + " " + many
+}
+
+// NonEmpty returns the words that are not empty, to be joined.
+func NonEmpty(words ...string) []string {
+	return slices.DeleteFunc(words, func(w string) bool { return w == "" })
+}
+
+// ShortID is the beginning of an id. It is long enough to tell the replicas of a cluster apart.
+func ShortID(id string) string { return id[:min(8, len(id))] }
+
+// YesNo prints a bool.
+func YesNo(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
+}
+
+// Dash prints a dash for an empty cell of a table.
+func Dash(s string) string {
+	if s == "" {
+		return "-"
+	}
+	return s
+}
+
+// IsTerminal says whether a stream is a terminal, where a person reads it.
+func IsTerminal(stream any) bool {
+	f, ok := File(stream)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// Fold breaks a text into lines that fit a terminal, the further ones indented. Elsewhere it stays one line, in
+// which a program can look for a text.
+func Fold(w io.Writer, text, indent string) string {
+	if width := Columns(w); width > 0 {
+		return strings.Join(Wrap(text, max(40, min(width, 80)-len(indent))), "\n"+indent)
+	}
+	return text
+}
+
+// Time prints a time with its zone: 2026-11-24 21:12:06 UTC.
+func Time(t time.Time, zone *time.Location) string {
+	return t.In(zone).Format("2006-01-02 15:04:05 MST")
+}
+
+// Some lists the first names, and how many there are besides: /a, /b and 48 more.
+func Some(names []string, most int) string {
+	if len(names) <= most+1 { // "and 1 more" would be no shorter
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+}
+
+// MayFail formats the failure tolerance: how many voters can fail before the quorum is lost.
+func MayFail(n int) string { return fmt.Sprintf("failure tolerance %d", n) }

@@ -1,9 +1,0 @@
-// Package style is what all pages that quorate makes have in common to the eye.
-package style
-
-import _ "embed"
-
-// Pages is CSS for the head of a page. The page adds its own.
-//
-//go:embed pages.css
-var Pages string

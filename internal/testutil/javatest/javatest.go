@@ -1,0 +1,174 @@
+// Package javatest builds Java programs and runs them as long as a test lasts. Tests use it for
+// real application servers: embedded Tomcats, whose source is in the tests' own testdata.
+package javatest
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/childproc"
+)
+
+// patience is how long a program may take to say something or to end. A busy machine needs a minute for a Tomcat.
+const patience = 3 * time.Minute
+
+// mavens: two at once would fetch the same files to the same place.
+var mavens sync.Mutex
+
+// Maven runs `mvn package` in dir.
+func Maven(t testing.TB, dir string) {
+	t.Helper()
+	mavens.Lock()
+	defer mavens.Unlock()
+	cmd := exec.Command("mvn", "-q", "-B", "-Dmaven.wagon.http.retryHandler.count=3", "package")
+	cmd.Dir = dir
+	// It runs for seconds: to optimize it takes longer than that saves.
+	cmd.Env = append(os.Environ(), "MAVEN_OPTS="+os.Getenv("MAVEN_OPTS")+" -XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("mvn package: %v\n%s", err, out)
+	}
+}
+
+// Build packages a copy of the project in the folder source, whose text is changed: pairs of an
+// old and a new one. It returns the class path: the project's jar and those in target/lib.
+func Build(t testing.TB, source string, changes ...string) (classes string) {
+	t.Helper()
+	dir := t.TempDir()
+	err := os.CopyFS(dir, os.DirFS(source))
+	change := strings.NewReplacer(changes...)
+	err = errors.Join(err, filepath.WalkDir(dir, func(file string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() || len(changes) == 0 {
+			return err
+		}
+		text, err := os.ReadFile(file)
+		return errors.Join(err, os.WriteFile(file, []byte(change.Replace(string(text))), 0o644))
+	}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	Maven(t, dir)
+	return filepath.Join(dir, "target", "*") + ":" + filepath.Join(dir, "target", "lib", "*")
+}
+
+// Program is a Java program that prints a line when it is ready and one for each command that it
+// reads, and ends when its standard input does.
+type Program struct {
+	t      testing.TB
+	name   string
+	cmd    *exec.Cmd
+	in     io.WriteCloser
+	lines  chan string // that it prints; closed at its end
+	ended  chan struct{}
+	stderr bytes.Buffer // read it after ended
+}
+
+// Start runs the class main, with options of the JVM, until the test ends.
+func Start(t testing.TB, classes string, options []string, main string, args ...string) *Program {
+	t.Helper()
+	p := &Program{t: t, name: strings.Join(append([]string{main}, args...), " "), lines: make(chan string, 16), ended: make(chan struct{})}
+	p.cmd = exec.Command("java", slices.Concat([]string{"-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+		"-Djava.io.tmpdir=" + t.TempDir(), "-cp", classes}, options, []string{main}, args)...)
+	p.cmd.Stderr = &p.stderr
+	p.cmd.SysProcAttr = childproc.Attributes()
+	out, err := p.cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if p.in, err = p.cmd.StdinPipe(); err != nil {
+		t.Fatal(err)
+	}
+	if err := p.cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		for scan := bufio.NewScanner(out); scan.Scan(); {
+			p.lines <- scan.Text()
+		}
+		close(p.lines)
+		p.cmd.Wait()
+		close(p.ended)
+	}()
+	t.Cleanup(func() {
+		p.in.Close()
+		go p.drain()
+		if err := p.wait(); err != nil {
+			t.Errorf("%s: %v", p.name, err)
+			p.Kill()
+		}
+		if t.Failed() {
+			lines := strings.Split(strings.TrimSpace(p.stderr.String()), "\n")
+			t.Logf("%s:\n%s", p.name, strings.Join(lines[max(0, len(lines)-40):], "\n"))
+		}
+	})
+	return p
+}
+
+// Expect waits for the next line, which must begin with this word, and returns the others.
+func (p *Program) Expect(word string) []string {
+	p.t.Helper()
+	select {
+	case line := <-p.lines:
+		words := strings.Fields(line)
+		if len(words) == 0 || words[0] != word {
+			p.t.Fatalf("%s says %q, not %s", p.name, line, word)
+		}
+		return words[1:]
+	case <-time.After(patience):
+		p.t.Fatalf("%s does not say %s", p.name, word)
+	}
+	return nil
+}
+
+// Do gives the program a command and waits until it says that it is done.
+func (p *Program) Do(command string) {
+	p.t.Helper()
+	if _, err := io.WriteString(p.in, command+"\n"); err != nil {
+		p.t.Fatalf("%s: %s: %v", p.name, command, err)
+	}
+	if done := strings.Join(p.Expect("done"), " "); done != command {
+		p.t.Fatalf("%s has done %q, not %q", p.name, done, command)
+	}
+}
+
+// Stop gives the command stop and waits for the end. An error says that the program still runs,
+// or that its exit code is not 0.
+func (p *Program) Stop() error {
+	p.Do("stop")
+	return p.wait()
+}
+
+func (p *Program) wait() error {
+	select {
+	case <-p.ended:
+	case <-time.After(patience):
+		return errors.New("it still runs")
+	}
+	if s := p.cmd.ProcessState; !s.Success() && s.ExitCode() >= 0 { // -1: Kill was called
+		return errors.New(s.String())
+	}
+	return nil
+}
+
+// Kill is kill -9.
+func (p *Program) Kill() {
+	p.cmd.Process.Kill()
+	go p.drain()
+	<-p.ended
+}
+
+// drain lets a program end that prints more than anybody reads.
+func (p *Program) drain() {
+	for range p.lines {
+	}
+}

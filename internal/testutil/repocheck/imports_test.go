@@ -1,0 +1,122 @@
+package repocheck
+
+import (
+	"io/fs"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const module = "github.com/quorate/quorate/"
+
+// outside names the one package, with the packages in its folder internal, that may import a
+// library, and why.
+var outside = map[string]struct{ owner, why string }{
+	"github.com/hashicorp/raft":        {"raftnode", "all other packages propose commands and read the state through raftnode"},
+	"github.com/hashicorp/raft-boltdb": {"raftnode", "the log store belongs to raftnode"},
+	"go.etcd.io/bbolt":                 {"raftnode", "the log store belongs to raftnode"},
+	"github.com/hashicorp/memberlist":  {"gossip", "gossip only suggests members; decisions come from the log"},
+	"github.com/spf13/cobra":           {"cmd/quorate", "other packages know nothing of flags"},
+}
+
+// components are the top-level packages that internal/app/server connects. Each includes its subpackages.
+var components = []string{"admin", "config", "fsm", "gossip", "mcmp", "proxy", "raftnode"}
+
+// importViolation returns the rule that forbids pkg to import imported, or "" if the import is allowed.
+// pkg is relative to the module, and imported is a full import path.
+func importViolation(pkg, imported string) string {
+	for lib, o := range outside {
+		if (imported == lib || strings.HasPrefix(imported, lib+"/")) && pkg != o.owner && !strings.HasPrefix(pkg, o.owner+"/internal/") {
+			return "only " + o.owner + " may import it: " + o.why
+		}
+	}
+	target, inModule := strings.CutPrefix(imported, module)
+	from, _, _ := strings.Cut(pkg, "/")
+	to, _, _ := strings.Cut(target, "/")
+	if !inModule || from == to || !slices.Contains(components, from) || !slices.Contains(components, to) {
+		return ""
+	}
+	if to == "fsm" || from == "mcmp" && target == "proxy/http1" {
+		return ""
+	}
+	return "components do not import each other: add a function to the Config and supply it in internal/app/server"
+}
+
+// TestImports enforces the import rules of docs/architecture.md.
+func TestImports(t *testing.T) {
+	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, module+"...").CombinedOutput()
+	if err != nil {
+		t.Fatalf("go list: %v\n%s", err, out)
+	}
+	listed := map[string]bool{}
+	for line := range strings.Lines(string(out)) {
+		fields := strings.Fields(line)
+		pkg := strings.TrimPrefix(fields[0], module)
+		listed[pkg] = true
+		for _, imported := range fields[1:] {
+			if rule := importViolation(pkg, imported); rule != "" {
+				t.Errorf("%s imports %s, but %s", pkg, imported, rule)
+			}
+		}
+	}
+	for _, component := range components {
+		if !listed[component] {
+			t.Errorf("component %s does not exist, so its imports were not checked", component)
+		}
+	}
+}
+
+func TestImportViolation(t *testing.T) {
+	for _, c := range []struct {
+		pkg, imported string
+		allowed       bool
+	}{
+		{"raftnode/internal/logstore", "go.etcd.io/bbolt", true},
+		{"raftnode/archive", "github.com/hashicorp/raft", false},
+		{"internal/app/server", "github.com/spf13/cobra", false},
+		{"internal/app/server", module + "proxy", true},
+		{"proxy", module + "proxy/route", true},
+		{"proxy/route", module + "fsm", true},
+		{"fsm", module + "config", false},
+		{"admin/console", module + "raftnode/archive", false},
+		{"mcmp", module + "proxy/http1", true},
+		{"mcmp", module + "proxy/route", false},
+		{"admin", module + "proxy/http1", false},
+	} {
+		if rule := importViolation(c.pkg, c.imported); (rule == "") != c.allowed {
+			t.Errorf("importViolation(%q, %q) = %q, want allowed = %t", c.pkg, c.imported, rule, c.allowed)
+		}
+	}
+}
+
+// TestFilesInArchitecture: every file of the code that docs/architecture.md names is there. A name
+// without a folder may be in any.
+func TestFilesInArchitecture(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/architecture.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	there := map[string]bool{}
+	_ = fs.WalkDir(os.DirFS("../../.."), ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return nil // another test has removed it in the meantime
+		}
+		if d.IsDir() && d.Name() == ".git" {
+			return fs.SkipDir
+		}
+		there[name], there[d.Name()] = true, true
+		return nil
+	})
+	names := regexp.MustCompile(`[a-z0-9_/]+\.go\b`).FindAllString(string(page), -1)
+	if len(names) < 30 {
+		t.Errorf("only %d names of files were found", len(names))
+	}
+	for _, name := range names {
+		if !there[name] {
+			t.Errorf("docs/architecture.md names %s, which does not exist", name)
+		}
+	}
+}
