@@ -16,7 +16,7 @@ import (
 
 const referenceIntro = `# CLI reference
 
-<!-- Generated from the commands: go test ./cmd/quorate -run TestCLIReference -rewrite -->
+<!-- Generated from the commands: go test ./internal/app/cli -run TestCLIReference -rewrite -->
 
 This page describes every quorate command and flag. Exit codes are listed in the [API reference](api.md#exit-codes).
 

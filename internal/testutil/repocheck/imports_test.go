@@ -19,11 +19,29 @@ var outside = map[string]struct{ owner, why string }{
 	"github.com/hashicorp/raft-boltdb": {"raftnode", "the log store belongs to raftnode"},
 	"go.etcd.io/bbolt":                 {"raftnode", "the log store belongs to raftnode"},
 	"github.com/hashicorp/memberlist":  {"gossip", "gossip only suggests members; decisions come from the log"},
-	"github.com/spf13/cobra":           {"cmd/quorate", "other packages know nothing of flags"},
+	"github.com/spf13/cobra":           {"internal/app/cli", "other packages know nothing of flags"},
 }
 
 // components are the top-level packages that internal/app/server connects. Each includes its subpackages.
 var components = []string{"admin", "config", "fsm", "gossip", "mcmp", "proxy", "raftnode"}
+
+// layer returns the layer of a package, given its path relative to the module. Test support is the
+// highest layer, which keeps it out of the quorate binary.
+func layer(pkg string) int {
+	top, _, _ := strings.Cut(pkg, "/")
+	switch {
+	case strings.HasPrefix(pkg, "internal/testutil/"), pkg == "raftnode/internal/testkit", top == "jepsen-lite",
+		top == "cmd" && pkg != "cmd/quorate":
+		return 4
+	case top == "fsm":
+		return 0
+	case strings.HasPrefix(pkg, "internal/base/"):
+		return 1
+	case slices.Contains(components, top):
+		return 2
+	}
+	return 3
+}
 
 // importViolation returns the rule that forbids pkg to import imported, or "" if the import is allowed.
 // pkg is relative to the module, and imported is a full import path.
@@ -34,6 +52,9 @@ func importViolation(pkg, imported string) string {
 		}
 	}
 	target, inModule := strings.CutPrefix(imported, module)
+	if inModule && layer(target) > layer(pkg) {
+		return "a package imports only from its own layer or a lower one"
+	}
 	from, _, _ := strings.Cut(pkg, "/")
 	to, _, _ := strings.Cut(target, "/")
 	if !inModule || from == to || !slices.Contains(components, from) || !slices.Contains(components, to) {
@@ -81,6 +102,10 @@ func TestImportViolation(t *testing.T) {
 		{"proxy", module + "proxy/route", true},
 		{"proxy/route", module + "fsm", true},
 		{"fsm", module + "config", false},
+		{"fsm", module + "internal/base/textfmt", false},
+		{"internal/base/problem", module + "admin", false},
+		{"proxy", module + "internal/app/history", false},
+		{"internal/app/cli", module + "internal/testutil/golden", false},
 		{"admin/console", module + "raftnode/archive", false},
 		{"mcmp", module + "proxy/http1", true},
 		{"mcmp", module + "proxy/route", false},
