@@ -126,5 +126,5 @@ func TestCLIReference(t *testing.T) {
 	}) {
 		writeCommandReference(&page, c, groups)
 	}
-	golden.File(t, filepath.Join("..", "..", "docs", "cli.md"), page.String())
+	golden.File(t, filepath.Join("..", "..", "..", "docs", "cli.md"), page.String())
 }
