@@ -34,15 +34,15 @@ func TestSlowUploadsOfUnknownLength(t *testing.T) {
 			h1, h2, sized := dial(t, r.addr), dialH2(t, r.addr, nil), dial(t, r.addr)
 			sized.send("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n\r\na")
 			h1.send(chunked)
-			h2.ask(1, false, "POST", "/")
+			h2.Request(1, false, "POST", "/")
 			sized.read("POST").want(t, 408, "")
 			eventually(t, "both uploads are exempt", func() bool { return r.slowUploads.Load() == 2 })
 			r.do(chunked).want(t, 408, "")
 
 			h1.send("1\r\nb\r\n0\r\n\r\n")
 			h1.read("POST").want(t, 200, "ab")
-			h2.data(1, true, "c")
-			if a := h2.answer(1); a.status != 200 || a.body != "c" {
+			h2.SendData(1, true, "c")
+			if a := h2.WaitResponse(1); a.Status != 200 || a.Body != "c" {
 				t.Errorf("HTTP/2: %+v", a)
 			}
 			eventually(t, "the exemptions are released", func() bool { return r.slowUploads.Load() == 0 })

@@ -66,8 +66,8 @@ func TestCheckGoAccess(t *testing.T) {
 				c.Close()
 			}
 			p := dialH2(t, r.addr, nil)
-			p.ask(1, true, "GET", "/http2?a=b")
-			p.answer(1)
+			p.Request(1, true, "GET", "/http2?a=b")
+			p.WaitResponse(1)
 			r.stop()
 			cancel()
 			if err := <-written; err != nil {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/h2test"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
@@ -73,7 +74,7 @@ type originRig struct {
 	redirecting string // address of a listener with redirect_to_https
 	webWorker   *worker
 	ajpWorker   *ajpWorker
-	peer        *h2Peer
+	peer        *h2test.Client
 	log         *logs
 }
 
@@ -141,10 +142,10 @@ func (o *originRig) http2(i int, front *forwardedtest.Front, element string, wan
 		name, value, _ := strings.Cut(line, ":")
 		lines = append(lines, strings.ToLower(name)+":"+value)
 	}
-	if err := o.peer.headers(id, true, lines...); err != nil {
+	if err := o.peer.SendHeaders(id, true, lines...); err != nil {
 		return err.Error()
 	}
-	if a := o.peer.answer(id); a.status != 200 {
+	if a := o.peer.WaitResponse(id); a.Status != 200 {
 		return fmt.Sprintf("%+v", a)
 	}
 	return o.told(element, want)

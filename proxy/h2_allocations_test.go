@@ -37,7 +37,7 @@ func dialCheap(t testing.TB, addr, method string, body []byte, once int) *cheapC
 	c := &cheapClient{Conn: conn, t: t, once: 1, id: 1, in: make([]byte, 64<<10)}
 	var out, block bytes.Buffer
 	fr := http2.NewFramer(&out, nil)
-	out.WriteString(preface)
+	out.WriteString(http2.ClientPreface)
 	fr.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 30})
 	fr.WriteWindowUpdate(0, 1<<31-1<<16)
 	e := hpack.NewEncoder(&block)

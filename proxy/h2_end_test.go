@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/h2test"
 	"golang.org/x/net/http2"
 )
 
@@ -36,11 +37,11 @@ func TestHTTP2DrainSlowReader(t *testing.T) {
 	}
 	conn.SetDeadline(time.Now().Add(patience))
 	g := gated{conn, make(chan bool)}
-	p := speakH2(t, g, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 30})
-	p.writing.Lock()
-	p.fr.WriteWindowUpdate(0, 1<<30)
-	p.writing.Unlock()
-	p.ask(1, true, "GET", "/")
+	p := h2test.Start(t, g, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 30})
+	p.WriteMu.Lock()
+	p.WriteWindowUpdate(0, 1<<30)
+	p.WriteMu.Unlock()
+	p.Request(1, true, "GET", "/")
 	eventually(t, "the answer is sent", func() bool { return r.Stats().Requests == 1 && r.Stats().InFlight == 0 })
 	stopped := make(chan bool)
 	go func() {
@@ -56,10 +57,10 @@ func TestHTTP2DrainSlowReader(t *testing.T) {
 	case <-time.After(300 * time.Millisecond):
 	}
 	close(g.open)
-	if a := p.answer(1); a.body != string(body) || !a.whole {
-		t.Errorf("%d bytes of %d came, whole %v", len(a.body), len(body), a.whole)
+	if a := p.WaitResponse(1); a.Body != string(body) || !a.Complete {
+		t.Errorf("%d bytes of %d came, whole %v", len(a.Body), len(body), a.Complete)
 	}
-	p.ended()
+	p.WaitClosed()
 	p.Close()
 	wait(t, stopped, "the end")
 }
@@ -70,11 +71,11 @@ func TestHTTP2DrainMute(t *testing.T) {
 	r := runH2(t, func(c *Config) { keep(t, c) })
 	r.register("w1", startWorker(t, named("w1")))
 	p := dialH2(t, r.addr, nil)
-	p.mu.Lock()
-	p.mute = true
-	p.mu.Unlock()
-	p.ask(1, true, "GET", "/")
-	p.answer(1)
+	p.Mu.Lock()
+	p.IgnorePings = true
+	p.Mu.Unlock()
+	p.Request(1, true, "GET", "/")
+	p.WaitResponse(1)
 	drained := make(chan bool)
 	go func() {
 		defer close(drained)
@@ -85,7 +86,7 @@ func TestHTTP2DrainMute(t *testing.T) {
 		}
 	}()
 	wait(t, drained, "the end")
-	if away, err := p.ended(); away == nil || away.LastStreamID != 1 || away.ErrCode != http2.ErrCodeNo || err != io.EOF {
+	if away, err := p.WaitClosed(); away == nil || away.LastStreamID != 1 || away.ErrCode != http2.ErrCodeNo || err != io.EOF {
 		t.Errorf("%v %v", away, err)
 	}
 }
@@ -105,7 +106,7 @@ func TestHTTP2SlowFrame(t *testing.T) {
 	}
 	r.register("w1", w)
 	p := dialH2(t, r.addr, nil)
-	p.ask(1, false, "POST", "/")
+	p.Request(1, false, "POST", "/")
 	p.Write([]byte{0, 0x40, 0, 0, 0, 0, 0, 0, 1}) // DATA with 16 KB
 	for began := time.Now(); len(first) == 0; time.Sleep(20 * time.Millisecond) {
 		if time.Since(began) > patience {
@@ -129,15 +130,15 @@ func TestHTTP2SlowHead(t *testing.T) {
 		return false
 	}))
 	p := dialH2(t, r.addr, nil)
-	p.ask(1, true, "GET", "/")
-	p.writing.Lock()
-	p.fr.WriteHeaders(http2.HeadersFrameParam{StreamID: 3, EndStream: true, BlockFragment: p.encode(":method: GET")})
-	p.writing.Unlock()
-	if away, err := p.ended(); away == nil || err != io.EOF {
+	p.Request(1, true, "GET", "/")
+	p.WriteMu.Lock()
+	p.WriteHeaders(http2.HeadersFrameParam{StreamID: 3, EndStream: true, BlockFragment: p.Encode(":method: GET")})
+	p.WriteMu.Unlock()
+	if away, err := p.WaitClosed(); away == nil || err != io.EOF {
 		t.Errorf("a head without end: %v %v", away, err)
 	}
 	c := dial(t, r.addr)
-	c.send(preface)
+	c.send(http2.ClientPreface)
 	if _, err := io.Copy(io.Discard, c.r); err != nil {
 		t.Errorf("no settings: %v", err)
 	}

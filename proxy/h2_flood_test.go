@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/h2test"
 	"golang.org/x/net/http2"
 )
 
@@ -79,50 +80,50 @@ func TestHTTP2Floods(t *testing.T) {
 	const plenty = 16 << 20 // bytes, far more than a flood takes
 	var header []byte
 	for name, flood := range map[string]struct {
-		write func(fr *http2.Framer, p *h2Peer, i int) error
+		write func(fr *http2.Framer, p *h2test.Client, i int) error
 		count int
 		reads bool // the client reads what comes
 		code  http2.ErrCode
 		lives bool // the connection may survive
 	}{
 		// CVE-2023-44487: each reset makes room for another request.
-		"resets": {count: 2_000, reads: true, code: http2.ErrCodeEnhanceYourCalm, write: func(fr *http2.Framer, p *h2Peer, i int) error {
+		"resets": {count: 2_000, reads: true, code: http2.ErrCodeEnhanceYourCalm, write: func(fr *http2.Framer, p *h2test.Client, i int) error {
 			id := uint32(2*i + 1)
 			err := fr.WriteHeaders(http2.HeadersFrameParam{StreamID: id, EndStream: true, EndHeaders: true,
-				BlockFragment: p.encode(":method: GET", ":scheme: http", ":authority: localhost", ":path: /")})
+				BlockFragment: p.Encode(":method: GET", ":scheme: http", ":authority: localhost", ":path: /")})
 			if err == nil {
 				err = fr.WriteRSTStream(id, http2.ErrCodeCancel)
 			}
 			return err
 		}},
 		// CVE-2023-45288: a head that never ends.
-		"continuations": {count: 5_000, reads: true, code: http2.ErrCodeEnhanceYourCalm, write: func(fr *http2.Framer, p *h2Peer, i int) error {
+		"continuations": {count: 5_000, reads: true, code: http2.ErrCodeEnhanceYourCalm, write: func(fr *http2.Framer, p *h2test.Client, i int) error {
 			if i == 0 {
 				return fr.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, EndStream: true,
-					BlockFragment: p.encode(":method: GET", ":scheme: http", ":authority: localhost", ":path: /")})
+					BlockFragment: p.Encode(":method: GET", ":scheme: http", ":authority: localhost", ":path: /")})
 			}
 			return fr.WriteContinuation(1, false, header)
 		}},
 		// Answers that the client does not take (CVE-2019-9512).
-		"pings": {count: 2_000_000, write: func(fr *http2.Framer, _ *h2Peer, _ int) error {
+		"pings": {count: 2_000_000, write: func(fr *http2.Framer, _ *h2test.Client, _ int) error {
 			return fr.WritePing(false, [8]byte{1})
 		}},
 		// One answer is enough for many of these (CVE-2019-9515).
-		"settings": {count: 20_000, lives: true, write: func(fr *http2.Framer, _ *h2Peer, _ int) error {
+		"settings": {count: 20_000, lives: true, write: func(fr *http2.Framer, _ *h2test.Client, _ int) error {
 			return fr.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 65535})
 		}},
 		// Frames that bring nothing (CVE-2019-9518).
-		"empty data": {count: 20_000, reads: true, lives: true, write: func(fr *http2.Framer, p *h2Peer, i int) error {
+		"empty data": {count: 20_000, reads: true, lives: true, write: func(fr *http2.Framer, p *h2test.Client, i int) error {
 			if i == 0 {
 				return fr.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, EndHeaders: true,
-					BlockFragment: p.encode(":method: POST", ":scheme: http", ":authority: localhost", ":path: /")})
+					BlockFragment: p.Encode(":method: POST", ":scheme: http", ":authority: localhost", ":path: /")})
 			}
 			return fr.WriteData(1, false, nil)
 		}},
-		"window updates": {count: 20_000, reads: true, lives: true, write: func(fr *http2.Framer, _ *h2Peer, i int) error {
+		"window updates": {count: 20_000, reads: true, lives: true, write: func(fr *http2.Framer, _ *h2test.Client, i int) error {
 			return fr.WriteWindowUpdate(0, 1)
 		}},
-		"priorities": {count: 20_000, reads: true, lives: true, write: func(fr *http2.Framer, _ *h2Peer, i int) error {
+		"priorities": {count: 20_000, reads: true, lives: true, write: func(fr *http2.Framer, _ *h2test.Client, i int) error {
 			return fr.WritePriority(uint32(2*i+1), http2.PriorityParam{StreamDep: 0, Weight: 1})
 		}},
 	} {
@@ -142,16 +143,16 @@ func TestHTTP2Floods(t *testing.T) {
 			}))
 			p := dialH2(t, r.addr, nil)
 			other := dialH2(t, r.addr, nil)
-			other.ask(1, true, "GET", "/ok")
-			other.answer(1)
-			header = append([]byte(nil), p.encode("x-a: b")...)
-			conn := p.Conn
+			other.Request(1, true, "GET", "/ok")
+			other.WaitResponse(1)
+			header = append([]byte(nil), p.Encode("x-a: b")...)
+			conn := p.Conn.Conn
 			if !flood.reads {
 				raw := dial(t, r.addr)
 				if tcp := raw.Conn.(*net.TCPConn); tcp.SetReadBuffer(4<<10) != nil {
 					t.Fatal("no small buffer")
 				}
-				raw.send(preface)
+				raw.send(http2.ClientPreface)
 				conn = raw.Conn
 			}
 			out := bufio.NewWriter(conn)
@@ -164,12 +165,12 @@ func TestHTTP2Floods(t *testing.T) {
 			var err error
 			i := 0
 			for ; i < flood.count && err == nil; i++ {
-				p.writing.Lock()
+				p.WriteMu.Lock()
 				err = flood.write(fr, p, i)
 				if i%100 == 99 || i == flood.count-1 {
 					err = errors.Join(err, out.Flush())
 				}
-				p.writing.Unlock()
+				p.WriteMu.Unlock()
 			}
 			switch {
 			case flood.lives:
@@ -178,16 +179,16 @@ func TestHTTP2Floods(t *testing.T) {
 					t.Error("the connection lives on")
 				}
 			default:
-				if away := p.goAway(); away.ErrCode != flood.code {
+				if away := p.WaitGoAway(); away.ErrCode != flood.code {
 					t.Errorf("%v", away)
 				}
-				p.ended()
+				p.WaitClosed()
 				if took := time.Since(began); took < calmTime {
 					t.Errorf("it may begin anew after %s", took)
 				}
 			}
-			other.ask(3, true, "GET", "/ok")
-			if a := other.answer(3); a.body != "w1" {
+			other.Request(3, true, "GET", "/ok")
+			if a := other.WaitResponse(3); a.Body != "w1" {
 				t.Errorf("%+v", a)
 			}
 			most := sampled()

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/internal/testutil/h2test"
 	"golang.org/x/net/http2"
 )
 
@@ -22,8 +23,8 @@ func TestHTTP2RefusedHEADHasNoBody(t *testing.T) {
 		{[]string{"connection: close"}, 400},
 	} {
 		id := uint32(2*i + 1)
-		p.ask(id, true, "HEAD", "/", c.fields...)
-		if a := p.answer(id); a.status != c.status || a.body != "" || !a.whole {
+		p.Request(id, true, "HEAD", "/", c.fields...)
+		if a := p.WaitResponse(id); a.Status != c.status || a.Body != "" || !a.Complete {
 			t.Errorf("%.20q: %+v", c.fields, a)
 		}
 	}
@@ -35,26 +36,26 @@ func TestHTTP2ShortBodyGetsContentLength(t *testing.T) {
 	w := startWorker(t, named("w1"))
 	r.register("w1", w)
 	p := dialH2(t, r.addr, nil)
-	post := func(id uint32, body string) h2Answer {
+	post := func(id uint32, body string) h2test.Response {
 		var frames bytes.Buffer
 		framer := http2.NewFramer(&frames, nil)
 		framer.WriteHeaders(http2.HeadersFrameParam{StreamID: id, EndHeaders: true,
-			BlockFragment: p.encode(":method: POST", ":scheme: http", ":authority: localhost", ":path: /")})
+			BlockFragment: p.Encode(":method: POST", ":scheme: http", ":authority: localhost", ":path: /")})
 		framer.WriteData(id, true, []byte(body))
 		if _, err := p.Write(frames.Bytes()); err != nil {
 			t.Fatal(err)
 		}
-		return p.answer(id)
+		return p.WaitResponse(id)
 	}
 	for i, body := range []string{"a=1", ""} {
-		if a := post(uint32(2*i+1), body); a.status != 200 {
+		if a := post(uint32(2*i+1), body); a.Status != 200 {
 			t.Fatalf("%q: %+v", body, a)
 		}
 		if q := w.requests()[i]; q.body != body || atoi(t, q.value("Content-Length")) != len(body) || q.value("Transfer-Encoding") != "" {
 			t.Errorf("the worker received %q with\n%s", q.body, q.head)
 		}
 	}
-	if a := post(5, "too long"); a.status != 413 || len(w.requests()) != 2 {
+	if a := post(5, "too long"); a.Status != 413 || len(w.requests()) != 2 {
 		t.Errorf("a body over the limit: %+v", a)
 	}
 }

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/net/http2"
-
+	"github.com/quorate/quorate/internal/testutil/h2test"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"golang.org/x/net/http2"
 )
 
 // runH2 starts a Proxy whose listener takes HTTP/2 by prior knowledge, too.
@@ -33,20 +33,20 @@ func runH2(t testing.TB, change func(*Config)) *rig {
 func TestHTTP2Settings(t *testing.T) {
 	r := runH2(t, nil)
 	p := dialH2(t, r.addr, nil)
-	p.wait("settings", func() bool { return p.acks == 1 && len(p.windows) > 0 && p.room > 0 })
+	p.Wait("settings", func() bool { return p.SettingsAcks == 1 && len(p.Settings) > 0 && p.ConnWindowIncrease > 0 })
 	for id, want := range map[http2.SettingID]uint32{
 		http2.SettingInitialWindowSize:    64 << 10,
 		http2.SettingMaxConcurrentStreams: 20,
 		http2.SettingMaxFrameSize:         16 << 10,
 	} {
-		if !slices.Contains(p.windows, http2.Setting{ID: id, Val: want}) {
-			t.Errorf("no %v of %d in %v", id, want, p.windows)
+		if !slices.Contains(p.Settings, http2.Setting{ID: id, Val: want}) {
+			t.Errorf("no %v of %d in %v", id, want, p.Settings)
 		}
 	}
-	if got := p.room + 65535; got != 1<<20 {
+	if got := p.ConnWindowIncrease + 65535; got != 1<<20 {
 		t.Errorf("the connection has room for %d", got)
 	}
-	for _, s := range p.windows {
+	for _, s := range p.Settings {
 		if s.ID == http2.SettingEnableConnectProtocol && s.Val != 0 {
 			t.Error("WebSockets are offered, and no protocol is let through")
 		}
@@ -80,18 +80,18 @@ func TestHTTP2Bodies(t *testing.T) {
 		{name: "announced, not sent", fields: []string{"trailer: x-sum"}, pieces: 2},
 	} {
 		id := uint32(2*i + 1)
-		p.ask(id, false, "POST", "/", c.fields...)
+		p.Request(id, false, "POST", "/", c.fields...)
 		for range c.pieces {
-			if err := p.send(id, long); err != nil {
+			if err := p.SendWithinWindow(id, long); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if c.trailers != nil {
-			p.headers(id, true, c.trailers...)
+			p.SendHeaders(id, true, c.trailers...)
 		} else {
-			p.data(id, true, "")
+			p.SendData(id, true, "")
 		}
-		if a := p.answer(id); a.status != 200 || a.body != "w1" {
+		if a := p.WaitResponse(id); a.Status != 200 || a.Body != "w1" {
 			t.Fatalf("%s: %+v", c.name, a)
 		}
 		q := w.requests()[i]
@@ -147,18 +147,18 @@ func TestHTTP2Answers(t *testing.T) {
 		{"GET", "/close", 200, "", "ok", nil, ""},
 	} {
 		id := uint32(2*i + 1)
-		p.ask(id, true, c.method, c.path)
-		a := p.answer(id)
-		lines := strings.SplitAfter(a.trailers, "\n")
+		p.Request(id, true, c.method, c.path)
+		a := p.WaitResponse(id)
+		lines := strings.SplitAfter(a.Trailers, "\n")
 		slices.Sort(lines)
-		ok := a.status == c.status && a.whole && !a.wasReset && slices.Equal(a.informational, c.told) && strings.Join(lines, "") == c.trailers
+		ok := a.Status == c.status && a.Complete && !a.WasReset && slices.Equal(a.Informational, c.told) && strings.Join(lines, "") == c.trailers
 		if c.status < 500 {
-			ok = ok && a.fields["content-length"] == c.length && a.body == c.body
+			ok = ok && a.Fields["content-length"] == c.length && a.Body == c.body
 		}
 		for _, name := range []string{"connection", "keep-alive", "transfer-encoding", "x-hop", "content-type"} {
-			ok = ok && (a.fields[name] == "" || c.status >= 500)
+			ok = ok && (a.Fields[name] == "" || c.status >= 500)
 		}
-		if !ok || a.fields["date"] == "" {
+		if !ok || a.Fields["date"] == "" {
 			t.Errorf("%s %s: %+v", c.method, c.path, a)
 		}
 	}
@@ -200,26 +200,26 @@ func TestHTTP2EarlyAnswer(t *testing.T) {
 		{"/reads", nil, 413}, // over the limit, by what comes
 	} {
 		id := uint32(2*i + 1)
-		p.ask(id, false, "POST", c.path, c.fields...)
+		p.Request(id, false, "POST", c.path, c.fields...)
 		for range 122 { // under 2,000,000
-			if p.over(id) || slices.Contains(c.fields, "content-length: 1000000") && p.given[id] > 900_000 {
+			if p.Done(id) || slices.Contains(c.fields, "content-length: 1000000") && p.Sent[id] > 900_000 {
 				break
 			}
-			if err := p.send(id, piece); err != nil {
+			if err := p.SendWithinWindow(id, piece); err != nil {
 				t.Fatal(err)
 			}
 		}
-		a := p.answer(id)
-		if a.status != c.status || !a.whole {
-			t.Errorf("%s %v: status %d, whole %v, reset %v, %d bytes", c.path, c.fields, a.status, a.whole, a.reset, len(a.body))
+		a := p.WaitResponse(id)
+		if a.Status != c.status || !a.Complete {
+			t.Errorf("%s %v: status %d, whole %v, reset %v, %d bytes", c.path, c.fields, a.Status, a.Complete, a.ResetCode, len(a.Body))
 		}
-		p.wait("NO_ERROR", func() bool { return p.stream(id).wasReset })
-		if s := p.answer(id); s.reset != http2.ErrCodeNo {
-			t.Errorf("%s %v: %v", c.path, c.fields, s.reset)
+		p.Wait("NO_ERROR", func() bool { return p.Stream(id).WasReset })
+		if s := p.WaitResponse(id); s.ResetCode != http2.ErrCodeNo {
+			t.Errorf("%s %v: %v", c.path, c.fields, s.ResetCode)
 		}
 	}
-	p.ask(101, true, "GET", "/")
-	if a := p.answer(101); a.body != "w1" {
+	p.Request(101, true, "GET", "/")
+	if a := p.WaitResponse(101); a.Body != "w1" {
 		t.Errorf("%+v", a)
 	}
 	eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
@@ -280,14 +280,14 @@ func TestHTTP2ResetEndsExchange(t *testing.T) {
 				wait(t, arrived, "the other request is there")
 			}
 			p := dialH2(t, r.addr, nil)
-			p.stalled = c.flood
+			p.Stalled = c.flood
 			switch {
 			case c.short:
-				p.ask(1, false, "POST", "/", "content-length: 5")
+				p.Request(1, false, "POST", "/", "content-length: 5")
 			case c.body:
-				p.ask(1, false, "POST", "/")
+				p.Request(1, false, "POST", "/")
 			default:
-				p.ask(1, true, "GET", "/")
+				p.Request(1, true, "GET", "/")
 			}
 			before := int64(1)
 			switch {
@@ -298,18 +298,18 @@ func TestHTTP2ResetEndsExchange(t *testing.T) {
 			}
 			if c.body && !c.takes { // until the buffers on the way are full
 				piece := strings.Repeat("x", 16<<10)
-				for !p.stuck(1, 500*time.Millisecond) {
-					if err := p.send(1, piece); err != nil {
+				for !p.BlockedFor(1, 500*time.Millisecond) {
+					if err := p.SendWithinWindow(1, piece); err != nil {
 						t.Fatal(err)
 					}
 				}
 			}
 			if c.answer != "" {
-				p.wait("the answer begins", func() bool { return p.stream(1).body != "" })
+				p.Wait("the answer begins", func() bool { return p.Stream(1).Body != "" })
 			}
 			eventually(t, "in flight", func() bool { return int64(r.Stats().InFlight) == before })
 			began := time.Now()
-			p.cancel(1)
+			p.Cancel(1)
 			eventually(t, "the exchange ends", func() bool { return int64(r.Stats().InFlight) == before-1 })
 			if !c.full && !c.short {
 				wait(t, closed, "the worker's connection ends")
@@ -329,14 +329,14 @@ func TestHTTP2Continue(t *testing.T) {
 	w := startWorker(t, named("w1"))
 	r.register("w1", w)
 	p := dialH2(t, r.addr, nil)
-	p.ask(1, false, "POST", "/", "expect: 100-continue")
-	p.wait("100", func() bool { return len(p.stream(1).informational) == 1 })
-	p.data(1, true, "hello")
-	if a := p.answer(1); a.status != 200 || w.requests()[0].body != "hello" || w.requests()[0].value("Expect") != "100-continue" {
+	p.Request(1, false, "POST", "/", "expect: 100-continue")
+	p.Wait("100", func() bool { return len(p.Stream(1).Informational) == 1 })
+	p.SendData(1, true, "hello")
+	if a := p.WaitResponse(1); a.Status != 200 || w.requests()[0].body != "hello" || w.requests()[0].value("Expect") != "100-continue" {
 		t.Errorf("%+v", a)
 	}
-	p.ask(3, true, "GET", "/", "expect: miracles")
-	if a := p.answer(3); a.status != 417 {
+	p.Request(3, true, "GET", "/", "expect: miracles")
+	if a := p.WaitResponse(3); a.Status != 417 {
 		t.Errorf("%+v", a)
 	}
 }
@@ -346,15 +346,15 @@ func TestHTTP2SlowBody(t *testing.T) {
 	w := startWorker(t, named("w1"))
 	r.register("w1", w)
 	p := dialH2(t, r.addr, nil)
-	p.ask(1, false, "POST", "/", "content-length: 5")
-	p.ask(3, false, "POST", "/")
+	p.Request(1, false, "POST", "/", "content-length: 5")
+	p.Request(3, false, "POST", "/")
 	for _, id := range []uint32{1, 3} {
-		if a := p.answer(id); a.status != 408 {
+		if a := p.WaitResponse(id); a.Status != 408 {
 			t.Errorf("%+v", a)
 		}
 	}
-	p.ask(5, true, "GET", "/")
-	if a := p.answer(5); a.body != "w1" {
+	p.Request(5, true, "GET", "/")
+	if a := p.WaitResponse(5); a.Body != "w1" {
 		t.Errorf("%+v", a)
 	}
 }
@@ -370,19 +370,19 @@ func TestHTTP2Drain(t *testing.T) {
 		return named("w1")(c, q)
 	}))
 	p := dialH2(t, r.addr, nil)
-	p.ask(1, true, "GET", "/")
+	p.Request(1, true, "GET", "/")
 	wait(t, arrived, "the request is there")
 	ended := make(chan error, 1)
 	go func() { ended <- r.Drain(t.Context()) }()
-	p.wait("GOAWAY", func() bool { return p.away != nil })
+	p.Wait("GOAWAY", func() bool { return p.GoAway != nil })
 	close(release)
-	if a := p.answer(1); a.body != "w1" || !a.whole {
+	if a := p.WaitResponse(1); a.Body != "w1" || !a.Complete {
 		t.Errorf("%+v", a)
 	}
 	if err := <-ended; err != nil {
 		t.Error(err)
 	}
-	if away, err := p.ended(); away.ErrCode != http2.ErrCodeNo || err != io.EOF {
+	if away, err := p.WaitClosed(); away.ErrCode != http2.ErrCodeNo || err != io.EOF {
 		t.Errorf("%v %v", away, err)
 	}
 	p.Close()
@@ -395,11 +395,11 @@ func TestHTTP2AfterDrain(t *testing.T) {
 	r.register("w1", startWorker(t, named("w1")))
 	r.draining.Store(true)
 	p := dialH2(t, r.addr, nil)
-	p.ask(1, true, "GET", "/")
-	if a := p.answer(1); a.body != "w1" {
+	p.Request(1, true, "GET", "/")
+	if a := p.WaitResponse(1); a.Body != "w1" {
 		t.Errorf("%+v", a)
 	}
-	if away, err := p.ended(); away == nil || away.ErrCode != http2.ErrCodeNo || away.LastStreamID != 1 {
+	if away, err := p.WaitClosed(); away == nil || away.ErrCode != http2.ErrCodeNo || away.LastStreamID != 1 {
 		t.Errorf("%v %v", away, err)
 	}
 }
@@ -413,9 +413,9 @@ func TestHTTP2Idle(t *testing.T) {
 	tuning.Timeouts.Idle = 50 * time.Millisecond
 	r.Tune(tuning)
 	p := dialH2(t, r.addr, nil)
-	p.ask(1, true, "GET", "/")
-	p.answer(1)
-	if away := p.goAway(); away.ErrCode != http2.ErrCodeNo {
+	p.Request(1, true, "GET", "/")
+	p.WaitResponse(1)
+	if away := p.WaitGoAway(); away.ErrCode != http2.ErrCodeNo {
 		t.Errorf("%v", away)
 	}
 }
@@ -426,12 +426,12 @@ func TestHTTP2RequestsPerConnection(t *testing.T) {
 	r.register("w1", startWorker(t, named("w1")))
 	p := dialH2(t, r.addr, nil)
 	for id := uint32(1); id <= 3; id += 2 {
-		p.ask(id, true, "GET", "/")
-		if a := p.answer(id); a.body != "w1" || a.fields["connection"] != "" {
+		p.Request(id, true, "GET", "/")
+		if a := p.WaitResponse(id); a.Body != "w1" || a.Fields["connection"] != "" {
 			t.Errorf("%+v", a)
 		}
 	}
-	if away := p.goAway(); away.ErrCode != http2.ErrCodeNo {
+	if away := p.WaitGoAway(); away.ErrCode != http2.ErrCodeNo {
 		t.Errorf("%v", away)
 	}
 }
@@ -451,8 +451,8 @@ func TestPreface(t *testing.T) {
 	both, h1, h2 := r.addr, r.listeners[1].label, r.listeners[2].label
 
 	c := dial(t, both)
-	for i := range len(preface) {
-		c.send(preface[i : i+1])
+	for i := range len(http2.ClientPreface) {
+		c.send(http2.ClientPreface[i : i+1])
 	}
 	if err := http2.NewFramer(c, c).WriteSettings(); err != nil {
 		t.Fatal(err)
@@ -466,8 +466,8 @@ func TestPreface(t *testing.T) {
 	}{
 		"P and OST":             {both, "P|OST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n", 200},
 		"PRI and rubbish":       {both, "PRI * HTTP/2.0\r\n|\r\nXX\r\n\r\n", 505},
-		"second request":        {both, "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n|" + preface, 200},
-		"no h2c":                {h1, preface, 505},
+		"second request":        {both, "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n|" + http2.ClientPreface, 200},
+		"no h2c":                {h1, http2.ClientPreface, 505},
 		"nothing but h2c":       {h2, "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", 505},
 		"nothing but h2c, POST": {h2, "P|OST / HTTP/1.1\r\n", 505},
 	} {
@@ -488,8 +488,8 @@ func TestPreface(t *testing.T) {
 		}
 	}
 	p := dialH2(t, h2, nil)
-	p.ask(1, true, "GET", "/")
-	if a := p.answer(1); a.body != "w1" {
+	p.Request(1, true, "GET", "/")
+	if a := p.WaitResponse(1); a.Body != "w1" {
 		t.Errorf("%+v", a)
 	}
 }
@@ -529,9 +529,9 @@ func TestALPN(t *testing.T) {
 		got := conn.ConnectionState().NegotiatedProtocol
 		switch c.agreed {
 		case "h2":
-			p := speakH2(t, conn)
-			p.ask(1, true, "GET", "/")
-			if a := p.answer(1); got != "h2" || a.body != "w1" {
+			p := h2test.Start(t, conn)
+			p.Request(1, true, "GET", "/")
+			if a := p.WaitResponse(1); got != "h2" || a.Body != "w1" {
 				t.Errorf("%s: %+v", name, a)
 			}
 		case "", "http/1.1", "http/1.0":
@@ -560,13 +560,13 @@ func TestHTTP2Surplus(t *testing.T) {
 	first := dial(t, r.addr)
 	first.send("G")
 	eventually(t, "the first is there", func() bool { return r.Stats().ClientConnections == 1 })
-	for name, dial := range map[string]func() *h2Peer{
-		"plain": func() *h2Peer { return dialH2(t, r.addr, nil) },
-		"TLS":   func() *h2Peer { return dialH2(t, addr, &tls.Config{InsecureSkipVerify: true}) },
+	for name, dial := range map[string]func() *h2test.Client{
+		"plain": func() *h2test.Client { return dialH2(t, r.addr, nil) },
+		"TLS":   func() *h2test.Client { return dialH2(t, addr, &tls.Config{InsecureSkipVerify: true}) },
 	} {
 		p := dial()
-		p.ask(1, true, "GET", "/")
-		if away, err := p.ended(); away == nil || away.ErrCode != http2.ErrCodeEnhanceYourCalm || away.LastStreamID != 0 {
+		p.Request(1, true, "GET", "/")
+		if away, err := p.WaitClosed(); away == nil || away.ErrCode != http2.ErrCodeEnhanceYourCalm || away.LastStreamID != 0 {
 			t.Errorf("%s: %v %v", name, away, err)
 		}
 		p.Close()
@@ -584,15 +584,15 @@ func TestHTTP2DrainDeadline(t *testing.T) {
 		return false
 	}))
 	p := dialH2(t, r.addr, nil)
-	p.ask(1, true, "GET", "/")
-	p.wait("half an answer", func() bool { return p.stream(1).body == "half" })
+	p.Request(1, true, "GET", "/")
+	p.Wait("half an answer", func() bool { return p.Stream(1).Body == "half" })
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
 	if err := r.Drain(ctx); err == nil {
 		t.Error("nothing was left")
 	}
-	p.ended()
-	if p.stream(1).whole {
+	p.WaitClosed()
+	if p.Stream(1).Complete {
 		t.Error("half an answer looks whole")
 	}
 	r.stop()

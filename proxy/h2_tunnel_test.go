@@ -18,24 +18,24 @@ func TestHTTP2Tunnel(t *testing.T) {
 	p := dialH2(t, r.addr, nil)
 	opens := func(id uint32, protocol string) {
 		t.Helper()
-		if err := p.headers(id, false, ":method: CONNECT", ":protocol: "+protocol, ":scheme: http", ":authority: localhost", ":path: /ws",
+		if err := p.SendHeaders(id, false, ":method: CONNECT", ":protocol: "+protocol, ":scheme: http", ":authority: localhost", ":path: /ws",
 			"sec-websocket-version: 13"); err != nil {
 			t.Fatal(err)
 		}
 	}
 	opens(1, "websocket")
-	p.data(1, false, "early")
-	p.wait("the echo", func() bool { return p.stream(1).body == "hello early" })
+	p.SendData(1, false, "early")
+	p.Wait("the echo", func() bool { return p.Stream(1).Body == "hello early" })
 	if r.InFlight("w1", "/") != 1 || r.Stats().InFlight != 1 {
 		t.Errorf("%d in flight", r.InFlight("w1", "/"))
 	}
-	p.ask(3, true, "GET", "/")
-	if a := p.answer(3); a.body != "w1" {
+	p.Request(3, true, "GET", "/")
+	if a := p.WaitResponse(3); a.Body != "w1" {
 		t.Errorf("%+v", a)
 	}
-	p.data(1, true, " and the rest")
-	a := p.answer(1)
-	if a.status != 200 || a.body != "hello early and the rest" || a.wasReset || a.fields["sec-websocket-accept"]+a.fields["upgrade"] != "" {
+	p.SendData(1, true, " and the rest")
+	a := p.WaitResponse(1)
+	if a.Status != 200 || a.Body != "hello early and the rest" || a.WasReset || a.Fields["sec-websocket-accept"]+a.Fields["upgrade"] != "" {
 		t.Errorf("%+v", a)
 	}
 	q := w.requests()[0]
@@ -44,12 +44,12 @@ func TestHTTP2Tunnel(t *testing.T) {
 		t.Errorf("the worker got %q %q", q.line, q.head)
 	}
 	opens(5, "rot13")
-	if a := p.answer(5); a.status != 501 {
+	if a := p.WaitResponse(5); a.Status != 501 {
 		t.Errorf("%+v", a)
 	}
 	opens(7, "websocket")
-	p.wait("another one", func() bool { return p.stream(7).body == "hello " })
-	p.cancel(7)
+	p.Wait("another one", func() bool { return p.Stream(7).Body == "hello " })
+	p.Cancel(7)
 	eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 && r.InFlight("w1", "/") == 0 })
 }
 
@@ -62,8 +62,8 @@ func TestHTTP2TunnelNeedsSwitch(t *testing.T) {
 	p := dialH2(t, r.addr, nil)
 	for i, path := range []string{"/ws", "/ready"} {
 		id := uint32(2*i + 1)
-		p.headers(id, false, ":method: CONNECT", ":protocol: websocket", ":scheme: http", ":authority: localhost", ":path: "+path)
-		if a := p.answer(id); a.status != 501 {
+		p.SendHeaders(id, false, ":method: CONNECT", ":protocol: websocket", ":scheme: http", ":authority: localhost", ":path: "+path)
+		if a := p.WaitResponse(id); a.Status != 501 {
 			t.Errorf("%s: %+v", path, a)
 		}
 	}

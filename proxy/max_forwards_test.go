@@ -65,8 +65,8 @@ func TestMaxForwards(t *testing.T) {
 
 		asked = len(web.requests())
 		id := uint32(2*i + 1)
-		peer.ask(id, true, c.method, "/x", "a: b", "max-forwards: "+c.sent, "b: c")
-		if a := peer.answer(id); a.status != 200 {
+		peer.Request(id, true, c.method, "/x", "a: b", "max-forwards: "+c.sent, "b: c")
+		if a := peer.WaitResponse(id); a.Status != 200 {
 			t.Errorf("HTTP/2: %+v", a)
 		}
 		check("HTTP/2", len(web.requests())-asked, last)

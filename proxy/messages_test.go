@@ -91,8 +91,8 @@ func TestTrailerHeader(t *testing.T) {
 		t.Errorf("the HTTP/1.1 client expects the trailers %v", a.Trailer)
 	}
 	p := dialH2(t, r.addr, nil)
-	p.ask(1, true, "GET", "/")
-	if got := p.answer(1).fields["trailer"]; got != "X-Sum, X-Time" {
+	p.Request(1, true, "GET", "/")
+	if got := p.WaitResponse(1).Fields["trailer"]; got != "X-Sum, X-Time" {
 		t.Errorf("the HTTP/2 client received Trailer: %s", got)
 	}
 	if a := r.do("GET / HTTP/1.0\r\nHost: localhost\r\n\r\n"); a.Header.Get("Trailer") != "" {

@@ -11,6 +11,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/h2test"
+	"golang.org/x/net/http2"
 )
 
 // prefixed is a connection whose first write carries something before it.
@@ -118,12 +121,12 @@ func TestProxyHeader(t *testing.T) {
 			}
 			insecure := insecure.Clone()
 			insecure.NextProtos = []string{"h2"}
-			for scheme, p := range map[string]*h2Peer{
-				"http":  speakH2(t, &prefixed{dial(t, r.addr), c.header}),
-				"https": speakH2(t, tls.Client(&prefixed{dial(t, secure), c.header}, insecure)),
+			for scheme, p := range map[string]*h2test.Client{
+				"http":  h2test.Start(t, &prefixed{dial(t, r.addr), c.header}),
+				"https": h2test.Start(t, tls.Client(&prefixed{dial(t, secure), c.header}, insecure)),
 			} {
-				p.ask(1, true, "GET", "/")
-				if a := p.answer(1); a.body != c.from+" "+scheme+"." {
+				p.Request(1, true, "GET", "/")
+				if a := p.WaitResponse(1); a.Body != c.from+" "+scheme+"." {
 					t.Errorf("HTTP/2, %s: %+v", scheme, a)
 				}
 			}
@@ -158,7 +161,7 @@ func TestProxyHeaderRefused(t *testing.T) {
 	for name, c := range map[string]struct{ trusted, text string }{
 		"not trusted":          {"10.0.0.0/8", header + get},
 		"no header":            {"127.0.0.0/8", get},
-		"a preface":            {"127.0.0.0/8", preface},
+		"a preface":            {"127.0.0.0/8", http2.ClientPreface},
 		"a hello":              {"127.0.0.0/8", "\x16\x03\x01\x00\x05hello"},
 		"v1, rubbish":          {"127.0.0.0/8", "PROXY TCP4 192.0.2 x 1 2\r\n" + get},
 		"v1, no end":           {"127.0.0.0/8", "PROXY TCP4 " + strings.Repeat("1", 200)},
@@ -234,8 +237,8 @@ func TestRedirectToHTTPS(t *testing.T) {
 		}
 	}
 	p := dialH2(t, r.addr, nil)
-	p.ask(1, true, "GET", "/x?y")
-	if a := p.answer(1); a.status != 308 || a.fields["location"] != "https://localhost/x?y" {
+	p.Request(1, true, "GET", "/x?y")
+	if a := p.WaitResponse(1); a.Status != 308 || a.Fields["location"] != "https://localhost/x?y" {
 		t.Errorf("%+v", a)
 	}
 	if len(w.requests()) > 0 {

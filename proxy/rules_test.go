@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/h2test"
 	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
@@ -29,7 +30,7 @@ type ruleRig struct {
 	*rig
 	web    *worker
 	ajp    *ajpWorker
-	peer   *h2Peer
+	peer   *h2test.Client
 	stream uint32
 }
 
@@ -102,15 +103,15 @@ func (r *ruleRig) ask(method, target, body string, headers ...string) (all []see
 func (s *seen) byHTTP2(r *ruleRig, method, target, body string, lines []string) {
 	id := 2*r.stream + 1
 	r.stream++
-	r.peer.ask(id, body == "", method, target, append(lines, fmt.Sprintf("content-length: %d", len(body)))...)
+	r.peer.Request(id, body == "", method, target, append(lines, fmt.Sprintf("content-length: %d", len(body)))...)
 	if body != "" {
-		if err := r.peer.data(id, true, body); err != nil {
+		if err := r.peer.SendData(id, true, body); err != nil {
 			r.t.Fatal(err)
 		}
 	}
-	a := r.peer.answer(id)
-	s.status, s.body = a.status, a.body
-	s.answer = func(name string) string { return a.fields[strings.ToLower(name)] }
+	a := r.peer.WaitResponse(id)
+	s.status, s.body = a.Status, a.Body
+	s.answer = func(name string) string { return a.Fields[strings.ToLower(name)] }
 }
 
 func headers(pairs ...string) (list []fsm.Header) {
@@ -260,10 +261,10 @@ func TestRulesRefuse(t *testing.T) {
 		r.do("POST /upload"+head+chunks).want(t, 200, "ok")
 		id := 2*r.stream + 1
 		r.stream++
-		r.peer.ask(id, false, "POST", "/home", "cookie: JSESSIONID=1."+to)
-		r.peer.data(id, true, "0123456789a")
-		if a := r.peer.answer(id); a.status != 413 {
-			t.Errorf("HTTP/2 to %s: %d", to, a.status)
+		r.peer.Request(id, false, "POST", "/home", "cookie: JSESSIONID=1."+to)
+		r.peer.SendData(id, true, "0123456789a")
+		if a := r.peer.WaitResponse(id); a.Status != 413 {
+			t.Errorf("HTTP/2 to %s: %d", to, a.Status)
 		}
 	}
 }

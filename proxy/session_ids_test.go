@@ -19,8 +19,8 @@ func TestSeveralSessionCookies(t *testing.T) {
 	} {
 		r.get("/", cookies...).want(t, 200, "w3")
 		id := uint32(2*i + 1)
-		p.ask(id, true, "GET", "/", cookies...)
-		if a := p.answer(id); a.body != "w3" {
+		p.Request(id, true, "GET", "/", cookies...)
+		if a := p.WaitResponse(id); a.Body != "w3" {
 			t.Errorf("%q over HTTP/2: %+v", cookies, a)
 		}
 	}

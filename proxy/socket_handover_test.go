@@ -37,8 +37,8 @@ func TestDrainKept(t *testing.T) {
 	}))
 	old, idle, streams := dial(t, r.addr), dial(t, r.addr), dialH2(t, r.addr, nil)
 	idle.get().want(t, 200, "w1")
-	streams.ask(1, true, "GET", "/")
-	streams.answer(1)
+	streams.Request(1, true, "GET", "/")
+	streams.WaitResponse(1)
 	old.send("GET /slow HTTP/1.1\r\nHost: localhost\r\n\r\n")
 	eventually(t, "the slow request is in flight", func() bool { return r.Stats().InFlight == 1 })
 
@@ -46,7 +46,7 @@ func TestDrainKept(t *testing.T) {
 	defer cancel()
 	drained := make(chan error, 1)
 	go func() { drained <- r.Drain(ctx) }()
-	streams.wait("GOAWAY", func() bool { return streams.away != nil })
+	streams.Wait("GOAWAY", func() bool { return streams.GoAway != nil })
 	if _, err := idle.r.ReadByte(); err == nil || isTimeout(err) {
 		t.Errorf("a connection that idles: %v", err)
 	}
@@ -59,8 +59,8 @@ func TestDrainKept(t *testing.T) {
 		}
 	}
 	fresh := dialH2(t, r.addr, nil)
-	fresh.ask(1, true, "GET", "/")
-	if a := fresh.answer(1); a.body != "w1" {
+	fresh.Request(1, true, "GET", "/")
+	if a := fresh.WaitResponse(1); a.Body != "w1" {
 		t.Errorf("a new client of HTTP/2: %+v", a)
 	}
 	select {

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/h2test"
 	"github.com/quorate/quorate/internal/testutil/testcert"
 	"golang.org/x/net/http2"
 )
@@ -23,7 +24,7 @@ import (
 // and an answer that goes on.
 type busy struct {
 	*rig
-	h2     *h2Peer
+	h2     *h2test.Client
 	tunnel *rawClient
 	upload *rawClient
 	events *rawClient
@@ -58,8 +59,8 @@ func startBusy(t *testing.T) *busy {
 	r.register("w1", w)
 	b := &busy{rig: r, more: more}
 	b.h2 = dialH2(t, secure, &tls.Config{InsecureSkipVerify: true})
-	b.h2.ask(1, true, "GET", "/events")
-	b.h2.wait("half an answer", func() bool { return b.h2.stream(1).body == "half" })
+	b.h2.Request(1, true, "GET", "/events")
+	b.h2.Wait("half an answer", func() bool { return b.h2.Stream(1).Body == "half" })
 	b.tunnel = upgrade(t, r, "")
 	b.upload = dial(t, r.addr)
 	b.upload.send(fmt.Sprintf("POST /upload HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n", uploadSize))
@@ -79,7 +80,7 @@ func TestStopWaitsForAll(t *testing.T) {
 	b := startBusy(t)
 	ended := make(chan error, 1)
 	go func() { ended <- b.Drain(t.Context()) }()
-	b.h2.wait("GOAWAY", func() bool { return b.h2.away != nil })
+	b.h2.Wait("GOAWAY", func() bool { return b.h2.GoAway != nil })
 	for _, l := range b.listeners {
 		if c, err := net.Dial("tcp", l.label); err == nil {
 			c.Close()
@@ -102,7 +103,7 @@ func TestStopWaitsForAll(t *testing.T) {
 	}
 	close(b.more)
 	b.events.read("GET").want(t, 200, "half done")
-	if a := b.h2.answer(1); a.body != "half done" || !a.whole {
+	if a := b.h2.WaitResponse(1); a.Body != "half done" || !a.Complete {
 		t.Errorf("stream: %+v", a)
 	}
 	if err := <-ended; err != nil {
@@ -127,18 +128,18 @@ func TestStopWaitsForSlowReader(t *testing.T) {
 	}
 	r.register("w1", w)
 	p, slow := slowH2(t, secure)
-	p.ask(1, true, "GET", "/")
+	p.Request(1, true, "GET", "/")
 	eventually(t, "the answer is written", func() bool { s := r.Stats(); return s.Requests == 1 && s.InFlight == 0 })
 
 	ended := make(chan error, 1)
 	go func() { ended <- r.Drain(t.Context()) }()
 	for range 30 {
 		time.Sleep(10 * time.Millisecond)
-		p.fr.WritePing(false, [8]byte{})
+		p.WritePing(false, [8]byte{})
 	}
 	close(slow.goOn)
-	if a := p.answer(1); !a.whole || a.body != body {
-		t.Errorf("%d bytes of %d, whole: %t", len(a.body), len(body), a.whole)
+	if a := p.WaitResponse(1); !a.Complete || a.Body != body {
+		t.Errorf("%d bytes of %d, whole: %t", len(a.Body), len(body), a.Complete)
 	}
 	p.Close()
 	if err := <-ended; err != nil {
@@ -159,14 +160,14 @@ func TestStuckReaderIsClosed(t *testing.T) {
 	r.register("w1", w)
 	p, slow := slowH2(t, secure)
 	defer close(slow.goOn)
-	p.ask(1, true, "GET", "/")
+	p.Request(1, true, "GET", "/")
 	eventually(t, "the request runs", func() bool { return r.Stats().InFlight == 1 })
 	eventually(t, "the connection is closed", func() bool { return r.Stats().ClientConnections == 0 })
 }
 
 // slowH2 begins a connection of HTTP/2 whose client has a small buffer, and reads nothing until goOn is
 // closed.
-func slowH2(t *testing.T, addr string) (*h2Peer, *lateReader) {
+func slowH2(t *testing.T, addr string) (*h2test.Client, *lateReader) {
 	c, err := net.Dial("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
@@ -180,8 +181,8 @@ func slowH2(t *testing.T, addr string) (*h2Peer, *lateReader) {
 	}
 	slow.waits.Store(true)
 	const window = 100 << 20
-	p := speakH2(t, over, http2.Setting{ID: http2.SettingInitialWindowSize, Val: window})
-	if err := p.fr.WriteWindowUpdate(0, window); err != nil {
+	p := h2test.Start(t, over, http2.Setting{ID: http2.SettingInitialWindowSize, Val: window})
+	if err := p.WriteWindowUpdate(0, window); err != nil {
 		t.Fatal(err)
 	}
 	return p, slow
@@ -213,8 +214,8 @@ func TestStopCutsOff(t *testing.T) {
 		t.Errorf("Drain: %v", err)
 	}
 	eventually(t, "nothing is left", func() bool { s := b.Stats(); return s.InFlight == 0 && s.ClientConnections == 0 })
-	b.h2.ended()
-	if b.h2.stream(1).whole {
+	b.h2.WaitClosed()
+	if b.h2.Stream(1).Complete {
 		t.Error("stream: half an answer looks whole")
 	}
 	if resp, err := http.ReadResponse(b.events.r, nil); err == nil {

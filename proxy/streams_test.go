@@ -119,18 +119,18 @@ func TestDrainClosesHTTP2Streams(t *testing.T) {
 	t.Parallel()
 	r := startStreams(t, "WebSocket", nil)
 	p := dialH2(t, r.addr, nil)
-	p.headers(1, false, ":method: CONNECT", ":protocol: websocket", ":scheme: http", ":authority: localhost", ":path: /ws", "sec-websocket-version: 13")
-	p.wait("the response", func() bool { return p.stream(1).status == 200 })
+	p.SendHeaders(1, false, ":method: CONNECT", ":protocol: websocket", ":scheme: http", ":authority: localhost", ":path: /ws", "sec-websocket-version: 13")
+	p.Wait("the response", func() bool { return p.Stream(1).Status == 200 })
 	drained := startDrain(t, r)
-	p.wait("the Close frame", func() bool { return p.stream(1).body == string(goingAwayFrame) })
+	p.Wait("the Close frame", func() bool { return p.Stream(1).Body == string(goingAwayFrame) })
 	drained()
 
 	r = startStreams(t, "chunked events", nil)
 	p = dialH2(t, r.addr, nil)
-	p.ask(1, true, "GET", "/events")
-	p.wait("the first event", func() bool { return p.stream(1).body == firstEvent })
+	p.Request(1, true, "GET", "/events")
+	p.Wait("the first event", func() bool { return p.Stream(1).Body == firstEvent })
 	drained = startDrain(t, r)
-	if a := p.answer(1); !a.whole || a.wasReset {
+	if a := p.WaitResponse(1); !a.Complete || a.WasReset {
 		t.Errorf("the event stream was not completed: %+v", a)
 	}
 	drained()

@@ -115,9 +115,9 @@ func TestHTTP2ClientLeavesDial(t *testing.T) {
 	r.register("w2", other)
 	r.get("/", "Cookie: JSESSIONID=x.w2").want(t, 200, "w2") // a connection is left
 	p := dialH2(t, r.addr, nil)
-	p.ask(1, true, "GET", "/", "cookie: JSESSIONID=x.w1")
+	p.Request(1, true, "GET", "/", "cookie: JSESSIONID=x.w1")
 	eventually(t, "in flight", func() bool { return r.Stats().InFlight == 1 })
-	p.cancel(1)
+	p.Cancel(1)
 	eventually(t, "the exchange ends", func() bool { return r.Stats().InFlight == 0 })
 	if n := len(other.requests()); n != 1 {
 		t.Errorf("the other worker got %d requests, want 1", n)

@@ -3,193 +3,99 @@ package corpus
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 
+	"github.com/quorate/quorate/internal/testutil/h2test"
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 )
 
-// h2Client speaks HTTP/2 frame by frame, also such that no client sends. It writes
-// from the conversation's goroutine, reads in one of its own, and acknowledges
-// settings.
+// h2Client sends the frames that a case describes and checks the responses.
 type h2Client struct {
-	k    *talk
-	told chan<- error
-	fr   *http2.Framer
-	enc  *hpack.Encoder
-	blk  bytes.Buffer // of enc
-
-	writing sync.Mutex
-	mu      sync.Mutex
-	changed *sync.Cond
-	streams map[uint32]*h2Stream
-	goaway  bool
-	ended   bool // the connection
-	late    bool // only because patience did
-	done    sync.WaitGroup
+	*h2test.Client
+	k      *talk
+	reader sync.WaitGroup
 }
 
-// h2Stream is what came on a stream.
-type h2Stream struct {
-	informational []int
-	status        int
-	fields        string // sorted as they came, "name: value\n"
-	data          string
-	trailers      string
-	whole         bool // END_STREAM
-	reset         bool
-	told          bool // that it is refused
-}
-
-// h2 begins to read. told hears of refusals and of the end, for who waits for
-// something else.
-func (k *talk) h2(told chan<- error) *h2Client {
-	c := &h2Client{k: k, told: told, fr: http2.NewFramer(k.client, k.client), streams: map[uint32]*h2Stream{}}
-	c.changed = sync.NewCond(&c.mu)
-	c.enc = hpack.NewEncoder(&c.blk)
-	c.fr.AllowIllegalWrites = true
-	c.fr.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
-	c.done.Go(c.read)
+// h2 starts an HTTP/2 client on k's connection, without sending the preface. The first refusal on
+// each stream is sent to refusals, so that a step that waits for the worker can fail early.
+func (k *talk) h2(t testing.TB, refusals chan<- error) *h2Client {
+	c := &h2Client{Client: h2test.NewClient(t, h2test.NewConn(k.client)), k: k}
+	c.Stalled, c.IgnorePings = true, true // send nothing that the case does not describe
+	reported := map[uint32]bool{}
+	c.OnFrame = func(id uint32) {
+		s := c.Stream(id)
+		// A reset after a complete response is not a refusal.
+		if reported[id] || s.Status < 400 && (!s.WasReset || s.Complete) && c.GoAway == nil {
+			return
+		}
+		reported[id] = true
+		select {
+		case refusals <- fmt.Errorf("stream %d: %+v, GOAWAY %t", id, *s, c.GoAway != nil):
+		default:
+		}
+	}
+	c.reader.Go(c.ReadLoop)
 	return c
 }
 
-func (c *h2Client) read() {
-	defer func() {
-		c.mu.Lock()
-		c.ended = true
-		c.mu.Unlock()
-		c.changed.Broadcast()
-	}()
-	for {
-		f, err := c.fr.ReadFrame()
-		c.mu.Lock()
-		if c.late = isTimeout(err); err != nil {
-			c.mu.Unlock()
-			return
-		}
-		s := c.stream(f.Header().StreamID)
-		switch f := f.(type) {
-		case *http2.MetaHeadersFrame:
-			s.take(f)
-		case *http2.DataFrame:
-			s.data += string(f.Data())
-			s.whole = f.StreamEnded()
-		case *http2.RSTStreamFrame:
-			s.reset = true
-		case *http2.GoAwayFrame:
-			c.goaway = true
-		}
-		settings, _ := f.(*http2.SettingsFrame)
-		var refusal error
-		if !s.told && (s.status >= 400 || s.reset && !s.whole || c.goaway) { // after a whole answer a reset is no news
-			s.told = true
-			refusal = fmt.Errorf("stream %d: %+v, GOAWAY %t", f.Header().StreamID, *s, c.goaway)
-		}
-		c.mu.Unlock()
-		if refusal != nil {
-			select {
-			case c.told <- refusal:
-			default:
-			}
-		}
-		c.changed.Broadcast()
-		if settings != nil && !settings.IsAck() {
-			c.writing.Lock()
-			c.fr.WriteSettingsAck()
-			c.writing.Unlock()
-		}
-	}
-}
-
-func (c *h2Client) stream(id uint32) *h2Stream {
-	if c.streams[id] == nil {
-		c.streams[id] = &h2Stream{}
-	}
-	return c.streams[id]
-}
-
-func (s *h2Stream) take(f *http2.MetaHeadersFrame) {
-	text := ""
-	for _, x := range f.RegularFields() {
-		text += x.Name + ": " + x.Value + "\n"
-	}
-	status, _ := strconv.Atoi(f.PseudoValue("status"))
-	switch {
-	case status >= 100 && status < 200:
-		s.informational = append(s.informational, status)
-		return
-	case s.status == 0:
-		s.status, s.fields = status, text
-	default:
-		s.trailers = text
-	}
-	s.whole = f.StreamEnded()
-}
-
-// wait returns when ok is true, or the connection has ended.
-func (c *h2Client) wait(ok func() bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for !ok() && !c.ended {
-		c.changed.Wait()
-	}
+// closedByProxy reports whether the proxy has sent GOAWAY or closed the connection. c.Mu must be
+// held.
+func (c *h2Client) closedByProxy() bool {
+	return c.GoAway != nil || c.Err != nil && !isTimeout(c.Err)
 }
 
 // send writes the frames of a block; see testdata/h2.
 func (c *h2Client) send(lines []string) error {
-	c.writing.Lock()
-	defer c.writing.Unlock()
+	c.WriteMu.Lock()
+	defer c.WriteMu.Unlock()
 	for i := 0; i < len(lines); i++ {
-		c.blk.Reset()
+		var fields []string
 		line := lines[i]
 		for i+1 < len(lines) && strings.HasPrefix(lines[i+1], "  ") {
 			i++
-			if err := c.field(lines[i][2:]); err != nil {
+			more, err := expandField(lines[i][2:])
+			if err != nil {
 				return err
 			}
+			fields = append(fields, more...)
 		}
-		if err := c.frame(strings.Split(line, " ")); err != nil {
+		if err := c.frame(strings.Split(line, " "), c.Encode(fields...)); err != nil {
 			return fmt.Errorf("%s: %w", line, err)
 		}
 	}
 	return nil
 }
 
-func (c *h2Client) field(line string) error {
+// expandField unescapes a field line and repeats it if it has the form "3 x name: value".
+func expandField(line string) ([]string, error) {
 	line, err := unescape(line)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	count := 1
 	if times, rest, ok := strings.Cut(line, " x "); ok {
 		if count, err = strconv.Atoi(times); err != nil {
-			return err
+			return nil, err
 		}
 		line = rest
 	}
-	at := strings.Index(line[min(1, len(line)):], ":") + 1
-	if at == 0 {
-		return fmt.Errorf("%q is no field", line)
+	if !strings.Contains(line[min(1, len(line)):], ":") {
+		return nil, fmt.Errorf("%q is not a header field", line)
 	}
-	for range count {
-		c.enc.WriteField(hpack.HeaderField{Name: line[:at], Value: strings.TrimPrefix(line[at+1:], " ")})
-	}
-	return nil
+	return slices.Repeat([]string{line}, count), nil
 }
 
-// request is the block of a plain GET.
+// request returns the header block of a GET request.
 func (c *h2Client) request(path string) []byte {
-	c.blk.Reset()
-	for _, f := range [][2]string{{":method", "GET"}, {":scheme", "http"}, {":authority", "localhost"}, {":path", path}} {
-		c.enc.WriteField(hpack.HeaderField{Name: f[0], Value: f[1]})
-	}
-	return bytes.Clone(c.blk.Bytes())
+	return c.Encode(h2test.RequestFields("GET", path)...)
 }
 
-func (c *h2Client) frame(word []string) error {
+func (c *h2Client) frame(word []string, block []byte) error {
 	var id uint32
 	number := func(i int) uint32 {
 		if i >= len(word) {
@@ -210,19 +116,19 @@ func (c *h2Client) frame(word []string) error {
 	}
 	switch word[0] {
 	case "HEADERS":
-		return c.fr.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: c.blk.Bytes(), EndStream: end, EndHeaders: last})
+		return c.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: block, EndStream: end, EndHeaders: last})
 	case "CONTINUATION":
-		return c.fr.WriteContinuation(id, last, c.blk.Bytes())
+		return c.WriteContinuation(id, last, block)
 	case "PUSH_PROMISE":
-		return c.fr.WritePushPromise(http2.PushPromiseParam{StreamID: id, PromiseID: id + 1, BlockFragment: c.blk.Bytes(), EndHeaders: true})
+		return c.WritePushPromise(http2.PushPromiseParam{StreamID: id, PromiseID: id + 1, BlockFragment: block, EndHeaders: true})
 	case "DATA":
 		s, err := text()
 		if err != nil {
 			return err
 		}
-		return c.fr.WriteData(id, end, []byte(s))
+		return c.WriteData(id, end, []byte(s))
 	case "RST_STREAM":
-		return c.fr.WriteRSTStream(id, http2.ErrCode(number(2)))
+		return c.WriteRSTStream(id, http2.ErrCode(number(2)))
 	case "SETTINGS":
 		var list []http2.Setting
 		for _, w := range word[1:] {
@@ -231,17 +137,17 @@ func (c *h2Client) frame(word []string) error {
 			m, _ := strconv.ParseUint(v, 10, 32)
 			list = append(list, http2.Setting{ID: http2.SettingID(n), Val: uint32(m)})
 		}
-		return c.fr.WriteSettings(list...)
+		return c.WriteSettings(list...)
 	case "WINDOW_UPDATE":
-		return c.fr.WriteWindowUpdate(id, number(2))
+		return c.WriteWindowUpdate(id, number(2))
 	case "PRIORITY":
-		return c.fr.WritePriority(id, http2.PriorityParam{StreamDep: number(2)})
+		return c.WritePriority(id, http2.PriorityParam{StreamDep: number(2)})
 	case "FRAME": // type flags stream payload
 		s, err := unescape(strings.Join(word[4:], " "))
 		if err != nil {
 			return err
 		}
-		return c.fr.WriteRawFrame(http2.FrameType(number(1)), http2.Flags(number(2)), number(3), []byte(s))
+		return c.WriteRawFrame(http2.FrameType(number(1)), http2.Flags(number(2)), number(3), []byte(s))
 	case "FLOOD": // n frames
 		return c.flood(int(id), word[2])
 	}
@@ -260,26 +166,26 @@ func (c *h2Client) flood(n int, what string) error {
 		switch what {
 		case "RESETS":
 			block = c.request("/a")
-			err = c.fr.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: block, EndStream: true, EndHeaders: true})
+			err = c.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: block, EndStream: true, EndHeaders: true})
 			if err == nil {
-				err = c.fr.WriteRSTStream(id, http2.ErrCodeCancel)
+				err = c.WriteRSTStream(id, http2.ErrCodeCancel)
 			}
 		case "CONTINUATIONS":
 			if i == 0 {
-				err = c.fr.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: block, EndStream: true})
+				err = c.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: block, EndStream: true})
 			} else {
-				err = c.fr.WriteContinuation(1, false, []byte("\x00\x01x\x01y"))
+				err = c.WriteContinuation(1, false, []byte("\x00\x01x\x01y"))
 			}
 		case "EMPTY_CONTINUATIONS":
 			if i == 0 {
-				err = c.fr.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: block, EndStream: true})
+				err = c.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: block, EndStream: true})
 			} else {
-				err = c.fr.WriteContinuation(1, false, nil)
+				err = c.WriteContinuation(1, false, nil)
 			}
 		case "PING":
-			err = c.fr.WritePing(false, [8]byte{1})
+			err = c.WritePing(false, [8]byte{1})
 		case "SETTINGS":
-			err = c.fr.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 65535})
+			err = c.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 65535})
 		default:
 			return fmt.Errorf("a flood of %s is not known", what)
 		}
@@ -293,14 +199,13 @@ func (c *h2Client) flood(n int, what string) error {
 // The frames that a case writes can be read as they were meant.
 func TestH2Frames(t *testing.T) {
 	var b bytes.Buffer
-	c := &h2Client{fr: http2.NewFramer(&b, &b)}
-	c.fr.AllowIllegalWrites = true
-	c.enc = hpack.NewEncoder(&c.blk)
-	c.fr.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
+	c := &h2Client{Client: h2test.NewClient(t, h2test.NewConn(nil))}
+	c.Framer = http2.NewFramer(&b, &b)
+	c.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
 	if err := c.send([]string{"HEADERS 1 END_STREAM", "  :method: GET", "  :path: /", "  :scheme: http", "  2 x a: b c", "RST_STREAM 1 8"}); err != nil {
 		t.Fatal(err)
 	}
-	f, err := c.fr.ReadFrame()
+	f, err := c.ReadFrame()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -308,7 +213,7 @@ func TestH2Frames(t *testing.T) {
 	if !ok || m.PseudoValue("method") != "GET" || len(m.RegularFields()) != 2 || m.RegularFields()[1].Value != "b c" || !m.StreamEnded() {
 		t.Errorf("a frame came back as %v", f)
 	}
-	if f, err = c.fr.ReadFrame(); err != nil || f.Header().Type != http2.FrameRSTStream {
+	if f, err = c.ReadFrame(); err != nil || f.Header().Type != http2.FrameRSTStream {
 		t.Errorf("a frame came back as %v, %v", f, err)
 	}
 	if err := c.send([]string{"NOTHING 1"}); err == nil {

@@ -21,7 +21,7 @@ func TestH2(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			r := start(t, c.words, "/")
-			if err := r.h2(c); err != nil {
+			if err := r.h2(t, c); err != nil {
 				t.Errorf("%s\n%v", c.place, err)
 			}
 			if err := r.next(); err != nil {
@@ -32,7 +32,7 @@ func TestH2(t *testing.T) {
 	}
 }
 
-func (r *rig) h2(c *testCase) (err error) {
+func (r *rig) h2(t testing.TB, c *testCase) (err error) {
 	k, err := r.dial()
 	if err != nil {
 		return err
@@ -40,10 +40,10 @@ func (r *rig) h2(c *testCase) (err error) {
 	told := make(chan error, 1)
 	k.waiting = told // who reads is not k
 	k.sorted, k.cut = true, true
-	h := k.h2(told)
+	h := k.h2(t, told)
 	defer func() {
 		k.client.Close()
-		h.done.Wait()
+		h.reader.Wait()
 		k.waiting = nil
 		if again := k.end(); err == nil && !c.has("flood") {
 			err = again
@@ -87,9 +87,9 @@ func (r *rig) h2(c *testCase) (err error) {
 			return fmt.Errorf("at %s%s\n%w", s.side, strings.Join(s.raw, "\n"+string(s.side)), err)
 		}
 	}
-	h.mu.Lock()
-	gone := h.goaway || h.ended
-	h.mu.Unlock()
+	h.Mu.Lock()
+	gone := h.GoAway != nil || h.Err != nil
+	h.Mu.Unlock()
 	if gone || c.has("alone") || c.has("flood") {
 		return nil
 	}
@@ -116,9 +116,9 @@ func (k *talk) swallow() (stop func()) {
 }
 
 func (h *h2Client) mark() error {
-	h.writing.Lock()
-	err := h.fr.WriteHeaders(http2.HeadersFrameParam{StreamID: 9001, BlockFragment: h.request("/marker"), EndStream: true, EndHeaders: true})
-	h.writing.Unlock()
+	h.WriteMu.Lock()
+	err := h.WriteHeaders(http2.HeadersFrameParam{StreamID: 9001, BlockFragment: h.request("/marker"), EndStream: true, EndHeaders: true})
+	h.WriteMu.Unlock()
 	if err == nil {
 		err = h.k.gets(markerSeen)
 	}
@@ -142,10 +142,10 @@ func (h *h2Client) answered(line string) error {
 		return nil // the next client tells
 	}
 	if line == "goaway" {
-		h.wait(func() bool { return h.goaway })
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		if !h.goaway && (!h.ended || h.late) {
+		h.Await(func() bool { return h.GoAway != nil })
+		h.Mu.Lock()
+		defer h.Mu.Unlock()
+		if !h.closedByProxy() {
 			return errors.New("the connection goes on")
 		}
 		return nil
@@ -156,59 +156,59 @@ func (h *h2Client) answered(line string) error {
 		return fmt.Errorf("%q says nothing that is known", line)
 	}
 	want, text, _ := strings.Cut(want, " ")
-	h.mu.Lock()
-	s := h.stream(uint32(n))
-	h.mu.Unlock()
+	h.Mu.Lock()
+	s := h.Stream(uint32(n))
+	h.Mu.Unlock()
 	status, _ := strconv.Atoi(want)
 	if status >= 100 && status < 200 {
-		h.wait(func() bool { return len(s.informational) > 0 || s.status > 0 || s.reset })
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		if len(s.informational) == 0 || s.informational[0] != status {
+		h.Await(func() bool { return len(s.Informational) > 0 || s.Status > 0 || s.WasReset })
+		h.Mu.Lock()
+		defer h.Mu.Unlock()
+		if len(s.Informational) == 0 || !strings.HasPrefix(s.Informational[0], want+" ") {
 			return fmt.Errorf("stream %d: %+v", n, *s)
 		}
-		s.informational = s.informational[1:]
+		s.Informational = s.Informational[1:]
 		return nil
 	}
 	if want == "begun" { // the head is there, and no more
-		h.wait(func() bool { return s.status > 0 || s.reset })
+		h.Await(func() bool { return s.Status > 0 || s.WasReset })
 	} else {
-		h.wait(func() bool { return s.whole || s.reset || h.goaway && want == "refused" })
+		h.Await(func() bool { return s.Complete || s.WasReset || h.GoAway != nil && want == "refused" })
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	got := fmt.Errorf("stream %d: %+v, GOAWAY %t, end %t", n, *s, h.goaway, h.ended)
-	if len(s.informational) > 0 {
+	h.Mu.Lock()
+	defer h.Mu.Unlock()
+	got := fmt.Errorf("stream %d: %+v, GOAWAY %t, end %t", n, *s, h.GoAway != nil, h.Err != nil)
+	if len(s.Informational) > 0 {
 		return got
 	}
 	switch {
 	case want == "refused":
-		if s.whole && s.status >= 400 && s.status < 500 || s.reset || h.goaway || h.ended && !h.late {
+		if s.Complete && s.Status >= 400 && s.Status < 500 || s.WasReset || h.closedByProxy() {
 			return nil
 		}
 	case want == "reset":
-		if s.reset && !s.whole {
+		if s.WasReset && !s.Complete {
 			return nil
 		}
 	case want == "begun":
-		if s.status == 200 && !s.whole && !s.reset && s.data == "" {
+		if s.Status == 200 && !s.Complete && !s.WasReset && s.Body == "" {
 			return nil
 		}
 	case want == "ok":
-		if s.whole && s.status == 200 && s.data == h.k.addr {
+		if s.Complete && s.Status == 200 && s.Body == h.k.addr {
 			return nil
 		}
-	case want == "trailers:" && s.whole:
-		if strings.TrimSuffix(s.trailers, "\n") == text {
+	case want == "trailers:" && s.Complete:
+		if strings.TrimSuffix(s.Trailers, "\n") == text {
 			return nil
 		}
-	case want == "fields:" && s.whole:
-		lines := slices.DeleteFunc(strings.Split(strings.TrimSuffix(s.fields, "\n"), "\n"), func(l string) bool { return strings.HasPrefix(l, "date: ") })
+	case want == "fields:" && s.Complete:
+		lines := slices.DeleteFunc(strings.Split(strings.TrimSuffix(s.FieldLines, "\n"), "\n"), func(l string) bool { return strings.HasPrefix(l, "date: ") })
 		slices.Sort(lines)
 		if strings.Join(lines, ", ") == text {
 			return nil
 		}
-	case status > 0 && s.whole && s.status == status && (text == "" || s.data == text):
+	case status > 0 && s.Complete && s.Status == status && (text == "" || s.Body == text):
 		return nil
 	}
 	return got

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/h2test"
 )
 
 // All kinds of requests over HTTP/2, many on one connection, while a worker and two of three replicas are killed again
@@ -190,19 +192,19 @@ func (u *mixedUser) websocket() error {
 	}
 	defer c.Close()
 	c.SetDeadline(time.Now().Add(patience))
-	id, err := c.open(false, http.MethodConnect, "/mix/"+u.id, ":protocol: websocket", "sec-websocket-version: 13", "x-id: "+u.id)
+	id, err := c.Open(false, http.MethodConnect, "/mix/"+u.id, ":protocol: websocket", "sec-websocket-version: 13", "x-id: "+u.id)
 	if err != nil {
 		return err
 	}
-	a := &h2Answer{}
-	if err := c.hear(id, a, func() bool { return a.head.StatusCode > 0 }); err != nil {
+	a := &h2test.Response{}
+	if err := c.ReadResponse(id, a, func() bool { return a.Status > 0 }); err != nil {
 		return err
 	}
-	if a.head.StatusCode == http.StatusBadGateway || a.head.StatusCode == http.StatusServiceUnavailable {
-		return fmt.Errorf("%s: %s", u.id, a.head.Status)
+	if a.Status == http.StatusBadGateway || a.Status == http.StatusServiceUnavailable {
+		return fmt.Errorf("%s: %d", u.id, a.Status)
 	}
-	if a.head.StatusCode != http.StatusOK || a.head.Header.Get("X-Id") != u.id {
-		return wrongAnswer(fmt.Sprintf("%s: %s for %q", u.id, a.head.Status, a.head.Header.Get("X-Id")))
+	if a.Status != http.StatusOK || a.Fields["x-id"] != u.id {
+		return wrongAnswer(fmt.Sprintf("%s: %d for %q", u.id, a.Status, a.Fields["x-id"]))
 	}
 	var said []byte
 	for i := range 3 {
@@ -211,14 +213,14 @@ func (u *mixedUser) websocket() error {
 		if err := c.WriteData(id, i == 2, text); err != nil {
 			return err
 		}
-		if err := c.hear(id, a, func() bool { return len(a.body) >= len(said) }); err != nil {
+		if err := c.ReadResponse(id, a, func() bool { return len(a.Body) >= len(said) }); err != nil {
 			return err
 		}
 	}
-	if err := c.hear(id, a, nil); err != nil {
+	if err := c.ReadResponse(id, a, nil); err != nil {
 		return err
 	}
-	if string(a.body) != string(said) {
+	if a.Body != string(said) {
 		return wrongAnswer(u.id + ": the tunnel says something else")
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/h2test"
 	"golang.org/x/net/http2"
 )
 
@@ -106,7 +107,7 @@ func h2Trouble(t *testing.T, readers int, r rounds, window time.Duration) {
 type h2Users struct {
 	addr string
 	mu   sync.Mutex
-	free []*h2Conn
+	free []*h2test.Conn
 }
 
 func (u *h2Users) window(rate float64, lasts time.Duration) []sample {
@@ -115,7 +116,7 @@ func (u *h2Users) window(rate float64, lasts time.Duration) []sample {
 
 func (u *h2Users) visit() (err error) {
 	u.mu.Lock()
-	var c *h2Conn
+	var c *h2test.Conn
 	if n := len(u.free); n > 0 {
 		c, u.free = u.free[n-1], u.free[:n-1]
 	}
@@ -125,9 +126,9 @@ func (u *h2Users) visit() (err error) {
 			return err
 		}
 	}
-	a, err := c.get("/shop/")
-	if err == nil && (a.head.StatusCode != 200 || string(a.body) != "fast\n") {
-		err = fmt.Errorf("%s %q", a.head.Status, a.body)
+	a, err := getH2(c, "/shop/")
+	if err == nil && (a.Status != 200 || a.Body != "fast\n") {
+		err = fmt.Errorf("%d %q", a.Status, a.Body)
 	}
 	if err != nil {
 		c.Close()
@@ -146,44 +147,44 @@ func (u *h2Users) leave() {
 }
 
 // floodKinds send a frame, or a few, for the n-th time on a connection.
-var floodKinds = []func(c *h2Conn, n int) error{
-	func(c *h2Conn, n int) error { // requests that are reset
-		id, err := c.open(true, "GET", "/big/")
+var floodKinds = []func(c *h2test.Conn, n int) error{
+	func(c *h2test.Conn, n int) error { // requests that are reset
+		id, err := c.Open(true, "GET", "/big/")
 		if err == nil {
 			err = c.WriteRSTStream(id, http2.ErrCodeCancel)
 		}
 		return err
 	},
-	func(c *h2Conn, n int) error { // requests that quorate has to reset
-		id, err := c.open(true, "GET", "/big/")
+	func(c *h2test.Conn, n int) error { // requests that quorate has to reset
+		id, err := c.Open(true, "GET", "/big/")
 		if err == nil {
 			err = c.WriteWindowUpdate(id, 0)
 		}
 		return err
 	},
-	func(c *h2Conn, n int) error { // a head without end
+	func(c *h2test.Conn, n int) error { // a head without end
 		if n == 0 {
 			return c.WriteHeaders(http2.HeadersFrameParam{StreamID: 1})
 		}
 		return c.WriteContinuation(1, false, []byte{0, 1, 'a', 1, 'b'})
 	},
-	func(c *h2Conn, n int) error {
+	func(c *h2test.Conn, n int) error {
 		return c.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: uint32(n)})
 	},
-	func(c *h2Conn, n int) error { return c.WritePing(false, [8]byte{}) },
-	func(c *h2Conn, n int) error { // empty frames
+	func(c *h2test.Conn, n int) error { return c.WritePing(false, [8]byte{}) },
+	func(c *h2test.Conn, n int) error { // empty frames
 		if n == 0 {
-			_, err := c.open(false, "POST", "/shop/")
+			_, err := c.Open(false, "POST", "/shop/")
 			return err
 		}
 		return c.WriteData(1, false, nil)
 	},
-	func(c *h2Conn, n int) error { // room for a byte of a long answer
+	func(c *h2test.Conn, n int) error { // room for a byte of a long answer
 		if n == 0 {
 			if err := c.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1}); err != nil {
 				return err
 			}
-			_, err := c.open(true, "GET", "/big/")
+			_, err := c.Open(true, "GET", "/big/")
 			return err
 		}
 		return c.WriteWindowUpdate(1, 1)
@@ -215,7 +216,7 @@ func (f *floods) begin(addr string) (stop func()) {
 	}
 }
 
-func (f *floods) flood(addr string, kind func(*h2Conn, int) error) {
+func (f *floods) flood(addr string, kind func(*h2test.Conn, int) error) {
 	c, err := dialH2(addr, nil)
 	if err != nil {
 		f.t.Error(err)
@@ -285,7 +286,7 @@ func sink(t *testing.T) (addr string) {
 // h2Readers ask for a long answer. Half of them take a byte a second, the others nothing.
 type h2Readers struct {
 	t   *testing.T
-	all []*h2Conn
+	all []*h2test.Conn
 }
 
 func (s *h2Readers) come(n int, addr string) {
@@ -294,7 +295,7 @@ func (s *h2Readers) come(n int, addr string) {
 		c, err := dialH2(addr, nil, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1000})
 		if err == nil {
 			s.all = append(s.all, c)
-			_, err = c.open(true, "GET", "/big/")
+			_, err = c.Open(true, "GET", "/big/")
 		}
 		if err != nil {
 			s.t.Fatal(err)

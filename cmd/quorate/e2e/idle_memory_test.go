@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/h2test"
 )
 
 // The memory that a client costs while its connection is idle. The runtime returns memory to the
@@ -47,13 +49,13 @@ func idle(t *testing.T, n int, rest time.Duration) {
 				how = how.Clone()
 				how.NextProtos = []string{"h2"}
 				first = func(p *party) error {
-					c, err := speakH2(p.conn)
+					c, err := h2test.Handshake(p.conn)
 					if err != nil {
 						return err
 					}
-					a, err := c.get("/app/bytes/1024")
-					if err == nil && (a.head.StatusCode != 200 || len(a.body) != 1024) {
-						err = fmt.Errorf("status %s, %d bytes", a.head.Status, len(a.body))
+					a, err := getH2(c, "/app/bytes/1024")
+					if err == nil && (a.Status != 200 || len(a.Body) != 1024) {
+						err = fmt.Errorf("status %d, %d bytes", a.Status, len(a.Body))
 					}
 					return err
 				}
