@@ -1,4 +1,5 @@
-// Package deploy_test holds the files for packages and containers to what the program accepts.
+// Package deploy_test checks that quorate accepts the configuration files shipped in packages and
+// containers.
 package deploy_test
 
 import (
@@ -14,7 +15,7 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// load reads a configuration whose secret is in a file of this test.
+// loadConfig loads a configuration, replacing the secret file secretAt with a temporary one.
 func load(t *testing.T, text, secretAt string) *config.Config {
 	t.Helper()
 	dir := t.TempDir()
@@ -47,7 +48,8 @@ func read(t *testing.T, file string) string {
 	return string(b)
 }
 
-// The packages' configuration is one replica. Its examples, all used at once, are three.
+// The packaged configuration is standalone. With all its examples uncommented, it describes a
+// three-replica cluster.
 func TestPackagedConfiguration(t *testing.T) {
 	conf, err := config.Load(config.Source{File: "quorate.yaml"})
 	if err != nil {
@@ -84,7 +86,8 @@ func TestContainerConfiguration(t *testing.T) {
 	}
 }
 
-// The checks run the command in the head of the Dockerfile. The installation guide must have the same one.
+// The slow tests run the command in the Dockerfile's header comment. The installation guide must
+// show the same command.
 func TestDockerRunInInstallGuide(t *testing.T) {
 	command := regexp.MustCompile(`docker run .* \\\n[# ]+(serve .*)`)
 	tried, told := command.FindString(read(t, "../Dockerfile")), command.FindString(read(t, "../docs/install.md"))
@@ -94,8 +97,9 @@ func TestDockerRunInInstallGuide(t *testing.T) {
 	}
 }
 
-// checkNetworks wants loopback among the networks of workers: Debian resolves a machine's own name to
-// 127.0.1.1, so a worker beside a replica comes from there.
+// checkNetworks checks that MCMP is allowed from private networks and all of loopback. Debian
+// resolves the host's own name to 127.0.1.1, so a worker on the same host connects from that
+// address.
 func checkNetworks(t *testing.T, conf *config.Config) {
 	t.Helper()
 	for _, worker := range []string{"127.0.1.1", "::1", "10.1.2.3", "172.18.0.5", "192.168.1.7"} {

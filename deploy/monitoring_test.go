@@ -11,7 +11,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Each alert says how bad it is, what has happened and what to type. alerts_test.yaml lets it fire.
+// Every alert has a severity, a summary and a description that suggests a command, and
+// alerts_test.yaml makes it fire.
 func TestAlerts(t *testing.T) {
 	var file struct {
 		Groups []struct {

@@ -13,12 +13,12 @@ import (
 	"github.com/quorate/quorate/mcmp/advertise"
 )
 
-// A worker that is told no balancer finds the replicas by their advertisements and registers with
-// all of them. With another security key it never does.
+// A worker with no configured proxy discovers the replicas through their advertisements and
+// registers with all of them. A worker with a different security key discovers none.
 func TestFirstWorkerByAdvertising(t *testing.T) {
 	t.Parallel()
 	const interval, period = time.Second, time.Second
-	// Another test run on this machine has another group.
+	// A random group keeps concurrent test runs on this host apart.
 	group := netip.AddrPortFrom(netip.AddrFrom4([4]byte{239, 255, byte(rand.IntN(256)), byte(rand.IntN(256))}), 23364)
 	key := filepath.Join(t.TempDir(), "key")
 	c := prepare(t, clusterConfig{Set: []string{"mcmp.advertise.enabled=true", "mcmp.advertise.group=" + group.Addr().String(),

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// How many objects the program allocates for a request, with access log and metrics on, by
-// runtime/metrics. A short run can only show that most requests need none.
+// Measures the allocations per request through runtime/metrics, with the access log and metrics
+// enabled. A short run can only show that most requests allocate nothing.
 func TestAllocationsPerRequest(t *testing.T) {
 	if slowdown > 1 {
 		t.Skip("with the race detector sync.Pool drops some of what it gets")
@@ -16,8 +16,8 @@ func TestAllocationsPerRequest(t *testing.T) {
 	allocations(t, 4000, 30, 0.5)
 }
 
-// allocations sends so many requests of each kind, and reads the counter so many times before and
-// after them.
+// testAllocations sends the given number of requests of each kind, and fails if they average more
+// than limit allocations. It reads the counter samples times before and after the requests.
 func allocations(t *testing.T, requests, looks int, limit float64) {
 	c, _, _ := single(t)
 	o := c.raw("w1", "/app")
@@ -44,9 +44,9 @@ func allocations(t *testing.T, requests, looks int, limit float64) {
 		{"chunked request", request("POST", "/app/bytes/1024", chunks(10000), "Transfer-Encoding: chunked"), 1024},
 		{"long chunked request", request("POST", "/app/bytes/1024", chunks(60000), "Transfer-Encoding: chunked"), 1024},
 	} {
-		clients.ask(t, requests/10, k.request, k.answer) // pools fill
+		clients.ask(t, requests/10, k.request, k.answer) // warm up the pools
 		var each float64
-		for range 2 { // other work on the machine can spoil one
+		for range 2 { // other load on the host can spoil one attempt
 			var took time.Duration
 			n := c.allocated(0, looks, func() { took = clients.ask(t, requests, k.request, k.answer) })
 			each = (n - idle*took.Seconds()) / float64(requests)
@@ -61,12 +61,12 @@ func allocations(t *testing.T, requests, looks int, limit float64) {
 	}
 }
 
-// allocated is how many objects replica i allocates while do runs. Reading the counter allocates,
-// too, and the runtime updates it only when a processor refills its cache. So it is read many times
-// before and after do: both series grow by the same step, and the distance between the two lines is
-// the result.
+// countAllocations returns the number of objects that replica i allocates while do runs. Reading
+// the counter also allocates, and the runtime updates it only when a P refills its cache. The
+// counter is therefore sampled many times before and after do: both series have the same slope, and
+// the result is the distance between the two regression lines.
 func (c *cluster) allocated(i, looks int, do func()) float64 {
-	var sum [2]float64 // of the values
+	var sum [2]float64 // of the samples before and after do
 	var sxy, sxx float64
 	for side := range 2 {
 		y := make([]float64, looks)

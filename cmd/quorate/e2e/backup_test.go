@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// A backup of many workers is restored through a follower, as one log entry: no replica ever has
-// half of it.
+// A backup of many workers is restored through a follower as a single log entry, so no replica ever
+// has a partial restore.
 func TestRestoreIntoACluster(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
@@ -40,7 +40,7 @@ func TestRestoreIntoACluster(t *testing.T) {
 	for w := range 5 {
 		run(w%3, "removed", "workers", "remove", fmt.Sprintf("w%d", 3*w))
 	}
-	mustSend(t, c.Replicas[0].MCMP, "CONFIG", "/", configOf("young", farm(t, 1)[0])) // it lives, so it stays
+	mustSend(t, c.Replicas[0].MCMP, "CONFIG", "/", configOf("young", farm(t, 1)[0])) // reachable, so the restore keeps it
 	follower := c.follower()
 	before := c.status(follower).Replica.LastIndex
 	began := time.Now()

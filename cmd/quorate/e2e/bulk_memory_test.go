@@ -9,16 +9,16 @@ import (
 	"time"
 )
 
-// The memory of a replica does not grow with the length of bodies, however many there are and
-// however slow.
+// A replica's memory does not grow with the size of the bodies, even if there are many slow
+// transfers.
 func TestBulk(t *testing.T) { bulk(t, 50, 10<<20, 2*time.Second) }
 
-// bulk makes n uploads of size bytes at once, then n downloads by clients that read 100 KB/s, for
-// the time slow.
+// testLargeBodies runs n concurrent uploads of size bytes, followed by n downloads whose clients
+// read 100 KB/s for the duration slow.
 func bulk(t *testing.T, n int, size int64, slow time.Duration) {
 	limit := 10_000 // KB
 	if slowdown > 1 {
-		limit *= 3 // the race detector needs memory, too
+		limit *= 3 // the race detector has its own memory overhead
 	}
 	c, _, _ := single(t)
 	o := c.raw("w1", "/app")
@@ -77,7 +77,7 @@ func bulk(t *testing.T, n int, size int64, slow time.Duration) {
 	}
 }
 
-// upload sends a body of size bytes, which text repeats.
+// upload sends a body of size bytes that consists of repetitions of text.
 func (p *party) upload(text []byte, size int64, chunked bool) error {
 	framing := fmt.Sprintf("Content-Length: %d", size)
 	if chunked {
@@ -105,7 +105,8 @@ func (p *party) upload(text []byte, size int64, chunked bool) error {
 	return err
 }
 
-// sip reads an answer at so many bytes per second, for so long.
+// readSlowly sends a request and reads the response at rate bytes per second for the given
+// duration.
 func (p *party) sip(visit []byte, rate int, lasts time.Duration) (read int64, err error) {
 	if _, err := p.conn.Write(visit); err != nil {
 		return 0, err
@@ -129,7 +130,7 @@ func (p *party) sip(visit []byte, rate int, lasts time.Duration) (read int64, er
 	return read, nil
 }
 
-// growth is what replica i's RSS grows by, at most, while do runs.
+// rssGrowth is the peak increase of a replica's RSS during a measurement.
 type growth struct {
 	from, kb int
 	took     time.Duration

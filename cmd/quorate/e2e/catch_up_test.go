@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// A replica comes back after the cluster has changed. Once it says that it is ready, it routes by all
-// that was decided meanwhile. It never routes by what the log held in between.
+// A replica restarts after the cluster state has changed. Once it reports ready, it routes by
+// everything that was committed in the meantime. It never routes by an intermediate state of the
+// log.
 func TestReadyWhenCaughtUp(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)

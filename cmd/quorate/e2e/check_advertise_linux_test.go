@@ -17,9 +17,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Advertisements arrive on another machine, by IPv4 and IPv6, through the interface that the
-// configuration names and through that of the address. The machines are two network namespaces with
-// a virtual wire between them.
+// Advertisements reach another host over IPv4 and IPv6, both through a configured interface and
+// through the interface of the advertised address. The hosts are two network namespaces connected
+// by a veth pair.
 func TestCheckAdvertiseBetweenMachines(t *testing.T) {
 	here, there := fmt.Sprintf("qa%d", os.Getpid()), fmt.Sprintf("qb%d", os.Getpid())
 	ip := func(args ...string) {
@@ -84,7 +84,7 @@ func TestCheckAdvertiseBetweenMachines(t *testing.T) {
 	}
 }
 
-// within runs do in a network namespace, on a thread that ends afterwards.
+// runInNetns runs do in the network namespace ns, on an OS thread that exits afterwards.
 func within(t *testing.T, ns string, do func() error) <-chan error {
 	t.Helper()
 	f, err := os.Open("/run/netns/" + ns)
@@ -94,7 +94,7 @@ func within(t *testing.T, ns string, do func() error) <-chan error {
 	done := make(chan error, 1)
 	go func() {
 		defer f.Close()
-		runtime.LockOSThread() // and never unlocked: no other goroutine may use this thread
+		runtime.LockOSThread() // never unlocked, so that no other goroutine runs in the namespace
 		if err := unix.Setns(int(f.Fd()), unix.CLONE_NEWNET); err != nil {
 			done <- fmt.Errorf("enter network namespace %s: %w", ns, err)
 			return

@@ -14,12 +14,14 @@ import (
 	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
-// A replica comes back to a cluster of 1,000 workers with 50 contexts each, after a pause, a stop, and the loss
-// of its disk. Meanwhile applications were stopped, held, moved and deployed. Users come as soon as it says that
-// it is ready. None of them may see a wrong answer, or lose a session.
+// A replica rejoins a cluster of 1,000 workers with 50 contexts each: after a freeze, after a stop,
+// and after losing its disk. While it is away, applications are stopped, held, moved and deployed.
+// Clients send requests as soon as it reports ready, and none may get a wrong response or lose a
+// session.
 func TestCheckBackAmongManyWorkers(t *testing.T) {
 	c := prepare(t, clusterConfig{Set: []string{"traffic.ready_path=/.ready", "replica.ready_delay=0s", "mcmp.rate.per_source=100000/s", "mcmp.rate.burst=100000", "log.level=warn",
-		// All workers are one process here, and it is slow on a busy machine. None may count as dead for that.
+		// All workers share one process, which is slow on a busy host. That must not make them look
+		// unreachable.
 		"upstream.health.interval=1h", "upstream.connect_timeout=1m"}})
 	c.startAll()
 	m := &manyWorkers{cluster: c, serve: map[string][]int{}}
@@ -56,22 +58,24 @@ func TestCheckBackAmongManyWorkers(t *testing.T) {
 }
 
 const (
-	manyPairs    = 500 // two workers each, which have the same applications
+	manyPairs    = 500 // the two workers of a pair serve the same applications
 	manyContexts = 50
 )
 
-// manyWorkers knows what the cluster was told. Workers 2p and 2p+1 are pair p.
+// Fleet is a large set of stub workers, with a model of the routing that the cluster must apply to
+// them. Workers 2p and 2p+1 form pair p.
 type manyWorkers struct {
 	*cluster
-	address []string         // of each worker
-	spare   []int            // ports for workers that move
-	serve   map[string][]int // by path: the workers that may get its requests
+	address []string         // by worker number
+	spare   []int            // unused ports for workers that move
+	serve   map[string][]int // the workers that may receive the requests for each path
 }
 
 func manyPath(pair, n int) string { return fmt.Sprintf("/app%d-%d", pair, n) }
 func manyName(worker int) string  { return fmt.Sprintf("w%d", worker) }
 
-// register are the messages of a worker that starts at a port.
+// startupMessages records the worker's new port and returns the MCMP messages that it sends at
+// startup.
 func (m *manyWorkers) register(worker, port int) (messages [][2]string) {
 	m.address[worker] = fmt.Sprintf("127.0.0.1:%d", port)
 	var paths []string
@@ -82,7 +86,7 @@ func (m *manyWorkers) register(worker, port int) (messages [][2]string) {
 	return [][2]string{{"CONFIG", configOf(name, port)}, {"ENABLE-APP", appOf(name, strings.Join(paths, ","))}, {"STATUS", loadOf(name, 100)}}
 }
 
-// deploy registers all, through each of the replicas.
+// deploy registers all workers, spread evenly over the replicas.
 func (m *manyWorkers) deploy() {
 	ports := farm(m.t, 2*manyPairs+manyPairs/4)
 	ports, m.spare = ports[:2*manyPairs], ports[2*manyPairs:]
@@ -97,7 +101,7 @@ func (m *manyWorkers) deploy() {
 	m.atOnce(orders)
 }
 
-// saying sends messages in this order.
+// sendInOrder returns a task that sends messages to a replica in order.
 func saying(to *replica, messages ...[2]string) func() error {
 	return func() error {
 		for _, x := range messages {
@@ -129,37 +133,37 @@ func (m *manyWorkers) atOnce(orders []func() error) {
 	group.Wait()
 }
 
-// change tells a replica of something new for each fourth pair.
+// Change changes the registration of every fourth pair, through the replica via.
 func (m *manyWorkers) change(round int, via *replica) {
 	m.t.Helper()
 	var orders []func() error
 	for pair := round; pair < manyPairs; pair += 4 {
 		a, b, path := 2*pair, 2*pair+1, manyPath(pair, 0)
 		switch pair / 4 % 5 {
-		case 0: // stopped at one worker
+		case 0: // the application stops on one worker
 			orders = append(orders, saying(via, [2]string{"STOP-APP", appOf(manyName(a), path)}))
 			m.serve[path] = []int{b}
-		case 1: // one worker is on hold
+		case 1: // one worker is put on hold
 			orders = append(orders, func() error {
 				ctx, cancel := patient()
 				defer cancel()
-				return localcluster.Wait(ctx, "the hold", func() error { // on a busy machine there may be no leader for a moment
+				return localcluster.Wait(ctx, "the hold", func() error { // a busy host can briefly leave the cluster without a leader
 					return via.Order(ctx, "POST", "/api/v1/workers/"+manyName(a)+"/hold", "{}")
 				})
 			})
 			for n := range manyContexts {
 				m.serve[manyPath(pair, n)] = []int{b}
 			}
-		case 2: // deployed elsewhere
+		case 2: // the application moves to another worker
 			next := (b + 1) % len(m.address)
 			orders = append(orders, saying(via, [2]string{"REMOVE-APP", appOf(manyName(a), path)}, [2]string{"REMOVE-APP", appOf(manyName(b), path)},
 				[2]string{"ENABLE-APP", appOf(manyName(next), path)}))
 			m.serve[path] = []int{next}
-		case 3: // a new application
+		case 3: // a new application is deployed
 			path = manyPath(pair, manyContexts)
 			orders = append(orders, saying(via, [2]string{"ENABLE-APP", appOf(manyName(b), path)}))
 			m.serve[path] = []int{b}
-		case 4: // one worker has another address
+		case 4: // one worker changes its address
 			orders = append(orders, saying(via, m.register(a, m.spare[0])...))
 			m.spare = m.spare[1:]
 		}
@@ -167,13 +171,14 @@ func (m *manyWorkers) change(round int, via *replica) {
 	m.atOnce(orders)
 }
 
-// ask sends requests of users with and without sessions, first for what has changed in this round, and compares
-// who answers with what the cluster was told.
+// Verify sends requests with and without sessions to addr, starting with the pairs that changed in
+// this round, and compares the responding workers with the model. It returns the numbers of
+// requests, wrong responses and lost sessions.
 func (m *manyWorkers) ask(addr string, round int) (asked, wrong, lost int) {
 	m.t.Helper()
 	var mu sync.Mutex
 	var orders []func() error
-	for _, part := range []int{round, 3} { // nothing changes in part 3
+	for _, part := range []int{round, 3} { // part 3 never changes
 		for pair := part; pair < manyPairs; pair += 4 {
 			for _, n := range []int{0, manyContexts, manyContexts - 1} {
 				path := manyPath(pair, n)
@@ -195,7 +200,7 @@ func (m *manyWorkers) ask(addr string, round int) (asked, wrong, lost int) {
 						var by string
 						ctx, cancel := patient()
 						defer cancel()
-						err := localcluster.Wait(ctx, "an answer", func() (err error) { // a busy machine may be late to connect
+						err := localcluster.Wait(ctx, "an answer", func() (err error) { // connecting can time out on a busy host
 							status, by, err = get(addr, path+"/", cookie)
 							return err
 						})

@@ -2,10 +2,10 @@
 
 package e2e
 
-// Everybody can use each page of the console: in light and dark, on a phone, on a desk and on a wall. axe-core
-// looks for what is in the way. To see the pages yourself, name a folder for their pictures:
+// This file checks the accessibility of console pages with axe-core, in the light and dark themes
+// and at phone, desktop and wall-display sizes. To save screenshots, set PICTURES to a directory:
 //
-//	PICTURES=/tmp/pictures go test -tags check -run TestCheckConsolePages ./cmd/quorate/e2e
+//	PICTURES=/tmp/pictures go test -tags check -run TestCheckConsolePages ./cmd/quorate/e2e/console
 
 import (
 	"fmt"
@@ -17,7 +17,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// look opens a page and judges it.
+// openAndAudit opens a page, waits for its first live update and audits it.
 func (b *tab) look(name, address, path string) {
 	b.t.Helper()
 	b.open(address, path)
@@ -25,14 +25,15 @@ func (b *tab) look(name, address, path string) {
 	b.judge(name)
 }
 
-// screen is what somebody reads a page on.
+// screen is a color scheme and a viewport size.
 type screen struct {
 	colour        string
 	width, height int64
 }
 
-// screens are a phone, a wall and a desk, in both colours. Who wants no pictures gets the two that differ most. The
-// last one is where the tests click.
+// auditScreens returns the screens to audit: phone, desktop and wall display in both color schemes,
+// or only the two that differ most if no screenshots are wanted. The last screen stays active for
+// subsequent clicks.
 func screens() []screen {
 	phone, desk := screen{"dark", 360, 780}, screen{"light", 1280, 900}
 	if pictures == "" {
@@ -41,14 +42,14 @@ func screens() []screen {
 	return []screen{phone, {"dark", 3840, 2160}, {"dark", 1280, 900}, {"light", 360, 780}, {"light", 3840, 2160}, desk}
 }
 
-// use gives the tab another screen.
+// setScreen makes the tab emulate s.
 func (b *tab) use(s screen) {
 	b.t.Helper()
 	devtools(b, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: s.colour}}})
 	b.do(chromedp.EmulateViewport(s.width, s.height))
 }
 
-// judge finds out what is wrong with the page as it is now.
+// audit runs axe-core on the current page for each screen and reports every violation.
 func (b *tab) judge(name string) {
 	b.t.Helper()
 	b.do(chromedp.Evaluate[chromedp.Void](axe(b.t) + "\n;0"))
@@ -63,7 +64,7 @@ func (b *tab) judge(name string) {
 	b.blameless(name)
 }
 
-// axe is the program text of axe-core.
+// axeScript returns the JavaScript source of axe-core.
 func axe(t testing.TB) string {
 	t.Helper()
 	cache, err := os.UserCacheDir()
@@ -77,10 +78,10 @@ func axe(t testing.TB) string {
 	return string(text)
 }
 
-// pictures is the folder for them, if somebody wants some.
+// screenshotDir is the directory for screenshots. If it is empty, none are taken.
 var pictures = os.Getenv("PICTURES")
 
-// keep writes a picture.
+// saveScreenshot writes the result of take to screenshotDir.
 func (b *tab) keep(name string, take chromedp.Action[[]byte]) {
 	b.t.Helper()
 	if pictures == "" {

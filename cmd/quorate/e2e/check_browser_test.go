@@ -2,15 +2,15 @@
 
 package e2e
 
-// A real browser, and somebody who reads, clicks and types in it.
+// This file drives a real browser the way a user would:
 //
 //	b := startBrowser(t)
-//	b.open(address, "/workers")       waits until the page has come
-//	b.click("Drain… app-2")           a link or a button by its name
-//	b.click("Release…", "app-2")      the one in the row that has this text
-//	b.fill("Search", "/shop")         a field by its label
-//	b.sees("Draining app-2")           waits until the page shows that; lacks: until it does not
-//	b.blameless("drain")              the browser's log has nothing against the pages
+//	b.open(address, "/workers")      waits until the page has loaded
+//	b.click("Drain… app-2")          clicks a link or button by its accessible name
+//	b.click("Release…", "app-2")     clicks it in the row that contains the second text
+//	b.fill("Search", "/shop")        fills in a field by its label
+//	b.waitText("Draining app-2")     waits until the page shows the text
+//	b.checkNoErrors("drain")         fails if the browser has logged an error
 
 import (
 	"context"
@@ -34,19 +34,19 @@ import (
 	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
-// tab is a tab of Chromium.
+// tab is a Chromium tab.
 type tab struct {
 	t   testing.TB
 	ctx context.Context
 
-	clicks, texts int          // what the user has done so far
-	bytes         atomic.Int64 // received so far, without the heads of answers
+	clicks, texts int          // numbers of clicks and of filled-in fields so far
+	bytes         atomic.Int64 // response body bytes received so far
 
 	mu   sync.Mutex
-	said []string // what the browser has against the pages; guarded by mu
+	said []string // errors that the browser has logged; guarded by mu
 }
 
-// startBrowser starts Chromium. It reaches no other machine.
+// startBrowser starts Chromium, configured so that it can reach only the loopback address.
 func startBrowser(t testing.TB) *tab {
 	t.Helper()
 	b := &tab{t: t}
@@ -58,7 +58,7 @@ func startBrowser(t testing.TB) *tab {
 		leave()
 		end()
 	})
-	if err := chromedp.Do(ctx, chromedp.EmulateViewport(1280, 900)); err != nil { // it starts now, and ends with this context
+	if err := chromedp.Do(ctx, chromedp.EmulateViewport(1280, 900)); err != nil { // starts the browser, which lives as long as ctx
 		t.Fatal(err)
 	}
 	b.ctx = ctx
@@ -66,7 +66,8 @@ func startBrowser(t testing.TB) *tab {
 	return b
 }
 
-// hear notes what the browser has against a page. That a replica does not answer is nothing against it.
+// handleEvent counts received bytes and records logged errors and exceptions. It ignores network
+// errors, because tests kill replicas on purpose.
 func (b *tab) hear(event any) {
 	said := ""
 	switch e := event.(type) {
@@ -88,7 +89,7 @@ func (b *tab) hear(event any) {
 	b.said = append(b.said, said)
 }
 
-// heard returns what the browser has against the pages since the last call.
+// takeErrors returns the errors that the browser has logged since the last call.
 func (b *tab) heard() []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -113,7 +114,7 @@ func (b *tab) do(steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// devtools sends a command to the browser.
+// callDevTools sends a DevTools protocol command to the browser.
 func devtools[P, R any](b *tab, c cdp.Command[P, R], parameters P) {
 	b.t.Helper()
 	b.do(chromedp.Func(func(ctx context.Context, at *chromedp.Target) error {
@@ -122,7 +123,7 @@ func devtools[P, R any](b *tab, c cdp.Command[P, R], parameters P) {
 	}))
 }
 
-// eval calls a function of JavaScript in the page.
+// evalJS calls a JavaScript function in the page and returns its result.
 func eval[T any](b *tab, function string, args ...any) (T, error) {
 	list, err := json.Marshal(append([]any{}, args...))
 	if err != nil {
@@ -133,7 +134,8 @@ func eval[T any](b *tab, function string, args ...any) (T, error) {
 	return chromedp.Run(ctx, chromedp.Evaluate[T](fmt.Sprintf("(%s)(...%s)", function, list), chromedp.EvalAwaitPromise))
 }
 
-// mustEval is eval in a page that is not about to change.
+// mustEvalJS is like evalJS but fails the test on error. Use it only while no navigation is
+// pending.
 func mustEval[T any](b *tab, function string, args ...any) T {
 	b.t.Helper()
 	v, err := eval[T](b, function, args...)
@@ -143,13 +145,14 @@ func mustEval[T any](b *tab, function string, args ...any) T {
 	return v
 }
 
-// open goes to an address, as somebody does who types it.
+// open navigates to a page as if its URL had been typed into the address bar.
 func (b *tab) open(address, path string) {
 	b.t.Helper()
 	b.do(chromedp.Navigate("http://" + address + path))
 }
 
-// wait returns when check returns nil. Also an error of the browser may pass: a page may be about to change.
+// waitFor polls check until it returns nil. Browser errors are also retried, because the page may
+// be navigating.
 func (b *tab) wait(what string, check func() error) {
 	b.t.Helper()
 	ctx, cancel := patient()
@@ -160,7 +163,7 @@ func (b *tab) wait(what string, check func() error) {
 	}
 }
 
-// on returns when a page has come, by its title.
+// waitTitle waits until the page with the given title has loaded.
 func (b *tab) on(title string) {
 	b.t.Helper()
 	b.wait("the page "+title, func() error {
@@ -172,7 +175,8 @@ func (b *tab) on(title string) {
 	})
 }
 
-// noteNews runs before the scripts of each page. It notes that the replica has renewed the last part of the page.
+// liveUpdateHook runs before each page's own scripts. It sets window.hasNews when the replica has
+// sent the last part of a live update.
 const noteNews = `window.EventSource = class extends EventSource {
 	constructor(...all) {
 		super(...all)
@@ -180,8 +184,9 @@ const noteNews = `window.EventSource = class extends EventSource {
 	}
 }`
 
-// renewed returns when the open page has got news of the replica. From then on its script has made what it shows. The past
-// has no news, and neither has a page that only says what is wrong with its address.
+// waitLiveUpdate waits until the page has received a live update, after which its content is
+// rendered by its script. It returns immediately for historical views and error pages, which get no
+// updates.
 func (b *tab) renewed() {
 	b.t.Helper()
 	b.wait("news of the replica", func() error {
@@ -193,7 +198,7 @@ func (b *tab) renewed() {
 	})
 }
 
-// words is what the page shows, with single blanks.
+// visibleText returns the text of the page with whitespace collapsed.
 func (b *tab) words() (string, error) {
 	return eval[string](b, `() => document.body.innerText.replace(/\s+/g, ' ')`)
 }
@@ -222,7 +227,7 @@ func (b *tab) lacks(text string) {
 	})
 }
 
-// seesRow is sees for texts that stand in one row.
+// waitRow waits until a single table row or list item contains all texts.
 func (b *tab) seesRow(texts ...string) {
 	b.t.Helper()
 	b.wait(fmt.Sprintf("a row with %q", texts), func() error {
@@ -234,8 +239,9 @@ func (b *tab) seesRow(texts ...string) {
 	})
 }
 
-// clickOn clicks on what has a name, as a screen reader says it, beside a text in its row. It returns false if a user could
-// not do that. It finds and clicks at once, because an open page can move what is in it.
+// clickScript clicks the element with the given accessible name whose row contains the given text.
+// It returns false if a user could not click that element. It locates and clicks in one step,
+// because a live update can move elements.
 const clickOn = `(name, beside) => {
 	const words = text => (text ?? '').replace(/\s+/g, ' ').trim()
 	const all = (document.querySelector('dialog[open]') ?? document).querySelectorAll('a[href], button, input, select, textarea, summary')
@@ -262,10 +268,10 @@ func (b *tab) click(name string, beside ...string) {
 	b.clicks++
 }
 
-// fill writes a text into a field, in place of what is there.
+// fill replaces the content of the field with the given label.
 func (b *tab) fill(label, text string) {
 	b.t.Helper()
-	b.wait("the field "+label, func() error { // news of the replica can take the focus away
+	b.wait("the field "+label, func() error { // a live update can steal the focus
 		b.click(label)
 		b.clicks--
 		there, err := eval[bool](b, "() => { document.activeElement.select?.(); return 'select' in document.activeElement }")

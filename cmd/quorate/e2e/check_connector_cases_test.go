@@ -19,18 +19,18 @@ import (
 	"time"
 )
 
-// cell is one connector of one container.
+// cell is one connector of one servlet container.
 type cell struct {
 	m                    *matrix
 	container, connector string
-	route, path          string // of the worker, and of its context
+	route, path          string // the worker's route and context path
 	plain, h2            *http.Client
 	passed               int
 	took                 time.Duration
-	late                 time.Duration // the longest delay of an event in the round that counts
+	late                 time.Duration // the longest delay of a server-sent event in the passing round
 }
 
-// clientAddress is an address that quorate itself never has.
+// clientAddress is a source address that quorate itself never uses.
 var clientAddress = &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}
 
 func (x *cell) clients() {
@@ -44,7 +44,7 @@ func (x *cell) clients() {
 	x.m.t.Cleanup(h2.CloseIdleConnections)
 }
 
-// run runs the suite. Workers with another secret must refuse every request.
+// run runs the cell's cases. A worker with the wrong AJP secret must refuse every request.
 func (x *cell) run() {
 	began := time.Now()
 	for _, k := range x.cases() {
@@ -82,7 +82,8 @@ func (x *cell) cases() []connectorCase {
 func (x *cell) base() string    { return "http://" + x.m.c.Replicas[0].Traffic + x.path }
 func (x *cell) baseTLS() string { return "https://" + x.m.secure + x.path }
 
-// ask sends a request and reads the whole answer.
+// roundTrip sends a request and reads the whole response. fields are alternating header names and
+// values.
 func ask(c *http.Client, method, url string, body io.Reader, fields ...string) (*http.Response, string, error) {
 	r, err := http.NewRequest(method, url, body)
 	if err != nil {
@@ -100,7 +101,8 @@ func ask(c *http.Client, method, url string, body io.Reader, fields ...string) (
 	return resp, string(text), err
 }
 
-// want sends a request, whose answer must be 200 with this text.
+// expectBody sends a request and returns an error unless the response has status 200 and the body
+// text.
 func want(c *http.Client, method, url string, body io.Reader, text string, fields ...string) error {
 	resp, got, err := ask(c, method, url, body, fields...)
 	if err != nil {
@@ -146,7 +148,7 @@ func (x *cell) session() error {
 		id, n, _ := strings.Cut(text, " ")
 		if i == 1 {
 			first = id
-			// WildFly has the route in the cookie only, Tomcat in the id as well.
+			// WildFly puts the route only in the cookie; Tomcat also puts it in the session ID.
 			if !strings.Contains(resp.Header.Get("Set-Cookie"), "."+x.route+";") {
 				return fmt.Errorf("cookie %q has not the route %s", resp.Header.Get("Set-Cookie"), x.route)
 			}
@@ -239,8 +241,9 @@ func (x *cell) slow() error {
 	return nil
 }
 
-// events checks that each event arrives before the next one is made: what a worker flushes is
-// passed on at once. The events have the worker's time, in milliseconds.
+// checkEvents checks that each server-sent event arrives before the next one is generated, which
+// shows that flushed data is forwarded immediately. Each event carries the worker's time in
+// milliseconds.
 func (x *cell) events() error {
 	for round := 1; ; round++ {
 		resp, err := x.plain.Get(x.base() + "/events")
@@ -267,7 +270,7 @@ func (x *cell) events() error {
 		case late < 60*time.Millisecond:
 			x.late = late
 			return nil
-		case round == 5: // on a busy machine, one may be late in every round
+		case round == 5: // a busy host can delay an event in several rounds
 			return fmt.Errorf("an event came after %s in each of %d rounds", late, round)
 		}
 	}
@@ -334,7 +337,7 @@ func (x *cell) statuses() error {
 	return nil
 }
 
-// many sends requests from ten goroutines at once, each for a body of its own.
+// checkConcurrency sends requests with distinct bodies from ten goroutines.
 func (x *cell) many() error {
 	errs := make(chan error, 10)
 	for i := range cap(errs) {
@@ -369,7 +372,8 @@ func (x *cell) tooLarge() error {
 	return want(x.plain, "GET", x.base()+"/slow?ms=0", nil, "slow")
 }
 
-// wrongSecret checks that the worker refuses every request, and that `quorate workers` says why.
+// checkWrongSecret checks that the worker refuses every request and that `quorate workers` reports
+// the reason.
 func (x *cell) wrongSecret() error {
 	for range 20 {
 		resp, _, err := ask(x.plain, "GET", x.base()+"/", nil)

@@ -25,10 +25,11 @@ import (
 	"github.com/quorate/quorate/mcmp/client"
 )
 
-// One suite of requests through every connector of every Tomcat; TestCheckWildFly runs it through
-// those of WildFly. Each cell of the table is a worker with a context of its own.
+// Runs one suite of requests through every connector of every Tomcat version. TestCheckWildFly runs
+// the same suite through WildFly's connectors. Each cell of the matrix is a worker with its own
+// context.
 func TestCheckConnectors(t *testing.T) {
-	t.Parallel() // it waits a lot, and measures nothing
+	t.Parallel() // mostly waits, and makes no timing measurements
 	dir := t.TempDir()
 	cert, _, err := testcert.New("localhost", "127.0.0.1").Write(dir, "cert")
 	if err == nil {
@@ -46,31 +47,32 @@ func TestCheckConnectors(t *testing.T) {
 	m.print("Tomcat 9, 10.1 and 11")
 }
 
-// matrix is what all cells share.
+// matrix holds the state that all cells share.
 type matrix struct {
 	t      *testing.T
 	c      *cluster
-	secure string // traffic address with TLS
+	secure string // address of the TLS listener
 	how    *tls.Config
 	dir    string
 	cells  []*cell
 }
 
-// connectors of each Tomcat: a name, the kind of connector, its secret.
+// connectors lists the name, protocol and AJP secret of each connector that every Tomcat gets.
 var connectors = [][3]string{{"http", "http", ""}, {"https", "https", ""}, {"ajp", "ajp", ""}, {"ajp-secret", "ajp", "geheim"}, {"ajp-wrong", "ajp", "other"}}
 
-// newMatrix starts a replica with these settings. It copies the sources of the containers to dir.
+// newMatrix starts a replica with the given settings and copies the containers' sources to dir.
 func newMatrix(t *testing.T, dir string, set ...string) *matrix {
 	t.Helper()
 	if err := os.CopyFS(dir, os.DirFS("testdata/connectors")); err != nil {
 		t.Fatal(err)
 	}
-	// By AJP, Tomcat 10.1 and 11 do not say that an application broke off an answer.
+	// Over AJP, Tomcat 10.1 and 11 do not signal that an application aborted a response, so only
+	// the timeout ends it.
 	c, secure, how := single(t, append(set, "upstream.response_timeout=6s")...)
 	return &matrix{t: t, c: c, secure: secure, how: how, dir: dir}
 }
 
-// cell adds a cell.
+// addCell adds a cell to the matrix and returns it.
 func (m *matrix) cell(container, connector, route, path string) *cell {
 	x := &cell{m: m, container: container, connector: connector, route: route, path: path}
 	x.clients()
@@ -98,8 +100,8 @@ func routeOf(version, connector string) string {
 	return "t" + strings.ReplaceAll(version, ".", "") + "-" + connector
 }
 
-// compile compiles the application for a version of Tomcat and returns the class path. Tomcat 9 has
-// the older package names.
+// compile compiles the application for a Tomcat version and returns the class path. Tomcat 9 uses
+// the javax package names.
 func (m *matrix) compile(version string) string {
 	m.t.Helper()
 	jars, dir := filepath.Join(m.dir, "target", version, "*"), filepath.Join(m.dir, version)
@@ -126,11 +128,11 @@ func javac(t *testing.T, jars, classes string, sources ...string) {
 	}
 }
 
-// start runs the container until the end of the test, and returns its ports.
+// start runs the container until the test ends, and returns the ports of its connectors.
 func (m *matrix) start(version, classes string) (ports []int) {
 	m.t.Helper()
 	tutorial, err := os.ReadFile("../../../docs/getting-started-tomcat.md")
-	valve := regexp.MustCompile(`<Valve [^>]*RemoteIpValve"[^>]*/>`).Find(tutorial) // what users copy is what is tried
+	valve := regexp.MustCompile(`<Valve [^>]*RemoteIpValve"[^>]*/>`).Find(tutorial) // tests the exact text that users copy
 	if err != nil || valve == nil {
 		m.t.Fatalf("docs/getting-started-tomcat.md has no RemoteIpValve: %v", err)
 	}
@@ -154,7 +156,7 @@ func (m *matrix) start(version, classes string) (ports []int) {
 	return ports
 }
 
-// register tells quorate of a connector, as a worker would.
+// register registers a connector with quorate over MCMP, as a worker would.
 func (m *matrix) register(x *cell, kind string, port int) {
 	m.t.Helper()
 	w, err := client.New(client.Config{

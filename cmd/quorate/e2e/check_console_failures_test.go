@@ -10,9 +10,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// Replicas die while a page is open. The page says so, and its user goes on.
+// Replicas are killed while a page is open. The page reports the failure and remains usable.
 func TestCheckConsoleFailures(t *testing.T) {
-	t.Parallel() // it measures nothing
+	t.Parallel()
 	c := startCluster(t)
 	c.worker("app-1", "/shop")
 	c.worker("app-2", "/shop")
@@ -21,7 +21,7 @@ func TestCheckConsoleFailures(t *testing.T) {
 	c.pageDies(b)
 }
 
-// leaderDies kills the leader while a page of another replica is open.
+// testLeaderFailure kills the leader while a page of another replica is open.
 func (c *cluster) leaderDies(b *tab) {
 	at, leads := c.follower(), c.leader()
 	name := c.Replicas[leads].Name
@@ -52,7 +52,8 @@ func (c *cluster) leaderDies(b *tab) {
 	b.blameless("a page without the leader")
 }
 
-// pageDies kills the replica whose page is open. The page says so, leads to the others, and goes on when it is back.
+// testOwnReplicaFailure kills the replica that serves the open page. The page must report it, link
+// to the other replicas, and recover when the replica returns.
 func (c *cluster) pageDies(b *tab) {
 	c.waitHealthy(0, 1, 2)
 	at := c.follower()

@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	// evil would do something in a page if it were not text there.
+	// xssPayload would execute a script if a page did not escape it.
 	evil = `"><img src=x onerror=alert(1)><script>alert(2)</script>'`
-	// evilWorker has what the name of a worker may have of that.
+	// xssWorkerName is a similar payload, limited to the characters that a worker name may contain.
 	evilWorker = `a&lt;img src=x onerror=alert(1)&gt;{{.}}/..?b#c%2F;d`
 )
 
-// Whatever workers, operators and links write, the pages show it as text.
+// Pages escape all text that comes from workers, operators and URLs.
 func TestCheckConsoleNames(t *testing.T) {
-	t.Parallel() // it measures nothing
+	t.Parallel()
 	c := prepare(t, clusterConfig{Replicas: 1})
 	c.startAll()
 	at := c.Replicas[0]
@@ -29,7 +29,7 @@ func TestCheckConsoleNames(t *testing.T) {
 	written, worker := url.QueryEscape(evil), url.QueryEscape(evilWorker)
 	c.must(tell(at.MCMP, "CONFIG", configOf(worker, farm(t, 1)[0])+"&Balancer="+written+"&Domain="+written))
 	c.must(tell(at.MCMP, "ENABLE-APP", "JVMRoute="+worker+"&Alias="+written+"&Context=%2F"+written))
-	c.must(tell(at.MCMP, "ENABLE-APP", "JVMRoute="+worker+"&Alias="+written+"&Context=%2F%01"+written)) // it cannot be listed, so it is missing
+	c.must(tell(at.MCMP, "ENABLE-APP", "JVMRoute="+worker+"&Alias="+written+"&Context=%2F%01"+written)) // a path with a control character is not listed
 	c.must(tell(at.MCMP, "STATUS", loadOf(worker, 50)))
 	if a := send(t, at.MCMP, "CONFIG", "/", "JVMRoute="+written+"&Host=127.0.0.1&Port=0&Type=http"); a.Status == 200 {
 		t.Errorf("a worker may be called %s", evil)
@@ -79,7 +79,7 @@ func TestCheckConsoleNames(t *testing.T) {
 	look("/act?do=release&worker=app-1", "Put on hold by "+evil)
 	look("/act?do=hold&context="+written+"&alias="+written+"&reason="+written+"&page="+written, evil)
 
-	// The browser does say it when a page has something that it must not have.
+	// Verify that the browser really logs an error when a page contains forbidden content.
 	mustEval[chromedp.Void](b, "() => { document.body.append(Object.assign(document.createElement('img'), { src: '/x' })) }")
 	b.wait("the browser to complain", func() error {
 		if b.heard() == nil {
@@ -89,7 +89,8 @@ func TestCheckConsoleNames(t *testing.T) {
 	})
 }
 
-// plain fails the test if a page has elements that no page of the console has, or if the browser has kept something out.
+// checkNoInjection fails the test if the page contains elements that the console never generates,
+// or if the browser has blocked any content.
 func (b *tab) plain(what string) {
 	b.t.Helper()
 	for _, strange := range mustEval[[]string](b, `() => [...document.querySelectorAll('*')].filter(e =>

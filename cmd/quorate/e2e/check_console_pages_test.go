@@ -11,7 +11,8 @@ import (
 	"github.com/quorate/quorate/admin/console"
 )
 
-// consolePages are all pages of a cluster with the workers of inhabit: a name and a path. before is a moment.
+// consolePages returns the name and path of every page of a cluster set up by populateCluster.
+// before is a log index for the historical views.
 func consolePages(before uint64) [][2]string {
 	moment := strconv.FormatUint(before, 10)
 	return [][2]string{
@@ -34,7 +35,7 @@ func consolePages(before uint64) [][2]string {
 }
 
 func TestCheckConsolePages(t *testing.T) {
-	t.Parallel() // it measures nothing
+	t.Parallel()
 	c := startCluster(t)
 	at := c.follower()
 	admin := c.Replicas[at].Admin
@@ -69,7 +70,8 @@ func TestCheckConsolePages(t *testing.T) {
 	b.look("no-leader-drain", admin, "/act?do=drain&worker=app-1")
 }
 
-// inhabit brings workers and users, with something to tell of each. It returns an earlier moment, with all workers in use.
+// populateCluster starts traffic and workers, and puts each worker into a different state. It
+// returns an earlier log index at which all workers were available.
 func (c *cluster) inhabit() (before uint64) {
 	c.t.Helper()
 	c.worker("app-1", "/shop", "/api").Load.Store(72)

@@ -17,17 +17,18 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/intercept"
 )
 
-// What operators do each day, by clicks on a real cluster. The same questions get the same answers in a terminal.
+// Performs everyday operator tasks in the browser against a real cluster, and checks that the
+// command line gives the same results.
 func TestCheckConsoleJobs(t *testing.T) {
-	t.Parallel() // it measures nothing
+	t.Parallel()
 	c := prepare(t, clusterConfig{})
-	reader := time.FixedZone("Asia/Kolkata", 5*3600+1800) // where the operator is
+	reader := time.FixedZone("Asia/Kolkata", 5*3600+1800) // the operator's time zone
 	var from, to time.Time
 	c.lastNight(func(now func() time.Time) {
 		c.worker("app-1", "/shop")
 		c.worker("app-2", "/api")
 		c.worker("app-3", "/api")
-		// People write moments in seconds, and mean what was at their end.
+		// Timestamps are entered in whole seconds and refer to the end of that second.
 		end := func() time.Time {
 			second := now().Truncate(time.Second)
 			waitFor(t, patience, "the next second", func() error {
@@ -39,7 +40,7 @@ func TestCheckConsoleJobs(t *testing.T) {
 			return second
 		}
 		from = end()
-		// The leader raises the version of the log shortly after the cluster has formed.
+		// Retry, because the leader upgrades the log schema shortly after the cluster has formed.
 		waitFor(t, patience, "/api to be closed", func() error { return c.obeys(0, "held", "hold", "--context", "/api", "--reason", "wrong prices") })
 		to = end()
 		c.must(c.obeys(0, "released", "release", "--context", "/api"))
@@ -50,7 +51,8 @@ func TestCheckConsoleJobs(t *testing.T) {
 	at := c.Replicas[c.follower()]
 	b := startBrowser(t)
 	devtools(b, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: reader.String()})
-	// job begins on the first page. Both ways must lead to the answer.
+	// job starts on the Overview page. Both the clicks and the command must produce the expected
+	// answer.
 	job := func(what, answer string, clicks func(), command ...string) {
 		t.Helper()
 		b.open(at.Admin, "/")
@@ -124,7 +126,7 @@ func TestCheckConsoleJobs(t *testing.T) {
 		b.click("History")
 		b.on("History")
 		b.fill("From", from.In(reader).Format(time.TimeOnly))
-		b.fill("To", to.In(reader).Format("3:04:05 PM")) // as the pages show it
+		b.fill("To", to.In(reader).Format("3:04:05 PM")) // the format that the pages display
 		b.click("Compare")
 		b.on("Compare")
 		b.seesRow("/api", `hold "wrong prices"`)
@@ -132,7 +134,8 @@ func TestCheckConsoleJobs(t *testing.T) {
 	b.blameless("the daily jobs")
 }
 
-// lateAnswers keeps answers back until the news that it is done has taken the form away. That happens on a busy machine.
+// delayResponses delays fetch responses until a live update has removed the dialog's form, as can
+// happen on a busy host.
 func (b *tab) lateAnswers() {
 	b.t.Helper()
 	mustEval[chromedp.Void](b, `() => {
@@ -145,7 +148,8 @@ func (b *tab) lateAnswers() {
 	}`)
 }
 
-// obeys runs a command of the program that asks replica i and must print a text.
+// expectOutput runs a command against replica i. It returns an error unless the command succeeds
+// and prints want.
 func (c *cluster) obeys(i int, want string, args ...string) error {
 	code, out, complaints := c.quorate(i, args...)
 	if code != 0 || !strings.Contains(out, want) {
@@ -154,8 +158,8 @@ func (c *cluster) obeys(i int, want string, args ...string) error {
 	return nil
 }
 
-// lastNight does something on replicas whose clocks are ten hours behind. now is the time there. Then the replicas start
-// again with the right time.
+// runInThePast starts the replicas with their clocks ten hours behind and calls do, passing a
+// function that returns the replicas' time. It then restarts the replicas with the correct time.
 func (c *cluster) lastNight(do func(now func() time.Time)) {
 	c.t.Helper()
 	const ago = 10 * time.Hour

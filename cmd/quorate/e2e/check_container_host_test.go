@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/internal/base/childproc"
 )
 
-// runDocumented runs the `docker run` command of the Dockerfile's head, with a name, a volume and
-// ports of its own. A worker in another container and one on this machine register.
+// runDocumentedCommand runs the `docker run` command from the Dockerfile's header comment, with a
+// unique name, volume and ports. One worker registers from another container and one from the host.
 func runDocumented(t *testing.T) string {
 	t.Helper()
 	head, err := os.ReadFile(filepath.Join(root, "Dockerfile"))
@@ -42,7 +42,7 @@ func runDocumented(t *testing.T) string {
 		command = strings.Replace(command, change[0], change[1], 1)
 	}
 	t.Cleanup(func() {
-		exec.Command("docker", "rm", "-f", name).Run() // it is gone already, unless the test failed
+		exec.Command("docker", "rm", "-f", name).Run() // already removed unless the test failed
 		docker(t, "volume", "rm", "-f", name)
 	})
 	docker(t, strings.Fields(command)...)
@@ -58,8 +58,8 @@ func runDocumented(t *testing.T) string {
 	return "a worker in another container and one on the host get requests"
 }
 
-// workerOnHost starts an example worker on this machine. It listens on the gateway of the containers'
-// network, an address that they reach. stop ends it in order.
+// startHostWorker starts a demo worker on the host. It listens on the gateway address of the
+// container network, which containers can reach. stop shuts it down gracefully.
 func workerOnHost(t *testing.T, name, gateway string, mcmp ...string) (stop func()) {
 	t.Helper()
 	cmd := exec.Command(binary, "demo", "worker", "--name", name, "--context", "/"+name, "--listen", gateway+":0", "--mcmp", strings.Join(mcmp, ","))
@@ -78,7 +78,7 @@ func gatewayOf(t *testing.T, container string) string {
 	return docker(t, "inspect", "-f", "{{range .NetworkSettings.Networks}}{{.Gateway}}{{end}}", container)
 }
 
-// waitRouted asks until the worker of this name answers for the context that has its name.
+// waitRouted waits until the named worker responds to requests for the context of the same name.
 func waitRouted(t *testing.T, traffic, name string) {
 	t.Helper()
 	waitFor(t, patience, "a request for /"+name, func() error {
@@ -90,7 +90,7 @@ func waitRouted(t *testing.T, traffic, name string) {
 	})
 }
 
-// fromHost uses the ports that docker-compose.yml publishes for workers and operators.
+// checkHostAccess uses the MCMP and admin ports that docker-compose.yml publishes.
 func (p *project) fromHost() string {
 	p.t.Helper()
 	var mcmp []string

@@ -25,9 +25,9 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// The image is built and docker-compose.yml is started as users do it. If the Dockerfile's builder
-// image cannot be pulled, one of that name is made of the Go installation on this machine. At the
-// end, nothing of it is left.
+// Builds the image and starts docker-compose.yml as a user would. If the Dockerfile's builder image
+// cannot be pulled, a substitute is built from the local Go installation. Everything is removed
+// afterwards.
 func TestCheckContainers(t *testing.T) {
 	t.Parallel()
 	rows := report{t: t}
@@ -52,7 +52,7 @@ func TestCheckContainers(t *testing.T) {
 	})
 	t.Cleanup(clean)
 	began = time.Now()
-	args := []string{"build", "--build-arg", "PGO=off"} // else it would compile all packages again
+	args := []string{"build", "--build-arg", "PGO=off"} // PGO would recompile every package
 	if made {
 		args = append(args, "--build-arg", "GOPROXY=file:///modules")
 	}
@@ -146,8 +146,8 @@ func TestCheckContainers(t *testing.T) {
 	rows.add("docker-compose down -v", "no container, volume, network or image is left")
 }
 
-// inspectImage checks what the docs say about the image: an unprivileged user, one static binary,
-// and folders that belong to the user.
+// inspectImage checks the documented properties of the image: an unprivileged user, a single static
+// binary, and directories owned by that user.
 func inspectImage(t *testing.T) string {
 	t.Helper()
 	if user := docker(t, "inspect", "-f", "{{.Config.User}}", "quorate"); user != "65532:65532" {
@@ -182,7 +182,7 @@ func inspectImage(t *testing.T) string {
 			continue
 		}
 		if h.Size == 0 {
-			continue // Docker needs these to mount files
+			continue // Docker creates empty files as mount points
 		}
 		files = append(files, h.Name)
 		if h.Name == "usr/bin/quorate" {
@@ -209,10 +209,11 @@ func inspectImage(t *testing.T) string {
 	return fmt.Sprintf("from scratch: %s; static binary of %.1f MiB; user 65532", strings.Join(files, " and "), float64(size)/(1<<20))
 }
 
-// imageVersion is what the program in the image says. It must be the clone's version.
+// checkImageVersion checks that the binary in the image reports the repository's version, and
+// returns the version line.
 func imageVersion(t *testing.T) string {
 	t.Helper()
-	want := "dev" // a worktree has its history elsewhere, where the build cannot read it
+	want := "dev" // the build cannot read the history of a git worktree, which is stored elsewhere
 	if info, err := os.Stat(filepath.Join(root, ".git")); err == nil && info.IsDir() {
 		out, err := exec.Command("git", "-C", root, "describe", "--tags", "--always", "--dirty").Output()
 		if err != nil {
@@ -228,7 +229,7 @@ func imageVersion(t *testing.T) string {
 	return line
 }
 
-// runAlone starts the image without any configuration, and stops it.
+// runStandalone starts the image without configuration and stops it again.
 func runAlone(t *testing.T) string {
 	t.Helper()
 	began := time.Now()
@@ -274,16 +275,16 @@ func checkStatic(t *testing.T, binary []byte) {
 	}
 }
 
-// project is docker-compose.yml, started under a name of its own.
+// composeProject is docker-compose.yml running under a unique project name.
 type project struct {
 	t    *testing.T
 	name string
 	file string
 
-	traffic, mcmp, admin map[string]string // replica → published address
+	traffic, mcmp, admin map[string]string // published address by replica name
 }
 
-// choosePorts uses the file as it is, or a copy with free ports if those of the file are taken.
+// choosePorts uses the file unchanged if its ports are free, and otherwise a copy with free ports.
 func (p *project) choosePorts() {
 	p.t.Helper()
 	b, err := os.ReadFile(p.file)
@@ -344,7 +345,7 @@ func (p *project) must(args ...string) {
 	}
 }
 
-// status is what `quorate status` says in a replica's container.
+// status returns the output of `quorate status` in a replica's container.
 func (p *project) status(replica string) (string, error) {
 	return p.compose("exec", "-T", replica, "quorate", "status")
 }
@@ -358,7 +359,8 @@ func (p *project) container(service string) string {
 	return strings.TrimSpace(out)
 }
 
-// ends checks that stopped services have ended in order, and returns how.
+// checkGracefulExit checks that the stopped services exited with code 0, and describes the order in
+// which they exited.
 func (p *project) ends(services []string) string {
 	p.t.Helper()
 	at := map[string]time.Time{}
@@ -381,7 +383,7 @@ func (p *project) ends(services []string) string {
 	return "exit 0 of all, in the order " + strings.Join(services, ", ")
 }
 
-// is returns an error if a service's container does not have this health.
+// checkHealth returns an error unless the service's container has the given health status.
 func (p *project) is(service, health string) error {
 	p.t.Helper()
 	if now := docker(p.t, "inspect", "-f", "{{.State.Health.Status}}", p.container(service)); now != health {
@@ -401,8 +403,7 @@ func exitOf(err error) int {
 	return -1
 }
 
-// visitShop makes n visits of one session of an example worker, each through
-// the next replica.
+// checkDemoSession sends n requests of one session to a demo worker, each through the next replica.
 func visitShop(t *testing.T, targets []string, n int) string {
 	t.Helper()
 	u := &user{conns: map[string]*userConn{}}

@@ -18,23 +18,24 @@ import (
 	"time"
 )
 
-// debian is a Debian system in a folder. Its processes, its network and its mounts are in namespaces
-// of their own, so every port is free there, and all of it ends with one process: also when the tests
-// end at their time limit.
+// debian is a Debian system in a directory. It has its own PID, network and mount namespaces, so
+// all ports are free, and everything in it ends with a single process, even if the test binary
+// times out.
 type debian struct {
 	t      *testing.T
 	dir    string
-	holder int // the pid of that process
+	holder int // PID of the process that holds the namespaces
 }
 
-// bootstrap makes a clean system in a new folder: the release that this machine has, from its mirror.
+// bootstrapDebian installs a clean system in a new directory, using the host's Debian release and
+// mirror.
 func bootstrap(t *testing.T) (dir string) {
 	t.Helper()
 	release, err := exec.Command("sh", "-c", ". /etc/os-release; echo $VERSION_CODENAME").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Without package lists apt names no mirror, and debootstrap takes its own.
+	// Without package lists, apt reports no mirror and debootstrap uses its default.
 	sites, err := exec.Command("apt-get", "indextargets", "--format", "$(SITE)", "Created-By: Packages").Output()
 	if err != nil {
 		t.Fatal(err)
@@ -50,7 +51,7 @@ func bootstrap(t *testing.T) (dir string) {
 	return dir
 }
 
-// newRoot is an empty folder with a short name: sockets are made in it.
+// newRootDir creates an empty directory whose path is short enough for Unix sockets.
 func newRoot(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "quorate-debian-")
@@ -58,7 +59,7 @@ func newRoot(t *testing.T) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		unmountBelow(t, dir) // what debootstrap leaves when it fails
+		unmountBelow(t, dir) // debootstrap leaves mounts behind when it fails
 		if err := os.RemoveAll(dir); err != nil {
 			t.Error(err)
 		}
@@ -69,7 +70,7 @@ func newRoot(t *testing.T) string {
 	return dir
 }
 
-// boot starts a copy of the system in a folder.
+// bootDebian starts a copy of the system in the directory from.
 func boot(t *testing.T, from string) *debian {
 	t.Helper()
 	d := &debian{t: t, dir: newRoot(t)}
@@ -98,14 +99,14 @@ func boot(t *testing.T, from string) *debian {
 	return d
 }
 
-// command runs a shell command in the system, as root.
+// command returns a command that runs a shell script as root in the system.
 func (d *debian) command(script string) *exec.Cmd {
 	return exec.Command("nsenter", "--target", strconv.Itoa(d.holder), "--mount", "--net", "--pid",
 		"chroot", d.dir, "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8", "DEBIAN_FRONTEND=noninteractive", "HOME=/root",
 		"sh", "-ec", script)
 }
 
-// run returns what a command printed. It must succeed.
+// run runs a shell script, which must succeed, and returns its output.
 func (d *debian) run(script string) string {
 	d.t.Helper()
 	out, err := d.command(script).CombinedOutput()
@@ -115,7 +116,7 @@ func (d *debian) run(script string) string {
 	return string(out)
 }
 
-// put copies a file into the system's /tmp.
+// copyIn copies a file to the system's /tmp and returns its path there.
 func (d *debian) put(file string) (as string) {
 	d.t.Helper()
 	b, err := os.ReadFile(file)
@@ -129,8 +130,8 @@ func (d *debian) put(file string) (as string) {
 	return as
 }
 
-// files are all files and folders with their contents' size, without the package managers' own, and the
-// accounts.
+// snapshot returns the mode and size of every file and directory, and the names of all users and
+// groups. It omits the package managers' own files.
 func (d *debian) files() map[string]string {
 	d.t.Helper()
 	found := map[string]string{}
@@ -170,13 +171,13 @@ func (d *debian) files() map[string]string {
 	return found
 }
 
-// unit is a service as the unit file in the system describes it.
+// unit is a service described by a systemd unit file in the system.
 type unit struct {
 	d     *debian
 	file  string
 	lines map[string][]string
 	heard *service
-	ended chan error // the service's end
+	ended chan error // receives the result when the service exits
 }
 
 func (d *debian) unit(file string) *unit {
@@ -202,8 +203,8 @@ func (u *unit) one(key string) string {
 	return u.lines[key][0]
 }
 
-// start does what systemd does for this unit: folders, limits, user and environment, then its command.
-// It returns when the service has said that it is ready.
+// start emulates systemd: it sets up the unit's directories, limits, user and environment, and runs
+// ExecStart. It returns when the service reports that it is ready.
 func (u *unit) start() {
 	t := u.d.t
 	t.Helper()
@@ -215,7 +216,7 @@ func (u *unit) start() {
 	if err := os.Chmod(u.d.dir+notify, 0o777); err != nil {
 		t.Fatal(err)
 	}
-	// Without the right to raise the limit of open files it is what this machine allows.
+	// Fall back to the hard limit if raising the open-file limit is not permitted.
 	cmd := u.d.command(fmt.Sprintf(`umask %s; ulimit -n %s 2>/dev/null || ulimit -n "$(ulimit -H -n)"; echo $$ >/run/quorate.pid
 exec chroot --userspec=%s: / env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin LANG=C.UTF-8 \
 	USER=%[3]s LOGNAME=%[3]s HOME="$(getent passwd %[3]s | cut -d: -f6)" SHELL="$(getent passwd %[3]s | cut -d: -f7)" \
@@ -244,7 +245,7 @@ exec chroot --userspec=%s: / env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbi
 	}
 }
 
-// reload runs the unit's commands for it.
+// reload runs the unit's ExecReload commands.
 func (u *unit) reload() {
 	u.d.t.Helper()
 	for _, command := range u.lines["ExecReload"] {
@@ -254,7 +255,7 @@ func (u *unit) reload() {
 	u.heard.hear("READY=1")
 }
 
-// stop ends the service as systemd does, and wants exit 0.
+// stop stops the service as systemd would, and expects exit code 0.
 func (u *unit) stop() {
 	u.d.t.Helper()
 	u.d.run("kill -TERM $(cat /run/quorate.pid)")
@@ -268,7 +269,7 @@ func (u *unit) stop() {
 	}
 }
 
-// serves holds the service to route: a worker registers, a request reaches it.
+// checkServes checks the installed version, then that a worker can register and receives a request.
 func (d *debian) serves(version string) {
 	d.t.Helper()
 	if out := d.run("quorate version"); !strings.HasPrefix(out, "quorate "+version+" (") {

@@ -23,8 +23,8 @@ import (
 	"github.com/quorate/quorate/internal/base/childproc"
 )
 
-// startDocker returns a Docker daemon. If none answers, it starts one that keeps everything in a
-// folder of its own and is ended, by its pid, with the test.
+// startDocker makes a Docker daemon available and returns a description of it. If none is running,
+// it starts one with a private data directory and stops it when the test ends.
 func startDocker(t *testing.T) string {
 	t.Helper()
 	if out, err := exec.Command("docker", "version", "-f", "{{.Server.Version}}").CombinedOutput(); err == nil {
@@ -34,7 +34,7 @@ func startDocker(t *testing.T) string {
 	if err != nil {
 		dockerd = "/usr/sbin/dockerd"
 	}
-	dir, err := os.MkdirTemp("", "quorate-docker-") // not t.TempDir: a socket's path must be short
+	dir, err := os.MkdirTemp("", "quorate-docker-") // the path of t.TempDir is too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +69,7 @@ func startDocker(t *testing.T) string {
 			t.Errorf("the daemon's folder stays: %v", err)
 		}
 	})
-	os.Setenv("DOCKER_HOST", socket) // t.Setenv allows no test beside this one; no other uses Docker
+	os.Setenv("DOCKER_HOST", socket) // t.Setenv forbids parallel tests; no other test uses Docker
 	t.Cleanup(func() { os.Unsetenv("DOCKER_HOST") })
 	waitFor(t, patience, "dockerd", func() error {
 		select {
@@ -83,7 +83,7 @@ func startDocker(t *testing.T) string {
 	return fmt.Sprintf("started %s, pid %d", dockerd, cmd.Process.Pid)
 }
 
-// docker runs a command that must succeed and returns its trimmed output.
+// runDocker runs a docker command, which must succeed, and returns its trimmed output.
 func docker(t *testing.T, args ...string) string {
 	t.Helper()
 	cmd := exec.Command("docker", args...)
@@ -96,7 +96,7 @@ func docker(t *testing.T, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// images are the ids of all images, with their parents.
+// listImages maps the ID of every image to the ID of its parent.
 func images(t *testing.T) map[string]string {
 	t.Helper()
 	parents := map[string]string{}
@@ -106,18 +106,18 @@ func images(t *testing.T) map[string]string {
 	return parents
 }
 
-// removeImages removes what the build made: the image quorate (or puts the name back where it was),
-// the steps on top of the builder image, and the builder image if it was made here.
+// removeImages undoes the build. It removes the quorate image (or restores the tag to its previous
+// image), the intermediate layers, and the builder image if the test created it.
 func removeImages(t *testing.T, before map[string]string, base string, made bool, mine string) {
 	t.Helper()
 	if mine != "" {
 		docker(t, "tag", mine, "quorate")
 	} else {
-		exec.Command("docker", "rmi", "quorate").Run() // there is none if the build failed
+		exec.Command("docker", "rmi", "quorate").Run() // does not exist if the build failed
 	}
 	baseID := docker(t, "inspect", "-f", "{{.Id}}", base)
 	parents := images(t)
-	for again := true; again; { // from the last step to the first
+	for again := true; again; { // children must be removed before their parents
 		again = false
 		for id := range parents {
 			if _, old := before[id]; old || id == baseID || !descends(parents, id, baseID) {
@@ -145,7 +145,8 @@ func descends(parents map[string]string, id, from string) bool {
 	return false
 }
 
-// builder returns the name of the Dockerfile's builder image, and whether it had to be made.
+// ensureBuilderImage returns the name of the Dockerfile's builder image and reports whether it had
+// to be created locally.
 func builder(t *testing.T) (name string, made bool) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(root, "Dockerfile"))
@@ -169,8 +170,8 @@ func builder(t *testing.T) (name string, made bool) {
 	return name, true
 }
 
-// importBuilder makes an image of the Go installation, a shell, certificates, and the modules that
-// go.mod names, as a module proxy in a folder.
+// importBuilder creates a builder image from the local Go installation, a shell, the CA
+// certificates, and a file-based module proxy with the dependencies in go.mod.
 func importBuilder(t *testing.T, name string) {
 	t.Helper()
 	goroot, cache := goEnv(t, "GOROOT"), goEnv(t, "GOMODCACHE")
@@ -220,7 +221,7 @@ func importBuilder(t *testing.T, name string) {
 	}
 }
 
-// gitFiles are the git program and the libraries that it needs.
+// gitFiles returns the paths of the git executable and its shared libraries.
 func gitFiles(t *testing.T) (git string, libraries []string) {
 	t.Helper()
 	git, err := exec.LookPath("git")
@@ -243,7 +244,7 @@ func goEnv(t *testing.T, key string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// addTree adds a folder, without data that only tests read.
+// addTree adds a directory tree to the archive, omitting testdata directories.
 func addTree(w *tar.Writer, dir, as string) error {
 	return filepath.WalkDir(dir, func(file string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -263,8 +264,8 @@ func addTree(w *tar.Writer, dir, as string) error {
 	})
 }
 
-// addCompiled adds what `make build` has compiled, out of Go's cache, so that the image's build
-// only has to link. With flags other than those of the Dockerfile it would compile everything.
+// addCompiled adds the build cache entries of `make build`, so that the image build only has to
+// link. They are used only if they were compiled with the same flags as in the Dockerfile.
 func addCompiled(w *tar.Writer, cache, as string) error {
 	cmd := exec.Command("go", "list", "-export", "-deps", "-f", "{{.Export}}", "./cmd/quorate")
 	cmd.Dir = root
@@ -273,7 +274,7 @@ func addCompiled(w *tar.Writer, cache, as string) error {
 	if err != nil {
 		return fmt.Errorf("go list: %w", err)
 	}
-	wanted := map[string]bool{fmt.Sprintf("%x", sha256.Sum256(nil)): true} // the output of a compiler, which is mostly empty
+	wanted := map[string]bool{fmt.Sprintf("%x", sha256.Sum256(nil)): true} // the compiler's output, which is usually empty
 	for _, file := range strings.Fields(string(out)) {
 		wanted[strings.TrimSuffix(filepath.Base(file), "-d")] = true
 	}
@@ -282,7 +283,7 @@ func addCompiled(w *tar.Writer, cache, as string) error {
 			return err
 		}
 		output, _ := strings.CutSuffix(d.Name(), "-d")
-		if strings.HasSuffix(output, "-a") { // of an action: it names its output
+		if strings.HasSuffix(output, "-a") { // an action entry, which refers to its output
 			text, err := os.ReadFile(file)
 			words := strings.Fields(string(text))
 			if err != nil || len(words) < 3 {

@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
-// Two Tomcats behind mod_jk move to quorate: what migrate makes of workers.properties and httpd.conf starts,
-// and each user stays with the Tomcat of the session.
+// Two Tomcats are migrated from mod_jk. quorate starts with the configuration that migrate
+// generates from workers.properties and httpd.conf, and sessions stay sticky.
 func TestCheckFromModJK(t *testing.T) {
 	t.Parallel()
 	classes, dir, users := buildTomcat(t), t.TempDir(), reserve(t)
@@ -26,7 +26,7 @@ func TestCheckFromModJK(t *testing.T) {
 	}
 	properties := "worker.list=lb\nworker.lb.type=lb\nworker.lb.balance_workers=node1,node2\n"
 	for _, route := range []string{"node1", "node2"} {
-		// They know nothing of quorate: nobody listens where they want to register.
+		// The Tomcats are unaware of quorate: nothing listens on their MCMP address.
 		w := startTomcat(t, classes, route, []string{reserve(t)}, "-Dprotocol=AJP/1.3")
 		properties += fmt.Sprintf("worker.%s.type=ajp13\nworker.%[1]s.host=127.0.0.1\nworker.%[1]s.port=%s\n", route, w.port)
 	}

@@ -13,10 +13,10 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// `go install github.com/quorate/quorate/cmd/quorate@v0.9.0` works in an empty folder, outside of any
-// module, for a repository that has this tag. What it makes tells that version and routes a request.
+// `go install github.com/quorate/quorate/cmd/quorate@v0.9.0` works outside any module, given a
+// repository with that tag. The installed binary reports the version and routes a request.
 func TestCheckGoInstall(t *testing.T) {
-	t.Parallel() // it measures nothing
+	t.Parallel()
 	rows := report{t: t}
 	defer rows.print()
 	dir := t.TempDir()
@@ -34,7 +34,8 @@ func TestCheckGoInstall(t *testing.T) {
 	repository := filepath.Join(dir, "repository")
 	run(root, "git", "clone", "-q", "--no-local", ".", repository)
 	run(repository, "git", "tag", "v0.9.0")
-	// The module's address leads to that clone. With -pgo=off, what other modules have is compiled already.
+	// Redirect the module's URL to the clone. -pgo=off lets the build reuse the compiled
+	// dependencies.
 	gitConfig := filepath.Join(dir, "gitconfig")
 	if err := os.WriteFile(gitConfig, []byte("[url \"file://"+repository+"\"]\n\tinsteadOf = https://github.com/quorate/quorate\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -45,7 +46,7 @@ func TestCheckGoInstall(t *testing.T) {
 		"GOPRIVATE":         "github.com/quorate",
 		"GOMODCACHE":        filepath.Join(dir, "modules"),
 		"GOPROXY":           "file://" + filepath.ToSlash(modules) + "/cache/download," + proxy,
-		"GOSUMDB":           "off", // what is in that cache was checked by go.sum
+		"GOSUMDB":           "off", // the cached modules were already verified against go.sum
 		"GOFLAGS":           "-modcacherw -trimpath -pgo=off",
 		"GOBIN":             filepath.Join(dir, "bin"),
 	} {

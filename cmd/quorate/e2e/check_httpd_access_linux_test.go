@@ -13,10 +13,10 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Files with random sections about who may come in. The same requests must be refused as with httpd. A failure names its
-// seed, which makes the same file again.
+// With randomly generated access control sections, quorate must refuse the same requests as httpd.
+// A failure reports the seed that reproduces the configuration.
 func TestCheckHTTPDRandomAccess(t *testing.T) {
-	t.Parallel() // it measures nothing
+	t.Parallel()
 	randomAccess(t, 1)
 }
 
@@ -62,10 +62,10 @@ func randomAccess(t *testing.T, seed uint64) {
 	}
 }
 
-// clients of the random files.
+// randomClients are the client addresses used with the random configurations.
 var clients = []string{"127.1.0.1", "127.1.0.2", "127.2.0.1"}
 
-// author writes random sections.
+// confGenerator generates random httpd configuration sections.
 type author struct{ *rand.Rand }
 
 func (a author) one(of ...string) string { return of[a.IntN(len(of))] }
@@ -97,7 +97,7 @@ func wrapped(name, body string) string {
 	return fmt.Sprintf("<%s>\n%s</%s>\n", name, body, kind)
 }
 
-// required is a Require, or some of them.
+// requireDirectives returns a Require directive or a nested group of them.
 func (a author) required(depth int) string {
 	kind := a.IntN(10)
 	if depth > 1 {
@@ -126,7 +126,7 @@ func (a author) network() string {
 	return a.one("127.1", "127.1.0.1", "127.1.0.2", "127.2.0.1 127.1.0.1", "127")
 }
 
-// byHost are directives of mod_access_compat.
+// compatDirectives returns Order, Deny and Allow directives of mod_access_compat.
 func (a author) byHost() (text string) {
 	if a.IntN(4) > 0 {
 		text = "Order " + a.one("deny,allow", "allow,deny", "mutual-failure") + "\n"

@@ -16,23 +16,24 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Debian's httpd with a configuration, and quorate with what `quorate migrate` makes of it, get the
-// same requests. Whoever moves from one to the other must get the same answers, and the workers the
-// same requests; or the report of migrate names the difference. A request that httpd refused must
-// never reach a worker.
+// Sends the same requests to Debian's httpd and to quorate, which runs the configuration that
+// `quorate migrate` generates from httpd's. Clients must get the same responses and workers the
+// same requests, unless the migration report mentions the difference. A request that httpd refuses
+// must never reach a worker.
 //
-// Each folder of testdata/httpd is one configuration:
+// Each directory in testdata/httpd is one configuration:
 //
-//	httpd.conf   as people have it. @address@ is where the server listens, @root@ its ServerRoot, @80@ a free
-//	             port that stands for 80, @mcmp@ the port for workers, @dead@ one where nobody listens.
-//	             Any other @name@ is the port of a worker with this name
-//	beside.yaml  see configuration
-//	others       files that httpd.conf names
+//	httpd.conf   a realistic configuration with placeholders: @address@ is the listen address,
+//	             @root@ the ServerRoot, @80@ a free port that stands for 80, @mcmp@ the MCMP port
+//	             and @dead@ a closed port. Any other @name@ is the port of the worker of that name.
+//	beside.yaml  the requests and expected differences; see scenario
+//	other files  files that httpd.conf refers to
 //
-// Debian has no mod_proxy_cluster. So httpd's copy is without its directives, and its balancers get
-// a <Proxy balancer://NAME> with the same workers that register with quorate by MCMP.
+// Debian does not package mod_proxy_cluster. Its directives are therefore removed from httpd's
+// copy, and each of its balancers gets a <Proxy balancer://NAME> section with the workers that
+// register with quorate over MCMP.
 func TestCheckHTTPDBeside(t *testing.T) {
-	t.Parallel() // it measures nothing
+	t.Parallel()
 	folders, err := os.ReadDir("testdata/httpd")
 	if err != nil {
 		t.Fatal(err)
@@ -61,13 +62,13 @@ func TestCheckHTTPDBeside(t *testing.T) {
 	t.Logf("figure: httpd beside quorate: %d configurations, %s", len(folders), all)
 }
 
-// configuration is what beside.yaml says, and the lines of all files of httpd.
+// scenario is the content of beside.yaml together with the lines of all httpd configuration files.
 type configuration struct {
-	About       string       // who has such a file
-	Whole       bool         // migrate converts all of it: its report has no line with "!"
-	AJP         bool         // workers that register speak AJP
-	Requests    []*question  // besides those that are made from httpd.conf
-	Differences []*exception // those that are allowed
+	About       string       // the kind of site that uses such a configuration
+	Whole       bool         // migrate converts everything: no line of its report starts with "!"
+	AJP         bool         // the workers that register over MCMP use AJP
+	Requests    []*question  // in addition to those generated from httpd.conf
+	Differences []*exception // the permitted differences
 
 	folder string
 	lines  []line
@@ -75,11 +76,11 @@ type configuration struct {
 
 type line struct{ where, text string }
 
-// exception allows the differences that match a regular expression.
+// allowedDifference permits the differences that match the regular expression Of.
 type exception struct {
 	Of     *regexp.Regexp
-	Report *regexp.Regexp // for the item with "!" or the warning that names it
-	Known  string         // or a sentence: what is not mended yet
+	Report *regexp.Regexp // matches the "!" item or warning that mentions the difference
+	Known  string         // alternatively, describes a known defect
 
 	met bool
 }
@@ -116,7 +117,7 @@ func readConfiguration(t *testing.T, folder string) *configuration {
 	return c
 }
 
-// comparison counts what was compared.
+// comparison counts the compared requests and the differences by category.
 type comparison struct{ requests, named, known, others int }
 
 func (c *comparison) add(o comparison) {
@@ -130,7 +131,7 @@ func (c comparison) String() string {
 	return fmt.Sprintf("%d requests; differences: %d named by the report, %d known, %d others", c.requests, c.named, c.known, c.others)
 }
 
-// allows says whether a difference is expected, and counts it.
+// allows reports whether a difference is expected, and counts it in sum.
 func (c *configuration) allows(difference string, sum *comparison) bool {
 	for _, e := range c.Differences {
 		if e.Of.MatchString(difference) {
@@ -147,10 +148,10 @@ func (c *configuration) allows(difference string, sum *comparison) bool {
 	return false
 }
 
-// shown is how many differences of one configuration are printed with both answers.
+// maxDetailed is the number of differences per configuration that are printed with both responses.
 const shown = 6
 
-// compare starts both servers with a configuration and compares their answers.
+// compareServers starts both servers with the configuration in folder and compares their responses.
 func compare(t *testing.T, folder string) (sum comparison) {
 	s := newSite(t, readConfiguration(t, folder))
 	httpd := s.httpd()
@@ -185,7 +186,7 @@ func compare(t *testing.T, folder string) (sum comparison) {
 	return sum
 }
 
-// judge compares the answers to a request.
+// compareResponses reports the unexpected differences between the two responses to a request.
 func (s *site) judge(r *question, httpd, quorate *outcome, sum *comparison) {
 	differences := httpd.differences(r, quorate)
 	opened := httpd.refused() && quorate.worker != ""
@@ -195,7 +196,7 @@ func (s *site) judge(r *question, httpd, quorate *outcome, sum *comparison) {
 	for _, d := range differences {
 		text := r.String() + ": " + d
 		if opened {
-			sum.others++ // nothing allows that
+			sum.others++ // never permitted
 		} else if s.allows(plain(text), sum) {
 			continue
 		}
@@ -206,14 +207,15 @@ func (s *site) judge(r *question, httpd, quorate *outcome, sum *comparison) {
 	}
 }
 
-// both is the two answers, and the line of httpd.conf that seems to be about them.
+// describeDifference formats both responses and the line of httpd.conf that probably causes the
+// difference.
 func (c *configuration) both(r *question, difference string, h, q *outcome) string {
 	l := c.cause(r, difference)
 	return fmt.Sprintf("%s: %s\nhttpd:   %s\nquorate: %s\n", l.where, l.text, h, q)
 }
 
-// cause is the last line that names the header that differs, or else the one with the longest path
-// that the request's path begins with.
+// likelyCause returns the first line that mentions the differing header, or else the line with the
+// longest path that is a prefix of the request path.
 func (c *configuration) cause(r *question, difference string) (found line) {
 	header, _, _ := strings.Cut(difference, ": ")
 	header = strings.ToLower(header[strings.LastIndex(header, " ")+1:])

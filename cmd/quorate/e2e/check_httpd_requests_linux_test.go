@@ -19,16 +19,16 @@ import (
 	"strings"
 )
 
-// question is a request for both servers.
+// testRequest is a request that is sent to both servers.
 type question struct {
-	URL         string            // its port is a placeholder's name; none: 80 or 443
+	URL         string            // the port is the name of a placeholder; default 80 or 443
 	Method      string            // default GET
-	From        string            // the client's address, default 127.0.0.1
-	Headers     map[string]string // as they are written
-	Body        int               // bytes
-	Certificate bool              // the client has one
-	Session     bool              // the client comes again with the cookies that it got
-	Status      int               // of httpd, so that httpd.conf is known to do what it is for
+	From        string            // source address, default 127.0.0.1
+	Headers     map[string]string // sent verbatim
+	Body        int               // size in bytes
+	Certificate bool              // present a client certificate
+	Session     bool              // repeat the request with the cookies of the first response
+	Status      int               // expected from httpd, to verify that httpd.conf works as intended
 }
 
 func (r *question) String() string {
@@ -56,7 +56,7 @@ func (r *question) path() string {
 	return "/"
 }
 
-// What httpd.conf names.
+// These patterns extract host names, ports, paths and networks from httpd.conf.
 var (
 	aName    = regexp.MustCompile(`(?i)^Server(?:Name|Alias)\s+(.+)`)
 	aPort    = regexp.MustCompile(`(?i)^Listen\s.*@(\d+)@`)
@@ -64,11 +64,12 @@ var (
 	aNetwork = regexp.MustCompile(`\b127(?:\.\d+){1,3}`)
 )
 
-// generated is how many requests are made for each configuration, beside its own.
+// maxGeneratedRequests limits the requests that are generated for a configuration in addition to
+// its own.
 const generated = 150
 
-// requests are the configuration's own, and some of those that combine hosts, ports, paths, clients,
-// methods and headers.
+// requests returns the scenario's own requests and a sample of generated combinations of hosts,
+// ports, paths, clients, methods and headers.
 func (s *site) requests() []*question {
 	var hosts, ports, paths []string
 	clients := []string{httpdAddress, "127.9.9.9"}
@@ -91,7 +92,7 @@ func (s *site) requests() []*question {
 			add(&ports, m[1])
 		}
 		if m := aPath.FindStringSubmatch(l.text); m != nil && m[1] != "/" {
-			// As it is, below it, beside it, and as somebody writes it who wants to get past a rule.
+			// The path itself, paths below and next to it, and spellings that might bypass a rule.
 			p := strings.TrimSuffix(m[1], "/")
 			add(&paths, p, p+"/", p+"/page?a=1", p+"x", "/"+p, fmt.Sprintf("/%%%x%s", p[1], p[2:]), "/x/.."+p)
 		}
@@ -125,7 +126,7 @@ func (s *site) requests() []*question {
 	for i, method := range []string{"HEAD", "OPTIONS", "DELETE", "POST", "PUT", "PATCH"} {
 		combine(method, i/3*20, hosts[:1], clients[:1])
 	}
-	fixed := rand.New(rand.NewPCG(1, 2)) // the same ones each time
+	fixed := rand.New(rand.NewPCG(1, 2)) // the same sample in every run
 	fixed.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	all = all[:min(len(all), generated)]
 	for _, r := range s.Requests {
@@ -150,12 +151,12 @@ func urlOf(port, host, path string) string {
 	return scheme + "://" + host + path
 }
 
-// server is httpd or quorate as users see it.
+// server is httpd or quorate as seen by clients.
 type server struct {
 	*site
 	address string
-	clients map[string]*http.Transport // by client: each has connections of its own
-	names   *strings.Replacer          // puts the usual ports for the free ones into what was answered
+	clients map[string]*http.Transport // each client has its own connections
+	names   *strings.Replacer          // replaces the free ports in responses with the ports that they stand for
 }
 
 func (s *site) server(address string) *server {
@@ -170,7 +171,7 @@ func (s *site) server(address string) *server {
 		usual := ":" + name
 		if name == "80" || name == "443" {
 			usual = ""
-		} else if _, err := strconv.Atoi(name); err != nil { // which of the same workers answers is left to chance
+		} else if _, err := strconv.Atoi(name); err != nil { // either of two equivalent workers may respond
 			usual = strings.TrimRight(usual, "0123456789")
 		}
 		pairs = append(pairs, fmt.Sprintf(":%d", port), usual)
@@ -179,14 +180,14 @@ func (s *site) server(address string) *server {
 	return x
 }
 
-// client is the connections of one user.
+// transport returns the connection pool of the client that sends r.
 func (s *server) client(r *question) *http.Transport {
 	key := fmt.Sprint(r.From, r.Certificate)
 	if s.clients[key] == nil {
 		how := &tls.Config{InsecureSkipVerify: true}
 		if r.Certificate {
-			// Go cannot show a certificate after a handshake of TLS 1.3, when httpd asks for one
-			// location only.
+			// Go does not support TLS 1.3 post-handshake authentication, which httpd uses when only
+			// one location requires a certificate.
 			how.Certificates = []tls.Certificate{s.ca.Issue("Partner").TLS}
 			how.MaxVersion, how.Renegotiation = tls.VersionTLS12, tls.RenegotiateFreelyAsClient
 		}
@@ -202,7 +203,7 @@ func (s *server) client(r *question) *http.Transport {
 	return s.clients[key]
 }
 
-// send sends r once, with further cookies.
+// send sends r once, adding the given cookies.
 func (s *server) send(r *question, cookies []*http.Cookie) (*http.Response, string, error) {
 	u, err := url.Parse(s.fill(r.URL, s.address, ""))
 	s.must(err)
@@ -234,22 +235,22 @@ func (s *server) send(r *question, cookies []*http.Cookie) (*http.Response, stri
 	return resp, string(page), err
 }
 
-// outcome is what came of a request.
+// outcome is the observable result of a request.
 type outcome struct {
 	facts  map[string]string
-	worker string // that answered; "": httpd or quorate did
-	usual  bool   // httpd made the page itself
-	text   string // for people
+	worker string // the worker that responded, or "" if httpd or quorate did
+	usual  bool   // the body is httpd's default page
+	text   string // human-readable form
 }
 
 func (a *outcome) String() string { return a.text }
 
-// refused says whether httpd kept the request from the workers.
+// refused reports whether the server rejected the request without forwarding it to a worker.
 func (a *outcome) refused() bool {
 	return a.worker == "" && slices.Contains([]string{"401", "403", "404"}, a.facts["status"])
 }
 
-// ask sends r and takes the answer apart.
+// observe sends r and returns its outcome.
 func (s *server) ask(r *question) *outcome {
 	resp, page, err := s.send(r, nil)
 	if err != nil {
@@ -274,8 +275,9 @@ func (s *server) ask(r *question) *outcome {
 	return a
 }
 
-// Headers that say nothing about the configuration. The second list is for pages that the servers make
-// themselves, the third for what workers get.
+// These headers do not depend on the configuration and are not compared. The lists apply to all
+// responses, to responses that the servers generate themselves, and to the requests that workers
+// receive.
 var (
 	ofEachAnswer = []string{"Connection", "Content-Length", "Date", "Keep-Alive", "Server", echoHeader}
 	ofOwnPages   = []string{"Accept-Ranges", "Allow", "Cache-Control", "Content-Type", "Etag", "Last-Modified", "Pragma", "Retry-After", "Vary"}
@@ -312,7 +314,7 @@ func (s *server) read(r *question, resp *http.Response, page string) *outcome {
 			a.facts["header "+name] = strings.Join(values, " | ")
 		}
 	}
-	if to, err := resp.Location(); err == nil { // a path and the whole address are the same to a browser
+	if to, err := resp.Location(); err == nil { // a relative and an absolute URL are equivalent
 		a.facts["header Location"] = plain(to.String())
 	}
 	if cookies := resp.Cookies(); len(cookies) > 0 {
@@ -330,10 +332,11 @@ func (s *server) read(r *question, resp *http.Response, page string) *outcome {
 	return a
 }
 
-// needless are escapes that mean the same as the character: httpd writes paths anew.
+// unreservedEscape matches percent-encoded unreserved characters, which httpd decodes when it
+// normalizes a path.
 var needless = regexp.MustCompile(`%(?:3[0-9]|[46][1-9A-Fa-f]|[57][0-9Aa]|2[DdEe]|5[Ff]|7[Ee])`)
 
-// plain is text without them.
+// decodeUnreserved decodes the percent-encoded unreserved characters in text.
 func plain(text string) string {
 	return needless.ReplaceAllStringFunc(text, func(escape string) string {
 		s, _ := url.PathUnescape(escape)
@@ -341,22 +344,22 @@ func plain(text string) string {
 	})
 }
 
-// what quorate adds for workers, where httpd says nothing.
+// addedByQuorate lists the request headers that only quorate adds.
 var added = []string{"worker got X-Request-Id", "worker got Quorate-Passed", "worker got X-Forwarded-Proto", "worker got X-Forwarded-Port"}
 
-// differences are the facts in which quorate's answer to r is another one. If the status is another one,
-// or only one of them asked a worker, the other facts follow from that. docs/migration.md names what is
-// passed over here.
+// differences lists the facts in which quorate's outcome for r differs from a, which is httpd's. If
+// the status differs, or only one server forwarded the request, the remaining facts follow from
+// that and are omitted. docs/migration.md documents the differences that are ignored here.
 func (a *outcome) differences(r *question, quorate *outcome) (list []string) {
 	h, q := a.facts["status"], quorate.facts["status"]
 	own := a.worker == "" && quorate.worker == ""
 	switch {
 	case own && q == "404" && (h == "405" || r.Method == http.MethodOptions):
-		return nil // httpd tells the methods of files that are not there
+		return nil // httpd checks the method even if the file does not exist
 	case own && q == "403" && h == "none":
-		return nil // httpd breaks off the handshake without a certificate
+		return nil // httpd aborts the handshake if there is no client certificate
 	case own && q == "400" && a.refused():
-		return nil // a path that quorate refuses before it looks at the rules
+		return nil // quorate rejects the path before it evaluates the rules
 	}
 	names := slices.Collect(maps.Keys(a.facts))
 	for name := range quorate.facts {
@@ -374,8 +377,8 @@ func (a *outcome) differences(r *question, quorate *outcome) (list []string) {
 		case h == q:
 		case name == "page" && a.usual:
 		case h == "" && slices.Contains(added, name):
-		case h == "" && own && a.facts["status"] >= "400" && strings.HasPrefix(name, "header "): // Header without "always" leaves out httpd's own errors
-		case name == "header Location" && strings.HasPrefix(h, "http://127.0.0.1:"): // of a worker: no user gets there
+		case h == "" && own && a.facts["status"] >= "400" && strings.HasPrefix(name, "header "): // Header without "always" does not apply to httpd's own errors
+		case name == "header Location" && strings.HasPrefix(h, "http://127.0.0.1:"): // a worker's address, which no client can reach
 		default:
 			list = append(list, fmt.Sprintf("%s: httpd %.200q, quorate %.200q", name, h, q))
 		}

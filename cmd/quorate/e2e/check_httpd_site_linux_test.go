@@ -25,26 +25,26 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Both servers have the same ports, each on an address of its own.
+// Both servers listen on the same ports, each on its own address.
 const (
 	httpdAddress   = "127.0.0.1"
 	quorateAddress = "127.0.0.2"
 )
 
-// site is a configuration at work.
+// site is a running scenario.
 type site struct {
 	*configuration
 	t       *testing.T
 	dir     string
 	ports   map[string]int // by placeholder
 	workers []*echo
-	ca      testcert.Certificate // signs the certificates of clients
+	ca      testcert.Certificate // issues the client certificates
 }
 
 func newSite(t *testing.T, c *configuration) *site {
 	t.Helper()
 	s := &site{configuration: c, t: t, dir: t.TempDir(), ports: map[string]int{}, ca: testcert.New("Partners")}
-	// httpd's processes give up root's rights, and read files below it.
+	// httpd's child processes drop root privileges and must still read these directories.
 	for _, dir := range []string{filepath.Dir(s.dir), s.dir} {
 		s.must(os.Chmod(dir, 0o755))
 	}
@@ -60,7 +60,7 @@ func (s *site) must(err error) {
 
 var placeholder = regexp.MustCompile(`@\w+@`)
 
-// fill puts values for the placeholders into text.
+// expand replaces the placeholders in text.
 func (s *site) fill(text, address, root string) string {
 	return placeholder.ReplaceAllStringFunc(text, func(p string) string {
 		switch name := strings.Trim(p, "@"); name {
@@ -74,7 +74,7 @@ func (s *site) fill(text, address, root string) string {
 	})
 }
 
-// port is that of a placeholder. Workers are started when their port is needed.
+// port returns the port for a placeholder. A worker is started the first time its port is needed.
 func (s *site) port(name string) int {
 	if port, ok := s.ports[name]; ok {
 		return port
@@ -91,7 +91,7 @@ func (s *site) port(name string) int {
 	return w.port
 }
 
-// write makes a ServerRoot with the files of the configuration. change may alter the text of each.
+// writeServerRoot creates a ServerRoot with the scenario's files, passing each through change.
 func (s *site) write(name, address string, change func(string) string) (root string) {
 	s.t.Helper()
 	root = filepath.Join(s.dir, name)
@@ -113,17 +113,17 @@ func (s *site) write(name, address string, change func(string) string) (root str
 	return root
 }
 
-// modCluster are the directives that Debian's httpd does not know.
+// modClusterDirective matches the directives that Debian's httpd does not support.
 var modCluster = regexp.MustCompile(`(?im)^[ \t]*(LoadModule\s+(proxy_cluster|manager|cluster_slotmem|advertise)_module|` +
 	`Enable(MCPM|MCMP)Receive|EnableWsTunnel|EnableOptions|ManagerBalancerName|MemManagerFile|ServerAdvertise|Advertise\w+|` +
 	`AllowDisplay|AllowCmd|CheckNonce|CreateBalancers|UseAlias|Max(node|host|context)|PersistSlots)\b`)
 
-// httpdModules are what distributions load.
+// httpdModules lists the modules that distributions typically load.
 var httpdModules = strings.Fields(`mpm_event access_compat alias allowmethods auth_basic authn_core authn_file authz_core
 	authz_host authz_user deflate dir env expires filter headers lbmethod_bybusyness lbmethod_byrequests lbmethod_bytraffic mime
 	proxy proxy_ajp proxy_balancer proxy_http proxy_wstunnel remoteip reqtimeout rewrite setenvif slotmem_shm socache_shmcb ssl status`)
 
-// httpd starts it. Its end comes with that of the test.
+// startHTTPD runs httpd until the test ends.
 func (s *site) httpd() *server {
 	s.t.Helper()
 	root := s.write("httpd", httpdAddress, func(text string) string { return modCluster.ReplaceAllString(text, "#$0") })
@@ -131,9 +131,10 @@ func (s *site) httpd() *server {
 	for _, m := range httpdModules {
 		fmt.Fprintf(&b, "LoadModule %s_module modules/mod_%s.so\n", m, m)
 	}
-	// MaxKeepAliveRequests: which request ends a connection depends on those before it.
-	// AsyncRequestWorkerFactor: a client keeps a connection for each host. With more than httpd allows, the next one would
-	// wait for KeepAliveTimeout.
+	// MaxKeepAliveRequests is unlimited, because otherwise the request that closes a connection
+	// would depend on earlier requests. AsyncRequestWorkerFactor is high, because a client keeps
+	// one connection per host, and a connection above httpd's limit would wait for
+	// KeepAliveTimeout.
 	b.WriteString(`DefaultRuntimeDir run
 PidFile run/httpd.pid
 TypesConfig /dev/null
@@ -187,7 +188,8 @@ MaxKeepAliveRequests 0
 
 var aBalancer = regexp.MustCompile(`(?i)(<Proxy\s+"?)?balancer://([\w.-]+)`)
 
-// registering are the balancers without a <Proxy>: their workers register by MCMP.
+// dynamicBalancers returns the balancers that have no <Proxy> section. Their workers register over
+// MCMP.
 func (c *configuration) registering() (names []string) {
 	var fixed []string
 	for _, l := range c.lines {
@@ -202,10 +204,11 @@ func (c *configuration) registering() (names []string) {
 	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(fixed, name) })
 }
 
-// membersOf names the workers that register for a balancer.
+// membersOf returns the names of the workers that register for a balancer.
 func membersOf(balancer string) []string { return []string{balancer + "1", balancer + "2"} }
 
-// quorate starts a replica with the converted configuration. report is what migrate leaves to people.
+// startQuorate starts a replica with the converted configuration. It also returns the report items
+// that need manual action.
 func (s *site) quorate() (*server, []string, error) {
 	s.t.Helper()
 	root := s.write("quorate", quorateAddress, func(text string) string { return text })
@@ -267,8 +270,8 @@ func (s *site) quorate() (*server, []string, error) {
 	})
 }
 
-// migrate converts httpd.conf. It returns the items with "!" and the warnings, and the number of workers
-// that the new file has.
+// migrate converts httpd.conf and writes the result to file. It returns the "!" items and warnings,
+// and the number of static workers in the result.
 func (s *site) migrate(root, file string) (report []string, workers int) {
 	s.t.Helper()
 	var complaints bytes.Buffer
@@ -295,7 +298,7 @@ func (s *site) migrate(root, file string) (report []string, workers int) {
 	return append(report, result.Warnings...), len(made.Shared.Workers)
 }
 
-// register tells quorate of a worker that serves everything.
+// register registers a worker for the root context over MCMP.
 func (s *site) register(ctx context.Context, balancer, name, at string) {
 	s.t.Helper()
 	node := client.Node{Route: name, Balancer: balancer, Host: "127.0.0.1", Port: s.port(name)}

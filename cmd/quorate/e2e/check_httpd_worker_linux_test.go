@@ -21,14 +21,14 @@ import (
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// echoHeader is the header in which a worker says what it received. So it also can for HEAD and for
-// redirects.
+// echoHeader carries the request that a worker received. Unlike a body, a header also works for
+// HEAD requests and redirects.
 const echoHeader = "X-Received"
 
-// received is a request as it came to a worker.
+// receivedRequest is a request as a worker received it.
 type received struct {
 	Worker, Method, Path, Host string
-	Client                     string // AJP tells its address
+	Client                     string // the client address, for AJP only
 	Headers                    http.Header
 	Body                       int
 }
@@ -40,8 +40,8 @@ func (r *received) text() string {
 	return fmt.Sprintf("%+v", *r)
 }
 
-// echo is a worker that speaks HTTP, HTTPS and AJP on one port. The query of a request may ask for an
-// answer: status=503, location=/next, cookie=NAME=VALUE, session.
+// echoWorker serves HTTP, HTTPS and AJP on a single port. Query parameters select the response:
+// status=503, location=/next, cookie=NAME=VALUE or session.
 type echo struct {
 	t     *testing.T
 	name  string
@@ -50,7 +50,7 @@ type echo struct {
 	group sync.WaitGroup
 }
 
-// newEcho starts a worker. It ends after those that have connections to it.
+// startEchoWorker starts a worker. Its cleanup waits until its peers have closed their connections.
 func newEcho(t *testing.T, name string) *echo {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -74,7 +74,7 @@ func newEcho(t *testing.T, name string) *echo {
 	return e
 }
 
-// peeked is a connection whose first bytes were looked at.
+// peekedConn is a connection whose first bytes are already buffered in a reader.
 type peeked struct {
 	net.Conn
 	in *bufio.Reader
@@ -137,7 +137,7 @@ func (e *echo) ajp(c net.Conn, in *bufio.Reader) {
 		}
 		length, _ := strconv.Atoi(q.Header("Content-Length"))
 		body := 0
-		for body < length { // the first packet comes unasked
+		for body < length { // the first body packet arrives unsolicited
 			if body > 0 {
 				io.WriteString(c, ajptest.Ask(8186))
 			}
@@ -168,12 +168,12 @@ func (e *echo) ajp(c net.Conn, in *bufio.Reader) {
 	}
 }
 
-// answer is what the worker says: names and values of headers alternate.
+// buildResponse returns the response to r. lines holds alternating header names and values.
 func (e *echo) answer(r *received) (status int, lines []string, page string) {
 	r.Worker = e.name
 	text, err := json.Marshal(r)
 	if err != nil {
-		panic(err) // it has only texts and a number
+		panic(err) // strings and an integer always marshal
 	}
 	page = strings.Repeat("A page of "+strings.TrimRight(e.name, "0123456789")+".\n", 20)
 	status = http.StatusOK
@@ -184,7 +184,7 @@ func (e *echo) answer(r *received) (status int, lines []string, page string) {
 		status = n
 	}
 	if to := asked.Get("location"); to != "" {
-		if strings.HasPrefix(to, "/") { // as Tomcat does it
+		if strings.HasPrefix(to, "/") { // Tomcat makes the URL absolute
 			to = "http://" + r.Host + to
 		}
 		status = http.StatusFound

@@ -13,9 +13,9 @@ import (
 	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
-// shortKeepAlive sends about ten POSTs a second to a Tomcat that closes connections after a second
-// without a request. They come evenly, in bursts a second apart, and at random. So connections are
-// reused, too old, or just being closed.
+// testShortKeepAlive sends about ten POSTs per second to a Tomcat that closes connections after one
+// idle second. The requests are sent evenly, in bursts one second apart, and at random intervals,
+// so that they find connections that are reusable, expired or just being closed.
 func shortKeepAlive(t *testing.T, lasts time.Duration) {
 	c := prepare(t, clusterConfig{Replicas: 1})
 	c.startAll()

@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
-// A real Tomcat has more host names and applications than the limits allow, and some with long and
-// odd paths. It is served, also after the replica was restarted, and never removes itself. When the
-// limits are raised, it serves all.
+// A real Tomcat exceeds the limits on aliases and contexts, and some of its paths are long or
+// unusual. It still receives requests, even after the replica restarts, and never unregisters. Once
+// the limits are raised, all its applications are served.
 func TestCheckTomcatOverLimits(t *testing.T) {
 	t.Parallel()
 	classes := buildTomcat(t)
@@ -51,7 +51,7 @@ func TestCheckTomcatOverLimits(t *testing.T) {
 	}
 	calm("at first")
 	c.stop(0)
-	time.Sleep(3 * statusPeriod) // the worker notices
+	time.Sleep(3 * statusPeriod) // let the worker notice the outage
 	c.start(0)
 	c.waitHealthy(0)
 	waitFor(t, patience, "the worker to register again", func() error {

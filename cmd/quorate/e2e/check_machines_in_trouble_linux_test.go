@@ -10,16 +10,16 @@ import (
 	"time"
 )
 
-// Three machines meet one trouble after the other: a power cut while there is no DNS, a disk that turns read-only,
-// logs that nobody reads, and new addresses for all. Users are served through each
-// replica all the time, and the cluster is whole again without an operator.
+// Three hosts go through a series of faults: a power failure during a DNS outage, a disk that
+// becomes read-only, blocked log output, and a change of all addresses. Every replica keeps serving
+// clients, and the cluster recovers without an operator.
 func TestCheckMachinesInTrouble(t *testing.T) {
 	t.Parallel()
 	if !apart(t) {
 		return
 	}
 	m := newMachines(t)
-	const broken = 0 // its disk will fail
+	const broken = 0 // the replica whose disk fails
 	disk := newDisk(t, m.Replicas[broken].Dir)
 	var logs []*unread
 	for _, r := range m.Replicas {
@@ -82,10 +82,10 @@ func TestCheckMachinesInTrouble(t *testing.T) {
 	}
 	m.trouble("all have new addresses", all, others, func() { m.dns(true) })
 
-	// Who finds another disk below it ends, and its service manager starts it again. Users are elsewhere then,
-	// as it is not ready.
+	// A replica whose disk is replaced exits, and its service manager restarts it. It is not ready
+	// by then, so its clients have moved to other replicas.
 	m.expected = `"msg":"stopping"`
-	waitFor(t, time.Minute, "the replica that cannot write not to be ready", func() error { // it is behind for 5 s before
+	waitFor(t, time.Minute, "the replica that cannot write not to be ready", func() error { // it must lag for 5 s first
 		if m.ready(broken) == nil {
 			return errors.New("it is ready")
 		}
@@ -101,8 +101,8 @@ func TestCheckMachinesInTrouble(t *testing.T) {
 	m.waitHealthy(all...)
 }
 
-// trouble begins while users ask these replicas, and must cost them nothing. It is over when the replicas in
-// whole are a cluster again.
+// injectFault calls begin while clients send requests to the replicas in asked, none of which may
+// fail. It returns once the replicas in whole have recovered.
 func (m *machines) trouble(what string, asked, whole []int, begin func()) {
 	m.t.Helper()
 	c := usersConfig{Users: 6, Rate: 100, Path: "/shop/", Fresh: true}
@@ -122,8 +122,8 @@ func (m *machines) trouble(what string, asked, whole []int, begin func()) {
 	}
 }
 
-// whole returns when these replicas know a leader, reach all others, and what a worker tells one of them counts
-// at each.
+// waitRecovered waits until each of the replicas has a leader and reaches all others, and a
+// registration at any of them takes effect on all of them.
 func (m *machines) whole(replicas []int) {
 	m.t.Helper()
 	for _, i := range replicas {
@@ -133,7 +133,7 @@ func (m *machines) whole(replicas []int) {
 		for _, other := range replicas {
 			at := m.Replicas[other]
 			waitFor(m.t, patience, at.Name+" to route by it", func() error {
-				// The worker itself knows nothing of this context.
+				// The worker does not serve this context, so check only which worker responds.
 				status, worker, err := get(at.Traffic, path+"/", "")
 				if err == nil && worker != "w1" {
 					err = fmt.Errorf("%d", status)

@@ -13,16 +13,17 @@ import (
 	"testing"
 )
 
-// A test on machines: each replica has a network of its own, with an address that the others reach, and a
-// second network for containers, as Docker makes it. /etc/hosts is the DNS of all.
+// This file simulates separate hosts. Each replica has its own network namespace, with an address
+// that the others can reach and a Docker-like bridge. /etc/hosts serves as the shared DNS.
 //
-//	if !apart(t) { return }      the test runs again in a system of its own, and goes on there
-//	m := newMachines(t)          lb1 to lb3, not started yet
-//	m.dns(false)                 no name resolves any more
-//	m.move(i, "192.0.2.11")      another address
+//	if !runInNamespaces(t) { return }   the rest of the test runs in new namespaces
+//	m := newMachines(t)                 lb1 to lb3, not yet started
+//	m.setDNS(false)                     names no longer resolve
+//	m.setAddress(i, "192.0.2.11")       host i changes its address
 
-// apart runs the test that calls it a second time, in namespaces of its own for processes, mounts and
-// networks. There it returns true. What the test makes ends with them, however it ends.
+// runInNamespaces re-executes the calling test in new PID, mount and network namespaces. It returns
+// true in the child, and false in the parent once the child has exited. Everything that the test
+// creates disappears with the namespaces.
 func apart(t *testing.T) bool {
 	t.Helper()
 	const inside = "QUORATE_E2E_APART"
@@ -33,7 +34,7 @@ func apart(t *testing.T) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	runtime.LockOSThread() // the kernel ends the second run when this thread ends
+	runtime.LockOSThread() // the kernel kills the child when this thread exits
 	defer runtime.UnlockOSThread()
 	cmd := exec.CommandContext(t.Context(), self, "-test.v", "-test.timeout=5m", "-test.run=^"+t.Name()+"$")
 	cmd.Env = append(os.Environ(), inside+"=1", "QUORATE_BINARY="+binary, "TMPDIR="+t.TempDir())
@@ -46,7 +47,7 @@ func apart(t *testing.T) bool {
 	return false
 }
 
-// command runs a command of the system, which must succeed.
+// runCommand runs a system command, which must succeed.
 func command(t *testing.T, name string, args ...string) {
 	t.Helper()
 	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
@@ -56,17 +57,17 @@ func command(t *testing.T, name string, args ...string) {
 
 type machines struct {
 	*cluster
-	at    []string // their addresses
-	hosts string   // the file behind /etc/hosts
+	at    []string // the address of each host
+	hosts string   // the file that is bind-mounted on /etc/hosts
 }
 
-// newMachines prepares three machines with a replica each. Users and workers are at 192.0.2.254.
+// newMachines prepares three hosts with one replica each. Clients and workers use 192.0.2.254.
 func newMachines(t *testing.T) *machines {
 	t.Helper()
 	for _, m := range [][3]string{{"none", "/", ""}, {"proc", "/proc", "proc"}, {"none", "/run", "tmpfs"}} {
 		flags := uintptr(0)
 		if m[2] == "" {
-			flags = syscall.MS_REC | syscall.MS_PRIVATE // what is mounted from here on is seen here alone
+			flags = syscall.MS_REC | syscall.MS_PRIVATE // keep later mounts private to this namespace
 		}
 		if err := syscall.Mount(m[0], m[1], m[2], flags, ""); err != nil {
 			t.Fatalf("mount %s: %v", m[1], err)
@@ -94,7 +95,7 @@ func newMachines(t *testing.T) *machines {
 		ip("netns", "add", r.Name)
 		for _, line := range []string{
 			"-n NAME link set lo up",
-			"-n NAME link add docker0 type bridge", // it comes first, and is the same everywhere
+			"-n NAME link add docker0 type bridge", // the first interface, with the same address on every host
 			"-n NAME addr add 198.51.100.1/24 dev docker0",
 			"-n NAME link set docker0 up",
 			"link add NAME type veth peer name eth0 netns NAME",
@@ -104,7 +105,7 @@ func newMachines(t *testing.T) *machines {
 			ip(strings.Fields(strings.ReplaceAll(line, "NAME", r.Name))...)
 		}
 		r.Traffic, r.MCMP, r.Admin, r.Cluster, r.Gossip = ":8080", ":6666", ":7302", ":7300", ":7301"
-		own := "" // lb1 tells the others its name, and the rest find out their addresses
+		own := "" // lb1 advertises its name; the others detect their addresses
 		if i == 0 {
 			own = "  advertise_address: lb1\n"
 		}
@@ -117,7 +118,7 @@ func newMachines(t *testing.T) *machines {
 	return m
 }
 
-// move gives machine i another address.
+// setAddress changes the address of host i.
 func (m *machines) move(i int, to string) {
 	m.t.Helper()
 	t, r := m.t.(*testing.T), m.Replicas[i]
@@ -129,7 +130,7 @@ func (m *machines) move(i int, to string) {
 	r.Traffic, r.MCMP, r.Admin = to+":8080", to+":6666", to+":7302"
 }
 
-// dns makes the names of all machines resolve, or none.
+// setDNS makes either all or none of the host names resolve.
 func (m *machines) dns(works bool) {
 	m.t.Helper()
 	text := "127.0.0.1 localhost\n"
@@ -141,10 +142,10 @@ func (m *machines) dns(works bool) {
 	m.write(m.hosts, text)
 }
 
-// disk is a file system of its own for a folder.
+// disk is a dedicated ext4 file system mounted on a directory.
 type disk struct{ dir, image string }
 
-// newDisk mounts an empty one at dir.
+// newDisk mounts an empty file system on dir.
 func newDisk(t *testing.T, dir string) *disk {
 	t.Helper()
 	d := &disk{dir, dir + ".disk"}
@@ -165,7 +166,7 @@ func (d *disk) mount(t *testing.T) {
 	}
 }
 
-// fail makes the file system read-only, as the kernel does after an error of the disk.
+// fail triggers a file system error, after which the kernel remounts the file system read-only.
 func (d *disk) fail(t *testing.T) {
 	t.Helper()
 	device, err := exec.Command("findmnt", "-n", "-o", "SOURCE", d.dir).Output()
@@ -177,15 +178,15 @@ func (d *disk) fail(t *testing.T) {
 	}
 }
 
-// mend does what an operator does after that: it checks the file system and mounts it again. The process that
-// uses the old one may run on.
+// repair checks the file system and mounts it again, as an operator would. A process that uses the
+// old mount can keep running.
 func (d *disk) mend(t *testing.T) {
 	t.Helper()
 	command(t, "umount", "--lazy", d.dir)
-	command(t, "cp", "--sparse=always", d.image, d.image+"2") // the kernel still has the first one
+	command(t, "cp", "--sparse=always", d.image, d.image+"2") // the kernel still holds the original image
 	d.image += "2"
 	if out, err := exec.Command("e2fsck", "-fy", d.image).CombinedOutput(); err != nil && !strings.Contains(err.Error(), "exit status 1") {
-		t.Fatalf("e2fsck: %v: %s", err, out) // 1: errors were corrected
+		t.Fatalf("e2fsck: %v: %s", err, out) // exit code 1 means that errors were corrected
 	}
 	d.mount(t)
 }

@@ -20,15 +20,16 @@ import (
 
 const monitoring = root + "/deploy/monitoring/"
 
-// Panels of the dashboard that are empty until something is wrong.
+// emptyWhenHealthy holds the dashboard panels that show no data while the cluster is healthy.
 var emptyInPeace = map[string]bool{"Active problems": true}
 
-// Alerts that begin when a replica is killed, and the only worker of an application.
+// failureAlerts are the alerts that become pending when a replica and the only worker of an
+// application are killed.
 var forTheDead = []string{"QuorateReplicaDown", "QuorateNoReserve", "QuorateWorkerOut", "QuorateContextWithoutWorker"}
 
-// The alerts fire when they should, and not otherwise.
+// The alerts fire exactly when they should.
 func TestCheckAlerts(t *testing.T) {
-	t.Parallel() // it measures nothing
+	t.Parallel()
 	for _, args := range [][]string{{"check", "config", "prometheus.yaml"}, {"test", "rules", "alerts_test.yaml"}} {
 		cmd := exec.Command("promtool", args...)
 		cmd.Dir = monitoring
@@ -38,10 +39,10 @@ func TestCheckAlerts(t *testing.T) {
 	}
 }
 
-// A real Prometheus watches three replicas as deploy/monitoring says. It understands each alert, and has an
-// answer to each question of the dashboard.
+// A real Prometheus scrapes three replicas with the configuration in deploy/monitoring. Every alert
+// evaluates without error, and every dashboard query returns data.
 func TestCheckMonitoring(t *testing.T) {
-	t.Parallel() // it measures nothing
+	t.Parallel()
 	c := startCluster(t)
 	w1 := c.worker("w1", "/shop", "/news")
 	c.worker("w2", "/shop")
@@ -64,14 +65,14 @@ func TestCheckMonitoring(t *testing.T) {
 	}
 }
 
-// prometheus is a process, and where it answers.
+// prometheus is a running Prometheus server.
 type prometheus struct {
 	t       *testing.T
 	address string
 }
 
-// startPrometheus gives it the configuration of deploy/monitoring, with c's addresses, and with seconds for
-// minutes.
+// startPrometheus starts Prometheus with the configuration in deploy/monitoring, adapted to c's
+// addresses and with one-second intervals.
 func startPrometheus(t *testing.T, c *cluster) *prometheus {
 	t.Helper()
 	text, err := os.ReadFile(monitoring + "prometheus.yaml")
@@ -102,7 +103,7 @@ func startPrometheus(t *testing.T, c *cluster) *prometheus {
 	return p
 }
 
-// ask decodes the answer to a GET.
+// getJSON sends a GET request and decodes the response.
 func (p *prometheus) ask(path string, into any) error {
 	resp, err := http.Get("http://" + p.address + path)
 	if err != nil {
@@ -119,7 +120,8 @@ func (p *prometheus) ask(path string, into any) error {
 	return json.Unmarshal(text, into)
 }
 
-// alerts returns nil when all alerts were tried without an error, and those that are named are in this state.
+// checkAlerts returns nil if all alerts were evaluated without error and the named alerts are in
+// the given state.
 func (p *prometheus) alerts(state string, names ...string) error {
 	var a struct {
 		Data struct {
@@ -148,7 +150,8 @@ func (p *prometheus) alerts(state string, names ...string) error {
 	return nil
 }
 
-// questions are the queries of the dashboard by the titles of their panels, as Grafana sends them.
+// dashboardQueries returns the dashboard's queries by panel title, with variables expanded as
+// Grafana would.
 func (p *prometheus) questions() map[string]string {
 	p.t.Helper()
 	text, err := os.ReadFile(monitoring + "dashboard.json")
@@ -173,7 +176,7 @@ func (p *prometheus) questions() map[string]string {
 	return all
 }
 
-// answers returns nil if a query has values, or none, as is wanted.
+// checkQuery returns nil if the query has results exactly when wanted is true.
 func (p *prometheus) answers(query string, wanted bool) error {
 	var a struct {
 		Data struct {

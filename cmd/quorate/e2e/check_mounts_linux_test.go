@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// unmountBelow detaches what a daemon left mounted in dir.
+// unmountBelow detaches all mounts below dir.
 func unmountBelow(t *testing.T, dir string) {
 	t.Helper()
 	text, err := os.ReadFile("/proc/self/mounts")
@@ -24,7 +24,7 @@ func unmountBelow(t *testing.T, dir string) {
 			points = append(points, f[1])
 		}
 	}
-	slices.Reverse(points) // the innermost first
+	slices.Reverse(points) // innermost first
 	for _, p := range points {
 		if err := syscall.Unmount(p, syscall.MNT_DETACH); err != nil {
 			t.Errorf("unmount %s: %v", p, err)

@@ -22,9 +22,10 @@ import (
 
 const installedUnit = "/usr/lib/systemd/system/quorate.service"
 
-// Each package is installed in a clean Debian, serves there as its unit says, and leaves nothing behind.
+// Each package installs on a clean Debian, serves traffic when started as its unit specifies, and
+// uninstalls cleanly.
 func TestCheckPackages(t *testing.T) {
-	t.Parallel() // most of it needs one processor, and it measures nothing
+	t.Parallel() // mostly single-threaded, and makes no timing measurements
 	rows := report{t: t}
 	defer rows.print()
 	began := time.Now()
@@ -53,7 +54,7 @@ func TestCheckPackages(t *testing.T) {
 	}
 }
 
-// makePackages returns the files by their format.
+// makePackages builds the packages and returns their paths by format.
 func makePackages(t *testing.T, version string) map[string]string {
 	t.Helper()
 	dir := t.TempDir()
@@ -89,7 +90,8 @@ func makePackages(t *testing.T, version string) map[string]string {
 	return found
 }
 
-// tryDeb installs, upgrades, removes and purges, with a configuration that was changed in between.
+// testDeb installs, upgrades, removes and purges the package, and edits the configuration before
+// the upgrade.
 func tryDeb(d *debian, old, next string) {
 	t := d.t
 	before := d.files()
@@ -135,9 +137,9 @@ func tryDeb(d *debian, old, next string) {
 	}
 }
 
-// tryRPM runs the package's scripts as rpm calls them.
+// testRPM installs and erases the package with rpm, which runs its scriptlets.
 func tryRPM(d *debian, file string) {
-	// Systems with rpm have these folders.
+	// RPM-based systems already have these directories.
 	d.run("mkdir -p /usr/share/fish/vendor_completions.d /usr/share/zsh/site-functions")
 	before := d.files()
 	rpm := func(args ...string) {
@@ -161,7 +163,8 @@ func tryRPM(d *debian, file string) {
 	}
 }
 
-// tryHead unpacks the tar.gz and runs the commands in the head of its unit.
+// testTarball unpacks the tar.gz and runs the installation commands from the header comment of its
+// unit file.
 func tryHead(d *debian, file string) {
 	top := "/tmp/" + strings.TrimSuffix(filepath.Base(file), ".tar.gz")
 	d.run("cd /tmp && tar xzf " + d.put(file))
@@ -175,7 +178,7 @@ func tryHead(d *debian, file string) {
 		d.t.Fatalf("%d commands in the unit's head", len(commands))
 	}
 	for _, c := range commands {
-		// Starting is for the test: systemd does not run here.
+		// systemd is not running, so the test starts the service itself.
 		d.run("cd " + top + " && " + strings.Replace(c[1], " --now", "", 1))
 	}
 	if out := d.run("systemctl is-enabled quorate.service"); out != "enabled\n" {
@@ -187,7 +190,7 @@ func tryHead(d *debian, file string) {
 	u.stop()
 }
 
-// changes are the names of what is new, gone or different.
+// diffSnapshots returns the names that were added, removed or changed.
 func changes(before, after map[string]string) []string {
 	var names []string
 	for name, what := range after {

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// report is the table that a check prints at its end.
+// Report is the summary table that a slow test logs when it ends.
 type report struct {
 	t    *testing.T
 	rows [][2]string
@@ -18,8 +18,9 @@ func (r *report) add(what, format string, args ...any) {
 	r.rows = append(r.rows, [2]string{what, fmt.Sprintf(format, args...)})
 }
 
-// total adds what the users saw. They must not have seen any failure. Only a kill may cut an answer
-// off, or leave a POST without an answer, which nobody may send twice.
+// AddStats adds a row for the clients' results and fails the test if any request failed. Truncated
+// responses and POSTs without a response, which cannot be retried, are tolerated only if killed is
+// true.
 func (r *report) total(what string, a tally, killed bool) {
 	r.t.Helper()
 	r.add(what, "%s", a)
@@ -43,7 +44,7 @@ func (r *report) print() {
 	r.t.Log(b.String())
 }
 
-// tail is the last n lines of text.
+// Tail returns the last n lines of text.
 func tail(text []byte, n int) string {
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 	return strings.Join(lines[max(0, len(lines)-n):], "\n")

@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
-// shopVisits is what users of the shop do: pages of their session, pages without one that any
-// worker may serve, slow pages, so that requests are in flight at any moment, and POSTs.
+// shopVisits is the request mix of the shop's clients: requests with a session, requests without
+// one that any worker can serve, slow requests that ensure some are always in flight, and POSTs.
 var shopVisits = []visit{
 	{method: http.MethodGet, path: "/shop/session", session: true},
 	{method: http.MethodGet, path: "/shop/", stranger: true},
@@ -29,8 +29,8 @@ var shopVisits = []visit{
 	{method: http.MethodPost, path: "/shop/echo", body: "one article", stranger: true},
 }
 
-// Three Tomcats with the published mod_cluster client register with every replica. Then workers and
-// replicas are stopped and killed, and users must not notice it.
+// Three Tomcats with the published mod_cluster client register with every replica. Workers and
+// replicas are then stopped and killed, which clients must not notice.
 func TestCheckTomcat(t *testing.T) {
 	k := &tomcats{report: report{t: t}, workers: map[string]*tomcat{}}
 	defer k.print()
@@ -60,7 +60,7 @@ func TestCheckTomcat(t *testing.T) {
 	}
 }
 
-// tomcats is what all steps of the check share.
+// tomcatScenario holds the state that the steps of TestCheckTomcat share.
 type tomcats struct {
 	report
 	c             *cluster
@@ -79,8 +79,9 @@ func (k *tomcats) crowd(more ...visit) *crowd {
 	return sendCrowd(k.t, k.traffic, 12, 120, append(more, shopVisits...))
 }
 
-// discover starts two Tomcats that are told no replica, the first one with another security key. No
-// other worker sends STATUS yet, so a replica that counts one was found by the second Tomcat.
+// checkDiscovery starts two Tomcats without configured proxies, the first with the wrong security
+// key. No other worker is running yet, so a replica that receives a STATUS message was discovered
+// by the second Tomcat.
 func (k *tomcats) discover(group, key string, interval time.Duration) {
 	stranger := startTomcat(k.t, k.classes, "stranger", []string{"other@" + group})
 	deaf, told := time.Now(), k.advertised()
@@ -96,7 +97,7 @@ func (k *tomcats) discover(group, key string, interval time.Duration) {
 	}
 	k.c.waitUsable("w0", "/shop", "/api")
 	took := time.Since(began)
-	const exchange = 500 * time.Millisecond // for the messages, and for a busy machine
+	const exchange = 500 * time.Millisecond // allowance for the MCMP messages and a busy host
 	if limit := slowdown * (interval + statusPeriod + exchange); took > limit {
 		k.t.Errorf("w0 is registered after %s, want at most %s: an interval, a status period and %s", took, limit, exchange)
 	}
@@ -112,7 +113,8 @@ func (k *tomcats) discover(group, key string, interval time.Duration) {
 	}
 }
 
-// never checks that no replica knows route, until every replica has advertised itself so often.
+// checkNeverRegisters checks that route stays unknown to all replicas until each has sent the given
+// number of advertisements.
 func (k *tomcats) never(route string, often float64) {
 	k.t.Helper()
 	waitFor(k.t, patience, "the replicas to advertise themselves", func() error {
@@ -128,7 +130,7 @@ func (k *tomcats) never(route string, often float64) {
 	})
 }
 
-// advertised is how many advertisements each replica has sent, for the one that sent fewest.
+// minAdvertisements returns the lowest number of advertisements that any replica has sent.
 func (k *tomcats) advertised() float64 {
 	k.t.Helper()
 	least := math.Inf(1)
@@ -158,7 +160,7 @@ func (k *tomcats) redeploy(route string) {
 			k.t.Errorf("%s: after the undeploy %s has %+v", r.Name, route, w.Contexts)
 		}
 	}
-	users.during(k.t, 30) // requests that were in flight are counted, too
+	users.during(k.t, 30) // let in-flight requests finish
 	before := users.answersOf(route)
 	users.during(k.t, 120)
 	if n := users.answersOf(route) - before; n != 0 {
@@ -231,7 +233,7 @@ func (k *tomcats) killLeader() {
 	k.add("  "+name+" started again", "healthy, routes to all workers")
 }
 
-// addresses are those for users and for workers.
+// Addresses returns the traffic and MCMP addresses of all replicas.
 func (c *cluster) addresses() (traffic, mcmp []string) {
 	for _, r := range c.Replicas {
 		traffic, mcmp = append(traffic, r.Traffic), append(mcmp, r.MCMP)
@@ -239,7 +241,7 @@ func (c *cluster) addresses() (traffic, mcmp []string) {
 	return traffic, mcmp
 }
 
-// waitUsable returns when every replica sends new sessions of these contexts to route.
+// waitUsable waits until every replica routes new sessions for the contexts to route.
 func (c *cluster) waitUsable(route string, contexts ...string) {
 	c.t.Helper()
 	for i, r := range c.Replicas {
@@ -261,15 +263,16 @@ func (c *cluster) waitUsable(route string, contexts ...string) {
 	}
 }
 
-// hasContext says whether w has a context, and with this status if one is given.
+// hasContext reports whether w has the context path with the given status. An empty status matches
+// any.
 func hasContext(w *admin.Worker, path, status string) bool {
 	return slices.ContainsFunc(w.Contexts, func(x admin.Context) bool {
 		return x.Path == path && (status == "" || strings.EqualFold(x.Effective, status))
 	})
 }
 
-// oneSession makes n visits, each through the next replica. The session must
-// stay with its worker, which counts 1, 2, 3, …
+// checkStickySession sends n requests of one session, each through the next replica. All must reach
+// the same worker, which counts them.
 func oneSession(t *testing.T, targets []string, path string, n int) string {
 	t.Helper()
 	u := &user{conns: map[string]*userConn{}}
@@ -291,25 +294,25 @@ func oneSession(t *testing.T, targets []string, path string, n int) string {
 	return fmt.Sprintf("%d visits, all at %s, which counted 1 to %d", n, worker, n)
 }
 
-// tomcat is one worker process; see Worker.java.
+// tomcat is a Tomcat worker process; see Worker.java.
 type tomcat struct {
 	*javatest.Program
 	route, port string
 }
 
-// statusPeriod is how often a Tomcat sends STATUS.
+// statusPeriod is the interval between a Tomcat's STATUS messages.
 const statusPeriod = time.Second
 
-// buildTomcat returns the class path of testdata/tomcat.
+// buildTomcat builds testdata/tomcat and returns its class path.
 func buildTomcat(t *testing.T) string { return javatest.Build(t, "testdata/tomcat") }
 
-// startTomcat starts one that tells mcmp of itself: addresses, or a single KEY@GROUP:PORT
-// where it hears them. options are for its JVM.
+// startTomcat starts a Tomcat that registers with mcmp, which is either a list of addresses or a
+// single KEY@GROUP:PORT for multicast discovery. options are passed to the JVM.
 func startTomcat(t *testing.T, classes, route string, mcmp []string, options ...string) *tomcat {
 	t.Helper()
 	w := &tomcat{Program: javatest.Start(t, classes, options, "quorate.Worker",
 		route, strconv.Itoa(int(statusPeriod.Milliseconds())), strings.Join(mcmp, ","), "/shop,/api"), route: route}
-	t.Cleanup(w.Kill) // without a goodbye to replicas that may have ended
+	t.Cleanup(w.Kill) // skip unregistering, because the replicas may have exited
 	w.port = w.Expect("listening")[0]
 	return w
 }

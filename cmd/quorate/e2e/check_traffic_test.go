@@ -11,15 +11,15 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// Each replica tells the traffic of all in the last hour, and of a worker how many sessions it has. When one has
-// stopped, the others say that it is silent.
+// Every replica reports the whole cluster's traffic of the last hour and each worker's number of
+// sessions. After a replica stops, the others mark its data as missing.
 func TestCheckTrafficOfTheHour(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
 	c.worker("w1", "/shop")
 	const sessions = 20
 	for i, r := range c.Replicas {
-		for k := range sessions { // the same ones on each replica
+		for k := range sessions { // the same sessions on every replica
 			if status, _, err := get(r.Traffic, "/shop/", fmt.Sprintf("%032d.w1", k)); err != nil || status != 200 {
 				t.Fatalf("%s: %d, %v", r.Name, status, err)
 			}

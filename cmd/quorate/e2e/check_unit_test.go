@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// systemd understands every line of the units, and rates their protection as good.
+// systemd accepts every line of the unit files and gives the service a good security rating.
 func TestCheckUnits(t *testing.T) {
 	var files []string
 	for _, name := range []string{"quorate.service", "quorate.socket"} {
@@ -19,7 +19,7 @@ func TestCheckUnits(t *testing.T) {
 			t.Fatal(err)
 		}
 		file := filepath.Join(t.TempDir(), name)
-		// systemd-analyze verify checks that the program exists.
+		// systemd-analyze verify checks that the executable exists.
 		if err := os.WriteFile(file, []byte(strings.ReplaceAll(string(text), "=/usr/bin/quorate ", "="+binary+" ")), 0o644); err != nil {
 			t.Fatal(err)
 		}

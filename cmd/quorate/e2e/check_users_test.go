@@ -17,48 +17,48 @@ import (
 	"time"
 )
 
-// crowd is users who visit the replicas in turn, at a steady rate, until sendHome. They differ from
-// startUsers's, because real workers count the visits of a session. They never repeat a request, so
-// every failure is seen. Only if the test has said with dies that it kills a replica, a user whose
-// connection to it ends without an answer asks the next one, as a browser does that knows several
-// addresses of a site.
+// Crowd is a group of clients that send requests to the replicas in turn, at a steady rate, until
+// Stop is called. Unlike the clients of StartClients, they verify the per-session request count
+// that real workers keep, and they do not retry, so every failure is visible. The only exception is
+// a replica passed to ExpectFailure: if a connection to it ends without a response, the client
+// tries the next replica, like a browser that knows several addresses for a site.
 type crowd struct {
 	targets []string
 	stop    chan struct{}
 	all     sync.WaitGroup
 
 	mu    sync.Mutex
-	dead  map[string]bool  // replicas that may fail
-	sulks string           // the worker that may answer its own sessions with 503
-	homes map[*user]string // the worker of each user's session
+	dead  map[string]bool  // replicas that are expected to fail
+	sulks string           // the worker that may respond to its own sessions with 503
+	homes map[*user]string // the worker of each client's session
 	total tally
 }
 
-// tally is what happened to the users.
+// CrowdStats summarizes the results of a Crowd.
 type tally struct {
 	requests  int
-	failures  []string       // each with what was asked and what came
-	cut       int            // answers that began and were cut off by the worker or replica that died
-	lostPosts int            // POSTs without an answer, which nobody may send twice
-	elsewhere int            // asked again at another replica
-	refused   int            // 503 of the worker that maySulk names
-	moved     int            // sessions that were lost and begun again at another worker
-	workers   map[string]int // answers by worker
+	failures  []string       // each describes the request and its result
+	cut       int            // responses truncated by the death of a worker or replica
+	lostPosts int            // POSTs without a response, which must not be retried
+	elsewhere int            // requests retried at another replica
+	refused   int            // 503 responses from the worker passed to Allow503
+	moved     int            // sessions that were lost and restarted on another worker
+	workers   map[string]int // number of responses by worker
 	slowest   time.Duration
-	slow      string // the slowest request
+	slow      string // describes the slowest request
 }
 
-// A visit is one kind of request. The answer names its worker: X-Worker.
+// Visit describes one kind of request. The response identifies the worker in the X-Worker header.
 type visit struct {
 	method, path, body string
 
-	session  bool // the page counts the visits of a session
-	stranger bool // made without the user's cookie
-	drips    int  // lines of an answer that begins long before it ends
+	session  bool // the response counts the requests of the session
+	stranger bool // send the request without the session cookie
+	drips    int  // number of lines in a slowly streamed response
 }
 
-// sendCrowd starts users who make rate requests a second in all. Each user has a session and makes
-// its visits in order.
+// StartCrowd starts clients that together send rate requests per second. Each client has its own
+// session and cycles through visits.
 func sendCrowd(t *testing.T, targets []string, users, rate int, visits []visit) *crowd {
 	t.Helper()
 	c := &crowd{targets: targets, stop: make(chan struct{}), dead: map[string]bool{}, homes: map[*user]string{}}
@@ -70,14 +70,14 @@ func sendCrowd(t *testing.T, targets []string, users, rate int, visits []visit) 
 	return c
 }
 
-// dies says that target may break connections from now on.
+// ExpectFailure permits the replica at target to drop connections from now on.
 func (c *crowd) dies(target string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.dead[target] = true
 }
 
-// maySulk says that worker may answer its own sessions with 503 from now on.
+// Allow503 permits worker to respond to its own sessions with 503 from now on.
 func (c *crowd) maySulk(worker string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -96,14 +96,14 @@ func (c *crowd) count(f func(*tally)) {
 	f(&c.total)
 }
 
-// answered is how many requests have been made so far.
+// requestCount returns the number of requests completed so far.
 func (c *crowd) answered() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.total.requests
 }
 
-// during waits until the users have made n more requests.
+// WaitRequests waits until the clients have completed n more requests.
 func (c *crowd) during(t *testing.T, n int) {
 	t.Helper()
 	want := c.answered() + n
@@ -115,7 +115,7 @@ func (c *crowd) during(t *testing.T, n int) {
 	})
 }
 
-// sendHome ends the traffic and returns what the users saw.
+// Stop stops the clients and returns their results.
 func (c *crowd) sendHome() tally {
 	close(c.stop)
 	c.all.Wait()
@@ -145,20 +145,21 @@ func (a tally) String() string {
 	return fmt.Sprintf("%s; %s; slowest %s (%s)", text, strings.Join(by, ", "), a.slowest.Round(time.Millisecond), a.slow)
 }
 
-// user is one browser: a cookie and one connection to each replica.
+// SessionClient behaves like a browser: it keeps a session cookie and one connection to each
+// replica.
 type user struct {
 	crowd *crowd
-	turn  int // visits made
-	round int // times that all kinds of them were made
+	turn  int // requests sent
+	round int // completed cycles through all visits
 	conns map[string]*userConn
 
 	cookie string // name=value
-	id     string // of the session, route and all
-	visits int    // what the worker counted for it
+	id     string // session ID, including the route
+	visits int    // the worker's request count for the session
 }
 
-// staying is how many visits a user makes in one session. New sessions must begin all the time, or
-// a worker that was away would get none.
+// requestsPerSession is the length of a session. Sessions must keep starting, or a worker that
+// returns would never get one.
 const staying = 15
 
 // errNotSent means that no part of the request can have reached a worker.
@@ -180,21 +181,22 @@ func (u *user) visit(visits []visit, every time.Duration) {
 		case <-tick.C:
 			u.turn++
 			if u.turn%len(visits) == 0 {
-				u.round++ // another replica for each kind of visit
+				u.round++ // rotate the replica that each kind of visit uses
 			}
 			u.make(visits[u.turn%len(visits)])
 		}
 	}
 }
 
-// leave closes the user's connections.
+// Close closes the client's connections.
 func (u *user) leave() {
 	for _, c := range u.conns {
 		c.Close()
 	}
 }
 
-// make sends one request, and sends it to another replica if the one that dies gave no answer.
+// sendAndRecord sends one request and records the result. It retries at the next replica if a
+// replica that is expected to fail did not respond.
 func (u *user) make(v visit) {
 	c := u.crowd
 	if v.session && u.visits >= staying {
@@ -248,13 +250,13 @@ func (u *user) make(v visit) {
 	})
 }
 
-// refused says whether the worker of the user's session answered 503 itself.
+// refusedByWorker reports whether a is a 503 response from the session's own worker.
 func (u *user) refused(v visit, a page) bool {
 	return a.status == http.StatusServiceUnavailable && strings.HasPrefix(a.body, "<html>") &&
 		!v.stranger && strings.HasSuffix(u.cookie, "."+u.crowd.sulks)
 }
 
-// compare compares the session with the visit before. A request that was sent twice may have
+// checkSession compares the session with the previous response. A retried request may have been
 // counted twice.
 func (u *user) compare(t *tally, a page, again bool, fail func(string)) {
 	id, visits := a.session()
@@ -273,14 +275,14 @@ func (u *user) compare(t *tally, a page, again bool, fail func(string)) {
 	u.crowd.homes[u] = a.worker
 }
 
-// page is a worker's answer.
+// Response is a worker's response.
 type page struct {
 	status int
 	worker string
 	body   string
 }
 
-// session reads "session ID count N".
+// Session parses a body of the form "session ID count N".
 func (p page) session() (id string, visits int) {
 	if _, err := fmt.Sscanf(p.body, "session %s count %d", &id, &visits); err != nil {
 		return "", 0
@@ -288,8 +290,8 @@ func (p page) session() (id string, visits int) {
 	return id, visits
 }
 
-// ask sends v to target on the connection that is kept for it. begun says that a part of the answer
-// came.
+// Do sends v to target on the keep-alive connection for that target. begun reports whether any part
+// of the response arrived.
 func (u *user) ask(target string, v visit) (a page, begun bool, err error) {
 	conn := u.conns[target]
 	if conn == nil {
@@ -338,15 +340,15 @@ func (u *user) ask(target string, v visit) (a page, begun bool, err error) {
 	return page{resp.StatusCode, resp.Header.Get("X-Worker"), string(body)}, true, nil
 }
 
-// answersOf is how many answers of a worker the users have seen.
+// ResponsesFrom returns the number of responses that the clients have received from worker.
 func (c *crowd) answersOf(worker string) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.total.workers[worker]
 }
 
-// untilUsed waits until a worker has answered some of the users and has the session of at least
-// one.
+// WaitUsed waits until worker has sent ten more responses and, if sessions is true, owns at least
+// one session.
 func (c *crowd) untilUsed(t *testing.T, worker string, sessions bool) {
 	t.Helper()
 	want := c.answersOf(worker) + 10

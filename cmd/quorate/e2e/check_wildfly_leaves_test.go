@@ -2,12 +2,14 @@
 
 package e2e
 
-// wildflyLeaves is what the steps of a WildFly share that leaves in every way and returns, while users
-// with and without sessions make 100 requests a second. A Tomcat could answer each of them.
+// wildflyScenario takes a WildFly out of service in every possible way and brings it back, while
+// clients with and without sessions send 100 requests per second. A Tomcat is available to serve
+// all of them.
 //
-// When WildFly stops its services, it first suspends itself, which ends with STOP-APP. Then it undeploys,
-// which begins with DISABLE-APP: until the next STOP-APP it gets the requests of its sessions, and refuses
-// each. A balancer can only do what it is told, so these are counted apart.
+// When WildFly stops its services, it first suspends itself, ending with STOP-APP. It then
+// undeploys, starting with DISABLE-APP, so until the next STOP-APP it again receives the requests
+// of its sessions and refuses them. A load balancer can only follow these messages, so such
+// refusals are counted separately.
 type wildflyLeaves struct {
 	report
 	c             *cluster
@@ -15,7 +17,8 @@ type wildflyLeaves struct {
 	traffic, mcmp []string
 }
 
-// start starts WildFly with one of its listeners. ports are those of an earlier one, or nil.
+// start starts WildFly with the given listener. ports are those of an earlier instance, or nil for
+// new ones.
 func (k *wildflyLeaves) start(route, listener string, ports wildflyPorts) *wildfly {
 	k.t.Helper()
 	w := startWildFly(k.t, k.home, route, listener, k.mcmp, ports)
@@ -23,7 +26,7 @@ func (k *wildflyLeaves) start(route, listener string, ports wildflyPorts) *wildf
 	return w
 }
 
-// leaves undeploys the application, reloads the server, kills it twice, and stops it in the end.
+// run undeploys the application, reloads the server, kills it twice and finally stops it.
 func (k *wildflyLeaves) leaves(listener string, w *wildfly) {
 	name := "WildFly, " + listener
 	users := k.users(w)
@@ -33,7 +36,7 @@ func (k *wildflyLeaves) leaves(listener string, w *wildfly) {
 			k.t.Errorf("%s: after the undeploy %s has %+v", r.Name, w.name, a.Contexts)
 		}
 	}
-	users.during(k.t, 30) // what was on its way
+	users.during(k.t, 30) // let in-flight requests finish
 	before := users.answersOf(w.name)
 	users.during(k.t, 100)
 	if n := users.answersOf(w.name) - before; n != 0 {
@@ -77,7 +80,7 @@ func (k *wildflyLeaves) leaves(listener string, w *wildfly) {
 	}
 }
 
-// users sends users, and waits until w has the sessions of some.
+// startCrowd starts clients and waits until w owns some of their sessions.
 func (k *wildflyLeaves) users(w *wildfly) *crowd {
 	k.t.Helper()
 	users := sendCrowd(k.t, k.traffic, 12, 100, shopVisits)

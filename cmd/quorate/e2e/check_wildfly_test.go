@@ -21,14 +21,14 @@ import (
 	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
-// A WildFly has the three replicas as static proxies. It leaves and returns in every way, while a Tomcat
-// serves the same application.
+// A WildFly has the three replicas as static proxies. It leaves and returns in every possible way
+// while a Tomcat serves the same application.
 func TestCheckWildFly(t *testing.T) {
-	t.Parallel() // it waits a lot, and measures nothing
+	t.Parallel() // mostly waits, and makes no timing measurements
 	tryWildFly(t, "ajp")
 }
 
-// The same with its other listeners. Each takes minutes.
+// Repeats TestCheckWildFly with the other listeners. Each takes several minutes.
 func TestSoakWildFly(t *testing.T) {
 	for _, listener := range []string{"http", "https"} {
 		t.Run(listener, func(t *testing.T) { tryWildFly(t, listener) })
@@ -41,7 +41,7 @@ func tryWildFly(t *testing.T, listener string) {
 	began := time.Now()
 	k.home = unpackWildFly(t)
 	k.add("WildFly fetched by Maven and unpacked", "%s", textfmt.Seconds(time.Since(began)))
-	m := newMatrix(t, t.TempDir(), "upstream.tls.verify=none") // WildFly makes its own certificate
+	m := newMatrix(t, t.TempDir(), "upstream.tls.verify=none") // WildFly generates a self-signed certificate
 	defer m.print("WildFly 39")
 	m.deploy(k.home)
 	buildWar(t, k.home, "shop", t.TempDir(), "testdata/wildfly/Shop.java")
@@ -63,14 +63,14 @@ func tryWildFly(t *testing.T, listener string) {
 	}
 }
 
-// deploy makes WildFly serve, from its next start on, what the suite asks for.
+// deploySuite installs the connector suite's application, which WildFly serves from its next start.
 func (m *matrix) deploy(home string) {
 	m.t.Helper()
 	war := filepath.Join(m.dir, "war")
 	buildWar(m.t, home, "suite", war, filepath.Join(m.dir, "App.java"))
 }
 
-// wildfly runs the suite through the connector that WildFly has registered.
+// runWildFly runs the suite through the connector that WildFly has registered.
 func (m *matrix) wildfly(connector, route string) {
 	m.t.Helper()
 	m.c.waitUsable(route, "/suite")
@@ -80,7 +80,7 @@ func (m *matrix) wildfly(connector, route string) {
 	m.cell("WildFly 39", connector, route, "/suite").run()
 }
 
-// unpackWildFly returns the folder of a fresh WildFly.
+// unpackWildFly unpacks a fresh WildFly and returns its home directory.
 func unpackWildFly(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -95,24 +95,24 @@ func unpackWildFly(t *testing.T) string {
 	return homes[0]
 }
 
-// wildflyPorts are the port of each listener.
+// wildflyPorts maps listener names to ports.
 type wildflyPorts map[string]string
 
-// wildfly is one server process.
+// wildfly is a WildFly server process.
 type wildfly struct {
 	t      *testing.T
-	name   string // its route
+	name   string // the worker's route
 	home   string
 	ports  wildflyPorts
-	shop   string // the deployment's file, without the marker's suffix
+	shop   string // path of the deployment, without a marker suffix
 	cmd    *exec.Cmd
 	ended  chan error
-	server string // its log
+	server string // path of the server log
 }
 
-// startWildFly starts a server whose mod_cluster subsystem names the replicas, with the shop
-// deployed, and waits until the shop is served. listener is the one that it registers. It gets new
-// ports if there are none.
+// startWildFly starts a server whose mod_cluster subsystem lists the replicas, and waits until the
+// shop application is deployed. listener selects the connector to register. If ports is nil, new
+// ports are allocated.
 func startWildFly(t *testing.T, home, name, listener string, mcmp []string, ports wildflyPorts) *wildfly {
 	t.Helper()
 	if listener == "http" {
@@ -127,7 +127,7 @@ func startWildFly(t *testing.T, home, name, listener string, mcmp []string, port
 	file := filepath.Join(home, "standalone", "configuration", "standalone-ha.xml")
 	fresh := file + ".fresh"
 	text, err := os.ReadFile(fresh)
-	if errors.Is(err, os.ErrNotExist) { // the first start
+	if errors.Is(err, os.ErrNotExist) { // first start
 		text, err = os.ReadFile(file)
 		err = errors.Join(err, os.WriteFile(fresh, text, 0o644))
 	}
@@ -149,11 +149,12 @@ func startWildFly(t *testing.T, home, name, listener string, mcmp []string, port
 			fmt.Sprintf(`<proxy name="default" advertise="false" listener=%q stop-context-timeout="3" proxies=%q>`, listener, strings.Join(names, " "))},
 		{`<outbound-socket-binding name="mail-smtp">`,
 			strings.Join(bindings, "") + `<outbound-socket-binding name="mail-smtp">`},
-		// AJP has the client's address, HTTP has it in headers.
+		// AJP transmits the client address; HTTP needs it from headers.
 		{`<http-listener name="default"`, `<http-listener name="default" proxy-address-forwarding="true"`},
 		{`<https-listener name="https"`, `<https-listener name="https" proxy-address-forwarding="true"`},
-		{`port="55200"`, `port="0"`}, // of JGroups: another WildFly may run here
-		// By default the load is that of the machine. A busy one would get hardly any sessions.
+		{`port="55200"`, `port="0"`}, // the JGroups port; another WildFly may be running
+		// The default load metric is the host's CPU load, so a busy host would get hardly any
+		// sessions.
 		{`<load-metric type="cpu"/>`, `<load-metric type="heap"/>`},
 	} {
 		if strings.Count(changed, r[0]) != 1 {
@@ -174,7 +175,7 @@ func startWildFly(t *testing.T, home, name, listener string, mcmp []string, port
 		ended:  make(chan error, 1),
 		server: filepath.Join(home, "standalone", "log", "server.log"),
 	}
-	os.Remove(w.shop + ".deployed") // of the start before
+	os.Remove(w.shop + ".deployed") // left over from the previous start
 	w.mark(".dodeploy")
 	args := []string{filepath.Join(home, "bin", "standalone.sh"), "-c", "standalone-ha.xml",
 		"-Djboss.bind.address=127.0.0.1", "-Djboss.bind.address.management=127.0.0.1", "-Djboss.node.name=" + name}
@@ -183,7 +184,7 @@ func startWildFly(t *testing.T, home, name, listener string, mcmp []string, port
 	}
 	w.cmd = exec.Command("bash", args...)
 	w.cmd.Env = append(os.Environ(), "JAVA_OPTS=-Xms64m -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Djava.net.preferIPv4Stack=true")
-	w.cmd.SysProcAttr = childproc.Attributes() // a process group: the script and its java
+	w.cmd.SysProcAttr = childproc.Attributes() // one process group for the script and its JVM
 	if err := w.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +199,7 @@ func startWildFly(t *testing.T, home, name, listener string, mcmp []string, port
 	return w
 }
 
-// mark writes the file that tells WildFly's scanner what to do.
+// writeMarker writes a marker file for WildFly's deployment scanner.
 func (w *wildfly) mark(suffix string) {
 	w.t.Helper()
 	if err := os.WriteFile(w.shop+suffix, nil, 0o644); err != nil {
@@ -206,7 +207,7 @@ func (w *wildfly) mark(suffix string) {
 	}
 }
 
-// waitMark waits for the scanner's answer.
+// waitMarker waits until the deployment scanner has written a marker file.
 func (w *wildfly) waitMark(suffix string) {
 	w.t.Helper()
 	waitFor(w.t, 5*patience, filepath.Base(w.shop)+suffix, func() error {
@@ -232,7 +233,7 @@ func (w *wildfly) undeploy() {
 	w.waitMark(".undeployed")
 }
 
-// reload stops all services of the server and starts them again, in the same process.
+// reload restarts all services of the server within the same process.
 func (w *wildfly) reload() {
 	w.t.Helper()
 	starts := func() int {
@@ -240,7 +241,7 @@ func (w *wildfly) reload() {
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		return strings.Count(string(text), "WFLYSRV0025") // started
+		return strings.Count(string(text), "WFLYSRV0025") // the "server started" message
 	}
 	before := starts()
 	cmd := exec.Command("bash", filepath.Join(w.home, "bin", "jboss-cli.sh"), "--connect",
@@ -257,10 +258,10 @@ func (w *wildfly) reload() {
 	})
 }
 
-// kill is kill -9 of the script and its server.
+// kill sends SIGKILL to the script and the server.
 func (w *wildfly) kill() { syscall.Kill(-w.cmd.Process.Pid, syscall.SIGKILL) }
 
-// stop sends SIGTERM to the server, which is a child of the script, and waits for its end.
+// stop sends SIGTERM to the server, which is a child of the script, and waits for it to exit.
 func (w *wildfly) stop() error {
 	script := w.cmd.Process.Pid
 	children, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", script, script))
@@ -278,7 +279,7 @@ func (w *wildfly) stop() error {
 	case err := <-w.ended:
 		var exit *exec.ExitError
 		if errors.As(err, &exit) && exit.ExitCode() == 128+int(syscall.SIGTERM) {
-			return nil // Java ends like this after SIGTERM, even when it ends in order
+			return nil // the JVM's exit code after SIGTERM, even for a graceful shutdown
 		}
 		return err
 	case <-time.After(patience):
@@ -286,14 +287,14 @@ func (w *wildfly) stop() error {
 	}
 }
 
-// buildWar makes a deployment of a source file and what else is in the folder dir.
+// buildWar compiles source into dir and deploys the contents of dir as a WAR file.
 func buildWar(t *testing.T, home, name, dir, source string) {
 	t.Helper()
 	javac(t, filepath.Join(home, "modules/system/layers/base/jakarta/servlet/api/main/*"), filepath.Join(dir, "WEB-INF/classes"), source)
 	writeWar(t, filepath.Join(home, "standalone/deployments", name+".war"), dir)
 }
 
-// writeWar packs the files of a folder.
+// writeWar writes the contents of dir to a WAR file.
 func writeWar(t *testing.T, file, dir string) {
 	t.Helper()
 	f, err := os.Create(file)

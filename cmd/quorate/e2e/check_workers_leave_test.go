@@ -11,16 +11,17 @@ import (
 	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
-// otherTomcats is what another version of Tomcat changes in testdata/tomcat.
+// tomcatVersionEdits lists the text replacements that adapt testdata/tomcat to each Tomcat version.
 var otherTomcats = map[string][]string{
 	"9":    {"10.1.60", "9.0.120", "jakarta.servlet", "javax.servlet"},
 	"10.1": nil,
 	"11":   {"10.1.60", "11.0.27"},
 }
 
-// Three Tomcats serve one application. One with HTTP and one with AJP leave in every way and return,
-// while users with and without sessions make 100 requests a second. The others could answer each
-// request, so none may fail. TOMCAT=9 or 11 in the environment tries that version.
+// Three Tomcats serve one application. One with HTTP and one with AJP leave and return in every
+// possible way, while clients with and without sessions send 100 requests per second. The remaining
+// workers can serve every request, so none may fail. Set TOMCAT=9 or TOMCAT=11 to test another
+// version.
 func TestCheckWorkersLeave(t *testing.T) {
 	version := cmp.Or(os.Getenv("TOMCAT"), "10.1")
 	changes, known := otherTomcats[version]
@@ -39,7 +40,7 @@ func TestCheckWorkersLeave(t *testing.T) {
 	}
 }
 
-// leaving is what all steps share.
+// leaveScenario holds the state that the steps of TestCheckWorkersLeave share.
 type leaving struct {
 	report
 	c             *cluster
@@ -60,7 +61,8 @@ func (k *leaving) start(route, protocol, port string) *tomcat {
 	return w
 }
 
-// inOrder reloads and undeploys the application, and stops the worker. It returns the next one.
+// leaveGracefully reloads and undeploys the application, then restarts the worker. It returns the
+// new process.
 func (k *leaving) inOrder(name, protocol string, w *tomcat) *tomcat {
 	users := sendCrowd(k.t, k.traffic, 12, 100, shopVisits)
 	users.untilUsed(k.t, w.route, true)
@@ -80,7 +82,7 @@ func (k *leaving) inOrder(name, protocol string, w *tomcat) *tomcat {
 	return w
 }
 
-// killed kills the worker, which returns at another port, and then with another route.
+// leaveByKill kills the worker twice. It returns first on another port and then with another route.
 func (k *leaving) killed(name, protocol string, w *tomcat) {
 	users := sendCrowd(k.t, k.traffic, 12, 100, shopVisits)
 	users.untilUsed(k.t, w.route, true)

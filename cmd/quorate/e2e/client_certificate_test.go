@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
-// A listener that only asks for certificates also serves users whose certificate is not valid, but for areas that want
-// one. The access log says what is wrong with it.
+// A listener with optional client certificates also serves clients whose certificate is invalid,
+// except on paths that require one. The access log reports why the certificate was rejected.
 func TestInvalidClientCertificate(t *testing.T) {
 	t.Parallel()
 	ca, secured := testcert.New("authority"), reserve(t)
@@ -31,7 +31,7 @@ func TestInvalidClientCertificate(t *testing.T) {
 	c.worker("w1", "/")
 	for i, x := range []struct {
 		who    testcert.Certificate
-		status int // at /admin
+		status int // expected for /admin
 		reason string
 	}{
 		{ca.Issue("alice"), 200, ""},

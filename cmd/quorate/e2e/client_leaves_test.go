@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// When a client leaves, the replica closes its connection to the worker, and no request counts as
-// in flight any more.
+// When a client disconnects, the replica closes the connection to the worker, and the request no
+// longer counts as in flight.
 func TestClientLeaves(t *testing.T) {
 	t.Parallel()
 	clientLeaves(t, 8, slowdown*3*time.Second)
@@ -25,12 +25,12 @@ func clientLeaves(t *testing.T, each int, limit time.Duration) {
 	var apps []string
 	kinds := []struct {
 		name    string
-		visit   []byte // the request without its path
-		what    string // of the worker
+		visit   []byte // POST body; nil for a GET
+		what    string // the raw worker's behavior
 		secure  bool
 		reset   bool
-		reading bool // it leaves after it has read a part of the answer
-		streams bool // HTTP/2 streams of one connection
+		reading bool // disconnect after reading part of the response
+		streams bool // use HTTP/2 streams of a single connection
 	}{
 		{name: "GET, no answer yet", what: "hold"},
 		{name: "GET, reset", what: "hold", reset: true},
@@ -96,7 +96,7 @@ func clientLeaves(t *testing.T, each int, limit time.Duration) {
 	}
 }
 
-// connectionsLeave sends a request on each connection. The function that it returns closes them
+// startOnConnections sends a request on each connection and returns a function that closes them
 // all.
 func connectionsLeave(t *testing.T, all sockets, visit []byte, reading, reset bool) func() {
 	for _, p := range all {
@@ -123,8 +123,8 @@ func connectionsLeave(t *testing.T, all sockets, visit []byte, reading, reset bo
 	}
 }
 
-// streamsLeave sends requests as streams of one connection. The function that it returns resets
-// them all.
+// startOnStreams sends requests as streams of one HTTP/2 connection and returns a function that
+// resets them all.
 func streamsLeave(t *testing.T, each int, url string, how *tls.Config, reading bool) func() {
 	tr := &http.Transport{TLSClientConfig: how.Clone(), Protocols: new(http.Protocols), DisableCompression: true}
 	tr.Protocols.SetHTTP2(true)
@@ -169,7 +169,7 @@ func streamsLeave(t *testing.T, each int, url string, how *tls.Config, reading b
 	}
 }
 
-// stopApp sends STOP-APP and returns how many requests it says are left.
+// stopApp sends STOP-APP and returns the number of in-flight requests in the reply.
 func (c *cluster) stopApp(worker, path string) int {
 	c.t.Helper()
 	a := mustSend(c.t, c.Replicas[0].MCMP, "STOP-APP", "/", appOf(worker, path))

@@ -1,22 +1,5 @@
 package e2e
 
-// A thin layer over internal/app/localcluster: what fails there fails the test here.
-//
-//	c := startCluster(t)               three replicas, formed, healthy
-//	c := prepare(t, clusterConfig{...})   files and addresses only; then c.start(i)
-//	c.start(i)  c.kill(i)  c.stop(i)   serve, SIGKILL, SIGTERM; kill and stop wait for the end
-//	c.add("lb4")                       a further replica, told only join and secret; its index
-//	c.waitHealthy(i...)                these all see a leader, all voters and no problem
-//	c.leader()  c.follower()           indexes, as the replicas that run agree on it
-//	c.status(i) c.workers(i)           the admin listener's answers
-//	c.info(i)   c.metric(i, name)      MCMP INFO; the sum of a metric's samples
-//	c.logLines(i, msg)                 log lines with this message, decoded
-//	c.quorate(i, "status")             a command of the program, asked of replica i
-//	c.worker("w1", "/shop", "/api")    a worker that all replicas use
-//
-// Indexes count from 0, names from lb1. What runs at the end of the test is killed. A log
-// with an ERROR, a panic or a race fails the test; a failed test shows the end of every log.
-
 import (
 	"context"
 	"errors"
@@ -33,11 +16,12 @@ import (
 	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
-// patience bounds what must happen but has no limit of its own: a loaded machine is slow.
+// Timeout bounds every wait that has no limit of its own. It is generous, because a busy host is
+// slow.
 const patience = 60 * time.Second
 
 type (
-	clusterConfig = localcluster.Config // default: three replicas of the program of main_test.go
+	clusterConfig = localcluster.Config
 	replica       = localcluster.Replica
 	worker        = localcluster.Worker
 	workerConfig  = localcluster.WorkerConfig
@@ -48,19 +32,23 @@ type (
 	answer        = localcluster.Answer
 )
 
-// cluster is a cluster of child processes, mostly three.
+// Cluster is a cluster of replica processes. It wraps localcluster.Cluster and turns its errors
+// into test failures. Replicas are addressed by index, starting at 0, and named from lb1.
+//
+// Replicas that are still running when the test ends are killed. An ERROR line, a panic or a data
+// race in any log fails the test, and a failed test prints the end of every log.
 type cluster struct {
 	*localcluster.Cluster
 	t        testing.TB
-	expected string // message of an ERROR that the test provokes
+	expected string // text of an ERROR log line that the test provokes on purpose
 }
 
-// patient is a context for what may take as long as patience lasts.
+// TimeoutContext returns a context that expires after Timeout.
 func patient() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), patience)
 }
 
-// startCluster returns three healthy replicas.
+// StartCluster starts three replicas and waits until they are healthy.
 func startCluster(t testing.TB) *cluster {
 	t.Helper()
 	c := prepare(t, clusterConfig{})
@@ -68,8 +56,8 @@ func startCluster(t testing.TB) *cluster {
 	return c
 }
 
-// prepare writes the files of replicas that form one cluster. A single one gets no cluster
-// at all.
+// NewCluster writes the configuration files of a cluster without starting it. The defaults are
+// three replicas and Binary. A single replica runs standalone.
 func prepare(t testing.TB, conf clusterConfig) *cluster {
 	t.Helper()
 	if conf.Replicas == 0 {
@@ -95,7 +83,8 @@ func (c *cluster) must(err error) {
 	}
 }
 
-// add prepares and starts a replica that is told where the others are, and the secret.
+// AddReplica starts a further replica that is given only the join addresses and the secret, and
+// returns its index.
 func (c *cluster) add(name string) int {
 	c.t.Helper()
 	r, err := c.Add(name)
@@ -104,7 +93,8 @@ func (c *cluster) add(name string) int {
 	return len(c.Replicas) - 1
 }
 
-// configure writes r's file. section is further lines of its section cluster.
+// WriteConfig writes r's configuration file. section holds additional lines for the cluster
+// section.
 func (c *cluster) configure(r *replica, section string) {
 	c.t.Helper()
 	c.must(c.Configure(r, section))
@@ -115,7 +105,7 @@ func (c *cluster) write(file, text string) {
 	c.must(os.WriteFile(file, []byte(text), 0o600))
 }
 
-// startAll starts every replica and waits until all are healthy.
+// StartAll starts every replica and waits until all are healthy.
 func (c *cluster) startAll() {
 	c.t.Helper()
 	ctx, cancel := patient()
@@ -123,26 +113,26 @@ func (c *cluster) startAll() {
 	c.must(c.Start(ctx))
 }
 
-// start starts replica i; it does not wait for anything.
+// StartReplica starts replica i without waiting for it.
 func (c *cluster) start(i int) {
 	c.t.Helper()
 	c.must(c.Replicas[i].Start())
 }
 
-// kill is kill -9.
+// KillReplica sends SIGKILL to replica i and waits for it to exit.
 func (c *cluster) kill(i int) {
 	c.t.Helper()
 	c.must(c.Replicas[i].Kill())
 }
 
-// stop is SIGTERM and the wait for the end, which must be orderly.
+// StopReplica sends SIGTERM to replica i and waits for a graceful shutdown.
 func (c *cluster) stop(i int) {
 	c.t.Helper()
 	c.must(c.Replicas[i].Stop(patience))
 }
 
-// end kills what runs. No replica may have had an error that a person must act on, a panic
-// or a race. When the test failed it shows what they had to say.
+// cleanup kills the running replicas and fails the test if any logged an unexpected error, a panic
+// or a data race. If the test has failed, it prints the end of each log.
 func (c *cluster) end() {
 	if err := c.Close(); err != nil {
 		c.t.Error(err)
@@ -165,7 +155,7 @@ func (c *cluster) end() {
 	}
 }
 
-// waitHealthy returns when each of these replicas is ready and sees nothing wrong.
+// AwaitHealthy waits until each of the given replicas is ready and reports no problem.
 func (c *cluster) waitHealthy(replicas ...int) {
 	c.t.Helper()
 	ctx, cancel := patient()
@@ -175,7 +165,7 @@ func (c *cluster) waitHealthy(replicas ...int) {
 	}
 }
 
-// leader is the index of the replica that all running ones call leader.
+// LeaderIndex waits until all running replicas agree on a leader, and returns its index.
 func (c *cluster) leader() int {
 	c.t.Helper()
 	ctx, cancel := patient()
@@ -185,7 +175,7 @@ func (c *cluster) leader() int {
 	return slices.Index(c.Replicas, leads)
 }
 
-// follower is a running replica that does not lead.
+// FollowerIndex returns the index of a running replica that is not the leader.
 func (c *cluster) follower() int {
 	c.t.Helper()
 	leads := c.leader()
@@ -200,7 +190,7 @@ func (c *cluster) follower() int {
 
 func (c *cluster) named(name string) int { return slices.Index(c.Replicas, c.Named(name)) }
 
-// ask is status for those who expect an error.
+// TryStatus is like Status but returns an error instead of failing the test.
 func (c *cluster) ask(i int) (*admin.Status, error) {
 	return c.Replicas[i].Status(context.Background())
 }
@@ -219,7 +209,7 @@ func (c *cluster) workers(i int) []admin.Worker {
 	return all
 }
 
-// workerAt is one worker as replica i sees it, nil if it knows none of that name.
+// WorkerAt returns replica i's view of the named worker, or nil if the worker is unknown there.
 func (c *cluster) workerAt(i int, name string) *admin.Worker {
 	c.t.Helper()
 	w, err := c.Replicas[i].Worker(context.Background(), name)
@@ -227,13 +217,14 @@ func (c *cluster) workerAt(i int, name string) *admin.Worker {
 	return w
 }
 
-// info is replica i's answer to MCMP INFO.
+// Info returns replica i's reply to the MCMP INFO message.
 func (c *cluster) info(i int) string {
 	c.t.Helper()
 	return mustSend(c.t, c.Replicas[i].MCMP, "INFO", "/", "").Body
 }
 
-// metric is the sum of a metric's samples whose labels hold all of having; 0 without any.
+// Metric returns the sum of the metric's samples whose labels contain all strings in having, or 0
+// if there are none.
 func (c *cluster) metric(i int, name string, having ...string) float64 {
 	c.t.Helper()
 	sum, err := c.Replicas[i].Metric(context.Background(), name, having...)
@@ -241,7 +232,8 @@ func (c *cluster) metric(i int, name string, having ...string) float64 {
 	return sum
 }
 
-// logLines are replica i's log lines with this message, from all its starts.
+// LogLines returns the decoded log lines of replica i with the given message, including those from
+// earlier runs.
 func (c *cluster) logLines(i int, msg string) []map[string]any {
 	c.t.Helper()
 	lines, err := c.Replicas[i].LogLines(msg)
@@ -251,7 +243,8 @@ func (c *cluster) logLines(i int, msg string) []map[string]any {
 
 func (c *cluster) lastLine(i int) string { return c.Replicas[i].Said(1) }
 
-// ready returns nil if replica i says that it is ready, else its reasons.
+// CheckReady returns nil if replica i reports that it is ready, and otherwise an error with the
+// reasons.
 func (c *cluster) ready(i int) error {
 	r, err := http.Get("http://" + c.Replicas[i].Admin + "/health/ready")
 	if err != nil {
@@ -265,7 +258,7 @@ func (c *cluster) ready(i int) error {
 	return nil
 }
 
-// quorate runs a command that asks replica i.
+// RunCLI runs a quorate command against replica i.
 func (c *cluster) quorate(i int, args ...string) (code int, stdout, stderr string) {
 	c.t.Helper()
 	code, stdout, stderr, err := c.Replicas[i].Run(args...)
@@ -273,8 +266,8 @@ func (c *cluster) quorate(i int, args ...string) (code int, stdout, stderr strin
 	return code, stdout, stderr
 }
 
-// worker starts one that is registered with all replicas, and waits until those that run
-// use it.
+// StartWorker starts a worker that registers with all replicas, and waits until the running
+// replicas route to it.
 func (c *cluster) worker(name string, contexts ...string) *worker {
 	c.t.Helper()
 	conf := workerConfig{Name: name, Contexts: contexts}
@@ -287,7 +280,7 @@ func (c *cluster) worker(name string, contexts ...string) *worker {
 	return w
 }
 
-// waitUp returns when all running replicas send new sessions to these workers.
+// AwaitWorkersUp waits until all running replicas route new sessions to the named workers.
 func (c *cluster) waitUp(names ...string) {
 	c.t.Helper()
 	for _, r := range c.Running() {
@@ -308,7 +301,8 @@ func (c *cluster) waitUp(names ...string) {
 	}
 }
 
-// allSay says whether all running replicas see a worker in a status.
+// CheckWorkerStatus returns an error unless all running replicas report the given status for
+// worker.
 func (c *cluster) allSay(worker, status string) error {
 	for _, r := range c.Running() {
 		if w, err := r.Worker(context.Background(), worker); err != nil || w == nil || w.Status != status {
@@ -318,7 +312,7 @@ func (c *cluster) allSay(worker, status string) error {
 	return nil
 }
 
-// newWorker serves, and has told nobody yet. Its period is a second if conf has none.
+// NewWorker starts a worker without registering it. The status period defaults to one second.
 func newWorker(t testing.TB, conf workerConfig) *worker {
 	t.Helper()
 	if conf.Period == 0 {
@@ -332,14 +326,14 @@ func newWorker(t testing.TB, conf workerConfig) *worker {
 	return w
 }
 
-// startUsers sends requests until End, or the end of the test.
+// StartClients sends requests until End is called or the test ends.
 func startUsers(t testing.TB, c usersConfig) *users {
 	u := localcluster.StartUsers(c)
 	t.Cleanup(func() { u.End() })
 	return u
 }
 
-// waitRequests returns when the users have made n requests.
+// WaitRequests waits until the clients have sent n requests in total.
 func waitRequests(t testing.TB, u *users, n int) {
 	t.Helper()
 	waitFor(t, patience, "requests", func() error {
@@ -350,13 +344,12 @@ func waitRequests(t testing.TB, u *users, n int) {
 	})
 }
 
-// get is one GET on its own connection; the worker is that of the header X-Worker.
+// Get sends a GET request on a new connection. worker is the value of the X-Worker response header.
 func get(addr, path, cookie string) (status int, worker string, err error) {
 	return localcluster.Get(addr, path, cookie)
 }
 
-// send sends one MCMP message; target is "/" or "/*". A connection that cannot be had ends
-// the test.
+// SendMCMP sends one MCMP message, whose target is "/" or "/*". A network error fails the test.
 func send(t testing.TB, addr, command, target, body string) answer {
 	t.Helper()
 	a, err := trySend(addr, command, target, body)
@@ -370,7 +363,7 @@ func trySend(addr, command, target, body string) (answer, error) {
 	return localcluster.Send(context.Background(), addr, command, target, body)
 }
 
-// mustSend is send for a message that must be answered 200.
+// MustSendMCMP is like SendMCMP but also fails the test unless the reply has status 200.
 func mustSend(t testing.TB, addr, command, target, body string) answer {
 	t.Helper()
 	a := send(t, addr, command, target, body)
@@ -380,7 +373,7 @@ func mustSend(t testing.TB, addr, command, target, body string) answer {
 	return a
 }
 
-// waitFor asks until check returns nil.
+// WaitFor polls check until it returns nil. After limit, it fails the test with check's last error.
 func waitFor(t testing.TB, limit time.Duration, what string, check func() error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
@@ -390,7 +383,7 @@ func waitFor(t testing.TB, limit time.Duration, what string, check func() error)
 	}
 }
 
-// reserve is a loopback address that nobody uses.
+// FreeAddress returns an unused loopback address.
 func reserve(t testing.TB) string {
 	t.Helper()
 	addr, err := localcluster.FreeAddress(0)
@@ -400,7 +393,7 @@ func reserve(t testing.TB) string {
 	return addr
 }
 
-// cycle is one status period of a worker that is not registered all the time.
+// runStatusCycle runs one status period of a worker that does not register in the background.
 func cycle(w *worker) error {
 	ctx, cancel := patient()
 	defer cancel()

@@ -9,15 +9,16 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestSoakConsolePicture generates the README's screenshots of the Overview page, docs/console-light.png and
-// docs/console-dark.png. It first sends ten minutes of traffic to fill the charts:
+// TestSoakConsolePicture generates the README's screenshots of the Overview page,
+// docs/console-light.png and docs/console-dark.png. It first sends ten minutes of traffic to fill
+// the charts:
 //
-//	PICTURES=$PWD/docs go test -tags soak -run TestSoakConsolePicture ./cmd/quorate/e2e
+//	PICTURES=$PWD/docs go test -tags soak -timeout 20m -run TestSoakConsolePicture ./cmd/quorate/e2e/console
 func TestSoakConsolePicture(t *testing.T) {
 	if pictures == "" {
 		t.Skip("PICTURES is not set")
 	}
-	c := prepare(t, clusterConfig{Set: []string{"cluster.raft_multiplier=10"}}) // a busy machine must not cause an election
+	c := prepare(t, clusterConfig{Set: []string{"cluster.raft_multiplier=10"}}) // a busy host must not cause an election
 	c.startAll()
 	at := c.Replicas[c.follower()]
 	c.worker("app-1", "/shop", "/api").Load.Store(72)
@@ -40,7 +41,7 @@ func TestSoakConsolePicture(t *testing.T) {
 	}
 	began := time.Now()
 	for _, x := range []struct {
-		after time.Duration // since the beginning
+		after time.Duration // since the start
 		do    func()
 	}{
 		{40 * time.Second, order("drain&worker=app-2", "version 2.1", "ana", "Drain", "Draining app-2")},

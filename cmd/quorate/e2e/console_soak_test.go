@@ -13,11 +13,13 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// What the console costs with 1,000 workers of 50 contexts each, and how soon a page says that its replica has died. A busy
-// machine takes longer, so only what is far from the figures in docs/performance.md fails.
+// Measures the cost of the console with 1,000 workers of 50 contexts each, and how quickly a page
+// detects that its replica has died. A busy host is slower, so only results far from those in
+// docs/performance.md fail.
 func TestSoakConsole(t *testing.T) {
 	c := prepare(t, clusterConfig{Set: []string{"mcmp.rate.per_source=0", "log.level=warn",
-		// All workers are one process here, and it is slow on a busy machine. None may count as dead for that.
+		// All workers share one process, which is slow on a busy host. That must not make them look
+		// unreachable.
 		"upstream.health.interval=1h", "upstream.connect_timeout=1m"}})
 	c.startAll()
 	(&manyWorkers{cluster: c, serve: map[string][]int{}}).deploy()
@@ -35,11 +37,12 @@ func TestSoakConsole(t *testing.T) {
 		return nil
 	})
 
-	// A visit by somebody whose browser does not know the page. The quickest counts, because a busy machine can delay one.
+	// Load the page with an empty browser cache. The fastest load counts, because a busy host can
+	// delay any of them.
 	const visits = 5
 	soonest, bytes, cost := math.Inf(1), int64(0), 0.0
 	for range visits {
-		time.Sleep(1100 * time.Millisecond) // until then the replica has its last answers
+		time.Sleep(1100 * time.Millisecond) // let the replica's cached results expire
 		b.bytes.Store(0)
 		used := c.cpu(at)
 		b.open(admin, "/")
@@ -56,7 +59,7 @@ func TestSoakConsole(t *testing.T) {
 
 	for _, path := range []string{"/", "/workers", "/applications", "/workers/w7", "/time"} {
 		open := math.Inf(1)
-		for try := 0; try < 3 && open > .01; try++ { // other programs disturb
+		for try := 0; try < 3 && open > .01; try++ { // other processes add noise
 			b.do(chromedp.Navigate("about:blank"))
 			rest := c.share(at, 10*time.Second)
 			b.open(admin, path)
@@ -74,12 +77,12 @@ func TestSoakConsole(t *testing.T) {
 	c.silence(b)
 }
 
-// firstContent is when the browser has painted something, in ms since it was sent to the page.
+// firstPaintScript returns the time from navigation to the first contentful paint, in milliseconds.
 const firstContent = `() => new Promise(done => new PerformanceObserver(list => {
 	for (const paint of list.getEntriesByName('first-contentful-paint')) done(paint.startTime)
 }).observe({ type: 'paint', buffered: true }))`
 
-// share is how much of a processor replica i uses in the next time.
+// cpuShare returns the fraction of a CPU that replica i uses during the given period.
 func (c *cluster) share(i int, next time.Duration) float64 {
 	c.t.Helper()
 	used, began := c.cpu(i), time.Now()
@@ -87,10 +90,10 @@ func (c *cluster) share(i int, next time.Duration) float64 {
 	return (c.cpu(i) - used).Seconds() / time.Since(began).Seconds()
 }
 
-// silence finds out how soon a page says that its replica has died.
+// measureFailureDetection logs how quickly a page reports that its replica has died.
 func (c *cluster) silence(b *tab) {
 	soonest := patience
-	for range 3 { // a busy machine may be late once
+	for range 3 { // a busy host can delay one attempt
 		at := c.follower()
 		b.open(c.Replicas[at].Admin, "/settings")
 		b.renewed()

@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/base/childproc"
 )
 
-// transcript is what a child has printed so far.
+// transcript collects the output of a child process.
 type transcript struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -33,7 +33,7 @@ func (p *transcript) String() string {
 	return p.text.String()
 }
 
-// What a new user sees first: `quorate demo`, a killed leader, Ctrl-C.
+// Covers a new user's first steps: `quorate demo`, killing the leader, and Ctrl-C.
 func TestDemo(t *testing.T) {
 	t.Parallel()
 	const limit = 10 * time.Second
@@ -169,12 +169,12 @@ func TestDemo(t *testing.T) {
 		ready.Round(time.Millisecond), death[1], death[2], sum[1], sum[2], time.Since(interrupted).Round(time.Millisecond))
 }
 
-// tryPrinted runs every command that the demo printed, as somebody does who copies them into
-// another terminal in the same folder. One of them kills the leader.
+// runPrintedCommands runs every command that the demo printed, as if pasted into another terminal
+// in the same directory. One of them kills the leader.
 func tryPrinted(t *testing.T, dir, printed string) {
 	t.Helper()
 	commands := regexp.MustCompile(`(?m)^    (\S.*)$`).FindAllStringSubmatch(printed, -1)
-	answers := map[string]string{ // what an answer has, by a word of the command
+	answers := map[string]string{ // expected output, keyed by a word of the command
 		"curl": "visit 3 of this session", "status": "Healthy: ", "workers": "4 available", "why": "w",
 		"drain": "w1 drained", "release": "w1 released", "kill": "", "replay": "DRAIN",
 	}

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// When no descriptor is left (the limit is lowered while the replica runs), users are refused and
-// the operator is not. When there are descriptors again, all is well.
+// When a running replica runs out of file descriptors, clients are refused but the admin API still
+// responds. The replica recovers once descriptors are available again.
 func TestNoDescriptorLeft(t *testing.T) {
 	t.Parallel()
 	c := prepare(t, clusterConfig{Replicas: 1})
@@ -39,7 +39,8 @@ func TestNoDescriptorLeft(t *testing.T) {
 	}
 }
 
-// limitFiles sets the soft limit of open files of a running process, and returns the old one.
+// setOpenFileLimit sets the soft open-file limit of a running process and returns the previous
+// limit.
 func limitFiles(t *testing.T, pid int, soft uint64) uint64 {
 	t.Helper()
 	var now unix.Rlimit

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// `quorate doctor` finds that every replica reaches every other one, by TCP and UDP.
+// `quorate doctor` confirms that the replicas reach each other over TCP and UDP.
 func TestDoctorOfTrio(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
@@ -21,7 +21,7 @@ func TestDoctorOfTrio(t *testing.T) {
 			}
 		}
 	}
-	// An entry of cluster.join at which nobody is any more is named.
+	// A cluster.join entry at which no replica responds is reported.
 	gone := c.Replicas[2]
 	c.kill(2)
 	waitFor(t, patience, "a word on the seed", func() error {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A worker is drained while its users go on. It loses none of their sessions. The command waits for
-// the last of them, whichever replica they use.
+// A worker is drained under load without losing a session. The command waits for the last session,
+// whichever replica it uses.
 func TestDrainUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
@@ -51,7 +51,8 @@ func TestDrainUnderLoad(t *testing.T) {
 	if len(seen.Failed) > 0 || seen.Switched > 0 {
 		t.Errorf("%s; %d sessions moved, want none", seen, seen.Switched)
 	}
-	// The last request is slow, and comes through a replica that was not told to drain.
+	// The last request is slow and goes through a replica other than the one that received the
+	// command.
 	left := time.Now()
 	if _, worker, err := get(c.Replicas[2].Traffic, "/shop/?do=slow&for=1500ms", "F00D.w1"); err != nil || worker != "w1" {
 		t.Fatalf("a user of w1 got %q, %v", worker, err)
@@ -68,7 +69,7 @@ func TestDrainUnderLoad(t *testing.T) {
 		seen, (got.at.Sub(left) - slow).Round(100*time.Millisecond))
 	waitFor(t, patience, "w1 to be held everywhere", func() error { return c.allSay("w1", "held") })
 
-	// The time limit ends while a session is still in use.
+	// The timeout expires while a session is still active.
 	if code, out, errors := c.quorate(1, "drain", "w2", "--idle", "1h", "--timeout", "1s"); code != 1 || out != "" ||
 		!strings.Contains(errors, "quorate: warning: /shop has no other available worker: new sessions will fail\n") ||
 		!strings.Contains(errors, "quorate: drain w2: not drained after 1s: idle for ") || !strings.Contains(errors, "\n  The drain continues. ") {

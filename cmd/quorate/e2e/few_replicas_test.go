@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Too few replicas run, before the cluster is formed and afterwards. The commands say in plain words
+// Too few replicas are running, both before and after the cluster has formed. The commands explain
 // what is missing.
 func TestFewReplicas(t *testing.T) {
 	t.Parallel()

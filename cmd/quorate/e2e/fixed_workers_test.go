@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
-// backend is a web server that knows nothing of quorate.
+// backend is a plain web server without MCMP support.
 type backend struct {
 	name, address string
 	server        *http.Server
@@ -22,7 +22,8 @@ type backend struct {
 func startBackend(t *testing.T, name, address string) *backend {
 	t.Helper()
 	var l net.Listener
-	// When it starts again: a process that another test starts has the old socket, too, until it runs its program.
+	// Retry on a restart: a process forked by another test holds the old socket until it calls
+	// exec.
 	waitFor(t, patience, "a free "+address, func() (err error) {
 		l, err = net.Listen("tcp", address)
 		return err
@@ -36,13 +37,13 @@ func startBackend(t *testing.T, name, address string) *backend {
 	return b
 }
 
-// browser keeps the cookie that quorate sets.
+// cookieClient is a client that stores the route cookie set by quorate.
 type browser struct {
 	t      *testing.T
 	cookie string
 }
 
-// get returns which worker has answered.
+// get sends a request and returns the name of the worker that responded.
 func (me *browser) get(replica *replica) string {
 	me.t.Helper()
 	r, err := http.NewRequest("GET", "http://"+replica.Traffic+"/api/x", nil)
@@ -72,8 +73,9 @@ func (me *browser) get(replica *replica) string {
 	return resp.Header.Get("X-Worker")
 }
 
-// Two backends that an operator has added, and a worker that registers, serve one application. Users of the backends
-// stay where they are, on every replica. A backend that dies stays registered, and takes its users again.
+// Two static workers and one that registers over MCMP serve the same application. Clients of the
+// static workers are sticky on every replica. A static worker that dies stays registered and gets
+// its sessions back when it returns.
 func TestFixedWorkersBesideOthers(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
@@ -88,7 +90,7 @@ func TestFixedWorkersBesideOthers(t *testing.T) {
 	c.waitUp("app-1", "api-1", "api-2")
 	c.sameState()
 
-	// New users go to all three. Those of the backends come back there.
+	// New clients are spread over all three workers, and those of the static workers stay there.
 	users := map[string]*browser{}
 	for range 30 {
 		me := &browser{t: t}
@@ -105,7 +107,7 @@ func TestFixedWorkersBesideOthers(t *testing.T) {
 		}
 	}
 
-	// One dies. Its user is served elsewhere, and stays there.
+	// When a static worker dies, its client fails over to another worker and stays there.
 	one.server.Close()
 	me := users["api-1"]
 	next := me.get(c.Replicas[1])
@@ -119,7 +121,7 @@ func TestFixedWorkersBesideOthers(t *testing.T) {
 		t.Errorf("its sessions go to %s after its return", at)
 	}
 
-	// A worker with its name is refused, and so is one with its address.
+	// A registration with the name or the address of a static worker is rejected.
 	for _, body := range []string{configOf("api-1", 1), configOf("other", portOf(t, two.address))} {
 		if a := send(t, c.Replicas[0].MCMP, "CONFIG", "/", body); a.Status != 500 || a.Type != "MEM" {
 			t.Errorf("CONFIG %s: %v", body, a)
@@ -138,7 +140,7 @@ func portOf(t *testing.T, address string) int {
 	return a.Port
 }
 
-// A backend with TLS is refused by its certificate until the replica trusts it.
+// A static worker with TLS is not used until the replica trusts its certificate.
 func TestFixedWorkerWithTLS(t *testing.T) {
 	t.Parallel()
 	cert := testcert.New("127.0.0.1")

@@ -14,8 +14,9 @@ import (
 	"time"
 )
 
-// A replica starts and serves even if there is no room at all on its disk. Its workers are told why it
-// does not take their messages. As soon as it lacks what the others have, it is not ready, and says so.
+// A replica starts and serves traffic even if its disk is completely full, and its MCMP replies
+// explain why it rejects registrations. As soon as it falls behind the other replicas, it reports
+// that it is not ready.
 func TestCheckNoRoomAtAll(t *testing.T) {
 	t.Parallel()
 	c := prepare(t, clusterConfig{})
@@ -45,7 +46,8 @@ func TestCheckNoRoomAtAll(t *testing.T) {
 			return err
 		})
 	}
-	// The replica removes its ballast when the disk is full. The second file takes that room, too.
+	// The replica deletes its ballast file when the disk is full. The second file fills that space
+	// too.
 	fillers := []string{filepath.Join(r.Dir, "filler"), filepath.Join(r.Dir, "filler2")}
 	waitFor(t, patience, "the ballast", func() error { _, err := os.Stat(filepath.Join(r.Dir, "ballast")); return err })
 	for _, file := range fillers {
@@ -69,7 +71,7 @@ func TestCheckNoRoomAtAll(t *testing.T) {
 	waitFor(t, patience, "a replica that lacks nothing to be ready", func() error { return c.ready(full) })
 
 	other := c.Replicas[0]
-	var long []string // the log has some room left in its file
+	var long []string // the log file still has some preallocated space
 	for i := range 30 {
 		long = append(long, fmt.Sprintf("/%d%s", i, strings.Repeat("x", 900)))
 	}
@@ -109,7 +111,7 @@ func TestCheckNoRoomAtAll(t *testing.T) {
 	c.sameState()
 }
 
-// fillUp writes to a file until the disk is full.
+// fillDisk writes to a file until the disk is full.
 func fillUp(t *testing.T, path string) {
 	t.Helper()
 	f, err := os.Create(path)

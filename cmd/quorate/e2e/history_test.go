@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// `quorate events` shows each change of a running replica as it is applied, and `quorate why` shows
-// what users get.
+// `quorate events` lists each change that a running replica applies, and `quorate why` shows how a
+// request would be routed.
 func TestHistoryOfRunningReplica(t *testing.T) {
 	t.Parallel()
 	c := prepare(t, clusterConfig{Replicas: 1})
@@ -28,7 +28,7 @@ func TestHistoryOfRunningReplica(t *testing.T) {
 		if err := json.Unmarshal([]byte(line), &last); err != nil {
 			t.Fatalf("%v: %s", err, line)
 		}
-		if last.Op != "SCHEMA" && last.Op != "SETTINGS" { // what the leader adds when it finds the time
+		if last.Op != "SCHEMA" && last.Op != "SETTINGS" { // the leader adds these at unpredictable times
 			ops = append(ops, strings.TrimSpace(last.Op+" "+last.Route))
 		}
 	}

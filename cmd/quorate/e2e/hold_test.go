@@ -9,8 +9,9 @@ import (
 	"testing"
 )
 
-// A replica that does not take part may still send requests to a worker that is held, drained or removed, and to an
-// area that was closed. The commands name it, and do not say that nothing goes there.
+// An unresponsive replica may keep routing to a worker that was held, drained or removed, or to a
+// path that was blocked. The commands warn about that replica and do not claim that the traffic has
+// stopped.
 func TestHoldNamesWhoHasNotConfirmed(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)

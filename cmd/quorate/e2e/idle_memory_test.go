@@ -11,12 +11,12 @@ import (
 	"github.com/quorate/quorate/internal/testutil/h2test"
 )
 
-// The memory that a client costs while its connection is idle. The runtime returns memory to the
-// system only after a collection, which happens every two minutes. So the long version waits for
-// that and measures the process. The short one collects first and asks the runtime what is in use.
+// Measures the memory cost of an idle client connection. The runtime returns memory to the system
+// only after a garbage collection, which happens every two minutes. The soak version waits for that
+// and measures the RSS; the short version provokes a collection and reads the runtime's metrics.
 func TestIdleConnections(t *testing.T) { idle(t, 1000, 0) }
 
-// idle compares the memory of the process without and with n idle connections.
+// testIdleMemory compares the replica's memory with and without n idle connections.
 func idle(t *testing.T, n int, rest time.Duration) {
 	files := openFiles(t)
 	if most := connectionsFor(files) - 100; n > most {
@@ -63,7 +63,7 @@ func idle(t *testing.T, n int, rest time.Duration) {
 			all := come(t, n, addr, how, first)
 			defer all.leave()
 			if rest == 0 {
-				// The sum of the stacks shows whether idle connections keep a goroutine.
+				// Stack memory is included, to detect goroutines kept by idle connections.
 				var now float64
 				for end := time.Now().Add(patience); ; time.Sleep(500 * time.Millisecond) {
 					now = (c.inUse(0) - inUse) / float64(n)
@@ -77,7 +77,7 @@ func idle(t *testing.T, n int, rest time.Duration) {
 				}
 				return
 			}
-			time.Sleep(rest) // so long the connections are idle
+			time.Sleep(rest) // the connections stay idle for this long
 			grown := float64(c.memory(0)["VmRSS"]-rss) * 1024 / float64(n)
 			t.Logf("figure: %d idle %s connections, %s after their last request: %.0f bytes of RSS each", n, k.name, rest, grown)
 			if grown > k.limit {
@@ -87,7 +87,7 @@ func idle(t *testing.T, n int, rest time.Duration) {
 	}
 }
 
-// come makes n connections, some at a time. first sends a request on each.
+// openConnections opens n connections, 16 at a time, and calls first on each.
 func come(t testing.TB, n int, addr string, secure *tls.Config, first func(*party) error) sockets {
 	t.Helper()
 	all := make(sockets, n)
@@ -113,8 +113,8 @@ func come(t testing.TB, n int, addr string, secure *tls.Config, first func(*part
 	return all
 }
 
-// inUse is how many bytes replica i has in heap and stacks after a collection. Asking again and
-// again allocates, so that it does collect.
+// memoryInUse returns the heap and stack bytes that replica i uses after a garbage collection.
+// Polling the metrics allocates, which triggers the collection.
 func (c *cluster) inUse(i int) float64 {
 	c.t.Helper()
 	const collections = "go_gc_duration_seconds_count"

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// A fourth replica joins, though it is told only the secret and the addresses of the others.
+// A fourth replica joins, given only the secret and the addresses of the others.
 func TestFourthReplicaJoins(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
@@ -53,10 +53,10 @@ func TestFourthReplicaJoins(t *testing.T) {
 	if status, worker, err := get(c.Replicas[i].Traffic, "/shop/", ""); status != 200 || worker != "w1" {
 		t.Errorf("lb4 answers %d from %q, %v", status, worker, err)
 	}
-	// It accepts messages of workers like any other replica.
+	// It accepts MCMP messages like any other replica.
 	mustSend(t, c.Replicas[i].MCMP, "ENABLE-APP", "/", appOf("w1", "/by-lb4"))
 	waitFor(t, patience, "lb1 to route by what lb4 acknowledged", func() error {
-		// The worker itself knows nothing of this context.
+		// The worker does not serve this context, so check only which worker responds.
 		if status, worker, err := get(c.Replicas[0].Traffic, "/by-lb4/", ""); worker != "w1" {
 			return fmt.Errorf("%d from %q, %v", status, worker, err)
 		}
@@ -66,7 +66,7 @@ func TestFourthReplicaJoins(t *testing.T) {
 	t.Logf("figure: a fourth replica with join and secret alone: non-voter that serves after %s", took.Round(time.Millisecond))
 }
 
-// A replica with another secret is refused, and its log says why.
+// A replica with a different secret is refused and logs the reason.
 func TestWrongSecretIsRefused(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)

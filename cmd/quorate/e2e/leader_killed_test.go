@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// After kill -9 of the leader, users of the other replicas notice nothing. A worker's message waits
-// for the new leader and is answered before the worker gives up.
+// Clients of the other replicas do not notice when the leader is killed. An MCMP message waits for
+// the new leader and gets its reply before the worker times out.
 func TestKillOfTheLeader(t *testing.T) {
 	t.Parallel()
 	const budget = 5 * time.Second
@@ -36,7 +36,7 @@ func TestKillOfTheLeader(t *testing.T) {
 	if err := c.Replicas[leader].Process().Signal(os.Kill); err != nil {
 		t.Fatal(err)
 	}
-	// Sent at most 100 ms after the kill.
+	// These messages are sent within 100 ms of the kill.
 	const path = "/after"
 	messages := [][2]string{{"STATUS", loadOf("raw", 60)}, {"ENABLE-APP", appOf("raw", path)}}
 	answers := make([]answer, len(messages))
@@ -80,8 +80,8 @@ func TestKillOfTheLeader(t *testing.T) {
 	c.sameState()
 }
 
-// says waits until `quorate status` of replica i ends with this code and has a line that begins
-// with each of these.
+// waitStatusOutput waits until `quorate status` for replica i exits with code and, for each of
+// lines, prints a line with that prefix.
 func (c *cluster) says(i, code int, lines ...string) {
 	c.t.Helper()
 	waitFor(c.t, patience, "the right words", func() error {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// openFiles is how many files a process that is started here may have open.
+// openFileLimit returns the open-file limit that child processes inherit.
 func openFiles(t testing.TB) int {
 	t.Helper()
 	var limit syscall.Rlimit
@@ -15,7 +15,7 @@ func openFiles(t testing.TB) int {
 	return int(min(limit.Cur, 1<<31-1))
 }
 
-// connectionsFor is how many client connections a replica accepts with so many open files:
-// each needs two, one to the client and one to a worker. 1000 files are reserved, a quarter
-// of a small limit.
+// connectionsFor returns the number of client connections that a replica accepts with the given
+// open-file limit. Each connection needs two descriptors, one for the client and one for the
+// worker. The replica reserves 1000 descriptors, or a quarter of a small limit.
 func connectionsFor(files int) int { return (files - min(1000, files/4)) / 2 }

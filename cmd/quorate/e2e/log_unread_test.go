@@ -11,20 +11,21 @@ import (
 	"time"
 )
 
-// unread is a named pipe in place of a replica's log. Nobody reads it until read is called.
+// logPipe is a named pipe that replaces a replica's log file. It is not drained until read is
+// called.
 type unread struct {
 	file   string
 	reader *os.File
 }
 
-// logUnread gives a replica that does not run yet a log that nobody reads. At the end of the test
-// the log is a usual file.
+// newLogPipe replaces the log of a replica that has not started yet with a pipe. When the test
+// ends, the pipe is replaced with a regular file that holds its content.
 func logUnread(t *testing.T, r *replica) *unread {
 	t.Helper()
 	if err := syscall.Mkfifo(r.Log, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	reader, err := os.OpenFile(r.Log, os.O_RDONLY|syscall.O_NONBLOCK, 0) // without O_NONBLOCK it waits for a writer
+	reader, err := os.OpenFile(r.Log, os.O_RDONLY|syscall.O_NONBLOCK, 0) // without O_NONBLOCK, open waits for a writer
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +44,7 @@ func logUnread(t *testing.T, r *replica) *unread {
 	return p
 }
 
-// fill writes until the pipe takes no byte more.
+// fill writes to the pipe until it is completely full.
 func (p *unread) fill(t *testing.T) {
 	t.Helper()
 	pipe, err := syscall.Open(p.file, syscall.O_WRONLY|syscall.O_NONBLOCK, 0)
@@ -62,7 +63,7 @@ func (p *unread) fill(t *testing.T) {
 	}
 }
 
-// read reads until the replica has ended.
+// read drains the pipe until the replica exits.
 func (p *unread) read(t *testing.T) string {
 	t.Helper()
 	text, err := io.ReadAll(p.reader)
@@ -72,9 +73,9 @@ func (p *unread) read(t *testing.T) string {
 	return string(text)
 }
 
-// Whoever reads the replicas' logs hangs. Workers register all the same, every replica routes by the
-// state that the majority has, and a replica stops in order. What was logged meanwhile comes as soon
-// as somebody reads.
+// While the reader of the replicas' logs is blocked, workers still register, every replica routes
+// by the committed state, and a replica shuts down gracefully. The buffered lines appear as soon as
+// the log is read again.
 func TestLogThatNobodyReads(t *testing.T) {
 	t.Parallel()
 	c := prepare(t, clusterConfig{})
@@ -132,8 +133,8 @@ func TestLogThatNobodyReads(t *testing.T) {
 	}
 }
 
-// A second signal ends a replica at once. Its log says so if somebody reads it, and does not keep the
-// process from its end if nobody does.
+// A second signal terminates a replica immediately. The replica logs this if the log is being read,
+// and exits even if the log is blocked.
 func TestSecondSignal(t *testing.T) {
 	t.Parallel()
 	for _, hangs := range []bool{false, true} {
@@ -167,7 +168,7 @@ func TestSecondSignal(t *testing.T) {
 	}
 }
 
-// A replica that cannot start ends, although nobody reads its reason.
+// A replica that fails to start exits even if its error message cannot be written.
 func TestFatalErrorThatNobodyReads(t *testing.T) {
 	t.Parallel()
 	c := prepare(t, clusterConfig{Replicas: 1})

@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// An archive of a million entries: how long a start needs to read it, and how fast the state of any
-// moment is found.
+// Measures how long an archive of a million entries takes to open, and how quickly the state at any
+// index is reconstructed.
 func TestSoakArchive(t *testing.T) {
 	const entries, workers = 1_000_000, 200
 	dir := t.TempDir()
@@ -48,7 +48,7 @@ func TestSoakArchive(t *testing.T) {
 		}
 		w.Append(archive.Record{Index: i, Term: 1, Previous: i - 1, Entry: e, Results: results}, state, next)
 		state, hashes[i] = next, next.Hash()
-		if i%10_000 == 0 { // 200 workers would need a thousand times longer, but the writer must not fall far behind
+		if i%10_000 == 0 { // the test appends 1000 times faster than real workers, so let the writer catch up
 			waitFor(t, patience, "the archive to follow", func() error {
 				if a, err := archive.OpenReader(c.Dir); err != nil || history.LastIndex(a) < i {
 					return fmt.Errorf("it is behind %d: %v", i, err)
@@ -65,7 +65,7 @@ func TestSoakArchive(t *testing.T) {
 	t.Logf("figure: %d entries archived in %s, %.0f bytes each", entries, time.Since(began).Round(time.Second), float64(bytes)/entries)
 
 	began = time.Now()
-	if err := archive.New(c).Run(ctx); err != nil { // ctx has ended, so it only reads what is there
+	if err := archive.New(c).Run(ctx); err != nil { // ctx is canceled, so Run only opens the archive
 		t.Fatal(err)
 	}
 	start := time.Since(began)
@@ -95,8 +95,8 @@ func TestSoakArchive(t *testing.T) {
 	t.Logf("figure: replay verify says after %s: %s", time.Since(began).Round(time.Second), out)
 }
 
-// The log holds 100,000 entries, most of them newer than the last snapshot: how soon after a start
-// the first request is routed.
+// Measures the time from a restart to the first routed request, with 100,000 log entries, most of
+// them newer than the last snapshot.
 func TestSoakStart(t *testing.T) {
 	const entries = 100_000
 	c := prepare(t, clusterConfig{Replicas: 1, Set: []string{"mcmp.rate.per_source=0"}})

@@ -10,8 +10,9 @@ import (
 	"testing"
 )
 
-// One command closes an application on all workers, also on those that register later, and its users get the
-// operator's page from all replicas. So it is after a restore, too.
+// One command puts an application into maintenance mode on all workers, including those that
+// register later, and every replica serves the operator's page. Restoring a backup restores the
+// maintenance mode.
 func TestMaintenance(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
@@ -45,7 +46,7 @@ func TestMaintenance(t *testing.T) {
 		}
 		return nil
 	}
-	// The leader raises the version of the log shortly after the cluster has formed.
+	// Retry, because the leader upgrades the log schema shortly after the cluster has formed.
 	waitFor(t, patience, "the application to be held", func() error {
 		return quorate("/shop on all workers held: clients receive 503", "hold", "--context", "/shop", "--page", "We are back at ten.", "--reason", "new version")
 	})

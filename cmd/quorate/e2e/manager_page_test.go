@@ -14,8 +14,8 @@ import (
 	"testing"
 )
 
-// Scripts that were written for httpd's manager page fetch a text and match patterns. These are
-// such patterns. The fields of a pattern have the names of its words.
+// These patterns are typical of scripts that scrape httpd's mod_cluster manager page. Each capture
+// group holds the field named before it.
 var (
 	pageHeading = regexp.MustCompile(`<h1>\s*(quorate)/([^<\s]+)\s*</h1>`)
 	pageLink    = regexp.MustCompile(`<a href="([^"]*)">([^<]*)</a>`)
@@ -40,7 +40,7 @@ var (
 	dumpContext = regexp.MustCompile(`(?m)^context: (\d+) \[([^\]]*)\] vhost: (\d+) node: (\d+) status: ([123])$`)
 )
 
-// managerAt is the manager page of a replica, as a script uses it.
+// managerClient accesses a replica's manager page as a script would.
 type managerAt struct {
 	t     *testing.T
 	url   string
@@ -61,7 +61,7 @@ func (c *cluster) managerPage(t *testing.T, i int) *managerAt {
 	return nil
 }
 
-// get fetches the page with this query.
+// get fetches the page with the given query.
 func (m *managerAt) get(query string, header ...string) (http.Header, string) {
 	m.t.Helper()
 	r, err := http.NewRequest("GET", m.url+query, nil)
@@ -83,7 +83,7 @@ func (m *managerAt) get(query string, header ...string) (http.Header, string) {
 	return resp.Header, string(b)
 }
 
-// do follows a link of the page, with the nonce.
+// command follows a command link of the page, adding the nonce.
 func (m *managerAt) do(query string, header ...string) string {
 	m.t.Helper()
 	h, body := m.get("?nonce="+m.nonce+"&"+query, header...)
@@ -93,8 +93,8 @@ func (m *managerAt) do(query string, header ...string) string {
 	return body
 }
 
-// registerThree registers app-1 and app-2 in the domain blue and app-3 in none, and returns their
-// names.
+// registerThree registers app-1 and app-2 in the domain blue and app-3 without a domain, and
+// returns their names.
 func registerThree(t *testing.T, c *cluster) []string {
 	names := []string{"app-1", "app-2", "app-3"}
 	mcmp := c.Replicas[c.follower()].MCMP
@@ -113,8 +113,8 @@ func registerThree(t *testing.T, c *cluster) []string {
 	return names
 }
 
-// Scripts for httpd's manager page, INFO and DUMP find the same fields here, and each command of
-// the page takes effect in every replica's table.
+// Scripts written for httpd's manager page, INFO and DUMP find the same fields, and each command on
+// the page takes effect on every replica.
 func TestManagerPage(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
@@ -144,7 +144,8 @@ func scrapeManager(t *testing.T, c *cluster, at int, m *managerAt) {
 		t.Errorf("heading %q, VERSION %q: they must agree", heading, release)
 	}
 
-	// Each pattern must match so many times: a record that is not matched whole would be missing.
+	// Each pattern must match the exact number of records, because a script would miss a partially
+	// matching record.
 	total := 0
 	for _, row := range []struct {
 		what    string
@@ -174,7 +175,7 @@ func scrapeManager(t *testing.T, c *cluster, at int, m *managerAt) {
 		}
 	}
 
-	// The page, INFO and DUMP must say the same of each node.
+	// The page, INFO and DUMP must agree on each node.
 	equal := 0
 	nodes, lines := pageNode.FindAllStringSubmatch(page, -1), pageBalance.FindAllStringSubmatch(page, -1)
 	for _, i := range infoNode.FindAllStringSubmatch(info, -1) {
@@ -213,13 +214,13 @@ func scrapeManager(t *testing.T, c *cluster, at int, m *managerAt) {
 		infoAliases = append(infoAliases, x[4])
 	}
 	for _, list := range [][]string{contexts, infoContexts, aliases, infoAliases} {
-		slices.Sort(list) // the page has them in the order of their LBGroup
+		slices.Sort(list) // the page orders them by LBGroup
 	}
 	if !slices.Equal(contexts, infoContexts) || !slices.Equal(aliases, infoAliases) {
 		t.Errorf("the page has\n%q\n%q\nINFO\n%q\n%q", contexts, aliases, infoContexts, infoAliases)
 	}
 
-	// The links that scripts follow, by their text.
+	// Scripts find the links by their text.
 	links := map[string]int{}
 	for _, l := range pageLink.FindAllStringSubmatch(page, -1) {
 		links[l[2]]++
@@ -257,9 +258,9 @@ func scrapeXML(t *testing.T, m *managerAt) {
 	}
 }
 
-// commandManager follows links on the page of one replica and checks the result at all of them.
+// testManagerCommands follows links on one replica's page and checks their effect on all replicas.
 func commandManager(t *testing.T, c *cluster, m *managerAt) {
-	// effective lists "w1 /path ENABLED" of every context that is not ENABLED.
+	// effective lists every context that is not ENABLED, with its worker and status.
 	effective := func(i int) string {
 		var out []string
 		for _, w := range c.workers(i) {
@@ -309,13 +310,12 @@ func commandManager(t *testing.T, c *cluster, m *managerAt) {
 		everywhere(x.query, x.want)
 	}
 
-	// A message of the worker does not end what its operator ordered. In httpd it does, which is
-	// not what the users of the page want.
+	// Unlike in httpd, a worker's message does not override an operator's command.
 	held := "app-1 default-host/shop STOPPED, " + before
 	mustSend(t, c.Replicas[0].MCMP, "ENABLE-APP", "/", "JVMRoute=app-1&Alias=default-host,localhost&Context=/shop")
 	everywhere("the worker's ENABLE-APP", held)
 
-	// Without the page's nonce a command is refused.
+	// A command without the page's nonce is refused.
 	for _, query := range []string{"?Cmd=ENABLE-APP&Range=NODE&JVMRoute=app-1", "?nonce=00000000-0000-0000-0000-000000000000&Cmd=ENABLE-APP&Range=NODE&JVMRoute=app-1",
 		"?nonce=" + c.managerPage(t, (c.leader())).nonce + "x&Cmd=ENABLE-APP&Range=NODE&JVMRoute=app-1"} {
 		m.get(query)

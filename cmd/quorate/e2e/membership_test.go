@@ -12,13 +12,13 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// The membership changes under load: from 3 to 5 voters and back, leadership moves, a disk is lost
-// and its replica returns with other addresses, and the leader is removed. Users notice nothing,
-// and `quorate status` says in words what is going on.
+// Changes the membership under load: leadership is transferred, the voters go from 3 to 5 and back,
+// a replica loses its disk and returns with new addresses, and the leader is removed. Clients
+// notice nothing, and `quorate status` describes each state.
 func TestMembershipUnderLoad(t *testing.T) {
 	t.Parallel()
-	// The goal is 1 s, and the figure is printed. A busy machine may need longer for an election. A
-	// worker waits no longer than this.
+	// The target is 1 s, and the measured time is logged. An election can take longer on a busy
+	// host, so the limit is a worker's timeout.
 	const limit = slowdown * 5 * time.Second
 	c := startCluster(t)
 	c.worker("w1", "/shop")
@@ -61,7 +61,7 @@ func TestMembershipUnderLoad(t *testing.T) {
 		c.says(1, 0, "Healthy: 3/3 voters, failure tolerance 1.")
 	})
 	step("a disk is lost", func() {
-		c.tells(0, "replicas transfer lb1", "lb1 ") // if lb3 led, its death would cost an election, too
+		c.tells(0, "replicas transfer lb1", "lb1 ") // if lb3 were the leader, killing it would also cause an election
 		old := c.status(2).Replica.ID
 		c.kill(2)
 		c.says(0, 3, "Degraded: 2/3 voters, failure tolerance 0.", "- lb3 unreachable for ")
@@ -98,7 +98,7 @@ func TestMembershipUnderLoad(t *testing.T) {
 		}
 	})
 	step("the leader leaves", func() {
-		to := 2 // users and messages go to lb1 and lb2
+		to := 2 // clients and MCMP messages use lb1 and lb2
 		for !c.status(to).Replica.Voter {
 			to++
 		}
@@ -122,7 +122,7 @@ func TestMembershipUnderLoad(t *testing.T) {
 	c.sameState()
 }
 
-// tells runs a command, which must succeed and whose output must begin with want.
+// mustRunCLI runs a command, which must succeed and whose output must start with want.
 func (c *cluster) tells(i int, command, want string) {
 	c.t.Helper()
 	code, out, complaints := c.quorate(i, strings.Fields(command)...)
@@ -131,14 +131,15 @@ func (c *cluster) tells(i int, command, want string) {
 	}
 }
 
-// sharedVoters writes a file for `quorate config apply`.
+// writeVotersConfig writes a file for `quorate config apply` that sets the number of voters, and
+// returns its path.
 func (c *cluster) sharedVoters(n int) string {
 	file := fmt.Sprintf("%s/voters-%d.yaml", c.Dir, n)
 	c.write(file, fmt.Sprintf("shared:\n  voters: %d\n", n))
 	return file
 }
 
-// moveReplica gives other addresses to a replica that does not run.
+// moveReplica assigns new addresses to a stopped replica.
 func (c *cluster) moveReplica(i int) {
 	c.t.Helper()
 	r := c.Replicas[i]
@@ -146,7 +147,7 @@ func (c *cluster) moveReplica(i int) {
 	c.configure(r, "  # as one that joins\n")
 }
 
-// noTraffic makes a witness of a replica that does not run.
+// makeWitness removes the traffic listeners of a stopped replica.
 func (c *cluster) noTraffic(i int) {
 	c.t.Helper()
 	r := c.Replicas[i]
@@ -157,7 +158,8 @@ func (c *cluster) noTraffic(i int) {
 	c.write(r.File, strings.Replace(string(b), `listeners: ["`+r.Traffic+`"]`, "listeners: []", 1))
 }
 
-// messages are those of a worker that sends all the time, and each changes something.
+// messageStream simulates a worker that continuously sends MCMP messages, each of which changes the
+// state.
 type messages struct {
 	stop  chan struct{}
 	once  sync.Once
@@ -165,7 +167,7 @@ type messages struct {
 
 	mu    sync.Mutex
 	sent  int
-	worst time.Duration // longest time between two that the same replica acknowledged
+	worst time.Duration // longest gap between two acknowledgements from the same replica
 }
 
 func startMessages(t testing.TB, balancers ...string) *messages {
@@ -182,7 +184,7 @@ func startMessages(t testing.TB, balancers ...string) *messages {
 				command := []string{"ENABLE-APP", "DISABLE-APP"}[n%2]
 				a, err := trySend(addr, command, "/", appOf("raw", fmt.Sprintf("/app%d", k)))
 				if err != nil || a.Status != 200 {
-					n-- // the same again, as a worker repeats it
+					n-- // retry the same message, as a worker would
 					continue
 				}
 				m.mu.Lock()
@@ -197,7 +199,7 @@ func startMessages(t testing.TB, balancers ...string) *messages {
 	return m
 }
 
-// longest returns the longest wait since the last call.
+// takeStats returns the longest wait and the number of acknowledged messages since the last call.
 func (m *messages) longest() (time.Duration, int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

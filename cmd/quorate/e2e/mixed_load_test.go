@@ -21,28 +21,28 @@ import (
 	"time"
 )
 
-// All kinds of requests at once, each with an id and a digest of its body, and every answer is
-// checked. Meanwhile clients leave in the middle, a worker dies and returns, another one is slow,
-// and the configuration is reloaded. Nobody gets a wrong answer, and afterwards the replica holds
-// no more than before.
+// Sends all kinds of requests concurrently, each with an ID and a body digest, and verifies every
+// response. Meanwhile clients disconnect mid-request, one worker dies and returns, another is slow,
+// and the configuration is reloaded. No client may get a wrong response, and the replica must not
+// leak resources.
 func TestMixedLoad(t *testing.T) { mixedLoad(t, 2*time.Second) }
 
-// mixed is one run.
+// mixedLoad holds the state of one mixed-load run.
 type mixed struct {
 	t       *testing.T
 	c       *cluster
-	plain   string // address
+	plain   string // address of the plaintext listener
 	secure  string
-	dying   *origin // w3
+	dying   *origin // w3, the worker that is killed repeatedly
 	posts   *ledger
 	mu      sync.Mutex
-	wrong   []string // answers or requests that arrived changed
-	failed  []string // requests that should have been answered and were not
+	wrong   []string // corrupted requests and responses
+	failed  []string // requests that unexpectedly got no response
 	done    map[string]int
-	left    int // clients that left on purpose
+	left    int // clients that disconnected on purpose
 	kills   int
 	reloads int
-	made    int // requests
+	made    int // requests sent
 }
 
 func mixedLoad(t *testing.T, lasts time.Duration) {
@@ -51,8 +51,8 @@ func mixedLoad(t *testing.T, lasts time.Duration) {
 	m.c = prepare(t, clusterConfig{Replicas: 1, Set: []string{
 		"traffic.listeners[1].address=" + m.secure,
 		"traffic.listeners[1].tls.cert_file=" + cert, "traffic.listeners[1].tls.key_file=" + key,
-		"upstream.health.interval=200ms", // a worker that returns is soon found
-		"upstream.pool.idle_timeout=1s",  // idle connections are soon closed
+		"upstream.health.interval=200ms", // detect a returning worker quickly
+		"upstream.pool.idle_timeout=1s",  // close idle connections quickly
 	}})
 	m.c.startAll()
 	m.plain = m.c.Replicas[0].Traffic
@@ -62,7 +62,7 @@ func mixedLoad(t *testing.T, lasts time.Duration) {
 	m.dying = m.c.origin("w3", m.worker(0), "/mix")
 	m.c.origin("w4", m.worker(200*time.Millisecond), "/mix")
 
-	// The first round shows how much a replica keeps. Later rounds must not leave more.
+	// The first round sets the baseline for idle resource usage, which the second must not exceed.
 	m.load(lasts / 4)
 	before := m.rest(nil)
 	memory := m.load(lasts)
@@ -84,7 +84,7 @@ func mixedLoad(t *testing.T, lasts time.Duration) {
 	if len(twice) > 0 {
 		t.Errorf("POSTs that arrived more than once: %v", twice[:min(5, len(twice))])
 	}
-	// A killed worker takes its requests with it: at most one of each user.
+	// A killed worker loses its in-flight requests, at most one per client.
 	if len(m.failed) > m.kills*mixedUsers {
 		t.Errorf("%d requests failed, with %d kills and %d users: %v", len(m.failed), m.kills, mixedUsers, m.failed[:min(10, len(m.failed))])
 	}
@@ -97,7 +97,7 @@ func mixedLoad(t *testing.T, lasts time.Duration) {
 	}
 }
 
-// answered counts the right answers, also for each kind of request.
+// correctResponses returns the number of correct responses, in total and for each kind of request.
 func (m *mixed) answered() (sum int, kinds []string) {
 	for kind, n := range m.done {
 		sum += n
@@ -107,16 +107,16 @@ func (m *mixed) answered() (sum int, kinds []string) {
 	return sum, kinds
 }
 
-// leftovers are what a replica holds while nobody uses it.
+// resourceUsage holds the resources that a replica is using.
 type leftovers struct{ goroutines, descriptors, memory int }
 
 func (m *mixed) leftovers() leftovers {
 	return leftovers{int(m.c.metric(0, "go_goroutines")), m.c.descriptors(0), m.c.memory(0)["RssAnon"]}
 }
 
-// rest waits until nobody uses the replica, and returns what it holds: the least of three seconds,
-// because probes open and close connections to workers. With before it waits until no more is held
-// than that.
+// waitIdle waits until the replica has no clients, and returns its resource usage. If before is
+// nil, it returns the minimum over three seconds, because health checks open and close connections.
+// Otherwise it waits until the usage has dropped back to before.
 func (m *mixed) rest(before *leftovers) (now leftovers) {
 	m.t.Helper()
 	waitFor(m.t, patience, "everybody to have left", func() error {
@@ -144,8 +144,8 @@ func (m *mixed) rest(before *leftovers) (now leftovers) {
 	return now
 }
 
-// load runs users and disturbs them. It returns the median memory in the first half of that time
-// and in the second.
+// runLoad runs the clients and injects faults. It returns the median memory usage in the first and
+// second halves of the run.
 func (m *mixed) load(lasts time.Duration) (memory [2]int) {
 	stop := make(chan struct{})
 	var group sync.WaitGroup
@@ -168,7 +168,7 @@ func (m *mixed) load(lasts time.Duration) (memory [2]int) {
 	return memory
 }
 
-// pause returns false when the load is over.
+// sleepUnlessStopped sleeps for d and returns true, or returns false as soon as stop is closed.
 func pausing(stop <-chan struct{}, d time.Duration) bool {
 	select {
 	case <-stop:
@@ -178,7 +178,8 @@ func pausing(stop <-chan struct{}, d time.Duration) bool {
 	}
 }
 
-// die kills a worker again and again, about once in the time every, and starts it again at the same address.
+// killWorkerRepeatedly kills a worker at random intervals that average every, and restarts it on
+// the same address.
 func (m *mixed) die(stop <-chan struct{}, every time.Duration) {
 	o := m.dying
 	defer func() { m.dying = o }()
@@ -201,7 +202,7 @@ func (m *mixed) die(stop <-chan struct{}, every time.Duration) {
 	}
 }
 
-// reload changes the configuration back and forth.
+// reloadRepeatedly alternates between two configurations.
 func (m *mixed) reload(stop <-chan struct{}) {
 	r := m.c.Replicas[0]
 	text, err := os.ReadFile(r.File)
@@ -223,7 +224,7 @@ func (m *mixed) reload(stop <-chan struct{}) {
 	}
 }
 
-// content is the body of the answer to id, or of the request.
+// bodyFor returns n pseudo-random bytes that are determined by id.
 func content(id string, n int) []byte {
 	b := make([]byte, n)
 	source := rand.NewChaCha8(sha256.Sum256([]byte(id)))
@@ -236,8 +237,8 @@ func digest(b []byte) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// worker checks the digest of each request, and answers with the content of its id. One answer in
-// five takes up to slow.
+// workerHandler verifies the digest of each request and responds with the body for its ID. One
+// response in five is delayed by up to slow.
 func (m *mixed) worker(slow time.Duration) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := r.Header.Get("X-Id")
@@ -247,7 +248,7 @@ func (m *mixed) worker(slow time.Duration) http.Handler {
 		}
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
-			return // the client has left. If it has not, it gets no answer, and that is a failure
+			return // the client disconnected; otherwise the missing response counts as a failure
 		}
 		if want := r.Header.Get("X-Digest"); want != digest(body) {
 			m.bad("request %s: %d bytes of body with digest %s, sent were %s", id, len(body), digest(body), want)
@@ -275,7 +276,7 @@ func (m *mixed) worker(slow time.Duration) http.Handler {
 		h := w.Header()
 		h.Set("X-Id", id)
 		h.Set("X-Digest", digest(b))
-		if r.Header.Get("X-Chunked") != "" { // without a length, with a trailer
+		if r.Header.Get("X-Chunked") != "" { // no Content-Length, but a trailer
 			h.Set("Trailer", "X-Sum")
 			for piece := range slices.Chunk(b, 7000) {
 				w.Write(piece)
@@ -291,7 +292,7 @@ func (m *mixed) worker(slow time.Duration) http.Handler {
 	})
 }
 
-// echo is a tunnel that returns every byte.
+// echoTunnel accepts a WebSocket upgrade and echoes every byte.
 func (m *mixed) echo(w http.ResponseWriter, id string) {
 	conn, rw, err := w.(http.Hijacker).Hijack()
 	if err != nil {
@@ -309,7 +310,7 @@ func (m *mixed) bad(format string, args ...any) {
 	m.wrong = append(m.wrong, fmt.Sprintf(format, args...))
 }
 
-// result counts what became of one request.
+// recordResult counts the result of one request.
 func (m *mixed) result(kind string, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -326,15 +327,15 @@ func (m *mixed) result(kind string, err error) {
 	}
 }
 
-// wrongAnswer is a complete answer that does not belong to the request.
+// wrongResponse is the error for a complete response that does not match its request.
 type wrongAnswer string
 
 func (w wrongAnswer) Error() string { return string(w) }
 
-// errLeft means that the client left in the middle, on purpose.
+// errDisconnected means that the client disconnected mid-request on purpose.
 var errLeft = errors.New("left on purpose")
 
-// check compares a complete answer with what the request with this id must get.
+// verifyResponse checks a complete response against the one expected for the request ID.
 func check(id string, resp *http.Response, body []byte, size int) error {
 	switch {
 	case resp.StatusCode == http.StatusBadGateway, resp.StatusCode == http.StatusServiceUnavailable:
@@ -351,7 +352,7 @@ func check(id string, resp *http.Response, body []byte, size int) error {
 	return nil
 }
 
-// readAnswer reads an answer and its body. A body that ends early is an error.
+// readResponse reads a response and its body. A truncated body is an error.
 func readAnswer(r *bufio.Reader, method string) (*http.Response, []byte, error) {
 	resp, err := http.ReadResponse(r, &http.Request{Method: method})
 	if err != nil {

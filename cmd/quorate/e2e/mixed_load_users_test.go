@@ -16,18 +16,17 @@ import (
 
 const mixedUsers = 16
 
-// mixedUser sends one request after the other: on a plain connection, on one with TLS, and by
-// HTTP/2.
+// mixedClient sends requests sequentially over plaintext HTTP/1, TLS and HTTP/2.
 type mixedUser struct {
 	m     *mixed
-	id    string // of the request
+	id    string // of the current request
 	plain *visitor
 	tls   *visitor
 	h2    *http.Client
-	site  string // where h2 goes
+	site  string // base URL for h2
 }
 
-// mixedKinds are the kinds of requests. Each returns nil for the right answer.
+// mixedKinds lists the kinds of requests. Each function returns nil if the response is correct.
 var mixedKinds = []struct {
 	name string
 	make func(*mixedUser) error
@@ -113,13 +112,13 @@ func (m *mixed) user(k int, stop <-chan struct{}) {
 	}
 }
 
-// head is the head of a request, without the blank line at its end.
+// requestHeader returns the request line and headers, without the terminating empty line.
 func (u *mixedUser) head(id, method, version string, body []byte, answer int, more ...string) string {
 	return fmt.Sprintf("%s /mix/%s HTTP/%s\r\nHost: localhost\r\nX-Id: %s\r\nX-Digest: %s\r\nX-Size: %d\r\n%s",
 		method, id, version, id, digest(body), answer, strings.Join(append(more, ""), "\r\n"))
 }
 
-// one sends a request with Content-Length.
+// sendHTTP1 sends a request with a Content-Length and verifies the response.
 func (u *mixedUser) one(me *visitor, method, version string, length, answer int, more ...string) (err error) {
 	defer func() {
 		if err != nil {
@@ -141,13 +140,12 @@ func (u *mixedUser) one(me *visitor, method, version string, length, answer int,
 		case err != nil:
 			return err
 		case resp.StatusCode != http.StatusContinue:
-			me.HangUp() // the server does not want the body
+			me.HangUp() // the server rejected the body
 			return check(u.id, resp, early, answer)
 		}
 		head = ""
 	}
-	// The answer may come before the whole body is sent, so one goroutine writes and another one
-	// reads.
+	// The response may arrive before the body has been sent, so write and read concurrently.
 	sent := make(chan error, 1)
 	conn := me.Conn
 	go func() {
@@ -169,7 +167,7 @@ func (u *mixedUser) one(me *visitor, method, version string, length, answer int,
 	return check(u.id, resp, got, answer)
 }
 
-// chunked sends a body without a length, with a trailer.
+// sendChunked sends a chunked body with a trailer.
 func (u *mixedUser) chunked() error {
 	me := u.plain
 	body := content("body of "+u.id, rand.IntN(80_000))
@@ -195,8 +193,8 @@ func (u *mixedUser) chunked() error {
 	return check(u.id, resp, got, 100)
 }
 
-// pipelined sends several requests before it reads the first answer. They must be answered in
-// order.
+// sendPipelined sends several requests before reading the first response. The responses must arrive
+// in order.
 func (u *mixedUser) pipelined() error {
 	me := u.plain
 	const n = 6
@@ -236,7 +234,7 @@ func (u *mixedUser) http2(method string, length, answer int) error {
 	r.Header.Set("X-Id", u.id)
 	r.Header.Set("X-Digest", digest(body))
 	r.Header.Set("X-Size", fmt.Sprint(answer))
-	r.GetBody = nil // the client must not send it again
+	r.GetBody = nil // prevent the transport from retrying
 	resp, err := u.h2.Do(r)
 	if err != nil {
 		return err
@@ -252,7 +250,7 @@ func (u *mixedUser) http2(method string, length, answer int) error {
 	return check(u.id, resp, got, answer)
 }
 
-// tunnel sends bytes through a WebSocket upgrade and gets them back.
+// sendWebSocket sends bytes through a WebSocket tunnel and expects them back.
 func (u *mixedUser) tunnel() error {
 	conn, err := net.DialTimeout("tcp", u.m.plain, patience)
 	if err != nil {
@@ -290,8 +288,8 @@ func (u *mixedUser) tunnel() error {
 	return nil
 }
 
-// leave is a client that leaves in the middle: of its head, of its body, while it waits, or of the
-// answer.
+// disconnectEarly disconnects at a random stage: during the request headers, during the request
+// body, while waiting, or during the response.
 func (u *mixedUser) leave() error {
 	conn, err := net.DialTimeout("tcp", u.m.plain, patience)
 	if err != nil {
@@ -304,7 +302,7 @@ func (u *mixedUser) leave() error {
 	switch rand.IntN(5) {
 	case 0:
 		io.WriteString(conn, "GET /mix/ HTTP/1.1\r\nHost: loc")
-	case 1: // POST, because it must not arrive twice
+	case 1: // a POST, which must not arrive twice
 		io.WriteString(conn, u.head(u.id, http.MethodPost, "1.1", body, 10)+fmt.Sprintf("Content-Length: %d\r\n\r\n", len(body)))
 		conn.Write(body[:rand.IntN(len(body))])
 	case 2:

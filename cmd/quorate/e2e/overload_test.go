@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
-// watchmen ask the admin and the MCMP listener, each time on a new connection, while something else
-// happens.
+// controlPoller polls the admin and MCMP listeners in the background, each time on a new
+// connection.
 type watchmen struct {
 	t       *testing.T
 	c       *cluster
@@ -74,7 +74,7 @@ func answered(h *http.Client, method, url string) error {
 	return nil
 }
 
-// leave ends them, and says what they saw.
+// finish stops the polling, checks the slowest response time and returns a summary.
 func (w *watchmen) leave() string {
 	close(w.stop)
 	w.group.Wait()
@@ -85,9 +85,9 @@ func (w *watchmen) leave() string {
 	return fmt.Sprintf("admin and MCMP asked %d times, slowest %s", w.asked.Load(), slowest.Round(time.Millisecond))
 }
 
-// crowded is what became of connections that came all at once.
+// burstResult counts the outcomes of a burst of connections.
 type crowded struct {
-	served, refused, closed, waiting int // answered 200; answered 503; closed without an answer; neither in time
+	served, refused, closed, waiting int // status 200; status 503; closed without a response; timed out
 	other                            []string
 }
 
@@ -99,13 +99,13 @@ func (y *crowded) String() string {
 	return s
 }
 
-// crowdIn sends one request on each of n connections, and keeps the connections that are served. An
-// answer must come within limit.
+// connectBurst sends one request on each of n connections and keeps those that were served open. A
+// response must arrive within limit.
 func crowdIn(t *testing.T, addr, path string, n int, limit time.Duration) (y crowded, kept []*visitor) {
 	t.Helper()
 	var mu sync.Mutex
 	var group sync.WaitGroup
-	places := make(chan bool, 64) // dials at once
+	places := make(chan bool, 64) // limits concurrent dials
 	for range n {
 		group.Go(func() {
 			me := localcluster.NewUser(addr)
@@ -146,8 +146,8 @@ func crowdIn(t *testing.T, addr, path string, n int, limit time.Duration) (y cro
 	return y, kept
 }
 
-// calm fails the test if replica 0 uses more than a fifth of a processor though there is hardly any
-// work. Timers and the watchmen need far less.
+// checkNotSpinning fails the test if replica 0 uses more than a fifth of a CPU while nearly idle.
+// Timers and the controlPoller need far less.
 func (c *cluster) calm(t *testing.T, when string) {
 	t.Helper()
 	const window = time.Second
@@ -166,7 +166,7 @@ func (c *cluster) calm(t *testing.T, when string) {
 	}
 }
 
-// recovers waits until a new user is served again.
+// waitServing waits until a new client is served again.
 func (c *cluster) recovers(t *testing.T) {
 	t.Helper()
 	began := time.Now()
@@ -180,7 +180,7 @@ func (c *cluster) recovers(t *testing.T) {
 	t.Logf("figure: served again %s later", time.Since(began).Round(time.Millisecond))
 }
 
-// A client above limits.connections gets 503 or is closed. None waits in a queue.
+// A client above limits.connections gets a 503 response or is disconnected. It is never queued.
 func TestConnectionsAtTheLimit(t *testing.T) {
 	const limit, comers = 100, 400
 	c := prepare(t, clusterConfig{Replicas: 1, Set: []string{fmt.Sprintf("traffic.limits.connections=%d", limit)}})
@@ -193,7 +193,7 @@ func TestConnectionsAtTheLimit(t *testing.T) {
 		t.Errorf("want about %d served, and the others refused: %s", limit, &y)
 	}
 	c.calm(t, "at the limit of connections")
-	// Clients that were accepted are served on.
+	// Accepted clients are still served.
 	for _, me := range kept {
 		if resp, _, err := me.Send(http.MethodGet, "GET /shop/ HTTP/1.1\r\nHost: localhost\r\n\r\n"); err != nil || resp.StatusCode != http.StatusOK {
 			t.Fatalf("one who was in: %v", err)
@@ -206,7 +206,8 @@ func TestConnectionsAtTheLimit(t *testing.T) {
 	t.Logf("figure: %s", w.leave())
 }
 
-// limited is a script that runs the program with so many open files.
+// fileLimitWrapper writes a script that runs quorate with the given open-file limit, and returns
+// its path.
 func limited(t *testing.T, files int) (script string) {
 	t.Helper()
 	script = filepath.Join(t.TempDir(), "limited")
@@ -216,8 +217,8 @@ func limited(t *testing.T, files int) (script string) {
 	return script
 }
 
-// A replica that may open few files lowers its limit of connections. So even if each client needs a
-// connection to a worker, files are left for the operator.
+// A replica with a low open-file limit lowers its connection limit, so that descriptors remain for
+// the admin API even if every client needs a worker connection.
 func TestFewOpenFiles(t *testing.T) {
 	const files, comers = 256, 400
 	c := prepare(t, clusterConfig{Replicas: 1, Program: limited(t, files)})
@@ -260,10 +261,10 @@ func TestFewOpenFiles(t *testing.T) {
 	}
 }
 
-// Many clients send the first message of a TLS handshake, all at once, and nothing more.
+// Many clients send a TLS ClientHello at the same time and then stall.
 func TestManyHellos(t *testing.T) { manyHellos(t, 1000, 2*time.Second) }
 
-// hello is the first message of a TLS client.
+// clientHello returns the first TLS record that a client sends.
 func hello(t *testing.T) []byte {
 	t.Helper()
 	a, b := net.Pipe()
@@ -323,7 +324,7 @@ func manyHellos(t *testing.T, n int, header time.Duration) {
 	group.Wait()
 	came := time.Since(began)
 
-	// Each gets the server's answer, or is closed.
+	// Each client gets a ServerHello or is disconnected.
 	var shaken, closed, silent atomic.Int64
 	for i := range 64 {
 		group.Go(func() {
@@ -348,7 +349,7 @@ func manyHellos(t *testing.T, n int, header time.Duration) {
 	if silent.Load() > 0 || shaken.Load() == 0 {
 		t.Errorf("%d hellos got nothing", silent.Load())
 	}
-	// They send nothing more, so they are closed when the time for a request's head is over.
+	// The clients send nothing more, so they are disconnected when the header timeout expires.
 	waitFor(t, patience, "clients that go no further to be closed", func() error {
 		if n := c.status(0).Traffic.ClientConnections; n > 0 {
 			return fmt.Errorf("%d connections", n)

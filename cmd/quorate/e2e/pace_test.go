@@ -1,12 +1,8 @@
 package e2e
 
-// What the tests of clients and workers in trouble share: requests at a fixed rate, whatever
-// becomes of earlier ones; an application that the test makes; and a comparison of what users feel
-// with and without the trouble.
-//
-//	o := c.origin("w1", handler, "/shop")    a web server, registered by raw messages with all replicas
-//	got := paced(t, paceConfig{...})         one window of requests
-//	compare(t, with, without)                medians of interleaved windows
+// This file holds the helpers for tests with misbehaving clients and workers: origin, a worker with
+// a custom handler; pacer, an open-loop load generator; and latencyComparison, which compares the
+// latency with and without a fault.
 
 import (
 	"fmt"
@@ -23,27 +19,27 @@ import (
 	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
-// origin is an application that a test brings along.
+// origin is a web server with a handler supplied by the test.
 type origin struct {
 	name   string
 	port   int
 	server *http.Server
-	made   atomic.Int64 // connections that were made to it
+	made   atomic.Int64 // connections accepted
 	group  sync.WaitGroup
 	hole   hole
 
-	silent  atomic.Bool // it no longer answers anything, not even probes
-	thrifty atomic.Bool // the kernel buffers little of what it sends, instead of megabytes
+	silent  atomic.Bool // never respond, not even to health checks
+	thrifty atomic.Bool // use a small socket send buffer instead of megabytes
 
 	mu    sync.Mutex
 	conns map[net.Conn]bool
 }
 
-// origin starts a web server and registers it with every running replica. Its load is sent once,
-// because no mod_cluster client is there to repeat it.
+// startOrigin starts a web server and registers it with every running replica. Its load factor is
+// sent only once, because it has no mod_cluster client.
 func (c *cluster) origin(name string, h http.Handler, contexts ...string) *origin {
 	c.t.Helper()
-	l, err := net.Listen("tcp", reserve(c.t)) // it can start again there: no outgoing connection gets this port
+	l, err := net.Listen("tcp", reserve(c.t)) // outside the ephemeral range, so the port is still free for a restart
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -87,8 +83,8 @@ func (o *origin) track(c net.Conn, s http.ConnState) {
 		}
 		select {
 		case <-o.hole.over:
-			// The server has closed its connections before this one came. It would read a request, and
-			// drop it; the end of a process leaves no such connection.
+			// This connection arrived after the server closed the others. It would read a request
+			// and drop it, which cannot happen when a real process exits.
 			c.Close()
 		default:
 		}
@@ -97,7 +93,7 @@ func (o *origin) track(c net.Conn, s http.ConnState) {
 	}
 }
 
-// reset makes its connections end with a reset.
+// resetOnClose makes the open connections end with a TCP reset when they are closed.
 func (o *origin) reset() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -106,18 +102,18 @@ func (o *origin) reset() {
 	}
 }
 
-// stop closes everything at once. A second call does nothing.
+// stop closes the listener and all connections immediately. It is idempotent.
 func (o *origin) stop() {
 	o.hole.once.Do(func() { close(o.hole.over) })
 	o.server.Close()
 	o.group.Wait()
 }
 
-// hole is a listener that can stop accepting.
+// blockingListener is a listener that can stop accepting connections.
 type hole struct {
 	net.Listener
 	black atomic.Bool
-	fell  chan struct{} // closed when nothing is accepted any more
+	fell  chan struct{} // closed once Accept has blocked
 	over  chan struct{}
 	once  sync.Once
 }
@@ -133,8 +129,8 @@ func (h *hole) Accept() (net.Conn, error) {
 	return c, err
 }
 
-// vanish makes the listener a black hole. Its queue is full, so the kernel drops every SYN. Open
-// connections are closed.
+// becomeBlackHole fills the accept queue, so that the kernel drops every SYN, and closes the open
+// connections.
 func (o *origin) vanish(t testing.TB) {
 	t.Helper()
 	o.hole.black.Store(true)
@@ -162,7 +158,7 @@ func (o *origin) vanish(t testing.TB) {
 	t.Skip("this kernel does not drop a SYN when the queue is full")
 }
 
-// enlist registers a worker with every replica that runs, as mod_cluster would.
+// registerWorker registers a worker with every running replica, as mod_cluster would.
 func (c *cluster) enlist(name string, port int, contexts ...string) {
 	c.t.Helper()
 	for _, r := range c.Replicas {
@@ -177,23 +173,23 @@ func (c *cluster) enlist(name string, port int, contexts ...string) {
 	}
 }
 
-// paceConfig is one window of requests. Each begins at its own time, whatever became of the others,
-// on a kept connection that is free or on a new one.
+// paceConfig describes one measurement window. Each request starts on schedule, regardless of
+// earlier requests, on an idle keep-alive connection or a new one.
 type paceConfig struct {
 	Target, Path string
-	Rate         float64 // per second
+	Rate         float64 // requests per second
 	For          time.Duration
 }
 
-// sample is what became of one request.
+// sample is the result of one request.
 type sample struct {
-	at     time.Duration // since the window began
+	at     time.Duration // since the start of the window
 	took   time.Duration
 	worker string
 	err    error
 }
 
-// pacer keeps the connections from one window to the next.
+// pacer sends requests at a fixed rate and keeps its connections between windows.
 type pacer struct {
 	mu   sync.Mutex
 	free []*visitor
@@ -223,7 +219,7 @@ func (p *pacer) close() {
 	}
 }
 
-// window sends one window and waits for the last answer.
+// runWindow sends the requests of one window and waits for the last response.
 func (p *pacer) window(c paceConfig) []sample {
 	return steadily(c.Rate, c.For, func(s *sample) {
 		v := p.take(c.Target)
@@ -236,8 +232,8 @@ func (p *pacer) window(c paceConfig) []sample {
 	})
 }
 
-// steadily calls visit so often per second, whatever becomes of earlier visits, and waits for the last one. visit
-// notes worker and err.
+// runAtRate calls visit rate times per second without waiting for earlier calls, then waits for all
+// of them. visit sets the sample's worker and err fields.
 func steadily(rate float64, lasts time.Duration, visit func(*sample)) []sample {
 	n := int(rate * lasts.Seconds())
 	samples := make([]sample, n)
@@ -256,7 +252,7 @@ func steadily(rate float64, lasts time.Duration, visit func(*sample)) []sample {
 	return samples
 }
 
-// p99 of durations, which it sorts. 0 of none.
+// p99 sorts d and returns its 99th percentile, or 0 if d is empty.
 func p99(d []time.Duration) time.Duration { return quantile(d, 0.99) }
 
 func quantile(d []time.Duration, q float64) time.Duration {
@@ -267,7 +263,7 @@ func quantile(d []time.Duration, q float64) time.Duration {
 	return d[min(len(d)-1, int(q*float64(len(d))))]
 }
 
-// took are the durations of the samples that ok wants.
+// latencies returns the durations of the samples for which ok returns true. A nil ok selects all.
 func took(samples []sample, ok func(*sample) bool) []time.Duration {
 	var list []time.Duration
 	for i := range samples {
@@ -278,14 +274,14 @@ func took(samples []sample, ok func(*sample) bool) []time.Duration {
 	return list
 }
 
-// rounds compares a figure of users in trouble with that of others, in windows that take turns. A
-// busy machine disturbs both. As long as the medians differ by more than the limit, more rounds are
-// made: code that is slow stays slow.
+// latencyComparison compares the latency with and without a fault in alternating windows, so that a
+// busy host affects both. While the medians differ by more than the limit, it adds rounds: noise
+// averages out, but slow code stays slow.
 type rounds struct {
 	least, most int
 	limit       float64
-	slack       time.Duration // what the scheduler alone may add
-	together    bool          // both at the same time
+	slack       time.Duration // allowance for scheduling delays
+	together    bool          // run both windows concurrently
 }
 
 func (r rounds) compare(t testing.TB, what string, with, without func() time.Duration) {
@@ -315,7 +311,7 @@ func (r rounds) compare(t testing.TB, what string, with, without func() time.Dur
 	}
 }
 
-// noFailures fails the test if a request of these failed.
+// checkNoFailures fails the test if any of the requests failed.
 func noFailures(t testing.TB, what string, samples []sample) {
 	t.Helper()
 	var bad []string

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// A replica says who did what and what has changed, also about the time before its start.
+// A replica reports what changed and who changed it, including events from before its last restart.
 func TestPast(t *testing.T) {
 	t.Parallel()
 	c := prepare(t, clusterConfig{Replicas: 1})

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
-// cpu is what replica i's process has used of processors so far, in steps of 10 ms.
+// CPUTime returns the CPU time that replica i has used so far, with a resolution of 10 ms.
 func (c *cluster) cpu(i int) time.Duration {
 	c.t.Helper()
 	s, err := localcluster.ReadStat(c.Replicas[i].PID())
@@ -16,15 +16,15 @@ func (c *cluster) cpu(i int) time.Duration {
 	return s.CPU
 }
 
-// addCPU adds to sum what the first replica uses of processors until end.
+// MeasureCPU adds to sum the CPU time that the first replica uses until end is called.
 func (c *cluster) addCPU(sum *time.Duration) (end func()) {
 	c.t.Helper()
 	used := c.cpu(0)
 	return func() { *sum += c.cpu(0) - used }
 }
 
-// memory is how much of replica i's process is resident, in KiB: all of it (VmRSS), and what
-// is not read from files (RssAnon).
+// Memory returns the resident memory of replica i in KiB, under the keys VmRSS (total) and RssAnon
+// (not file-backed).
 func (c *cluster) memory(i int) map[string]int {
 	c.t.Helper()
 	v, err := localcluster.ReadStatus(c.Replicas[i].PID(), "VmRSS", "RssAnon")
@@ -32,7 +32,7 @@ func (c *cluster) memory(i int) map[string]int {
 	return map[string]int{"VmRSS": int(v[0] / 1024), "RssAnon": int(v[1] / 1024)}
 }
 
-// descriptors are those that replica i's process has open.
+// OpenFDs returns the number of file descriptors that replica i has open.
 func (c *cluster) descriptors(i int) int {
 	c.t.Helper()
 	list, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", c.Replicas[i].PID()))

@@ -8,16 +8,16 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
-// root is the folder of the whole project.
+// Root is the root directory of the repository.
 const root = "../../.."
 
-// output runs the program and returns what it prints. It must end with exit code 0.
+// Run runs quorate, expects exit code 0 and returns the standard output.
 func output(t testing.TB, args ...string) string {
 	t.Helper()
 	return outputOf(t, 0, args...)
 }
 
-// outputOf is output for a program that must end with this exit code.
+// RunWithExitCode is like Run but expects the given exit code.
 func outputOf(t testing.TB, code int, args ...string) string {
 	t.Helper()
 	cmd := exec.Command(binary, args...)
@@ -33,7 +33,8 @@ func outputOf(t testing.TB, code int, args ...string) string {
 	return string(out)
 }
 
-// certificate writes a new certificate for names, and returns its file and that of its key.
+// WriteCertificate writes a new certificate for names and returns the paths of the certificate and
+// its key.
 func certificate(t testing.TB, names ...string) (cert, key string) {
 	t.Helper()
 	cert, key, err := testcert.New(names...).Write(t.TempDir(), "cert")

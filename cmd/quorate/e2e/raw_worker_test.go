@@ -1,22 +1,5 @@
 package e2e
 
-// What the tests of the data path's cost share: one replica, and a worker and clients that write
-// bytes to their sockets, so that the replica's work is what is measured.
-//
-//	c, secure, how := single(t, set...)        one replica; plain at c.Replicas[0].Traffic, TLS at secure
-//	o := c.raw("w1", "/app")                   a worker that it uses
-//	p := dial(t, addr, how)                    a client's connection; how nil: plain
-//	n, err := p.ask(request("GET", path, nil)) one request on it
-//	all := gather(t, 64, addr, nil)            many of them; all.ask(t, 10000, ...)
-//
-// A raw worker answers by the last two segments of the path, and to others "ok":
-//
-//	/app/bytes/1024     as many bytes, with a length
-//	/app/chunks/1024    as many bytes in chunks of 1000
-//	/app/hold/30s       nothing for so long
-//	/app/half/30s       the head and a part at once, nothing more for so long
-//	/app/events/500ms   an event each so often: when it was sent, by o.clock
-
 import (
 	"bufio"
 	"bytes"
@@ -41,8 +24,9 @@ import (
 	"github.com/quorate/quorate/mcmp/client"
 )
 
-// single starts one replica without a cluster, with access log and metrics. It also listens with
-// TLS, at the address that is returned.
+// StartStandalone starts a standalone replica with the access log, metrics and an additional TLS
+// listener. It returns that listener's address and a client configuration that trusts its
+// certificate.
 func single(t testing.TB, set ...string) (c *cluster, secure string, authority *tls.Config) {
 	t.Helper()
 	cert := testcert.New("localhost")
@@ -60,15 +44,23 @@ func single(t testing.TB, set ...string) (c *cluster, secure string, authority *
 	return c, secure, &tls.Config{RootCAs: cert.Pool(), ServerName: "localhost", NextProtos: []string{"http/1.1"}}
 }
 
-// rawWorker is a worker that costs little.
+// RawWorker is a minimal HTTP server that writes directly to its sockets, so that measurements
+// reflect the replica's work. The last two path segments select the response, which is "ok" by
+// default:
+//
+//	/app/bytes/1024     that many bytes, with a Content-Length
+//	/app/chunks/1024    that many bytes, in chunks of 1000
+//	/app/hold/30s       nothing for that long
+//	/app/half/30s       the headers and half of the body, then nothing for that long
+//	/app/events/500ms   server-sent events at that interval, each with its Clock value
 type rawWorker struct {
 	address string
 	mcmp    *client.Client
-	body    []byte         // what the bodies of answers are made of
-	began   time.Time      // of the clock
-	taken   atomic.Int64   // bytes of requests' bodies
-	held    atomic.Int64   // requests that are held
-	ended   chan time.Time // for each held request, when its connection ended
+	body    []byte         // the data from which response bodies are built
+	began   time.Time      // the zero point of Clock
+	taken   atomic.Int64   // request body bytes
+	held    atomic.Int64   // requests currently being held
+	ended   chan time.Time // receives the time at which a held request's connection was closed
 
 	listener net.Listener
 	stop     context.CancelFunc
@@ -77,7 +69,7 @@ type rawWorker struct {
 	conns    map[net.Conn]bool
 }
 
-// raw starts a rawWorker and waits until the replicas use it.
+// StartRawWorker starts a RawWorker and waits until the replicas route to it.
 func (c *cluster) raw(name string, contexts ...string) *rawWorker {
 	c.t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -147,14 +139,14 @@ func (o *rawWorker) accept() {
 	}
 }
 
-// call is a request to a rawWorker.
+// rawRequest is a request to a RawWorker.
 type call struct {
 	conn     net.Conn
 	in       *bufio.Reader
 	method   string
-	what     string // bytes, chunks, ...
+	what     string // bytes, chunks, hold, half or events
 	argument string
-	length   int64 // of the body; -1: chunks
+	length   int64 // body length, or -1 if chunked
 }
 
 func (o *rawWorker) serve(conn net.Conn) {
@@ -169,7 +161,7 @@ func (o *rawWorker) serve(conn net.Conn) {
 	}
 }
 
-// read reads the head of a request and trusts it: other tests check what a replica sends.
+// readHeader reads the request line and headers without validating them, which other tests do.
 func (k *call) read() error {
 	line, err := k.in.ReadSlice('\n')
 	if err != nil {
@@ -207,7 +199,7 @@ func (k *call) read() error {
 
 var sinks = sync.Pool{New: func() any { return new([256 << 10]byte) }}
 
-// consume reads the body and drops it.
+// discardBody reads and discards the request body.
 func (o *rawWorker) consume(k *call) error {
 	if k.length < 0 {
 		for {
@@ -296,7 +288,8 @@ func (o *rawWorker) chunks(k *call) error {
 	return err
 }
 
-// hold sends no answer, or half of one, until the time is over or the connection ends.
+// hold withholds the response, or its second half, until the requested time has passed or the
+// connection is closed.
 func (o *rawWorker) hold(k *call) error {
 	wait, err := time.ParseDuration(k.argument)
 	if err != nil {
@@ -323,12 +316,12 @@ func (o *rawWorker) hold(k *call) error {
 	return err
 }
 
-// clock is the time since the worker was made, in ns. Clients and worker share it, because they are
-// one process.
+// Clock returns the nanoseconds since the worker started. Clients can use it too, because they run
+// in the same process.
 func (o *rawWorker) clock() int64 { return int64(time.Since(o.began)) }
 
-// events sends events until the connection ends, each in a write of its own. Streams begin at
-// different times.
+// writeEvents sends events, one per write, until the connection is closed. A random initial delay
+// staggers the streams.
 func (o *rawWorker) events(k *call) error {
 	interval, err := time.ParseDuration(k.argument)
 	if err != nil {
@@ -349,13 +342,14 @@ func (o *rawWorker) events(k *call) error {
 	}
 }
 
-// party is a client's connection.
+// RawClient is a client connection that sends preformatted requests.
 type party struct {
 	conn net.Conn
 	in   *bufio.Reader
 }
 
-// dial connects, with TLS if secure is set.
+// Dial connects to addr, using TLS if secure is not nil. The connection is closed when the test
+// ends.
 func dial(t testing.TB, addr string, secure *tls.Config) *party {
 	t.Helper()
 	p, err := tryDial(addr, secure)
@@ -384,7 +378,7 @@ func tryDial(addr string, secure *tls.Config) (*party, error) {
 	return &party{conn: conn, in: bufio.NewReaderSize(conn, 4<<10)}, nil
 }
 
-// ask sends a whole request and reads the answer to its end; it returns the bytes of its body.
+// Do sends a request, reads the whole response and returns the length of its body.
 func (p *party) ask(request []byte) (int64, error) {
 	if _, err := p.conn.Write(request); err != nil {
 		return 0, err
@@ -405,7 +399,7 @@ func (p *party) hear() (int64, error) {
 	return n, err
 }
 
-// sockets are clients that each keep a connection.
+// RawClients is a set of keep-alive connections.
 type sockets []*party
 
 func gather(t testing.TB, k int, addr string, secure *tls.Config) sockets {
@@ -417,8 +411,8 @@ func gather(t testing.TB, k int, addr string, secure *tls.Config) sockets {
 	return all
 }
 
-// ask sends n requests, as many at once as there are clients, and checks the length
-// of each answer.
+// Do sends the request n times, using all connections concurrently, and checks that each response
+// body has want bytes. It returns the elapsed time.
 func (all sockets) ask(t testing.TB, n int, request []byte, want int64) (took time.Duration) {
 	t.Helper()
 	began := time.Now()
@@ -439,7 +433,7 @@ func (all sockets) ask(t testing.TB, n int, request []byte, want int64) (took ti
 	return time.Since(began)
 }
 
-// leave closes the connections.
+// Close closes the connections.
 func (all sockets) leave() {
 	for _, p := range all {
 		if p != nil {
@@ -448,7 +442,7 @@ func (all sockets) leave() {
 	}
 }
 
-// request is a request as a browser sends it.
+// Request formats a request with typical browser headers.
 func request(method, path string, body []byte, fields ...string) []byte {
 	b := fmt.Appendf(nil, "%s %s HTTP/1.1\r\nHost: localhost\r\nUser-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0\r\nAccept: */*\r\nCookie: JSESSIONID=6F1A0C5E2B.w1\r\n", method, path)
 	for _, f := range fields {

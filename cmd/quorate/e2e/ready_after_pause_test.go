@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
-// The leader is stopped for a while, as a virtual machine is that moves to another host. Once it says that it is
-// ready, it routes by what the others have decided meanwhile.
+// The leader is frozen for a while, like a virtual machine during migration. Once it reports ready,
+// it routes by everything that the others committed in the meantime.
 func TestReadyAfterPause(t *testing.T) {
 	t.Parallel()
 	c := prepare(t, clusterConfig{Set: []string{"traffic.ready_path=/.ready", "replica.ready_delay=0s"}})
@@ -39,7 +39,8 @@ func TestReadyAfterPause(t *testing.T) {
 	}
 }
 
-// tell sends a message of a worker until it is accepted. Without a leader it is refused.
+// SendMCMPUntilAccepted retries an MCMP message until it is accepted. Messages are rejected while
+// there is no leader.
 func tell(addr, command, body string) error {
 	ctx, cancel := patient()
 	defer cancel()
@@ -52,7 +53,8 @@ func tell(addr, command, body string) error {
 	})
 }
 
-// pollReady asks replica i from now on, as a balancer in front does. It sends when the answer is 200.
+// pollReady polls the readiness path of replica i in the background, like a front-end load
+// balancer. The channel receives nil on the first 200 response, or an error on timeout.
 func (c *cluster) pollReady(i int) <-chan error {
 	ready := make(chan error, 1)
 	go func() {

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// Two of three replicas are lost with their disks. The third goes on alone with the whole state,
+// Two of three replicas are lost with their disks. The survivor recovers with the complete state,
 // and the others join it as new replicas.
 func TestRecoverFromOneSurvivor(t *testing.T) {
 	t.Parallel()
@@ -24,7 +24,7 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 		t.Errorf("recover while lb2 lives: exit %d: %s", code, complaint)
 	}
 	c.kill(1)
-	const service = 65534 // the user of the service; the recovery runs as root
+	const service = 65534 // the service's UID; the recovery runs as root
 	if os.Geteuid() == 0 {
 		if err := os.Chown(c.Replicas[2].Dir, service, service); err != nil {
 			t.Fatal(err)
@@ -50,7 +50,7 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 	mustSend(t, c.Replicas[2].MCMP, "ENABLE-APP", "/", appOf("raw", "/new"))
 	mustSend(t, c.Replicas[2].MCMP, "STATUS", "/", loadOf("raw", 100))
 
-	// With its old data lb1 belongs to the cluster that was, and both say so.
+	// With its old data, lb1 still belongs to the previous cluster, and both replicas report that.
 	c.start(0)
 	for _, i := range []int{0, 2} {
 		waitFor(t, patience, "a word on the two clusters", func() error {
@@ -81,14 +81,14 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 		return nil
 	})
 	c.sameState()
-	// The recovery is a gap in the history.
+	// The recovery leaves a gap in the history.
 	out = output(t, "replay", "bisect", "--dir", c.Replicas[2].Dir, "--when", `worker("raw").exists`)
 	if !strings.HasPrefix(out, "first true at ") || !strings.Contains(out, " raw ") || !strings.HasSuffix(out, " are missing: the search started after the gap\n") {
 		t.Errorf("replay bisect: %s", out)
 	}
 }
 
-// offline runs a command that works on the files of a stopped replica.
+// runOffline runs a command that operates on the files of a stopped replica.
 func (c *cluster) offline(args ...string) (code int, stdout, stderr string) {
 	var out, complaints strings.Builder
 	cmd := exec.Command(c.Program, args...)

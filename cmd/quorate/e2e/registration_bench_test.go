@@ -15,16 +15,16 @@ import (
 	"time"
 )
 
-// BenchmarkRegistrations registers 1,000 workers with 50 contexts each through three replicas, all
-// at once. That is 51,000 messages, and each is acknowledged when it is on the disks of two
-// replicas. Use -benchtime 1x: one iteration is all of that.
+// BenchmarkRegistrations concurrently registers 1,000 workers with 50 contexts each through three
+// replicas. Each of the 51,000 messages is acknowledged once it is on the disks of two replicas.
+// One iteration does all of this, so use -benchtime 1x.
 func BenchmarkRegistrations(b *testing.B) {
 	const workers, contexts = 1000, 50
 	for range b.N {
 		b.StopTimer()
 		c := prepare(b, clusterConfig{Set: []string{
 			"mcmp.rate.per_source=0",     // all messages come from one address
-			"cluster.raft_multiplier=10", // a busy machine must not cause an election
+			"cluster.raft_multiplier=10", // a busy host must not cause an election
 		}})
 		c.startAll()
 		ports := probed(b, workers)
@@ -71,8 +71,8 @@ func BenchmarkRegistrations(b *testing.B) {
 	}
 }
 
-// probed opens ports that answer probes with as little work as possible. Real workers run on other
-// machines and take no time from the replicas.
+// startProbeResponders opens n ports that respond to health checks as cheaply as possible. Real
+// workers run on other hosts and take no CPU time from the replicas.
 func probed(b *testing.B, n int) (ports []int) {
 	b.Helper()
 	for range n {
@@ -97,7 +97,7 @@ func probed(b *testing.B, n int) (ports []int) {
 	return ports
 }
 
-// cpus is the processor time that all replicas have used.
+// totalCPUTime returns the CPU time used by all replicas.
 func (c *cluster) cpus() (sum time.Duration) {
 	for i := range c.Replicas {
 		sum += c.cpu(i)
@@ -105,7 +105,7 @@ func (c *cluster) cpus() (sum time.Duration) {
 	return sum
 }
 
-// registrant is a worker that costs little, because the replicas are measured.
+// registrant is a minimal MCMP client, so that the benchmark measures the replicas.
 type registrant struct {
 	name, address string
 	conn          net.Conn
@@ -119,7 +119,7 @@ func (w *registrant) close() {
 	}
 }
 
-// tell sends one message until it is acknowledged.
+// send retries one message until it is acknowledged.
 func (w *registrant) tell(command, body string) error {
 	for end := time.Now().Add(patience); ; w.again.Add(1) {
 		if w.conn == nil {
@@ -141,11 +141,11 @@ func (w *registrant) tell(command, body string) error {
 		}
 		w.close()
 		w.conn = nil
-		time.Sleep(100 * time.Millisecond) // a worker waits for its next period
+		time.Sleep(100 * time.Millisecond) // a real worker waits for its next status period
 	}
 }
 
-// answer reads an answer and returns its head.
+// readReply reads a reply and returns its status line and headers.
 func (w *registrant) answer() (head string, err error) {
 	body := 0
 	for !strings.HasSuffix(head, "\r\n\r\n") {
@@ -164,7 +164,7 @@ func (w *registrant) answer() (head string, err error) {
 	return head, err
 }
 
-// syncsPerSecond measures the disk alone: appends of 4 KiB, each with a sync.
+// syncsPerSecond measures the raw disk with 4 KiB appends, each followed by a sync.
 func syncsPerSecond(b *testing.B, path string) float64 {
 	b.Helper()
 	f, err := os.Create(path)

@@ -15,7 +15,8 @@ import (
 	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
-// farm is one web server that answers on many ports, each of them a worker. X-Worker says on which.
+// StartStubWorkers starts one web server on n ports, each of which acts as a worker, and returns
+// the ports. The X-Worker response header holds the address that received the request.
 func farm(t testing.TB, n int) (ports []int) {
 	t.Helper()
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -38,8 +39,8 @@ func farm(t testing.TB, n int) (ports []int) {
 	return ports
 }
 
-// configOf, appOf and loadOf are bodies of messages as mcmp/client sends them. Its workers share a
-// balancer with these, and each CONFIG sets the balancer's settings.
+// ConfigBody returns the body of a CONFIG message. It matches what mcmp/client sends, because the
+// workers share a balancer and each CONFIG overwrites the balancer's settings.
 func configOf(name string, port int) string {
 	return fmt.Sprintf("JVMRoute=%s&Host=127.0.0.1&Port=%d&StickySessionForce=No&Type=http", name, port)
 }
@@ -50,9 +51,9 @@ func appOf(name, path string) string {
 
 func loadOf(name string, n int) string { return fmt.Sprintf("JVMRoute=%s&Load=%d", name, n) }
 
-// When a worker gets 200, the replica that said so routes to it at once, and the others with the
-// leader's next message, within 50 ms. The median counts: on a busy machine some replica always
-// waits for a processor.
+// Once a registration is acknowledged, the acknowledging replica routes by it immediately, and the
+// others after the leader's next message, within 50 ms. The test checks the median, because on a
+// busy host some replica is always waiting for a CPU.
 func TestRegistrationIsRoutedByAll(t *testing.T) {
 	c := startCluster(t)
 	const limit = slowdown * 50 * time.Millisecond
@@ -62,8 +63,9 @@ func TestRegistrationIsRoutedByAll(t *testing.T) {
 	c.sameState()
 }
 
-// registrations makes 500 registrations, three at a time and each through one replica. It returns
-// the median of the time from the acknowledgement until each of the others routes by it.
+// measureRegistrationLag makes 500 registrations, three at a time and each through one replica. It
+// returns the median time from the acknowledgement until another replica routes by the
+// registration.
 func (c *cluster) registrations() time.Duration {
 	const events = 500
 	c.t.Helper()
@@ -79,7 +81,7 @@ func (c *cluster) registrations() time.Duration {
 				asks[i] = localcluster.NewUser(r.Traffic)
 				defer asks[i].HangUp()
 			}
-			// A worker has five registrations: itself, then further contexts.
+			// Each worker makes five registrations: itself, then four more contexts.
 			for k := range events / 5 {
 				for n := range 5 {
 					if k%len(c.Replicas) != at {
@@ -109,8 +111,9 @@ func (c *cluster) registrations() time.Duration {
 	return median
 }
 
-// register makes one registration through replica at: the worker if n is 0, else its n-th further
-// context. The lags are those of the other replicas.
+// registerAndWait makes one registration through replica at: the worker itself if n is 0, and
+// otherwise its nth additional context. It returns the acknowledgement time and the lags of the
+// other replicas.
 func (c *cluster) register(at int, asks []*visitor, name string, port, n int) (took time.Duration, lags []time.Duration, err error) {
 	path := fmt.Sprintf("/%s-%d", name, n)
 	messages := [][2]string{{"ENABLE-APP", appOf(name, path)}}
@@ -120,7 +123,8 @@ func (c *cluster) register(at int, asks []*visitor, name string, port, n int) (t
 	for _, m := range messages {
 		a, err := trySend(c.Replicas[at].MCMP, m[0], "/", m[1])
 		for end := time.Now().Add(patience); err == nil && a.Type == "MEM" && time.Now().Before(end); {
-			// Replicas that get no processor for seconds lose their leader. A worker tries again.
+			// Replicas that are starved of CPU for seconds lose their leader. Retry, as a worker
+			// would.
 			a, err = trySend(c.Replicas[at].MCMP, m[0], "/", m[1])
 		}
 		if err != nil {
@@ -147,8 +151,8 @@ func (c *cluster) register(at int, asks []*visitor, name string, port, n int) (t
 	return took, slices.Delete(all, at, at+1), nil
 }
 
-// routed asks for path until the answer is 200, and returns when that request was sent, as time
-// after since. With once, the first answer must be 200.
+// timeUntilRouted requests path until the response is 200, and returns how long after since that
+// request was sent. If once is true, the first response must be 200.
 func routed(me *visitor, path string, once bool, since time.Time) (time.Duration, error) {
 	for end := since.Add(patience); ; time.Sleep(2 * time.Millisecond) {
 		sent := time.Now()
@@ -164,8 +168,8 @@ func routed(me *visitor, path string, once bool, since time.Time) (time.Duration
 
 var counters = regexp.MustCompile(`(Elected|Read|Transfered|Connected): \d+`)
 
-// sameState compares the running replicas: their INFO without each one's own counters, and the hash
-// of the state at the same index.
+// checkSameState checks that the running replicas have the same state hash at the same index, and
+// the same INFO output apart from local counters.
 func (c *cluster) sameState() {
 	c.t.Helper()
 	var infos []string
@@ -208,13 +212,13 @@ func allEqual(s []string) bool {
 	return true
 }
 
-// A worker sends the same message to every balancer it knows. Here they are one cluster, so only
-// the first one changes anything.
+// A worker sends the same message to every proxy that it knows. The replicas form one cluster, so
+// only the first copy changes the state.
 func TestSameMessageThroughThreeReplicas(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
 	port := farm(t, 1)[0]
-	// An election adds entries of Raft's own. If there was one, the index proves nothing.
+	// An election adds Raft's own entries, so the index is meaningful only within a term.
 	index := func() (last, term uint64) {
 		t.Helper()
 		for i := range c.Replicas {
@@ -230,7 +234,7 @@ func TestSameMessageThroughThreeReplicas(t *testing.T) {
 		return n
 	}
 
-	// One after the other: the first message makes an entry, the others make none.
+	// Sent sequentially, only the first copy creates a log entry.
 	for _, m := range []struct{ command, body, event string }{
 		{"CONFIG", configOf("w1", port), "worker registered"},
 		{"ENABLE-APP", appOf("w1", "/shop"), "context enabled"},
@@ -257,7 +261,7 @@ func TestSameMessageThroughThreeReplicas(t *testing.T) {
 	}
 	t.Logf("figure: 6 messages, each through 3 replicas one after the other: 6 entries, one event each")
 
-	// All at once: one message makes the change, and the others find it made.
+	// Sent concurrently, one copy makes the change and the others have no effect.
 	const rounds = 30
 	entries := uint64(0)
 	for n := range rounds {

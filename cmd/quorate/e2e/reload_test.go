@@ -1,6 +1,6 @@
 package e2e
 
-// What users notice of a reload, with real processes and sockets.
+// This file tests the effects of a configuration reload on clients.
 
 import (
 	"bufio"
@@ -24,7 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
-// signal sends a signal to the first replica.
+// signalReplica sends a signal to the first replica.
 func (c *cluster) signal(s syscall.Signal) {
 	c.t.Helper()
 	if err := c.Replicas[0].Process().Signal(s); err != nil {
@@ -32,8 +32,9 @@ func (c *cluster) signal(s syscall.Signal) {
 	}
 }
 
-// reload adds a line to a section of the first replica's file for each of lines, sends SIGHUP, and
-// waits until the file was read.
+// reloadWith inserts lines, each of the form "section:\nline", into the first replica's
+// configuration file, sends SIGHUP and waits for the reload. It returns the changed keys and those
+// that need a restart.
 func (c *cluster) reload(lines ...string) (changed, restart []any) {
 	c.t.Helper()
 	r := c.Replicas[0]
@@ -59,7 +60,7 @@ func (c *cluster) reload(lines ...string) (changed, restart []any) {
 	return changed, restart
 }
 
-// exchange sends a request as it is and returns the status line and head of the answer.
+// sendRaw sends a request verbatim and returns the status line and headers of the response.
 func exchange(t *testing.T, address, text string) string {
 	t.Helper()
 	conn, err := net.Dial("tcp", address)
@@ -79,7 +80,7 @@ func exchange(t *testing.T, address, text string) string {
 	return head
 }
 
-// accessed waits for the line of the access log with this path.
+// waitAccessLog waits for the access log entry with the given path and returns it.
 func (c *cluster) accessed(path string) (line map[string]any) {
 	c.t.Helper()
 	waitFor(c.t, patience, "the access log's line for "+path, func() error {
@@ -102,7 +103,7 @@ func (c *cluster) accessed(path string) (line map[string]any) {
 	return line
 }
 
-// Neither a reload nor a restart changes shared keys. The log says so.
+// Editing shared keys in the file has no effect on a reload or restart, and the replica logs that.
 func TestSharedKeysOfTheFile(t *testing.T) {
 	t.Parallel()
 	c := prepare(t, clusterConfig{Replicas: 1})
@@ -126,7 +127,7 @@ func TestSharedKeysOfTheFile(t *testing.T) {
 	})
 }
 
-// The settings of section traffic reach the listeners, both at the start and by a reload.
+// The settings of the traffic section apply to the listeners, both at startup and after a reload.
 func TestTrafficSection(t *testing.T) {
 	t.Parallel()
 	cert, key := certificate(t, "shop.example")
@@ -191,8 +192,8 @@ func TestTrafficSection(t *testing.T) {
 	c.stop(0)
 }
 
-// Certificates are renewed again and again under load: no request fails, open connections go on,
-// and sessions are resumed.
+// Certificates are renewed repeatedly under load. No request fails, open connections stay open, and
+// TLS sessions are resumed.
 func TestCertificatesUnderLoad(t *testing.T) {
 	t.Parallel()
 	const renewals, clients = 20, 4
@@ -218,7 +219,7 @@ func TestCertificatesUnderLoad(t *testing.T) {
 	var users sync.WaitGroup
 	for i := range 2 * clients {
 		transport := &http.Transport{
-			DisableKeepAlives: i%2 == 0, // every second client keeps its connection
+			DisableKeepAlives: i%2 == 0, // every other client uses keep-alive
 			TLSClientConfig:   &tls.Config{ServerName: "shop.example", InsecureSkipVerify: true, ClientSessionCache: tls.NewLRUClientSessionCache(1)},
 		}
 		users.Go(func() {
@@ -274,8 +275,8 @@ func TestCertificatesUnderLoad(t *testing.T) {
 	c.stop(0)
 }
 
-// At the limit of open files users get 503 or a closed connection. Operator and workers are still
-// answered. When files are free again, users are served again.
+// At the open-file limit, clients get a 503 response or are disconnected, while the admin API and
+// MCMP still respond. Clients are served again once descriptors are free.
 func TestFewFiles(t *testing.T) {
 	t.Parallel()
 	const files = 200
@@ -304,7 +305,7 @@ func TestFewFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		u.SetDeadline(time.Now().Add(patience))
-		io.WriteString(u, request[:1]) // a silent connection is accepted after a second
+		io.WriteString(u, request[:1]) // a connection that sends nothing is accepted only after a second
 		users = append(users, u)
 	}
 	if _, err := c.ask(0); err != nil {

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// pastOf copies the archive by which package raftnode/archive tests its format.
+// copySampleArchive copies the format test data of raftnode/archive into a new data directory and
+// returns its path.
 func pastOf(t *testing.T, replica string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), replica)
@@ -18,7 +19,7 @@ func pastOf(t *testing.T, replica string) string {
 	return dir
 }
 
-// An archive is checked, exported, redacted and imported, and one flipped byte is found.
+// An archive is verified, exported, redacted and imported, and a single flipped bit is detected.
 func TestReplayFiles(t *testing.T) {
 	t.Parallel()
 	dir := pastOf(t, "lb1")
@@ -35,14 +36,14 @@ func TestReplayFiles(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "past.tar")
 	expect(0, regexp.QuoteMeta(file)+":\n"+info, "export", "--dir", dir, file)
 	expect(0, info, "info", "--dir", file)
-	expect(1, "", "export", "--dir", dir, file) // it is there
+	expect(1, "", "export", "--dir", dir, file) // the file already exists
 	folder := filepath.Join(t.TempDir(), "past")
 	expect(0, regexp.QuoteMeta(folder)+":\n"+info, "import", file, folder)
 	redacted := filepath.Join(t.TempDir(), "redacted.tar")
 	expect(0, `(?s).*redacted: 2 to 82, .*`, "export", "--redact", "--dir", dir, redacted)
 	expect(0, `80 entries, 1 segment: all checksums and state hashes match\n`, "verify", "--dir", redacted)
 
-	// One flipped byte in the last entries.
+	// Corrupt one byte in the last entries.
 	segment := filepath.Join(dir, "archive", "000000000002.seg")
 	b, err := os.ReadFile(segment)
 	if err != nil {

@@ -18,8 +18,8 @@ func TestReplayStateIsINFO(t *testing.T) {
 	replayedStates(t, 150, 100)
 }
 
-// replayedStates compares states from the archive with what the running replica answered to INFO at
-// the same index.
+// testReplayMatchesINFO compares states replayed from the archive with the INFO replies that the
+// running replica gave at the same indexes.
 func replayedStates(t *testing.T, changes, compared int) {
 	c := prepare(t, clusterConfig{Replicas: 1, Set: []string{"mcmp.rate.per_source=100000/s", "shared.remove_delay=100ms"}})
 	c.startAll()
@@ -33,11 +33,11 @@ func replayedStates(t *testing.T, changes, compared int) {
 			t.Fatalf("only %d changes after %d messages", len(said), tries)
 		}
 		command, target, body := randomMessage(random)
-		send(t, c.Replicas[0].MCMP, command, target, body) // many are refused: the worker is unknown, or the address is taken
+		send(t, c.Replicas[0].MCMP, command, target, body) // many are rejected, because the worker is unknown or the address is taken
 		before := c.status(0).Replica.AppliedIndex
 		info := c.info(0)
 		if after := c.status(0).Replica.AppliedIndex; after != before {
-			continue // a removed worker was forgotten meanwhile
+			continue // a removed worker expired in the meantime
 		}
 		if _, ok := said[before]; !ok {
 			indexes = append(indexes, before)
@@ -75,7 +75,7 @@ func replayedStates(t *testing.T, changes, compared int) {
 
 func withoutCounters(info string) string { return counters.ReplaceAllString(info, "$1: 0") }
 
-// randomMessage is a message of one of a few workers whose registrations change a lot.
+// randomMessage returns a random MCMP message for one of twelve workers.
 func randomMessage(r *rand.Rand) (command, target, body string) {
 	n := r.IntN(12)
 	route := fmt.Sprintf("JVMRoute=w%d", n)

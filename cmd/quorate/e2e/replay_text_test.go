@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/golden"
 )
 
-// What `quorate replay` prints about a small history.
+// Compares the output of `quorate replay` for a small history with golden files.
 func TestReplayText(t *testing.T) {
 	t.Parallel()
 	dir := historytest.Sample(t)

@@ -9,9 +9,10 @@ import (
 	"time"
 )
 
-// The memory of a replica with 100 workers of 20 contexts each, a minute after the last STATUS.
+// Measures the memory of a replica with 100 workers of 20 contexts each, one minute after the last
+// STATUS message.
 func TestCheckMemory(t *testing.T) {
-	t.Parallel() // it sleeps for a minute
+	t.Parallel() // sleeps for a minute
 
 	const workers, contexts, limit = 100, 20, 60_000_000 / 1024 // KiB
 	c := prepare(t, clusterConfig{})

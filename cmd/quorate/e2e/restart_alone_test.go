@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/mcmp/client"
 )
 
-// All replicas are killed, and one is started again. It has no leader and no quorum, and still
-// routes by the state that it had.
+// All replicas are killed and only one is restarted. Without a leader or quorum, it still routes by
+// its last known state.
 func TestRestartedAlone(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
@@ -21,8 +21,7 @@ func TestRestartedAlone(t *testing.T) {
 	for _, r := range c.Replicas {
 		balancers = append(balancers, r.MCMP)
 	}
-	// Each replica that starts alone has a worker of its own, so that no test of one spoils the
-	// next.
+	// Each replica gets its own worker, so that testing one replica does not affect the next.
 	var workers []*worker
 	for i := range c.Replicas {
 		w := newWorker(t, workerConfig{Name: fmt.Sprintf("w%d", i), Contexts: []string{"/shop", fmt.Sprintf("/app%d", i)}, Balancers: balancers})
@@ -47,7 +46,7 @@ func TestRestartedAlone(t *testing.T) {
 	for i, r := range c.Replicas {
 		began := time.Now()
 		c.start(i)
-		// As soon as it accepts connections, it gives right answers.
+		// The replica responds correctly as soon as it accepts connections.
 		var conn net.Conn
 		waitFor(t, patience, r.Name+" to accept", func() (err error) {
 			conn, err = net.Dial("tcp", r.Traffic)
@@ -65,7 +64,8 @@ func TestRestartedAlone(t *testing.T) {
 		first.HangUp()
 		asked := time.Since(began)
 
-		// A new worker needs a quorum. It is refused at once, and not when mcmp.reply_budget, 5 s, is over.
+		// Registering a new worker needs a quorum. It is rejected immediately, not after
+		// mcmp.reply_budget (5 s).
 		refused := send(t, r.MCMP, "CONFIG", "/", configOf("new", ports[1]))
 		if refused.Status != 500 || refused.Type != "MEM" || refused.Took > 4*time.Second {
 			t.Errorf("%s alone: new CONFIG: %v after %s, want 500 MEM at once", r.Name, refused, refused.Took)
@@ -73,7 +73,7 @@ func TestRestartedAlone(t *testing.T) {
 
 		c.says(i, 3, "No quorum: 1/3 voters, 2 needed. No leader", "Still routing traffic with the last known state (index ")
 
-		// A registered worker goes on as if nothing had happened,
+		// A registered worker continues unaffected.
 		w := workers[i]
 		for period := range 2 {
 			cycle(w)
@@ -81,7 +81,7 @@ func TestRestartedAlone(t *testing.T) {
 				t.Errorf("%s alone: worker's period %d: %s, want OK", r.Name, period+1, s)
 			}
 		}
-		// and a context that it stops gets no more requests.
+		// A context that the worker stops receives no more requests.
 		path := fmt.Sprintf("/app%d", i)
 		cookie := "C0FFEE." + w.Name
 		if status, _, err := get(r.Traffic, path+"/", cookie); status != 200 {
@@ -113,8 +113,8 @@ func TestRestartedAlone(t *testing.T) {
 		c.kill(i)
 	}
 
-	// Together they are a cluster again, and nothing is missing. A replica that was killed before it
-	// had the last entry gets it from the leader first.
+	// Restarted together, the replicas form a cluster again and nothing is lost. A replica that was
+	// killed before it received the last entry gets it from the leader.
 	c.startAll()
 	c.sameState()
 	for _, r := range c.Replicas {

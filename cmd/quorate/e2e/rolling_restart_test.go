@@ -11,18 +11,18 @@ import (
 	"time"
 )
 
-// Each replica in turn is stopped and started again, as for an update. Users go to another replica
-// when they are told to, and no request fails.
+// Each replica is restarted in turn, as for an upgrade. Clients move to another replica when theirs
+// shuts down, and no request fails.
 func TestRollingRestart(t *testing.T) {
 	t.Parallel()
 	rolling{Rate: 150}.run(t)
 }
 
-// rolling says how all replicas are restarted, one after the other, under requests.
+// rollingRestart configures a restart of all replicas, one at a time, under load.
 type rolling struct {
-	Rate    float64  // requests per second on kept connections, and as many on new ones
-	Sockets bool     // systemd keeps the listening sockets, so no connection is refused and users need no other replica
-	Set     []string // as in clusterConfig
+	Rate    float64  // requests per second on keep-alive connections, and as many on new ones
+	Sockets bool     // systemd holds the listening sockets, so clients never need another replica
+	Set     []string // as in localcluster.Config
 }
 
 func (x rolling) run(t *testing.T) {
@@ -49,7 +49,7 @@ func (x rolling) run(t *testing.T) {
 	for i := range c.Replicas {
 		handed += c.restart(i, u)
 	}
-	if handed == 0 { // leadership had moved each time before the leader's turn came
+	if handed == 0 { // leadership always moved before it was the leader's turn
 		handed += c.restart(c.leader(), u)
 	}
 	took := time.Since(began)
@@ -59,7 +59,7 @@ func (x rolling) run(t *testing.T) {
 		if len(got.Failed) > 0 || got.Switched > 0 {
 			t.Errorf("%s: %d requests failed and %d sessions moved, want none", what, len(got.Failed), got.Switched)
 		}
-		// Between the last accept and the close, the kernel may take another connection.
+		// The kernel can queue a connection between the last accept and the close.
 		if most := len(c.Replicas) * 2; got.Reset > most {
 			t.Errorf("%s: %d new connections were reset by %d stops, want at most %d", what, got.Reset, len(c.Replicas), most)
 		}
@@ -71,8 +71,8 @@ func (x rolling) run(t *testing.T) {
 	c.sameState()
 }
 
-// restart stops and starts replica i while users go on. It returns 1 if that replica led and handed
-// leadership over, else 0.
+// restartUnderLoad restarts replica i while the clients continue. It returns 1 if the replica was
+// the leader and transferred leadership, and 0 otherwise.
 func (c *cluster) restart(i int, u *users) (handed int) {
 	c.t.Helper()
 	r, led := c.Replicas[i], c.leader() == i
@@ -96,7 +96,7 @@ func (c *cluster) restart(i int, u *users) (handed int) {
 		}
 		handed = 1
 	}
-	if r.Command == nil { // with systemd's sockets, some users wait for the new process
+	if r.Command == nil { // with socket activation, some clients wait for the new process
 		waitRequests(c.t, u, u.SoFar()+100)
 	}
 	c.start(i)
@@ -106,8 +106,8 @@ func (c *cluster) restart(i int, u *users) (handed int) {
 	return handed
 }
 
-// The order of a stop: while one user still waits for an answer, another replica leads already, and
-// neither workers nor new users are accepted.
+// During a graceful shutdown, while a request is still in flight, leadership has already moved and
+// neither MCMP nor new client connections are accepted.
 func TestStopInOrder(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
@@ -189,10 +189,11 @@ func TestStopInOrder(t *testing.T) {
 	})
 }
 
-// another is the index of a replica that is not i.
+// otherReplica returns the index of a replica other than i.
 func (c *cluster) another(i int) int { return (i + 1) % len(c.Replicas) }
 
-// until returns how long it took until replica i called another one leader, or 0 if i ended before.
+// timeUntilNewLeader returns how long after since replica i reported a different leader, or 0 if
+// the old leader exited first.
 func (c *cluster) until(i int, leader string, since time.Time) time.Duration {
 	gone := c.Replicas[c.named(leader)].Process().Ended()
 	for {

@@ -16,15 +16,15 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// TestScripts runs testdata/script: commands as people type them. Besides the commands and
-// conditions of testscript there are
+// TestScripts runs the command-line scripts in testdata/script. They can use these commands in
+// addition to those of testscript:
 //
-//	code N COMMAND...   the command must end with exit code N
-//	mode FILE 0600      the file must have this mode
-//	port NAME...        puts free loopback addresses into variables
-//	certificate FILE NAME...  writes a new certificate for names to FILE.pem, its key to FILE-key.pem
-//	await FILE REGEXP   waits until a line of the file matches
-//	shows ADDRESS NAME FILE   waits until a TLS server shows FILE.pem to a client that asks for NAME
+//	code N COMMAND...         runs the command and expects exit code N
+//	mode FILE 0600            expects the file to have this mode
+//	port NAME...              sets variables to free loopback addresses
+//	certificate FILE NAME...  writes a certificate for the names to FILE.pem and FILE-key.pem
+//	await FILE REGEXP         waits until a line of the file matches
+//	shows ADDRESS NAME FILE   waits until a TLS server presents FILE.pem for the server name NAME
 func TestScripts(t *testing.T) {
 	bin := t.TempDir()
 	if err := os.Symlink(binary, filepath.Join(bin, "quorate")); err != nil {
@@ -36,7 +36,7 @@ func TestScripts(t *testing.T) {
 		RequireUniqueNames: true,
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("PATH", bin+string(filepath.ListSeparator)+e.Getenv("PATH"))
-			e.Setenv("QUORATE_ADDR", "127.0.0.1:1") // never a replica that somebody has running
+			e.Setenv("QUORATE_ADDR", "127.0.0.1:1") // never contact a real replica on this host
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){

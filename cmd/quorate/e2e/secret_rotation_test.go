@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// The cluster's secret is changed in three rounds of SIGHUP, under load and without a problem. A
-// step that would disconnect a replica is refused.
+// The cluster secret is rotated under load in three rounds of SIGHUP, without any reported problem.
+// A step that would disconnect a replica is rejected.
 func TestSecretRotation(t *testing.T) {
 	c := startCluster(t)
 	c.worker("w1", "/shop")
@@ -27,7 +27,7 @@ func TestSecretRotation(t *testing.T) {
 	}
 	old, fresh := string(text), raftnode.NewSecret().Text()+"\n"
 
-	// reload makes replica i read its file again, and waits for the line says in its log.
+	// reload makes replica i reload its configuration, and waits for the given log message.
 	reload := func(i int, says string) map[string]any {
 		t.Helper()
 		before := len(c.logLines(i, says))
@@ -61,7 +61,7 @@ func TestSecretRotation(t *testing.T) {
 				}
 			}
 		}
-		// A message through each replica: all replicas that it needs must still trust it.
+		// Send a message through each replica to verify that its peers still trust it.
 		for _, r := range c.Replicas {
 			mustSend(t, r.MCMP, "DISABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=%2Fold"+r.Name)
 		}
@@ -72,7 +72,7 @@ func TestSecretRotation(t *testing.T) {
 		t.Errorf("users: %s", got)
 	}
 
-	// The files have the secret that is in use, so a restarted replica finds the others.
+	// The file holds the current secret, so a restarted replica can rejoin.
 	i := c.follower()
 	c.stop(i)
 	c.start(i)

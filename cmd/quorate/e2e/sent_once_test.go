@@ -13,13 +13,13 @@ import (
 	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
-// A worker is restarted between requests, so that every kept connection to it is dead. No user sees
-// a failure, and each request arrives once, POST as well as GET.
+// A worker restarts between requests, which leaves every pooled connection to it stale. No request
+// fails, and each GET and POST arrives exactly once.
 func TestWorkerRestartedBetweenRequests(t *testing.T) {
 	restartBetween(t, 1000/slowdown)
 }
 
-// ledger counts what arrived, by id.
+// arrivalCounter counts the requests that arrive at a worker, by ID.
 type ledger struct {
 	mu   sync.Mutex
 	seen map[string]int
@@ -27,7 +27,7 @@ type ledger struct {
 
 func newLedger() *ledger { return &ledger{seen: map[string]int{}} }
 
-// note counts an id and returns how often it has arrived.
+// record counts an arrival of id and returns its total so far.
 func (l *ledger) note(id string) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -35,7 +35,7 @@ func (l *ledger) note(id string) int {
 	return l.seen[id]
 }
 
-// more returns how many ids arrived, and which of them more than once.
+// duplicates returns the number of distinct IDs and those that arrived more than once.
 func (l *ledger) more() (ids int, twice []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -48,7 +48,8 @@ func (l *ledger) more() (ids int, twice []string) {
 	return len(l.seen), twice
 }
 
-// bring sends a request with an id and checks that the answer is the worker's.
+// SendWithID sends a request with an X-Id header. The worker must respond with the ID, an arrival
+// count of 1 and the request body.
 func bring(me *visitor, method, path, id string) error {
 	body := ""
 	if method == http.MethodPost {
@@ -64,12 +65,12 @@ func bring(me *visitor, method, path, id string) error {
 	return nil
 }
 
-// countAndEcho answers with the id, how often it has come, and the body.
+// countAndEcho responds with the request's ID, its arrival count and its body.
 func countAndEcho(l *ledger) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
-			return // the request has not arrived completely
+			return // the request is incomplete
 		}
 		id := r.Header.Get("X-Id")
 		fmt.Fprintf(w, "%s %d %s", id, l.note(id), body)
@@ -83,7 +84,7 @@ func restartBetween(t *testing.T, times int) {
 	o := c.origin("w1", countAndEcho(arrived), "/shop")
 	address := o.hole.Addr().String()
 
-	// Several users at once, so that several connections are kept, all of them dead.
+	// Concurrent clients create several pooled connections, which all go stale.
 	const users = 3
 	var me [users]*visitor
 	for i := range me {
@@ -107,13 +108,13 @@ func restartBetween(t *testing.T, times int) {
 			if t.Failed() {
 				t.Fatalf("in round %d", n)
 			}
-			// The worker's connections end in order, or at once with a reset.
+			// Alternate between closing the worker's connections normally and resetting them.
 			if n%2 == 1 {
 				o.reset()
 			}
 			o.stop()
-			// A busy kernel delivers FIN and RST a moment later. A POST that crosses a RST may have
-			// arrived, so it is answered with 502 and not sent again: that is another case.
+			// A busy kernel delivers FIN and RST with a delay. A POST that races with a RST may
+			// have arrived, so it gets a 502 and is not retried, which is not the case under test.
 			time.Sleep(time.Millisecond)
 			connections += o.made.Load()
 			l, err := net.Listen("tcp", address)

@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// What a worker flushes reaches the client at once, however many streams there are.
+// Data that a worker flushes reaches the client immediately, even with many streams.
 func TestServerSentEvents(t *testing.T) {
 	events(t, 500, 4, slowdown*100*time.Millisecond, time.Second)
 }
 
-// events compares streams through the replica with streams from the worker itself, in turns. Other
-// work on the machine slows both down, so the best turn of each counts. There are at most so many
-// turns, until one from the worker itself was fast.
+// testEventLatency alternates between streams through the replica and streams directly from the
+// worker. Other load on the host slows both, so it compares the best turn of each. It stops after
+// the given number of turns, or once both the direct and the added latency are within limit.
 func events(t *testing.T, streams, turns int, limit, lasts time.Duration) {
 	c, _, _ := single(t)
 	o := c.raw("w1", "/app")
@@ -42,14 +42,14 @@ func events(t *testing.T, streams, turns int, limit, lasts time.Duration) {
 	}
 }
 
-// listen opens streams. When all have begun, it measures how long each event was on its way.
+// measureEventDelays opens streams and, once all have started, measures the delay of each event.
 func (o *rawWorker) listen(t testing.TB, addr string, streams int, lasts time.Duration) []time.Duration {
 	t.Helper()
 	all := gather(t, streams, addr, nil)
 	var began, group sync.WaitGroup
 	var mu sync.Mutex
 	var delays []time.Duration
-	var from time.Time // when all had begun
+	var from time.Time // when all streams had started
 	ready := make(chan struct{})
 	for _, p := range all {
 		began.Add(1)
@@ -73,7 +73,8 @@ func (o *rawWorker) listen(t testing.TB, addr string, streams int, lasts time.Du
 					t.Error(err)
 					return
 				}
-				// Events that had arrived before all streams had begun were not waited for.
+				// Ignore events sent before all streams had started, because nothing was reading
+				// them.
 				if sent >= from.Sub(o.began).Nanoseconds() {
 					mine = append(mine, time.Duration(o.clock()-sent))
 				}
@@ -94,7 +95,8 @@ func (o *rawWorker) listen(t testing.TB, addr string, streams int, lasts time.Du
 	return delays
 }
 
-// events asks for a stream. next returns when the next event was sent, by the worker's clock.
+// openEventStream requests an event stream. next returns the send time of the next event, by the
+// worker's clock.
 func (p *party) events() (next func() (int64, error), err error) {
 	if _, err := p.conn.Write(request("GET", "/app/events/250ms", nil)); err != nil {
 		return nil, err

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// One of four workers is slow, or accepts connections and never answers. Users whose requests go to
-// the other workers notice nothing.
+// One of four workers is slow, or accepts connections but never responds. Requests to the other
+// workers are unaffected.
 func TestSickWorker(t *testing.T) {
 	for _, kind := range []sickness{slowAnswers, silence} {
 		t.Run(string(kind), func(t *testing.T) {
@@ -22,8 +22,8 @@ func TestSickWorker(t *testing.T) {
 	}
 }
 
-// The packets to one worker get lost. Users who are sent to it wait for one dial; then the replica
-// knows that the worker is unreachable.
+// All packets to one worker are dropped. Requests routed to it wait for one connect timeout, after
+// which the replica marks the worker unreachable.
 func TestBlackHole(t *testing.T) {
 	blackHole(t, time.Second, 4*time.Second)
 }
@@ -35,11 +35,11 @@ const (
 	silence     sickness = "silent"
 )
 
-// answerHello is the application of these tests.
+// helloHandler is a trivial worker application.
 var answerHello = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "hello\n") })
 
-// sickWorker sends the same traffic to two replicas at the same time. One has a sick worker among
-// its four, the other has four good ones.
+// testFaultyWorker sends the same traffic to two replicas concurrently. One has a faulty worker
+// among its four, and the other has four healthy workers.
 func sickWorker(t *testing.T, kind sickness, slow, window time.Duration, r rounds) {
 	var pair [2]*cluster
 	for i := range pair {
@@ -64,7 +64,7 @@ func sickWorker(t *testing.T, kind sickness, slow, window time.Duration, r round
 	pair[1].origin("w4", answerHello, "/shop")
 
 	const rate = 150
-	var sick []sample // of all windows
+	var sick []sample // from all windows
 	measure := func(i int) func() time.Duration {
 		users := &pacer{}
 		t.Cleanup(users.close)
@@ -77,7 +77,7 @@ func sickWorker(t *testing.T, kind sickness, slow, window time.Duration, r round
 				noFailures(t, "four good workers", got)
 			}
 			well := func(s *sample) bool {
-				return s.err == nil && s.worker != "" && (i == 1 || s.worker != "w4") && (!first || s.at > window/4) // at first, connections are made
+				return s.err == nil && s.worker != "" && (i == 1 || s.worker != "w4") && (!first || s.at > window/4) // skip the initial connection setup
 			}
 			first = false
 			return p99(took(got, well))
@@ -102,14 +102,15 @@ func sickWorker(t *testing.T, kind sickness, slow, window time.Duration, r round
 			t.Errorf("answered by %q after %s: %v", s.worker, s.took, s.err)
 		}
 	}
-	// A worker that never answers is found by a probe after a while, and gets no more requests.
+	// A health check eventually detects an unresponsive worker, which then receives no more
+	// requests.
 	if there == 0 || kind == slowAnswers && there < len(sick)/8 {
 		t.Errorf("the sick worker got %d of %d requests: nothing was measured", there, len(sick))
 	}
 	t.Logf("figure: %d of %d requests were sent to the %s worker, %d ended without its answer", there, len(sick), kind, failed)
 }
 
-// blackHole registers an unreachable worker beside three good ones, under traffic.
+// testBlackHole registers an unreachable worker alongside three healthy ones, under load.
 func blackHole(t *testing.T, connect, lasts time.Duration) {
 	c := prepare(t, clusterConfig{Replicas: 1, Set: []string{"upstream.connect_timeout=" + connect.String()}})
 	c.startAll()
@@ -126,7 +127,7 @@ func blackHole(t *testing.T, connect, lasts time.Duration) {
 	got := users.window(paceConfig{Target: addr, Path: "/shop/", Rate: rate, For: lasts})
 	noFailures(t, "with a black hole", got)
 
-	// The access log says which requests were sent there: they have two attempts.
+	// Requests that were routed to the black hole show two attempts in the access log.
 	lines := c.accesses(0, len(before)+len(got))
 	sent := 0
 	var first, last time.Time
@@ -158,16 +159,16 @@ func blackHole(t *testing.T, connect, lasts time.Duration) {
 	}
 }
 
-// access is a line of the access log, as far as tests need it.
+// accessLogEntry holds the access log fields that the tests need.
 type access struct {
 	Time     time.Time
-	Duration float64 // s
+	Duration float64 // seconds
 	Attempts int
 	Worker   string
 	Status   int
 }
 
-// accesses returns the lines of replica i's access log when there are at least n.
+// readAccessLog waits until replica i's access log has at least n entries, and returns them.
 func (c *cluster) accesses(i, n int) (lines []access) {
 	c.t.Helper()
 	waitFor(c.t, patience, "lines of the access log", func() error {

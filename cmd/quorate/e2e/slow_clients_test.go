@@ -16,16 +16,17 @@ import (
 	"time"
 )
 
-// Clients that send or read a byte now and then do not slow down other users.
+// Clients that send or read very slowly do not delay other clients.
 func TestSlowClients(t *testing.T) {
 	slowClients(t, 300, rounds{least: 3, most: 8, limit: 1.5, slack: 10 * time.Millisecond}, 400*time.Millisecond)
 }
 
-// slowClients compares two groups of users with a steady rate: one at a replica that also has slow
-// clients, one at a replica without. This is done for three kinds of slow clients. They are active
-// only while the first group is measured, so that their work counts.
+// testSlowClients compares the latency at a replica that has three kinds of slow clients with that
+// at a replica without any. The slow clients are active only while the first replica is measured,
+// so that their cost is attributed to it.
 func slowClients(t *testing.T, each int, r rounds, window time.Duration) {
-	// No timeout may end them during the test, and each slow reader needs a connection to a worker.
+	// No timeout may disconnect the slow clients, and each slow reader needs its own worker
+	// connection.
 	set := []string{"traffic.timeouts.header=10m", "traffic.timeouts.body=10m", "traffic.body_min_rate=0B/s", "traffic.timeouts.write=10m", "upstream.health.probe=none", "upstream.pool.max_connections=0"}
 	var pair [2]*cluster
 	for i := range pair {
@@ -73,7 +74,7 @@ func slowClients(t *testing.T, each int, r rounds, window time.Duration) {
 		return p99(took(got, nil))
 	}
 	for _, c := range pair {
-		measure(c) // connections
+		measure(c) // warm up the connections
 	}
 	r.compare(t, fmt.Sprintf("%d slow headers, %d slow bodies, %d slow readers beside %d requests/s", each, each, each, rate),
 		func() time.Duration {
@@ -86,11 +87,11 @@ func slowClients(t *testing.T, each int, r rounds, window time.Duration) {
 	if n := sending.Load(); int(n) < each {
 		t.Errorf("%d of %d slow readers have got all they asked for: they were not slow", each-int(n), each)
 	}
-	const asked = 1 // connection, on which the worker was asked whether it is a replica
+	const asked = 1 // the connection that checked whether the worker is itself a replica
 	if n := uploads.made.Load() - asked; n > 0 {
 		t.Errorf("%d slow bodies: the worker sees %d connections for them, want 0", each, n)
 	}
-	// Each slow client must get its answer in the end.
+	// Every slow sender must eventually get its response.
 	s.finish()
 	if n := uploads.made.Load() - asked; n <= 0 {
 		t.Error("no body came to the worker in the end")
@@ -99,8 +100,8 @@ func slowClients(t *testing.T, each int, r rounds, window time.Duration) {
 	t.Logf("figure: %d slow clients: RssAnon %.0f MiB, without %.0f MiB", 3*each, float64(m)/1024, float64(without)/1024)
 }
 
-// bigAnswer is more than the kernel buffers on the way to a slow reader, whose packets are small,
-// as in a network.
+// largeResponseSize exceeds what the kernel buffers for a slow reader that uses a realistic packet
+// size.
 const bigAnswer = 4 << 20
 
 const (
@@ -109,15 +110,15 @@ const (
 	slowReader
 )
 
-// snail is a client that sends or reads one byte at a time.
+// slowClient is a client that sends or reads a tiny amount at a time.
 type snail struct {
 	kind int
 	id   int
 	conn *net.TCPConn
-	left string // to send yet
+	left string // the part of the body not yet sent
 }
 
-// snails are all of them.
+// slowClients is a group of slow clients of one replica.
 type snails struct {
 	t    *testing.T
 	addr string
@@ -126,7 +127,7 @@ type snails struct {
 
 const slowBodyLength = 4000
 
-// come connects n clients of each kind and sends the beginning of their requests.
+// connect connects n clients of each kind and sends the start of their requests.
 func (s *snails) come(n int, kinds ...int) {
 	s.t.Helper()
 	d := net.Dialer{Timeout: patience, Control: farAway}
@@ -158,8 +159,8 @@ func (s *snails) come(n int, kinds ...int) {
 	group.Wait()
 }
 
-// farAway makes the connection like one through a network: packets of 1,400 bytes, and little room
-// for unread data.
+// limitSocket makes a loopback connection resemble a real network, with 1,400-byte segments and a
+// small receive buffer.
 func farAway(_, _ string, raw syscall.RawConn) (err error) {
 	e := raw.Control(func(fd uintptr) {
 		if err = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_MAXSEG, 1400); err == nil {
@@ -184,7 +185,7 @@ func (x *snail) begin() error {
 	return err
 }
 
-// step sends or reads one byte.
+// step sends one byte or reads a small piece.
 func (x *snail) step() error {
 	switch x.kind {
 	case slowHeader:
@@ -199,7 +200,8 @@ func (x *snail) step() error {
 	return err
 }
 
-// move lets each client do a step about once a second, evenly spread, until stop.
+// startStepping makes each client take one step, spread evenly over a second, unless stop is called
+// first.
 func (s *snails) move() (stop func()) {
 	done := make(chan struct{})
 	var group sync.WaitGroup
@@ -231,7 +233,7 @@ func (s *snails) move() (stop func()) {
 	}
 }
 
-// finish completes the requests of those that send, and reads their answers.
+// finish completes the requests of the slow senders and reads their responses.
 func (s *snails) finish() {
 	s.t.Helper()
 	queue := make(chan *snail)

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
-// A worker sends STOP to all balancers in turn, and waits for each answer. If the first balancer is
-// in trouble, STOP must take effect at the others as soon as if all were well.
+// A worker sends STOP-APP to each proxy in turn and waits for each reply. A fault at the first
+// replica must not delay the effect at the others.
 func TestCheckStopReachesTheOthers(t *testing.T) {
 	network := localcluster.NewNetwork()
 	t.Cleanup(network.Close)
@@ -24,9 +24,9 @@ func TestCheckStopReachesTheOthers(t *testing.T) {
 	mustSend(t, c.Replicas[0].MCMP, "CONFIG", "/", configOf("w1", port))
 	mustSend(t, c.Replicas[0].MCMP, "STATUS", "/", loadOf("w1", 100))
 	next := 0
-	// stop calls happen, then stops three contexts, each at the replicas in this order. It returns
-	// how long the fastest took until it was in force at all healthy replicas and each had
-	// answered. The fastest of three counts, because a busy machine can delay one.
+	// stop calls happen, then stops three contexts, each at the replicas in the given order. It
+	// returns the shortest time until a stop was in effect on all healthy replicas and all had
+	// replied. The shortest of three counts, because a busy host can delay any of them.
 	stop := func(what string, order, healthy []int, happen func()) time.Duration {
 		t.Helper()
 		var paths []string
@@ -78,7 +78,7 @@ func TestCheckStopReachesTheOthers(t *testing.T) {
 	network.Set(nil)
 	c.waitHealthy(0, 1, 2)
 
-	// A frozen replica does not answer. Workers have given it up by now and send only to the
+	// A frozen replica does not reply. By now, workers have given up on it and send only to the
 	// others.
 	frozen := c.Replicas[sick].Process()
 	late = append(late, stop("one replica frozen", others, others, func() {
@@ -92,7 +92,7 @@ func TestCheckStopReachesTheOthers(t *testing.T) {
 	}
 	c.waitHealthy(0, 1, 2)
 
-	// Without a quorum, STOP takes effect only at the replica that gets it.
+	// Without a quorum, STOP-APP takes effect only on the replica that receives it.
 	last := others[1]
 	late = append(late, stop("two of three dead", []int{last}, []int{last}, func() {
 		c.kill(sick)
@@ -106,7 +106,8 @@ func TestCheckStopReachesTheOthers(t *testing.T) {
 	}
 }
 
-// answers returns nil when a new user's request for path at replica i has this status.
+// checkHTTPStatus returns nil if a request without a session for path at replica i gets the status
+// want.
 func (c *cluster) answers(i int, path string, want int) error {
 	status, _, err := get(c.Replicas[i].Traffic, path+"/", "")
 	if err == nil && status != want {
@@ -115,7 +116,8 @@ func (c *cluster) answers(i int, path string, want int) error {
 	return err
 }
 
-// refusesAtOnce returns nil when replica i has given up waiting for a leader.
+// checkRejectsImmediately returns nil if replica i rejects registrations without waiting for a
+// leader.
 func (c *cluster) refusesAtOnce(i int) error {
 	a, err := trySend(c.Replicas[i].MCMP, "CONFIG", "/", configOf("nobody", 1))
 	if err == nil && (a.Status == 200 || a.Took > 200*time.Millisecond) {
@@ -124,7 +126,7 @@ func (c *cluster) refusesAtOnce(i int) error {
 	return err
 }
 
-// waitUnreachable returns when replica i says that it does not reach the one of this name.
+// waitUnreachable waits until replica i reports the named replica as unreachable.
 func (c *cluster) waitUnreachable(i int, name string) {
 	c.t.Helper()
 	waitFor(c.t, patience, name+" to be missed", func() error {

@@ -15,12 +15,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// service does what systemd does for a service: it keeps the sockets from one start to the next,
-// and receives notifications.
+// ServiceManager emulates systemd for one service: it holds the listening sockets across restarts
+// and receives sd_notify messages.
 //
-//	s := newService(t, notify, addresses...)   listens there
-//	c.Replicas[0].Command = s.run              replica 0 is started by it
-//	s.hear("READY=1")                          the next message with such a line
+//	s := NewServiceManager(t, notify, addresses...)
+//	c.Replicas[0].Command = s.Wrap
+//	c.StartReplica(0)
+//	s.WaitNotification("READY=1")
 type service struct {
 	t       testing.TB
 	notify  string
@@ -37,7 +38,7 @@ func newService(t testing.TB, notify string, addresses ...string) *service {
 			t.Fatal(err)
 		}
 		file, err := l.(*net.TCPListener).File()
-		l.Close() // the copy keeps the socket open
+		l.Close() // the duplicate descriptor keeps the socket open
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -60,14 +61,15 @@ func newService(t testing.TB, notify string, addresses ...string) *service {
 			}
 			select {
 			case s.heard <- string(b[:n]):
-			default: // nobody listens
+			default: // drop messages that the test does not read
 			}
 		}
 	}()
 	return s
 }
 
-// run changes cmd so that it starts as systemd would start it. Only the child knows its pid.
+// Wrap changes cmd to start as it would under systemd. A shell sets LISTEN_PID, because only the
+// child knows its PID.
 func (s *service) run(cmd *exec.Cmd) {
 	cmd.ExtraFiles = s.sockets
 	cmd.Env = append(os.Environ(), "NOTIFY_SOCKET="+s.notify, "WATCHDOG_USEC=30000000",
@@ -76,7 +78,7 @@ func (s *service) run(cmd *exec.Cmd) {
 	cmd.Path = "/bin/sh"
 }
 
-// hear returns the next notification that has a line with this beginning.
+// WaitNotification returns the next notification that contains a line with the given prefix.
 func (s *service) hear(line string) string {
 	s.t.Helper()
 	end := time.After(patience)
@@ -92,7 +94,7 @@ func (s *service) hear(line string) string {
 	}
 }
 
-// microseconds is the value of a line in a notification.
+// Microseconds returns the named field of a notification as a duration.
 func (s *service) microseconds(message, name string) time.Duration {
 	s.t.Helper()
 	_, value, _ := strings.Cut(message, name+"=")
@@ -113,14 +115,14 @@ func monotonic(t *testing.T) time.Duration {
 	return time.Duration(now.Nano())
 }
 
-// A service from its start to its crash, as systemd sees it.
+// Follows a service from startup to a crash, as systemd sees it.
 func TestService(t *testing.T) {
 	t.Parallel()
 	c := prepare(t, clusterConfig{Replicas: 1})
 	r := c.Replicas[0]
 	s := newService(t, "@quorate-"+r.Traffic, r.Traffic)
 	r.Command = s.run
-	// A client that connects while no process runs is answered by the next process.
+	// A client that connects while no process is running is served by the next process.
 	early := make(chan error)
 	ask := func() {
 		status, _, err := get(r.Traffic, "/", "")
@@ -160,8 +162,8 @@ func TestService(t *testing.T) {
 	}
 	s.hear("READY=1")
 
-	// systemd aborts a service that hangs, and Go aborts one that panics. That must not look like a
-	// wrong configuration, which is exit code 2.
+	// systemd aborts a hung service, and Go aborts on a panic. Neither may be mistaken for a
+	// configuration error, which is exit code 2.
 	c.signal(syscall.SIGABRT)
 	<-r.Process().Ended()
 	if w := r.Process().State().Sys().(syscall.WaitStatus); !w.Signaled() || w.Signal() != syscall.SIGABRT {
@@ -169,11 +171,11 @@ func TestService(t *testing.T) {
 	}
 }
 
-// A socket that belongs to no listener is an error, because its clients would wait for ever. The
-// notification socket may also be a file.
+// A socket that matches no listener is an error, because its clients would wait indefinitely. The
+// notification socket can also be a file system path.
 func TestServiceSockets(t *testing.T) {
 	t.Parallel()
-	dir, err := os.MkdirTemp("", "quorate") // t.TempDir's names may be too long for a socket
+	dir, err := os.MkdirTemp("", "quorate") // the path of t.TempDir can be too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -199,7 +201,7 @@ func TestServiceSockets(t *testing.T) {
 	c.stop(0)
 	s.hear("STOPPING=1")
 
-	s.notify += ".gone" // it serves even if nobody receives its notifications
+	s.notify += ".gone" // the replica serves even if it cannot send notifications
 	c.start(0)
 	c.waitHealthy(0)
 	c.stop(0)

@@ -12,7 +12,7 @@ func TestCheckSlowClients(t *testing.T) {
 }
 
 func TestCheckShortKeepAlive(t *testing.T) {
-	t.Parallel() // it waits most of the time
+	t.Parallel() // mostly waits
 	shortKeepAlive(t, 40*time.Second)
 }
 

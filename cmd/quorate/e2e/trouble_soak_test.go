@@ -33,7 +33,7 @@ func TestSoakHTTP2Trouble(t *testing.T) {
 	h2Trouble(t, 1000, rounds{least: 15, most: 45, limit: 1.2, slack: 500 * time.Microsecond}, 2*time.Second)
 }
 
-// Ten minutes: each round has a window with kills and one without.
+// Runs for ten minutes. Each round has one window with kills and one without.
 func TestSoakHTTP2MixedLoad(t *testing.T) {
 	h2MixedLoad(t, rounds{least: 30, most: 30, limit: 1.2, slack: 500 * time.Microsecond}, 10*time.Second)
 }

@@ -17,8 +17,8 @@ import (
 	"time"
 )
 
-// otherVersion builds the program with changes in files of package fsm: pairs of a text and what stands
-// in its place. The sources do not change; the compiler gets changed copies.
+// buildPatched builds quorate with patches to files of package fsm, given as pairs of old and new
+// text. It uses a build overlay, so the source files are not modified.
 func otherVersion(t *testing.T, name string, files map[string][]string) (binary string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -62,7 +62,7 @@ func otherVersion(t *testing.T, name string, files map[string][]string) (binary 
 
 const schemaLine = "const SchemaVersion uint16 = "
 
-// schemaVersion is the newest schema version of the log that this program knows.
+// schemaVersion returns the newest log schema version that the source code supports.
 func schemaVersion(t *testing.T) int {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(root, "fsm", "state.go"))
@@ -77,8 +77,8 @@ func schemaVersion(t *testing.T) int {
 	return n
 }
 
-// nextVersion builds the program as a later version may be: another version number, a newer schema
-// of the log, and one more field in a record of the state.
+// buildNextVersion builds a simulated future release, with a different version number, a newer log
+// schema and an additional field in a state record.
 func nextVersion(t *testing.T) (binary, schema string) {
 	t.Helper()
 	known := strconv.Itoa(schemaVersion(t))
@@ -94,8 +94,8 @@ func nextVersion(t *testing.T) (binary, schema string) {
 	}), schema
 }
 
-// While one replica has the program before rules had policy, such rules are refused, and the reason says
-// what to do. After the last update the cluster takes them.
+// While any replica runs a version that predates policy rules, such rules are rejected with a
+// message that explains what to do. They are accepted after the last upgrade.
 func TestCheckNewRulesWaitForTheLastUpdate(t *testing.T) {
 	t.Parallel()
 	old := otherVersion(t, "old", map[string][]string{"state.go": {schemaLine + strconv.Itoa(schemaVersion(t)), schemaLine + "2"}})
@@ -106,7 +106,7 @@ func TestCheckNewRulesWaitForTheLastUpdate(t *testing.T) {
 	c.write(file, "shared:\n  rules:\n    - {path_prefix: /old, action: reject}\n    - {path_prefix: /shop, request_headers: {set: {X-Real-IP: $client_ip}}}\n")
 	const reason = "shared.rules[1].request_headers.set is new: upgrade all replicas first"
 	for i := range c.Replicas {
-		for asked := range c.Replicas { // also the old ones, and a leader of either version
+		for asked := range c.Replicas { // includes old replicas, and a leader of either version
 			for _, more := range [][]string{nil, {"--dry-run"}} {
 				if code, out, errs := c.quorate(asked, append([]string{"config", "apply", file}, more...)...); code == 0 || !strings.Contains(errs, reason) {
 					t.Errorf("%d of 3 replicas are updated, %s is asked %v: exit %d\n%s%s", i, c.Replicas[asked].Name, more, code, out, errs)
@@ -132,15 +132,15 @@ func TestCheckNewRulesWaitForTheLastUpdate(t *testing.T) {
 	}
 }
 
-// Two versions of the program in one cluster, under traffic: two replicas are updated and taken
-// back, then all three are updated. After that there is no way back.
+// Runs two versions in one cluster under load: two replicas are upgraded and rolled back, then all
+// three are upgraded. After that, a rollback is refused.
 func TestCheckTwoVersions(t *testing.T) {
-	t.Parallel() // it builds and waits a lot, and measures nothing
+	t.Parallel() // mostly builds and waits, and makes no timing measurements
 	next, schema := nextVersion(t)
 	c := startCluster(t)
 	c.worker("w1", "/shop")
 	c.worker("w2", "/shop")
-	// This worker never sends its messages again, so what is lost stays lost.
+	// This worker never repeats its messages, so a lost registration would stay lost.
 	mustSend(t, c.Replicas[0].MCMP, "CONFIG", "/", configOf("raw", farm(t, 1)[0]))
 	var targets []string
 	for _, r := range c.Replicas {
@@ -148,8 +148,8 @@ func TestCheckTwoVersions(t *testing.T) {
 	}
 	u := startUsers(t, usersConfig{Targets: targets, Rate: 100, Move: true, Session: true, Path: "/shop/"})
 	run := func(cmd *exec.Cmd) { cmd.Path = next }
-	// to restarts replica i with a version. What is acknowledged in between must be on all
-	// replicas.
+	// to restarts replica i with the given version. Changes acknowledged between restarts must
+	// reach all replicas.
 	apps := 0
 	to := func(i int, version func(*exec.Cmd)) {
 		t.Helper()
@@ -204,7 +204,7 @@ func TestCheckTwoVersions(t *testing.T) {
 		}
 	}
 
-	// The old program finds that the log is too new, and says what to do.
+	// The old binary detects that the log is too new and explains what to do.
 	c.stop(0)
 	c.Replicas[0].Command = nil
 	c.start(0)

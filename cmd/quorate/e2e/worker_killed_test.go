@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// A worker dies under traffic. GET requests do not fail, except for answers that had begun.
+// A worker dies under load. No GET request fails, except those whose response had already started.
 func TestWorkerKilledUnderTraffic(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
@@ -24,7 +24,7 @@ func TestWorkerKilledUnderTraffic(t *testing.T) {
 	paths := func(user, n int) string {
 		return "/shop/" + []string{"?do=slow&for=40ms", "?do=stream&for=100ms", "a?b=c", "d"}[(user+n)%4]
 	}
-	// Half of the users have sessions. Those of the dead worker move.
+	// Half of the clients have sessions. Those of the dead worker fail over.
 	withSessions := startUsers(t, usersConfig{Targets: targets, Rate: 150, Paths: paths, Session: true, Cut: true})
 	without := startUsers(t, usersConfig{Targets: targets, Rate: 150, Paths: paths, Cut: true})
 	waitRequests(t, withSessions, 200)
@@ -65,7 +65,8 @@ func TestWorkerKilledUnderTraffic(t *testing.T) {
 	}
 }
 
-// A replica that has just started has not checked any worker. Nobody says that it reaches a dead one.
+// A replica that has just started has not checked any worker yet, which must not make a dead worker
+// appear reachable.
 func TestRestartedReplicaAndDeadWorker(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
@@ -94,7 +95,7 @@ func TestRestartedReplicaAndDeadWorker(t *testing.T) {
 	})
 }
 
-// No request and no answer, however wrong, marks a worker as down.
+// No invalid request or response causes a worker to be marked as down.
 func TestRequestsMarkNoWorkerDown(t *testing.T) {
 	t.Parallel()
 	c := prepare(t, clusterConfig{Set: []string{
@@ -123,7 +124,8 @@ func TestRequestsMarkNoWorkerDown(t *testing.T) {
 		"CONFIG /shop/ HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n",
 		"no HTTP at all\r\n\r\n",
 	}
-	// Each is sent twice: by a user who reads the whole answer, and by one who leaves.
+	// Each request is sent twice: by a client that waits for the response, and by one that
+	// disconnects.
 	const rounds = 4
 	var group sync.WaitGroup
 	stop := make(chan struct{})
@@ -161,7 +163,8 @@ func TestRequestsMarkNoWorkerDown(t *testing.T) {
 		})
 	}
 	users.Wait()
-	// Wait for a STATUS and probes, so that a replica that had given up the worker would show it.
+	// Wait for further STATUS messages and health checks, which would reveal a worker marked as
+	// down.
 	for _, n := range names {
 		before := c.metric(0, "quorate_mcmp_messages_total", `command="STATUS"`)
 		waitFor(t, patience, n+"'s next STATUS", func() error {
@@ -191,8 +194,8 @@ func TestRequestsMarkNoWorkerDown(t *testing.T) {
 		2*rounds*len(requests)*len(c.Replicas), len(requests), answered[0]+answered[1]+answered[2], watched, unreachable)
 }
 
-// shout sends text on a new connection. A patient user waits for the answer, the other one leaves
-// within 20 ms. It returns whether there was an answer.
+// sendGarbage sends text on a new connection and reports whether a response arrived. Unless patient
+// is true, it disconnects within 20 ms.
 func shout(addr, text string, patient bool) bool {
 	conn, err := net.DialTimeout("tcp", addr, 5*time.Second)
 	if err != nil {
@@ -203,7 +206,7 @@ func shout(addr, text string, patient bool) bool {
 	io.WriteString(conn, text)
 	if !patient {
 		conn.SetReadDeadline(time.Now().Add(rand.N(20 * time.Millisecond)))
-		conn.(*net.TCPConn).SetLinger(rand.IntN(2) - 1) // 0: a reset; -1: an orderly end
+		conn.(*net.TCPConn).SetLinger(rand.IntN(2) - 1) // 0 resets the connection; -1 closes it normally
 	}
 	head := make([]byte, 9)
 	n, _ := io.ReadFull(conn, head)

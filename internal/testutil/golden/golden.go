@@ -1,5 +1,5 @@
-// Package golden compares what a test got with a file, or with a part of a page. With the flag
-// -rewrite, the test writes it there instead.
+// Package golden compares test output with a golden file or with a section of a documentation page.
+// With the -rewrite flag, it updates the file or section instead.
 package golden
 
 import (
@@ -12,10 +12,10 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write golden files anew")
 
-// Rewrite says whether tests shall write what they expect.
+// Rewrite reports whether the -rewrite flag is set.
 func Rewrite() bool { return *rewrite }
 
-// Text is Equal for text that people read: no line may be wider than 80 columns.
+// Text is like Equal but also checks that no line is wider than 80 columns.
 func Text(t testing.TB, name, got string) {
 	t.Helper()
 	for line := range strings.Lines(got) {
@@ -32,7 +32,7 @@ func Equal(t testing.TB, name, got string) {
 	File(t, filepath.Join("testdata", "golden", name+".txt"), got)
 }
 
-// File compares got with a file.
+// File compares got with the content of file.
 func File(t testing.TB, file, got string) {
 	t.Helper()
 	if *rewrite {

@@ -1,5 +1,5 @@
-// Package javatest builds Java programs and runs them as long as a test lasts. Tests use it for
-// real application servers: embedded Tomcats, whose source is in the tests' own testdata.
+// Package javatest builds Java programs and runs them for the duration of a test. Tests use it to
+// run embedded Tomcats from sources in their own testdata.
 package javatest
 
 import (
@@ -20,10 +20,11 @@ import (
 	"github.com/quorate/quorate/internal/base/childproc"
 )
 
-// patience is how long a program may take to say something or to end. A busy machine needs a minute for a Tomcat.
+// timeout bounds the wait for a program's next line or exit. Tomcat can need a minute to start on a
+// busy host.
 const patience = 3 * time.Minute
 
-// mavens: two at once would fetch the same files to the same place.
+// mavenMu serializes Maven runs, which would otherwise download the same files concurrently.
 var mavens sync.Mutex
 
 // Maven runs `mvn package` in dir.
@@ -33,15 +34,16 @@ func Maven(t testing.TB, dir string) {
 	defer mavens.Unlock()
 	cmd := exec.Command("mvn", "-q", "-B", "-Dmaven.wagon.http.retryHandler.count=3", "package")
 	cmd.Dir = dir
-	// It runs for seconds: to optimize it takes longer than that saves.
+	// Maven runs only for seconds, so JIT optimization costs more than it saves.
 	cmd.Env = append(os.Environ(), "MAVEN_OPTS="+os.Getenv("MAVEN_OPTS")+" -XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("mvn package: %v\n%s", err, out)
 	}
 }
 
-// Build packages a copy of the project in the folder source, whose text is changed: pairs of an
-// old and a new one. It returns the class path: the project's jar and those in target/lib.
+// Build packages a copy of the Maven project in the directory source, after applying changes, which
+// are pairs of old and new text. It returns the class path: the project's jar and those in
+// target/lib.
 func Build(t testing.TB, source string, changes ...string) (classes string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -61,19 +63,19 @@ func Build(t testing.TB, source string, changes ...string) (classes string) {
 	return filepath.Join(dir, "target", "*") + ":" + filepath.Join(dir, "target", "lib", "*")
 }
 
-// Program is a Java program that prints a line when it is ready and one for each command that it
-// reads, and ends when its standard input does.
+// Program is a running Java program. It prints one line when it is ready and one for each command
+// that it reads, and exits when its standard input is closed.
 type Program struct {
 	t      testing.TB
 	name   string
 	cmd    *exec.Cmd
 	in     io.WriteCloser
-	lines  chan string // that it prints; closed at its end
+	lines  chan string // standard output; closed when the program exits
 	ended  chan struct{}
-	stderr bytes.Buffer // read it after ended
+	stderr bytes.Buffer // safe to read once ended is closed
 }
 
-// Start runs the class main, with options of the JVM, until the test ends.
+// Start runs the class main with the given JVM options until the test ends.
 func Start(t testing.TB, classes string, options []string, main string, args ...string) *Program {
 	t.Helper()
 	p := &Program{t: t, name: strings.Join(append([]string{main}, args...), " "), lines: make(chan string, 16), ended: make(chan struct{})}
@@ -114,7 +116,7 @@ func Start(t testing.TB, classes string, options []string, main string, args ...
 	return p
 }
 
-// Expect waits for the next line, which must begin with this word, and returns the others.
+// Expect waits for the next line, which must start with word, and returns its remaining words.
 func (p *Program) Expect(word string) []string {
 	p.t.Helper()
 	select {
@@ -130,7 +132,7 @@ func (p *Program) Expect(word string) []string {
 	return nil
 }
 
-// Do gives the program a command and waits until it says that it is done.
+// Do sends a command to the program and waits for its confirmation.
 func (p *Program) Do(command string) {
 	p.t.Helper()
 	if _, err := io.WriteString(p.in, command+"\n"); err != nil {
@@ -141,8 +143,8 @@ func (p *Program) Do(command string) {
 	}
 }
 
-// Stop gives the command stop and waits for the end. An error says that the program still runs,
-// or that its exit code is not 0.
+// Stop sends the stop command and waits for the program to exit. It returns an error on timeout or
+// a non-zero exit code.
 func (p *Program) Stop() error {
 	p.Do("stop")
 	return p.wait()
@@ -154,20 +156,20 @@ func (p *Program) wait() error {
 	case <-time.After(patience):
 		return errors.New("it still runs")
 	}
-	if s := p.cmd.ProcessState; !s.Success() && s.ExitCode() >= 0 { // -1: Kill was called
+	if s := p.cmd.ProcessState; !s.Success() && s.ExitCode() >= 0 { // the exit code is -1 after Kill
 		return errors.New(s.String())
 	}
 	return nil
 }
 
-// Kill is kill -9.
+// Kill sends SIGKILL and waits for the program to exit.
 func (p *Program) Kill() {
 	p.cmd.Process.Kill()
 	go p.drain()
 	<-p.ended
 }
 
-// drain lets a program end that prints more than anybody reads.
+// drain discards the remaining output, so that the program can exit.
 func (p *Program) drain() {
 	for range p.lines {
 	}

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestDecisions compares the index of docs/decisions with the pages there: one row for each
-// page, with the page's own title, and a list of the numbers that no page has.
+// The index of docs/decisions has one row for each page, with that page's title, and lists the
+// unused numbers.
 func TestDecisions(t *testing.T) {
 	const folder = "../../../docs/decisions/"
 	pages, err := filepath.Glob(folder + "[0-9][0-9][0-9][0-9]-*.md")

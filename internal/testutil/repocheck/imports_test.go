@@ -12,8 +12,8 @@ import (
 
 const module = "github.com/quorate/quorate/"
 
-// outside names the one package, with the packages in its folder internal, that may import a
-// library, and why.
+// restrictedLibraries maps a library to the only package that may import it, and gives the reason.
+// The package's internal subpackages may also import it.
 var outside = map[string]struct{ owner, why string }{
 	"github.com/hashicorp/raft":        {"raftnode", "all other packages propose commands and read the state through raftnode"},
 	"github.com/hashicorp/raft-boltdb": {"raftnode", "the log store belongs to raftnode"},
@@ -117,8 +117,8 @@ func TestImportViolation(t *testing.T) {
 	}
 }
 
-// TestFilesInArchitecture: every file of the code that docs/architecture.md names is there. A name
-// without a folder may be in any.
+// Every Go file that docs/architecture.md mentions exists. A name without a directory can be in any
+// directory.
 func TestFilesInArchitecture(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/architecture.md")
 	if err != nil {
@@ -127,7 +127,7 @@ func TestFilesInArchitecture(t *testing.T) {
 	there := map[string]bool{}
 	_ = fs.WalkDir(os.DirFS("../../.."), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
-			return nil // another test has removed it in the meantime
+			return nil // another test deleted the file during the walk
 		}
 		if d.IsDir() && d.Name() == ".git" {
 			return fs.SkipDir

@@ -11,15 +11,15 @@ import (
 	"testing"
 )
 
-// TestPagesExist reads all sources, scripts and pages of the repository. Every page that they
-// cite must be in it, every link must lead to a file and a heading, and a section sign may
-// only stand behind the number of an RFC: readers have no other page to look in.
+// Checks all sources, scripts and documentation in the repository. Every cited page must exist,
+// every link must resolve to a file and heading, and a section sign may appear only with an RFC
+// number, so that readers can follow every reference.
 func TestPagesExist(t *testing.T) {
 	root := moduleRoot(t)
 	cited, links := 0, 0
 	err := filepath.WalkDir(root, func(file string, e fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil // a folder that another test has removed in the meantime
+			return nil // another test deleted the directory during the walk
 		}
 		if err != nil {
 			return err
@@ -68,7 +68,7 @@ func TestPagesExist(t *testing.T) {
 	}
 }
 
-// moduleRoot is the folder of go.mod.
+// moduleRoot returns the directory that contains go.mod.
 func moduleRoot(t *testing.T) string {
 	t.Helper()
 	dir, err := os.Getwd()
@@ -86,7 +86,7 @@ func moduleRoot(t *testing.T) string {
 	}
 }
 
-// speaks says whether a file has words for people that may name a page.
+// mayCitePages reports whether a file contains human-readable text that could cite a page.
 func speaks(root, file string) bool {
 	switch filepath.Ext(file) {
 	case ".go", ".md", ".yaml", ".yml", ".service", ".socket", ".sh":
@@ -100,18 +100,18 @@ func speaks(root, file string) bool {
 	return name == "Makefile" || name == "Dockerfile"
 }
 
-// place is something found in a text.
+// reference is a citation or link, with its line number.
 type place struct {
 	page string
 	line int
 }
 
-// page is the name of a page, perhaps with folders. What a program writes or looks for is no
-// citation: a name alone in quotes, or one with a wildcard or a verb of package fmt. Behind
-// http:// it is somebody else's page.
+// pagePattern matches the name of a Markdown page, with optional directories. It also matches what
+// is not a citation, so that the caller can skip it: URLs, quoted file names, and names with a
+// wildcard or a fmt verb.
 var page = regexp.MustCompile(`https?://\S*|"[\w-]+\.md"|/?([\w.*%-]+/)*[\w*%-][\w.*%-]*\.md\b`)
 
-// installed is where the packages put README.md and the folder docs.
+// installedDocDir is where the packages install README.md and the docs directory.
 const installed = "/usr/share/doc/quorate/"
 
 func citations(text string) (list []place) {
@@ -125,8 +125,8 @@ func citations(text string) (list []place) {
 	return list
 }
 
-// rfc is an RFC with the sections behind it: "RFC 9112 §2 to §7", also over the end of a
-// line of comment, or "§2 of RFC 9112".
+// rfcPattern matches section references of an RFC, such as "RFC 9112 §2 to §7" or "§2 of RFC
+// 9112", even if they wrap across comment lines.
 var rfc = regexp.MustCompile(`RFC[\s/]+\d+[\s/]+§[\d.]+(?:(?:,|[\s/]+to|[\s/]+and|-|–)[\s/]*§?[\d.]+)*|§[\d.]+[\s/]+of[\s/]+RFC`)
 
 func sections(text string) (list []place) {
@@ -141,7 +141,7 @@ func sections(text string) (list []place) {
 
 func lineOf(text string, at int) int { return 1 + strings.Count(text[:at], "\n") }
 
-// found looks for a page below the root, beside the file that names it, and in docs.
+// pageExists reports whether page exists relative to the root, to the citing file or to docs.
 func found(root, file, page string) bool {
 	for _, dir := range []string{root, filepath.Dir(file), filepath.Join(root, "docs")} {
 		if _, err := os.Stat(filepath.Join(dir, filepath.FromSlash(page))); err == nil {
@@ -156,7 +156,7 @@ var (
 	link = regexp.MustCompile(`\]\(([^()\s]+)\)`)
 )
 
-// linksOf are the links of a page to places of this repository.
+// linksOf returns the links in text that point into the repository.
 func linksOf(text string) (list []place) {
 	text = code.ReplaceAllStringFunc(text, blank)
 	for _, at := range link.FindAllStringSubmatchIndex(text, -1) {
@@ -167,10 +167,10 @@ func linksOf(text string) (list []place) {
 	return list
 }
 
-// blank keeps the lines of a text and nothing else.
+// keepNewlines removes everything from s except its newlines.
 func blank(s string) string { return strings.Repeat("\n", strings.Count(s, "\n")) }
 
-// broken says what is wrong with a link of a page, "" for nothing.
+// linkError describes what is wrong with a link in file, or returns "" if the link is valid.
 func broken(file, to string) string {
 	path, anchor, _ := strings.Cut(to, "#")
 	if path != "" {
@@ -198,9 +198,8 @@ var (
 	dropped = regexp.MustCompile(`[^\p{L}\p{N}_ -]`)
 )
 
-// anchors are the names under which the headings of a page can be linked to, as GitHub
-// makes them: lower case, no punctuation, a hyphen for each blank, and a number where the
-// same heading comes again.
+// headingAnchors returns the anchors that GitHub generates for the headings in text: lower case,
+// without punctuation, with hyphens for spaces, and numbered if a heading repeats.
 func anchors(text string) map[string]bool {
 	names, seen := map[string]bool{}, map[string]int{}
 	for _, h := range heading.FindAllStringSubmatch(fence.ReplaceAllString(text, ""), -1) {

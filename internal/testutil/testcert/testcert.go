@@ -1,4 +1,5 @@
-// Package testcert makes TLS certificates for tests and measurements. They are valid for a day.
+// Package testcert generates TLS certificates for tests and benchmarks. By default they are valid
+// for one day.
 package testcert
 
 import (
@@ -18,25 +19,25 @@ import (
 
 // Certificate is a certificate and its key.
 type Certificate struct {
-	TLS tls.Certificate // with its Leaf
+	TLS tls.Certificate // Leaf is always set
 }
 
-// New makes a self-signed certificate, which may sign others. Names are host names and IP
-// addresses; the first one is the common name, too.
+// New generates a self-signed certificate that can act as a CA. names are host names and IP
+// addresses; the first is also the common name.
 func New(names ...string) Certificate { return create(nil, time.Now().Add(24*time.Hour), names) }
 
-// Issue makes a certificate that ca signs. It may not sign others.
+// Issue generates a leaf certificate signed by ca.
 func (ca Certificate) Issue(names ...string) Certificate {
 	return ca.IssueUntil(time.Now().Add(24*time.Hour), names...)
 }
 
-// IssueUntil is Issue for a certificate that expires at end.
+// IssueUntil is like Issue, but the certificate expires at end.
 func (ca Certificate) IssueUntil(end time.Time, names ...string) Certificate {
 	return create(&ca, end, names)
 }
 
-// create signs with ca, or with the new key if ca is nil. Errors can only come from a wrong
-// template, so they panic.
+// create generates a certificate signed by ca, or a self-signed one if ca is nil. It panics on
+// error, because only an invalid template can cause one.
 func create(ca *Certificate, end time.Time, names []string) Certificate {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -75,19 +76,19 @@ func create(ca *Certificate, end time.Time, names []string) Certificate {
 	return Certificate{tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}}
 }
 
-// Pool holds c alone, for those who trust it.
+// Pool returns a certificate pool that contains only c.
 func (c Certificate) Pool() *x509.CertPool {
 	pool := x509.NewCertPool()
 	pool.AddCert(c.TLS.Leaf)
 	return pool
 }
 
-// CertPEM is the certificate in PEM.
+// CertPEM returns the PEM-encoded certificate.
 func (c Certificate) CertPEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.TLS.Leaf.Raw})
 }
 
-// KeyPEM is the key in PEM, as PKCS #8.
+// KeyPEM returns the PEM-encoded PKCS #8 private key.
 func (c Certificate) KeyPEM() []byte {
 	der, err := x509.MarshalPKCS8PrivateKey(c.TLS.PrivateKey)
 	if err != nil {
@@ -96,8 +97,8 @@ func (c Certificate) KeyPEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
 }
 
-// Write writes DIR/NAME.pem and DIR/NAME-key.pem. Each file is renamed into place, so that
-// a program that reloads it never reads half of it.
+// Write writes DIR/NAME.pem and DIR/NAME-key.pem. Each file is replaced atomically, so that a
+// process that reloads it never reads a partial file.
 func (c Certificate) Write(dir, name string) (certFile, keyFile string, err error) {
 	certFile, keyFile = filepath.Join(dir, name+".pem"), filepath.Join(dir, name+"-key.pem")
 	if err := replace(certFile, c.CertPEM()); err != nil {
