@@ -15,19 +15,21 @@ import (
 	"github.com/quorate/quorate/internal/testutil/h2test"
 )
 
-// All kinds of requests over HTTP/2, many on one connection, while a worker and two of three replicas are killed again
-// and again. Nobody gets a wrong answer, and users of the replica that lives hardly notice.
+// Multiplexes all kinds of requests over HTTP/2 while a worker and two of three replicas are killed
+// repeatedly. No client gets a wrong response, and clients of the surviving replica are barely
+// delayed.
 func TestHTTP2MixedLoad(t *testing.T) {
 	h2MixedLoad(t, rounds{least: 2, most: 8, limit: 3, slack: 50 * time.Millisecond}, 700*time.Millisecond)
 }
 
-// h2MixedLoad compares users with a steady rate in windows with and without kills. The mixed load never pauses.
+// testHTTP2MixedLoad compares the latency of fixed-rate clients in windows with and without kills.
+// The mixed load runs throughout.
 func h2MixedLoad(t *testing.T, r rounds, window time.Duration) {
 	m := &mixed{t: t, posts: newLedger(), done: map[string]int{}}
 	m.c = prepare(t, clusterConfig{Set: []string{
 		"traffic.listeners[0].protocols=h2,http/1.1",
-		"traffic.timeouts.idle=10m",      // connections of steady users may wait for their next turn
-		"upstream.health.interval=200ms", // a worker that returns is soon found
+		"traffic.timeouts.idle=10m",      // the fixed-rate clients' connections can be idle for long
+		"upstream.health.interval=200ms", // detect a returning worker quickly
 	}})
 	m.c.startAll()
 	m.c.origin("steady", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "fast\n") }), "/shop")
@@ -41,18 +43,18 @@ func h2MixedLoad(t *testing.T, r rounds, window time.Duration) {
 		noFailures(t, "the replica that lives", got)
 		return p99(took(got, nil))
 	}
-	measure() // connections
+	measure() // warm up the connections
 
 	over := make(chan struct{})
 	var group sync.WaitGroup
-	const together = 4 // users on a connection
+	const together = 4 // clients per connection
 	for home, n := range []int{3 * together, together, together} {
 		for k := range n / together {
 			group.Go(func() { m.h2Connection(home, 10*home+k, together, over) })
 		}
 	}
 	falls := 0
-	var cost [2]time.Duration // of the replica that lives: with kills, without
+	var cost [2]time.Duration // CPU time of the surviving replica, with and without kills
 	var memory []int
 	r.compare(t, "kills of a worker and of two replicas, with mixed load",
 		func() time.Duration {
@@ -81,7 +83,7 @@ func h2MixedLoad(t *testing.T, r rounds, window time.Duration) {
 	for _, w := range m.wrong[:min(10, len(m.wrong))] {
 		t.Errorf("wrong: %s", w)
 	}
-	// A killed worker takes its requests with it: at most one of each user.
+	// A killed worker loses its in-flight requests, at most one per client.
 	if len(m.failed) > m.kills*3*together {
 		t.Errorf("%d requests failed, with %d kills: %v", len(m.failed), m.kills, m.failed[:min(10, len(m.failed))])
 	}
@@ -99,8 +101,9 @@ func median(list []int) int {
 	return list[len(list)/2]
 }
 
-// fall kills the second and the third replica in turn, and starts them again. Then it pauses: the start of a process
-// needs the processors that users are served by.
+// killReplicasRepeatedly alternately kills and restarts the second and third replica, and returns
+// the number of kills. It pauses between kills, because starting a process takes CPU time away from
+// the clients.
 func (m *mixed) fall(stop <-chan struct{}) (n int) {
 	for n == 0 || pausing(stop, 3*time.Second) {
 		r := m.c.Replicas[1+n%2]
@@ -123,7 +126,7 @@ func (m *mixed) fall(stop <-chan struct{}) (n int) {
 	return n
 }
 
-// h2Kinds are the kinds of requests. Each returns nil for the right answer.
+// h2Kinds lists the kinds of HTTP/2 requests. Each function returns nil if the response is correct.
 var h2Kinds = []struct {
 	name string
 	make func(*mixedUser) error
@@ -138,7 +141,7 @@ var h2Kinds = []struct {
 	{"websocket", (*mixedUser).websocket},
 }
 
-// h2Connection is a connection to a replica that n users share.
+// runH2Connection runs n clients that share one connection to the replica home.
 func (m *mixed) h2Connection(home, k, n int, stop <-chan struct{}) {
 	transport := &http.Transport{Protocols: new(http.Protocols), DisableCompression: true}
 	transport.Protocols.SetUnencryptedHTTP2(true)
@@ -152,7 +155,7 @@ func (m *mixed) h2Connection(home, k, n int, stop <-chan struct{}) {
 				u.id = fmt.Sprintf("%s-%d-%d-%d", strings.ReplaceAll(kind.name, " ", ""), k, i, x)
 				err := kind.make(u)
 				if _, wrong := err.(wrongAnswer); err != nil && err != errLeft && !wrong && home > 0 {
-					continue // that replica has just been killed
+					continue // the replica has just been killed
 				}
 				m.result(kind.name, err)
 			}
@@ -161,7 +164,7 @@ func (m *mixed) h2Connection(home, k, n int, stop <-chan struct{}) {
 	group.Wait()
 }
 
-// cancel is a user who does not wait for the end of the answer.
+// cancelStream sends a request and cancels it before the response is complete.
 func (u *mixedUser) cancel() error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -184,7 +187,7 @@ func (u *mixedUser) cancel() error {
 	return errLeft
 }
 
-// websocket sends bytes through a tunnel (RFC 8441) and gets them back.
+// sendH2WebSocket sends bytes through a WebSocket tunnel (RFC 8441) and expects them back.
 func (u *mixedUser) websocket() error {
 	c, err := dialH2(strings.TrimPrefix(u.site, "http://"), nil)
 	if err != nil {

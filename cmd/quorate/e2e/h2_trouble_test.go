@@ -19,13 +19,14 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// Floods of frames, and clients that take a byte a second or nothing at all, do not slow down other users of HTTP/2.
+// Frame floods, and clients that read one byte per second or nothing at all, do not delay other
+// HTTP/2 clients.
 func TestHTTP2Trouble(t *testing.T) {
 	h2Trouble(t, 200, rounds{least: 2, most: 8, limit: 3, slack: 50 * time.Millisecond}, 300*time.Millisecond)
 }
 
-// h2Trouble compares two groups of users with a steady rate: one at a replica that is in trouble, one at a replica
-// that is not.
+// testHTTP2Abuse compares the latency of fixed-rate clients at a replica with misbehaving clients
+// and at a replica without.
 func h2Trouble(t *testing.T, readers int, r rounds, window time.Duration) {
 	set := []string{"traffic.listeners[0].protocols=h2,http/1.1", "traffic.timeouts.write=10m", "traffic.timeouts.idle=10m", "upstream.health.probe=none", "upstream.pool.max_connections=0"}
 	big := bytes.Repeat([]byte("0123456789abcdef"), bigAnswer/16)
@@ -51,20 +52,21 @@ func h2Trouble(t *testing.T, readers int, r rounds, window time.Duration) {
 		noFailures(t, users[i].addr, got)
 		return p99(took(got, nil))
 	}
-	measure(0) // connections
+	measure(0) // warm up the connections
 	measure(1)
 
 	before := pair[0].memory(0)["RssAnon"]
 	f := &floods{t: t}
 	elsewhere := sink(t)
-	var cost [2]time.Duration // of the replicas, meanwhile
+	var cost [2]time.Duration // CPU time of each replica while it is measured
 	flooded := func(i int, target string) time.Duration {
 		stop := f.begin(target)
 		defer stop()
 		defer pair[i].addCPU(&cost[i])()
 		return measure(i)
 	}
-	// Who makes the floods needs the same processors: so there are always floods, but half of them go elsewhere.
+	// Generating the floods also costs CPU time, so they run in both windows, but go to a sink in
+	// the control window.
 	r.compare(t, fmt.Sprintf("%d kinds of floods beside %d requests/s", len(floodKinds), rate),
 		func() time.Duration { return flooded(0, users[0].addr) },
 		func() time.Duration { return flooded(1, elsewhere) })
@@ -103,7 +105,7 @@ func h2Trouble(t *testing.T, readers int, r rounds, window time.Duration) {
 	}
 }
 
-// h2Users are clients of HTTP/2 that ask now and then, each on a connection of its own.
+// h2Clients are HTTP/2 clients with one connection each, which send requests at a fixed rate.
 type h2Users struct {
 	addr string
 	mu   sync.Mutex
@@ -146,23 +148,23 @@ func (u *h2Users) leave() {
 	}
 }
 
-// floodKinds send a frame, or a few, for the n-th time on a connection.
+// floodKinds lists the kinds of floods. Each function sends the frames for step n on a connection.
 var floodKinds = []func(c *h2test.Conn, n int) error{
-	func(c *h2test.Conn, n int) error { // requests that are reset
+	func(c *h2test.Conn, n int) error { // requests that the client resets
 		id, err := c.Open(true, "GET", "/big/")
 		if err == nil {
 			err = c.WriteRSTStream(id, http2.ErrCodeCancel)
 		}
 		return err
 	},
-	func(c *h2test.Conn, n int) error { // requests that quorate has to reset
+	func(c *h2test.Conn, n int) error { // requests that quorate must reset
 		id, err := c.Open(true, "GET", "/big/")
 		if err == nil {
 			err = c.WriteWindowUpdate(id, 0)
 		}
 		return err
 	},
-	func(c *h2test.Conn, n int) error { // a head without end
+	func(c *h2test.Conn, n int) error { // an endless header block
 		if n == 0 {
 			return c.WriteHeaders(http2.HeadersFrameParam{StreamID: 1})
 		}
@@ -172,14 +174,14 @@ var floodKinds = []func(c *h2test.Conn, n int) error{
 		return c.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: uint32(n)})
 	},
 	func(c *h2test.Conn, n int) error { return c.WritePing(false, [8]byte{}) },
-	func(c *h2test.Conn, n int) error { // empty frames
+	func(c *h2test.Conn, n int) error { // empty DATA frames
 		if n == 0 {
 			_, err := c.Open(false, "POST", "/shop/")
 			return err
 		}
 		return c.WriteData(1, false, nil)
 	},
-	func(c *h2test.Conn, n int) error { // room for a byte of a long answer
+	func(c *h2test.Conn, n int) error { // one-byte window updates for a large response
 		if n == 0 {
 			if err := c.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1}); err != nil {
 				return err
@@ -191,13 +193,14 @@ var floodKinds = []func(c *h2test.Conn, n int) error{
 	},
 }
 
-// floods are clients that send each kind until their connection is ended, then come again.
+// flooder sends each kind of flood until the connection is closed, then reconnects.
 type floods struct {
 	t             *testing.T
 	conns, frames atomic.Int64
 }
 
-// floodMost is how many frames may come before a connection ends. Some are on their way then.
+// maxFloodFrames is the number of steps by which a flooded connection must be closed. It allows for
+// frames in flight.
 const floodMost = 3000
 
 func (f *floods) begin(addr string) (stop func()) {
@@ -245,8 +248,8 @@ func (f *floods) flood(addr string, kind func(*h2test.Conn, int) error) {
 	f.frames.Add(int64(n))
 }
 
-// sink is a server that reads 1000 frames of a connection and closes it a second later, as quorate does with floods. It
-// does nothing else.
+// startFloodSink starts a server that only reads 1000 frames from each connection and closes it a
+// second later, as quorate does with a flood.
 func sink(t *testing.T) (addr string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -283,7 +286,8 @@ func sink(t *testing.T) (addr string) {
 	return l.Addr().String()
 }
 
-// h2Readers ask for a long answer. Half of them take a byte a second, the others nothing.
+// h2SlowReaders request a large response. Half of them read one byte per second, and the others
+// nothing.
 type h2Readers struct {
 	t   *testing.T
 	all []*h2test.Conn
@@ -303,7 +307,8 @@ func (s *h2Readers) come(n int, addr string) {
 	}
 }
 
-// move lets every other reader take a byte about once a second, evenly spread, until stop.
+// startStepping lets every other reader accept one byte about once a second, evenly spread, until
+// stop is called.
 func (s *h2Readers) move() (stop func()) {
 	done := make(chan struct{})
 	var group sync.WaitGroup
