@@ -16,7 +16,7 @@ import (
 )
 
 // loadConfig loads a configuration, replacing the secret file secretAt with a temporary one.
-func load(t *testing.T, text, secretAt string) *config.Config {
+func loadConfig(t *testing.T, text, secretAt string) *config.Config {
 	t.Helper()
 	dir := t.TempDir()
 	secret, file := filepath.Join(dir, "secret"), filepath.Join(dir, "quorate.yaml")
@@ -39,7 +39,7 @@ func load(t *testing.T, text, secretAt string) *config.Config {
 	return conf
 }
 
-func read(t *testing.T, file string) string {
+func readFile(t *testing.T, file string) string {
 	t.Helper()
 	b, err := os.ReadFile(file)
 	if err != nil {
@@ -59,14 +59,14 @@ func TestPackagedConfiguration(t *testing.T) {
 		t.Errorf("want one replica without warnings: %s", conf.Warnings)
 	}
 
-	text := read(t, "quorate.yaml")
+	text := readFile(t, "quorate.yaml")
 	examples := regexp.MustCompile(`(?m)^( *)#( *[a-z_]+:)`)
-	conf = load(t, examples.ReplaceAllString(text, "$1$2"), "/etc/quorate/secret")
+	conf = loadConfig(t, examples.ReplaceAllString(text, "$1$2"), "/etc/quorate/secret")
 	if conf.Standalone() || conf.Cluster.BootstrapExpect != 3 {
 		t.Error("the examples do not make a cluster of three")
 	}
 	checkNetworks(t, conf)
-	unit := read(t, "quorate.service")
+	unit := readFile(t, "quorate.service")
 	for _, file := range []string{conf.Log.Output, conf.AccessLog.Output} {
 		folder := regexp.MustCompile(`(?m)^LogsDirectory=(.*)$`).FindStringSubmatch(unit)
 		if folder == nil || filepath.Dir(file) != "/var/log/"+folder[1] {
@@ -79,7 +79,7 @@ func TestPackagedConfiguration(t *testing.T) {
 }
 
 func TestContainerConfiguration(t *testing.T) {
-	conf := load(t, read(t, "containers.yaml"), "/run/quorate/secret")
+	conf := loadConfig(t, readFile(t, "containers.yaml"), "/run/quorate/secret")
 	checkNetworks(t, conf)
 	if cidrs := conf.Admin.AllowedCIDRs.Or(nil); !slices.Equal(cidrs, conf.MCMP.AllowedCIDRs.Or(nil)) {
 		t.Errorf("operators may come from %v only", cidrs)
@@ -90,7 +90,7 @@ func TestContainerConfiguration(t *testing.T) {
 // show the same command.
 func TestDockerRunInInstallGuide(t *testing.T) {
 	command := regexp.MustCompile(`docker run .* \\\n[# ]+(serve .*)`)
-	tried, told := command.FindString(read(t, "../Dockerfile")), command.FindString(read(t, "../docs/install.md"))
+	tried, told := command.FindString(readFile(t, "../Dockerfile")), command.FindString(readFile(t, "../docs/install.md"))
 	words := func(s string) string { return strings.Join(strings.Fields(strings.ReplaceAll(s, "#", "")), " ") }
 	if tried == "" || words(tried) != words(told) {
 		t.Errorf("docs/install.md has\n%s\nthe Dockerfile\n%s", told, tried)

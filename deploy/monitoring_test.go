@@ -13,7 +13,7 @@ import (
 
 // Every alert has a severity, a summary and a description that suggests a command, and
 // alerts_test.yaml makes it fire.
-func TestAlerts(t *testing.T) {
+func TestAlertsAreDocumentedAndTested(t *testing.T) {
 	var file struct {
 		Groups []struct {
 			Rules []struct {
@@ -22,10 +22,10 @@ func TestAlerts(t *testing.T) {
 			}
 		}
 	}
-	if err := yaml.Unmarshal([]byte(read(t, "monitoring/alerts.yaml")), &file); err != nil {
+	if err := yaml.Unmarshal([]byte(readFile(t, "monitoring/alerts.yaml")), &file); err != nil {
 		t.Fatal(err)
 	}
-	tested, alone, apart := read(t, "monitoring/alerts_test.yaml"), []string{}, []string{}
+	tested, alone, apart := readFile(t, "monitoring/alerts_test.yaml"), []string{}, []string{}
 	for _, g := range file.Groups {
 		for _, r := range g.Rules {
 			severity := r.Labels["severity"]
@@ -60,7 +60,7 @@ func TestAlerts(t *testing.T) {
 }
 
 // The dashboard works with any data source, and every panel has a title and a description.
-func TestDashboard(t *testing.T) {
+func TestDashboardPanelsAreComplete(t *testing.T) {
 	var board struct {
 		Panels []struct {
 			ID                 int
@@ -70,7 +70,7 @@ func TestDashboard(t *testing.T) {
 			Targets            []struct{ Expr string }
 		}
 	}
-	if err := json.Unmarshal([]byte(read(t, "monitoring/dashboard.json")), &board); err != nil {
+	if err := json.Unmarshal([]byte(readFile(t, "monitoring/dashboard.json")), &board); err != nil {
 		t.Fatal(err)
 	}
 	taken := map[[2]int]string{}

@@ -10,23 +10,25 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/mcmp/advertise"
 )
 
 // A worker with no configured proxy discovers the replicas through their advertisements and
 // registers with all of them. A worker with a different security key discovers none.
-func TestFirstWorkerByAdvertising(t *testing.T) {
+func TestWorkerDiscoversReplicasByAdvertisement(t *testing.T) {
 	t.Parallel()
 	const interval, period = time.Second, time.Second
 	// A random group keeps concurrent test runs on this host apart.
 	group := netip.AddrPortFrom(netip.AddrFrom4([4]byte{239, 255, byte(rand.IntN(256)), byte(rand.IntN(256))}), 23364)
 	key := filepath.Join(t.TempDir(), "key")
-	c := prepare(t, clusterConfig{Set: []string{"mcmp.advertise.enabled=true", "mcmp.advertise.group=" + group.Addr().String(),
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"mcmp.advertise.enabled=true", "mcmp.advertise.group=" + group.Addr().String(),
 		"mcmp.advertise.interval=" + interval.String(), "mcmp.advertise.security_key_file=" + key}})
-	c.write(key, "s3cret\n")
-	c.startAll()
+	c.WriteFile(key, "s3cret\n")
+	c.StartAll()
 
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), e2ekit.Timeout)
 	defer cancel()
 	right, wrong, without := advertise.NewFinder([]byte("s3cret"), true), advertise.NewFinder([]byte("other"), true), advertise.NewFinder(nil, false)
 	var found []string
@@ -59,11 +61,11 @@ func TestFirstWorkerByAdvertising(t *testing.T) {
 	if t.Failed() || len(found) == 0 {
 		t.Fatalf("%d datagrams, %q found, %v", heard, found, err)
 	}
-	w := newWorker(t, workerConfig{Name: "w1", Balancers: found, Contexts: []string{"/shop"}, Period: period})
+	w := e2ekit.NewWorker(t, localcluster.WorkerConfig{Name: "w1", Balancers: found, Contexts: []string{"/shop"}, Period: period})
 	w.Register()
-	c.waitUp("w1")
+	c.AwaitWorkersUp("w1")
 	took := time.Since(began)
-	limit := slowdown * (interval + period)
+	limit := e2ekit.Scale(interval + period)
 	t.Logf("figure: first worker by advertising alone: three replicas heard and registered with after %s (interval %s, period %s); %d datagrams with a wrong key: none",
 		took.Round(time.Millisecond), interval, period, heard)
 	if took > limit {

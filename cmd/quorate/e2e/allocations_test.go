@@ -5,50 +5,53 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Measures the allocations per request through runtime/metrics, with the access log and metrics
 // enabled. A short run can only show that most requests allocate nothing.
 func TestAllocationsPerRequest(t *testing.T) {
-	if slowdown > 1 {
+	if testenv.Race {
 		t.Skip("with the race detector sync.Pool drops some of what it gets")
 	}
-	allocations(t, 4000, 30, 0.5)
+	testAllocations(t, 4000, 30, 0.5)
 }
 
 // testAllocations sends the given number of requests of each kind, and fails if they average more
 // than limit allocations. It reads the counter samples times before and after the requests.
-func allocations(t *testing.T, requests, looks int, limit float64) {
-	c, _, _ := single(t)
-	o := c.raw("w1", "/app")
+func testAllocations(t *testing.T, requests, looks int, limit float64) {
+	c, _, _ := e2ekit.StartStandalone(t)
+	o := c.StartRawWorker("w1", "/app")
 	chunks := func(n int) (b []byte) {
 		for ; n > 0; n -= 1000 {
-			b = fmt.Appendf(b, "%x\r\n%s\r\n", 1000, o.body[:1000])
+			b = fmt.Appendf(b, "%x\r\n%s\r\n", 1000, o.Body[:1000])
 		}
 		return append(b, "0\r\n\r\n"...)
 	}
-	ten := bytes.Repeat(o.body[:1<<10], 10)
-	clients := gather(t, 16, c.Replicas[0].Traffic, nil)
+	ten := bytes.Repeat(o.Body[:1<<10], 10)
+	clients := e2ekit.DialMany(t, 16, c.Replicas[0].Traffic, nil)
 	wait := time.Duration(looks) * time.Second / 15
-	idle := c.allocated(0, looks, func() { time.Sleep(wait) }) / wait.Seconds()
+	idle := countAllocations(c, 0, looks, func() { time.Sleep(wait) }) / wait.Seconds()
 	for _, k := range []struct {
 		name    string
 		request []byte
 		answer  int64
 	}{
-		{"GET", request("GET", "/app/bytes/1024", nil), 1024},
-		{"POST of 10 KB", request("POST", "/app/bytes/1024", ten, "Content-Length: 10240"), 1024},
-		{"POST of 60 KB", request("POST", "/app/bytes/1024", o.body[:60000], "Content-Length: 60000"), 1024},
-		{"GET of 100 KB", request("GET", "/app/bytes/102400", nil), 102400},
-		{"chunked answer", request("GET", "/app/chunks/10000", nil), 10000},
-		{"chunked request", request("POST", "/app/bytes/1024", chunks(10000), "Transfer-Encoding: chunked"), 1024},
-		{"long chunked request", request("POST", "/app/bytes/1024", chunks(60000), "Transfer-Encoding: chunked"), 1024},
+		{"GET", e2ekit.Request("GET", "/app/bytes/1024", nil), 1024},
+		{"POST of 10 KB", e2ekit.Request("POST", "/app/bytes/1024", ten, "Content-Length: 10240"), 1024},
+		{"POST of 60 KB", e2ekit.Request("POST", "/app/bytes/1024", o.Body[:60000], "Content-Length: 60000"), 1024},
+		{"GET of 100 KB", e2ekit.Request("GET", "/app/bytes/102400", nil), 102400},
+		{"chunked answer", e2ekit.Request("GET", "/app/chunks/10000", nil), 10000},
+		{"chunked request", e2ekit.Request("POST", "/app/bytes/1024", chunks(10000), "Transfer-Encoding: chunked"), 1024},
+		{"long chunked request", e2ekit.Request("POST", "/app/bytes/1024", chunks(60000), "Transfer-Encoding: chunked"), 1024},
 	} {
-		clients.ask(t, requests/10, k.request, k.answer) // warm up the pools
+		clients.Do(t, requests/10, k.request, k.answer) // warm up the pools
 		var each float64
 		for range 2 { // other load on the host can spoil one attempt
 			var took time.Duration
-			n := c.allocated(0, looks, func() { took = clients.ask(t, requests, k.request, k.answer) })
+			n := countAllocations(c, 0, looks, func() { took = clients.Do(t, requests, k.request, k.answer) })
 			each = (n - idle*took.Seconds()) / float64(requests)
 			t.Logf("figure: %d × %s in %.1fs: %.4f allocations per request (idle %.0f/s)", requests, k.name, took.Seconds(), each, idle)
 			if each <= limit {
@@ -65,13 +68,13 @@ func allocations(t *testing.T, requests, looks int, limit float64) {
 // the counter also allocates, and the runtime updates it only when a P refills its cache. The
 // counter is therefore sampled many times before and after do: both series have the same slope, and
 // the result is the distance between the two regression lines.
-func (c *cluster) allocated(i, looks int, do func()) float64 {
+func countAllocations(c *e2ekit.Cluster, i, looks int, do func()) float64 {
 	var sum [2]float64 // of the samples before and after do
 	var sxy, sxx float64
 	for side := range 2 {
 		y := make([]float64, looks)
 		for n := range y {
-			y[n] = c.metric(i, "go_memstats_mallocs_total")
+			y[n] = c.Metric(i, "go_memstats_mallocs_total")
 			sum[side] += y[n]
 		}
 		for n := range y {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // transcript collects the output of a child process.
@@ -34,11 +35,11 @@ func (p *transcript) String() string {
 }
 
 // Covers a new user's first steps: `quorate demo`, killing the leader, and Ctrl-C.
-func TestDemo(t *testing.T) {
+func TestDemoSurvivesPrintedCommandsAndCleansUp(t *testing.T) {
 	t.Parallel()
 	const limit = 10 * time.Second
 	tmp := t.TempDir()
-	if err := errors.Join(os.Mkdir(filepath.Join(tmp, "bin"), 0o755), os.Symlink(binary, filepath.Join(tmp, "bin", "quorate"))); err != nil {
+	if err := errors.Join(os.Mkdir(filepath.Join(tmp, "bin"), 0o755), os.Symlink(e2ekit.Binary, filepath.Join(tmp, "bin", "quorate"))); err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(filepath.Join(tmp, "bin", "quorate"), "demo")
@@ -83,7 +84,7 @@ func TestDemo(t *testing.T) {
 		t.Helper()
 		find := regexp.MustCompile(pattern)
 		var found []string
-		waitFor(t, patience, "the demo to say "+pattern, func() error {
+		e2ekit.WaitFor(t, e2ekit.Timeout, "the demo to say "+pattern, func() error {
 			if found = find.FindStringSubmatch(printed.String()); found == nil {
 				return fmt.Errorf("it says: %s", printed)
 			}
@@ -122,20 +123,20 @@ func TestDemo(t *testing.T) {
 	}
 	for _, row := range rows {
 		for _, path := range []string{"/shop/", "/api/"} {
-			if status, worker, err := get(row[3], path, ""); status != 200 || !strings.HasPrefix(worker, "w") {
+			if status, worker, err := e2ekit.Get(row[3], path, ""); status != 200 || !strings.HasPrefix(worker, "w") {
 				t.Errorf("%s%s: %d from %q, %v", row[3], path, status, worker, err)
 			}
 		}
 	}
 
-	tryPrinted(t, tmp, printed.String())
+	runPrintedCommands(t, tmp, printed.String())
 	death := says(`(?m)^` + leader + ` exited \(signal 9\), leader (lb\d) after (\S+), restarting in 5s$`)
 
 	cmd.Process.Signal(os.Interrupt)
 	interrupted := time.Now()
 	select {
 	case <-ended:
-	case <-time.After(patience):
+	case <-time.After(e2ekit.Timeout):
 		t.Fatal("it does not end after Ctrl-C")
 	}
 	if code := cmd.ProcessState.ExitCode(); code != 0 {
@@ -171,7 +172,7 @@ func TestDemo(t *testing.T) {
 
 // runPrintedCommands runs every command that the demo printed, as if pasted into another terminal
 // in the same directory. One of them kills the leader.
-func tryPrinted(t *testing.T, dir, printed string) {
+func runPrintedCommands(t *testing.T, dir, printed string) {
 	t.Helper()
 	commands := regexp.MustCompile(`(?m)^    (\S.*)$`).FindAllStringSubmatch(printed, -1)
 	answers := map[string]string{ // expected output, keyed by a word of the command

@@ -6,42 +6,45 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // When a running replica runs out of file descriptors, clients are refused but the admin API still
 // responds. The replica recovers once descriptors are available again.
-func TestNoDescriptorLeft(t *testing.T) {
+func TestDescriptorExhaustionSparesAdminAPI(t *testing.T) {
 	t.Parallel()
-	c := prepare(t, clusterConfig{Replicas: 1})
-	c.startAll()
-	c.origin("w1", answerHello, "/shop")
-	c.recovers(t)
-	c.expected = "cannot accept connections"
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1})
+	c.StartAll()
+	startOrigin(c, "w1", helloHandler, "/shop")
+	waitServing(c, t)
+	c.ExpectedError = "cannot accept connections"
 	const room, comers = 100, 400
-	at := c.descriptors(0) + room
-	before := limitFiles(t, c.Replicas[0].PID(), uint64(at))
-	w := c.watchmen(t)
-	y, kept := crowdIn(t, c.Replicas[0].Traffic, "/shop/", comers, 2*time.Second)
+	at := c.OpenFDs(0) + room
+	before := setOpenFileLimit(t, c.Replicas[0].PID(), uint64(at))
+	w := startControlPoller(c, t)
+	y, kept := connectBurst(t, c.Replicas[0].Traffic, "/shop/", comers, 2*time.Second)
 	t.Logf("figure: %d connections with room for %d descriptors: %s", comers, room, &y)
 	if y.served < room/4 || y.waiting > 0 || len(y.other) > 0 {
 		t.Errorf("want some served, the others refused: %s", &y)
 	}
-	c.calm(t, fmt.Sprintf("with %d descriptors of %d", c.descriptors(0), at))
-	watched := w.leave()
+	checkNotSpinning(c, t, fmt.Sprintf("with %d descriptors of %d", c.OpenFDs(0), at))
+	watched := w.finish()
 	for _, me := range kept {
 		me.HangUp()
 	}
-	limitFiles(t, c.Replicas[0].PID(), before)
-	c.recovers(t)
+	setOpenFileLimit(t, c.Replicas[0].PID(), before)
+	waitServing(c, t)
 	t.Logf("figure: %s", watched)
-	if n := c.metric(0, "quorate_accept_failures_total"); n == 0 {
+	if n := c.Metric(0, "quorate_accept_failures_total"); n == 0 {
 		t.Error("nobody was turned away for want of descriptors")
 	}
 }
 
 // setOpenFileLimit sets the soft open-file limit of a running process and returns the previous
 // limit.
-func limitFiles(t *testing.T, pid int, soft uint64) uint64 {
+func setOpenFileLimit(t *testing.T, pid int, soft uint64) uint64 {
 	t.Helper()
 	var now unix.Rlimit
 	if err := unix.Prlimit(pid, unix.RLIMIT_NOFILE, nil, &now); err != nil {

@@ -4,13 +4,15 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // `quorate doctor` confirms that the replicas reach each other over TCP and UDP.
-func TestDoctorOfTrio(t *testing.T) {
+func TestDoctorChecksPeerConnectivity(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t)
-	code, out, errors := c.quorate(0, "doctor")
+	c := e2ekit.StartCluster(t)
+	code, out, errors := c.RunCLI(0, "doctor")
 	if code != 0 {
 		t.Fatalf("exit %d\n%s%s", code, out, errors)
 	}
@@ -23,9 +25,9 @@ func TestDoctorOfTrio(t *testing.T) {
 	}
 	// A cluster.join entry at which no replica responds is reported.
 	gone := c.Replicas[2]
-	c.kill(2)
-	waitFor(t, patience, "a word on the seed", func() error {
-		_, out, _ := c.quorate(0, "doctor")
+	c.KillReplica(2)
+	e2ekit.WaitFor(t, e2ekit.Timeout, "a word on the seed", func() error {
+		_, out, _ := c.RunCLI(0, "doctor")
 		if want := "warn  cluster.join " + gone.Gossip + ": no replica responds at this address: connection refused."; !strings.Contains(out, want) {
 			return fmt.Errorf("no %q in\n%s", want, out)
 		}

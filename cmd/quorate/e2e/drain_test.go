@@ -4,21 +4,24 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // A worker is drained under load without losing a session. The command waits for the last session,
 // whichever replica it uses.
-func TestDrainUnderLoad(t *testing.T) {
+func TestDrainUnderLoadLosesNoSession(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t)
-	w1 := c.worker("w1", "/shop")
-	c.worker("w2", "/shop")
+	c := e2ekit.StartCluster(t)
+	w1 := c.StartWorker("w1", "/shop")
+	c.StartWorker("w2", "/shop")
 	var targets []string
 	for _, r := range c.Replicas {
 		targets = append(targets, r.Traffic)
 	}
-	u := startUsers(t, usersConfig{Targets: targets, Rate: 100, Session: true, Path: "/shop/"})
-	waitRequests(t, u, 100)
+	u := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: targets, Rate: 100, Session: true, Path: "/shop/"})
+	e2ekit.WaitRequests(t, u, 100)
 	type result struct {
 		code        int
 		out, errors string
@@ -26,18 +29,18 @@ func TestDrainUnderLoad(t *testing.T) {
 	}
 	ended := make(chan result, 1)
 	go func() {
-		code, out, errors := c.quorate(0, "drain", "w1", "--idle", "2s", "--timeout", "60s", "--reason", "kernel update", "--then", "hold")
+		code, out, errors := c.RunCLI(0, "drain", "w1", "--idle", "2s", "--timeout", "60s", "--reason", "kernel update", "--then", "hold")
 		ended <- result{code, out, errors, time.Now()}
 	}()
-	waitFor(t, patience, "w1 to drain everywhere", func() error { return c.allSay("w1", "draining") })
+	e2ekit.WaitFor(t, e2ekit.Timeout, "w1 to drain everywhere", func() error { return c.CheckWorkerStatus("w1", "draining") })
 	served := w1.Served.Load()
-	waitRequests(t, u, u.SoFar()+200)
+	e2ekit.WaitRequests(t, u, u.SoFar()+200)
 	if w1.Served.Load() == served {
 		t.Error("the sessions of w1 do not reach it any more")
 	}
 	for _, r := range c.Replicas {
 		for range 10 {
-			if status, worker, err := get(r.Traffic, "/shop/", ""); err != nil || status != 200 || worker != "w2" {
+			if status, worker, err := e2ekit.Get(r.Traffic, "/shop/", ""); err != nil || status != 200 || worker != "w2" {
 				t.Fatalf("a new user at %s: %d from %s, %v; want w2", r.Name, status, worker, err)
 			}
 		}
@@ -54,7 +57,7 @@ func TestDrainUnderLoad(t *testing.T) {
 	// The last request is slow and goes through a replica other than the one that received the
 	// command.
 	left := time.Now()
-	if _, worker, err := get(c.Replicas[2].Traffic, "/shop/?do=slow&for=1500ms", "F00D.w1"); err != nil || worker != "w1" {
+	if _, worker, err := e2ekit.Get(c.Replicas[2].Traffic, "/shop/?do=slow&for=1500ms", "F00D.w1"); err != nil || worker != "w1" {
 		t.Fatalf("a user of w1 got %q, %v", worker, err)
 	}
 	slow := time.Since(left)
@@ -67,18 +70,18 @@ func TestDrainUnderLoad(t *testing.T) {
 	}
 	t.Logf("figure: drained under 100 requests/s on three replicas: %s; no session moved; the command ended %s after the last request (--idle 2s)",
 		seen, (got.at.Sub(left) - slow).Round(100*time.Millisecond))
-	waitFor(t, patience, "w1 to be held everywhere", func() error { return c.allSay("w1", "held") })
+	e2ekit.WaitFor(t, e2ekit.Timeout, "w1 to be held everywhere", func() error { return c.CheckWorkerStatus("w1", "held") })
 
 	// The timeout expires while a session is still active.
-	if code, out, errors := c.quorate(1, "drain", "w2", "--idle", "1h", "--timeout", "1s"); code != 1 || out != "" ||
+	if code, out, errors := c.RunCLI(1, "drain", "w2", "--idle", "1h", "--timeout", "1s"); code != 1 || out != "" ||
 		!strings.Contains(errors, "quorate: warning: /shop has no other available worker: new sessions will fail\n") ||
 		!strings.Contains(errors, "quorate: drain w2: not drained after 1s: idle for ") || !strings.Contains(errors, "\n  The drain continues. ") {
 		t.Errorf("time-out: exit %d, %q, %q", code, out, errors)
 	}
 	for _, name := range []string{"w1", "w2"} {
-		if code, out, errors := c.quorate(2, "release", name); code != 0 || out != name+" released: accepts new sessions.\n" {
+		if code, out, errors := c.RunCLI(2, "release", name); code != 0 || out != name+" released: accepts new sessions.\n" {
 			t.Errorf("release: exit %d, %q, %q", code, out, errors)
 		}
 	}
-	c.waitUp("w1", "w2")
+	c.AwaitWorkersUp("w1", "w2")
 }

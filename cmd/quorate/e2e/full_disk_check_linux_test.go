@@ -12,6 +12,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // A replica starts and serves traffic even if its disk is completely full, and its MCMP replies
@@ -19,7 +22,7 @@ import (
 // that it is not ready.
 func TestCheckNoRoomAtAll(t *testing.T) {
 	t.Parallel()
-	c := prepare(t, clusterConfig{})
+	c := e2ekit.NewCluster(t, localcluster.Config{})
 	const full = 1
 	r := c.Replicas[full]
 	if err := os.MkdirAll(r.Dir, 0o700); err != nil {
@@ -33,13 +36,13 @@ func TestCheckNoRoomAtAll(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	c.startAll()
-	c.worker("w1", "/shop")
+	c.StartAll()
+	c.StartWorker("w1", "/shop")
 
 	tells := func() {
 		t.Helper()
-		waitFor(t, patience, r.Name+" to say that the disk is full", func() error {
-			s, err := c.ask(full)
+		e2ekit.WaitFor(t, e2ekit.Timeout, r.Name+" to say that the disk is full", func() error {
+			s, err := c.TryStatus(full)
 			if err == nil && !strings.Contains(fmt.Sprint(s.Problems), "{disk_full "+r.Name) {
 				err = fmt.Errorf("problems: %v", s.Problems)
 			}
@@ -49,10 +52,10 @@ func TestCheckNoRoomAtAll(t *testing.T) {
 	// The replica deletes its ballast file when the disk is full. The second file fills that space
 	// too.
 	fillers := []string{filepath.Join(r.Dir, "filler"), filepath.Join(r.Dir, "filler2")}
-	waitFor(t, patience, "the ballast", func() error { _, err := os.Stat(filepath.Join(r.Dir, "ballast")); return err })
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the ballast", func() error { _, err := os.Stat(filepath.Join(r.Dir, "ballast")); return err })
 	for _, file := range fillers {
-		waitFor(t, patience, "room to fill", func() error {
-			fillUp(t, file)
+		e2ekit.WaitFor(t, e2ekit.Timeout, "room to fill", func() error {
+			fillDisk(t, file)
 			if info, err := os.Stat(file); err != nil || info.Size() < 8<<20 {
 				return fmt.Errorf("the ballast's room is not free yet: %v", err)
 			}
@@ -60,32 +63,32 @@ func TestCheckNoRoomAtAll(t *testing.T) {
 		})
 		tells()
 	}
-	c.kill(full)
-	c.start(full)
-	waitFor(t, patience, "a start without any room", func() error { return c.answers(full, "/shop", 200) })
+	c.KillReplica(full)
+	c.StartReplica(full)
+	e2ekit.WaitFor(t, e2ekit.Timeout, "a start without any room", func() error { return checkHTTPStatus(c, full, "/shop", 200) })
 	tells()
-	a := send(t, r.MCMP, "CONFIG", "/", configOf("new", farm(t, 1)[0]))
+	a := e2ekit.SendMCMP(t, r.MCMP, "CONFIG", "/", e2ekit.ConfigBody("new", e2ekit.StartStubWorkers(t, 1)[0]))
 	if a.Status != 500 || a.Type != "GENERAL" || a.Took > 4*time.Second || !strings.Contains(a.Body, "disk of this replica is full") {
 		t.Errorf("a CONFIG without any room: %v after %s, want 500 GENERAL at once", a, a.Took)
 	}
-	waitFor(t, patience, "a replica that lacks nothing to be ready", func() error { return c.ready(full) })
+	e2ekit.WaitFor(t, e2ekit.Timeout, "a replica that lacks nothing to be ready", func() error { return c.CheckReady(full) })
 
 	other := c.Replicas[0]
 	var long []string // the log file still has some preallocated space
 	for i := range 30 {
 		long = append(long, fmt.Sprintf("/%d%s", i, strings.Repeat("x", 900)))
 	}
-	apps := appOf("w1", strings.Join(long, ","))
-	waitFor(t, patience, "a replica that cannot follow the log", func() error {
-		mustSend(t, other.MCMP, "ENABLE-APP", "/", apps)
-		mustSend(t, other.MCMP, "REMOVE-APP", "/", apps)
-		if err := c.ready(full); err == nil || !strings.Contains(err.Error(), "behind the other replicas") {
+	apps := e2ekit.AppBody("w1", strings.Join(long, ","))
+	e2ekit.WaitFor(t, e2ekit.Timeout, "a replica that cannot follow the log", func() error {
+		e2ekit.MustSendMCMP(t, other.MCMP, "ENABLE-APP", "/", apps)
+		e2ekit.MustSendMCMP(t, other.MCMP, "REMOVE-APP", "/", apps)
+		if err := c.CheckReady(full); err == nil || !strings.Contains(err.Error(), "behind the other replicas") {
 			return fmt.Errorf("ready: %v", err)
 		}
 		return nil
 	})
-	waitFor(t, patience, "the others to say so", func() error {
-		s := c.status(0)
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the others to say so", func() error {
+		s := c.Status(0)
 		for _, p := range s.Problems {
 			if p.Code == "lagging" && p.Replica == r.Name && strings.HasSuffix(p.Detail, " behind, not ready") {
 				return nil
@@ -93,11 +96,11 @@ func TestCheckNoRoomAtAll(t *testing.T) {
 		}
 		return fmt.Errorf("problems: %v", s.Problems)
 	})
-	if _, _, said := c.quorate(0, "hold", "w1"); !strings.Contains(said, "not confirmed by "+r.Name) {
+	if _, _, said := c.RunCLI(0, "hold", "w1"); !strings.Contains(said, "not confirmed by "+r.Name) {
 		t.Errorf("hold: %q", said)
 	}
 	for i := range c.Replicas {
-		if err := c.ready(i); i != full && err != nil {
+		if err := c.CheckReady(i); i != full && err != nil {
 			t.Error(err)
 		}
 	}
@@ -106,13 +109,13 @@ func TestCheckNoRoomAtAll(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	waitFor(t, patience, "the replica to be ready again", func() error { return c.ready(full) })
-	c.waitHealthy(0, 1, 2)
-	c.sameState()
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the replica to be ready again", func() error { return c.CheckReady(full) })
+	c.AwaitHealthy(0, 1, 2)
+	checkSameState(c)
 }
 
 // fillDisk writes to a file until the disk is full.
-func fillUp(t *testing.T, path string) {
+func fillDisk(t *testing.T, path string) {
 	t.Helper()
 	f, err := os.Create(path)
 	if err != nil {

@@ -4,21 +4,23 @@ import (
 	"crypto/tls"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/h2test"
 	"golang.org/x/net/http2"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/h2test"
 )
 
 // dialH2 opens an HTTP/2 connection, over TLS if secure is set and with prior knowledge otherwise.
 func dialH2(addr string, secure *tls.Config, settings ...http2.Setting) (*h2test.Conn, error) {
-	p, err := tryDial(addr, secure)
+	p, err := e2ekit.TryDial(addr, secure)
 	if err != nil {
 		return nil, err
 	}
-	return h2test.Handshake(p.conn, settings...)
+	return h2test.Handshake(p.Conn, settings...)
 }
 
 // getH2 sends a GET request on c and reads the response, with a deadline.
 func getH2(c *h2test.Conn, path string, fields ...string) (*h2test.Response, error) {
-	c.SetDeadline(time.Now().Add(patience))
+	c.SetDeadline(time.Now().Add(e2ekit.Timeout))
 	return c.Get(path, fields...)
 }

@@ -12,36 +12,38 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/h2test"
 )
 
 // Multiplexes all kinds of requests over HTTP/2 while a worker and two of three replicas are killed
 // repeatedly. No client gets a wrong response, and clients of the surviving replica are barely
 // delayed.
-func TestHTTP2MixedLoad(t *testing.T) {
-	h2MixedLoad(t, rounds{least: 2, most: 8, limit: 3, slack: 50 * time.Millisecond}, 700*time.Millisecond)
+func TestHTTP2MixedLoadGetsCorrectResponses(t *testing.T) {
+	testHTTP2MixedLoad(t, latencyComparison{minRounds: 2, maxRounds: 8, limit: 3, slack: 50 * time.Millisecond}, 700*time.Millisecond)
 }
 
 // testHTTP2MixedLoad compares the latency of fixed-rate clients in windows with and without kills.
 // The mixed load runs throughout.
-func h2MixedLoad(t *testing.T, r rounds, window time.Duration) {
-	m := &mixed{t: t, posts: newLedger(), done: map[string]int{}}
-	m.c = prepare(t, clusterConfig{Set: []string{
+func testHTTP2MixedLoad(t *testing.T, r latencyComparison, window time.Duration) {
+	m := &mixedLoad{t: t, posts: newArrivalCounter(), done: map[string]int{}}
+	m.c = e2ekit.NewCluster(t, localcluster.Config{Set: []string{
 		"traffic.listeners[0].protocols=h2,http/1.1",
 		"traffic.timeouts.idle=10m",      // the fixed-rate clients' connections can be idle for long
 		"upstream.health.interval=200ms", // detect a returning worker quickly
 	}})
-	m.c.startAll()
-	m.c.origin("steady", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "fast\n") }), "/shop")
-	m.c.origin("w1", m.worker(0), "/mix")
-	m.c.origin("w2", m.worker(50*time.Millisecond), "/mix")
-	m.dying = m.c.origin("w3", m.worker(0), "/mix")
-	steady := &h2Users{addr: m.c.Replicas[0].Traffic}
-	defer steady.leave()
+	m.c.StartAll()
+	startOrigin(m.c, "steady", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "fast\n") }), "/shop")
+	startOrigin(m.c, "w1", m.workerHandler(0), "/mix")
+	startOrigin(m.c, "w2", m.workerHandler(50*time.Millisecond), "/mix")
+	m.dying = startOrigin(m.c, "w3", m.workerHandler(0), "/mix")
+	steady := &h2Clients{addr: m.c.Replicas[0].Traffic}
+	defer steady.close()
 	measure := func() time.Duration {
-		got := steady.window(100, window)
-		noFailures(t, "the replica that lives", got)
-		return p99(took(got, nil))
+		got := steady.runWindow(100, window)
+		checkNoFailures(t, "the replica that lives", got)
+		return p99(latencies(got, nil))
 	}
 	measure() // warm up the connections
 
@@ -50,7 +52,7 @@ func h2MixedLoad(t *testing.T, r rounds, window time.Duration) {
 	const together = 4 // clients per connection
 	for home, n := range []int{3 * together, together, together} {
 		for k := range n / together {
-			group.Go(func() { m.h2Connection(home, 10*home+k, together, over) })
+			group.Go(func() { m.runH2Connection(home, 10*home+k, together, over) })
 		}
 	}
 	falls := 0
@@ -60,22 +62,22 @@ func h2MixedLoad(t *testing.T, r rounds, window time.Duration) {
 		func() time.Duration {
 			stop := make(chan struct{})
 			var kills sync.WaitGroup
-			kills.Go(func() { m.die(stop, window/3) })
-			kills.Go(func() { falls += m.fall(stop) })
+			kills.Go(func() { m.killWorkerRepeatedly(stop, window/3) })
+			kills.Go(func() { falls += m.killReplicasRepeatedly(stop) })
 			defer kills.Wait()
 			defer close(stop)
-			defer m.c.addCPU(&cost[0])()
+			defer m.c.MeasureCPU(&cost[0])()
 			return measure()
 		},
 		func() time.Duration {
-			memory = append(memory, m.c.memory(0)["RssAnon"])
-			defer m.c.addCPU(&cost[1])()
+			memory = append(memory, m.c.Memory(0)["RssAnon"])
+			defer m.c.MeasureCPU(&cost[1])()
 			return measure()
 		})
 	close(over)
 	group.Wait()
 
-	sum, kinds := m.answered()
+	sum, kinds := m.correctResponses()
 	half := len(memory) / 2
 	first, last := median(memory[:half]), median(memory[half:])
 	t.Logf("figure: mixed load over HTTP/2: %d requests answered and compared (%s), %d cancelled, %d kills of a worker, %d of replicas: %d wrong answers, %d without an answer; the replica that lives needed %s of a processor with kills, %s without; RssAnon %.1f -> %.1f MiB (medians of the halves)",
@@ -104,17 +106,17 @@ func median(list []int) int {
 // killReplicasRepeatedly alternately kills and restarts the second and third replica, and returns
 // the number of kills. It pauses between kills, because starting a process takes CPU time away from
 // the clients.
-func (m *mixed) fall(stop <-chan struct{}) (n int) {
-	for n == 0 || pausing(stop, 3*time.Second) {
+func (m *mixedLoad) killReplicasRepeatedly(stop <-chan struct{}) (n int) {
+	for n == 0 || sleepUnlessStopped(stop, 3*time.Second) {
 		r := m.c.Replicas[1+n%2]
 		n++
 		err := r.Kill()
-		pausing(stop, 300*time.Millisecond)
+		sleepUnlessStopped(stop, 300*time.Millisecond)
 		if err == nil {
 			err = r.Start()
 		}
 		if err == nil {
-			ctx, cancel := patient()
+			ctx, cancel := e2ekit.TimeoutContext()
 			err = m.c.WaitHealthy(ctx, r)
 			cancel()
 		}
@@ -129,35 +131,35 @@ func (m *mixed) fall(stop <-chan struct{}) (n int) {
 // h2Kinds lists the kinds of HTTP/2 requests. Each function returns nil if the response is correct.
 var h2Kinds = []struct {
 	name string
-	make func(*mixedUser) error
+	make func(*mixedClient) error
 }{
-	{"get", func(u *mixedUser) error { return u.http2(http.MethodGet, 0, rand.IntN(2000)) }},
-	{"get long", func(u *mixedUser) error { return u.http2(http.MethodGet, 0, 30_000+rand.IntN(400_000)) }},
-	{"post", func(u *mixedUser) error { return u.http2(http.MethodPost, rand.IntN(12_000), rand.IntN(2000)) }},
-	{"post long", func(u *mixedUser) error {
-		return u.http2(http.MethodPost, 20_000+rand.IntN(300_000), rand.IntN(50_000))
+	{"get", func(u *mixedClient) error { return u.sendHTTP2(http.MethodGet, 0, rand.IntN(2000)) }},
+	{"get long", func(u *mixedClient) error { return u.sendHTTP2(http.MethodGet, 0, 30_000+rand.IntN(400_000)) }},
+	{"post", func(u *mixedClient) error { return u.sendHTTP2(http.MethodPost, rand.IntN(12_000), rand.IntN(2000)) }},
+	{"post long", func(u *mixedClient) error {
+		return u.sendHTTP2(http.MethodPost, 20_000+rand.IntN(300_000), rand.IntN(50_000))
 	}},
-	{"cancel", (*mixedUser).cancel},
-	{"websocket", (*mixedUser).websocket},
+	{"cancel", (*mixedClient).cancelStream},
+	{"websocket", (*mixedClient).sendH2WebSocket},
 }
 
 // runH2Connection runs n clients that share one connection to the replica home.
-func (m *mixed) h2Connection(home, k, n int, stop <-chan struct{}) {
+func (m *mixedLoad) runH2Connection(home, k, n int, stop <-chan struct{}) {
 	transport := &http.Transport{Protocols: new(http.Protocols), DisableCompression: true}
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	defer transport.CloseIdleConnections()
 	var group sync.WaitGroup
 	for i := range n {
 		group.Go(func() {
-			u := &mixedUser{m: m, h2: &http.Client{Transport: transport, Timeout: patience}, site: "http://" + m.c.Replicas[home].Traffic}
-			for x := 0; pausing(stop, rand.N(100*time.Millisecond)); x++ {
+			u := &mixedClient{m: m, h2: &http.Client{Transport: transport, Timeout: e2ekit.Timeout}, site: "http://" + m.c.Replicas[home].Traffic}
+			for x := 0; sleepUnlessStopped(stop, rand.N(100*time.Millisecond)); x++ {
 				kind := h2Kinds[rand.IntN(len(h2Kinds))]
 				u.id = fmt.Sprintf("%s-%d-%d-%d", strings.ReplaceAll(kind.name, " ", ""), k, i, x)
 				err := kind.make(u)
-				if _, wrong := err.(wrongAnswer); err != nil && err != errLeft && !wrong && home > 0 {
+				if _, wrong := err.(wrongResponse); err != nil && err != errDisconnected && !wrong && home > 0 {
 					continue // the replica has just been killed
 				}
-				m.result(kind.name, err)
+				m.recordResult(kind.name, err)
 			}
 		})
 	}
@@ -165,7 +167,7 @@ func (m *mixed) h2Connection(home, k, n int, stop <-chan struct{}) {
 }
 
 // cancelStream sends a request and cancels it before the response is complete.
-func (u *mixedUser) cancel() error {
+func (u *mixedClient) cancelStream() error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, u.site+"/mix/"+u.id, nil)
@@ -180,21 +182,21 @@ func (u *mixedUser) cancel() error {
 	}
 	resp, err := u.h2.Do(r)
 	if err != nil {
-		return errLeft
+		return errDisconnected
 	}
 	defer resp.Body.Close()
 	io.CopyN(io.Discard, resp.Body, rand.Int64N(300_000))
-	return errLeft
+	return errDisconnected
 }
 
 // sendH2WebSocket sends bytes through a WebSocket tunnel (RFC 8441) and expects them back.
-func (u *mixedUser) websocket() error {
+func (u *mixedClient) sendH2WebSocket() error {
 	c, err := dialH2(strings.TrimPrefix(u.site, "http://"), nil)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	c.SetDeadline(time.Now().Add(patience))
+	c.SetDeadline(time.Now().Add(e2ekit.Timeout))
 	id, err := c.Open(false, http.MethodConnect, "/mix/"+u.id, ":protocol: websocket", "sec-websocket-version: 13", "x-id: "+u.id)
 	if err != nil {
 		return err
@@ -207,11 +209,11 @@ func (u *mixedUser) websocket() error {
 		return fmt.Errorf("%s: %d", u.id, a.Status)
 	}
 	if a.Status != http.StatusOK || a.Fields["x-id"] != u.id {
-		return wrongAnswer(fmt.Sprintf("%s: %d for %q", u.id, a.Status, a.Fields["x-id"]))
+		return wrongResponse(fmt.Sprintf("%s: %d for %q", u.id, a.Status, a.Fields["x-id"]))
 	}
 	var said []byte
 	for i := range 3 {
-		text := content(fmt.Sprintf("%s-%d", u.id, i), 1+rand.IntN(3000))
+		text := bodyFor(fmt.Sprintf("%s-%d", u.id, i), 1+rand.IntN(3000))
 		said = append(said, text...)
 		if err := c.WriteData(id, i == 2, text); err != nil {
 			return err
@@ -224,7 +226,7 @@ func (u *mixedUser) websocket() error {
 		return err
 	}
 	if a.Body != string(said) {
-		return wrongAnswer(u.id + ": the tunnel says something else")
+		return wrongResponse(u.id + ": the tunnel says something else")
 	}
 	return nil
 }

@@ -8,17 +8,19 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // `quorate events` lists each change that a running replica applies, and `quorate why` shows how a
 // request would be routed.
-func TestHistoryOfRunningReplica(t *testing.T) {
+func TestEventsAndWhyReflectRunningReplica(t *testing.T) {
 	t.Parallel()
-	c := prepare(t, clusterConfig{Replicas: 1})
-	c.startAll()
-	c.worker("w1", "/app")
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1})
+	c.StartAll()
+	c.StartWorker("w1", "/app")
 
-	code, out, complaints := c.quorate(0, "events", "--since", "0", "-o", "json")
+	code, out, complaints := c.RunCLI(0, "events", "--since", "0", "-o", "json")
 	if code != 0 {
 		t.Fatalf("events: exit %d: %s", code, complaints)
 	}
@@ -35,7 +37,7 @@ func TestHistoryOfRunningReplica(t *testing.T) {
 	if got := strings.Join(ops, ", "); got != "FORM, CONFIG w1, ENABLE w1, STATUS w1" {
 		t.Errorf("events: %s", got)
 	}
-	if s := c.status(0); last.Hash != s.Replica.StateHash || last.Index != s.Replica.AppliedIndex {
+	if s := c.Status(0); last.Hash != s.Replica.StateHash || last.Index != s.Replica.AppliedIndex {
 		t.Errorf("last event %+v, but the replica is at %d, %s", last, s.Replica.AppliedIndex, s.Replica.StateHash)
 	}
 
@@ -44,22 +46,22 @@ func TestHistoryOfRunningReplica(t *testing.T) {
 		"http://any/other":     "404, no matching application",
 		"http://any/a/%00":     "400, encoded NUL",
 	} {
-		code, out, complaints := c.quorate(0, "why", url)
+		code, out, complaints := c.RunCLI(0, "why", url)
 		if lines := strings.Split(strings.TrimSpace(out), "\n"); code != 0 || lines[len(lines)-1] != want {
 			t.Errorf("why %s: exit %d, %s%s, want %s", url, code, out, complaints, want)
 		}
 	}
 	at := strconv.FormatUint(last.Index, 10)
-	if code, out, complaints := c.quorate(0, "workers", "--at", at); code != 0 || !strings.HasPrefix(out, "at index "+at+", ") || !strings.Contains(out, "\nw1 ") {
+	if code, out, complaints := c.RunCLI(0, "workers", "--at", at); code != 0 || !strings.HasPrefix(out, "at index "+at+", ") || !strings.Contains(out, "\nw1 ") {
 		t.Errorf("workers --at %s: exit %d, %s%s", at, code, out, complaints)
 	}
-	if code, _, complaints := c.quorate(0, "workers", "--at", "99999"); code != 1 || !strings.Contains(complaints, "99999 does not exist yet") {
+	if code, _, complaints := c.RunCLI(0, "workers", "--at", "99999"); code != 1 || !strings.Contains(complaints, "99999 does not exist yet") {
 		t.Errorf("workers --at 99999: exit %d, %s", code, complaints)
 	}
-	if code, _, complaints := c.quorate(0, "workers", "--at", time.Now().Add(time.Hour).UTC().Format(time.RFC3339)); code != 1 || !strings.Contains(complaints, "is in the future") {
+	if code, _, complaints := c.RunCLI(0, "workers", "--at", time.Now().Add(time.Hour).UTC().Format(time.RFC3339)); code != 1 || !strings.Contains(complaints, "is in the future") {
 		t.Errorf("a moment in the future: %d %s", code, complaints)
 	}
-	if code, _, complaints := c.quorate(0, "why", "--path", "/app", "--at", "99999"); code != 1 || !strings.Contains(complaints, "99999 does not exist yet") {
+	if code, _, complaints := c.RunCLI(0, "why", "--path", "/app", "--at", "99999"); code != 1 || !strings.Contains(complaints, "99999 does not exist yet") {
 		t.Errorf("why --at 99999: exit %d, %s", code, complaints)
 	}
 }

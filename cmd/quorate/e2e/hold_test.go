@@ -7,21 +7,23 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // An unresponsive replica may keep routing to a worker that was held, drained or removed, or to a
 // path that was blocked. The commands warn about that replica and do not claim that the traffic has
 // stopped.
-func TestHoldNamesWhoHasNotConfirmed(t *testing.T) {
+func TestHoldWarnsAboutUnconfirmedReplica(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t)
-	c.worker("w1", "/shop")
-	c.worker("w2", "/shop")
-	frozen, asked := c.follower(), c.leader()
+	c := e2ekit.StartCluster(t)
+	c.StartWorker("w1", "/shop")
+	c.StartWorker("w2", "/shop")
+	frozen, asked := c.FollowerIndex(), c.LeaderIndex()
 	name := c.Replicas[frozen].Name
 	says := func(want, warning string, args ...string) {
 		t.Helper()
-		code, out, errors := c.quorate(asked, args...)
+		code, out, errors := c.RunCLI(asked, args...)
 		if code != 0 || out != want || errors != warning {
 			t.Errorf("%v: exit %d, %q, %q; want %q, %q", args, code, out, errors, want, warning)
 		}
@@ -34,7 +36,7 @@ func TestHoldNamesWhoHasNotConfirmed(t *testing.T) {
 	warning := "quorate: warning: not confirmed by " + name + ": the routing of requests for w1 is unknown there\n"
 	says("w1 held, 0 requests in flight.\nTo release: quorate release w1\n", warning, "hold", "w1")
 	says("w1 is draining, 0 requests in flight.\nTo release: quorate release w1\n", warning, "drain", "w1", "--no-wait")
-	if code, out, _ := c.quorate(asked, "hold", "w1", "-o", "json"); code != 0 || !strings.Contains(out, `"unconfirmed":["`+name+`"]`) {
+	if code, out, _ := c.RunCLI(asked, "hold", "w1", "-o", "json"); code != 0 || !strings.Contains(out, `"unconfirmed":["`+name+`"]`) {
 		t.Errorf("exit %d, %s", code, out)
 	}
 	file := filepath.Join(t.TempDir(), "close.yaml")
@@ -42,14 +44,14 @@ func TestHoldNamesWhoHasNotConfirmed(t *testing.T) {
 		t.Fatal(err)
 	}
 	warning = "quorate: warning: not confirmed by " + name + ": requests arriving there may still be routed as before\n"
-	for _, args := range []string{"config apply " + file, fmt.Sprint("workers add f1 --url http://127.0.0.1:", farm(t, 1)[0]), "workers remove f1"} {
-		if code, _, said := c.quorate(asked, strings.Fields(args)...); code != 0 || said != warning {
+	for _, args := range []string{"config apply " + file, fmt.Sprint("workers add f1 --url http://127.0.0.1:", e2ekit.StartStubWorkers(t, 1)[0]), "workers remove f1"} {
+		if code, _, said := c.RunCLI(asked, strings.Fields(args)...); code != 0 || said != warning {
 			t.Errorf("%s: exit %d, %q, want %q", args, code, said, warning)
 		}
 	}
 	if err := c.Replicas[frozen].Process().Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
-	c.waitHealthy(0, 1, 2)
+	c.AwaitHealthy(0, 1, 2)
 	says("w1 held: it receives no new requests, 0 requests in flight.\nTo release: quorate release w1\n", "", "hold", "w1")
 }

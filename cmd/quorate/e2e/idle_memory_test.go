@@ -8,17 +8,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/h2test"
 )
 
 // Measures the memory cost of an idle client connection. The runtime returns memory to the system
 // only after a garbage collection, which happens every two minutes. The soak version waits for that
 // and measures the RSS; the short version provokes a collection and reads the runtime's metrics.
-func TestIdleConnections(t *testing.T) { idle(t, 1000, 0) }
+func TestIdleConnectionsUseLittleMemory(t *testing.T) { testIdleMemory(t, 1000, 0) }
 
 // testIdleMemory compares the replica's memory with and without n idle connections.
-func idle(t *testing.T, n int, rest time.Duration) {
-	files := openFiles(t)
+func testIdleMemory(t *testing.T, n int, rest time.Duration) {
+	files := openFileLimit(t)
 	if most := connectionsFor(files) - 100; n > most {
 		t.Logf("%d open files carry no %d connections: %d are made", files, n, most)
 		n = most
@@ -30,26 +31,26 @@ func idle(t *testing.T, n int, rest time.Duration) {
 		h2     bool
 	}{{"plain", 5000, false, false}, {"TLS", 16000, true, false}, {"HTTP2", 16000, true, true}} {
 		t.Run(k.name, func(t *testing.T) {
-			c, secure, how := single(t, "traffic.timeouts.idle=10m")
-			c.raw("w1", "/app")
+			c, secure, how := e2ekit.StartStandalone(t, "traffic.timeouts.idle=10m")
+			c.StartRawWorker("w1", "/app")
 			addr := secure
 			if !k.secure {
 				addr, how = c.Replicas[0].Traffic, nil
 			}
-			visit := request("GET", "/app/bytes/1024", nil)
-			warm := gather(t, 64, addr, how)
-			warm.ask(t, 3200, visit, 1024)
-			warm.leave()
-			inUse, rss := c.inUse(0), c.memory(0)["VmRSS"]
-			first := func(p *party) error {
-				_, err := p.ask(visit)
+			visit := e2ekit.Request("GET", "/app/bytes/1024", nil)
+			warm := e2ekit.DialMany(t, 64, addr, how)
+			warm.Do(t, 3200, visit, 1024)
+			warm.Close()
+			inUse, rss := memoryInUse(c, 0), c.Memory(0)["VmRSS"]
+			first := func(p *e2ekit.RawClient) error {
+				_, err := p.Do(visit)
 				return err
 			}
 			if k.h2 {
 				how = how.Clone()
 				how.NextProtos = []string{"h2"}
-				first = func(p *party) error {
-					c, err := h2test.Handshake(p.conn)
+				first = func(p *e2ekit.RawClient) error {
+					c, err := h2test.Handshake(p.Conn)
 					if err != nil {
 						return err
 					}
@@ -60,13 +61,13 @@ func idle(t *testing.T, n int, rest time.Duration) {
 					return err
 				}
 			}
-			all := come(t, n, addr, how, first)
-			defer all.leave()
+			all := openConnections(t, n, addr, how, first)
+			defer all.Close()
 			if rest == 0 {
 				// Stack memory is included, to detect goroutines kept by idle connections.
 				var now float64
-				for end := time.Now().Add(patience); ; time.Sleep(500 * time.Millisecond) {
-					now = (c.inUse(0) - inUse) / float64(n)
+				for end := time.Now().Add(e2ekit.Timeout); ; time.Sleep(500 * time.Millisecond) {
+					now = (memoryInUse(c, 0) - inUse) / float64(n)
 					if now <= k.limit || time.Now().After(end) {
 						break
 					}
@@ -78,7 +79,7 @@ func idle(t *testing.T, n int, rest time.Duration) {
 				return
 			}
 			time.Sleep(rest) // the connections stay idle for this long
-			grown := float64(c.memory(0)["VmRSS"]-rss) * 1024 / float64(n)
+			grown := float64(c.Memory(0)["VmRSS"]-rss) * 1024 / float64(n)
 			t.Logf("figure: %d idle %s connections, %s after their last request: %.0f bytes of RSS each", n, k.name, rest, grown)
 			if grown > k.limit {
 				t.Errorf("%.0f bytes of RSS per connection, want at most %.0f", grown, k.limit)
@@ -88,15 +89,15 @@ func idle(t *testing.T, n int, rest time.Duration) {
 }
 
 // openConnections opens n connections, 16 at a time, and calls first on each.
-func come(t testing.TB, n int, addr string, secure *tls.Config, first func(*party) error) sockets {
+func openConnections(t testing.TB, n int, addr string, secure *tls.Config, first func(*e2ekit.RawClient) error) e2ekit.RawClients {
 	t.Helper()
-	all := make(sockets, n)
+	all := make(e2ekit.RawClients, n)
 	const at = 16
 	var group sync.WaitGroup
 	for k := range at {
 		group.Go(func() {
 			for i := k; i < n; i += at {
-				p, err := tryDial(addr, secure)
+				p, err := e2ekit.TryDial(addr, secure)
 				if err != nil {
 					t.Error(err)
 					return
@@ -115,12 +116,12 @@ func come(t testing.TB, n int, addr string, secure *tls.Config, first func(*part
 
 // memoryInUse returns the heap and stack bytes that replica i uses after a garbage collection.
 // Polling the metrics allocates, which triggers the collection.
-func (c *cluster) inUse(i int) float64 {
-	c.t.Helper()
+func memoryInUse(c *e2ekit.Cluster, i int) float64 {
+	c.T.Helper()
 	const collections = "go_gc_duration_seconds_count"
 	least := math.Inf(1)
-	for until := c.metric(i, collections) + 2; c.metric(i, collections) < until; {
-		least = min(least, c.metric(i, "go_memstats_heap_inuse_bytes")+c.metric(i, "go_memstats_stack_inuse_bytes"))
+	for until := c.Metric(i, collections) + 2; c.Metric(i, collections) < until; {
+		least = min(least, c.Metric(i, "go_memstats_heap_inuse_bytes")+c.Metric(i, "go_memstats_stack_inuse_bytes"))
 	}
 	return least
 }

@@ -7,43 +7,46 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // Clients of the other replicas do not notice when the leader is killed. An MCMP message waits for
 // the new leader and gets its reply before the worker times out.
-func TestKillOfTheLeader(t *testing.T) {
+func TestLeaderKillGoesUnnoticed(t *testing.T) {
 	t.Parallel()
 	const budget = 5 * time.Second
-	c := startCluster(t)
-	c.worker("w1", "/shop")
-	c.worker("w2", "/shop")
-	port := farm(t, 1)[0]
+	c := e2ekit.StartCluster(t)
+	c.StartWorker("w1", "/shop")
+	c.StartWorker("w2", "/shop")
+	port := e2ekit.StartStubWorkers(t, 1)[0]
 	first := c.Replicas[0].MCMP
-	mustSend(t, first, "CONFIG", "/", configOf("raw", port))
-	mustSend(t, first, "STATUS", "/", loadOf("raw", 50))
+	e2ekit.MustSendMCMP(t, first, "CONFIG", "/", e2ekit.ConfigBody("raw", port))
+	e2ekit.MustSendMCMP(t, first, "STATUS", "/", e2ekit.StatusBody("raw", 50))
 
-	leader := c.leader()
-	follower := c.follower()
+	leader := c.LeaderIndex()
+	follower := c.FollowerIndex()
 	var survivors []string
 	for i, r := range c.Replicas {
 		if i != leader {
 			survivors = append(survivors, r.Traffic)
 		}
 	}
-	u := startUsers(t, usersConfig{Targets: survivors, Rate: 300, Path: "/shop/", Session: true})
-	waitRequests(t, u, 300)
+	u := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: survivors, Rate: 300, Path: "/shop/", Session: true})
+	e2ekit.WaitRequests(t, u, 300)
 
 	if err := c.Replicas[leader].Process().Signal(os.Kill); err != nil {
 		t.Fatal(err)
 	}
 	// These messages are sent within 100 ms of the kill.
 	const path = "/after"
-	messages := [][2]string{{"STATUS", loadOf("raw", 60)}, {"ENABLE-APP", appOf("raw", path)}}
-	answers := make([]answer, len(messages))
+	messages := [][2]string{{"STATUS", e2ekit.StatusBody("raw", 60)}, {"ENABLE-APP", e2ekit.AppBody("raw", path)}}
+	answers := make([]localcluster.Answer, len(messages))
 	var group sync.WaitGroup
 	for k, m := range messages {
 		group.Go(func() {
-			a, err := trySend(c.Replicas[follower].MCMP, m[0], "/", m[1])
+			a, err := e2ekit.TrySendMCMP(c.Replicas[follower].MCMP, m[0], "/", m[1])
 			if err != nil || a.Status != 200 || a.Took > budget {
 				t.Errorf("%s at %s right after the kill: %v after %s, %v; want 200 within %s", m[0], c.Replicas[follower].Name, a, a.Took, err, budget)
 			}
@@ -51,9 +54,9 @@ func TestKillOfTheLeader(t *testing.T) {
 		})
 	}
 	group.Wait()
-	c.kill(leader)
-	next := c.leader()
-	waitRequests(t, u, u.SoFar()+300)
+	c.KillReplica(leader)
+	next := c.LeaderIndex()
+	e2ekit.WaitRequests(t, u, u.SoFar()+300)
 	got := u.End()
 	t.Logf("figure: kill -9 of leader %s: %s; STATUS answered after %s, ENABLE-APP after %s; %s leads", c.Replicas[leader].Name, got,
 		answers[0].Took.Round(time.Millisecond), answers[1].Took.Round(time.Millisecond), c.Replicas[next].Name)
@@ -64,28 +67,28 @@ func TestKillOfTheLeader(t *testing.T) {
 		if i == leader {
 			continue
 		}
-		waitFor(t, patience, r.Name+" to have both", func() error {
-			w := c.workerAt(i, "raw")
-			if w.Load != 60 || !strings.Contains(c.info(i), path+",") {
+		e2ekit.WaitFor(t, e2ekit.Timeout, r.Name+" to have both", func() error {
+			w := c.WorkerAt(i, "raw")
+			if w.Load != 60 || !strings.Contains(c.Info(i), path+",") {
 				return fmt.Errorf("load %d, contexts %v", w.Load, w.Contexts)
 			}
 			return nil
 		})
 	}
-	c.says(next, 3, "Degraded: 2/3 voters, failure tolerance 0. Leader "+c.Replicas[next].Name+" for ", "- "+c.Replicas[leader].Name+" unreachable for ")
-	c.start(leader)
-	c.waitHealthy(0, 1, 2)
-	c.says(leader, 0, "Healthy: 3/3 voters, failure tolerance 1. Leader "+c.Replicas[next].Name+" for ")
-	c.waitUp("w1", "w2")
-	c.sameState()
+	waitStatusOutput(c, next, 3, "Degraded: 2/3 voters, failure tolerance 0. Leader "+c.Replicas[next].Name+" for ", "- "+c.Replicas[leader].Name+" unreachable for ")
+	c.StartReplica(leader)
+	c.AwaitHealthy(0, 1, 2)
+	waitStatusOutput(c, leader, 0, "Healthy: 3/3 voters, failure tolerance 1. Leader "+c.Replicas[next].Name+" for ")
+	c.AwaitWorkersUp("w1", "w2")
+	checkSameState(c)
 }
 
 // waitStatusOutput waits until `quorate status` for replica i exits with code and, for each of
 // lines, prints a line with that prefix.
-func (c *cluster) says(i, code int, lines ...string) {
-	c.t.Helper()
-	waitFor(c.t, patience, "the right words", func() error {
-		got, out, complaints := c.quorate(i, "status")
+func waitStatusOutput(c *e2ekit.Cluster, i, code int, lines ...string) {
+	c.T.Helper()
+	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the right words", func() error {
+		got, out, complaints := c.RunCLI(i, "status")
 		for _, l := range lines {
 			if got != code || !strings.Contains("\n"+out, "\n"+l) {
 				return fmt.Errorf("exit %d, want %d and %q:\n%s%s", got, code, l, out, complaints)

@@ -14,6 +14,8 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
@@ -49,7 +51,7 @@ func TestSoakArchive(t *testing.T) {
 		w.Append(archive.Record{Index: i, Term: 1, Previous: i - 1, Entry: e, Results: results}, state, next)
 		state, hashes[i] = next, next.Hash()
 		if i%10_000 == 0 { // the test appends 1000 times faster than real workers, so let the writer catch up
-			waitFor(t, patience, "the archive to follow", func() error {
+			e2ekit.WaitFor(t, e2ekit.Timeout, "the archive to follow", func() error {
 				if a, err := archive.OpenReader(c.Dir); err != nil || history.LastIndex(a) < i {
 					return fmt.Errorf("it is behind %d: %v", i, err)
 				}
@@ -91,7 +93,7 @@ func TestSoakArchive(t *testing.T) {
 		t.Error("too slow")
 	}
 	began = time.Now()
-	out := output(t, "replay", "verify", "--dir", dir)
+	out := e2ekit.Run(t, "replay", "verify", "--dir", dir)
 	t.Logf("figure: replay verify says after %s: %s", time.Since(began).Round(time.Second), out)
 }
 
@@ -99,19 +101,19 @@ func TestSoakArchive(t *testing.T) {
 // them newer than the last snapshot.
 func TestSoakStart(t *testing.T) {
 	const entries = 100_000
-	c := prepare(t, clusterConfig{Replicas: 1, Set: []string{"mcmp.rate.per_source=0"}})
-	c.startAll()
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{"mcmp.rate.per_source=0"}})
+	c.StartAll()
 	var group sync.WaitGroup
-	for i, port := range farm(t, 4) {
+	for i, port := range e2ekit.StartStubWorkers(t, 4) {
 		group.Go(func() {
-			w := registrant{name: fmt.Sprintf("w%d", i), address: c.Replicas[0].MCMP, again: new(atomic.Int64)}
+			w := registrant{name: fmt.Sprintf("w%d", i), address: c.Replicas[0].MCMP, retries: new(atomic.Int64)}
 			defer w.close()
-			err := w.tell("CONFIG", configOf(w.name, port))
+			err := w.send("CONFIG", e2ekit.ConfigBody(w.name, port))
 			if err == nil {
-				err = w.tell("ENABLE-APP", appOf(w.name, "/shop"))
+				err = w.send("ENABLE-APP", e2ekit.AppBody(w.name, "/shop"))
 			}
-			for n := 0; err == nil && (n%1000 != 0 || c.status(0).Replica.AppliedIndex < entries); n++ {
-				err = w.tell("STATUS", loadOf(w.name, 1+n%100))
+			for n := 0; err == nil && (n%1000 != 0 || c.Status(0).Replica.AppliedIndex < entries); n++ {
+				err = w.send("STATUS", e2ekit.StatusBody(w.name, 1+n%100))
 			}
 			if err != nil {
 				t.Error(err)
@@ -121,18 +123,18 @@ func TestSoakStart(t *testing.T) {
 	group.Wait()
 	const starts = 5
 	for range starts {
-		c.kill(0)
+		c.KillReplica(0)
 		began := time.Now()
-		c.start(0)
-		waitFor(t, patience, "a request to be routed", func() error {
-			status, _, err := get(c.Replicas[0].Traffic, "/shop/", "")
+		c.StartReplica(0)
+		e2ekit.WaitFor(t, e2ekit.Timeout, "a request to be routed", func() error {
+			status, _, err := e2ekit.Get(c.Replicas[0].Traffic, "/shop/", "")
 			if err == nil && status != 200 {
 				err = fmt.Errorf("status %d", status)
 			}
 			return err
 		})
 		took := time.Since(began)
-		t.Logf("figure: %s after kill -9 and a start with %d entries a request is routed", took.Round(time.Millisecond), c.status(0).Replica.AppliedIndex)
+		t.Logf("figure: %s after kill -9 and a start with %d entries a request is routed", took.Round(time.Millisecond), c.Status(0).Replica.AppliedIndex)
 		if took > time.Second {
 			t.Error("too late")
 		}

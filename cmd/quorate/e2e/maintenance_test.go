@@ -8,17 +8,19 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // One command puts an application into maintenance mode on all workers, including those that
 // register later, and every replica serves the operator's page. Restoring a backup restores the
 // maintenance mode.
-func TestMaintenance(t *testing.T) {
+func TestMaintenanceModeAppliesToAllWorkers(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t)
-	c.worker("w1", "/shop", "/api")
+	c := e2ekit.StartCluster(t)
+	c.StartWorker("w1", "/shop", "/api")
 	quorate := func(want string, args ...string) error {
-		if code, out, said := c.quorate(1, args...); code != 0 || !strings.Contains(out, want) {
+		if code, out, said := c.RunCLI(1, args...); code != 0 || !strings.Contains(out, want) {
 			return fmt.Errorf("%v: exit %d, %s%s", args, code, out, said)
 		}
 		return nil
@@ -40,18 +42,18 @@ func TestMaintenance(t *testing.T) {
 			if err != nil || a.StatusCode != 503 || a.Header.Get("Retry-After") == "" || string(body) != "We are back at ten." {
 				return fmt.Errorf("%s: %s %v %q, %v", r.Name, a.Status, a.Header, body, err)
 			}
-			if status, worker, err := get(r.Traffic, "/api/", ""); status != 200 || worker != "w1" {
+			if status, worker, err := e2ekit.Get(r.Traffic, "/api/", ""); status != 200 || worker != "w1" {
 				return fmt.Errorf("%s: /api/ is answered by %q with %d, %v", r.Name, worker, status, err)
 			}
 		}
 		return nil
 	}
 	// Retry, because the leader upgrades the log schema shortly after the cluster has formed.
-	waitFor(t, patience, "the application to be held", func() error {
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the application to be held", func() error {
 		return quorate("/shop on all workers held: clients receive 503", "hold", "--context", "/shop", "--page", "We are back at ten.", "--reason", "new version")
 	})
 	must(closed())
-	c.worker("w2", "/shop")
+	c.StartWorker("w2", "/shop")
 	must(closed())
 	must(quorate("To release: quorate release --context /shop", "status"))
 	must(quorate("/shop is held on all workers", "why", "/shop/"))
@@ -59,14 +61,14 @@ func TestMaintenance(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "state.qb")
 	must(quorate("1 hold", "backup", file))
 	must(quorate("/shop on all workers released: 2 workers accept new sessions.", "release", "--context", "/shop"))
-	waitFor(t, patience, "all replicas to send users again", func() error {
+	e2ekit.WaitFor(t, e2ekit.Timeout, "all replicas to send users again", func() error {
 		for _, r := range c.Replicas {
-			if status, _, err := get(r.Traffic, "/shop/", ""); status != 200 {
+			if status, _, err := e2ekit.Get(r.Traffic, "/shop/", ""); status != 200 {
 				return errors.Join(fmt.Errorf("%s: %d", r.Name, status), err)
 			}
 		}
 		return nil
 	})
 	must(quorate("1 change.", "restore", file, "--yes"))
-	waitFor(t, patience, "the application to be held again", closed)
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the application to be held again", closed)
 }

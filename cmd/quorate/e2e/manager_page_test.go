@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // These patterns are typical of scripts that scrape httpd's mod_cluster manager page. Each capture
@@ -41,15 +43,15 @@ var (
 )
 
 // managerClient accesses a replica's manager page as a script would.
-type managerAt struct {
+type managerClient struct {
 	t     *testing.T
 	url   string
 	nonce string
 }
 
-func (c *cluster) managerPage(t *testing.T, i int) *managerAt {
+func openManagerPage(c *e2ekit.Cluster, t *testing.T, i int) *managerClient {
 	t.Helper()
-	m := &managerAt{t: t, url: "http://" + c.Replicas[i].Admin + "/mod_cluster-manager"}
+	m := &managerClient{t: t, url: "http://" + c.Replicas[i].Admin + "/mod_cluster-manager"}
 	_, page := m.get("")
 	for _, l := range pageLink.FindAllStringSubmatch(page, -1) {
 		if u, err := url.Parse(html.UnescapeString(l[1])); err == nil && u.Query().Get("nonce") != "" {
@@ -62,7 +64,7 @@ func (c *cluster) managerPage(t *testing.T, i int) *managerAt {
 }
 
 // get fetches the page with the given query.
-func (m *managerAt) get(query string, header ...string) (http.Header, string) {
+func (m *managerClient) get(query string, header ...string) (http.Header, string) {
 	m.t.Helper()
 	r, err := http.NewRequest("GET", m.url+query, nil)
 	if err != nil {
@@ -84,7 +86,7 @@ func (m *managerAt) get(query string, header ...string) (http.Header, string) {
 }
 
 // command follows a command link of the page, adding the nonce.
-func (m *managerAt) do(query string, header ...string) string {
+func (m *managerClient) command(query string, header ...string) string {
 	m.t.Helper()
 	h, body := m.get("?nonce="+m.nonce+"&"+query, header...)
 	if mess := h.Get("Mess"); mess != "" {
@@ -95,51 +97,51 @@ func (m *managerAt) do(query string, header ...string) string {
 
 // registerThree registers app-1 and app-2 in the domain blue and app-3 without a domain, and
 // returns their names.
-func registerThree(t *testing.T, c *cluster) []string {
+func registerThree(t *testing.T, c *e2ekit.Cluster) []string {
 	names := []string{"app-1", "app-2", "app-3"}
-	mcmp := c.Replicas[c.follower()].MCMP
-	for i, port := range farm(t, 3) {
+	mcmp := c.Replicas[c.FollowerIndex()].MCMP
+	for i, port := range e2ekit.StartStubWorkers(t, 3) {
 		config := fmt.Sprintf("JVMRoute=%s&Host=127.0.0.1&Port=%d&Type=http", names[i], port)
 		if i < 2 {
 			config += "&Domain=blue"
 		}
-		mustSend(t, mcmp, "CONFIG", "/", config)
-		mustSend(t, mcmp, "ENABLE-APP", "/", "JVMRoute="+names[i]+"&Alias=default-host,localhost&Context=/shop,/api")
-		mustSend(t, mcmp, "ENABLE-APP", "/", "JVMRoute="+names[i]+"&Alias=intranet.example.com&Context=/shop")
-		mustSend(t, mcmp, "STATUS", "/", "JVMRoute="+names[i]+"&Load=87")
+		e2ekit.MustSendMCMP(t, mcmp, "CONFIG", "/", config)
+		e2ekit.MustSendMCMP(t, mcmp, "ENABLE-APP", "/", "JVMRoute="+names[i]+"&Alias=default-host,localhost&Context=/shop,/api")
+		e2ekit.MustSendMCMP(t, mcmp, "ENABLE-APP", "/", "JVMRoute="+names[i]+"&Alias=intranet.example.com&Context=/shop")
+		e2ekit.MustSendMCMP(t, mcmp, "STATUS", "/", "JVMRoute="+names[i]+"&Load=87")
 	}
-	mustSend(t, mcmp, "ENABLE-APP", "/", "JVMRoute=app-3&Alias=localhost&Context=/r%26d")
-	mustSend(t, mcmp, "DISABLE-APP", "/", "JVMRoute=app-2&Alias=localhost&Context=/api")
+	e2ekit.MustSendMCMP(t, mcmp, "ENABLE-APP", "/", "JVMRoute=app-3&Alias=localhost&Context=/r%26d")
+	e2ekit.MustSendMCMP(t, mcmp, "DISABLE-APP", "/", "JVMRoute=app-2&Alias=localhost&Context=/api")
 	return names
 }
 
 // Scripts written for httpd's manager page, INFO and DUMP find the same fields, and each command on
 // the page takes effect on every replica.
-func TestManagerPage(t *testing.T) {
+func TestManagerPageIsCompatibleWithHTTPD(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t)
+	c := e2ekit.StartCluster(t)
 	registerThree(t, c)
-	at := c.follower()
-	m := c.managerPage(t, at)
+	at := c.FollowerIndex()
+	m := openManagerPage(c, t, at)
 
 	t.Run("scrape", func(t *testing.T) { scrapeManager(t, c, at, m) })
 	t.Run("xml", func(t *testing.T) { scrapeXML(t, m) })
-	t.Run("commands", func(t *testing.T) { commandManager(t, c, m) })
+	t.Run("commands", func(t *testing.T) { testManagerCommands(t, c, m) })
 }
 
-func scrapeManager(t *testing.T, c *cluster, at int, m *managerAt) {
+func scrapeManager(t *testing.T, c *e2ekit.Cluster, at int, m *managerClient) {
 	_, page := m.get("")
 	page = html.UnescapeString(page)
-	info, dump := m.do("Cmd=INFO&Range=ALL"), m.do("Cmd=DUMP&Range=ALL")
-	if got := c.info(at); got != info {
+	info, dump := m.command("Cmd=INFO&Range=ALL"), m.command("Cmd=DUMP&Range=ALL")
+	if got := c.Info(at); got != info {
 		t.Errorf("INFO of the page:\n%s\nof MCMP:\n%s", info, got)
 	}
-	if got := send(t, c.Replicas[at].MCMP, "DUMP", "/", "").Body; got != dump {
+	if got := e2ekit.SendMCMP(t, c.Replicas[at].MCMP, "DUMP", "/", "").Body; got != dump {
 		t.Errorf("DUMP of the page:\n%s\nof MCMP:\n%s", dump, got)
 	}
 
 	heading := pageHeading.FindStringSubmatch(page)
-	release := send(t, c.Replicas[at].MCMP, "VERSION", "/", "").Body
+	release := e2ekit.SendMCMP(t, c.Replicas[at].MCMP, "VERSION", "/", "").Body
 	if heading == nil || !strings.HasPrefix(release, "release: "+heading[1]+"/"+heading[2]+", protocol: ") {
 		t.Errorf("heading %q, VERSION %q: they must agree", heading, release)
 	}
@@ -233,7 +235,7 @@ func scrapeManager(t *testing.T, c *cluster, at int, m *managerAt) {
 	t.Logf("%d fields scraped from the page, INFO and DUMP; %d of the page's equal INFO's; %d kinds of links", total, equal, len(links))
 }
 
-func scrapeXML(t *testing.T, m *managerAt) {
+func scrapeXML(t *testing.T, m *managerClient) {
 	for _, what := range []string{"INFO", "DUMP"} {
 		h, text := m.get("?nonce="+m.nonce+"&Cmd="+what+"&Range=ALL", "Accept", "text/xml")
 		if h.Get("Content-Type") != "text/xml" {
@@ -259,11 +261,11 @@ func scrapeXML(t *testing.T, m *managerAt) {
 }
 
 // testManagerCommands follows links on one replica's page and checks their effect on all replicas.
-func commandManager(t *testing.T, c *cluster, m *managerAt) {
+func testManagerCommands(t *testing.T, c *e2ekit.Cluster, m *managerClient) {
 	// effective lists every context that is not ENABLED, with its worker and status.
 	effective := func(i int) string {
 		var out []string
-		for _, w := range c.workers(i) {
+		for _, w := range c.Workers(i) {
 			for _, x := range w.Contexts {
 				if x.Effective != "ENABLED" {
 					out = append(out, w.Route+" "+x.Aliases[0]+x.Path+" "+x.Effective)
@@ -276,7 +278,7 @@ func commandManager(t *testing.T, c *cluster, m *managerAt) {
 	everywhere := func(query, want string) {
 		t.Helper()
 		for i := range c.Replicas {
-			waitFor(t, patience, c.Replicas[i].Name+" to obey "+query, func() error {
+			e2ekit.WaitFor(t, e2ekit.Timeout, c.Replicas[i].Name+" to obey "+query, func() error {
 				if got := effective(i); got != want {
 					return fmt.Errorf("%q, want %q", got, want)
 				}
@@ -305,32 +307,32 @@ func commandManager(t *testing.T, c *cluster, m *managerAt) {
 		{"Cmd=DISABLE-APP&Range=CONTEXT&JVMRoute=app-1&Alias=localhost&Context=%2Fshop", "app-1 default-host/shop DISABLED, " + before},
 		{"Cmd=STOP-APP&Range=CONTEXT&JVMRoute=app-1&Alias=default-host&Context=%2Fshop", "app-1 default-host/shop STOPPED, " + before},
 	} {
-		m.do(x.query)
+		m.command(x.query)
 		clicks++
 		everywhere(x.query, x.want)
 	}
 
 	// Unlike in httpd, a worker's message does not override an operator's command.
 	held := "app-1 default-host/shop STOPPED, " + before
-	mustSend(t, c.Replicas[0].MCMP, "ENABLE-APP", "/", "JVMRoute=app-1&Alias=default-host,localhost&Context=/shop")
+	e2ekit.MustSendMCMP(t, c.Replicas[0].MCMP, "ENABLE-APP", "/", "JVMRoute=app-1&Alias=default-host,localhost&Context=/shop")
 	everywhere("the worker's ENABLE-APP", held)
 
 	// A command without the page's nonce is refused.
 	for _, query := range []string{"?Cmd=ENABLE-APP&Range=NODE&JVMRoute=app-1", "?nonce=00000000-0000-0000-0000-000000000000&Cmd=ENABLE-APP&Range=NODE&JVMRoute=app-1",
-		"?nonce=" + c.managerPage(t, (c.leader())).nonce + "x&Cmd=ENABLE-APP&Range=NODE&JVMRoute=app-1"} {
+		"?nonce=" + openManagerPage(c, t, (c.LeaderIndex())).nonce + "x&Cmd=ENABLE-APP&Range=NODE&JVMRoute=app-1"} {
 		m.get(query)
 	}
 	everywhere("nothing", held)
 
-	m.do("Cmd=ENABLE-APP&Range=CONTEXT&JVMRoute=app-1&Alias=localhost&Context=%2Fshop")
+	m.command("Cmd=ENABLE-APP&Range=CONTEXT&JVMRoute=app-1&Alias=localhost&Context=%2Fshop")
 	clicks++
 	everywhere("ENABLE of a context", before)
-	m.do("Cmd=REMOVE-APP&Range=NODE&JVMRoute=app-2")
+	m.command("Cmd=REMOVE-APP&Range=NODE&JVMRoute=app-2")
 	clicks++
 	everywhere("REMOVE-APP", "")
 
 	for i := range c.Replicas {
-		set, released := c.logLines(i, "hold set"), c.logLines(i, "hold released")
+		set, released := c.LogLines(i, "hold set"), c.LogLines(i, "hold released")
 		if len(set) != 8 || len(released) != 4 {
 			t.Errorf("%s logged %d holds and %d releases, want 8 and 4", c.Replicas[i].Name, len(set), len(released))
 		}

@@ -10,31 +10,33 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // Changes the membership under load: leadership is transferred, the voters go from 3 to 5 and back,
 // a replica loses its disk and returns with new addresses, and the leader is removed. Clients
 // notice nothing, and `quorate status` describes each state.
-func TestMembershipUnderLoad(t *testing.T) {
+func TestMembershipChangesLoseNoRequest(t *testing.T) {
 	t.Parallel()
 	// The target is 1 s, and the measured time is logged. An election can take longer on a busy
 	// host, so the limit is a worker's timeout.
-	const limit = slowdown * 5 * time.Second
-	c := startCluster(t)
-	c.worker("w1", "/shop")
-	c.worker("w2", "/shop")
-	port := farm(t, 1)[0]
-	mustSend(t, c.Replicas[0].MCMP, "CONFIG", "/", configOf("raw", port))
+	limit := e2ekit.Scale(5 * time.Second)
+	c := e2ekit.StartCluster(t)
+	c.StartWorker("w1", "/shop")
+	c.StartWorker("w2", "/shop")
+	port := e2ekit.StartStubWorkers(t, 1)[0]
+	e2ekit.MustSendMCMP(t, c.Replicas[0].MCMP, "CONFIG", "/", e2ekit.ConfigBody("raw", port))
 	stay := []string{c.Replicas[0].Traffic, c.Replicas[1].Traffic}
-	u := startUsers(t, usersConfig{Targets: stay, Rate: 200, Path: "/shop/", Session: true})
-	m := startMessages(t, c.Replicas[0].MCMP, c.Replicas[1].MCMP)
+	u := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: stay, Rate: 200, Path: "/shop/", Session: true})
+	m := startMessageStream(t, c.Replicas[0].MCMP, c.Replicas[1].MCMP)
 
 	step := func(what string, do func()) {
 		t.Helper()
-		m.longest()
+		m.takeStats()
 		began := time.Now()
 		do()
-		took, sent := m.longest()
+		took, sent := m.takeStats()
 		t.Logf("figure: %s, %s: longest wait for an acknowledged message %s, %d sent", what, time.Since(began).Round(time.Millisecond), took.Round(time.Millisecond), sent)
 		if took > limit {
 			t.Errorf("%s: no message was acknowledged for %s, want %s at most", what, took, limit)
@@ -42,125 +44,125 @@ func TestMembershipUnderLoad(t *testing.T) {
 	}
 
 	step("leadership moves", func() {
-		from, to := c.leader(), c.follower()
-		c.tells(from, "replicas transfer "+c.Replicas[to].Name, c.Replicas[to].Name+" became the leader (term ")
-		c.tells(from, "replicas transfer "+c.Replicas[to].Name, c.Replicas[to].Name+" is already the leader (term ")
+		from, to := c.LeaderIndex(), c.FollowerIndex()
+		mustRunCLI(c, from, "replicas transfer "+c.Replicas[to].Name, c.Replicas[to].Name+" became the leader (term ")
+		mustRunCLI(c, from, "replicas transfer "+c.Replicas[to].Name, c.Replicas[to].Name+" is already the leader (term ")
 	})
 	step("two more join", func() {
-		c.add("lb4")
-		c.add("lb5")
-		c.waitHealthy(0, 1, 2, 3, 4)
-		c.says(4, 0, "Healthy: 3/3 voters, failure tolerance 1.")
+		c.AddReplica("lb4")
+		c.AddReplica("lb5")
+		c.AwaitHealthy(0, 1, 2, 3, 4)
+		waitStatusOutput(c, 4, 0, "Healthy: 3/3 voters, failure tolerance 1.")
 	})
 	step("3 -> 5 voters", func() {
-		c.tells(1, "config apply "+c.sharedVoters(5), "shared.voters")
-		c.says(0, 0, "Healthy: 5/5 voters, failure tolerance 2.")
+		mustRunCLI(c, 1, "config apply "+writeVotersConfig(c, 5), "shared.voters")
+		waitStatusOutput(c, 0, 0, "Healthy: 5/5 voters, failure tolerance 2.")
 	})
 	step("5 -> 3 voters", func() {
-		c.tells(0, "config apply "+c.sharedVoters(3), "shared.voters")
-		c.says(1, 0, "Healthy: 3/3 voters, failure tolerance 1.")
+		mustRunCLI(c, 0, "config apply "+writeVotersConfig(c, 3), "shared.voters")
+		waitStatusOutput(c, 1, 0, "Healthy: 3/3 voters, failure tolerance 1.")
 	})
 	step("a disk is lost", func() {
-		c.tells(0, "replicas transfer lb1", "lb1 ") // if lb3 were the leader, killing it would also cause an election
-		old := c.status(2).Replica.ID
-		c.kill(2)
-		c.says(0, 3, "Degraded: 2/3 voters, failure tolerance 0.", "- lb3 unreachable for ")
-		c.moveReplica(2)
+		mustRunCLI(c, 0, "replicas transfer lb1", "lb1 ") // if lb3 were the leader, killing it would also cause an election
+		old := c.Status(2).Replica.ID
+		c.KillReplica(2)
+		waitStatusOutput(c, 0, 3, "Degraded: 2/3 voters, failure tolerance 0.", "- lb3 unreachable for ")
+		moveReplica(c, 2)
 		if err := os.RemoveAll(c.Replicas[2].Dir); err != nil {
 			t.Fatal(err)
 		}
-		c.start(2)
-		waitFor(t, patience, "the new lb3 to be a member", func() error {
-			s, err := c.ask(2)
+		c.StartReplica(2)
+		e2ekit.WaitFor(t, e2ekit.Timeout, "the new lb3 to be a member", func() error {
+			s, err := c.TryStatus(2)
 			if err == nil && s.Replica.ID != old && len(s.Replicas) == 6 {
 				return nil
 			}
 			return fmt.Errorf("%+v, %v", s.Replica, err)
 		})
-		code, _, complaint := c.quorate(1, "replicas", "remove", "lb3")
+		code, _, complaint := c.RunCLI(1, "replicas", "remove", "lb3")
 		if code != 1 || !strings.Contains(complaint, "replicas remove lb3: 2 replicas are named lb3: ") {
 			t.Errorf("remove lb3, exit %d: %s", code, complaint)
 		}
-		c.tells(1, "replicas remove "+old[:8], "lb3 ("+old[:8]+") removed. 3 voters, failure tolerance 1.\nIts ID is banned")
-		if _, out, _ := c.quorate(1, "events"); !strings.Contains(out, "replica lb3 ("+old[:8]+") removed") || !strings.Contains(out, " LOST ") || !strings.Contains(out, "replica lb1: is the leader, term ") {
+		mustRunCLI(c, 1, "replicas remove "+old[:8], "lb3 ("+old[:8]+") removed. 3 voters, failure tolerance 1.\nIts ID is banned")
+		if _, out, _ := c.RunCLI(1, "events"); !strings.Contains(out, "replica lb3 ("+old[:8]+") removed") || !strings.Contains(out, " LOST ") || !strings.Contains(out, "replica lb1: is the leader, term ") {
 			t.Errorf("events do not tell what became of lb3:\n%s", out)
 		}
-		c.waitHealthy(0, 1, 2, 3, 4)
+		c.AwaitHealthy(0, 1, 2, 3, 4)
 	})
 	step("a replica moves, and is a witness from now on", func() {
-		c.stop(4)
-		c.moveReplica(4)
-		c.noTraffic(4)
-		c.start(4)
-		c.waitHealthy(0, 1, 2, 3, 4)
-		if a := c.status(0).Replicas; !slices.ContainsFunc(a, func(r admin.Replica) bool { return r.Name == "lb5" && len(r.Addresses.Traffic) == 0 }) {
+		c.StopReplica(4)
+		moveReplica(c, 4)
+		makeWitness(c, 4)
+		c.StartReplica(4)
+		c.AwaitHealthy(0, 1, 2, 3, 4)
+		if a := c.Status(0).Replicas; !slices.ContainsFunc(a, func(r admin.Replica) bool { return r.Name == "lb5" && len(r.Addresses.Traffic) == 0 }) {
 			t.Errorf("no witness among %+v", a)
 		}
 	})
 	step("the leader leaves", func() {
 		to := 2 // clients and MCMP messages use lb1 and lb2
-		for !c.status(to).Replica.Voter {
+		for !c.Status(to).Replica.Voter {
 			to++
 		}
-		c.tells(0, "replicas transfer "+c.Replicas[to].Name, c.Replicas[to].Name+" became the leader ")
-		c.tells(1, "replicas remove "+c.Replicas[to].Name, c.Replicas[to].Name+" removed. 3 voters, failure tolerance 1.")
-		waitFor(t, patience, "the removed one to say so", func() error {
-			code, _, complaint := c.quorate(to, "health")
+		mustRunCLI(c, 0, "replicas transfer "+c.Replicas[to].Name, c.Replicas[to].Name+" became the leader ")
+		mustRunCLI(c, 1, "replicas remove "+c.Replicas[to].Name, c.Replicas[to].Name+" removed. 3 voters, failure tolerance 1.")
+		e2ekit.WaitFor(t, e2ekit.Timeout, "the removed one to say so", func() error {
+			code, _, complaint := c.RunCLI(to, "health")
 			if code == 1 && strings.Contains(complaint, "removed from the cluster") {
 				return nil
 			}
 			return fmt.Errorf("exit %d: %s", code, complaint)
 		})
-		c.stop(to)
+		c.StopReplica(to)
 	})
-	m.end()
+	m.close()
 	got := u.End()
 	t.Logf("figure: users meanwhile: %s", got)
 	if len(got.Failed) > 0 || got.Switched > 0 {
 		t.Errorf("%d requests failed, %d sessions moved, want none", len(got.Failed), got.Switched)
 	}
-	c.sameState()
+	checkSameState(c)
 }
 
 // mustRunCLI runs a command, which must succeed and whose output must start with want.
-func (c *cluster) tells(i int, command, want string) {
-	c.t.Helper()
-	code, out, complaints := c.quorate(i, strings.Fields(command)...)
+func mustRunCLI(c *e2ekit.Cluster, i int, command, want string) {
+	c.T.Helper()
+	code, out, complaints := c.RunCLI(i, strings.Fields(command)...)
 	if code != 0 || !strings.HasPrefix(out, want) {
-		c.t.Fatalf("quorate %s: exit %d, want %q\n%s%s", command, code, want, out, complaints)
+		c.T.Fatalf("quorate %s: exit %d, want %q\n%s%s", command, code, want, out, complaints)
 	}
 }
 
 // writeVotersConfig writes a file for `quorate config apply` that sets the number of voters, and
 // returns its path.
-func (c *cluster) sharedVoters(n int) string {
+func writeVotersConfig(c *e2ekit.Cluster, n int) string {
 	file := fmt.Sprintf("%s/voters-%d.yaml", c.Dir, n)
-	c.write(file, fmt.Sprintf("shared:\n  voters: %d\n", n))
+	c.WriteFile(file, fmt.Sprintf("shared:\n  voters: %d\n", n))
 	return file
 }
 
 // moveReplica assigns new addresses to a stopped replica.
-func (c *cluster) moveReplica(i int) {
-	c.t.Helper()
+func moveReplica(c *e2ekit.Cluster, i int) {
+	c.T.Helper()
 	r := c.Replicas[i]
-	r.Traffic, r.MCMP, r.Admin, r.Cluster, r.Gossip = reserve(c.t), reserve(c.t), reserve(c.t), reserve(c.t), reserve(c.t)
-	c.configure(r, "  # as one that joins\n")
+	r.Traffic, r.MCMP, r.Admin, r.Cluster, r.Gossip = e2ekit.FreeAddress(c.T), e2ekit.FreeAddress(c.T), e2ekit.FreeAddress(c.T), e2ekit.FreeAddress(c.T), e2ekit.FreeAddress(c.T)
+	c.WriteConfig(r, "  # as one that joins\n")
 }
 
 // makeWitness removes the traffic listeners of a stopped replica.
-func (c *cluster) noTraffic(i int) {
-	c.t.Helper()
+func makeWitness(c *e2ekit.Cluster, i int) {
+	c.T.Helper()
 	r := c.Replicas[i]
 	b, err := os.ReadFile(r.File)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
-	c.write(r.File, strings.Replace(string(b), `listeners: ["`+r.Traffic+`"]`, "listeners: []", 1))
+	c.WriteFile(r.File, strings.Replace(string(b), `listeners: ["`+r.Traffic+`"]`, "listeners: []", 1))
 }
 
 // messageStream simulates a worker that continuously sends MCMP messages, each of which changes the
 // state.
-type messages struct {
+type messageStream struct {
 	stop  chan struct{}
 	once  sync.Once
 	group sync.WaitGroup
@@ -170,8 +172,8 @@ type messages struct {
 	worst time.Duration // longest gap between two acknowledgements from the same replica
 }
 
-func startMessages(t testing.TB, balancers ...string) *messages {
-	m := &messages{stop: make(chan struct{})}
+func startMessageStream(t testing.TB, balancers ...string) *messageStream {
+	m := &messageStream{stop: make(chan struct{})}
 	for k, addr := range balancers {
 		m.group.Go(func() {
 			last := time.Now()
@@ -182,7 +184,7 @@ func startMessages(t testing.TB, balancers ...string) *messages {
 				case <-time.After(10 * time.Millisecond):
 				}
 				command := []string{"ENABLE-APP", "DISABLE-APP"}[n%2]
-				a, err := trySend(addr, command, "/", appOf("raw", fmt.Sprintf("/app%d", k)))
+				a, err := e2ekit.TrySendMCMP(addr, command, "/", e2ekit.AppBody("raw", fmt.Sprintf("/app%d", k)))
 				if err != nil || a.Status != 200 {
 					n-- // retry the same message, as a worker would
 					continue
@@ -195,12 +197,12 @@ func startMessages(t testing.TB, balancers ...string) *messages {
 			}
 		})
 	}
-	t.Cleanup(m.end)
+	t.Cleanup(m.close)
 	return m
 }
 
 // takeStats returns the longest wait and the number of acknowledged messages since the last call.
-func (m *messages) longest() (time.Duration, int) {
+func (m *messageStream) takeStats() (time.Duration, int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	worst, sent := m.worst, m.sent
@@ -208,7 +210,7 @@ func (m *messages) longest() (time.Duration, int) {
 	return worst, sent
 }
 
-func (m *messages) end() {
+func (m *messageStream) close() {
 	m.once.Do(func() { close(m.stop) })
 	m.group.Wait()
 }

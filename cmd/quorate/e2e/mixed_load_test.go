@@ -19,22 +19,25 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // Sends all kinds of requests concurrently, each with an ID and a body digest, and verifies every
 // response. Meanwhile clients disconnect mid-request, one worker dies and returns, another is slow,
 // and the configuration is reloaded. No client may get a wrong response, and the replica must not
 // leak resources.
-func TestMixedLoad(t *testing.T) { mixedLoad(t, 2*time.Second) }
+func TestMixedLoadGetsCorrectResponses(t *testing.T) { testMixedLoad(t, 2*time.Second) }
 
 // mixedLoad holds the state of one mixed-load run.
-type mixed struct {
+type mixedLoad struct {
 	t       *testing.T
-	c       *cluster
+	c       *e2ekit.Cluster
 	plain   string // address of the plaintext listener
 	secure  string
 	dying   *origin // w3, the worker that is killed repeatedly
-	posts   *ledger
+	posts   *arrivalCounter
 	mu      sync.Mutex
 	wrong   []string // corrupted requests and responses
 	failed  []string // requests that unexpectedly got no response
@@ -45,31 +48,31 @@ type mixed struct {
 	made    int // requests sent
 }
 
-func mixedLoad(t *testing.T, lasts time.Duration) {
-	cert, key := certificate(t, "lb.example")
-	m := &mixed{t: t, posts: newLedger(), done: map[string]int{}, secure: reserve(t)}
-	m.c = prepare(t, clusterConfig{Replicas: 1, Set: []string{
+func testMixedLoad(t *testing.T, lasts time.Duration) {
+	cert, key := e2ekit.WriteCertificate(t, "lb.example")
+	m := &mixedLoad{t: t, posts: newArrivalCounter(), done: map[string]int{}, secure: e2ekit.FreeAddress(t)}
+	m.c = e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{
 		"traffic.listeners[1].address=" + m.secure,
 		"traffic.listeners[1].tls.cert_file=" + cert, "traffic.listeners[1].tls.key_file=" + key,
 		"upstream.health.interval=200ms", // detect a returning worker quickly
 		"upstream.pool.idle_timeout=1s",  // close idle connections quickly
 	}})
-	m.c.startAll()
+	m.c.StartAll()
 	m.plain = m.c.Replicas[0].Traffic
 	for _, name := range []string{"w1", "w2"} {
-		m.c.origin(name, m.worker(0), "/mix")
+		startOrigin(m.c, name, m.workerHandler(0), "/mix")
 	}
-	m.dying = m.c.origin("w3", m.worker(0), "/mix")
-	m.c.origin("w4", m.worker(200*time.Millisecond), "/mix")
+	m.dying = startOrigin(m.c, "w3", m.workerHandler(0), "/mix")
+	startOrigin(m.c, "w4", m.workerHandler(200*time.Millisecond), "/mix")
 
 	// The first round sets the baseline for idle resource usage, which the second must not exceed.
-	m.load(lasts / 4)
-	before := m.rest(nil)
-	memory := m.load(lasts)
-	after := m.rest(&before)
+	m.runLoad(lasts / 4)
+	before := m.waitIdle(nil)
+	memory := m.runLoad(lasts)
+	after := m.waitIdle(&before)
 
-	sum, kinds := m.answered()
-	_, twice := m.posts.more()
+	sum, kinds := m.correctResponses()
+	_, twice := m.posts.duplicates()
 	t.Logf("figure: mixed load for %s: %d requests answered and checked (%s), %d clients left on purpose, %d kills of a worker, %d reloads: %d wrong answers, %d without an answer, %d POSTs twice",
 		lasts, sum, strings.Join(kinds, ", "), m.left, m.kills, m.reloads, len(m.wrong), len(m.failed), len(twice))
 	t.Logf("figure: goroutines %d -> %d, descriptors %d -> %d, RssAnon under load %.1f -> %.1f MiB (medians of the halves), at rest %.1f -> %.1f MiB",
@@ -85,8 +88,8 @@ func mixedLoad(t *testing.T, lasts time.Duration) {
 		t.Errorf("POSTs that arrived more than once: %v", twice[:min(5, len(twice))])
 	}
 	// A killed worker loses its in-flight requests, at most one per client.
-	if len(m.failed) > m.kills*mixedUsers {
-		t.Errorf("%d requests failed, with %d kills and %d users: %v", len(m.failed), m.kills, mixedUsers, m.failed[:min(10, len(m.failed))])
+	if len(m.failed) > m.kills*mixedClientCount {
+		t.Errorf("%d requests failed, with %d kills and %d users: %v", len(m.failed), m.kills, mixedClientCount, m.failed[:min(10, len(m.failed))])
 	}
 	if len(m.done) < len(mixedKinds)-1 || m.kills == 0 || m.reloads == 0 {
 		t.Errorf("kinds answered: %v, kills %d, reloads %d: not all was tried", kinds, m.kills, m.reloads)
@@ -98,7 +101,7 @@ func mixedLoad(t *testing.T, lasts time.Duration) {
 }
 
 // correctResponses returns the number of correct responses, in total and for each kind of request.
-func (m *mixed) answered() (sum int, kinds []string) {
+func (m *mixedLoad) correctResponses() (sum int, kinds []string) {
 	for kind, n := range m.done {
 		sum += n
 		kinds = append(kinds, fmt.Sprintf("%s %d", kind, n))
@@ -108,35 +111,35 @@ func (m *mixed) answered() (sum int, kinds []string) {
 }
 
 // resourceUsage holds the resources that a replica is using.
-type leftovers struct{ goroutines, descriptors, memory int }
+type resourceUsage struct{ goroutines, descriptors, memory int }
 
-func (m *mixed) leftovers() leftovers {
-	return leftovers{int(m.c.metric(0, "go_goroutines")), m.c.descriptors(0), m.c.memory(0)["RssAnon"]}
+func (m *mixedLoad) readResourceUsage() resourceUsage {
+	return resourceUsage{int(m.c.Metric(0, "go_goroutines")), m.c.OpenFDs(0), m.c.Memory(0)["RssAnon"]}
 }
 
 // waitIdle waits until the replica has no clients, and returns its resource usage. If before is
 // nil, it returns the minimum over three seconds, because health checks open and close connections.
 // Otherwise it waits until the usage has dropped back to before.
-func (m *mixed) rest(before *leftovers) (now leftovers) {
+func (m *mixedLoad) waitIdle(before *resourceUsage) (now resourceUsage) {
 	m.t.Helper()
-	waitFor(m.t, patience, "everybody to have left", func() error {
-		if s := m.c.status(0).Traffic; s.ClientConnections > 0 || s.InFlight > 0 {
+	e2ekit.WaitFor(m.t, e2ekit.Timeout, "everybody to have left", func() error {
+		if s := m.c.Status(0).Traffic; s.ClientConnections > 0 || s.InFlight > 0 {
 			return fmt.Errorf("%d clients, %d requests in flight", s.ClientConnections, s.InFlight)
 		}
 		return nil
 	})
-	least := m.leftovers()
+	least := m.readResourceUsage()
 	for end := time.Now().Add(3 * time.Second); before == nil && time.Now().Before(end); {
 		time.Sleep(50 * time.Millisecond)
-		now := m.leftovers()
+		now := m.readResourceUsage()
 		least.goroutines, least.descriptors, least.memory = min(least.goroutines, now.goroutines), min(least.descriptors, now.descriptors), now.memory
 	}
 	if before == nil {
 		return least
 	}
-	waitFor(m.t, patience, "the replica to hold as much as before", func() error {
+	e2ekit.WaitFor(m.t, e2ekit.Timeout, "the replica to hold as much as before", func() error {
 		time.Sleep(50 * time.Millisecond)
-		if now = m.leftovers(); now.goroutines > before.goroutines+1 || now.descriptors > before.descriptors+1 {
+		if now = m.readResourceUsage(); now.goroutines > before.goroutines+1 || now.descriptors > before.descriptors+1 {
 			return fmt.Errorf("%d goroutines and %d descriptors, before %d and %d", now.goroutines, now.descriptors, before.goroutines, before.descriptors)
 		}
 		return nil
@@ -146,18 +149,18 @@ func (m *mixed) rest(before *leftovers) (now leftovers) {
 
 // runLoad runs the clients and injects faults. It returns the median memory usage in the first and
 // second halves of the run.
-func (m *mixed) load(lasts time.Duration) (memory [2]int) {
+func (m *mixedLoad) runLoad(lasts time.Duration) (memory [2]int) {
 	stop := make(chan struct{})
 	var group sync.WaitGroup
-	for i := range mixedUsers {
-		group.Go(func() { m.user(i, stop) })
+	for i := range mixedClientCount {
+		group.Go(func() { m.runClient(i, stop) })
 	}
-	group.Go(func() { m.die(stop, time.Second) })
-	group.Go(func() { m.reload(stop) })
+	group.Go(func() { m.killWorkerRepeatedly(stop, time.Second) })
+	group.Go(func() { m.reloadRepeatedly(stop) })
 	var samples [2][]int
 	for i := range 20 {
 		time.Sleep(lasts / 20)
-		samples[i/10] = append(samples[i/10], m.c.memory(0)["RssAnon"])
+		samples[i/10] = append(samples[i/10], m.c.Memory(0)["RssAnon"])
 	}
 	close(stop)
 	group.Wait()
@@ -169,7 +172,7 @@ func (m *mixed) load(lasts time.Duration) (memory [2]int) {
 }
 
 // sleepUnlessStopped sleeps for d and returns true, or returns false as soon as stop is closed.
-func pausing(stop <-chan struct{}, d time.Duration) bool {
+func sleepUnlessStopped(stop <-chan struct{}, d time.Duration) bool {
 	select {
 	case <-stop:
 		return false
@@ -180,13 +183,13 @@ func pausing(stop <-chan struct{}, d time.Duration) bool {
 
 // killWorkerRepeatedly kills a worker at random intervals that average every, and restarts it on
 // the same address.
-func (m *mixed) die(stop <-chan struct{}, every time.Duration) {
+func (m *mixedLoad) killWorkerRepeatedly(stop <-chan struct{}, every time.Duration) {
 	o := m.dying
 	defer func() { m.dying = o }()
-	address := o.hole.Addr().String()
-	for pausing(stop, every/2+rand.N(every)) {
+	address := o.listener.Addr().String()
+	for sleepUnlessStopped(stop, every/2+rand.N(every)) {
 		if rand.IntN(2) == 0 {
-			o.reset()
+			o.resetOnClose()
 		}
 		o.stop()
 		m.mu.Lock()
@@ -198,22 +201,22 @@ func (m *mixed) die(stop <-chan struct{}, every time.Duration) {
 			m.t.Errorf("start w3 again: %v", err)
 			return
 		}
-		o = serveOrigin(m.t, "w3", l, m.worker(0))
+		o = serveOrigin(m.t, "w3", l, m.workerHandler(0))
 	}
 }
 
 // reloadRepeatedly alternates between two configurations.
-func (m *mixed) reload(stop <-chan struct{}) {
+func (m *mixedLoad) reloadRepeatedly(stop <-chan struct{}) {
 	r := m.c.Replicas[0]
 	text, err := os.ReadFile(r.File)
 	if err != nil {
 		m.t.Error(err)
 		return
 	}
-	defer m.c.write(r.File, string(text))
+	defer m.c.WriteFile(r.File, string(text))
 	other := bytes.Replace(text, []byte("\ntraffic:\n"), []byte("\ntraffic:\n  timeouts: {idle: 70s, body: 50s}\n  limits: {headers: 90}\n"), 1)
-	for n := 1; pausing(stop, 300*time.Millisecond+rand.N(500*time.Millisecond)); n++ {
-		m.c.write(r.File, string([][]byte{text, other}[n%2]))
+	for n := 1; sleepUnlessStopped(stop, 300*time.Millisecond+rand.N(500*time.Millisecond)); n++ {
+		m.c.WriteFile(r.File, string([][]byte{text, other}[n%2]))
 		if err := r.Process().Signal(syscall.SIGHUP); err != nil {
 			m.t.Error(err)
 			return
@@ -225,7 +228,7 @@ func (m *mixed) reload(stop <-chan struct{}) {
 }
 
 // bodyFor returns n pseudo-random bytes that are determined by id.
-func content(id string, n int) []byte {
+func bodyFor(id string, n int) []byte {
 	b := make([]byte, n)
 	source := rand.NewChaCha8(sha256.Sum256([]byte(id)))
 	source.Read(b)
@@ -239,11 +242,11 @@ func digest(b []byte) string {
 
 // workerHandler verifies the digest of each request and responds with the body for its ID. One
 // response in five is delayed by up to slow.
-func (m *mixed) worker(slow time.Duration) http.Handler {
+func (m *mixedLoad) workerHandler(slow time.Duration) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := r.Header.Get("X-Id")
 		if r.Header.Get("Upgrade") != "" {
-			m.echo(w, id)
+			m.echoTunnel(w, id)
 			return
 		}
 		body, err := io.ReadAll(r.Body)
@@ -251,13 +254,13 @@ func (m *mixed) worker(slow time.Duration) http.Handler {
 			return // the client disconnected; otherwise the missing response counts as a failure
 		}
 		if want := r.Header.Get("X-Digest"); want != digest(body) {
-			m.bad("request %s: %d bytes of body with digest %s, sent were %s", id, len(body), digest(body), want)
+			m.recordWrong("request %s: %d bytes of body with digest %s, sent were %s", id, len(body), digest(body), want)
 		}
 		if want := r.Header.Get("X-Trailer-Wanted"); want != "" && r.Trailer.Get("X-Sum") != want {
-			m.bad("request %s: trailer %v, want %s", id, r.Trailer, want)
+			m.recordWrong("request %s: trailer %v, want %s", id, r.Trailer, want)
 		}
-		if r.Method == http.MethodPost && m.posts.note(id) > 1 {
-			m.bad("request %s arrived again", id)
+		if r.Method == http.MethodPost && m.posts.record(id) > 1 {
+			m.recordWrong("request %s arrived again", id)
 		}
 		wait := time.Duration(0)
 		if slow > 0 && rand.IntN(5) == 0 {
@@ -272,7 +275,7 @@ func (m *mixed) worker(slow time.Duration) http.Handler {
 			return
 		}
 		n, _ := strconv.Atoi(r.Header.Get("X-Size"))
-		b := content(id, n)
+		b := bodyFor(id, n)
 		h := w.Header()
 		h.Set("X-Id", id)
 		h.Set("X-Digest", digest(b))
@@ -293,10 +296,10 @@ func (m *mixed) worker(slow time.Duration) http.Handler {
 }
 
 // echoTunnel accepts a WebSocket upgrade and echoes every byte.
-func (m *mixed) echo(w http.ResponseWriter, id string) {
+func (m *mixedLoad) echoTunnel(w http.ResponseWriter, id string) {
 	conn, rw, err := w.(http.Hijacker).Hijack()
 	if err != nil {
-		m.bad("tunnel %s: %v", id, err)
+		m.recordWrong("tunnel %s: %v", id, err)
 		return
 	}
 	defer conn.Close()
@@ -304,21 +307,21 @@ func (m *mixed) echo(w http.ResponseWriter, id string) {
 	io.Copy(conn, rw.Reader)
 }
 
-func (m *mixed) bad(format string, args ...any) {
+func (m *mixedLoad) recordWrong(format string, args ...any) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.wrong = append(m.wrong, fmt.Sprintf(format, args...))
 }
 
 // recordResult counts the result of one request.
-func (m *mixed) result(kind string, err error) {
+func (m *mixedLoad) recordResult(kind string, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var wrong wrongAnswer
+	var wrong wrongResponse
 	switch {
 	case err == nil:
 		m.done[kind]++
-	case err == errLeft:
+	case err == errDisconnected:
 		m.left++
 	case errors.As(err, &wrong):
 		m.wrong = append(m.wrong, kind+" "+err.Error())
@@ -328,32 +331,32 @@ func (m *mixed) result(kind string, err error) {
 }
 
 // wrongResponse is the error for a complete response that does not match its request.
-type wrongAnswer string
+type wrongResponse string
 
-func (w wrongAnswer) Error() string { return string(w) }
+func (w wrongResponse) Error() string { return string(w) }
 
 // errDisconnected means that the client disconnected mid-request on purpose.
-var errLeft = errors.New("left on purpose")
+var errDisconnected = errors.New("left on purpose")
 
 // verifyResponse checks a complete response against the one expected for the request ID.
-func check(id string, resp *http.Response, body []byte, size int) error {
+func verifyResponse(id string, resp *http.Response, body []byte, size int) error {
 	switch {
 	case resp.StatusCode == http.StatusBadGateway, resp.StatusCode == http.StatusServiceUnavailable:
 		return errors.New(id + ": " + resp.Status) // a worker was killed
 	case resp.StatusCode != http.StatusOK:
-		return wrongAnswer(id + ": " + resp.Status)
+		return wrongResponse(id + ": " + resp.Status)
 	case resp.Header.Get("X-Id") != id:
-		return wrongAnswer(fmt.Sprintf("%s got the answer to %q", id, resp.Header.Get("X-Id")))
-	case !bytes.Equal(body, content(id, size)):
-		return wrongAnswer(fmt.Sprintf("%s: %d bytes with digest %s, want %d with %s", id, len(body), digest(body), size, digest(content(id, size))))
+		return wrongResponse(fmt.Sprintf("%s got the answer to %q", id, resp.Header.Get("X-Id")))
+	case !bytes.Equal(body, bodyFor(id, size)):
+		return wrongResponse(fmt.Sprintf("%s: %d bytes with digest %s, want %d with %s", id, len(body), digest(body), size, digest(bodyFor(id, size))))
 	case resp.Trailer != nil && resp.Trailer.Get("X-Sum") != digest(body) && resp.Header.Get("Trailer") != "":
-		return wrongAnswer(fmt.Sprintf("%s: trailer %v", id, resp.Trailer))
+		return wrongResponse(fmt.Sprintf("%s: trailer %v", id, resp.Trailer))
 	}
 	return nil
 }
 
 // readResponse reads a response and its body. A truncated body is an error.
-func readAnswer(r *bufio.Reader, method string) (*http.Response, []byte, error) {
+func readResponse(r *bufio.Reader, method string) (*http.Response, []byte, error) {
 	resp, err := http.ReadResponse(r, &http.Request{Method: method})
 	if err != nil {
 		return nil, nil, err

@@ -17,28 +17,29 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // controlPoller polls the admin and MCMP listeners in the background, each time on a new
 // connection.
-type watchmen struct {
+type controlPoller struct {
 	t       *testing.T
-	c       *cluster
+	c       *e2ekit.Cluster
 	stop    chan struct{}
 	group   sync.WaitGroup
 	asked   atomic.Int64
 	slowest atomic.Int64 // ns
 }
 
-func (c *cluster) watchmen(t *testing.T) *watchmen {
-	w := &watchmen{t: t, c: c, stop: make(chan struct{})}
+func startControlPoller(c *e2ekit.Cluster, t *testing.T) *controlPoller {
+	w := &controlPoller{t: t, c: c, stop: make(chan struct{})}
 	r := c.Replicas[0]
 	for _, ask := range []func(*http.Client) error{
-		func(h *http.Client) error { return answered(h, http.MethodGet, "http://"+r.Admin+"/api/v1/status") },
-		func(h *http.Client) error { return answered(h, "INFO", "http://"+r.MCMP+"/") },
+		func(h *http.Client) error { return expectOK(h, http.MethodGet, "http://"+r.Admin+"/api/v1/status") },
+		func(h *http.Client) error { return expectOK(h, "INFO", "http://"+r.MCMP+"/") },
 	} {
 		w.group.Go(func() {
-			h := &http.Client{Timeout: patience, Transport: &http.Transport{DisableKeepAlives: true}}
+			h := &http.Client{Timeout: e2ekit.Timeout, Transport: &http.Transport{DisableKeepAlives: true}}
 			for {
 				began := time.Now()
 				if err := ask(h); err != nil {
@@ -58,7 +59,7 @@ func (c *cluster) watchmen(t *testing.T) *watchmen {
 	return w
 }
 
-func answered(h *http.Client, method, url string) error {
+func expectOK(h *http.Client, method, url string) error {
 	r, err := http.NewRequest(method, url, nil)
 	if err != nil {
 		return err
@@ -75,7 +76,7 @@ func answered(h *http.Client, method, url string) error {
 }
 
 // finish stops the polling, checks the slowest response time and returns a summary.
-func (w *watchmen) leave() string {
+func (w *controlPoller) finish() string {
 	close(w.stop)
 	w.group.Wait()
 	slowest := time.Duration(w.slowest.Load())
@@ -86,12 +87,12 @@ func (w *watchmen) leave() string {
 }
 
 // burstResult counts the outcomes of a burst of connections.
-type crowded struct {
+type burstResult struct {
 	served, refused, closed, waiting int // status 200; status 503; closed without a response; timed out
 	other                            []string
 }
 
-func (y *crowded) String() string {
+func (y *burstResult) String() string {
 	s := fmt.Sprintf("%d served, %d told 503, %d closed, %d still waiting", y.served, y.refused, y.closed, y.waiting)
 	if len(y.other) > 0 {
 		s += fmt.Sprintf(", %d others: %s", len(y.other), y.other[0])
@@ -101,7 +102,7 @@ func (y *crowded) String() string {
 
 // connectBurst sends one request on each of n connections and keeps those that were served open. A
 // response must arrive within limit.
-func crowdIn(t *testing.T, addr, path string, n int, limit time.Duration) (y crowded, kept []*visitor) {
+func connectBurst(t *testing.T, addr, path string, n int, limit time.Duration) (y burstResult, kept []*localcluster.User) {
 	t.Helper()
 	var mu sync.Mutex
 	var group sync.WaitGroup
@@ -148,14 +149,14 @@ func crowdIn(t *testing.T, addr, path string, n int, limit time.Duration) (y cro
 
 // checkNotSpinning fails the test if replica 0 uses more than a fifth of a CPU while nearly idle.
 // Timers and the controlPoller need far less.
-func (c *cluster) calm(t *testing.T, when string) {
+func checkNotSpinning(c *e2ekit.Cluster, t *testing.T, when string) {
 	t.Helper()
 	const window = time.Second
 	best := window
 	for range 3 {
-		before := c.cpu(0)
+		before := c.CPUTime(0)
 		time.Sleep(window)
-		best = min(best, c.cpu(0)-before)
+		best = min(best, c.CPUTime(0)-before)
 		if best <= window/5 {
 			break
 		}
@@ -167,11 +168,11 @@ func (c *cluster) calm(t *testing.T, when string) {
 }
 
 // waitServing waits until a new client is served again.
-func (c *cluster) recovers(t *testing.T) {
+func waitServing(c *e2ekit.Cluster, t *testing.T) {
 	t.Helper()
 	began := time.Now()
-	waitFor(t, patience, "a new user to be served", func() error {
-		status, _, err := get(c.Replicas[0].Traffic, "/shop/", "")
+	e2ekit.WaitFor(t, e2ekit.Timeout, "a new user to be served", func() error {
+		status, _, err := e2ekit.Get(c.Replicas[0].Traffic, "/shop/", "")
 		if err == nil && status != http.StatusOK {
 			err = fmt.Errorf("status %d", status)
 		}
@@ -181,18 +182,18 @@ func (c *cluster) recovers(t *testing.T) {
 }
 
 // A client above limits.connections gets a 503 response or is disconnected. It is never queued.
-func TestConnectionsAtTheLimit(t *testing.T) {
+func TestConnectionsAboveLimitAreRefused(t *testing.T) {
 	const limit, comers = 100, 400
-	c := prepare(t, clusterConfig{Replicas: 1, Set: []string{fmt.Sprintf("traffic.limits.connections=%d", limit)}})
-	c.startAll()
-	c.origin("w1", answerHello, "/shop")
-	w := c.watchmen(t)
-	y, kept := crowdIn(t, c.Replicas[0].Traffic, "/shop/", comers, patience)
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{fmt.Sprintf("traffic.limits.connections=%d", limit)}})
+	c.StartAll()
+	startOrigin(c, "w1", helloHandler, "/shop")
+	w := startControlPoller(c, t)
+	y, kept := connectBurst(t, c.Replicas[0].Traffic, "/shop/", comers, e2ekit.Timeout)
 	t.Logf("figure: %d connections at a limit of %d: %s", comers, limit, &y)
 	if y.served < limit || y.served > limit+limit/10+2 || y.refused == 0 || y.waiting > 0 || len(y.other) > 0 {
 		t.Errorf("want about %d served, and the others refused: %s", limit, &y)
 	}
-	c.calm(t, "at the limit of connections")
+	checkNotSpinning(c, t, "at the limit of connections")
 	// Accepted clients are still served.
 	for _, me := range kept {
 		if resp, _, err := me.Send(http.MethodGet, "GET /shop/ HTTP/1.1\r\nHost: localhost\r\n\r\n"); err != nil || resp.StatusCode != http.StatusOK {
@@ -202,16 +203,16 @@ func TestConnectionsAtTheLimit(t *testing.T) {
 	for _, me := range kept {
 		me.HangUp()
 	}
-	c.recovers(t)
-	t.Logf("figure: %s", w.leave())
+	waitServing(c, t)
+	t.Logf("figure: %s", w.finish())
 }
 
 // fileLimitWrapper writes a script that runs quorate with the given open-file limit, and returns
 // its path.
-func limited(t *testing.T, files int) (script string) {
+func fileLimitWrapper(t *testing.T, files int) (script string) {
 	t.Helper()
 	script = filepath.Join(t.TempDir(), "limited")
-	if err := os.WriteFile(script, fmt.Appendf(nil, "#!/bin/sh\nulimit -n %d || exit 1\nexec '%s' \"$@\"\n", files, binary), 0o700); err != nil {
+	if err := os.WriteFile(script, fmt.Appendf(nil, "#!/bin/sh\nulimit -n %d || exit 1\nexec '%s' \"$@\"\n", files, e2ekit.Binary), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	return script
@@ -219,32 +220,32 @@ func limited(t *testing.T, files int) (script string) {
 
 // A replica with a low open-file limit lowers its connection limit, so that descriptors remain for
 // the admin API even if every client needs a worker connection.
-func TestFewOpenFiles(t *testing.T) {
+func TestLowFileLimitLowersConnectionLimit(t *testing.T) {
 	const files, comers = 256, 400
-	c := prepare(t, clusterConfig{Replicas: 1, Program: limited(t, files)})
-	c.startAll()
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Program: fileLimitWrapper(t, files)})
+	c.StartAll()
 	release := make(chan struct{})
-	c.origin("w1", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	startOrigin(c, "w1", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		select {
 		case <-release:
 		case <-r.Context().Done():
 		}
 		io.WriteString(w, "hello\n")
 	}), "/shop")
-	w := c.watchmen(t)
-	var y crowded
-	var kept []*visitor
+	w := startControlPoller(c, t)
+	var y burstResult
+	var kept []*localcluster.User
 	var group sync.WaitGroup
-	group.Go(func() { y, kept = crowdIn(t, c.Replicas[0].Traffic, "/shop/", comers, patience) })
+	group.Go(func() { y, kept = connectBurst(t, c.Replicas[0].Traffic, "/shop/", comers, e2ekit.Timeout) })
 	limit := connectionsFor(files)
-	waitFor(t, patience, "a busy replica", func() error {
-		if n := c.status(0).Traffic.InFlight; int(n) < limit {
+	e2ekit.WaitFor(t, e2ekit.Timeout, "a busy replica", func() error {
+		if n := c.Status(0).Traffic.InFlight; int(n) < limit {
 			return fmt.Errorf("%d in flight", n)
 		}
 		return nil
 	})
-	most := c.descriptors(0)
-	c.calm(t, fmt.Sprintf("with %d descriptors of %d, a worker's for each user", most, files))
+	most := c.OpenFDs(0)
+	checkNotSpinning(c, t, fmt.Sprintf("with %d descriptors of %d, a worker's for each user", most, files))
 	close(release)
 	group.Wait()
 	t.Logf("figure: %d connections with %d open files (%d connections): %s", comers, files, limit, &y)
@@ -254,23 +255,23 @@ func TestFewOpenFiles(t *testing.T) {
 	for _, me := range kept {
 		me.HangUp()
 	}
-	c.recovers(t)
-	t.Logf("figure: %s", w.leave())
-	if lines := c.logLines(0, "cannot accept connections"); len(lines) > 0 {
+	waitServing(c, t)
+	t.Logf("figure: %s", w.finish())
+	if lines := c.LogLines(0, "cannot accept connections"); len(lines) > 0 {
 		t.Errorf("it came to the limit of open files: %v", lines[0])
 	}
 }
 
 // Many clients send a TLS ClientHello at the same time and then stall.
-func TestManyHellos(t *testing.T) { manyHellos(t, 1000, 2*time.Second) }
+func TestStalledTLSHandshakesAreClosed(t *testing.T) { testStalledHandshakes(t, 1000, 2*time.Second) }
 
 // clientHello returns the first TLS record that a client sends.
-func hello(t *testing.T) []byte {
+func clientHello(t *testing.T) []byte {
 	t.Helper()
 	a, b := net.Pipe()
 	defer b.Close()
 	go tls.Client(a, &tls.Config{ServerName: "lb.example", NextProtos: []string{"h2", "http/1.1"}}).Handshake()
-	b.SetDeadline(time.Now().Add(patience))
+	b.SetDeadline(time.Now().Add(e2ekit.Timeout))
 	head := make([]byte, 5)
 	if _, err := io.ReadFull(b, head); err != nil {
 		t.Fatal(err)
@@ -282,21 +283,21 @@ func hello(t *testing.T) []byte {
 	return append(head, rest...)
 }
 
-func manyHellos(t *testing.T, n int, header time.Duration) {
-	cert, key := certificate(t, "lb.example")
-	c := prepare(t, clusterConfig{Replicas: 1, Set: []string{
+func testStalledHandshakes(t *testing.T, n int, header time.Duration) {
+	cert, key := e2ekit.WriteCertificate(t, "lb.example")
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{
 		"traffic.listeners[0].tls.cert_file=" + cert, "traffic.listeners[0].tls.key_file=" + key,
 		"traffic.timeouts.header=" + header.String(),
 	}})
-	if files := openFiles(t); files < n+1000 {
+	if files := openFileLimit(t); files < n+1000 {
 		t.Logf("figure: the limit of open files, %d, allows fewer than %d hellos", files, n)
 		n = files / 2
 	}
-	c.startAll()
-	c.origin("w1", answerHello, "/shop")
-	first := hello(t)
-	w := c.watchmen(t)
-	before := c.cpu(0)
+	c.StartAll()
+	startOrigin(c, "w1", helloHandler, "/shop")
+	first := clientHello(t)
+	w := startControlPoller(c, t)
+	before := c.CPUTime(0)
 	began := time.Now()
 	var mu sync.Mutex
 	var conns []net.Conn
@@ -305,7 +306,7 @@ func manyHellos(t *testing.T, n int, header time.Duration) {
 	for range 16 {
 		group.Go(func() {
 			for range queue {
-				conn, err := net.DialTimeout("tcp", c.Replicas[0].Traffic, patience)
+				conn, err := net.DialTimeout("tcp", c.Replicas[0].Traffic, e2ekit.Timeout)
 				if err != nil {
 					t.Error(err)
 					continue
@@ -330,7 +331,7 @@ func manyHellos(t *testing.T, n int, header time.Duration) {
 		group.Go(func() {
 			head := make([]byte, 1)
 			for k := i; k < len(conns); k += 64 {
-				conns[k].SetDeadline(time.Now().Add(patience))
+				conns[k].SetDeadline(time.Now().Add(e2ekit.Timeout))
 				switch _, err := io.ReadFull(conns[k], head); {
 				case err == nil && head[0] == 22:
 					shaken.Add(1)
@@ -345,19 +346,19 @@ func manyHellos(t *testing.T, n int, header time.Duration) {
 	group.Wait()
 	t.Logf("figure: %d TLS hellos came within %s: %d answered, %d closed, %d got nothing, after %s; %s of processors each",
 		n, came.Round(time.Millisecond), shaken.Load(), closed.Load(), silent.Load(), time.Since(began).Round(time.Millisecond),
-		((c.cpu(0) - before) / time.Duration(n)).Round(time.Microsecond))
+		((c.CPUTime(0) - before) / time.Duration(n)).Round(time.Microsecond))
 	if silent.Load() > 0 || shaken.Load() == 0 {
 		t.Errorf("%d hellos got nothing", silent.Load())
 	}
 	// The clients send nothing more, so they are disconnected when the header timeout expires.
-	waitFor(t, patience, "clients that go no further to be closed", func() error {
-		if n := c.status(0).Traffic.ClientConnections; n > 0 {
+	e2ekit.WaitFor(t, e2ekit.Timeout, "clients that go no further to be closed", func() error {
+		if n := c.Status(0).Traffic.ClientConnections; n > 0 {
 			return fmt.Errorf("%d connections", n)
 		}
 		return nil
 	})
-	c.calm(t, "after the hellos")
-	t.Logf("figure: %s", w.leave())
+	checkNotSpinning(c, t, "after the hellos")
+	t.Logf("figure: %s", w.finish())
 	for _, conn := range conns {
 		conn.Close()
 	}
@@ -366,7 +367,7 @@ func manyHellos(t *testing.T, n int, header time.Duration) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(patience))
+	conn.SetDeadline(time.Now().Add(e2ekit.Timeout))
 	io.WriteString(conn, "GET /shop/ HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
 	if b, err := io.ReadAll(conn); err != nil || !bytes.HasSuffix(b, []byte("hello\n")) {
 		t.Errorf("afterwards: %q %v", b, err)

@@ -13,6 +13,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // BenchmarkRegistrations concurrently registers 1,000 workers with 50 contexts each through three
@@ -22,14 +25,14 @@ func BenchmarkRegistrations(b *testing.B) {
 	const workers, contexts = 1000, 50
 	for range b.N {
 		b.StopTimer()
-		c := prepare(b, clusterConfig{Set: []string{
+		c := e2ekit.NewCluster(b, localcluster.Config{Set: []string{
 			"mcmp.rate.per_source=0",     // all messages come from one address
 			"cluster.raft_multiplier=10", // a busy host must not cause an election
 		}})
-		c.startAll()
-		ports := probed(b, workers)
+		c.StartAll()
+		ports := startProbeResponders(b, workers)
 		syncs := syncsPerSecond(b, filepath.Join(c.Dir, "sync"))
-		before := c.cpus()
+		before := totalCPUTime(c)
 		b.Logf("pids of the replicas, for perf: %d %d %d", c.Replicas[0].PID(), c.Replicas[1].PID(), c.Replicas[2].PID())
 
 		var again atomic.Int64
@@ -38,11 +41,11 @@ func BenchmarkRegistrations(b *testing.B) {
 		began := time.Now()
 		for i := range workers {
 			group.Go(func() {
-				w := registrant{name: fmt.Sprintf("w%d", i), address: c.Replicas[i%len(c.Replicas)].MCMP, again: &again}
+				w := registrant{name: fmt.Sprintf("w%d", i), address: c.Replicas[i%len(c.Replicas)].MCMP, retries: &again}
 				defer w.close()
-				err := w.tell("CONFIG", configOf(w.name, ports[i]))
+				err := w.send("CONFIG", e2ekit.ConfigBody(w.name, ports[i]))
 				for n := 0; n < contexts && err == nil; n++ {
-					err = w.tell("ENABLE-APP", appOf(w.name, fmt.Sprintf("/app%d", n)))
+					err = w.send("ENABLE-APP", e2ekit.AppBody(w.name, fmt.Sprintf("/app%d", n)))
 				}
 				if err != nil {
 					b.Error(err)
@@ -56,16 +59,16 @@ func BenchmarkRegistrations(b *testing.B) {
 		rate := workers * (contexts + 1) / took.Seconds()
 		b.ReportMetric(rate, "registrations/s")
 		b.ReportMetric(syncs, "fdatasync/s")
-		b.ReportMetric(float64((c.cpus()-before).Microseconds())/(workers*(contexts+1)), "replicas'-cpu-µs/registration")
+		b.ReportMetric(float64((totalCPUTime(c)-before).Microseconds())/(workers*(contexts+1)), "replicas'-cpu-µs/registration")
 		b.ReportMetric(float64(again.Load()), "repeated")
-		c.sameState()
+		checkSameState(c)
 		for i, r := range c.Replicas {
-			if s := c.status(i).Workers; s.Total != workers || s.Contexts != workers*contexts {
+			if s := c.Status(i).Workers; s.Total != workers || s.Contexts != workers*contexts {
 				b.Errorf("%s has %d workers with %d contexts", r.Name, s.Total, s.Contexts)
 			}
 		}
 		for i := range c.Replicas {
-			c.stop(i)
+			c.StopReplica(i)
 		}
 		b.StartTimer()
 	}
@@ -73,7 +76,7 @@ func BenchmarkRegistrations(b *testing.B) {
 
 // startProbeResponders opens n ports that respond to health checks as cheaply as possible. Real
 // workers run on other hosts and take no CPU time from the replicas.
-func probed(b *testing.B, n int) (ports []int) {
+func startProbeResponders(b *testing.B, n int) (ports []int) {
 	b.Helper()
 	for range n {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -98,9 +101,9 @@ func probed(b *testing.B, n int) (ports []int) {
 }
 
 // totalCPUTime returns the CPU time used by all replicas.
-func (c *cluster) cpus() (sum time.Duration) {
+func totalCPUTime(c *e2ekit.Cluster) (sum time.Duration) {
 	for i := range c.Replicas {
-		sum += c.cpu(i)
+		sum += c.CPUTime(i)
 	}
 	return sum
 }
@@ -110,7 +113,7 @@ type registrant struct {
 	name, address string
 	conn          net.Conn
 	read          *bufio.Reader
-	again         *atomic.Int64
+	retries       *atomic.Int64
 }
 
 func (w *registrant) close() {
@@ -120,8 +123,8 @@ func (w *registrant) close() {
 }
 
 // send retries one message until it is acknowledged.
-func (w *registrant) tell(command, body string) error {
-	for end := time.Now().Add(patience); ; w.again.Add(1) {
+func (w *registrant) send(command, body string) error {
+	for end := time.Now().Add(e2ekit.Timeout); ; w.retries.Add(1) {
 		if w.conn == nil {
 			conn, err := net.Dial("tcp", w.address)
 			if err != nil {
@@ -132,7 +135,7 @@ func (w *registrant) tell(command, body string) error {
 		if _, err := fmt.Fprintf(w.conn, "%s / HTTP/1.1\r\nHost: lb\r\nContent-Length: %d\r\n\r\n%s", command, len(body), body); err != nil {
 			return err
 		}
-		head, err := w.answer()
+		head, err := w.readReply()
 		if err != nil || strings.HasPrefix(head, "HTTP/1.1 200 ") {
 			return err
 		}
@@ -146,7 +149,7 @@ func (w *registrant) tell(command, body string) error {
 }
 
 // readReply reads a reply and returns its status line and headers.
-func (w *registrant) answer() (head string, err error) {
+func (w *registrant) readReply() (head string, err error) {
 	body := 0
 	for !strings.HasSuffix(head, "\r\n\r\n") {
 		line, err := w.read.ReadSlice('\n')

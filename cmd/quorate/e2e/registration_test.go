@@ -2,8 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"regexp"
 	"slices"
@@ -13,70 +11,35 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
-
-// StartStubWorkers starts one web server on n ports, each of which acts as a worker, and returns
-// the ports. The X-Worker response header holds the address that received the request.
-func farm(t testing.TB, n int) (ports []int) {
-	t.Helper()
-	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("X-Worker", r.Context().Value(http.LocalAddrContextKey).(net.Addr).String())
-		io.WriteString(w, "farm\n")
-	})}
-	var group sync.WaitGroup
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		ports = append(ports, l.Addr().(*net.TCPAddr).Port)
-		group.Go(func() { server.Serve(l) })
-	}
-	t.Cleanup(func() {
-		server.Close()
-		group.Wait()
-	})
-	return ports
-}
-
-// ConfigBody returns the body of a CONFIG message. It matches what mcmp/client sends, because the
-// workers share a balancer and each CONFIG overwrites the balancer's settings.
-func configOf(name string, port int) string {
-	return fmt.Sprintf("JVMRoute=%s&Host=127.0.0.1&Port=%d&StickySessionForce=No&Type=http", name, port)
-}
-
-func appOf(name, path string) string {
-	return fmt.Sprintf("JVMRoute=%s&Alias=localhost&Context=%s", name, path)
-}
-
-func loadOf(name string, n int) string { return fmt.Sprintf("JVMRoute=%s&Load=%d", name, n) }
 
 // Once a registration is acknowledged, the acknowledging replica routes by it immediately, and the
 // others after the leader's next message, within 50 ms. The test checks the median, because on a
 // busy host some replica is always waiting for a CPU.
 func TestRegistrationIsRoutedByAll(t *testing.T) {
-	c := startCluster(t)
-	const limit = slowdown * 50 * time.Millisecond
-	if median := c.registrations(); median > limit {
+	c := e2ekit.StartCluster(t)
+	limit := e2ekit.Scale(50 * time.Millisecond)
+	if median := measureRegistrationLag(c); median > limit {
 		t.Errorf("half of the registrations took %s or more, want at most %s", median, limit)
 	}
-	c.sameState()
+	checkSameState(c)
 }
 
 // measureRegistrationLag makes 500 registrations, three at a time and each through one replica. It
 // returns the median time from the acknowledgement until another replica routes by the
 // registration.
-func (c *cluster) registrations() time.Duration {
+func measureRegistrationLag(c *e2ekit.Cluster) time.Duration {
 	const events = 500
-	c.t.Helper()
-	ports := farm(c.t, events/5)
+	c.T.Helper()
+	ports := e2ekit.StartStubWorkers(c.T, events/5)
 	var mu sync.Mutex
 	var late []time.Duration
 	var slowest time.Duration
 	var group sync.WaitGroup
 	for at := range c.Replicas {
 		group.Go(func() {
-			asks := make([]*visitor, len(c.Replicas))
+			asks := make([]*localcluster.User, len(c.Replicas))
 			for i, r := range c.Replicas {
 				asks[i] = localcluster.NewUser(r.Traffic)
 				defer asks[i].HangUp()
@@ -87,9 +50,9 @@ func (c *cluster) registrations() time.Duration {
 					if k%len(c.Replicas) != at {
 						continue
 					}
-					took, lags, err := c.register(at, asks, fmt.Sprintf("r%d", k), ports[k], n)
+					took, lags, err := registerAndWait(c, at, asks, fmt.Sprintf("r%d", k), ports[k], n)
 					if err != nil {
-						c.t.Error(err)
+						c.T.Error(err)
 						return
 					}
 					mu.Lock()
@@ -102,11 +65,11 @@ func (c *cluster) registrations() time.Duration {
 	}
 	group.Wait()
 	if len(late) != 2*events {
-		c.t.Fatalf("%d of %d registrations arrived", len(late)/2, events)
+		c.T.Fatalf("%d of %d registrations arrived", len(late)/2, events)
 	}
 	slices.Sort(late)
 	median := late[len(late)/2]
-	c.t.Logf("figure: %d registrations at one replica: routed there by the next request, by the others after p50 %s, p99 %s, at most %s; slowest acknowledgement %s",
+	c.T.Logf("figure: %d registrations at one replica: routed there by the next request, by the others after p50 %s, p99 %s, at most %s; slowest acknowledgement %s",
 		events, median.Round(10*time.Microsecond), late[len(late)*99/100].Round(10*time.Microsecond), late[len(late)-1].Round(10*time.Microsecond), slowest.Round(time.Millisecond))
 	return median
 }
@@ -114,18 +77,18 @@ func (c *cluster) registrations() time.Duration {
 // registerAndWait makes one registration through replica at: the worker itself if n is 0, and
 // otherwise its nth additional context. It returns the acknowledgement time and the lags of the
 // other replicas.
-func (c *cluster) register(at int, asks []*visitor, name string, port, n int) (took time.Duration, lags []time.Duration, err error) {
+func registerAndWait(c *e2ekit.Cluster, at int, asks []*localcluster.User, name string, port, n int) (took time.Duration, lags []time.Duration, err error) {
 	path := fmt.Sprintf("/%s-%d", name, n)
-	messages := [][2]string{{"ENABLE-APP", appOf(name, path)}}
+	messages := [][2]string{{"ENABLE-APP", e2ekit.AppBody(name, path)}}
 	if n == 0 {
-		messages = [][2]string{{"CONFIG", configOf(name, port)}, messages[0], {"STATUS", loadOf(name, 100)}}
+		messages = [][2]string{{"CONFIG", e2ekit.ConfigBody(name, port)}, messages[0], {"STATUS", e2ekit.StatusBody(name, 100)}}
 	}
 	for _, m := range messages {
-		a, err := trySend(c.Replicas[at].MCMP, m[0], "/", m[1])
-		for end := time.Now().Add(patience); err == nil && a.Type == "MEM" && time.Now().Before(end); {
+		a, err := e2ekit.TrySendMCMP(c.Replicas[at].MCMP, m[0], "/", m[1])
+		for end := time.Now().Add(e2ekit.Timeout); err == nil && a.Type == "MEM" && time.Now().Before(end); {
 			// Replicas that are starved of CPU for seconds lose their leader. Retry, as a worker
 			// would.
-			a, err = trySend(c.Replicas[at].MCMP, m[0], "/", m[1])
+			a, err = e2ekit.TrySendMCMP(c.Replicas[at].MCMP, m[0], "/", m[1])
 		}
 		if err != nil {
 			return 0, nil, err
@@ -140,7 +103,7 @@ func (c *cluster) register(at int, asks []*visitor, name string, port, n int) (t
 	errs := make([]error, len(asks))
 	var group sync.WaitGroup
 	for i, me := range asks {
-		group.Go(func() { all[i], errs[i] = routed(me, path+"/", i == at, told) })
+		group.Go(func() { all[i], errs[i] = timeUntilRouted(me, path+"/", i == at, told) })
 	}
 	group.Wait()
 	for i := range asks {
@@ -153,8 +116,8 @@ func (c *cluster) register(at int, asks []*visitor, name string, port, n int) (t
 
 // timeUntilRouted requests path until the response is 200, and returns how long after since that
 // request was sent. If once is true, the first response must be 200.
-func routed(me *visitor, path string, once bool, since time.Time) (time.Duration, error) {
-	for end := since.Add(patience); ; time.Sleep(2 * time.Millisecond) {
+func timeUntilRouted(me *localcluster.User, path string, once bool, since time.Time) (time.Duration, error) {
+	for end := since.Add(e2ekit.Timeout); ; time.Sleep(2 * time.Millisecond) {
 		sent := time.Now()
 		_, err := me.Ask(path)
 		if err == nil {
@@ -166,40 +129,40 @@ func routed(me *visitor, path string, once bool, since time.Time) (time.Duration
 	}
 }
 
-var counters = regexp.MustCompile(`(Elected|Read|Transfered|Connected): \d+`)
+var counterPattern = regexp.MustCompile(`(Elected|Read|Transfered|Connected): \d+`)
 
 // checkSameState checks that the running replicas have the same state hash at the same index, and
 // the same INFO output apart from local counters.
-func (c *cluster) sameState() {
-	c.t.Helper()
+func checkSameState(c *e2ekit.Cluster) {
+	c.T.Helper()
 	var infos []string
-	waitFor(c.t, patience, "equal indexes", func() error {
+	e2ekit.WaitFor(c.T, e2ekit.Timeout, "equal indexes", func() error {
 		infos = nil
 		index, hash := uint64(0), ""
 		for i, r := range c.Replicas {
 			if !r.Running() {
 				continue
 			}
-			infos = append(infos, counters.ReplaceAllString(c.info(i), "$1: -"))
-			s, err := c.ask(i)
+			infos = append(infos, counterPattern.ReplaceAllString(c.Info(i), "$1: -"))
+			s, err := c.TryStatus(i)
 			switch {
 			case err != nil:
 				return err
 			case len(s.Replica.StateHash) != 32:
-				c.t.Fatalf("%s: state hash %q", r.Name, s.Replica.StateHash)
+				c.T.Fatalf("%s: state hash %q", r.Name, s.Replica.StateHash)
 			case hash == "":
 				index, hash = s.Replica.AppliedIndex, s.Replica.StateHash
 			case s.Replica.AppliedIndex != index:
 				return fmt.Errorf("%s is at %d, another at %d", r.Name, s.Replica.AppliedIndex, index)
 			case s.Replica.StateHash != hash:
-				c.t.Fatalf("index %d: %s has state %s, another %s", index, r.Name, s.Replica.StateHash, hash)
+				c.T.Fatalf("index %d: %s has state %s, another %s", index, r.Name, s.Replica.StateHash, hash)
 			}
 		}
-		c.t.Logf("figure: INFO of %d bytes equal on %d replicas but for counters: %v; state %s at index %d on all", len(infos[0]), len(infos), allEqual(infos), hash, index)
+		c.T.Logf("figure: INFO of %d bytes equal on %d replicas but for counters: %v; state %s at index %d on all", len(infos[0]), len(infos), allEqual(infos), hash, index)
 		return nil
 	})
 	if !allEqual(infos) {
-		c.t.Errorf("INFO differs:\n%s", infos)
+		c.T.Errorf("INFO differs:\n%s", infos)
 	}
 }
 
@@ -214,39 +177,39 @@ func allEqual(s []string) bool {
 
 // A worker sends the same message to every proxy that it knows. The replicas form one cluster, so
 // only the first copy changes the state.
-func TestSameMessageThroughThreeReplicas(t *testing.T) {
+func TestDuplicateMessageChangesStateOnce(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t)
-	port := farm(t, 1)[0]
+	c := e2ekit.StartCluster(t)
+	port := e2ekit.StartStubWorkers(t, 1)[0]
 	// An election adds Raft's own entries, so the index is meaningful only within a term.
 	index := func() (last, term uint64) {
 		t.Helper()
 		for i := range c.Replicas {
-			s := c.status(i)
+			s := c.Status(i)
 			last, term = max(last, s.Replica.AppliedIndex), max(term, s.Cluster.Term)
 		}
 		return last, term
 	}
 	changes := func(msg string) (n []int) {
 		for i := range c.Replicas {
-			n = append(n, len(c.logLines(i, msg)))
+			n = append(n, len(c.LogLines(i, msg)))
 		}
 		return n
 	}
 
 	// Sent sequentially, only the first copy creates a log entry.
 	for _, m := range []struct{ command, body, event string }{
-		{"CONFIG", configOf("w1", port), "worker registered"},
-		{"ENABLE-APP", appOf("w1", "/shop"), "context enabled"},
-		{"STATUS", loadOf("w1", 80), "worker changed"},
-		{"STATUS", loadOf("w1", 40), "worker changed"},
-		{"DISABLE-APP", appOf("w1", "/shop"), "context disabled"},
-		{"STOP-APP", appOf("w1", "/shop"), "context stopped"},
+		{"CONFIG", e2ekit.ConfigBody("w1", port), "worker registered"},
+		{"ENABLE-APP", e2ekit.AppBody("w1", "/shop"), "context enabled"},
+		{"STATUS", e2ekit.StatusBody("w1", 80), "worker changed"},
+		{"STATUS", e2ekit.StatusBody("w1", 40), "worker changed"},
+		{"DISABLE-APP", e2ekit.AppBody("w1", "/shop"), "context disabled"},
+		{"STOP-APP", e2ekit.AppBody("w1", "/shop"), "context stopped"},
 	} {
 		before, term := index()
 		events := changes(m.event)
 		for i, r := range c.Replicas {
-			mustSend(t, r.MCMP, m.command, "/", m.body)
+			e2ekit.MustSendMCMP(t, r.MCMP, m.command, "/", m.body)
 			got, now := index()
 			if got != before+1 && now == term {
 				t.Errorf("%s through %d replicas: index %d -> %d, want one entry", m.command, i+1, before, got)
@@ -272,14 +235,14 @@ func TestSameMessageThroughThreeReplicas(t *testing.T) {
 		for _, r := range c.Replicas {
 			group.Go(func() {
 				<-start
-				if a, err := trySend(r.MCMP, "ENABLE-APP", "/", appOf("w1", path)); err != nil || a.Status != 200 {
+				if a, err := e2ekit.TrySendMCMP(r.MCMP, "ENABLE-APP", "/", e2ekit.AppBody("w1", path)); err != nil || a.Status != 200 {
 					t.Errorf("ENABLE-APP %s at %s: %v, %v", path, r.Name, a, err)
 				}
 			})
 		}
 		close(start)
 		group.Wait()
-		last := c.status(0).LastChange
+		last := c.Status(0).LastChange
 		if last == nil || last.Op != "ENABLE" || last.Context != path {
 			t.Errorf("last change %+v, want ENABLE %s", last, path)
 		}
@@ -287,7 +250,7 @@ func TestSameMessageThroughThreeReplicas(t *testing.T) {
 		entries += after - before
 		for i, r := range c.Replicas {
 			events := 0
-			for _, line := range c.logLines(i, "context enabled") {
+			for _, line := range c.LogLines(i, "context enabled") {
 				if line["context"] == path {
 					events++
 				}
@@ -296,7 +259,7 @@ func TestSameMessageThroughThreeReplicas(t *testing.T) {
 				t.Errorf("%s: %d events at %s, want 1", path, events, r.Name)
 			}
 			found := 0
-			for _, x := range c.workerAt(i, "w1").Contexts {
+			for _, x := range c.WorkerAt(i, "w1").Contexts {
 				if x.Path == path && x.Status == "ENABLED" {
 					found++
 				}
@@ -307,5 +270,5 @@ func TestSameMessageThroughThreeReplicas(t *testing.T) {
 		}
 	}
 	t.Logf("figure: %d messages through 3 replicas at once: one record and one event each, %d entries", rounds, entries)
-	c.sameState()
+	checkSameState(c)
 }

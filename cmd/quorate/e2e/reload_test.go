@@ -1,7 +1,5 @@
 package e2e
 
-// This file tests the effects of a configuration reload on clients.
-
 import (
 	"bufio"
 	"bytes"
@@ -21,38 +19,42 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
+// This file tests the effects of a configuration reload on clients.
+
 // signalReplica sends a signal to the first replica.
-func (c *cluster) signal(s syscall.Signal) {
-	c.t.Helper()
+func signalReplica(c *e2ekit.Cluster, s syscall.Signal) {
+	c.T.Helper()
 	if err := c.Replicas[0].Process().Signal(s); err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 }
 
 // reloadWith inserts lines, each of the form "section:\nline", into the first replica's
 // configuration file, sends SIGHUP and waits for the reload. It returns the changed keys and those
 // that need a restart.
-func (c *cluster) reload(lines ...string) (changed, restart []any) {
-	c.t.Helper()
+func reloadWith(c *e2ekit.Cluster, lines ...string) (changed, restart []any) {
+	c.T.Helper()
 	r := c.Replicas[0]
 	text, err := os.ReadFile(r.File)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	for _, l := range lines {
 		section, line, _ := strings.Cut(l, ":\n")
 		text = bytes.Replace(text, []byte(section+":\n"), []byte(section+":\n  "+line+"\n"), 1)
 	}
-	c.write(r.File, string(text))
-	before := len(c.logLines(0, "configuration reloaded"))
-	c.signal(syscall.SIGHUP)
-	waitFor(c.t, patience, "the reload", func() error {
-		all := c.logLines(0, "configuration reloaded")
+	c.WriteFile(r.File, string(text))
+	before := len(c.LogLines(0, "configuration reloaded"))
+	signalReplica(c, syscall.SIGHUP)
+	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the reload", func() error {
+		all := c.LogLines(0, "configuration reloaded")
 		if len(all) == before {
-			return errors.New(c.lastLine(0))
+			return errors.New(c.LastLogLine(0))
 		}
 		changed, restart = all[before]["changed"].([]any), all[before]["needs_restart"].([]any)
 		return nil
@@ -61,14 +63,14 @@ func (c *cluster) reload(lines ...string) (changed, restart []any) {
 }
 
 // sendRaw sends a request verbatim and returns the status line and headers of the response.
-func exchange(t *testing.T, address, text string) string {
+func sendRaw(t *testing.T, address, text string) string {
 	t.Helper()
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(patience))
+	conn.SetDeadline(time.Now().Add(e2ekit.Timeout))
 	if _, err := io.WriteString(conn, text); err != nil {
 		t.Fatal(err)
 	}
@@ -81,9 +83,9 @@ func exchange(t *testing.T, address, text string) string {
 }
 
 // waitAccessLog waits for the access log entry with the given path and returns it.
-func (c *cluster) accessed(path string) (line map[string]any) {
-	c.t.Helper()
-	waitFor(c.t, patience, "the access log's line for "+path, func() error {
+func waitAccessLog(c *e2ekit.Cluster, path string) (line map[string]any) {
+	c.T.Helper()
+	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the access log's line for "+path, func() error {
 		f, err := os.Open(filepath.Join(c.Dir, "lb1-access.log"))
 		if err != nil {
 			return err
@@ -104,58 +106,58 @@ func (c *cluster) accessed(path string) (line map[string]any) {
 }
 
 // Editing shared keys in the file has no effect on a reload or restart, and the replica logs that.
-func TestSharedKeysOfTheFile(t *testing.T) {
+func TestReloadIgnoresSharedKeys(t *testing.T) {
 	t.Parallel()
-	c := prepare(t, clusterConfig{Replicas: 1})
-	c.startAll()
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1})
+	c.StartAll()
 	file := c.Replicas[0].File
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.write(file, string(text)+"\nshared: {no_context_status: 410}\n")
-	if _, restart := c.reload(); len(restart) != 0 {
+	c.WriteFile(file, string(text)+"\nshared: {no_context_status: 410}\n")
+	if _, restart := reloadWith(c); len(restart) != 0 {
 		t.Errorf("%v need a restart", restart)
 	}
-	waitFor(t, patience, "the log to name the key", func() error {
-		for _, line := range c.logLines(0, "shared keys of the file have no effect") {
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the log to name the key", func() error {
+		for _, line := range c.LogLines(0, "shared keys of the file have no effect") {
 			if fmt.Sprint(line["keys"]) == "[shared.no_context_status]" {
 				return nil
 			}
 		}
-		return errors.New(c.lastLine(0))
+		return errors.New(c.LastLogLine(0))
 	})
 }
 
 // The settings of the traffic section apply to the listeners, both at startup and after a reload.
-func TestTrafficSection(t *testing.T) {
+func TestTrafficSettingsApplyAtStartAndReload(t *testing.T) {
 	t.Parallel()
-	cert, key := certificate(t, "shop.example")
-	redirect, proxied, secured := reserve(t), reserve(t), reserve(t)
-	c := prepare(t, clusterConfig{Replicas: 1, Set: []string{
+	cert, key := e2ekit.WriteCertificate(t, "shop.example")
+	redirect, proxied, secured := e2ekit.FreeAddress(t), e2ekit.FreeAddress(t), e2ekit.FreeAddress(t)
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{
 		"traffic.listeners[1].address=" + redirect, "traffic.listeners[1].redirect_to_https=true",
 		"traffic.listeners[2].address=" + proxied, "traffic.listeners[2].proxy_protocol=true",
 		"traffic.listeners[3].address=" + secured, "traffic.listeners[3].tls.cert_file=" + cert, "traffic.listeners[3].tls.key_file=" + key,
 		"traffic.trusted_proxies=127.0.0.0/8",
 		"access_log.fields=user_agent",
 	}})
-	c.startAll()
-	c.worker("w1", "/shop")
-	if code, text, _ := c.quorate(0, "status"); code != 0 || !strings.Contains(text, "\n- lb1 certificate "+cert+" expires in 23h") {
+	c.StartAll()
+	c.StartWorker("w1", "/shop")
+	if code, text, _ := c.RunCLI(0, "status"); code != 0 || !strings.Contains(text, "\n- lb1 certificate "+cert+" expires in 23h") {
 		t.Errorf("a certificate for a day: exit %d\n%s", code, text)
 	}
 
 	_, port, _ := net.SplitHostPort(secured)
 	_, plain, _ := net.SplitHostPort(redirect)
-	head := exchange(t, redirect, "GET /a?b HTTP/1.1\r\nHost: shop.example:"+plain+"\r\nConnection: close\r\n\r\n")
+	head := sendRaw(t, redirect, "GET /a?b HTTP/1.1\r\nHost: shop.example:"+plain+"\r\nConnection: close\r\n\r\n")
 	if !strings.HasPrefix(head, "HTTP/1.1 308 ") || !strings.Contains(head, "\r\nLocation: https://shop.example:"+port+"/a?b") {
 		t.Errorf("redirect: %s", head)
 	}
-	head = exchange(t, proxied, "PROXY TCP4 203.0.113.7 192.0.2.1 4711 80\r\nGET /shop/proxied HTTP/1.1\r\nHost: shop.example\r\nUser-Agent: probe\r\nConnection: close\r\n\r\n")
+	head = sendRaw(t, proxied, "PROXY TCP4 203.0.113.7 192.0.2.1 4711 80\r\nGET /shop/proxied HTTP/1.1\r\nHost: shop.example\r\nUser-Agent: probe\r\nConnection: close\r\n\r\n")
 	if !strings.HasPrefix(head, "HTTP/1.1 200 ") {
 		t.Errorf("behind a PROXY header: %s", head)
 	}
-	line := c.accessed("/shop/proxied")
+	line := waitAccessLog(c, "/shop/proxied")
 	for key, want := range map[string]any{"client": "203.0.113.7", "listener": proxied, "host": "shop.example", "status": 200.0, "worker": "w1", "context": "/shop", "user_agent": "probe"} {
 		if line[key] != want {
 			t.Errorf("access log: %s is %v, want %v", key, line[key], want)
@@ -163,14 +165,14 @@ func TestTrafficSection(t *testing.T) {
 	}
 
 	large := "POST /shop/ HTTP/1.1\r\nHost: shop.example\r\nConnection: close\r\nContent-Length: 20\r\n\r\n" + strings.Repeat("x", 20)
-	if head := exchange(t, c.Replicas[0].Traffic, large); !strings.HasPrefix(head, "HTTP/1.1 200 ") {
+	if head := sendRaw(t, c.Replicas[0].Traffic, large); !strings.HasPrefix(head, "HTTP/1.1 200 ") {
 		t.Errorf("20 bytes: %s", head)
 	}
-	changed, restart := c.reload("traffic:\nlimits: {body_bytes: 10}")
+	changed, restart := reloadWith(c, "traffic:\nlimits: {body_bytes: 10}")
 	if fmt.Sprint(changed, restart) != "[traffic.limits.body_bytes] []" {
 		t.Errorf("changed %v, needs restart %v", changed, restart)
 	}
-	if head := exchange(t, c.Replicas[0].Traffic, large); !strings.HasPrefix(head, "HTTP/1.1 413 ") {
+	if head := sendRaw(t, c.Replicas[0].Traffic, large); !strings.HasPrefix(head, "HTTP/1.1 413 ") {
 		t.Errorf("20 bytes after the reload: %s", head)
 	}
 
@@ -178,23 +180,23 @@ func TestTrafficSection(t *testing.T) {
 	if err := os.Rename(file, file+".1"); err != nil {
 		t.Fatal(err)
 	}
-	c.signal(syscall.SIGUSR1)
-	waitFor(t, patience, "the new access log", func() error {
-		exchange(t, c.Replicas[0].Traffic, "GET /shop/rotated HTTP/1.1\r\nHost: shop.example\r\nConnection: close\r\n\r\n")
+	signalReplica(c, syscall.SIGUSR1)
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the new access log", func() error {
+		sendRaw(t, c.Replicas[0].Traffic, "GET /shop/rotated HTTP/1.1\r\nHost: shop.example\r\nConnection: close\r\n\r\n")
 		_, err := os.Stat(file)
 		return err
 	})
-	exchange(t, c.Replicas[0].Traffic, "GET /shop/after HTTP/1.1\r\nHost: shop.example\r\nConnection: close\r\n\r\n")
-	c.accessed("/shop/after")
-	if n := c.metric(0, "quorate_access_log_dropped_total"); n != 0 {
+	sendRaw(t, c.Replicas[0].Traffic, "GET /shop/after HTTP/1.1\r\nHost: shop.example\r\nConnection: close\r\n\r\n")
+	waitAccessLog(c, "/shop/after")
+	if n := c.Metric(0, "quorate_access_log_dropped_total"); n != 0 {
 		t.Errorf("%v lines dropped", n)
 	}
-	c.stop(0)
+	c.StopReplica(0)
 }
 
 // Certificates are renewed repeatedly under load. No request fails, open connections stay open, and
 // TLS sessions are resumed.
-func TestCertificatesUnderLoad(t *testing.T) {
+func TestCertificateRenewalLosesNoRequest(t *testing.T) {
 	t.Parallel()
 	const renewals, clients = 20, 4
 	dir := t.TempDir()
@@ -207,12 +209,12 @@ func TestCertificatesUnderLoad(t *testing.T) {
 		return cert, key
 	}
 	cert, key := renew()
-	secured := reserve(t)
-	c := prepare(t, clusterConfig{Replicas: 1, Set: []string{
+	secured := e2ekit.FreeAddress(t)
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{
 		"traffic.listeners[1].address=" + secured, "traffic.listeners[1].tls.cert_file=" + cert, "traffic.listeners[1].tls.key_file=" + key,
 	}})
-	c.startAll()
-	c.worker("w1", "/shop")
+	c.StartAll()
+	c.StartWorker("w1", "/shop")
 
 	var done atomic.Bool
 	var requests, resumed atomic.Int64
@@ -224,7 +226,7 @@ func TestCertificatesUnderLoad(t *testing.T) {
 		}
 		users.Go(func() {
 			defer transport.CloseIdleConnections()
-			user := &http.Client{Transport: transport, Timeout: patience}
+			user := &http.Client{Transport: transport, Timeout: e2ekit.Timeout}
 			for !done.Load() {
 				resp, err := user.Get("https://" + secured + "/shop/")
 				if err != nil {
@@ -247,8 +249,8 @@ func TestCertificatesUnderLoad(t *testing.T) {
 	for range renewals {
 		seen := requests.Load()
 		renew()
-		c.reload()
-		waitFor(t, patience, "requests after the renewal", func() error {
+		reloadWith(c)
+		e2ekit.WaitFor(t, e2ekit.Timeout, "requests after the renewal", func() error {
 			if n := requests.Load() - seen; n < 4*clients && !t.Failed() {
 				return fmt.Errorf("only %d", n)
 			}
@@ -265,29 +267,29 @@ func TestCertificatesUnderLoad(t *testing.T) {
 	if last, err := tls.LoadX509KeyPair(cert, key); err != nil || !conn.ConnectionState().PeerCertificates[0].Equal(last.Leaf) {
 		t.Errorf("the last certificate is not shown: %v", err)
 	}
-	if n := len(c.logLines(0, "certificate reloaded")); n != renewals {
+	if n := len(c.LogLines(0, "certificate reloaded")); n != renewals {
 		t.Errorf("%d certificates reloaded, want %d", n, renewals)
 	}
 	if resumed.Load() == 0 {
 		t.Error("no session was resumed")
 	}
 	t.Logf("%d requests, %d sessions resumed, %d certificates", requests.Load(), resumed.Load(), renewals)
-	c.stop(0)
+	c.StopReplica(0)
 }
 
 // At the open-file limit, clients get a 503 response or are disconnected, while the admin API and
 // MCMP still respond. Clients are served again once descriptors are free.
-func TestFewFiles(t *testing.T) {
+func TestClientsAreRefusedAtFileLimit(t *testing.T) {
 	t.Parallel()
 	const files = 200
 	few := filepath.Join(t.TempDir(), "few")
-	if err := os.WriteFile(few, fmt.Appendf(nil, "#!/bin/sh\nulimit -n %d\nexec '%s' \"$@\"\n", files, binary), 0o700); err != nil {
+	if err := os.WriteFile(few, fmt.Appendf(nil, "#!/bin/sh\nulimit -n %d\nexec '%s' \"$@\"\n", files, e2ekit.Binary), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	c := prepare(t, clusterConfig{Replicas: 1, Program: few})
-	c.startAll()
-	c.worker("w1", "/shop")
-	told := c.logLines(0, "open files")
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Program: few})
+	c.StartAll()
+	c.StartWorker("w1", "/shop")
+	told := c.LogLines(0, "open files")
 	if len(told) != 1 || told[0]["lowered_to"] != float64(connectionsFor(files)) {
 		t.Fatalf("open files: %v", told)
 	}
@@ -304,14 +306,14 @@ func TestFewFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		u.SetDeadline(time.Now().Add(patience))
+		u.SetDeadline(time.Now().Add(e2ekit.Timeout))
 		io.WriteString(u, request[:1]) // a connection that sends nothing is accepted only after a second
 		users = append(users, u)
 	}
-	if _, err := c.ask(0); err != nil {
+	if _, err := c.TryStatus(0); err != nil {
 		t.Errorf("the operator: %v", err)
 	}
-	if text := c.info(0); !strings.Contains(text, "w1") {
+	if text := c.Info(0); !strings.Contains(text, "w1") {
 		t.Errorf("INFO: %s", text)
 	}
 	turnedAway := 0
@@ -330,11 +332,11 @@ func TestFewFiles(t *testing.T) {
 		t.Errorf("%d of %d users were turned away, want %d", turnedAway, len(users), least)
 	}
 	hangUp()
-	waitFor(t, patience, "users to be served again", func() error {
-		if head := exchange(t, c.Replicas[0].Traffic, request); !strings.HasPrefix(head, "HTTP/1.1 200 ") {
+	e2ekit.WaitFor(t, e2ekit.Timeout, "users to be served again", func() error {
+		if head := sendRaw(t, c.Replicas[0].Traffic, request); !strings.HasPrefix(head, "HTTP/1.1 200 ") {
 			return errors.New(head)
 		}
 		return nil
 	})
-	c.stop(0)
+	c.StopReplica(0)
 }

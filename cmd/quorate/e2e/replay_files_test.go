@@ -6,26 +6,28 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // copySampleArchive copies the format test data of raftnode/archive into a new data directory and
 // returns its path.
-func pastOf(t *testing.T, replica string) string {
+func copySampleArchive(t *testing.T, replica string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), replica)
-	if err := os.CopyFS(filepath.Join(dir, "archive"), os.DirFS(filepath.Join(root, "raftnode", "archive", "testdata", "v1"))); err != nil {
+	if err := os.CopyFS(filepath.Join(dir, "archive"), os.DirFS(filepath.Join(e2ekit.Root, "raftnode", "archive", "testdata", "v1"))); err != nil {
 		t.Fatal(err)
 	}
 	return dir
 }
 
 // An archive is verified, exported, redacted and imported, and a single flipped bit is detected.
-func TestReplayFiles(t *testing.T) {
+func TestReplayVerifiesExportsAndImports(t *testing.T) {
 	t.Parallel()
-	dir := pastOf(t, "lb1")
+	dir := copySampleArchive(t, "lb1")
 	expect := func(code int, want string, args ...string) {
 		t.Helper()
-		if out := outputOf(t, code, append([]string{"replay"}, args...)...); !regexp.MustCompile("^" + want + "$").MatchString(out) {
+		if out := e2ekit.RunWithExitCode(t, code, append([]string{"replay"}, args...)...); !regexp.MustCompile("^" + want + "$").MatchString(out) {
 			t.Errorf("%s:\n%s\nwant\n%s", strings.Join(args, " "), out, want)
 		}
 	}

@@ -2,6 +2,8 @@
 
 package e2e
 
-import "testing"
+import (
+	"testing"
+)
 
-func TestSoakReplayStateIsINFO(t *testing.T) { replayedStates(t, 1200, 1000) }
+func TestSoakReplayStateIsINFO(t *testing.T) { testReplayMatchesINFO(t, 1200, 1000) }

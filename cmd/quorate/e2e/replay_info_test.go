@@ -9,20 +9,22 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-func TestReplayStateIsINFO(t *testing.T) {
+func TestReplayedStateMatchesINFO(t *testing.T) {
 	t.Parallel()
-	replayedStates(t, 150, 100)
+	testReplayMatchesINFO(t, 150, 100)
 }
 
 // testReplayMatchesINFO compares states replayed from the archive with the INFO replies that the
 // running replica gave at the same indexes.
-func replayedStates(t *testing.T, changes, compared int) {
-	c := prepare(t, clusterConfig{Replicas: 1, Set: []string{"mcmp.rate.per_source=100000/s", "shared.remove_delay=100ms"}})
-	c.startAll()
+func testReplayMatchesINFO(t *testing.T, changes, compared int) {
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{"mcmp.rate.per_source=100000/s", "shared.remove_delay=100ms"}})
+	c.StartAll()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -33,10 +35,10 @@ func replayedStates(t *testing.T, changes, compared int) {
 			t.Fatalf("only %d changes after %d messages", len(said), tries)
 		}
 		command, target, body := randomMessage(random)
-		send(t, c.Replicas[0].MCMP, command, target, body) // many are rejected, because the worker is unknown or the address is taken
-		before := c.status(0).Replica.AppliedIndex
-		info := c.info(0)
-		if after := c.status(0).Replica.AppliedIndex; after != before {
+		e2ekit.SendMCMP(t, c.Replicas[0].MCMP, command, target, body) // many are rejected, because the worker is unknown or the address is taken
+		before := c.Status(0).Replica.AppliedIndex
+		info := c.Info(0)
+		if after := c.Status(0).Replica.AppliedIndex; after != before {
 			continue // a removed worker expired in the meantime
 		}
 		if _, ok := said[before]; !ok {
@@ -47,7 +49,7 @@ func replayedStates(t *testing.T, changes, compared int) {
 
 	var a *archive.Reader
 	last := indexes[len(indexes)-1]
-	waitFor(t, patience, "the archive to have all", func() (err error) {
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the archive to have all", func() (err error) {
 		if a, err = archive.OpenReader(c.Replicas[0].Dir); err == nil && history.LastIndex(a) < last {
 			err = errors.New("not there yet")
 		}
@@ -68,12 +70,12 @@ func replayedStates(t *testing.T, changes, compared int) {
 		(time.Since(began) / time.Duration(compared)).Round(time.Microsecond))
 
 	at := indexes[0]
-	if out := output(t, "replay", "--dir", c.Replicas[0].Dir, "state", "--info", "--at", fmt.Sprint(at)); out != withoutCounters(said[at]) {
+	if out := e2ekit.Run(t, "replay", "--dir", c.Replicas[0].Dir, "state", "--info", "--at", fmt.Sprint(at)); out != withoutCounters(said[at]) {
 		t.Errorf("replay state --info --at %d\n got:\n%s\nwant:\n%s", at, out, said[at])
 	}
 }
 
-func withoutCounters(info string) string { return counters.ReplaceAllString(info, "$1: 0") }
+func withoutCounters(info string) string { return counterPattern.ReplaceAllString(info, "$1: 0") }
 
 // randomMessage returns a random MCMP message for one of twelve workers.
 func randomMessage(r *rand.Rand) (command, target, body string) {

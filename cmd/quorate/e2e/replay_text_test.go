@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/app/history/historytest"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/golden"
 )
 
 // Compares the output of `quorate replay` for a small history with golden files.
-func TestReplayText(t *testing.T) {
+func TestReplayOutputMatchesGolden(t *testing.T) {
 	t.Parallel()
 	dir := historytest.Sample(t)
 	for name, args := range map[string][]string{
@@ -31,7 +32,7 @@ func TestReplayText(t *testing.T) {
 		"bisect_json": {"bisect", "--when", `worker("app-3").hold == "drain"`, "-o", "json"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			out := output(t, append([]string{"replay", "--dir", dir}, args...)...)
+			out := e2ekit.Run(t, append([]string{"replay", "--dir", dir}, args...)...)
 			// why_bad has a step longer than 80 columns, which is wrapped only on a terminal.
 			if strings.HasSuffix(name, "_json") || strings.HasSuffix(name, "_info") || name == "why_bad" {
 				golden.Equal(t, "replay_"+name, out)

@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-func TestSoakAllocations(t *testing.T) { allocations(t, 100_000, 150, 0.01) }
+func TestSoakAllocations(t *testing.T) { testAllocations(t, 100_000, 150, 0.01) }
 
-func TestSoakIdleConnections(t *testing.T) { idle(t, 10_000, 150*time.Second) }
+func TestSoakIdleConnections(t *testing.T) { testIdleMemory(t, 10_000, 150*time.Second) }
 
-func TestSoakBulk(t *testing.T) { bulk(t, 50, 1<<30, time.Minute) }
+func TestSoakBulk(t *testing.T) { testLargeBodies(t, 50, 1<<30, time.Minute) }
 
 func TestSoakServerSentEvents(t *testing.T) {
-	events(t, 500, 20, 5*time.Millisecond, 10*time.Second)
+	testEventLatency(t, 500, 20, 5*time.Millisecond, 10*time.Second)
 }
 
-func TestSoakClientLeaves(t *testing.T) { clientLeaves(t, 200, time.Second) }
+func TestSoakClientLeaves(t *testing.T) { testClientDisconnect(t, 200, time.Second) }

@@ -2,11 +2,13 @@
 
 package e2e
 
-import "testing"
+import (
+	"testing"
+)
 
 // With systemd socket activation, a rolling restart goes unnoticed even by clients that know only
 // one replica.
 func TestCheckRollingSockets(t *testing.T) {
 	t.Parallel()
-	rolling{Rate: 250, Sockets: true, Set: []string{"replica.ready_delay=1s"}}.run(t)
+	rollingRestart{Rate: 250, Sockets: true, Set: []string{"replica.ready_delay=1s"}}.run(t)
 }

@@ -9,51 +9,54 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // Each replica is restarted in turn, as for an upgrade. Clients move to another replica when theirs
 // shuts down, and no request fails.
-func TestRollingRestart(t *testing.T) {
+func TestRollingRestartLosesNoRequest(t *testing.T) {
 	t.Parallel()
-	rolling{Rate: 150}.run(t)
+	rollingRestart{Rate: 150}.run(t)
 }
 
 // rollingRestart configures a restart of all replicas, one at a time, under load.
-type rolling struct {
+type rollingRestart struct {
 	Rate    float64  // requests per second on keep-alive connections, and as many on new ones
 	Sockets bool     // systemd holds the listening sockets, so clients never need another replica
 	Set     []string // as in localcluster.Config
 }
 
-func (x rolling) run(t *testing.T) {
-	c := prepare(t, clusterConfig{Set: x.Set})
+func (x rollingRestart) run(t *testing.T) {
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: x.Set})
 	var targets []string
 	for _, r := range c.Replicas {
 		targets = append(targets, r.Traffic)
 		if x.Sockets {
-			r.Command = newService(t, "@quorate-"+r.Traffic, r.Traffic).run
+			r.Command = e2ekit.NewServiceManager(t, "@quorate-"+r.Traffic, r.Traffic).Wrap
 		}
 	}
-	c.startAll()
-	c.worker("w1", "/shop")
-	c.worker("w2", "/shop")
-	visits := usersConfig{Targets: targets, Users: 30, Rate: x.Rate, Move: !x.Sockets, Session: true, Paths: func(user, n int) string {
+	c.StartAll()
+	c.StartWorker("w1", "/shop")
+	c.StartWorker("w2", "/shop")
+	visits := localcluster.UsersConfig{Targets: targets, Users: 30, Rate: x.Rate, Move: !x.Sockets, Session: true, Paths: func(user, n int) string {
 		return "/shop/" + []string{"", "?do=slow&for=100ms"}[(user+n)%2]
 	}}
-	u := startUsers(t, visits)
+	u := e2ekit.StartClients(t, visits)
 	visits.Fresh = true
-	fresh := startUsers(t, visits)
-	waitRequests(t, u, 100)
+	fresh := e2ekit.StartClients(t, visits)
+	e2ekit.WaitRequests(t, u, 100)
 	began := time.Now()
 	handed := 0
 	for i := range c.Replicas {
-		handed += c.restart(i, u)
+		handed += restartUnderLoad(c, i, u)
 	}
 	if handed == 0 { // leadership always moved before it was the leader's turn
-		handed += c.restart(c.leader(), u)
+		handed += restartUnderLoad(c, c.LeaderIndex(), u)
 	}
 	took := time.Since(began)
-	for what, got := range map[string]*seen{"kept connections": u.End(), "new connections": fresh.End()} {
+	for what, got := range map[string]*localcluster.Seen{"kept connections": u.End(), "new connections": fresh.End()} {
 		t.Logf("figure: each of 3 replicas stopped and started in %s under %.0f requests/s on %s: %s; %d connections reset in the kernel's queue, %d changes of address, %d sessions moved",
 			took.Round(time.Second), x.Rate, what, got, got.Reset, got.Moves, got.Switched)
 		if len(got.Failed) > 0 || got.Switched > 0 {
@@ -68,49 +71,49 @@ func (x rolling) run(t *testing.T) {
 	if handed == 0 {
 		t.Error("no leader was stopped")
 	}
-	c.sameState()
+	checkSameState(c)
 }
 
 // restartUnderLoad restarts replica i while the clients continue. It returns 1 if the replica was
 // the leader and transferred leadership, and 0 otherwise.
-func (c *cluster) restart(i int, u *users) (handed int) {
-	c.t.Helper()
-	r, led := c.Replicas[i], c.leader() == i
-	before := c.status(c.another(i)).Cluster.Term
+func restartUnderLoad(c *e2ekit.Cluster, i int, u *localcluster.Users) (handed int) {
+	c.T.Helper()
+	r, led := c.Replicas[i], c.LeaderIndex() == i
+	before := c.Status(otherReplica(c, i)).Cluster.Term
 	asked := time.Now()
 	handOver := make(chan time.Duration, 1)
 	if led {
-		go func() { handOver <- c.until(c.another(i), r.Name, asked) }()
+		go func() { handOver <- timeUntilNewLeader(c, otherReplica(c, i), r.Name, asked) }()
 	}
-	c.stop(i)
+	c.StopReplica(i)
 	took := time.Since(asked)
 	text := "it did not lead"
 	if led {
 		d := <-handOver
 		text = fmt.Sprintf("another led after %s", d.Round(time.Millisecond))
 		if d == 0 {
-			c.t.Errorf("%s led, and nobody took over before it had ended", r.Name)
+			c.T.Errorf("%s led, and nobody took over before it had ended", r.Name)
 		}
-		if now := c.status(c.another(i)).Cluster.Term; now <= before {
-			c.t.Errorf("term %d, was %d", now, before)
+		if now := c.Status(otherReplica(c, i)).Cluster.Term; now <= before {
+			c.T.Errorf("term %d, was %d", now, before)
 		}
 		handed = 1
 	}
 	if r.Command == nil { // with socket activation, some clients wait for the new process
-		waitRequests(c.t, u, u.SoFar()+100)
+		e2ekit.WaitRequests(c.T, u, u.SoFar()+100)
 	}
-	c.start(i)
-	c.waitHealthy(0, 1, 2)
-	c.waitUp("w1", "w2")
-	c.t.Logf("figure: %s stopped in %s, %s", r.Name, took.Round(time.Millisecond), text)
+	c.StartReplica(i)
+	c.AwaitHealthy(0, 1, 2)
+	c.AwaitWorkersUp("w1", "w2")
+	c.T.Logf("figure: %s stopped in %s, %s", r.Name, took.Round(time.Millisecond), text)
 	return handed
 }
 
 // During a graceful shutdown, while a request is still in flight, leadership has already moved and
 // neither MCMP nor new client connections are accepted.
-func TestStopInOrder(t *testing.T) {
+func TestGracefulShutdownTransfersLeadershipFirst(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t)
+	c := e2ekit.StartCluster(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -127,21 +130,21 @@ func TestStopInOrder(t *testing.T) {
 	})}
 	go w.Serve(l)
 	defer w.Close()
-	i := c.leader()
-	r, other := c.Replicas[i], c.another(i)
-	mustSend(t, r.MCMP, "CONFIG", "/", configOf("w1", l.Addr().(*net.TCPAddr).Port))
-	mustSend(t, r.MCMP, "STATUS", "/", loadOf("w1", 100))
-	mustSend(t, r.MCMP, "ENABLE-APP", "/", appOf("w1", "/shop"))
+	i := c.LeaderIndex()
+	r, other := c.Replicas[i], otherReplica(c, i)
+	e2ekit.MustSendMCMP(t, r.MCMP, "CONFIG", "/", e2ekit.ConfigBody("w1", l.Addr().(*net.TCPAddr).Port))
+	e2ekit.MustSendMCMP(t, r.MCMP, "STATUS", "/", e2ekit.StatusBody("w1", 100))
+	e2ekit.MustSendMCMP(t, r.MCMP, "ENABLE-APP", "/", e2ekit.AppBody("w1", "/shop"))
 	answered := make(chan error, 1)
 	go func() {
-		status, _, err := get(r.Traffic, "/shop/", "")
+		status, _, err := e2ekit.Get(r.Traffic, "/shop/", "")
 		if err == nil && status != 200 {
 			err = fmt.Errorf("status %d", status)
 		}
 		answered <- err
 	}()
-	waitFor(t, patience, "the request to be in flight", func() error {
-		if n := c.status(i).Traffic.InFlight; n != 1 {
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the request to be in flight", func() error {
+		if n := c.Status(i).Traffic.InFlight; n != 1 {
 			return fmt.Errorf("%d are", n)
 		}
 		return nil
@@ -150,14 +153,14 @@ func TestStopInOrder(t *testing.T) {
 	if err := r.Process().Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, patience, "another to lead", func() error {
-		if leads := c.status(other).Cluster.Leader; leads == "" || leads == r.Name {
+	e2ekit.WaitFor(t, e2ekit.Timeout, "another to lead", func() error {
+		if leads := c.Status(other).Cluster.Leader; leads == "" || leads == r.Name {
 			return fmt.Errorf("%q leads", leads)
 		}
 		return nil
 	})
 	for what, address := range map[string]string{"workers": r.MCMP, "users": r.Traffic} {
-		waitFor(t, patience, what+" to be refused", func() error {
+		e2ekit.WaitFor(t, e2ekit.Timeout, what+" to be refused", func() error {
 			conn, err := net.Dial("tcp", address)
 			if err != nil {
 				return nil
@@ -166,7 +169,7 @@ func TestStopInOrder(t *testing.T) {
 			return errors.New("accepted")
 		})
 	}
-	if code, out, text := c.quorate(i, "health"); code != 1 || !strings.Contains(out+text, "stopping") {
+	if code, out, text := c.RunCLI(i, "health"); code != 1 || !strings.Contains(out+text, "stopping") {
 		t.Errorf("health while stopping: exit %d, %s%s", code, out, text)
 	}
 	close(release)
@@ -175,29 +178,29 @@ func TestStopInOrder(t *testing.T) {
 	}
 	select {
 	case <-r.Process().Ended():
-	case <-time.After(patience):
+	case <-time.After(e2ekit.Timeout):
 		t.Fatal("it does not end")
 	}
 	if code := r.Process().State().ExitCode(); code != 0 {
 		t.Errorf("exit %d", code)
 	}
-	waitFor(t, patience, "the others to say that it left", func() error {
-		if len(c.logLines(other, "replica left")) == 0 {
-			return errors.New(c.lastLine(other))
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the others to say that it left", func() error {
+		if len(c.LogLines(other, "replica left")) == 0 {
+			return errors.New(c.LastLogLine(other))
 		}
 		return nil
 	})
 }
 
 // otherReplica returns the index of a replica other than i.
-func (c *cluster) another(i int) int { return (i + 1) % len(c.Replicas) }
+func otherReplica(c *e2ekit.Cluster, i int) int { return (i + 1) % len(c.Replicas) }
 
 // timeUntilNewLeader returns how long after since replica i reported a different leader, or 0 if
 // the old leader exited first.
-func (c *cluster) until(i int, leader string, since time.Time) time.Duration {
-	gone := c.Replicas[c.named(leader)].Process().Ended()
+func timeUntilNewLeader(c *e2ekit.Cluster, i int, leader string, since time.Time) time.Duration {
+	gone := c.Replicas[c.IndexOf(leader)].Process().Ended()
 	for {
-		if s, err := c.ask(i); err == nil && s.Cluster.Leader != "" && s.Cluster.Leader != leader {
+		if s, err := c.TryStatus(i); err == nil && s.Cluster.Leader != "" && s.Cluster.Leader != leader {
 			return time.Since(since)
 		}
 		select {

@@ -11,9 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/golden"
 	"github.com/quorate/quorate/internal/testutil/testcert"
-	"github.com/rogpeppe/go-internal/testscript"
 )
 
 // TestScripts runs the command-line scripts in testdata/script. They can use these commands in
@@ -25,9 +27,9 @@ import (
 //	certificate FILE NAME...  writes a certificate for the names to FILE.pem and FILE-key.pem
 //	await FILE REGEXP         waits until a line of the file matches
 //	shows ADDRESS NAME FILE   waits until a TLS server presents FILE.pem for the server name NAME
-func TestScripts(t *testing.T) {
+func TestCommandLineScripts(t *testing.T) {
 	bin := t.TempDir()
-	if err := os.Symlink(binary, filepath.Join(bin, "quorate")); err != nil {
+	if err := os.Symlink(e2ekit.Binary, filepath.Join(bin, "quorate")); err != nil {
 		t.Fatal(err)
 	}
 	testscript.Run(t, testscript.Params{
@@ -45,8 +47,8 @@ func TestScripts(t *testing.T) {
 			"port": freePorts(t),
 
 			"certificate": writesCertificate,
-			"await":       awaits,
-			"shows":       shows,
+			"await":       awaitMatch,
+			"shows":       awaitCertificate,
 		},
 	})
 }
@@ -83,7 +85,7 @@ func hasMode(ts *testscript.TestScript, neg bool, args []string) {
 func freePorts(t *testing.T) func(*testscript.TestScript, bool, []string) {
 	return func(ts *testscript.TestScript, _ bool, args []string) {
 		for _, name := range args {
-			ts.Setenv(name, reserve(t))
+			ts.Setenv(name, e2ekit.FreeAddress(t))
 		}
 	}
 }
@@ -96,26 +98,26 @@ func writesCertificate(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 }
 
-func awaits(ts *testscript.TestScript, neg bool, args []string) {
+func awaitMatch(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: await file regexp")
 	}
 	wanted, err := regexp.Compile("(?m)" + args[1])
 	ts.Check(err)
-	until(ts, args[0]+" to have "+args[1], func() bool {
+	pollScript(ts, args[0]+" to have "+args[1], func() bool {
 		b, err := os.ReadFile(ts.MkAbs(args[0]))
 		return err == nil && wanted.Match(b)
 	})
 }
 
-func shows(ts *testscript.TestScript, neg bool, args []string) {
+func awaitCertificate(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 3 {
 		ts.Fatalf("usage: shows address name file")
 	}
 	text, err := os.ReadFile(ts.MkAbs(args[2] + ".pem"))
 	ts.Check(err)
 	want, _ := pem.Decode(text)
-	until(ts, args[0]+" to show "+args[2], func() bool {
+	pollScript(ts, args[0]+" to show "+args[2], func() bool {
 		c, err := tls.Dial("tcp", args[0], &tls.Config{ServerName: args[1], InsecureSkipVerify: true})
 		if err != nil {
 			return false
@@ -125,8 +127,8 @@ func shows(ts *testscript.TestScript, neg bool, args []string) {
 	})
 }
 
-func until(ts *testscript.TestScript, what string, ok func() bool) {
-	for end := time.Now().Add(patience); !ok(); time.Sleep(10 * time.Millisecond) {
+func pollScript(ts *testscript.TestScript, what string, ok func() bool) {
+	for end := time.Now().Add(e2ekit.Timeout); !ok(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
 			ts.Fatalf("waited in vain for %s", what)
 		}

@@ -8,19 +8,21 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/raftnode"
 )
 
 // The cluster secret is rotated under load in three rounds of SIGHUP, without any reported problem.
 // A step that would disconnect a replica is rejected.
-func TestSecretRotation(t *testing.T) {
-	c := startCluster(t)
-	c.worker("w1", "/shop")
+func TestSecretRotationKeepsClusterHealthy(t *testing.T) {
+	c := e2ekit.StartCluster(t)
+	c.StartWorker("w1", "/shop")
 	var targets []string
 	for _, r := range c.Replicas {
 		targets = append(targets, r.Traffic)
 	}
-	u := startUsers(t, usersConfig{Targets: targets, Rate: 50, Path: "/shop/"})
+	u := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: targets, Rate: 50, Path: "/shop/"})
 	text, err := os.ReadFile(c.Secret)
 	if err != nil {
 		t.Fatal(err)
@@ -30,40 +32,40 @@ func TestSecretRotation(t *testing.T) {
 	// reload makes replica i reload its configuration, and waits for the given log message.
 	reload := func(i int, says string) map[string]any {
 		t.Helper()
-		before := len(c.logLines(i, says))
+		before := len(c.LogLines(i, says))
 		if err := c.Replicas[i].Process().Signal(syscall.SIGHUP); err != nil {
 			t.Fatal(err)
 		}
-		waitFor(t, patience, c.Replicas[i].Name+": "+says, func() error {
-			if len(c.logLines(i, says)) == before {
+		e2ekit.WaitFor(t, e2ekit.Timeout, c.Replicas[i].Name+": "+says, func() error {
+			if len(c.LogLines(i, says)) == before {
 				return errors.New("nothing is said")
 			}
 			return nil
 		})
-		return c.logLines(i, says)[before]
+		return c.LogLines(i, says)[before]
 	}
-	c.expected = "configuration not reloaded"
+	c.ExpectedError = "configuration not reloaded"
 	for text, why := range map[string]string{fresh + old: "does not accept the first secret", fresh: "does not accept the first secret"} {
-		c.write(c.Secret, text)
+		c.WriteFile(c.Secret, text)
 		if line := reload(0, "configuration not reloaded"); !strings.Contains(fmt.Sprint(line["errors"]), why) {
 			t.Errorf("a new secret that nobody else has: %v", line)
 		}
 	}
 	for round, text := range []string{old + fresh, fresh + old, fresh} {
-		c.write(c.Secret, text)
+		c.WriteFile(c.Secret, text)
 		for i := range c.Replicas {
 			if line := reload(i, "configuration reloaded"); fmt.Sprint(line["changed"], line["needs_restart"]) != "[cluster.secret_file] []" {
 				t.Errorf("round %d: %v", round+1, line)
 			}
 			for k, r := range c.Replicas {
-				if s := c.status(k); !s.Cluster.Healthy {
+				if s := c.Status(k); !s.Cluster.Healthy {
 					t.Errorf("%s after round %d at %s: %v", r.Name, round+1, c.Replicas[i].Name, s.Problems)
 				}
 			}
 		}
 		// Send a message through each replica to verify that its peers still trust it.
 		for _, r := range c.Replicas {
-			mustSend(t, r.MCMP, "DISABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=%2Fold"+r.Name)
+			e2ekit.MustSendMCMP(t, r.MCMP, "DISABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=%2Fold"+r.Name)
 		}
 	}
 	got := u.End()
@@ -73,9 +75,9 @@ func TestSecretRotation(t *testing.T) {
 	}
 
 	// The file holds the current secret, so a restarted replica can rejoin.
-	i := c.follower()
-	c.stop(i)
-	c.start(i)
-	c.waitHealthy(0, 1, 2)
-	c.sameState()
+	i := c.FollowerIndex()
+	c.StopReplica(i)
+	c.StartReplica(i)
+	c.AwaitHealthy(0, 1, 2)
+	checkSameState(c)
 }

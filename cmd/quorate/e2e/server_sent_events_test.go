@@ -9,24 +9,26 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // Data that a worker flushes reaches the client immediately, even with many streams.
-func TestServerSentEvents(t *testing.T) {
-	events(t, 500, 4, slowdown*100*time.Millisecond, time.Second)
+func TestServerSentEventsAreNotDelayed(t *testing.T) {
+	testEventLatency(t, 500, 4, e2ekit.Scale(100*time.Millisecond), time.Second)
 }
 
 // testEventLatency alternates between streams through the replica and streams directly from the
 // worker. Other load on the host slows both, so it compares the best turn of each. It stops after
 // the given number of turns, or once both the direct and the added latency are within limit.
-func events(t *testing.T, streams, turns int, limit, lasts time.Duration) {
-	c, _, _ := single(t)
-	o := c.raw("w1", "/app")
+func testEventLatency(t *testing.T, streams, turns int, limit, lasts time.Duration) {
+	c, _, _ := e2ekit.StartStandalone(t)
+	o := c.StartRawWorker("w1", "/app")
 	var added time.Duration
-	least := [2]time.Duration{patience, patience}
+	least := [2]time.Duration{e2ekit.Timeout, e2ekit.Timeout}
 	for range turns {
-		direct := o.listen(t, o.address, streams, lasts)
-		via := o.listen(t, c.Replicas[0].Traffic, streams, lasts)
+		direct := measureEventDelays(o, t, o.Address, streams, lasts)
+		via := measureEventDelays(o, t, c.Replicas[0].Traffic, streams, lasts)
 		t.Logf("%d events: p50 %s, p99 %s; from the worker itself %s, %s", len(via),
 			quantile(via, 0.5).Round(time.Microsecond), p99(via).Round(time.Microsecond),
 			quantile(direct, 0.5).Round(time.Microsecond), p99(direct).Round(time.Microsecond))
@@ -43,9 +45,9 @@ func events(t *testing.T, streams, turns int, limit, lasts time.Duration) {
 }
 
 // measureEventDelays opens streams and, once all have started, measures the delay of each event.
-func (o *rawWorker) listen(t testing.TB, addr string, streams int, lasts time.Duration) []time.Duration {
+func measureEventDelays(o *e2ekit.RawWorker, t testing.TB, addr string, streams int, lasts time.Duration) []time.Duration {
 	t.Helper()
-	all := gather(t, streams, addr, nil)
+	all := e2ekit.DialMany(t, streams, addr, nil)
 	var began, group sync.WaitGroup
 	var mu sync.Mutex
 	var delays []time.Duration
@@ -56,7 +58,7 @@ func (o *rawWorker) listen(t testing.TB, addr string, streams int, lasts time.Du
 		group.Go(func() {
 			begin := sync.OnceFunc(began.Done)
 			defer begin()
-			next, err := p.events()
+			next, err := openEventStream(p)
 			if err == nil {
 				_, err = next()
 			}
@@ -75,8 +77,8 @@ func (o *rawWorker) listen(t testing.TB, addr string, streams int, lasts time.Du
 				}
 				// Ignore events sent before all streams had started, because nothing was reading
 				// them.
-				if sent >= from.Sub(o.began).Nanoseconds() {
-					mine = append(mine, time.Duration(o.clock()-sent))
+				if sent >= from.Sub(o.Started).Nanoseconds() {
+					mine = append(mine, time.Duration(o.Clock()-sent))
 				}
 			}
 			mu.Lock()
@@ -88,7 +90,7 @@ func (o *rawWorker) listen(t testing.TB, addr string, streams int, lasts time.Du
 	from = time.Now()
 	close(ready)
 	group.Wait()
-	all.leave()
+	all.Close()
 	if len(delays) < streams {
 		t.Fatalf("%d events of %d streams", len(delays), streams)
 	}
@@ -97,11 +99,11 @@ func (o *rawWorker) listen(t testing.TB, addr string, streams int, lasts time.Du
 
 // openEventStream requests an event stream. next returns the send time of the next event, by the
 // worker's clock.
-func (p *party) events() (next func() (int64, error), err error) {
-	if _, err := p.conn.Write(request("GET", "/app/events/250ms", nil)); err != nil {
+func openEventStream(p *e2ekit.RawClient) (next func() (int64, error), err error) {
+	if _, err := p.Conn.Write(e2ekit.Request("GET", "/app/events/250ms", nil)); err != nil {
 		return nil, err
 	}
-	resp, err := http.ReadResponse(p.in, nil)
+	resp, err := http.ReadResponse(p.Reader, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -14,49 +14,52 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // Clients that send or read very slowly do not delay other clients.
-func TestSlowClients(t *testing.T) {
-	slowClients(t, 300, rounds{least: 3, most: 8, limit: 1.5, slack: 10 * time.Millisecond}, 400*time.Millisecond)
+func TestSlowClientsDoNotDelayOthers(t *testing.T) {
+	testSlowClients(t, 300, latencyComparison{minRounds: 3, maxRounds: 8, limit: 1.5, slack: 10 * time.Millisecond}, 400*time.Millisecond)
 }
 
 // testSlowClients compares the latency at a replica that has three kinds of slow clients with that
 // at a replica without any. The slow clients are active only while the first replica is measured,
 // so that their cost is attributed to it.
-func slowClients(t *testing.T, each int, r rounds, window time.Duration) {
+func testSlowClients(t *testing.T, each int, r latencyComparison, window time.Duration) {
 	// No timeout may disconnect the slow clients, and each slow reader needs its own worker
 	// connection.
 	set := []string{"traffic.timeouts.header=10m", "traffic.timeouts.body=10m", "traffic.body_min_rate=0B/s", "traffic.timeouts.write=10m", "upstream.health.probe=none", "upstream.pool.max_connections=0"}
-	var pair [2]*cluster
+	var pair [2]*e2ekit.Cluster
 	for i := range pair {
-		pair[i] = prepare(t, clusterConfig{Replicas: 1, Set: set})
-		pair[i].startAll()
-		pair[i].origin("w1", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "fast\n") }), "/shop")
+		pair[i] = e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: set})
+		pair[i].StartAll()
+		startOrigin(pair[i], "w1", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "fast\n") }), "/shop")
 	}
 	c := pair[0]
-	uploads := c.origin("w2", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	uploads := startOrigin(c, "w2", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b, err := io.ReadAll(r.Body)
 		if err == nil {
 			fmt.Fprintf(w, "%s\n", b)
 		}
 	}), "/upload")
 	var sending atomic.Int64
-	big := bytes.Repeat([]byte("0123456789abcdef"), bigAnswer/16)
-	c.origin("w3", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	big := bytes.Repeat([]byte("0123456789abcdef"), largeResponseSize/16)
+	startOrigin(c, "w3", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		sending.Add(1)
 		defer sending.Add(-1)
 		w.Header().Set("Content-Length", strconv.Itoa(len(big)))
 		w.Write(big)
-	}), "/big").thrifty.Store(true)
+	}), "/big").smallBuffers.Store(true)
 
-	s := &snails{t: t, addr: c.Replicas[0].Traffic}
-	defer s.leave()
+	s := &slowClients{t: t, addr: c.Replicas[0].Traffic}
+	defer s.close()
 	began := time.Now()
-	s.come(each, slowHeader, slowBody, slowReader)
+	s.connect(each, slowHeader, slowBody, slowReader)
 	t.Logf("figure: %d slow clients of each of 3 kinds came within %s", each, time.Since(began).Round(time.Millisecond))
-	waitFor(t, patience, "all to be there", func() error {
-		if n := c.status(0).Traffic.ClientConnections; int(n) < 3*each {
+	e2ekit.WaitFor(t, e2ekit.Timeout, "all to be there", func() error {
+		if n := c.Status(0).Traffic.ClientConnections; int(n) < 3*each {
 			return fmt.Errorf("%d connections", n)
 		}
 		if n := sending.Load(); int(n) < each {
@@ -68,17 +71,17 @@ func slowClients(t *testing.T, each int, r rounds, window time.Duration) {
 	users := &pacer{}
 	defer users.close()
 	const rate = 250
-	measure := func(c *cluster) time.Duration {
-		got := users.window(paceConfig{Target: c.Replicas[0].Traffic, Path: "/shop/", Rate: rate, For: window})
-		noFailures(t, c.Replicas[0].Traffic, got)
-		return p99(took(got, nil))
+	measure := func(c *e2ekit.Cluster) time.Duration {
+		got := users.runWindow(paceConfig{Target: c.Replicas[0].Traffic, Path: "/shop/", Rate: rate, For: window})
+		checkNoFailures(t, c.Replicas[0].Traffic, got)
+		return p99(latencies(got, nil))
 	}
 	for _, c := range pair {
 		measure(c) // warm up the connections
 	}
 	r.compare(t, fmt.Sprintf("%d slow headers, %d slow bodies, %d slow readers beside %d requests/s", each, each, each, rate),
 		func() time.Duration {
-			stop := s.move()
+			stop := s.startStepping()
 			defer stop()
 			return measure(pair[0])
 		},
@@ -88,21 +91,21 @@ func slowClients(t *testing.T, each int, r rounds, window time.Duration) {
 		t.Errorf("%d of %d slow readers have got all they asked for: they were not slow", each-int(n), each)
 	}
 	const asked = 1 // the connection that checked whether the worker is itself a replica
-	if n := uploads.made.Load() - asked; n > 0 {
+	if n := uploads.accepted.Load() - asked; n > 0 {
 		t.Errorf("%d slow bodies: the worker sees %d connections for them, want 0", each, n)
 	}
 	// Every slow sender must eventually get its response.
 	s.finish()
-	if n := uploads.made.Load() - asked; n <= 0 {
+	if n := uploads.accepted.Load() - asked; n <= 0 {
 		t.Error("no body came to the worker in the end")
 	}
-	m, without := c.memory(0)["RssAnon"], pair[1].memory(0)["RssAnon"]
+	m, without := c.Memory(0)["RssAnon"], pair[1].Memory(0)["RssAnon"]
 	t.Logf("figure: %d slow clients: RssAnon %.0f MiB, without %.0f MiB", 3*each, float64(m)/1024, float64(without)/1024)
 }
 
 // largeResponseSize exceeds what the kernel buffers for a slow reader that uses a realistic packet
 // size.
-const bigAnswer = 4 << 20
+const largeResponseSize = 4 << 20
 
 const (
 	slowHeader = iota
@@ -111,7 +114,7 @@ const (
 )
 
 // slowClient is a client that sends or reads a tiny amount at a time.
-type snail struct {
+type slowClient struct {
 	kind int
 	id   int
 	conn *net.TCPConn
@@ -119,19 +122,19 @@ type snail struct {
 }
 
 // slowClients is a group of slow clients of one replica.
-type snails struct {
+type slowClients struct {
 	t    *testing.T
 	addr string
-	all  []*snail
+	all  []*slowClient
 }
 
 const slowBodyLength = 4000
 
 // connect connects n clients of each kind and sends the start of their requests.
-func (s *snails) come(n int, kinds ...int) {
+func (s *slowClients) connect(n int, kinds ...int) {
 	s.t.Helper()
-	d := net.Dialer{Timeout: patience, Control: farAway}
-	queue := make(chan *snail)
+	d := net.Dialer{Timeout: e2ekit.Timeout, Control: limitSocket}
+	queue := make(chan *slowClient)
 	var group sync.WaitGroup
 	for range 8 {
 		group.Go(func() {
@@ -142,7 +145,7 @@ func (s *snails) come(n int, kinds ...int) {
 					continue
 				}
 				x.conn = c.(*net.TCPConn)
-				if err := x.begin(); err != nil {
+				if err := x.startRequest(); err != nil {
 					s.t.Error(err)
 				}
 			}
@@ -150,7 +153,7 @@ func (s *snails) come(n int, kinds ...int) {
 	}
 	for i := range n {
 		for _, kind := range kinds {
-			x := &snail{kind: kind, id: i}
+			x := &slowClient{kind: kind, id: i}
 			s.all = append(s.all, x)
 			queue <- x
 		}
@@ -161,7 +164,7 @@ func (s *snails) come(n int, kinds ...int) {
 
 // limitSocket makes a loopback connection resemble a real network, with 1,400-byte segments and a
 // small receive buffer.
-func farAway(_, _ string, raw syscall.RawConn) (err error) {
+func limitSocket(_, _ string, raw syscall.RawConn) (err error) {
 	e := raw.Control(func(fd uintptr) {
 		if err = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_MAXSEG, 1400); err == nil {
 			err = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 4<<10)
@@ -170,7 +173,7 @@ func farAway(_, _ string, raw syscall.RawConn) (err error) {
 	return cmp.Or(err, e)
 }
 
-func (x *snail) begin() error {
+func (x *slowClient) startRequest() error {
 	var text string
 	switch x.kind {
 	case slowHeader:
@@ -186,7 +189,7 @@ func (x *snail) begin() error {
 }
 
 // step sends one byte or reads a small piece.
-func (x *snail) step() error {
+func (x *slowClient) step() error {
 	switch x.kind {
 	case slowHeader:
 		_, err := io.WriteString(x.conn, "h")
@@ -202,7 +205,7 @@ func (x *snail) step() error {
 
 // startStepping makes each client take one step, spread evenly over a second, unless stop is called
 // first.
-func (s *snails) move() (stop func()) {
+func (s *slowClients) startStepping() (stop func()) {
 	done := make(chan struct{})
 	var group sync.WaitGroup
 	group.Go(func() {
@@ -234,14 +237,14 @@ func (s *snails) move() (stop func()) {
 }
 
 // finish completes the requests of the slow senders and reads their responses.
-func (s *snails) finish() {
+func (s *slowClients) finish() {
 	s.t.Helper()
-	queue := make(chan *snail)
+	queue := make(chan *slowClient)
 	var group sync.WaitGroup
 	for range 8 {
 		group.Go(func() {
 			for x := range queue {
-				if err := x.end(); err != nil {
+				if err := x.finishRequest(); err != nil {
 					s.t.Errorf("slow client %d of kind %d: %v", x.id, x.kind, err)
 				}
 			}
@@ -256,8 +259,8 @@ func (s *snails) finish() {
 	group.Wait()
 }
 
-func (x *snail) end() error {
-	x.conn.SetDeadline(time.Now().Add(patience))
+func (x *slowClient) finishRequest() error {
+	x.conn.SetDeadline(time.Now().Add(e2ekit.Timeout))
 	text := x.left
 	if x.kind == slowHeader {
 		text = "\r\n\r\n"
@@ -265,7 +268,7 @@ func (x *snail) end() error {
 	if _, err := io.WriteString(x.conn, text); err != nil {
 		return err
 	}
-	v := &visitor{}
+	v := &localcluster.User{}
 	v.Adopt(x.conn)
 	resp, err := http.ReadResponse(v.Reader, nil)
 	if err != nil {
@@ -282,7 +285,7 @@ func (x *snail) end() error {
 	return nil
 }
 
-func (s *snails) leave() {
+func (s *slowClients) close() {
 	for _, x := range s.all {
 		if x.conn != nil {
 			x.conn.SetLinger(0)

@@ -15,16 +15,19 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // buildPatched builds quorate with patches to files of package fsm, given as pairs of old and new
 // text. It uses a build overlay, so the source files are not modified.
-func otherVersion(t *testing.T, name string, files map[string][]string) (binary string) {
+func buildPatched(t *testing.T, name string, files map[string][]string) (binary string) {
 	t.Helper()
 	dir := t.TempDir()
 	replaced := map[string]string{}
 	for file, changes := range files {
-		from, err := filepath.Abs(filepath.Join(root, "fsm", file))
+		from, err := filepath.Abs(filepath.Join(e2ekit.Root, "fsm", file))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -65,7 +68,7 @@ const schemaLine = "const SchemaVersion uint16 = "
 // schemaVersion returns the newest log schema version that the source code supports.
 func schemaVersion(t *testing.T) int {
 	t.Helper()
-	b, err := os.ReadFile(filepath.Join(root, "fsm", "state.go"))
+	b, err := os.ReadFile(filepath.Join(e2ekit.Root, "fsm", "state.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,11 +82,11 @@ func schemaVersion(t *testing.T) int {
 
 // buildNextVersion builds a simulated future release, with a different version number, a newer log
 // schema and an additional field in a state record.
-func nextVersion(t *testing.T) (binary, schema string) {
+func buildNextVersion(t *testing.T) (binary, schema string) {
 	t.Helper()
 	known := strconv.Itoa(schemaVersion(t))
 	schema = strconv.Itoa(schemaVersion(t) + 1)
-	return otherVersion(t, "next", map[string][]string{
+	return buildPatched(t, "next", map[string][]string{
 		"state.go": {schemaLine + known, schemaLine + schema},
 		"recordcodec.go": {
 			"func (c *cluster) write(w *writer) {\n\tw.array(4)\n",
@@ -98,35 +101,35 @@ func nextVersion(t *testing.T) (binary, schema string) {
 // message that explains what to do. They are accepted after the last upgrade.
 func TestCheckNewRulesWaitForTheLastUpdate(t *testing.T) {
 	t.Parallel()
-	old := otherVersion(t, "old", map[string][]string{"state.go": {schemaLine + strconv.Itoa(schemaVersion(t)), schemaLine + "2"}})
-	c := prepare(t, clusterConfig{Program: old})
-	c.startAll()
-	c.worker("w1", "/shop")
+	old := buildPatched(t, "old", map[string][]string{"state.go": {schemaLine + strconv.Itoa(schemaVersion(t)), schemaLine + "2"}})
+	c := e2ekit.NewCluster(t, localcluster.Config{Program: old})
+	c.StartAll()
+	c.StartWorker("w1", "/shop")
 	file := filepath.Join(t.TempDir(), "rules.yaml")
-	c.write(file, "shared:\n  rules:\n    - {path_prefix: /old, action: reject}\n    - {path_prefix: /shop, request_headers: {set: {X-Real-IP: $client_ip}}}\n")
+	c.WriteFile(file, "shared:\n  rules:\n    - {path_prefix: /old, action: reject}\n    - {path_prefix: /shop, request_headers: {set: {X-Real-IP: $client_ip}}}\n")
 	const reason = "shared.rules[1].request_headers.set is new: upgrade all replicas first"
 	for i := range c.Replicas {
 		for asked := range c.Replicas { // includes old replicas, and a leader of either version
 			for _, more := range [][]string{nil, {"--dry-run"}} {
-				if code, out, errs := c.quorate(asked, append([]string{"config", "apply", file}, more...)...); code == 0 || !strings.Contains(errs, reason) {
+				if code, out, errs := c.RunCLI(asked, append([]string{"config", "apply", file}, more...)...); code == 0 || !strings.Contains(errs, reason) {
 					t.Errorf("%d of 3 replicas are updated, %s is asked %v: exit %d\n%s%s", i, c.Replicas[asked].Name, more, code, out, errs)
 				}
 			}
 		}
-		c.Replicas[i].Command = func(cmd *exec.Cmd) { cmd.Path = binary }
-		c.stop(i)
-		c.start(i)
-		c.waitHealthy(0, 1, 2)
+		c.Replicas[i].Command = func(cmd *exec.Cmd) { cmd.Path = e2ekit.Binary }
+		c.StopReplica(i)
+		c.StartReplica(i)
+		c.AwaitHealthy(0, 1, 2)
 	}
-	waitFor(t, patience, "the cluster to take the rules", func() error {
-		if code, out, errs := c.quorate(0, "config", "apply", file); code != 0 {
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the cluster to take the rules", func() error {
+		if code, out, errs := c.RunCLI(0, "config", "apply", file); code != 0 {
 			return fmt.Errorf("exit %d: %s%s", code, out, errs)
 		}
 		return nil
 	})
-	c.sameState()
+	checkSameState(c)
 	for i, r := range c.Replicas {
-		if n := c.metric(i, "quorate_state_differs"); n != 0 {
+		if n := c.Metric(i, "quorate_state_differs"); n != 0 {
 			t.Errorf("%s: a state differs", r.Name)
 		}
 	}
@@ -136,17 +139,17 @@ func TestCheckNewRulesWaitForTheLastUpdate(t *testing.T) {
 // three are upgraded. After that, a rollback is refused.
 func TestCheckTwoVersions(t *testing.T) {
 	t.Parallel() // mostly builds and waits, and makes no timing measurements
-	next, schema := nextVersion(t)
-	c := startCluster(t)
-	c.worker("w1", "/shop")
-	c.worker("w2", "/shop")
+	next, schema := buildNextVersion(t)
+	c := e2ekit.StartCluster(t)
+	c.StartWorker("w1", "/shop")
+	c.StartWorker("w2", "/shop")
 	// This worker never repeats its messages, so a lost registration would stay lost.
-	mustSend(t, c.Replicas[0].MCMP, "CONFIG", "/", configOf("raw", farm(t, 1)[0]))
+	e2ekit.MustSendMCMP(t, c.Replicas[0].MCMP, "CONFIG", "/", e2ekit.ConfigBody("raw", e2ekit.StartStubWorkers(t, 1)[0]))
 	var targets []string
 	for _, r := range c.Replicas {
 		targets = append(targets, r.Traffic)
 	}
-	u := startUsers(t, usersConfig{Targets: targets, Rate: 100, Move: true, Session: true, Path: "/shop/"})
+	u := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: targets, Rate: 100, Move: true, Session: true, Path: "/shop/"})
 	run := func(cmd *exec.Cmd) { cmd.Path = next }
 	// to restarts replica i with the given version. Changes acknowledged between restarts must
 	// reach all replicas.
@@ -154,22 +157,22 @@ func TestCheckTwoVersions(t *testing.T) {
 	to := func(i int, version func(*exec.Cmd)) {
 		t.Helper()
 		c.Replicas[i].Command = version
-		c.stop(i)
-		c.start(i)
-		c.waitHealthy(0, 1, 2)
-		if code, text, _ := c.quorate(c.another(i), "status", "--wait", "60s"); code != 0 {
+		c.StopReplica(i)
+		c.StartReplica(i)
+		c.AwaitHealthy(0, 1, 2)
+		if code, text, _ := c.RunCLI(otherReplica(c, i), "status", "--wait", "60s"); code != 0 {
 			t.Errorf("status --wait, two versions being there: exit %d\n%s", code, text)
 		}
 		for _, r := range c.Replicas {
 			apps++
-			mustSend(t, r.MCMP, "ENABLE-APP", "/", appOf("raw", "/app"+strconv.Itoa(apps)))
+			e2ekit.MustSendMCMP(t, r.MCMP, "ENABLE-APP", "/", e2ekit.AppBody("raw", "/app"+strconv.Itoa(apps)))
 		}
-		c.sameState()
+		checkSameState(c)
 	}
 	raised := func() error {
 		for i := range c.Replicas {
 			to := func(line map[string]any) bool { return strings.HasSuffix(fmt.Sprint(line["what"]), "-> "+schema) }
-			if !slices.ContainsFunc(c.logLines(i, "log version raised"), to) {
+			if !slices.ContainsFunc(c.LogLines(i, "log version raised"), to) {
 				return errors.New(c.Replicas[i].Name + " has not")
 			}
 		}
@@ -185,35 +188,35 @@ func TestCheckTwoVersions(t *testing.T) {
 	for i := range c.Replicas {
 		to(i, run)
 	}
-	waitFor(t, patience, "all to raise the log's version", raised)
+	e2ekit.WaitFor(t, e2ekit.Timeout, "all to raise the log's version", raised)
 
 	got := u.End()
 	t.Logf("figure: 2 of 3 replicas updated and taken back, then all 3 updated, under 100 requests/s: %s, %d sessions moved; %d contexts enabled", got, got.Switched, apps)
 	if len(got.Failed) > 0 || got.Switched > 0 {
 		t.Errorf("%d requests failed and %d sessions moved, want none", len(got.Failed), got.Switched)
 	}
-	text := c.info(0)
+	text := c.Info(0)
 	for n := range apps {
 		if path := fmt.Sprintf("Context: /app%d, ", n+1); !strings.Contains(text, path) {
 			t.Errorf("INFO lacks %q, which was acknowledged", path)
 		}
 	}
 	for i, r := range c.Replicas {
-		if n := c.metric(i, "quorate_state_differs"); n != 0 || len(c.logLines(i, "state differs")) > 0 {
+		if n := c.Metric(i, "quorate_state_differs"); n != 0 || len(c.LogLines(i, "state differs")) > 0 {
 			t.Errorf("%s: false alarm: a state differs", r.Name)
 		}
 	}
 
 	// The old binary detects that the log is too new and explains what to do.
-	c.stop(0)
+	c.StopReplica(0)
 	c.Replicas[0].Command = nil
-	c.start(0)
+	c.StartReplica(0)
 	select {
 	case <-c.Replicas[0].Process().Ended():
-	case <-time.After(patience):
+	case <-time.After(e2ekit.Timeout):
 		t.Fatal("the old program runs on a newer log")
 	}
-	if last := c.lastLine(0); c.Replicas[0].Process().State().ExitCode() != 1 || last != "  The data was written by a newer version of quorate: reinstall that version" {
+	if last := c.LastLogLine(0); c.Replicas[0].Process().State().ExitCode() != 1 || last != "  The data was written by a newer version of quorate: reinstall that version" {
 		t.Errorf("the old program on a newer log: %s, %q", c.Replicas[0].Process().State(), last)
 	}
 }

@@ -10,13 +10,16 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // A worker dies under load. No GET request fails, except those whose response had already started.
-func TestWorkerKilledUnderTraffic(t *testing.T) {
+func TestWorkerKillFailsNoGET(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t)
-	w1, w2, w3 := c.worker("w1", "/shop"), c.worker("w2", "/shop"), c.worker("w3", "/shop")
+	c := e2ekit.StartCluster(t)
+	w1, w2, w3 := c.StartWorker("w1", "/shop"), c.StartWorker("w2", "/shop"), c.StartWorker("w3", "/shop")
 	var targets []string
 	for _, r := range c.Replicas {
 		targets = append(targets, r.Traffic)
@@ -25,27 +28,27 @@ func TestWorkerKilledUnderTraffic(t *testing.T) {
 		return "/shop/" + []string{"?do=slow&for=40ms", "?do=stream&for=100ms", "a?b=c", "d"}[(user+n)%4]
 	}
 	// Half of the clients have sessions. Those of the dead worker fail over.
-	withSessions := startUsers(t, usersConfig{Targets: targets, Rate: 150, Paths: paths, Session: true, Cut: true})
-	without := startUsers(t, usersConfig{Targets: targets, Rate: 150, Paths: paths, Cut: true})
-	waitRequests(t, withSessions, 200)
+	withSessions := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: targets, Rate: 150, Paths: paths, Session: true, Cut: true})
+	without := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: targets, Rate: 150, Paths: paths, Cut: true})
+	e2ekit.WaitRequests(t, withSessions, 200)
 	busy := w2.Connections()
 	w2.Kill()
-	waitRequests(t, withSessions, withSessions.SoFar()+300)
-	waitRequests(t, without, without.SoFar()+200)
+	e2ekit.WaitRequests(t, withSessions, withSessions.SoFar()+300)
+	e2ekit.WaitRequests(t, without, without.SoFar()+200)
 	for i, r := range c.Replicas {
-		waitFor(t, patience, r.Name+" to tell that w2 is gone", func() error {
-			if w := c.workerAt(i, "w2"); w.Status != "unreachable" {
+		e2ekit.WaitFor(t, e2ekit.Timeout, r.Name+" to tell that w2 is gone", func() error {
+			if w := c.WorkerAt(i, "w2"); w.Status != "unreachable" {
 				return fmt.Errorf("%s: %s", w.Status, w.Why)
 			}
 			return nil
 		})
 		for _, name := range []string{"w1", "w3"} {
-			if w := c.workerAt(i, name); w.Status != "up" {
+			if w := c.WorkerAt(i, name); w.Status != "up" {
 				t.Errorf("%s: %s is %s (%s), and is well", r.Name, name, w.Status, w.Why)
 			}
 		}
 	}
-	for _, got := range []*seen{withSessions.End(), without.End()} {
+	for _, got := range []*localcluster.Seen{withSessions.End(), without.End()} {
 		t.Logf("figure: worker killed with %d connections: %s; %d sessions moved", busy, got, got.Switched)
 		if len(got.Failed) > 0 {
 			t.Errorf("%d requests failed", len(got.Failed))
@@ -67,24 +70,24 @@ func TestWorkerKilledUnderTraffic(t *testing.T) {
 
 // A replica that has just started has not checked any worker yet, which must not make a dead worker
 // appear reachable.
-func TestRestartedReplicaAndDeadWorker(t *testing.T) {
+func TestRestartedReplicaDoesNotReviveDeadWorker(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t)
-	c.worker("w1", "/shop")
-	w2 := c.worker("w2", "/shop")
-	late, other := c.follower(), c.leader()
-	c.stop(late)
+	c := e2ekit.StartCluster(t)
+	c.StartWorker("w1", "/shop")
+	w2 := c.StartWorker("w2", "/shop")
+	late, other := c.FollowerIndex(), c.LeaderIndex()
+	c.StopReplica(late)
 	w2.Kill()
-	waitFor(t, patience, "the others to miss w2", func() error {
-		if w := c.workerAt(other, "w2"); w.Status != "unreachable" {
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the others to miss w2", func() error {
+		if w := c.WorkerAt(other, "w2"); w.Status != "unreachable" {
 			return fmt.Errorf("%s: %s", w.Status, w.Why)
 		}
 		return nil
 	})
-	c.start(late)
+	c.StartReplica(late)
 	name := c.Replicas[late].Name
-	waitFor(t, patience, name+" to check w2", func() error {
-		w := c.workerAt(other, "w2")
+	e2ekit.WaitFor(t, e2ekit.Timeout, name+" to check w2", func() error {
+		w := c.WorkerAt(other, "w2")
 		if w.Status != "unreachable" {
 			t.Fatalf("%s: %s", w.Status, w.Why)
 		}
@@ -98,14 +101,14 @@ func TestRestartedReplicaAndDeadWorker(t *testing.T) {
 // No invalid request or response causes a worker to be marked as down.
 func TestRequestsMarkNoWorkerDown(t *testing.T) {
 	t.Parallel()
-	c := prepare(t, clusterConfig{Set: []string{
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{
 		"upstream.response_timeout=300ms", // a slow page becomes a 504
 		"traffic.timeouts.body=1s",
 	}})
-	c.startAll()
+	c.StartAll()
 	names := []string{"w1", "w2"}
 	for _, n := range names {
-		c.worker(n, "/shop")
+		c.StartWorker(n, "/shop")
 	}
 	requests := []string{
 		"GET /shop/?do=status&code=500 HTTP/1.1\r\nHost: x\r\n\r\n",
@@ -133,7 +136,7 @@ func TestRequestsMarkNoWorkerDown(t *testing.T) {
 	group.Go(func() {
 		for {
 			for i, r := range c.Replicas {
-				for _, w := range c.workers(i) {
+				for _, w := range c.Workers(i) {
 					watched++
 					if w.Status != "up" {
 						t.Errorf("%s: %s is %s: %s", r.Name, w.Route, w.Status, w.Why)
@@ -155,7 +158,7 @@ func TestRequestsMarkNoWorkerDown(t *testing.T) {
 			for n := range rounds * len(requests) {
 				text := requests[n%len(requests)]
 				for _, patient := range []bool{true, false} {
-					if shout(r.Traffic, text, patient) {
+					if sendGarbage(r.Traffic, text, patient) {
 						answered[i]++
 					}
 				}
@@ -166,9 +169,9 @@ func TestRequestsMarkNoWorkerDown(t *testing.T) {
 	// Wait for further STATUS messages and health checks, which would reveal a worker marked as
 	// down.
 	for _, n := range names {
-		before := c.metric(0, "quorate_mcmp_messages_total", `command="STATUS"`)
-		waitFor(t, patience, n+"'s next STATUS", func() error {
-			if now := c.metric(0, "quorate_mcmp_messages_total", `command="STATUS"`); now < before+2 {
+		before := c.Metric(0, "quorate_mcmp_messages_total", `command="STATUS"`)
+		e2ekit.WaitFor(t, e2ekit.Timeout, n+"'s next STATUS", func() error {
+			if now := c.Metric(0, "quorate_mcmp_messages_total", `command="STATUS"`); now < before+2 {
 				return fmt.Errorf("%v since %v", now, before)
 			}
 			return nil
@@ -178,7 +181,7 @@ func TestRequestsMarkNoWorkerDown(t *testing.T) {
 	group.Wait()
 	unreachable := 0
 	for i, r := range c.Replicas {
-		lines := c.logLines(i, "worker unreachable")
+		lines := c.LogLines(i, "worker unreachable")
 		unreachable += len(lines)
 		if len(lines) > 0 {
 			t.Errorf("%s: %v", r.Name, lines[0])
@@ -186,7 +189,7 @@ func TestRequestsMarkNoWorkerDown(t *testing.T) {
 		if answered[i] == 0 {
 			t.Errorf("%s answered nothing", r.Name)
 		}
-		if status, _, err := get(r.Traffic, "/shop/", ""); status != 200 {
+		if status, _, err := e2ekit.Get(r.Traffic, "/shop/", ""); status != 200 {
 			t.Errorf("%s afterwards: %d, %v", r.Name, status, err)
 		}
 	}
@@ -196,7 +199,7 @@ func TestRequestsMarkNoWorkerDown(t *testing.T) {
 
 // sendGarbage sends text on a new connection and reports whether a response arrived. Unless patient
 // is true, it disconnects within 20 ms.
-func shout(addr, text string, patient bool) bool {
+func sendGarbage(addr, text string, patient bool) bool {
 	conn, err := net.DialTimeout("tcp", addr, 5*time.Second)
 	if err != nil {
 		return false

@@ -22,16 +22,16 @@ import (
 
 // timeout bounds the wait for a program's next line or exit. Tomcat can need a minute to start on a
 // busy host.
-const patience = 3 * time.Minute
+const timeout = 3 * time.Minute
 
 // mavenMu serializes Maven runs, which would otherwise download the same files concurrently.
-var mavens sync.Mutex
+var mavenMu sync.Mutex
 
 // Maven runs `mvn package` in dir.
 func Maven(t testing.TB, dir string) {
 	t.Helper()
-	mavens.Lock()
-	defer mavens.Unlock()
+	mavenMu.Lock()
+	defer mavenMu.Unlock()
 	cmd := exec.Command("mvn", "-q", "-B", "-Dmaven.wagon.http.retryHandler.count=3", "package")
 	cmd.Dir = dir
 	// Maven runs only for seconds, so JIT optimization costs more than it saves.
@@ -126,7 +126,7 @@ func (p *Program) Expect(word string) []string {
 			p.t.Fatalf("%s says %q, not %s", p.name, line, word)
 		}
 		return words[1:]
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		p.t.Fatalf("%s does not say %s", p.name, word)
 	}
 	return nil
@@ -153,7 +153,7 @@ func (p *Program) Stop() error {
 func (p *Program) wait() error {
 	select {
 	case <-p.ended:
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		return errors.New("it still runs")
 	}
 	if s := p.cmd.ProcessState; !s.Success() && s.ExitCode() >= 0 { // the exit code is -1 after Kill

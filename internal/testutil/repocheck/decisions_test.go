@@ -10,7 +10,7 @@ import (
 
 // The index of docs/decisions has one row for each page, with that page's title, and lists the
 // unused numbers.
-func TestDecisions(t *testing.T) {
+func TestDecisionIndexMatchesPages(t *testing.T) {
 	const folder = "../../../docs/decisions/"
 	pages, err := filepath.Glob(folder + "[0-9][0-9][0-9][0-9]-*.md")
 	if err != nil || len(pages) == 0 {

@@ -14,7 +14,7 @@ const module = "github.com/quorate/quorate/"
 
 // restrictedLibraries maps a library to the only package that may import it, and gives the reason.
 // The package's internal subpackages may also import it.
-var outside = map[string]struct{ owner, why string }{
+var restrictedLibraries = map[string]struct{ owner, why string }{
 	"github.com/hashicorp/raft":        {"raftnode", "all other packages propose commands and read the state through raftnode"},
 	"github.com/hashicorp/raft-boltdb": {"raftnode", "the log store belongs to raftnode"},
 	"go.etcd.io/bbolt":                 {"raftnode", "the log store belongs to raftnode"},
@@ -46,7 +46,7 @@ func layer(pkg string) int {
 // importViolation returns the rule that forbids pkg to import imported, or "" if the import is allowed.
 // pkg is relative to the module, and imported is a full import path.
 func importViolation(pkg, imported string) string {
-	for lib, o := range outside {
+	for lib, o := range restrictedLibraries {
 		if (imported == lib || strings.HasPrefix(imported, lib+"/")) && pkg != o.owner && !strings.HasPrefix(pkg, o.owner+"/internal/") {
 			return "only " + o.owner + " may import it: " + o.why
 		}

@@ -32,7 +32,7 @@ func TestPagesExist(t *testing.T) {
 			}
 			return nil
 		}
-		if !e.Type().IsRegular() || !speaks(root, file) {
+		if !e.Type().IsRegular() || !mayCitePages(root, file) {
 			return nil
 		}
 		text, err := os.ReadFile(file)
@@ -40,13 +40,13 @@ func TestPagesExist(t *testing.T) {
 			return err
 		}
 		short, _ := filepath.Rel(root, file)
-		for _, c := range citations(string(text)) {
+		for _, c := range findCitations(string(text)) {
 			cited++
-			if !found(root, file, c.page) {
+			if !pageExists(root, file, c.page) {
 				t.Errorf("%s:%d cites %s, which is not in the repository: say the fact itself, or name a page of docs/", short, c.line, c.page)
 			}
 		}
-		for _, s := range sections(string(text)) {
+		for _, s := range findStraySectionSigns(string(text)) {
 			t.Errorf("%s:%d has a section sign without an RFC: say the fact itself", short, s.line)
 		}
 		if filepath.Ext(file) != ".md" {
@@ -54,7 +54,7 @@ func TestPagesExist(t *testing.T) {
 		}
 		for _, l := range linksOf(string(text)) {
 			links++
-			if why := broken(file, l.page); why != "" {
+			if why := linkError(file, l.page); why != "" {
 				t.Errorf("%s:%d links to %s: %s", short, l.line, l.page, why)
 			}
 		}
@@ -87,7 +87,7 @@ func moduleRoot(t *testing.T) string {
 }
 
 // mayCitePages reports whether a file contains human-readable text that could cite a page.
-func speaks(root, file string) bool {
+func mayCitePages(root, file string) bool {
 	switch filepath.Ext(file) {
 	case ".go", ".md", ".yaml", ".yml", ".service", ".socket", ".sh":
 		return filepath.Base(file) != "links_test.go"
@@ -101,7 +101,7 @@ func speaks(root, file string) bool {
 }
 
 // reference is a citation or link, with its line number.
-type place struct {
+type reference struct {
 	page string
 	line int
 }
@@ -109,31 +109,31 @@ type place struct {
 // pagePattern matches the name of a Markdown page, with optional directories. It also matches what
 // is not a citation, so that the caller can skip it: URLs, quoted file names, and names with a
 // wildcard or a fmt verb.
-var page = regexp.MustCompile(`https?://\S*|"[\w-]+\.md"|/?([\w.*%-]+/)*[\w*%-][\w.*%-]*\.md\b`)
+var pagePattern = regexp.MustCompile(`https?://\S*|"[\w-]+\.md"|/?([\w.*%-]+/)*[\w*%-][\w.*%-]*\.md\b`)
 
 // installedDocDir is where the packages install README.md and the docs directory.
-const installed = "/usr/share/doc/quorate/"
+const installedDocDir = "/usr/share/doc/quorate/"
 
-func citations(text string) (list []place) {
-	for _, at := range page.FindAllStringIndex(text, -1) {
+func findCitations(text string) (list []reference) {
+	for _, at := range pagePattern.FindAllStringIndex(text, -1) {
 		name := text[at[0]:at[1]]
 		if strings.Contains(name, "://") || strings.ContainsAny(name, `"*%`) {
 			continue
 		}
-		list = append(list, place{strings.TrimPrefix(name, installed), lineOf(text, at[0])})
+		list = append(list, reference{strings.TrimPrefix(name, installedDocDir), lineOf(text, at[0])})
 	}
 	return list
 }
 
 // rfcPattern matches section references of an RFC, such as "RFC 9112 §2 to §7" or "§2 of RFC
 // 9112", even if they wrap across comment lines.
-var rfc = regexp.MustCompile(`RFC[\s/]+\d+[\s/]+§[\d.]+(?:(?:,|[\s/]+to|[\s/]+and|-|–)[\s/]*§?[\d.]+)*|§[\d.]+[\s/]+of[\s/]+RFC`)
+var rfcPattern = regexp.MustCompile(`RFC[\s/]+\d+[\s/]+§[\d.]+(?:(?:,|[\s/]+to|[\s/]+and|-|–)[\s/]*§?[\d.]+)*|§[\d.]+[\s/]+of[\s/]+RFC`)
 
-func sections(text string) (list []place) {
-	masked := rfc.ReplaceAllStringFunc(text, func(s string) string { return strings.ReplaceAll(s, "§", "  ") })
+func findStraySectionSigns(text string) (list []reference) {
+	masked := rfcPattern.ReplaceAllStringFunc(text, func(s string) string { return strings.ReplaceAll(s, "§", "  ") })
 	for at, r := range masked {
 		if r == '§' {
-			list = append(list, place{line: lineOf(masked, at)})
+			list = append(list, reference{line: lineOf(masked, at)})
 		}
 	}
 	return list
@@ -142,7 +142,7 @@ func sections(text string) (list []place) {
 func lineOf(text string, at int) int { return 1 + strings.Count(text[:at], "\n") }
 
 // pageExists reports whether page exists relative to the root, to the citing file or to docs.
-func found(root, file, page string) bool {
+func pageExists(root, file, page string) bool {
 	for _, dir := range []string{root, filepath.Dir(file), filepath.Join(root, "docs")} {
 		if _, err := os.Stat(filepath.Join(dir, filepath.FromSlash(page))); err == nil {
 			return true
@@ -157,21 +157,21 @@ var (
 )
 
 // linksOf returns the links in text that point into the repository.
-func linksOf(text string) (list []place) {
-	text = code.ReplaceAllStringFunc(text, blank)
+func linksOf(text string) (list []reference) {
+	text = code.ReplaceAllStringFunc(text, keepNewlines)
 	for _, at := range link.FindAllStringSubmatchIndex(text, -1) {
 		if to := text[at[2]:at[3]]; !strings.Contains(to, "://") && !strings.HasPrefix(to, "mailto:") {
-			list = append(list, place{to, lineOf(text, at[0])})
+			list = append(list, reference{to, lineOf(text, at[0])})
 		}
 	}
 	return list
 }
 
 // keepNewlines removes everything from s except its newlines.
-func blank(s string) string { return strings.Repeat("\n", strings.Count(s, "\n")) }
+func keepNewlines(s string) string { return strings.Repeat("\n", strings.Count(s, "\n")) }
 
 // linkError describes what is wrong with a link in file, or returns "" if the link is valid.
-func broken(file, to string) string {
+func linkError(file, to string) string {
 	path, anchor, _ := strings.Cut(to, "#")
 	if path != "" {
 		file = filepath.Join(filepath.Dir(file), filepath.FromSlash(path))
@@ -186,7 +186,7 @@ func broken(file, to string) string {
 	if err != nil {
 		return err.Error()
 	}
-	if !anchors(string(text))[anchor] {
+	if !headingAnchors(string(text))[anchor] {
 		return "no such heading"
 	}
 	return ""
@@ -200,7 +200,7 @@ var (
 
 // headingAnchors returns the anchors that GitHub generates for the headings in text: lower case,
 // without punctuation, with hyphens for spaces, and numbered if a heading repeats.
-func anchors(text string) map[string]bool {
+func headingAnchors(text string) map[string]bool {
 	names, seen := map[string]bool{}, map[string]int{}
 	for _, h := range heading.FindAllStringSubmatch(fence.ReplaceAllString(text, ""), -1) {
 		name := strings.ReplaceAll(dropped.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-")

@@ -101,13 +101,13 @@ func (c Certificate) KeyPEM() []byte {
 // process that reloads it never reads a partial file.
 func (c Certificate) Write(dir, name string) (certFile, keyFile string, err error) {
 	certFile, keyFile = filepath.Join(dir, name+".pem"), filepath.Join(dir, name+"-key.pem")
-	if err := replace(certFile, c.CertPEM()); err != nil {
+	if err := writeAtomically(certFile, c.CertPEM()); err != nil {
 		return "", "", err
 	}
-	return certFile, keyFile, replace(keyFile, c.KeyPEM())
+	return certFile, keyFile, writeAtomically(keyFile, c.KeyPEM())
 }
 
-func replace(file string, text []byte) error {
+func writeAtomically(file string, text []byte) error {
 	if err := os.WriteFile(file+".new", text, 0o600); err != nil {
 		return err
 	}

@@ -1,0 +1,184 @@
+package e2e
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// When a client disconnects, the replica closes the connection to the worker, and the request no
+// longer counts as in flight.
+func TestClientDisconnectEndsWorkerRequest(t *testing.T) {
+	t.Parallel()
+	testClientDisconnect(t, 8, e2ekit.Scale(3*time.Second))
+}
+
+func testClientDisconnect(t *testing.T, each int, limit time.Duration) {
+	var apps []string
+	kinds := []struct {
+		name    string
+		visit   []byte // POST body; nil for a GET
+		what    string // the raw worker's behavior
+		secure  bool
+		reset   bool
+		reading bool // disconnect after reading part of the response
+		streams bool // use HTTP/2 streams of a single connection
+	}{
+		{name: "GET, no answer yet", what: "hold"},
+		{name: "GET, reset", what: "hold", reset: true},
+		{name: "GET by TLS", what: "hold", secure: true},
+		{name: "POST", what: "hold", visit: []byte("a=b")},
+		{name: "half an answer", what: "half", reading: true},
+		{name: "half an answer that was not read, reset", what: "half", reset: true},
+		{name: "half an answer by TLS", what: "half", secure: true, reading: true},
+		{name: "streams of HTTP/2", what: "hold", streams: true},
+		{name: "half an answer to streams of HTTP/2", what: "half", streams: true, reading: true},
+	}
+	for i := range kinds {
+		apps = append(apps, fmt.Sprintf("/app%d", i))
+	}
+	c, secure, how := e2ekit.StartStandalone(t)
+	o := c.StartRawWorker("w1", apps...)
+	for i, k := range kinds {
+		addr, with := c.Replicas[0].Traffic, (*tls.Config)(nil)
+		if k.secure {
+			addr, with = secure, how
+		}
+		var leave func()
+		if k.streams {
+			leave = startOnStreams(t, each, "https://"+secure+apps[i]+"/"+k.what+"/30s", how, k.reading)
+		} else {
+			visit := e2ekit.Request("GET", apps[i]+"/"+k.what+"/30s", nil)
+			if k.visit != nil {
+				visit = e2ekit.Request("POST", apps[i]+"/"+k.what+"/30s", k.visit, fmt.Sprintf("Content-Length: %d", len(k.visit)))
+			}
+			leave = startOnConnections(t, e2ekit.DialMany(t, each, addr, with), visit, k.reading, k.reset)
+		}
+		e2ekit.WaitFor(t, e2ekit.Timeout, "the worker to work", func() error {
+			if n := o.Held.Load(); n != int64(each) {
+				return fmt.Errorf("it has %d requests", n)
+			}
+			return nil
+		})
+		if n := stopApp(c, "w1", apps[i]); n != each {
+			t.Errorf("%s: STOP-APP counts %d requests, want %d", k.name, n, each)
+		}
+		began := time.Now()
+		leave()
+		var last time.Time
+		for range each {
+			select {
+			case last = <-o.Disconnected:
+			case <-time.After(e2ekit.Timeout):
+				t.Fatalf("%s: the worker still works %s after its client has gone", k.name, e2ekit.Timeout)
+			}
+		}
+		e2ekit.WaitFor(t, e2ekit.Timeout, "STOP-APP to count none", func() error {
+			if n := stopApp(c, "w1", apps[i]); n != 0 {
+				return errors.New("it counts " + fmt.Sprint(n))
+			}
+			return nil
+		})
+		counted, ended := time.Since(began), last.Sub(began)
+		t.Logf("figure: client gone during an answer of 30 s, %s: the last of %d connections of the worker ended after %s, STOP-APP counts none after %s",
+			k.name, each, ended.Round(time.Millisecond), counted.Round(time.Millisecond))
+		if ended > limit || counted > limit {
+			t.Errorf("%s: after %s and %s, want at most %s", k.name, ended, counted, limit)
+		}
+	}
+}
+
+// startOnConnections sends a request on each connection and returns a function that closes them
+// all.
+func startOnConnections(t *testing.T, all e2ekit.RawClients, visit []byte, reading, reset bool) func() {
+	for _, p := range all {
+		if _, err := p.Conn.Write(visit); err != nil {
+			t.Fatal(err)
+		}
+		if reading {
+			resp, err := http.ReadResponse(p.Reader, nil)
+			if err == nil {
+				_, err = io.ReadFull(resp.Body, make([]byte, 3))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	return func() {
+		for _, p := range all {
+			if tcp, ok := p.Conn.(*net.TCPConn); ok && reset {
+				tcp.SetLinger(0)
+			}
+			p.Conn.Close()
+		}
+	}
+}
+
+// startOnStreams sends requests as streams of one HTTP/2 connection and returns a function that
+// resets them all.
+func startOnStreams(t *testing.T, each int, url string, how *tls.Config, reading bool) func() {
+	tr := &http.Transport{TLSClientConfig: how.Clone(), Protocols: new(http.Protocols), DisableCompression: true}
+	tr.Protocols.SetHTTP2(true)
+	t.Cleanup(tr.CloseIdleConnections)
+	ctx, cancel := context.WithCancel(t.Context())
+	t.Cleanup(cancel)
+	var asked, read sync.WaitGroup
+	for range each {
+		read.Add(1)
+		asked.Go(func() {
+			first := sync.OnceFunc(read.Done)
+			defer first()
+			req, err := http.NewRequestWithContext(ctx, "GET", url, nil)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			if !reading {
+				first()
+			}
+			resp, err := tr.RoundTrip(req)
+			if err == nil {
+				defer resp.Body.Close()
+				if resp.ProtoMajor != 2 {
+					t.Errorf("answered by %s", resp.Proto)
+				}
+				_, err = io.ReadFull(resp.Body, make([]byte, 3))
+				first()
+			}
+			if err == nil {
+				_, err = io.Copy(io.Discard, resp.Body)
+			}
+			if !errors.Is(err, context.Canceled) {
+				t.Errorf("ended by %v, not by its client", err)
+			}
+		})
+	}
+	read.Wait()
+	return func() {
+		cancel()
+		asked.Wait()
+	}
+}
+
+// stopApp sends STOP-APP and returns the number of in-flight requests in the reply.
+func stopApp(c *e2ekit.Cluster, worker, path string) int {
+	c.T.Helper()
+	a := e2ekit.MustSendMCMP(c.T, c.Replicas[0].MCMP, "STOP-APP", "/", e2ekit.AppBody(worker, path))
+	_, tail, ok := strings.Cut(a.Body, "&Requests=")
+	n := -1
+	if _, err := fmt.Sscan(tail, &n); err != nil || !ok {
+		c.T.Fatalf("STOP-APP: %v", a)
+	}
+	return n
+}

@@ -1,0 +1,286 @@
+//go:build check || soak
+
+package console
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/cdproto/log"
+	"github.com/chromedp/cdproto/network"
+	cdppage "github.com/chromedp/cdproto/page"
+	"github.com/chromedp/cdproto/runtime"
+	"github.com/chromedp/chromedp"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// This file drives a real browser the way a user would:
+//
+//	b := startBrowser(t)
+//	b.open(address, "/workers")      waits until the page has loaded
+//	b.click("Drain… app-2")          clicks a link or button by its accessible name
+//	b.click("Release…", "app-2")     clicks it in the row that contains the second text
+//	b.fill("Search", "/shop")        fills in a field by its label
+//	b.waitText("Draining app-2")     waits until the page shows the text
+//	b.checkNoErrors("drain")         fails if the browser has logged an error
+
+// tab is a Chromium tab.
+type tab struct {
+	t   testing.TB
+	ctx context.Context
+
+	clicks, texts int          // numbers of clicks and of filled-in fields so far
+	bytes         atomic.Int64 // response body bytes received so far
+
+	mu     sync.Mutex
+	errors []string // errors that the browser has logged; guarded by mu
+}
+
+// startBrowser starts Chromium, configured so that it can reach only the loopback address.
+func startBrowser(t testing.TB) *tab {
+	t.Helper()
+	b := &tab{t: t}
+	all, end := chromedp.NewExecAllocator(context.Background(), append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]),
+		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-quic", true), chromedp.Flag("no-proxy-server", true),
+		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))...)
+	ctx, leave := chromedp.NewContext(all, chromedp.WithListener(b.handleEvent))
+	t.Cleanup(func() {
+		leave()
+		end()
+	})
+	if err := chromedp.Do(ctx, chromedp.EmulateViewport(1280, 900)); err != nil { // starts the browser, which lives as long as ctx
+		t.Fatal(err)
+	}
+	b.ctx = ctx
+	callDevTools(b, cdppage.AddScriptToEvaluateOnNewDocument, cdppage.AddScriptToEvaluateOnNewDocumentParams{Source: liveUpdateHook})
+	return b
+}
+
+// handleEvent counts received bytes and records logged errors and exceptions. It ignores network
+// errors, because tests kill replicas on purpose.
+func (b *tab) handleEvent(event any) {
+	said := ""
+	switch e := event.(type) {
+	case *network.EventDataReceived:
+		b.bytes.Add(e.DataLength)
+		return
+	case *log.EventEntryAdded:
+		if e.Entry.Source == log.EntrySourceNetwork {
+			return
+		}
+		said = string(e.Entry.Source) + ": " + e.Entry.Text
+	case *runtime.EventExceptionThrown:
+		said = (&chromedp.ExceptionError{ExceptionDetails: e.ExceptionDetails}).Error()
+	default:
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.errors = append(b.errors, said)
+}
+
+// takeErrors returns the errors that the browser has logged since the last call.
+func (b *tab) takeErrors() []string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	said := b.errors
+	b.errors = nil
+	return said
+}
+
+func (b *tab) checkNoErrors(what string) {
+	b.t.Helper()
+	for _, said := range b.takeErrors() {
+		b.t.Errorf("%s: the browser says: %s", what, said)
+	}
+}
+
+func (b *tab) runActions(steps ...chromedp.Action[chromedp.Void]) {
+	b.t.Helper()
+	ctx, cancel := context.WithTimeout(b.ctx, e2ekit.Timeout)
+	defer cancel()
+	if err := chromedp.Do(ctx, steps...); err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// callDevTools sends a DevTools protocol command to the browser.
+func callDevTools[P, R any](b *tab, c cdp.Command[P, R], parameters P) {
+	b.t.Helper()
+	b.runActions(chromedp.Func(func(ctx context.Context, at *chromedp.Target) error {
+		_, err := cdp.Call(ctx, at, c, parameters)
+		return err
+	}))
+}
+
+// evalJS calls a JavaScript function in the page and returns its result.
+func evalJS[T any](b *tab, function string, args ...any) (T, error) {
+	list, err := json.Marshal(append([]any{}, args...))
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(b.ctx, e2ekit.Timeout)
+	defer cancel()
+	return chromedp.Run(ctx, chromedp.Evaluate[T](fmt.Sprintf("(%s)(...%s)", function, list), chromedp.EvalAwaitPromise))
+}
+
+// mustEvalJS is like evalJS but fails the test on error. Use it only while no navigation is
+// pending.
+func mustEvalJS[T any](b *tab, function string, args ...any) T {
+	b.t.Helper()
+	v, err := evalJS[T](b, function, args...)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return v
+}
+
+// open navigates to a page as if its URL had been typed into the address bar.
+func (b *tab) open(address, path string) {
+	b.t.Helper()
+	b.runActions(chromedp.Navigate("http://" + address + path))
+}
+
+// waitFor polls check until it returns nil. Browser errors are also retried, because the page may
+// be navigating.
+func (b *tab) waitFor(what string, check func() error) {
+	b.t.Helper()
+	ctx, cancel := e2ekit.TimeoutContext()
+	defer cancel()
+	if err := localcluster.Wait(ctx, what, check); err != nil {
+		text, _ := evalJS[string](b, "() => `${location}: ${document.title}\n${document.body.innerText}`")
+		b.t.Fatalf("%v\n%s", err, text)
+	}
+}
+
+// waitTitle waits until the page with the given title has loaded.
+func (b *tab) waitTitle(title string) {
+	b.t.Helper()
+	b.waitFor("the page "+title, func() error {
+		at, err := evalJS[string](b, "() => document.readyState + ' ' + document.title")
+		if err == nil && !strings.HasPrefix(at, "complete "+title+" · ") {
+			err = errors.New(at)
+		}
+		return err
+	})
+}
+
+// liveUpdateHook runs before each page's own scripts. It sets window.hasNews when the replica has
+// sent the last part of a live update.
+const liveUpdateHook = `window.EventSource = class extends EventSource {
+	constructor(...all) {
+		super(...all)
+		this.addEventListener('lost', () => { window.hasNews = true })
+	}
+}`
+
+// waitLiveUpdate waits until the page has received a live update, after which its content is
+// rendered by its script. It returns immediately for historical views and error pages, which get no
+// updates.
+func (b *tab) waitLiveUpdate() {
+	b.t.Helper()
+	b.waitFor("news of the replica", func() error {
+		done, err := evalJS[bool](b, "() => Boolean(window.hasNews || document.body.dataset.at || document.querySelector('#main > [role=alert]'))")
+		if err == nil && !done {
+			err = errors.New("there is none")
+		}
+		return err
+	})
+}
+
+// visibleText returns the text of the page with whitespace collapsed.
+func (b *tab) visibleText() (string, error) {
+	return evalJS[string](b, `() => document.body.innerText.replace(/\s+/g, ' ')`)
+}
+
+func (b *tab) waitText(texts ...string) {
+	b.t.Helper()
+	for _, text := range texts {
+		b.waitFor(fmt.Sprintf("the page to show %q", text), func() error {
+			shown, err := b.visibleText()
+			if err == nil && !strings.Contains(shown, text) {
+				err = errors.New("it does not")
+			}
+			return err
+		})
+	}
+}
+
+func (b *tab) waitTextGone(text string) {
+	b.t.Helper()
+	b.waitFor(fmt.Sprintf("the page to show no %q any more", text), func() error {
+		shown, err := b.visibleText()
+		if err == nil && strings.Contains(shown, text) {
+			err = errors.New("it does")
+		}
+		return err
+	})
+}
+
+// waitRow waits until a single table row or list item contains all texts.
+func (b *tab) waitRow(texts ...string) {
+	b.t.Helper()
+	b.waitFor(fmt.Sprintf("a row with %q", texts), func() error {
+		found, err := evalJS[bool](b, `texts => [...document.querySelectorAll('tr, li')].some(row => texts.every(text => row.innerText.replace(/\s+/g, ' ').includes(text)))`, texts)
+		if err == nil && !found {
+			err = errors.New("there is none")
+		}
+		return err
+	})
+}
+
+// clickScript clicks the element with the given accessible name whose row contains the given text.
+// It returns false if a user could not click that element. It locates and clicks in one step,
+// because a live update can move elements.
+const clickScript = `(name, beside) => {
+	const words = text => (text ?? '').replace(/\s+/g, ' ').trim()
+	const all = (document.querySelector('dialog[open]') ?? document).querySelectorAll('a[href], button, input, select, textarea, summary')
+	const named = [...all].filter(e => [e.ariaLabel, e.title, e.labels?.[0]?.innerText, e.innerText].some(text => words(text) === name))
+	const e = named.find(e => e.checkVisibility() && words(e.closest('tr, li, article')?.innerText).includes(beside))
+	e?.scrollIntoView({ block: 'center' })
+	const box = e?.getClientRects()[0]
+	const at = box && [box.x + box.width / 2, box.y + box.height / 2]
+	if (!at || !e.contains(document.elementFromPoint(...at))) return false
+	e.focus()
+	e.click()
+	return true
+}`
+
+func (b *tab) click(name string, beside ...string) {
+	b.t.Helper()
+	b.waitFor(fmt.Sprintf("a place to click on %q %q", name, beside), func() error {
+		done, err := evalJS[bool](b, clickScript, name, strings.Join(beside, " "))
+		if err == nil && !done {
+			err = errors.New("there is none, or it is covered")
+		}
+		return err
+	})
+	b.clicks++
+}
+
+// fill replaces the content of the field with the given label.
+func (b *tab) fill(label, text string) {
+	b.t.Helper()
+	b.waitFor("the field "+label, func() error { // a live update can steal the focus
+		b.click(label)
+		b.clicks--
+		there, err := evalJS[bool](b, "() => { document.activeElement.select?.(); return 'select' in document.activeElement }")
+		if err == nil && !there {
+			err = errors.New("it has not got the focus")
+		}
+		return err
+	})
+	callDevTools(b, input.InsertText, input.InsertTextParams{Text: text})
+	b.texts++
+}

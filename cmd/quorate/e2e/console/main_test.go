@@ -1,0 +1,12 @@
+//go:build check || soak
+
+// Package console tests the web console in Chromium. Run it with `make check-console`.
+package console
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+func TestMain(m *testing.M) { e2ekit.Main(m) }

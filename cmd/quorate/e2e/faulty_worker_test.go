@@ -1,0 +1,196 @@
+package e2e
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// One of four workers is slow, or accepts connections but never responds. Requests to the other
+// workers are unaffected.
+func TestFaultyWorkerDoesNotDelayOthers(t *testing.T) {
+	for _, kind := range []workerFault{faultSlow, faultUnresponsive} {
+		t.Run(string(kind), func(t *testing.T) {
+			testFaultyWorker(t, kind, 700*time.Millisecond, 1500*time.Millisecond, latencyComparison{minRounds: 1, maxRounds: 4, limit: 1.5, slack: 20 * time.Millisecond})
+		})
+	}
+}
+
+// All packets to one worker are dropped. Requests routed to it wait for one connect timeout, after
+// which the replica marks the worker unreachable.
+func TestBlackHoleWorkerCostsOneConnectTimeout(t *testing.T) {
+	testBlackHole(t, time.Second, 4*time.Second)
+}
+
+type workerFault string
+
+const (
+	faultSlow         workerFault = "slow"
+	faultUnresponsive workerFault = "silent"
+)
+
+// helloHandler is a trivial worker application.
+var helloHandler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "hello\n") })
+
+// testFaultyWorker sends the same traffic to two replicas concurrently. One has a faulty worker
+// among its four, and the other has four healthy workers.
+func testFaultyWorker(t *testing.T, kind workerFault, slow, window time.Duration, r latencyComparison) {
+	var pair [2]*e2ekit.Cluster
+	for i := range pair {
+		pair[i] = e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{"upstream.response_timeout=" + (2 * slow).String()}})
+		pair[i].StartAll()
+		for _, name := range []string{"w1", "w2", "w3"} {
+			startOrigin(pair[i], name, helloHandler, "/shop")
+		}
+	}
+	switch kind {
+	case faultSlow:
+		startOrigin(pair[0], "w4", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			select {
+			case <-time.After(slow):
+				io.WriteString(w, "at last\n")
+			case <-r.Context().Done():
+			}
+		}), "/shop")
+	case faultUnresponsive:
+		startOrigin(pair[0], "w4", helloHandler, "/shop").unresponsive.Store(true)
+	}
+	startOrigin(pair[1], "w4", helloHandler, "/shop")
+
+	const rate = 150
+	var sick []sample // from all windows
+	measure := func(i int) func() time.Duration {
+		users := &pacer{}
+		t.Cleanup(users.close)
+		first := true
+		return func() time.Duration {
+			got := users.runWindow(paceConfig{Target: pair[i].Replicas[0].Traffic, Path: "/shop/", Rate: rate, For: window})
+			if i == 0 {
+				sick = append(sick, got...)
+			} else {
+				checkNoFailures(t, "four good workers", got)
+			}
+			well := func(s *sample) bool {
+				return s.err == nil && s.worker != "" && (i == 1 || s.worker != "w4") && (!first || s.at > window/4) // skip the initial connection setup
+			}
+			first = false
+			return p99(latencies(got, well))
+		}
+	}
+	r.concurrent = true
+	r.compare(t, fmt.Sprintf("one %s worker of four (%s), requests sent to the others, %d/s", kind, slow, rate), measure(0), measure(1))
+
+	there, failed := 0, 0
+	for i := range sick {
+		s := &sick[i]
+		switch {
+		case s.err == nil && s.worker != "w4":
+			continue
+		case s.err != nil && kind == faultSlow:
+			t.Errorf("a slow worker is no failure: %v", s.err)
+		case s.err != nil:
+			failed++
+		}
+		there++
+		if s.took < slow {
+			t.Errorf("answered by %q after %s: %v", s.worker, s.took, s.err)
+		}
+	}
+	// A health check eventually detects an unresponsive worker, which then receives no more
+	// requests.
+	if there == 0 || kind == faultSlow && there < len(sick)/8 {
+		t.Errorf("the sick worker got %d of %d requests: nothing was measured", there, len(sick))
+	}
+	t.Logf("figure: %d of %d requests were sent to the %s worker, %d ended without its answer", there, len(sick), kind, failed)
+}
+
+// testBlackHole registers an unreachable worker alongside three healthy ones, under load.
+func testBlackHole(t *testing.T, connect, lasts time.Duration) {
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{"upstream.connect_timeout=" + connect.String()}})
+	c.StartAll()
+	for _, name := range []string{"w1", "w2", "w3"} {
+		startOrigin(c, name, helloHandler, "/shop")
+	}
+	const rate = 100
+	users := &pacer{}
+	defer users.close()
+	addr := c.Replicas[0].Traffic
+	before := users.runWindow(paceConfig{Target: addr, Path: "/shop/", Rate: rate, For: time.Second})
+	checkNoFailures(t, "before", before)
+	startOrigin(c, "w4", helloHandler, "/shop").becomeBlackHole(t)
+	got := users.runWindow(paceConfig{Target: addr, Path: "/shop/", Rate: rate, For: lasts})
+	checkNoFailures(t, "with a black hole", got)
+
+	// Requests that were routed to the black hole show two attempts in the access log.
+	lines := readAccessLog(c, 0, len(before)+len(got))
+	sent := 0
+	var first, last time.Time
+	var slowest time.Duration
+	for _, l := range lines {
+		if l.Attempts < 2 {
+			continue
+		}
+		if sent++; sent == 1 || l.Time.Before(first) {
+			first = l.Time
+		}
+		if l.Time.After(last) {
+			last = l.Time
+		}
+		slowest = max(slowest, time.Duration(l.Duration*float64(time.Second)))
+	}
+	well := func(s *sample) bool { return s.took < connect*9/10 }
+	a, b := p99(latencies(got, well)), p99(latencies(before, nil))
+	t.Logf("figure: a black hole beside three workers, dials end after %s: %d of %d requests were sent to it, the slowest answered after %s, the last of them came %s after the first; p99 of the others %s, before %s",
+		connect, sent, len(got), slowest.Round(time.Millisecond), last.Sub(first).Round(time.Millisecond), a.Round(10*time.Microsecond), b.Round(10*time.Microsecond))
+	if sent == 0 {
+		t.Error("the black hole got no request: nothing was measured")
+	}
+	if slowest > connect+500*time.Millisecond {
+		t.Errorf("the slowest answer took %s, want at most %s", slowest, connect+500*time.Millisecond)
+	}
+	if d := last.Sub(first); d > connect+500*time.Millisecond {
+		t.Errorf("requests were sent there for %s, want at most %s", d, connect+500*time.Millisecond)
+	}
+}
+
+// accessLogEntry holds the access log fields that the tests need.
+type accessLogEntry struct {
+	Time     time.Time
+	Duration float64 // seconds
+	Attempts int
+	Worker   string
+	Status   int
+}
+
+// readAccessLog waits until replica i's access log has at least n entries, and returns them.
+func readAccessLog(c *e2ekit.Cluster, i, n int) (lines []accessLogEntry) {
+	c.T.Helper()
+	e2ekit.WaitFor(c.T, e2ekit.Timeout, "lines of the access log", func() error {
+		b, err := os.ReadFile(filepath.Join(c.Dir, c.Replicas[i].Name+"-access.log"))
+		if err != nil {
+			return err
+		}
+		lines = lines[:0]
+		for line := range bytes.Lines(b) {
+			var l accessLogEntry
+			if err := json.Unmarshal(line, &l); err != nil {
+				return fmt.Errorf("%s: %w", line, err)
+			}
+			lines = append(lines, l)
+		}
+		if len(lines) < n {
+			return fmt.Errorf("%d lines, want %d", len(lines), n)
+		}
+		return nil
+	})
+	return lines
+}

@@ -1,0 +1,165 @@
+//go:build check
+
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// Three hosts go through a series of faults: a power failure during a DNS outage, a disk that
+// becomes read-only, blocked log output, and a change of all addresses. Every replica keeps serving
+// clients, and the cluster recovers without an operator.
+func TestCheckMachinesInTrouble(t *testing.T) {
+	t.Parallel()
+	if !runInNamespaces(t) {
+		return
+	}
+	m := newMachines(t)
+	const broken = 0 // the replica whose disk fails
+	disk := newDisk(t, m.Replicas[broken].Dir)
+	var logs []*logPipe
+	for _, r := range m.Replicas {
+		logs = append(logs, newLogPipe(t, r))
+	}
+	all := []int{0, 1, 2}
+	startAll := func() {
+		for i := range m.Replicas {
+			m.StartReplica(i)
+		}
+	}
+
+	m.setDNS(true)
+	startAll()
+	m.AwaitHealthy(all...)
+	w := localcluster.WorkerConfig{Name: "w1", Contexts: []string{"/shop"}, Listen: "192.0.2.254:0"}
+	for _, r := range m.Replicas {
+		w.Balancers = append(w.Balancers, r.Name+":6666")
+	}
+	e2ekit.NewWorker(t, w).Register()
+	m.AwaitWorkersUp("w1")
+
+	for i := range m.Replicas {
+		m.KillReplica(i)
+	}
+	m.setDNS(false)
+	startAll()
+	for _, r := range m.Replicas {
+		e2ekit.WaitFor(t, e2ekit.Timeout, r.Name+" to accept", func() error {
+			status, _, err := e2ekit.Get(r.Traffic, "/shop/", "")
+			if err == nil && status != http.StatusOK {
+				t.Errorf("%s after the power cut: %d", r.Name, status)
+			}
+			return err
+		})
+	}
+	m.injectFault("all boot without DNS", all, all, func() {
+		time.Sleep(2 * time.Second)
+		m.setDNS(true)
+	})
+
+	m.AwaitHealthy(all...)
+	if m.LeaderIndex() != broken {
+		if code, out, errors := m.RunCLI(broken, "replicas", "transfer", m.Replicas[broken].Name); code != 0 {
+			t.Fatal(out, errors)
+		}
+	}
+	others := []int{1, 2}
+	m.injectFault("the leader's disk is read-only", all, others, func() { disk.fail(t) })
+	if a := e2ekit.SendMCMP(t, m.Replicas[broken].MCMP, "ENABLE-APP", "/", e2ekit.AppBody("w1", "/refused")); a.Status != http.StatusInternalServerError {
+		t.Errorf("a registration at the replica that cannot write: %v", a)
+	}
+	m.injectFault("nobody reads the logs", all, others, func() {
+		for _, log := range logs {
+			log.fill(t)
+		}
+	})
+	for i := range m.Replicas {
+		m.setAddress(i, fmt.Sprintf("192.0.2.%d", i+11))
+	}
+	m.injectFault("all have new addresses", all, others, func() { m.setDNS(true) })
+
+	// A replica whose disk is replaced exits, and its service manager restarts it. It is not ready
+	// by then, so its clients have moved to other replicas.
+	m.ExpectedError = `"msg":"stopping"`
+	e2ekit.WaitFor(t, time.Minute, "the replica that cannot write not to be ready", func() error { // it must lag for 5 s first
+		if m.CheckReady(broken) == nil {
+			return errors.New("it is ready")
+		}
+		return nil
+	})
+	again := make(chan error, 1)
+	go func(r *localcluster.Replica) {
+		<-r.Process().Ended()
+		again <- r.Start()
+	}(m.Replicas[broken])
+	m.injectFault("the disk is mounted again", others, all, func() { disk.repair(t) })
+	m.Must(<-again)
+	m.AwaitHealthy(all...)
+}
+
+// injectFault calls begin while clients send requests to the replicas in asked, none of which may
+// fail. It returns once the replicas in whole have recovered.
+func (m *machines) injectFault(what string, asked, whole []int, begin func()) {
+	m.T.Helper()
+	c := localcluster.UsersConfig{Users: 6, Rate: 100, Path: "/shop/", Fresh: true}
+	for _, i := range asked {
+		c.Targets = append(c.Targets, m.Replicas[i].Traffic)
+	}
+	u := e2ekit.StartClients(m.T, c)
+	begin()
+	began := time.Now()
+	m.waitRecovered(whole)
+	took := roundedSince(began)
+	e2ekit.WaitRequests(m.T, u, u.SoFar()+50)
+	seen := u.End()
+	m.T.Logf("figure: %s: whole after %s; users: %s", what, took, seen)
+	if seen.Failures > 0 {
+		m.T.Errorf("%s: users were not served", what)
+	}
+}
+
+// waitRecovered waits until each of the replicas has a leader and reaches all others, and a
+// registration at any of them takes effect on all of them.
+func (m *machines) waitRecovered(replicas []int) {
+	m.T.Helper()
+	for _, i := range replicas {
+		r := m.Replicas[i]
+		path := fmt.Sprintf("/told-%s-%d", r.Name, time.Now().UnixNano())
+		m.Must(e2ekit.SendMCMPUntilAccepted(r.MCMP, "ENABLE-APP", e2ekit.AppBody("w1", path)))
+		for _, other := range replicas {
+			at := m.Replicas[other]
+			e2ekit.WaitFor(m.T, e2ekit.Timeout, at.Name+" to route by it", func() error {
+				// The worker does not serve this context, so check only which worker responds.
+				status, worker, err := e2ekit.Get(at.Traffic, path+"/", "")
+				if err == nil && worker != "w1" {
+					err = fmt.Errorf("%d", status)
+				}
+				return err
+			})
+		}
+		e2ekit.WaitFor(m.T, e2ekit.Timeout, r.Name+" to reach all", func() error {
+			s, err := m.TryStatus(i)
+			if err != nil {
+				return err
+			}
+			if s.Cluster.Leader == "" {
+				return fmt.Errorf("no leader")
+			}
+			for _, other := range s.Replicas {
+				if !other.Reachable {
+					return fmt.Errorf("%s is unreachable", other.Name)
+				}
+			}
+			return nil
+		})
+	}
+}
+
+func roundedSince(t time.Time) time.Duration { return time.Since(t).Round(10 * time.Millisecond) }

@@ -1,0 +1,13 @@
+//go:build check || soak
+
+// Package interop tests quorate with real Tomcat and WildFly servers, and compares migrated
+// configurations with httpd and mod_jk. Run it with `make check-interop`.
+package interop
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+func TestMain(m *testing.M) { e2ekit.Main(m) }

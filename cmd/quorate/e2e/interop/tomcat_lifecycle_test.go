@@ -1,0 +1,99 @@
+//go:build check || soak
+
+package interop
+
+import (
+	"cmp"
+	"net"
+	"os"
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/javatest"
+)
+
+// tomcatVersionEdits lists the text replacements that adapt testdata/tomcat to each Tomcat version.
+var tomcatVersionEdits = map[string][]string{
+	"9":    {"10.1.60", "9.0.120", "jakarta.servlet", "javax.servlet"},
+	"10.1": nil,
+	"11":   {"10.1.60", "11.0.27"},
+}
+
+// Three Tomcats serve one application. One with HTTP and one with AJP leave and return in every
+// possible way, while clients with and without sessions send 100 requests per second. The remaining
+// workers can serve every request, so none may fail. Set TOMCAT=9 or TOMCAT=11 to test another
+// version.
+func TestCheckWorkersLeave(t *testing.T) {
+	version := cmp.Or(os.Getenv("TOMCAT"), "10.1")
+	changes, known := tomcatVersionEdits[version]
+	if !known {
+		t.Fatalf("TOMCAT: no version %s", version)
+	}
+	k := &leaveScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t), classes: javatest.Build(t, "testdata/tomcat", changes...)}
+	defer k.Print()
+	k.traffic, k.mcmp = k.c.Addresses()
+	k.start("stays", "HTTP/1.1", k.freePort())
+	http, ajp := k.start("http", "HTTP/1.1", k.freePort()), k.start("ajp", "AJP/1.3", k.freePort())
+	for protocol, w := range map[string]*tomcat{"HTTP/1.1": http, "AJP/1.3": ajp} {
+		name := "Tomcat " + version + ", " + protocol
+		w = k.leaveGracefully(name, protocol, w)
+		k.leaveByKill(name, protocol, w)
+	}
+}
+
+// leaveScenario holds the state that the steps of TestCheckWorkersLeave share.
+type leaveScenario struct {
+	e2ekit.Report
+	c             *e2ekit.Cluster
+	classes       string
+	traffic, mcmp []string
+}
+
+func (k *leaveScenario) freePort() string {
+	k.T.Helper()
+	_, port, _ := net.SplitHostPort(e2ekit.FreeAddress(k.T))
+	return port
+}
+
+func (k *leaveScenario) start(route, protocol, port string) *tomcat {
+	k.T.Helper()
+	w := startTomcat(k.T, k.classes, route, k.mcmp, "-Dprotocol="+protocol, "-Dport="+port)
+	waitUsable(k.c, route, "/shop")
+	return w
+}
+
+// leaveGracefully reloads and undeploys the application, then restarts the worker. It returns the
+// new process.
+func (k *leaveScenario) leaveGracefully(name, protocol string, w *tomcat) *tomcat {
+	users := e2ekit.StartCrowd(k.T, k.traffic, 12, 100, shopVisits)
+	users.WaitUsed(k.T, w.route, true)
+	w.Do("reload /shop")
+	users.WaitUsed(k.T, w.route, true)
+	w.Do("undeploy /shop")
+	users.WaitRequests(k.T, 50)
+	w.Do("deploy /shop")
+	users.WaitUsed(k.T, w.route, true)
+	if err := w.Stop(); err != nil {
+		k.T.Errorf("%s: %v after stop", name, err)
+	}
+	users.WaitRequests(k.T, 50)
+	w = k.start(w.route, protocol, w.port)
+	users.WaitUsed(k.T, w.route, true)
+	k.AddStats(name+": reload, undeploy, stop", users.Stop(), false)
+	return w
+}
+
+// leaveByKill kills the worker twice. It returns first on another port and then with another route.
+func (k *leaveScenario) leaveByKill(name, protocol string, w *tomcat) {
+	users := e2ekit.StartCrowd(k.T, k.traffic, 12, 100, shopVisits)
+	users.WaitUsed(k.T, w.route, true)
+	w.Kill()
+	users.WaitRequests(k.T, 50)
+	w = k.start(w.route, protocol, k.freePort())
+	users.WaitUsed(k.T, w.route, true)
+	w.Kill()
+	users.WaitRequests(k.T, 50)
+	w = k.start(w.route+"-renamed", protocol, w.port)
+	users.WaitUsed(k.T, w.route, true)
+	k.AddStats(name+": kill -9, at another port, kill -9, with another route", users.Stop(), true)
+}

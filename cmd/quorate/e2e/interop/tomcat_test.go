@@ -1,0 +1,312 @@
+//go:build check || soak
+
+package interop
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/javatest"
+)
+
+// shopVisits is the request mix of the shop's clients: requests with a session, requests without
+// one that any worker can serve, slow requests that ensure some are always in flight, and POSTs.
+var shopVisits = []e2ekit.Visit{
+	{Method: http.MethodGet, Path: "/shop/session", Session: true},
+	{Method: http.MethodGet, Path: "/shop/", NoCookie: true},
+	{Method: http.MethodGet, Path: "/shop/slow?ms=60", NoCookie: true},
+	{Method: http.MethodGet, Path: "/shop/session", Session: true},
+	{Method: http.MethodPost, Path: "/shop/echo", Body: "one article", NoCookie: true},
+}
+
+// Three Tomcats with the published mod_cluster client register with every replica. Workers and
+// replicas are then stopped and killed, which clients must not notice.
+func TestCheckTomcat(t *testing.T) {
+	k := &tomcatScenario{Report: e2ekit.Report{T: t}, workers: map[string]*tomcat{}}
+	defer k.Print()
+	began := time.Now()
+	k.classes = buildTomcat(t)
+	k.Add("worker built by Maven", "%s", textfmt.Seconds(time.Since(began)))
+	const group, interval = "239.255.77.10", time.Second
+	key := filepath.Join(t.TempDir(), "key")
+	k.c = e2ekit.NewCluster(t, localcluster.Config{Set: []string{"mcmp.advertise.enabled=true", "mcmp.advertise.group=" + group,
+		"mcmp.advertise.interval=" + interval.String(), "mcmp.advertise.security_key_file=" + key}})
+	k.c.WriteFile(key, "s3cret\n")
+	k.c.StartAll()
+	k.traffic, k.mcmp = k.c.Addresses()
+
+	k.checkDiscovery(group+":23364", "s3cret", interval)
+	k.registerWorkers()
+	k.Add("a session through the 3 replicas in turn", "%s", checkStickySession(t, k.traffic, "/shop/session", 12))
+	k.redeploy("w1")
+	k.restartWorker("w2")
+	k.killWorker("w3")
+	k.killLeader()
+	k.Add("a session through the 3 replicas in turn", "%s", checkStickySession(t, k.traffic, "/shop/session", 12))
+	for route, w := range k.workers {
+		if err := w.Stop(); err != nil {
+			t.Errorf("%s: %v after stop", route, err)
+		}
+	}
+}
+
+// tomcatScenario holds the state that the steps of TestCheckTomcat share.
+type tomcatScenario struct {
+	e2ekit.Report
+	c             *e2ekit.Cluster
+	classes       string
+	traffic, mcmp []string
+	workers       map[string]*tomcat
+}
+
+func (k *tomcatScenario) start(route string) {
+	k.T.Helper()
+	k.workers[route] = startTomcat(k.T, k.classes, route, k.mcmp)
+}
+
+func (k *tomcatScenario) startCrowd(more ...e2ekit.Visit) *e2ekit.Crowd {
+	k.T.Helper()
+	return e2ekit.StartCrowd(k.T, k.traffic, 12, 120, append(more, shopVisits...))
+}
+
+// checkDiscovery starts two Tomcats without configured proxies, the first with the wrong security
+// key. No other worker is running yet, so a replica that receives a STATUS message was discovered
+// by the second Tomcat.
+func (k *tomcatScenario) checkDiscovery(group, key string, interval time.Duration) {
+	stranger := startTomcat(k.T, k.classes, "stranger", []string{"other@" + group})
+	deaf, told := time.Now(), k.minAdvertisements()
+	w := startTomcat(k.T, k.classes, "w0", []string{key + "@" + group})
+	began := time.Now()
+	for i, r := range k.c.Replicas {
+		e2ekit.WaitFor(k.T, e2ekit.Timeout, "w0 to find "+r.Name, func() error {
+			if k.c.Metric(i, "quorate_mcmp_messages_total", `command="STATUS"`) == 0 {
+				return errors.New("no STATUS")
+			}
+			return nil
+		})
+	}
+	waitUsable(k.c, "w0", "/shop", "/api")
+	took := time.Since(began)
+	const exchange = 500 * time.Millisecond // allowance for the MCMP messages and a busy host
+	if limit := e2ekit.Scale(interval + statusPeriod + exchange); took > limit {
+		k.T.Errorf("w0 is registered after %s, want at most %s: an interval, a status period and %s", took, limit, exchange)
+	}
+	k.Add("a session of the Tomcat found by advertising", "%s", checkStickySession(k.T, k.traffic, "/shop/session", 12))
+
+	k.checkNeverRegisters("stranger", told+5)
+	k.T.Logf("figure: a Tomcat by advertising alone: all 3 replicas found, and route to it, %s after it listens (interval %s, status period %s); one with another key: not within %s",
+		took.Round(time.Millisecond), interval, statusPeriod, time.Since(deaf).Round(time.Millisecond))
+	for _, w := range []*tomcat{w, stranger} {
+		if err := w.Stop(); err != nil {
+			k.T.Errorf("%s: %v after stop", w.route, err)
+		}
+	}
+}
+
+// checkNeverRegisters checks that route stays unknown to all replicas until each has sent the given
+// number of advertisements.
+func (k *tomcatScenario) checkNeverRegisters(route string, often float64) {
+	k.T.Helper()
+	e2ekit.WaitFor(k.T, e2ekit.Timeout, "the replicas to advertise themselves", func() error {
+		for i, r := range k.c.Replicas {
+			if w := k.c.WorkerAt(i, route); w != nil {
+				k.T.Fatalf("%s knows %s: %+v", r.Name, route, w)
+			}
+		}
+		if n := k.minAdvertisements(); n < often {
+			return fmt.Errorf("%v times, not %v", n, often)
+		}
+		return nil
+	})
+}
+
+// minAdvertisements returns the lowest number of advertisements that any replica has sent.
+func (k *tomcatScenario) minAdvertisements() float64 {
+	k.T.Helper()
+	least := math.Inf(1)
+	for i := range k.c.Replicas {
+		least = min(least, k.c.Metric(i, "quorate_advertisements_sent_total"))
+	}
+	return least
+}
+
+func (k *tomcatScenario) registerWorkers() {
+	var slowest time.Duration
+	for _, route := range []string{"w1", "w2", "w3"} {
+		k.start(route)
+		began := time.Now()
+		waitUsable(k.c, route, "/shop", "/api")
+		slowest = max(slowest, time.Since(began))
+	}
+	k.Add("registration: all 3 replicas route to a Tomcat", "%s after it listens, at most (3 Tomcats)", textfmt.Seconds(slowest))
+}
+
+func (k *tomcatScenario) redeploy(route string) {
+	users := k.startCrowd()
+	users.WaitUsed(k.T, route, true)
+	k.workers[route].Do("undeploy /shop")
+	for i, r := range k.c.Replicas {
+		if w := k.c.WorkerAt(i, route); hasContext(w, "/shop", "") || !hasContext(w, "/api", "enabled") {
+			k.T.Errorf("%s: after the undeploy %s has %+v", r.Name, route, w.Contexts)
+		}
+	}
+	users.WaitRequests(k.T, 30) // let in-flight requests finish
+	before := users.ResponsesFrom(route)
+	users.WaitRequests(k.T, 120)
+	if n := users.ResponsesFrom(route) - before; n != 0 {
+		k.T.Errorf("%s answered %d requests for /shop after the undeploy", route, n)
+	}
+	k.workers[route].Do("deploy /shop")
+	users.WaitUsed(k.T, route, true)
+	k.AddStats("undeploy and redeploy of /shop on "+route, users.Stop(), false)
+}
+
+func (k *tomcatScenario) restartWorker(route string) {
+	users := k.startCrowd()
+	users.WaitUsed(k.T, route, true)
+	if err := k.workers[route].Stop(); err != nil {
+		k.T.Errorf("%s: %v after stop", route, err)
+	}
+	users.WaitRequests(k.T, 120)
+	k.AddStats("graceful stop of "+route, users.Stop(), false)
+	k.start(route)
+	waitUsable(k.c, route, "/shop", "/api")
+}
+
+func (k *tomcatScenario) killWorker(route string) {
+	users := k.startCrowd(e2ekit.Visit{Method: http.MethodGet, Path: "/shop/drip?ms=400", NoCookie: true, StreamedLines: 10})
+	users.WaitUsed(k.T, route, true)
+	users.WaitRequests(k.T, 60)
+	k.workers[route].Kill()
+	users.WaitRequests(k.T, 240)
+	for i, r := range k.c.Replicas {
+		for healthy := range k.workers {
+			if w := k.c.WorkerAt(i, healthy); healthy != route && w.Status != "up" {
+				k.T.Errorf("%s: %s was killed, and %s is %s: %s", r.Name, route, healthy, w.Status, w.Why)
+			}
+		}
+	}
+	k.start(route)
+	waitUsable(k.c, route, "/shop", "/api")
+	users.WaitUsed(k.T, route, true)
+	k.AddStats("kill -9 of "+route+", later started again", users.Stop(), true)
+}
+
+func (k *tomcatScenario) killLeader() {
+	leader := k.c.LeaderIndex()
+	name := k.c.Replicas[leader].Name
+	users := k.startCrowd()
+	users.WaitRequests(k.T, 120)
+	users.ExpectFailure(k.c.Replicas[leader].Traffic)
+	killed := time.Now()
+	k.c.KillReplica(leader)
+	next := leader
+	e2ekit.WaitFor(k.T, e2ekit.Timeout, "another leader", func() error {
+		if next = k.c.LeaderIndex(); next == leader {
+			return errors.New("the old one is still called leader")
+		}
+		return nil
+	})
+	elected := time.Since(killed)
+	users.WaitRequests(k.T, 240)
+	total := users.Stop()
+	if total.Moved > 0 {
+		k.T.Errorf("%d sessions moved when a replica was killed", total.Moved)
+	}
+	k.AddStats("kill -9 of the leader "+name, total, true)
+	k.Add("  the next leader", "%s after %s", k.c.Replicas[next].Name, textfmt.Seconds(elected))
+	k.c.StartReplica(leader)
+	k.c.AwaitHealthy(0, 1, 2)
+	for route := range k.workers {
+		waitUsable(k.c, route, "/shop", "/api")
+	}
+	k.Add("  "+name+" started again", "healthy, routes to all workers")
+}
+
+// waitUsable waits until every replica routes new sessions for the contexts to route.
+func waitUsable(c *e2ekit.Cluster, route string, contexts ...string) {
+	c.T.Helper()
+	for i, r := range c.Replicas {
+		e2ekit.WaitFor(c.T, e2ekit.Timeout, r.Name+" to use "+route, func() error {
+			w := c.WorkerAt(i, route)
+			switch {
+			case w == nil:
+				return errors.New("not registered")
+			case w.Status != "up":
+				return fmt.Errorf("%s: %s", w.Status, w.Why)
+			}
+			for _, path := range contexts {
+				if !hasContext(w, path, "enabled") {
+					return fmt.Errorf("%s is not enabled: %+v", path, w.Contexts)
+				}
+			}
+			return nil
+		})
+	}
+}
+
+// hasContext reports whether w has the context path with the given status. An empty status matches
+// any.
+func hasContext(w *admin.Worker, path, status string) bool {
+	return slices.ContainsFunc(w.Contexts, func(x admin.Context) bool {
+		return x.Path == path && (status == "" || strings.EqualFold(x.Effective, status))
+	})
+}
+
+// checkStickySession sends n requests of one session, each through the next replica. All must reach
+// the same worker, which counts them.
+func checkStickySession(t *testing.T, targets []string, path string, n int) string {
+	t.Helper()
+	u := e2ekit.NewSessionClient()
+	defer u.Close()
+	first, worker := "", ""
+	for i := 1; i <= n; i++ {
+		a, _, err := u.Do(targets[i%len(targets)], e2ekit.Visit{Method: http.MethodGet, Path: path})
+		if err != nil {
+			t.Fatalf("visit %d: %v", i, err)
+		}
+		id, visits := a.Session()
+		if first == "" {
+			first, worker = id, a.Worker
+		}
+		if id == "" || id != first || visits != i || a.Worker != worker {
+			t.Fatalf("visit %d of session %s at %s: %d, worker %s: %s", i, first, worker, a.Status, a.Worker, a.Body)
+		}
+	}
+	return fmt.Sprintf("%d visits, all at %s, which counted 1 to %d", n, worker, n)
+}
+
+// tomcat is a Tomcat worker process; see Worker.java.
+type tomcat struct {
+	*javatest.Program
+	route, port string
+}
+
+// statusPeriod is the interval between a Tomcat's STATUS messages.
+const statusPeriod = time.Second
+
+// buildTomcat builds testdata/tomcat and returns its class path.
+func buildTomcat(t *testing.T) string { return javatest.Build(t, "testdata/tomcat") }
+
+// startTomcat starts a Tomcat that registers with mcmp, which is either a list of addresses or a
+// single KEY@GROUP:PORT for multicast discovery. options are passed to the JVM.
+func startTomcat(t *testing.T, classes, route string, mcmp []string, options ...string) *tomcat {
+	t.Helper()
+	w := &tomcat{Program: javatest.Start(t, classes, options, "quorate.Worker",
+		route, strconv.Itoa(int(statusPeriod.Milliseconds())), strings.Join(mcmp, ","), "/shop,/api"), route: route}
+	t.Cleanup(w.Kill) // skip unregistering, because the replicas may have exited
+	w.port = w.Expect("listening")[0]
+	return w
+}

@@ -1,0 +1,311 @@
+//go:build check || soak
+
+package interop
+
+import (
+	"archive/zip"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/javatest"
+)
+
+// A WildFly has the three replicas as static proxies. It leaves and returns in every possible way
+// while a Tomcat serves the same application.
+func TestCheckWildFly(t *testing.T) {
+	t.Parallel() // mostly waits, and makes no timing measurements
+	testWildFly(t, "ajp")
+}
+
+// Repeats TestCheckWildFly with the other listeners. Each takes several minutes.
+func TestSoakWildFly(t *testing.T) {
+	for _, listener := range []string{"http", "https"} {
+		t.Run(listener, func(t *testing.T) { testWildFly(t, listener) })
+	}
+}
+
+func testWildFly(t *testing.T, listener string) {
+	k := &wildflyScenario{Report: e2ekit.Report{T: t}}
+	defer k.Print()
+	began := time.Now()
+	k.home = unpackWildFly(t)
+	k.Add("WildFly fetched by Maven and unpacked", "%s", textfmt.Seconds(time.Since(began)))
+	m := newMatrix(t, t.TempDir(), "upstream.tls.verify=none") // WildFly generates a self-signed certificate
+	defer m.printResults("WildFly 39")
+	m.deploySuite(k.home)
+	buildWar(t, k.home, "shop", t.TempDir(), "testdata/wildfly/Shop.java")
+
+	k.c = e2ekit.NewCluster(t, localcluster.Config{Set: []string{"upstream.tls.verify=none"}})
+	k.c.StartAll()
+	traffic, mcmp := k.c.Addresses()
+	k.traffic, k.mcmp = traffic, append(slices.Clone(mcmp), m.c.Replicas[0].MCMP)
+	began = time.Now()
+	w := k.start("wf", listener, nil)
+	k.Add("with its "+listener+" listener", "registered at all 3 replicas %s after its start", textfmt.Seconds(time.Since(began)))
+	k.Add("a session through the 3 replicas in turn", "%s", checkStickySession(t, traffic, "/shop/session", 12))
+	m.runWildFly(listener, "wf")
+	mate := startTomcat(t, buildTomcat(t), "stays", mcmp)
+	waitUsable(k.c, "stays", "/shop")
+	k.run(listener, w)
+	if err := mate.Stop(); err != nil {
+		t.Errorf("the Tomcat: %v", err)
+	}
+}
+
+// deploySuite installs the connector suite's application, which WildFly serves from its next start.
+func (m *matrix) deploySuite(home string) {
+	m.t.Helper()
+	war := filepath.Join(m.dir, "war")
+	buildWar(m.t, home, "suite", war, filepath.Join(m.dir, "App.java"))
+}
+
+// runWildFly runs the suite through the connector that WildFly has registered.
+func (m *matrix) runWildFly(connector, route string) {
+	m.t.Helper()
+	waitUsable(m.c, route, "/suite")
+	if w := m.c.WorkerAt(0, route); w.Type != connector {
+		m.t.Errorf("%s registered as %s, not as %s", route, w.Type, connector)
+	}
+	m.addCell("WildFly 39", connector, route, "/suite").run()
+}
+
+// unpackWildFly unpacks a fresh WildFly and returns its home directory.
+func unpackWildFly(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("testdata/wildfly")); err != nil {
+		t.Fatal(err)
+	}
+	javatest.Maven(t, dir)
+	homes, err := filepath.Glob(filepath.Join(dir, "target", "wildfly-*"))
+	if err != nil || len(homes) != 1 {
+		t.Fatalf("unpacked: %v, %v", homes, err)
+	}
+	return homes[0]
+}
+
+// wildflyPorts maps listener names to ports.
+type wildflyPorts map[string]string
+
+// wildfly is a WildFly server process.
+type wildfly struct {
+	t       *testing.T
+	name    string // the worker's route
+	home    string
+	ports   wildflyPorts
+	shop    string // path of the deployment, without a marker suffix
+	cmd     *exec.Cmd
+	ended   chan error
+	logFile string // path of the server log
+}
+
+// startWildFly starts a server whose mod_cluster subsystem lists the replicas, and waits until the
+// shop application is deployed. listener selects the connector to register. If ports is nil, new
+// ports are allocated.
+func startWildFly(t *testing.T, home, name, listener string, mcmp []string, ports wildflyPorts) *wildfly {
+	t.Helper()
+	if listener == "http" {
+		listener = "default"
+	}
+	if ports == nil {
+		ports = wildflyPorts{}
+		for _, p := range []string{"http", "https", "ajp", "management.http", "management.https"} {
+			_, ports[p], _ = net.SplitHostPort(e2ekit.FreeAddress(t))
+		}
+	}
+	file := filepath.Join(home, "standalone", "configuration", "standalone-ha.xml")
+	fresh := file + ".fresh"
+	text, err := os.ReadFile(fresh)
+	if errors.Is(err, os.ErrNotExist) { // first start
+		text, err = os.ReadFile(file)
+		err = errors.Join(err, os.WriteFile(fresh, text, 0o644))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names, bindings []string
+	for i, addr := range mcmp {
+		host, port, err := net.SplitHostPort(addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		names = append(names, fmt.Sprintf("lb%d", i+1))
+		bindings = append(bindings, fmt.Sprintf(`<outbound-socket-binding name=%q><remote-destination host=%q port=%q/></outbound-socket-binding>`, names[i], host, port))
+	}
+	changed := string(text)
+	for _, r := range [][2]string{
+		{`<proxy name="default" advertise-socket="modcluster" listener="ajp">`,
+			fmt.Sprintf(`<proxy name="default" advertise="false" listener=%q stop-context-timeout="3" proxies=%q>`, listener, strings.Join(names, " "))},
+		{`<outbound-socket-binding name="mail-smtp">`,
+			strings.Join(bindings, "") + `<outbound-socket-binding name="mail-smtp">`},
+		// AJP transmits the client address; HTTP needs it from headers.
+		{`<http-listener name="default"`, `<http-listener name="default" proxy-address-forwarding="true"`},
+		{`<https-listener name="https"`, `<https-listener name="https" proxy-address-forwarding="true"`},
+		{`port="55200"`, `port="0"`}, // the JGroups port; another WildFly may be running
+		// The default load metric is the host's CPU load, so a busy host would get hardly any
+		// sessions.
+		{`<load-metric type="cpu"/>`, `<load-metric type="heap"/>`},
+	} {
+		if strings.Count(changed, r[0]) != 1 {
+			t.Fatalf("%s has no %s", file, r[0])
+		}
+		changed = strings.Replace(changed, r[0], r[1], 1)
+	}
+	if err := os.WriteFile(file, []byte(changed), 0o644); err != nil {
+		t.Fatal(err)
+	}
+
+	w := &wildfly{
+		t:       t,
+		name:    name,
+		home:    home,
+		ports:   ports,
+		shop:    filepath.Join(home, "standalone", "deployments", "shop.war"),
+		ended:   make(chan error, 1),
+		logFile: filepath.Join(home, "standalone", "log", "server.log"),
+	}
+	os.Remove(w.shop + ".deployed") // left over from the previous start
+	w.writeMarker(".dodeploy")
+	args := []string{filepath.Join(home, "bin", "standalone.sh"), "-c", "standalone-ha.xml",
+		"-Djboss.bind.address=127.0.0.1", "-Djboss.bind.address.management=127.0.0.1", "-Djboss.node.name=" + name}
+	for p, port := range ports {
+		args = append(args, fmt.Sprintf("-Djboss.%s.port=%s", p, port))
+	}
+	w.cmd = exec.Command("bash", args...)
+	w.cmd.Env = append(os.Environ(), "JAVA_OPTS=-Xms64m -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Djava.net.preferIPv4Stack=true")
+	w.cmd.SysProcAttr = childproc.Attributes() // one process group for the script and its JVM
+	if err := w.cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	go func() { w.ended <- w.cmd.Wait() }()
+	t.Cleanup(func() {
+		w.kill()
+		if text, err := os.ReadFile(w.logFile); err == nil && t.Failed() {
+			t.Logf("%s:\n%s", name, e2ekit.Tail(text, 60))
+		}
+	})
+	w.waitMarker(".deployed")
+	return w
+}
+
+// writeMarker writes a marker file for WildFly's deployment scanner.
+func (w *wildfly) writeMarker(suffix string) {
+	w.t.Helper()
+	if err := os.WriteFile(w.shop+suffix, nil, 0o644); err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+// waitMarker waits until the deployment scanner has written a marker file.
+func (w *wildfly) waitMarker(suffix string) {
+	w.t.Helper()
+	e2ekit.WaitFor(w.t, 5*e2ekit.Timeout, filepath.Base(w.shop)+suffix, func() error {
+		if _, err := os.Stat(w.shop + ".failed"); err == nil {
+			w.t.Fatal("the deployment failed")
+		}
+		_, err := os.Stat(w.shop + suffix)
+		return err
+	})
+}
+
+func (w *wildfly) deploy() {
+	w.t.Helper()
+	w.writeMarker(".dodeploy")
+	w.waitMarker(".deployed")
+}
+
+func (w *wildfly) undeploy() {
+	w.t.Helper()
+	if err := os.Remove(w.shop + ".deployed"); err != nil {
+		w.t.Fatal(err)
+	}
+	w.waitMarker(".undeployed")
+}
+
+// reload restarts all services of the server within the same process.
+func (w *wildfly) reload() {
+	w.t.Helper()
+	starts := func() int {
+		text, err := os.ReadFile(w.logFile)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		return strings.Count(string(text), "WFLYSRV0025") // the "server started" message
+	}
+	before := starts()
+	cmd := exec.Command("bash", filepath.Join(w.home, "bin", "jboss-cli.sh"), "--connect",
+		"--controller=127.0.0.1:"+w.ports["management.http"], "--timeout=60000", "--command=:reload")
+	cmd.SysProcAttr = childproc.Attributes()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		w.t.Fatalf("reload: %v\n%s", err, out)
+	}
+	e2ekit.WaitFor(w.t, 5*e2ekit.Timeout, "the end of the reload", func() error {
+		if starts() == before {
+			return errors.New("not started again")
+		}
+		return nil
+	})
+}
+
+// kill sends SIGKILL to the script and the server.
+func (w *wildfly) kill() { syscall.Kill(-w.cmd.Process.Pid, syscall.SIGKILL) }
+
+// stop sends SIGTERM to the server, which is a child of the script, and waits for it to exit.
+func (w *wildfly) stop() error {
+	script := w.cmd.Process.Pid
+	children, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", script, script))
+	if err != nil {
+		return err
+	}
+	var java int
+	if _, err := fmt.Sscan(string(children), &java); err != nil {
+		return fmt.Errorf("children of %d: %q: %w", script, children, err)
+	}
+	if err := syscall.Kill(java, syscall.SIGTERM); err != nil {
+		return err
+	}
+	select {
+	case err := <-w.ended:
+		var exit *exec.ExitError
+		if errors.As(err, &exit) && exit.ExitCode() == 128+int(syscall.SIGTERM) {
+			return nil // the JVM's exit code after SIGTERM, even for a graceful shutdown
+		}
+		return err
+	case <-time.After(e2ekit.Timeout):
+		return errors.New("still runs")
+	}
+}
+
+// buildWar compiles source into dir and deploys the contents of dir as a WAR file.
+func buildWar(t *testing.T, home, name, dir, source string) {
+	t.Helper()
+	compileJava(t, filepath.Join(home, "modules/system/layers/base/jakarta/servlet/api/main/*"), filepath.Join(dir, "WEB-INF/classes"), source)
+	writeWar(t, filepath.Join(home, "standalone/deployments", name+".war"), dir)
+}
+
+// writeWar writes the contents of dir to a WAR file.
+func writeWar(t *testing.T, file, dir string) {
+	t.Helper()
+	f, err := os.Create(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	z := zip.NewWriter(f)
+	err = errors.Join(z.AddFS(os.DirFS(dir)), z.Close(), f.Close())
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,327 @@
+package e2e
+
+import (
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// This file holds the helpers for tests with misbehaving clients and workers: origin, a worker with
+// a custom handler; pacer, an open-loop load generator; and latencyComparison, which compares the
+// latency with and without a fault.
+
+// origin is a web server with a handler supplied by the test.
+type origin struct {
+	name     string
+	port     int
+	server   *http.Server
+	accepted atomic.Int64 // connections accepted
+	group    sync.WaitGroup
+	listener blockingListener
+
+	unresponsive atomic.Bool // never respond, not even to health checks
+	smallBuffers atomic.Bool // use a small socket send buffer instead of megabytes
+
+	mu    sync.Mutex
+	conns map[net.Conn]bool
+}
+
+// startOrigin starts a web server and registers it with every running replica. Its load factor is
+// sent only once, because it has no mod_cluster client.
+func startOrigin(c *e2ekit.Cluster, name string, h http.Handler, contexts ...string) *origin {
+	c.T.Helper()
+	l, err := net.Listen("tcp", e2ekit.FreeAddress(c.T)) // outside the ephemeral range, so the port is still free for a restart
+	if err != nil {
+		c.T.Fatal(err)
+	}
+	o := serveOrigin(c.T, name, l, h)
+	registerWorker(c, name, o.port, contexts...)
+	return o
+}
+
+func serveOrigin(t testing.TB, name string, l net.Listener, h http.Handler) *origin {
+	o := &origin{name: name, port: l.Addr().(*net.TCPAddr).Port, conns: map[net.Conn]bool{}}
+	o.listener = blockingListener{Listener: l, blocked: make(chan struct{}), closed: make(chan struct{})}
+	o.server = &http.Server{
+		DisableGeneralOptionsHandler: true,
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case o.unresponsive.Load():
+				<-r.Context().Done()
+			case r.RequestURI == "*":
+			default:
+				w.Header().Set("X-Worker", name)
+				h.ServeHTTP(w, r)
+			}
+		}),
+		ConnState: o.trackConn,
+		ErrorLog:  slog.NewLogLogger(slog.DiscardHandler, slog.LevelError),
+	}
+	o.group.Go(func() { o.server.Serve(&o.listener) })
+	t.Cleanup(o.stop)
+	return o
+}
+
+func (o *origin) trackConn(c net.Conn, s http.ConnState) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	switch s {
+	case http.StateNew:
+		o.accepted.Add(1)
+		o.conns[c] = true
+		if o.smallBuffers.Load() {
+			c.(*net.TCPConn).SetWriteBuffer(32 << 10)
+		}
+		select {
+		case <-o.listener.closed:
+			// This connection arrived after the server closed the others. It would read a request
+			// and drop it, which cannot happen when a real process exits.
+			c.Close()
+		default:
+		}
+	case http.StateClosed:
+		delete(o.conns, c)
+	}
+}
+
+// resetOnClose makes the open connections end with a TCP reset when they are closed.
+func (o *origin) resetOnClose() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for c := range o.conns {
+		c.(*net.TCPConn).SetLinger(0)
+	}
+}
+
+// stop closes the listener and all connections immediately. It is idempotent.
+func (o *origin) stop() {
+	o.listener.once.Do(func() { close(o.listener.closed) })
+	o.server.Close()
+	o.group.Wait()
+}
+
+// blockingListener is a listener that can stop accepting connections.
+type blockingListener struct {
+	net.Listener
+	blocking atomic.Bool
+	blocked  chan struct{} // closed once Accept has blocked
+	closed   chan struct{}
+	once     sync.Once
+}
+
+func (h *blockingListener) Accept() (net.Conn, error) {
+	c, err := h.Listener.Accept()
+	if err == nil && h.blocking.Load() {
+		close(h.blocked)
+		<-h.closed
+		c.Close()
+		return nil, net.ErrClosed
+	}
+	return c, err
+}
+
+// becomeBlackHole fills the accept queue, so that the kernel drops every SYN, and closes the open
+// connections.
+func (o *origin) becomeBlackHole(t testing.TB) {
+	t.Helper()
+	o.listener.blocking.Store(true)
+	raw, err := o.listener.Listener.(*net.TCPListener).SyscallConn()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if e := raw.Control(func(fd uintptr) { err = syscall.Listen(int(fd), 0) }); err != nil || e != nil {
+		t.Fatal(err, e)
+	}
+	for n := range 8 {
+		c, err := net.DialTimeout("tcp", o.listener.Addr().String(), 300*time.Millisecond)
+		if n == 0 {
+			<-o.listener.blocked
+		}
+		if localcluster.IsTimeout(err) {
+			o.server.SetKeepAlivesEnabled(false)
+			return
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { c.Close() })
+	}
+	t.Skip("this kernel does not drop a SYN when the queue is full")
+}
+
+// registerWorker registers a worker with every running replica, as mod_cluster would.
+func registerWorker(c *e2ekit.Cluster, name string, port int, contexts ...string) {
+	c.T.Helper()
+	for _, r := range c.Replicas {
+		if !r.Running() {
+			continue
+		}
+		e2ekit.MustSendMCMP(c.T, r.MCMP, "CONFIG", "/", e2ekit.ConfigBody(name, port))
+		for _, path := range contexts {
+			e2ekit.MustSendMCMP(c.T, r.MCMP, "ENABLE-APP", "/", e2ekit.AppBody(name, path))
+		}
+		e2ekit.MustSendMCMP(c.T, r.MCMP, "STATUS", "/", e2ekit.StatusBody(name, 100))
+	}
+}
+
+// paceConfig describes one measurement window. Each request starts on schedule, regardless of
+// earlier requests, on an idle keep-alive connection or a new one.
+type paceConfig struct {
+	Target, Path string
+	Rate         float64 // requests per second
+	For          time.Duration
+}
+
+// sample is the result of one request.
+type sample struct {
+	at     time.Duration // since the start of the window
+	took   time.Duration
+	worker string
+	err    error
+}
+
+// pacer sends requests at a fixed rate and keeps its connections between windows.
+type pacer struct {
+	mu   sync.Mutex
+	free []*localcluster.User
+}
+
+func (p *pacer) takeConn(target string) *localcluster.User {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i, v := range slices.Backward(p.free) {
+		if v.Target() == target {
+			p.free = slices.Delete(p.free, i, i+1)
+			return v
+		}
+	}
+	return localcluster.NewUser(target)
+}
+
+func (p *pacer) releaseConn(v *localcluster.User) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.free = append(p.free, v)
+}
+
+func (p *pacer) close() {
+	for _, v := range p.free {
+		v.HangUp()
+	}
+}
+
+// runWindow sends the requests of one window and waits for the last response.
+func (p *pacer) runWindow(c paceConfig) []sample {
+	return runAtRate(c.Rate, c.For, func(s *sample) {
+		v := p.takeConn(c.Target)
+		got, err := v.Ask(c.Path)
+		s.err = err
+		for w := range got.Workers {
+			s.worker = w
+		}
+		p.releaseConn(v)
+	})
+}
+
+// runAtRate calls visit rate times per second without waiting for earlier calls, then waits for all
+// of them. visit sets the sample's worker and err fields.
+func runAtRate(rate float64, lasts time.Duration, visit func(*sample)) []sample {
+	n := int(rate * lasts.Seconds())
+	samples := make([]sample, n)
+	var group sync.WaitGroup
+	begin := time.Now()
+	for i := range n {
+		time.Sleep(time.Until(begin.Add(time.Duration(float64(i) / rate * float64(time.Second)))))
+		group.Go(func() {
+			s := &samples[i]
+			began := time.Now()
+			visit(s)
+			s.at, s.took = began.Sub(begin), time.Since(began)
+		})
+	}
+	group.Wait()
+	return samples
+}
+
+// p99 sorts d and returns its 99th percentile, or 0 if d is empty.
+func p99(d []time.Duration) time.Duration { return quantile(d, 0.99) }
+
+func quantile(d []time.Duration, q float64) time.Duration {
+	if len(d) == 0 {
+		return 0
+	}
+	slices.Sort(d)
+	return d[min(len(d)-1, int(q*float64(len(d))))]
+}
+
+// latencies returns the durations of the samples for which ok returns true. A nil ok selects all.
+func latencies(samples []sample, ok func(*sample) bool) []time.Duration {
+	var list []time.Duration
+	for i := range samples {
+		if ok == nil || ok(&samples[i]) {
+			list = append(list, samples[i].took)
+		}
+	}
+	return list
+}
+
+// latencyComparison compares the latency with and without a fault in alternating windows, so that a
+// busy host affects both. While the medians differ by more than the limit, it adds rounds: noise
+// averages out, but slow code stays slow.
+type latencyComparison struct {
+	minRounds, maxRounds int
+	limit                float64
+	slack                time.Duration // allowance for scheduling delays
+	concurrent           bool          // run both windows concurrently
+}
+
+func (r latencyComparison) compare(t testing.TB, what string, with, without func() time.Duration) {
+	t.Helper()
+	var a, b []time.Duration
+	for n := 0; ; n++ {
+		var group sync.WaitGroup
+		var x, y time.Duration
+		group.Go(func() { x = with() })
+		if !r.concurrent {
+			group.Wait()
+		}
+		group.Go(func() { y = without() })
+		group.Wait()
+		a, b = append(a, x), append(b, y)
+		x, y = quantile(slices.Clone(a), 0.5), quantile(slices.Clone(b), 0.5)
+		good := float64(x) <= r.limit*float64(y)+float64(e2ekit.Scale(r.slack))
+		if n+1 < r.minRounds || n+1 < r.maxRounds && !good {
+			continue
+		}
+		t.Logf("figure: %s: p99 %s, without %s: %.2f times (medians of %d windows each)", what,
+			x.Round(10*time.Microsecond), y.Round(10*time.Microsecond), float64(x)/float64(y), n+1)
+		if !good {
+			t.Errorf("%s: p99 %s with, %s without: want at most %.1f times\nwith %v\nwithout %v", what, x, y, r.limit, a, b)
+		}
+		return
+	}
+}
+
+// checkNoFailures fails the test if any of the requests failed.
+func checkNoFailures(t testing.TB, what string, samples []sample) {
+	t.Helper()
+	var bad []string
+	for i := range samples {
+		if s := &samples[i]; s.err != nil {
+			bad = append(bad, fmt.Sprintf("at %s after %s: %v", s.at.Round(time.Millisecond), s.took.Round(time.Millisecond), s.err))
+		}
+	}
+	if len(bad) > 0 {
+		t.Errorf("%s: %d of %d failed: %v", what, len(bad), len(samples), bad[:min(5, len(bad))])
+	}
+}

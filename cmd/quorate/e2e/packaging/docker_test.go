@@ -1,0 +1,318 @@
+//go:build check
+
+package packaging
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// startDocker makes a Docker daemon available and returns a description of it. If none is running,
+// it starts one with a private data directory and stops it when the test ends.
+func startDocker(t *testing.T) string {
+	t.Helper()
+	if out, err := exec.Command("docker", "version", "-f", "{{.Server.Version}}").CombinedOutput(); err == nil {
+		return "a daemon runs here: " + strings.TrimSpace(string(out))
+	}
+	dockerd, err := exec.LookPath("dockerd")
+	if err != nil {
+		dockerd = "/usr/sbin/dockerd"
+	}
+	dir, err := os.MkdirTemp("", "quorate-docker-") // the path of t.TempDir is too long for a socket
+	if err != nil {
+		t.Fatal(err)
+	}
+	log, err := os.Create(filepath.Join(dir, "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	socket := "unix://" + filepath.Join(dir, "docker.sock")
+	cmd := exec.Command(dockerd, "--host", socket, "--data-root", filepath.Join(dir, "data"),
+		"--exec-root", filepath.Join(dir, "exec"), "--pidfile", filepath.Join(dir, "pid"))
+	cmd.Stdout, cmd.Stderr = log, log
+	cmd.SysProcAttr = childproc.Attributes()
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan struct{})
+	go func() { cmd.Wait(); close(ended) }()
+	t.Cleanup(func() {
+		cmd.Process.Signal(os.Interrupt)
+		select {
+		case <-ended:
+		case <-time.After(e2ekit.Timeout):
+			cmd.Process.Kill()
+			<-ended
+		}
+		if text, err := os.ReadFile(log.Name()); err == nil && t.Failed() {
+			t.Logf("dockerd:\n%s", e2ekit.Tail(text, 30))
+		}
+		unmountBelow(t, dir)
+		if err := os.RemoveAll(dir); err != nil {
+			t.Errorf("the daemon's folder stays: %v", err)
+		}
+	})
+	os.Setenv("DOCKER_HOST", socket) // t.Setenv forbids parallel tests; no other test uses Docker
+	t.Cleanup(func() { os.Unsetenv("DOCKER_HOST") })
+	e2ekit.WaitFor(t, e2ekit.Timeout, "dockerd", func() error {
+		select {
+		case <-ended:
+			text, _ := os.ReadFile(log.Name())
+			t.Fatalf("%s ended:\n%s", dockerd, e2ekit.Tail(text, 30))
+		default:
+		}
+		return exec.Command("docker", "version").Run()
+	})
+	return fmt.Sprintf("started %s, pid %d", dockerd, cmd.Process.Pid)
+}
+
+// runDocker runs a docker command, which must succeed, and returns its trimmed output.
+func runDocker(t *testing.T, args ...string) string {
+	t.Helper()
+	cmd := exec.Command("docker", args...)
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("docker %s: %v\n%s", strings.Join(args, " "), err, &stderr)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// listImages maps the ID of every image to the ID of its parent.
+func listImages(t *testing.T) map[string]string {
+	t.Helper()
+	parents := map[string]string{}
+	for _, id := range strings.Fields(runDocker(t, "images", "-aq", "--no-trunc")) {
+		parents[id] = runDocker(t, "inspect", "-f", "{{.Parent}}", id)
+	}
+	return parents
+}
+
+// removeImages undoes the build. It removes the quorate image (or restores the tag to its previous
+// image), the intermediate layers, and the builder image if the test created it.
+func removeImages(t *testing.T, before map[string]string, base string, made bool, mine string) {
+	t.Helper()
+	if mine != "" {
+		runDocker(t, "tag", mine, "quorate")
+	} else {
+		exec.Command("docker", "rmi", "quorate").Run() // does not exist if the build failed
+	}
+	baseID := runDocker(t, "inspect", "-f", "{{.Id}}", base)
+	parents := listImages(t)
+	for again := true; again; { // children must be removed before their parents
+		again = false
+		for id := range parents {
+			if _, old := before[id]; old || id == baseID || !descendsFrom(parents, id, baseID) {
+				continue
+			}
+			if exec.Command("docker", "rmi", id).Run() == nil {
+				again = true
+			}
+		}
+		if again {
+			parents = listImages(t)
+		}
+	}
+	if made {
+		runDocker(t, "rmi", base)
+	}
+}
+
+func descendsFrom(parents map[string]string, id, from string) bool {
+	for ; id != ""; id = parents[id] {
+		if id == from {
+			return true
+		}
+	}
+	return false
+}
+
+// ensureBuilderImage returns the name of the Dockerfile's builder image and reports whether it had
+// to be created locally.
+func ensureBuilderImage(t *testing.T) (name string, made bool) {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(e2ekit.Root, "Dockerfile"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	from := regexp.MustCompile(`(?m)^FROM (\S+) AS build$`).FindSubmatch(text)
+	if from == nil {
+		t.Fatal("Dockerfile: no builder stage")
+	}
+	name = string(from[1])
+	if exec.Command("docker", "image", "inspect", name).Run() == nil {
+		return name, false
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	if exec.CommandContext(ctx, "docker", "pull", "-q", name).Run() == nil {
+		return name, false
+	}
+	importBuilder(t, name)
+	return name, true
+}
+
+// importBuilder creates a builder image from the local Go installation, a shell, the CA
+// certificates, and a file-based module proxy with the dependencies in go.mod.
+func importBuilder(t *testing.T, name string) {
+	t.Helper()
+	goroot, cache := goEnv(t, "GOROOT"), goEnv(t, "GOMODCACHE")
+	modules := t.TempDir()
+	download := func(env ...string) {
+		cmd := exec.Command("go", "mod", "download")
+		cmd.Dir = e2ekit.Root
+		cmd.Env = append(os.Environ(), env...)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("go mod download: %v\n%s", err, out)
+		}
+	}
+	download()
+	download("GOMODCACHE="+modules, "GOPROXY=file://"+filepath.ToSlash(cache)+"/cache/download", "GOFLAGS=-modcacherw", "GOSUMDB=off")
+
+	cmd := exec.Command("docker", "import",
+		"--change", "ENV PATH=/usr/local/go/bin:/bin", "--change", "ENV GOTOOLCHAIN=local", "--change", "ENV GOCACHE=/compiled", "-", name)
+	in, err := cmd.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &out
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	w := tar.NewWriter(in)
+	err = errors.Join(
+		addTree(w, goroot, "usr/local/go"),
+		addTree(w, filepath.Join(modules, "cache", "download"), "modules"),
+		addCompiled(w, goEnv(t, "GOCACHE"), "compiled"),
+		addFile(w, "/bin/busybox", "bin/busybox"),
+		addFile(w, "/etc/ssl/certs/ca-certificates.crt", "etc/ssl/certs/ca-certificates.crt"),
+		w.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: "tmp/", Mode: 0o1777}),
+	)
+	git, libraries := gitFiles(t)
+	err = errors.Join(err, addFile(w, git, "bin/git"))
+	for _, file := range libraries {
+		err = errors.Join(err, addFile(w, file, strings.TrimPrefix(file, "/")))
+	}
+	for _, tool := range []string{"sh", "mkdir", "cat", "rm"} {
+		err = errors.Join(err, w.WriteHeader(&tar.Header{Typeflag: tar.TypeSymlink, Name: "bin/" + tool, Linkname: "busybox", Mode: 0o777}))
+	}
+	err = errors.Join(err, w.Close(), in.Close(), cmd.Wait())
+	if err != nil {
+		t.Fatalf("docker import %s: %v\n%s", name, err, &out)
+	}
+}
+
+// gitFiles returns the paths of the git executable and its shared libraries.
+func gitFiles(t *testing.T) (git string, libraries []string) {
+	t.Helper()
+	git, err := exec.LookPath("git")
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, err := exec.Command("ldd", git).Output()
+	if err != nil {
+		t.Fatalf("ldd %s: %v", git, err)
+	}
+	return git, regexp.MustCompile(`/\S+`).FindAllString(string(out), -1)
+}
+
+func goEnv(t *testing.T, key string) string {
+	t.Helper()
+	out, err := exec.Command("go", "env", key).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// addTree adds a directory tree to the archive, omitting testdata directories.
+func addTree(w *tar.Writer, dir, as string) error {
+	return filepath.WalkDir(dir, func(file string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if d.IsDir() && d.Name() == "testdata" {
+			return fs.SkipDir
+		}
+		if !d.Type().IsRegular() {
+			return nil
+		}
+		rel, err := filepath.Rel(dir, file)
+		if err != nil {
+			return err
+		}
+		return addFile(w, file, filepath.ToSlash(filepath.Join(as, rel)))
+	})
+}
+
+// addCompiled adds the build cache entries of `make build`, so that the image build only has to
+// link. They are used only if they were compiled with the same flags as in the Dockerfile.
+func addCompiled(w *tar.Writer, cache, as string) error {
+	cmd := exec.Command("go", "list", "-export", "-deps", "-f", "{{.Export}}", "./cmd/quorate")
+	cmd.Dir = e2ekit.Root
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false -pgo=off")
+	out, err := cmd.Output()
+	if err != nil {
+		return fmt.Errorf("go list: %w", err)
+	}
+	wanted := map[string]bool{fmt.Sprintf("%x", sha256.Sum256(nil)): true} // the compiler's output, which is usually empty
+	for _, file := range strings.Fields(string(out)) {
+		wanted[strings.TrimSuffix(filepath.Base(file), "-d")] = true
+	}
+	return filepath.WalkDir(cache, func(file string, d fs.DirEntry, err error) error {
+		if err != nil || !d.Type().IsRegular() {
+			return err
+		}
+		output, _ := strings.CutSuffix(d.Name(), "-d")
+		if strings.HasSuffix(output, "-a") { // an action entry, which refers to its output
+			text, err := os.ReadFile(file)
+			words := strings.Fields(string(text))
+			if err != nil || len(words) < 3 {
+				return err
+			}
+			output = words[2]
+		}
+		if !wanted[output] {
+			return nil
+		}
+		return addFile(w, file, path.Join(as, filepath.Base(filepath.Dir(file)), d.Name()))
+	})
+}
+
+func addFile(w *tar.Writer, file, as string) error {
+	f, err := os.Open(file)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	head := &tar.Header{Typeflag: tar.TypeReg, Name: as, Size: info.Size(), Mode: int64(info.Mode().Perm()), ModTime: info.ModTime()}
+	if err := w.WriteHeader(head); err != nil {
+		return err
+	}
+	_, err = io.Copy(w, f)
+	return err
+}

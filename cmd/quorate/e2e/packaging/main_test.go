@@ -1,0 +1,13 @@
+//go:build check
+
+// Package packaging tests how quorate is distributed: the container image, the packages, the systemd
+// units, go install and the monitoring files. Run it with `make check-packaging`.
+package packaging
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+func TestMain(m *testing.M) { e2ekit.Main(m) }

@@ -1,0 +1,41 @@
+package e2ekit
+
+import (
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+)
+
+// CPUTime returns the CPU time that replica i has used so far, with a resolution of 10 ms.
+func (c *Cluster) CPUTime(i int) time.Duration {
+	c.T.Helper()
+	s, err := localcluster.ReadStat(c.Replicas[i].PID())
+	c.Must(err)
+	return s.CPU
+}
+
+// MeasureCPU adds to sum the CPU time that the first replica uses until end is called.
+func (c *Cluster) MeasureCPU(sum *time.Duration) (end func()) {
+	c.T.Helper()
+	used := c.CPUTime(0)
+	return func() { *sum += c.CPUTime(0) - used }
+}
+
+// Memory returns the resident memory of replica i in KiB, under the keys VmRSS (total) and RssAnon
+// (not file-backed).
+func (c *Cluster) Memory(i int) map[string]int {
+	c.T.Helper()
+	v, err := localcluster.ReadStatus(c.Replicas[i].PID(), "VmRSS", "RssAnon")
+	c.Must(err)
+	return map[string]int{"VmRSS": int(v[0] / 1024), "RssAnon": int(v[1] / 1024)}
+}
+
+// OpenFDs returns the number of file descriptors that replica i has open.
+func (c *Cluster) OpenFDs(i int) int {
+	c.T.Helper()
+	list, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", c.Replicas[i].PID()))
+	c.Must(err)
+	return len(list)
+}

@@ -1,0 +1,37 @@
+package e2ekit
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+)
+
+// Timeout bounds every wait that has no limit of its own. It is generous, because a busy host is
+// slow.
+const Timeout = 60 * time.Second
+
+// TimeoutContext returns a context that expires after Timeout.
+func TimeoutContext() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.Background(), Timeout)
+}
+
+// WaitFor polls check until it returns nil. After limit, it fails the test with check's last error.
+func WaitFor(t testing.TB, limit time.Duration, what string, check func() error) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	if err := localcluster.Wait(ctx, what, check); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Scale returns the time limit d, multiplied by ten if the race detector is enabled.
+func Scale(d time.Duration) time.Duration {
+	if testenv.Race {
+		return 10 * d
+	}
+	return d
+}
