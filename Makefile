@@ -48,49 +48,52 @@ smoke: build    ## Run jepsen-lite fault injection for about four minutes
 	go build -o bin/jepsen-lite ./jepsen-lite
 	bin/jepsen-lite smoke --program bin/quorate
 
-# The slow suites are the TestCheck tests. check-cluster takes every one that no other suite selects, so none is left out.
-INTEROP   = Tomcat|Connectors|WildFly|WorkersLeave|FromModJK|HTTPD|AJP|OriginTomcat|PathsAtTomcat
-CONSOLE   = Console
-PROTOCOLS = HTTP2|H2Spec|GoAccess
-PACKAGING = Containers|GoInstall|Packages|Units|Alerts|Monitoring
-CHECK     = go test -p 1 -tags check -count=1 -timeout 30m -parallel 4 -v ./cmd/quorate/e2e ./proxy ./proxy/corpus
+# The slow suites are the TestCheck tests. End-to-end tests are selected by package, and those of the
+# proxy by name. check-cluster runs the proxy tests that no other suite selects, so none is left out.
+E2E             = ./cmd/quorate/e2e
+PROXY           = ./proxy ./proxy/corpus
+PROXY_INTEROP   = Tomcat|AJP|OriginTomcat|PathsAtTomcat
+PROXY_PROTOCOLS = HTTP2|H2Spec|GoAccess
+CHECK           = go test -p 1 -tags check -count=1 -timeout 30m -parallel 4 -v
 
 check: build    ## Run smoke, brief fuzzing and every check-* suite (needs Debian and root)
 	.ci/install check
 	$(MAKE) -j 2 smoke fuzz FUZZTIME=$(or $(FUZZTIME),3s)
-	$(CHECK) -run '^TestCheck'
+	$(CHECK) -run '^TestCheck' $(E2E)/... $(PROXY)
 
 check-tomcat:   ## Test registration, sticky sessions and failover with one real Tomcat
 	.ci/install java
-	$(CHECK) -run '^TestCheckTomcat$$'
+	$(CHECK) -run '^TestCheckTomcat$$' $(E2E)/interop
 
 check-interop:  ## Test with real Tomcat, WildFly, httpd and mod_jk
 	.ci/install check
-	$(CHECK) -run '^TestCheck($(INTEROP))'
+	$(CHECK) -run '^TestCheck' $(E2E)/interop
+	$(CHECK) -run '^TestCheck($(PROXY_INTEROP))' $(PROXY)
 
 check-console:  ## Test the web console in Chromium
 	.ci/install check
-	$(CHECK) -run '^TestCheck($(CONSOLE))'
+	$(CHECK) -run '^TestCheck' $(E2E)/console
 
 check-protocols: ## Test with h2spec, HTTP/2 clients and access log parsers
 	.ci/install check
-	$(CHECK) -run '^TestCheck($(PROTOCOLS))'
+	$(CHECK) -run '^TestCheck($(PROXY_PROTOCOLS))' $(PROXY)
 
 check-packaging: ## Test containers, Debian and RPM packages, systemd units, alerts and the dashboard
 	.ci/install check
-	$(CHECK) -run '^TestCheck($(PACKAGING))'
+	$(CHECK) -run '^TestCheck' $(E2E)/packaging
 
 check-cluster:  ## Test mixed versions, network and disk faults, memory and request cost
 	.ci/install check
-	$(CHECK) -run '^TestCheck' -skip '^TestCheck($(INTEROP)|$(CONSOLE)|$(PROTOCOLS)|$(PACKAGING))'
+	$(CHECK) -run '^TestCheck' $(E2E)
+	$(CHECK) -run '^TestCheck' -skip '^TestCheck($(PROXY_INTEROP)|$(PROXY_PROTOCOLS))' $(PROXY)
 
 soak: build     ## Run the long tests and an hour of fault injection
 	.ci/install check
 	go build -o bin/jepsen-lite ./jepsen-lite
 	for piece in 1 2 3; do bin/jepsen-lite run --for 20m --program bin/quorate || exit; done
 	bin/jepsen-lite sim --seeds 2000
-	$(MAKE) test RACE=1 PACKAGES=./cmd/quorate/e2e
-	go test -p 1 -tags soak -count=1 -timeout 90m -v -run '^TestSoak' ./cmd/quorate/e2e ./proxy ./raftnode/... ./jepsen-lite/...
+	$(MAKE) test RACE=1 PACKAGES=$(E2E)
+	go test -p 1 -tags soak -count=1 -timeout 90m -v -run '^TestSoak' $(E2E)/... ./proxy ./raftnode/... ./jepsen-lite/...
 
 bench: build    ## Benchmark against other proxies (BENCH=-short for a quick run), then run the Go benchmarks
 	.ci/install bench
