@@ -13,19 +13,21 @@ import (
 	"time"
 )
 
-// Who may do what. If tokens are configured, each request needs one with a high enough role. If
-// not, the listener's networks decide, and this file only keeps web pages of others from using an
-// operator's browser:
+// This file implements authentication and authorization. If tokens are configured, every request
+// needs a token with a sufficient role. Otherwise access is limited only by the allowed networks,
+// and the checks here stop other websites from abusing an operator's browser:
 //
-//	a form, an image or a script elsewhere       cannot send X-Quorate-Request, so it changes nothing.
-//	                                             Sec-Fetch-Site tells that it asks, so it gets nothing either
-//	a page whose name was made to resolve to     has that name in Host. It can neither change anything nor read
-//	the address of this replica (DNS rebinding)  what requires the admin role. On loopback it can read nothing
+//   - Cross-site request forgery: a form, image or script on another site cannot send the
+//     X-Quorate-Request header, so it cannot change anything. Sec-Fetch-Site identifies such a
+//     request, so it cannot read anything either.
+//   - DNS rebinding: a page whose host name resolves to this replica sends that name in the Host
+//     header. It can neither change anything nor read what requires the admin role. If the listener
+//     is on loopback, it cannot read anything.
 //
-// A browser sends a token as the password of Basic, by itself and also for other sites. So the same rules count
-// for a password.
+// A browser sends a token as the Basic authentication password, automatically and also on behalf of
+// other sites, so the cross-site checks apply to passwords too.
 //
-// Health is for everybody in an allowed network.
+// The health endpoints are open to every client in an allowed network.
 
 // The roles of tokens. roleNone marks a route that requires no token.
 const (
@@ -35,16 +37,19 @@ const (
 	roleAdmin = "admin"
 )
 
-// rank orders the roles. A higher one may do all that a lower one may.
+// roleRank orders the roles. A role includes all permissions of the lower roles.
 var rank = map[string]int{roleView: 1, roleDrain: 2, roleAdmin: 3}
 
-// userHeader has the user's name when the command line asks. No page can make a browser send a
-// header that begins with Sec-, so a request with it may call this replica by any name.
+// userHeader carries the user name in requests from the command line. A web page cannot make a
+// browser send a header that starts with Sec-, so requests with this header are exempt from the
+// Host check.
 const userHeader = "Sec-Quorate-User"
 
 // caller is the authorized sender of a request.
 type caller struct {
-	name     string // for the history: the name of the token, else the name that the user states, else the address
+	// name is recorded in the history. It is the token name or, without tokens, the user name that
+	// the client sent or its address.
+	name     string
 	role     string // admin if no tokens are configured
 	hasToken bool
 }
@@ -57,8 +62,8 @@ func callerOf(r *http.Request) caller {
 	return c
 }
 
-// UserOf returns the name and the role (view, drain or admin) of the token with which a page was requested. If no tokens
-// are configured, the name is empty and the role is admin.
+// UserOf returns the name and role (view, drain or admin) of the token that authorized a request.
+// If no tokens are configured, the name is empty and the role is admin.
 func UserOf(r *http.Request) (name, role string) {
 	c := callerOf(r)
 	if c.hasToken {
@@ -67,7 +72,8 @@ func UserOf(r *http.Request) (name, role string) {
 	return name, c.role
 }
 
-// An authorizer checks that the sender of a request has a role. If the sender does not, it has sent the response.
+// An authorizer reports whether the sender of a request has the given role. If not, it writes the
+// error response.
 type authorizer func(w http.ResponseWriter, r *http.Request, role string) (caller, bool)
 
 // authorize is the authorizer of the API.
@@ -80,7 +86,8 @@ func (s *Server) authorize(w http.ResponseWriter, r *http.Request, role string) 
 	}
 	if s.tokens.Load() != nil {
 		c, ok := s.authorizeToken(w, r, role)
-		if _, bearer := bearerToken(r); ok && change && !marked && !bearer { // a browser also sends a password for other sites
+		// Browsers also send the Basic password on behalf of other sites.
+		if _, bearer := bearerToken(r); ok && change && !marked && !bearer {
 			refuse(w, http.StatusForbidden, "forbidden", "a request that changes state with Basic authentication requires the header X-Quorate-Request: 1")
 			return caller{}, false
 		}
@@ -110,7 +117,7 @@ func (s *Server) authorizeBrowser(w http.ResponseWriter, r *http.Request, role s
 	return c, ok
 }
 
-// authorizeToken is the authorizer that checks only the token. Tokens must be configured.
+// authorizeToken is an authorizer that checks only the token. Tokens must be configured.
 func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, role string) (caller, bool) {
 	token, sent := credential(r)
 	why := "the supplied token is not listed in admin.tokens_file"
@@ -127,13 +134,15 @@ func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, role str
 	return caller{}, false
 }
 
-// stillAuthorized repeats the check of the router after a long wait, during which the token may have been revoked.
+// stillAuthorized repeats the router's authorization check after a long wait, during which the
+// token may have been revoked.
 func (s *Server) stillAuthorized(w http.ResponseWriter, r *http.Request, role string) bool {
 	_, ok := s.authorize(w, r, role)
 	return ok
 }
 
-// checkHost protects against DNS rebinding. If the Host header could belong to another site, it has sent the response.
+// checkHost protects against DNS rebinding. If the Host header could belong to another site, it
+// writes an error response and returns false.
 func (s *Server) checkHost(w http.ResponseWriter, r *http.Request) bool {
 	if s.ours(r.Host) {
 		return true
@@ -144,12 +153,12 @@ func (s *Server) checkHost(w http.ResponseWriter, r *http.Request) bool {
 }
 
 func remoteHost(r *http.Request) string {
-	host, _, _ := net.SplitHostPort(r.RemoteAddr) // Server.network has checked the address
+	host, _, _ := net.SplitHostPort(r.RemoteAddr) // restrictNetworks has validated it
 	return host
 }
 
-// foreign reports whether a page of another site has made the request, as opposed to a user who has followed a link
-// from there. Only browsers send these headers.
+// isCrossSiteFetch reports whether a page on another site issued the request. Following a link from
+// another site does not count. Only browsers send the Sec-Fetch headers.
 func foreign(r *http.Request) bool {
 	site, mode := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Sec-Fetch-Mode")
 	return (site == "cross-site" || site == "same-site") && mode != "" && mode != "navigate"
@@ -160,8 +169,9 @@ func (s *Server) loopback() bool {
 	return err == nil && a.Addr().Unmap().IsLoopback()
 }
 
-// ours says whether a Host can only mean this replica. The name of another site can be made to
-// resolve to this address; for a browser its pages and ours would be one site then.
+// isOwnHost reports whether a Host header can only refer to this replica. An attacker can make any
+// other name resolve to this address, and a browser would then treat the attacker's pages and ours
+// as the same origin.
 func (s *Server) ours(host string) bool {
 	name := host
 	if h, _, err := net.SplitHostPort(host); err == nil {
@@ -174,8 +184,8 @@ func (s *Server) ours(host string) bool {
 	return err == nil && own != "" && strings.EqualFold(name, own)
 }
 
-// credential returns the token of a request. A browser cannot send a bearer token by itself, so the token may
-// also be the password of Basic.
+// requestToken returns the token of a request. Browsers cannot send bearer tokens automatically, so
+// the token is also accepted as the Basic authentication password.
 func credential(r *http.Request) (token string, ok bool) {
 	if token, ok = bearerToken(r); !ok {
 		_, token, ok = r.BasicAuth()
@@ -192,10 +202,11 @@ func bearerToken(r *http.Request) (token string, ok bool) {
 	return strings.TrimLeft(token, " "), true
 }
 
-// basic makes a browser ask for a password.
+// basicChallenge is the WWW-Authenticate value that makes a browser prompt for a password.
 const basic = `Basic realm="quorate", charset="UTF-8"`
 
-// find returns the line of a token in the tokens file, that with the highest role. nil: there is none.
+// lookupToken returns the entry for token in the tokens file, or nil if there is none. If the token
+// is listed several times, the highest role wins.
 func (s *Server) find(token string) (found *Token) {
 	hash := sha256.Sum256([]byte(token))
 	all := *s.tokens.Load()
@@ -207,20 +218,20 @@ func (s *Server) find(token string) (found *Token) {
 	return found
 }
 
-// An answer may go on for hours. It ends when the token is taken away or gets a lower role.
-
-// errTokenOver is why.
+// errTokenRevoked is the cause with which a request is canceled when its token is removed or
+// demoted. Some responses, such as event streams, last for hours.
 var errTokenOver = errors.New("the token is no longer valid")
 
-// answering is a request with a token while it is answered.
+// activeRequest is an in-flight request that carries a token.
 type answering struct {
 	w     http.ResponseWriter
 	token string
-	rank  int // of its role when the request came
+	rank  int // rank of the token's role when the request arrived
 	end   context.CancelCauseFunc
 }
 
-// whileValid ends the context of a request when its token is not valid any more.
+// cancelOnRevoke wraps next so that the request context is canceled when the request's token is
+// revoked.
 func (s *Server) whileValid(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		token, ok := credential(r)
@@ -246,12 +257,14 @@ func (s *Server) whileValid(next http.Handler) http.Handler {
 	})
 }
 
-// endOthers ends the answers whose tokens are not valid any more. s.answers is locked.
+// cancelRevoked cancels the in-flight requests whose tokens were removed or demoted. s.active must
+// be locked.
 func (s *Server) endOthers() {
 	for a := range s.answers.open {
 		if t := s.find(a.token); a.rank > 0 && (t == nil || rank[t.Role] < a.rank) {
 			a.end(errTokenOver)
-			_ = http.NewResponseController(a.w).SetWriteDeadline(time.Now().Add(5 * time.Second)) // also for a client that reads slowly
+			// The deadline also interrupts a write to a slow client.
+			_ = http.NewResponseController(a.w).SetWriteDeadline(time.Now().Add(5 * time.Second))
 		}
 	}
 }

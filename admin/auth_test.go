@@ -20,7 +20,7 @@ func tokenOf(name, role string) Token {
 	return Token{Name: name, Role: role, Hash: sha256.Sum256([]byte(name))}
 }
 
-// An answer that goes on for hours ends with its token, or when the token may do less. Others go on.
+// A long-running response ends when its token is removed or demoted. Other responses continue.
 func TestLongAnswersEndWithTheirToken(t *testing.T) {
 	f := newFarm(t)
 	s := run(t, func(c *Config) {
@@ -54,7 +54,7 @@ func TestLongAnswersEndWithTheirToken(t *testing.T) {
 		code, _ := tell(t, "POST", url+"/api/v1/workers/app-1/drain", `{"timeout":60}`, "Authorization", "Bearer gone")
 		drained <- code
 	}()
-	for len(f.commands()) == 0 { // it waits from then on
+	for len(f.commands()) == 0 { // the drain request is waiting once its command is logged
 		time.Sleep(time.Millisecond)
 	}
 	if err := s.SetTokens([]Token{tokenOf("lowered", "view"), tokenOf("kept", "admin")}); err != nil {
@@ -80,7 +80,7 @@ func TestLongAnswersEndWithTheirToken(t *testing.T) {
 	}
 }
 
-// A refusal says what is missing and where that is set.
+// An authorization error names the required role and the setting that grants it.
 func TestRefusalsSayWhatToSet(t *testing.T) {
 	url := start(t, func(c *Config) { c.Tokens = []Token{tokenOf("ops", "view")} })
 	for token, want := range map[string]string{
@@ -113,8 +113,8 @@ func TestRefusalsSayWhatToSet(t *testing.T) {
 	}
 }
 
-// A browser sends a token as the password of Basic, also when a page of another site makes it ask. So a change needs
-// the header that only the console's own script can send.
+// Browsers send the Basic password on cross-site requests too, so a change also requires the header
+// that only the console's own script can send.
 func TestBrowsersWithTokens(t *testing.T) {
 	f := newFarm(t)
 	url := f.operated(t, func(c *Config) {
@@ -161,7 +161,7 @@ func TestBrowsersWithTokens(t *testing.T) {
 		t.Errorf("the console: %d %v, %v", code, got, f.commands())
 	}
 
-	// A link leads to the console, but nothing of it can be put into another page.
+	// Another site can link to the console but cannot embed its resources.
 	status := url + "/api/v1/status"
 	if a := get(t, status, "Authorization", password("ops"), "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "no-cors"); a.code != 403 {
 		t.Errorf("a script tag of another site: %d %s", a.code, a.body)
@@ -174,7 +174,7 @@ func TestBrowsersWithTokens(t *testing.T) {
 	}
 }
 
-// Without a console the address / leads to what there is.
+// Without the console, / redirects to the manager page or to the status.
 func TestWithoutConsole(t *testing.T) {
 	f := newFarm(t)
 	if a := get(t, start(t, func(c *Config) { c.Manager = f.manager() })+"/"); !strings.Contains(a.body, "quorate/0.1.0") {

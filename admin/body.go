@@ -12,7 +12,8 @@ import (
 	"strings"
 )
 
-// readBody reads the request body, whose size the router limits. If that fails, it has sent the response.
+// readBody reads the request body, whose size the router limits. On failure it writes the error
+// response.
 func readBody(w http.ResponseWriter, r *http.Request) (body []byte, ok bool) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -21,7 +22,8 @@ func readBody(w http.ResponseWriter, r *http.Request) (body []byte, ok bool) {
 	return body, err == nil
 }
 
-// decodeBody reads a JSON request body into a struct. If the body is invalid, it has sent the response.
+// decodeBody decodes a JSON request body into a struct. If the body is invalid, it writes the error
+// response and returns false.
 func decodeBody(w http.ResponseWriter, r *http.Request, into any) bool {
 	body, ok := readBody(w, r)
 	if !ok {
@@ -34,7 +36,8 @@ func decodeBody(w http.ResponseWriter, r *http.Request, into any) bool {
 	return err == nil
 }
 
-// decodeJSON decodes a JSON object that has no unknown fields. An empty body is an empty object. An error is a Wrong.
+// decodeJSON decodes a JSON object and rejects unknown fields. An empty body counts as an empty
+// object. Errors are of type InvalidRequestError.
 func decodeJSON(body []byte, into any) error {
 	if len(bytes.TrimSpace(body)) == 0 {
 		return nil
@@ -65,14 +68,14 @@ func decodeJSON(body []byte, into any) error {
 	return Wrong{Err: err}
 }
 
-// checkJSON returns a Wrong unless the body is exactly one JSON value without duplicate top-level fields. Like
-// encoding/json, it ignores the case of field names.
+// checkJSON returns an InvalidRequestError unless the body is exactly one JSON value without
+// duplicate top-level fields. Like encoding/json, it ignores the case of field names.
 func checkJSON(body []byte) error {
 	var value json.RawMessage
 	if err := json.Unmarshal(body, &value); err != nil {
 		return Wrong{Err: fmt.Errorf("the request body is not valid JSON: %w", err)}
 	}
-	decoder := json.NewDecoder(bytes.NewReader(body)) // it cannot fail on a valid body
+	decoder := json.NewDecoder(bytes.NewReader(body)) // cannot fail: the body is valid JSON
 	if first, _ := decoder.Token(); first != json.Delim('{') {
 		return nil
 	}
@@ -88,8 +91,8 @@ func checkJSON(body []byte) error {
 	return nil
 }
 
-// readConfiguration reads a request body in YAML or JSON. A body that is declared as JSON must be JSON. If the body is
-// invalid, it has sent the response.
+// readConfiguration reads a YAML or JSON request body. A body that is declared as JSON must be
+// valid JSON. If the body is invalid, it writes the error response.
 func readConfiguration(w http.ResponseWriter, r *http.Request) (body []byte, ok bool) {
 	if body, ok = readBody(w, r); !ok {
 		return nil, false
@@ -104,7 +107,8 @@ func readConfiguration(w http.ResponseWriter, r *http.Request) (body []byte, ok 
 	return body, true
 }
 
-// badRequest responds with 400. The response names the field of a Wrong.
+// writeBadRequest responds with status 400. If err is an InvalidRequestError, the response includes
+// the invalid field.
 func badRequest(w http.ResponseWriter, err error) {
 	wrong, _ := errors.AsType[Wrong](err)
 	detail := err.Error()

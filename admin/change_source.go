@@ -8,11 +8,11 @@ import (
 	"unicode/utf8"
 )
 
-// consoleHeader is there when a page of the console asks. It has the name that the user has typed, with escapes as in
-// a URL, or nothing.
+// consoleHeader marks requests from the web console. Its value is the percent-encoded name that the
+// user entered, and can be empty.
 const consoleHeader = "X-Quorate-Console"
 
-// sourceOf is the source of a change in the history.
+// changeSource returns the source that the history records for a change, such as "cli:ops".
 func sourceOf(r *http.Request, who string) string {
 	if _, there := r.Header[consoleHeader]; there {
 		return "console:" + who
@@ -23,7 +23,8 @@ func sourceOf(r *http.Request, who string) string {
 	return "api:" + who
 }
 
-// typedName is the name that a user of the console has given, "" if there is none or the log cannot have it.
+// consoleUserName returns the name that the console user entered, or "" if it is missing or cannot
+// be stored in the Raft log.
 func typedName(r *http.Request) string {
 	const most = 100 // bytes
 	name, err := url.PathUnescape(r.Header.Get(consoleHeader))

@@ -6,7 +6,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// withDefaults fills in funcs that the first release did not have. A program that was written for it leaves them out.
+// withDefaults fills in the callbacks that were added after the first release, so that callers
+// written for that release keep working.
 func withDefaults(c Config) Config {
 	if c.Traffic == nil {
 		c.Traffic = func(context.Context) Hour { return Hour{} }

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// A server whose program knows only the funcs of the first release changes the same as before.
+// Changes still work if the Config has only the callbacks of the first release.
 func TestFuncsOfTheFirstRelease(t *testing.T) {
 	f := newFarm(t)
 	url := f.operated(t, func(c *Config) {

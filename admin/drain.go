@@ -16,75 +16,79 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Operate is what operators need to change something. All funcs are required, and are called from
-// many goroutines at once. Settle and Restore return a Wrong for a mistake in the request.
+// Operations holds the callbacks that carry out operator changes. All are required and must be safe
+// for concurrent use. Settle and Restore return an InvalidRequestError if the request is invalid.
 type Operate struct {
 	Replica string // name of this replica
-	// Read returns the newest state. Without a majority it returns the replica's own state,
-	// and how old that may be.
+	// Read returns the latest state. Without a quorum it returns the local state and an upper bound
+	// on its age.
 	Read func(ctx context.Context) (*fsm.State, time.Duration, error)
-	// Propose writes a command to the log and returns when this replica has applied it.
+	// Propose appends a command to the Raft log and returns once this replica has applied it.
 	Propose func(ctx context.Context, c fsm.Command) (fsm.Result, uint64, error)
-	// Drained says how far the drain of a worker, or of one of its contexts, is.
+	// Drained reports the drain progress of a worker or of one of its contexts.
 	Drained func(ctx context.Context, r fsm.JVMRoute, p fsm.Path) Drain
-	// Unconfirmed names the replicas that have not applied the entry with this index, as far as is known. It may wait
-	// a moment for them.
+	// Unconfirmed lists the replicas that are not known to have applied the entry at index. It may
+	// wait briefly for them.
 	Unconfirmed func(ctx context.Context, index uint64) []string
-	// Settle applies the shared keys in the text of a configuration to now. It returns the new
-	// settings and what changed.
+	// Settle merges the shared section of a configuration text into the current settings, now. It
+	// returns the new settings and the list of changes.
 	Settle func(text []byte, now *fsm.Settings) (*fsm.Settings, []SettingChange, error)
-	// Unmet says what the rules of settings wait for and this replica does not give.
+	// Unmet lists what the rules require but this replica does not provide, such as a listener
+	// port.
 	Unmet func(*fsm.Settings) []string
-	// Doubts says what rules and workers do after some commands that hardly anybody means.
+	// Doubts returns warnings about probably unintended effects of the rules after the commands
+	// have been applied.
 	Doubts func(*fsm.State, []fsm.Command) []string
-	// Backup returns a func that writes the newest state. Without a majority that is
-	// the replica's own, and age says how old it may be.
+	// Backup returns a function that writes the latest state. Without a quorum it writes the local
+	// state, and age is an upper bound on that state's age.
 	Backup func(ctx context.Context) (write func(io.Writer) error, age time.Duration, err error)
-	// Restore makes the state that of a backup. With dry it only says what that would change.
+	// Restore replaces the state with a backup. If dry is set, it only reports what would change.
 	Restore func(ctx context.Context, backup io.Reader, by, source string, dry bool) (Restored, error)
-	Fixed   Fixed // workers that do not register by themselves
+	Fixed   Fixed // static workers
 }
 
-// Drain is the answer to POST /api/v1/workers/{route}/{drain|hold|release} and GET
-// /api/v1/workers/{route}/drain. It says which requests still go to the worker or context, through
-// all replicas.
+// Drain is the response to POST /api/v1/workers/{route}/{drain|hold|release} and GET
+// /api/v1/workers/{route}/drain. It reports the remaining traffic to the worker or context, summed
+// over all replicas.
 type Drain struct {
 	Route    string   `json:"route"`
 	Context  string   `json:"context"`
 	Hold     *Hold    `json:"hold"`
 	InFlight int      `json:"in_flight"`
-	Idle     float64  `json:"idle"`   // seconds since the last request ended
-	Silent   []string `json:"silent"` // replicas that do not answer; whether they send requests is not known
-	// Unconfirmed names the replicas that have not applied the drain, hold or release, as far as is known:
-	// the silent ones, and those that cannot follow the log. They may still do as before.
+	Idle     float64  `json:"idle"`   // seconds since the last request completed
+	Silent   []string `json:"silent"` // unresponsive replicas, whose traffic is unknown
+	// Unconfirmed lists the replicas that are not known to have applied the drain, hold or release,
+	// because they are unresponsive or lagging. They may still route as before.
 	Unconfirmed []string `json:"unconfirmed"`
-	// Unserved is there if a change was only tried: the applications that new users would not reach after it.
+	// Unserved is set in a dry run. It lists the applications that the change would leave without a
+	// worker for new sessions.
 	Unserved []string `json:"unserved,omitempty"`
 }
 
-// budget is how long a command and what it reads may take, the same as for a worker's message.
+// commandTimeout bounds a command including its reads. It equals the limit for MCMP messages.
 const budget = 5 * time.Second
 
-// drainIdle is the default of idle in wish.
+// defaultDrainIdle is the default for changeRequest.Idle.
 const drainIdle = 60 * time.Second
 
-// intents are the operator's commands for workers.
+// intents maps the actions in the URL to their operations.
 var intents = map[string]fsm.Op{"drain": fsm.OpDrain, "hold": fsm.OpHold, "release": fsm.OpRelease}
 
-// wish is the body of a change. Durations are in seconds.
+// changeRequest is the request body of a drain, hold or release. Durations are in seconds.
 type wish struct {
 	Context string  `json:"context"`
 	Alias   string  `json:"alias"`
 	Reason  string  `json:"reason"`
-	Page    string  `json:"page"`    // for an application on all workers: what users get meanwhile
-	Timeout float64 `json:"timeout"` // for drain: how long the answer may wait until the worker is drained
-	Idle    float64 `json:"idle"`    // for drain: how long no request may have come; default 60
+	Page    string  `json:"page"`    // maintenance page, for an application on all workers
+	Timeout float64 `json:"timeout"` // drain only: how long to wait for the drain to finish
+	Idle    float64 `json:"idle"`    // drain only: required time without requests; default 60
 }
 
 // maxWait is the longest timeout or idle time of a drain, in seconds. It is far from overflowing a time.Duration.
 const maxWait = 1_000_000_000
 
-// check returns a Wrong for values that would otherwise be ignored, so that the change would not be the intended one.
+// validate returns an InvalidRequestError for values that would otherwise be ignored, resulting in
+// a different change than intended.
 func (q *wish) check() error {
 	switch {
 	case q.Alias != "" && q.Context == "":
@@ -97,7 +101,8 @@ func (q *wish) check() error {
 	return nil
 }
 
-// intend answers POST /api/v1/workers/{route}/{drain|hold|release}?dry_run=true, and the same below /api/v1/contexts.
+// handleIntent serves POST /api/v1/workers/{route}/{drain|hold|release} and the corresponding
+// routes under /api/v1/contexts.
 func (s *Server) intend(w http.ResponseWriter, r *http.Request) {
 	op, ok := intents[r.PathValue("intent")]
 	if !ok {
@@ -133,7 +138,8 @@ func (s *Server) intend(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if i := st.Intent(route); i != nil && q.Reason == "" && q.Context == "" && op != fsm.OpRelease {
-		q.Reason = i.Hold.Reason // the same drain again, or a hold at its end
+		// Keep the reason when a drain is repeated or followed by a hold.
+		q.Reason = i.Hold.Reason
 	}
 	commands := []fsm.Command{{Op: op, Route: route, Alias: q.Alias, Context: fsm.Path(q.Context)}}
 	switch {
@@ -146,7 +152,8 @@ func (s *Server) intend(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if op == fsm.OpDrain && q.Timeout > 0 {
-		http.NewResponseController(w).SetReadDeadline(time.Time{}) // the server's time-out is for the request, not for the answer
+		// The wait can outlast the server's read timeout.
+		http.NewResponseController(w).SetReadDeadline(time.Time{})
 		s.awaitDrained(r.Context(), route, &q)
 		if !s.stillAuthorized(w, r, roleDrain) {
 			return
@@ -155,7 +162,7 @@ func (s *Server) intend(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, s.c.Operate.Drained(r.Context(), route, fsm.Path(q.Context)))
 }
 
-// awaitDrained returns when a worker is drained, or q.Timeout is over.
+// awaitDrained blocks until the worker is drained or q.Timeout expires.
 func (s *Server) awaitDrained(ctx context.Context, r fsm.JVMRoute, q *wish) {
 	ctx, cancel := context.WithTimeout(ctx, seconds(q.Timeout))
 	defer cancel()
@@ -174,17 +181,19 @@ func (s *Server) awaitDrained(ctx context.Context, r fsm.JVMRoute, q *wish) {
 	}
 }
 
-// DrainedAfter is how long no request must have come to a drained worker, if nobody says otherwise.
+// DrainedAfter is the default time without requests after which a draining worker is considered
+// drained.
 const DrainedAfter = time.Minute
 
-// Over says whether the worker can be stopped: no request is in flight, and none has ended for a
-// time.
+// Over reports whether the drain is complete: no request is in flight, and the last one completed
+// at least idle ago.
 func (d Drain) Over(idle time.Duration) bool { return d.InFlight == 0 && seconds(d.Idle) >= idle }
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// shown finds a worker by its name as JSON has it: with a replacement character for each byte that is
-// not UTF-8. A worker of the first release may have such a name.
+// resolveRoute maps a worker name as it appears in JSON to the actual route. Workers registered by
+// the first release can have names that are not valid UTF-8, and JSON shows each invalid byte as
+// U+FFFD.
 func shown(st *fsm.State, name string) fsm.JVMRoute {
 	if strings.ContainsRune(name, utf8.RuneError) && st.Node(fsm.JVMRoute(name)) == nil {
 		for _, n := range st.Nodes() {
@@ -196,7 +205,8 @@ func shown(st *fsm.State, name string) fsm.JVMRoute {
 	return fsm.JVMRoute(name)
 }
 
-// knows says whether the worker and context of a wish exist. If not, it has sent the 404.
+// checkTarget reports whether the worker and context of a change exist. If not, it writes the error
+// response.
 func (s *Server) knows(w http.ResponseWriter, st *fsm.State, r fsm.JVMRoute, op fsm.Op, q *wish) bool {
 	if r == "" {
 		return allows(w, st, q)
@@ -208,7 +218,7 @@ func (s *Server) knows(w http.ResponseWriter, st *fsm.State, r fsm.JVMRoute, op 
 	n := st.Node(r)
 	if n == nil || n.Removed != 0 {
 		if op == fsm.OpRelease && st.Intent(r) != nil {
-			return true // a hold outlives the worker, so it can be released without it
+			return true // a hold outlives its worker and can still be released
 		}
 		refuseField(w, http.StatusNotFound, "not found", "no worker "+quote(string(r))+"; "+ThereAre("no workers are registered", routes(st)), "route")
 		return false
@@ -220,7 +230,7 @@ func (s *Server) knows(w http.ResponseWriter, st *fsm.State, r fsm.JVMRoute, op 
 	return true
 }
 
-// drained answers GET /api/v1/workers/{route}/drain?context=PATH, and GET /api/v1/contexts/drain?context=PATH.
+// handleDrainStatus serves GET /api/v1/workers/{route}/drain and GET /api/v1/contexts/drain.
 func (s *Server) drained(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), budget)
 	defer cancel()
@@ -234,16 +244,16 @@ func (s *Server) drained(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Dropped is the answer to DELETE /api/v1/workers/{route}.
+// Dropped is the response to DELETE /api/v1/workers/{route}.
 type Dropped struct {
 	Index       uint64   `json:"index"`
 	Route       string   `json:"route"`
-	Unconfirmed []string `json:"unconfirmed"` // replicas that have not applied it, as far as is known
-	// Unserved is there if the removal was only tried, as in Drain.
+	Unconfirmed []string `json:"unconfirmed"` // replicas not known to have applied the removal
+	// Unserved is set in a dry run; see Drain.Unserved.
 	Unserved []string `json:"unserved,omitempty"`
 }
 
-// readReason reads a body that has only the reason of a change.
+// readReason decodes a request body whose only field is the reason for a change.
 func readReason(w http.ResponseWriter, r *http.Request) (reason string, ok bool) {
 	var q struct {
 		Reason string `json:"reason"`
@@ -252,7 +262,8 @@ func readReason(w http.ResponseWriter, r *http.Request) (reason string, ok bool)
 	return q.Reason, ok
 }
 
-// drop answers DELETE /api/v1/workers/{route}?dry_run=true. A worker that runs registers again.
+// handleRemoveWorker serves DELETE /api/v1/workers/{route}. A worker that is still running
+// re-registers automatically.
 func (s *Server) drop(w http.ResponseWriter, r *http.Request) {
 	dry, who := isDryRun(r), callerOf(r).name
 	reason, ok := readReason(w, r)
@@ -287,8 +298,8 @@ func (s *Server) read(ctx context.Context, w http.ResponseWriter) (*fsm.State, b
 	return st, err == nil
 }
 
-// propose writes an operator's commands to the log, one after the other, and returns the index of
-// the last one. If one is refused, the request has been answered.
+// proposeAll appends an operator's commands to the Raft log in order and returns the index of the
+// last one. If a command fails, it writes the error response and returns false.
 func (s *Server) propose(ctx context.Context, w http.ResponseWriter, r *http.Request, who, reason string, commands []fsm.Command) (index uint64, ok bool) {
 	for _, c := range commands {
 		c.Origin, c.Replica, c.Source = fsm.FromOperator, s.c.Operate.Replica, sourceOf(r, who)
@@ -327,7 +338,8 @@ func paths(n *fsm.Node) (names []string) {
 	return slices.Compact(names)
 }
 
-// ThereAre lists the names that exist, for somebody who gave another one.
+// ThereAre formats the known names for a "not found" error message. It returns none if the list is
+// empty.
 func ThereAre(none string, names []string) string {
 	const most = 10
 	switch {
@@ -341,10 +353,11 @@ func ThereAre(none string, names []string) string {
 
 func quote(s string) string { return strconv.Quote(s) }
 
-// maxReason is what the log takes.
+// maxReason is the longest reason, in bytes, that the Raft log accepts.
 const maxReason = 1024
 
-// listable says whether a reason can be shown in a list. If not, it has sent the 400.
+// checkReason reports whether reason is a single line within the length limit. If not, it writes a
+// 400 response.
 func listable(w http.ResponseWriter, reason string) bool {
 	switch {
 	case len(reason) > maxReason:

@@ -8,10 +8,11 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Operators can drain, hold and release an application on all workers at once, also on those that register
-// later: POST /api/v1/contexts/{drain|hold|release}. No worker is named there, so the route of these changes is "".
+// POST /api/v1/contexts/{drain|hold|release} changes an application on all workers, including those
+// that register later. These commands do not name a worker, so their route is empty.
 
-// allows says whether the wish for an application on all workers can be fulfilled. If not, it has sent the refusal.
+// checkAppChange reports whether a change to an application on all workers is valid. If not, it
+// writes the error response.
 func allows(w http.ResponseWriter, st *fsm.State, q *wish) bool {
 	switch {
 	case len(q.Context) == 0 || q.Context[0] != '/':
@@ -26,8 +27,8 @@ func allows(w http.ResponseWriter, st *fsm.State, q *wish) bool {
 	return false
 }
 
-// wishForAll makes the command of a wish that allows has let pass. What the wish does not say stays as it was: it
-// may be the same again, or a hold at the end of a drain.
+// appCommand builds the command for a request that checkAppChange has accepted. An omitted reason
+// or page keeps its current value, because the request may repeat a drain or follow it with a hold.
 func wishForAll(st *fsm.State, op fsm.Op, q *wish) fsm.Command {
 	c := fsm.Command{Op: op, Alias: q.Alias, Context: fsm.Path(q.Context)}
 	if op == fsm.OpRelease {

@@ -8,7 +8,6 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// An application is drained, held and released on all workers at once.
 func TestApplicationsOnAllWorkers(t *testing.T) {
 	f := newFarm(t)
 	base := f.operated(t, nil)
@@ -24,11 +23,11 @@ func TestApplicationsOnAllWorkers(t *testing.T) {
 	for _, c := range []struct {
 		path, body string
 		code       int
-		field      string // of a refusal
+		field      string // expected field of the error response
 	}{
 		{hold, `{"context":"/shop","reason":"new version","page":"<h1>Back at 10"}`, 200, ""},
-		{hold, `{"context":"/shop"}`, 200, ""}, // the same again
-		{hold, `{"context":"/new"}`, 200, ""},  // no worker has it yet
+		{hold, `{"context":"/shop"}`, 200, ""}, // repeated request
+		{hold, `{"context":"/new"}`, 200, ""},  // not deployed on any worker yet
 		{hold, `{}`, 400, "context"},
 		{hold, `{"context":"shop"}`, 400, "context"},
 		{hold, `{"context":"/shop","page":"` + strings.Repeat("x", fsm.MaxPage+1) + `"}`, 400, "page"},
@@ -44,7 +43,7 @@ func TestApplicationsOnAllWorkers(t *testing.T) {
 		t.Fatalf("%+v", apps)
 	}
 
-	// The manager page says who wants that. It cannot end it for one worker.
+	// The manager page shows who set the hold, and cannot release it for a single worker.
 	n := f.state().Node("app-1")
 	c := n.Context("", "/shop")
 	if got := note(n, c); !strings.HasPrefix(got, "put on hold by ops at ") || !strings.HasSuffix(got, ", on all workers") {

@@ -5,17 +5,20 @@ import (
 	"strings"
 )
 
-// Without names the applications that new users would not reach if a worker took none of them: those that it offers
-// and no other worker serves. path and alias limit that to one application of the worker; "" is any.
+// Without returns the applications that would be unavailable to new sessions without the given
+// worker, because no other worker serves them. If path or alias is not empty, only the matching
+// applications are considered.
 func (l *Workers) Without(route, path, alias string) (names []string) {
 	at := slices.IndexFunc(l.Workers, func(w Worker) bool { return w.Route == route })
 	if at < 0 {
 		return nil
 	}
-	own, left := &l.Workers[at], map[string][]*Context{} // by path: what no other worker is known to serve
+	// left holds, by path, the contexts for which no other worker has been found yet.
+	own, left := &l.Workers[at], map[string][]*Context{}
 	for i := range own.Contexts {
 		c := &own.Contexts[i]
-		everywhere := c.Hold != nil && c.Hold.AllWorkers // who closed it on all workers knows that nobody gets there
+		// An application that is held on all workers is unavailable on purpose.
+		everywhere := c.Hold != nil && c.Hold.AllWorkers
 		if c.Status == "ENABLED" && !everywhere && (path == "" || c.Path == path) && (alias == "" || c.hasAlias(alias)) {
 			left[c.Path] = append(left[c.Path], c)
 		}
@@ -44,7 +47,8 @@ func (c *Context) hasAlias(host string) bool {
 	return slices.ContainsFunc(c.Aliases, func(a string) bool { return strings.EqualFold(a, host) })
 }
 
-// sharesHost says whether some users find two contexts at the same host. One without aliases is for all hosts.
+// sharesHost reports whether two contexts have a host name in common. A context without aliases
+// matches every host.
 func (c *Context) sharesHost(o *Context) bool {
 	return len(c.Aliases) == 0 || len(o.Aliases) == 0 || slices.ContainsFunc(c.Aliases, o.hasAlias)
 }

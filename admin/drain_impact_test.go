@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// Before a worker is taken out, operators are told which applications nobody else serves.
+// Workers.Without lists the applications that no other worker serves.
 func TestWithout(t *testing.T) {
 	on := func(path, host string) Context {
 		return Context{Path: path, Aliases: []string{host}, Status: "ENABLED", Effective: "ENABLED"}
@@ -21,8 +21,8 @@ func TestWithout(t *testing.T) {
 	list := Workers{Workers: []Worker{
 		{Route: "app-1", Balancer: "b", Usable: true, Contexts: []Context{on("/shop", "a"), on("/api", "a"), on("/", "a"), on("/old", "A"), off, closed}},
 		{Route: "app-2", Balancer: "b", Usable: true, Contexts: []Context{on("/shop", "a"), draining, on("/", "b"), on("/old", "a")}},
-		{Route: "app-3", Balancer: "b", Contexts: []Context{on("/api", "a")}},                   // it is down
-		{Route: "app-4", Balancer: "other", Usable: true, Contexts: []Context{on("/api", "a")}}, // its users are others
+		{Route: "app-3", Balancer: "b", Contexts: []Context{on("/api", "a")}},                   // unavailable
+		{Route: "app-4", Balancer: "other", Usable: true, Contexts: []Context{on("/api", "a")}}, // in another balancer
 	}}
 	for _, c := range []struct {
 		route, path, alias string
@@ -45,7 +45,7 @@ func TestWithout(t *testing.T) {
 	}
 }
 
-// A change that is only tried says what would follow, and needs only the role view.
+// A dry run reports the impact of a change and requires only the view role.
 func TestTriedChange(t *testing.T) {
 	f := newFarm(t)
 	url := f.operated(t, func(c *Config) {
@@ -69,7 +69,8 @@ func TestTriedChange(t *testing.T) {
 	}
 }
 
-// The history says whether a program, the command line or the console has asked, and for whom.
+// The history records the user, and whether a change came from the API, the command line or the
+// console.
 func TestSourceOfChanges(t *testing.T) {
 	f := newFarm(t)
 	url := f.operated(t, nil) + "/api/v1/workers/app-1/drain"
@@ -93,7 +94,7 @@ func TestSourceOfChanges(t *testing.T) {
 	}
 }
 
-// With tokens the history names the token, whatever the user types.
+// With tokens, the history records the token name and ignores the name that the user entered.
 func TestSourceWithToken(t *testing.T) {
 	f := newFarm(t)
 	url := f.operated(t, func(c *Config) {

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// operated runs a server whose changes reach the farm.
+// startAPI starts a server that applies its changes to f, and returns its URL.
 func (f *farm) operated(t *testing.T, change func(*Config)) string {
 	t.Helper()
 	return start(t, func(c *Config) {
@@ -25,7 +25,7 @@ func (f *farm) operated(t *testing.T, change func(*Config)) string {
 	})
 }
 
-// operate makes a server's changes reach the farm. Its workers are idle since the operator spoke.
+// wireOperations makes a server apply its changes to f. Workers count as idle from this call on.
 func (f *farm) operate(c *Config) {
 	began := time.Now()
 	c.Operate = Operate{
@@ -43,7 +43,8 @@ func (f *farm) operate(c *Config) {
 	}
 }
 
-// tell sends a change with a body and headers, "1" for X-Quorate-Request among them.
+// sendChange sends a request with the given body and header pairs, and returns the status code and
+// the decoded response.
 func tell(t *testing.T, method, url, body string, header ...string) (int, map[string]any) {
 	t.Helper()
 	r, err := http.NewRequest(method, url, strings.NewReader(body))
@@ -74,14 +75,14 @@ func TestOperatorsChanges(t *testing.T) {
 	for _, c := range []struct {
 		method, path, body string
 		code               int
-		field, detail      string // of a refusal
+		field, detail      string // expected in the error response
 		op                 fsm.Op
 		context            fsm.Path
 	}{
 		{"POST", "app-1/drain", `{"reason":"kernel update"}`, 200, "", "", fsm.OpDrain, ""},
 		{"POST", "app-1/drain", ``, 200, "", "", fsm.OpDrain, ""},
 		{"POST", "app-1/hold", `{"context":"/shop","alias":"localhost"}`, 200, "", "", fsm.OpHold, "/shop"},
-		{"POST", "app-1/release", `{}`, 200, "", "", fsm.OpRelease, "/shop"}, // of the whole, and what is asked of contexts
+		{"POST", "app-1/release", `{}`, 200, "", "", fsm.OpRelease, "/shop"}, // releases the worker and its contexts
 		{"DELETE", "app-2", `{"reason":"sold"}`, 200, "", "", fsm.OpDrop, ""},
 		{"DELETE", "app-2", ``, 404, "route", `no worker "app-2"; known names: app-1, app-3`, 0, ""},
 		{"POST", "app-9/drain", ``, 404, "route", `no worker "app-9"; known names: app-1, app-3`, 0, ""},
@@ -119,7 +120,7 @@ func TestOperatorsChanges(t *testing.T) {
 	}
 }
 
-// An answer may wait for the end of a drain.
+// With a timeout, the response is delayed until the drain completes.
 func TestDrainWaits(t *testing.T) {
 	url := newFarm(t).operated(t, nil) + "/api/v1/workers/app-1/drain"
 	_, got := tell(t, "POST", url, `{"timeout":30,"idle":0.3}`, "X-Quorate-Request", "1")
@@ -133,7 +134,7 @@ func TestDrainWaits(t *testing.T) {
 	}
 }
 
-// Without tokens, pages of other sites must not use an operator's browser.
+// Without tokens, other sites must not be able to abuse an operator's browser.
 func TestBrowsersServeNoOtherSite(t *testing.T) {
 	f := newFarm(t)
 	wide := func(c *Config) { c.Address = "0.0.0.0:0" }
@@ -190,8 +191,8 @@ func TestRolesOfChanges(t *testing.T) {
 	}
 }
 
-// A worker of the first release may have a name that is not UTF-8. JSON and the command line show it
-// with a replacement character, and it can be removed by that.
+// A worker registered by the first release can have a name that is not valid UTF-8. It can be
+// removed under the name that JSON shows, with replacement characters.
 func TestRemovedAsShown(t *testing.T) {
 	f := newFarm(t)
 	f.must(t, fsm.Command{Op: fsm.OpConfig, Route: "caf\xe9", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.1.9", Port: 80}})

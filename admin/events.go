@@ -9,69 +9,71 @@ import (
 	"time"
 )
 
-// Event is one line of the history: what one command did. GET /api/v1/events sends it as data.
+// Event is one effect of a command in the history. GET /api/v1/events streams events as server-sent
+// events.
 type Event struct {
 	Index   uint64    `json:"index"`
 	Term    uint64    `json:"term"`
 	Time    time.Time `json:"time"`
-	Replica string    `json:"replica"` // the one that received the command
+	Replica string    `json:"replica"` // the replica that received the command
 	Source  string    `json:"source"`
 	Op      string    `json:"op"`
 	Route   string    `json:"route"`
 	Context string    `json:"context"`
 	Alias   string    `json:"alias"`
 	Detail  string    `json:"detail"`
-	Hash    string    `json:"hash"`           // of the state after all commands of this index
-	Peer    string    `json:"peer,omitempty"` // name of another replica that it is about
+	Hash    string    `json:"hash"`           // state hash after the entire entry
+	Peer    string    `json:"peer,omitempty"` // name of the replica that the event concerns
 
-	Position int `json:"-"` // place among the events of one index, from 0; -1: it is not in the log
+	Position int `json:"-"` // position within the entry, from 0; -1 for events that are not in the Raft log
 
 	Refused bool   `json:"-"` // the command was refused and changed nothing
-	Brief   string `json:"-"` // replaces Detail where a sentence already describes the operation; "" if Detail fits
+	Brief   string `json:"-"` // shorter Detail for use in a sentence that already names the operation; optional
 }
 
-// Since says where the events begin.
+// Since specifies where an event stream starts and what it includes.
 type Since struct {
-	Moment string // an index or a time, as the client wrote it; "" is now
-	ID     string // INDEX.POSITION of the last event that the client has; it counts more than Moment
-	Follow bool   // also send what is applied from now on
-	Seen   bool   // also send what the replica has seen and the log does not have
+	Moment string // index or time as sent by the client; empty means now
+	ID     string // INDEX.POSITION of the last event received; overrides Moment
+	Follow bool   // keep the stream open for new events
+	Seen   bool   // include local observations, which are not in the Raft log
 }
 
-// Why is a decision about a request, step by step: the answer to GET /api/v1/why.
+// Why is the response to GET /api/v1/why. It explains step by step how a request is routed.
 type Why struct {
 	Index  uint64 `json:"index"`
 	Steps  []Step `json:"steps"`
-	Worker string `json:"worker"` // "": no worker gets the request
-	Status *int   `json:"status"` // of the answer, if quorate gives it; null: the worker answers
+	Worker string `json:"worker"` // empty if no worker receives the request
+	Status *int   `json:"status"` // status code if quorate itself responds; otherwise null
 
-	Context string `json:"context,omitempty"` // path of the application that the request is for
+	Context string `json:"context,omitempty"` // context path of the matching application
 
-	At   string  `json:"at,omitempty"`   // time of the state that decided, as in Workers
+	At   string  `json:"at,omitempty"`   // time of the state that was used; see Workers.At
 	Hold *Intent `json:"hold,omitempty"` // the drain or hold on all workers that applies to the request
 
-	// The parts of the step "answer", for the console.
+	// The following fields break down the final step for the console.
 	NoContext   bool   `json:"-"` // no worker has an application for the path
-	Failover    string `json:"-"` // "session moved from app-1"
-	Problem     string `json:"-"` // of the worker: "cannot be reached"
-	Consequence string `json:"-"` // of that problem: "503 unless it is back"
+	Failover    string `json:"-"` // for example "session moved from app-1"
+	Problem     string `json:"-"` // the selected worker's problem, such as "is unreachable"
+	Consequence string `json:"-"` // its effect, such as "503 unless it recovers"
 }
 
-// Step is what was looked at, and what was found. The first one, "at", says how old the state is.
-// The last one, "answer", says what the client gets.
+// Step is one stage of a routing decision and its result. The first step, "at", gives the index and
+// time of the state. The last step, "answer", describes the response to the client.
 type Step struct {
 	Step   string `json:"step"`
 	Detail string `json:"detail"`
 
-	// The parts of Detail in a step "worker".
+	// In a "worker" step, these fields hold the components of Detail.
 	Worker string `json:"worker,omitempty"`
 	Status string `json:"status,omitempty"`
 	Why    string `json:"why,omitempty"`
 
-	Setting string `json:"setting,omitempty"` // in a step "setting": the configuration key that restricts the request
+	Setting string `json:"setting,omitempty"` // in a "setting" step: the configuration key that restricts the request
 }
 
-// EarliestMoment returns the start of the history if err is about a moment before it, and "" otherwise.
+// EarliestMoment returns the start of the history if err reports a point in time before it, and ""
+// otherwise.
 func EarliestMoment(err error) string {
 	var early interface{ EarliestMoment() string }
 	if errors.As(err, &early) {
@@ -80,9 +82,10 @@ func EarliestMoment(err error) string {
 	return ""
 }
 
-// Wrong is a mistake in a request. It is answered with 400 and the parameter or key that is wrong.
+// InvalidRequestError reports an invalid request. The response has status 400 and names the invalid
+// parameter or field.
 type Wrong struct {
-	Field string // "": the whole body
+	Field string // empty if the error concerns the whole body
 	Err   error
 }
 
@@ -102,10 +105,10 @@ func (s *Server) why(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, why)
 }
 
-// StreamStops is the comment at the end of a stream whose replica stops.
+// StreamStops is the comment that terminates an event stream when the replica shuts down.
 const StreamStops = "this replica stops"
 
-// failed answers with an error: 400 for a Wrong, else 503.
+// writeQueryError responds with 400 for an InvalidRequestError and with 503 for any other error.
 func failed(w http.ResponseWriter, what string, err error) {
 	if _, wrong := errors.AsType[Wrong](err); wrong {
 		badRequest(w, err)
@@ -118,8 +121,8 @@ func failed(w http.ResponseWriter, what string, err error) {
 	refuse(w, http.StatusServiceUnavailable, what, err.Error())
 }
 
-// events sends events as they are applied, until the client closes the connection or the server
-// ends. With follow=false it sends only those that are there already.
+// handleEvents streams events as they are applied, until the client disconnects or the server shuts
+// down. With follow=false it sends only the existing events.
 func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
@@ -131,7 +134,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 		failed(w, "history not readable", err)
 		return
 	}
-	// This answer may take longer than the server's time-out for reading a request.
+	// The stream can outlast the server's read timeout.
 	control := http.NewResponseController(w)
 	control.SetReadDeadline(time.Time{})
 	w.Header().Set("Content-Type", "text/event-stream")
@@ -153,12 +156,12 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 				fmt.Fprintf(w, "id: %d.%d\n", e.Index, e.Position)
 			}
 			fmt.Fprint(w, "data: ")
-			data.Encode(&e) // Encode adds the end of the line
+			data.Encode(&e) // Encode appends a newline
 			_, err = fmt.Fprintln(w)
 			quiet = false
 		} else {
 			if quiet {
-				_, err = fmt.Fprint(w, ":\n\n") // a comment, to find out whether the client is still there
+				_, err = fmt.Fprint(w, ":\n\n") // a comment line, to detect a disconnected client
 			}
 			err = errors.Join(err, control.Flush())
 			quiet = true
@@ -167,7 +170,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	// A comment says why a stream ends that the client has not closed.
+	// If the server ends the stream, a final comment gives the reason.
 	switch {
 	case context.Cause(r.Context()) == errTokenOver:
 		fmt.Fprintf(w, ": %v\n\n", errTokenOver)

@@ -43,7 +43,8 @@ func TestEvents(t *testing.T) {
 		t.Errorf("%d %q", code, body)
 	}
 
-	// A stream sends at once what is there, and then signs of life until the server ends.
+	// A stream sends the existing events immediately, and then heartbeats until the server shuts
+	// down.
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, "GET", url+"/api/v1/events", nil)
@@ -98,7 +99,7 @@ func TestWhy(t *testing.T) {
 	}
 }
 
-// What `quorate why` asks is what the replica reads.
+// A WhyRequest survives encoding to query parameters and parsing.
 func TestQuestion(t *testing.T) {
 	full := Question{Host: "shop.example", Path: "/a?b", Cookies: []string{"c=d", "e=f"}, At: "7", Method: "POST", Client: netip.MustParseAddr("10.0.0.1"),
 		Scheme: "http", Port: 8080, Certificate: true}

@@ -10,83 +10,84 @@ import (
 	"time"
 )
 
-// Moment is a place in the history.
+// Moment is a point in the history.
 type Moment struct {
-	At    string    `json:"at"`    // as parameters take it: an index, or a time in UTC. It never means another moment
-	Index uint64    `json:"index"` // of the state then
+	At    string    `json:"at"`    // absolute index or UTC time, usable as a query parameter
+	Index uint64    `json:"index"` // index of the state at that time
 	Time  time.Time `json:"time"`
 }
 
-// PastQuestion asks what happened. The zero one asks for the last 100 things.
+// HistoryQuery selects events from the history. The zero value selects the last 100.
 type PastQuestion struct {
-	Until string // moment; "" is now
-	Since string // moment; "" is as far back as needed
-	About string // a worker, a replica, or an application: app-1, lb2, /shop; "" is all
-	By    string // operator, worker or quorate; "" is all
-	Loads bool   // also that a worker has another load
-	Limit int    // how many at most; 0: 100
+	Until string // index or time; empty means now
+	Since string // index or time; empty means no lower bound
+	About string // worker, replica or application (app-1, lb2, /shop); empty means all
+	By    string // operator, worker or quorate; empty means all
+	Loads bool   // include routine load factor changes
+	Limit int    // maximum number of results; 0 means 100
 }
 
-// Past is the answer to GET /api/v1/history.
+// History is the response to GET /api/v1/history.
 type Past struct {
 	Until   Moment      `json:"until"`
-	Events  []Happening `json:"events"`  // the newest first
-	Since   time.Time   `json:"since"`   // all was looked at that happened after this time
-	Earlier string      `json:"earlier"` // asks for what happened before, as until; "": there is nothing before
-	Next    string      `json:"next"`    // the first moment after until at which something happened; "": nothing yet
-	Leaders []Span      `json:"leaders"` // who led in this time, as far as this replica knows
-	Lost    []Span      `json:"lost"`    // workers and replicas that this replica did not reach
-	Notes   []string    `json:"notes"`   // what is not certain, or missing
+	Events  []Happening `json:"events"`  // newest first
+	Since   time.Time   `json:"since"`   // start of the period that was searched
+	Earlier string      `json:"earlier"` // until value for the previous page; empty if there is none
+	Next    string      `json:"next"`    // first event after Until; empty if there is none yet
+	Leaders []Span      `json:"leaders"` // leaders during the period, as observed by this replica
+	Lost    []Span      `json:"lost"`    // periods in which workers or replicas were unreachable from here
+	Notes   []string    `json:"notes"`   // warnings about uncertain or missing data
 }
 
-// Happening is one thing that happened: an event, or several that belong together. It reads "WORKERS WHAT: DETAIL", or
+// Happening is an event, or a group of related events. It reads as "WORKERS WHAT: DETAIL", or as
 // "CONTEXTS WHAT on WORKERS: DETAIL" if it has contexts.
 type Happening struct {
-	At     string    `json:"at"` // the moment of the last event
+	At     string    `json:"at"` // index or time of the last event
 	Index  uint64    `json:"index"`
 	Time   time.Time `json:"time"`
 	Began  time.Time `json:"began"`  // time of the first event
-	Events int       `json:"events"` // how many
+	Events int       `json:"events"` // number of events in the group
 
 	Op           string   `json:"op"`
-	Workers      []string `json:"workers"` // the first ones
+	Workers      []string `json:"workers"` // truncated; see MoreWorkers
 	MoreWorkers  int      `json:"more_workers"`
-	Peer         string   `json:"peer,omitempty"` // a replica that it is about
-	What         string   `json:"what"`           // "stopped"
-	Contexts     []string `json:"contexts"`       // the first ones
+	Peer         string   `json:"peer,omitempty"` // the replica that the event concerns
+	What         string   `json:"what"`           // for example "stopped"
+	Contexts     []string `json:"contexts"`       // truncated; see MoreContexts
 	MoreContexts int      `json:"more_contexts"`
 	Detail       string   `json:"detail"`
-	Who          string   `json:"who"` // "ops (command line)"
-	By           string   `json:"by"`  // operator, worker, quorate
+	Who          string   `json:"who"` // for example "ops (command line)"
+	By           string   `json:"by"`  // operator, worker or quorate
 }
 
-// Span is a time in which something lasted.
+// Span is a period of leadership or unreachability.
 type Span struct {
-	Name   string     `json:"name"` // of a worker or replica; "": no replica led
+	Name   string     `json:"name"` // worker or replica; empty for a period without a leader
 	Detail string     `json:"detail"`
 	From   time.Time  `json:"from"`
-	To     *time.Time `json:"to"` // null: it still lasts
+	To     *time.Time `json:"to"` // null if the period is ongoing
 }
 
-// Changes is the answer to GET /api/v1/changes: what differs between two moments.
+// Changes is the response to GET /api/v1/changes. It lists the differences between two points in
+// time.
 type Changes struct {
 	From    Moment       `json:"from"`
 	To      Moment       `json:"to"`
 	Changes []Difference `json:"changes"`
-	Loads   int          `json:"loads"` // how many workers have another load; they are left out if not asked for
+	Loads   int          `json:"loads"` // number of load factor changes omitted from Changes
 	Notes   []string     `json:"notes"`
 }
 
-// Difference is one thing that differs between two moments.
+// Difference is a single difference between the states at two points in time.
 type Difference struct {
-	Change  string     `json:"change"` // added, removed, changed
-	Route   string     `json:"route"`  // "" for a setting, and for an application on all workers
+	Change  string     `json:"change"` // added, removed or changed
+	Route   string     `json:"route"`  // empty for a setting or an application on all workers
 	Context string     `json:"context"`
 	Detail  string     `json:"detail"`
-	Cause   *Happening `json:"cause"` // the last event that made it so; null if it was not found
+	Cause   *Happening `json:"cause"` // the last event that caused the difference; null if not found
 }
 
-// history answers GET /api/v1/history.
+// handleHistory serves GET /api/v1/history.
 func (s *Server) history(w http.ResponseWriter, r *http.Request) {
 	answerPast(w, r, s.c.History != nil, func(v url.Values) (Past, error) {
 		q, err := readPastQuestion(v)
@@ -97,7 +98,7 @@ func (s *Server) history(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// changes answers GET /api/v1/changes.
+// handleChanges serves GET /api/v1/changes.
 func (s *Server) changes(w http.ResponseWriter, r *http.Request) {
 	answerPast(w, r, s.c.Changes != nil, func(v url.Values) (Changes, error) {
 		if v.Get("from") == "" {
@@ -107,7 +108,8 @@ func (s *Server) changes(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// nowOrThen answers with what is now, or for ?at= with what was then.
+// currentOrHistorical returns a handler that responds with the result of now, or with the result of
+// then if the request has the query parameter "at".
 func nowOrThen[T any](now func() T, then func(moment string) (T, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if at := r.URL.Query().Get("at"); at != "" {
@@ -118,7 +120,8 @@ func nowOrThen[T any](now func() T, then func(moment string) (T, error)) http.Ha
 	}
 }
 
-// answerPast answers a question about the past. known: this server has a history.
+// serveHistorical runs a query against the history and writes the result. It responds with 404 if
+// the server keeps no history.
 func answerPast[T any](w http.ResponseWriter, r *http.Request, known bool, ask func(url.Values) (T, error)) {
 	if !known {
 		refuse(w, http.StatusNotFound, "no history", "this server does not keep a history")
@@ -132,7 +135,7 @@ func answerPast[T any](w http.ResponseWriter, r *http.Request, known bool, ask f
 	answer(w, http.StatusOK, body)
 }
 
-// MostHappenings is the largest Limit of a PastQuestion.
+// MostHappenings is the maximum value of HistoryQuery.Limit.
 const MostHappenings = 1000
 
 func readPastQuestion(v url.Values) (PastQuestion, error) {

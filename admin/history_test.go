@@ -51,7 +51,7 @@ func TestPast(t *testing.T) {
 	}
 }
 
-// A server without a history says so.
+// A server without a history responds with 404 and an explanation.
 func TestNoPast(t *testing.T) {
 	url := start(t, nil)
 	for _, path := range []string{"history", "changes?from=7", "status?at=7", "workers?at=7"} {

@@ -7,7 +7,8 @@ import (
 	"github.com/quorate/quorate/internal/base/loopdetect"
 )
 
-// A replica that checks this port as if it were a worker learns what it is, before it needs a token.
+// A replica that health-checks this port as a worker learns that it is an admin port, without
+// needing a token.
 func TestCheckByReplica(t *testing.T) {
 	url := start(t, func(c *Config) {
 		c.Name, c.Cluster = "lb1", func() string { return "one" }
@@ -41,7 +42,6 @@ func TestCheckByReplica(t *testing.T) {
 	}
 }
 
-// The bare address leads to what people look for.
 func TestHome(t *testing.T) {
 	f := newFarm(t)
 	for url, want := range map[string]string{

@@ -20,53 +20,53 @@ import (
 	"github.com/quorate/quorate/internal/base/webstyle"
 )
 
-// Manager is what the manager page of httpd needs. All funcs are required, and are called from
-// many goroutines at once.
+// Manager configures the httpd-compatible manager page. All callbacks are required and must be safe
+// for concurrent use.
 type Manager struct {
-	CheckNonce bool // ignore parameters without the page's nonce
-	AllowCmd   bool // show and obey links that change the state
+	CheckNonce bool // ignore query parameters unless they include the page's nonce
+	AllowCmd   bool // show and execute the links that change state
 
 	Replica string // name of this replica
-	Version string // for the heading: quorate/VERSION
+	Version string // shown in the heading as quorate/VERSION
 
-	// Read returns the newest state. If no majority can confirm one, it is the replica's own, and
-	// how old it may be.
+	// Read returns the latest state. Without a quorum it returns the local state and an upper bound
+	// on its age.
 	Read func(ctx context.Context) (*fsm.State, time.Duration, error)
-	// Show returns what INFO or DUMP answers to a worker.
+	// Show returns the reply to an MCMP INFO or DUMP message.
 	Show func(ctx context.Context, what string, asXML bool) Shown
-	// Seen returns what this replica knows of a node.
+	// Seen returns this replica's runtime information about a node.
 	Seen func(n *fsm.Node) Seen
 	// Requests counts the requests in flight for a context on this replica.
 	Requests func(r fsm.JVMRoute, vhost int, p fsm.Path) int64
-	// Propose writes a command to the log and returns when this replica has applied it.
+	// Propose appends a command to the Raft log and returns once this replica has applied it.
 	Propose func(ctx context.Context, c fsm.Command) (fsm.Result, error)
 }
 
-// Shown is the text of INFO or DUMP.
+// Shown is the reply to INFO or DUMP.
 type Shown struct {
 	Type  string // content type
 	Body  []byte
-	Stale bool // no majority has confirmed it
+	Stale bool // the state was not confirmed by a quorum
 	Age   time.Duration
-	// Write writes the text if Body is nil: one that is too long to keep.
+	// Write streams the reply if Body is nil because the reply is too large to buffer.
 	Write func(io.Writer)
 }
 
-// Seen is what one replica knows of a node besides the state.
+// Seen is a replica's runtime information about a node, which is not part of the replicated state.
 type Seen struct {
-	Node        *fsm.Node // by which this replica routes; while there is no leader it can differ from the state
-	OK          bool      // it can be reached and is in service
-	Status, Why string    // as in Worker
+	Node        *fsm.Node // the record used for routing; can differ from the state while there is no leader
+	OK          bool      // the node is reachable and in service
+	Status, Why string    // see Worker
 	Elected     int64
-	Read        int64 // bytes received from it
-	Transferred int64 // bytes sent to it
+	Read        int64 // bytes received from the node
+	Transferred int64 // bytes sent to the node
 	Connected   int64 // requests in flight
 }
 
-// ManagerPath is that of the manager page.
+// ManagerPath is the URL path of the manager page.
 const ManagerPath = "/mod_cluster-manager"
 
-// managerPaths are the two spellings in httpd's manuals.
+// managerPaths holds both spellings that httpd's manuals use.
 var managerPaths = [...]string{ManagerPath, "/mod_cluster_manager"}
 
 var (
@@ -78,14 +78,14 @@ var (
 	managerStyle = webstyle.Pages + managerCSS
 )
 
-// manager answers the manager page.
+// manager serves the manager page.
 type manager struct {
 	Manager
 	s      *Server
-	nonce  string // the same until the process ends
+	nonce  string // constant for the lifetime of the process
 	page   *template.Template
 	policy string        // Content-Security-Policy
-	turn   chan struct{} // full while an answer is made, see stream
+	turn   chan struct{} // semaphore held while a response is rendered; see stream
 }
 
 func newManager(s *Server, c Manager) *manager {
@@ -122,7 +122,7 @@ func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		m.refresh(w, q)
 		m.show(ctx, w, what, strings.Contains(r.Header.Get("Accept"), "text/xml"))
 		return
-	case what != "" && r.Method == http.MethodGet: // a HEAD changes nothing
+	case what != "" && r.Method == http.MethodGet: // HEAD must not change state
 		user, ok := m.authorize(w, r, roleFor(what))
 		if !ok {
 			return
@@ -140,13 +140,12 @@ func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	m.list(ctx, w)
 }
 
-// guard forbids the browser to run scripts, to load or keep anything, and to tell other sites
-// where it was.
+// setSecurityHeaders forbids scripts, external resources, framing, caching and the Referer header.
 func (m *manager) guard(h http.Header) {
 	h.Set("Content-Security-Policy", m.policy)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("X-Frame-Options", "DENY")
-	h.Set("Referrer-Policy", "no-referrer") // the address has the nonce in it
+	h.Set("Referrer-Policy", "no-referrer") // the URL contains the nonce
 	h.Set("Cache-Control", "no-store")
 }
 
@@ -164,15 +163,15 @@ func (m *manager) authorize(w http.ResponseWriter, r *http.Request, role string)
 	return c, ok
 }
 
-// elsewhere says whether a browser came by a link or an image of another site. Such a request must
-// not change anything, even if check_nonce is off.
+// isCrossSite reports whether a link or image on another site triggered the request. Such a request
+// must not change anything, even if check_nonce is off.
 func elsewhere(r *http.Request) bool {
 	site := r.Header.Get("Sec-Fetch-Site")
 	return site == "cross-site" || site == "same-site"
 }
 
-// refresh obeys the parameter of that name. The page that is loaded next has no command in its
-// address, because the command would be repeated again and again.
+// setRefresh sets the Refresh header from the "refresh" parameter. The refresh URL omits the
+// command, which would otherwise run again on every reload.
 func (m *manager) refresh(w http.ResponseWriter, q query) {
 	text, ok := q["refresh"]
 	if !ok {
@@ -189,7 +188,7 @@ func (m *manager) refresh(w http.ResponseWriter, q query) {
 	w.Header().Set("Refresh", value)
 }
 
-// show answers exactly as INFO or DUMP would.
+// serveInfo responds with exactly the MCMP reply to INFO or DUMP.
 func (m *manager) show(ctx context.Context, w http.ResponseWriter, what string, asXML bool) {
 	shown := m.Show(ctx, what, asXML)
 	if shown.Stale {
@@ -237,5 +236,5 @@ func send(w http.ResponseWriter, code int, contentType string, body []byte) {
 	w.Header().Set("Content-Type", contentType)
 	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(code)
-	w.Write(body) // it can only fail because the client is gone
+	w.Write(body) // fails only if the client has disconnected
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// failure is a refused command, with the type and text that MCMP has for it.
+// managerError is a rejected command, expressed as an MCMP error type and message.
 type failure struct {
-	kind string // SYNTAX, MEM
-	mess string // without the kind
+	kind string // SYNTAX or MEM
+	mess string // message without the type prefix
 }
 
 func (f *failure) Error() string { return f.kind + ": " + oneLine(f.mess) }
@@ -25,7 +25,8 @@ func syntax(format string, args ...any) *failure {
 }
 func mem(format string, args ...any) *failure { return &failure{"MEM", fmt.Sprintf(format, args...)} }
 
-// oneLine makes a text fit for a header, because it may have parts of the query in it.
+// sanitizeHeaderValue replaces control characters with spaces. It is needed because error messages
+// can quote the query.
 func oneLine(s string) string {
 	return strings.Map(func(c rune) rune {
 		if c < ' ' || c == 0x7f {
@@ -35,7 +36,7 @@ func oneLine(s string) string {
 	}, s)
 }
 
-// roleFor is the role that a command needs.
+// roleFor returns the role that a command requires.
 func roleFor(command string) string {
 	if command == "REMOVE-APP" {
 		return "admin"
@@ -43,15 +44,15 @@ func roleFor(command string) string {
 	return "drain"
 }
 
-// atOnce is how many commands of one click are sent together. The leader writes them in few
-// entries.
+// maxConcurrentProposals is the number of commands from one request that are proposed concurrently,
+// which lets the leader batch them into few log entries.
 const atOnce = 16
 
-// run writes to the log what the query asks for.
+// execute proposes the commands that the query requests.
 //
-// The commands are an operator's (docs/decisions/0008-operators-intent.md): DISABLE drains, STOP
-// holds, ENABLE releases, and no message of the worker changes that. REMOVE removes a worker; if
-// it still runs, it registers again.
+// They count as operator commands (docs/decisions/0008-operators-intent.md): DISABLE drains, STOP
+// holds and ENABLE releases, and the worker's own messages cannot override them. REMOVE removes a
+// worker, which re-registers if it is still running.
 func (m *manager) run(ctx context.Context, who string, q query) *failure {
 	if !m.AllowCmd {
 		return syntax("%s is not allowed: admin.manager.allow_cmd is false", q.command())
@@ -89,10 +90,10 @@ func (m *manager) run(ctx context.Context, who string, q query) *failure {
 	return nil
 }
 
-// source is the source of a command in the history.
+// managerSource returns the source that the history records for a command from the manager page.
 func source(who string) string { return "manager:" + who }
 
-// operations are the commands of the page, with what they mean.
+// operations maps the commands of the manager page to their operations.
 var operations = map[string]fsm.Op{
 	"ENABLE-APP":  fsm.OpRelease,
 	"DISABLE-APP": fsm.OpDrain,
@@ -100,7 +101,7 @@ var operations = map[string]fsm.Op{
 	"REMOVE-APP":  fsm.OpDrop,
 }
 
-// plan turns a query into commands. It reads its arguments and nothing else.
+// planCommands translates a query into commands. It has no side effects.
 func plan(st *fsm.State, q query) ([]fsm.Command, *failure) {
 	op, ok := operations[q.command()]
 	if !ok {
@@ -119,7 +120,7 @@ func plan(st *fsm.State, q query) ([]fsm.Command, *failure) {
 	return contexts(st, q, op)
 }
 
-// named returns the node that the query names.
+// queriedNode returns the node that the JVMRoute parameter specifies.
 func named(st *fsm.State, q query) (*fsm.Node, *failure) {
 	r := q["jvmroute"]
 	switch {
@@ -134,7 +135,8 @@ func named(st *fsm.State, q query) (*fsm.Node, *failure) {
 	return nil, mem("Can't read node with %q JVMRoute", r)
 }
 
-// domain makes a command for every node of an LBGroup. An empty one stands for all nodes without.
+// domainCommands returns the commands for every node of an LBGroup. An empty name selects the nodes
+// without an LBGroup.
 func domain(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *failure) {
 	name, given := q["domain"]
 	switch {
@@ -155,8 +157,8 @@ func domain(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *failure) {
 	return out, nil
 }
 
-// whole makes a command for a worker. To enable it also ends the holds of single contexts, because
-// httpd enables all of them.
+// workerCommands returns the commands that apply op to an entire worker. A release also releases
+// each of its contexts, because httpd enables them all.
 func whole(st *fsm.State, r fsm.JVMRoute, op fsm.Op) []fsm.Command {
 	out := []fsm.Command{{Op: op, Route: r}}
 	intent := st.Intent(r)
@@ -164,7 +166,7 @@ func whole(st *fsm.State, r fsm.JVMRoute, op fsm.Op) []fsm.Command {
 		return out
 	}
 	last := fsm.Path("")
-	for _, h := range intent.Contexts { // by path
+	for _, h := range intent.Contexts { // sorted by path
 		if h.Path != last {
 			out = append(out, fsm.Command{Op: op, Route: r, Context: h.Path})
 		}
@@ -173,7 +175,7 @@ func whole(st *fsm.State, r fsm.JVMRoute, op fsm.Op) []fsm.Command {
 	return out
 }
 
-// contexts makes commands for contexts of one virtual host.
+// contextCommands returns the commands for contexts of one virtual host.
 func contexts(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *failure) {
 	n, refused := named(st, q)
 	if refused != nil {
@@ -209,7 +211,8 @@ func contexts(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *failure) {
 	return out, nil
 }
 
-// find returns a context and its vhost: the first one that has one of the aliases.
+// findContext returns the context at path p and its virtual host, using the first alias that has
+// such a context.
 func find(n *fsm.Node, aliases []string, p fsm.Path) (*fsm.VHost, *fsm.Context) {
 	for _, a := range aliases {
 		c := n.Context(a, p)
@@ -226,9 +229,9 @@ func has(h *fsm.VHost, alias string) bool {
 	return slices.ContainsFunc(h.Aliases, func(a string) bool { return fsm.Lower(a) == fsm.Lower(alias) })
 }
 
-// spokenOf is the alias under which an operator has already drained or held a context, else the
-// vhost's first alias. Holds under two aliases would both count, so a new one must replace the old
-// one.
+// holdAlias returns the alias under which an operator has already drained or held a context, or
+// else the virtual host's first alias. Holds under two aliases would both apply, so a new hold must
+// reuse the alias to replace the old one.
 func spokenOf(i *fsm.Intent, h *fsm.VHost, p fsm.Path) string {
 	if i != nil {
 		for _, c := range i.Contexts {
@@ -240,7 +243,8 @@ func spokenOf(i *fsm.Intent, h *fsm.VHost, p fsm.Path) string {
 	return h.Aliases[0]
 }
 
-// stays says why a context will not become ENABLED, although no operator holds it.
+// checkCanEnable returns an error if releasing the context would not make it ENABLED, because a
+// broader hold applies or the worker itself has disabled it.
 func stays(n *fsm.Node, c *fsm.Context) *failure {
 	switch {
 	case c.Hold.All:

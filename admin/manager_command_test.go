@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// TestManagerCommands clicks through one state; each step says which lines of
-// statuses change.
+// The commands run in sequence against one state. Each step lists the context statuses that differ
+// from the initial ones.
 func TestManagerCommands(t *testing.T) {
 	f := newFarm(t)
 	url := f.open(t, nil)
@@ -30,15 +30,15 @@ func TestManagerCommands(t *testing.T) {
 	}
 	for _, c := range []struct {
 		query string
-		want  []string // else as at the start
+		want  []string // statuses that differ from the initial ones
 	}{
 		{"Cmd=DISABLE-APP&Range=NODE&JVMRoute=app-1", app1("DISABLED")},
 		{"Cmd=STOP-APP&Range=NODE&JVMRoute=app-1", app1("STOPPED")},
-		{"Cmd=DISABLE-APP&Range=NODE&JVMRoute=app-1", app1("DISABLED")}, // the last word counts
+		{"Cmd=DISABLE-APP&Range=NODE&JVMRoute=app-1", app1("DISABLED")}, // the latest command wins
 		{"Cmd=ENABLE-APP&Range=NODE&JVMRoute=app-1", nil},
 		{"Cmd=STOP-APP&Range=DOMAIN&Domain=blue", append(app1("STOPPED"), app2("STOPPED")...)},
 		{"cmd=disable-app&range=domain&domain=blue", append(app1("DISABLED"), app2("DISABLED")...)},
-		{"Cmd=ENABLE-APP&Range=DOMAIN&Domain=blue", nil}, // and what the worker itself disabled stays so
+		{"Cmd=ENABLE-APP&Range=DOMAIN&Domain=blue", nil}, // a context that the worker disabled stays disabled
 		{"Cmd=STOP-APP&Range=DOMAIN&Domain=", []string{"app-3 default-host /api STOPPED", "app-3 default-host /shop STOPPED"}},
 		{"Cmd=ENABLE-APP&Range=DOMAIN&Domain=", nil},
 		{"Cmd=STOP-APP&Range=CONTEXT&JVMRoute=app-1&Alias=localhost&Context=%2Fshop", []string{"app-1 default-host /shop STOPPED"}},
@@ -47,7 +47,7 @@ func TestManagerCommands(t *testing.T) {
 			[]string{"app-1 default-host /shop DISABLED", "app-1 admin.example.com / DISABLED", "app-1 admin.example.com /shop DISABLED"}},
 		{"Cmd=ENABLE-APP&Range=CONTEXT&JVMRoute=app-1&Alias=default-host&Context=/shop",
 			[]string{"app-1 admin.example.com / DISABLED", "app-1 admin.example.com /shop DISABLED"}},
-		{"Cmd=ENABLE-APP&Range=NODE&JVMRoute=app-1", nil}, // lifts its contexts' too
+		{"Cmd=ENABLE-APP&Range=NODE&JVMRoute=app-1", nil}, // also releases the contexts
 		{"Cmd=ENABLE-APP&Range=CONTEXT&JVMRoute=app-1&Alias=default-host&Context=/shop", nil},
 	} {
 		a := get(t, url+"?nonce="+no+"&"+c.query)

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// The page of eight times as many workers is eight times the work, and asks once for each worker.
+// The cost of rendering the page is linear in the number of workers, with one Seen call per worker.
 func TestCostOfWorkers(t *testing.T) {
 	const few, times = 100, 8
 	asked := 0

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// shape is a page without what it says: its elements with the names of their
-// attributes, in order. Every link must stay on the page.
+// pageStructure returns the elements of a page with their attribute names, in order. It fails the
+// test if a link leaves the page.
 func shape(t interface{ Fatalf(string, ...any) }, text string) (elements []string) {
 	d := xml.NewDecoder(strings.NewReader(text))
 	d.Strict, d.AutoClose, d.Entity = false, xml.HTMLAutoClose, xml.HTMLEntity
@@ -40,7 +40,7 @@ func shape(t interface{ Fatalf(string, ...any) }, text string) (elements []strin
 	}
 }
 
-// spoken makes a page in which every name that a worker or an operator chooses is s.
+// renderWithNames renders a page in which every name that a worker or operator controls is s.
 func spoken(t interface{ Fatalf(string, ...any) }, s string) string {
 	n := &fsm.Node{Route: fsm.JVMRoute(s), Hold: fsm.Hold{Mode: fsm.HoldDrain, By: s, Reason: s}}
 	n.Config = fsm.NodeConfig{Balancer: s, Domain: s, Type: s, Host: s}
@@ -64,7 +64,7 @@ func spoken(t interface{ Fatalf(string, ...any) }, s string) string {
 	return b.String()
 }
 
-// Whatever the names are, the page has the same elements, attributes and targets.
+// Names cannot change the elements, attributes or link targets of the page.
 func TestHostileNamesStayText(t *testing.T) {
 	plain := shape(t, spoken(t, "a"))
 	if len(plain) < 60 || !slices.Contains(plain, "a href") {
@@ -83,7 +83,7 @@ func TestHostileNamesStayText(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := rapid.OneOf(rapid.String(), rapid.StringOf(rapid.SampledFrom([]rune(`<>"'&=/;:#%+-!? ab`)))).Draw(t, "name")
 		if s == "" {
-			s = "a" // an empty domain is said in words of ours
+			s = "a" // an empty domain is rendered as fixed text
 		}
 		page := spoken(t, s)
 		if got := shape(t, strings.Map(printable, page)); !slices.Equal(got, plain) {
@@ -92,7 +92,7 @@ func TestHostileNamesStayText(t *testing.T) {
 	})
 }
 
-// People see what a name has in it, and each line keeps its direction.
+// Invisible characters in names are escaped, and names cannot change the direction of a line.
 func TestNamesAreReadable(t *testing.T) {
 	for s, want := range map[string]string{
 		"":                      "",
@@ -114,7 +114,7 @@ func TestNamesAreReadable(t *testing.T) {
 	}
 }
 
-// printable drops what encoding/xml does not read at all; browsers show a box for it.
+// dropUnprintable removes the characters that encoding/xml rejects. Browsers show them as boxes.
 func printable(c rune) rune {
 	if c < ' ' && c != '\n' && c != '\t' && c != '\r' || c == 0xfffe || c == 0xffff {
 		return -1
@@ -122,7 +122,7 @@ func printable(c rune) rune {
 	return c
 }
 
-// FuzzManagerQuery: a query is read or refused; what link writes is read back.
+// FuzzManagerQuery checks that parseQuery never panics and that it decodes what linkTo encodes.
 func FuzzManagerQuery(f *testing.F) {
 	f.Add("nonce=1&Cmd=STOP-APP&Range=CONTEXT&JVMRoute=w1&Alias=a,b&Context=%2Fshop", "/a+b c")
 	f.Add("a=1&&b", "\r\n<>&=%")

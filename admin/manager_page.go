@@ -11,10 +11,10 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// page is what manager.html shows: the state, or why a request failed.
+// page is the data for manager.html: either the state or an error.
 //
-// Scripts look for the text in the fields named Line and Head, so it is the same as in httpd, and
-// the template puts no markup into it. What has names in it passes readable.
+// Scripts parse the text of the Line and Head fields, so it matches httpd's output and the template
+// adds no markup to it. The template passes all text that contains names through escapeInvisible.
 type page struct {
 	Product string // quorate/<version>
 	Replica string
@@ -22,16 +22,16 @@ type page struct {
 
 	Failed, Mess, Continue string
 
-	Stale               string // how long ago a majority has confirmed this
-	Refresh, Dump, Info string // links
+	Stale               string // time since a quorum last confirmed the state
+	Refresh, Dump, Info string // link targets
 	Groups              []group
 }
 
-// group has the nodes of one LBGroup.
+// group holds the nodes of one LBGroup.
 type group struct {
 	Domain string
 	Links  []action
-	Nodes  iter.Seq[nodeView] // made while the page is written
+	Nodes  iter.Seq[nodeView] // generated lazily while the page is written
 }
 
 type action struct{ Text, Href string }
@@ -52,15 +52,15 @@ type hostView struct {
 
 type contextView struct {
 	Line   string
-	Status string // ENABLED, DISABLED, STOPPED
-	Note   string // who wants that; "" for an enabled one
+	Status string // ENABLED, DISABLED or STOPPED
+	Note   string // why the context is not enabled; otherwise empty
 	Links  []action
 }
 
-// flushWords are the words of INFO.
+// flushWords are the Flushpackets values as INFO prints them.
 var flushWords = [...]string{"Off", "On", "Auto"}
 
-// model makes the page of a state.
+// buildPage returns the template data for a state.
 func (m *manager) model(st *fsm.State, age time.Duration) page {
 	p := page{
 		Refresh: m.link("refresh", "10"),
@@ -74,7 +74,7 @@ func (m *manager) model(st *fsm.State, age time.Duration) page {
 	return p
 }
 
-// groups sorts nodes by LBGroup. Within one they keep their order.
+// groupNodes groups nodes by LBGroup and preserves their order within each group.
 func (m *manager) groups(nodes []*fsm.Node) (groups []group) {
 	slices.SortStableFunc(nodes, func(a, b *fsm.Node) int { return cmp.Compare(a.Config.Domain, b.Config.Domain) })
 	for len(nodes) > 0 {
@@ -113,7 +113,7 @@ func (m *manager) node(n *fsm.Node) nodeView {
 		Status: seen.Status,
 		Why:    seen.Why,
 		Links:  m.links("Contexts", 0, "Range", "NODE", "JVMRoute", string(n.Route)),
-		// Flushwait, Ping and Ttl have the units of INFO. httpd shows microseconds here.
+		// Flushwait, Ping and Ttl use the same units as INFO. httpd shows microseconds here.
 		Line: fmt.Sprintf("Balancer: %s,LBGroup: %s,Flushpackets: %s,Flushwait: %d,Ping: %d,Smax: %d,Ttl: %d,"+
 			"Status: %s,Elected: %d,Read: %d,Transferred: %d,Connected: %d,Load: %d",
 			c.Balancer, c.Domain, flushWords[c.FlushPackets], c.FlushWait, c.Ping/1000, c.Smax, c.TTL/1000,
@@ -137,7 +137,7 @@ func (m *manager) context(n *fsm.Node, h *fsm.VHost, c *fsm.Context) contextView
 		Status: status,
 		Note:   note(n, c),
 	}
-	without := operations["ENABLE-APP"] // there is nothing to release
+	without := operations["ENABLE-APP"] // without a hold there is nothing to release
 	switch c.Hold.Mode {
 	case fsm.HoldDrain:
 		without = operations["DISABLE-APP"]
@@ -150,7 +150,7 @@ func (m *manager) context(n *fsm.Node, h *fsm.VHost, c *fsm.Context) contextView
 	return v
 }
 
-// note says who wants a context not to be enabled.
+// statusNote explains who caused a context not to be enabled.
 func note(n *fsm.Node, c *fsm.Context) string {
 	switch {
 	case c.Hold.Mode != fsm.HoldNone && c.Hold.Mode >= n.Hold.Mode:
@@ -170,7 +170,8 @@ func note(n *fsm.Node, c *fsm.Context) string {
 	return ""
 }
 
-// links are the three commands for what the pairs name, except for one.
+// actionLinks returns the Enable, Disable and Stop links for the target that the query pairs
+// identify, omitting the link for the operation without.
 func (m *manager) links(what string, without fsm.Op, pairs ...string) []action {
 	if !m.AllowCmd {
 		return nil

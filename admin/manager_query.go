@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// query has the parameters of the manager page, by name in lower case. If a name comes twice the
-// last one counts. Only alias and context add up, as in a worker's message.
+// query holds the parameters of the manager page, keyed by lower-case name. For a repeated
+// parameter the last value wins, except that alias and context values accumulate, as in MCMP.
 type query map[string]string
 
-// parseQuery reads name=value pairs joined by &. Values are decoded as httpd does it: a plus sign
-// stays one. An error names the pair and what is wrong with it.
+// parseQuery parses name=value pairs separated by &. As in httpd, a plus sign is not decoded to a
+// space.
 func parseQuery(raw string) (query, error) {
 	q := query{}
 	if raw == "" {
@@ -35,25 +35,25 @@ func parseQuery(raw string) (query, error) {
 	return q, nil
 }
 
-// command is the parameter Cmd in capitals, "" if there is none.
+// command returns the Cmd parameter in upper case, or "" if it is absent.
 func (q query) command() string { return strings.ToUpper(q["cmd"]) }
 
-// changes says whether the query asks for a change.
+// changesState reports whether the query contains a command that changes state.
 func (q query) changes() bool {
 	c := q.command()
 	return c != "" && c != "INFO" && c != "DUMP"
 }
 
-// list splits a value at its commas, without empty elements.
+// splitList splits a comma-separated parameter and drops empty elements.
 func (q query) list(name string) []string {
 	return strings.FieldsFunc(q[name], func(c rune) bool { return c == ',' })
 }
 
-// link makes an address of the page with the nonce and these names and values.
+// linkTo returns a relative URL of the page with the nonce and the given name-value pairs.
 func (m *manager) link(pairs ...string) string {
 	b := "?nonce=" + m.nonce
 	for i := 0; i < len(pairs); i += 2 {
-		// parseQuery does not read a plus sign as a blank.
+		// parseQuery does not decode a plus sign to a space.
 		b += "&" + pairs[i] + "=" + strings.ReplaceAll(url.QueryEscape(pairs[i+1]), "+", "%20")
 	}
 	return b

@@ -11,10 +11,11 @@ import (
 	"unicode"
 )
 
-// stream answers with what write writes, while it is written: with thousands of workers that is megabytes.
+// stream sends the output of write as it is produced, because with thousands of workers it amounts
+// to megabytes.
 //
-// One answer is made at a time, because a large one keeps a processor busy. While a part of it is on its way
-// others have the turn, as a client may be slow.
+// Only one response is rendered at a time, because a large one occupies a CPU. The semaphore is
+// released during network writes, so that a slow client does not block the others.
 func (m *manager) stream(ctx context.Context, w http.ResponseWriter, contentType string, write func(io.Writer)) {
 	select {
 	case m.turn <- struct{}{}:
@@ -26,10 +27,10 @@ func (m *manager) stream(ctx context.Context, w http.ResponseWriter, contentType
 	w.Header().Set("Content-Type", contentType)
 	out := bufio.NewWriterSize(parts{w, m.turn}, 64<<10)
 	write(out)
-	out.Flush() // it can only fail because the client is gone
+	out.Flush() // fails only if the client has disconnected
 }
 
-// parts gives the turn to others while it writes.
+// yieldingWriter releases the rendering semaphore for the duration of each write.
 type parts struct {
 	io.Writer
 	turn chan struct{}
@@ -41,10 +42,10 @@ func (p parts) Write(b []byte) (int, error) {
 	return p.Writer.Write(b)
 }
 
-// readable makes a text fit for a line of the page, whatever names are in it. A character that nobody sees,
-// or that steers the direction of the text, is shown as an escape. Words that are written from right to left
-// are isolated, so that they do not move what stands beside them. These are characters and not elements,
-// because scripts look for the text.
+// escapeInvisible makes text with arbitrary names safe to display on one line. It escapes invisible
+// and bidirectional control characters, and isolates right-to-left words so that they do not
+// reorder the surrounding text. It isolates with Unicode characters instead of HTML elements
+// because scripts parse the text.
 func readable(s string) string {
 	if !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r >= 0x7f }) {
 		return s
@@ -66,7 +67,7 @@ const (
 	endIsolate = "\u2069" // POP DIRECTIONAL ISOLATE
 )
 
-// fromRight matches words in scripts that are written from right to left, with the blanks between them.
+// rightToLeft matches a run of words in right-to-left scripts, including the spaces between them.
 var fromRight = func() *regexp.Regexp {
 	const letter = `[\p{Hebrew}\p{Arabic}\p{Syriac}\p{Thaana}\p{Nko}\p{Samaritan}\p{Mandaic}\p{Adlam}]`
 	return regexp.MustCompile(letter + `+(?: *` + letter + `+)*`)

@@ -20,17 +20,17 @@ import (
 	"github.com/quorate/quorate/internal/testutil/golden"
 )
 
-// farm is a cluster of one state: what the page reads and where its commands go.
+// fakeCluster is an in-memory state that the server under test reads and changes.
 type farm struct {
 	mu    sync.Mutex
 	st    *fsm.State
 	clock int64
 	log   []fsm.Command
-	down  error // of Propose
+	down  error // if set, proposals fail with this error
 }
 
-// newFarm has app-1 and app-2 in the domain blue and app-3 in none. app-1 has two
-// virtual hosts. The worker of app-2 has disabled /api itself.
+// newFakeCluster registers app-1 and app-2 in the domain blue, and app-3 without a domain. app-1
+// has two virtual hosts, and app-2 has disabled /api itself.
 func newFarm(t *testing.T) *farm {
 	t.Helper()
 	f := &farm{st: fsm.New(), clock: 1_780_000_000_000}
@@ -87,7 +87,7 @@ func (f *farm) commands() []fsm.Command {
 	return f.log
 }
 
-// statuses are a worker's contexts with their effective status: "app-1 /shop ENABLED".
+// contextStatuses lists every context with its effective status, one per line.
 func (f *farm) statuses() string {
 	var b strings.Builder
 	for _, n := range f.state().Nodes() {
@@ -125,7 +125,7 @@ func (f *farm) manager() *Manager {
 	}
 }
 
-// open runs a server with the farm's page and gives the page's address.
+// startManager starts a server with the manager page and returns the page's URL.
 func (f *farm) open(t *testing.T, change func(*Config)) string {
 	t.Helper()
 	return start(t, func(c *Config) {
@@ -174,7 +174,7 @@ func do(t *testing.T, method, url string, header ...string) reply {
 
 var nonceOf = regexp.MustCompile(`\?nonce=([^&"]+)`)
 
-// nonce is what a script finds in the page's links.
+// fetchNonce extracts the nonce from the page's links, as a script would.
 func nonce(t *testing.T, url string, header ...string) string {
 	t.Helper()
 	a := get(t, url, header...)
@@ -293,7 +293,7 @@ func TestManagerRefresh(t *testing.T) {
 	}
 }
 
-// A parameter is obeyed only with the page's own nonce, only by GET, and never from another site.
+// A command runs only if it has the page's nonce, uses GET and does not come from another site.
 func TestManagerDiscards(t *testing.T) {
 	f := newFarm(t)
 	url := f.open(t, nil)
@@ -331,8 +331,7 @@ func TestManagerDiscards(t *testing.T) {
 	}
 }
 
-// Without tokens, the page is only for requests by address: a name may belong to another site that
-// leads here.
+// Without tokens the page rejects host names, which could be used for DNS rebinding.
 func TestManagerAskedByName(t *testing.T) {
 	f := newFarm(t)
 	url := f.open(t, nil)
@@ -405,7 +404,7 @@ func TestManagerWithoutLeader(t *testing.T) {
 	}
 }
 
-// One page is made at a time. A client that waits for too long gets an error.
+// Only one page is rendered at a time. A request that times out while waiting gets an error.
 func TestManagerTakesTurns(t *testing.T) {
 	m := newManager(&Server{}, *newFarm(t).manager())
 	m.turn <- struct{}{}

@@ -9,12 +9,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// TestEndpointsAreOnTheirPage holds the table of endpoints in docs/api.md equal to what the
-// server answers.
+// The endpoint table in docs/api.md must match the routes of the server.
 func TestEndpointsAreOnTheirPage(t *testing.T) {
 	served := map[string]bool{}
 	for _, rt := range run(t, func(c *Config) { c.Metrics, c.Manager = prometheus.NewRegistry(), &Manager{} }).routeTable() {
-		pattern := strings.Replace(rt.pattern, "GET /mod_cluster", "/mod_cluster", 1) // the table has the manager page without a method
+		pattern := strings.Replace(rt.pattern, "GET /mod_cluster", "/mod_cluster", 1) // documented without a method
 		served[strings.TrimSuffix(strings.TrimSuffix(pattern, "{$}"), "/")] = true
 	}
 	text, err := os.ReadFile("../docs/api.md")

@@ -39,7 +39,8 @@ func (rt *route) acceptedParameters() parameters {
 	return accepted
 }
 
-// check returns a Wrong if a query is malformed or has an unknown, repeated or invalid parameter.
+// validate returns an InvalidRequestError if a query is malformed or has an unknown, repeated or
+// invalid parameter.
 func (p parameters) check(rawQuery string) error {
 	query, err := url.ParseQuery(rawQuery)
 	if err != nil {

@@ -6,15 +6,15 @@ import (
 	"net/http"
 )
 
-// Membership is what operators do with the replicas. An error that is a *Refused is answered with
-// its text.
+// Membership holds the callbacks that change the cluster's membership and leadership. The text of a
+// *Refused error is sent to the client.
 type Membership struct {
-	Remove   func(ctx context.Context, replica string) (Removed, error) // by name or id
-	Transfer func(ctx context.Context, replica string) (Leads, error)   // "": to any voter
+	Remove   func(ctx context.Context, replica string) (Removed, error) // replica is a name or an ID
+	Transfer func(ctx context.Context, replica string) (Leads, error)   // an empty replica means any voter
 }
 
-// Removed is the answer to DELETE /api/v1/replicas/{replica}: which replica was removed, and how
-// many are left.
+// Removed is the response to DELETE /api/v1/replicas/{replica}. It identifies the removed replica
+// and reports the remaining voters.
 type Removed struct {
 	ID               string `json:"id"`
 	Name             string `json:"name"`
@@ -23,19 +23,19 @@ type Removed struct {
 	FailureTolerance int    `json:"failure_tolerance"`
 }
 
-// Leads is the answer to POST /api/v1/transfer?to={replica}: which replica leads now.
+// TransferResult is the response to POST /api/v1/transfer. It identifies the new leader.
 type Leads struct {
 	ID   string  `json:"id"`
 	Name string  `json:"name"`
 	Term uint64  `json:"term"`
-	Took float64 `json:"took"` // seconds; 0: it led already
+	Took float64 `json:"took"` // seconds; 0 if the replica already was the leader
 }
 
-// Refused says why the membership did not change.
+// Refused is the error for a change that the cluster rejected.
 type Refused struct {
 	Detail  string
-	Hint    string // what would help, or ""
-	Unknown bool   // there is no such replica
+	Hint    string // suggested remedy; optional
+	Unknown bool   // the replica does not exist
 }
 
 func (r *Refused) Error() string { return r.Detail }
@@ -59,7 +59,8 @@ type (
 	asked    struct{ by, reason string }
 )
 
-// Asked says who asks for what a func of Membership does, as the history shows it (cli:ops), and why.
+// Asked returns the requester (such as "cli:ops") and the reason from the context that is passed to
+// a Membership callback.
 func Asked(ctx context.Context) (by, reason string) {
 	a, _ := ctx.Value(askedKey{}).(asked)
 	return a.by, a.reason
@@ -79,7 +80,7 @@ func (s *Server) transfer(w http.ResponseWriter, r *http.Request) {
 	changed(w, leads, err)
 }
 
-// changed answers with the result of a change, or with why there was none.
+// writeMembershipResult responds with the result of a membership change, or with its error.
 func changed(w http.ResponseWriter, what any, err error) {
 	if err == nil {
 		answer(w, http.StatusOK, what)

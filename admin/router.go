@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// methods are all methods that routes have, in the order of an Allow header.
+// methods lists every method that a route uses, in the order of the Allow header.
 var methods = []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodDelete}
 
 // fallbackPattern matches the requests that no route matches.
@@ -64,7 +64,8 @@ func (rt *route) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if invalid == nil {
 		invalid = resolveName(rt.pattern, r)
 	}
-	// An invalid request never reaches the handler. Anyone who may use the route at all learns what is wrong with it.
+	// An invalid request never reaches the handler. The validation error is returned to anyone who
+	// has the lowest role that the route accepts.
 	role := rt.role
 	if rt.dryRunRole != "" && (invalid != nil || isDryRun(r)) {
 		role = rt.dryRunRole

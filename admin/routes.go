@@ -16,11 +16,12 @@ type route struct {
 	role    string // the lowest role that may call it
 	handler http.HandlerFunc
 
-	// authorize checks the role in the way that suits the clients of the route. nil: Server.authorize.
+	// authorize checks the role in the way that suits the route's clients. It defaults to
+	// Server.authorize.
 	authorize authorizer
 
 	// The remaining fields apply to routes that change state, which reject every query parameter not declared here.
-	dryRunRole string // the lowest role that may call it with dry_run=true; "": it has no dry run
+	dryRunRole string // the lowest role that may call it with dry_run=true; empty if it has no dry run
 	query      parameters
 	maxBody    int64 // in bytes
 }

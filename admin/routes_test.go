@@ -100,7 +100,7 @@ func (s *fullServer) request(t *testing.T, method, target, body string, header .
 	return resp.StatusCode, s.changes.Load() > before
 }
 
-// example returns a valid request for the pattern of a route.
+// exampleRequest returns a valid request for a route pattern.
 func example(pattern string) (method, target, body string) {
 	method, target, _ = strings.Cut(strings.NewReplacer("{route}", "app-1", "{replica}", "lb2", "{intent}", "hold", "{$}", "").Replace(pattern), " ")
 	switch target {
@@ -321,7 +321,7 @@ func TestBearerSchemeIsCaseInsensitive(t *testing.T) {
 	}
 }
 
-// exchange sends raw requests on one connection and returns a reader for the responses.
+// sendRaw sends raw requests on one connection and returns a reader for the responses.
 func (s *fullServer) exchange(t *testing.T, requests string) *bufio.Reader {
 	t.Helper()
 	conn, err := net.Dial("tcp", s.Addr().String())
@@ -348,7 +348,7 @@ func TestHeadOfEventStreamCompletes(t *testing.T) {
 	}
 }
 
-// The refusal comes before the client has sent any of the body.
+// The request is rejected before the client has sent any of the body.
 func TestOversizedBackupIsRefusedImmediately(t *testing.T) {
 	s := startFullServer(t, nil)
 	request := fmt.Sprintf("POST /api/v1/restore HTTP/1.1\r\nHost: localhost\r\nX-Quorate-Request: 1\r\nContent-Length: %d\r\n\r\n", MaxBackupBytes+1)

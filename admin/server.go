@@ -1,6 +1,6 @@
-// Package admin is the HTTP server for operators and their programs: health, status, workers,
-// changes and metrics. docs/api.md has all endpoints. The package answers with what its Config
-// returns, and decides nothing itself.
+// Package admin implements the HTTP server of the admin port: health checks, status, workers,
+// operator changes and metrics. docs/api.md lists all endpoints. The package only handles HTTP; the
+// callbacks in Config provide the data and carry out the changes.
 package admin
 
 import (
@@ -27,37 +27,38 @@ import (
 	"github.com/quorate/quorate/internal/base/textfile"
 )
 
-// Config is what a Server needs. All funcs are required, and are called from many goroutines at
-// once.
+// Config configures a Server. Callbacks are required unless noted otherwise, and must be safe for
+// concurrent use.
 type Config struct {
 	Address  string         // host:port
-	Name     string         // of this replica
-	Cluster  func() string  // id of the cluster; nil or "": checks by a replica of the same cluster are not recognised
-	TLS      *tls.Config    // nil: plain HTTP
-	Allowed  []netip.Prefix // networks that get an answer
-	Tokens   []Token        // nil: no token is needed
+	Name     string         // name of this replica
+	Cluster  func() string  // returns the cluster ID, to recognise health checks from peers; optional
+	TLS      *tls.Config    // nil for plain HTTP
+	Allowed  []netip.Prefix // client networks that are allowed access
+	Tokens   []Token        // nil disables token authentication
 	NotReady func() []string
 	Status   func() Status
 	Workers  func() Workers
-	Traffic  func(context.Context) Hour                        // of the last hour
-	Metrics  prometheus.Gatherer                               // nil: there is no /metrics
-	Form     func(context.Context) (cluster string, err error) // quorate init
-	Doctor   func(context.Context) []Finding                   // quorate doctor
-	Bundle   func(context.Context, io.Writer) error            // a gzipped tar with all that helps to find a fault
+	Traffic  func(context.Context) Hour                        // traffic of the last hour
+	Metrics  prometheus.Gatherer                               // nil disables /metrics
+	Form     func(context.Context) (cluster string, err error) // implements quorate init
+	Doctor   func(context.Context) []Finding                   // implements quorate doctor
+	Bundle   func(context.Context, io.Writer) error            // writes a support bundle as a gzipped tar archive
 	Members  Membership
-	Operate  Operate                 // changes by operators
-	Manager  *Manager                // nil: there is no manager page of httpd
-	Console  map[string]http.Handler // pages for people, by their pattern; nil: there are none
-	Log      *slog.Logger            // default: discard
+	Operate  Operate                 // operator changes
+	Manager  *Manager                // nil disables the manager page
+	Console  map[string]http.Handler // web console handlers by pattern; nil disables the console
+	Log      *slog.Logger            // nil discards log output
 
-	// The history. An error is a Wrong, or says why the history cannot be read. An Event without
-	// an index means that there is nothing more for now.
+	// The following callbacks query the history. They return an InvalidRequestError for an invalid
+	// query; any other error means that the history cannot be read. In the sequence from Events, an
+	// Event with index 0 signals that the stream has caught up.
 	Why       func(Question) (Why, error)
-	WorkersAt func(moment string) (Workers, error) // moment: an index or a time
+	WorkersAt func(moment string) (Workers, error) // moment is an index or a time
 	StatusAt  func(moment string) (Status, error)
 	History   func(PastQuestion) (Past, error)
-	Changes   func(from, to string, loads bool) (Changes, error) // to: "" is now
-	Settings  func(moment string) (SharedKeys, error)            // "" is now; nil: they cannot be seen
+	Changes   func(from, to string, loads bool) (Changes, error) // an empty to means now
+	Settings  func(moment string) (SharedKeys, error)            // an empty moment means now; optional
 	Events    func(context.Context, Since) (iter.Seq[Event], error)
 
 	// ReadyPolled is called with the address of the client for every request for /health/ready. It can be nil.
@@ -67,13 +68,13 @@ type Config struct {
 // Token is one line of admin.tokens_file.
 type Token struct {
 	Name string
-	Role string   // view, drain, admin
+	Role string   // view, drain or admin
 	Hash [32]byte // SHA-256 of the token
 }
 
-// ReadTokens reads admin.tokens_file. A line is "NAME ROLE HASH"; the hash is the SHA-256 of the
-// token in hex. Blank lines and # comments are skipped. A file without a token is an error,
-// because a Server without tokens asks for none.
+// ReadTokens reads admin.tokens_file. Each line has the form "NAME ROLE HASH", where HASH is the
+// hex-encoded SHA-256 of the token. Empty lines and # comments are skipped. A file without tokens
+// is an error, because it would disable authentication.
 func ReadTokens(path string) ([]Token, error) {
 	text, err := textfile.Text(path)
 	if err != nil {
@@ -105,21 +106,21 @@ func ReadTokens(path string) ([]Token, error) {
 	return tokens, nil
 }
 
-// Server answers requests to the admin port.
+// Server serves the admin port.
 type Server struct {
 	c       Config
-	tokens  atomic.Pointer[[]Token] // nil: no token is needed
+	tokens  atomic.Pointer[[]Token] // nil if token authentication is disabled
 	answers struct {
 		sync.Mutex
 		open map[*answering]bool
 	}
 	listener net.Listener
 	http     *http.Server
-	streams  context.Context // ends answers that would go on for ever
-	settling sync.Mutex      // one change of the settings at a time
+	streams  context.Context // canceled at shutdown to end streaming responses
+	settling sync.Mutex      // serializes changes to the settings
 }
 
-// Open binds the address. Nothing is answered before Run.
+// Open binds the listen address. Requests are not served until Run is called.
 func Open(c Config) (*Server, error) {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
@@ -136,7 +137,7 @@ func Open(c Config) (*Server, error) {
 	s.http = &http.Server{
 		Handler: s.checked(s.network(s.whileValid(s.newRouter(s.routeTable())))),
 
-		DisableGeneralOptionsHandler: true, // see checked
+		DisableGeneralOptionsHandler: true, // detectLoop handles OPTIONS *
 		TLSConfig:                    c.TLS,
 		ReadHeaderTimeout:            10 * time.Second,
 		ReadTimeout:                  30 * time.Second,
@@ -150,8 +151,8 @@ func Open(c Config) (*Server, error) {
 	return s, nil
 }
 
-// SetTokens replaces the tokens of a running Server. Whether it asks for tokens at all is decided
-// by Open.
+// SetTokens replaces the tokens of a running Server. It cannot enable or disable token
+// authentication, which is fixed by Open.
 func (s *Server) SetTokens(tokens []Token) error {
 	if s.tokens.Load() == nil || len(tokens) == 0 {
 		return errors.New("admin: enabling or disabling token authentication requires a restart")
@@ -163,13 +164,14 @@ func (s *Server) SetTokens(tokens []Token) error {
 	return nil
 }
 
-// Addr is the address it listens on.
+// Addr returns the listen address.
 func (s *Server) Addr() net.Addr { return s.listener.Addr() }
 
-// Close frees the address of a Server that never ran.
+// Close releases the listener of a Server that was never run.
 func (s *Server) Close() error { return s.listener.Close() }
 
-// Run answers until ctx ends. Open answers then have one more second.
+// Run serves requests until ctx is canceled, and then gives in-flight requests one second to
+// complete.
 func (s *Server) Run(ctx context.Context) error {
 	stopped := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
@@ -195,7 +197,8 @@ func (s *Server) Run(ctx context.Context) error {
 	return err
 }
 
-// checked tells a replica of this cluster that this is no worker, if one has registered the address.
+// detectLoop responds to health checks from replicas of this cluster, so that they learn that an
+// address registered as a worker is really an admin port. It also handles OPTIONS *.
 func (s *Server) checked(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -210,7 +213,7 @@ func (s *Server) checked(next http.Handler) http.Handler {
 	})
 }
 
-// network refuses sources that are not allowed, for health checks, too.
+// restrictNetworks rejects clients outside the allowed networks, including on the health endpoints.
 func (s *Server) network(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		source, err := netip.ParseAddrPort(r.RemoteAddr)
@@ -233,7 +236,7 @@ func allowed(networks []netip.Prefix, source netip.Addr) bool {
 
 func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
 	if s.c.ReadyPolled != nil {
-		source, _ := netip.ParseAddrPort(r.RemoteAddr) // Server.network has checked the address
+		source, _ := netip.ParseAddrPort(r.RemoteAddr) // restrictNetworks has validated it
 		s.c.ReadyPolled(source.Addr().Unmap())
 	}
 	reasons := s.c.NotReady()
@@ -244,7 +247,7 @@ func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusServiceUnavailable, map[string]any{"reasons": reasons})
 }
 
-// form makes a cluster of this replica alone.
+// handleInit bootstraps a cluster with this replica as its only member.
 func (s *Server) form(w http.ResponseWriter, r *http.Request) {
 	if !decodeBody(w, r, &struct{}{}) {
 		return
@@ -264,8 +267,8 @@ func (s *Server) doctor(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// bundle sends its content as it is made. If it fails, the connection breaks, so that the client
-// sees that something is missing.
+// handleBundle streams a support bundle. On failure it aborts the connection, so that the client
+// can tell that the bundle is incomplete.
 func (s *Server) bundle(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/gzip")
 	if err := s.c.Bundle(r.Context(), w); err != nil {
@@ -276,18 +279,18 @@ func (s *Server) bundle(w http.ResponseWriter, r *http.Request) {
 
 func answer(w http.ResponseWriter, code int, body any) {
 	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("X-Content-Type-Options", "nosniff") // keeps scripts of other sites from reading it
+	w.Header().Set("X-Content-Type-Options", "nosniff") // prevents other sites from loading it as a script
 	w.WriteHeader(code)
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)
-	e.Encode(body) // it can only fail because the client is gone
+	e.Encode(body) // fails only if the client has disconnected
 }
 
 func refuse(w http.ResponseWriter, code int, what, detail string) {
 	refuseField(w, code, what, detail, "")
 }
 
-// refuseField answers with an error and names the field that is wrong.
+// writeFieldError writes an error response that names the invalid field.
 func refuseField(w http.ResponseWriter, code int, what, detail, field string) {
 	answer(w, code, map[string]string{"error": what, "detail": detail, "field": field})
 }

@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// start runs a server on a free loopback port and gives its base URL.
+// startServer starts a server on a free loopback port and returns its base URL.
 func start(t *testing.T, change func(*Config)) string {
 	t.Helper()
 	return "http://" + run(t, change).Addr().String()

@@ -11,58 +11,63 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Settings is the answer to POST /api/v1/settings: the shared keys that change. Index is that of
-// the change, 0 if nothing was changed.
+// Settings is the response to POST /api/v1/settings. It lists the shared settings that change.
+// Index is the log index of the change, or 0 if nothing was changed.
 type Settings struct {
 	Index   uint64          `json:"index"`
 	Changes []SettingChange `json:"changes"`
-	// Unmet says what new rules wait for and the replica that answers does not give, such as a port.
+	// Unmet lists what the new rules require but the responding replica does not provide, such as a
+	// listener port.
 	Unmet []string `json:"unmet"`
-	// Doubts says what the rules and the workers of the cluster, with the change, do that hardly anybody means.
+	// Doubts lists probably unintended effects of the resulting rules on the cluster's workers.
 	Doubts []string `json:"doubts"`
-	// Unconfirmed names the replicas that have not applied the change, as far as is known. They do as before.
+	// Unconfirmed lists the replicas that are not known to have applied the change and may still
+	// use the old settings.
 	Unconfirmed []string `json:"unconfirmed"`
 }
 
-// SettingChange is one key with its old and new value, as in the file.
+// SettingChange is a setting with its old and new values, formatted as in the configuration file.
 type SettingChange struct {
 	Key  string `json:"key"`
 	From string `json:"from"`
 	To   string `json:"to"`
 }
 
-// SharedKeys is the answer to GET /api/v1/settings: the keys of section `shared`, as the cluster has them.
+// SharedKeys is the response to GET /api/v1/settings. It lists the cluster's values for the shared
+// section.
 type SharedKeys struct {
 	Index uint64      `json:"index"`
 	Keys  []SharedKey `json:"keys"`
 }
 
-// SharedKey is one of them. Its value has no secrets: a * stands for each.
+// SharedKey describes one shared setting. Each secret in its value is replaced with an asterisk.
 type SharedKey struct {
-	Key     string   `json:"key"`             // shared.no_context_status
-	Value   string   `json:"value"`           // a list has one item a line, as in the file
-	Default string   `json:"default"`         // "" if that is empty
-	Takes   string   `json:"takes"`           // what it may be, for people
-	Words   []string `json:"words,omitempty"` // the only values that it may have, if they are few
+	Key     string   `json:"key"`   // for example shared.no_context_status
+	Value   string   `json:"value"` // lists have one item per line, as in the file
+	Default string   `json:"default"`
+	Takes   string   `json:"takes"`           // human-readable description of the valid values
+	Words   []string `json:"words,omitempty"` // all valid values, if the setting is an enumeration
 	Meaning string   `json:"meaning"`
 	List    bool     `json:"list,omitempty"`
-	Secrets bool     `json:"secrets,omitempty"` // it has some, so the value cannot be sent back
-	// Files says which replicas have a file with another value, and what that has no effect on.
+	Secrets bool     `json:"secrets,omitempty"` // Value has masked secrets and cannot be sent back
+	// Files maps the name of each replica whose configuration file has a different value to a
+	// description of the difference.
 	Files map[string]string `json:"files,omitempty"`
 }
 
-// Restored is the answer to POST /api/v1/restore: what changes in the state.
+// Restored is the response to POST /api/v1/restore. It lists the changes to the state.
 type Restored struct {
-	Index   uint64   `json:"index"`   // of the change; 0 if nothing was changed
+	Index   uint64   `json:"index"`   // log index of the change; 0 if nothing was changed
 	Changes []string `json:"changes"` // "+ app-3 …", "~ app-1 …", "- app-9"
-	// Unconfirmed is that of Settings.
+	// Unconfirmed has the same meaning as in Settings.
 	Unconfirmed []string `json:"unconfirmed"`
 }
 
-// The whole state, or thousands of rules, may take longer than a worker's message.
+// longCommandTimeout replaces commandTimeout for restores and settings changes, which can involve
+// the whole state or thousands of rules.
 const longBudget = 30 * time.Second
 
-// sharedKeys answers GET /api/v1/settings?at=MOMENT.
+// handleGetSettings serves GET /api/v1/settings.
 func (s *Server) sharedKeys(w http.ResponseWriter, r *http.Request) {
 	if s.c.Settings == nil {
 		refuse(w, http.StatusNotFound, "not found", "this server has no shared settings")
@@ -76,8 +81,8 @@ func (s *Server) sharedKeys(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, keys)
 }
 
-// settings answers POST /api/v1/settings?dry_run=true&reason=WHY. The body is a configuration in YAML or
-// JSON. Only the keys in its section shared are changed, all at once.
+// handleChangeSettings serves POST /api/v1/settings. The body is a YAML or JSON configuration. The
+// settings in its shared section are changed atomically, and all others keep their values.
 func (s *Server) settings(w http.ResponseWriter, r *http.Request) {
 	dry, who := isDryRun(r), callerOf(r).name
 	reason := r.URL.Query().Get("reason")
@@ -88,8 +93,8 @@ func (s *Server) settings(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	// The command has all keys. A change by somebody else between reading and writing would be
-	// undone.
+	// The command contains all settings, so it would overwrite a concurrent change made between the
+	// read and the write.
 	s.settling.Lock()
 	defer s.settling.Unlock()
 	ctx, cancel := context.WithTimeout(r.Context(), longBudget)
@@ -149,8 +154,8 @@ func sameRules(a, b *fsm.Settings) bool {
 	return len((&fsm.Settings{Rules: a.Rules}).Differences(&fsm.Settings{Rules: b.Rules})) == 0
 }
 
-// backup answers GET /api/v1/backup with the state as a file. A header Age means that no majority
-// has confirmed the state; its value is how many seconds old it may be.
+// handleBackup serves GET /api/v1/backup. If no quorum has confirmed the state, the Age header
+// gives an upper bound on its age in seconds.
 func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), budget)
 	defer cancel()
@@ -163,12 +168,12 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Age", strconv.Itoa(int(age.Seconds())))
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	if err := write(w); err != nil { // the client will see that the checksum is missing
+	if err := write(w); err != nil { // the client notices the missing checksum
 		s.c.Log.InfoContext(ctx, "backup not sent", "error", err)
 	}
 }
 
-// restore answers POST /api/v1/restore?dry_run=true. The body is a backup.
+// handleRestore serves POST /api/v1/restore. The request body is a backup.
 func (s *Server) restore(w http.ResponseWriter, r *http.Request) {
 	who := callerOf(r).name
 	ctx, cancel := context.WithTimeout(r.Context(), longBudget)

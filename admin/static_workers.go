@@ -8,36 +8,38 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Fixed is what operators need to register workers that do not do so by themselves. An error that is a *Refused is
-// answered with 409 and its text.
+// Fixed holds the callbacks that manage static workers, which do not register through MCMP. A
+// *Refused error results in a 409 response with its text.
 type Fixed struct {
-	// Add registers the worker that item describes, an item of shared.workers in JSON. It changes one that is there
-	// only with replace.
+	// Add registers the worker described by item, an element of shared.workers in JSON. An existing
+	// worker is changed only if replace is set.
 	Add func(ctx context.Context, item []byte, replace bool, by, source string) (Added, error)
-	// Arrange returns the commands that make the fixed workers of a state those of shared.workers in the text of a
-	// configuration, and what they change. next are the settings that the cluster gets at the same time.
+	// Arrange returns the commands that make the static workers in the state match shared.workers
+	// in the configuration text, and the resulting changes. next holds the settings that are
+	// applied in the same change.
 	Arrange func(text []byte, now *fsm.State, next *fsm.Settings) ([]fsm.Command, []SettingChange, error)
-	// Together writes commands to the log as one entry, or none of them. With dry it only says whether it would.
+	// Together appends the commands to the Raft log atomically, as one entry. If dry is set, it
+	// only validates them.
 	Together func(ctx context.Context, now *fsm.State, commands []fsm.Command, by, source string, dry bool) (uint64, error)
 }
 
-// Added is the answer to POST /api/v1/workers.
+// Added is the response to POST /api/v1/workers.
 type Added struct {
-	Index    uint64   `json:"index"` // of the change; 0 if the worker was there already
+	Index    uint64   `json:"index"` // log index of the change; 0 if the worker already existed unchanged
 	Route    string   `json:"route"`
 	URL      string   `json:"url"`
 	Contexts []string `json:"contexts"`
-	Replaced bool     `json:"replaced"` // a worker of that name was changed
-	Trouble  string   `json:"trouble"`  // why the replica that answers cannot reach it; "": it can
-	Also     []string `json:"also"`     // other workers that an operator gave this address, for the same application
-	// FileDiffers: the file of that replica has shared.workers, and this worker is not there, or is another one. Who
-	// applies that file takes the change back.
+	Replaced bool     `json:"replaced"` // an existing worker with this name was changed
+	Trouble  string   `json:"trouble"`  // why the responding replica cannot reach the worker; empty if it can
+	Also     []string `json:"also"`     // other static workers with the same address and application
+	// FileDiffers reports that shared.workers in the responding replica's configuration file omits
+	// this worker or defines it differently. Applying that file would revert the change.
 	FileDiffers bool `json:"file_differs"`
-	// Unconfirmed names the replicas that have not applied the change, as far as is known.
+	// Unconfirmed lists the replicas that are not known to have applied the change.
 	Unconfirmed []string `json:"unconfirmed"`
 }
 
-// add answers POST /api/v1/workers?replace=true.
+// handleAddWorker serves POST /api/v1/workers.
 func (s *Server) add(w http.ResponseWriter, r *http.Request) {
 	who := callerOf(r).name
 	item, ok := readBody(w, r)
@@ -46,7 +48,7 @@ func (s *Server) add(w http.ResponseWriter, r *http.Request) {
 	}
 	s.settling.Lock()
 	defer s.settling.Unlock()
-	ctx, cancel := context.WithTimeout(r.Context(), 2*budget) // the worker is tried before and after
+	ctx, cancel := context.WithTimeout(r.Context(), 2*budget) // the worker is probed before and after the change
 	defer cancel()
 	out, err := s.c.Operate.Fixed.Add(ctx, item, r.URL.Query().Get("replace") == "true", who, sourceOf(r, who))
 	if err != nil {
@@ -59,7 +61,7 @@ func (s *Server) add(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, out)
 }
 
-// notMade says why an operator's change was not made.
+// writeChangeError writes the error response for an operator change that failed.
 func notMade(w http.ResponseWriter, err error) {
 	if no, ok := errors.AsType[*Refused](err); ok {
 		refuse(w, http.StatusConflict, "refused", no.Detail)

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// Status is the answer to GET /api/v1/status. Times are RFC 3339 in UTC, durations are seconds.
+// Status is the response to GET /api/v1/status. Times are RFC 3339 in UTC, and durations are in
+// seconds.
 type Status struct {
 	Cluster    Cluster    `json:"cluster"`
 	Replica    Self       `json:"replica"`
@@ -19,14 +20,14 @@ type Status struct {
 	Workers    WorkerSums `json:"workers"`
 	Traffic    Traffic    `json:"traffic"`
 
-	At    *Moment  `json:"at,omitempty"`    // if an earlier moment was asked for
-	Notes []string `json:"notes,omitempty"` // about an earlier moment: what is not certain
+	At    *Moment  `json:"at,omitempty"`    // set for a historical status
+	Notes []string `json:"notes,omitempty"` // caveats about a historical status
 }
 
-// Cluster is what the replicas have in common.
+// Cluster is the cluster-wide part of the status.
 type Cluster struct {
 	ID               string     `json:"id"`
-	Leader           string     `json:"leader"` // name; "" if there is none
+	Leader           string     `json:"leader"` // name of the leader; empty if there is none
 	Term             uint64     `json:"term"`
 	Voters           int        `json:"voters"`
 	WantedVoters     int        `json:"wanted_voters"`
@@ -36,30 +37,30 @@ type Cluster struct {
 	Forming          *Forming   `json:"forming,omitempty"` // nil once the replica belongs to a cluster
 }
 
-// Forming is what a replica waits for that belongs to no cluster yet.
+// Forming describes the bootstrap progress of a replica that has not joined a cluster yet.
 type Forming struct {
 	Found    int          `json:"found"`    // replicas that could form a cluster, this one included
 	Expected int          `json:"expected"` // cluster.bootstrap_expect
 	Why      string       `json:"why"`
-	Silent   []SilentSeed `json:"silent"` // addresses of cluster.join at which no replica answers
+	Silent   []SilentSeed `json:"silent"` // addresses in cluster.join at which no replica responds
 }
 
-// SilentSeed is an address of cluster.join, and why no replica answers there.
+// SilentSeed is an unresponsive address in cluster.join, with the error.
 type SilentSeed struct {
 	Address string `json:"address"`
 	Why     string `json:"why"`
 }
 
-// Self is the replica that answers.
+// Self describes the responding replica.
 type Self struct {
 	ID           string    `json:"id"`
 	Name         string    `json:"name"`
-	Role         string    `json:"role"` // leader, follower, candidate, non-voter
+	Role         string    `json:"role"` // leader, follower, candidate or non-voter
 	Voter        bool      `json:"voter"`
 	Version      string    `json:"version"`
 	StartedAt    time.Time `json:"started_at"`
 	Ready        bool      `json:"ready"`
-	AppliedIndex uint64    `json:"applied_index"` // of the state by which it routes
+	AppliedIndex uint64    `json:"applied_index"` // index of the state used for routing
 	CommitIndex  uint64    `json:"commit_index"`
 	LastIndex    uint64    `json:"last_index"`
 	FirstIndex   uint64    `json:"first_index"`
@@ -67,7 +68,7 @@ type Self struct {
 	Addresses    Addresses `json:"addresses"`
 }
 
-// Addresses are where a replica listens.
+// Addresses holds the listen addresses of a replica.
 type Addresses struct {
 	Traffic []string `json:"traffic,omitempty"`
 	MCMP    []string `json:"mcmp,omitempty"`
@@ -76,7 +77,7 @@ type Addresses struct {
 	Gossip  string   `json:"gossip,omitempty"`
 }
 
-// Replica is one member of the cluster, also the one that answers.
+// Replica describes a cluster member, which can be the responding replica.
 type Replica struct {
 	ID           string    `json:"id"`
 	Name         string    `json:"name"`
@@ -90,19 +91,19 @@ type Replica struct {
 	Version      string    `json:"version"`
 	Addresses    Addresses `json:"addresses"`
 
-	UnreachableWorkers int `json:"unreachable_workers"` // how many workers it cannot reach
+	UnreachableWorkers int `json:"unreachable_workers"` // number of workers it cannot reach
 }
 
-// Problem is something an operator should know.
+// Problem is a condition that needs an operator's attention.
 type Problem struct {
-	Code    string    `json:"code"` // of internal/base/problem; programs can rely on it
+	Code    string    `json:"code"` // stable code from internal/base/problem
 	Replica string    `json:"replica"`
 	Detail  string    `json:"detail"`
 	Since   time.Time `json:"since"`
 
 	Summary string `json:"summary,omitempty"` // a short form of Detail for the headline, if the problem has one
 
-	// The first application that it is about, and a host by which users ask for it.
+	// Context and Alias identify the first affected application and one of its host names.
 	Context string `json:"context,omitempty"`
 	Alias   string `json:"alias,omitempty"`
 }
@@ -118,13 +119,13 @@ type Change struct {
 	Detail  string    `json:"detail"`
 }
 
-// WorkerSums are numbers of what is registered.
+// WorkerSums summarizes the registered workers.
 type WorkerSums struct {
 	Total    int `json:"total"`
 	Usable   int `json:"usable"`
-	Contexts int `json:"contexts"` // of all workers: one that two workers have counts twice
+	Contexts int `json:"contexts"` // summed over all workers
 
-	Applications int `json:"applications"` // the same, counted once
+	Applications int `json:"applications"` // distinct applications, regardless of how many workers run them
 
 	Trouble []WorkerTrouble `json:"trouble,omitempty"`
 	Holds   []Intent        `json:"holds,omitempty"`
@@ -137,7 +138,7 @@ type WorkerTrouble struct {
 	Why    string `json:"why"`
 }
 
-// Traffic is that of the replica that answers.
+// Traffic holds the traffic counters of the responding replica.
 type Traffic struct {
 	Requests          uint64            `json:"requests"`
 	InFlight          int64             `json:"in_flight"`
@@ -145,37 +146,39 @@ type Traffic struct {
 	Status            map[string]uint64 `json:"status"` // 2xx, 3xx, 4xx, 5xx
 }
 
-// Workers is the body of GET /api/v1/workers.
+// Workers is the response to GET /api/v1/workers.
 type Workers struct {
 	Index   uint64   `json:"index"`
 	Workers []Worker `json:"workers"`
 	Away    []Away   `json:"away,omitempty"`
 
 	Refused      []RefusedWorker `json:"refused,omitempty"`
-	Applications []Intent        `json:"applications,omitempty"` // that all workers drain or hold
+	Applications []Intent        `json:"applications,omitempty"` // applications drained or held on all workers
 
-	AnyHost bool `json:"any_host,omitempty"` // shared.use_alias is false: users find an application at any host
+	AnyHost bool `json:"any_host,omitempty"` // shared.use_alias is false, so applications match any host
 
-	At    string   `json:"at,omitempty"`    // time of the state, if an earlier one was asked for
-	Notes []string `json:"notes,omitempty"` // about an earlier state: what is not certain
+	At    string   `json:"at,omitempty"`    // time of the state, for a historical query
+	Notes []string `json:"notes,omitempty"` // caveats about a historical state
 }
 
-// RefusedWorker is one that some replica has refused in the last 10 minutes, and not accepted since.
+// RefusedWorker is a worker whose registration a replica rejected in the last 10 minutes and has
+// not accepted since.
 type RefusedWorker struct {
-	Worker string    `json:"worker"` // "" if it has no name
+	Worker string    `json:"worker"` // empty if the worker sent no name
 	Source string    `json:"source"`
 	Why    string    `json:"why"`
 	Since  time.Time `json:"since"`
 }
 
-// Away is an Intent for a worker that is not registered now. When the worker comes back, it still counts.
+// Away is an Intent for a worker that is not currently registered. It applies again when the worker
+// re-registers.
 type Away = Intent
 
 // Intent is an operator's drain or hold of a worker, of one of its contexts, or of an application on all workers.
 type Intent struct {
-	Route   string `json:"route"`           // "": all workers, also those that register later
-	Context string `json:"context"`         // "": the whole worker
-	Alias   string `json:"alias,omitempty"` // of an application on all workers: only this host
+	Route   string `json:"route"`           // empty for all workers, including those that register later
+	Context string `json:"context"`         // empty for the entire worker
+	Alias   string `json:"alias,omitempty"` // limits a hold on all workers to this host
 	Hold    Hold   `json:"hold"`
 }
 
@@ -188,43 +191,44 @@ type Worker struct {
 	Host         string          `json:"host"`
 	Port         int             `json:"port"`
 	Load         int             `json:"load"`
-	Status       string          `json:"status"` // one of the states of a worker in docs/routing.md
+	Status       string          `json:"status"` // one of the worker states in docs/routing.md
 	Hold         *Hold           `json:"hold"`
 	Contexts     []Context       `json:"contexts"`
-	Elected      uint64          `json:"elected"` // requests sent by the replica that answers
+	Elected      uint64          `json:"elected"` // requests that the responding replica sent to the worker
 	RegisteredAt time.Time       `json:"registered_at"`
 	ChangedAt    time.Time       `json:"changed_at"`
 	Source       string          `json:"source"`
 	Reachable    map[string]bool `json:"reachable"` // by replica name
 	Why          string          `json:"why"`
-	Usable       bool            `json:"usable"` // it gets new sessions; a standby worker when no other one is usable
+	Usable       bool            `json:"usable"` // accepts new sessions; a standby worker does so only as a last resort
 	Missing      []Missing       `json:"missing,omitempty"`
 
-	Fixed         bool   `json:"fixed,omitempty"`          // an operator has registered it
-	SessionCookie string `json:"session_cookie,omitempty"` // of a fixed one: the cookie that quorate sets
+	Fixed         bool   `json:"fixed,omitempty"`          // a static worker, registered by an operator
+	SessionCookie string `json:"session_cookie,omitempty"` // affinity cookie that quorate sets for a static worker
 }
 
-// Address is the URL at which the proxy reaches the worker: ajp://10.0.1.21:8009.
+// Address returns the URL at which the proxy reaches the worker, such as ajp://10.0.1.21:8009.
 func (w *Worker) Address() string {
 	return w.Type + "://" + net.JoinHostPort(strings.Trim(w.Host, "[]"), strconv.Itoa(w.Port))
 }
 
-// Missing are applications and host names of a worker that a limit keeps out.
+// Missing lists the applications and host names of a worker that were rejected because they exceed
+// a limit.
 type Missing struct {
-	Names []string  `json:"names"` // the first ones
+	Names []string  `json:"names"` // can be truncated
 	Limit string    `json:"limit"` // "shared.limits.contexts_per_worker is reached"
 	Since time.Time `json:"since"`
 }
 
-// String is a line for people.
+// String returns a human-readable, one-line description.
 func (m Missing) String() string {
 	return strings.Join(m.Names, ", ") + " missing: " + m.Limit
 }
 
-// UnmarshalJSON also reads what a replica of an older version sends. It has no "usable":
-// that follows from the status and the contexts.
+// UnmarshalJSON also accepts the responses of older replicas, which lack the "usable" field. It
+// then derives Usable from the status and the contexts.
 func (w *Worker) UnmarshalJSON(b []byte) error {
-	type fields Worker // without this method
+	type fields Worker // has no methods, which avoids infinite recursion
 	in := struct {
 		*fields
 		Usable *bool `json:"usable"`
@@ -241,31 +245,32 @@ func (w *Worker) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// Hold is what an operator wants of a worker or context.
+// Hold is an operator's drain or hold of a worker or context.
 type Hold struct {
-	Mode   string    `json:"mode"` // drain, hold
+	Mode   string    `json:"mode"` // drain or hold
 	By     string    `json:"by"`
 	Reason string    `json:"reason"`
 	Since  time.Time `json:"since"`
 
-	AllWorkers bool `json:"all_workers,omitempty"` // of an application on all workers: only its own release ends it
+	AllWorkers bool `json:"all_workers,omitempty"` // set on all workers; cannot be released per worker
 }
 
-// Context is an application on a worker's vhost.
+// Context is an application on one of a worker's virtual hosts.
 type Context struct {
-	Aliases   []string `json:"aliases"`                // the first MostAliases
-	More      int      `json:"more_aliases,omitempty"` // how many there are besides
+	Aliases   []string `json:"aliases"`                // truncated to MostAliases
+	More      int      `json:"more_aliases,omitempty"` // number of omitted aliases
 	Path      string   `json:"path"`
-	Status    string   `json:"status"` // as the worker last said
+	Status    string   `json:"status"` // as last reported by the worker
 	Hold      *Hold    `json:"hold"`
 	Effective string   `json:"effective"` // the stricter of the worker's status and the holds
-	Requests  int64    `json:"requests"`  // in flight on the replica that answers
+	Requests  int64    `json:"requests"`  // in flight on the responding replica
 }
 
-// MostAliases is how many aliases a Context has. A worker may have thousands, and as many contexts.
+// MostAliases is the maximum length of Context.Aliases. It bounds the response size, because a
+// worker can have thousands of aliases and as many contexts.
 const MostAliases = 100
 
-// Hosts lists the first aliases for people.
+// Hosts returns an abbreviated, human-readable list of the aliases.
 func (c *Context) Hosts() string {
 	const most = 5
 	if len(c.Aliases)+c.More <= most {
@@ -274,14 +279,14 @@ func (c *Context) Hosts() string {
 	return strings.Join(c.Aliases[:most], ",") + " and " + strconv.Itoa(len(c.Aliases)+c.More-most) + " more"
 }
 
-// Findings is the body of GET /api/v1/doctor.
+// Findings is the response to GET /api/v1/doctor.
 type Findings struct {
 	Findings []Finding `json:"findings"`
 }
 
-// Finding is what one check of `quorate doctor` found.
+// Finding is the result of one `quorate doctor` check.
 type Finding struct {
-	Result string `json:"result"` // ok, warn, fail
-	What   string `json:"what"`   // "data directory"
+	Result string `json:"result"` // ok, warn or fail
+	What   string `json:"what"`   // subject of the check, such as "data directory"
 	Detail string `json:"detail"`
 }

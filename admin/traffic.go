@@ -5,36 +5,37 @@ import (
 	"time"
 )
 
-// Hour is the answer to GET /api/v1/traffic: the last hour in steps of the same length.
+// TrafficHistory is the response to GET /api/v1/traffic. It covers the last hour in intervals of
+// equal length.
 type Hour struct {
-	Step     int                   `json:"step"` // seconds
-	End      time.Time             `json:"end"`  // of the newest step
-	All      []Rate                `json:"all"`  // of all replicas together, the oldest first
+	Step     int                   `json:"step"` // interval length in seconds
+	End      time.Time             `json:"end"`  // end of the latest interval
+	All      []Rate                `json:"all"`  // all replicas combined, oldest first
 	Replicas []ReplicaHour         `json:"replicas"`
-	Workers  map[string]WorkerHour `json:"workers"` // those that had requests
+	Workers  map[string]WorkerHour `json:"workers"` // only workers that received requests
 }
 
 // ReplicaHour is the traffic of one replica.
 type ReplicaHour struct {
 	Name   string `json:"name"`
-	Silent bool   `json:"silent,omitempty"` // it does not answer, or its version does not know the question
+	Silent bool   `json:"silent,omitempty"` // the replica is unresponsive or too old to report its traffic
 	Rates  []Rate `json:"rates"`
 }
 
-// Rate is the traffic of one step.
+// Rate is the traffic during one interval.
 type Rate struct {
 	Requests float64 `json:"requests"` // per second
-	Errors   float64 `json:"errors"`   // answers with 5xx, per second
-	P50      float64 `json:"p50"`      // seconds within which half of the requests were answered; 0 without requests
+	Errors   float64 `json:"errors"`   // 5xx responses per second
+	P50      float64 `json:"p50"`      // median response time in seconds; 0 without requests
 	P99      float64 `json:"p99"`
 }
 
-// WorkerHour is what all replicas had from one worker.
+// WorkerHour is one worker's traffic in the last hour, summed over all replicas.
 type WorkerHour struct {
 	Requests uint64           `json:"requests"`
-	Errors   uint64           `json:"errors"`    // its answers with 5xx, and requests that got one because it did not answer
-	Sessions int              `json:"sessions"`  // different ones, estimated
-	InFlight map[string]int64 `json:"in_flight"` // by the name of the replica
+	Errors   uint64           `json:"errors"`    // 5xx responses from the worker or caused by its failure to respond
+	Sessions int              `json:"sessions"`  // estimated number of distinct sessions
+	InFlight map[string]int64 `json:"in_flight"` // by replica name
 }
 
 func (s *Server) traffic(w http.ResponseWriter, r *http.Request) {

@@ -9,23 +9,24 @@ import (
 	"strings"
 )
 
-// Question is the request that GET /api/v1/why explains.
+// WhyRequest describes the request that GET /api/v1/why explains.
 type Question struct {
 	Host    string
-	Path    string // as in a request line, with the query
+	Path    string // request target, including the query
 	Cookies []string
-	Headers []string // further header lines, each NAME: VALUE
-	At      string   // an index or a time; "" is now
+	Headers []string // additional header lines of the form NAME: VALUE
+	At      string   // index or time; empty means now
 
-	// Rules may ask for these, too.
-	Method      string     // "": GET
-	Client      netip.Addr // not valid: this machine
-	Scheme      string     // http or https; "": https
-	Port        int        // of the listener that the client comes to; 0: that of Host, else the one for the scheme
-	Certificate bool       // the client shows a valid certificate
+	// Rules can also match on the following fields.
+	Method      string     // defaults to GET
+	Client      netip.Addr // defaults to loopback
+	Scheme      string     // http or https; defaults to https
+	Port        int        // listener port; defaults to the port in Host, then to that of the scheme
+	Certificate bool       // the client presents a valid certificate
 }
 
-// ReadQuestion reads the parameters of GET /api/v1/why. An error is a Wrong.
+// ReadQuestion parses the query parameters of GET /api/v1/why. Errors are of type
+// InvalidRequestError.
 func ReadQuestion(v url.Values) (Question, error) {
 	q := Question{Host: v.Get("host"), Path: v.Get("path"), Cookies: v["cookie"], Headers: v["header"], At: v.Get("at"), Method: v.Get("method"),
 		Scheme: v.Get("scheme"), Certificate: boolOr(v, "certificate", false)}
@@ -61,7 +62,7 @@ func ReadQuestion(v url.Values) (Question, error) {
 	return q, nil
 }
 
-// CheckHeader validates an element of Question.Headers.
+// CheckHeader validates an element of WhyRequest.Headers.
 func CheckHeader(line string) error {
 	switch name, _, ok := strings.Cut(line, ":"); {
 	case !ok || name == "" || strings.ContainsAny(name, " \t") || strings.ContainsAny(line, "\r\n"):
@@ -72,14 +73,15 @@ func CheckHeader(line string) error {
 	return nil
 }
 
-// SplitURL returns the parts of http://HOST/PATH, HOST/PATH or /PATH. The path is as it was typed, with the query,
-// because escapes count. The scheme is "" if it is neither http nor https.
+// SplitURL splits http://HOST/PATH, HOST/PATH or /PATH into its components. The path includes the
+// query and is not decoded, because escapes affect routing. The scheme is empty unless it is http
+// or https.
 func SplitURL(text string) (scheme, host, path string, ok bool) {
 	text, _, _ = strings.Cut(strings.TrimSpace(text), "#")
 	if strings.HasPrefix(text, "/") {
 		return "", "", text, true
 	}
-	// A query may have another URL in it.
+	// The query can contain another URL.
 	if before, rest, found := strings.Cut(text, "://"); found && !strings.ContainsAny(before, "/?") {
 		if text = rest; before == "http" || before == "https" {
 			scheme = before
@@ -96,7 +98,7 @@ func SplitURL(text string) (scheme, host, path string, ok bool) {
 	return scheme, u.Host, path, true
 }
 
-// Values are the parameters by which q is asked.
+// Values encodes q as the query parameters of GET /api/v1/why.
 func (q *Question) Values() url.Values {
 	v := url.Values{"host": {q.Host}, "path": {q.Path}, "cookie": q.Cookies, "header": q.Headers}
 	for name, value := range map[string]string{"at": q.At, "method": q.Method, "scheme": q.Scheme} {

@@ -2,7 +2,7 @@ package admin
 
 import "testing"
 
-// A question takes the URL that curl takes, and a path alone.
+// SplitURL accepts the URLs that curl accepts, and a bare path.
 func TestSplitURL(t *testing.T) {
 	for text, want := range map[string][3]string{
 		"http://localhost/shop/a":        {"http", "localhost", "/shop/a"},

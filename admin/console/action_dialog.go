@@ -12,29 +12,30 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// act is what the dialog behind a button shows: what will happen, who is hurt by it, and the command that does the
-// same. The script sends its form to the API. Then it shows how far the change is.
+// actionDialog is the data for the confirmation dialog of an action: its effect, the affected
+// applications and the equivalent command. The script submits the form to the API, and the dialog
+// then shows the progress.
 type act struct {
-	Do     string // drain, hold, release, add, remove, lead, remove-replica
+	Do     string // drain, hold, release, add, remove, lead or remove-replica
 	Title  string
-	Role   string // that it takes
-	Stage  string // ask, running, done, or nobody: there is no such worker or replica
-	Done   bool   // the script has just done it
-	Send   string // the request to the API, as "POST /api/v1/workers/app-1/drain"
+	Role   string // role that the action requires
+	Stage  string // ask, running, done, or nobody if the target does not exist
+	Done   bool   // the script has just performed the action
+	Send   string // API request, such as "POST /api/v1/workers/app-1/drain"
 	Fields url.Values
 
 	Worker, Context, Alias string
-	Known                  *admin.Worker // nil: it is not registered
-	Now                    admin.Drain   // what still goes to it, and what operators want of it
-	Without                []string      // applications that new users would not reach without it
-	Also                   []string      // its applications that are drained or held apart from it
-	Leaderless             bool          // the cluster has no leader, so it would say no
+	Known                  *admin.Worker // nil if the worker is not registered
+	Now                    admin.Drain   // remaining traffic and current hold
+	Without                []string      // applications that no other worker serves
+	Also                   []string      // the worker's applications that have their own drain or hold
+	Leaderless             bool          // the cluster has no leader and would reject the change
 
 	Replica string
 	Member  member
 }
 
-// actions are the values of data-act.
+// actions describes each valid value of the "do" parameter.
 var actions = map[string]struct{ title, role, command string }{
 	"drain":          {"Drain", "drain", "drain"},
 	"hold":           {"Hold", "drain", "hold"},
@@ -59,7 +60,7 @@ func (c *Console) act(q *request) (any, error) {
 		a.ofReplica(&s)
 		return a, nil
 	case a.Do == "add":
-		a.Worker = v.Get("name") // once it has one
+		a.Worker = v.Get("name") // set once the form has been submitted
 	case a.Worker == "" && (a.Context == "" || a.Do == "remove"):
 		return nil, admin.Wrong{Field: "worker", Err: errors.New("the URL does not specify a worker, application or replica for this action")}
 	}
@@ -76,7 +77,7 @@ func (c *Console) act(q *request) (any, error) {
 	return a, nil
 }
 
-// ofWorker finds out how far the change of a worker or an application is.
+// setWorkerStage determines the stage of an action on a worker or application.
 func (a *act) ofWorker() {
 	if a.Known != nil && a.Context == "" {
 		for _, c := range a.Known.Contexts {
@@ -92,7 +93,7 @@ func (a *act) ofWorker() {
 		a.Stage = "done"
 	case a.Do == "remove" && a.Known == nil:
 		a.Stage = "nobody"
-	case a.Do == "add", a.Do == "remove": // it asks
+	case a.Do == "add", a.Do == "remove": // stay in the stage "ask"
 	case a.Worker != "" && a.Known == nil && hold == nil:
 		a.Stage = "nobody"
 	case a.Do == "release" && hold == nil && (a.Done || a.Also == nil):
@@ -102,7 +103,7 @@ func (a *act) ofWorker() {
 	}
 }
 
-// request is what the script sends to the API.
+// apiRequest returns the method and URL that the script sends to the API.
 func (a *act) request() string {
 	switch a.Do {
 	case "lead":
@@ -129,7 +130,7 @@ func (a *act) Command() [3]string {
 	return [3]string{before, flags, after}
 }
 
-// Quiet is for how long no request must have come to a drained worker.
+// Quiet returns the time without requests after which the worker is considered drained.
 func (a *act) Quiet() time.Duration {
 	if d, err := time.ParseDuration(a.Fields.Get("idle")); err == nil && d > 0 {
 		return d
@@ -137,14 +138,14 @@ func (a *act) Quiet() time.Duration {
 	return admin.DrainedAfter
 }
 
-// progress is how far a drain is, for people.
+// drainProgress is the progress of a drain, formatted for display.
 type progress struct {
-	Requests          int // in flight, through all replicas
+	Requests          int // in flight on all replicas
 	Idle, Quiet, Left string
-	Most, Value       int // seconds without a request: needed, and so far
+	Most, Value       int // required and elapsed idle time in seconds
 }
 
-// Progress says how long it takes until the worker is empty.
+// Progress returns the progress of the drain.
 func (a *act) Progress() progress {
 	quiet, idle := a.Quiet(), time.Duration(a.Now.Idle*float64(time.Second))
 	p := progress{Requests: a.Now.InFlight, Idle: textfmt.Duration(idle), Quiet: textfmt.Duration(quiet), Most: int(quiet.Seconds())}
@@ -159,13 +160,15 @@ func (a *act) Progress() progress {
 	return p
 }
 
-// Empty says that a drained worker can be stopped.
+// Empty reports whether the worker is fully drained and can be stopped.
 func (a *act) Empty() bool { return len(a.Now.Unconfirmed) == 0 && a.Now.Over(a.Quiet()) }
 
-// Whole says that operators drain or hold the whole worker, while this is about one of its applications.
+// Whole reports whether the action targets one application while the entire worker is drained or
+// held.
 func (a *act) Whole() bool { return a.Context != "" && a.Known != nil && a.Known.Hold != nil }
 
-// Reached says whether some replica reaches the worker, so that it registers again if it is removed.
+// Reached reports whether any replica can reach the worker, in which case it will re-register after
+// removal.
 func (a *act) Reached() bool {
 	for _, yes := range a.Known.Reachable {
 		if yes {

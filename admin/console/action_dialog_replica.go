@@ -8,16 +8,17 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// member is what the dialog says of a replica that shall lead or go.
+// replicaTarget describes the replica that is to become the leader or be removed.
 type member struct {
-	*admin.Replica        // nil: there is none of that name
-	Leader         string // name of the replica that leads now
-	Answers        bool   // it is the one that makes this page
-	Refused        string // why the cluster would say no
-	Left           string // "2 voters, none may fail": what is there without it
+	*admin.Replica        // nil if the replica does not exist
+	Leader         string // name of the current leader
+	Answers        bool   // the target is the replica that serves this page
+	Refused        string // why the cluster would reject the action
+	Left           string // remaining voters and failure tolerance after the removal
 }
 
-// ofReplica finds out whether a replica can lead, or go.
+// setReplicaStage determines the stage of a leadership transfer or replica removal, and whether the
+// cluster would accept it.
 func (a *act) ofReplica(s *admin.Status) {
 	m := &a.Member
 	m.Leader, a.Stage = s.Cluster.Leader, "ask"
@@ -29,7 +30,7 @@ func (a *act) ofReplica(s *admin.Status) {
 	switch {
 	case a.Done && a.Do == "remove-replica":
 		a.Stage = "done"
-	case i < 0 && a.Replica != "": // without a name any voter may lead
+	case i < 0 && a.Replica != "": // an empty name means any voter
 		a.Stage = "nobody"
 	case s.Cluster.Leader == "":
 		m.Refused = "Changes are rejected while the cluster has no leader."
@@ -44,7 +45,8 @@ func (a *act) ofReplica(s *admin.Status) {
 	}
 }
 
-// removal says whether the others can go on without the replica.
+// checkRemoval determines whether the cluster would keep quorum without the replica, and sets
+// Refused or Left.
 func (m *member) removal(s *admin.Status) {
 	voters, live, spare := 0, 0, false
 	for _, r := range s.Replicas {
@@ -66,7 +68,7 @@ func (m *member) removal(s *admin.Status) {
 	case voters > 0 && live <= voters/2:
 		m.Refused = fmt.Sprintf("The cluster would lose quorum: only %d of %d voters would be reachable without this replica.", live, voters)
 		return
-	case m.Voter && spare: // one without a vote takes its place
+	case m.Voter && spare: // a non-voter is promoted to replace it
 		voters, live = voters+1, live+1
 	}
 	m.Left = textfmt.Plural(voters, "voter", "voters") + ", " + textfmt.MayFail(max(0, live-voters/2-1))

@@ -20,17 +20,17 @@ import (
 	"github.com/quorate/quorate/internal/app/history/historytest"
 )
 
-// farm is a cluster of one state, with the pages and the API of one replica.
+// fakeCluster is an in-memory state, served by the console and API of one replica.
 type farm struct {
 	url string
 
 	mu    sync.Mutex
 	state *fsm.State
-	made  []fsm.Command // by operators
+	made  []fsm.Command // commands proposed by operators
 	idle  float64
 }
 
-// newFarm has app-1 with /shop and /api, and app-2 with /shop.
+// newFakeCluster registers app-1 with /shop and /api, and app-2 with /shop.
 func newFarm(t *testing.T, more ...fsm.Command) *farm {
 	t.Helper()
 	f := &farm{state: fsm.New()}
@@ -102,10 +102,10 @@ func (f *farm) drained(route, path string) admin.Drain {
 	return d
 }
 
-// sent is what the script sends from the form of a page.
+// dataSendPattern extracts the method and URL to which the script submits a form.
 var sent = regexp.MustCompile(`data-send="([A-Z]+) ([^"]+)"`)
 
-// do sends the form of a page as the script does.
+// submitForm submits the form of a page in the same way as the script.
 func (f *farm) do(t *testing.T, page, body string) (code int, answer map[string]any) {
 	t.Helper()
 	_, text := get(t, f.url+page)
@@ -130,7 +130,7 @@ func (f *farm) do(t *testing.T, page, body string) (code int, answer map[string]
 	return resp.StatusCode, answer
 }
 
-// A worker is taken out and comes back, with the page alone.
+// A worker can be taken out of service and returned to it using only the console.
 func TestTakeAWorkerOut(t *testing.T) {
 	f := newFarm(t)
 	const drain, release = "/act?do=drain&worker=app-1", "/act?do=release&worker=app-1"
@@ -154,7 +154,8 @@ func TestTakeAWorkerOut(t *testing.T) {
 	shows(t, f.url+drain+"&done=1", "The drain or hold has since been released.")
 }
 
-// Each dialog names the consequence and the command, and what its form sends is a request that the API takes.
+// Each dialog shows the impact and the equivalent command, and the API accepts the request that its
+// form sends.
 func TestActions(t *testing.T) {
 	for address, want := range map[string][2]string{
 		"do=drain&worker=app-2":                {"Every affected application remains available on other workers.", "quorate drain app-2"},
@@ -178,7 +179,7 @@ func TestActions(t *testing.T) {
 			t.Fatal(err)
 		}
 		if v.Get("do") == "add" {
-			continue // what it sends is no reason
+			continue // this form does not send a reason
 		}
 		body := map[string]string{"reason": "x"}
 		for _, name := range []string{"context", "alias"} {
@@ -196,7 +197,7 @@ func TestActions(t *testing.T) {
 	}
 }
 
-// Where there is nothing to do, or it cannot be done, there is no form.
+// The dialog has no form if the action is unnecessary or impossible.
 func TestNoForm(t *testing.T) {
 	f := newFarm(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: "app-2", By: "ops"})
 	for address, want := range map[string]string{
@@ -222,7 +223,7 @@ func TestNoForm(t *testing.T) {
 	}
 }
 
-// Who may only look sees what would happen, and no form. Without a leader nobody can change anything.
+// A user with the view role sees the impact but no form. Without a leader, no user gets a form.
 func TestActNeedsARole(t *testing.T) {
 	c := New(Config{
 		Status:  func() admin.Status { return admin.Status{} },
@@ -249,7 +250,7 @@ func TestActNeedsARole(t *testing.T) {
 	}
 }
 
-// The names of workers may be anything. They stay text, also for a shell.
+// Arbitrary worker names are escaped for both HTML and the shell.
 func TestHostileTarget(t *testing.T) {
 	name := `-x<img src=a onerror=b>; rm -rf`
 	f := newFarm(t)
@@ -262,7 +263,7 @@ func TestHostileTarget(t *testing.T) {
 	}
 }
 
-// A replica that the others need cannot go.
+// A replica cannot be removed if the cluster needs it for quorum.
 func TestRemovalOfAReplica(t *testing.T) {
 	for what, c := range map[string]struct {
 		change  func(*admin.Status)

@@ -9,42 +9,42 @@ import (
 )
 
 const (
-	mostLines   = 50 // applications on a page
-	mostFleets  = 8  // columns
-	mostMissing = 20 // workers that lack applications
+	mostLines   = 50 // applications per page
+	mostFleets  = 8  // fleet columns
+	mostMissing = 20 // listed workers with rejected applications
 )
 
-// applications is a matrix: which applications run on which fleets.
+// applicationsPage is a matrix of applications and the fleets that run them.
 type applications struct {
 	List    admin.Workers
 	Search  search
-	Total   int            // applications, before the search
-	Lines   []*application // those that nobody can use first
-	Fleets  []*fleet       // that have one of the lines, the largest first
-	More    int            // fleets for which there is no column
+	Total   int            // number of applications before filtering
+	Lines   []*application // unavailable applications first
+	Fleets  []*fleet       // fleets that run any of Lines, largest first
+	More    int            // number of fleets without a column
 	Pager   pager
-	Missing []*admin.Worker // that lack applications, because of a limit
+	Missing []*admin.Worker // workers with applications that a limit rejected
 }
 
-// application is a path on a virtual host, on all workers that have it.
+// application is a context path on a virtual host, aggregated over all workers.
 type application struct {
-	*admin.Context        // of the first worker
-	Alias          string // one of its hosts, if the path is on other virtual hosts, too
-	Total, Takes   int    // workers that have it; those of them to which new users get
+	*admin.Context        // from the first worker
+	Alias          string // one of its hosts, set if other virtual hosts have the same path
+	Total, Takes   int    // workers that run it, and how many of them accept new sessions
 
 	cells []cell
 }
 
-// cell is an application on a fleet.
+// fleetCell is the status of an application on a fleet.
 type cell struct {
 	*fleet
-	Takes int // workers to which new users get
+	Takes int // workers that accept new sessions
 }
 
 // Total counts the workers of the fleet.
 func (c *cell) Total() int { return len(c.Workers) }
 
-// On returns the cell of a column; nil if the fleet does not have the application.
+// On returns the cell for fleet f, or nil if f does not run the application.
 func (a *application) On(f *fleet) *cell {
 	i := slices.IndexFunc(a.cells, func(c cell) bool { return c.fleet == f })
 	if i < 0 {
@@ -53,7 +53,7 @@ func (a *application) On(f *fleet) *cell {
 	return &a.cells[i]
 }
 
-// Closed is what operators want of an application on all workers; nil if nothing.
+// Closed returns the drain or hold of the application on all workers, or nil if there is none.
 func (p *applications) Closed(a *application) *admin.Intent {
 	for i := range p.List.Applications {
 		if x := &p.List.Applications[i]; x.Context == a.Path && (x.Alias == "" || slices.Contains(a.Aliases, x.Alias)) {
@@ -86,7 +86,7 @@ func (c *Console) applications(q *request) (any, error) {
 		return !slices.ContainsFunc(p.Lines, func(a *application) bool { return a.On(f) != nil })
 	})
 	if len(p.Fleets) == 1 {
-		p.Fleets = nil // its column would repeat that of all workers
+		p.Fleets = nil // its column would duplicate "All workers"
 	}
 	if p.More = len(p.Fleets) - mostFleets; p.More > 0 {
 		p.Fleets = p.Fleets[:mostFleets]
@@ -102,10 +102,10 @@ func (c *Console) applications(q *request) (any, error) {
 	return p, nil
 }
 
-// applicationsOn lists what runs on fleets, first what no new user can use.
+// applicationsOn lists the applications of the fleets, unavailable ones first.
 func applicationsOn(fleets []*fleet) (all []*application) {
 	known := map[site]*application{}
-	hosts := map[string]int{} // on how many virtual hosts a path is
+	hosts := map[string]int{} // number of virtual hosts per path
 	for _, f := range fleets {
 		for at, c := range sites(f.Workers[0]) {
 			a := known[at]

@@ -12,49 +12,50 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// charts is what the template "chart" shows: the traffic of the last hour. The server draws it.
+// charts is the data for the "chart" template: the last hour's traffic, rendered as SVG on the
+// server.
 type charts struct {
-	Steps    int            // in a curve
-	All      []chart        // of all replicas together; none if there was no request
-	Replicas []replicaChart // if there are several
+	Steps    int            // number of intervals per curve
+	All      []chart        // all replicas combined; empty if there were no requests
+	Replicas []replicaChart // set only if there are several replicas
 }
 
-// chart is a diagram with what people want to know of it in words.
+// chart is a diagram with a textual summary.
 type chart struct {
 	Name   string
-	Now    []figure // the newest step
-	Hour   string   // about the whole hour
-	Most   string   // the largest value, "" if there is none
+	Now    []figure // values of the latest interval
+	Hour   string   // total for the hour
+	Most   string   // peak value; empty if there is none
 	When   time.Time
-	URL    string // what happened then, "" if no page shows that
-	Top    string // what the upper edge stands for
+	URL    string // link to the history at the time of the peak; optional
+	Top    string // label of the top of the y-axis
 	Curves []curve
-	From   []failing // the workers with most of it. An empty one stands for others
+	From   []failing // workers with the most errors; an empty element means "and others"
 }
 
-// failing is a worker with errors in the last hour.
+// failingWorker is a worker with errors in the last hour.
 type failing struct {
 	Route  string
 	Errors string
 }
 
-// figure is a value beside a diagram. Kind is that of its curve, if there are several.
+// figure is a value shown next to a chart. Kind identifies its curve if the chart has several.
 type figure struct{ Value, Kind string }
 
-// curve is a path of an SVG. Kind is its class.
+// curve is an SVG path. Kind is its CSS class.
 type curve struct{ Kind, Path string }
 
-// replicaChart is a row of the table of replicas.
+// replicaChart is a row of the per-replica traffic table.
 type replicaChart struct {
 	Name     string
 	Silent   bool
 	Requests string // per second
-	Errors   string // in the hour
+	Errors   string // total for the hour
 	P50, P99 string
 	Curve    curve
 }
 
-// Charts is what the template "chart" shows.
+// Charts returns the data for the "chart" template.
 func (q *request) Charts() charts {
 	h := q.Traffic(q.Context())
 	c := charts{Steps: len(h.All)}
@@ -94,7 +95,8 @@ func (q *request) Charts() charts {
 	return c
 }
 
-// mostFailing returns the three workers with most errors.
+// topFailingWorkers returns the three workers with the most errors, followed by an empty element if
+// there are more.
 func mostFailing(workers map[string]admin.WorkerHour) (list []failing) {
 	routes := slices.Collect(maps.Keys(workers))
 	slices.SortFunc(routes, func(a, b string) int {
@@ -113,7 +115,7 @@ func mostFailing(workers map[string]admin.WorkerHour) (list []failing) {
 	return list
 }
 
-// replicaCharts are rows whose curves have the same scale.
+// replicaCharts returns one row per replica. All curves use the same scale.
 func replicaCharts(h *admin.Hour) (rows []replicaChart) {
 	most := 0.0
 	for _, r := range h.Replicas {
@@ -142,7 +144,7 @@ func ratesOf(rates []admin.Rate) (requests, errors, p50, p99 []float64) {
 	return requests, errors, p50, p99
 }
 
-// inHour makes a number of what happened in the hour out of rates.
+// hourlyTotal converts per-second rates to the total for the hour.
 func inHour(rates []float64, h *admin.Hour) int {
 	sum := 0.0
 	for _, r := range rates {
@@ -155,7 +157,7 @@ func counted(n int) string {
 	return "Total: " + number(n)
 }
 
-// scaled fills in what follows from the largest value.
+// withPeak returns the chart with its axis label and peak filled in.
 func (c *chart) scaled(values []float64, h *admin.Hour, write func(float64) string) chart {
 	most := slices.Max(values)
 	if most > 0 {
@@ -168,7 +170,7 @@ func (c *chart) scaled(values []float64, h *admin.Hour, write func(float64) stri
 
 func perSecond(v float64) string { return number(v) }
 
-// waited is took for a step that may have no requests.
+// formatLatency is like formatSeconds, but returns a dash for an interval without requests.
 func waited(seconds float64) string {
 	if seconds == 0 {
 		return "–"
@@ -176,7 +178,8 @@ func waited(seconds float64) string {
 	return took(seconds)
 }
 
-// roundUp returns a round number at or above all values: 1, 2 or 5 with zeros.
+// roundUp returns the smallest number that is 1, 2 or 5 times a power of ten and not less than any
+// of the values.
 func roundUp(values []float64) float64 {
 	most := max(slices.Max(values), 0.0001)
 	unit := math.Pow(10, math.Floor(math.Log10(most)))
@@ -188,10 +191,11 @@ func roundUp(values []float64) float64 {
 	return 10 * unit
 }
 
-// chartHeight is that of an SVG in its own units. Each step is one unit wide.
+// chartHeight is the height of a chart in SVG units. Each interval is one unit wide.
 const chartHeight = 400
 
-// stairs draws each value as a level piece. With gaps, there is none for 0.
+// stepPath returns an SVG path that draws each value as a horizontal segment. If gaps is set, zero
+// values are skipped.
 func stairs(values []float64, top float64, gaps bool) string {
 	level := func(v float64) int {
 		if v == 0 && gaps {
@@ -218,7 +222,7 @@ func stairs(values []float64, top float64, gaps bool) string {
 	return string(path)
 }
 
-// below is the area below such a line.
+// areaPath returns an SVG path for the area under the line that stepPath draws.
 func below(values []float64, top float64) string {
 	return fmt.Sprintf("%sV%dH0Z", stairs(values, top, false), chartHeight)
 }

@@ -35,7 +35,7 @@ func TestRoundUp(t *testing.T) {
 	}
 }
 
-// The page says in words what the curves show, for all replicas and for each.
+// The page summarizes the charts in text, for the cluster and for each replica.
 func TestCharts(t *testing.T) {
 	end := time.Date(2026, 11, 24, 21, 12, 0, 0, time.UTC)
 	busy := []admin.Rate{{}, {Requests: 300, Errors: 2, P50: 0.004, P99: 1.5}, {Requests: 100, P50: 0.0042, P99: 0.038}}

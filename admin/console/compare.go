@@ -8,20 +8,20 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// comparison is what differs between two moments, and all that happened between them.
+// comparePage shows the differences between two points in time and the events between them.
 type comparison struct {
 	admin.Changes
-	Shown   bool // loads are among the changes
+	Shown   bool // load factor changes are included
 	Took    string
 	Groups  []changed
-	More    int // changes that are not shown
+	More    int // number of omitted changes
 	Between []happening
-	Earlier string // the moment before which more happened than is shown
+	Earlier string // if Between is truncated, the point in time at which it continues
 }
 
-// changed is what has changed of one worker, or of what all have in common.
+// changeGroup holds the changes to one worker, or the cluster-wide changes.
 type changed struct {
-	Name string // "" is what all have in common
+	Name string // empty for cluster-wide changes
 	Rows []difference
 }
 
@@ -30,20 +30,22 @@ type difference struct {
 	Cause *happening
 }
 
-// Class is the colour of a change.
+// Class returns the CSS class that colours the change.
 func (d difference) Class() string {
 	return map[string]string{"added": "good", "removed": "bad"}[d.Change]
 }
 
-// Between is what the form for two moments has in its fields.
+// Between returns the field values of the form that selects two points in time.
 func (q *request) Between(from, to string) any { return struct{ From, To string }{from, to} }
 
-// mostDifferences is how many changes the page shows. The API has all.
+// maxDifferences is the number of changes that the page shows. The API returns all of them.
 const mostDifferences = 500
 
 func (c *Console) compare(q *request) (any, error) {
 	if old, ok := q.Body.(*comparison); ok {
-		return old, nil // the page stays open, and "now" was when it was opened
+		// Live updates keep the first result, so "now" remains the time at which the page was
+		// opened.
+		return old, nil
 	}
 	v := q.URL.Query()
 	from := v.Get("from")

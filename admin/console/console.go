@@ -1,12 +1,12 @@
-// Package console makes the pages for people on the admin port. The server writes the HTML, from the
-// same answers that programs get from the API. Package admin decides who may see them.
+// Package console implements the web console on the admin port. Pages are rendered on the server
+// from the same data that the API returns. Package admin handles authorization.
 //
-//	console.go               what the pages need, the list of pages, one request for a page
-//	live.go                  keeps an open page up to date
-//	words.go                 times, numbers and links for the templates
-//	overview.go …            one file for each page: what it shows. Its template is beside it, overview.html
-//	layout.html, *.css, *.js what all pages have
-//	other *.html             parts that any page may use: {{template "chart" .}}
+//	console.go                Config, the page table and request handling
+//	live.go                   live updates of open pages
+//	template_funcs.go         formatting of times, numbers and links
+//	overview.go, ...          the data of one page each; its template is overview.html, ...
+//	layout.html, *.css, *.js  shared by all pages
+//	other *.html              partials that any page can use: {{template "chart" .}}
 package console
 
 import (
@@ -27,12 +27,13 @@ import (
 	"github.com/quorate/quorate/internal/base/webstyle"
 )
 
-// Config is what the pages need. All funcs are required, and are called from many goroutines at once.
-// An admin.Wrong is a mistake in the address of a page.
+// Config provides the data for the pages. All callbacks are required and must be safe for
+// concurrent use. They return an admin.InvalidRequestError if a parameter in the page's URL is
+// invalid.
 type Config struct {
-	Replica string // name of the one that answers
+	Replica string // name of this replica
 	Version string
-	Manager string // address of httpd's manager page; "" if it is off
+	Manager string // URL of the manager page; empty if it is disabled
 	Log     *slog.Logger
 
 	// HeadlineParts returns the state of the cluster, such as "Healthy", and the sentence that explains it. Both stay
@@ -42,9 +43,10 @@ type Config struct {
 	//
 	// Deprecated: use HeadlineParts.
 	Headline func(*admin.Status) string
-	// MayStop says whether a replica can be stopped now, and what follows for users and workers; "" if nobody knows.
+	// MayStop reports whether a replica can be stopped safely now, and describes the impact on
+	// clients and workers. The description is empty if the impact is unknown.
 	MayStop func(*admin.Status, *admin.Replica) (safe bool, what string)
-	// Registering is what workers need to know of this replica's listeners for them.
+	// Registering describes this replica's MCMP listeners.
 	Registering func() Registering
 
 	Status    func() admin.Status
@@ -55,23 +57,23 @@ type Config struct {
 	History   func(admin.PastQuestion) (admin.Past, error)
 	Changes   func(from, to string, loads bool) (admin.Changes, error)
 	Why       func(admin.Question) (admin.Why, error)
-	Settings  func(moment string) (admin.SharedKeys, error) // "" is now
+	Settings  func(moment string) (admin.SharedKeys, error) // an empty moment means now
 	Drained   func(ctx context.Context, route, path string) admin.Drain
 	Events    func(context.Context, admin.Since) (iter.Seq[admin.Event], error)
 	Traffic   func(context.Context) admin.Hour
 }
 
-// Registering is how workers register with a replica.
+// Registering describes how workers register with a replica.
 type Registering struct {
-	Host  string // by which others reach this machine, for a listener on all of its addresses
-	TLS   bool   // the first listener speaks TLS
-	Token bool   // the path of a proxyURL must begin with a token
+	Host  string // address of this host, used for listeners on a wildcard address
+	TLS   bool   // the first listener uses TLS
+	Token bool   // the proxyURL path must start with a token
 }
 
 // page is one of the console's pages.
 type page struct {
-	Name, Path, Title string // Name is that of its template, Path a pattern of net/http's ServeMux
-	Menu              string // the page of the menu to which it belongs
+	Name, Path, Title string // Name is the template name, and Path a ServeMux pattern
+	Menu              string // name of the menu entry that the page belongs to
 	show              func(*request) (any, error)
 }
 
@@ -93,21 +95,21 @@ func (c *Console) pages() []page {
 //go:embed *.html *.css *.js
 var files embed.FS
 
-// Console makes the pages.
+// Console renders the pages.
 type Console struct {
 	Config
 	menu      []page
-	templates map[string]*template.Template // by the name of their page; "" says why there is no page
+	templates map[string]*template.Template // by page name; "" is the error page
 	assets    map[string]asset
 }
 
-// asset is a file that pages load. Its version is in its address, so browsers may keep it.
+// asset is a static file. Its URL includes its version, so browsers can cache it indefinitely.
 type asset struct {
 	kind, version string
 	body          []byte
 }
 
-// New returns the console.
+// New returns a Console. It panics if a template is invalid.
 func New(c Config) *Console {
 	console := &Console{Config: c, templates: map[string]*template.Template{}, assets: map[string]asset{
 		"/console.css": newAsset("text/css; charset=utf-8", webstyle.Pages, "*.css"),
@@ -124,7 +126,7 @@ func New(c Config) *Console {
 	return console
 }
 
-// parts are the templates that belong to no page: all may use them.
+// partials returns the template files that are not pages and that every page can use.
 func (c *Console) parts() []string {
 	return slices.DeleteFunc(named("*.html"), func(name string) bool {
 		return slices.ContainsFunc(c.pages(), func(p page) bool { return p.Name+".html" == name })
@@ -152,8 +154,8 @@ func newAsset(kind, begin, pattern string) asset {
 	return asset{kind, fmt.Sprintf("%08x", crc32.ChecksumIEEE(body.Bytes())), body.Bytes()}
 }
 
-// Pages are the handlers of all addresses, by the pattern of net/http's ServeMux. They expect that the
-// client may see what is for the role view.
+// Pages returns all handlers, keyed by ServeMux pattern. The caller must ensure that clients have
+// the view role.
 func (c *Console) Pages() map[string]http.Handler {
 	all := map[string]http.Handler{}
 	for path, a := range c.assets {
@@ -162,7 +164,7 @@ func (c *Console) Pages() map[string]http.Handler {
 	for _, p := range c.pages() {
 		pattern := "GET " + p.Path
 		if p.Path == "/" {
-			pattern += "{$}" // this address alone
+			pattern += "{$}" // match only the root
 		}
 		all[pattern] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { c.serve(w, r, &p) })
 	}
@@ -176,23 +178,24 @@ func (a asset) serve(w http.ResponseWriter, r *http.Request) {
 	w.Write(a.body)
 }
 
-// policy lets the browser load and run only what this replica sends as a file, so text in a page stays text.
+// contentSecurityPolicy allows only scripts and styles that this replica serves as files, so
+// injected markup cannot execute.
 const policy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; " +
 	"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 
-// request is one request for a page, and what the layout shows.
+// request is a page request. It is also the data passed to the templates.
 type request struct {
 	*http.Request
 	*Console
 	Page page
-	At   string        // the moment that is looked at, an index or a time; "" is now
-	Then *admin.Moment // the same; nil if there is no such moment
-	User string        // name of the token, "" if none is needed
-	Role string        // what the user may do: view, drain, admin
-	Body any           // what the page shows
+	At   string        // index or time being viewed; empty means now
+	Then *admin.Moment // At in resolved form; nil if At is empty or invalid
+	User string        // token name; empty if tokens are disabled
+	Role string        // view, drain or admin
+	Body any           // page-specific data
 }
 
-// serve answers with a page, or keeps one up to date that is open.
+// servePage responds with a page, or with the stream of live updates for it.
 func (c *Console) serve(w http.ResponseWriter, r *http.Request, p *page) {
 	h := w.Header()
 	h.Set("Content-Security-Policy", policy)
@@ -214,11 +217,11 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, p *page) {
 	w.Write(body)
 }
 
-// failed is what a page shows in place of its content if there is none.
+// errorTemplate replaces the content of a page that cannot be rendered.
 const failed = `{{define "main"}}<h1>{{.Page.Title}}</h1><p class="problem error" role="alert">{{.Body.Error}}{{with earliest .Body}} <a href="{{$.With (or (and (eq $.Page.Name "compare") "from") "at") .}}">Go to the earliest available time</a>{{end}}</p>
 {{template "another-moment" .}}{{end}}`
 
-// page makes a whole page and its status.
+// renderPage renders a complete page and returns it with its status code.
 func (c *Console) page(q *request) (body []byte, code int) {
 	var err error
 	if q.Body, err = q.Page.show(q); err == nil {
@@ -239,27 +242,28 @@ func (c *Console) page(q *request) (body []byte, code int) {
 	return body, code
 }
 
-// write makes the HTML of a page, or of a part of it.
+// renderTemplate renders the named template of a page.
 func (c *Console) write(q *request, page, part string) ([]byte, error) {
 	var b bytes.Buffer
 	err := c.templates[page].ExecuteTemplate(&b, part, q)
 	return b.Bytes(), err
 }
 
-// Menu is the list of pages.
+// Menu returns the pages of the navigation menu.
 func (q *request) Menu() []page { return q.menu }
 
-// Asset is the address of a file that the page loads.
+// Asset returns the versioned URL of a static file.
 func (q *request) Asset(path string) string { return path + "?" + q.assets[path].version }
 
-// Build is the same for pages that were made by the same program. An open page loads itself again when its
-// replica comes back with another one.
+// Build identifies the binary that rendered a page. An open page reloads when its replica restarts
+// with a different build.
 func (c *Console) Build() string { return c.Version + " " + c.assets["/console.js"].version }
 
-// MayAct says whether the page has buttons for a role. The past cannot be changed.
+// MayAct reports whether the page shows the buttons that require role. Historical views have no
+// buttons.
 func (q *request) MayAct(role string) bool { return q.At == "" && q.May(role) }
 
-// May says whether the user has a role.
+// May reports whether the user has at least the given role.
 func (q *request) May(role string) bool {
 	order := []string{"view", "drain", "admin"}
 	return slices.Index(order, q.Role) >= slices.Index(order, role)

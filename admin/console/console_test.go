@@ -14,10 +14,10 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// served is a replica's admin port with the pages of a cluster.
+// testConsole is an admin port that serves the console.
 type served struct{ URL string }
 
-// start serves the pages to a test, whose role is admin.
+// startConsole serves the console to a client with the admin role.
 func start(t *testing.T, change func(*Config)) served {
 	t.Helper()
 	c := Config{
@@ -40,7 +40,7 @@ func start(t *testing.T, change func(*Config)) served {
 	return served{run(t, admin.Config{Console: New(c).Pages()})}
 }
 
-// run opens an admin port on loopback until the test ends, and returns its URL.
+// startAdmin runs an admin port on loopback until the test ends, and returns its URL.
 func run(t *testing.T, c admin.Config) string {
 	t.Helper()
 	c.Address, c.Allowed = "127.0.0.1:0", []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
@@ -60,7 +60,8 @@ func run(t *testing.T, c admin.Config) string {
 	return "http://" + s.Addr().String()
 }
 
-// cluster is that of three replicas with four workers. One replica has a hostile name.
+// sampleStatus returns the status of three replicas with four workers. One replica's name contains
+// markup.
 func cluster() admin.Status {
 	replica := func(id, name, role string) admin.Replica {
 		return admin.Replica{ID: id, Name: name, Role: role, Voter: true, Reachable: true, Ready: true, AppliedIndex: 40, Version: "1.0",
@@ -89,7 +90,7 @@ func get(t *testing.T, url string) (int, string) {
 	return resp.StatusCode, string(body)
 }
 
-// shows fails if a page lacks one of some texts.
+// assertPageContains fails the test unless the page contains all texts.
 func shows(t *testing.T, url string, texts ...string) {
 	t.Helper()
 	code, body := get(t, url)
@@ -103,12 +104,11 @@ func shows(t *testing.T, url string, texts ...string) {
 	}
 }
 
-// Names are text, whatever is in them.
 func TestNamesAreText(t *testing.T) {
 	shows(t, start(t, nil).URL+"/", "<bdi>lb2&#34;&lt;b&gt;</bdi>")
 }
 
-// A page that cannot be made says why, again and again.
+// A page that cannot be rendered shows the error, on every request.
 func TestFailedPage(t *testing.T) {
 	url := start(t, func(c *Config) {
 		c.StatusAt = func(string) (admin.Status, error) {
@@ -122,7 +122,7 @@ func TestFailedPage(t *testing.T) {
 	}
 }
 
-// A page of a moment before the history leads to its beginning.
+// A page for a time before the history starts links to the earliest available time.
 func TestBeforeTheHistory(t *testing.T) {
 	url := start(t, func(c *Config) {
 		c.StatusAt = func(string) (admin.Status, error) {
@@ -134,7 +134,7 @@ func TestBeforeTheHistory(t *testing.T) {
 	}
 }
 
-// Where else the reader can go depends on who can reach the other replicas' admin ports.
+// The link to a peer depends on the address on which its admin port listens.
 func TestOtherReplicas(t *testing.T) {
 	r, err := http.NewRequest("GET", "/workers?q=a&b", nil)
 	if err != nil {
@@ -142,7 +142,7 @@ func TestOtherReplicas(t *testing.T) {
 	}
 	q := &request{Request: r}
 	for what, c := range map[string]struct {
-		admin, cluster string // of lb2
+		admin, cluster string // addresses of lb2
 		want           other
 	}{
 		"on loopback of another machine": {"127.0.0.1:7302", "10.0.0.12:7300", other{URL: "http://127.0.0.1:17302/workers?q=a&b", Tunnel: "ssh -L 17302:127.0.0.1:7302 10.0.0.12"}},

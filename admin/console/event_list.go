@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// happening is one thing that happened, with its links. The template "happened" makes a table of some.
+// eventRow is a row of the event table that the "happened" template renders.
 type happening struct {
 	admin.Happening
 	q *request
@@ -20,8 +20,8 @@ func (q *request) happenings(list []admin.Happening) (out []happening) {
 	return out
 }
 
-// Lately is what happened last to a worker, a replica or an application, or "" to all. The template "lately" shows it on any
-// page: {{template "lately" ($.Lately "app-1")}}.
+// Lately returns the recent events about a worker, replica or application, or all recent events if
+// about is empty. Any page can show them with {{template "lately" ($.Lately "app-1")}}.
 func (q *request) Lately(about string) lately {
 	const most = 8
 	past, err := q.History(admin.PastQuestion{Until: q.At, About: about, Limit: most})
@@ -33,26 +33,26 @@ func (q *request) Lately(about string) lately {
 
 type lately struct {
 	Events []happening
-	All    string // address of the page with all
+	All    string // URL of the full list
 }
 
-// Then is the address of the page Time at that moment.
+// Then returns the URL of the History page at the time of the event.
 func (h happening) Then() string {
 	return h.q.To("/time", "at", h.At, "about", h.q.URL.Query().Get("about"))
 }
 
-// Current says that the reader looks at that moment.
+// Current reports whether the event is at the point in time being viewed.
 func (h happening) Current() bool { return h.At == h.q.At }
 
-// URL is the address of a worker's page.
+// URL returns the URL of a worker's page.
 func (h happening) URL(route string) string { return h.q.Worker(route) }
 
-// Key finds a row again at another place.
+// Key identifies the row across live updates.
 func (h happening) Key() string {
 	return strings.Join([]string{h.At, h.What, names(h.Workers, h.MoreWorkers), names(h.Contexts, h.MoreContexts), h.Peer}, " ")
 }
 
-// Times is how often it happened, if that is more than once for each name.
+// Times returns the number of events if any of them was repeated, and 0 otherwise.
 func (h happening) Times() int {
 	if h.Events > max(1, len(h.Workers)+h.MoreWorkers)*max(1, len(h.Contexts)+h.MoreContexts) {
 		return h.Events
@@ -60,10 +60,10 @@ func (h happening) Times() int {
 	return 0
 }
 
-// Everywhere says that it is about an application on all workers.
+// Everywhere reports whether the event concerns an application on all workers.
 func (h happening) Everywhere() bool { return len(h.Workers) == 0 && len(h.Contexts) > 0 }
 
-// Short is the detail, cut if it is long.
+// Short returns the detail, truncated if it is long.
 func (h happening) Short() string {
 	const most = 200
 	if r := []rune(h.Detail); len(r) > most {
@@ -72,7 +72,7 @@ func (h happening) Short() string {
 	return h.Detail
 }
 
-// Sign says how users fare with it: good, some, bad, or "" if they do not notice.
+// Sign classifies the effect on clients as "good", "some" or "bad", or returns "" if there is none.
 func (h happening) Sign() string {
 	switch h.Op {
 	case "LOST", "EXPIRE", "GAP", "MISSING":
@@ -91,7 +91,8 @@ func (h happening) Sign() string {
 	return ""
 }
 
-// String is a sentence: /shop stopped on app-1, app-2 · ops (command line).
+// String describes the event in a sentence, such as "/shop stopped on app-1, app-2 · ops (command
+// line)".
 func (h happening) String() string {
 	var b strings.Builder
 	workers := names(h.Workers, h.MoreWorkers) + h.Peer

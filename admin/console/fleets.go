@@ -13,18 +13,19 @@ import (
 type fleet struct {
 	Workers []*admin.Worker
 	Usable  int
-	First   string // name of the worker that stands for the fleet
+	First   string // name of the worker that represents the fleet
 
-	off map[site]int // on how many of the usable workers an application takes no new users
+	off map[site]int // per application, the available workers on which it is not enabled
 }
 
-// site is an application: a path, and the names of its virtual host.
+// appKey identifies an application by its path and a hash of its virtual host's aliases.
 type site struct {
 	path  string
 	hosts uint64
 }
 
-// set is what a worker runs. It is the same for all workers of a fleet.
+// fleetKey identifies the balancer and the set of applications of a worker. It is equal for all
+// workers of a fleet.
 type set struct {
 	balancer string
 	sum      uint64
@@ -32,14 +33,14 @@ type set struct {
 
 var seed = maphash.MakeSeed()
 
-// sites goes through the applications of a worker.
+// workerApps iterates over the applications of a worker.
 func sites(w *admin.Worker) iter.Seq2[site, *admin.Context] {
 	return func(yield func(site, *admin.Context) bool) {
 		var hosts uint64
 		for i := range w.Contexts {
 			c := &w.Contexts[i]
 			if i == 0 || !sameHosts(c, &w.Contexts[i-1]) {
-				hosts = 1 // the order of the names does not matter
+				hosts = 1 // a sum of hashes, so the order of aliases is irrelevant
 				for _, name := range c.Aliases {
 					hosts += maphash.String(seed, name) << 1
 				}
@@ -59,7 +60,7 @@ func setOf(w *admin.Worker) set {
 	return s
 }
 
-// fleetsOf puts workers that run the same together. The largest fleet is the first.
+// groupIntoFleets groups the workers that run the same applications, largest fleet first.
 func fleetsOf(list []admin.Worker) (fleets []*fleet) {
 	known := map[set]*fleet{}
 	for i := range list {
@@ -89,5 +90,5 @@ func fleetsOf(list []admin.Worker) (fleets []*fleet) {
 	return fleets
 }
 
-// Others counts the workers besides the first.
+// Others returns the number of workers other than First.
 func (f *fleet) Others() int { return len(f.Workers) - 1 }

@@ -8,17 +8,17 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// timePage shows what happened, and moves all pages to another moment.
+// historyPage lists events and lets the user select the point in time that all pages show.
 type timePage struct {
 	Question admin.PastQuestion
-	Status   admin.Status // at the moment that is looked at
+	Status   admin.Status // status at the selected point in time
 	Line     timeline
 	Past     admin.Past
 	Events   []happening
-	Before   string // the moment of the event before
+	Before   string // index or time of the previous event
 }
 
-// rowsOfTime is how many rows the list has. The link below it leads on.
+// historyPageSize is the number of events per page.
 const rowsOfTime = 50
 
 func (c *Console) time(q *request) (any, error) {
@@ -44,12 +44,12 @@ func (c *Console) time(q *request) (any, error) {
 	return p, err
 }
 
-// People are those whom the list can be limited to.
+// People returns the options of the author filter.
 func (timePage) People() any {
 	return []struct{ Value, Text string }{{"operator", "operators"}, {"worker", "workers"}, {"quorate", "quorate (automatic)"}}
 }
 
-// asked reads what the list is about from the address.
+// parseHistoryFilter reads the event filter from the query parameters.
 func asked(v url.Values) admin.PastQuestion {
 	q := admin.PastQuestion{About: v.Get("about"), Loads: v.Get("loads") == "true"}
 	if slices.Contains([]string{"operator", "worker", "quorate"}, v.Get("by")) {
@@ -58,8 +58,8 @@ func asked(v url.Values) admin.PastQuestion {
 	return q
 }
 
-// settle puts a moment that does not move in place of the one in the address: 10m means another one each time. If there is
-// no such moment, the page says so.
+// resolveMoment replaces a relative time in the URL, such as 10m, with an absolute one, so that all
+// links refer to the same point in time. An invalid value is left for the page to report.
 func (q *request) settle() {
 	if q.At == "" {
 		return

@@ -12,7 +12,7 @@ import (
 
 const hostile = `<img src=x onerror=alert(1)>"'`
 
-// historian serves the pages of a cluster with a past.
+// startWithHistory serves the console of a cluster with a history.
 func historian(t *testing.T, asked *[]admin.PastQuestion) served {
 	then := time.Now().UTC().Add(-10 * time.Minute).Truncate(time.Second)
 	moment := func(at string) (admin.Moment, error) {
@@ -74,7 +74,7 @@ func TestTime(t *testing.T) {
 		t.Errorf("the line asks %+v", line)
 	}
 
-	// A moment that moves is settled, so that all links mean the same one.
+	// A relative time is resolved, so that all links refer to the same point in time.
 	code, body = get(t, url+"/time?at=10m")
 	if code != 200 || strings.Contains(body, "at=10m") {
 		t.Errorf("%d\n%s", code, body)
@@ -94,15 +94,15 @@ func TestCompare(t *testing.T) {
 		"Events in this period")
 }
 
-// While somebody moves along a line it stays, and a moment outside gets another one.
+// The timeline stays in place while the selected time is within it, and moves otherwise.
 func TestEndOfTimeline(t *testing.T) {
 	now := time.Now().UTC()
 	for _, x := range []struct {
 		name  string
-		at    time.Duration // before now; 0: now
-		end   time.Duration // before now; 0: not in the address
+		at    time.Duration // selected time, as an age; 0 means now
+		end   time.Duration // end in the URL, as an age; 0 if absent
 		isNow bool
-		after time.Duration // the end is so long after the moment, at least
+		after time.Duration // minimum distance from the selected time to the end
 	}{
 		{"now", 0, 0, true, 0},
 		{"lately", 10 * time.Minute, 0, true, 10 * time.Minute},

@@ -8,28 +8,29 @@ import (
 	"time"
 )
 
-// live are the parts of a page that are kept up to date: the ids of their elements, and the names of their templates.
+// liveParts lists the parts of a page that receive live updates. Each name is both an element ID
+// and a template name.
 var live = []string{"main", "state", "lost"}
 
-// After a page was renewed it rests for restFactor times as long as that took. So an open page takes at most a hundredth of
-// a processor, also that of 25,000 applications. On a machine that is too busy for that, what it shows is at most as old as
-// restMost.
+// After each update, a page pauses for pauseFactor times the rendering time. An open page therefore
+// uses at most 1% of a CPU, even with 25,000 applications. maxPause limits how stale the page can
+// get on an overloaded host.
 const (
 	restFactor = 99
 	restMost   = 10 * time.Second
 )
 
-// follow keeps an open page up to date by server-sent events. Each second it sends a beat, so that the page
-// knows that this replica lives, and then the parts of the page that have changed. The script
-// asks at the page's own address, and closes the stream while nobody looks.
+// streamUpdates keeps an open page up to date with server-sent events. Every second it sends a
+// heartbeat, followed by the parts of the page that have changed. The script requests the stream
+// from the page's own URL and closes it while the page is hidden.
 func (c *Console) follow(w http.ResponseWriter, q *request) {
 	control := http.NewResponseController(w)
-	_ = control.SetReadDeadline(time.Time{}) // the answer takes longer than the server's time-out for a request
+	_ = control.SetReadDeadline(time.Time{}) // the stream outlasts the server's read timeout
 	w.Header().Set("Content-Type", "text/event-stream")
 	if q.Method == http.MethodHead {
 		return
 	}
-	fmt.Fprint(w, "retry: 1000\n") // how long the browser waits before it comes back
+	fmt.Fprint(w, "retry: 1000\n") // reconnection delay in milliseconds
 	beat := time.NewTicker(time.Second)
 	defer beat.Stop()
 	var next time.Time
@@ -41,7 +42,9 @@ func (c *Console) follow(w http.ResponseWriter, q *request) {
 			if c.renew(w, q, last) && control.Flush() != nil {
 				return
 			}
-			if q.Page.Menu != "" { // a dialog mostly waits for other replicas, and people count on its seconds
+			// Dialogs are not throttled: they mostly wait for other replicas and show a countdown
+			// in seconds.
+			if q.Page.Menu != "" {
 				next = time.Now().Add(min(restFactor*time.Since(began), restMost))
 			}
 		}
@@ -53,7 +56,7 @@ func (c *Console) follow(w http.ResponseWriter, q *request) {
 	}
 }
 
-// renew sends the parts that are not as they were sent last, and says whether there were any.
+// sendChangedParts sends the parts that differ from last, and reports whether it sent any.
 func (c *Console) renew(w http.ResponseWriter, q *request, last map[string][]byte) (sent bool) {
 	var err error
 	if q.Body, err = q.Page.show(q); err != nil {
@@ -66,13 +69,14 @@ func (c *Console) renew(w http.ResponseWriter, q *request, last map[string][]byt
 			c.Log.Warn("console page not renewed", "path", q.URL.Path, "error", err)
 		} else if !bytes.Equal(text, last[part]) {
 			last[part], sent = text, true
-			_ = send(w, part, string(text)) // the next flush finds out that nobody listens any more
+			_ = send(w, part, string(text)) // the next flush detects a disconnected client
 		}
 	}
 	return sent
 }
 
-// send writes an event. Its data is JSON, which has no line breaks.
+// writeEvent writes a server-sent event. The data is encoded as JSON, which contains no line
+// breaks.
 func send(w http.ResponseWriter, event string, data any) error {
 	text, err := json.Marshal(data)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// An open page gets what has changed, and a beat in between.
+// An open page receives the changed parts, with heartbeats in between.
 func TestOpenPage(t *testing.T) {
 	var leader atomic.Value
 	leader.Store("lb1")
@@ -45,7 +45,7 @@ func TestOpenPage(t *testing.T) {
 		if event == "main" && strings.Contains(line, "leader lb2") {
 			break
 		}
-		if len(seen) == 6 { // the second beat found nothing new, or the test has failed
+		if len(seen) == 6 { // after the second heartbeat, which should carry no changes
 			leader.Store("lb2")
 		}
 	}
@@ -54,7 +54,8 @@ func TestOpenPage(t *testing.T) {
 	}
 }
 
-// A page that takes long to make is made less often. Its beats go on. A dialog that waits for other replicas is no work.
+// A page that is slow to render is updated less often, but heartbeats continue. Dialogs are not
+// throttled.
 func TestOpenPageRests(t *testing.T) {
 	for _, x := range []struct {
 		path string

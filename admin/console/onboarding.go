@@ -8,11 +8,12 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// first is what the overview says while there is no worker: how one registers here.
+// onboarding holds the registration instructions that the overview shows until the first worker
+// registers.
 type first struct {
 	Registering
-	Ports []port // for workers, one of each replica that has any
-	Local bool   // they answer only their own machines
+	Ports []port // one MCMP address for each replica that has any
+	Local bool   // all of Ports are on loopback
 	Add   bool   // the user may add a worker
 }
 
@@ -24,7 +25,7 @@ func (q *request) first(s *admin.Status) *first {
 	f := &first{Registering: q.Registering(), Local: true, Add: q.May("admin")}
 	for _, r := range inOrder(s.Replicas) {
 		if len(r.Addresses.MCMP) == 0 {
-			continue // a witness
+			continue // a witness has no MCMP listener
 		}
 		host, number, _ := net.SplitHostPort(r.Addresses.MCMP[0])
 		ip, _ := netip.ParseAddr(host)

@@ -9,23 +9,24 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// overview is the first page: does the cluster work, if not why, and what to do next. For an earlier moment it shows the
-// same, as far as this replica knows.
+// overviewPage is the start page. It shows the health of the cluster, its problems and their
+// remedies. A historical view shows as much of this as the replica recorded.
 type overview struct {
 	Health   health
 	Status   admin.Status
 	Troubles []trouble
 	Replicas []replica
-	First    *first // only while there is no worker
+	First    *first // set only while no worker is registered
 
-	// The first workers that are in trouble, and what operators took out of service. More says that there are others.
+	// Lost and Held list the first unhealthy workers and the first drains and holds. More reports
+	// whether any list was truncated.
 	Lost []admin.WorkerTrouble
 	Held []admin.Intent
 	More bool
-	Shut []string // the first applications that all of their workers have disabled or stopped
+	Shut []string // applications that every worker has disabled or stopped; can be truncated
 }
 
-// trouble is one kind of problem, with all places where it is.
+// problemGroup holds all occurrences of one kind of problem.
 type trouble struct {
 	problem.Kind
 	Advice string // Markdown
@@ -35,16 +36,16 @@ type trouble struct {
 
 type link struct{ Text, URL string }
 
-// replica is a row of the table of replicas.
+// replicaRow is a row of the replica table.
 type replica struct {
 	admin.Replica
-	Self    bool   // it answers
-	URL     string // of its console, if the browser gets there
-	Behind  uint64 // entries that it lacks, if it lags
-	Reaches int    // workers
-	CutOff  bool   // another replica reaches more
+	Self    bool   // the replica that serves this page
+	URL     string // URL of its console, if the browser can reach it directly
+	Behind  uint64 // number of missing log entries, if it is lagging
+	Reaches int    // number of workers it can reach
+	CutOff  bool   // another replica reaches more workers
 	MayStop bool
-	Then    string // what follows if it is stopped
+	Then    string // impact of stopping it
 }
 
 func (c *Console) overview(q *request) (any, error) {
@@ -72,8 +73,8 @@ func (c *Console) overview(q *request) (any, error) {
 	return o, nil
 }
 
-// shut lists the applications that all of their workers have disabled or stopped. That may be what somebody wants, so it is
-// no problem of the cluster, but new users get an error.
+// disabledEverywhere lists the applications that all of their workers have disabled or stopped.
+// This may be intentional and is not reported as a cluster problem, but new sessions get an error.
 func shut(workers []admin.Worker) (paths []string) {
 	closed := map[site]bool{}
 	each := func(do func(at site, open bool)) {
@@ -89,7 +90,7 @@ func shut(workers []admin.Worker) (paths []string) {
 		}
 	})
 	if len(closed) == 0 {
-		return nil // mostly
+		return nil // the common case
 	}
 	each(func(at site, open bool) {
 		if open {
@@ -103,7 +104,7 @@ func shut(workers []admin.Worker) (paths []string) {
 	return slices.Compact(paths)
 }
 
-// troubles joins the problems of one kind, so that what to do is said once.
+// groupProblems groups the problems by kind, so that the advice appears only once.
 func (q *request) troubles(s *admin.Status) (list []trouble) {
 	for _, p := range s.Problems {
 		i := slices.IndexFunc(list, func(t trouble) bool { return t.Code == p.Code })
@@ -114,11 +115,11 @@ func (q *request) troubles(s *admin.Status) (list []trouble) {
 		}
 		list[i].Cases = append(list[i].Cases, p)
 	}
-	slices.SortStableFunc(list, func(a, b trouble) int { return cmp.Compare(a.Severity, b.Severity) }) // error, warning
+	slices.SortStableFunc(list, func(a, b trouble) int { return cmp.Compare(a.Severity, b.Severity) }) // errors before warnings
 	return list
 }
 
-// helpful are the pages that show the cause of a problem, or end it.
+// helpPages maps problem codes to the pages that help to diagnose or fix them.
 var helpful = map[string][]string{
 	problem.NoUsableWorker: {"/why", "/workers"},
 	problem.WorkerRefused:  {"/workers"},
@@ -130,7 +131,7 @@ var helpful = map[string][]string{
 	problem.ClockSkew:      {"/time"},
 }
 
-// help links to the pages that help with a problem.
+// helpLinks returns links to the pages that help with a problem.
 func (q *request) help(p *admin.Problem) (list []link) {
 	for _, page := range q.menu {
 		switch {
@@ -162,7 +163,8 @@ func (q *request) replicas(s *admin.Status) (list []replica) {
 	others := q.others(s)
 	for _, r := range inOrder(s.Replicas) {
 		row := replica{Replica: r, Self: r.ID == s.Replica.ID, Reaches: max(0, s.Workers.Total-r.UnreachableWorkers), CutOff: r.UnreachableWorkers > fewest}
-		// The others' last reports may be a second old, so each seems to lack some entries. A problem says if that lasts.
+		// Peer reports can be a second old, so every replica appears slightly behind. Show the gap
+		// only if it persists long enough to be reported as a problem.
 		if slices.ContainsFunc(s.Problems, func(p admin.Problem) bool { return p.Code == problem.Lagging && p.Replica == r.Name }) {
 			row.Behind = last - r.AppliedIndex
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// A problem comes with what to do, and one click leads to its cause or ends it.
+// Each problem comes with advice and a link to its cause or remedy.
 func TestProblems(t *testing.T) {
 	s := cluster()
 	s.Cluster.Healthy = false
@@ -31,7 +31,8 @@ func TestProblems(t *testing.T) {
 	}
 }
 
-// An application that its workers have closed is no problem of the cluster. Its users ask why, all the same.
+// The overview lists applications that all workers have disabled, although that is not a cluster
+// problem.
 func TestShutApplications(t *testing.T) {
 	offers := func(route, shop, api string) admin.Worker {
 		return admin.Worker{Route: route, Contexts: []admin.Context{{Path: "/shop", Status: shop}, {Path: "/api", Status: api}}}
@@ -44,7 +45,7 @@ func TestShutApplications(t *testing.T) {
 	}
 }
 
-// An empty balancer says how workers find it, and stops when there is one.
+// The overview shows registration instructions until the first worker registers.
 func TestFirstVisit(t *testing.T) {
 	s := cluster()
 	s.Workers.Total = 0
@@ -60,7 +61,7 @@ func TestFirstVisit(t *testing.T) {
 	}
 }
 
-// An earlier moment looks the same, without what is only true now.
+// The historical overview omits actions and information that applies only to the present.
 func TestOverviewOfThePast(t *testing.T) {
 	s := cluster()
 	url := start(t, func(c *Config) { c.StatusAt = func(string) (admin.Status, error) { return s, nil } }).URL + "/?at=14:05"
@@ -68,6 +69,6 @@ func TestOverviewOfThePast(t *testing.T) {
 	if _, body := get(t, url); strings.Contains(body, "<button type") || strings.Contains(body, "Safe to stop") {
 		t.Error("it offers to change the past")
 	}
-	s.Replicas, s.Cluster = nil, admin.Cluster{ID: "c"} // this replica started later
+	s.Replicas, s.Cluster = nil, admin.Cluster{ID: "c"} // this replica was not running at that time
 	shows(t, url, "<h1>4 workers, 3 available</h1>")
 }

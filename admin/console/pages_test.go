@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// docs/api.md lists the addresses of all pages.
+// docs/api.md must list the URL of every page.
 func TestPagesAreListed(t *testing.T) {
 	text, err := os.ReadFile("../../docs/api.md")
 	if err != nil {

@@ -11,13 +11,13 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// health is the state of the cluster in short.
+// health is the summary of the cluster's state.
 type health struct {
-	Word, Colour string // "Degraded"; good, some or bad
-	Rest         string // of the sentence that begins with the word
+	Word, Colour string // for example "Degraded"; Colour is good, some or bad
+	Rest         string // the sentence that follows Word
 }
 
-// Health says how the cluster is, on every page.
+// Health returns the cluster summary that every page shows.
 func (q *request) Health() health {
 	s := q.Status()
 	return q.healthOf(&s)
@@ -39,14 +39,15 @@ func (c *Console) healthOf(s *admin.Status) health {
 	return h
 }
 
-// other is another replica, and how a browser gets to its console.
+// peerLink is a link to the console of another replica.
 type other struct {
 	id        string
 	Name, URL string
-	Tunnel    string // the command that must run meanwhile if the replica's admin port answers only its own machine
+	Tunnel    string // SSH command needed if the peer's admin port listens on loopback
 }
 
-// Others are the replicas to which the reader can go if this one ends. They show the same page.
+// Others returns links to the current page on the other replicas, for use when this replica becomes
+// unavailable.
 func (q *request) Others() []other {
 	s := q.Status()
 	return q.others(&s)
@@ -66,7 +67,7 @@ func (q *request) others(s *admin.Status) (list []other) {
 			host = machine
 		case ip.IsLoopback() && machine != here:
 			n, _ := strconv.Atoi(port)
-			local := strconv.Itoa(10000 + (n+len(list))%10000) // the reader's machine may have a replica of its own
+			local := strconv.Itoa(10000 + (n+len(list))%10000) // avoids the port of a replica on the user's host
 			o.Tunnel = textfmt.Command("ssh", "-L", local+":"+net.JoinHostPort(host, port)).Operands(machine).String()
 			host, port = "127.0.0.1", local
 		}
@@ -80,7 +81,7 @@ func (q *request) others(s *admin.Status) (list []other) {
 	return list
 }
 
-// inOrder sorts replicas by their names.
+// sortedByName returns a copy of replicas sorted by name.
 func inOrder(replicas []admin.Replica) []admin.Replica {
 	return slices.SortedFunc(slices.Values(replicas), func(a, b admin.Replica) int {
 		if n := textfmt.Natural(a.Name, b.Name); n != 0 {

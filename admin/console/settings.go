@@ -10,27 +10,27 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// settings are the shared keys as the cluster has them.
+// settingsPage shows the cluster's shared settings.
 type settings struct {
 	Index  uint64
 	Groups []settingGroup
-	Differ []string // replicas whose file says something else
+	Differ []string // replicas whose configuration file has different values
 }
 
-// settingGroup are the keys of one section.
+// settingGroup holds the settings of one section.
 type settingGroup struct {
 	Title string
 	Keys  []shownKey
 }
 
-// shownKey is a key with as much of its value as a table can show.
+// settingRow is a setting whose value is abbreviated to fit the table.
 type shownKey struct {
 	admin.SharedKey
-	Items int      // of a list
-	First []string // of them
+	Items int      // number of items, if the value is a list
+	First []string // the items that are shown
 }
 
-// groupTitles are those of the sections; the rest of the keys are "General".
+// groupTitles maps sections to their titles. All other settings appear under "General".
 var groupTitles = map[string]string{
 	"shared.limits": "Limits", "shared.affinity": "Sticky sessions", "shared.rules": "Rules and static workers", "shared.workers": "Rules and static workers",
 }
@@ -63,7 +63,7 @@ func (c *Console) settings(q *request) (any, error) {
 	return s, nil
 }
 
-// shown cuts a long list: there may be thousands of rules.
+// newSettingRow abbreviates list values, because there can be thousands of rules.
 func shown(k admin.SharedKey) shownKey {
 	const most, width = 20, 300
 	x := shownKey{SharedKey: k}
@@ -83,14 +83,14 @@ func shown(k admin.SharedKey) shownKey {
 	return x
 }
 
-// setting is the dialog that changes one key.
+// settingDialog is the dialog that edits one setting.
 type setting struct {
 	admin.SharedKey
-	Done  bool   // it has just been changed
-	Fixed string // why it cannot be changed here
+	Done  bool   // the setting has just been changed
+	Fixed string // why the setting cannot be edited in the console
 }
 
-// mostText is how long a value may be that a form shows.
+// maxEditableBytes is the length of the longest value that the form can edit.
 const mostText = 64 << 10
 
 func (c *Console) setting(q *request) (any, error) {

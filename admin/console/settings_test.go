@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// The shared keys are shown with what they mean. A long list does not make the page long, and a value with secrets cannot
-// be sent back.
+// The page shows each shared setting with its description. Long lists are abbreviated, and values
+// with secrets cannot be edited.
 func TestSettingsPage(t *testing.T) {
 	rules := admin.SharedKey{Key: "shared.rules", List: true, Value: strings.Repeat("- {action: reject}\n", 9000), Meaning: "What happens"}
 	keys := []admin.SharedKey{

@@ -13,7 +13,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/shelltest"
 )
 
-// The script quotes what the user types so that a shell reads the same words as from text.CommandLine.
+// The script must quote user input so that a shell parses the same arguments as from
+// textfmt.CommandLine.
 func TestScriptQuotesLikeTheServer(t *testing.T) {
 	node, err := exec.LookPath("node")
 	if err != nil {

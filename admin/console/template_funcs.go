@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// words are functions that all templates have.
+// templateFuncs are available in all templates.
 var words = template.FuncMap{
 	"when":     when,
 	"ago":      ago,
@@ -24,7 +24,7 @@ var words = template.FuncMap{
 	"address":  func(path string) string { return (&url.URL{Path: path}).String() },
 }
 
-// marked shows a text of quorate with its commands, which stand between backticks.
+// renderBackticks escapes text and renders the spans between backticks as code.
 func marked(text string) template.HTML {
 	var b strings.Builder
 	for i, part := range strings.Split(text, "`") {
@@ -36,22 +36,23 @@ func marked(text string) template.HTML {
 	return template.HTML(b.String())
 }
 
-// when shows a time. The script puts it into the reader's zone.
+// absoluteTime renders a timestamp, which the script converts to the user's time zone.
 func when(t time.Time) template.HTML { return moment(t, "") }
 
-// ago shows how long ago something was. Without the script it is the time itself, and so the server's
-// text stays the same while nothing happens.
+// relativeTime renders a timestamp that the script displays as an age. The server emits the
+// absolute time, so the HTML does not change as time passes.
 func ago(t time.Time) template.HTML { return moment(t, ` class="ago"`) }
 
 func moment(t time.Time, class string) template.HTML {
 	if t.IsZero() {
 		return "–"
 	}
-	t = t.UTC() // without parts of a second: what a replica knows from another one's report differs by some each time
+	// Fractions of a second are omitted, because times derived from peer reports jitter.
+	t = t.UTC()
 	return template.HTML("<time" + class + ` datetime="` + t.Format(time.RFC3339) + `">` + textfmt.Time(t, time.UTC) + "</time>")
 }
 
-// number puts commas into a large number: 1,234,567.
+// formatNumber formats a number with thousands separators, such as 1,234,567.
 func number(n any) string {
 	var s string
 	switch n := n.(type) {
@@ -73,7 +74,7 @@ func number(n any) string {
 	return s
 }
 
-// plural is a number with its noun: 1 worker, 1,000 workers.
+// formatPlural formats a count with its noun, such as "1 worker" or "1,000 workers".
 func plural(n int, one, many string) string {
 	if n == 1 {
 		many = one
@@ -81,7 +82,7 @@ func plural(n int, one, many string) string {
 	return number(n) + " " + many
 }
 
-// took shows a duration in seconds: 0.4 ms, 38 ms, 1.2 s.
+// formatSeconds formats a duration given in seconds, such as "0.4 ms", "38 ms" or "1.2 s".
 func took(seconds float64) string {
 	if seconds < 0.01 {
 		return strings.TrimSuffix(strconv.FormatFloat(seconds*1000, 'f', 1, 64), ".0") + " ms"
@@ -92,8 +93,8 @@ func took(seconds float64) string {
 	return strconv.FormatFloat(seconds, 'f', 1, 64) + " s"
 }
 
-// To is the address of a page of the console. It keeps the moment that is looked at. The rest are
-// parameters, name and value in turns.
+// To returns the URL of a console page, preserving the point in time being viewed. parameters holds
+// alternating names and values.
 func (q *request) To(path string, parameters ...string) string {
 	v := url.Values{}
 	if q.At != "" {
@@ -102,12 +103,13 @@ func (q *request) To(path string, parameters ...string) string {
 	return address(url.URL{Path: path}, v, parameters)
 }
 
-// With is the address of this page with other parameters. An empty value takes one away.
+// With returns the URL of the current page with the given parameters changed. An empty value
+// removes a parameter.
 func (q *request) With(parameters ...string) string {
 	return address(url.URL{Path: q.URL.Path, RawPath: q.URL.RawPath}, q.URL.Query(), parameters)
 }
 
-// Worker is the address of a worker's page.
+// Worker returns the URL of a worker's page.
 func (q *request) Worker(route string) string {
 	v := url.Values{}
 	if q.At != "" {

@@ -7,28 +7,28 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// timeline is a time and what happened in it, from left to right.
+// timeline is the graphical view of the events in a period.
 type timeline struct {
 	From, To time.Time
-	Length   string // "1h"
+	Length   string // for example "1h"
 	Lanes    []lane
 	Ticks    []tick
-	At       string    // where the moment is that is looked at
-	TooMuch  bool      // the beginning was not looked at
-	Started  time.Time // of the replica that answers, if it did not see the beginning
+	At       string    // position of the point in time being viewed
+	TooMuch  bool      // there were too many events to load the start of the period
+	Started  time.Time // when this replica started, if that was during the period
 }
 
 type lane struct {
 	Name    string
 	Bars    []bar
 	Marks   []mark
-	Unknown string // the width of what is not known; "" if all is
+	Unknown string // width of the initial part without data; empty if there is none
 }
 
-// bar is something that lasts. Places and widths are in percent.
+// timelineBar is a condition that lasted for some time. X and Width are percentages.
 type bar struct{ X, Width, Class, Text, Title string }
 
-// mark is what happened at a moment.
+// timelineMark is an event at a single point in time.
 type mark struct {
 	X, Class, Title, At string
 	more                int
@@ -39,20 +39,22 @@ type tick struct {
 	Time time.Time
 }
 
-// lengths are those that a timeline can have, with their names, and how many times are written below it.
+// timelineLengths lists the selectable lengths, with their labels and numbers of axis ticks.
 var lengths = []struct {
 	Name, Text string
 	time.Duration
 	ticks int
 }{{"10m", "10 minutes", 10 * time.Minute, 5}, {"1h", "1 hour", time.Hour, 4}, {"6h", "6 hours", 6 * time.Hour, 6}, {"1d", "1 day", 24 * time.Hour, 4}, {"7d", "7 days", 7 * 24 * time.Hour, 7}}
 
-// Lengths are the choices for the length of the timeline.
+// Lengths returns the selectable lengths of the timeline.
 func (timeline) Lengths() any { return lengths }
 
-// steps is how many parts a timeline has. It moves on by one of them, so that it stays the same for a while.
+// timelineSteps is the number of steps per timeline. The timeline advances one step at a time, so
+// it does not change on every update.
 const steps = 60
 
-// timeline is about an hour if nothing else is wanted, or less for a young history.
+// buildTimeline returns the timeline for a query. The default length is one hour, or ten minutes if
+// the history is shorter than that.
 func (q *request) timeline(ask admin.PastQuestion, list *admin.Past) (t timeline, err error) {
 	v := q.URL.Query()
 	length := lengths[1]
@@ -69,14 +71,14 @@ func (q *request) timeline(ask admin.PastQuestion, list *admin.Past) (t timeline
 	t.From = t.To.Add(-length.Duration)
 	ask.Since, ask.Limit = t.From.Format(time.RFC3339), admin.MostHappenings
 	past, err := q.History(ask)
-	if err != nil { // the history begins later than the line ends
+	if err != nil { // the timeline ends before the history starts
 		return t, nil
 	}
 	unread, unseen := "", ""
 	if t.TooMuch = past.Earlier != "" && past.Since.After(t.From); t.TooMuch {
 		unread = t.place(past.Since)
 	}
-	if len(past.Leaders) > 0 && past.Leaders[0].From.After(t.From) { // somebody or nobody led before
+	if len(past.Leaders) > 0 && past.Leaders[0].From.After(t.From) { // leadership before this time was not observed
 		t.Started = past.Leaders[0].From
 		unseen = t.place(t.Started)
 	}
@@ -98,8 +100,9 @@ func (q *request) timeline(ask admin.PastQuestion, list *admin.Past) (t timeline
 	return t, nil
 }
 
-// endOfTimeline returns where the line ends, and the same as a moment for the history: "" is now. While somebody moves
-// along a line, its end is in the address.
+// endOfTimeline returns the end of the timeline, both as a time and as an Until value for the
+// history (empty for now). While the user drags the slider, the URL specifies the end so that the
+// timeline stays in place.
 func (q *request) endOfTimeline(length time.Duration, asked string) (time.Time, string) {
 	step := length / steps
 	now := time.Now().UTC().Truncate(step).Add(step)
@@ -118,7 +121,7 @@ func (q *request) endOfTimeline(length time.Duration, asked string) (time.Time, 
 	return end, end.Format(time.RFC3339)
 }
 
-// place returns where a time is on the line, in percent.
+// position returns the horizontal position of a time as a percentage.
 func (t *timeline) place(at time.Time) string { return percent(t.part(at)) }
 
 func (t *timeline) part(at time.Time) float64 {
@@ -127,14 +130,15 @@ func (t *timeline) part(at time.Time) float64 {
 
 func percent(part float64) string { return strconv.FormatFloat(100*part, 'f', 2, 64) + "%" }
 
-// places is how many marks or beginnings of bars fit beside each other.
+// timelineSlots is the number of marks or bars that fit side by side.
 const places = 300
 
-// bars are what lasted. Of those that would cover each other only the first one is left.
+// buildBars converts spans to bars. Unreachability bars that would cover each other are merged into
+// the first.
 func (t *timeline) bars(spans []admin.Span, class string) (list []bar) {
 	type place struct{ from, to int }
 	more := map[place]int{}
-	at := map[place]int{} // in list
+	at := map[place]int{} // index in list
 	for _, s := range spans {
 		to := t.To
 		if s.To != nil {
@@ -157,7 +161,8 @@ func (t *timeline) bars(spans []admin.Span, class string) (list []bar) {
 	return list
 }
 
-// marks are what somebody did. Where they would cover each other, only the last one is left.
+// buildMarks returns the marks for the events by one kind of author. Marks that would overlap are
+// merged into the latest.
 func (t *timeline) marks(events []admin.Happening, by string) (list []mark) {
 	last := -1
 	for i := range events {

@@ -13,40 +13,40 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// why explains where a request goes, and what helps if its user gets an error.
+// whyPage explains how a request is routed, and suggests remedies if the client would get an error.
 type why struct {
-	Asked  map[string]string // the fields of the form, by name
-	Wrong  string            // what is wrong with them
-	Field  string            // which one
-	First  string            // the earliest moment that can be asked for, if that helps
-	Answer *admin.Why        // nil: nothing was asked, or it is wrong
-	Result string            // what the client gets
-	Good   bool              // it is the answer of a worker
-	But    string            // what is wrong with the worker: "cannot be reached"
-	Steps  []admin.Step      // without the first, the last and the workers
-	State  time.Time         // time of the state that decided
+	Asked  map[string]string // form values by field name
+	Wrong  string            // validation error
+	Field  string            // name of the invalid field
+	First  string            // start of the history, if the requested time is earlier
+	Answer *admin.Why        // nil if the form is empty or invalid
+	Result string            // the response that the client gets
+	Good   bool              // a healthy worker handles the request
+	But    string            // the selected worker's problem, such as "is unreachable"
+	Steps  []admin.Step      // excludes the first, last and per-worker steps
+	State  time.Time         // time of the state that was used
 
 	Workers []candidate
-	More    int // workers that are not listed
+	More    int // number of omitted workers
 	Next    []advice
 	Command string
 }
 
-// candidate is a worker that has the application of the request.
+// candidate is a worker that runs the requested application.
 type candidate struct{ Name, Status, Why string }
 
-// advice is one thing that would help, and the button for it.
+// advice is a suggested remedy, with an optional button.
 type advice struct {
 	Worker, Context, Alias string
 	Also                   []string // other workers with the same application in the same state
 	Text                   string
-	Release                bool // the button releases what the fields name
+	Release                bool // show a button that releases Worker or Context
 }
 
-// mostCandidates is how many workers are listed.
+// maxCandidates is the number of workers that the page lists.
 const mostCandidates = 20
 
-// whyFields are the parameters of the page, those of GET /api/v1/why.
+// whyFields lists the parameters of the page, which match those of GET /api/v1/why.
 var whyFields = []string{"url", "cookie", "at", "method", "header", "client", "scheme", "port", "certificate"}
 
 func (c *Console) why(q *request) (any, error) {
@@ -96,7 +96,7 @@ func (c *Console) why(q *request) (any, error) {
 	return y, nil
 }
 
-// cookieLines reads what people paste: a whole header, its value, or only the id of a session.
+// parsePastedCookie accepts a complete Cookie header, its value, or a bare session ID.
 func cookieLines(pasted string) []string {
 	if name, value, found := strings.Cut(pasted, ":"); found && strings.EqualFold(strings.TrimSpace(name), "cookie") {
 		pasted = strings.TrimSpace(value)
@@ -110,7 +110,7 @@ func cookieLines(pasted string) []string {
 	return []string{pasted}
 }
 
-// explain sorts the steps of the answer.
+// splitSteps distributes the steps of the explanation over the fields of the page.
 func (y *why) explain() {
 	for _, s := range y.Answer.Steps {
 		switch s.Step {
@@ -137,10 +137,11 @@ func (y *why) explain() {
 	}
 }
 
-// Unknown says that no worker has an application for the path.
+// Unknown reports whether no worker has an application for the path.
 func (y *why) Unknown() bool { return y.Answer != nil && y.Answer.NoContext }
 
-// Meant is the path that somebody may have meant who typed a name without a slash. It was taken for a host.
+// Meant returns the path that the user probably intended when they entered a name without a slash,
+// which was parsed as a host.
 func (y *why) Meant() string {
 	if typed := y.Asked["url"]; y.Unknown() && !strings.ContainsAny(typed, "/?") {
 		return "/" + typed
@@ -148,8 +149,8 @@ func (y *why) Meant() string {
 	return ""
 }
 
-// Key is another one when something else than the next turn decides. New users go to one worker after the other, and
-// a page that follows each of them could not be read.
+// Key identifies the result for live updates. It ignores the selected worker, because weighted
+// round-robin changes that with every new session, and the page would be unreadable if it followed.
 func (y *why) Key() string {
 	all := y.Answer.Context
 	for _, w := range y.Workers {
@@ -158,7 +159,7 @@ func (y *why) Key() string {
 	return fmt.Sprintf("%t%08x", y.Good, crc32.ChecksumIEEE([]byte(all)))
 }
 
-// advise says what to do so that the request gets to a worker again.
+// suggestRemedies lists the actions that would let the request reach a worker again.
 func (y *why) advise(list *admin.Workers) {
 	const most = 5
 	path := y.Answer.Context
@@ -207,10 +208,10 @@ func participle(h *admin.Hold) string {
 	return word
 }
 
-// Schemes are the choices of the form.
+// Schemes returns the options of the scheme field.
 func (q *request) Schemes() []string { return []string{"http", "https"} }
 
-// Step is the title of a step of an explanation.
+// Step returns the title of a routing step.
 func (q *request) Step(step string) string { return cmp.Or(stepTitles[step], step) }
 
 var stepTitles = map[string]string{

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// The page explains a request in the words of the API, and says what helps against an error.
+// The page shows the API's explanation of a request and suggests remedies for errors.
 func TestWhyPage(t *testing.T) {
 	unavailable, unknown := 503, 404
 	var asked []admin.Question

@@ -8,28 +8,28 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// mostApplications is how many applications of a worker a page shows.
+// maxWorkerApps is the number of applications per page on a worker's page.
 const mostApplications = 100
 
-// worker is the page of one worker: does it get traffic, if not why, and what to do.
+// workerPage shows whether one worker receives traffic and, if not, the cause and the remedy.
 type worker struct {
-	*row     // nil if it is not known
+	*row     // nil if the worker is unknown
 	Name     string
 	Known    bool
 	List     *admin.Workers
-	Next     string // what to do
-	Removes  bool   // the reader may remove it
+	Next     string // suggested next step
+	Removes  bool   // the user may remove the worker
 	Replicas []view
-	Table    []app // its applications that fit
+	Table    []app // applications that match the search
 	Search   search
 	Pager    pager
 }
 
-// view is how one replica sees a worker.
+// replicaView is one replica's view of a worker.
 type view struct {
 	Replica  string
 	Reaches  bool
-	Known    bool // whether it reaches the worker
+	Known    bool // Reaches is valid
 	InFlight int64
 }
 
@@ -69,7 +69,7 @@ func (c *Console) worker(q *request) (any, error) {
 	return p, nil
 }
 
-// nextSteps are what to do about a worker, by its status.
+// nextSteps maps a worker's status to the suggested next step.
 var nextSteps = map[string]string{
 	"new":         "The worker receives requests once it reports its load factor, usually within seconds.",
 	"slow":        "The worker is hung, or all of its threads are busy. Check its log, or start another worker.",

@@ -10,22 +10,22 @@ import (
 )
 
 const (
-	mostRows   = 50 // workers on a page
-	mostGroups = 12 // groups on a page
-	mostOfEach = 5  // workers that a group shows
+	mostRows   = 50 // workers per page
+	mostGroups = 12 // groups per page
+	mostOfEach = 5  // workers shown per group
 )
 
-// workers is the table of all workers. The address says which ones, in which order, and how they are grouped.
+// workersPage is the worker table. The URL specifies its filter, order and grouping.
 type workers struct {
 	List   admin.Workers
 	Search search
-	Usable int // of all
-	Total  int // how many fit
-	Takes  int // to how many of these new users get
+	Usable int // available workers, before filtering
+	Total  int // workers that match the filter
+	Takes  int // matching workers that accept new sessions
 
-	Closed []admin.Intent    // what operators want of the application on all workers
-	Only   []only            // groups that the table is limited to
-	Kept   map[string]string // parameters that the form keeps
+	Closed []admin.Intent    // drains and holds of the searched application on all workers
+	Only   []only            // active group filters
+	Kept   map[string]string // parameters that the form preserves
 	States []choice
 	By     []choice
 	Heads  []head
@@ -33,20 +33,20 @@ type workers struct {
 	Pager  pager
 }
 
-// only is a group that the table is limited to by a parameter.
+// groupFilter is a parameter that limits the table to one group.
 type only struct{ Parameter, What, Name string }
 
-// choice is an option of a list in the form.
+// choice is an option of a select element.
 type choice struct {
 	Value, Title string
 	Chosen       bool
 }
 
-// head is that of a column.
+// columnHeader describes a column of the table.
 type head struct {
 	Title, Class string
-	Sort, Order  string // parameter to sort by it, and the order then: ascending, descending, other
-	now          bool   // the past has none
+	Sort, Order  string // sort parameter, and its order: ascending, descending or other
+	now          bool   // omitted from historical views
 	Sorted       bool
 }
 
@@ -64,7 +64,8 @@ var (
 		{Title: "Applications", Class: "number less"},
 		{Title: "Actions", now: true},
 	}
-	// orders are those of the table, by the parameter sort. What is equal is in the order of the names.
+	// sortOrders maps the values of the "sort" parameter to comparison functions. Ties are sorted
+	// by name.
 	orders = map[string]func(a, b *row) int{
 		"name":     func(*row, *row) int { return 0 },
 		"state":    func(a, b *row) int { return cmp.Compare(a.grade, b.grade) },
@@ -129,7 +130,7 @@ func (c *Console) workers(q *request) (any, error) {
 	return p, nil
 }
 
-// contextsOf goes through the paths of all applications.
+// contextPaths iterates over the context paths of all workers.
 func contextsOf(list []admin.Worker) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for i := range list {
@@ -142,7 +143,7 @@ func contextsOf(list []admin.Worker) iter.Seq[string] {
 	}
 }
 
-// choose marks the option that was chosen.
+// markChosen returns a copy of the options in which value is selected.
 func choose(from []choice, value string) []choice {
 	list := slices.Clone(from)
 	for i := range list {
@@ -151,7 +152,8 @@ func choose(from []choice, value string) []choice {
 	return list
 }
 
-// limit notes to which groups the table is limited, and returns a func that says whether a row is in them.
+// applyGroupFilters records the active group filters and returns a predicate that reports whether a
+// row passes them.
 func (p *workers) limit(rows []*row) func(*row) bool {
 	balancer, domain, like := p.Kept["balancer"], p.Kept["domain"], p.Kept["like"]
 	for _, o := range []only{{"balancer", "balancer", balancer}, {"domain", "domain", domain}, {"like", "workers with the same applications as", like}} {
@@ -170,7 +172,7 @@ func (p *workers) limit(rows []*row) func(*row) bool {
 	}
 }
 
-// is says whether a row has one of the states of the form.
+// matchesState reports whether the row passes the state filter.
 func (r *row) is(state string) bool {
 	switch state {
 	case "off":
@@ -181,7 +183,7 @@ func (r *row) is(state string) bool {
 	return true
 }
 
-// sort puts the rows in order, and makes the heads of the columns.
+// sortRows sorts the rows and builds the column headers.
 func (p *workers) sort(rows []*row) {
 	by := p.Kept["sort"]
 	if orders[by] == nil {

@@ -8,21 +8,21 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// group has the first workers of a balancer, a domain or an application. Those to which no new user gets come
-// first. A table without groups is one group without a name.
+// workerGroup holds the first workers of a balancer, domain or application, starting with those
+// that accept no new sessions. An ungrouped table has a single unnamed group.
 type group struct {
 	Name         string
-	Only         string // address of the table with this group alone; "" if there is none
+	Only         string // URL of the table filtered to this group; can be empty
 	Total, Takes int
-	Rows         []*row // until all are there, only those to which no new user gets
+	Rows         []*row // before finish is called, only workers that accept no new sessions
 
 	good []*row
-	last *admin.Worker // that was added. It can have an application on several virtual hosts
-	took bool          // new users get to the last one
+	last *admin.Worker // last worker added; it repeats if it has the path on several virtual hosts
+	took bool          // the last worker is already counted in Takes
 }
 
-// groupsOf puts rows into groups, those first to which no new user gets. A worker is in the group of each of its
-// applications that the search means, if they are what it is grouped by.
+// groupRows groups the rows, starting with the groups that accept no new sessions. When grouped by
+// application, a worker appears in the group of each of its applications that matches the search.
 func groupsOf(rows []*row, by string, s *search) (list []*group) {
 	known := map[string]*group{}
 	find := func(name string) *group {
@@ -34,7 +34,9 @@ func groupsOf(rows []*row, by string, s *search) (list []*group) {
 		}
 		return g
 	}
-	var before []*group // of the last worker's applications: the next one mostly has the same in the same order
+	// before caches the groups of the previous worker's applications, because most workers list the
+	// same applications in the same order.
+	var before []*group
 	for _, r := range rows {
 		switch by {
 		case "balancer":
@@ -63,7 +65,7 @@ func groupsOf(rows []*row, by string, s *search) (list []*group) {
 	return list
 }
 
-// add counts a worker, and keeps its row if there is room.
+// add counts a worker and keeps its row unless the group is full.
 func (g *group) add(r *row, takes bool) {
 	again := g.last == r.Worker
 	if !again {
@@ -83,7 +85,8 @@ func (g *group) add(r *row, takes bool) {
 	}
 }
 
-// finish chooses the rows that the group shows. Those of an application say how it is on each worker.
+// finish selects the rows to show. In an application's group, each row shows the status of that
+// application on the worker.
 func (g *group) finish(q *request, by string) {
 	g.Rows = append(g.Rows, g.good...)
 	g.Rows = g.Rows[:min(len(g.Rows), mostOfEach)]
@@ -104,5 +107,5 @@ func (g *group) finish(q *request, by string) {
 	}
 }
 
-// More counts the workers that the group does not show.
+// More returns the number of workers that the group omits.
 func (g *group) More() int { return g.Total - len(g.Rows) }

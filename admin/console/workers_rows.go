@@ -10,39 +10,40 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// row is a worker as the tables show it. One that is refused, or that operators hold while it is away, has a
-// row, too.
+// workerRow is a row of the worker table. Rejected workers and unregistered workers with a drain or
+// hold also have rows.
 type row struct {
 	*admin.Worker
-	Refused  *admin.RefusedWorker // a replica refuses its messages
-	Apps     []app                // those that the reader looks for, the first ones
-	MoreApps int                  // how many there are besides
-	Takes    bool                 // new users get to these applications; without any: to the worker
-	InFlight int64                // requests, on all replicas
+	Refused  *admin.RefusedWorker // set if a replica rejects the worker's messages
+	Apps     []app                // the first applications that match the search
+	MoreApps int                  // number of further matches
+	Takes    bool                 // Apps, or the worker if Apps is empty, accept new sessions
+	InFlight int64                // requests on all replicas
 	Hour     admin.WorkerHour
-	Acts     bool // the reader may drain and hold it
+	Acts     bool // the user may drain and hold the worker
 
 	grade int
 }
 
-// app is an application of a worker.
+// workerApp is an application on a worker.
 type app struct {
 	*admin.Context
-	Takes bool // new users get there
+	Takes bool // it accepts new sessions
 }
 
 func appOf(w *admin.Worker, c *admin.Context) app { return app{c, w.Usable && c.Effective == enabled} }
 
-// enabled is the status of a context that takes all requests.
+// enabled is the status of a context that accepts all requests.
 const enabled = "ENABLED"
 
-// States of a row that is no registered worker.
+// Statuses of rows for workers that are not registered.
 const (
 	away    = "away"
 	refused = "refused"
 )
 
-// registered lists the workers at the moment that is looked at. Other pages have the same list: it must stay as it is.
+// listWorkers returns the workers at the point in time being viewed. The list is shared between
+// requests and must not be modified.
 func (q *request) registered() (admin.Workers, error) {
 	if q.At != "" {
 		return q.WorkersAt(q.At)
@@ -50,10 +51,10 @@ func (q *request) registered() (admin.Workers, error) {
 	return q.Workers(), nil
 }
 
-// Acts says whether the page has buttons that drain and hold.
+// Acts reports whether the page shows the drain and hold buttons.
 func (q *request) Acts() bool { return q.At == "" && q.May("drain") }
 
-// rows are those of all workers in a list.
+// workerRows returns a row for every worker in list.
 func (q *request) rows(list *admin.Workers) []*row {
 	rows := make([]*row, 0, len(list.Workers)+len(list.Away)+len(list.Refused))
 	hours := q.hours()
@@ -99,7 +100,7 @@ func (q *request) rows(list *admin.Workers) []*row {
 	return rows
 }
 
-// hours is what all replicas have seen of the workers in the last hour. The past has none.
+// workerTraffic returns the last hour's traffic by worker, or nil in a historical view.
 func (q *request) hours() map[string]admin.WorkerHour {
 	if q.At != "" {
 		return nil
@@ -107,7 +108,7 @@ func (q *request) hours() map[string]admin.WorkerHour {
 	return q.Traffic(q.Context()).Workers
 }
 
-// setGrade says how good the state is, as an index of Class.
+// setGrade rates the worker's health from 0 (bad) to 2 (good).
 func (r *row) setGrade() {
 	switch {
 	case slices.Contains([]string{"down", "unreachable", refused}, r.Status):
@@ -119,18 +120,18 @@ func (r *row) setGrade() {
 	}
 }
 
-// Class is the style of the state.
+// Class returns the CSS class for the worker's status.
 func (r *row) Class() string { return [...]string{"bad", "some", "good"}[r.grade] }
 
-// Registered says whether it is a worker that is registered at that moment.
+// Registered reports whether the worker is registered at the point in time being viewed.
 func (r *row) Registered() bool { return r.Status != away && r.Status != refused }
 
-// Title is the name, also of a worker without one.
+// Title returns the worker's name, or a placeholder if it has none.
 func (r *row) Title() string { return cmp.Or(r.Route, "(unnamed)") }
 
-// From is who has registered the worker: its address, or the name of who has added it.
+// From returns the address from which the worker registered, or the user who added a static worker.
 func (r *row) From() string {
-	if _, name, found := strings.Cut(r.Source, ":"); found && r.Fixed { // cli:ops
+	if _, name, found := strings.Cut(r.Source, ":"); found && r.Fixed { // for example "cli:ops"
 		return name
 	}
 	return r.Source
@@ -146,9 +147,9 @@ func (r *row) Enabled() (n int) {
 	return n
 }
 
-// Where lists the requests in flight on each replica that has some: lb1 3, lb2 1.
+// Where lists the in-flight requests by replica, such as "lb1 3, lb2 1".
 func (r *row) Where() string {
-	if len(r.Reachable) < 2 { // there is one replica
+	if len(r.Reachable) < 2 { // single replica
 		return ""
 	}
 	var list []string

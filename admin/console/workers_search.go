@@ -9,18 +9,19 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// search is what the reader typed to find workers or applications. What begins with a slash, or is an address, is
-// the path of a request: then only the applications count that it means.
+// search is a search for workers or applications. A URL, or text that starts with a slash, is
+// treated as a request path and matches only applications.
 type search struct {
 	Text    string
-	Path    string // "": it is no path
-	Context string // the one application that the path means; "": several or none
+	Path    string // empty if Text is not a path
+	Context string // the application that Path selects; empty if none or several match
 
-	text string // in lower case; "" finds all
-	part bool   // all applications that have the path in their name
+	text string // Text in lower case; empty matches everything
+	part bool   // match every application whose path contains Path
 }
 
-// searchFor reads what was typed. paths are the contexts that there are, also more than once.
+// parseSearch parses the search text. paths yields the existing context paths and can contain
+// duplicates.
 func searchFor(typed string, paths iter.Seq[string]) search {
 	s := search{Text: typed, text: strings.ToLower(strings.TrimSpace(typed))}
 	if s.Path = pathIn(strings.TrimSpace(typed)); s.Path == "" {
@@ -43,10 +44,10 @@ func searchFor(typed string, paths iter.Seq[string]) search {
 	return s
 }
 
-// Lost says that no worker has an application for the path.
+// Lost reports whether the search is a path that no application matches.
 func (s *search) Lost() bool { return s.Path != "" && s.Context == "" && !s.part }
 
-// pathIn returns the path in an address, or in what follows the host in one; "" if it is neither.
+// extractPath returns the path of a URL or request target, or "" if typed is neither.
 func pathIn(typed string) string {
 	if strings.Contains(typed, "://") {
 		u, err := url.Parse(typed)
@@ -64,12 +65,12 @@ func pathIn(typed string) string {
 	return "/" + strings.Trim(typed, "/")
 }
 
-// within says whether a request for a path reaches a context, if there is no longer one.
+// isUnderContext reports whether path lies below the context path.
 func within(path, context string) bool {
 	return context == "/" || strings.HasPrefix(path, context) && len(path) > len(context) && path[len(context)] == '/'
 }
 
-// app says whether an application is meant.
+// matchesApp reports whether an application matches the search.
 func (s *search) app(c *admin.Context) bool {
 	switch {
 	case s.Path == "":
@@ -80,17 +81,19 @@ func (s *search) app(c *admin.Context) bool {
 	return c.Path == s.Context
 }
 
-// has says whether a text has a part, which is in lower case.
+// containsLower reports whether s contains part, ignoring case. part must be in lower case.
 func has(s, part string) bool { return strings.Contains(strings.ToLower(s), part) }
 
-// worker says whether a worker is meant by a name that it has, and not by one of its applications.
+// matchesWorker reports whether the search matches the worker's own attributes, as opposed to its
+// applications.
 func (s *search) worker(w *admin.Worker) bool {
 	return s.Path == "" && (has(w.Route, s.text) || has(w.Address(), s.text) || has(w.Domain, s.text) || has(w.Balancer, s.text) ||
 		has(w.Status, s.text) || has(w.Source, s.text))
 }
 
-// host says whether a host name of an application is meant. before is the application before it, mostly on the same
-// virtual host.
+// matchesHost reports whether the search matches an alias of c. before is the previous context, or
+// nil. If it is on the same virtual host, the aliases have already been checked and matchesHost
+// returns false.
 func (s *search) host(c, before *admin.Context) bool {
 	if s.Path != "" || before != nil && sameHosts(c, before) {
 		return false
@@ -103,22 +106,24 @@ func (s *search) host(c, before *admin.Context) bool {
 	return false
 }
 
-// sameHosts says whether two contexts of one worker are on the same virtual host. They have the same list then.
+// sameHosts reports whether two contexts of one worker are on the same virtual host, in which case
+// they share their alias slice.
 func sameHosts(a, b *admin.Context) bool {
 	return len(a.Aliases) == len(b.Aliases) && (len(a.Aliases) == 0 || &a.Aliases[0] == &b.Aliases[0])
 }
 
-// mostApps is how many applications a row names.
+// maxAppsPerRow is the number of matching applications that a row lists.
 const mostApps = 3
 
-// keeps says whether a row is found.
+// matchesRow reports whether a row matches the search.
 func (s *search) keeps(r *row) bool {
 	return s.text == "" || s.worker(r.Worker) || s.apps(r) ||
 		r.Refused != nil && has(r.Refused.Source+" "+r.Refused.Why, s.text) ||
 		slices.ContainsFunc(r.Missing, func(m admin.Missing) bool { return has(m.String(), s.text) })
 }
 
-// apps notes in a row which applications are meant, and says whether there are any, or a host that is meant.
+// collectApps stores the matching applications in r and reports whether any application or host
+// name matches.
 func (s *search) apps(r *row) bool {
 	hosted, takes := false, false
 	for i := range r.Contexts {

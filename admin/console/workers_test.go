@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// shop has four workers. /shop is on all but w4, and no new user gets there.
+// shopWorkers returns four workers. All but w4 run /shop, and none accepts new sessions for it.
 func shop() admin.Workers {
 	since := time.Date(2026, 11, 24, 21, 12, 0, 0, time.UTC)
 	hosts := []string{"shop.example"}
@@ -63,7 +63,7 @@ func startShop(t *testing.T, change func(*Config)) served {
 
 var tag = regexp.MustCompile(`<[^>]*>`)
 
-// read gets a page, and returns its main part as a reader sees it, with "|" between cells.
+// fetchPageText returns the visible text of a page's main element, with "|" between table cells.
 func read(t *testing.T, url string) string {
 	t.Helper()
 	code, body := get(t, url)
@@ -77,7 +77,7 @@ func read(t *testing.T, url string) string {
 	return strings.Join(strings.Fields(html.UnescapeString(tag.ReplaceAllString(body, " "))), " ")
 }
 
-// wants compares a page with texts that it must have, in this order.
+// assertInOrder fails the test unless the page contains the texts in the given order.
 func wants(t *testing.T, page string, texts ...string) {
 	t.Helper()
 	rest := page
@@ -91,7 +91,7 @@ func wants(t *testing.T, page string, texts ...string) {
 	}
 }
 
-// Who types /shop sees which workers have it, and why each gets nothing.
+// A search for /shop lists the workers that run it and why each one receives no traffic.
 func TestWhyShopIsDown(t *testing.T) {
 	base := startShop(t, nil).URL
 	for _, asked := range []string{"/shop", "/shop/cart?id=1", "http://shop.example/shop;jsessionid=1.w1"} {
@@ -124,14 +124,14 @@ func TestWorkersFound(t *testing.T) {
 	base := startShop(t, nil).URL
 	names := regexp.MustCompile(`data-key="([^"]+)"`)
 	for query, want := range map[string]string{
-		"":                      "w1 w6 w5 w2 w4 w10", // the worst first
+		"":                      "w1 w6 w5 w2 w4 w10", // least healthy first
 		"sort=name":             "w1 w2 w4 w5 w6 w10",
 		"sort=requests":         "w4 w1 w2 w5 w6 w10",
 		"sort=nonsense":         "w1 w6 w5 w2 w4 w10",
 		"q=green":               "w4 w10",
 		"q=SHOP.example":        "w1 w2 w4 w10",
 		"q=its+address":         "w6",
-		"q=ap":                  "w4 w10", // /api
+		"q=ap":                  "w4 w10", // matches /api
 		"state=off":             "w1 w6 w5",
 		"state=held":            "w5 w2",
 		"q=/shop&state=off":     "w1 w2 w10",
@@ -203,7 +203,8 @@ func TestWorkerPage(t *testing.T) {
 	wants(t, read(t, odd+html.UnescapeString(link[1])), "a/b?c#d%20", "unreachable")
 }
 
-// The menu says where a worker's page belongs. Browsers take some names for folders.
+// A worker's page belongs to the Workers menu entry. Names that browsers treat as dot segments go
+// in the query.
 func TestWorkerAddress(t *testing.T) {
 	q := &request{}
 	for name, want := range map[string]string{"w1": "/workers/w1", "a/../b": "/workers/a%2F..%2Fb", "..": "/workers/-?route=.."} {
@@ -229,7 +230,7 @@ func TestApplications(t *testing.T) {
 	wants(t, read(t, base+"/applications?q=zzz"), "No applications match the search.")
 }
 
-// An application that is held on all workers can be released where it stands.
+// An application that is held on all workers has a release button in its row.
 func TestHeldApplication(t *testing.T) {
 	list := admin.Workers{
 		Applications: []admin.Intent{{Context: "/api", Alias: "b.example", Hold: admin.Hold{Mode: "hold", By: "ops", AllWorkers: true}}},
@@ -243,7 +244,7 @@ func TestHeldApplication(t *testing.T) {
 	}
 }
 
-// crowd has many workers that run the same.
+// identicalWorkers returns many workers that run the same applications.
 func crowd(workers, contexts int) admin.Workers {
 	list := admin.Workers{}
 	hosts := []string{"default-host", "localhost"}
@@ -258,7 +259,7 @@ func crowd(workers, contexts int) admin.Workers {
 	return list
 }
 
-// A page of many workers stays small.
+// Pages stay small with many workers.
 func TestManyWorkers(t *testing.T) {
 	many := crowd(1000, 50)
 	base := startShop(t, func(c *Config) { c.Workers = func() admin.Workers { return many } }).URL
@@ -271,7 +272,7 @@ func TestManyWorkers(t *testing.T) {
 	wants(t, read(t, base+"/workers?page=20&sort=name"), "app-999", "Previous 951–1,000 of 1,000")
 }
 
-// An open page is made once a second.
+// An open page is rendered once per second.
 func BenchmarkPages(b *testing.B) {
 	many := crowd(1000, 50)
 	c := New(Config{Status: cluster, Headline: func(*admin.Status) string { return "" }, Workers: func() admin.Workers { return many }, Traffic: func(context.Context) admin.Hour { return admin.Hour{} }})
@@ -290,7 +291,7 @@ func BenchmarkPages(b *testing.B) {
 	}
 }
 
-// Whatever workers, operators and readers write, it stays text.
+// All text from workers, operators and the query is escaped.
 func TestHostileWorkers(t *testing.T) {
 	const evil = `"><script>alert(1)</script>'/..`
 	hold := &admin.Hold{Mode: "hold", By: evil, Reason: evil}
