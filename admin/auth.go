@@ -38,7 +38,7 @@ const (
 )
 
 // roleRank orders the roles. A role includes all permissions of the lower roles.
-var rank = map[string]int{roleView: 1, roleDrain: 2, roleAdmin: 3}
+var roleRank = map[string]int{roleView: 1, roleDrain: 2, roleAdmin: 3}
 
 // userHeader carries the user name in requests from the command line. A web page cannot make a
 // browser send a header that starts with Sec-, so requests with this header are exempt from the
@@ -80,35 +80,35 @@ type authorizer func(w http.ResponseWriter, r *http.Request, role string) (calle
 func (s *Server) authorize(w http.ResponseWriter, r *http.Request, role string) (caller, bool) {
 	change := changesState(r)
 	marked := r.Header.Get("X-Quorate-Request") == "1"
-	if foreign(r) {
-		refuse(w, http.StatusForbidden, "forbidden", "cross-site requests are not allowed")
+	if isCrossSiteFetch(r) {
+		writeError(w, http.StatusForbidden, "forbidden", "cross-site requests are not allowed")
 		return caller{}, false
 	}
 	if s.tokens.Load() != nil {
 		c, ok := s.authorizeToken(w, r, role)
 		// Browsers also send the Basic password on behalf of other sites.
 		if _, bearer := bearerToken(r); ok && change && !marked && !bearer {
-			refuse(w, http.StatusForbidden, "forbidden", "a request that changes state with Basic authentication requires the header X-Quorate-Request: 1")
+			writeError(w, http.StatusForbidden, "forbidden", "a request that changes state with Basic authentication requires the header X-Quorate-Request: 1")
 			return caller{}, false
 		}
 		return c, ok
 	}
 	switch user := r.Header.Get(userHeader); {
 	case change && !marked:
-		refuse(w, http.StatusForbidden, "forbidden", "a request that changes state requires the header X-Quorate-Request: 1")
+		writeError(w, http.StatusForbidden, "forbidden", "a request that changes state requires the header X-Quorate-Request: 1")
 		return caller{}, false
 	case user != "":
 		return caller{name: user, role: roleAdmin}, true
-	case (change || role == roleAdmin || s.loopback()) && !s.checkHost(w, r):
+	case (change || role == roleAdmin || s.listensOnLoopback()) && !s.checkHost(w, r):
 		return caller{}, false
 	}
-	return caller{name: cmp.Or(typedName(r), remoteHost(r)), role: roleAdmin}, true
+	return caller{name: cmp.Or(consoleUserName(r), remoteHost(r)), role: roleAdmin}, true
 }
 
 // authorizeBrowser is the authorizer of the console. It makes a browser prompt for a missing token.
 func (s *Server) authorizeBrowser(w http.ResponseWriter, r *http.Request, role string) (caller, bool) {
 	if s.tokens.Load() != nil {
-		w.Header().Set("WWW-Authenticate", basic)
+		w.Header().Set("WWW-Authenticate", basicChallenge)
 	}
 	c, ok := s.authorize(w, r, role)
 	if ok {
@@ -119,10 +119,10 @@ func (s *Server) authorizeBrowser(w http.ResponseWriter, r *http.Request, role s
 
 // authorizeToken is an authorizer that checks only the token. Tokens must be configured.
 func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, role string) (caller, bool) {
-	token, sent := credential(r)
+	token, sent := requestToken(r)
 	why := "the supplied token is not listed in admin.tokens_file"
-	switch t := s.find(token); {
-	case t != nil && sent && rank[t.Role] >= rank[role]:
+	switch t := s.lookupToken(token); {
+	case t != nil && sent && roleRank[t.Role] >= roleRank[role]:
 		return caller{name: t.Name, role: t.Role, hasToken: true}, true
 	case t != nil && sent:
 		why = "token " + t.Name + " has the " + t.Role + " role in admin.tokens_file"
@@ -130,7 +130,7 @@ func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, role str
 		why = "no token was supplied"
 	}
 	w.Header().Add("WWW-Authenticate", "Bearer")
-	refuse(w, http.StatusUnauthorized, "unauthorized", "a token with the "+role+" role is required: "+why)
+	writeError(w, http.StatusUnauthorized, "unauthorized", "a token with the "+role+" role is required: "+why)
 	return caller{}, false
 }
 
@@ -144,10 +144,10 @@ func (s *Server) stillAuthorized(w http.ResponseWriter, r *http.Request, role st
 // checkHost protects against DNS rebinding. If the Host header could belong to another site, it
 // writes an error response and returns false.
 func (s *Server) checkHost(w http.ResponseWriter, r *http.Request) bool {
-	if s.ours(r.Host) {
+	if s.isOwnHost(r.Host) {
 		return true
 	}
-	refuse(w, http.StatusMisdirectedRequest, "asked by a name",
+	writeError(w, http.StatusMisdirectedRequest, "asked by a name",
 		"the Host header "+quote(r.Host)+" is rejected to prevent DNS rebinding: use an IP address or localhost, or set admin.tokens_file")
 	return false
 }
@@ -159,12 +159,12 @@ func remoteHost(r *http.Request) string {
 
 // isCrossSiteFetch reports whether a page on another site issued the request. Following a link from
 // another site does not count. Only browsers send the Sec-Fetch headers.
-func foreign(r *http.Request) bool {
+func isCrossSiteFetch(r *http.Request) bool {
 	site, mode := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Sec-Fetch-Mode")
 	return (site == "cross-site" || site == "same-site") && mode != "" && mode != "navigate"
 }
 
-func (s *Server) loopback() bool {
+func (s *Server) listensOnLoopback() bool {
 	a, err := netip.ParseAddrPort(s.listener.Addr().String())
 	return err == nil && a.Addr().Unmap().IsLoopback()
 }
@@ -172,7 +172,7 @@ func (s *Server) loopback() bool {
 // isOwnHost reports whether a Host header can only refer to this replica. An attacker can make any
 // other name resolve to this address, and a browser would then treat the attacker's pages and ours
 // as the same origin.
-func (s *Server) ours(host string) bool {
+func (s *Server) isOwnHost(host string) bool {
 	name := host
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		name = h
@@ -180,13 +180,13 @@ func (s *Server) ours(host string) bool {
 	if _, err := netip.ParseAddr(strings.Trim(name, "[]")); err == nil || strings.EqualFold(name, "localhost") {
 		return true
 	}
-	own, _, err := net.SplitHostPort(s.c.Address)
+	own, _, err := net.SplitHostPort(s.cfg.Address)
 	return err == nil && own != "" && strings.EqualFold(name, own)
 }
 
 // requestToken returns the token of a request. Browsers cannot send bearer tokens automatically, so
 // the token is also accepted as the Basic authentication password.
-func credential(r *http.Request) (token string, ok bool) {
+func requestToken(r *http.Request) (token string, ok bool) {
 	if token, ok = bearerToken(r); !ok {
 		_, token, ok = r.BasicAuth()
 	}
@@ -203,15 +203,15 @@ func bearerToken(r *http.Request) (token string, ok bool) {
 }
 
 // basicChallenge is the WWW-Authenticate value that makes a browser prompt for a password.
-const basic = `Basic realm="quorate", charset="UTF-8"`
+const basicChallenge = `Basic realm="quorate", charset="UTF-8"`
 
 // lookupToken returns the entry for token in the tokens file, or nil if there is none. If the token
 // is listed several times, the highest role wins.
-func (s *Server) find(token string) (found *Token) {
+func (s *Server) lookupToken(token string) (found *Token) {
 	hash := sha256.Sum256([]byte(token))
 	all := *s.tokens.Load()
 	for i := range all {
-		if subtle.ConstantTimeCompare(all[i].Hash[:], hash[:]) == 1 && (found == nil || rank[all[i].Role] > rank[found.Role]) {
+		if subtle.ConstantTimeCompare(all[i].Hash[:], hash[:]) == 1 && (found == nil || roleRank[all[i].Role] > roleRank[found.Role]) {
 			found = &all[i]
 		}
 	}
@@ -220,38 +220,38 @@ func (s *Server) find(token string) (found *Token) {
 
 // errTokenRevoked is the cause with which a request is canceled when its token is removed or
 // demoted. Some responses, such as event streams, last for hours.
-var errTokenOver = errors.New("the token is no longer valid")
+var errTokenRevoked = errors.New("the token is no longer valid")
 
 // activeRequest is an in-flight request that carries a token.
-type answering struct {
-	w     http.ResponseWriter
-	token string
-	rank  int // rank of the token's role when the request arrived
-	end   context.CancelCauseFunc
+type activeRequest struct {
+	w      http.ResponseWriter
+	token  string
+	rank   int // rank of the token's role when the request arrived
+	cancel context.CancelCauseFunc
 }
 
 // cancelOnRevoke wraps next so that the request context is canceled when the request's token is
 // revoked.
-func (s *Server) whileValid(next http.Handler) http.Handler {
+func (s *Server) cancelOnRevoke(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		token, ok := credential(r)
+		token, ok := requestToken(r)
 		if !ok || s.tokens.Load() == nil {
 			next.ServeHTTP(w, r)
 			return
 		}
 		ctx, end := context.WithCancelCause(r.Context())
-		a := &answering{w: w, token: token, end: end}
+		a := &activeRequest{w: w, token: token, cancel: end}
 		defer end(nil)
-		s.answers.Lock()
-		if t := s.find(token); t != nil {
-			a.rank = rank[t.Role]
+		s.active.Lock()
+		if t := s.lookupToken(token); t != nil {
+			a.rank = roleRank[t.Role]
 		}
-		s.answers.open[a] = true
-		s.answers.Unlock()
+		s.active.open[a] = true
+		s.active.Unlock()
 		defer func() {
-			s.answers.Lock()
-			defer s.answers.Unlock()
-			delete(s.answers.open, a)
+			s.active.Lock()
+			defer s.active.Unlock()
+			delete(s.active.open, a)
 		}()
 		next.ServeHTTP(w, r.WithContext(ctx))
 	})
@@ -259,10 +259,10 @@ func (s *Server) whileValid(next http.Handler) http.Handler {
 
 // cancelRevoked cancels the in-flight requests whose tokens were removed or demoted. s.active must
 // be locked.
-func (s *Server) endOthers() {
-	for a := range s.answers.open {
-		if t := s.find(a.token); a.rank > 0 && (t == nil || rank[t.Role] < a.rank) {
-			a.end(errTokenOver)
+func (s *Server) cancelRevoked() {
+	for a := range s.active.open {
+		if t := s.lookupToken(a.token); a.rank > 0 && (t == nil || roleRank[t.Role] < a.rank) {
+			a.cancel(errTokenRevoked)
 			// The deadline also interrupts a write to a slow client.
 			_ = http.NewResponseController(a.w).SetWriteDeadline(time.Now().Add(5 * time.Second))
 		}

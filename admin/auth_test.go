@@ -21,10 +21,10 @@ func tokenOf(name, role string) Token {
 }
 
 // A long-running response ends when its token is removed or demoted. Other responses continue.
-func TestLongAnswersEndWithTheirToken(t *testing.T) {
-	f := newFarm(t)
-	s := run(t, func(c *Config) {
-		f.operate(c)
+func TestRevokedTokenCancelsLongResponses(t *testing.T) {
+	f := newFakeCluster(t)
+	s := runServer(t, func(c *Config) {
+		f.wireOperations(c)
 		c.Operate.Drained = func(_ context.Context, r fsm.JVMRoute, _ fsm.Path) Drain { return Drain{Route: string(r), InFlight: 1} }
 		c.Tokens = []Token{tokenOf("gone", "drain"), tokenOf("lowered", "admin"), tokenOf("kept", "drain")}
 		c.Events = func(ctx context.Context, _ Since) (iter.Seq[Event], error) {
@@ -51,7 +51,7 @@ func TestLongAnswersEndWithTheirToken(t *testing.T) {
 	watch("kept")
 	drained := make(chan int, 1)
 	go func() {
-		code, _ := tell(t, "POST", url+"/api/v1/workers/app-1/drain", `{"timeout":60}`, "Authorization", "Bearer gone")
+		code, _ := sendChange(t, "POST", url+"/api/v1/workers/app-1/drain", `{"timeout":60}`, "Authorization", "Bearer gone")
 		drained <- code
 	}()
 	for len(f.commands()) == 0 { // the drain request is waiting once its command is logged
@@ -69,9 +69,9 @@ func TestLongAnswersEndWithTheirToken(t *testing.T) {
 		t.Errorf("the drain was answered with %d", code)
 	}
 	open := func() int {
-		s.answers.Lock()
-		defer s.answers.Unlock()
-		return len(s.answers.open)
+		s.active.Lock()
+		defer s.active.Unlock()
+		return len(s.active.open)
 	}
 	for end := time.Now().Add(20 * time.Second); open() > 1 && time.Now().Before(end); time.Sleep(time.Millisecond) {
 	}
@@ -81,30 +81,30 @@ func TestLongAnswersEndWithTheirToken(t *testing.T) {
 }
 
 // An authorization error names the required role and the setting that grants it.
-func TestRefusalsSayWhatToSet(t *testing.T) {
-	url := start(t, func(c *Config) { c.Tokens = []Token{tokenOf("ops", "view")} })
+func TestAuthErrorsNameTheSetting(t *testing.T) {
+	url := startServer(t, func(c *Config) { c.Tokens = []Token{tokenOf("ops", "view")} })
 	for token, want := range map[string]string{
 		"":      "a token with the admin role is required: no token was supplied",
 		"wrong": "a token with the admin role is required: the supplied token is not listed in admin.tokens_file",
 		"ops":   "a token with the admin role is required: token ops has the view role in admin.tokens_file",
 	} {
-		if code, body := ask(t, "GET", url+"/api/v1/backup", token); code != 401 || !strings.Contains(body, `"`+want+`"`) {
+		if code, body := requestWithToken(t, "GET", url+"/api/v1/backup", token); code != 401 || !strings.Contains(body, `"`+want+`"`) {
 			t.Errorf("%q: %d %s", token, code, body)
 		}
 	}
-	url = start(t, func(c *Config) { c.Allowed = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")} })
-	if _, body := ask(t, "GET", url+"/api/v1/status", ""); !strings.Contains(body, "127.0.0.1 is not allowed by admin.allowed_cidrs") {
+	url = startServer(t, func(c *Config) { c.Allowed = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")} })
+	if _, body := requestWithToken(t, "GET", url+"/api/v1/status", ""); !strings.Contains(body, "127.0.0.1 is not allowed by admin.allowed_cidrs") {
 		t.Errorf("%s", body)
 	}
 
-	f := newFarm(t)
-	url = f.operated(t, nil) + "/api/v1/workers/app-1/hold"
+	f := newFakeCluster(t)
+	url = f.startAPI(t, nil) + "/api/v1/workers/app-1/hold"
 	for body, want := range map[string]string{
 		`{"reason":"a\nb"}`: "the reason must be one line without control characters",
 		`{"reason":"` + strings.Repeat("x", 1025) + `"}`:   "the reason is 1025 bytes long; the limit is 1024 bytes",
 		`{"reason":"` + strings.Repeat("x", 64<<10) + `"}`: "the request body exceeds this endpoint's limit of 64 KiB",
 	} {
-		if code, got := tell(t, "POST", url, body, "X-Quorate-Request", "1"); code != 400 || got["detail"] != want {
+		if code, got := sendChange(t, "POST", url, body, "X-Quorate-Request", "1"); code != 400 || got["detail"] != want {
 			t.Errorf("%d %v, want %s", code, got, want)
 		}
 	}
@@ -115,9 +115,9 @@ func TestRefusalsSayWhatToSet(t *testing.T) {
 
 // Browsers send the Basic password on cross-site requests too, so a change also requires the header
 // that only the console's own script can send.
-func TestBrowsersWithTokens(t *testing.T) {
-	f := newFarm(t)
-	url := f.operated(t, func(c *Config) {
+func TestBasicAuthResistsCrossSiteRequests(t *testing.T) {
+	f := newFakeCluster(t)
+	url := f.startAPI(t, func(c *Config) {
 		c.Tokens = []Token{tokenOf("ops", "drain"), tokenOf("guest", "view")}
 		c.Console = map[string]http.Handler{"GET /{$}": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			name, role := UserOf(r)
@@ -150,14 +150,14 @@ func TestBrowsersWithTokens(t *testing.T) {
 		"an old browser":                {"ops", nil, 403},
 		"the console, without the role": {"guest", []string{"Sec-Fetch-Site", "same-origin", "Sec-Fetch-Mode", "cors", "X-Quorate-Request", "1"}, 401},
 	} {
-		if code, got := tell(t, "POST", hold, "{}", append(c.header, "Authorization", password(c.token))...); code != c.code {
+		if code, got := sendChange(t, "POST", hold, "{}", append(c.header, "Authorization", password(c.token))...); code != c.code {
 			t.Errorf("%s: %d %v, want %d", what, code, got, c.code)
 		}
 	}
 	if len(f.commands()) != 0 {
 		t.Errorf("changed: %v", f.commands())
 	}
-	if code, got := tell(t, "POST", hold, "{}", "Authorization", password("ops"), "X-Quorate-Request", "1"); code != 200 || len(f.commands()) != 1 || f.commands()[0].By != "ops" {
+	if code, got := sendChange(t, "POST", hold, "{}", "Authorization", password("ops"), "X-Quorate-Request", "1"); code != 200 || len(f.commands()) != 1 || f.commands()[0].By != "ops" {
 		t.Errorf("the console: %d %v, %v", code, got, f.commands())
 	}
 
@@ -175,12 +175,12 @@ func TestBrowsersWithTokens(t *testing.T) {
 }
 
 // Without the console, / redirects to the manager page or to the status.
-func TestWithoutConsole(t *testing.T) {
-	f := newFarm(t)
-	if a := get(t, start(t, func(c *Config) { c.Manager = f.manager() })+"/"); !strings.Contains(a.body, "quorate/0.1.0") {
+func TestRootWithoutConsoleShowsFallbackPage(t *testing.T) {
+	f := newFakeCluster(t)
+	if a := get(t, startServer(t, func(c *Config) { c.Manager = f.managerConfig() })+"/"); !strings.Contains(a.body, "quorate/0.1.0") {
 		t.Errorf("not the manager page: %d %s", a.code, a.body)
 	}
-	if a := get(t, start(t, nil)+"/"); !strings.Contains(a.body, `"problems"`) {
+	if a := get(t, startServer(t, nil)+"/"); !strings.Contains(a.body, `"problems"`) {
 		t.Errorf("not the status: %d %s", a.code, a.body)
 	}
 }

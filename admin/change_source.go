@@ -13,7 +13,7 @@ import (
 const consoleHeader = "X-Quorate-Console"
 
 // changeSource returns the source that the history records for a change, such as "cli:ops".
-func sourceOf(r *http.Request, who string) string {
+func changeSource(r *http.Request, who string) string {
 	if _, there := r.Header[consoleHeader]; there {
 		return "console:" + who
 	}
@@ -25,10 +25,10 @@ func sourceOf(r *http.Request, who string) string {
 
 // consoleUserName returns the name that the console user entered, or "" if it is missing or cannot
 // be stored in the Raft log.
-func typedName(r *http.Request) string {
-	const most = 100 // bytes
+func consoleUserName(r *http.Request) string {
+	const limit = 100 // bytes
 	name, err := url.PathUnescape(r.Header.Get(consoleHeader))
-	if err != nil || len(name) > most || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
+	if err != nil || len(name) > limit || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
 		return ""
 	}
 	return strings.TrimSpace(name)

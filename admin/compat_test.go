@@ -8,9 +8,9 @@ import (
 )
 
 // Changes still work if the Config has only the callbacks of the first release.
-func TestFuncsOfTheFirstRelease(t *testing.T) {
-	f := newFarm(t)
-	url := f.operated(t, func(c *Config) {
+func TestFirstReleaseCallbacksSuffice(t *testing.T) {
+	f := newFakeCluster(t)
+	url := f.startAPI(t, func(c *Config) {
 		o := &c.Operate
 		o.Doubts, o.Unconfirmed, o.Unmet, o.Fixed = nil, nil, nil, Fixed{}
 		o.Settle = func(_ []byte, now *fsm.Settings) (*fsm.Settings, []SettingChange, error) {
@@ -20,16 +20,16 @@ func TestFuncsOfTheFirstRelease(t *testing.T) {
 		}
 		o.Drained = func(context.Context, fsm.JVMRoute, fsm.Path) Drain { return Drain{} }
 	})
-	if code, got := tell(t, "POST", url+"/api/v1/settings", `{"shared": {"no_context_status": 410}}`, "X-Quorate-Request", "1"); code != 200 || got["index"] != 7.0 {
+	if code, got := sendChange(t, "POST", url+"/api/v1/settings", `{"shared": {"no_context_status": 410}}`, "X-Quorate-Request", "1"); code != 200 || got["index"] != 7.0 {
 		t.Errorf("settings: %d %v", code, got)
 	}
 	if now := f.state().Settings().NoContextStatus; now != 410 {
 		t.Errorf("the state has %d", now)
 	}
-	if code, got := tell(t, "DELETE", url+"/api/v1/workers/app-1", "", "X-Quorate-Request", "1"); code != 200 {
+	if code, got := sendChange(t, "DELETE", url+"/api/v1/workers/app-1", "", "X-Quorate-Request", "1"); code != 200 {
 		t.Errorf("remove: %d %v", code, got)
 	}
-	if code, got := tell(t, "GET", url+"/api/v1/traffic", ""); code != 200 {
+	if code, got := sendChange(t, "GET", url+"/api/v1/traffic", ""); code != 200 {
 		t.Errorf("traffic: %d %v", code, got)
 	}
 }

@@ -66,16 +66,16 @@ type Drain struct {
 }
 
 // commandTimeout bounds a command including its reads. It equals the limit for MCMP messages.
-const budget = 5 * time.Second
+const commandTimeout = 5 * time.Second
 
 // defaultDrainIdle is the default for changeRequest.Idle.
-const drainIdle = 60 * time.Second
+const defaultDrainIdle = 60 * time.Second
 
 // intents maps the actions in the URL to their operations.
 var intents = map[string]fsm.Op{"drain": fsm.OpDrain, "hold": fsm.OpHold, "release": fsm.OpRelease}
 
 // changeRequest is the request body of a drain, hold or release. Durations are in seconds.
-type wish struct {
+type changeRequest struct {
 	Context string  `json:"context"`
 	Alias   string  `json:"alias"`
 	Reason  string  `json:"reason"`
@@ -89,7 +89,7 @@ const maxWait = 1_000_000_000
 
 // validate returns an InvalidRequestError for values that would otherwise be ignored, resulting in
 // a different change than intended.
-func (q *wish) check() error {
+func (q *changeRequest) validate() error {
 	switch {
 	case q.Alias != "" && q.Context == "":
 		return Wrong{Field: "context", Err: errors.New("alias requires a context")}
@@ -103,38 +103,38 @@ func (q *wish) check() error {
 
 // handleIntent serves POST /api/v1/workers/{route}/{drain|hold|release} and the corresponding
 // routes under /api/v1/contexts.
-func (s *Server) intend(w http.ResponseWriter, r *http.Request) {
+func (s *Server) handleIntent(w http.ResponseWriter, r *http.Request) {
 	op, ok := intents[r.PathValue("intent")]
 	if !ok {
-		refuse(w, http.StatusNotFound, "not found", "unknown worker action: must be drain, hold or release")
+		writeError(w, http.StatusNotFound, "not found", "unknown worker action: must be drain, hold or release")
 		return
 	}
 	dry, who := isDryRun(r), callerOf(r).name
-	var q wish
-	if !decodeBody(w, r, &q) || !listable(w, q.Reason) {
+	var q changeRequest
+	if !decodeBody(w, r, &q) || !checkReason(w, q.Reason) {
 		return
 	}
-	if err := q.check(); err != nil {
-		badRequest(w, err)
+	if err := q.validate(); err != nil {
+		writeBadRequest(w, err)
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), budget)
+	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
 	defer cancel()
-	st, ok := s.read(ctx, w)
+	st, ok := s.readState(ctx, w)
 	if !ok {
 		return
 	}
-	route := shown(st, r.PathValue("route"))
-	if !s.knows(w, st, route, op, &q) {
+	route := resolveRoute(st, r.PathValue("route"))
+	if !s.checkTarget(w, st, route, op, &q) {
 		return
 	}
 	if dry {
-		now := s.c.Operate.Drained(r.Context(), route, fsm.Path(q.Context))
+		now := s.cfg.Operate.Drained(r.Context(), route, fsm.Path(q.Context))
 		if op != fsm.OpRelease {
-			list := s.c.Workers()
+			list := s.cfg.Workers()
 			now.Unserved = list.Without(string(route), q.Context, q.Alias)
 		}
-		answer(w, http.StatusOK, now)
+		writeJSON(w, http.StatusOK, now)
 		return
 	}
 	if i := st.Intent(route); i != nil && q.Reason == "" && q.Context == "" && op != fsm.OpRelease {
@@ -144,11 +144,11 @@ func (s *Server) intend(w http.ResponseWriter, r *http.Request) {
 	commands := []fsm.Command{{Op: op, Route: route, Alias: q.Alias, Context: fsm.Path(q.Context)}}
 	switch {
 	case route == "":
-		commands[0] = wishForAll(st, op, &q)
+		commands[0] = appCommand(st, op, &q)
 	case q.Context == "":
-		commands = whole(st, route, op)
+		commands = workerCommands(st, route, op)
 	}
-	if _, ok := s.propose(ctx, w, r, who, q.Reason, commands); !ok {
+	if _, ok := s.proposeAll(ctx, w, r, who, q.Reason, commands); !ok {
 		return
 	}
 	if op == fsm.OpDrain && q.Timeout > 0 {
@@ -159,20 +159,20 @@ func (s *Server) intend(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	answer(w, http.StatusOK, s.c.Operate.Drained(r.Context(), route, fsm.Path(q.Context)))
+	writeJSON(w, http.StatusOK, s.cfg.Operate.Drained(r.Context(), route, fsm.Path(q.Context)))
 }
 
 // awaitDrained blocks until the worker is drained or q.Timeout expires.
-func (s *Server) awaitDrained(ctx context.Context, r fsm.JVMRoute, q *wish) {
-	ctx, cancel := context.WithTimeout(ctx, seconds(q.Timeout))
+func (s *Server) awaitDrained(ctx context.Context, r fsm.JVMRoute, q *changeRequest) {
+	ctx, cancel := context.WithTimeout(ctx, secondsToDuration(q.Timeout))
 	defer cancel()
-	idle := drainIdle
+	idle := defaultDrainIdle
 	if q.Idle > 0 {
-		idle = seconds(q.Idle)
+		idle = secondsToDuration(q.Idle)
 	}
 	look := time.NewTicker(time.Second)
 	defer look.Stop()
-	for !s.c.Operate.Drained(ctx, r, fsm.Path(q.Context)).Over(idle) {
+	for !s.cfg.Operate.Drained(ctx, r, fsm.Path(q.Context)).Over(idle) {
 		select {
 		case <-look.C:
 		case <-ctx.Done():
@@ -187,14 +187,16 @@ const DrainedAfter = time.Minute
 
 // Over reports whether the drain is complete: no request is in flight, and the last one completed
 // at least idle ago.
-func (d Drain) Over(idle time.Duration) bool { return d.InFlight == 0 && seconds(d.Idle) >= idle }
+func (d Drain) Over(idle time.Duration) bool {
+	return d.InFlight == 0 && secondsToDuration(d.Idle) >= idle
+}
 
-func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
+func secondsToDuration(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
 // resolveRoute maps a worker name as it appears in JSON to the actual route. Workers registered by
 // the first release can have names that are not valid UTF-8, and JSON shows each invalid byte as
 // U+FFFD.
-func shown(st *fsm.State, name string) fsm.JVMRoute {
+func resolveRoute(st *fsm.State, name string) fsm.JVMRoute {
 	if strings.ContainsRune(name, utf8.RuneError) && st.Node(fsm.JVMRoute(name)) == nil {
 		for _, n := range st.Nodes() {
 			if string([]rune(n.Route)) == name {
@@ -207,12 +209,12 @@ func shown(st *fsm.State, name string) fsm.JVMRoute {
 
 // checkTarget reports whether the worker and context of a change exist. If not, it writes the error
 // response.
-func (s *Server) knows(w http.ResponseWriter, st *fsm.State, r fsm.JVMRoute, op fsm.Op, q *wish) bool {
+func (s *Server) checkTarget(w http.ResponseWriter, st *fsm.State, r fsm.JVMRoute, op fsm.Op, q *changeRequest) bool {
 	if r == "" {
-		return allows(w, st, q)
+		return checkAppChange(w, st, q)
 	}
 	if q.Page != "" {
-		refuseField(w, http.StatusBadRequest, "bad request", "a maintenance page can be set only when an application is drained or put on hold on all workers", "page")
+		writeFieldError(w, http.StatusBadRequest, "bad request", "a maintenance page can be set only when an application is drained or put on hold on all workers", "page")
 		return false
 	}
 	n := st.Node(r)
@@ -220,27 +222,27 @@ func (s *Server) knows(w http.ResponseWriter, st *fsm.State, r fsm.JVMRoute, op 
 		if op == fsm.OpRelease && st.Intent(r) != nil {
 			return true // a hold outlives its worker and can still be released
 		}
-		refuseField(w, http.StatusNotFound, "not found", "no worker "+quote(string(r))+"; "+ThereAre("no workers are registered", routes(st)), "route")
+		writeFieldError(w, http.StatusNotFound, "not found", "no worker "+quote(string(r))+"; "+ThereAre("no workers are registered", workerNames(st)), "route")
 		return false
 	}
 	if q.Context != "" && op != fsm.OpRelease && n.Context(q.Alias, fsm.Path(q.Context)) == nil {
-		refuseField(w, http.StatusNotFound, "not found", string(r)+" has no context "+quote(q.Context)+"; "+ThereAre("the worker has no applications", paths(n)), "context")
+		writeFieldError(w, http.StatusNotFound, "not found", string(r)+" has no context "+quote(q.Context)+"; "+ThereAre("the worker has no applications", contextPaths(n)), "context")
 		return false
 	}
 	return true
 }
 
 // handleDrainStatus serves GET /api/v1/workers/{route}/drain and GET /api/v1/contexts/drain.
-func (s *Server) drained(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), budget)
+func (s *Server) handleDrainStatus(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
 	defer cancel()
-	q := wish{Context: r.URL.Query().Get("context")}
-	st, ok := s.read(ctx, w)
+	q := changeRequest{Context: r.URL.Query().Get("context")}
+	st, ok := s.readState(ctx, w)
 	if !ok {
 		return
 	}
-	if route := shown(st, r.PathValue("route")); s.knows(w, st, route, fsm.OpDrain, &q) {
-		answer(w, http.StatusOK, s.c.Operate.Drained(ctx, route, fsm.Path(q.Context)))
+	if route := resolveRoute(st, r.PathValue("route")); s.checkTarget(w, st, route, fsm.OpDrain, &q) {
+		writeJSON(w, http.StatusOK, s.cfg.Operate.Drained(ctx, route, fsm.Path(q.Context)))
 	}
 }
 
@@ -258,59 +260,59 @@ func readReason(w http.ResponseWriter, r *http.Request) (reason string, ok bool)
 	var q struct {
 		Reason string `json:"reason"`
 	}
-	ok = decodeBody(w, r, &q) && listable(w, q.Reason)
+	ok = decodeBody(w, r, &q) && checkReason(w, q.Reason)
 	return q.Reason, ok
 }
 
 // handleRemoveWorker serves DELETE /api/v1/workers/{route}. A worker that is still running
 // re-registers automatically.
-func (s *Server) drop(w http.ResponseWriter, r *http.Request) {
+func (s *Server) handleRemoveWorker(w http.ResponseWriter, r *http.Request) {
 	dry, who := isDryRun(r), callerOf(r).name
 	reason, ok := readReason(w, r)
 	if !ok {
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), budget)
+	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
 	defer cancel()
-	st, ok := s.read(ctx, w)
+	st, ok := s.readState(ctx, w)
 	if !ok {
 		return
 	}
-	route := shown(st, r.PathValue("route"))
-	if !s.knows(w, st, route, fsm.OpDrop, &wish{}) {
+	route := resolveRoute(st, r.PathValue("route"))
+	if !s.checkTarget(w, st, route, fsm.OpDrop, &changeRequest{}) {
 		return
 	}
 	if dry {
-		list := s.c.Workers()
-		answer(w, http.StatusOK, Dropped{Route: string(route), Unconfirmed: []string{}, Unserved: list.Without(string(route), "", "")})
+		list := s.cfg.Workers()
+		writeJSON(w, http.StatusOK, Dropped{Route: string(route), Unconfirmed: []string{}, Unserved: list.Without(string(route), "", "")})
 		return
 	}
-	if index, ok := s.propose(ctx, w, r, who, reason, []fsm.Command{{Op: fsm.OpDrop, Route: route}}); ok {
-		answer(w, http.StatusOK, Dropped{Index: index, Route: string(route), Unconfirmed: s.c.Operate.Unconfirmed(r.Context(), index)})
+	if index, ok := s.proposeAll(ctx, w, r, who, reason, []fsm.Command{{Op: fsm.OpDrop, Route: route}}); ok {
+		writeJSON(w, http.StatusOK, Dropped{Index: index, Route: string(route), Unconfirmed: s.cfg.Operate.Unconfirmed(r.Context(), index)})
 	}
 }
 
-func (s *Server) read(ctx context.Context, w http.ResponseWriter) (*fsm.State, bool) {
-	st, _, err := s.c.Operate.Read(ctx)
+func (s *Server) readState(ctx context.Context, w http.ResponseWriter) (*fsm.State, bool) {
+	st, _, err := s.cfg.Operate.Read(ctx)
 	if err != nil {
-		refuse(w, http.StatusServiceUnavailable, "not available", err.Error())
+		writeError(w, http.StatusServiceUnavailable, "not available", err.Error())
 	}
 	return st, err == nil
 }
 
 // proposeAll appends an operator's commands to the Raft log in order and returns the index of the
 // last one. If a command fails, it writes the error response and returns false.
-func (s *Server) propose(ctx context.Context, w http.ResponseWriter, r *http.Request, who, reason string, commands []fsm.Command) (index uint64, ok bool) {
+func (s *Server) proposeAll(ctx context.Context, w http.ResponseWriter, r *http.Request, who, reason string, commands []fsm.Command) (index uint64, ok bool) {
 	for _, c := range commands {
-		c.Origin, c.Replica, c.Source = fsm.FromOperator, s.c.Operate.Replica, sourceOf(r, who)
+		c.Origin, c.Replica, c.Source = fsm.FromOperator, s.cfg.Operate.Replica, changeSource(r, who)
 		c.By, c.Reason = who, reason
-		res, at, err := s.c.Operate.Propose(ctx, c)
+		res, at, err := s.cfg.Operate.Propose(ctx, c)
 		switch {
 		case err != nil:
-			refuse(w, http.StatusServiceUnavailable, "not agreed", err.Error())
+			writeError(w, http.StatusServiceUnavailable, "not agreed", err.Error())
 			return 0, false
 		case res.Code != fsm.OK:
-			refuse(w, http.StatusConflict, "refused", res.Mess)
+			writeError(w, http.StatusConflict, "refused", res.Mess)
 			return 0, false
 		}
 		index = at
@@ -318,7 +320,7 @@ func (s *Server) propose(ctx context.Context, w http.ResponseWriter, r *http.Req
 	return index, true
 }
 
-func routes(st *fsm.State) (names []string) {
+func workerNames(st *fsm.State) (names []string) {
 	for _, n := range st.Nodes() {
 		if n.Removed == 0 {
 			names = append(names, string(n.Route))
@@ -328,7 +330,7 @@ func routes(st *fsm.State) (names []string) {
 	return names
 }
 
-func paths(n *fsm.Node) (names []string) {
+func contextPaths(n *fsm.Node) (names []string) {
 	for i := range n.VHosts {
 		for _, c := range n.VHosts[i].Contexts {
 			names = append(names, string(c.Path))
@@ -341,12 +343,12 @@ func paths(n *fsm.Node) (names []string) {
 // ThereAre formats the known names for a "not found" error message. It returns none if the list is
 // empty.
 func ThereAre(none string, names []string) string {
-	const most = 10
+	const limit = 10
 	switch {
 	case len(names) == 0:
 		return none
-	case len(names) > most:
-		return "known names: " + strings.Join(names[:most], ", ") + " and more"
+	case len(names) > limit:
+		return "known names: " + strings.Join(names[:limit], ", ") + " and more"
 	}
 	return "known names: " + strings.Join(names, ", ")
 }
@@ -358,12 +360,12 @@ const maxReason = 1024
 
 // checkReason reports whether reason is a single line within the length limit. If not, it writes a
 // 400 response.
-func listable(w http.ResponseWriter, reason string) bool {
+func checkReason(w http.ResponseWriter, reason string) bool {
 	switch {
 	case len(reason) > maxReason:
-		refuseField(w, http.StatusBadRequest, "bad request", fmt.Sprintf("the reason is %d bytes long; the limit is %d bytes", len(reason), maxReason), "reason")
+		writeFieldError(w, http.StatusBadRequest, "bad request", fmt.Sprintf("the reason is %d bytes long; the limit is %d bytes", len(reason), maxReason), "reason")
 	case strings.ContainsFunc(reason, unicode.IsControl):
-		refuseField(w, http.StatusBadRequest, "bad request", "the reason must be one line without control characters", "reason")
+		writeFieldError(w, http.StatusBadRequest, "bad request", "the reason must be one line without control characters", "reason")
 	default:
 		return true
 	}

@@ -13,14 +13,14 @@ import (
 
 // checkAppChange reports whether a change to an application on all workers is valid. If not, it
 // writes the error response.
-func allows(w http.ResponseWriter, st *fsm.State, q *wish) bool {
+func checkAppChange(w http.ResponseWriter, st *fsm.State, q *changeRequest) bool {
 	switch {
 	case len(q.Context) == 0 || q.Context[0] != '/':
-		refuseField(w, http.StatusBadRequest, "bad request", "context is "+quote(q.Context)+": a context path must start with a slash", "context")
+		writeFieldError(w, http.StatusBadRequest, "bad request", "context is "+quote(q.Context)+": a context path must start with a slash", "context")
 	case len(q.Page) > fsm.MaxPage:
-		refuseField(w, http.StatusBadRequest, "bad request", "the maintenance page is "+strconv.Itoa(len(q.Page))+" bytes long; the limit is "+strconv.Itoa(fsm.MaxPage)+" bytes", "page")
+		writeFieldError(w, http.StatusBadRequest, "bad request", "the maintenance page is "+strconv.Itoa(len(q.Page))+" bytes long; the limit is "+strconv.Itoa(fsm.MaxPage)+" bytes", "page")
 	case st.Schema() < 3:
-		refuse(w, http.StatusConflict, "refused", "an application cannot be drained or put on hold on all workers until every replica has been upgraded to this version of quorate")
+		writeError(w, http.StatusConflict, "refused", "an application cannot be drained or put on hold on all workers until every replica has been upgraded to this version of quorate")
 	default:
 		return true
 	}
@@ -29,7 +29,7 @@ func allows(w http.ResponseWriter, st *fsm.State, q *wish) bool {
 
 // appCommand builds the command for a request that checkAppChange has accepted. An omitted reason
 // or page keeps its current value, because the request may repeat a drain or follow it with a hold.
-func wishForAll(st *fsm.State, op fsm.Op, q *wish) fsm.Command {
+func appCommand(st *fsm.State, op fsm.Op, q *changeRequest) fsm.Command {
 	c := fsm.Command{Op: op, Alias: q.Alias, Context: fsm.Path(q.Context)}
 	if op == fsm.OpRelease {
 		return c

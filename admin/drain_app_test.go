@@ -8,18 +8,18 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-func TestApplicationsOnAllWorkers(t *testing.T) {
-	f := newFarm(t)
-	base := f.operated(t, nil)
+func TestHoldApplicationOnAllWorkers(t *testing.T) {
+	f := newFakeCluster(t)
+	base := f.startAPI(t, nil)
 	change := func(path, body string) (int, map[string]any) {
 		t.Helper()
-		return tell(t, "POST", base+path, body, "X-Quorate-Request", "1", userHeader, "ops")
+		return sendChange(t, "POST", base+path, body, "X-Quorate-Request", "1", userHeader, "ops")
 	}
 	const hold, release = "/api/v1/contexts/hold", "/api/v1/contexts/release"
 	if code, got := change(hold, `{"context":"/shop"}`); code != http.StatusConflict || !strings.Contains(got["detail"].(string), "until every replica has been upgraded") {
 		t.Errorf("while there is an older replica: %d %v", code, got)
 	}
-	f.must(t, fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
+	f.mustApply(t, fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
 	for _, c := range []struct {
 		path, body string
 		code       int
@@ -46,14 +46,14 @@ func TestApplicationsOnAllWorkers(t *testing.T) {
 	// The manager page shows who set the hold, and cannot release it for a single worker.
 	n := f.state().Node("app-1")
 	c := n.Context("", "/shop")
-	if got := note(n, c); !strings.HasPrefix(got, "put on hold by ops at ") || !strings.HasSuffix(got, ", on all workers") {
+	if got := statusNote(n, c); !strings.HasPrefix(got, "put on hold by ops at ") || !strings.HasSuffix(got, ", on all workers") {
 		t.Error(got)
 	}
-	if got := stays(n, c); got == nil || !strings.HasSuffix(got.mess, "quorate release --context /shop") {
+	if got := checkCanEnable(n, c); got == nil || !strings.HasSuffix(got.mess, "quorate release --context /shop") {
 		t.Error(got)
 	}
 
-	if code, got := tell(t, "GET", base+"/api/v1/contexts/drain?context=/shop", ""); code != 200 || got["context"] != "/shop" || got["route"] != "" {
+	if code, got := sendChange(t, "GET", base+"/api/v1/contexts/drain?context=/shop", ""); code != 200 || got["context"] != "/shop" || got["route"] != "" {
 		t.Errorf("%d %v", code, got)
 	}
 	if code, _ := change(release, `{"context":"/shop"}`); code != 200 || len(f.state().AppHolds()) != 1 || f.state().Node("app-1").Context("", "/shop").Hold.Mode != fsm.HoldNone {

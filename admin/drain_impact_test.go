@@ -10,7 +10,7 @@ import (
 )
 
 // Workers.Without lists the applications that no other worker serves.
-func TestWithout(t *testing.T) {
+func TestWithoutListsUnservedApplications(t *testing.T) {
 	on := func(path, host string) Context {
 		return Context{Path: path, Aliases: []string{host}, Status: "ENABLED", Effective: "ENABLED"}
 	}
@@ -46,9 +46,9 @@ func TestWithout(t *testing.T) {
 }
 
 // A dry run reports the impact of a change and requires only the view role.
-func TestTriedChange(t *testing.T) {
-	f := newFarm(t)
-	url := f.operated(t, func(c *Config) {
+func TestDryRunReportsImpact(t *testing.T) {
+	f := newFakeCluster(t)
+	url := f.startAPI(t, func(c *Config) {
 		c.Workers = func() Workers {
 			return Workers{Workers: []Worker{{Route: "app-1", Usable: true, Contexts: []Context{{Path: "/shop", Status: "ENABLED", Effective: "ENABLED"}}}}}
 		}
@@ -59,21 +59,21 @@ func TestTriedChange(t *testing.T) {
 		{"POST", "/release", "<nil>"},
 		{"DELETE", "", "[/shop]"},
 	} {
-		code, got := tell(t, c.method, url+c.path+"?dry_run=true", "", "X-Quorate-Request", "1")
+		code, got := sendChange(t, c.method, url+c.path+"?dry_run=true", "", "X-Quorate-Request", "1")
 		if code != 200 || fmt.Sprint(got["unserved"]) != c.want || len(f.commands()) > 0 {
 			t.Errorf("%s %s: %d %v, made %v", c.method, c.path, code, got, f.commands())
 		}
 	}
-	if code, _ := tell(t, "POST", url+"/stop?dry_run=true", "", "X-Quorate-Request", "1"); code != 404 {
+	if code, _ := sendChange(t, "POST", url+"/stop?dry_run=true", "", "X-Quorate-Request", "1"); code != 404 {
 		t.Errorf("an unknown change: %d", code)
 	}
 }
 
 // The history records the user, and whether a change came from the API, the command line or the
 // console.
-func TestSourceOfChanges(t *testing.T) {
-	f := newFarm(t)
-	url := f.operated(t, nil) + "/api/v1/workers/app-1/drain"
+func TestChangeSourceIsRecorded(t *testing.T) {
+	f := newFakeCluster(t)
+	url := f.startAPI(t, nil) + "/api/v1/workers/app-1/drain"
 	for _, c := range []struct {
 		header     []string
 		by, source string
@@ -85,7 +85,7 @@ func TestSourceOfChanges(t *testing.T) {
 		{[]string{consoleHeader, "a%0Ab"}, "127.0.0.1", "console:127.0.0.1"},
 		{[]string{consoleHeader, strings.Repeat("x", 101)}, "127.0.0.1", "console:127.0.0.1"},
 	} {
-		if code, got := tell(t, "POST", url, `{"reason":"x"}`, append(c.header, "X-Quorate-Request", "1")...); code != 200 {
+		if code, got := sendChange(t, "POST", url, `{"reason":"x"}`, append(c.header, "X-Quorate-Request", "1")...); code != 200 {
 			t.Errorf("%q: %d %v", c.header, code, got)
 		}
 		if last := f.commands()[len(f.commands())-1]; last.By != c.by || last.Source != c.source {
@@ -95,20 +95,20 @@ func TestSourceOfChanges(t *testing.T) {
 }
 
 // With tokens, the history records the token name and ignores the name that the user entered.
-func TestSourceWithToken(t *testing.T) {
-	f := newFarm(t)
-	url := f.operated(t, func(c *Config) {
+func TestChangeSourceUsesTokenName(t *testing.T) {
+	f := newFakeCluster(t)
+	url := f.startAPI(t, func(c *Config) {
 		c.Tokens = []Token{{Name: "ops", Role: "drain", Hash: sha256.Sum256([]byte("secret"))}}
 	})
-	code, got := tell(t, "POST", url+"/api/v1/workers/app-1/drain", "", "Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(":secret")),
+	code, got := sendChange(t, "POST", url+"/api/v1/workers/app-1/drain", "", "Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(":secret")),
 		"X-Quorate-Request", "1", consoleHeader, "somebody%20else")
 	if code != 200 || f.commands()[0].By != "ops" || f.commands()[0].Source != "console:ops" {
 		t.Errorf("%d %v, made %+v", code, got, f.commands())
 	}
 }
 
-func TestSharedKeys(t *testing.T) {
-	url := start(t, func(c *Config) {
+func TestGetSettingsReturnsSharedKeys(t *testing.T) {
+	url := startServer(t, func(c *Config) {
 		c.Settings = func(at string) (SharedKeys, error) {
 			if at == "never" {
 				return SharedKeys{}, Wrong{Field: "at", Err: errors.New("no moment")}
@@ -117,13 +117,13 @@ func TestSharedKeys(t *testing.T) {
 		}
 	}) + "/api/v1/settings"
 	const want = `{"index":7,"keys":[{"key":"shared.voters","value":"3","default":"auto","takes":"auto or 1, 3, 5, 7","meaning":"Replicas that vote"}]}` + "\n"
-	if code, body := ask(t, "GET", url, ""); code != 200 || body != want {
+	if code, body := requestWithToken(t, "GET", url, ""); code != 200 || body != want {
 		t.Errorf("%d %s", code, body)
 	}
-	if code, body := ask(t, "GET", url+"?at=never", ""); code != 400 || !strings.Contains(body, `"field":"at"`) {
+	if code, body := requestWithToken(t, "GET", url+"?at=never", ""); code != 400 || !strings.Contains(body, `"field":"at"`) {
 		t.Errorf("%d %s", code, body)
 	}
-	if code, _ := ask(t, "GET", start(t, nil)+"/api/v1/settings", ""); code != 404 {
+	if code, _ := requestWithToken(t, "GET", startServer(t, nil)+"/api/v1/settings", ""); code != 404 {
 		t.Errorf("without shared keys: %d", code)
 	}
 }

@@ -15,10 +15,10 @@ import (
 )
 
 // startAPI starts a server that applies its changes to f, and returns its URL.
-func (f *farm) operated(t *testing.T, change func(*Config)) string {
+func (f *fakeCluster) startAPI(t *testing.T, change func(*Config)) string {
 	t.Helper()
-	return start(t, func(c *Config) {
-		f.operate(c)
+	return startServer(t, func(c *Config) {
+		f.wireOperations(c)
 		if change != nil {
 			change(c)
 		}
@@ -26,7 +26,7 @@ func (f *farm) operated(t *testing.T, change func(*Config)) string {
 }
 
 // wireOperations makes a server apply its changes to f. Workers count as idle from this call on.
-func (f *farm) operate(c *Config) {
+func (f *fakeCluster) wireOperations(c *Config) {
 	began := time.Now()
 	c.Operate = Operate{
 		Replica: "lb1",
@@ -45,7 +45,7 @@ func (f *farm) operate(c *Config) {
 
 // sendChange sends a request with the given body and header pairs, and returns the status code and
 // the decoded response.
-func tell(t *testing.T, method, url, body string, header ...string) (int, map[string]any) {
+func sendChange(t *testing.T, method, url, body string, header ...string) (int, map[string]any) {
 	t.Helper()
 	r, err := http.NewRequest(method, url, strings.NewReader(body))
 	if err != nil {
@@ -69,9 +69,9 @@ func tell(t *testing.T, method, url, body string, header ...string) (int, map[st
 	return resp.StatusCode, got
 }
 
-func TestOperatorsChanges(t *testing.T) {
-	f := newFarm(t)
-	url := f.operated(t, nil) + "/api/v1/workers/"
+func TestWorkerChangesProposeCommands(t *testing.T) {
+	f := newFakeCluster(t)
+	url := f.startAPI(t, nil) + "/api/v1/workers/"
 	for _, c := range []struct {
 		method, path, body string
 		code               int
@@ -94,7 +94,7 @@ func TestOperatorsChanges(t *testing.T) {
 		{"POST", "app-1/drain", `drain`, 400, "", "", 0, ""},
 	} {
 		before := len(f.commands())
-		code, got := tell(t, c.method, url+c.path, c.body, "X-Quorate-Request", "1", userHeader, "ops")
+		code, got := sendChange(t, c.method, url+c.path, c.body, "X-Quorate-Request", "1", userHeader, "ops")
 		if code != c.code || c.detail != "" && got["detail"] != c.detail || c.code != 200 && got["field"] != c.field {
 			t.Errorf("%s %s %s: %d %v", c.method, c.path, c.body, code, got)
 		}
@@ -115,31 +115,31 @@ func TestOperatorsChanges(t *testing.T) {
 		}
 	}
 	f.down = errors.New("no leader")
-	if code, got := tell(t, "POST", url+"app-1/drain", "", "X-Quorate-Request", "1"); code != 503 || got["detail"] != "no leader" {
+	if code, got := sendChange(t, "POST", url+"app-1/drain", "", "X-Quorate-Request", "1"); code != 503 || got["detail"] != "no leader" {
 		t.Errorf("without a leader: %d %v", code, got)
 	}
 }
 
 // With a timeout, the response is delayed until the drain completes.
-func TestDrainWaits(t *testing.T) {
-	url := newFarm(t).operated(t, nil) + "/api/v1/workers/app-1/drain"
-	_, got := tell(t, "POST", url, `{"timeout":30,"idle":0.3}`, "X-Quorate-Request", "1")
+func TestDrainWaitsUntilIdle(t *testing.T) {
+	url := newFakeCluster(t).startAPI(t, nil) + "/api/v1/workers/app-1/drain"
+	_, got := sendChange(t, "POST", url, `{"timeout":30,"idle":0.3}`, "X-Quorate-Request", "1")
 	if idle := got["idle"].(float64); idle < 0.3 || idle > 20 {
 		t.Errorf("idle for %v s, want 0.3 or little more", idle)
 	}
 	began := time.Now()
-	_, got = tell(t, "POST", url, `{"timeout":0.2,"idle":1000}`, "X-Quorate-Request", "1")
+	_, got = sendChange(t, "POST", url, `{"timeout":0.2,"idle":1000}`, "X-Quorate-Request", "1")
 	if took := time.Since(began); took < 200*time.Millisecond || got["route"] != "app-1" {
 		t.Errorf("%v after %s", got, took)
 	}
 }
 
 // Without tokens, other sites must not be able to abuse an operator's browser.
-func TestBrowsersServeNoOtherSite(t *testing.T) {
-	f := newFarm(t)
+func TestCrossSiteRequestsAreRejected(t *testing.T) {
+	f := newFakeCluster(t)
 	wide := func(c *Config) { c.Address = "0.0.0.0:0" }
-	loop := f.operated(t, nil)
-	open := strings.Replace(f.operated(t, wide), "[::]", "127.0.0.1", 1)
+	loop := f.startAPI(t, nil)
+	open := strings.Replace(f.startAPI(t, wide), "[::]", "127.0.0.1", 1)
 	const change, look = "/api/v1/workers/app-1/drain", "/api/v1/workers"
 	for _, c := range []struct {
 		what, method, url string
@@ -157,19 +157,19 @@ func TestBrowsersServeNoOtherSite(t *testing.T) {
 		{"a change by rebinding, open listener", "POST", open + change, []string{"Host", "evil.example:7302", "X-Quorate-Request", "1"}, 421},
 		{"Prometheus by name, open listener", "GET", open + look, []string{"Host", "lb1:7302"}, 200},
 	} {
-		if code, got := tell(t, c.method, c.url, "", c.header...); code != c.code {
+		if code, got := sendChange(t, c.method, c.url, "", c.header...); code != c.code {
 			t.Errorf("%s: %d %v, want %d", c.what, code, got, c.code)
 		}
 	}
 }
 
-func TestRolesOfChanges(t *testing.T) {
-	f := newFarm(t)
+func TestChangesRequireTheirRole(t *testing.T) {
+	f := newFakeCluster(t)
 	var tokens []Token
 	for _, role := range []string{"view", "drain", "admin"} {
 		tokens = append(tokens, Token{Name: role, Role: role, Hash: sha256.Sum256([]byte(role))})
 	}
-	url := f.operated(t, func(c *Config) { c.Tokens, c.Allowed = tokens, []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} }) + "/api/v1/workers/app-1"
+	url := f.startAPI(t, func(c *Config) { c.Tokens, c.Allowed = tokens, []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} }) + "/api/v1/workers/app-1"
 	for _, c := range []struct {
 		method, path string
 		codes        [3]int // view, drain, admin
@@ -180,7 +180,7 @@ func TestRolesOfChanges(t *testing.T) {
 		{"DELETE", "", [3]int{401, 401, 200}},
 	} {
 		for i, token := range tokens {
-			code, got := tell(t, c.method, url+c.path, "", "Authorization", "Bearer "+token.Name, userHeader, "somebody else")
+			code, got := sendChange(t, c.method, url+c.path, "", "Authorization", "Bearer "+token.Name, userHeader, "somebody else")
 			if code != c.codes[i] {
 				t.Errorf("%s %s with the role %s: %d %v, want %d", c.method, c.path, token.Role, code, got, c.codes[i])
 			}
@@ -193,16 +193,16 @@ func TestRolesOfChanges(t *testing.T) {
 
 // A worker registered by the first release can have a name that is not valid UTF-8. It can be
 // removed under the name that JSON shows, with replacement characters.
-func TestRemovedAsShown(t *testing.T) {
-	f := newFarm(t)
-	f.must(t, fsm.Command{Op: fsm.OpConfig, Route: "caf\xe9", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.1.9", Port: 80}})
-	url := f.operated(t, nil) + "/api/v1/workers/"
+func TestWorkerWithInvalidUTF8NameCanBeRemoved(t *testing.T) {
+	f := newFakeCluster(t)
+	f.mustApply(t, fsm.Command{Op: fsm.OpConfig, Route: "caf\xe9", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.1.9", Port: 80}})
+	url := f.startAPI(t, nil) + "/api/v1/workers/"
 	for _, method := range []string{"drain", "release"} {
-		if code, got := tell(t, "POST", url+"caf%EF%BF%BD/"+method, "", "X-Quorate-Request", "1"); code != 200 {
+		if code, got := sendChange(t, "POST", url+"caf%EF%BF%BD/"+method, "", "X-Quorate-Request", "1"); code != 200 {
 			t.Errorf("%s: %d %v", method, code, got)
 		}
 	}
-	if code, got := tell(t, "DELETE", url+"caf%EF%BF%BD", "", "X-Quorate-Request", "1"); code != 200 || f.state().Node("caf\xe9").Removed == 0 {
+	if code, got := sendChange(t, "DELETE", url+"caf%EF%BF%BD", "", "X-Quorate-Request", "1"); code != 200 || f.state().Node("caf\xe9").Removed == 0 {
 		t.Errorf("%d %v", code, got)
 	}
 }

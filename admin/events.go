@@ -92,46 +92,46 @@ type Wrong struct {
 func (w Wrong) Error() string { return w.Err.Error() }
 func (w Wrong) Unwrap() error { return w.Err }
 
-func (s *Server) why(w http.ResponseWriter, r *http.Request) {
+func (s *Server) handleWhy(w http.ResponseWriter, r *http.Request) {
 	q, err := ReadQuestion(r.URL.Query())
 	var why Why
 	if err == nil {
-		why, err = s.c.Why(q)
+		why, err = s.cfg.Why(q)
 	}
 	if err != nil {
-		failed(w, "history not readable", err)
+		writeQueryError(w, "history not readable", err)
 		return
 	}
-	answer(w, http.StatusOK, why)
+	writeJSON(w, http.StatusOK, why)
 }
 
 // StreamStops is the comment that terminates an event stream when the replica shuts down.
 const StreamStops = "this replica stops"
 
 // writeQueryError responds with 400 for an InvalidRequestError and with 503 for any other error.
-func failed(w http.ResponseWriter, what string, err error) {
+func writeQueryError(w http.ResponseWriter, what string, err error) {
 	if _, wrong := errors.AsType[Wrong](err); wrong {
-		badRequest(w, err)
+		writeBadRequest(w, err)
 		return
 	}
 	if first := EarliestMoment(err); first != "" {
-		answer(w, http.StatusServiceUnavailable, map[string]string{"error": what, "detail": err.Error(), "earliest": first})
+		writeJSON(w, http.StatusServiceUnavailable, map[string]string{"error": what, "detail": err.Error(), "earliest": first})
 		return
 	}
-	refuse(w, http.StatusServiceUnavailable, what, err.Error())
+	writeError(w, http.StatusServiceUnavailable, what, err.Error())
 }
 
 // handleEvents streams events as they are applied, until the client disconnects or the server shuts
 // down. With follow=false it sends only the existing events.
-func (s *Server) events(w http.ResponseWriter, r *http.Request) {
+func (s *Server) handleEvents(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(s.streams, cancel)()
 
 	q := r.URL.Query()
-	events, err := s.c.Events(ctx, Since{Moment: q.Get("since"), ID: r.Header.Get("Last-Event-ID"), Follow: boolOr(q, "follow", true), Seen: boolOr(q, "seen", false)})
+	events, err := s.cfg.Events(ctx, Since{Moment: q.Get("since"), ID: r.Header.Get("Last-Event-ID"), Follow: boolOr(q, "follow", true), Seen: boolOr(q, "seen", false)})
 	if err != nil {
-		failed(w, "history not readable", err)
+		writeQueryError(w, "history not readable", err)
 		return
 	}
 	// The stream can outlast the server's read timeout.
@@ -172,8 +172,8 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	}
 	// If the server ends the stream, a final comment gives the reason.
 	switch {
-	case context.Cause(r.Context()) == errTokenOver:
-		fmt.Fprintf(w, ": %v\n\n", errTokenOver)
+	case context.Cause(r.Context()) == errTokenRevoked:
+		fmt.Fprintf(w, ": %v\n\n", errTokenRevoked)
 	case s.streams.Err() != nil:
 		fmt.Fprintf(w, ": %s\n\n", StreamStops)
 	}

@@ -13,10 +13,10 @@ import (
 	"time"
 )
 
-func TestEvents(t *testing.T) {
+func TestEventsAreStreamed(t *testing.T) {
 	var asked []Since
 	more := make(chan struct{})
-	url := start(t, func(c *Config) {
+	url := startServer(t, func(c *Config) {
 		c.Events = func(ctx context.Context, since Since) (iter.Seq[Event], error) {
 			if since.Moment == "never" {
 				return nil, Wrong{Field: "since", Err: errors.New("no moment")}
@@ -36,10 +36,10 @@ func TestEvents(t *testing.T) {
 	})
 	const one = "id: 8412.1\ndata: {\"index\":8412,\"term\":0,\"time\":\"1970-01-01T00:00:00Z\",\"replica\":\"\",\"source\":\"\"," +
 		"\"op\":\"STATUS\",\"route\":\"\",\"context\":\"\",\"alias\":\"\",\"detail\":\"load 94 -> -1\",\"hash\":\"\"}\n\n"
-	if code, body := ask(t, "GET", url+"/api/v1/events?since=14:05&follow=false", ""); code != 200 || body != one {
+	if code, body := requestWithToken(t, "GET", url+"/api/v1/events?since=14:05&follow=false", ""); code != 200 || body != one {
 		t.Errorf("%d %q, want %q", code, body, one)
 	}
-	if code, body := ask(t, "GET", url+"/api/v1/events?since=never", ""); code != 400 || body != `{"detail":"no moment","error":"bad request","field":"since"}`+"\n" {
+	if code, body := requestWithToken(t, "GET", url+"/api/v1/events?since=never", ""); code != 400 || body != `{"detail":"no moment","error":"bad request","field":"since"}`+"\n" {
 		t.Errorf("%d %q", code, body)
 	}
 
@@ -80,8 +80,8 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-func TestWhy(t *testing.T) {
-	url := start(t, func(c *Config) {
+func TestWhyReturnsExplanation(t *testing.T) {
+	url := startServer(t, func(c *Config) {
 		c.Why = func(q Question) (Why, error) {
 			if q.At != "" {
 				return Why{}, errors.New("no archive")
@@ -91,16 +91,16 @@ func TestWhy(t *testing.T) {
 		}
 	})
 	const want = `{"index":7,"steps":[{"step":"shop.example","detail":"/a?b=c d=e; f=g"}],"worker":"","status":404}` + "\n"
-	if code, body := ask(t, "GET", url+"/api/v1/why?host=shop.example&path=/a%3fb%3dc&cookie=d=e&cookie=f=g", ""); code != 200 || body != want {
+	if code, body := requestWithToken(t, "GET", url+"/api/v1/why?host=shop.example&path=/a%3fb%3dc&cookie=d=e&cookie=f=g", ""); code != 200 || body != want {
 		t.Errorf("%d %q, want %q", code, body, want)
 	}
-	if code, body := ask(t, "GET", url+"/api/v1/why?at=5", ""); code != 503 || !strings.Contains(body, "no archive") {
+	if code, body := requestWithToken(t, "GET", url+"/api/v1/why?at=5", ""); code != 503 || !strings.Contains(body, "no archive") {
 		t.Errorf("%d %q", code, body)
 	}
 }
 
 // A WhyRequest survives encoding to query parameters and parsing.
-func TestQuestion(t *testing.T) {
+func TestWhyRequestRoundTrips(t *testing.T) {
 	full := Question{Host: "shop.example", Path: "/a?b", Cookies: []string{"c=d", "e=f"}, At: "7", Method: "POST", Client: netip.MustParseAddr("10.0.0.1"),
 		Scheme: "http", Port: 8080, Certificate: true}
 	for _, q := range []Question{{}, full} {

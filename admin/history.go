@@ -88,57 +88,57 @@ type Difference struct {
 }
 
 // handleHistory serves GET /api/v1/history.
-func (s *Server) history(w http.ResponseWriter, r *http.Request) {
-	answerPast(w, r, s.c.History != nil, func(v url.Values) (Past, error) {
-		q, err := readPastQuestion(v)
+func (s *Server) handleHistory(w http.ResponseWriter, r *http.Request) {
+	serveHistorical(w, r, s.cfg.History != nil, func(v url.Values) (Past, error) {
+		q, err := parseHistoryQuery(v)
 		if err != nil {
 			return Past{}, err
 		}
-		return s.c.History(q)
+		return s.cfg.History(q)
 	})
 }
 
 // handleChanges serves GET /api/v1/changes.
-func (s *Server) changes(w http.ResponseWriter, r *http.Request) {
-	answerPast(w, r, s.c.Changes != nil, func(v url.Values) (Changes, error) {
+func (s *Server) handleChanges(w http.ResponseWriter, r *http.Request) {
+	serveHistorical(w, r, s.cfg.Changes != nil, func(v url.Values) (Changes, error) {
 		if v.Get("from") == "" {
 			return Changes{}, Wrong{Field: "from", Err: errors.New("query parameter from is required: the point in time to compare with")}
 		}
-		return s.c.Changes(v.Get("from"), v.Get("to"), boolOr(v, "loads", false))
+		return s.cfg.Changes(v.Get("from"), v.Get("to"), boolOr(v, "loads", false))
 	})
 }
 
 // currentOrHistorical returns a handler that responds with the result of now, or with the result of
 // then if the request has the query parameter "at".
-func nowOrThen[T any](now func() T, then func(moment string) (T, error)) http.HandlerFunc {
+func currentOrHistorical[T any](now func() T, then func(moment string) (T, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if at := r.URL.Query().Get("at"); at != "" {
-			answerPast(w, r, then != nil, func(url.Values) (T, error) { return then(at) })
+			serveHistorical(w, r, then != nil, func(url.Values) (T, error) { return then(at) })
 			return
 		}
-		answer(w, http.StatusOK, now())
+		writeJSON(w, http.StatusOK, now())
 	}
 }
 
 // serveHistorical runs a query against the history and writes the result. It responds with 404 if
 // the server keeps no history.
-func answerPast[T any](w http.ResponseWriter, r *http.Request, known bool, ask func(url.Values) (T, error)) {
+func serveHistorical[T any](w http.ResponseWriter, r *http.Request, known bool, ask func(url.Values) (T, error)) {
 	if !known {
-		refuse(w, http.StatusNotFound, "no history", "this server does not keep a history")
+		writeError(w, http.StatusNotFound, "no history", "this server does not keep a history")
 		return
 	}
 	body, err := ask(r.URL.Query())
 	if err != nil {
-		failed(w, "history not readable", err)
+		writeQueryError(w, "history not readable", err)
 		return
 	}
-	answer(w, http.StatusOK, body)
+	writeJSON(w, http.StatusOK, body)
 }
 
 // MostHappenings is the maximum value of HistoryQuery.Limit.
 const MostHappenings = 1000
 
-func readPastQuestion(v url.Values) (PastQuestion, error) {
+func parseHistoryQuery(v url.Values) (PastQuestion, error) {
 	q := PastQuestion{Until: v.Get("until"), Since: v.Get("since"), About: v.Get("about"), By: v.Get("by"), Loads: boolOr(v, "loads", false)}
 	if !slices.Contains([]string{"", "operator", "worker", "quorate"}, q.By) {
 		return q, Wrong{Field: "by", Err: fmt.Errorf("query parameter by is %q: must be operator, worker or quorate", q.By)}

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-func TestPast(t *testing.T) {
+func TestHistoryEndpointsParseQueries(t *testing.T) {
 	var asked PastQuestion
-	url := start(t, func(c *Config) {
+	url := startServer(t, func(c *Config) {
 		c.History = func(q PastQuestion) (Past, error) {
 			asked = q
 			return Past{Until: Moment{At: "7", Index: 7, Time: time.Unix(0, 0).UTC()}, Events: []Happening{}, Leaders: []Span{}, Lost: []Span{}, Notes: []string{}}, nil
@@ -23,7 +23,7 @@ func TestPast(t *testing.T) {
 		c.StatusAt = func(moment string) (Status, error) { return Status{At: &Moment{At: moment}}, nil }
 	})
 	const none = `{"until":{"at":"7","index":7,"time":"1970-01-01T00:00:00Z"},"events":[],"since":"0001-01-01T00:00:00Z","earlier":"","next":"","leaders":[],"lost":[],"notes":[]}` + "\n"
-	if code, body := ask(t, "GET", url+"/api/v1/history?until=14:05&since=1h&about=/shop&by=operator&loads=true&limit=5", ""); code != 200 || body != none {
+	if code, body := requestWithToken(t, "GET", url+"/api/v1/history?until=14:05&since=1h&about=/shop&by=operator&loads=true&limit=5", ""); code != 200 || body != none {
 		t.Errorf("%d %s", code, body)
 	}
 	if want := (PastQuestion{Until: "14:05", Since: "1h", About: "/shop", By: "operator", Loads: true, Limit: 5}); asked != want {
@@ -36,26 +36,26 @@ func TestPast(t *testing.T) {
 		"/api/v1/changes":            `"field":"from"`,
 		"/api/v1/changes?from=never": `"field":"from"`,
 	} {
-		if code, body := ask(t, "GET", url+path, ""); code != 400 || !strings.Contains(body, want) {
+		if code, body := requestWithToken(t, "GET", url+path, ""); code != 400 || !strings.Contains(body, want) {
 			t.Errorf("%s: %d %s", path, code, body)
 		}
 	}
-	if code, body := ask(t, "GET", url+"/api/v1/changes?from=14:00&to=14:10", ""); code != 200 || !strings.Contains(body, `"at":"14:00"`) || !strings.Contains(body, `"at":"14:10"`) {
+	if code, body := requestWithToken(t, "GET", url+"/api/v1/changes?from=14:00&to=14:10", ""); code != 200 || !strings.Contains(body, `"at":"14:00"`) || !strings.Contains(body, `"at":"14:10"`) {
 		t.Errorf("%d %s", code, body)
 	}
-	if code, body := ask(t, "GET", url+"/api/v1/status?at=812", ""); code != 200 || !strings.Contains(body, `"at":{"at":"812"`) {
+	if code, body := requestWithToken(t, "GET", url+"/api/v1/status?at=812", ""); code != 200 || !strings.Contains(body, `"at":{"at":"812"`) {
 		t.Errorf("%d %s", code, body)
 	}
-	if code, body := ask(t, "GET", url+"/api/v1/status", ""); code != 200 || strings.Contains(body, `"at"`) {
+	if code, body := requestWithToken(t, "GET", url+"/api/v1/status", ""); code != 200 || strings.Contains(body, `"at"`) {
 		t.Errorf("%d %s", code, body)
 	}
 }
 
 // A server without a history responds with 404 and an explanation.
-func TestNoPast(t *testing.T) {
-	url := start(t, nil)
+func TestMissingHistoryIsReported(t *testing.T) {
+	url := startServer(t, nil)
 	for _, path := range []string{"history", "changes?from=7", "status?at=7", "workers?at=7"} {
-		if code, body := ask(t, "GET", url+"/api/v1/"+path, ""); code != 404 || !strings.Contains(body, "does not keep a history") {
+		if code, body := requestWithToken(t, "GET", url+"/api/v1/"+path, ""); code != 404 || !strings.Contains(body, "does not keep a history") {
 			t.Errorf("%s: %d %s", path, code, body)
 		}
 	}

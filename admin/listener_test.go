@@ -41,7 +41,7 @@ func TestServerSurvivesAcceptError(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	if status, body := ask(t, "GET", "http://"+s.Addr().String()+"/health/ready", ""); status != 200 {
+	if status, body := requestWithToken(t, "GET", "http://"+s.Addr().String()+"/health/ready", ""); status != 200 {
 		t.Errorf("%d %s", status, body)
 	}
 }

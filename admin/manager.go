@@ -81,11 +81,11 @@ var (
 // manager serves the manager page.
 type manager struct {
 	Manager
-	s      *Server
-	nonce  string // constant for the lifetime of the process
-	page   *template.Template
-	policy string        // Content-Security-Policy
-	turn   chan struct{} // semaphore held while a response is rendered; see stream
+	s         *Server
+	nonce     string // constant for the lifetime of the process
+	page      *template.Template
+	policy    string        // Content-Security-Policy
+	renderSem chan struct{} // semaphore held while a response is rendered; see stream
 }
 
 func newManager(s *Server, c Manager) *manager {
@@ -93,11 +93,11 @@ func newManager(s *Server, c Manager) *manager {
 	rand.Read(id[:])
 	hash := sha256.Sum256([]byte(managerStyle))
 	return &manager{
-		Manager: c,
-		s:       s,
-		turn:    make(chan struct{}, 1),
-		nonce:   fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:]),
-		page:    template.Must(template.New("page").Funcs(template.FuncMap{"readable": readable}).Parse(managerHTML)),
+		Manager:   c,
+		s:         s,
+		renderSem: make(chan struct{}, 1),
+		nonce:     fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:]),
+		page:      template.Must(template.New("page").Funcs(template.FuncMap{"readable": escapeInvisible}).Parse(managerHTML)),
 		policy: "default-src 'none'; style-src 'sha256-" + base64.StdEncoding.EncodeToString(hash[:]) +
 			"'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
 	}
@@ -105,43 +105,43 @@ func newManager(s *Server, c Manager) *manager {
 
 // ServeHTTP shows the page, and first runs the command in the query if the caller has the role for it.
 func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	m.guard(w.Header())
+	m.setSecurityHeaders(w.Header())
 	q, err := parseQuery(r.URL.RawQuery)
 	if err != nil {
-		m.fail(w, http.StatusBadRequest, "Bad request", err.Error())
+		m.serveError(w, http.StatusBadRequest, "Bad request", err.Error())
 		return
 	}
-	if m.CheckNonce && subtle.ConstantTimeCompare([]byte(q["nonce"]), []byte(m.nonce)) != 1 || elsewhere(r) && q.changes() {
+	if m.CheckNonce && subtle.ConstantTimeCompare([]byte(q["nonce"]), []byte(m.nonce)) != 1 || isCrossSite(r) && q.changesState() {
 		q = query{}
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), budget)
+	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
 	defer cancel()
 
 	switch what := q.command(); {
 	case what == "INFO" || what == "DUMP":
-		m.refresh(w, q)
-		m.show(ctx, w, what, strings.Contains(r.Header.Get("Accept"), "text/xml"))
+		m.setRefresh(w, q)
+		m.serveInfo(ctx, w, what, strings.Contains(r.Header.Get("Accept"), "text/xml"))
 		return
 	case what != "" && r.Method == http.MethodGet: // HEAD must not change state
 		user, ok := m.authorize(w, r, roleFor(what))
 		if !ok {
 			return
 		}
-		if err := m.run(ctx, user.name, q); err != nil {
-			m.s.c.Log.WarnContext(ctx, "message refused", "source", source(user.name), "command", what, "type", err.kind, "error", err)
+		if err := m.execute(ctx, user.name, q); err != nil {
+			m.s.cfg.Log.WarnContext(ctx, "message refused", "source", managerSource(user.name), "command", what, "type", err.kind, "error", err)
 			w.Header().Set("Version", "0.2.1")
 			w.Header().Set("Type", err.kind)
 			w.Header().Set("Mess", err.Error())
-			m.fail(w, http.StatusOK, "Command failed", err.Error())
+			m.serveError(w, http.StatusOK, "Command failed", err.Error())
 			return
 		}
 	}
-	m.refresh(w, q)
-	m.list(ctx, w)
+	m.setRefresh(w, q)
+	m.serveNodes(ctx, w)
 }
 
 // setSecurityHeaders forbids scripts, external resources, framing, caching and the Referer header.
-func (m *manager) guard(h http.Header) {
+func (m *manager) setSecurityHeaders(h http.Header) {
 	h.Set("Content-Security-Policy", m.policy)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("X-Frame-Options", "DENY")
@@ -155,7 +155,7 @@ func (m *manager) authorize(w http.ResponseWriter, r *http.Request, role string)
 	if m.s.tokens.Load() == nil {
 		return caller{name: remoteHost(r), role: roleAdmin}, m.s.checkHost(w, r)
 	}
-	w.Header().Set("WWW-Authenticate", basic)
+	w.Header().Set("WWW-Authenticate", basicChallenge)
 	c, ok := m.s.authorizeToken(w, r, role)
 	if ok {
 		w.Header().Del("WWW-Authenticate")
@@ -165,14 +165,14 @@ func (m *manager) authorize(w http.ResponseWriter, r *http.Request, role string)
 
 // isCrossSite reports whether a link or image on another site triggered the request. Such a request
 // must not change anything, even if check_nonce is off.
-func elsewhere(r *http.Request) bool {
+func isCrossSite(r *http.Request) bool {
 	site := r.Header.Get("Sec-Fetch-Site")
 	return site == "cross-site" || site == "same-site"
 }
 
 // setRefresh sets the Refresh header from the "refresh" parameter. The refresh URL omits the
 // command, which would otherwise run again on every reload.
-func (m *manager) refresh(w http.ResponseWriter, q query) {
+func (m *manager) setRefresh(w http.ResponseWriter, q query) {
 	text, ok := q["refresh"]
 	if !ok {
 		return
@@ -182,57 +182,57 @@ func (m *manager) refresh(w http.ResponseWriter, q query) {
 		seconds = 10
 	}
 	value := strconv.Itoa(seconds)
-	if q.changes() {
-		value += "; url=" + m.link("refresh", value)
+	if q.changesState() {
+		value += "; url=" + m.linkTo("refresh", value)
 	}
 	w.Header().Set("Refresh", value)
 }
 
 // serveInfo responds with exactly the MCMP reply to INFO or DUMP.
-func (m *manager) show(ctx context.Context, w http.ResponseWriter, what string, asXML bool) {
+func (m *manager) serveInfo(ctx context.Context, w http.ResponseWriter, what string, asXML bool) {
 	shown := m.Show(ctx, what, asXML)
 	if shown.Stale {
 		w.Header().Set("Age", strconv.Itoa(int(shown.Age.Seconds())))
 	}
 	if shown.Write == nil {
-		send(w, http.StatusOK, shown.Type, shown.Body)
+		writeBody(w, http.StatusOK, shown.Type, shown.Body)
 		return
 	}
 	m.stream(ctx, w, shown.Type, shown.Write)
 }
 
-func (m *manager) fail(w http.ResponseWriter, code int, title, mess string) {
+func (m *manager) serveError(w http.ResponseWriter, code int, title, mess string) {
 	var b bytes.Buffer
-	if err := m.write(&b, page{Failed: title, Mess: mess, Continue: m.link()}); err != nil {
-		m.s.c.Log.Error("failed to render the manager page", "error", err)
+	if err := m.render(&b, page{Failed: title, Mess: mess, Continue: m.linkTo()}); err != nil {
+		m.s.cfg.Log.Error("failed to render the manager page", "error", err)
 	}
-	send(w, code, htmlType, b.Bytes())
+	writeBody(w, code, htmlType, b.Bytes())
 }
 
-func (m *manager) list(ctx context.Context, w http.ResponseWriter) {
+func (m *manager) serveNodes(ctx context.Context, w http.ResponseWriter) {
 	st, age, err := m.Read(ctx)
 	if err != nil {
-		m.fail(w, http.StatusServiceUnavailable, "Service unavailable", err.Error())
+		m.serveError(w, http.StatusServiceUnavailable, "Service unavailable", err.Error())
 		return
 	}
 	if age > 0 {
 		w.Header().Set("Age", strconv.Itoa(int(age.Seconds())))
 	}
 	m.stream(ctx, w, htmlType, func(out io.Writer) {
-		if err := m.write(out, m.model(st, age)); err != nil {
-			m.s.c.Log.DebugContext(ctx, "failed to send the manager page", "error", err)
+		if err := m.render(out, m.buildPage(st, age)); err != nil {
+			m.s.cfg.Log.DebugContext(ctx, "failed to send the manager page", "error", err)
 		}
 	})
 }
 
 const htmlType = "text/html; charset=utf-8"
 
-func (m *manager) write(w io.Writer, p page) error {
+func (m *manager) render(w io.Writer, p page) error {
 	p.Product, p.Replica, p.Style = "quorate/"+m.Version, m.Replica, template.CSS(managerStyle)
 	return m.page.Execute(w, p)
 }
 
-func send(w http.ResponseWriter, code int, contentType string, body []byte) {
+func writeBody(w http.ResponseWriter, code int, contentType string, body []byte) {
 	w.Header().Set("Content-Type", contentType)
 	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(code)

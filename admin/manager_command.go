@@ -13,21 +13,23 @@ import (
 )
 
 // managerError is a rejected command, expressed as an MCMP error type and message.
-type failure struct {
+type managerError struct {
 	kind string // SYNTAX or MEM
 	mess string // message without the type prefix
 }
 
-func (f *failure) Error() string { return f.kind + ": " + oneLine(f.mess) }
+func (f *managerError) Error() string { return f.kind + ": " + sanitizeHeaderValue(f.mess) }
 
-func syntax(format string, args ...any) *failure {
-	return &failure{"SYNTAX", fmt.Sprintf(format, args...)}
+func syntaxError(format string, args ...any) *managerError {
+	return &managerError{"SYNTAX", fmt.Sprintf(format, args...)}
 }
-func mem(format string, args ...any) *failure { return &failure{"MEM", fmt.Sprintf(format, args...)} }
+func memError(format string, args ...any) *managerError {
+	return &managerError{"MEM", fmt.Sprintf(format, args...)}
+}
 
 // sanitizeHeaderValue replaces control characters with spaces. It is needed because error messages
 // can quote the query.
-func oneLine(s string) string {
+func sanitizeHeaderValue(s string) string {
 	return strings.Map(func(c rune) rune {
 		if c < ' ' || c == 0x7f {
 			return ' '
@@ -46,37 +48,37 @@ func roleFor(command string) string {
 
 // maxConcurrentProposals is the number of commands from one request that are proposed concurrently,
 // which lets the leader batch them into few log entries.
-const atOnce = 16
+const maxConcurrentProposals = 16
 
 // execute proposes the commands that the query requests.
 //
 // They count as operator commands (docs/decisions/0008-operators-intent.md): DISABLE drains, STOP
 // holds and ENABLE releases, and the worker's own messages cannot override them. REMOVE removes a
 // worker, which re-registers if it is still running.
-func (m *manager) run(ctx context.Context, who string, q query) *failure {
+func (m *manager) execute(ctx context.Context, who string, q query) *managerError {
 	if !m.AllowCmd {
-		return syntax("%s is not allowed: admin.manager.allow_cmd is false", q.command())
+		return syntaxError("%s is not allowed: admin.manager.allow_cmd is false", q.command())
 	}
 	st, _, err := m.Read(ctx)
 	if err != nil {
-		return mem("%v", err)
+		return memError("%v", err)
 	}
-	commands, refused := plan(st, q)
+	commands, refused := planCommands(st, q)
 	if refused != nil {
 		return refused
 	}
-	failed := make([]*failure, len(commands))
+	failed := make([]*managerError, len(commands))
 	var g errgroup.Group
-	g.SetLimit(atOnce)
+	g.SetLimit(maxConcurrentProposals)
 	for i, c := range commands {
-		c.Origin, c.Replica, c.Source = fsm.FromOperator, m.Replica, source(who)
+		c.Origin, c.Replica, c.Source = fsm.FromOperator, m.Replica, managerSource(who)
 		c.By, c.Reason = who, "manager page"
 		g.Go(func() error {
 			switch res, err := m.Propose(ctx, c); {
 			case err != nil:
-				failed[i] = mem("%v", err)
+				failed[i] = memError("%v", err)
 			case res.Code != fsm.OK:
-				failed[i] = mem("%s", res.Mess)
+				failed[i] = memError("%s", res.Mess)
 			}
 			return nil
 		})
@@ -91,7 +93,7 @@ func (m *manager) run(ctx context.Context, who string, q query) *failure {
 }
 
 // managerSource returns the source that the history records for a command from the manager page.
-func source(who string) string { return "manager:" + who }
+func managerSource(who string) string { return "manager:" + who }
 
 // operations maps the commands of the manager page to their operations.
 var operations = map[string]fsm.Op{
@@ -102,64 +104,64 @@ var operations = map[string]fsm.Op{
 }
 
 // planCommands translates a query into commands. It has no side effects.
-func plan(st *fsm.State, q query) ([]fsm.Command, *failure) {
+func planCommands(st *fsm.State, q query) ([]fsm.Command, *managerError) {
 	op, ok := operations[q.command()]
 	if !ok {
-		return nil, syntax("Command %q is not supported", q.command())
+		return nil, syntaxError("Command %q is not supported", q.command())
 	}
 	switch strings.ToUpper(q["range"]) {
 	case "NODE":
-		n, refused := named(st, q)
+		n, refused := queriedNode(st, q)
 		if refused != nil {
 			return nil, refused
 		}
-		return whole(st, n.Route, op), nil
+		return workerCommands(st, n.Route, op), nil
 	case "DOMAIN":
-		return domain(st, q, op)
+		return domainCommands(st, q, op)
 	}
-	return contexts(st, q, op)
+	return contextCommands(st, q, op)
 }
 
 // queriedNode returns the node that the JVMRoute parameter specifies.
-func named(st *fsm.State, q query) (*fsm.Node, *failure) {
+func queriedNode(st *fsm.State, q query) (*fsm.Node, *managerError) {
 	r := q["jvmroute"]
 	switch {
 	case r == "":
-		return nil, syntax("JVMRoute can't be empty")
+		return nil, syntaxError("JVMRoute can't be empty")
 	case len(r) > fsm.MaxRoute:
-		return nil, syntax("JVMRoute field too big")
+		return nil, syntaxError("JVMRoute field too big")
 	}
 	if n := st.Node(fsm.JVMRoute(r)); n != nil && n.Removed == 0 {
 		return n, nil
 	}
-	return nil, mem("Can't read node with %q JVMRoute", r)
+	return nil, memError("Can't read node with %q JVMRoute", r)
 }
 
 // domainCommands returns the commands for every node of an LBGroup. An empty name selects the nodes
 // without an LBGroup.
-func domain(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *failure) {
+func domainCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *managerError) {
 	name, given := q["domain"]
 	switch {
 	case !given:
-		return nil, syntax("Mandatory field(s) missing in message: Domain")
+		return nil, syntaxError("Mandatory field(s) missing in message: Domain")
 	case len(name) > fsm.MaxDomain:
-		return nil, syntax("LBGroup field too big")
+		return nil, syntaxError("LBGroup field too big")
 	}
 	var out []fsm.Command
 	for _, n := range st.Nodes() {
 		if n.Removed == 0 && n.Config.Domain == name {
-			out = append(out, whole(st, n.Route, op)...)
+			out = append(out, workerCommands(st, n.Route, op)...)
 		}
 	}
 	if out == nil {
-		return nil, mem("Can't read node with %q LBGroup", name)
+		return nil, memError("Can't read node with %q LBGroup", name)
 	}
 	return out, nil
 }
 
 // workerCommands returns the commands that apply op to an entire worker. A release also releases
 // each of its contexts, because httpd enables them all.
-func whole(st *fsm.State, r fsm.JVMRoute, op fsm.Op) []fsm.Command {
+func workerCommands(st *fsm.State, r fsm.JVMRoute, op fsm.Op) []fsm.Command {
 	out := []fsm.Command{{Op: op, Route: r}}
 	intent := st.Intent(r)
 	if op != fsm.OpRelease || intent == nil {
@@ -176,32 +178,32 @@ func whole(st *fsm.State, r fsm.JVMRoute, op fsm.Op) []fsm.Command {
 }
 
 // contextCommands returns the commands for contexts of one virtual host.
-func contexts(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *failure) {
-	n, refused := named(st, q)
+func contextCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *managerError) {
+	n, refused := queriedNode(st, q)
 	if refused != nil {
 		return nil, refused
 	}
-	aliases, paths := q.list("alias"), q.list("context")
+	aliases, paths := q.splitList("alias"), q.splitList("context")
 	switch {
 	case len(aliases) == 0 && len(paths) == 0:
-		return nil, syntax("No Context and Alias in APP command")
+		return nil, syntaxError("No Context and Alias in APP command")
 	case len(aliases) == 0:
-		return nil, syntax("Context without Alias")
+		return nil, syntaxError("Context without Alias")
 	case len(paths) == 0:
-		return nil, syntax("Alias without Context")
+		return nil, syntaxError("Alias without Context")
 	}
 	var out []fsm.Command
 	for _, p := range paths {
-		h, c := find(n, aliases, fsm.Path(p))
+		h, c := findContext(n, aliases, fsm.Path(p))
 		if c == nil {
-			return nil, mem("Can't read context %q of host alias %q of node %q", p, aliases[0], n.Route)
+			return nil, memError("Can't read context %q of host alias %q of node %q", p, aliases[0], n.Route)
 		}
 		if op == fsm.OpRelease {
-			if refused := stays(n, c); refused != nil {
+			if refused := checkCanEnable(n, c); refused != nil {
 				return nil, refused
 			}
 		}
-		alias := spokenOf(st.Intent(n.Route), h, c.Path)
+		alias := holdAlias(st.Intent(n.Route), h, c.Path)
 		one := fsm.Command{Op: op, Route: n.Route, Alias: alias, Context: c.Path}
 		if op == fsm.OpDrop {
 			one = fsm.Command{Op: fsm.OpRemove, Route: n.Route, Aliases: []string{alias}, Contexts: []fsm.Path{c.Path}}
@@ -213,11 +215,11 @@ func contexts(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *failure) {
 
 // findContext returns the context at path p and its virtual host, using the first alias that has
 // such a context.
-func find(n *fsm.Node, aliases []string, p fsm.Path) (*fsm.VHost, *fsm.Context) {
+func findContext(n *fsm.Node, aliases []string, p fsm.Path) (*fsm.VHost, *fsm.Context) {
 	for _, a := range aliases {
 		c := n.Context(a, p)
 		for i := range n.VHosts {
-			if h := &n.VHosts[i]; c != nil && has(h, a) {
+			if h := &n.VHosts[i]; c != nil && vhostHasAlias(h, a) {
 				return h, c
 			}
 		}
@@ -225,17 +227,17 @@ func find(n *fsm.Node, aliases []string, p fsm.Path) (*fsm.VHost, *fsm.Context) 
 	return nil, nil
 }
 
-func has(h *fsm.VHost, alias string) bool {
+func vhostHasAlias(h *fsm.VHost, alias string) bool {
 	return slices.ContainsFunc(h.Aliases, func(a string) bool { return fsm.Lower(a) == fsm.Lower(alias) })
 }
 
 // holdAlias returns the alias under which an operator has already drained or held a context, or
 // else the virtual host's first alias. Holds under two aliases would both apply, so a new hold must
 // reuse the alias to replace the old one.
-func spokenOf(i *fsm.Intent, h *fsm.VHost, p fsm.Path) string {
+func holdAlias(i *fsm.Intent, h *fsm.VHost, p fsm.Path) string {
 	if i != nil {
 		for _, c := range i.Contexts {
-			if c.Path == p && has(h, c.Alias) {
+			if c.Path == p && vhostHasAlias(h, c.Alias) {
 				return c.Alias
 			}
 		}
@@ -245,22 +247,22 @@ func spokenOf(i *fsm.Intent, h *fsm.VHost, p fsm.Path) string {
 
 // checkCanEnable returns an error if releasing the context would not make it ENABLED, because a
 // broader hold applies or the worker itself has disabled it.
-func stays(n *fsm.Node, c *fsm.Context) *failure {
+func checkCanEnable(n *fsm.Node, c *fsm.Context) *managerError {
 	switch {
 	case c.Hold.All:
-		return mem("Can't enable context %q on one node: it was %s on all workers by %s; to release it, run: %s", c.Path, participle(c.Hold.Mode), c.Hold.By,
+		return memError("Can't enable context %q on one node: it was %s on all workers by %s; to release it, run: %s", c.Path, describeHold(c.Hold.Mode), c.Hold.By,
 			textfmt.Command("quorate", "release").Flag("--context", string(c.Path)))
 	case c.Hold.Mode != fsm.HoldNone:
 		return nil
 	case n.Hold.Mode != fsm.HoldNone:
-		return mem("Can't enable context %q individually: the entire node %q was %s by %s; use Enable Contexts on the node", c.Path, n.Route, participle(n.Hold.Mode), n.Hold.By)
+		return memError("Can't enable context %q individually: the entire node %q was %s by %s; use Enable Contexts on the node", c.Path, n.Route, describeHold(n.Hold.Mode), n.Hold.By)
 	case c.Status != fsm.Enabled:
-		return mem("Can't enable context %q: worker %q reports it as %s", c.Path, n.Route, c.Status)
+		return memError("Can't enable context %q: worker %q reports it as %s", c.Path, n.Route, c.Status)
 	}
 	return nil
 }
 
-func participle(m fsm.HoldMode) string {
+func describeHold(m fsm.HoldMode) string {
 	if m == fsm.HoldAll {
 		return "put on hold"
 	}

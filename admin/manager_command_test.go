@@ -10,15 +10,15 @@ import (
 
 // The commands run in sequence against one state. Each step lists the context statuses that differ
 // from the initial ones.
-func TestManagerCommands(t *testing.T) {
-	f := newFarm(t)
-	url := f.open(t, nil)
-	no := nonce(t, url)
+func TestManagerCommandsChangeStatuses(t *testing.T) {
+	f := newFakeCluster(t)
+	url := f.startManager(t, nil)
+	no := fetchNonce(t, url)
 	const start = "app-1 default-host /api ENABLED\napp-1 default-host /shop ENABLED\n" +
 		"app-1 admin.example.com / ENABLED\napp-1 admin.example.com /shop ENABLED\n" +
 		"app-2 default-host /api DISABLED\napp-2 default-host /shop ENABLED\n" +
 		"app-3 default-host /api ENABLED\napp-3 default-host /shop ENABLED\n"
-	if got := f.statuses(); got != start {
+	if got := f.contextStatuses(); got != start {
 		t.Fatalf("at the start:\n%s", got)
 	}
 	app1 := func(status string) []string {
@@ -64,7 +64,7 @@ func TestManagerCommands(t *testing.T) {
 			end := i + strings.Index(want[i:], "\n")
 			want = want[:i] + line + want[end:]
 		}
-		got := f.statuses()
+		got := f.contextStatuses()
 		if got != want {
 			t.Fatalf("after %s:\n%s\nwant:\n%s", c.query, got, want)
 		}
@@ -82,7 +82,7 @@ func TestManagerCommands(t *testing.T) {
 		}
 	}
 	want := strings.Replace(start[:strings.Index(start, "app-3")], "app-1 admin.example.com / ENABLED\n", "", 1)
-	if got := f.statuses(); got != want {
+	if got := f.contextStatuses(); got != want {
 		t.Errorf("after the removals:\n%s", got)
 	}
 	for _, c := range f.commands() {
@@ -92,12 +92,12 @@ func TestManagerCommands(t *testing.T) {
 	}
 }
 
-func TestManagerRefuses(t *testing.T) {
-	f := newFarm(t)
-	f.must(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: "app-3", By: "ops"})
-	url := f.open(t, nil)
-	no := nonce(t, url)
-	before := f.statuses()
+func TestManagerRejectsInvalidCommands(t *testing.T) {
+	f := newFakeCluster(t)
+	f.mustApply(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: "app-3", By: "ops"})
+	url := f.startManager(t, nil)
+	no := fetchNonce(t, url)
+	before := f.contextStatuses()
 	for query, mess := range map[string]string{
 		"Cmd=CONFIG&JVMRoute=app-1":                                          `SYNTAX: Command "CONFIG" is not supported`,
 		"Cmd=STATUS&Range=NODE&JVMRoute=app-1&Load=0":                        `SYNTAX: Command "STATUS" is not supported`,
@@ -139,12 +139,12 @@ func TestManagerRefuses(t *testing.T) {
 			t.Errorf("%s: %d %s", query, a.code, a.body)
 		}
 	}
-	if after := f.statuses(); after != before {
+	if after := f.contextStatuses(); after != before {
 		t.Errorf("changed:\n%s", after)
 	}
 
-	off := f.open(t, func(c *Config) { c.Manager.AllowCmd = false })
-	a := get(t, off+"?nonce="+nonce(t, off)+"&Cmd=STOP-APP&Range=NODE&JVMRoute=app-1")
+	off := f.startManager(t, func(c *Config) { c.Manager.AllowCmd = false })
+	a := get(t, off+"?nonce="+fetchNonce(t, off)+"&Cmd=STOP-APP&Range=NODE&JVMRoute=app-1")
 	if a.header.Get("Mess") != "SYNTAX: STOP-APP is not allowed: admin.manager.allow_cmd is false" {
 		t.Errorf("without allow_cmd: %d %q", a.code, a.header.Get("Mess"))
 	}

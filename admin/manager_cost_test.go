@@ -9,7 +9,7 @@ import (
 )
 
 // The cost of rendering the page is linear in the number of workers, with one Seen call per worker.
-func TestCostOfWorkers(t *testing.T) {
+func TestManagerCostIsLinearInWorkers(t *testing.T) {
 	const few, times = 100, 8
 	asked := 0
 	m := newManager(&Server{}, Manager{AllowCmd: true,
@@ -24,7 +24,7 @@ func TestCostOfWorkers(t *testing.T) {
 		}
 		asked = 0
 		return testing.AllocsPerRun(1, func() {
-			if err := m.write(io.Discard, page{Groups: m.groups(nodes)}); err != nil {
+			if err := m.render(io.Discard, page{Groups: m.groupNodes(nodes)}); err != nil {
 				t.Fatal(err)
 			}
 			if asked%n != 0 {

@@ -61,21 +61,21 @@ type contextView struct {
 var flushWords = [...]string{"Off", "On", "Auto"}
 
 // buildPage returns the template data for a state.
-func (m *manager) model(st *fsm.State, age time.Duration) page {
+func (m *manager) buildPage(st *fsm.State, age time.Duration) page {
 	p := page{
-		Refresh: m.link("refresh", "10"),
-		Dump:    m.link("Cmd", "DUMP", "Range", "ALL"),
-		Info:    m.link("Cmd", "INFO", "Range", "ALL"),
+		Refresh: m.linkTo("refresh", "10"),
+		Dump:    m.linkTo("Cmd", "DUMP", "Range", "ALL"),
+		Info:    m.linkTo("Cmd", "INFO", "Range", "ALL"),
 	}
 	if age > 0 {
 		p.Stale = age.Round(time.Second).String()
 	}
-	p.Groups = m.groups(slices.DeleteFunc(st.Nodes(), func(n *fsm.Node) bool { return n.Removed != 0 }))
+	p.Groups = m.groupNodes(slices.DeleteFunc(st.Nodes(), func(n *fsm.Node) bool { return n.Removed != 0 }))
 	return p
 }
 
 // groupNodes groups nodes by LBGroup and preserves their order within each group.
-func (m *manager) groups(nodes []*fsm.Node) (groups []group) {
+func (m *manager) groupNodes(nodes []*fsm.Node) (groups []group) {
 	slices.SortStableFunc(nodes, func(a, b *fsm.Node) int { return cmp.Compare(a.Config.Domain, b.Config.Domain) })
 	for len(nodes) > 0 {
 		d := nodes[0].Config.Domain
@@ -83,23 +83,23 @@ func (m *manager) groups(nodes []*fsm.Node) (groups []group) {
 		if end < 0 {
 			end = len(nodes)
 		}
-		groups = append(groups, group{Domain: d, Links: m.links("Nodes", 0, "Range", "DOMAIN", "Domain", d), Nodes: m.each(nodes[:end])})
+		groups = append(groups, group{Domain: d, Links: m.actionLinks("Nodes", 0, "Range", "DOMAIN", "Domain", d), Nodes: m.nodeViews(nodes[:end])})
 		nodes = nodes[end:]
 	}
 	return groups
 }
 
-func (m *manager) each(nodes []*fsm.Node) iter.Seq[nodeView] {
+func (m *manager) nodeViews(nodes []*fsm.Node) iter.Seq[nodeView] {
 	return func(yield func(nodeView) bool) {
 		for _, n := range nodes {
-			if !yield(m.node(n)) {
+			if !yield(m.newNodeView(n)) {
 				return
 			}
 		}
 	}
 }
 
-func (m *manager) node(n *fsm.Node) nodeView {
+func (m *manager) newNodeView(n *fsm.Node) nodeView {
 	seen := m.Seen(n)
 	if seen.Node != nil {
 		n = seen.Node
@@ -112,7 +112,7 @@ func (m *manager) node(n *fsm.Node) nodeView {
 		Head:   fmt.Sprintf("Node %s (%s):", n.Route, c.URL()),
 		Status: seen.Status,
 		Why:    seen.Why,
-		Links:  m.links("Contexts", 0, "Range", "NODE", "JVMRoute", string(n.Route)),
+		Links:  m.actionLinks("Contexts", 0, "Range", "NODE", "JVMRoute", string(n.Route)),
 		// Flushwait, Ping and Ttl use the same units as INFO. httpd shows microseconds here.
 		Line: fmt.Sprintf("Balancer: %s,LBGroup: %s,Flushpackets: %s,Flushwait: %d,Ping: %d,Smax: %d,Ttl: %d,"+
 			"Status: %s,Elected: %d,Read: %d,Transferred: %d,Connected: %d,Load: %d",
@@ -123,19 +123,19 @@ func (m *manager) node(n *fsm.Node) nodeView {
 		h := &n.VHosts[i]
 		host := hostView{ID: h.ID, Aliases: h.Aliases}
 		for k := range h.Contexts {
-			host.Contexts = append(host.Contexts, m.context(n, h, &h.Contexts[k]))
+			host.Contexts = append(host.Contexts, m.newContextView(n, h, &h.Contexts[k]))
 		}
 		v.Hosts = append(v.Hosts, host)
 	}
 	return v
 }
 
-func (m *manager) context(n *fsm.Node, h *fsm.VHost, c *fsm.Context) contextView {
+func (m *manager) newContextView(n *fsm.Node, h *fsm.VHost, c *fsm.Context) contextView {
 	status := n.Effective(c).String()
 	v := contextView{
 		Line:   fmt.Sprintf("%s, Status: %s Request: %d", c.Path, status, m.Requests(n.Route, h.ID, c.Path)),
 		Status: status,
-		Note:   note(n, c),
+		Note:   statusNote(n, c),
 	}
 	without := operations["ENABLE-APP"] // without a hold there is nothing to release
 	switch c.Hold.Mode {
@@ -145,16 +145,16 @@ func (m *manager) context(n *fsm.Node, h *fsm.VHost, c *fsm.Context) contextView
 		without = operations["STOP-APP"]
 	}
 	if len(h.Aliases) > 0 {
-		v.Links = m.links("", without, "Range", "CONTEXT", "JVMRoute", string(n.Route), "Alias", h.Aliases[0], "Context", string(c.Path))
+		v.Links = m.actionLinks("", without, "Range", "CONTEXT", "JVMRoute", string(n.Route), "Alias", h.Aliases[0], "Context", string(c.Path))
 	}
 	return v
 }
 
 // statusNote explains who caused a context not to be enabled.
-func note(n *fsm.Node, c *fsm.Context) string {
+func statusNote(n *fsm.Node, c *fsm.Context) string {
 	switch {
 	case c.Hold.Mode != fsm.HoldNone && c.Hold.Mode >= n.Hold.Mode:
-		text := participle(c.Hold.Mode) + " by " + c.Hold.By + " at " + time.UnixMilli(c.Hold.Since).UTC().Format(time.RFC3339)
+		text := describeHold(c.Hold.Mode) + " by " + c.Hold.By + " at " + time.UnixMilli(c.Hold.Since).UTC().Format(time.RFC3339)
 		if c.Hold.All {
 			text += ", on all workers"
 		}
@@ -163,7 +163,7 @@ func note(n *fsm.Node, c *fsm.Context) string {
 		}
 		return text
 	case n.Hold.Mode != fsm.HoldNone:
-		return "the entire node was " + participle(n.Hold.Mode)
+		return "the entire node was " + describeHold(n.Hold.Mode)
 	case c.Status != fsm.Enabled:
 		return "reported by the worker"
 	}
@@ -172,7 +172,7 @@ func note(n *fsm.Node, c *fsm.Context) string {
 
 // actionLinks returns the Enable, Disable and Stop links for the target that the query pairs
 // identify, omitting the link for the operation without.
-func (m *manager) links(what string, without fsm.Op, pairs ...string) []action {
+func (m *manager) actionLinks(what string, without fsm.Op, pairs ...string) []action {
 	if !m.AllowCmd {
 		return nil
 	}
@@ -182,7 +182,7 @@ func (m *manager) links(what string, without fsm.Op, pairs ...string) []action {
 	var out []action
 	for _, word := range [...]struct{ text, cmd string }{{"Enable", "ENABLE-APP"}, {"Disable", "DISABLE-APP"}, {"Stop", "STOP-APP"}} {
 		if operations[word.cmd] != without {
-			out = append(out, action{word.text + what, m.link(append([]string{"Cmd", word.cmd}, pairs...)...)})
+			out = append(out, action{word.text + what, m.linkTo(append([]string{"Cmd", word.cmd}, pairs...)...)})
 		}
 	}
 	return out

@@ -39,18 +39,18 @@ func parseQuery(raw string) (query, error) {
 func (q query) command() string { return strings.ToUpper(q["cmd"]) }
 
 // changesState reports whether the query contains a command that changes state.
-func (q query) changes() bool {
+func (q query) changesState() bool {
 	c := q.command()
 	return c != "" && c != "INFO" && c != "DUMP"
 }
 
 // splitList splits a comma-separated parameter and drops empty elements.
-func (q query) list(name string) []string {
+func (q query) splitList(name string) []string {
 	return strings.FieldsFunc(q[name], func(c rune) bool { return c == ',' })
 }
 
 // linkTo returns a relative URL of the page with the nonce and the given name-value pairs.
-func (m *manager) link(pairs ...string) string {
+func (m *manager) linkTo(pairs ...string) string {
 	b := "?nonce=" + m.nonce
 	for i := 0; i < len(pairs); i += 2 {
 		// parseQuery does not decode a plus sign to a space.

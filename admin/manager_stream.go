@@ -18,27 +18,27 @@ import (
 // released during network writes, so that a slow client does not block the others.
 func (m *manager) stream(ctx context.Context, w http.ResponseWriter, contentType string, write func(io.Writer)) {
 	select {
-	case m.turn <- struct{}{}:
-		defer func() { <-m.turn }()
+	case m.renderSem <- struct{}{}:
+		defer func() { <-m.renderSem }()
 	case <-ctx.Done():
-		m.fail(w, http.StatusServiceUnavailable, "Service unavailable", "the server is busy rendering this page for other clients; try again later")
+		m.serveError(w, http.StatusServiceUnavailable, "Service unavailable", "the server is busy rendering this page for other clients; try again later")
 		return
 	}
 	w.Header().Set("Content-Type", contentType)
-	out := bufio.NewWriterSize(parts{w, m.turn}, 64<<10)
+	out := bufio.NewWriterSize(yieldingWriter{w, m.renderSem}, 64<<10)
 	write(out)
 	out.Flush() // fails only if the client has disconnected
 }
 
 // yieldingWriter releases the rendering semaphore for the duration of each write.
-type parts struct {
+type yieldingWriter struct {
 	io.Writer
-	turn chan struct{}
+	sem chan struct{}
 }
 
-func (p parts) Write(b []byte) (int, error) {
-	<-p.turn
-	defer func() { p.turn <- struct{}{} }()
+func (p yieldingWriter) Write(b []byte) (int, error) {
+	<-p.sem
+	defer func() { p.sem <- struct{}{} }()
 	return p.Writer.Write(b)
 }
 
@@ -46,7 +46,7 @@ func (p parts) Write(b []byte) (int, error) {
 // and bidirectional control characters, and isolates right-to-left words so that they do not
 // reorder the surrounding text. It isolates with Unicode characters instead of HTML elements
 // because scripts parse the text.
-func readable(s string) string {
+func escapeInvisible(s string) string {
 	if !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r >= 0x7f }) {
 		return s
 	}
@@ -59,7 +59,7 @@ func readable(s string) string {
 			b.WriteString(escape[1 : len(escape)-1])
 		}
 	}
-	return fromRight.ReplaceAllString(b.String(), isolate+"$0"+endIsolate)
+	return rightToLeft.ReplaceAllString(b.String(), isolate+"$0"+endIsolate)
 }
 
 const (
@@ -68,7 +68,7 @@ const (
 )
 
 // rightToLeft matches a run of words in right-to-left scripts, including the spaces between them.
-var fromRight = func() *regexp.Regexp {
+var rightToLeft = func() *regexp.Regexp {
 	const letter = `[\p{Hebrew}\p{Arabic}\p{Syriac}\p{Thaana}\p{Nko}\p{Samaritan}\p{Mandaic}\p{Adlam}]`
 	return regexp.MustCompile(letter + `+(?: *` + letter + `+)*`)
 }()

@@ -21,7 +21,7 @@ import (
 )
 
 // fakeCluster is an in-memory state that the server under test reads and changes.
-type farm struct {
+type fakeCluster struct {
 	mu    sync.Mutex
 	st    *fsm.State
 	clock int64
@@ -31,25 +31,25 @@ type farm struct {
 
 // newFakeCluster registers app-1 and app-2 in the domain blue, and app-3 without a domain. app-1
 // has two virtual hosts, and app-2 has disabled /api itself.
-func newFarm(t *testing.T) *farm {
+func newFakeCluster(t *testing.T) *fakeCluster {
 	t.Helper()
-	f := &farm{st: fsm.New(), clock: 1_780_000_000_000}
+	f := &fakeCluster{st: fsm.New(), clock: 1_780_000_000_000}
 	for i, n := range []struct{ route, domain, kind string }{{"app-1", "blue", "ajp"}, {"app-2", "blue", "https"}, {"app-3", "", "http"}} {
 		r := fsm.JVMRoute(n.route)
 		c := fsm.NodeConfig{Balancer: "shop", Domain: n.domain, Type: n.kind, Host: "10.0.1.2" + string(rune('1'+i)), Port: 8009,
 			Ping: 10_000, TTL: 60_000, Smax: -1, FlushWait: 10, Sticky: true, Cookie: "JSESSIONID", PathParam: "jsessionid", MaxAttempts: 1}
-		f.must(t, fsm.Command{Op: fsm.OpConfig, Route: r, Config: &c})
-		f.must(t, fsm.Command{Op: fsm.OpEnable, Route: r, Aliases: []string{"default-host", "localhost"}, Contexts: []fsm.Path{"/shop"}})
-		f.must(t, fsm.Command{Op: fsm.OpEnable, Route: r, Aliases: []string{"default-host"}, Contexts: []fsm.Path{"/api"}})
-		f.must(t, fsm.Command{Op: fsm.OpStatus, Route: r, Load: 90 + i})
+		f.mustApply(t, fsm.Command{Op: fsm.OpConfig, Route: r, Config: &c})
+		f.mustApply(t, fsm.Command{Op: fsm.OpEnable, Route: r, Aliases: []string{"default-host", "localhost"}, Contexts: []fsm.Path{"/shop"}})
+		f.mustApply(t, fsm.Command{Op: fsm.OpEnable, Route: r, Aliases: []string{"default-host"}, Contexts: []fsm.Path{"/api"}})
+		f.mustApply(t, fsm.Command{Op: fsm.OpStatus, Route: r, Load: 90 + i})
 	}
-	f.must(t, fsm.Command{Op: fsm.OpEnable, Route: "app-1", Aliases: []string{"admin.example.com"}, Contexts: []fsm.Path{"/", "/shop"}})
-	f.must(t, fsm.Command{Op: fsm.OpDisable, Route: "app-2", Aliases: []string{"default-host"}, Contexts: []fsm.Path{"/api"}})
+	f.mustApply(t, fsm.Command{Op: fsm.OpEnable, Route: "app-1", Aliases: []string{"admin.example.com"}, Contexts: []fsm.Path{"/", "/shop"}})
+	f.mustApply(t, fsm.Command{Op: fsm.OpDisable, Route: "app-2", Aliases: []string{"default-host"}, Contexts: []fsm.Path{"/api"}})
 	f.log = nil
 	return f
 }
 
-func (f *farm) must(t *testing.T, c fsm.Command) {
+func (f *fakeCluster) mustApply(t *testing.T, c fsm.Command) {
 	t.Helper()
 	if c.Origin == 0 {
 		c.Origin, c.Replica, c.Source = fsm.FromWorker, "lb1", "10.0.1.21"
@@ -59,7 +59,7 @@ func (f *farm) must(t *testing.T, c fsm.Command) {
 	}
 }
 
-func (f *farm) propose(_ context.Context, c fsm.Command) (fsm.Result, error) {
+func (f *fakeCluster) propose(_ context.Context, c fsm.Command) (fsm.Result, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.down != nil {
@@ -75,20 +75,20 @@ func (f *farm) propose(_ context.Context, c fsm.Command) (fsm.Result, error) {
 	return results[0], nil
 }
 
-func (f *farm) state() *fsm.State {
+func (f *fakeCluster) state() *fsm.State {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.st
 }
 
-func (f *farm) commands() []fsm.Command {
+func (f *fakeCluster) commands() []fsm.Command {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.log
 }
 
 // contextStatuses lists every context with its effective status, one per line.
-func (f *farm) statuses() string {
+func (f *fakeCluster) contextStatuses() string {
 	var b strings.Builder
 	for _, n := range f.state().Nodes() {
 		if n.Removed != 0 {
@@ -104,7 +104,7 @@ func (f *farm) statuses() string {
 	return b.String()
 }
 
-func (f *farm) manager() *Manager {
+func (f *fakeCluster) managerConfig() *Manager {
 	return &Manager{
 		CheckNonce: true,
 		AllowCmd:   true,
@@ -126,25 +126,27 @@ func (f *farm) manager() *Manager {
 }
 
 // startManager starts a server with the manager page and returns the page's URL.
-func (f *farm) open(t *testing.T, change func(*Config)) string {
+func (f *fakeCluster) startManager(t *testing.T, change func(*Config)) string {
 	t.Helper()
-	return start(t, func(c *Config) {
-		c.Manager = f.manager()
+	return startServer(t, func(c *Config) {
+		c.Manager = f.managerConfig()
 		if change != nil {
 			change(c)
 		}
 	}) + managerPaths[0]
 }
 
-type reply struct {
+type testResponse struct {
 	code   int
 	header http.Header
 	body   string
 }
 
-func get(t *testing.T, url string, header ...string) reply { return do(t, "GET", url, header...) }
+func get(t *testing.T, url string, header ...string) testResponse {
+	return do(t, "GET", url, header...)
+}
 
-func do(t *testing.T, method, url string, header ...string) reply {
+func do(t *testing.T, method, url string, header ...string) testResponse {
 	t.Helper()
 	r, err := http.NewRequest(method, url, nil)
 	if err != nil {
@@ -169,13 +171,13 @@ func do(t *testing.T, method, url string, header ...string) reply {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return reply{resp.StatusCode, resp.Header, string(b)}
+	return testResponse{resp.StatusCode, resp.Header, string(b)}
 }
 
 var nonceOf = regexp.MustCompile(`\?nonce=([^&"]+)`)
 
 // fetchNonce extracts the nonce from the page's links, as a script would.
-func nonce(t *testing.T, url string, header ...string) string {
+func fetchNonce(t *testing.T, url string, header ...string) string {
 	t.Helper()
 	a := get(t, url, header...)
 	m := nonceOf.FindStringSubmatch(a.body)
@@ -186,15 +188,15 @@ func nonce(t *testing.T, url string, header ...string) string {
 }
 
 func TestManagerGolden(t *testing.T) {
-	f := newFarm(t)
-	f.must(t, fsm.Command{Op: fsm.OpDrain, Origin: fsm.FromOperator, Route: "app-1", Context: "/shop", Alias: "localhost", By: "ops", Reason: "kernel update"})
-	f.must(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: "app-3", By: "ops"})
-	m := newManager(&Server{}, *f.manager())
+	f := newFakeCluster(t)
+	f.mustApply(t, fsm.Command{Op: fsm.OpDrain, Origin: fsm.FromOperator, Route: "app-1", Context: "/shop", Alias: "localhost", By: "ops", Reason: "kernel update"})
+	f.mustApply(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: "app-3", By: "ops"})
+	m := newManager(&Server{}, *f.managerConfig())
 	m.nonce = "NONCE"
 	for name, p := range map[string]page{
-		"manager": m.model(f.state(), 0),
-		"stale":   m.model(fsm.New(), 42*time.Second),
-		"failed":  {Failed: "Command failed", Mess: `MEM: Can't read node with "app-9" JVMRoute`, Continue: m.link()},
+		"manager": m.buildPage(f.state(), 0),
+		"stale":   m.buildPage(fsm.New(), 42*time.Second),
+		"failed":  {Failed: "Command failed", Mess: `MEM: Can't read node with "app-9" JVMRoute`, Continue: m.linkTo()},
 	} {
 		p.Product, p.Replica, p.Style = "quorate/0.1.0", "lb1", "/* style */"
 		var b strings.Builder
@@ -206,7 +208,7 @@ func TestManagerGolden(t *testing.T) {
 }
 
 func TestManagerHeaders(t *testing.T) {
-	url := newFarm(t).open(t, nil)
+	url := newFakeCluster(t).startManager(t, nil)
 	a := get(t, url)
 	style := regexp.MustCompile(`(?s)<style>(.*)</style>`).FindStringSubmatch(a.body)
 	if style == nil {
@@ -225,7 +227,7 @@ func TestManagerHeaders(t *testing.T) {
 			t.Errorf("%s: %q, want %q", name, got, want)
 		}
 	}
-	for _, element := range shape(t, strings.ReplaceAll(a.body, "?nonce=", "?nonce=NONCE")) {
+	for _, element := range pageStructure(t, strings.ReplaceAll(a.body, "?nonce=", "?nonce=NONCE")) {
 		switch name, attributes, _ := strings.Cut(element, " "); {
 		case slices.Contains([]string{"script", "link", "img", "iframe", "form", "object", "base"}, name):
 			t.Errorf("a strict page has no %s", name)
@@ -247,14 +249,14 @@ func TestManagerHeaders(t *testing.T) {
 			t.Errorf("%s: %d, Allow %q", method, a.code, a.header.Get("Allow"))
 		}
 	}
-	if a := get(t, start(t, nil)+managerPaths[0]); a.code != 404 {
+	if a := get(t, startServer(t, nil)+managerPaths[0]); a.code != 404 {
 		t.Errorf("switched off: %d", a.code)
 	}
 }
 
 func TestManagerShowsInfoAndDump(t *testing.T) {
-	url := newFarm(t).open(t, nil)
-	n := "?nonce=" + nonce(t, url)
+	url := newFakeCluster(t).startManager(t, nil)
+	n := "?nonce=" + fetchNonce(t, url)
 	for _, c := range []struct{ query, accept, kind, body, age string }{
 		{"&Cmd=INFO&Range=ALL", "", "text/plain", "INFO\n", "3"},
 		{"&cmd=dump", "text/html, */*", "text/plain", "DUMP\n", "3"},
@@ -266,16 +268,16 @@ func TestManagerShowsInfoAndDump(t *testing.T) {
 			t.Errorf("%s: %d %s %q, age %q", c.query, a.code, a.header.Get("Content-Type"), a.body, a.header.Get("Age"))
 		}
 	}
-	off := newFarm(t).open(t, func(c *Config) { c.Manager.AllowCmd = false })
-	if a := get(t, off+"?nonce="+nonce(t, off)+"&Cmd=INFO"); a.body != "INFO\n" {
+	off := newFakeCluster(t).startManager(t, func(c *Config) { c.Manager.AllowCmd = false })
+	if a := get(t, off+"?nonce="+fetchNonce(t, off)+"&Cmd=INFO"); a.body != "INFO\n" {
 		t.Errorf("INFO without allow_cmd: %q", a.body)
 	}
 }
 
 func TestManagerRefresh(t *testing.T) {
-	f := newFarm(t)
-	url := f.open(t, nil)
-	no := nonce(t, url)
+	f := newFakeCluster(t)
+	url := f.startManager(t, nil)
+	no := fetchNonce(t, url)
 	for query, want := range map[string]string{
 		"": "", "&refresh=30": "30", "&Refresh=0": "10", "&refresh=-7": "10", "&refresh=soon": "10", "&refresh=": "10",
 		"&Cmd=INFO&refresh=20":                               "20",
@@ -294,12 +296,12 @@ func TestManagerRefresh(t *testing.T) {
 }
 
 // A command runs only if it has the page's nonce, uses GET and does not come from another site.
-func TestManagerDiscards(t *testing.T) {
-	f := newFarm(t)
-	url := f.open(t, nil)
-	before := f.statuses()
+func TestManagerIgnoresUntrustedCommands(t *testing.T) {
+	f := newFakeCluster(t)
+	url := f.startManager(t, nil)
+	before := f.contextStatuses()
 	stop := "&Cmd=STOP-APP&Range=NODE&JVMRoute=app-1"
-	no := nonce(t, url)
+	no := fetchNonce(t, url)
 	plain := get(t, url).body
 	for _, c := range []struct{ method, query, header, value string }{
 		{"GET", "?x=1" + stop, "", ""},
@@ -316,11 +318,11 @@ func TestManagerDiscards(t *testing.T) {
 			t.Errorf("%s %s %s: %d, not the plain page", c.method, c.query, c.value, a.code)
 		}
 	}
-	if after := f.statuses(); after != before || len(f.commands()) != 0 {
+	if after := f.contextStatuses(); after != before || len(f.commands()) != 0 {
 		t.Errorf("changed:\n%s", after)
 	}
 
-	open := f.open(t, func(c *Config) { c.Manager.CheckNonce = false })
+	open := f.startManager(t, func(c *Config) { c.Manager.CheckNonce = false })
 	get(t, open+"?Cmd=STOP-APP&Range=NODE&JVMRoute=app-1", "Sec-Fetch-Site", "cross-site")
 	if len(f.commands()) != 0 {
 		t.Error("without check_nonce another site's link is obeyed")
@@ -332,12 +334,12 @@ func TestManagerDiscards(t *testing.T) {
 }
 
 // Without tokens the page rejects host names, which could be used for DNS rebinding.
-func TestManagerAskedByName(t *testing.T) {
-	f := newFarm(t)
-	url := f.open(t, nil)
+func TestManagerRejectsForeignHostNames(t *testing.T) {
+	f := newFakeCluster(t)
+	url := f.startManager(t, nil)
 	port := url[strings.LastIndex(url, ":"):]
 	port = port[:strings.Index(port, "/")]
-	stop := "?nonce=" + nonce(t, url) + "&Cmd=STOP-APP&Range=NODE&JVMRoute=app-1"
+	stop := "?nonce=" + fetchNonce(t, url) + "&Cmd=STOP-APP&Range=NODE&JVMRoute=app-1"
 	for _, host := range []string{"evil.example" + port, "evil.example", "localhost.evil.example" + port} {
 		if a := get(t, url+stop, "Host", host, "Sec-Fetch-Site", "same-origin"); a.code != 421 || strings.Contains(a.body, "nonce=") {
 			t.Errorf("%s: %d", host, a.code)
@@ -354,8 +356,8 @@ func TestManagerAskedByName(t *testing.T) {
 }
 
 func TestManagerTokens(t *testing.T) {
-	f := newFarm(t)
-	url := f.open(t, func(c *Config) {
+	f := newFakeCluster(t)
+	url := f.startManager(t, func(c *Config) {
 		for _, role := range []string{"view", "drain", "admin"} {
 			c.Tokens = append(c.Tokens, Token{Name: "the-" + role, Role: role, Hash: sha256.Sum256([]byte("secret-" + role))})
 		}
@@ -369,8 +371,8 @@ func TestManagerTokens(t *testing.T) {
 			t.Errorf("%q: %d %q", auth, a.code, a.header.Values("WWW-Authenticate"))
 		}
 	}
-	no := nonce(t, url, "Authorization", "Bearer secret-view")
-	if basic := nonce(t, url, "Authorization", basic("view")); basic != no {
+	no := fetchNonce(t, url, "Authorization", "Bearer secret-view")
+	if basic := fetchNonce(t, url, "Authorization", basic("view")); basic != no {
 		t.Errorf("nonce %s by Basic, %s by Bearer", basic, no)
 	}
 	for _, c := range []struct {
@@ -395,30 +397,30 @@ func TestManagerTokens(t *testing.T) {
 }
 
 func TestManagerWithoutLeader(t *testing.T) {
-	f := newFarm(t)
+	f := newFakeCluster(t)
 	f.down = errors.New("no leader\r\nX: y")
-	url := f.open(t, nil)
-	a := get(t, url+"?nonce="+nonce(t, url)+"&Cmd=STOP-APP&Range=DOMAIN&Domain=blue")
+	url := f.startManager(t, nil)
+	a := get(t, url+"?nonce="+fetchNonce(t, url)+"&Cmd=STOP-APP&Range=DOMAIN&Domain=blue")
 	if a.code != 200 || a.header.Get("Type") != "MEM" || a.header.Get("Mess") != "MEM: no leader  X: y" || !strings.Contains(a.body, "Command failed") {
 		t.Errorf("%d %v %s", a.code, a.header, a.body)
 	}
 }
 
 // Only one page is rendered at a time. A request that times out while waiting gets an error.
-func TestManagerTakesTurns(t *testing.T) {
-	m := newManager(&Server{}, *newFarm(t).manager())
-	m.turn <- struct{}{}
+func TestManagerRendersOnePageAtATime(t *testing.T) {
+	m := newManager(&Server{}, *newFakeCluster(t).managerConfig())
+	m.renderSem <- struct{}{}
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
 	w := httptest.NewRecorder()
-	m.list(gone, w)
+	m.serveNodes(gone, w)
 	if w.Code != 503 || !strings.Contains(w.Body.String(), "busy rendering this page for other clients") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
-	<-m.turn
+	<-m.renderSem
 	w = httptest.NewRecorder()
-	m.list(t.Context(), w)
-	if w.Code != 200 || len(m.turn) != 0 {
-		t.Errorf("%d, turn taken: %d", w.Code, len(m.turn))
+	m.serveNodes(t.Context(), w)
+	if w.Code != 200 || len(m.renderSem) != 0 {
+		t.Errorf("%d, turn taken: %d", w.Code, len(m.renderSem))
 	}
 }

@@ -41,7 +41,7 @@ func (rt *route) acceptedParameters() parameters {
 
 // validate returns an InvalidRequestError if a query is malformed or has an unknown, repeated or
 // invalid parameter.
-func (p parameters) check(rawQuery string) error {
+func (p parameters) validate(rawQuery string) error {
 	query, err := url.ParseQuery(rawQuery)
 	if err != nil {
 		return Wrong{Err: fmt.Errorf("malformed query: %w", err)}

@@ -40,50 +40,50 @@ type Refused struct {
 
 func (r *Refused) Error() string { return r.Detail }
 
-func (s *Server) remove(w http.ResponseWriter, r *http.Request) {
+func (s *Server) handleRemoveReplica(w http.ResponseWriter, r *http.Request) {
 	who := callerOf(r).name
 	reason, ok := readReason(w, r)
 	if !ok {
 		return
 	}
-	source := sourceOf(r, who)
-	left, err := s.c.Members.Remove(context.WithValue(r.Context(), askedKey{}, asked{source, reason}), r.PathValue("replica"))
+	source := changeSource(r, who)
+	left, err := s.cfg.Members.Remove(context.WithValue(r.Context(), requesterKey{}, requester{source, reason}), r.PathValue("replica"))
 	if err == nil {
-		s.c.Log.Info("replica removed as asked", "name", left.Name, "id", left.ID, "by", source, "reason", reason)
+		s.cfg.Log.Info("replica removed as asked", "name", left.Name, "id", left.ID, "by", source, "reason", reason)
 	}
-	changed(w, left, err)
+	writeMembershipResult(w, left, err)
 }
 
 type (
-	askedKey struct{}
-	asked    struct{ by, reason string }
+	requesterKey struct{}
+	requester    struct{ by, reason string }
 )
 
 // Asked returns the requester (such as "cli:ops") and the reason from the context that is passed to
 // a Membership callback.
 func Asked(ctx context.Context) (by, reason string) {
-	a, _ := ctx.Value(askedKey{}).(asked)
+	a, _ := ctx.Value(requesterKey{}).(requester)
 	return a.by, a.reason
 }
 
-func (s *Server) transfer(w http.ResponseWriter, r *http.Request) {
+func (s *Server) handleTransfer(w http.ResponseWriter, r *http.Request) {
 	who := callerOf(r).name
 	reason, ok := readReason(w, r)
 	if !ok {
 		return
 	}
-	source := sourceOf(r, who)
-	leads, err := s.c.Members.Transfer(context.WithValue(r.Context(), askedKey{}, asked{source, reason}), r.URL.Query().Get("to"))
+	source := changeSource(r, who)
+	leads, err := s.cfg.Members.Transfer(context.WithValue(r.Context(), requesterKey{}, requester{source, reason}), r.URL.Query().Get("to"))
 	if err == nil {
-		s.c.Log.Info("leadership moved as asked", "leader", leads.Name, "term", leads.Term, "by", source, "reason", reason)
+		s.cfg.Log.Info("leadership moved as asked", "leader", leads.Name, "term", leads.Term, "by", source, "reason", reason)
 	}
-	changed(w, leads, err)
+	writeMembershipResult(w, leads, err)
 }
 
 // writeMembershipResult responds with the result of a membership change, or with its error.
-func changed(w http.ResponseWriter, what any, err error) {
+func writeMembershipResult(w http.ResponseWriter, what any, err error) {
 	if err == nil {
-		answer(w, http.StatusOK, what)
+		writeJSON(w, http.StatusOK, what)
 		return
 	}
 	no, code := new(Refused), http.StatusConflict
@@ -93,5 +93,5 @@ func changed(w http.ResponseWriter, what any, err error) {
 	if no.Unknown {
 		code = http.StatusNotFound
 	}
-	answer(w, code, map[string]string{"error": "not changed", "detail": no.Detail, "field": "replica", "hint": no.Hint})
+	writeJSON(w, code, map[string]string{"error": "not changed", "detail": no.Detail, "field": "replica", "hint": no.Hint})
 }

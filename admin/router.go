@@ -18,7 +18,7 @@ const fallbackPattern = "/"
 func (s *Server) newRouter(table []route) http.Handler {
 	mux := http.NewServeMux()
 	for _, rt := range table {
-		if rank[rt.role] == 0 && rt.role != roleNone {
+		if roleRank[rt.role] == 0 && rt.role != roleNone {
 			panic("admin: route " + rt.pattern + " declares no role")
 		}
 		if rt.authorize == nil {
@@ -30,14 +30,14 @@ func (s *Server) newRouter(table []route) http.Handler {
 		allowed := allowedMethods(mux, r)
 		if len(allowed) == 0 {
 			if slices.Contains(methods, r.Method) {
-				refuse(w, http.StatusNotFound, "not found", r.URL.Path+" is not known here")
+				writeError(w, http.StatusNotFound, "not found", r.URL.Path+" is not known here")
 				return
 			}
 			allowed = methods // possibly MCMP from a worker whose proxyList has the wrong port
 		}
 		list := strings.Join(allowed, ", ")
 		w.Header().Set("Allow", list)
-		refuse(w, http.StatusMethodNotAllowed, "method not allowed", r.Method+" is not allowed for "+r.URL.Path+"; allowed methods: "+list)
+		writeError(w, http.StatusMethodNotAllowed, "method not allowed", r.Method+" is not allowed for "+r.URL.Path+"; allowed methods: "+list)
 	})
 	return mux
 }
@@ -59,7 +59,7 @@ func (rt *route) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	var invalid error
 	if changesState(r) {
-		invalid = rt.acceptedParameters().check(r.URL.RawQuery)
+		invalid = rt.acceptedParameters().validate(r.URL.RawQuery)
 	}
 	if invalid == nil {
 		invalid = resolveName(rt.pattern, r)
@@ -74,9 +74,9 @@ func (rt *route) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !ok:
 	case invalid != nil:
-		badRequest(w, invalid)
+		writeBadRequest(w, invalid)
 	case changesState(r) && r.ContentLength > rt.maxBody:
-		badRequest(w, &http.MaxBytesError{Limit: rt.maxBody})
+		writeBadRequest(w, &http.MaxBytesError{Limit: rt.maxBody})
 	default:
 		r = r.WithContext(context.WithValue(r.Context(), callerKey{}, user))
 		r.Body = http.MaxBytesReader(w, r.Body, rt.maxBody)

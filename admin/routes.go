@@ -40,51 +40,51 @@ const (
 func (s *Server) routeTable() []route {
 	table := []route{
 		{pattern: "GET /health/live", role: roleNone, handler: func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") }},
-		{pattern: "GET /health/ready", role: roleNone, handler: s.ready},
+		{pattern: "GET /health/ready", role: roleNone, handler: s.handleReady},
 
-		{pattern: "GET /api/v1/status", role: roleView, handler: nowOrThen(s.c.Status, s.c.StatusAt)},
-		{pattern: "GET /api/v1/workers", role: roleView, handler: nowOrThen(s.c.Workers, s.c.WorkersAt)},
-		{pattern: "GET /api/v1/workers/{route}/drain", role: roleView, handler: s.drained},
-		{pattern: "GET /api/v1/contexts/drain", role: roleView, handler: s.drained},
-		{pattern: "GET /api/v1/traffic", role: roleView, handler: s.traffic},
-		{pattern: "GET /api/v1/why", role: roleView, handler: s.why},
-		{pattern: "GET /api/v1/events", role: roleView, handler: s.events},
-		{pattern: "GET /api/v1/history", role: roleView, handler: s.history},
-		{pattern: "GET /api/v1/changes", role: roleView, handler: s.changes},
-		{pattern: "GET /api/v1/doctor", role: roleView, handler: s.doctor},
-		{pattern: "GET /api/v1/settings", role: roleView, handler: s.sharedKeys},
-		{pattern: "GET /api/v1/backup", role: roleAdmin, handler: s.backup},
-		{pattern: "GET /api/v1/bundle", role: roleAdmin, handler: s.bundle},
+		{pattern: "GET /api/v1/status", role: roleView, handler: currentOrHistorical(s.cfg.Status, s.cfg.StatusAt)},
+		{pattern: "GET /api/v1/workers", role: roleView, handler: currentOrHistorical(s.cfg.Workers, s.cfg.WorkersAt)},
+		{pattern: "GET /api/v1/workers/{route}/drain", role: roleView, handler: s.handleDrainStatus},
+		{pattern: "GET /api/v1/contexts/drain", role: roleView, handler: s.handleDrainStatus},
+		{pattern: "GET /api/v1/traffic", role: roleView, handler: s.handleTraffic},
+		{pattern: "GET /api/v1/why", role: roleView, handler: s.handleWhy},
+		{pattern: "GET /api/v1/events", role: roleView, handler: s.handleEvents},
+		{pattern: "GET /api/v1/history", role: roleView, handler: s.handleHistory},
+		{pattern: "GET /api/v1/changes", role: roleView, handler: s.handleChanges},
+		{pattern: "GET /api/v1/doctor", role: roleView, handler: s.handleDoctor},
+		{pattern: "GET /api/v1/settings", role: roleView, handler: s.handleGetSettings},
+		{pattern: "GET /api/v1/backup", role: roleAdmin, handler: s.handleBackup},
+		{pattern: "GET /api/v1/bundle", role: roleAdmin, handler: s.handleBundle},
 
-		{pattern: "POST /api/v1/workers/{route}/{intent}", role: roleDrain, dryRunRole: roleView, maxBody: maxSmallBody, handler: s.intend},
-		{pattern: "POST /api/v1/contexts/{intent}", role: roleDrain, dryRunRole: roleView, maxBody: maxPageBody, handler: s.intend},
-		{pattern: "POST /api/v1/workers", role: roleAdmin, query: parameters{"replace": boolParameter}, maxBody: maxSettings, handler: s.add},
-		{pattern: "DELETE /api/v1/workers/{route}", role: roleAdmin, dryRunRole: roleView, maxBody: maxSmallBody, handler: s.drop},
-		{pattern: "POST /api/v1/settings", role: roleAdmin, dryRunRole: roleView, query: parameters{"reason": textParameter}, maxBody: maxSettings, handler: s.settings},
+		{pattern: "POST /api/v1/workers/{route}/{intent}", role: roleDrain, dryRunRole: roleView, maxBody: maxSmallBody, handler: s.handleIntent},
+		{pattern: "POST /api/v1/contexts/{intent}", role: roleDrain, dryRunRole: roleView, maxBody: maxPageBody, handler: s.handleIntent},
+		{pattern: "POST /api/v1/workers", role: roleAdmin, query: parameters{"replace": boolParameter}, maxBody: maxSettings, handler: s.handleAddWorker},
+		{pattern: "DELETE /api/v1/workers/{route}", role: roleAdmin, dryRunRole: roleView, maxBody: maxSmallBody, handler: s.handleRemoveWorker},
+		{pattern: "POST /api/v1/settings", role: roleAdmin, dryRunRole: roleView, query: parameters{"reason": textParameter}, maxBody: maxSettings, handler: s.handleChangeSettings},
 		// The dry run of a restore compares secrets and decodes a large body, so it also requires the admin role.
-		{pattern: "POST /api/v1/restore", role: roleAdmin, dryRunRole: roleAdmin, maxBody: MaxBackupBytes, handler: s.restore},
-		{pattern: "DELETE /api/v1/replicas/{replica}", role: roleAdmin, maxBody: maxSmallBody, handler: s.remove},
-		{pattern: "POST /api/v1/transfer", role: roleAdmin, query: parameters{"to": textParameter}, maxBody: maxSmallBody, handler: s.transfer},
-		{pattern: "POST /api/v1/init", role: roleAdmin, maxBody: maxSmallBody, handler: s.form},
+		{pattern: "POST /api/v1/restore", role: roleAdmin, dryRunRole: roleAdmin, maxBody: MaxBackupBytes, handler: s.handleRestore},
+		{pattern: "DELETE /api/v1/replicas/{replica}", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleRemoveReplica},
+		{pattern: "POST /api/v1/transfer", role: roleAdmin, query: parameters{"to": textParameter}, maxBody: maxSmallBody, handler: s.handleTransfer},
+		{pattern: "POST /api/v1/init", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleInit},
 	}
-	if s.c.Metrics != nil {
-		metrics := promhttp.HandlerFor(s.c.Metrics, promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(s.c.Log.Handler(), slog.LevelError)})
+	if s.cfg.Metrics != nil {
+		metrics := promhttp.HandlerFor(s.cfg.Metrics, promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(s.cfg.Log.Handler(), slog.LevelError)})
 		table = append(table, route{pattern: "GET /metrics", role: roleView, handler: metrics.ServeHTTP})
 	}
 	home := "/api/v1/status"
-	if s.c.Manager != nil {
+	if s.cfg.Manager != nil {
 		home = ManagerPath
-		m := newManager(s, *s.c.Manager)
+		m := newManager(s, *s.cfg.Manager)
 		for _, path := range managerPaths { // a command in the query requires a higher role: see roleFor
 			table = append(table,
 				route{pattern: "GET " + path, role: roleView, authorize: m.authorize, handler: m.ServeHTTP},
 				route{pattern: "GET " + path + "/{$}", role: roleView, authorize: m.authorize, handler: m.ServeHTTP})
 		}
 	}
-	if s.c.Console == nil {
+	if s.cfg.Console == nil {
 		table = append(table, route{pattern: "GET /{$}", role: roleNone, handler: http.RedirectHandler(home, http.StatusFound).ServeHTTP})
 	}
-	for pattern, page := range s.c.Console {
+	for pattern, page := range s.cfg.Console {
 		table = append(table, route{pattern: pattern, role: roleView, authorize: s.authorizeBrowser, handler: s.untilShutdown(page)})
 	}
 	return table

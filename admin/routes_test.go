@@ -21,18 +21,18 @@ import (
 // fullServer has every route, and counts the changes that reach its backend.
 type fullServer struct {
 	*Server
-	farm    *farm
+	cluster *fakeCluster
 	url     string
 	changes atomic.Int64
 }
 
 func startFullServer(t *testing.T, change func(*Config)) *fullServer {
 	t.Helper()
-	s := &fullServer{farm: newFarm(t)}
-	s.farm.must(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
-	s.Server = run(t, func(c *Config) {
-		s.farm.operate(c)
-		c.Manager = s.farm.manager()
+	s := &fullServer{cluster: newFakeCluster(t)}
+	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
+	s.Server = runServer(t, func(c *Config) {
+		s.cluster.wireOperations(c)
+		c.Manager = s.cluster.managerConfig()
 		c.Console = map[string]http.Handler{"GET /{$}": http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
 		c.Why = func(Question) (Why, error) { return Why{}, nil }
 		c.History = func(PastQuestion) (Past, error) { return Past{}, nil }
@@ -48,7 +48,7 @@ func startFullServer(t *testing.T, change func(*Config)) *fullServer {
 		}
 		c.Members.Transfer = func(context.Context, string) (Leads, error) { s.changes.Add(1); return Leads{}, nil }
 		o := &c.Operate
-		o.Read = func(context.Context) (*fsm.State, time.Duration, error) { return s.farm.state(), 0, nil }
+		o.Read = func(context.Context) (*fsm.State, time.Duration, error) { return s.cluster.state(), 0, nil }
 		o.Propose = func(context.Context, fsm.Command) (fsm.Result, uint64, error) {
 			s.changes.Add(1)
 			return fsm.Result{Code: fsm.OK}, 7, nil
@@ -101,7 +101,7 @@ func (s *fullServer) request(t *testing.T, method, target, body string, header .
 }
 
 // exampleRequest returns a valid request for a route pattern.
-func example(pattern string) (method, target, body string) {
+func exampleRequest(pattern string) (method, target, body string) {
 	method, target, _ = strings.Cut(strings.NewReplacer("{route}", "app-1", "{replica}", "lb2", "{intent}", "hold", "{$}", "").Replace(pattern), " ")
 	switch target {
 	case "/api/v1/contexts/hold":
@@ -165,7 +165,7 @@ func TestEveryRouteWithEveryRole(t *testing.T) {
 			t.Errorf("%s is missing from expectedRoles", rt.pattern)
 			continue
 		}
-		method, target, body := example(rt.pattern)
+		method, target, body := exampleRequest(rt.pattern)
 		for _, token := range append([]string{""}, order...) {
 			check := func(method, target, role string, success int, changes bool) {
 				t.Helper()
@@ -197,7 +197,7 @@ func TestEveryRouteWithEveryRole(t *testing.T) {
 func TestInvalidQueryChangesNothing(t *testing.T) {
 	s := startFullServer(t, nil)
 	for _, rt := range s.routeTable() {
-		method, target, body := example(rt.pattern)
+		method, target, body := exampleRequest(rt.pattern)
 		if method == "GET" {
 			continue
 		}
@@ -210,7 +210,7 @@ func TestInvalidQueryChangesNothing(t *testing.T) {
 			}
 		}
 	}
-	_, got := tell(t, "DELETE", s.url+"/api/v1/workers/app-1?dry_run=True", "", "X-Quorate-Request", "1")
+	_, got := sendChange(t, "DELETE", s.url+"/api/v1/workers/app-1?dry_run=True", "", "X-Quorate-Request", "1")
 	if got["field"] != "dry_run" || got["detail"] != `query parameter dry_run is "True": must be true or false` {
 		t.Errorf("the response does not name the parameter and its value: %v", got)
 	}
@@ -295,7 +295,7 @@ func TestWrongMethod(t *testing.T) {
 func TestAdminRoutesCheckTheHost(t *testing.T) {
 	s := startFullServer(t, func(c *Config) { c.Address = "0.0.0.0:0" })
 	for pattern, want := range expectedRoles {
-		if method, target, body := example(pattern); want.role == "admin" {
+		if method, target, body := exampleRequest(pattern); want.role == "admin" {
 			if code, changed := s.request(t, method, target, body, "Host", "other-site.example"); code != 421 || changed {
 				t.Errorf("%s with a foreign host name: %d, changed %t", pattern, code, changed)
 			}
@@ -322,7 +322,7 @@ func TestBearerSchemeIsCaseInsensitive(t *testing.T) {
 }
 
 // sendRaw sends raw requests on one connection and returns a reader for the responses.
-func (s *fullServer) exchange(t *testing.T, requests string) *bufio.Reader {
+func (s *fullServer) sendRaw(t *testing.T, requests string) *bufio.Reader {
 	t.Helper()
 	conn, err := net.Dial("tcp", s.Addr().String())
 	if err != nil {
@@ -342,7 +342,7 @@ func TestHeadOfEventStreamCompletes(t *testing.T) {
 			return func(func(Event) bool) { <-ctx.Done() }, nil
 		}
 	})
-	response, err := io.ReadAll(s.exchange(t, "HEAD /api/v1/events HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"))
+	response, err := io.ReadAll(s.sendRaw(t, "HEAD /api/v1/events HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"))
 	if err != nil || !strings.Contains(string(response), "Content-Type: text/event-stream") {
 		t.Errorf("%q, %v", response, err)
 	}
@@ -352,7 +352,7 @@ func TestHeadOfEventStreamCompletes(t *testing.T) {
 func TestOversizedBackupIsRefusedImmediately(t *testing.T) {
 	s := startFullServer(t, nil)
 	request := fmt.Sprintf("POST /api/v1/restore HTTP/1.1\r\nHost: localhost\r\nX-Quorate-Request: 1\r\nContent-Length: %d\r\n\r\n", MaxBackupBytes+1)
-	resp, err := http.ReadResponse(s.exchange(t, request), nil)
+	resp, err := http.ReadResponse(s.sendRaw(t, request), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -366,7 +366,7 @@ func TestChunkedBodyIsLimited(t *testing.T) {
 	s := startFullServer(t, nil)
 	body := "{}" + strings.Repeat(" ", maxSmallBody)
 	request := fmt.Sprintf("POST /api/v1/init HTTP/1.1\r\nHost: localhost\r\nX-Quorate-Request: 1\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", len(body), body)
-	if status, err := s.exchange(t, request).ReadString('\n'); !strings.Contains(status, " 400 ") || s.changes.Load() > 0 {
+	if status, err := s.sendRaw(t, request).ReadString('\n'); !strings.Contains(status, " 400 ") || s.changes.Load() > 0 {
 		t.Errorf("%q, %v", status, err)
 	}
 }
@@ -374,7 +374,7 @@ func TestChunkedBodyIsLimited(t *testing.T) {
 func TestNamesThatAreNotPathSegments(t *testing.T) {
 	s := startFullServer(t, nil)
 	for i, name := range []string{".", "..", "/", "-", "a/b", "../app-1", "%2E", "a?b#c"} {
-		s.farm.must(t, fsm.Command{Op: fsm.OpConfig, Route: fsm.JVMRoute(name), Config: &fsm.NodeConfig{Type: "http", Host: "10.0.2.1", Port: 8000 + i}})
+		s.cluster.mustApply(t, fsm.Command{Op: fsm.OpConfig, Route: fsm.JVMRoute(name), Config: &fsm.NodeConfig{Type: "http", Host: "10.0.2.1", Port: 8000 + i}})
 		for _, c := range []struct {
 			method, pattern, field string
 			query                  url.Values
@@ -385,7 +385,7 @@ func TestNamesThatAreNotPathSegments(t *testing.T) {
 			{"DELETE", "/api/v1/replicas/{replica}", "name", nil},
 		} {
 			target := URLFor(c.pattern, name, c.query)
-			if code, got := tell(t, c.method, s.url+target, "", "X-Quorate-Request", "1"); code != 200 || got[c.field] != name {
+			if code, got := sendChange(t, c.method, s.url+target, "", "X-Quorate-Request", "1"); code != 200 || got[c.field] != name {
 				t.Errorf("%s %s: %d %v, want %q", c.method, target, code, got, name)
 			}
 		}
@@ -400,11 +400,11 @@ func FuzzDecodeJSON(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		err := decodeJSON(body, new(wish))
+		err := decodeJSON(body, new(changeRequest))
 		if _, wrong := err.(Wrong); err != nil && !wrong {
 			t.Errorf("%T is not a Wrong", err)
 		}
-		if err == nil && decodeJSON(append(body, " {} {}"...), new(wish)) == nil {
+		if err == nil && decodeJSON(append(body, " {} {}"...), new(changeRequest)) == nil {
 			t.Error("trailing data was accepted")
 		}
 	})

@@ -90,7 +90,7 @@ func ReadTokens(path string) ([]Token, error) {
 			return nil, invalid(n, "expected NAME ROLE HASH")
 		}
 		t := Token{Name: fields[0], Role: fields[1]}
-		if _, ok := rank[t.Role]; !ok {
+		if _, ok := roleRank[t.Role]; !ok {
 			return nil, invalid(n, "role %q: must be view, drain or admin", t.Role)
 		}
 		hash, err := hex.DecodeString(fields[2])
@@ -108,16 +108,16 @@ func ReadTokens(path string) ([]Token, error) {
 
 // Server serves the admin port.
 type Server struct {
-	c       Config
-	tokens  atomic.Pointer[[]Token] // nil if token authentication is disabled
-	answers struct {
+	cfg    Config
+	tokens atomic.Pointer[[]Token] // nil if token authentication is disabled
+	active struct {
 		sync.Mutex
-		open map[*answering]bool
+		open map[*activeRequest]bool
 	}
-	listener net.Listener
-	http     *http.Server
-	streams  context.Context // canceled at shutdown to end streaming responses
-	settling sync.Mutex      // serializes changes to the settings
+	listener   net.Listener
+	http       *http.Server
+	streams    context.Context // canceled at shutdown to end streaming responses
+	settingsMu sync.Mutex      // serializes changes to the settings
 }
 
 // Open binds the listen address. Requests are not served until Run is called.
@@ -129,13 +129,13 @@ func Open(c Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{c: withDefaults(c), listener: persistentListener{l}}
-	s.answers.open = map[*answering]bool{}
+	s := &Server{cfg: withDefaults(c), listener: persistentListener{l}}
+	s.active.open = map[*activeRequest]bool{}
 	if c.Tokens != nil {
 		s.tokens.Store(&c.Tokens)
 	}
 	s.http = &http.Server{
-		Handler: s.checked(s.network(s.whileValid(s.newRouter(s.routeTable())))),
+		Handler: s.detectLoop(s.restrictNetworks(s.cancelOnRevoke(s.newRouter(s.routeTable())))),
 
 		DisableGeneralOptionsHandler: true, // detectLoop handles OPTIONS *
 		TLSConfig:                    c.TLS,
@@ -157,10 +157,10 @@ func (s *Server) SetTokens(tokens []Token) error {
 	if s.tokens.Load() == nil || len(tokens) == 0 {
 		return errors.New("admin: enabling or disabling token authentication requires a restart")
 	}
-	s.answers.Lock()
-	defer s.answers.Unlock()
+	s.active.Lock()
+	defer s.active.Unlock()
 	s.tokens.Store(&tokens)
-	s.endOthers()
+	s.cancelRevoked()
 	return nil
 }
 
@@ -183,7 +183,7 @@ func (s *Server) Run(ctx context.Context) error {
 		}
 	})
 	var err error
-	if s.c.TLS != nil {
+	if s.cfg.TLS != nil {
 		err = s.http.ServeTLS(s.listener, "", "")
 	} else {
 		err = s.http.Serve(s.listener)
@@ -199,12 +199,12 @@ func (s *Server) Run(ctx context.Context) error {
 
 // detectLoop responds to health checks from replicas of this cluster, so that they learn that an
 // address registered as a worker is really an admin port. It also handles OPTIONS *.
-func (s *Server) checked(next http.Handler) http.Handler {
+func (s *Server) detectLoop(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case s.c.Cluster != nil && loopdetect.IsOwn(r.Header.Get(loopdetect.Check), s.c.Cluster()):
-			w.Header().Set(loopdetect.Replica, "admin "+s.c.Name)
-			http.Error(w, strings.TrimSpace(loopdetect.Text("admin", s.c.Name)), loopdetect.Status)
+		case s.cfg.Cluster != nil && loopdetect.IsOwn(r.Header.Get(loopdetect.Check), s.cfg.Cluster()):
+			w.Header().Set(loopdetect.Replica, "admin "+s.cfg.Name)
+			http.Error(w, strings.TrimSpace(loopdetect.Text("admin", s.cfg.Name)), loopdetect.Status)
 		case r.RequestURI == "*" && r.Method == http.MethodOptions:
 			w.Header().Set("Content-Length", "0")
 		default:
@@ -214,18 +214,18 @@ func (s *Server) checked(next http.Handler) http.Handler {
 }
 
 // restrictNetworks rejects clients outside the allowed networks, including on the health endpoints.
-func (s *Server) network(next http.Handler) http.Handler {
+func (s *Server) restrictNetworks(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		source, err := netip.ParseAddrPort(r.RemoteAddr)
-		if err != nil || !allowed(s.c.Allowed, source.Addr().Unmap()) {
-			refuse(w, http.StatusForbidden, "forbidden", source.Addr().Unmap().String()+" is not allowed by admin.allowed_cidrs")
+		if err != nil || !inNetworks(s.cfg.Allowed, source.Addr().Unmap()) {
+			writeError(w, http.StatusForbidden, "forbidden", source.Addr().Unmap().String()+" is not allowed by admin.allowed_cidrs")
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
 }
 
-func allowed(networks []netip.Prefix, source netip.Addr) bool {
+func inNetworks(networks []netip.Prefix, source netip.Addr) bool {
 	for _, n := range networks {
 		if n.Contains(source) {
 			return true
@@ -234,50 +234,50 @@ func allowed(networks []netip.Prefix, source netip.Addr) bool {
 	return false
 }
 
-func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
-	if s.c.ReadyPolled != nil {
+func (s *Server) handleReady(w http.ResponseWriter, r *http.Request) {
+	if s.cfg.ReadyPolled != nil {
 		source, _ := netip.ParseAddrPort(r.RemoteAddr) // restrictNetworks has validated it
-		s.c.ReadyPolled(source.Addr().Unmap())
+		s.cfg.ReadyPolled(source.Addr().Unmap())
 	}
-	reasons := s.c.NotReady()
+	reasons := s.cfg.NotReady()
 	if len(reasons) == 0 {
 		io.WriteString(w, "ok\n")
 		return
 	}
-	answer(w, http.StatusServiceUnavailable, map[string]any{"reasons": reasons})
+	writeJSON(w, http.StatusServiceUnavailable, map[string]any{"reasons": reasons})
 }
 
 // handleInit bootstraps a cluster with this replica as its only member.
-func (s *Server) form(w http.ResponseWriter, r *http.Request) {
+func (s *Server) handleInit(w http.ResponseWriter, r *http.Request) {
 	if !decodeBody(w, r, &struct{}{}) {
 		return
 	}
-	cluster, err := s.c.Form(r.Context())
+	cluster, err := s.cfg.Form(r.Context())
 	if err != nil {
-		refuse(w, http.StatusConflict, "not formed", err.Error())
+		writeError(w, http.StatusConflict, "not formed", err.Error())
 		return
 	}
-	answer(w, http.StatusOK, map[string]string{"cluster": cluster})
+	writeJSON(w, http.StatusOK, map[string]string{"cluster": cluster})
 }
 
-func (s *Server) doctor(w http.ResponseWriter, r *http.Request) {
-	findings := s.c.Doctor(r.Context())
+func (s *Server) handleDoctor(w http.ResponseWriter, r *http.Request) {
+	findings := s.cfg.Doctor(r.Context())
 	if s.stillAuthorized(w, r, roleView) { // the checks take up to half a minute
-		answer(w, http.StatusOK, Findings{findings})
+		writeJSON(w, http.StatusOK, Findings{findings})
 	}
 }
 
 // handleBundle streams a support bundle. On failure it aborts the connection, so that the client
 // can tell that the bundle is incomplete.
-func (s *Server) bundle(w http.ResponseWriter, r *http.Request) {
+func (s *Server) handleBundle(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/gzip")
-	if err := s.c.Bundle(r.Context(), w); err != nil {
-		s.c.Log.Warn("bundle not written", "error", err)
+	if err := s.cfg.Bundle(r.Context(), w); err != nil {
+		s.cfg.Log.Warn("bundle not written", "error", err)
 		panic(http.ErrAbortHandler)
 	}
 }
 
-func answer(w http.ResponseWriter, code int, body any) {
+func writeJSON(w http.ResponseWriter, code int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("X-Content-Type-Options", "nosniff") // prevents other sites from loading it as a script
 	w.WriteHeader(code)
@@ -286,11 +286,11 @@ func answer(w http.ResponseWriter, code int, body any) {
 	e.Encode(body) // fails only if the client has disconnected
 }
 
-func refuse(w http.ResponseWriter, code int, what, detail string) {
-	refuseField(w, code, what, detail, "")
+func writeError(w http.ResponseWriter, code int, what, detail string) {
+	writeFieldError(w, code, what, detail, "")
 }
 
 // writeFieldError writes an error response that names the invalid field.
-func refuseField(w http.ResponseWriter, code int, what, detail, field string) {
-	answer(w, code, map[string]string{"error": what, "detail": detail, "field": field})
+func writeFieldError(w http.ResponseWriter, code int, what, detail, field string) {
+	writeJSON(w, code, map[string]string{"error": what, "detail": detail, "field": field})
 }

@@ -21,12 +21,12 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // startServer starts a server on a free loopback port and returns its base URL.
-func start(t *testing.T, change func(*Config)) string {
+func startServer(t *testing.T, change func(*Config)) string {
 	t.Helper()
-	return "http://" + run(t, change).Addr().String()
+	return "http://" + runServer(t, change).Addr().String()
 }
 
-func run(t *testing.T, change func(*Config)) *Server {
+func runServer(t *testing.T, change func(*Config)) *Server {
 	t.Helper()
 	c := Config{
 		Address:  "127.0.0.1:0",
@@ -55,7 +55,7 @@ func run(t *testing.T, change func(*Config)) *Server {
 	return s
 }
 
-func ask(t *testing.T, method, url, token string) (int, string) {
+func requestWithToken(t *testing.T, method, url, token string) (int, string) {
 	t.Helper()
 	var header []string
 	if token != "" {
@@ -65,8 +65,8 @@ func ask(t *testing.T, method, url, token string) (int, string) {
 	return a.code, a.body
 }
 
-func TestEndpoints(t *testing.T) {
-	url := start(t, nil)
+func TestEndpointsRespond(t *testing.T) {
+	url := startServer(t, nil)
 	for _, c := range []struct {
 		method, path string
 		code         int
@@ -81,39 +81,39 @@ func TestEndpoints(t *testing.T) {
 		{"CONFIG", "/", 405, `{"detail":"CONFIG is not allowed for /; allowed methods: GET, HEAD","error":"method not allowed","field":""}` + "\n"},
 		{"GET", "/api/v1/nothing", 404, `{"detail":"/api/v1/nothing is not known here","error":"not found","field":""}` + "\n"},
 	} {
-		code, body := ask(t, c.method, url+c.path, "")
+		code, body := requestWithToken(t, c.method, url+c.path, "")
 		if code != c.code || body != c.body {
 			t.Errorf("%s %s: %d %q, want %d %q", c.method, c.path, code, body, c.code, c.body)
 		}
 	}
-	_, body := ask(t, "GET", url+"/api/v1/status", "")
+	_, body := requestWithToken(t, "GET", url+"/api/v1/status", "")
 	var s Status
 	if err := json.Unmarshal([]byte(body), &s); err != nil || s.Replica.Name != "lb1" {
 		t.Errorf("status: %v %q", err, body)
 	}
 }
 
-func TestNotReadySaysWhy(t *testing.T) {
-	url := start(t, func(c *Config) { c.NotReady = func() []string { return []string{"cluster not formed"} } })
-	code, body := ask(t, "GET", url+"/health/ready", "")
+func TestNotReadyReportsReasons(t *testing.T) {
+	url := startServer(t, func(c *Config) { c.NotReady = func() []string { return []string{"cluster not formed"} } })
+	code, body := requestWithToken(t, "GET", url+"/health/ready", "")
 	if code != 503 || body != `{"reasons":["cluster not formed"]}`+"\n" {
 		t.Errorf("%d %q", code, body)
 	}
-	if code, _ := ask(t, "GET", url+"/health/live", ""); code != 200 {
+	if code, _ := requestWithToken(t, "GET", url+"/health/live", ""); code != 200 {
 		t.Errorf("live while not ready: %d", code)
 	}
 }
 
 func TestForeignNetworkIsRefused(t *testing.T) {
-	url := start(t, func(c *Config) { c.Allowed = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")} })
+	url := startServer(t, func(c *Config) { c.Allowed = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")} })
 	for _, path := range []string{"/health/live", "/api/v1/status", "/metrics"} {
-		if code, body := ask(t, "GET", url+path, ""); code != 403 || !strings.Contains(body, "admin.allowed_cidrs") {
+		if code, body := requestWithToken(t, "GET", url+path, ""); code != 403 || !strings.Contains(body, "admin.allowed_cidrs") {
 			t.Errorf("%s: %d %q", path, code, body)
 		}
 	}
 }
 
-func TestTokens(t *testing.T) {
+func TestTokensAreRequired(t *testing.T) {
 	hash := sha256.Sum256([]byte("open sesame"))
 	file := filepath.Join(t.TempDir(), "tokens")
 	if err := os.WriteFile(file, []byte("# ops\nops view "+hex.EncodeToString(hash[:])+"\n"), 0o600); err != nil {
@@ -123,24 +123,24 @@ func TestTokens(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	url := start(t, func(c *Config) { c.Tokens = tokens })
-	if code, _ := ask(t, "GET", url+"/api/v1/status", ""); code != 401 {
+	url := startServer(t, func(c *Config) { c.Tokens = tokens })
+	if code, _ := requestWithToken(t, "GET", url+"/api/v1/status", ""); code != 401 {
 		t.Errorf("without a token: %d", code)
 	}
-	if code, body := ask(t, "GET", url+"/api/v1/status", "wrong"); code != 401 || !strings.Contains(body, "view role") {
+	if code, body := requestWithToken(t, "GET", url+"/api/v1/status", "wrong"); code != 401 || !strings.Contains(body, "view role") {
 		t.Errorf("wrong token: %d %q", code, body)
 	}
-	if code, _ := ask(t, "GET", url+"/api/v1/status", "open sesame"); code != 200 {
+	if code, _ := requestWithToken(t, "GET", url+"/api/v1/status", "open sesame"); code != 200 {
 		t.Errorf("right token: %d", code)
 	}
-	if code, _ := ask(t, "GET", url+"/health/ready", ""); code != 200 {
+	if code, _ := requestWithToken(t, "GET", url+"/health/ready", ""); code != 200 {
 		t.Errorf("health needs no token: %d", code)
 	}
 }
 
 func TestSetTokens(t *testing.T) {
 	token := func(text string) Token { return Token{Name: text, Role: "view", Hash: sha256.Sum256([]byte(text))} }
-	s := run(t, func(c *Config) { c.Tokens = []Token{token("old")} })
+	s := runServer(t, func(c *Config) { c.Tokens = []Token{token("old")} })
 	if err := s.SetTokens(nil); err == nil {
 		t.Error("tokens ended while running")
 	}
@@ -148,11 +148,11 @@ func TestSetTokens(t *testing.T) {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]int{"old": 401, "new": 200, "": 401} {
-		if code, _ := ask(t, "GET", "http://"+s.Addr().String()+"/api/v1/status", text); code != want {
+		if code, _ := requestWithToken(t, "GET", "http://"+s.Addr().String()+"/api/v1/status", text); code != want {
 			t.Errorf("token %q: %d, want %d", text, code, want)
 		}
 	}
-	if err := run(t, nil).SetTokens([]Token{token("new")}); err == nil {
+	if err := runServer(t, nil).SetTokens([]Token{token("new")}); err == nil {
 		t.Error("tokens begun while running")
 	}
 }
@@ -175,9 +175,9 @@ func TestReadTokensNamesTheLine(t *testing.T) {
 	}
 }
 
-func TestFormAsksForTheHeader(t *testing.T) {
+func TestInitRequiresRequestHeader(t *testing.T) {
 	formed := 0
-	url := start(t, func(c *Config) {
+	url := startServer(t, func(c *Config) {
 		c.Form = func(context.Context) (string, error) {
 			if formed++; formed > 1 {
 				return "", errors.New("belongs to a cluster already")

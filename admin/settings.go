@@ -65,28 +65,28 @@ type Restored struct {
 
 // longCommandTimeout replaces commandTimeout for restores and settings changes, which can involve
 // the whole state or thousands of rules.
-const longBudget = 30 * time.Second
+const longCommandTimeout = 30 * time.Second
 
 // handleGetSettings serves GET /api/v1/settings.
-func (s *Server) sharedKeys(w http.ResponseWriter, r *http.Request) {
-	if s.c.Settings == nil {
-		refuse(w, http.StatusNotFound, "not found", "this server has no shared settings")
+func (s *Server) handleGetSettings(w http.ResponseWriter, r *http.Request) {
+	if s.cfg.Settings == nil {
+		writeError(w, http.StatusNotFound, "not found", "this server has no shared settings")
 		return
 	}
-	keys, err := s.c.Settings(r.URL.Query().Get("at"))
+	keys, err := s.cfg.Settings(r.URL.Query().Get("at"))
 	if err != nil {
-		failed(w, "history not readable", err)
+		writeQueryError(w, "history not readable", err)
 		return
 	}
-	answer(w, http.StatusOK, keys)
+	writeJSON(w, http.StatusOK, keys)
 }
 
 // handleChangeSettings serves POST /api/v1/settings. The body is a YAML or JSON configuration. The
 // settings in its shared section are changed atomically, and all others keep their values.
-func (s *Server) settings(w http.ResponseWriter, r *http.Request) {
+func (s *Server) handleChangeSettings(w http.ResponseWriter, r *http.Request) {
 	dry, who := isDryRun(r), callerOf(r).name
 	reason := r.URL.Query().Get("reason")
-	if !listable(w, reason) {
+	if !checkReason(w, reason) {
 		return
 	}
 	text, ok := readConfiguration(w, r)
@@ -95,11 +95,11 @@ func (s *Server) settings(w http.ResponseWriter, r *http.Request) {
 	}
 	// The command contains all settings, so it would overwrite a concurrent change made between the
 	// read and the write.
-	s.settling.Lock()
-	defer s.settling.Unlock()
-	ctx, cancel := context.WithTimeout(r.Context(), longBudget)
+	s.settingsMu.Lock()
+	defer s.settingsMu.Unlock()
+	ctx, cancel := context.WithTimeout(r.Context(), longCommandTimeout)
 	defer cancel()
-	st, ok := s.read(ctx, w)
+	st, ok := s.readState(ctx, w)
 	if !ok {
 		return
 	}
@@ -109,9 +109,9 @@ func (s *Server) settings(w http.ResponseWriter, r *http.Request) {
 	if redact {
 		st = st.Redacted()
 	}
-	next, changes, err := s.c.Operate.Settle(text, st.Settings())
+	next, changes, err := s.cfg.Operate.Settle(text, st.Settings())
 	if err != nil {
-		failed(w, "not available", err)
+		writeQueryError(w, "not available", err)
 		return
 	}
 	doubts := []string{}
@@ -121,31 +121,31 @@ func (s *Server) settings(w http.ResponseWriter, r *http.Request) {
 			changes = slices.DeleteFunc(changes, changesRules)
 		}
 	}
-	workers, more, err := s.c.Operate.Fixed.Arrange(text, st, next)
+	workers, more, err := s.cfg.Operate.Fixed.Arrange(text, st, next)
 	if err != nil {
-		failed(w, "not available", err)
+		writeQueryError(w, "not available", err)
 		return
 	}
 	out := Settings{Changes: append(append([]SettingChange{}, changes...), more...), Unmet: []string{}, Doubts: doubts, Unconfirmed: []string{}}
 	if slices.ContainsFunc(changes, changesRules) {
-		out.Unmet = append(out.Unmet, s.c.Operate.Unmet(next)...)
+		out.Unmet = append(out.Unmet, s.cfg.Operate.Unmet(next)...)
 	}
 	if len(changes) > 0 {
 		workers = append([]fsm.Command{{Op: fsm.OpSettings, Settings: next, Reason: reason}}, workers...)
 	}
 	if len(workers) > 0 || dry {
-		out.Doubts = append(out.Doubts, s.c.Operate.Doubts(st, workers)...)
+		out.Doubts = append(out.Doubts, s.cfg.Operate.Doubts(st, workers)...)
 	}
 	if len(workers) > 0 {
-		if out.Index, err = s.c.Operate.Fixed.Together(ctx, st, workers, who, sourceOf(r, who), dry); err != nil {
-			notMade(w, err)
+		if out.Index, err = s.cfg.Operate.Fixed.Together(ctx, st, workers, who, changeSource(r, who), dry); err != nil {
+			writeChangeError(w, err)
 			return
 		}
 	}
 	if out.Index > 0 {
-		out.Unconfirmed = s.c.Operate.Unconfirmed(r.Context(), out.Index)
+		out.Unconfirmed = s.cfg.Operate.Unconfirmed(r.Context(), out.Index)
 	}
-	answer(w, http.StatusOK, out)
+	writeJSON(w, http.StatusOK, out)
 }
 
 func changesRules(c SettingChange) bool { return strings.HasPrefix(c.Key, "shared.rules") }
@@ -156,12 +156,12 @@ func sameRules(a, b *fsm.Settings) bool {
 
 // handleBackup serves GET /api/v1/backup. If no quorum has confirmed the state, the Age header
 // gives an upper bound on its age in seconds.
-func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), budget)
+func (s *Server) handleBackup(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
 	defer cancel()
-	write, age, err := s.c.Operate.Backup(ctx)
+	write, age, err := s.cfg.Operate.Backup(ctx)
 	if err != nil {
-		failed(w, "not available", err)
+		writeQueryError(w, "not available", err)
 		return
 	}
 	if age > 0 {
@@ -169,23 +169,23 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
 	if err := write(w); err != nil { // the client notices the missing checksum
-		s.c.Log.InfoContext(ctx, "backup not sent", "error", err)
+		s.cfg.Log.InfoContext(ctx, "backup not sent", "error", err)
 	}
 }
 
 // handleRestore serves POST /api/v1/restore. The request body is a backup.
-func (s *Server) restore(w http.ResponseWriter, r *http.Request) {
+func (s *Server) handleRestore(w http.ResponseWriter, r *http.Request) {
 	who := callerOf(r).name
-	ctx, cancel := context.WithTimeout(r.Context(), longBudget)
+	ctx, cancel := context.WithTimeout(r.Context(), longCommandTimeout)
 	defer cancel()
-	out, err := s.c.Operate.Restore(ctx, r.Body, who, sourceOf(r, who), isDryRun(r))
+	out, err := s.cfg.Operate.Restore(ctx, r.Body, who, changeSource(r, who), isDryRun(r))
 	if err != nil {
-		failed(w, "not available", err)
+		writeQueryError(w, "not available", err)
 		return
 	}
 	out.Changes, out.Unconfirmed = append([]string{}, out.Changes...), []string{}
 	if out.Index > 0 {
-		out.Unconfirmed = s.c.Operate.Unconfirmed(r.Context(), out.Index)
+		out.Unconfirmed = s.cfg.Operate.Unconfirmed(r.Context(), out.Index)
 	}
-	answer(w, http.StatusOK, out)
+	writeJSON(w, http.StatusOK, out)
 }

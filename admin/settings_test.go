@@ -26,9 +26,9 @@ func TestDryRunDoesNotConfirmSecrets(t *testing.T) {
 			return next, changes, nil
 		}
 	})
-	s.farm.must(t, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: withRule(s.farm.state().Settings(), "/a", "right")})
+	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: withRule(s.cluster.state().Settings(), "/a", "right")})
 	dryRun := func(token, body string) (changes int, response string) {
-		code, got := tell(t, "POST", s.url+"/api/v1/settings?dry_run=true", body, "Authorization", "Bearer "+token)
+		code, got := sendChange(t, "POST", s.url+"/api/v1/settings?dry_run=true", body, "Authorization", "Bearer "+token)
 		if code != 200 {
 			t.Fatalf("%s, %s: %d %v", token, body, code, got)
 		}

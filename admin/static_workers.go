@@ -40,32 +40,32 @@ type Added struct {
 }
 
 // handleAddWorker serves POST /api/v1/workers.
-func (s *Server) add(w http.ResponseWriter, r *http.Request) {
+func (s *Server) handleAddWorker(w http.ResponseWriter, r *http.Request) {
 	who := callerOf(r).name
 	item, ok := readBody(w, r)
 	if !ok {
 		return
 	}
-	s.settling.Lock()
-	defer s.settling.Unlock()
-	ctx, cancel := context.WithTimeout(r.Context(), 2*budget) // the worker is probed before and after the change
+	s.settingsMu.Lock()
+	defer s.settingsMu.Unlock()
+	ctx, cancel := context.WithTimeout(r.Context(), 2*commandTimeout) // the worker is probed before and after the change
 	defer cancel()
-	out, err := s.c.Operate.Fixed.Add(ctx, item, r.URL.Query().Get("replace") == "true", who, sourceOf(r, who))
+	out, err := s.cfg.Operate.Fixed.Add(ctx, item, r.URL.Query().Get("replace") == "true", who, changeSource(r, who))
 	if err != nil {
-		notMade(w, err)
+		writeChangeError(w, err)
 		return
 	}
 	if out.Unconfirmed = []string{}; out.Index > 0 {
-		out.Unconfirmed = s.c.Operate.Unconfirmed(r.Context(), out.Index)
+		out.Unconfirmed = s.cfg.Operate.Unconfirmed(r.Context(), out.Index)
 	}
-	answer(w, http.StatusOK, out)
+	writeJSON(w, http.StatusOK, out)
 }
 
 // writeChangeError writes the error response for an operator change that failed.
-func notMade(w http.ResponseWriter, err error) {
+func writeChangeError(w http.ResponseWriter, err error) {
 	if no, ok := errors.AsType[*Refused](err); ok {
-		refuse(w, http.StatusConflict, "refused", no.Detail)
+		writeError(w, http.StatusConflict, "refused", no.Detail)
 		return
 	}
-	failed(w, "not agreed", err)
+	writeQueryError(w, "not agreed", err)
 }

@@ -272,11 +272,11 @@ const MostAliases = 100
 
 // Hosts returns an abbreviated, human-readable list of the aliases.
 func (c *Context) Hosts() string {
-	const most = 5
-	if len(c.Aliases)+c.More <= most {
+	const limit = 5
+	if len(c.Aliases)+c.More <= limit {
 		return strings.Join(c.Aliases, ",")
 	}
-	return strings.Join(c.Aliases[:most], ",") + " and " + strconv.Itoa(len(c.Aliases)+c.More-most) + " more"
+	return strings.Join(c.Aliases[:limit], ",") + " and " + strconv.Itoa(len(c.Aliases)+c.More-limit) + " more"
 }
 
 // Findings is the response to GET /api/v1/doctor.

@@ -38,6 +38,6 @@ type WorkerHour struct {
 	InFlight map[string]int64 `json:"in_flight"` // by replica name
 }
 
-func (s *Server) traffic(w http.ResponseWriter, r *http.Request) {
-	answer(w, http.StatusOK, s.c.Traffic(r.Context()))
+func (s *Server) handleTraffic(w http.ResponseWriter, r *http.Request) {
+	writeJSON(w, http.StatusOK, s.cfg.Traffic(r.Context()))
 }

@@ -15,7 +15,7 @@ import (
 // actionDialog is the data for the confirmation dialog of an action: its effect, the affected
 // applications and the equivalent command. The script submits the form to the API, and the dialog
 // then shows the progress.
-type act struct {
+type actionDialog struct {
 	Do     string // drain, hold, release, add, remove, lead or remove-replica
 	Title  string
 	Role   string // role that the action requires
@@ -32,7 +32,7 @@ type act struct {
 	Leaderless             bool          // the cluster has no leader and would reject the change
 
 	Replica string
-	Member  member
+	Member  replicaTarget
 }
 
 // actions describes each valid value of the "do" parameter.
@@ -46,18 +46,18 @@ var actions = map[string]struct{ title, role, command string }{
 	"remove-replica": {"Remove replica", "admin", "replicas remove"},
 }
 
-func (c *Console) act(q *request) (any, error) {
+func (c *Console) loadActionDialog(q *request) (any, error) {
 	v := q.URL.Query()
-	a := &act{Do: v.Get("do"), Done: v.Has("done"), Fields: v, Worker: v.Get("worker"), Context: v.Get("context"), Alias: v.Get("alias"), Replica: v.Get("replica")}
+	a := &actionDialog{Do: v.Get("do"), Done: v.Has("done"), Fields: v, Worker: v.Get("worker"), Context: v.Get("context"), Alias: v.Get("alias"), Replica: v.Get("replica")}
 	kind, known := actions[a.Do]
 	if !known {
 		return nil, admin.Wrong{Field: "do", Err: errors.New("do: must be drain, hold, release, add, remove, lead or remove-replica")}
 	}
-	a.Title, a.Role, a.Send = kind.title, kind.role, a.request()
+	a.Title, a.Role, a.Send = kind.title, kind.role, a.apiRequest()
 	switch {
 	case a.Do == "lead", a.Do == "remove-replica" && a.Replica != "":
 		s := c.Status()
-		a.ofReplica(&s)
+		a.setReplicaStage(&s)
 		return a, nil
 	case a.Do == "add":
 		a.Worker = v.Get("name") // set once the form has been submitted
@@ -73,12 +73,12 @@ func (c *Console) act(q *request) (any, error) {
 	if a.Do != "add" {
 		a.Now = c.Drained(q.Context(), a.Worker, a.Context)
 	}
-	a.ofWorker()
+	a.setWorkerStage()
 	return a, nil
 }
 
 // setWorkerStage determines the stage of an action on a worker or application.
-func (a *act) ofWorker() {
+func (a *actionDialog) setWorkerStage() {
 	if a.Known != nil && a.Context == "" {
 		for _, c := range a.Known.Contexts {
 			if c.Hold != nil && !c.Hold.AllWorkers {
@@ -104,7 +104,7 @@ func (a *act) ofWorker() {
 }
 
 // apiRequest returns the method and URL that the script sends to the API.
-func (a *act) request() string {
+func (a *actionDialog) apiRequest() string {
 	switch a.Do {
 	case "lead":
 		return "POST /api/v1/transfer?to=" + url.QueryEscape(a.Replica)
@@ -122,7 +122,7 @@ func (a *act) request() string {
 }
 
 // Command returns the equivalent command in three parts. The script replaces the second one, the flags, as the user types.
-func (a *act) Command() [3]string {
+func (a *actionDialog) Command() [3]string {
 	c := textfmt.Command(strings.Fields("quorate "+actions[a.Do].command)...).Operands(textfmt.NonEmpty(cmp.Or(a.Worker, a.Replica))...).
 		Flag("--context", a.Fields.Get("context")).Flag("--alias", a.Fields.Get("alias")).Flag("--idle", a.Fields.Get("idle")).
 		Flag("--page-text", a.Fields.Get("page")).Flag("--reason", a.Fields.Get("reason"))
@@ -131,7 +131,7 @@ func (a *act) Command() [3]string {
 }
 
 // Quiet returns the time without requests after which the worker is considered drained.
-func (a *act) Quiet() time.Duration {
+func (a *actionDialog) Quiet() time.Duration {
 	if d, err := time.ParseDuration(a.Fields.Get("idle")); err == nil && d > 0 {
 		return d
 	}
@@ -139,16 +139,16 @@ func (a *act) Quiet() time.Duration {
 }
 
 // drainProgress is the progress of a drain, formatted for display.
-type progress struct {
+type drainProgress struct {
 	Requests          int // in flight on all replicas
 	Idle, Quiet, Left string
 	Most, Value       int // required and elapsed idle time in seconds
 }
 
 // Progress returns the progress of the drain.
-func (a *act) Progress() progress {
+func (a *actionDialog) Progress() drainProgress {
 	quiet, idle := a.Quiet(), time.Duration(a.Now.Idle*float64(time.Second))
-	p := progress{Requests: a.Now.InFlight, Idle: textfmt.Duration(idle), Quiet: textfmt.Duration(quiet), Most: int(quiet.Seconds())}
+	p := drainProgress{Requests: a.Now.InFlight, Idle: textfmt.Duration(idle), Quiet: textfmt.Duration(quiet), Most: int(quiet.Seconds())}
 	switch {
 	case a.Now.InFlight > 0:
 		p.Idle, p.Left = "0s", p.Quiet+" after the last request"
@@ -161,15 +161,15 @@ func (a *act) Progress() progress {
 }
 
 // Empty reports whether the worker is fully drained and can be stopped.
-func (a *act) Empty() bool { return len(a.Now.Unconfirmed) == 0 && a.Now.Over(a.Quiet()) }
+func (a *actionDialog) Empty() bool { return len(a.Now.Unconfirmed) == 0 && a.Now.Over(a.Quiet()) }
 
 // Whole reports whether the action targets one application while the entire worker is drained or
 // held.
-func (a *act) Whole() bool { return a.Context != "" && a.Known != nil && a.Known.Hold != nil }
+func (a *actionDialog) Whole() bool { return a.Context != "" && a.Known != nil && a.Known.Hold != nil }
 
 // Reached reports whether any replica can reach the worker, in which case it will re-register after
 // removal.
-func (a *act) Reached() bool {
+func (a *actionDialog) Reached() bool {
 	for _, yes := range a.Known.Reachable {
 		if yes {
 			return true

@@ -9,7 +9,7 @@ import (
 )
 
 // replicaTarget describes the replica that is to become the leader or be removed.
-type member struct {
+type replicaTarget struct {
 	*admin.Replica        // nil if the replica does not exist
 	Leader         string // name of the current leader
 	Answers        bool   // the target is the replica that serves this page
@@ -19,7 +19,7 @@ type member struct {
 
 // setReplicaStage determines the stage of a leadership transfer or replica removal, and whether the
 // cluster would accept it.
-func (a *act) ofReplica(s *admin.Status) {
+func (a *actionDialog) setReplicaStage(s *admin.Status) {
 	m := &a.Member
 	m.Leader, a.Stage = s.Cluster.Leader, "ask"
 	i := slices.IndexFunc(s.Replicas, func(r admin.Replica) bool { return r.ID == a.Replica || r.Name == a.Replica })
@@ -35,7 +35,7 @@ func (a *act) ofReplica(s *admin.Status) {
 	case s.Cluster.Leader == "":
 		m.Refused = "Changes are rejected while the cluster has no leader."
 	case a.Do == "remove-replica":
-		m.removal(s)
+		m.checkRemoval(s)
 	case a.Done, i >= 0 && m.Role == "leader":
 		a.Stage = "done"
 	case i >= 0 && !m.Voter:
@@ -47,7 +47,7 @@ func (a *act) ofReplica(s *admin.Status) {
 
 // checkRemoval determines whether the cluster would keep quorum without the replica, and sets
 // Refused or Left.
-func (m *member) removal(s *admin.Status) {
+func (m *replicaTarget) checkRemoval(s *admin.Status) {
 	voters, live, spare := 0, 0, false
 	for _, r := range s.Replicas {
 		switch {

@@ -21,41 +21,41 @@ import (
 )
 
 // fakeCluster is an in-memory state, served by the console and API of one replica.
-type farm struct {
+type fakeCluster struct {
 	url string
 
-	mu    sync.Mutex
-	state *fsm.State
-	made  []fsm.Command // commands proposed by operators
-	idle  float64
+	mu       sync.Mutex
+	state    *fsm.State
+	proposed []fsm.Command // commands proposed by operators
+	idle     float64
 }
 
 // newFakeCluster registers app-1 with /shop and /api, and app-2 with /shop.
-func newFarm(t *testing.T, more ...fsm.Command) *farm {
+func newFakeCluster(t *testing.T, more ...fsm.Command) *fakeCluster {
 	t.Helper()
-	f := &farm{state: fsm.New()}
+	f := &fakeCluster{state: fsm.New()}
 	f.apply(t, append([]fsm.Command{
 		{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion},
 		historytest.Config("app-1", "", "http://10.0.1.21:8080"), historytest.Enable("app-1", "/shop", "/api"), historytest.Load("app-1", 100),
 		historytest.Config("app-2", "", "http://10.0.1.22:8080"), historytest.Enable("app-2", "/shop"), historytest.Load("app-2", 100),
 	}, more...)...)
-	workers := func() admin.Workers { return history.WorkersIn(f.now(), 7, history.Moment{}) }
-	status := cluster()
+	workers := func() admin.Workers { return history.WorkersIn(f.currentState(), 7, history.Moment{}) }
+	status := sampleStatus()
 	pages := New(Config{
 		Replica: "lb1", Log: slog.New(slog.DiscardHandler), Headline: func(*admin.Status) string { return "Healthy: all." },
 		Status: func() admin.Status { return status }, Workers: workers,
-		Drained: func(_ context.Context, route, path string) admin.Drain { return f.drained(route, path) },
+		Drained: func(_ context.Context, route, path string) admin.Drain { return f.drainStatus(route, path) },
 	}).Pages()
-	f.url = run(t, admin.Config{Console: pages, Workers: workers,
+	f.url = startAdmin(t, admin.Config{Console: pages, Workers: workers,
 		Members: admin.Membership{
 			Remove:   func(_ context.Context, name string) (admin.Removed, error) { return admin.Removed{Name: name}, nil },
 			Transfer: func(_ context.Context, name string) (admin.Leads, error) { return admin.Leads{Name: name}, nil },
 		},
 		Operate: admin.Operate{
 			Replica: "lb1",
-			Read:    func(context.Context) (*fsm.State, time.Duration, error) { return f.now(), 0, nil },
+			Read:    func(context.Context) (*fsm.State, time.Duration, error) { return f.currentState(), 0, nil },
 			Drained: func(_ context.Context, r fsm.JVMRoute, p fsm.Path) admin.Drain {
-				return f.drained(string(r), string(p))
+				return f.drainStatus(string(r), string(p))
 			},
 			Unconfirmed: func(context.Context, uint64) []string { return []string{} },
 			Propose:     func(_ context.Context, c fsm.Command) (fsm.Result, uint64, error) { return f.apply(t, c), 8, nil },
@@ -63,13 +63,13 @@ func newFarm(t *testing.T, more ...fsm.Command) *farm {
 	return f
 }
 
-func (f *farm) now() *fsm.State {
+func (f *fakeCluster) currentState() *fsm.State {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.state
 }
 
-func (f *farm) apply(t *testing.T, commands ...fsm.Command) fsm.Result {
+func (f *fakeCluster) apply(t *testing.T, commands ...fsm.Command) fsm.Result {
 	t.Helper()
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -81,13 +81,13 @@ func (f *farm) apply(t *testing.T, commands ...fsm.Command) fsm.Result {
 	f.state = next
 	for _, c := range commands {
 		if c.Origin == fsm.FromOperator {
-			f.made = append(f.made, c)
+			f.proposed = append(f.proposed, c)
 		}
 	}
 	return results[len(results)-1]
 }
 
-func (f *farm) drained(route, path string) admin.Drain {
+func (f *fakeCluster) drainStatus(route, path string) admin.Drain {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	d := admin.Drain{Route: route, Context: path, Idle: f.idle, Silent: []string{}, Unconfirmed: []string{}}
@@ -103,13 +103,13 @@ func (f *farm) drained(route, path string) admin.Drain {
 }
 
 // dataSendPattern extracts the method and URL to which the script submits a form.
-var sent = regexp.MustCompile(`data-send="([A-Z]+) ([^"]+)"`)
+var dataSendPattern = regexp.MustCompile(`data-send="([A-Z]+) ([^"]+)"`)
 
 // submitForm submits the form of a page in the same way as the script.
-func (f *farm) do(t *testing.T, page, body string) (code int, answer map[string]any) {
+func (f *fakeCluster) submitForm(t *testing.T, page, body string) (code int, answer map[string]any) {
 	t.Helper()
 	_, text := get(t, f.url+page)
-	form := sent.FindStringSubmatch(text)
+	form := dataSendPattern.FindStringSubmatch(text)
 	if form == nil {
 		t.Fatalf("%s has no form:\n%s", page, text)
 	}
@@ -131,32 +131,32 @@ func (f *farm) do(t *testing.T, page, body string) (code int, answer map[string]
 }
 
 // A worker can be taken out of service and returned to it using only the console.
-func TestTakeAWorkerOut(t *testing.T) {
-	f := newFarm(t)
+func TestWorkerCanBeDrainedAndReleased(t *testing.T) {
+	f := newFakeCluster(t)
 	const drain, release = "/act?do=drain&worker=app-1", "/act?do=release&worker=app-1"
-	shows(t, f.url+drain, "<strong>No other worker serves <bdi>/api</bdi>.</strong>", "<code>quorate drain app-1<span")
-	if code, answer := f.do(t, drain, `{"reason":"kernel update"}`); code != 200 {
+	assertPageContains(t, f.url+drain, "<strong>No other worker serves <bdi>/api</bdi>.</strong>", "<code>quorate drain app-1<span")
+	if code, answer := f.submitForm(t, drain, `{"reason":"kernel update"}`); code != 200 {
 		t.Fatalf("%d %v", code, answer)
 	}
-	if c := f.made[0]; c.Op != fsm.OpDrain || c.Route != "app-1" || c.Reason != "kernel update" || c.By != "Änne" || c.Source != "console:Änne" {
+	if c := f.proposed[0]; c.Op != fsm.OpDrain || c.Route != "app-1" || c.Reason != "kernel update" || c.By != "Änne" || c.Source != "console:Änne" {
 		t.Errorf("%+v", c)
 	}
 	f.idle = 12
-	shows(t, f.url+drain, "Draining <bdi>app-1</bdi>.", "<dd>12s of 1m</dd>", "<dd>48s if no further requests arrive</dd>", `<progress max="60" value="12"`, "by <bdi>Änne</bdi>", "<bdi>kernel update</bdi>")
+	assertPageContains(t, f.url+drain, "Draining <bdi>app-1</bdi>.", "<dd>12s of 1m</dd>", "<dd>48s if no further requests arrive</dd>", `<progress max="60" value="12"`, "by <bdi>Änne</bdi>", "<bdi>kernel update</bdi>")
 	f.idle = 70
-	shows(t, f.url+drain, "<bdi>app-1</bdi> is drained. You can update it now, then release it.", `data-act="release" data-worker="app-1"`)
-	shows(t, f.url+drain+"&idle=5m", "<dd>3m50s if no further requests arrive</dd>")
-	shows(t, f.url+release, "<code>quorate release app-1<span")
-	if code, answer := f.do(t, release, `{}`); code != 200 {
+	assertPageContains(t, f.url+drain, "<bdi>app-1</bdi> is drained. You can update it now, then release it.", `data-act="release" data-worker="app-1"`)
+	assertPageContains(t, f.url+drain+"&idle=5m", "<dd>3m50s if no further requests arrive</dd>")
+	assertPageContains(t, f.url+release, "<code>quorate release app-1<span")
+	if code, answer := f.submitForm(t, release, `{}`); code != 200 {
 		t.Fatalf("%d %v", code, answer)
 	}
-	shows(t, f.url+release+"&done=1", "Released. The worker is up: <bdi>accepts new sessions</bdi>.")
-	shows(t, f.url+drain+"&done=1", "The drain or hold has since been released.")
+	assertPageContains(t, f.url+release+"&done=1", "Released. The worker is up: <bdi>accepts new sessions</bdi>.")
+	assertPageContains(t, f.url+drain+"&done=1", "The drain or hold has since been released.")
 }
 
 // Each dialog shows the impact and the equivalent command, and the API accepts the request that its
 // form sends.
-func TestActions(t *testing.T) {
+func TestDialogsShowImpactAndCommand(t *testing.T) {
 	for address, want := range map[string][2]string{
 		"do=drain&worker=app-2":                {"Every affected application remains available on other workers.", "quorate drain app-2"},
 		"do=drain&worker=app-1&context=/api":   {"No other worker serves <bdi>/api</bdi>.", "quorate drain app-1"},
@@ -172,8 +172,8 @@ func TestActions(t *testing.T) {
 		"do=remove-replica&replica=lb1":        {"You are connected to the replica that you are removing.", "quorate replicas remove lb1"},
 		"do=drain&worker=app-1&reason=it%27s+": {"", ` --reason &#39;it&#39;\&#39;&#39;s &#39;</span>`},
 	} {
-		f := newFarm(t)
-		shows(t, f.url+"/act?"+address, want[0], want[1])
+		f := newFakeCluster(t)
+		assertPageContains(t, f.url+"/act?"+address, want[0], want[1])
 		v, err := url.ParseQuery(address)
 		if err != nil {
 			t.Fatal(err)
@@ -191,15 +191,15 @@ func TestActions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if code, answer := f.do(t, "/act?"+address, string(text)); code != 200 {
+		if code, answer := f.submitForm(t, "/act?"+address, string(text)); code != 200 {
 			t.Errorf("%s: %d %v", address, code, answer)
 		}
 	}
 }
 
 // The dialog has no form if the action is unnecessary or impossible.
-func TestNoForm(t *testing.T) {
-	f := newFarm(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: "app-2", By: "ops"})
+func TestImpossibleActionHasNoForm(t *testing.T) {
+	f := newFakeCluster(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: "app-2", By: "ops"})
 	for address, want := range map[string]string{
 		"do=drain&worker=app-9":                "No worker with this name exists.",
 		"do=remove&worker=app-9":               "No worker with this name exists.",
@@ -212,7 +212,7 @@ func TestNoForm(t *testing.T) {
 		"do=remove-replica&replica=lb9":        "No replica with this name exists.",
 		"do=remove-replica&replica=lb3&done=1": "<bdi>lb3</bdi> was removed.",
 	} {
-		if code, body := get(t, f.url+"/act?"+address); code != 200 || !strings.Contains(body, want) || sent.MatchString(body) {
+		if code, body := get(t, f.url+"/act?"+address); code != 200 || !strings.Contains(body, want) || dataSendPattern.MatchString(body) {
 			t.Errorf("%s: %d, want %s and no form\n%s", address, code, want, body)
 		}
 	}
@@ -224,7 +224,7 @@ func TestNoForm(t *testing.T) {
 }
 
 // A user with the view role sees the impact but no form. Without a leader, no user gets a form.
-func TestActNeedsARole(t *testing.T) {
+func TestActionRequiresRoleAndLeader(t *testing.T) {
 	c := New(Config{
 		Status:  func() admin.Status { return admin.Status{} },
 		Workers: func() admin.Workers { return admin.Workers{Workers: []admin.Worker{{Route: "app-1"}}} },
@@ -237,34 +237,34 @@ func TestActNeedsARole(t *testing.T) {
 			t.Fatal(err)
 		}
 		q := &request{Request: r, Console: c, User: "ops", Role: role}
-		if q.Body, err = c.act(q); err != nil {
+		if q.Body, err = c.loadActionDialog(q); err != nil {
 			t.Fatal(err)
 		}
-		page, err := c.write(q, "act", "main")
+		page, err := c.renderTemplate(q, "act", "main")
 		if err != nil {
 			t.Fatal(err)
 		}
-		if has, told := sent.Match(page), strings.Contains(string(page), "you have the "+role+" role"); has != want || told == want || strings.Contains(string(page), "Your name") || !strings.Contains(string(page), "no leader") {
+		if has, told := dataSendPattern.Match(page), strings.Contains(string(page), "you have the "+role+" role"); has != want || told == want || strings.Contains(string(page), "Your name") || !strings.Contains(string(page), "no leader") {
 			t.Errorf("%s as %s:\n%s", address, role, page)
 		}
 	}
 }
 
 // Arbitrary worker names are escaped for both HTML and the shell.
-func TestHostileTarget(t *testing.T) {
+func TestDialogEscapesWorkerName(t *testing.T) {
 	name := `-x<img src=a onerror=b>; rm -rf`
-	f := newFarm(t)
+	f := newFakeCluster(t)
 	if _, body := get(t, f.url+"/act?do=release&worker="+url.QueryEscape(name)); strings.Contains(body, "<img") {
 		t.Error(body)
 	}
-	a := act{Do: "drain", Worker: name, Context: "/a b", Fields: url.Values{"context": {"/a b"}}}
+	a := actionDialog{Do: "drain", Worker: name, Context: "/a b", Fields: url.Values{"context": {"/a b"}}}
 	if got, want := a.Command()[0]+a.Command()[1]+a.Command()[2], "quorate drain --context '/a b' -- '"+name+"'"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
 
 // A replica cannot be removed if the cluster needs it for quorum.
-func TestRemovalOfAReplica(t *testing.T) {
+func TestReplicaRemovalChecksQuorum(t *testing.T) {
 	for what, c := range map[string]struct {
 		change  func(*admin.Status)
 		refused bool
@@ -279,10 +279,10 @@ func TestRemovalOfAReplica(t *testing.T) {
 		"it is the only one": {func(s *admin.Status) { s.Replicas = s.Replicas[2:] }, true, "the only voter"},
 		"no leader":          {func(s *admin.Status) { s.Cluster.Leader = "" }, true, "no leader"},
 	} {
-		s := cluster()
+		s := sampleStatus()
 		c.change(&s)
-		a := act{Do: "remove-replica", Replica: "lb3"}
-		a.ofReplica(&s)
+		a := actionDialog{Do: "remove-replica", Replica: "lb3"}
+		a.setReplicaStage(&s)
 		if got := a.Member.Refused + a.Member.Left; (a.Member.Refused != "") != c.refused || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want %s", what, got, c.want)
 		}

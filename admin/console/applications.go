@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	mostLines   = 50 // applications per page
-	mostFleets  = 8  // fleet columns
-	mostMissing = 20 // listed workers with rejected applications
+	maxApplicationRows = 50 // applications per page
+	maxFleets          = 8  // fleet columns
+	maxMissing         = 20 // listed workers with rejected applications
 )
 
 // applicationsPage is a matrix of applications and the fleets that run them.
-type applications struct {
+type applicationsPage struct {
 	List    admin.Workers
 	Search  search
 	Total   int            // number of applications before filtering
@@ -32,21 +32,21 @@ type application struct {
 	Alias          string // one of its hosts, set if other virtual hosts have the same path
 	Total, Takes   int    // workers that run it, and how many of them accept new sessions
 
-	cells []cell
+	cells []fleetCell
 }
 
 // fleetCell is the status of an application on a fleet.
-type cell struct {
+type fleetCell struct {
 	*fleet
 	Takes int // workers that accept new sessions
 }
 
 // Total counts the workers of the fleet.
-func (c *cell) Total() int { return len(c.Workers) }
+func (c *fleetCell) Total() int { return len(c.Workers) }
 
 // On returns the cell for fleet f, or nil if f does not run the application.
-func (a *application) On(f *fleet) *cell {
-	i := slices.IndexFunc(a.cells, func(c cell) bool { return c.fleet == f })
+func (a *application) On(f *fleet) *fleetCell {
+	i := slices.IndexFunc(a.cells, func(c fleetCell) bool { return c.fleet == f })
 	if i < 0 {
 		return nil
 	}
@@ -54,7 +54,7 @@ func (a *application) On(f *fleet) *cell {
 }
 
 // Closed returns the drain or hold of the application on all workers, or nil if there is none.
-func (p *applications) Closed(a *application) *admin.Intent {
+func (p *applicationsPage) Closed(a *application) *admin.Intent {
 	for i := range p.List.Applications {
 		if x := &p.List.Applications[i]; x.Context == a.Path && (x.Alias == "" || slices.Contains(a.Aliases, x.Alias)) {
 			return x
@@ -63,12 +63,12 @@ func (p *applications) Closed(a *application) *admin.Intent {
 	return nil
 }
 
-func (c *Console) applications(q *request) (any, error) {
-	list, err := q.registered()
+func (c *Console) loadApplications(q *request) (any, error) {
+	list, err := q.listWorkers()
 	if err != nil {
 		return nil, err
 	}
-	fleets := fleetsOf(list.Workers)
+	fleets := groupIntoFleets(list.Workers)
 	all := applicationsOn(fleets)
 	paths := func(yield func(string) bool) {
 		for _, a := range all {
@@ -77,25 +77,25 @@ func (c *Console) applications(q *request) (any, error) {
 			}
 		}
 	}
-	p := &applications{List: list, Total: len(all), Search: searchFor(q.URL.Query().Get("q"), paths)}
+	p := &applicationsPage{List: list, Total: len(all), Search: parseSearch(q.URL.Query().Get("q"), paths)}
 	all = slices.DeleteFunc(all, func(a *application) bool {
-		return p.Search.Text != "" && !p.Search.app(a.Context) && !p.Search.host(a.Context, nil)
+		return p.Search.Text != "" && !p.Search.matchesApp(a.Context) && !p.Search.matchesHost(a.Context, nil)
 	})
-	p.Lines, p.Pager = part(q, all, mostLines)
+	p.Lines, p.Pager = paginate(q, all, maxApplicationRows)
 	p.Fleets = slices.DeleteFunc(fleets, func(f *fleet) bool {
 		return !slices.ContainsFunc(p.Lines, func(a *application) bool { return a.On(f) != nil })
 	})
 	if len(p.Fleets) == 1 {
 		p.Fleets = nil // its column would duplicate "All workers"
 	}
-	if p.More = len(p.Fleets) - mostFleets; p.More > 0 {
-		p.Fleets = p.Fleets[:mostFleets]
+	if p.More = len(p.Fleets) - maxFleets; p.More > 0 {
+		p.Fleets = p.Fleets[:maxFleets]
 	}
 	for _, f := range p.Fleets {
 		f.First = slices.MinFunc(f.Workers, func(a, b *admin.Worker) int { return textfmt.Natural(a.Route, b.Route) }).Route
 	}
 	for i := range list.Workers {
-		if w := &list.Workers[i]; len(w.Missing) > 0 && len(p.Missing) < mostMissing {
+		if w := &list.Workers[i]; len(w.Missing) > 0 && len(p.Missing) < maxMissing {
 			p.Missing = append(p.Missing, w)
 		}
 	}
@@ -104,10 +104,10 @@ func (c *Console) applications(q *request) (any, error) {
 
 // applicationsOn lists the applications of the fleets, unavailable ones first.
 func applicationsOn(fleets []*fleet) (all []*application) {
-	known := map[site]*application{}
+	known := map[appKey]*application{}
 	hosts := map[string]int{} // number of virtual hosts per path
 	for _, f := range fleets {
-		for at, c := range sites(f.Workers[0]) {
+		for at, c := range workerApps(f.Workers[0]) {
 			a := known[at]
 			if a == nil {
 				a = &application{Context: c}
@@ -116,7 +116,7 @@ func applicationsOn(fleets []*fleet) (all []*application) {
 				hosts[c.Path]++
 			}
 			takes := f.Usable - f.off[at]
-			a.cells = append(a.cells, cell{f, takes})
+			a.cells = append(a.cells, fleetCell{f, takes})
 			a.Total += len(f.Workers)
 			a.Takes += takes
 		}

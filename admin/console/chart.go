@@ -30,11 +30,11 @@ type chart struct {
 	URL    string // link to the history at the time of the peak; optional
 	Top    string // label of the top of the y-axis
 	Curves []curve
-	From   []failing // workers with the most errors; an empty element means "and others"
+	From   []failingWorker // workers with the peak errors; an empty element means "and others"
 }
 
 // failingWorker is a worker with errors in the last hour.
-type failing struct {
+type failingWorker struct {
 	Route  string
 	Errors string
 }
@@ -59,7 +59,7 @@ type replicaChart struct {
 func (q *request) Charts() charts {
 	h := q.Traffic(q.Context())
 	c := charts{Steps: len(h.All)}
-	requests, errors, p50, p99 := ratesOf(h.All)
+	requests, errors, p50, p99 := splitRates(h.All)
 	if slices.Max(append(requests, 0)) == 0 {
 		return c
 	}
@@ -67,22 +67,22 @@ func (q *request) Charts() charts {
 	c.All = []chart{
 		(&chart{
 			Name:   "Requests per second",
-			Now:    []figure{{Value: number(now.Requests)}},
-			Hour:   counted(inHour(requests, &h)),
-			Curves: []curve{{"requests", below(requests, roundUp(requests))}},
-		}).scaled(requests, &h, perSecond),
+			Now:    []figure{{Value: formatNumber(now.Requests)}},
+			Hour:   formatTotal(hourlyTotal(requests, &h)),
+			Curves: []curve{{"requests", areaPath(requests, roundUp(requests))}},
+		}).withPeak(requests, &h, formatRate),
 		(&chart{
 			Name:   "Errors per second",
-			Now:    []figure{{Value: number(now.Errors)}},
-			Hour:   counted(inHour(errors, &h)),
-			Curves: []curve{{"errors", below(errors, roundUp(errors))}},
-			From:   mostFailing(h.Workers),
-		}).scaled(errors, &h, perSecond),
+			Now:    []figure{{Value: formatNumber(now.Errors)}},
+			Hour:   formatTotal(hourlyTotal(errors, &h)),
+			Curves: []curve{{"errors", areaPath(errors, roundUp(errors))}},
+			From:   topFailingWorkers(h.Workers),
+		}).withPeak(errors, &h, formatRate),
 		(&chart{
 			Name:   "Response time",
-			Now:    []figure{{waited(now.P50), "p50"}, {waited(now.P99), "p99"}},
-			Curves: []curve{{"p99", stairs(p99, roundUp(p99), true)}, {"p50", stairs(p50, roundUp(p99), true)}},
-		}).scaled(p99, &h, took),
+			Now:    []figure{{formatLatency(now.P50), "p50"}, {formatLatency(now.P99), "p99"}},
+			Curves: []curve{{"p99", stepPath(p99, roundUp(p99), true)}, {"p50", stepPath(p50, roundUp(p99), true)}},
+		}).withPeak(p99, &h, formatSeconds),
 	}
 	if slices.ContainsFunc(q.menu, func(p page) bool { return p.Path == "/time" }) {
 		for i := range c.All {
@@ -97,7 +97,7 @@ func (q *request) Charts() charts {
 
 // topFailingWorkers returns the three workers with the most errors, followed by an empty element if
 // there are more.
-func mostFailing(workers map[string]admin.WorkerHour) (list []failing) {
+func topFailingWorkers(workers map[string]admin.WorkerHour) (list []failingWorker) {
 	routes := slices.Collect(maps.Keys(workers))
 	slices.SortFunc(routes, func(a, b string) int {
 		return cmp.Or(cmp.Compare(workers[b].Errors, workers[a].Errors), textfmt.Natural(a, b))
@@ -108,35 +108,35 @@ func mostFailing(workers map[string]admin.WorkerHour) (list []failing) {
 		case n == 0:
 			return list
 		case len(list) == 3:
-			return append(list, failing{})
+			return append(list, failingWorker{})
 		}
-		list = append(list, failing{route, number(n)})
+		list = append(list, failingWorker{route, formatNumber(n)})
 	}
 	return list
 }
 
 // replicaCharts returns one row per replica. All curves use the same scale.
 func replicaCharts(h *admin.Hour) (rows []replicaChart) {
-	most := 0.0
+	peak := 0.0
 	for _, r := range h.Replicas {
 		for _, x := range r.Rates {
-			most = max(most, x.Requests)
+			peak = max(peak, x.Requests)
 		}
 	}
 	for _, r := range h.Replicas {
 		row := replicaChart{Name: r.Name, Silent: r.Silent || len(r.Rates) == 0}
 		if !row.Silent {
-			requests, errors, _, _ := ratesOf(r.Rates)
+			requests, errors, _, _ := splitRates(r.Rates)
 			now := r.Rates[len(r.Rates)-1]
-			row.Requests, row.Errors, row.P50, row.P99 = number(now.Requests), number(inHour(errors, h)), waited(now.P50), waited(now.P99)
-			row.Curve = curve{"requests", below(requests, most)}
+			row.Requests, row.Errors, row.P50, row.P99 = formatNumber(now.Requests), formatNumber(hourlyTotal(errors, h)), formatLatency(now.P50), formatLatency(now.P99)
+			row.Curve = curve{"requests", areaPath(requests, peak)}
 		}
 		rows = append(rows, row)
 	}
 	return rows
 }
 
-func ratesOf(rates []admin.Rate) (requests, errors, p50, p99 []float64) {
+func splitRates(rates []admin.Rate) (requests, errors, p50, p99 []float64) {
 	for _, r := range rates {
 		requests, errors = append(requests, r.Requests), append(errors, r.Errors)
 		p50, p99 = append(p50, r.P50), append(p99, r.P99)
@@ -145,7 +145,7 @@ func ratesOf(rates []admin.Rate) (requests, errors, p50, p99 []float64) {
 }
 
 // hourlyTotal converts per-second rates to the total for the hour.
-func inHour(rates []float64, h *admin.Hour) int {
+func hourlyTotal(rates []float64, h *admin.Hour) int {
 	sum := 0.0
 	for _, r := range rates {
 		sum += r * float64(h.Step)
@@ -153,38 +153,38 @@ func inHour(rates []float64, h *admin.Hour) int {
 	return int(math.Round(sum))
 }
 
-func counted(n int) string {
-	return "Total: " + number(n)
+func formatTotal(n int) string {
+	return "Total: " + formatNumber(n)
 }
 
 // withPeak returns the chart with its axis label and peak filled in.
-func (c *chart) scaled(values []float64, h *admin.Hour, write func(float64) string) chart {
-	most := slices.Max(values)
-	if most > 0 {
+func (c *chart) withPeak(values []float64, h *admin.Hour, write func(float64) string) chart {
+	peak := slices.Max(values)
+	if peak > 0 {
 		c.Top = write(roundUp(values))
-		after := len(values) - 1 - slices.Index(values, most)
-		c.Most, c.When = write(most), h.End.Add(-time.Duration(after*h.Step)*time.Second)
+		after := len(values) - 1 - slices.Index(values, peak)
+		c.Most, c.When = write(peak), h.End.Add(-time.Duration(after*h.Step)*time.Second)
 	}
 	return *c
 }
 
-func perSecond(v float64) string { return number(v) }
+func formatRate(v float64) string { return formatNumber(v) }
 
 // formatLatency is like formatSeconds, but returns a dash for an interval without requests.
-func waited(seconds float64) string {
+func formatLatency(seconds float64) string {
 	if seconds == 0 {
 		return "–"
 	}
-	return took(seconds)
+	return formatSeconds(seconds)
 }
 
 // roundUp returns the smallest number that is 1, 2 or 5 times a power of ten and not less than any
 // of the values.
 func roundUp(values []float64) float64 {
-	most := max(slices.Max(values), 0.0001)
-	unit := math.Pow(10, math.Floor(math.Log10(most)))
+	peak := max(slices.Max(values), 0.0001)
+	unit := math.Pow(10, math.Floor(math.Log10(peak)))
 	for _, digit := range []float64{1, 2, 5} {
-		if most <= digit*unit {
+		if peak <= digit*unit {
 			return digit * unit
 		}
 	}
@@ -196,7 +196,7 @@ const chartHeight = 400
 
 // stepPath returns an SVG path that draws each value as a horizontal segment. If gaps is set, zero
 // values are skipped.
-func stairs(values []float64, top float64, gaps bool) string {
+func stepPath(values []float64, top float64, gaps bool) string {
 	level := func(v float64) int {
 		if v == 0 && gaps {
 			return -1
@@ -223,6 +223,6 @@ func stairs(values []float64, top float64, gaps bool) string {
 }
 
 // areaPath returns an SVG path for the area under the line that stepPath draws.
-func below(values []float64, top float64) string {
-	return fmt.Sprintf("%sV%dH0Z", stairs(values, top, false), chartHeight)
+func areaPath(values []float64, top float64) string {
+	return fmt.Sprintf("%sV%dH0Z", stepPath(values, top, false), chartHeight)
 }

@@ -21,27 +21,27 @@ func TestChartPaths(t *testing.T) {
 		{[]float64{0, 0}, false, "M0 400H2"},
 		{[]float64{1, 2, 1}, true, "M0 200H1V0H2V200H3"},
 	} {
-		if got := stairs(c.values, 2, c.gaps); got != c.want {
+		if got := stepPath(c.values, 2, c.gaps); got != c.want {
 			t.Errorf("%v, gaps %v: %s, want %s", c.values, c.gaps, got, c.want)
 		}
 	}
 }
 
 func TestRoundUp(t *testing.T) {
-	for most, want := range map[float64]string{0.3: "0.5", 1: "1", 1.1: "2", 312: "500", 501: "1,000"} {
-		if got := number(roundUp([]float64{0, most, 0})); got != want {
-			t.Errorf("%v: %s, want %s", most, got, want)
+	for peak, want := range map[float64]string{0.3: "0.5", 1: "1", 1.1: "2", 312: "500", 501: "1,000"} {
+		if got := formatNumber(roundUp([]float64{0, peak, 0})); got != want {
+			t.Errorf("%v: %s, want %s", peak, got, want)
 		}
 	}
 }
 
 // The page summarizes the charts in text, for the cluster and for each replica.
-func TestCharts(t *testing.T) {
+func TestChartsHaveTextSummaries(t *testing.T) {
 	end := time.Date(2026, 11, 24, 21, 12, 0, 0, time.UTC)
 	busy := []admin.Rate{{}, {Requests: 300, Errors: 2, P50: 0.004, P99: 1.5}, {Requests: 100, P50: 0.0042, P99: 0.038}}
 	hour := admin.Hour{Step: 15, End: end, All: busy, Replicas: []admin.ReplicaHour{{Name: "<lb1>", Rates: busy}, {Name: "lb2", Silent: true}},
 		Workers: map[string]admin.WorkerHour{"app-1": {Requests: 9}, "app-2": {Errors: 3}, "app-10": {Errors: 21}, "app-3": {Errors: 3}, "app-4": {Errors: 3}}}
-	s := start(t, func(c *Config) { c.Traffic = func(context.Context) admin.Hour { return hour } })
+	s := startConsole(t, func(c *Config) { c.Traffic = func(context.Context) admin.Hour { return hour } })
 	traffic := func() string {
 		_, body := get(t, s.URL+"/")
 		_, body, _ = strings.Cut(body, `<section id="traffic">`)

@@ -9,25 +9,25 @@ import (
 )
 
 // comparePage shows the differences between two points in time and the events between them.
-type comparison struct {
+type comparePage struct {
 	admin.Changes
 	Shown   bool // load factor changes are included
 	Took    string
-	Groups  []changed
+	Groups  []changeGroup
 	More    int // number of omitted changes
-	Between []happening
+	Between []eventRow
 	Earlier string // if Between is truncated, the point in time at which it continues
 }
 
 // changeGroup holds the changes to one worker, or the cluster-wide changes.
-type changed struct {
+type changeGroup struct {
 	Name string // empty for cluster-wide changes
 	Rows []difference
 }
 
 type difference struct {
 	admin.Difference
-	Cause *happening
+	Cause *eventRow
 }
 
 // Class returns the CSS class that colours the change.
@@ -39,10 +39,10 @@ func (d difference) Class() string {
 func (q *request) Between(from, to string) any { return struct{ From, To string }{from, to} }
 
 // maxDifferences is the number of changes that the page shows. The API returns all of them.
-const mostDifferences = 500
+const maxDifferences = 500
 
-func (c *Console) compare(q *request) (any, error) {
-	if old, ok := q.Body.(*comparison); ok {
+func (c *Console) loadCompare(q *request) (any, error) {
+	if old, ok := q.Body.(*comparePage); ok {
 		// Live updates keep the first result, so "now" remains the time at which the page was
 		// opened.
 		return old, nil
@@ -52,28 +52,28 @@ func (c *Console) compare(q *request) (any, error) {
 	if from == "" {
 		from = cmp.Or(q.At, "1h")
 	}
-	p := &comparison{Shown: v.Get("loads") == "true"}
+	p := &comparePage{Shown: v.Get("loads") == "true"}
 	var err error
 	if p.Changes, err = c.Changes(from, v.Get("to"), p.Shown); err != nil {
 		return nil, err
 	}
 	p.Took = textfmt.Duration(p.To.Time.Sub(p.From.Time))
 	for i, d := range p.Changes.Changes {
-		if i == mostDifferences {
+		if i == maxDifferences {
 			p.More = len(p.Changes.Changes) - i
 			break
 		}
 		if n := len(p.Groups); n == 0 || p.Groups[n-1].Name != d.Route {
-			p.Groups = append(p.Groups, changed{Name: d.Route})
+			p.Groups = append(p.Groups, changeGroup{Name: d.Route})
 		}
 		row := difference{Difference: d}
 		if d.Cause != nil {
-			row.Cause = &happening{*d.Cause, q}
+			row.Cause = &eventRow{*d.Cause, q}
 		}
 		g := &p.Groups[len(p.Groups)-1]
 		g.Rows = append(g.Rows, row)
 	}
 	past, err := c.History(admin.PastQuestion{Until: p.To.At, Since: p.From.Time.Add(time.Millisecond).Format(time.RFC3339Nano), Loads: p.Shown})
-	p.Between, p.Earlier = q.happenings(past.Events), past.Earlier
+	p.Between, p.Earlier = q.eventRows(past.Events), past.Earlier
 	return p, err
 }

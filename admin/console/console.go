@@ -2,7 +2,7 @@
 // from the same data that the API returns. Package admin handles authorization.
 //
 //	console.go                Config, the page table and request handling
-//	live.go                   live updates of open pages
+//	live_updates.go           live updates of open pages
 //	template_funcs.go         formatting of times, numbers and links
 //	overview.go, ...          the data of one page each; its template is overview.html, ...
 //	layout.html, *.css, *.js  shared by all pages
@@ -74,21 +74,21 @@ type Registering struct {
 type page struct {
 	Name, Path, Title string // Name is the template name, and Path a ServeMux pattern
 	Menu              string // name of the menu entry that the page belongs to
-	show              func(*request) (any, error)
+	load              func(*request) (any, error)
 }
 
-func (c *Console) pages() []page {
+func (c *Console) pageTable() []page {
 	return []page{
-		{"overview", "/", "Overview", "overview", c.overview},
-		{"workers", "/workers", "Workers", "workers", c.workers},
-		{"worker", "/workers/{route}", "Worker", "workers", c.worker},
-		{"applications", "/applications", "Applications", "applications", c.applications},
-		{"why", "/why", "Trace request", "why", c.why},
-		{"time", "/time", "History", "time", c.time},
-		{"compare", "/compare", "Compare", "time", c.compare},
-		{"settings", "/settings", "Settings", "settings", c.settings},
-		{"setting", "/settings/change", "Change a shared setting", "settings", c.setting},
-		{"act", "/act", "Action", "", c.act},
+		{"overview", "/", "Overview", "overview", c.loadOverview},
+		{"workers", "/workers", "Workers", "workers", c.loadWorkers},
+		{"worker", "/workers/{route}", "Worker", "workers", c.loadWorker},
+		{"applications", "/applications", "Applications", "applications", c.loadApplications},
+		{"why", "/why", "Trace request", "why", c.loadWhy},
+		{"time", "/time", "History", "time", c.loadHistory},
+		{"compare", "/compare", "Compare", "time", c.loadCompare},
+		{"settings", "/settings", "Settings", "settings", c.loadSettings},
+		{"setting", "/settings/change", "Change a shared setting", "settings", c.loadSettingDialog},
+		{"act", "/act", "Action", "", c.loadActionDialog},
 	}
 }
 
@@ -115,9 +115,9 @@ func New(c Config) *Console {
 		"/console.css": newAsset("text/css; charset=utf-8", webstyle.Pages, "*.css"),
 		"/console.js":  newAsset("text/javascript; charset=utf-8", "'use strict'\n", "*.js"),
 	}}
-	layout := template.Must(template.New("layout.html").Funcs(words).ParseFS(files, console.parts()...))
-	console.templates[""] = template.Must(template.Must(layout.Clone()).Parse(failed))
-	for _, p := range console.pages() {
+	layout := template.Must(template.New("layout.html").Funcs(templateFuncs).ParseFS(files, console.partials()...))
+	console.templates[""] = template.Must(template.Must(layout.Clone()).Parse(errorTemplate))
+	for _, p := range console.pageTable() {
 		if p.Menu == p.Name {
 			console.menu = append(console.menu, p)
 		}
@@ -127,13 +127,13 @@ func New(c Config) *Console {
 }
 
 // partials returns the template files that are not pages and that every page can use.
-func (c *Console) parts() []string {
-	return slices.DeleteFunc(named("*.html"), func(name string) bool {
-		return slices.ContainsFunc(c.pages(), func(p page) bool { return p.Name+".html" == name })
+func (c *Console) partials() []string {
+	return slices.DeleteFunc(globFiles("*.html"), func(name string) bool {
+		return slices.ContainsFunc(c.pageTable(), func(p page) bool { return p.Name+".html" == name })
 	})
 }
 
-func named(pattern string) []string {
+func globFiles(pattern string) []string {
 	names, err := fs.Glob(files, pattern)
 	if err != nil {
 		panic(err)
@@ -144,7 +144,7 @@ func named(pattern string) []string {
 func newAsset(kind, begin, pattern string) asset {
 	var body bytes.Buffer
 	body.WriteString(begin)
-	for _, name := range named(pattern) {
+	for _, name := range globFiles(pattern) {
 		text, err := files.ReadFile(name)
 		if err != nil {
 			panic(err)
@@ -161,12 +161,12 @@ func (c *Console) Pages() map[string]http.Handler {
 	for path, a := range c.assets {
 		all["GET "+path] = http.HandlerFunc(a.serve)
 	}
-	for _, p := range c.pages() {
+	for _, p := range c.pageTable() {
 		pattern := "GET " + p.Path
 		if p.Path == "/" {
 			pattern += "{$}" // match only the root
 		}
-		all[pattern] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { c.serve(w, r, &p) })
+		all[pattern] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { c.servePage(w, r, &p) })
 	}
 	return all
 }
@@ -180,7 +180,7 @@ func (a asset) serve(w http.ResponseWriter, r *http.Request) {
 
 // contentSecurityPolicy allows only scripts and styles that this replica serves as files, so
 // injected markup cannot execute.
-const policy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; " +
+const contentSecurityPolicy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; " +
 	"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 
 // request is a page request. It is also the data passed to the templates.
@@ -196,9 +196,9 @@ type request struct {
 }
 
 // servePage responds with a page, or with the stream of live updates for it.
-func (c *Console) serve(w http.ResponseWriter, r *http.Request, p *page) {
+func (c *Console) servePage(w http.ResponseWriter, r *http.Request, p *page) {
 	h := w.Header()
-	h.Set("Content-Security-Policy", policy)
+	h.Set("Content-Security-Policy", contentSecurityPolicy)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("X-Frame-Options", "DENY")
 	h.Set("Referrer-Policy", "same-origin")
@@ -206,26 +206,26 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, p *page) {
 	h.Set("Vary", "Accept")
 	q := &request{Request: r, Console: c, Page: *p, At: r.URL.Query().Get("at")}
 	q.User, q.Role = admin.UserOf(r)
-	q.settle()
+	q.resolveMoment()
 	if r.Header.Get("Accept") == "text/event-stream" {
-		c.follow(w, q)
+		c.streamUpdates(w, q)
 		return
 	}
-	body, code := c.page(q)
+	body, code := c.renderPage(q)
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(code)
 	w.Write(body)
 }
 
 // errorTemplate replaces the content of a page that cannot be rendered.
-const failed = `{{define "main"}}<h1>{{.Page.Title}}</h1><p class="problem error" role="alert">{{.Body.Error}}{{with earliest .Body}} <a href="{{$.With (or (and (eq $.Page.Name "compare") "from") "at") .}}">Go to the earliest available time</a>{{end}}</p>
+const errorTemplate = `{{define "main"}}<h1>{{.Page.Title}}</h1><p class="problem error" role="alert">{{.Body.Error}}{{with earliest .Body}} <a href="{{$.With (or (and (eq $.Page.Name "compare") "from") "at") .}}">Go to the earliest available time</a>{{end}}</p>
 {{template "another-moment" .}}{{end}}`
 
 // renderPage renders a complete page and returns it with its status code.
-func (c *Console) page(q *request) (body []byte, code int) {
+func (c *Console) renderPage(q *request) (body []byte, code int) {
 	var err error
-	if q.Body, err = q.Page.show(q); err == nil {
-		body, err = c.write(q, q.Page.Name, "layout.html")
+	if q.Body, err = q.Page.load(q); err == nil {
+		body, err = c.renderTemplate(q, q.Page.Name, "layout.html")
 	}
 	if err == nil {
 		return body, http.StatusOK
@@ -236,14 +236,14 @@ func (c *Console) page(q *request) (body []byte, code int) {
 	}
 	c.Log.Debug("console page failed", "path", q.URL.Path, "error", err)
 	q.Body = err
-	if body, err = c.write(q, "", "layout.html"); err != nil {
+	if body, err = c.renderTemplate(q, "", "layout.html"); err != nil {
 		body = []byte(template.HTMLEscapeString(err.Error()))
 	}
 	return body, code
 }
 
 // renderTemplate renders the named template of a page.
-func (c *Console) write(q *request, page, part string) ([]byte, error) {
+func (c *Console) renderTemplate(q *request, page, part string) ([]byte, error) {
 	var b bytes.Buffer
 	err := c.templates[page].ExecuteTemplate(&b, part, q)
 	return b.Bytes(), err

@@ -15,10 +15,10 @@ import (
 )
 
 // testConsole is an admin port that serves the console.
-type served struct{ URL string }
+type testConsole struct{ URL string }
 
 // startConsole serves the console to a client with the admin role.
-func start(t *testing.T, change func(*Config)) served {
+func startConsole(t *testing.T, change func(*Config)) testConsole {
 	t.Helper()
 	c := Config{
 		Replica:       "lb1",
@@ -27,7 +27,7 @@ func start(t *testing.T, change func(*Config)) served {
 		HeadlineParts: func(*admin.Status) (string, string) { return "Healthy", "3 of 3 voters." },
 		MayStop:       func(*admin.Status, *admin.Replica) (bool, string) { return true, "the others keep the quorum" },
 		Registering:   func() Registering { return Registering{Host: "10.0.0.11"} },
-		Status:        func() admin.Status { return cluster() },
+		Status:        func() admin.Status { return sampleStatus() },
 		Workers:       func() admin.Workers { return admin.Workers{} },
 		WorkersAt:     func(string) (admin.Workers, error) { return admin.Workers{}, nil },
 		Moment:        func(at string) (admin.Moment, error) { return admin.Moment{At: at}, nil },
@@ -37,11 +37,11 @@ func start(t *testing.T, change func(*Config)) served {
 	if change != nil {
 		change(&c)
 	}
-	return served{run(t, admin.Config{Console: New(c).Pages()})}
+	return testConsole{startAdmin(t, admin.Config{Console: New(c).Pages()})}
 }
 
 // startAdmin runs an admin port on loopback until the test ends, and returns its URL.
-func run(t *testing.T, c admin.Config) string {
+func startAdmin(t *testing.T, c admin.Config) string {
 	t.Helper()
 	c.Address, c.Allowed = "127.0.0.1:0", []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 	s, err := admin.Open(c)
@@ -62,7 +62,7 @@ func run(t *testing.T, c admin.Config) string {
 
 // sampleStatus returns the status of three replicas with four workers. One replica's name contains
 // markup.
-func cluster() admin.Status {
+func sampleStatus() admin.Status {
 	replica := func(id, name, role string) admin.Replica {
 		return admin.Replica{ID: id, Name: name, Role: role, Voter: true, Reachable: true, Ready: true, AppliedIndex: 40, Version: "1.0",
 			Addresses: admin.Addresses{Traffic: []string{"10.0.0.1" + id + ":8080"}, MCMP: []string{"0.0.0.0:6666"}, Admin: "127.0.0.1:7302", Cluster: "10.0.0.1" + id + ":7300"}}
@@ -91,7 +91,7 @@ func get(t *testing.T, url string) (int, string) {
 }
 
 // assertPageContains fails the test unless the page contains all texts.
-func shows(t *testing.T, url string, texts ...string) {
+func assertPageContains(t *testing.T, url string, texts ...string) {
 	t.Helper()
 	code, body := get(t, url)
 	if code != 200 {
@@ -104,13 +104,13 @@ func shows(t *testing.T, url string, texts ...string) {
 	}
 }
 
-func TestNamesAreText(t *testing.T) {
-	shows(t, start(t, nil).URL+"/", "<bdi>lb2&#34;&lt;b&gt;</bdi>")
+func TestNamesAreEscaped(t *testing.T) {
+	assertPageContains(t, startConsole(t, nil).URL+"/", "<bdi>lb2&#34;&lt;b&gt;</bdi>")
 }
 
 // A page that cannot be rendered shows the error, on every request.
-func TestFailedPage(t *testing.T) {
-	url := start(t, func(c *Config) {
+func TestFailedPageShowsError(t *testing.T) {
+	url := startConsole(t, func(c *Config) {
 		c.StatusAt = func(string) (admin.Status, error) {
 			return admin.Status{}, admin.Wrong{Field: "at", Err: io.ErrUnexpectedEOF}
 		}
@@ -123,8 +123,8 @@ func TestFailedPage(t *testing.T) {
 }
 
 // A page for a time before the history starts links to the earliest available time.
-func TestBeforeTheHistory(t *testing.T) {
-	url := start(t, func(c *Config) {
+func TestTooEarlyTimeLinksToHistoryStart(t *testing.T) {
+	url := startConsole(t, func(c *Config) {
 		c.StatusAt = func(string) (admin.Status, error) {
 			return admin.Status{}, &archive.TooEarlyError{Asked: "index 12", Earliest: "20"}
 		}
@@ -135,7 +135,7 @@ func TestBeforeTheHistory(t *testing.T) {
 }
 
 // The link to a peer depends on the address on which its admin port listens.
-func TestOtherReplicas(t *testing.T) {
+func TestPeerLinksDependOnAdminAddress(t *testing.T) {
 	r, err := http.NewRequest("GET", "/workers?q=a&b", nil)
 	if err != nil {
 		t.Fatal(err)
@@ -143,22 +143,22 @@ func TestOtherReplicas(t *testing.T) {
 	q := &request{Request: r}
 	for what, c := range map[string]struct {
 		admin, cluster string // addresses of lb2
-		want           other
+		want           peerLink
 	}{
-		"on loopback of another machine": {"127.0.0.1:7302", "10.0.0.12:7300", other{URL: "http://127.0.0.1:17302/workers?q=a&b", Tunnel: "ssh -L 17302:127.0.0.1:7302 10.0.0.12"}},
-		"on loopback of this machine":    {"127.0.0.1:7402", "10.0.0.11:7300", other{URL: "http://127.0.0.1:7402/workers?q=a&b"}},
-		"on all addresses":               {"[::]:7302", "10.0.0.12:7300", other{URL: "http://10.0.0.12:7302/workers?q=a&b"}},
-		"on one address":                 {"10.9.0.12:7302", "10.0.0.12:7300", other{URL: "http://10.9.0.12:7302/workers?q=a&b"}},
+		"on loopback of another machine": {"127.0.0.1:7302", "10.0.0.12:7300", peerLink{URL: "http://127.0.0.1:17302/workers?q=a&b", Tunnel: "ssh -L 17302:127.0.0.1:7302 10.0.0.12"}},
+		"on loopback of this machine":    {"127.0.0.1:7402", "10.0.0.11:7300", peerLink{URL: "http://127.0.0.1:7402/workers?q=a&b"}},
+		"on all addresses":               {"[::]:7302", "10.0.0.12:7300", peerLink{URL: "http://10.0.0.12:7302/workers?q=a&b"}},
+		"on one address":                 {"10.9.0.12:7302", "10.0.0.12:7300", peerLink{URL: "http://10.9.0.12:7302/workers?q=a&b"}},
 	} {
-		s := cluster()
+		s := sampleStatus()
 		s.Replicas = s.Replicas[:2]
 		s.Replicas[1].Name, s.Replicas[1].Addresses = "lb2", admin.Addresses{Admin: c.admin, Cluster: c.cluster}
 		c.want.id, c.want.Name = "2", "lb2"
-		if got := q.others(&s); len(got) != 1 || got[0] != c.want {
+		if got := q.peerLinks(&s); len(got) != 1 || got[0] != c.want {
 			t.Errorf("%s: %+v, want %+v", what, got, c.want)
 		}
 		s.Replicas[1].Reachable = false
-		if got := q.others(&s); len(got) != 0 {
+		if got := q.peerLinks(&s); len(got) != 0 {
 			t.Errorf("%s, and it does not answer: %+v", what, got)
 		}
 	}

@@ -8,52 +8,52 @@ import (
 )
 
 // eventRow is a row of the event table that the "happened" template renders.
-type happening struct {
+type eventRow struct {
 	admin.Happening
 	q *request
 }
 
-func (q *request) happenings(list []admin.Happening) (out []happening) {
+func (q *request) eventRows(list []admin.Happening) (out []eventRow) {
 	for _, h := range list {
-		out = append(out, happening{h, q})
+		out = append(out, eventRow{h, q})
 	}
 	return out
 }
 
 // Lately returns the recent events about a worker, replica or application, or all recent events if
 // about is empty. Any page can show them with {{template "lately" ($.Lately "app-1")}}.
-func (q *request) Lately(about string) lately {
-	const most = 8
-	past, err := q.History(admin.PastQuestion{Until: q.At, About: about, Limit: most})
+func (q *request) Lately(about string) recentEvents {
+	const limit = 8
+	past, err := q.History(admin.PastQuestion{Until: q.At, About: about, Limit: limit})
 	if err != nil {
 		q.Log.Debug("history not readable", "error", err)
 	}
-	return lately{q.happenings(past.Events[:min(most, len(past.Events))]), q.To("/time", "about", about)}
+	return recentEvents{q.eventRows(past.Events[:min(limit, len(past.Events))]), q.To("/time", "about", about)}
 }
 
-type lately struct {
-	Events []happening
+type recentEvents struct {
+	Events []eventRow
 	All    string // URL of the full list
 }
 
 // Then returns the URL of the History page at the time of the event.
-func (h happening) Then() string {
+func (h eventRow) Then() string {
 	return h.q.To("/time", "at", h.At, "about", h.q.URL.Query().Get("about"))
 }
 
 // Current reports whether the event is at the point in time being viewed.
-func (h happening) Current() bool { return h.At == h.q.At }
+func (h eventRow) Current() bool { return h.At == h.q.At }
 
 // URL returns the URL of a worker's page.
-func (h happening) URL(route string) string { return h.q.Worker(route) }
+func (h eventRow) URL(route string) string { return h.q.Worker(route) }
 
 // Key identifies the row across live updates.
-func (h happening) Key() string {
-	return strings.Join([]string{h.At, h.What, names(h.Workers, h.MoreWorkers), names(h.Contexts, h.MoreContexts), h.Peer}, " ")
+func (h eventRow) Key() string {
+	return strings.Join([]string{h.At, h.What, joinNames(h.Workers, h.MoreWorkers), joinNames(h.Contexts, h.MoreContexts), h.Peer}, " ")
 }
 
 // Times returns the number of events if any of them was repeated, and 0 otherwise.
-func (h happening) Times() int {
+func (h eventRow) Times() int {
 	if h.Events > max(1, len(h.Workers)+h.MoreWorkers)*max(1, len(h.Contexts)+h.MoreContexts) {
 		return h.Events
 	}
@@ -61,19 +61,19 @@ func (h happening) Times() int {
 }
 
 // Everywhere reports whether the event concerns an application on all workers.
-func (h happening) Everywhere() bool { return len(h.Workers) == 0 && len(h.Contexts) > 0 }
+func (h eventRow) Everywhere() bool { return len(h.Workers) == 0 && len(h.Contexts) > 0 }
 
 // Short returns the detail, truncated if it is long.
-func (h happening) Short() string {
-	const most = 200
-	if r := []rune(h.Detail); len(r) > most {
-		return string(r[:most]) + "…"
+func (h eventRow) Short() string {
+	const limit = 200
+	if r := []rune(h.Detail); len(r) > limit {
+		return string(r[:limit]) + "…"
 	}
 	return h.Detail
 }
 
 // Sign classifies the effect on clients as "good", "some" or "bad", or returns "" if there is none.
-func (h happening) Sign() string {
+func (h eventRow) Sign() string {
 	switch h.Op {
 	case "LOST", "EXPIRE", "GAP", "MISSING":
 		return "bad"
@@ -93,14 +93,14 @@ func (h happening) Sign() string {
 
 // String describes the event in a sentence, such as "/shop stopped on app-1, app-2 · ops (command
 // line)".
-func (h happening) String() string {
+func (h eventRow) String() string {
 	var b strings.Builder
-	workers := names(h.Workers, h.MoreWorkers) + h.Peer
+	workers := joinNames(h.Workers, h.MoreWorkers) + h.Peer
 	if h.Everywhere() {
 		workers = "all workers"
 	}
 	if len(h.Contexts) > 0 {
-		b.WriteString(names(h.Contexts, h.MoreContexts) + " " + h.What + " on " + workers)
+		b.WriteString(joinNames(h.Contexts, h.MoreContexts) + " " + h.What + " on " + workers)
 	} else {
 		b.WriteString(workers + " " + h.What)
 	}
@@ -110,7 +110,7 @@ func (h happening) String() string {
 	return strings.TrimSpace(b.String()) + " · " + h.Who
 }
 
-func names(first []string, more int) string {
+func joinNames(first []string, more int) string {
 	text := strings.Join(first, ", ")
 	if more > 0 {
 		text += " and " + strconv.Itoa(more) + " more"

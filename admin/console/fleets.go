@@ -15,18 +15,18 @@ type fleet struct {
 	Usable  int
 	First   string // name of the worker that represents the fleet
 
-	off map[site]int // per application, the available workers on which it is not enabled
+	off map[appKey]int // per application, the available workers on which it is not enabled
 }
 
 // appKey identifies an application by its path and a hash of its virtual host's aliases.
-type site struct {
+type appKey struct {
 	path  string
 	hosts uint64
 }
 
 // fleetKey identifies the balancer and the set of applications of a worker. It is equal for all
 // workers of a fleet.
-type set struct {
+type fleetKey struct {
 	balancer string
 	sum      uint64
 }
@@ -34,8 +34,8 @@ type set struct {
 var seed = maphash.MakeSeed()
 
 // workerApps iterates over the applications of a worker.
-func sites(w *admin.Worker) iter.Seq2[site, *admin.Context] {
-	return func(yield func(site, *admin.Context) bool) {
+func workerApps(w *admin.Worker) iter.Seq2[appKey, *admin.Context] {
+	return func(yield func(appKey, *admin.Context) bool) {
 		var hosts uint64
 		for i := range w.Contexts {
 			c := &w.Contexts[i]
@@ -45,33 +45,33 @@ func sites(w *admin.Worker) iter.Seq2[site, *admin.Context] {
 					hosts += maphash.String(seed, name) << 1
 				}
 			}
-			if !yield(site{c.Path, hosts}, c) {
+			if !yield(appKey{c.Path, hosts}, c) {
 				return
 			}
 		}
 	}
 }
 
-func setOf(w *admin.Worker) set {
-	s := set{balancer: w.Balancer}
-	for at := range sites(w) {
+func fleetKeyOf(w *admin.Worker) fleetKey {
+	s := fleetKey{balancer: w.Balancer}
+	for at := range workerApps(w) {
 		s.sum += maphash.String(seed, at.path) * at.hosts
 	}
 	return s
 }
 
 // groupIntoFleets groups the workers that run the same applications, largest fleet first.
-func fleetsOf(list []admin.Worker) (fleets []*fleet) {
-	known := map[set]*fleet{}
+func groupIntoFleets(list []admin.Worker) (fleets []*fleet) {
+	known := map[fleetKey]*fleet{}
 	for i := range list {
 		w := &list[i]
 		if len(w.Contexts) == 0 {
 			continue
 		}
-		s := setOf(w)
+		s := fleetKeyOf(w)
 		f := known[s]
 		if f == nil {
-			f = &fleet{off: map[site]int{}}
+			f = &fleet{off: map[appKey]int{}}
 			known[s] = f
 			fleets = append(fleets, f)
 		}
@@ -80,7 +80,7 @@ func fleetsOf(list []admin.Worker) (fleets []*fleet) {
 			continue
 		}
 		f.Usable++
-		for at, c := range sites(w) {
+		for at, c := range workerApps(w) {
 			if c.Effective != enabled {
 				f.off[at]++
 			}

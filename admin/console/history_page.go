@@ -9,21 +9,21 @@ import (
 )
 
 // historyPage lists events and lets the user select the point in time that all pages show.
-type timePage struct {
+type historyPage struct {
 	Question admin.PastQuestion
 	Status   admin.Status // status at the selected point in time
 	Line     timeline
 	Past     admin.Past
-	Events   []happening
+	Events   []eventRow
 	Before   string // index or time of the previous event
 }
 
 // historyPageSize is the number of events per page.
-const rowsOfTime = 50
+const historyPageSize = 50
 
-func (c *Console) time(q *request) (any, error) {
-	p := timePage{Question: asked(q.URL.Query())}
-	p.Question.Until, p.Question.Limit = q.At, rowsOfTime
+func (c *Console) loadHistory(q *request) (any, error) {
+	p := historyPage{Question: parseHistoryFilter(q.URL.Query())}
+	p.Question.Until, p.Question.Limit = q.At, historyPageSize
 	var err error
 	if p.Past, err = c.History(p.Question); err != nil {
 		return nil, err
@@ -39,18 +39,18 @@ func (c *Console) time(q *request) (any, error) {
 			break
 		}
 	}
-	p.Before, p.Events = cmp.Or(p.Before, p.Past.Earlier), q.happenings(p.Past.Events)
-	p.Line, err = q.timeline(p.Question, &p.Past)
+	p.Before, p.Events = cmp.Or(p.Before, p.Past.Earlier), q.eventRows(p.Past.Events)
+	p.Line, err = q.buildTimeline(p.Question, &p.Past)
 	return p, err
 }
 
 // People returns the options of the author filter.
-func (timePage) People() any {
+func (historyPage) People() any {
 	return []struct{ Value, Text string }{{"operator", "operators"}, {"worker", "workers"}, {"quorate", "quorate (automatic)"}}
 }
 
 // parseHistoryFilter reads the event filter from the query parameters.
-func asked(v url.Values) admin.PastQuestion {
+func parseHistoryFilter(v url.Values) admin.PastQuestion {
 	q := admin.PastQuestion{About: v.Get("about"), Loads: v.Get("loads") == "true"}
 	if slices.Contains([]string{"operator", "worker", "quorate"}, v.Get("by")) {
 		q.By = v.Get("by")
@@ -60,7 +60,7 @@ func asked(v url.Values) admin.PastQuestion {
 
 // resolveMoment replaces a relative time in the URL, such as 10m, with an absolute one, so that all
 // links refer to the same point in time. An invalid value is left for the page to report.
-func (q *request) settle() {
+func (q *request) resolveMoment() {
 	if q.At == "" {
 		return
 	}

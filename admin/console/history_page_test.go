@@ -13,7 +13,7 @@ import (
 const hostile = `<img src=x onerror=alert(1)>"'`
 
 // startWithHistory serves the console of a cluster with a history.
-func historian(t *testing.T, asked *[]admin.PastQuestion) served {
+func startWithHistory(t *testing.T, asked *[]admin.PastQuestion) testConsole {
 	then := time.Now().UTC().Add(-10 * time.Minute).Truncate(time.Second)
 	moment := func(at string) (admin.Moment, error) {
 		if at == "never" {
@@ -23,7 +23,7 @@ func historian(t *testing.T, asked *[]admin.PastQuestion) served {
 	}
 	event := admin.Happening{At: "812", Index: 812, Time: then, Began: then, Events: 1, Op: "STOP", Workers: []string{"app-2", hostile}, What: "stopped",
 		Contexts: []string{"/api"}, Detail: hostile, Who: "ops (command line)", By: "operator"}
-	return start(t, func(c *Config) {
+	return startConsole(t, func(c *Config) {
 		c.Moment = moment
 		c.StatusAt = func(at string) (admin.Status, error) {
 			m, err := moment(at)
@@ -46,7 +46,7 @@ func historian(t *testing.T, asked *[]admin.PastQuestion) served {
 	})
 }
 
-func contains(t *testing.T, body string, want ...string) {
+func assertContains(t *testing.T, body string, want ...string) {
 	t.Helper()
 	if strings.Contains(body, "<img") {
 		t.Error("a name became HTML")
@@ -58,16 +58,16 @@ func contains(t *testing.T, body string, want ...string) {
 	}
 }
 
-func TestTime(t *testing.T) {
+func TestHistoryPageListsEvents(t *testing.T) {
 	var asked []admin.PastQuestion
-	url := historian(t, &asked).URL
+	url := startWithHistory(t, &asked).URL
 	code, body := get(t, url+"/time?about=/api&by=operator&loads=true")
 	if code != 200 {
 		t.Fatalf("%d\n%s", code, body)
 	}
-	contains(t, body, "Now:", `href="/time?about=%2Fapi&amp;at=812"`, "ops (command line)", "<bdi>/api</bdi>\n<strong class=\"some\">stopped</strong> on <a href=\"/workers/app-2\">", "<title>/api stopped on app-2, ", `class="mark some"`, "1 hour",
+	assertContains(t, body, "Now:", `href="/time?about=%2Fapi&amp;at=812"`, "ops (command line)", "<bdi>/api</bdi>\n<strong class=\"some\">stopped</strong> on <a href=\"/workers/app-2\">", "<title>/api stopped on app-2, ", `class="mark some"`, "1 hour",
 		`href="/workers/app-2"`, "Events for <bdi>/api</bdi>")
-	if want := (admin.PastQuestion{About: "/api", By: "operator", Loads: true, Limit: rowsOfTime}); len(asked) != 2 || asked[0] != want {
+	if want := (admin.PastQuestion{About: "/api", By: "operator", Loads: true, Limit: historyPageSize}); len(asked) != 2 || asked[0] != want {
 		t.Errorf("asked %+v", asked)
 	}
 	if line := asked[1]; line.Until != "" || line.Since == "" || line.About != "/api" {
@@ -79,18 +79,18 @@ func TestTime(t *testing.T) {
 	if code != 200 || strings.Contains(body, "at=10m") {
 		t.Errorf("%d\n%s", code, body)
 	}
-	contains(t, body, "Viewing the state as of", "index 1,234", "3 of 4 workers available", "Next event", "Compare with the current state")
+	assertContains(t, body, "Viewing the state as of", "index 1,234", "3 of 4 workers available", "Next event", "Compare with the current state")
 	if code, body := get(t, url+"/time?at=never"); code != 400 || !strings.Contains(body, "no such moment") {
 		t.Errorf("%d\n%s", code, body)
 	}
 }
 
-func TestCompare(t *testing.T) {
-	code, body := get(t, historian(t, nil).URL+"/compare?from=14:00&to=14:10")
+func TestComparePageListsChanges(t *testing.T) {
+	code, body := get(t, startWithHistory(t, nil).URL+"/compare?from=14:00&to=14:10")
 	if code != 200 {
 		t.Fatalf("%d\n%s", code, body)
 	}
-	contains(t, body, "Changes over 1m", "voters 3 -&gt; 5", `<a href="/workers/app-2"><bdi>app-2</bdi></a>`, "enabled -&gt; stopped", "ops (command line)", "The load factor of 7 workers changed",
+	assertContains(t, body, "Changes over 1m", "voters 3 -&gt; 5", `<a href="/workers/app-2"><bdi>app-2</bdi></a>`, "enabled -&gt; stopped", "ops (command line)", "The load factor of 7 workers changed",
 		"Events in this period")
 }
 

@@ -10,20 +10,20 @@ import (
 
 // onboarding holds the registration instructions that the overview shows until the first worker
 // registers.
-type first struct {
+type onboarding struct {
 	Registering
-	Ports []port // one MCMP address for each replica that has any
-	Local bool   // all of Ports are on loopback
-	Add   bool   // the user may add a worker
+	Ports []hostPort // one MCMP address for each replica that has any
+	Local bool       // all of Ports are on loopback
+	Add   bool       // the user may add a worker
 }
 
-type port struct{ Host, Port string }
+type hostPort struct{ Host, Port string }
 
-func (p port) String() string { return net.JoinHostPort(p.Host, p.Port) }
+func (p hostPort) String() string { return net.JoinHostPort(p.Host, p.Port) }
 
-func (q *request) first(s *admin.Status) *first {
-	f := &first{Registering: q.Registering(), Local: true, Add: q.May("admin")}
-	for _, r := range inOrder(s.Replicas) {
+func (q *request) newOnboarding(s *admin.Status) *onboarding {
+	f := &onboarding{Registering: q.Registering(), Local: true, Add: q.May("admin")}
+	for _, r := range sortedByName(s.Replicas) {
 		if len(r.Addresses.MCMP) == 0 {
 			continue // a witness has no MCMP listener
 		}
@@ -33,7 +33,7 @@ func (q *request) first(s *admin.Status) *first {
 			host = cmp.Or(hostOf(r.Addresses.Cluster), f.Host)
 		}
 		f.Local = f.Local && ip.IsLoopback()
-		f.Ports = append(f.Ports, port{host, number})
+		f.Ports = append(f.Ports, hostPort{host, number})
 	}
 	return f
 }

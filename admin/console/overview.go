@@ -11,12 +11,12 @@ import (
 
 // overviewPage is the start page. It shows the health of the cluster, its problems and their
 // remedies. A historical view shows as much of this as the replica recorded.
-type overview struct {
+type overviewPage struct {
 	Health   health
 	Status   admin.Status
-	Troubles []trouble
-	Replicas []replica
-	First    *first // set only while no worker is registered
+	Troubles []problemGroup
+	Replicas []replicaRow
+	First    *onboarding // set only while no worker is registered
 
 	// Lost and Held list the first unhealthy workers and the first drains and holds. More reports
 	// whether any list was truncated.
@@ -27,7 +27,7 @@ type overview struct {
 }
 
 // problemGroup holds all occurrences of one kind of problem.
-type trouble struct {
+type problemGroup struct {
 	problem.Kind
 	Advice string // Markdown
 	Cases  []admin.Problem
@@ -37,7 +37,7 @@ type trouble struct {
 type link struct{ Text, URL string }
 
 // replicaRow is a row of the replica table.
-type replica struct {
+type replicaRow struct {
 	admin.Replica
 	Self    bool   // the replica that serves this page
 	URL     string // URL of its console, if the browser can reach it directly
@@ -48,43 +48,43 @@ type replica struct {
 	Then    string // impact of stopping it
 }
 
-func (c *Console) overview(q *request) (any, error) {
+func (c *Console) loadOverview(q *request) (any, error) {
 	s, err := c.Status(), error(nil)
 	if q.At != "" {
 		if s, err = c.StatusAt(q.At); err != nil {
 			return nil, err
 		}
 	}
-	const most = 5
+	const limit = 5
 	lost, held := s.Workers.Trouble, s.Workers.Holds
-	o := overview{Health: c.healthOf(&s), Status: s, Troubles: q.troubles(&s), Replicas: q.replicas(&s),
-		Lost: lost[:min(len(lost), most)], Held: held[:min(len(held), most)], More: max(len(lost), len(held)) > most}
-	list, err := q.registered()
+	o := overviewPage{Health: c.healthOf(&s), Status: s, Troubles: q.groupProblems(&s), Replicas: q.replicaRows(&s),
+		Lost: lost[:min(len(lost), limit)], Held: held[:min(len(held), limit)], More: max(len(lost), len(held)) > limit}
+	list, err := q.listWorkers()
 	if err != nil {
 		return nil, err
 	}
-	o.Shut = shut(list.Workers)
-	if o.More = o.More || len(o.Shut) > most; o.More {
-		o.Shut = o.Shut[:min(len(o.Shut), most)]
+	o.Shut = disabledEverywhere(list.Workers)
+	if o.More = o.More || len(o.Shut) > limit; o.More {
+		o.Shut = o.Shut[:min(len(o.Shut), limit)]
 	}
 	if q.At == "" && s.Cluster.ID != "" && s.Workers.Total == 0 {
-		o.First = q.first(&s)
+		o.First = q.newOnboarding(&s)
 	}
 	return o, nil
 }
 
 // disabledEverywhere lists the applications that all of their workers have disabled or stopped.
 // This may be intentional and is not reported as a cluster problem, but new sessions get an error.
-func shut(workers []admin.Worker) (paths []string) {
-	closed := map[site]bool{}
-	each := func(do func(at site, open bool)) {
+func disabledEverywhere(workers []admin.Worker) (paths []string) {
+	closed := map[appKey]bool{}
+	each := func(do func(at appKey, open bool)) {
 		for i := range workers {
-			for at, c := range sites(&workers[i]) {
+			for at, c := range workerApps(&workers[i]) {
 				do(at, c.Status == enabled)
 			}
 		}
 	}
-	each(func(at site, open bool) {
+	each(func(at appKey, open bool) {
 		if !open {
 			closed[at] = true
 		}
@@ -92,7 +92,7 @@ func shut(workers []admin.Worker) (paths []string) {
 	if len(closed) == 0 {
 		return nil // the common case
 	}
-	each(func(at site, open bool) {
+	each(func(at appKey, open bool) {
 		if open {
 			delete(closed, at)
 		}
@@ -105,22 +105,22 @@ func shut(workers []admin.Worker) (paths []string) {
 }
 
 // groupProblems groups the problems by kind, so that the advice appears only once.
-func (q *request) troubles(s *admin.Status) (list []trouble) {
+func (q *request) groupProblems(s *admin.Status) (list []problemGroup) {
 	for _, p := range s.Problems {
-		i := slices.IndexFunc(list, func(t trouble) bool { return t.Code == p.Code })
+		i := slices.IndexFunc(list, func(t problemGroup) bool { return t.Code == p.Code })
 		if i < 0 {
 			i = len(list)
 			kind := problem.Of(p.Code)
-			list = append(list, trouble{Kind: kind, Advice: kind.Markdown(s.Cluster.Leader != ""), Help: q.help(&p)})
+			list = append(list, problemGroup{Kind: kind, Advice: kind.Markdown(s.Cluster.Leader != ""), Help: q.helpLinks(&p)})
 		}
 		list[i].Cases = append(list[i].Cases, p)
 	}
-	slices.SortStableFunc(list, func(a, b trouble) int { return cmp.Compare(a.Severity, b.Severity) }) // errors before warnings
+	slices.SortStableFunc(list, func(a, b problemGroup) int { return cmp.Compare(a.Severity, b.Severity) }) // errors before warnings
 	return list
 }
 
 // helpPages maps problem codes to the pages that help to diagnose or fix them.
-var helpful = map[string][]string{
+var helpPages = map[string][]string{
 	problem.NoUsableWorker: {"/why", "/workers"},
 	problem.WorkerRefused:  {"/workers"},
 	problem.OverLimit:      {"/workers", "/settings"},
@@ -132,12 +132,12 @@ var helpful = map[string][]string{
 }
 
 // helpLinks returns links to the pages that help with a problem.
-func (q *request) help(p *admin.Problem) (list []link) {
+func (q *request) helpLinks(p *admin.Problem) (list []link) {
 	for _, page := range q.menu {
 		switch {
-		case !slices.Contains(helpful[p.Code], page.Path):
+		case !slices.Contains(helpPages[p.Code], page.Path):
 		case page.Path == "/why":
-			list = append(list, link{"Trace " + textfmt.Short(p.Context), q.To(page.Path, "url", siteOf(p.Alias)+p.Context)})
+			list = append(list, link{"Trace " + textfmt.Short(p.Context), q.To(page.Path, "url", aliasURL(p.Alias)+p.Context)})
 		default:
 			list = append(list, link{page.Title, q.To(page.Path)})
 		}
@@ -145,14 +145,14 @@ func (q *request) help(p *admin.Problem) (list []link) {
 	return list
 }
 
-func siteOf(alias string) string {
+func aliasURL(alias string) string {
 	if alias == "" {
 		return ""
 	}
 	return "http://" + alias
 }
 
-func (q *request) replicas(s *admin.Status) (list []replica) {
+func (q *request) replicaRows(s *admin.Status) (list []replicaRow) {
 	last, fewest := uint64(0), s.Workers.Total
 	for _, r := range s.Replicas {
 		last = max(last, r.AppliedIndex)
@@ -160,15 +160,15 @@ func (q *request) replicas(s *admin.Status) (list []replica) {
 			fewest = min(fewest, r.UnreachableWorkers)
 		}
 	}
-	others := q.others(s)
-	for _, r := range inOrder(s.Replicas) {
-		row := replica{Replica: r, Self: r.ID == s.Replica.ID, Reaches: max(0, s.Workers.Total-r.UnreachableWorkers), CutOff: r.UnreachableWorkers > fewest}
+	others := q.peerLinks(s)
+	for _, r := range sortedByName(s.Replicas) {
+		row := replicaRow{Replica: r, Self: r.ID == s.Replica.ID, Reaches: max(0, s.Workers.Total-r.UnreachableWorkers), CutOff: r.UnreachableWorkers > fewest}
 		// Peer reports can be a second old, so every replica appears slightly behind. Show the gap
 		// only if it persists long enough to be reported as a problem.
 		if slices.ContainsFunc(s.Problems, func(p admin.Problem) bool { return p.Code == problem.Lagging && p.Replica == r.Name }) {
 			row.Behind = last - r.AppliedIndex
 		}
-		if i := slices.IndexFunc(others, func(o other) bool { return o.id == r.ID && o.Tunnel == "" }); i >= 0 {
+		if i := slices.IndexFunc(others, func(o peerLink) bool { return o.id == r.ID && o.Tunnel == "" }); i >= 0 {
 			row.URL = others[i].URL
 		}
 		row.MayStop, row.Then = q.MayStop(s, &r)

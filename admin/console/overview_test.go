@@ -8,8 +8,8 @@ import (
 )
 
 // Each problem comes with advice and a link to its cause or remedy.
-func TestProblems(t *testing.T) {
-	s := cluster()
+func TestOverviewShowsProblemsWithAdvice(t *testing.T) {
+	s := sampleStatus()
 	s.Cluster.Healthy = false
 	s.Replicas[1].UnreachableWorkers = 1
 	s.Replicas[2].Reachable = false
@@ -18,8 +18,8 @@ func TestProblems(t *testing.T) {
 		{Code: "replica_unreachable", Replica: "lb3", Detail: "connection refused", Since: noon},
 	}
 	s.Workers.Holds = []admin.Intent{{Route: "app-1", Context: "/shop", Hold: admin.Hold{Mode: "hold", By: "ops", Reason: "tests", Since: noon}}}
-	url := start(t, func(c *Config) { c.Status = func() admin.Status { return s } }).URL
-	shows(t, url+"/", `<strong><bdi>lb3</bdi></strong> is unreachable: <bdi>connection refused</bdi>`, "<code>quorate replicas remove NAME</code>",
+	url := startConsole(t, func(c *Config) { c.Status = func() admin.Status { return s } }).URL
+	assertPageContains(t, url+"/", `<strong><bdi>lb3</bdi></strong> is unreachable: <bdi>connection refused</bdi>`, "<code>quorate replicas remove NAME</code>",
 		`data-act="remove-replica" data-replica="lb3"`, `data-act="release" data-worker="app-1" data-context="/shop"`, "<q><bdi>tests</bdi></q>",
 		`<span class="some">3 of 4</span>`)
 	if _, body := get(t, url+"/"); strings.Index(body, "connection refused") > strings.Index(body, "5 in the log") {
@@ -33,28 +33,28 @@ func TestProblems(t *testing.T) {
 
 // The overview lists applications that all workers have disabled, although that is not a cluster
 // problem.
-func TestShutApplications(t *testing.T) {
+func TestOverviewListsDisabledApplications(t *testing.T) {
 	offers := func(route, shop, api string) admin.Worker {
 		return admin.Worker{Route: route, Contexts: []admin.Context{{Path: "/shop", Status: shop}, {Path: "/api", Status: api}}}
 	}
 	list := []admin.Worker{offers("app-1", "STOPPED", "DISABLED"), offers("app-2", "DISABLED", "ENABLED")}
-	url := start(t, func(c *Config) { c.Workers = func() admin.Workers { return admin.Workers{Workers: list} } }).URL
-	shows(t, url+"/", `<bdi>/shop</bdi> <span class="bad">disabled or stopped</span> on all of its workers`, `href="/why?url=%2Fshop"`)
+	url := startConsole(t, func(c *Config) { c.Workers = func() admin.Workers { return admin.Workers{Workers: list} } }).URL
+	assertPageContains(t, url+"/", `<bdi>/shop</bdi> <span class="bad">disabled or stopped</span> on all of its workers`, `href="/why?url=%2Fshop"`)
 	if _, body := get(t, url+"/"); strings.Contains(body, "Trace <bdi>/api") {
 		t.Error("a worker has /api, and it counts as closed")
 	}
 }
 
 // The overview shows registration instructions until the first worker registers.
-func TestFirstVisit(t *testing.T) {
-	s := cluster()
+func TestEmptyClusterShowsOnboarding(t *testing.T) {
+	s := sampleStatus()
 	s.Workers.Total = 0
-	url := start(t, func(c *Config) { c.Status = func() admin.Status { return s } }).URL + "/"
-	shows(t, url, `proxyList="10.0.0.11:6666,10.0.0.12:6666,10.0.0.13:6666"`, "quorate2:add(host=10.0.0.13, port=6666)")
+	url := startConsole(t, func(c *Config) { c.Status = func() admin.Status { return s } }).URL + "/"
+	assertPageContains(t, url, `proxyList="10.0.0.11:6666,10.0.0.12:6666,10.0.0.13:6666"`, "quorate2:add(host=10.0.0.13, port=6666)")
 	for i := range s.Replicas {
 		s.Replicas[i].Addresses.MCMP = []string{"127.0.0.1:6666"}
 	}
-	shows(t, url, `proxyList="127.0.0.1:6666`, "only workers on the same host")
+	assertPageContains(t, url, `proxyList="127.0.0.1:6666`, "only workers on the same host")
 	s.Workers.Total = 1
 	if _, body := get(t, url); strings.Contains(body, "proxyList") {
 		t.Error("a worker is there, and the page still says how to register the first one")
@@ -62,13 +62,13 @@ func TestFirstVisit(t *testing.T) {
 }
 
 // The historical overview omits actions and information that applies only to the present.
-func TestOverviewOfThePast(t *testing.T) {
-	s := cluster()
-	url := start(t, func(c *Config) { c.StatusAt = func(string) (admin.Status, error) { return s, nil } }).URL + "/?at=14:05"
-	shows(t, url, "Healthy", "Viewing the state as of", `href="/workers?at=14%3A05"`, `name="at" value="14:05"`)
+func TestHistoricalOverviewHasNoActions(t *testing.T) {
+	s := sampleStatus()
+	url := startConsole(t, func(c *Config) { c.StatusAt = func(string) (admin.Status, error) { return s, nil } }).URL + "/?at=14:05"
+	assertPageContains(t, url, "Healthy", "Viewing the state as of", `href="/workers?at=14%3A05"`, `name="at" value="14:05"`)
 	if _, body := get(t, url); strings.Contains(body, "<button type") || strings.Contains(body, "Safe to stop") {
 		t.Error("it offers to change the past")
 	}
 	s.Replicas, s.Cluster = nil, admin.Cluster{ID: "c"} // this replica was not running at that time
-	shows(t, url, "<h1>4 workers, 3 available</h1>")
+	assertPageContains(t, url, "<h1>4 workers, 3 available</h1>")
 }

@@ -9,7 +9,7 @@ type pager struct {
 }
 
 // paginate returns the page of list that the "page" parameter selects, with up to pageSize items.
-func part[T any](q *request, list []T, pageSize int) ([]T, pager) {
+func paginate[T any](q *request, list []T, pageSize int) ([]T, pager) {
 	pages := max(1, (len(list)+pageSize-1)/pageSize)
 	n, _ := strconv.Atoi(q.URL.Query().Get("page"))
 	n = min(max(n, 1), pages)

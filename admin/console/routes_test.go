@@ -14,7 +14,7 @@ import (
 
 func TestEveryPageRequiresAToken(t *testing.T) {
 	pages := New(Config{}).Pages()
-	base := run(t, admin.Config{Console: pages, Tokens: []admin.Token{{Name: "ops", Role: "admin"}}})
+	base := startAdmin(t, admin.Config{Console: pages, Tokens: []admin.Token{{Name: "ops", Role: "admin"}}})
 	for pattern := range pages {
 		resp, err := http.Get(base + strings.NewReplacer("GET ", "", "{$}", "", "{route}", "w1").Replace(pattern))
 		if err != nil {
@@ -28,7 +28,7 @@ func TestEveryPageRequiresAToken(t *testing.T) {
 }
 
 func TestHeadOfLivePageCompletes(t *testing.T) {
-	conn, err := net.Dial("tcp", strings.TrimPrefix(start(t, nil).URL, "http://"))
+	conn, err := net.Dial("tcp", strings.TrimPrefix(startConsole(t, nil).URL, "http://"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,13 +42,13 @@ func TestHeadOfLivePageCompletes(t *testing.T) {
 
 func TestWorkerNamesThatAreNotPathSegments(t *testing.T) {
 	for _, name := range []string{".", "..", "/"} {
-		base := start(t, func(c *Config) {
+		base := startConsole(t, func(c *Config) {
 			c.Workers = func() admin.Workers {
 				return admin.Workers{Workers: []admin.Worker{{Route: name, Status: "unreachable"}}}
 			}
 		}).URL
-		shows(t, base+new(request).Worker(name)+"&q=x", `data-worker="`+name+`"`, `<input type="hidden" name="route" value="`+name+`">`)
-		if got, want := (&act{Do: "hold", Worker: name}).request(), "POST /api/v1/workers/-/hold?route="+url.QueryEscape(name); got != want {
+		assertPageContains(t, base+new(request).Worker(name)+"&q=x", `data-worker="`+name+`"`, `<input type="hidden" name="route" value="`+name+`">`)
+		if got, want := (&actionDialog{Do: "hold", Worker: name}).apiRequest(), "POST /api/v1/workers/-/hold?route="+url.QueryEscape(name); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // settingsPage shows the cluster's shared settings.
-type settings struct {
+type settingsPage struct {
 	Index  uint64
 	Groups []settingGroup
 	Differ []string // replicas whose configuration file has different values
@@ -20,11 +20,11 @@ type settings struct {
 // settingGroup holds the settings of one section.
 type settingGroup struct {
 	Title string
-	Keys  []shownKey
+	Keys  []settingRow
 }
 
 // settingRow is a setting whose value is abbreviated to fit the table.
-type shownKey struct {
+type settingRow struct {
 	admin.SharedKey
 	Items int      // number of items, if the value is a list
 	First []string // the items that are shown
@@ -35,12 +35,12 @@ var groupTitles = map[string]string{
 	"shared.limits": "Limits", "shared.affinity": "Sticky sessions", "shared.rules": "Rules and static workers", "shared.workers": "Rules and static workers",
 }
 
-func (c *Console) settings(q *request) (any, error) {
+func (c *Console) loadSettings(q *request) (any, error) {
 	all, err := c.Settings(q.At)
 	if err != nil {
 		return nil, err
 	}
-	s := &settings{Index: all.Index}
+	s := &settingsPage{Index: all.Index}
 	differ := map[string]bool{}
 	for _, k := range all.Keys {
 		title := "General"
@@ -54,7 +54,7 @@ func (c *Console) settings(q *request) (any, error) {
 			at = len(s.Groups)
 			s.Groups = append(s.Groups, settingGroup{Title: title})
 		}
-		s.Groups[at].Keys = append(s.Groups[at].Keys, shown(k))
+		s.Groups[at].Keys = append(s.Groups[at].Keys, newSettingRow(k))
 		for name := range k.Files {
 			differ[name] = true
 		}
@@ -64,15 +64,15 @@ func (c *Console) settings(q *request) (any, error) {
 }
 
 // newSettingRow abbreviates list values, because there can be thousands of rules.
-func shown(k admin.SharedKey) shownKey {
-	const most, width = 20, 300
-	x := shownKey{SharedKey: k}
+func newSettingRow(k admin.SharedKey) settingRow {
+	const limit, width = 20, 300
+	x := settingRow{SharedKey: k}
 	if !k.List {
 		return x
 	}
 	x.Items = strings.Count(k.Value, "\n")
 	for line := range strings.Lines(k.Value) {
-		if len(x.First) == most {
+		if len(x.First) == limit {
 			break
 		}
 		if line = strings.TrimPrefix(strings.TrimSpace(line), "- "); len(line) > width {
@@ -84,16 +84,16 @@ func shown(k admin.SharedKey) shownKey {
 }
 
 // settingDialog is the dialog that edits one setting.
-type setting struct {
+type settingDialog struct {
 	admin.SharedKey
 	Done  bool   // the setting has just been changed
 	Fixed string // why the setting cannot be edited in the console
 }
 
 // maxEditableBytes is the length of the longest value that the form can edit.
-const mostText = 64 << 10
+const maxEditableBytes = 64 << 10
 
-func (c *Console) setting(q *request) (any, error) {
+func (c *Console) loadSettingDialog(q *request) (any, error) {
 	all, err := c.Settings("")
 	if err != nil {
 		return nil, err
@@ -103,13 +103,13 @@ func (c *Console) setting(q *request) (any, error) {
 	if at < 0 {
 		return nil, admin.Wrong{Field: "key", Err: errors.New("unknown shared setting " + name)}
 	}
-	s := &setting{SharedKey: all.Keys[at], Done: q.URL.Query().Has("done")}
+	s := &settingDialog{SharedKey: all.Keys[at], Done: q.URL.Query().Has("done")}
 	switch {
 	case !q.May("admin"):
 		s.Fixed = "Changing a setting requires the admin role, but you have the " + q.Role + " role."
 	case s.Secrets:
 		s.Fixed = "This setting contains passwords or tokens, which the console does not display. To change it, edit the configuration file and apply it:"
-	case len(s.Value) > mostText:
+	case len(s.Value) > maxEditableBytes:
 		s.Fixed = "This value is too long to edit in the console. To change it, edit the configuration file and apply it:"
 	}
 	return s, nil

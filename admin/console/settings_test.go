@@ -16,20 +16,20 @@ func TestSettingsPage(t *testing.T) {
 		{Key: "shared.failover", Value: "deterministic", Default: "deterministic", Words: []string{"deterministic", "load_balanced"}},
 		rules,
 	}
-	base := start(t, func(c *Config) {
+	base := startConsole(t, func(c *Config) {
 		c.Settings = func(at string) (admin.SharedKeys, error) { return admin.SharedKeys{Index: 7, Keys: keys}, nil }
 	}).URL
-	shows(t, base+"/settings", "The configuration file on <bdi>lb2</bdi>", "<code>410</code> <span class=\"quiet\">default: 404</span>", "Status of &lt;b&gt;", "9,000 items", "Showing the first 20 of 9,000 items.",
+	assertPageContains(t, base+"/settings", "The configuration file on <bdi>lb2</bdi>", "<code>410</code> <span class=\"quiet\">default: 404</span>", "Status of &lt;b&gt;", "9,000 items", "Showing the first 20 of 9,000 items.",
 		`<a href="/settings/change?key=shared.failover" data-dialog`)
 	if _, body := get(t, base+"/settings"); len(body) > 20_000 {
 		t.Errorf("%d bytes", len(body))
 	}
-	shows(t, base+"/settings/change?key=shared.no_context_status", `data-setting="shared.no_context_status"`, `name="value" value="410"`, "400 to 599")
-	shows(t, base+"/settings/change?key=shared.failover", "<option selected>deterministic</option><option>load_balanced</option>")
-	shows(t, base+"/settings/change?key=shared.rules", "This value is too long to edit in the console.")
+	assertPageContains(t, base+"/settings/change?key=shared.no_context_status", `data-setting="shared.no_context_status"`, `name="value" value="410"`, "400 to 599")
+	assertPageContains(t, base+"/settings/change?key=shared.failover", "<option selected>deterministic</option><option>load_balanced</option>")
+	assertPageContains(t, base+"/settings/change?key=shared.rules", "This value is too long to edit in the console.")
 	rules.Value, rules.Secrets = "- {to: \"http://*@a/\"}\n", true
 	keys[2] = rules
-	shows(t, base+"/settings/change?key=shared.rules", "This setting contains passwords or tokens, which the console does not display.")
+	assertPageContains(t, base+"/settings/change?key=shared.rules", "This setting contains passwords or tokens, which the console does not display.")
 	if _, body := get(t, base+"/settings/change?key=shared.rules"); strings.Contains(body, "<textarea") {
 		t.Error("a value without its secrets can be sent back")
 	}

@@ -12,20 +12,20 @@ import (
 )
 
 // templateFuncs are available in all templates.
-var words = template.FuncMap{
-	"when":     when,
-	"ago":      ago,
-	"number":   number,
-	"took":     took,
-	"plural":   plural,
+var templateFuncs = template.FuncMap{
+	"when":     absoluteTime,
+	"ago":      relativeTime,
+	"number":   formatNumber,
+	"took":     formatSeconds,
+	"plural":   formatPlural,
 	"lower":    strings.ToLower,
-	"marked":   marked,
+	"marked":   renderBackticks,
 	"earliest": admin.EarliestMoment,
 	"address":  func(path string) string { return (&url.URL{Path: path}).String() },
 }
 
 // renderBackticks escapes text and renders the spans between backticks as code.
-func marked(text string) template.HTML {
+func renderBackticks(text string) template.HTML {
 	var b strings.Builder
 	for i, part := range strings.Split(text, "`") {
 		if part = template.HTMLEscapeString(part); i%2 == 1 {
@@ -37,13 +37,13 @@ func marked(text string) template.HTML {
 }
 
 // absoluteTime renders a timestamp, which the script converts to the user's time zone.
-func when(t time.Time) template.HTML { return moment(t, "") }
+func absoluteTime(t time.Time) template.HTML { return timeElement(t, "") }
 
 // relativeTime renders a timestamp that the script displays as an age. The server emits the
 // absolute time, so the HTML does not change as time passes.
-func ago(t time.Time) template.HTML { return moment(t, ` class="ago"`) }
+func relativeTime(t time.Time) template.HTML { return timeElement(t, ` class="ago"`) }
 
-func moment(t time.Time, class string) template.HTML {
+func timeElement(t time.Time, class string) template.HTML {
 	if t.IsZero() {
 		return "–"
 	}
@@ -53,7 +53,7 @@ func moment(t time.Time, class string) template.HTML {
 }
 
 // formatNumber formats a number with thousands separators, such as 1,234,567.
-func number(n any) string {
+func formatNumber(n any) string {
 	var s string
 	switch n := n.(type) {
 	case int:
@@ -75,15 +75,15 @@ func number(n any) string {
 }
 
 // formatPlural formats a count with its noun, such as "1 worker" or "1,000 workers".
-func plural(n int, one, many string) string {
+func formatPlural(n int, one, many string) string {
 	if n == 1 {
 		many = one
 	}
-	return number(n) + " " + many
+	return formatNumber(n) + " " + many
 }
 
 // formatSeconds formats a duration given in seconds, such as "0.4 ms", "38 ms" or "1.2 s".
-func took(seconds float64) string {
+func formatSeconds(seconds float64) string {
 	if seconds < 0.01 {
 		return strings.TrimSuffix(strconv.FormatFloat(seconds*1000, 'f', 1, 64), ".0") + " ms"
 	}
@@ -100,13 +100,13 @@ func (q *request) To(path string, parameters ...string) string {
 	if q.At != "" {
 		v.Set("at", q.At)
 	}
-	return address(url.URL{Path: path}, v, parameters)
+	return buildURL(url.URL{Path: path}, v, parameters)
 }
 
 // With returns the URL of the current page with the given parameters changed. An empty value
 // removes a parameter.
 func (q *request) With(parameters ...string) string {
-	return address(url.URL{Path: q.URL.Path, RawPath: q.URL.RawPath}, q.URL.Query(), parameters)
+	return buildURL(url.URL{Path: q.URL.Path, RawPath: q.URL.RawPath}, q.URL.Query(), parameters)
 }
 
 // Worker returns the URL of a worker's page.
@@ -118,7 +118,7 @@ func (q *request) Worker(route string) string {
 	return admin.URLFor("/workers/{route}", route, v)
 }
 
-func address(u url.URL, v url.Values, parameters []string) string {
+func buildURL(u url.URL, v url.Values, parameters []string) string {
 	for i := 0; i+1 < len(parameters); i += 2 {
 		if v.Set(parameters[i], parameters[i+1]); parameters[i+1] == "" {
 			v.Del(parameters[i])

@@ -20,16 +20,16 @@ type timeline struct {
 
 type lane struct {
 	Name    string
-	Bars    []bar
-	Marks   []mark
+	Bars    []timelineBar
+	Marks   []timelineMark
 	Unknown string // width of the initial part without data; empty if there is none
 }
 
 // timelineBar is a condition that lasted for some time. X and Width are percentages.
-type bar struct{ X, Width, Class, Text, Title string }
+type timelineBar struct{ X, Width, Class, Text, Title string }
 
 // timelineMark is an event at a single point in time.
-type mark struct {
+type timelineMark struct {
 	X, Class, Title, At string
 	more                int
 }
@@ -40,28 +40,28 @@ type tick struct {
 }
 
 // timelineLengths lists the selectable lengths, with their labels and numbers of axis ticks.
-var lengths = []struct {
+var timelineLengths = []struct {
 	Name, Text string
 	time.Duration
 	ticks int
 }{{"10m", "10 minutes", 10 * time.Minute, 5}, {"1h", "1 hour", time.Hour, 4}, {"6h", "6 hours", 6 * time.Hour, 6}, {"1d", "1 day", 24 * time.Hour, 4}, {"7d", "7 days", 7 * 24 * time.Hour, 7}}
 
 // Lengths returns the selectable lengths of the timeline.
-func (timeline) Lengths() any { return lengths }
+func (timeline) Lengths() any { return timelineLengths }
 
 // timelineSteps is the number of steps per timeline. The timeline advances one step at a time, so
 // it does not change on every update.
-const steps = 60
+const timelineSteps = 60
 
 // buildTimeline returns the timeline for a query. The default length is one hour, or ten minutes if
 // the history is shorter than that.
-func (q *request) timeline(ask admin.PastQuestion, list *admin.Past) (t timeline, err error) {
+func (q *request) buildTimeline(ask admin.PastQuestion, list *admin.Past) (t timeline, err error) {
 	v := q.URL.Query()
-	length := lengths[1]
-	if list.Earlier == "" && time.Since(list.Since) < lengths[0].Duration {
-		length = lengths[0]
+	length := timelineLengths[1]
+	if list.Earlier == "" && time.Since(list.Since) < timelineLengths[0].Duration {
+		length = timelineLengths[0]
 	}
-	for _, l := range lengths {
+	for _, l := range timelineLengths {
 		if l.Name == v.Get("length") {
 			length = l
 		}
@@ -76,26 +76,26 @@ func (q *request) timeline(ask admin.PastQuestion, list *admin.Past) (t timeline
 	}
 	unread, unseen := "", ""
 	if t.TooMuch = past.Earlier != "" && past.Since.After(t.From); t.TooMuch {
-		unread = t.place(past.Since)
+		unread = t.position(past.Since)
 	}
 	if len(past.Leaders) > 0 && past.Leaders[0].From.After(t.From) { // leadership before this time was not observed
 		t.Started = past.Leaders[0].From
-		unseen = t.place(t.Started)
+		unseen = t.position(t.Started)
 	}
 	t.Lanes = []lane{
-		{"Leader", t.bars(past.Leaders, "leader"), nil, unseen},
-		{"Unreachable", t.bars(past.Lost, "bad"), nil, unseen},
-		{"Operators", nil, t.marks(past.Events, "operator"), unread},
-		{"Workers", nil, t.marks(past.Events, "worker"), unread},
-		{"quorate", nil, t.marks(past.Events, "quorate"), unread},
+		{"Leader", t.buildBars(past.Leaders, "leader"), nil, unseen},
+		{"Unreachable", t.buildBars(past.Lost, "bad"), nil, unseen},
+		{"Operators", nil, t.buildMarks(past.Events, "operator"), unread},
+		{"Workers", nil, t.buildMarks(past.Events, "worker"), unread},
+		{"quorate", nil, t.buildMarks(past.Events, "quorate"), unread},
 	}
 	for i := range length.ticks {
 		at := t.From.Add(length.Duration * time.Duration(i) / time.Duration(length.ticks))
-		t.Ticks = append(t.Ticks, tick{t.place(at), at})
+		t.Ticks = append(t.Ticks, tick{t.position(at), at})
 	}
 	t.At = "100%"
 	if q.Then != nil {
-		t.At = t.place(q.Then.Time)
+		t.At = t.position(q.Then.Time)
 	}
 	return t, nil
 }
@@ -104,7 +104,7 @@ func (q *request) timeline(ask admin.PastQuestion, list *admin.Past) (t timeline
 // history (empty for now). While the user drags the slider, the URL specifies the end so that the
 // timeline stays in place.
 func (q *request) endOfTimeline(length time.Duration, asked string) (time.Time, string) {
-	step := length / steps
+	step := length / timelineSteps
 	now := time.Now().UTC().Truncate(step).Add(step)
 	if q.Then == nil || q.Then.Time.After(now.Add(-length)) && asked == "" {
 		return now, ""
@@ -122,20 +122,20 @@ func (q *request) endOfTimeline(length time.Duration, asked string) (time.Time, 
 }
 
 // position returns the horizontal position of a time as a percentage.
-func (t *timeline) place(at time.Time) string { return percent(t.part(at)) }
+func (t *timeline) position(at time.Time) string { return formatPercent(t.fraction(at)) }
 
-func (t *timeline) part(at time.Time) float64 {
+func (t *timeline) fraction(at time.Time) float64 {
 	return min(1, max(0, float64(at.Sub(t.From))/float64(t.To.Sub(t.From))))
 }
 
-func percent(part float64) string { return strconv.FormatFloat(100*part, 'f', 2, 64) + "%" }
+func formatPercent(part float64) string { return strconv.FormatFloat(100*part, 'f', 2, 64) + "%" }
 
 // timelineSlots is the number of marks or bars that fit side by side.
-const places = 300
+const timelineSlots = 300
 
 // buildBars converts spans to bars. Unreachability bars that would cover each other are merged into
 // the first.
-func (t *timeline) bars(spans []admin.Span, class string) (list []bar) {
+func (t *timeline) buildBars(spans []admin.Span, class string) (list []timelineBar) {
 	type place struct{ from, to int }
 	more := map[place]int{}
 	at := map[place]int{} // index in list
@@ -144,7 +144,7 @@ func (t *timeline) bars(spans []admin.Span, class string) (list []bar) {
 		if s.To != nil {
 			to = *s.To
 		}
-		here := place{int(t.part(s.From) * places), int(t.part(to) * places)}
+		here := place{int(t.fraction(s.From) * timelineSlots), int(t.fraction(to) * timelineSlots)}
 		if i, taken := at[here]; taken && s.Name != "" && class == "bad" {
 			more[here]++
 			list[i].Text = s.Name + " and " + strconv.Itoa(more[here]) + " more"
@@ -152,7 +152,7 @@ func (t *timeline) bars(spans []admin.Span, class string) (list []bar) {
 			continue
 		}
 		at[here] = len(list)
-		b := bar{X: t.place(s.From), Width: percent(max(.002, t.part(to)-t.part(s.From))), Class: class, Text: s.Name, Title: s.Name + ": " + s.Detail}
+		b := timelineBar{X: t.position(s.From), Width: formatPercent(max(.002, t.fraction(to)-t.fraction(s.From))), Class: class, Text: s.Name, Title: s.Name + ": " + s.Detail}
 		if s.Name == "" {
 			b.Class, b.Text, b.Title = "bad", "none", "no leader: "+s.Detail
 		}
@@ -163,17 +163,17 @@ func (t *timeline) bars(spans []admin.Span, class string) (list []bar) {
 
 // buildMarks returns the marks for the events by one kind of author. Marks that would overlap are
 // merged into the latest.
-func (t *timeline) marks(events []admin.Happening, by string) (list []mark) {
+func (t *timeline) buildMarks(events []admin.Happening, by string) (list []timelineMark) {
 	last := -1
 	for i := range events {
-		h := happening{Happening: events[i]}
+		h := eventRow{Happening: events[i]}
 		if h.By != by || h.Op == "LEADER" || h.Op == "LOST" || h.Op == "BACK" {
 			continue
 		}
-		part := t.part(h.Time)
-		if at := int(part * places); at != last {
+		part := t.fraction(h.Time)
+		if at := int(part * timelineSlots); at != last {
 			last = at
-			list = append(list, mark{X: percent(part), Class: h.Sign(), Title: h.String(), At: h.At})
+			list = append(list, timelineMark{X: formatPercent(part), Class: h.Sign(), Title: h.String(), At: h.At})
 			continue
 		}
 		m := &list[len(list)-1]

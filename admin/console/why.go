@@ -14,7 +14,7 @@ import (
 )
 
 // whyPage explains how a request is routed, and suggests remedies if the client would get an error.
-type why struct {
+type whyPage struct {
 	Asked  map[string]string // form values by field name
 	Wrong  string            // validation error
 	Field  string            // name of the invalid field
@@ -44,21 +44,21 @@ type advice struct {
 }
 
 // maxCandidates is the number of workers that the page lists.
-const mostCandidates = 20
+const maxCandidates = 20
 
 // whyFields lists the parameters of the page, which match those of GET /api/v1/why.
 var whyFields = []string{"url", "cookie", "at", "method", "header", "client", "scheme", "port", "certificate"}
 
-func (c *Console) why(q *request) (any, error) {
+func (c *Console) loadWhy(q *request) (any, error) {
 	v := q.URL.Query()
-	y := &why{Asked: map[string]string{}}
+	y := &whyPage{Asked: map[string]string{}}
 	for _, name := range whyFields {
 		y.Asked[name] = strings.TrimSpace(v.Get(name))
 	}
 	if y.Asked["url"] == "" {
 		return y, nil
 	}
-	v["cookie"] = cookieLines(y.Asked["cookie"])
+	v["cookie"] = parsePastedCookie(y.Asked["cookie"])
 	v["header"] = textfmt.NonEmpty(v["header"]...)
 	question, err := admin.ReadQuestion(v)
 	if err == nil {
@@ -88,16 +88,16 @@ func (c *Console) why(q *request) (any, error) {
 		}
 	}
 	y.Command = command.String()
-	y.explain()
+	y.splitSteps()
 	if q.At == "" && !y.Good && y.Answer.Context != "" {
 		list := c.Workers()
-		y.advise(&list)
+		y.suggestRemedies(&list)
 	}
 	return y, nil
 }
 
 // parsePastedCookie accepts a complete Cookie header, its value, or a bare session ID.
-func cookieLines(pasted string) []string {
+func parsePastedCookie(pasted string) []string {
 	if name, value, found := strings.Cut(pasted, ":"); found && strings.EqualFold(strings.TrimSpace(name), "cookie") {
 		pasted = strings.TrimSpace(value)
 	}
@@ -111,7 +111,7 @@ func cookieLines(pasted string) []string {
 }
 
 // splitSteps distributes the steps of the explanation over the fields of the page.
-func (y *why) explain() {
+func (y *whyPage) splitSteps() {
 	for _, s := range y.Answer.Steps {
 		switch s.Step {
 		case "at":
@@ -119,7 +119,7 @@ func (y *why) explain() {
 		case "answer":
 			y.Result = s.Detail
 		case "worker":
-			if len(y.Workers) == mostCandidates {
+			if len(y.Workers) == maxCandidates {
 				y.More++
 				continue
 			}
@@ -138,11 +138,11 @@ func (y *why) explain() {
 }
 
 // Unknown reports whether no worker has an application for the path.
-func (y *why) Unknown() bool { return y.Answer != nil && y.Answer.NoContext }
+func (y *whyPage) Unknown() bool { return y.Answer != nil && y.Answer.NoContext }
 
 // Meant returns the path that the user probably intended when they entered a name without a slash,
 // which was parsed as a host.
-func (y *why) Meant() string {
+func (y *whyPage) Meant() string {
 	if typed := y.Asked["url"]; y.Unknown() && !strings.ContainsAny(typed, "/?") {
 		return "/" + typed
 	}
@@ -151,7 +151,7 @@ func (y *why) Meant() string {
 
 // Key identifies the result for live updates. It ignores the selected worker, because weighted
 // round-robin changes that with every new session, and the page would be unreadable if it followed.
-func (y *why) Key() string {
+func (y *whyPage) Key() string {
 	all := y.Answer.Context
 	for _, w := range y.Workers {
 		all += "\n" + w.Name + " " + w.Status
@@ -160,12 +160,12 @@ func (y *why) Key() string {
 }
 
 // suggestRemedies lists the actions that would let the request reach a worker again.
-func (y *why) advise(list *admin.Workers) {
-	const most = 5
+func (y *whyPage) suggestRemedies(list *admin.Workers) {
+	const limit = 5
 	path := y.Answer.Context
 	for _, x := range list.Applications {
 		if x.Context == path {
-			y.Next = append(y.Next, advice{Context: path, Alias: x.Alias, Release: true, Text: "was " + participle(&x.Hold) + " on all workers."})
+			y.Next = append(y.Next, advice{Context: path, Alias: x.Alias, Release: true, Text: "was " + describeHold(&x.Hold) + " on all workers."})
 		}
 	}
 	for _, c := range y.Workers {
@@ -181,9 +181,9 @@ func (y *why) advise(list *admin.Workers) {
 		x := advice{Worker: w.Route}
 		switch own := w.Contexts[at]; {
 		case w.Hold != nil:
-			x.Release, x.Text = true, "was "+participle(w.Hold)+"."
+			x.Release, x.Text = true, "was "+describeHold(w.Hold)+"."
 		case own.Hold != nil && !own.Hold.AllWorkers:
-			x.Context, x.Release, x.Text = path, true, "was "+participle(own.Hold)+"."
+			x.Context, x.Release, x.Text = path, true, "was "+describeHold(own.Hold)+"."
 		case !w.Usable && w.Status != "up" && w.Status != "standby":
 			x.Text = "is " + w.Status + ". " + nextSteps[w.Status]
 		case own.Status != enabled:
@@ -194,13 +194,13 @@ func (y *why) advise(list *admin.Workers) {
 		same := slices.IndexFunc(y.Next, func(n advice) bool { return !n.Release && n.Context != "" && n.Text == x.Text })
 		if same >= 0 {
 			y.Next[same].Also = append(y.Next[same].Also, w.Route)
-		} else if len(y.Next) < most {
+		} else if len(y.Next) < limit {
 			y.Next = append(y.Next, x)
 		}
 	}
 }
 
-func participle(h *admin.Hold) string {
+func describeHold(h *admin.Hold) string {
 	word := map[string]string{"drain": "set to drain", "hold": "put on hold"}[h.Mode] + " by " + h.By
 	if h.Reason != "" {
 		word += " (" + h.Reason + ")"

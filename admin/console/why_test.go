@@ -14,7 +14,7 @@ func TestWhyPage(t *testing.T) {
 	unavailable, unknown := 503, 404
 	var asked []admin.Question
 	hold := &admin.Hold{Mode: "hold", By: "ops", Reason: "new version"}
-	url := start(t, func(c *Config) {
+	url := startConsole(t, func(c *Config) {
 		c.Workers = func() admin.Workers {
 			on := func(h *admin.Hold) []admin.Context {
 				return []admin.Context{{Path: "/shop", Status: "ENABLED", Effective: "ENABLED", Hold: h}}
@@ -55,17 +55,17 @@ func TestWhyPage(t *testing.T) {
 			return why, nil
 		}
 	}).URL + "/why"
-	shows(t, url, `name="url" value=""`)
-	shows(t, url+"?url=/shop/", `<span class="bad">The client receives</span> <bdi>503, no usable worker</bdi>`, "<bdi>/shop: &lt;b&gt;</bdi>",
+	assertPageContains(t, url, `name="url" value=""`)
+	assertPageContains(t, url+"?url=/shop/", `<span class="bad">The client receives</span> <bdi>503, no usable worker</bdi>`, "<bdi>/shop: &lt;b&gt;</bdi>",
 		`<bdi>app-1</bdi></a> <bdi>was put on hold by ops (new version).</bdi> <button type="button" data-act="release" data-worker="app-1"`,
 		"<bdi>is unreachable. Restart the worker", `<bdi>app-9</bdi></a>, <a href="/workers/app-10"><bdi>app-10</bdi></a> <bdi>was stopped by the worker itself`, `href="/time?about=%2Fshop"`, `data-act="release" data-worker="app-3" data-context="/shop"`, "<code>quorate why /shop/</code>")
-	shows(t, url+"?url=http://a.example/shop/&cookie=8F.app-1", `<a href="/workers/app-3"><bdi>app-3</bdi></a>, <bdi>session moved from app-1</bdi>`,
+	assertPageContains(t, url+"?url=http://a.example/shop/&cookie=8F.app-1", `<a href="/workers/app-3"><bdi>app-3</bdi></a>, <bdi>session moved from app-1</bdi>`,
 		"<code>quorate why http://a.example/shop/ --cookie JSESSIONID=8F.app-1</code>")
-	shows(t, url+"?url=/nothing", "No application matches this URL.")
-	shows(t, url+"?url=/lost", `<bdi>app-2</bdi></a> <span class="bad">cannot be reached</span>: the client receives <bdi>503 unless it is back</bdi>`)
-	shows(t, url+"?url=shop", `Did you mean <a href="/why?url=%2Fshop">`)
-	shows(t, url+"?url=/shop&at=never", `name="at" value="never" placeholder="now, 10m, 14:05" size="14" aria-invalid="true"`, `<a href="/why?at=12&amp;url=%2Fshop">Use the earliest available time</a>`)
-	shows(t, url+"?url=http://", "must be http://HOST/PATH, HOST/PATH or /PATH", `aria-invalid="true"`)
+	assertPageContains(t, url+"?url=/nothing", "No application matches this URL.")
+	assertPageContains(t, url+"?url=/lost", `<bdi>app-2</bdi></a> <span class="bad">cannot be reached</span>: the client receives <bdi>503 unless it is back</bdi>`)
+	assertPageContains(t, url+"?url=shop", `Did you mean <a href="/why?url=%2Fshop">`)
+	assertPageContains(t, url+"?url=/shop&at=never", `name="at" value="never" placeholder="now, 10m, 14:05" size="14" aria-invalid="true"`, `<a href="/why?at=12&amp;url=%2Fshop">Use the earliest available time</a>`)
+	assertPageContains(t, url+"?url=http://", "must be http://HOST/PATH, HOST/PATH or /PATH", `aria-invalid="true"`)
 	if got := fmt.Sprint(asked[1].Host, asked[1].Path, asked[1].Scheme, asked[1].Cookies); got != "a.example/shop/http[JSESSIONID=8F.app-1]" {
 		t.Error(got)
 	}
@@ -79,7 +79,7 @@ func TestPastedCookies(t *testing.T) {
 		"Cookie: JSESSIONID=8F.app-4": "[JSESSIONID=8F.app-4]",
 		"cookie:SID=1":                "[SID=1]",
 	} {
-		if got := fmt.Sprint(cookieLines(pasted)); got != want {
+		if got := fmt.Sprint(parsePastedCookie(pasted)); got != want {
 			t.Errorf("%q: %s, want %s", pasted, got, want)
 		}
 	}

@@ -9,43 +9,43 @@ import (
 )
 
 // maxWorkerApps is the number of applications per page on a worker's page.
-const mostApplications = 100
+const maxWorkerApps = 100
 
 // workerPage shows whether one worker receives traffic and, if not, the cause and the remedy.
-type worker struct {
-	*row     // nil if the worker is unknown
-	Name     string
-	Known    bool
-	List     *admin.Workers
-	Next     string // suggested next step
-	Removes  bool   // the user may remove the worker
-	Replicas []view
-	Table    []app // applications that match the search
-	Search   search
-	Pager    pager
+type workerPage struct {
+	*workerRow // nil if the worker is unknown
+	Name       string
+	Known      bool
+	List       *admin.Workers
+	Next       string // suggested next step
+	Removes    bool   // the user may remove the worker
+	Replicas   []replicaView
+	Table      []workerApp // applications that match the search
+	Search     search
+	Pager      pager
 }
 
 // replicaView is one replica's view of a worker.
-type view struct {
+type replicaView struct {
 	Replica  string
 	Reaches  bool
 	Known    bool // Reaches is valid
 	InFlight int64
 }
 
-func (c *Console) worker(q *request) (any, error) {
-	list, err := q.registered()
+func (c *Console) loadWorker(q *request) (any, error) {
+	list, err := q.listWorkers()
 	if err != nil {
 		return nil, err
 	}
-	p := &worker{Name: q.PathValue("route"), List: &list, Removes: q.At == "" && q.May("admin")}
+	p := &workerPage{Name: q.PathValue("route"), List: &list, Removes: q.At == "" && q.May("admin")}
 	q.Page.Title = p.Name
-	rows := q.rows(&list)
-	i := slices.IndexFunc(rows, func(r *row) bool { return r.Route == p.Name })
+	rows := q.workerRows(&list)
+	i := slices.IndexFunc(rows, func(r *workerRow) bool { return r.Route == p.Name })
 	if i < 0 {
 		return p, nil
 	}
-	p.row, p.Known = rows[i], true
+	p.workerRow, p.Known = rows[i], true
 	p.setGrade()
 	p.Next = nextSteps[p.Status]
 	names := map[string]bool{}
@@ -55,17 +55,17 @@ func (c *Console) worker(q *request) (any, error) {
 	}
 	for _, name := range slices.SortedFunc(maps.Keys(names), textfmt.Natural) {
 		reaches, known := p.Reachable[name]
-		p.Replicas = append(p.Replicas, view{name, reaches, known, p.Hour.InFlight[name]})
+		p.Replicas = append(p.Replicas, replicaView{name, reaches, known, p.Hour.InFlight[name]})
 	}
-	p.Search = searchFor(q.URL.Query().Get("q"), contextsOf([]admin.Worker{*p.Worker}))
-	var fit []app
+	p.Search = parseSearch(q.URL.Query().Get("q"), contextPaths([]admin.Worker{*p.Worker}))
+	var fit []workerApp
 	for i := range p.Contexts {
-		if c := &p.Contexts[i]; p.Search.Text == "" || p.Search.app(c) || p.Search.host(c, nil) {
-			fit = append(fit, appOf(p.Worker, c))
+		if c := &p.Contexts[i]; p.Search.Text == "" || p.Search.matchesApp(c) || p.Search.matchesHost(c, nil) {
+			fit = append(fit, newWorkerApp(p.Worker, c))
 		}
 	}
-	slices.SortStableFunc(fit, func(a, b app) int { return textfmt.Natural(a.Path, b.Path) })
-	p.Table, p.Pager = part(q, fit, mostApplications)
+	slices.SortStableFunc(fit, func(a, b workerApp) int { return textfmt.Natural(a.Path, b.Path) })
+	p.Table, p.Pager = paginate(q, fit, maxWorkerApps)
 	return p, nil
 }
 

@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	mostRows   = 50 // workers per page
-	mostGroups = 12 // groups per page
-	mostOfEach = 5  // workers shown per group
+	maxWorkerRows   = 50 // workers per page
+	maxGroups       = 12 // groups per page
+	maxRowsPerGroup = 5  // workers shown per group
 )
 
 // workersPage is the worker table. The URL specifies its filter, order and grouping.
-type workers struct {
+type workersPage struct {
 	List   admin.Workers
 	Search search
 	Usable int // available workers, before filtering
@@ -24,17 +24,17 @@ type workers struct {
 	Takes  int // matching workers that accept new sessions
 
 	Closed []admin.Intent    // drains and holds of the searched application on all workers
-	Only   []only            // active group filters
+	Only   []groupFilter     // active group filters
 	Kept   map[string]string // parameters that the form preserves
 	States []choice
 	By     []choice
-	Heads  []head
-	Groups []*group
+	Heads  []columnHeader
+	Groups []*workerGroup
 	Pager  pager
 }
 
 // groupFilter is a parameter that limits the table to one group.
-type only struct{ Parameter, What, Name string }
+type groupFilter struct{ Parameter, What, Name string }
 
 // choice is an option of a select element.
 type choice struct {
@@ -43,10 +43,10 @@ type choice struct {
 }
 
 // columnHeader describes a column of the table.
-type head struct {
+type columnHeader struct {
 	Title, Class string
 	Sort, Order  string // sort parameter, and its order: ascending, descending or other
-	now          bool   // omitted from historical views
+	currentOnly  bool   // omitted from historical views
 	Sorted       bool
 }
 
@@ -54,36 +54,36 @@ var (
 	states    = []choice{{Title: "all"}, {Value: "off", Title: "not accepting new sessions"}, {Value: "held", Title: "drained or on hold"}}
 	groupings = []choice{{Title: "none"}, {Value: "balancer", Title: "balancer"}, {Value: "domain", Title: "domain"},
 		{Value: "context", Title: "application"}}
-	heads = []head{
+	columnHeaders = []columnHeader{
 		{Title: "Worker", Sort: "name", Order: "ascending"},
 		{Title: "State", Sort: "state", Order: "other"},
 		{Title: "Load factor", Sort: "load", Order: "ascending", Class: "number"},
-		{Title: "In flight", Sort: "requests", Order: "descending", Class: "number", now: true},
-		{Title: "Sessions", Sort: "sessions", Order: "descending", Class: "number less", now: true},
-		{Title: "Errors", Sort: "errors", Order: "descending", Class: "number", now: true},
+		{Title: "In flight", Sort: "requests", Order: "descending", Class: "number", currentOnly: true},
+		{Title: "Sessions", Sort: "sessions", Order: "descending", Class: "number less", currentOnly: true},
+		{Title: "Errors", Sort: "errors", Order: "descending", Class: "number", currentOnly: true},
 		{Title: "Applications", Class: "number less"},
-		{Title: "Actions", now: true},
+		{Title: "Actions", currentOnly: true},
 	}
 	// sortOrders maps the values of the "sort" parameter to comparison functions. Ties are sorted
 	// by name.
-	orders = map[string]func(a, b *row) int{
-		"name":     func(*row, *row) int { return 0 },
-		"state":    func(a, b *row) int { return cmp.Compare(a.grade, b.grade) },
-		"load":     func(a, b *row) int { return cmp.Compare(a.Load, b.Load) },
-		"requests": func(a, b *row) int { return cmp.Compare(b.InFlight, a.InFlight) },
-		"sessions": func(a, b *row) int { return cmp.Compare(b.Hour.Sessions, a.Hour.Sessions) },
-		"errors":   func(a, b *row) int { return cmp.Compare(b.Hour.Errors, a.Hour.Errors) },
+	sortOrders = map[string]func(a, b *workerRow) int{
+		"name":     func(*workerRow, *workerRow) int { return 0 },
+		"state":    func(a, b *workerRow) int { return cmp.Compare(a.grade, b.grade) },
+		"load":     func(a, b *workerRow) int { return cmp.Compare(a.Load, b.Load) },
+		"requests": func(a, b *workerRow) int { return cmp.Compare(b.InFlight, a.InFlight) },
+		"sessions": func(a, b *workerRow) int { return cmp.Compare(b.Hour.Sessions, a.Hour.Sessions) },
+		"errors":   func(a, b *workerRow) int { return cmp.Compare(b.Hour.Errors, a.Hour.Errors) },
 	}
 )
 
-func (c *Console) workers(q *request) (any, error) {
-	list, err := q.registered()
+func (c *Console) loadWorkers(q *request) (any, error) {
+	list, err := q.listWorkers()
 	if err != nil {
 		return nil, err
 	}
 	v := q.URL.Query()
-	p := &workers{List: list, Search: searchFor(v.Get("q"), contextsOf(list.Workers)), Kept: map[string]string{},
-		States: choose(states, v.Get("state")), By: choose(groupings, v.Get("by"))}
+	p := &workersPage{List: list, Search: parseSearch(v.Get("q"), contextPaths(list.Workers)), Kept: map[string]string{},
+		States: markChosen(states, v.Get("state")), By: markChosen(groupings, v.Get("by"))}
 	for _, name := range []string{"at", "sort", "balancer", "domain", "like"} {
 		if value := v.Get(name); value != "" {
 			p.Kept[name] = value
@@ -99,18 +99,18 @@ func (c *Console) workers(q *request) (any, error) {
 			p.Closed = append(p.Closed, i)
 		}
 	}
-	rows := q.rows(&list)
-	fits := p.limit(rows)
-	rows = slices.DeleteFunc(rows, func(r *row) bool { return !fits(r) || !p.Search.keeps(r) || !r.is(v.Get("state")) })
+	rows := q.workerRows(&list)
+	fits := p.applyGroupFilters(rows)
+	rows = slices.DeleteFunc(rows, func(r *workerRow) bool { return !fits(r) || !p.Search.matchesRow(r) || !r.matchesState(v.Get("state")) })
 	p.Total = len(rows)
 	for _, r := range rows {
 		if r.setGrade(); r.Takes {
 			p.Takes++
 		}
 	}
-	p.sort(rows)
+	p.sortRows(rows)
 	if !q.Acts() {
-		p.Heads = slices.DeleteFunc(p.Heads, func(h head) bool { return h.Title == "Actions" })
+		p.Heads = slices.DeleteFunc(p.Heads, func(h columnHeader) bool { return h.Title == "Actions" })
 	}
 	by := ""
 	for _, c := range p.By {
@@ -119,10 +119,10 @@ func (c *Console) workers(q *request) (any, error) {
 		}
 	}
 	if by == "" {
-		rows, p.Pager = part(q, rows, mostRows)
-		p.Groups = []*group{{Rows: rows}}
+		rows, p.Pager = paginate(q, rows, maxWorkerRows)
+		p.Groups = []*workerGroup{{Rows: rows}}
 	} else {
-		p.Groups, p.Pager = part(q, groupsOf(rows, by, &p.Search), mostGroups)
+		p.Groups, p.Pager = paginate(q, groupRows(rows, by, &p.Search), maxGroups)
 		for _, g := range p.Groups {
 			g.finish(q, by)
 		}
@@ -131,7 +131,7 @@ func (c *Console) workers(q *request) (any, error) {
 }
 
 // contextPaths iterates over the context paths of all workers.
-func contextsOf(list []admin.Worker) iter.Seq[string] {
+func contextPaths(list []admin.Worker) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for i := range list {
 			for k := range list[i].Contexts {
@@ -144,7 +144,7 @@ func contextsOf(list []admin.Worker) iter.Seq[string] {
 }
 
 // markChosen returns a copy of the options in which value is selected.
-func choose(from []choice, value string) []choice {
+func markChosen(from []choice, value string) []choice {
 	list := slices.Clone(from)
 	for i := range list {
 		list[i].Chosen = list[i].Value == value
@@ -154,26 +154,26 @@ func choose(from []choice, value string) []choice {
 
 // applyGroupFilters records the active group filters and returns a predicate that reports whether a
 // row passes them.
-func (p *workers) limit(rows []*row) func(*row) bool {
+func (p *workersPage) applyGroupFilters(rows []*workerRow) func(*workerRow) bool {
 	balancer, domain, like := p.Kept["balancer"], p.Kept["domain"], p.Kept["like"]
-	for _, o := range []only{{"balancer", "balancer", balancer}, {"domain", "domain", domain}, {"like", "workers with the same applications as", like}} {
+	for _, o := range []groupFilter{{"balancer", "balancer", balancer}, {"domain", "domain", domain}, {"like", "workers with the same applications as", like}} {
 		if o.Name != "" {
 			p.Only = append(p.Only, o)
 		}
 	}
-	model := slices.IndexFunc(rows, func(r *row) bool { return r.Route == like })
-	var same set
+	model := slices.IndexFunc(rows, func(r *workerRow) bool { return r.Route == like })
+	var same fleetKey
 	if model >= 0 {
-		same = setOf(rows[model].Worker)
+		same = fleetKeyOf(rows[model].Worker)
 	}
-	return func(r *row) bool {
+	return func(r *workerRow) bool {
 		return (balancer == "" || r.Balancer == balancer) && (domain == "" || r.Domain == domain) &&
-			(like == "" || model >= 0 && setOf(r.Worker) == same)
+			(like == "" || model >= 0 && fleetKeyOf(r.Worker) == same)
 	}
 }
 
 // matchesState reports whether the row passes the state filter.
-func (r *row) is(state string) bool {
+func (r *workerRow) matchesState(state string) bool {
 	switch state {
 	case "off":
 		return !r.Takes
@@ -184,19 +184,19 @@ func (r *row) is(state string) bool {
 }
 
 // sortRows sorts the rows and builds the column headers.
-func (p *workers) sort(rows []*row) {
+func (p *workersPage) sortRows(rows []*workerRow) {
 	by := p.Kept["sort"]
-	if orders[by] == nil {
+	if sortOrders[by] == nil {
 		by = "state"
 	}
-	slices.SortFunc(rows, func(a, b *row) int {
-		if first := orders[by](a, b); first != 0 {
+	slices.SortFunc(rows, func(a, b *workerRow) int {
+		if first := sortOrders[by](a, b); first != 0 {
 			return first
 		}
 		return textfmt.Natural(a.Route, b.Route)
 	})
-	for _, h := range heads {
-		if h.Sorted = h.Sort == by; !h.now || p.Kept["at"] == "" {
+	for _, h := range columnHeaders {
+		if h.Sorted = h.Sort == by; !h.currentOnly || p.Kept["at"] == "" {
 			p.Heads = append(p.Heads, h)
 		}
 	}

@@ -10,25 +10,25 @@ import (
 
 // workerGroup holds the first workers of a balancer, domain or application, starting with those
 // that accept no new sessions. An ungrouped table has a single unnamed group.
-type group struct {
+type workerGroup struct {
 	Name         string
 	Only         string // URL of the table filtered to this group; can be empty
 	Total, Takes int
-	Rows         []*row // before finish is called, only workers that accept no new sessions
+	Rows         []*workerRow // before finish is called, only workers that accept no new sessions
 
-	good []*row
-	last *admin.Worker // last worker added; it repeats if it has the path on several virtual hosts
-	took bool          // the last worker is already counted in Takes
+	good        []*workerRow
+	last        *admin.Worker // last worker added; it repeats if it has the path on several virtual hosts
+	lastCounted bool          // the last worker is already counted in Takes
 }
 
 // groupRows groups the rows, starting with the groups that accept no new sessions. When grouped by
 // application, a worker appears in the group of each of its applications that matches the search.
-func groupsOf(rows []*row, by string, s *search) (list []*group) {
-	known := map[string]*group{}
-	find := func(name string) *group {
+func groupRows(rows []*workerRow, by string, s *search) (list []*workerGroup) {
+	known := map[string]*workerGroup{}
+	find := func(name string) *workerGroup {
 		g := known[name]
 		if g == nil {
-			g = &group{Name: name}
+			g = &workerGroup{Name: name}
 			known[name] = g
 			list = append(list, g)
 		}
@@ -36,7 +36,7 @@ func groupsOf(rows []*row, by string, s *search) (list []*group) {
 	}
 	// before caches the groups of the previous worker's applications, because most workers list the
 	// same applications in the same order.
-	var before []*group
+	var before []*workerGroup
 	for _, r := range rows {
 		switch by {
 		case "balancer":
@@ -46,11 +46,11 @@ func groupsOf(rows []*row, by string, s *search) (list []*group) {
 		default:
 			for i := range r.Contexts {
 				c := &r.Contexts[i]
-				if len(r.Apps) > 0 && !s.app(c) {
+				if len(r.Apps) > 0 && !s.matchesApp(c) {
 					continue
 				}
 				if i >= len(before) {
-					before = append(before, make([]*group, i+1-len(before))...)
+					before = append(before, make([]*workerGroup, i+1-len(before))...)
 				}
 				if before[i] == nil || before[i].Name != c.Path {
 					before[i] = find(c.Path)
@@ -59,37 +59,37 @@ func groupsOf(rows []*row, by string, s *search) (list []*group) {
 			}
 		}
 	}
-	slices.SortFunc(list, func(a, b *group) int {
+	slices.SortFunc(list, func(a, b *workerGroup) int {
 		return cmp.Or(cmp.Compare(min(a.Takes, 1), min(b.Takes, 1)), textfmt.Natural(a.Name, b.Name))
 	})
 	return list
 }
 
 // add counts a worker and keeps its row unless the group is full.
-func (g *group) add(r *row, takes bool) {
+func (g *workerGroup) add(r *workerRow, takes bool) {
 	again := g.last == r.Worker
 	if !again {
-		g.last, g.took = r.Worker, false
+		g.last, g.lastCounted = r.Worker, false
 		g.Total++
 	}
-	if takes && !g.took {
-		g.took = true
+	if takes && !g.lastCounted {
+		g.lastCounted = true
 		g.Takes++
 	}
 	side := &g.Rows
 	if takes {
 		side = &g.good
 	}
-	if !again && len(*side) < mostOfEach {
+	if !again && len(*side) < maxRowsPerGroup {
 		*side = append(*side, r)
 	}
 }
 
 // finish selects the rows to show. In an application's group, each row shows the status of that
 // application on the worker.
-func (g *group) finish(q *request, by string) {
+func (g *workerGroup) finish(q *request, by string) {
 	g.Rows = append(g.Rows, g.good...)
-	g.Rows = g.Rows[:min(len(g.Rows), mostOfEach)]
+	g.Rows = g.Rows[:min(len(g.Rows), maxRowsPerGroup)]
 	parameter := by
 	if by == "context" {
 		parameter = "q"
@@ -97,7 +97,7 @@ func (g *group) finish(q *request, by string) {
 		for i, r := range g.Rows {
 			x := *r
 			x.Apps, x.MoreApps = nil, 0
-			this.apps(&x)
+			this.collectApps(&x)
 			x.setGrade()
 			g.Rows[i] = &x
 		}
@@ -108,4 +108,4 @@ func (g *group) finish(q *request, by string) {
 }
 
 // More returns the number of workers that the group omits.
-func (g *group) More() int { return g.Total - len(g.Rows) }
+func (g *workerGroup) More() int { return g.Total - len(g.Rows) }

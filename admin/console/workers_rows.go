@@ -12,10 +12,10 @@ import (
 
 // workerRow is a row of the worker table. Rejected workers and unregistered workers with a drain or
 // hold also have rows.
-type row struct {
+type workerRow struct {
 	*admin.Worker
 	Refused  *admin.RefusedWorker // set if a replica rejects the worker's messages
-	Apps     []app                // the first applications that match the search
+	Apps     []workerApp          // the first applications that match the search
 	MoreApps int                  // number of further matches
 	Takes    bool                 // Apps, or the worker if Apps is empty, accept new sessions
 	InFlight int64                // requests on all replicas
@@ -26,25 +26,27 @@ type row struct {
 }
 
 // workerApp is an application on a worker.
-type app struct {
+type workerApp struct {
 	*admin.Context
 	Takes bool // it accepts new sessions
 }
 
-func appOf(w *admin.Worker, c *admin.Context) app { return app{c, w.Usable && c.Effective == enabled} }
+func newWorkerApp(w *admin.Worker, c *admin.Context) workerApp {
+	return workerApp{c, w.Usable && c.Effective == enabled}
+}
 
 // enabled is the status of a context that accepts all requests.
 const enabled = "ENABLED"
 
 // Statuses of rows for workers that are not registered.
 const (
-	away    = "away"
-	refused = "refused"
+	statusAway    = "away"
+	statusRefused = "refused"
 )
 
 // listWorkers returns the workers at the point in time being viewed. The list is shared between
 // requests and must not be modified.
-func (q *request) registered() (admin.Workers, error) {
+func (q *request) listWorkers() (admin.Workers, error) {
 	if q.At != "" {
 		return q.WorkersAt(q.At)
 	}
@@ -55,13 +57,13 @@ func (q *request) registered() (admin.Workers, error) {
 func (q *request) Acts() bool { return q.At == "" && q.May("drain") }
 
 // workerRows returns a row for every worker in list.
-func (q *request) rows(list *admin.Workers) []*row {
-	rows := make([]*row, 0, len(list.Workers)+len(list.Away)+len(list.Refused))
-	hours := q.hours()
+func (q *request) workerRows(list *admin.Workers) []*workerRow {
+	rows := make([]*workerRow, 0, len(list.Workers)+len(list.Away)+len(list.Refused))
+	hours := q.workerTraffic()
 	acts := q.Acts()
 	for i := range list.Workers {
 		w := &list.Workers[i]
-		r := &row{Worker: w, Takes: w.Usable, Acts: acts, Hour: hours[w.Route]}
+		r := &workerRow{Worker: w, Takes: w.Usable, Acts: acts, Hour: hours[w.Route]}
 		for _, n := range r.Hour.InFlight {
 			r.InFlight += n
 		}
@@ -70,14 +72,14 @@ func (q *request) rows(list *admin.Workers) []*row {
 	if len(list.Away)+len(list.Refused) == 0 {
 		return rows
 	}
-	known := make(map[string]*row, len(rows))
+	known := make(map[string]*workerRow, len(rows))
 	for _, r := range rows {
 		known[r.Route] = r
 	}
-	find := func(name string, w admin.Worker) *row {
+	find := func(name string, w admin.Worker) *workerRow {
 		r := known[name]
 		if r == nil {
-			r = &row{Worker: &w, Acts: acts}
+			r = &workerRow{Worker: &w, Acts: acts}
 			known[name] = r
 			rows = append(rows, r)
 		}
@@ -85,7 +87,7 @@ func (q *request) rows(list *admin.Workers) []*row {
 	}
 	for i := range list.Away {
 		a := &list.Away[i]
-		r := find(a.Route, admin.Worker{Route: a.Route, Status: away, Why: "not registered; the drain or hold applies again when the worker registers"})
+		r := find(a.Route, admin.Worker{Route: a.Route, Status: statusAway, Why: "not registered; the drain or hold applies again when the worker registers"})
 		if a.Context == "" {
 			r.Hold = &a.Hold
 		} else {
@@ -94,14 +96,14 @@ func (q *request) rows(list *admin.Workers) []*row {
 	}
 	for i := range list.Refused {
 		x := &list.Refused[i]
-		w := admin.Worker{Route: x.Worker, Source: x.Source, Status: refused, Why: "correct the worker's configuration and restart it"}
+		w := admin.Worker{Route: x.Worker, Source: x.Source, Status: statusRefused, Why: "correct the worker's configuration and restart it"}
 		find(cmp.Or(x.Worker, x.Source), w).Refused = x
 	}
 	return rows
 }
 
 // workerTraffic returns the last hour's traffic by worker, or nil in a historical view.
-func (q *request) hours() map[string]admin.WorkerHour {
+func (q *request) workerTraffic() map[string]admin.WorkerHour {
 	if q.At != "" {
 		return nil
 	}
@@ -109,9 +111,9 @@ func (q *request) hours() map[string]admin.WorkerHour {
 }
 
 // setGrade rates the worker's health from 0 (bad) to 2 (good).
-func (r *row) setGrade() {
+func (r *workerRow) setGrade() {
 	switch {
-	case slices.Contains([]string{"down", "unreachable", refused}, r.Status):
+	case slices.Contains([]string{"down", "unreachable", statusRefused}, r.Status):
 		r.grade = 0
 	case r.Takes && r.Status == "up" && r.Refused == nil:
 		r.grade = 2
@@ -121,16 +123,16 @@ func (r *row) setGrade() {
 }
 
 // Class returns the CSS class for the worker's status.
-func (r *row) Class() string { return [...]string{"bad", "some", "good"}[r.grade] }
+func (r *workerRow) Class() string { return [...]string{"bad", "some", "good"}[r.grade] }
 
 // Registered reports whether the worker is registered at the point in time being viewed.
-func (r *row) Registered() bool { return r.Status != away && r.Status != refused }
+func (r *workerRow) Registered() bool { return r.Status != statusAway && r.Status != statusRefused }
 
 // Title returns the worker's name, or a placeholder if it has none.
-func (r *row) Title() string { return cmp.Or(r.Route, "(unnamed)") }
+func (r *workerRow) Title() string { return cmp.Or(r.Route, "(unnamed)") }
 
 // From returns the address from which the worker registered, or the user who added a static worker.
-func (r *row) From() string {
+func (r *workerRow) From() string {
 	if _, name, found := strings.Cut(r.Source, ":"); found && r.Fixed { // for example "cli:ops"
 		return name
 	}
@@ -138,7 +140,7 @@ func (r *row) From() string {
 }
 
 // Enabled counts the applications that are enabled.
-func (r *row) Enabled() (n int) {
+func (r *workerRow) Enabled() (n int) {
 	for i := range r.Contexts {
 		if r.Contexts[i].Effective == enabled {
 			n++
@@ -148,7 +150,7 @@ func (r *row) Enabled() (n int) {
 }
 
 // Where lists the in-flight requests by replica, such as "lb1 3, lb2 1".
-func (r *row) Where() string {
+func (r *workerRow) Where() string {
 	if len(r.Reachable) < 2 { // single replica
 		return ""
 	}

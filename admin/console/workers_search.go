@@ -16,39 +16,39 @@ type search struct {
 	Path    string // empty if Text is not a path
 	Context string // the application that Path selects; empty if none or several match
 
-	text string // Text in lower case; empty matches everything
-	part bool   // match every application whose path contains Path
+	text      string // Text in lower case; empty matches everything
+	substring bool   // match every application whose path contains Path
 }
 
 // parseSearch parses the search text. paths yields the existing context paths and can contain
 // duplicates.
-func searchFor(typed string, paths iter.Seq[string]) search {
+func parseSearch(typed string, paths iter.Seq[string]) search {
 	s := search{Text: typed, text: strings.ToLower(strings.TrimSpace(typed))}
-	if s.Path = pathIn(strings.TrimSpace(typed)); s.Path == "" {
+	if s.Path = extractPath(strings.TrimSpace(typed)); s.Path == "" {
 		return s
 	}
 	for p := range paths {
 		switch {
 		case p == s.Path:
-			s.Context, s.part = p, false
+			s.Context, s.substring = p, false
 			return s
 		case strings.Contains(p, s.Path):
-			s.part = true
-		case len(p) > len(s.Context) && within(s.Path, p):
+			s.substring = true
+		case len(p) > len(s.Context) && isUnderContext(s.Path, p):
 			s.Context = p
 		}
 	}
-	if s.part {
+	if s.substring {
 		s.Context = ""
 	}
 	return s
 }
 
 // Lost reports whether the search is a path that no application matches.
-func (s *search) Lost() bool { return s.Path != "" && s.Context == "" && !s.part }
+func (s *search) Lost() bool { return s.Path != "" && s.Context == "" && !s.substring }
 
 // extractPath returns the path of a URL or request target, or "" if typed is neither.
-func pathIn(typed string) string {
+func extractPath(typed string) string {
 	if strings.Contains(typed, "://") {
 		u, err := url.Parse(typed)
 		if err != nil {
@@ -66,40 +66,40 @@ func pathIn(typed string) string {
 }
 
 // isUnderContext reports whether path lies below the context path.
-func within(path, context string) bool {
+func isUnderContext(path, context string) bool {
 	return context == "/" || strings.HasPrefix(path, context) && len(path) > len(context) && path[len(context)] == '/'
 }
 
 // matchesApp reports whether an application matches the search.
-func (s *search) app(c *admin.Context) bool {
+func (s *search) matchesApp(c *admin.Context) bool {
 	switch {
 	case s.Path == "":
-		return has(c.Path, s.text)
-	case s.part:
+		return containsLower(c.Path, s.text)
+	case s.substring:
 		return strings.Contains(c.Path, s.Path)
 	}
 	return c.Path == s.Context
 }
 
 // containsLower reports whether s contains part, ignoring case. part must be in lower case.
-func has(s, part string) bool { return strings.Contains(strings.ToLower(s), part) }
+func containsLower(s, part string) bool { return strings.Contains(strings.ToLower(s), part) }
 
 // matchesWorker reports whether the search matches the worker's own attributes, as opposed to its
 // applications.
-func (s *search) worker(w *admin.Worker) bool {
-	return s.Path == "" && (has(w.Route, s.text) || has(w.Address(), s.text) || has(w.Domain, s.text) || has(w.Balancer, s.text) ||
-		has(w.Status, s.text) || has(w.Source, s.text))
+func (s *search) matchesWorker(w *admin.Worker) bool {
+	return s.Path == "" && (containsLower(w.Route, s.text) || containsLower(w.Address(), s.text) || containsLower(w.Domain, s.text) || containsLower(w.Balancer, s.text) ||
+		containsLower(w.Status, s.text) || containsLower(w.Source, s.text))
 }
 
 // matchesHost reports whether the search matches an alias of c. before is the previous context, or
 // nil. If it is on the same virtual host, the aliases have already been checked and matchesHost
 // returns false.
-func (s *search) host(c, before *admin.Context) bool {
+func (s *search) matchesHost(c, before *admin.Context) bool {
 	if s.Path != "" || before != nil && sameHosts(c, before) {
 		return false
 	}
 	for _, alias := range c.Aliases {
-		if has(alias, s.text) {
+		if containsLower(alias, s.text) {
 			return true
 		}
 	}
@@ -113,28 +113,28 @@ func sameHosts(a, b *admin.Context) bool {
 }
 
 // maxAppsPerRow is the number of matching applications that a row lists.
-const mostApps = 3
+const maxAppsPerRow = 3
 
 // matchesRow reports whether a row matches the search.
-func (s *search) keeps(r *row) bool {
-	return s.text == "" || s.worker(r.Worker) || s.apps(r) ||
-		r.Refused != nil && has(r.Refused.Source+" "+r.Refused.Why, s.text) ||
-		slices.ContainsFunc(r.Missing, func(m admin.Missing) bool { return has(m.String(), s.text) })
+func (s *search) matchesRow(r *workerRow) bool {
+	return s.text == "" || s.matchesWorker(r.Worker) || s.collectApps(r) ||
+		r.Refused != nil && containsLower(r.Refused.Source+" "+r.Refused.Why, s.text) ||
+		slices.ContainsFunc(r.Missing, func(m admin.Missing) bool { return containsLower(m.String(), s.text) })
 }
 
 // collectApps stores the matching applications in r and reports whether any application or host
 // name matches.
-func (s *search) apps(r *row) bool {
+func (s *search) collectApps(r *workerRow) bool {
 	hosted, takes := false, false
 	for i := range r.Contexts {
 		c := &r.Contexts[i]
-		if !s.app(c) {
-			hosted = hosted || i == 0 && s.host(c, nil) || i > 0 && s.host(c, &r.Contexts[i-1])
+		if !s.matchesApp(c) {
+			hosted = hosted || i == 0 && s.matchesHost(c, nil) || i > 0 && s.matchesHost(c, &r.Contexts[i-1])
 			continue
 		}
-		a := appOf(r.Worker, c)
+		a := newWorkerApp(r.Worker, c)
 		takes = takes || a.Takes
-		if len(r.Apps) < mostApps {
+		if len(r.Apps) < maxAppsPerRow {
 			r.Apps = append(r.Apps, a)
 		} else {
 			r.MoreApps++

@@ -16,7 +16,7 @@ import (
 )
 
 // shopWorkers returns four workers. All but w4 run /shop, and none accepts new sessions for it.
-func shop() admin.Workers {
+func shopWorkers() admin.Workers {
 	since := time.Date(2026, 11, 24, 21, 12, 0, 0, time.UTC)
 	hosts := []string{"shop.example"}
 	on := func(path string) admin.Context {
@@ -41,11 +41,11 @@ func shop() admin.Workers {
 	}
 }
 
-func startShop(t *testing.T, change func(*Config)) served {
-	return start(t, func(c *Config) {
-		c.Workers = shop
+func startShop(t *testing.T, change func(*Config)) testConsole {
+	return startConsole(t, func(c *Config) {
+		c.Workers = shopWorkers
 		c.WorkersAt = func(string) (admin.Workers, error) {
-			w := shop()
+			w := shopWorkers()
 			w.At, w.Notes = "2026-11-24T21:12:00Z", []string{"lb1 reached all workers then"}
 			return w, nil
 		}
@@ -64,7 +64,7 @@ func startShop(t *testing.T, change func(*Config)) served {
 var tag = regexp.MustCompile(`<[^>]*>`)
 
 // fetchPageText returns the visible text of a page's main element, with "|" between table cells.
-func read(t *testing.T, url string) string {
+func fetchPageText(t *testing.T, url string) string {
 	t.Helper()
 	code, body := get(t, url)
 	if code != 200 {
@@ -78,7 +78,7 @@ func read(t *testing.T, url string) string {
 }
 
 // assertInOrder fails the test unless the page contains the texts in the given order.
-func wants(t *testing.T, page string, texts ...string) {
+func assertInOrder(t *testing.T, page string, texts ...string) {
 	t.Helper()
 	rest := page
 	for _, s := range texts {
@@ -92,11 +92,11 @@ func wants(t *testing.T, page string, texts ...string) {
 }
 
 // A search for /shop lists the workers that run it and why each one receives no traffic.
-func TestWhyShopIsDown(t *testing.T) {
+func TestPathSearchExplainsUnavailability(t *testing.T) {
 	base := startShop(t, nil).URL
 	for _, asked := range []string{"/shop", "/shop/cart?id=1", "http://shop.example/shop;jsessionid=1.w1"} {
-		page := read(t, base+"/workers?q="+url.QueryEscape(asked))
-		wants(t, page, "/shop is deployed on 3 workers: none accepting new sessions",
+		page := fetchPageText(t, base+"/workers?q="+url.QueryEscape(asked))
+		assertInOrder(t, page, "/shop is deployed on 3 workers: none accepting new sessions",
 			"w1", "unreachable no replica can connect", "/shop : no new sessions",
 			"w2", "/shop : no requests: put on hold by ops 2026-11-24 21:12:00 UTC : “ update ”",
 			"w10", "/shop : no requests: stopped by the worker")
@@ -104,23 +104,23 @@ func TestWhyShopIsDown(t *testing.T) {
 			t.Errorf("%s: w4 does not have it\n%s", asked, page)
 		}
 	}
-	wants(t, read(t, base+"/workers?q=/shop/admin/x"), "/shop/admin is deployed on 2 workers: 1 accepting new sessions", "w1", "w2")
+	assertInOrder(t, fetchPageText(t, base+"/workers?q=/shop/admin/x"), "/shop/admin is deployed on 2 workers: 1 accepting new sessions", "w1", "w2")
 	closed := startShop(t, func(c *Config) {
 		c.Workers = func() admin.Workers {
-			w := shop()
+			w := shopWorkers()
 			w.Applications = []admin.Intent{{Context: "/shop", Hold: admin.Hold{Mode: "hold", By: "ops", Reason: "new release", AllWorkers: true}}, {Context: "/api"}}
 			return w
 		}
 	}).URL
-	page := read(t, closed+"/workers?q=/shop")
-	wants(t, page, "/shop : put on hold on all workers by ops", "new release", "Release…", "w1")
+	page := fetchPageText(t, closed+"/workers?q=/shop")
+	assertInOrder(t, page, "/shop : put on hold on all workers by ops", "new release", "Release…", "w1")
 	if strings.Contains(page, "/api") {
 		t.Errorf("another application\n%s", page)
 	}
-	wants(t, read(t, base+"/workers?q=/nothing"), "No application matches this path")
+	assertInOrder(t, fetchPageText(t, base+"/workers?q=/nothing"), "No application matches this path")
 }
 
-func TestWorkersFound(t *testing.T) {
+func TestWorkerTableFiltersAndSorts(t *testing.T) {
 	base := startShop(t, nil).URL
 	names := regexp.MustCompile(`data-key="([^"]+)"`)
 	for query, want := range map[string]string{
@@ -157,20 +157,20 @@ func TestWorkersFound(t *testing.T) {
 
 func TestWorkersTable(t *testing.T) {
 	base := startShop(t, nil).URL
-	page := read(t, base+"/workers")
-	wants(t, page, "4 workers, 3 available.", "w6 |", "refused correct the worker's configuration", "Registration rejected 2026-11-24 21:12:00 UTC , from 10.0.0.6 : another worker has its address",
+	page := fetchPageText(t, base+"/workers")
+	assertInOrder(t, page, "4 workers, 3 available.", "w6 |", "refused correct the worker's configuration", "Registration rejected 2026-11-24 21:12:00 UTC , from 10.0.0.6 : another worker has its address",
 		"w5 |", "away", "set to drain by ops", "new disk", "w4 http://10.0.0.1:8080 , green | up takes new sessions | 50 | 3 lb1 2, lb2 1 | 30 | 7 of 1,200 |")
-	page = read(t, base+"/workers?by=context")
-	wants(t, page, "/shop 3 workers, none accepting new sessions", "/api 2 workers, all accepting new sessions", "/shop/admin 2 workers, 1 accepting new sessions")
-	past := read(t, base+"/workers?at=812")
-	wants(t, past, "lb1 reached all workers then")
+	page = fetchPageText(t, base+"/workers?by=context")
+	assertInOrder(t, page, "/shop 3 workers, none accepting new sessions", "/api 2 workers, all accepting new sessions", "/shop/admin 2 workers, 1 accepting new sessions")
+	past := fetchPageText(t, base+"/workers?at=812")
+	assertInOrder(t, past, "lb1 reached all workers then")
 	for _, now := range []string{"In flight", "Drain…"} {
 		if !strings.Contains(page, now) || strings.Contains(past, now) {
 			t.Errorf("%s: only the present has it\n%s\n%s", now, page, past)
 		}
 	}
 	empty := startShop(t, func(c *Config) { c.Workers = func() admin.Workers { return admin.Workers{} } }).URL
-	wants(t, read(t, empty+"/workers"), "0 workers", "No workers have registered yet.")
+	assertInOrder(t, fetchPageText(t, empty+"/workers"), "0 workers", "No workers have registered yet.")
 	lost := startShop(t, func(c *Config) {
 		c.WorkersAt = func(string) (admin.Workers, error) {
 			return admin.Workers{}, admin.Wrong{Err: errors.New("not there yet")}
@@ -183,14 +183,14 @@ func TestWorkersTable(t *testing.T) {
 
 func TestWorkerPage(t *testing.T) {
 	base := startShop(t, nil).URL
-	wants(t, read(t, base+"/workers/w1"), "w1", "unreachable no replica can connect", "Restart the worker", "2 applications", "/shop | shop.example | no new sessions")
-	wants(t, read(t, base+"/workers/w4"), "lb1 | yes | 2", "lb2 | yes | 1", "Recent events", "w4 registered | the worker |")
-	wants(t, read(t, base+"/workers/w5"), "away", "set to drain by ops")
-	wants(t, read(t, base+"/workers/w9"), "w9 is not registered")
-	wants(t, read(t, base+"/workers/w2?at=812"), "lb1 reached all workers then", "put on hold by ops")
+	assertInOrder(t, fetchPageText(t, base+"/workers/w1"), "w1", "unreachable no replica can connect", "Restart the worker", "2 applications", "/shop | shop.example | no new sessions")
+	assertInOrder(t, fetchPageText(t, base+"/workers/w4"), "lb1 | yes | 2", "lb2 | yes | 1", "Recent events", "w4 registered | the worker |")
+	assertInOrder(t, fetchPageText(t, base+"/workers/w5"), "away", "set to drain by ops")
+	assertInOrder(t, fetchPageText(t, base+"/workers/w9"), "w9 is not registered")
+	assertInOrder(t, fetchPageText(t, base+"/workers/w2?at=812"), "lb1 reached all workers then", "put on hold by ops")
 	odd := startShop(t, func(c *Config) {
 		c.Workers = func() admin.Workers {
-			w := shop()
+			w := shopWorkers()
 			w.Workers[0].Route = "a/b?c#d%20"
 			return w
 		}
@@ -200,7 +200,7 @@ func TestWorkerPage(t *testing.T) {
 	if link == nil {
 		t.Fatal(body)
 	}
-	wants(t, read(t, odd+html.UnescapeString(link[1])), "a/b?c#d%20", "unreachable")
+	assertInOrder(t, fetchPageText(t, odd+html.UnescapeString(link[1])), "a/b?c#d%20", "unreachable")
 }
 
 // A worker's page belongs to the Workers menu entry. Names that browsers treat as dot segments go
@@ -212,40 +212,40 @@ func TestWorkerAddress(t *testing.T) {
 			t.Errorf("%s: %s, want %s", name, got, want)
 		}
 	}
-	shows(t, startShop(t, nil).URL+"/workers/w1", `<a href="/workers" aria-current="true">Workers</a>`)
+	assertPageContains(t, startShop(t, nil).URL+"/workers/w1", `<a href="/workers" aria-current="true">Workers</a>`)
 }
 
-func TestApplications(t *testing.T) {
+func TestApplicationsPageShowsFleets(t *testing.T) {
 	base := startShop(t, nil).URL
-	wants(t, read(t, base+"/applications"), "3 applications on 4 workers",
+	assertInOrder(t, fetchPageText(t, base+"/applications"), "3 applications on 4 workers",
 		"All workers | w1 and 1 more | w10 | w4 |",
 		"/shop shop.example | 0 of 3 | 0 of 2 | 0 of 1 | |",
 		"/api shop.example | 2 | | 1 | 1 |",
 		"/shop/admin shop.example | 1 of 2 | 1 of 2 | | |")
-	page := read(t, base+"/applications?q=/api")
-	wants(t, page, "/api", "| 2 | 1 | 1 |")
+	page := fetchPageText(t, base+"/applications?q=/api")
+	assertInOrder(t, page, "/api", "| 2 | 1 | 1 |")
 	if strings.Contains(page, "/shop") {
 		t.Errorf("more than was looked for\n%s", page)
 	}
-	wants(t, read(t, base+"/applications?q=zzz"), "No applications match the search.")
+	assertInOrder(t, fetchPageText(t, base+"/applications?q=zzz"), "No applications match the search.")
 }
 
 // An application that is held on all workers has a release button in its row.
-func TestHeldApplication(t *testing.T) {
+func TestHeldApplicationCanBeReleased(t *testing.T) {
 	list := admin.Workers{
 		Applications: []admin.Intent{{Context: "/api", Alias: "b.example", Hold: admin.Hold{Mode: "hold", By: "ops", AllWorkers: true}}},
 		Workers:      []admin.Worker{{Route: "app-1", Contexts: []admin.Context{{Path: "/api", Aliases: []string{"a.example", "b.example"}}, {Path: "/shop"}}}},
 	}
-	_, body := get(t, start(t, func(c *Config) { c.Workers = func() admin.Workers { return list } }).URL+"/applications")
+	_, body := get(t, startConsole(t, func(c *Config) { c.Workers = func() admin.Workers { return list } }).URL+"/applications")
 	_, matrix, _ := strings.Cut(body, `<table id="matrix">`)
-	contains(t, matrix, `data-act="release" data-context="/api" data-alias="b.example"`, `data-act="hold" data-context="/shop"`)
+	assertContains(t, matrix, `data-act="release" data-context="/api" data-alias="b.example"`, `data-act="hold" data-context="/shop"`)
 	if strings.Contains(matrix, `data-act="hold" data-context="/api"`) {
 		t.Error("it offers to hold what is held")
 	}
 }
 
 // identicalWorkers returns many workers that run the same applications.
-func crowd(workers, contexts int) admin.Workers {
+func identicalWorkers(workers, contexts int) admin.Workers {
 	list := admin.Workers{}
 	hosts := []string{"default-host", "localhost"}
 	for i := range workers {
@@ -260,8 +260,8 @@ func crowd(workers, contexts int) admin.Workers {
 }
 
 // Pages stay small with many workers.
-func TestManyWorkers(t *testing.T) {
-	many := crowd(1000, 50)
+func TestPagesStaySmallWithManyWorkers(t *testing.T) {
+	many := identicalWorkers(1000, 50)
 	base := startShop(t, func(c *Config) { c.Workers = func() admin.Workers { return many } }).URL
 	for _, path := range []string{"/workers", "/workers?by=context", "/workers?q=shop", "/applications", "/workers/app-1"} {
 		code, body := get(t, base+path)
@@ -269,13 +269,13 @@ func TestManyWorkers(t *testing.T) {
 			t.Errorf("%s: %d, %d bytes, %d rows", path, code, len(body), rows)
 		}
 	}
-	wants(t, read(t, base+"/workers?page=20&sort=name"), "app-999", "Previous 951–1,000 of 1,000")
+	assertInOrder(t, fetchPageText(t, base+"/workers?page=20&sort=name"), "app-999", "Previous 951–1,000 of 1,000")
 }
 
 // An open page is rendered once per second.
 func BenchmarkPages(b *testing.B) {
-	many := crowd(1000, 50)
-	c := New(Config{Status: cluster, Headline: func(*admin.Status) string { return "" }, Workers: func() admin.Workers { return many }, Traffic: func(context.Context) admin.Hour { return admin.Hour{} }})
+	many := identicalWorkers(1000, 50)
+	c := New(Config{Status: sampleStatus, Headline: func(*admin.Status) string { return "" }, Workers: func() admin.Workers { return many }, Traffic: func(context.Context) admin.Hour { return admin.Hour{} }})
 	for _, path := range []string{"/workers", "/workers?q=/shop-7", "/workers?q=shop", "/workers?by=context", "/applications"} {
 		b.Run(path, func(b *testing.B) {
 			pages := c.Pages()
@@ -292,7 +292,7 @@ func BenchmarkPages(b *testing.B) {
 }
 
 // All text from workers, operators and the query is escaped.
-func TestHostileWorkers(t *testing.T) {
+func TestWorkerPagesEscapeAllText(t *testing.T) {
 	const evil = `"><script>alert(1)</script>'/..`
 	hold := &admin.Hold{Mode: "hold", By: evil, Reason: evil}
 	base := startShop(t, func(c *Config) {

@@ -8,7 +8,7 @@ import (
 )
 
 // docs/api.md must list the URL of every page.
-func TestPagesAreListed(t *testing.T) {
+func TestPagesAreDocumented(t *testing.T) {
 	text, err := os.ReadFile("../../docs/api.md")
 	if err != nil {
 		t.Fatal(err)

@@ -10,20 +10,20 @@ import (
 
 // liveParts lists the parts of a page that receive live updates. Each name is both an element ID
 // and a template name.
-var live = []string{"main", "state", "lost"}
+var liveParts = []string{"main", "state", "lost"}
 
 // After each update, a page pauses for pauseFactor times the rendering time. An open page therefore
 // uses at most 1% of a CPU, even with 25,000 applications. maxPause limits how stale the page can
 // get on an overloaded host.
 const (
-	restFactor = 99
-	restMost   = 10 * time.Second
+	pauseFactor = 99
+	maxPause    = 10 * time.Second
 )
 
 // streamUpdates keeps an open page up to date with server-sent events. Every second it sends a
 // heartbeat, followed by the parts of the page that have changed. The script requests the stream
 // from the page's own URL and closes it while the page is hidden.
-func (c *Console) follow(w http.ResponseWriter, q *request) {
+func (c *Console) streamUpdates(w http.ResponseWriter, q *request) {
 	control := http.NewResponseController(w)
 	_ = control.SetReadDeadline(time.Time{}) // the stream outlasts the server's read timeout
 	w.Header().Set("Content-Type", "text/event-stream")
@@ -35,17 +35,17 @@ func (c *Console) follow(w http.ResponseWriter, q *request) {
 	defer beat.Stop()
 	var next time.Time
 	for last := map[string][]byte{}; ; {
-		if send(w, "beat", c.Build()) != nil || control.Flush() != nil {
+		if writeEvent(w, "beat", c.Build()) != nil || control.Flush() != nil {
 			return
 		}
 		if began := time.Now(); !began.Before(next) {
-			if c.renew(w, q, last) && control.Flush() != nil {
+			if c.sendChangedParts(w, q, last) && control.Flush() != nil {
 				return
 			}
 			// Dialogs are not throttled: they mostly wait for other replicas and show a countdown
 			// in seconds.
 			if q.Page.Menu != "" {
-				next = time.Now().Add(min(restFactor*time.Since(began), restMost))
+				next = time.Now().Add(min(pauseFactor*time.Since(began), maxPause))
 			}
 		}
 		select {
@@ -57,19 +57,19 @@ func (c *Console) follow(w http.ResponseWriter, q *request) {
 }
 
 // sendChangedParts sends the parts that differ from last, and reports whether it sent any.
-func (c *Console) renew(w http.ResponseWriter, q *request, last map[string][]byte) (sent bool) {
+func (c *Console) sendChangedParts(w http.ResponseWriter, q *request, last map[string][]byte) (sent bool) {
 	var err error
-	if q.Body, err = q.Page.show(q); err != nil {
+	if q.Body, err = q.Page.load(q); err != nil {
 		c.Log.Debug("console page not renewed", "path", q.URL.Path, "error", err)
 		return false
 	}
-	for _, part := range live {
-		text, err := c.write(q, q.Page.Name, part)
+	for _, part := range liveParts {
+		text, err := c.renderTemplate(q, q.Page.Name, part)
 		if err != nil {
 			c.Log.Warn("console page not renewed", "path", q.URL.Path, "error", err)
 		} else if !bytes.Equal(text, last[part]) {
 			last[part], sent = text, true
-			_ = send(w, part, string(text)) // the next flush detects a disconnected client
+			_ = writeEvent(w, part, string(text)) // the next flush detects a disconnected client
 		}
 	}
 	return sent
@@ -77,7 +77,7 @@ func (c *Console) renew(w http.ResponseWriter, q *request, last map[string][]byt
 
 // writeEvent writes a server-sent event. The data is encoded as JSON, which contains no line
 // breaks.
-func send(w http.ResponseWriter, event string, data any) error {
+func writeEvent(w http.ResponseWriter, event string, data any) error {
 	text, err := json.Marshal(data)
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 func readBody(w http.ResponseWriter, r *http.Request) (body []byte, ok bool) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
-		badRequest(w, err)
+		writeBadRequest(w, err)
 	}
 	return body, err == nil
 }
@@ -31,7 +31,7 @@ func decodeBody(w http.ResponseWriter, r *http.Request, into any) bool {
 	}
 	err := decodeJSON(body, into)
 	if err != nil {
-		badRequest(w, err)
+		writeBadRequest(w, err)
 	}
 	return err == nil
 }
@@ -100,7 +100,7 @@ func readConfiguration(w http.ResponseWriter, r *http.Request) (body []byte, ok 
 	body = bytes.TrimPrefix(body, []byte("\ufeff"))
 	if mediaType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); mediaType == "application/json" || json.Valid(body) {
 		if err := checkJSON(body); err != nil {
-			badRequest(w, err)
+			writeBadRequest(w, err)
 			return nil, false
 		}
 	}
@@ -109,7 +109,7 @@ func readConfiguration(w http.ResponseWriter, r *http.Request) (body []byte, ok 
 
 // writeBadRequest responds with status 400. If err is an InvalidRequestError, the response includes
 // the invalid field.
-func badRequest(w http.ResponseWriter, err error) {
+func writeBadRequest(w http.ResponseWriter, err error) {
 	wrong, _ := errors.AsType[Wrong](err)
 	detail := err.Error()
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
@@ -119,5 +119,5 @@ func badRequest(w http.ResponseWriter, err error) {
 		}
 		detail = "the request body exceeds this endpoint's limit of " + limit
 	}
-	refuseField(w, http.StatusBadRequest, "bad request", detail, wrong.Field)
+	writeFieldError(w, http.StatusBadRequest, "bad request", detail, wrong.Field)
 }

@@ -40,7 +40,7 @@ func (c *Console) healthOf(s *admin.Status) health {
 }
 
 // peerLink is a link to the console of another replica.
-type other struct {
+type peerLink struct {
 	id        string
 	Name, URL string
 	Tunnel    string // SSH command needed if the peer's admin port listens on loopback
@@ -48,19 +48,19 @@ type other struct {
 
 // Others returns links to the current page on the other replicas, for use when this replica becomes
 // unavailable.
-func (q *request) Others() []other {
+func (q *request) Others() []peerLink {
 	s := q.Status()
-	return q.others(&s)
+	return q.peerLinks(&s)
 }
 
-func (q *request) others(s *admin.Status) (list []other) {
+func (q *request) peerLinks(s *admin.Status) (list []peerLink) {
 	here := hostOf(s.Replica.Addresses.Cluster)
-	for _, r := range inOrder(s.Replicas) {
+	for _, r := range sortedByName(s.Replicas) {
 		host, port, err := net.SplitHostPort(r.Addresses.Admin)
 		if r.ID == s.Replica.ID || !r.Reachable || err != nil {
 			continue
 		}
-		o := other{id: r.ID, Name: r.Name}
+		o := peerLink{id: r.ID, Name: r.Name}
 		machine := hostOf(r.Addresses.Cluster)
 		switch ip, _ := netip.ParseAddr(host); {
 		case ip.IsUnspecified():
@@ -82,7 +82,7 @@ func (q *request) others(s *admin.Status) (list []other) {
 }
 
 // sortedByName returns a copy of replicas sorted by name.
-func inOrder(replicas []admin.Replica) []admin.Replica {
+func sortedByName(replicas []admin.Replica) []admin.Replica {
 	return slices.SortedFunc(slices.Values(replicas), func(a, b admin.Replica) int {
 		if n := textfmt.Natural(a.Name, b.Name); n != 0 {
 			return n

@@ -16,10 +16,10 @@ import (
 )
 
 // An open page receives the changed parts, with heartbeats in between.
-func TestOpenPage(t *testing.T) {
+func TestLiveUpdatesSendChangedParts(t *testing.T) {
 	var leader atomic.Value
 	leader.Store("lb1")
-	url := start(t, func(c *Config) {
+	url := startConsole(t, func(c *Config) {
 		c.HeadlineParts = func(*admin.Status) (string, string) { return "Healthy", "leader " + leader.Load().(string) }
 	}).URL + "/"
 	r, err := http.NewRequestWithContext(t.Context(), "GET", url, nil)
@@ -56,7 +56,7 @@ func TestOpenPage(t *testing.T) {
 
 // A page that is slow to render is updated less often, but heartbeats continue. Dialogs are not
 // throttled.
-func TestOpenPageRests(t *testing.T) {
+func TestSlowPageIsUpdatedLessOften(t *testing.T) {
 	for _, x := range []struct {
 		path string
 		took time.Duration
@@ -72,7 +72,7 @@ func TestOpenPageRests(t *testing.T) {
 				made++
 				time.Sleep(x.took)
 			}
-			c := Config{Log: slog.New(slog.DiscardHandler), Status: cluster, Headline: func(*admin.Status) string { return "" },
+			c := Config{Log: slog.New(slog.DiscardHandler), Status: sampleStatus, Headline: func(*admin.Status) string { return "" },
 				Workers: func() admin.Workers { return admin.Workers{} },
 				Traffic: func(context.Context) admin.Hour { work(); return admin.Hour{} },
 				Drained: func(context.Context, string, string) admin.Drain { work(); return admin.Drain{} }}

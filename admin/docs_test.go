@@ -10,9 +10,9 @@ import (
 )
 
 // The endpoint table in docs/api.md must match the routes of the server.
-func TestEndpointsAreOnTheirPage(t *testing.T) {
+func TestEndpointsAreDocumented(t *testing.T) {
 	served := map[string]bool{}
-	for _, rt := range run(t, func(c *Config) { c.Metrics, c.Manager = prometheus.NewRegistry(), &Manager{} }).routeTable() {
+	for _, rt := range runServer(t, func(c *Config) { c.Metrics, c.Manager = prometheus.NewRegistry(), &Manager{} }).routeTable() {
 		pattern := strings.Replace(rt.pattern, "GET /mod_cluster", "/mod_cluster", 1) // documented without a method
 		served[strings.TrimSuffix(strings.TrimSuffix(pattern, "{$}"), "/")] = true
 	}

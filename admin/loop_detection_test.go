@@ -10,7 +10,7 @@ import (
 // A replica that health-checks this port as a worker learns that it is an admin port, without
 // needing a token.
 func TestCheckByReplica(t *testing.T) {
-	url := start(t, func(c *Config) {
+	url := startServer(t, func(c *Config) {
 		c.Name, c.Cluster = "lb1", func() string { return "one" }
 		c.Tokens = []Token{}
 	})
@@ -42,11 +42,11 @@ func TestCheckByReplica(t *testing.T) {
 	}
 }
 
-func TestHome(t *testing.T) {
-	f := newFarm(t)
+func TestRootRedirectsWithoutConsole(t *testing.T) {
+	f := newFakeCluster(t)
 	for url, want := range map[string]string{
-		f.open(t, nil): ManagerPath,
-		start(t, nil):  "/api/v1/status",
+		f.startManager(t, nil): ManagerPath,
+		startServer(t, nil):    "/api/v1/status",
 	} {
 		base, _ := http.NewRequest("GET", url, nil)
 		base.URL.Path = "/"

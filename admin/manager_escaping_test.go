@@ -15,7 +15,7 @@ import (
 
 // pageStructure returns the elements of a page with their attribute names, in order. It fails the
 // test if a link leaves the page.
-func shape(t interface{ Fatalf(string, ...any) }, text string) (elements []string) {
+func pageStructure(t interface{ Fatalf(string, ...any) }, text string) (elements []string) {
 	d := xml.NewDecoder(strings.NewReader(text))
 	d.Strict, d.AutoClose, d.Entity = false, xml.HTMLAutoClose, xml.HTMLEntity
 	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
@@ -41,7 +41,7 @@ func shape(t interface{ Fatalf(string, ...any) }, text string) (elements []strin
 }
 
 // renderWithNames renders a page in which every name that a worker or operator controls is s.
-func spoken(t interface{ Fatalf(string, ...any) }, s string) string {
+func renderWithNames(t interface{ Fatalf(string, ...any) }, s string) string {
 	n := &fsm.Node{Route: fsm.JVMRoute(s), Hold: fsm.Hold{Mode: fsm.HoldDrain, By: s, Reason: s}}
 	n.Config = fsm.NodeConfig{Balancer: s, Domain: s, Type: s, Host: s}
 	n.VHosts = []fsm.VHost{{ID: 1, Aliases: []string{s, s}, Contexts: []fsm.Context{
@@ -53,8 +53,8 @@ func spoken(t interface{ Fatalf(string, ...any) }, s string) string {
 	m.nonce = "NONCE"
 	var b strings.Builder
 	for _, p := range []page{
-		{Groups: m.groups([]*fsm.Node{n}), Refresh: m.link(), Dump: m.link(), Info: m.link()},
-		{Failed: "Command failed", Mess: s, Continue: m.link()},
+		{Groups: m.groupNodes([]*fsm.Node{n}), Refresh: m.linkTo(), Dump: m.linkTo(), Info: m.linkTo()},
+		{Failed: "Command failed", Mess: s, Continue: m.linkTo()},
 	} {
 		p.Product, p.Replica, p.Style = "quorate/"+s, s, template.CSS("/* style */")
 		if err := m.page.Execute(&b, p); err != nil {
@@ -66,7 +66,7 @@ func spoken(t interface{ Fatalf(string, ...any) }, s string) string {
 
 // Names cannot change the elements, attributes or link targets of the page.
 func TestHostileNamesStayText(t *testing.T) {
-	plain := shape(t, spoken(t, "a"))
+	plain := pageStructure(t, renderWithNames(t, "a"))
 	if len(plain) < 60 || !slices.Contains(plain, "a href") {
 		t.Fatalf("the shape of a page is %q", plain)
 	}
@@ -75,8 +75,8 @@ func TestHostileNamesStayText(t *testing.T) {
 		"javascript:alert(1)", "data:text/html,x", "&lt;b&gt;", "&#60;b&#62;", "<!--", "]]>", "{{.}}", "\x00\xff\xfe<b>", "\u2028<b>", "a&b=c&Cmd=STOP-APP", "a+b c%41#d?e",
 		"\r\nSet-Cookie: a=b", "//evil.example.com", "`<b>`",
 	} {
-		page := spoken(t, s)
-		if got := shape(t, strings.Map(printable, page)); !slices.Equal(got, plain) {
+		page := renderWithNames(t, s)
+		if got := pageStructure(t, strings.Map(dropUnprintable, page)); !slices.Equal(got, plain) {
 			t.Errorf("%q changes the page:\n%s", s, page)
 		}
 	}
@@ -85,8 +85,8 @@ func TestHostileNamesStayText(t *testing.T) {
 		if s == "" {
 			s = "a" // an empty domain is rendered as fixed text
 		}
-		page := spoken(t, s)
-		if got := shape(t, strings.Map(printable, page)); !slices.Equal(got, plain) {
+		page := renderWithNames(t, s)
+		if got := pageStructure(t, strings.Map(dropUnprintable, page)); !slices.Equal(got, plain) {
 			t.Fatalf("%q changes the page:\n%s", s, page)
 		}
 	})
@@ -104,18 +104,18 @@ func TestNamesAreReadable(t *testing.T) {
 		"LBGroup: שלום עולם,Flushwait: 10":  "LBGroup: \u2068שלום עולם\u2069,Flushwait: 10",
 		"/متجر, Status: ENABLED Request: 3": "/\u2068متجر\u2069, Status: ENABLED Request: 3",
 	} {
-		if got := readable(s); got != want {
+		if got := escapeInvisible(s); got != want {
 			t.Errorf("%q: %q, want %q", s, got, want)
 		}
 	}
-	page := spoken(t, "a\u202eb")
+	page := renderWithNames(t, "a\u202eb")
 	if strings.Contains(page, "\u202e") || strings.Count(page, `a\u202eb`) < 10 {
 		t.Errorf("a name turns its line round:\n%s", page)
 	}
 }
 
 // dropUnprintable removes the characters that encoding/xml rejects. Browsers show them as boxes.
-func printable(c rune) rune {
+func dropUnprintable(c rune) rune {
 	if c < ' ' && c != '\n' && c != '\t' && c != '\r' || c == 0xfffe || c == 0xffff {
 		return -1
 	}
@@ -135,9 +135,9 @@ func FuzzManagerQuery(f *testing.F) {
 					t.Fatalf("%q keeps the name %q", raw, name)
 				}
 			}
-			plan(fsm.New(), q)
+			planCommands(fsm.New(), q)
 		}
-		q, err := parseQuery(m.link("JVMRoute", value, "Context", value)[1:])
+		q, err := parseQuery(m.linkTo("JVMRoute", value, "Context", value)[1:])
 		if err != nil || q["nonce"] != "N" || q["jvmroute"] != value || q["context"] != value || len(q) != 3 {
 			t.Fatalf("%q came back as %q, %v", value, q, err)
 		}
