@@ -10,7 +10,7 @@ import (
 // written for that release keep working.
 func withDefaults(c Config) Config {
 	if c.Traffic == nil {
-		c.Traffic = func(context.Context) Hour { return Hour{} }
+		c.Traffic = func(context.Context) TrafficHistory { return TrafficHistory{} }
 	}
 	o := &c.Operate
 	if o.Unconfirmed == nil {

@@ -18,7 +18,7 @@ import (
 
 // Operations holds the callbacks that carry out operator changes. All are required and must be safe
 // for concurrent use. Settle and Restore return an InvalidRequestError if the request is invalid.
-type Operate struct {
+type Operations struct {
 	Replica string // name of this replica
 	// Read returns the latest state. Without a quorum it returns the local state and an upper bound
 	// on its age.
@@ -92,11 +92,11 @@ const maxWait = 1_000_000_000
 func (q *changeRequest) validate() error {
 	switch {
 	case q.Alias != "" && q.Context == "":
-		return Wrong{Field: "context", Err: errors.New("alias requires a context")}
+		return InvalidRequestError{Field: "context", Err: errors.New("alias requires a context")}
 	case q.Timeout < 0 || q.Timeout > maxWait:
-		return Wrong{Field: "timeout", Err: fmt.Errorf("timeout is %v: must be 0 to %d seconds", q.Timeout, maxWait)}
+		return InvalidRequestError{Field: "timeout", Err: fmt.Errorf("timeout is %v: must be 0 to %d seconds", q.Timeout, maxWait)}
 	case q.Idle < 0 || q.Idle > maxWait:
-		return Wrong{Field: "idle", Err: fmt.Errorf("idle is %v: must be 0 to %d seconds", q.Idle, maxWait)}
+		return InvalidRequestError{Field: "idle", Err: fmt.Errorf("idle is %v: must be 0 to %d seconds", q.Idle, maxWait)}
 	}
 	return nil
 }

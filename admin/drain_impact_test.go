@@ -111,7 +111,7 @@ func TestGetSettingsReturnsSharedKeys(t *testing.T) {
 	url := startServer(t, func(c *Config) {
 		c.Settings = func(at string) (SharedKeys, error) {
 			if at == "never" {
-				return SharedKeys{}, Wrong{Field: "at", Err: errors.New("no moment")}
+				return SharedKeys{}, InvalidRequestError{Field: "at", Err: errors.New("no moment")}
 			}
 			return SharedKeys{Index: 7, Keys: []SharedKey{{Key: "shared.voters", Value: "3", Default: "auto", Takes: "auto or 1, 3, 5, 7", Meaning: "Replicas that vote"}}}, nil
 		}

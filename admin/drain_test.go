@@ -28,7 +28,7 @@ func (f *fakeCluster) startAPI(t *testing.T, change func(*Config)) string {
 // wireOperations makes a server apply its changes to f. Workers count as idle from this call on.
 func (f *fakeCluster) wireOperations(c *Config) {
 	began := time.Now()
-	c.Operate = Operate{
+	c.Operate = Operations{
 		Replica: "lb1",
 		Read:    func(context.Context) (*fsm.State, time.Duration, error) { return f.state(), 0, nil },
 		Propose: func(ctx context.Context, c fsm.Command) (fsm.Result, uint64, error) {

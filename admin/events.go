@@ -84,13 +84,13 @@ func EarliestMoment(err error) string {
 
 // InvalidRequestError reports an invalid request. The response has status 400 and names the invalid
 // parameter or field.
-type Wrong struct {
+type InvalidRequestError struct {
 	Field string // empty if the error concerns the whole body
 	Err   error
 }
 
-func (w Wrong) Error() string { return w.Err.Error() }
-func (w Wrong) Unwrap() error { return w.Err }
+func (w InvalidRequestError) Error() string { return w.Err.Error() }
+func (w InvalidRequestError) Unwrap() error { return w.Err }
 
 func (s *Server) handleWhy(w http.ResponseWriter, r *http.Request) {
 	q, err := ReadQuestion(r.URL.Query())
@@ -110,7 +110,7 @@ const StreamStops = "this replica stops"
 
 // writeQueryError responds with 400 for an InvalidRequestError and with 503 for any other error.
 func writeQueryError(w http.ResponseWriter, what string, err error) {
-	if _, wrong := errors.AsType[Wrong](err); wrong {
+	if _, wrong := errors.AsType[InvalidRequestError](err); wrong {
 		writeBadRequest(w, err)
 		return
 	}

@@ -19,7 +19,7 @@ func TestEventsAreStreamed(t *testing.T) {
 	url := startServer(t, func(c *Config) {
 		c.Events = func(ctx context.Context, since Since) (iter.Seq[Event], error) {
 			if since.Moment == "never" {
-				return nil, Wrong{Field: "since", Err: errors.New("no moment")}
+				return nil, InvalidRequestError{Field: "since", Err: errors.New("no moment")}
 			}
 			asked = append(asked, since)
 			return func(yield func(Event) bool) {
@@ -82,7 +82,7 @@ func TestEventsAreStreamed(t *testing.T) {
 
 func TestWhyReturnsExplanation(t *testing.T) {
 	url := startServer(t, func(c *Config) {
-		c.Why = func(q Question) (Why, error) {
+		c.Why = func(q WhyRequest) (Why, error) {
 			if q.At != "" {
 				return Why{}, errors.New("no archive")
 			}
@@ -101,15 +101,15 @@ func TestWhyReturnsExplanation(t *testing.T) {
 
 // A WhyRequest survives encoding to query parameters and parsing.
 func TestWhyRequestRoundTrips(t *testing.T) {
-	full := Question{Host: "shop.example", Path: "/a?b", Cookies: []string{"c=d", "e=f"}, At: "7", Method: "POST", Client: netip.MustParseAddr("10.0.0.1"),
+	full := WhyRequest{Host: "shop.example", Path: "/a?b", Cookies: []string{"c=d", "e=f"}, At: "7", Method: "POST", Client: netip.MustParseAddr("10.0.0.1"),
 		Scheme: "http", Port: 8080, Certificate: true}
-	for _, q := range []Question{{}, full} {
+	for _, q := range []WhyRequest{{}, full} {
 		if got, err := ReadQuestion(q.Values()); err != nil || fmt.Sprint(got) != fmt.Sprint(q) {
 			t.Errorf("%+v became %+v, %v", q, got, err)
 		}
 	}
 	for field, value := range map[string]string{"client": "10.0.0", "port": "70000", "scheme": "ftp", "url": "http://"} {
-		var wrong Wrong
+		var wrong InvalidRequestError
 		if _, err := ReadQuestion(map[string][]string{field: {value}}); !errors.As(err, &wrong) || wrong.Field != field {
 			t.Errorf("%s %s: %v", field, value, err)
 		}

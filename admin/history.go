@@ -18,7 +18,7 @@ type Moment struct {
 }
 
 // HistoryQuery selects events from the history. The zero value selects the last 100.
-type PastQuestion struct {
+type HistoryQuery struct {
 	Until string // index or time; empty means now
 	Since string // index or time; empty means no lower bound
 	About string // worker, replica or application (app-1, lb2, /shop); empty means all
@@ -28,7 +28,7 @@ type PastQuestion struct {
 }
 
 // History is the response to GET /api/v1/history.
-type Past struct {
+type History struct {
 	Until   Moment      `json:"until"`
 	Events  []Happening `json:"events"`  // newest first
 	Since   time.Time   `json:"since"`   // start of the period that was searched
@@ -89,10 +89,10 @@ type Difference struct {
 
 // handleHistory serves GET /api/v1/history.
 func (s *Server) handleHistory(w http.ResponseWriter, r *http.Request) {
-	serveHistorical(w, r, s.cfg.History != nil, func(v url.Values) (Past, error) {
+	serveHistorical(w, r, s.cfg.History != nil, func(v url.Values) (History, error) {
 		q, err := parseHistoryQuery(v)
 		if err != nil {
-			return Past{}, err
+			return History{}, err
 		}
 		return s.cfg.History(q)
 	})
@@ -102,7 +102,7 @@ func (s *Server) handleHistory(w http.ResponseWriter, r *http.Request) {
 func (s *Server) handleChanges(w http.ResponseWriter, r *http.Request) {
 	serveHistorical(w, r, s.cfg.Changes != nil, func(v url.Values) (Changes, error) {
 		if v.Get("from") == "" {
-			return Changes{}, Wrong{Field: "from", Err: errors.New("query parameter from is required: the point in time to compare with")}
+			return Changes{}, InvalidRequestError{Field: "from", Err: errors.New("query parameter from is required: the point in time to compare with")}
 		}
 		return s.cfg.Changes(v.Get("from"), v.Get("to"), boolOr(v, "loads", false))
 	})
@@ -138,15 +138,15 @@ func serveHistorical[T any](w http.ResponseWriter, r *http.Request, known bool, 
 // MostHappenings is the maximum value of HistoryQuery.Limit.
 const MostHappenings = 1000
 
-func parseHistoryQuery(v url.Values) (PastQuestion, error) {
-	q := PastQuestion{Until: v.Get("until"), Since: v.Get("since"), About: v.Get("about"), By: v.Get("by"), Loads: boolOr(v, "loads", false)}
+func parseHistoryQuery(v url.Values) (HistoryQuery, error) {
+	q := HistoryQuery{Until: v.Get("until"), Since: v.Get("since"), About: v.Get("about"), By: v.Get("by"), Loads: boolOr(v, "loads", false)}
 	if !slices.Contains([]string{"", "operator", "worker", "quorate"}, q.By) {
-		return q, Wrong{Field: "by", Err: fmt.Errorf("query parameter by is %q: must be operator, worker or quorate", q.By)}
+		return q, InvalidRequestError{Field: "by", Err: fmt.Errorf("query parameter by is %q: must be operator, worker or quorate", q.By)}
 	}
 	if limit := v.Get("limit"); limit != "" {
 		var err error
 		if q.Limit, err = strconv.Atoi(limit); err != nil || q.Limit < 1 || q.Limit > MostHappenings {
-			return q, Wrong{Field: "limit", Err: fmt.Errorf("query parameter limit is %q: must be a number from 1 to %d", limit, MostHappenings)}
+			return q, InvalidRequestError{Field: "limit", Err: fmt.Errorf("query parameter limit is %q: must be a number from 1 to %d", limit, MostHappenings)}
 		}
 	}
 	return q, nil

@@ -8,15 +8,15 @@ import (
 )
 
 func TestHistoryEndpointsParseQueries(t *testing.T) {
-	var asked PastQuestion
+	var asked HistoryQuery
 	url := startServer(t, func(c *Config) {
-		c.History = func(q PastQuestion) (Past, error) {
+		c.History = func(q HistoryQuery) (History, error) {
 			asked = q
-			return Past{Until: Moment{At: "7", Index: 7, Time: time.Unix(0, 0).UTC()}, Events: []Happening{}, Leaders: []Span{}, Lost: []Span{}, Notes: []string{}}, nil
+			return History{Until: Moment{At: "7", Index: 7, Time: time.Unix(0, 0).UTC()}, Events: []Happening{}, Leaders: []Span{}, Lost: []Span{}, Notes: []string{}}, nil
 		}
 		c.Changes = func(from, to string, loads bool) (Changes, error) {
 			if from == "never" {
-				return Changes{}, Wrong{Field: "from", Err: errors.New("no moment")}
+				return Changes{}, InvalidRequestError{Field: "from", Err: errors.New("no moment")}
 			}
 			return Changes{From: Moment{At: from}, To: Moment{At: to}, Changes: []Difference{}, Notes: []string{}}, nil
 		}
@@ -26,7 +26,7 @@ func TestHistoryEndpointsParseQueries(t *testing.T) {
 	if code, body := requestWithToken(t, "GET", url+"/api/v1/history?until=14:05&since=1h&about=/shop&by=operator&loads=true&limit=5", ""); code != 200 || body != none {
 		t.Errorf("%d %s", code, body)
 	}
-	if want := (PastQuestion{Until: "14:05", Since: "1h", About: "/shop", By: "operator", Loads: true, Limit: 5}); asked != want {
+	if want := (HistoryQuery{Until: "14:05", Since: "1h", About: "/shop", By: "operator", Loads: true, Limit: 5}); asked != want {
 		t.Errorf("asked %+v, want %+v", asked, want)
 	}
 	for path, want := range map[string]string{

@@ -44,7 +44,7 @@ func (rt *route) acceptedParameters() parameters {
 func (p parameters) validate(rawQuery string) error {
 	query, err := url.ParseQuery(rawQuery)
 	if err != nil {
-		return Wrong{Err: fmt.Errorf("malformed query: %w", err)}
+		return InvalidRequestError{Err: fmt.Errorf("malformed query: %w", err)}
 	}
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		kind, known := p[name]
@@ -61,7 +61,7 @@ func (p parameters) validate(rawQuery string) error {
 			err = fmt.Errorf("query parameter %s is %q: must be true or false", name, values[0])
 		}
 		if err != nil {
-			return Wrong{Field: name, Err: err}
+			return InvalidRequestError{Field: name, Err: err}
 		}
 	}
 	return nil
@@ -116,9 +116,9 @@ func resolveName(pattern string, r *http.Request) error {
 	name := r.URL.Query().Get(wildcard)
 	switch {
 	case r.PathValue(wildcard) != namePlaceholder:
-		return Wrong{Field: wildcard, Err: fmt.Errorf("query parameter %s requires %q in place of the name in the path", wildcard, namePlaceholder)}
+		return InvalidRequestError{Field: wildcard, Err: fmt.Errorf("query parameter %s requires %q in place of the name in the path", wildcard, namePlaceholder)}
 	case name == "":
-		return Wrong{Field: wildcard, Err: fmt.Errorf("query parameter %s is empty", wildcard)}
+		return InvalidRequestError{Field: wildcard, Err: fmt.Errorf("query parameter %s is empty", wildcard)}
 	}
 	r.SetPathValue(wildcard, name)
 	return nil

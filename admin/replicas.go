@@ -9,8 +9,8 @@ import (
 // Membership holds the callbacks that change the cluster's membership and leadership. The text of a
 // *Refused error is sent to the client.
 type Membership struct {
-	Remove   func(ctx context.Context, replica string) (Removed, error) // replica is a name or an ID
-	Transfer func(ctx context.Context, replica string) (Leads, error)   // an empty replica means any voter
+	Remove   func(ctx context.Context, replica string) (Removed, error)        // replica is a name or an ID
+	Transfer func(ctx context.Context, replica string) (TransferResult, error) // an empty replica means any voter
 }
 
 // Removed is the response to DELETE /api/v1/replicas/{replica}. It identifies the removed replica
@@ -24,7 +24,7 @@ type Removed struct {
 }
 
 // TransferResult is the response to POST /api/v1/transfer. It identifies the new leader.
-type Leads struct {
+type TransferResult struct {
 	ID   string  `json:"id"`
 	Name string  `json:"name"`
 	Term uint64  `json:"term"`

@@ -53,19 +53,19 @@ func decodeJSON(body []byte, into any) error {
 	}
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		if mismatch.Field == "" {
-			return Wrong{Err: errors.New("the request body must be a JSON object")}
+			return InvalidRequestError{Err: errors.New("the request body must be a JSON object")}
 		}
 		expected := mismatch.Type.String()
 		if expected == "float64" {
 			expected = "number"
 		}
-		return Wrong{Field: mismatch.Field, Err: fmt.Errorf("field %q must be a %s, got %s", mismatch.Field, expected, mismatch.Value)}
+		return InvalidRequestError{Field: mismatch.Field, Err: fmt.Errorf("field %q must be a %s, got %s", mismatch.Field, expected, mismatch.Value)}
 	}
 	if quoted, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok { // encoding/json has no type for this error
 		name, _ := strconv.Unquote(quoted)
-		return Wrong{Field: name, Err: fmt.Errorf("unknown field %q", name)}
+		return InvalidRequestError{Field: name, Err: fmt.Errorf("unknown field %q", name)}
 	}
-	return Wrong{Err: err}
+	return InvalidRequestError{Err: err}
 }
 
 // checkJSON returns an InvalidRequestError unless the body is exactly one JSON value without
@@ -73,7 +73,7 @@ func decodeJSON(body []byte, into any) error {
 func checkJSON(body []byte) error {
 	var value json.RawMessage
 	if err := json.Unmarshal(body, &value); err != nil {
-		return Wrong{Err: fmt.Errorf("the request body is not valid JSON: %w", err)}
+		return InvalidRequestError{Err: fmt.Errorf("the request body is not valid JSON: %w", err)}
 	}
 	decoder := json.NewDecoder(bytes.NewReader(body)) // cannot fail: the body is valid JSON
 	if first, _ := decoder.Token(); first != json.Delim('{') {
@@ -84,7 +84,7 @@ func checkJSON(body []byte) error {
 		name, _ := token.(string)
 		folded := strings.ToLower(strings.ToUpper(name))
 		if seen[folded] {
-			return Wrong{Field: name, Err: fmt.Errorf("duplicate field %q", name)}
+			return InvalidRequestError{Field: name, Err: fmt.Errorf("duplicate field %q", name)}
 		}
 		seen[folded] = true
 	}
@@ -110,7 +110,7 @@ func readConfiguration(w http.ResponseWriter, r *http.Request) (body []byte, ok 
 // writeBadRequest responds with status 400. If err is an InvalidRequestError, the response includes
 // the invalid field.
 func writeBadRequest(w http.ResponseWriter, err error) {
-	wrong, _ := errors.AsType[Wrong](err)
+	wrong, _ := errors.AsType[InvalidRequestError](err)
 	detail := err.Error()
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		limit := fmt.Sprintf("%d KiB", tooLarge.Limit>>10)

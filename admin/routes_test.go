@@ -34,8 +34,8 @@ func startFullServer(t *testing.T, change func(*Config)) *fullServer {
 		s.cluster.wireOperations(c)
 		c.Manager = s.cluster.managerConfig()
 		c.Console = map[string]http.Handler{"GET /{$}": http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
-		c.Why = func(Question) (Why, error) { return Why{}, nil }
-		c.History = func(PastQuestion) (Past, error) { return Past{}, nil }
+		c.Why = func(WhyRequest) (Why, error) { return Why{}, nil }
+		c.History = func(HistoryQuery) (History, error) { return History{}, nil }
 		c.Changes = func(string, string, bool) (Changes, error) { return Changes{}, nil }
 		c.Settings = func(string) (SharedKeys, error) { return SharedKeys{}, nil }
 		c.Events = func(context.Context, Since) (iter.Seq[Event], error) { return func(func(Event) bool) {}, nil }
@@ -46,7 +46,7 @@ func startFullServer(t *testing.T, change func(*Config)) *fullServer {
 			s.changes.Add(1)
 			return Removed{Name: name}, nil
 		}
-		c.Members.Transfer = func(context.Context, string) (Leads, error) { s.changes.Add(1); return Leads{}, nil }
+		c.Members.Transfer = func(context.Context, string) (TransferResult, error) { s.changes.Add(1); return TransferResult{}, nil }
 		o := &c.Operate
 		o.Read = func(context.Context) (*fsm.State, time.Duration, error) { return s.cluster.state(), 0, nil }
 		o.Propose = func(context.Context, fsm.Command) (fsm.Result, uint64, error) {
@@ -401,8 +401,8 @@ func FuzzDecodeJSON(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		err := decodeJSON(body, new(changeRequest))
-		if _, wrong := err.(Wrong); err != nil && !wrong {
-			t.Errorf("%T is not a Wrong", err)
+		if _, wrong := err.(InvalidRequestError); err != nil && !wrong {
+			t.Errorf("%T is not an InvalidRequestError", err)
 		}
 		if err == nil && decodeJSON(append(body, " {} {}"...), new(changeRequest)) == nil {
 			t.Error("trailing data was accepted")

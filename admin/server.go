@@ -39,13 +39,13 @@ type Config struct {
 	NotReady func() []string
 	Status   func() Status
 	Workers  func() Workers
-	Traffic  func(context.Context) Hour                        // traffic of the last hour
+	Traffic  func(context.Context) TrafficHistory              // traffic of the last hour
 	Metrics  prometheus.Gatherer                               // nil disables /metrics
 	Form     func(context.Context) (cluster string, err error) // implements quorate init
 	Doctor   func(context.Context) []Finding                   // implements quorate doctor
 	Bundle   func(context.Context, io.Writer) error            // writes a support bundle as a gzipped tar archive
 	Members  Membership
-	Operate  Operate                 // operator changes
+	Operate  Operations              // operator changes
 	Manager  *Manager                // nil disables the manager page
 	Console  map[string]http.Handler // web console handlers by pattern; nil disables the console
 	Log      *slog.Logger            // nil discards log output
@@ -53,10 +53,10 @@ type Config struct {
 	// The following callbacks query the history. They return an InvalidRequestError for an invalid
 	// query; any other error means that the history cannot be read. In the sequence from Events, an
 	// Event with index 0 signals that the stream has caught up.
-	Why       func(Question) (Why, error)
+	Why       func(WhyRequest) (Why, error)
 	WorkersAt func(moment string) (Workers, error) // moment is an index or a time
 	StatusAt  func(moment string) (Status, error)
-	History   func(PastQuestion) (Past, error)
+	History   func(HistoryQuery) (History, error)
 	Changes   func(from, to string, loads bool) (Changes, error) // an empty to means now
 	Settings  func(moment string) (SharedKeys, error)            // an empty moment means now; optional
 	Events    func(context.Context, Since) (iter.Seq[Event], error)

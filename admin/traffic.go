@@ -7,7 +7,7 @@ import (
 
 // TrafficHistory is the response to GET /api/v1/traffic. It covers the last hour in intervals of
 // equal length.
-type Hour struct {
+type TrafficHistory struct {
 	Step     int                   `json:"step"` // interval length in seconds
 	End      time.Time             `json:"end"`  // end of the latest interval
 	All      []Rate                `json:"all"`  // all replicas combined, oldest first

@@ -10,7 +10,7 @@ import (
 )
 
 // WhyRequest describes the request that GET /api/v1/why explains.
-type Question struct {
+type WhyRequest struct {
 	Host    string
 	Path    string // request target, including the query
 	Cookies []string
@@ -27,35 +27,35 @@ type Question struct {
 
 // ReadQuestion parses the query parameters of GET /api/v1/why. Errors are of type
 // InvalidRequestError.
-func ReadQuestion(v url.Values) (Question, error) {
-	q := Question{Host: v.Get("host"), Path: v.Get("path"), Cookies: v["cookie"], Headers: v["header"], At: v.Get("at"), Method: v.Get("method"),
+func ReadQuestion(v url.Values) (WhyRequest, error) {
+	q := WhyRequest{Host: v.Get("host"), Path: v.Get("path"), Cookies: v["cookie"], Headers: v["header"], At: v.Get("at"), Method: v.Get("method"),
 		Scheme: v.Get("scheme"), Certificate: boolOr(v, "certificate", false)}
 	if text := v.Get("url"); text != "" {
 		scheme, host, path, ok := SplitURL(text)
 		if !ok {
-			return q, Wrong{"url", errors.New("must be http://HOST/PATH, HOST/PATH or /PATH")}
+			return q, InvalidRequestError{"url", errors.New("must be http://HOST/PATH, HOST/PATH or /PATH")}
 		}
 		q.Host, q.Path, q.Scheme = host, path, cmp.Or(q.Scheme, scheme)
 	}
 	for _, line := range q.Headers {
 		if err := CheckHeader(line); err != nil {
-			return q, Wrong{"header", err}
+			return q, InvalidRequestError{"header", err}
 		}
 	}
 	if q.Scheme != "" && q.Scheme != "http" && q.Scheme != "https" {
-		return q, Wrong{"scheme", errors.New("must be http or https")}
+		return q, InvalidRequestError{"scheme", errors.New("must be http or https")}
 	}
 	if s := v.Get("client"); s != "" {
 		a, err := netip.ParseAddr(s)
 		if err != nil {
-			return q, Wrong{"client", errors.New("must be an IP address")}
+			return q, InvalidRequestError{"client", errors.New("must be an IP address")}
 		}
 		q.Client = a.Unmap()
 	}
 	if s := v.Get("port"); s != "" {
 		n, err := strconv.ParseUint(s, 10, 16)
 		if err != nil {
-			return q, Wrong{"port", errors.New("must be a port number")}
+			return q, InvalidRequestError{"port", errors.New("must be a port number")}
 		}
 		q.Port = int(n)
 	}
@@ -99,7 +99,7 @@ func SplitURL(text string) (scheme, host, path string, ok bool) {
 }
 
 // Values encodes q as the query parameters of GET /api/v1/why.
-func (q *Question) Values() url.Values {
+func (q *WhyRequest) Values() url.Values {
 	v := url.Values{"host": {q.Host}, "path": {q.Path}, "cookie": q.Cookies, "header": q.Headers}
 	for name, value := range map[string]string{"at": q.At, "method": q.Method, "scheme": q.Scheme} {
 		if value != "" {

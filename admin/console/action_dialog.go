@@ -51,7 +51,7 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 	a := &actionDialog{Do: v.Get("do"), Done: v.Has("done"), Fields: v, Worker: v.Get("worker"), Context: v.Get("context"), Alias: v.Get("alias"), Replica: v.Get("replica")}
 	kind, known := actions[a.Do]
 	if !known {
-		return nil, admin.Wrong{Field: "do", Err: errors.New("do: must be drain, hold, release, add, remove, lead or remove-replica")}
+		return nil, admin.InvalidRequestError{Field: "do", Err: errors.New("do: must be drain, hold, release, add, remove, lead or remove-replica")}
 	}
 	a.Title, a.Role, a.Send = kind.title, kind.role, a.apiRequest()
 	switch {
@@ -62,7 +62,7 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 	case a.Do == "add":
 		a.Worker = v.Get("name") // set once the form has been submitted
 	case a.Worker == "" && (a.Context == "" || a.Do == "remove"):
-		return nil, admin.Wrong{Field: "worker", Err: errors.New("the URL does not specify a worker, application or replica for this action")}
+		return nil, admin.InvalidRequestError{Field: "worker", Err: errors.New("the URL does not specify a worker, application or replica for this action")}
 	}
 	a.Leaderless = c.Status().Cluster.Leader == ""
 	list := c.Workers()

@@ -48,10 +48,12 @@ func newFakeCluster(t *testing.T, more ...fsm.Command) *fakeCluster {
 	}).Pages()
 	f.url = startAdmin(t, admin.Config{Console: pages, Workers: workers,
 		Members: admin.Membership{
-			Remove:   func(_ context.Context, name string) (admin.Removed, error) { return admin.Removed{Name: name}, nil },
-			Transfer: func(_ context.Context, name string) (admin.Leads, error) { return admin.Leads{Name: name}, nil },
+			Remove: func(_ context.Context, name string) (admin.Removed, error) { return admin.Removed{Name: name}, nil },
+			Transfer: func(_ context.Context, name string) (admin.TransferResult, error) {
+				return admin.TransferResult{Name: name}, nil
+			},
 		},
-		Operate: admin.Operate{
+		Operate: admin.Operations{
 			Replica: "lb1",
 			Read:    func(context.Context) (*fsm.State, time.Duration, error) { return f.currentState(), 0, nil },
 			Drained: func(_ context.Context, r fsm.JVMRoute, p fsm.Path) admin.Drain {

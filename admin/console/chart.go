@@ -116,7 +116,7 @@ func topFailingWorkers(workers map[string]admin.WorkerHour) (list []failingWorke
 }
 
 // replicaCharts returns one row per replica. All curves use the same scale.
-func replicaCharts(h *admin.Hour) (rows []replicaChart) {
+func replicaCharts(h *admin.TrafficHistory) (rows []replicaChart) {
 	peak := 0.0
 	for _, r := range h.Replicas {
 		for _, x := range r.Rates {
@@ -145,7 +145,7 @@ func splitRates(rates []admin.Rate) (requests, errors, p50, p99 []float64) {
 }
 
 // hourlyTotal converts per-second rates to the total for the hour.
-func hourlyTotal(rates []float64, h *admin.Hour) int {
+func hourlyTotal(rates []float64, h *admin.TrafficHistory) int {
 	sum := 0.0
 	for _, r := range rates {
 		sum += r * float64(h.Step)
@@ -158,7 +158,7 @@ func formatTotal(n int) string {
 }
 
 // withPeak returns the chart with its axis label and peak filled in.
-func (c *chart) withPeak(values []float64, h *admin.Hour, write func(float64) string) chart {
+func (c *chart) withPeak(values []float64, h *admin.TrafficHistory, write func(float64) string) chart {
 	peak := slices.Max(values)
 	if peak > 0 {
 		c.Top = write(roundUp(values))

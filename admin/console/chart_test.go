@@ -39,9 +39,9 @@ func TestRoundUp(t *testing.T) {
 func TestChartsHaveTextSummaries(t *testing.T) {
 	end := time.Date(2026, 11, 24, 21, 12, 0, 0, time.UTC)
 	busy := []admin.Rate{{}, {Requests: 300, Errors: 2, P50: 0.004, P99: 1.5}, {Requests: 100, P50: 0.0042, P99: 0.038}}
-	hour := admin.Hour{Step: 15, End: end, All: busy, Replicas: []admin.ReplicaHour{{Name: "<lb1>", Rates: busy}, {Name: "lb2", Silent: true}},
+	hour := admin.TrafficHistory{Step: 15, End: end, All: busy, Replicas: []admin.ReplicaHour{{Name: "<lb1>", Rates: busy}, {Name: "lb2", Silent: true}},
 		Workers: map[string]admin.WorkerHour{"app-1": {Requests: 9}, "app-2": {Errors: 3}, "app-10": {Errors: 21}, "app-3": {Errors: 3}, "app-4": {Errors: 3}}}
-	s := startConsole(t, func(c *Config) { c.Traffic = func(context.Context) admin.Hour { return hour } })
+	s := startConsole(t, func(c *Config) { c.Traffic = func(context.Context) admin.TrafficHistory { return hour } })
 	traffic := func() string {
 		_, body := get(t, s.URL+"/")
 		_, body, _ = strings.Cut(body, `<section id="traffic">`)
@@ -63,7 +63,7 @@ func TestChartsHaveTextSummaries(t *testing.T) {
 			t.Errorf("%s is missing in\n%s", want, body)
 		}
 	}
-	hour = admin.Hour{Step: 15, End: end, All: make([]admin.Rate, 240)}
+	hour = admin.TrafficHistory{Step: 15, End: end, All: make([]admin.Rate, 240)}
 	if body := traffic(); !strings.Contains(body, "No requests yet.") || strings.Contains(body, "<svg") {
 		t.Errorf("without traffic:\n%s", body)
 	}

@@ -73,7 +73,7 @@ func (c *Console) loadCompare(q *request) (any, error) {
 		g := &p.Groups[len(p.Groups)-1]
 		g.Rows = append(g.Rows, row)
 	}
-	past, err := c.History(admin.PastQuestion{Until: p.To.At, Since: p.From.Time.Add(time.Millisecond).Format(time.RFC3339Nano), Loads: p.Shown})
+	past, err := c.History(admin.HistoryQuery{Until: p.To.At, Since: p.From.Time.Add(time.Millisecond).Format(time.RFC3339Nano), Loads: p.Shown})
 	p.Between, p.Earlier = q.eventRows(past.Events), past.Earlier
 	return p, err
 }

@@ -54,13 +54,13 @@ type Config struct {
 	WorkersAt func(moment string) (admin.Workers, error)
 	StatusAt  func(moment string) (admin.Status, error)
 	Moment    func(moment string) (admin.Moment, error)
-	History   func(admin.PastQuestion) (admin.Past, error)
+	History   func(admin.HistoryQuery) (admin.History, error)
 	Changes   func(from, to string, loads bool) (admin.Changes, error)
-	Why       func(admin.Question) (admin.Why, error)
+	Why       func(admin.WhyRequest) (admin.Why, error)
 	Settings  func(moment string) (admin.SharedKeys, error) // an empty moment means now
 	Drained   func(ctx context.Context, route, path string) admin.Drain
 	Events    func(context.Context, admin.Since) (iter.Seq[admin.Event], error)
-	Traffic   func(context.Context) admin.Hour
+	Traffic   func(context.Context) admin.TrafficHistory
 }
 
 // Registering describes how workers register with a replica.
@@ -231,7 +231,7 @@ func (c *Console) renderPage(q *request) (body []byte, code int) {
 		return body, http.StatusOK
 	}
 	code = http.StatusServiceUnavailable
-	if _, wrong := errors.AsType[admin.Wrong](err); wrong {
+	if _, wrong := errors.AsType[admin.InvalidRequestError](err); wrong {
 		code = http.StatusBadRequest
 	}
 	c.Log.Debug("console page failed", "path", q.URL.Path, "error", err)

@@ -31,9 +31,9 @@ func startConsole(t *testing.T, change func(*Config)) testConsole {
 		Workers:       func() admin.Workers { return admin.Workers{} },
 		WorkersAt:     func(string) (admin.Workers, error) { return admin.Workers{}, nil },
 		Moment:        func(at string) (admin.Moment, error) { return admin.Moment{At: at}, nil },
-		History:       func(admin.PastQuestion) (admin.Past, error) { return admin.Past{}, nil },
+		History:       func(admin.HistoryQuery) (admin.History, error) { return admin.History{}, nil },
 	}
-	c.Traffic = func(context.Context) admin.Hour { return admin.Hour{} }
+	c.Traffic = func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} }
 	if change != nil {
 		change(&c)
 	}
@@ -112,7 +112,7 @@ func TestNamesAreEscaped(t *testing.T) {
 func TestFailedPageShowsError(t *testing.T) {
 	url := startConsole(t, func(c *Config) {
 		c.StatusAt = func(string) (admin.Status, error) {
-			return admin.Status{}, admin.Wrong{Field: "at", Err: io.ErrUnexpectedEOF}
+			return admin.Status{}, admin.InvalidRequestError{Field: "at", Err: io.ErrUnexpectedEOF}
 		}
 	}).URL
 	for range 2 {

@@ -24,7 +24,7 @@ func (q *request) eventRows(list []admin.Happening) (out []eventRow) {
 // about is empty. Any page can show them with {{template "lately" ($.Lately "app-1")}}.
 func (q *request) Lately(about string) recentEvents {
 	const limit = 8
-	past, err := q.History(admin.PastQuestion{Until: q.At, About: about, Limit: limit})
+	past, err := q.History(admin.HistoryQuery{Until: q.At, About: about, Limit: limit})
 	if err != nil {
 		q.Log.Debug("history not readable", "error", err)
 	}

@@ -10,10 +10,10 @@ import (
 
 // historyPage lists events and lets the user select the point in time that all pages show.
 type historyPage struct {
-	Question admin.PastQuestion
+	Question admin.HistoryQuery
 	Status   admin.Status // status at the selected point in time
 	Line     timeline
-	Past     admin.Past
+	Past     admin.History
 	Events   []eventRow
 	Before   string // index or time of the previous event
 }
@@ -50,8 +50,8 @@ func (historyPage) People() any {
 }
 
 // parseHistoryFilter reads the event filter from the query parameters.
-func parseHistoryFilter(v url.Values) admin.PastQuestion {
-	q := admin.PastQuestion{About: v.Get("about"), Loads: v.Get("loads") == "true"}
+func parseHistoryFilter(v url.Values) admin.HistoryQuery {
+	q := admin.HistoryQuery{About: v.Get("about"), Loads: v.Get("loads") == "true"}
 	if slices.Contains([]string{"operator", "worker", "quorate"}, v.Get("by")) {
 		q.By = v.Get("by")
 	}

@@ -13,11 +13,11 @@ import (
 const hostile = `<img src=x onerror=alert(1)>"'`
 
 // startWithHistory serves the console of a cluster with a history.
-func startWithHistory(t *testing.T, asked *[]admin.PastQuestion) testConsole {
+func startWithHistory(t *testing.T, asked *[]admin.HistoryQuery) testConsole {
 	then := time.Now().UTC().Add(-10 * time.Minute).Truncate(time.Second)
 	moment := func(at string) (admin.Moment, error) {
 		if at == "never" {
-			return admin.Moment{}, admin.Wrong{Field: "at", Err: errors.New("no such moment")}
+			return admin.Moment{}, admin.InvalidRequestError{Field: "at", Err: errors.New("no such moment")}
 		}
 		return admin.Moment{At: then.Format(time.RFC3339), Index: 1234, Time: then}, nil
 	}
@@ -29,12 +29,12 @@ func startWithHistory(t *testing.T, asked *[]admin.PastQuestion) testConsole {
 			m, err := moment(at)
 			return admin.Status{At: &m, Workers: admin.WorkerSums{Total: 4, Usable: 3}}, err
 		}
-		c.History = func(q admin.PastQuestion) (admin.Past, error) {
+		c.History = func(q admin.HistoryQuery) (admin.History, error) {
 			if asked != nil {
 				*asked = append(*asked, q)
 			}
 			m, err := moment(q.Until)
-			return admin.Past{Until: m, Events: []admin.Happening{event}, Earlier: "700", Next: "813", Notes: []string{hostile},
+			return admin.History{Until: m, Events: []admin.Happening{event}, Earlier: "700", Next: "813", Notes: []string{hostile},
 				Leaders: []admin.Span{{Name: hostile, From: then}}, Lost: []admin.Span{{Name: "app-3", From: then, To: &then}}}, err
 		}
 		c.Changes = func(from, to string, loads bool) (admin.Changes, error) {
@@ -59,7 +59,7 @@ func assertContains(t *testing.T, body string, want ...string) {
 }
 
 func TestHistoryPageListsEvents(t *testing.T) {
-	var asked []admin.PastQuestion
+	var asked []admin.HistoryQuery
 	url := startWithHistory(t, &asked).URL
 	code, body := get(t, url+"/time?about=/api&by=operator&loads=true")
 	if code != 200 {
@@ -67,7 +67,7 @@ func TestHistoryPageListsEvents(t *testing.T) {
 	}
 	assertContains(t, body, "Now:", `href="/time?about=%2Fapi&amp;at=812"`, "ops (command line)", "<bdi>/api</bdi>\n<strong class=\"some\">stopped</strong> on <a href=\"/workers/app-2\">", "<title>/api stopped on app-2, ", `class="mark some"`, "1 hour",
 		`href="/workers/app-2"`, "Events for <bdi>/api</bdi>")
-	if want := (admin.PastQuestion{About: "/api", By: "operator", Loads: true, Limit: historyPageSize}); len(asked) != 2 || asked[0] != want {
+	if want := (admin.HistoryQuery{About: "/api", By: "operator", Loads: true, Limit: historyPageSize}); len(asked) != 2 || asked[0] != want {
 		t.Errorf("asked %+v", asked)
 	}
 	if line := asked[1]; line.Until != "" || line.Since == "" || line.About != "/api" {

@@ -74,7 +74,7 @@ func TestSlowPageIsUpdatedLessOften(t *testing.T) {
 			}
 			c := Config{Log: slog.New(slog.DiscardHandler), Status: sampleStatus, Headline: func(*admin.Status) string { return "" },
 				Workers: func() admin.Workers { return admin.Workers{} },
-				Traffic: func(context.Context) admin.Hour { work(); return admin.Hour{} },
+				Traffic: func(context.Context) admin.TrafficHistory { work(); return admin.TrafficHistory{} },
 				Drained: func(context.Context, string, string) admin.Drain { work(); return admin.Drain{} }}
 			ctx, leave := context.WithTimeout(t.Context(), 10500*time.Millisecond)
 			defer leave()

@@ -101,7 +101,7 @@ func (c *Console) loadSettingDialog(q *request) (any, error) {
 	name := q.URL.Query().Get("key")
 	at := slices.IndexFunc(all.Keys, func(k admin.SharedKey) bool { return k.Key == name })
 	if at < 0 {
-		return nil, admin.Wrong{Field: "key", Err: errors.New("unknown shared setting " + name)}
+		return nil, admin.InvalidRequestError{Field: "key", Err: errors.New("unknown shared setting " + name)}
 	}
 	s := &settingDialog{SharedKey: all.Keys[at], Done: q.URL.Query().Has("done")}
 	switch {

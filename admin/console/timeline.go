@@ -55,7 +55,7 @@ const timelineSteps = 60
 
 // buildTimeline returns the timeline for a query. The default length is one hour, or ten minutes if
 // the history is shorter than that.
-func (q *request) buildTimeline(ask admin.PastQuestion, list *admin.Past) (t timeline, err error) {
+func (q *request) buildTimeline(ask admin.HistoryQuery, list *admin.History) (t timeline, err error) {
 	v := q.URL.Query()
 	length := timelineLengths[1]
 	if list.Earlier == "" && time.Since(list.Since) < timelineLengths[0].Duration {

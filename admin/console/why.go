@@ -69,7 +69,7 @@ func (c *Console) loadWhy(q *request) (any, error) {
 	if err != nil {
 		y.Answer, y.Wrong = nil, err.Error()
 		y.First = admin.EarliestMoment(err)
-		if wrong, ok := errors.AsType[admin.Wrong](err); ok {
+		if wrong, ok := errors.AsType[admin.InvalidRequestError](err); ok {
 			y.Field = wrong.Field
 		}
 		return y, nil

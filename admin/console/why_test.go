@@ -12,7 +12,7 @@ import (
 // The page shows the API's explanation of a request and suggests remedies for errors.
 func TestWhyPage(t *testing.T) {
 	unavailable, unknown := 503, 404
-	var asked []admin.Question
+	var asked []admin.WhyRequest
 	hold := &admin.Hold{Mode: "hold", By: "ops", Reason: "new version"}
 	url := startConsole(t, func(c *Config) {
 		c.Workers = func() admin.Workers {
@@ -27,12 +27,12 @@ func TestWhyPage(t *testing.T) {
 				{Route: "app-9", Status: "up", Usable: true, Contexts: []admin.Context{{Path: "/shop", Status: "STOPPED", Effective: "STOPPED"}}},
 			}}
 		}
-		c.Why = func(q admin.Question) (admin.Why, error) {
+		c.Why = func(q admin.WhyRequest) (admin.Why, error) {
 			asked = append(asked, q)
 			why := admin.Why{Index: 7, At: "2026-11-24T21:12:06Z", Context: "/shop", Steps: []admin.Step{{Step: "at", Detail: "7, 2026-11-24T21:12:06Z"}, {Step: "context", Detail: "/shop: <b>"}}}
 			switch {
 			case q.At == "never":
-				return why, admin.Wrong{Field: "at", Err: &archive.TooEarlyError{Asked: "never", Earliest: "12"}}
+				return why, admin.InvalidRequestError{Field: "at", Err: &archive.TooEarlyError{Asked: "never", Earliest: "12"}}
 			case q.Path == "/nothing", q.Host == "shop":
 				why.Context, why.Status, why.NoContext = "", &unknown, true
 				why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: "404, no context"})

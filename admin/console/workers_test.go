@@ -49,11 +49,11 @@ func startShop(t *testing.T, change func(*Config)) testConsole {
 			w.At, w.Notes = "2026-11-24T21:12:00Z", []string{"lb1 reached all workers then"}
 			return w, nil
 		}
-		c.Traffic = func(context.Context) admin.Hour {
-			return admin.Hour{Workers: map[string]admin.WorkerHour{"w4": {Requests: 1200, Errors: 7, Sessions: 30, InFlight: map[string]int64{"lb1": 2, "lb2": 1}}}}
+		c.Traffic = func(context.Context) admin.TrafficHistory {
+			return admin.TrafficHistory{Workers: map[string]admin.WorkerHour{"w4": {Requests: 1200, Errors: 7, Sessions: 30, InFlight: map[string]int64{"lb1": 2, "lb2": 1}}}}
 		}
-		c.History = func(q admin.PastQuestion) (admin.Past, error) {
-			return admin.Past{Events: []admin.Happening{{At: "7", Workers: []string{q.About}, What: "registered", Who: "the worker"}}}, nil
+		c.History = func(q admin.HistoryQuery) (admin.History, error) {
+			return admin.History{Events: []admin.Happening{{At: "7", Workers: []string{q.About}, What: "registered", Who: "the worker"}}}, nil
 		}
 		if change != nil {
 			change(c)
@@ -173,7 +173,7 @@ func TestWorkersTable(t *testing.T) {
 	assertInOrder(t, fetchPageText(t, empty+"/workers"), "0 workers", "No workers have registered yet.")
 	lost := startShop(t, func(c *Config) {
 		c.WorkersAt = func(string) (admin.Workers, error) {
-			return admin.Workers{}, admin.Wrong{Err: errors.New("not there yet")}
+			return admin.Workers{}, admin.InvalidRequestError{Err: errors.New("not there yet")}
 		}
 	}).URL
 	if code, body := get(t, lost+"/workers?at=999"); code != 400 || !strings.Contains(body, "not there yet") {
@@ -275,7 +275,7 @@ func TestPagesStaySmallWithManyWorkers(t *testing.T) {
 // An open page is rendered once per second.
 func BenchmarkPages(b *testing.B) {
 	many := identicalWorkers(1000, 50)
-	c := New(Config{Status: sampleStatus, Headline: func(*admin.Status) string { return "" }, Workers: func() admin.Workers { return many }, Traffic: func(context.Context) admin.Hour { return admin.Hour{} }})
+	c := New(Config{Status: sampleStatus, Headline: func(*admin.Status) string { return "" }, Workers: func() admin.Workers { return many }, Traffic: func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} }})
 	for _, path := range []string{"/workers", "/workers?q=/shop-7", "/workers?q=shop", "/workers?by=context", "/applications"} {
 		b.Run(path, func(b *testing.B) {
 			pages := c.Pages()

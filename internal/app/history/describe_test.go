@@ -174,7 +174,7 @@ func TestWanted(t *testing.T) {
 		{Op: "STOP", Route: "app-3", Context: "/api", Source: "10.0.1.23"}, {Op: "REMOVE", Route: "app-3", Source: "10.0.1.23"},
 		{Op: "LOST", Peer: "lb2", Position: -1},
 	}
-	for q, want := range map[admin.PastQuestion]string{
+	for q, want := range map[admin.HistoryQuery]string{
 		{}:                              "DRAIN STOP EXPIRE HOLD STOP REMOVE LOST",
 		{About: "app-1"}:                "DRAIN STOP",
 		{About: "/shop"}:                "DRAIN STOP",

@@ -27,7 +27,7 @@ type Wanted struct {
 }
 
 // WantedBy reads a question. People may leave out the slash of an application.
-func WantedBy(q admin.PastQuestion, s *fsm.State) Wanted {
+func WantedBy(q admin.HistoryQuery, s *fsm.State) Wanted {
 	w := Wanted{About: strings.TrimSpace(q.About), By: q.By}
 	if w.About == "" || w.About[0] == '/' || s.Node(fsm.JVMRoute(w.About)) != nil {
 		return w

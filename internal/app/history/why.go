@@ -21,7 +21,7 @@ import (
 const NotKnown = "the history does not record which workers were reachable at that time"
 
 // ExplainPast is Explain for a table of the past, at the moment that was asked for. reached says for people which workers could be reached then.
-func ExplainPast(t *route.Table, index uint64, at time.Time, q admin.Question, settings *proxy.Config, reached string) admin.Why {
+func ExplainPast(t *route.Table, index uint64, at time.Time, q admin.WhyRequest, settings *proxy.Config, reached string) admin.Why {
 	why := Explain(t, index, at, q, settings, func(*route.Candidate) {})
 	if last := len(why.Steps) - 1; why.Steps[last-1].Step == "worker" {
 		why.Steps = slices.Insert(why.Steps, last, admin.Step{Step: "reach", Detail: reached})
@@ -32,7 +32,7 @@ func ExplainPast(t *route.Table, index uint64, at time.Time, q admin.Question, s
 // Explain says where a routing table sends a request, step by step, and what the client gets.
 // index is that of the table's state, and now the moment it is asked for. correct gives each worker the
 // state by what others know of it.
-func Explain(t *route.Table, index uint64, now time.Time, q admin.Question, settings *proxy.Config, correct func(*route.Candidate)) admin.Why {
+func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, settings *proxy.Config, correct func(*route.Candidate)) admin.Why {
 	why := admin.Why{Index: index, At: TimeOf(t.State())}
 	why.Steps = []admin.Step{{Step: "at", Detail: fmt.Sprintf("%d, %s", index, why.At)}}
 	target, headers, cookies := requestOf(&q)
@@ -86,7 +86,7 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.Question, sett
 
 // requestOf returns the target, all header lines except Host, and the Cookie values of a question. An Upgrade header
 // gets the Connection header that it requires.
-func requestOf(q *admin.Question) (target string, headers, cookies []string) {
+func requestOf(q *admin.WhyRequest) (target string, headers, cookies []string) {
 	headers = slices.Clone(q.Headers)
 	for _, value := range q.Cookies {
 		headers = append(headers, "Cookie: "+value)
@@ -103,7 +103,7 @@ func requestOf(q *admin.Question) (target string, headers, cookies []string) {
 }
 
 // PortOf is the port that a request comes to: as q says, else as its Host says, else the usual one for its scheme.
-func PortOf(q *admin.Question) int {
+func PortOf(q *admin.WhyRequest) int {
 	if q.Port != 0 {
 		return q.Port
 	}

@@ -33,13 +33,13 @@ func TestWhyOfWorkersInTrouble(t *testing.T) {
 	} {
 		table := proxy.TableOf(state)
 		c.trouble(table.Node("w1"))
-		why := ExplainPast(table, 7, time.UnixMilli(1000), admin.Question{Path: "/shop/a"}, &proxy.Config{}, NotKnown)
+		why := ExplainPast(table, 7, time.UnixMilli(1000), admin.WhyRequest{Path: "/shop/a"}, &proxy.Config{}, NotKnown)
 		last := len(why.Steps) - 1
 		if got := why.Steps[last].Detail; got != c.want || why.Steps[last-1].Detail != NotKnown {
 			t.Errorf("%q, want %q; before it %q", got, c.want, why.Steps[last-1].Detail)
 		}
 	}
-	why := ExplainPast(proxy.TableOf(state), 7, time.UnixMilli(1000), admin.Question{Path: "/nothing"}, &proxy.Config{}, NotKnown)
+	why := ExplainPast(proxy.TableOf(state), 7, time.UnixMilli(1000), admin.WhyRequest{Path: "/nothing"}, &proxy.Config{}, NotKnown)
 	if got := why.Steps[len(why.Steps)-1].Detail; !strings.HasPrefix(got, "404") || len(why.Steps) != 3 {
 		t.Errorf("%+v", why.Steps)
 	}
@@ -61,19 +61,19 @@ func TestWhyOfRules(t *testing.T) {
 		t.Fatal(err, results)
 	}
 	for _, c := range []struct {
-		q    admin.Question
+		q    admin.WhyRequest
 		want int
 	}{
-		{admin.Question{Path: "/admin"}, 403},
-		{admin.Question{Path: "/admin", Client: netip.MustParseAddr("10.1.2.3")}, 404}, // no worker
-		{admin.Question{Path: "/secret"}, 403},
-		{admin.Question{Path: "/secret", Certificate: true}, 404},
-		{admin.Question{Path: "/safe"}, 404},
-		{admin.Question{Path: "/safe", Scheme: "http"}, 308},
-		{admin.Question{Host: "localhost:8080"}, 410},
-		{admin.Question{Host: "localhost:8080", Port: 81}, 404},
-		{admin.Question{Scheme: "http", Method: "POST"}, 405},
-		{admin.Question{Scheme: "http"}, 404},
+		{admin.WhyRequest{Path: "/admin"}, 403},
+		{admin.WhyRequest{Path: "/admin", Client: netip.MustParseAddr("10.1.2.3")}, 404}, // no worker
+		{admin.WhyRequest{Path: "/secret"}, 403},
+		{admin.WhyRequest{Path: "/secret", Certificate: true}, 404},
+		{admin.WhyRequest{Path: "/safe"}, 404},
+		{admin.WhyRequest{Path: "/safe", Scheme: "http"}, 308},
+		{admin.WhyRequest{Host: "localhost:8080"}, 410},
+		{admin.WhyRequest{Host: "localhost:8080", Port: 81}, 404},
+		{admin.WhyRequest{Scheme: "http", Method: "POST"}, 405},
+		{admin.WhyRequest{Scheme: "http"}, 404},
 	} {
 		why := ExplainPast(proxy.TableOf(state), 7, time.UnixMilli(1000), c.q, &proxy.Config{}, NotKnown)
 		if why.Status == nil || *why.Status != c.want {

@@ -38,8 +38,8 @@ type operator struct {
 }
 
 // changes are the functions for workers, settings and the whole state.
-func (o operator) changes() admin.Operate {
-	return admin.Operate{
+func (o operator) changes() admin.Operations {
+	return admin.Operations{
 		Replica: o.name,
 		Read:    o.read,
 		Propose: func(ctx context.Context, c fsm.Command) (fsm.Result, uint64, error) {
@@ -67,7 +67,7 @@ func (o operator) membership() admin.Membership {
 			left, err := o.replica.Remove(raftnode.AskedBy(ctx, by), who)
 			return admin.Removed{ID: left.ID, Name: left.Name, Voters: left.Voters, WantedVoters: left.Wanted, FailureTolerance: left.Tolerance}, refusedBy(err)
 		},
-		Transfer: func(ctx context.Context, who string) (admin.Leads, error) {
+		Transfer: func(ctx context.Context, who string) (admin.TransferResult, error) {
 			ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 			defer cancel()
 			now, err := o.replica.Transfer(ctx, who)
@@ -75,7 +75,7 @@ func (o operator) membership() admin.Membership {
 				by, reason := admin.Asked(ctx)
 				o.moved.Store(&raftnode.Moved{Leader: now.Name, Term: now.Term, By: by, Reason: reason})
 			}
-			return admin.Leads{ID: now.ID, Name: now.Name, Term: now.Term, Took: now.Took.Seconds()}, refusedBy(err)
+			return admin.TransferResult{ID: now.ID, Name: now.Name, Term: now.Term, Took: now.Took.Seconds()}, refusedBy(err)
 		},
 	}
 }
@@ -228,7 +228,7 @@ func (o operator) settle(section []byte, now *fsm.Settings) (*fsm.Settings, []ad
 	conf, err := config.LoadSent("body", section)
 	if err != nil {
 		if all, ok := errors.AsType[config.Errors](err); ok && len(all.List) > 1 {
-			return nil, nil, admin.Wrong{Field: all.List[0].Key, Err: err}
+			return nil, nil, admin.InvalidRequestError{Field: all.List[0].Key, Err: err}
 		}
 		return nil, nil, wrongKey(err)
 	}
@@ -237,7 +237,7 @@ func (o operator) settle(section []byte, now *fsm.Settings) (*fsm.Settings, []ad
 	if wrong := config.WrongBeside("body", section); len(wrong) > 0 {
 		err := wrongKey(config.Errors{List: wrong})
 		if !conf.Given("shared") {
-			return nil, nil, admin.Wrong{Field: wrong[0].Key, Err: fmt.Errorf("the shared section is missing, and %w", err)}
+			return nil, nil, admin.InvalidRequestError{Field: wrong[0].Key, Err: fmt.Errorf("the shared section is missing, and %w", err)}
 		}
 		if json.Valid(section) {
 			return nil, nil, err
@@ -271,14 +271,14 @@ func (o operator) backup(ctx context.Context) (func(io.Writer) error, time.Durat
 func (o operator) restore(ctx context.Context, backup io.Reader, by, source string, dry bool) (admin.Restored, error) {
 	old, err := raftnode.ReadApplied(backup)
 	if err != nil {
-		return admin.Restored{}, admin.Wrong{Err: fmt.Errorf("not a backup: %w", err)}
+		return admin.Restored{}, admin.InvalidRequestError{Err: fmt.Errorf("not a backup: %w", err)}
 	}
 	now, _, err := o.read(ctx)
 	if err != nil {
 		return admin.Restored{}, err
 	}
 	if now.Schema() < 3 && len(fixedWorkers(old.State, "")) > 0 {
-		return admin.Restored{}, admin.Wrong{Err: errors.New("the backup contains static workers, which require this version of quorate on all replicas: complete the upgrade first")}
+		return admin.Restored{}, admin.InvalidRequestError{Err: errors.New("the backup contains static workers, which require this version of quorate on all replicas: complete the upgrade first")}
 	}
 	cmds := now.TowardBeside(old.State, o.living())
 	out := admin.Restored{Changes: restoreLines(now, cmds)}

@@ -12,7 +12,7 @@ import (
 // changes answers GET /api/v1/changes: what differs between two moments, and who made it so.
 func (s *Server) changes(from, to string, loads bool) (admin.Changes, error) {
 	a, err := s.then("from", from)
-	if _, wrong := errors.AsType[admin.Wrong](err); err != nil && !wrong {
+	if _, wrong := errors.AsType[admin.InvalidRequestError](err); err != nil && !wrong {
 		a, err = s.firstMoment(err)
 	}
 	if err != nil {

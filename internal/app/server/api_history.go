@@ -23,7 +23,7 @@ const (
 type answers struct {
 	mu    sync.Mutex
 	when  occasion
-	given map[admin.PastQuestion]admin.Past
+	given map[admin.HistoryQuery]admin.History
 }
 
 // occasion changes when something happens.
@@ -35,16 +35,16 @@ type occasion struct {
 }
 
 // happened answers GET /api/v1/history.
-func (s *Server) happened(q admin.PastQuestion) (admin.Past, error) {
+func (s *Server) happened(q admin.HistoryQuery) (admin.History, error) {
 	until, err := s.then("until", q.Until)
 	if err != nil {
-		return admin.Past{}, err
+		return admin.History{}, err
 	}
 	now := q.Until == ""
 	q.Until, q.Limit = until.At, cmp.Or(q.Limit, usualHappenings)
 	since, err := s.begin(&q)
 	if err != nil {
-		return admin.Past{}, err
+		return admin.History{}, err
 	}
 	news := s.chronicle.read()
 	_, sights := s.entries.sightsFrom(0)
@@ -65,13 +65,13 @@ func (s *Server) happened(q admin.PastQuestion) (admin.Past, error) {
 
 // begin returns the time at which the answer begins, zero if none is given. It writes the moment into the question so that
 // it does not move.
-func (s *Server) begin(q *admin.PastQuestion) (time.Time, error) {
+func (s *Server) begin(q *admin.HistoryQuery) (time.Time, error) {
 	if q.Since == "" {
 		return time.Time{}, nil
 	}
 	m, err := history.ParseMoment(q.Since, time.Now())
 	if err != nil {
-		return time.Time{}, admin.Wrong{Field: "since", Err: err}
+		return time.Time{}, admin.InvalidRequestError{Field: "since", Err: err}
 	}
 	q.Since = m.String()
 	if !m.Time.IsZero() {
@@ -84,19 +84,19 @@ func (s *Server) begin(q *admin.PastQuestion) (time.Time, error) {
 	return t.Time, nil
 }
 
-func (a *answers) get(when occasion, q admin.PastQuestion) (past admin.Past, known bool) {
+func (a *answers) get(when occasion, q admin.HistoryQuery) (past admin.History, known bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	past, known = a.given[q]
 	return past, known && a.when == when
 }
 
-func (a *answers) put(when occasion, q admin.PastQuestion, past admin.Past) {
+func (a *answers) put(when occasion, q admin.HistoryQuery, past admin.History) {
 	const most = 16
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.when != when || len(a.given) >= most {
-		a.when, a.given = when, map[admin.PastQuestion]admin.Past{}
+		a.when, a.given = when, map[admin.HistoryQuery]admin.History{}
 	}
 	a.given[q] = past
 }
@@ -104,7 +104,7 @@ func (a *answers) put(when occasion, q admin.PastQuestion, past admin.Past) {
 // search collects what somebody asks for.
 type search struct {
 	s      *Server
-	q      admin.PastQuestion
+	q      admin.HistoryQuery
 	now    bool
 	until  *then
 	since  time.Time // zero: as far back as needed
@@ -117,7 +117,7 @@ type search struct {
 	whole  bool          // the history has nothing before that
 }
 
-func (x *search) run(news *recent) admin.Past {
+func (x *search) run(news *recent) admin.History {
 	if x.q.Loads {
 		x.fromMemory()
 	} else {
@@ -131,7 +131,7 @@ func (x *search) run(news *recent) admin.Past {
 	if x.began.After(from) && !x.whole {
 		from = x.began
 	}
-	out := admin.Past{Events: []admin.Happening{}, Since: x.began.UTC(), Leaders: leadersIn(seen, from, x.until.at),
+	out := admin.History{Events: []admin.Happening{}, Since: x.began.UTC(), Leaders: leadersIn(seen, from, x.until.at),
 		Lost: lostIn(seen, news.events, from, x.until.at), Notes: append([]string{}, x.until.doubts...)}
 	out.Notes = append(out.Notes, x.s.library.missing(x.after, x.until.Index)...)
 

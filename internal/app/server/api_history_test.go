@@ -46,7 +46,7 @@ func historian(t *testing.T) (*Server, *fsm.State) {
 }
 
 // ask answers a question at a moment: an index, or 0 for now.
-func ask(s *Server, state *fsm.State, index uint64, at string, q admin.PastQuestion) admin.Past {
+func ask(s *Server, state *fsm.State, index uint64, at string, q admin.HistoryQuery) admin.History {
 	until := &then{Moment: admin.Moment{Index: index}, state: state}
 	until.at, _ = time.Parse(time.DateTime, "2026-11-24 "+at)
 	if q.Limit == 0 {
@@ -61,7 +61,7 @@ func ask(s *Server, state *fsm.State, index uint64, at string, q admin.PastQuest
 	return x.run(&news)
 }
 
-func told(p admin.Past) string {
+func told(p admin.History) string {
 	var list []string
 	for _, h := range p.Events {
 		list = append(list, strings.TrimSpace(fmt.Sprintf("%s %s%s", h.Op, strings.Join(h.Workers, ","), h.Peer)))
@@ -75,18 +75,18 @@ func TestHappened(t *testing.T) {
 		name  string
 		index uint64
 		at    string
-		q     admin.PastQuestion
+		q     admin.HistoryQuery
 		want  string
 	}{
-		{"now", 8, "21:00:00", admin.PastQuestion{}, "LEADER lb2; STATUS w1; BACK w1; LOST w1; LEADER lb1; DRAIN w1; STATUS w1; ENABLE w1; CONFIG w1"},
-		{"operators", 8, "21:00:00", admin.PastQuestion{By: "operator"}, "DRAIN w1"},
-		{"a replica", 8, "21:00:00", admin.PastQuestion{About: "lb2"}, "LEADER lb2"},
-		{"an application", 8, "21:00:00", admin.PastQuestion{About: "a", By: "worker"}, "STATUS w1; STATUS w1; ENABLE w1; CONFIG w1"},
-		{"since", 8, "21:00:00", admin.PastQuestion{Since: "2026-11-24T20:22:30Z"}, "LEADER lb2; STATUS w1; BACK w1"},
-		{"loads in memory", 8, "21:00:00", admin.PastQuestion{Loads: true, By: "worker"}, "STATUS w1"},
-		{"then", 6, "20:22:10", admin.PastQuestion{Until: "20:22:10"}, "LOST w1; LEADER lb1; DRAIN w1; STATUS w1; ENABLE w1; CONFIG w1"},
-		{"then with loads", 6, "20:20:00", admin.PastQuestion{Until: "6", Loads: true}, "DRAIN w1; STATUS w1; STATUS w1; ENABLE w1; CONFIG w1"},
-		{"the first ones", 3, "20:00:10", admin.PastQuestion{Until: "3"}, "STATUS w1; ENABLE w1; CONFIG w1"},
+		{"now", 8, "21:00:00", admin.HistoryQuery{}, "LEADER lb2; STATUS w1; BACK w1; LOST w1; LEADER lb1; DRAIN w1; STATUS w1; ENABLE w1; CONFIG w1"},
+		{"operators", 8, "21:00:00", admin.HistoryQuery{By: "operator"}, "DRAIN w1"},
+		{"a replica", 8, "21:00:00", admin.HistoryQuery{About: "lb2"}, "LEADER lb2"},
+		{"an application", 8, "21:00:00", admin.HistoryQuery{About: "a", By: "worker"}, "STATUS w1; STATUS w1; ENABLE w1; CONFIG w1"},
+		{"since", 8, "21:00:00", admin.HistoryQuery{Since: "2026-11-24T20:22:30Z"}, "LEADER lb2; STATUS w1; BACK w1"},
+		{"loads in memory", 8, "21:00:00", admin.HistoryQuery{Loads: true, By: "worker"}, "STATUS w1"},
+		{"then", 6, "20:22:10", admin.HistoryQuery{Until: "20:22:10"}, "LOST w1; LEADER lb1; DRAIN w1; STATUS w1; ENABLE w1; CONFIG w1"},
+		{"then with loads", 6, "20:20:00", admin.HistoryQuery{Until: "6", Loads: true}, "DRAIN w1; STATUS w1; STATUS w1; ENABLE w1; CONFIG w1"},
+		{"the first ones", 3, "20:00:10", admin.HistoryQuery{Until: "3"}, "STATUS w1; ENABLE w1; CONFIG w1"},
 	} {
 		if got := told(ask(s, state, x.index, x.at, x.q)); got != x.want {
 			t.Errorf("%s: %s\nwant %s", x.name, got, x.want)
@@ -97,7 +97,7 @@ func TestHappened(t *testing.T) {
 // From each answer one comes to the earlier ones, and from each moment to the next thing that happened. Nothing is left out.
 func TestEarlierAndNext(t *testing.T) {
 	s, state := historian(t)
-	whole := ask(s, state, 8, "21:00:00", admin.PastQuestion{})
+	whole := ask(s, state, 8, "21:00:00", admin.HistoryQuery{})
 	if whole.Earlier != "" || whole.Next != "" {
 		t.Errorf("all: earlier %q, next %q", whole.Earlier, whole.Next)
 	}
@@ -112,7 +112,7 @@ func TestEarlierAndNext(t *testing.T) {
 		}{h.Index, h.Time.Format(time.TimeOnly)}
 	}
 	var back []string
-	q := admin.PastQuestion{Limit: 2}
+	q := admin.HistoryQuery{Limit: 2}
 	index, at := uint64(8), "21:00:00"
 	for range 20 {
 		p := ask(s, state, index, at, q)
@@ -140,7 +140,7 @@ func TestEarlierAndNext(t *testing.T) {
 	for next := "3"; next != ""; {
 		m := moments[next]
 		on = append(on, next)
-		next = ask(s, state, m.index, m.at, admin.PastQuestion{Until: next}).Next
+		next = ask(s, state, m.index, m.at, admin.HistoryQuery{Until: next}).Next
 	}
 	slices.Reverse(on)
 	var steps []string
@@ -250,7 +250,7 @@ func BenchmarkHappened(b *testing.B) {
 	until := &then{Moment: admin.Moment{Index: 60_000}, state: fsm.New(), at: clock.Add(2 * time.Hour)}
 	for b.Loop() {
 		recent := s.chronicle.read()
-		x := search{s: s, q: admin.PastQuestion{Limit: 50}, now: true, until: until}
+		x := search{s: s, q: admin.HistoryQuery{Limit: 50}, now: true, until: until}
 		if p := x.run(&recent); len(p.Events) > 5 {
 			b.Fatal(told(p))
 		}

@@ -16,22 +16,22 @@ import (
 // openHour returns what answers GET /api/v1/traffic. Many pages may ask once a second, so the others are asked every
 // 5 s only. Requests in flight are as new as their last reports. The answer does not end with the context of one who
 // asks: others wait for the same one.
-func (s *Server) openHour() func(context.Context) admin.Hour {
-	counted := every(5*time.Second, func() admin.Hour {
+func (s *Server) openHour() func(context.Context) admin.TrafficHistory {
+	counted := every(5*time.Second, func() admin.TrafficHistory {
 		own, answers := s.proxy.Hour(), s.replica.Traffic(context.Background())
 		return together(time.Now(), s.conf.Replica.Name, own, s.replica.Members(), answers)
 	})
-	all := lately(func() admin.Hour {
+	all := lately(func() admin.TrafficHistory {
 		h := counted()
 		h.Workers = withInFlight(h.Workers, s.replica.Members())
 		return h
 	})
-	return func(context.Context) admin.Hour { return all() }
+	return func(context.Context) admin.TrafficHistory { return all() }
 }
 
 // together makes one answer of what this replica, which has this name, and the other members have counted.
-func together(now time.Time, name string, own hour.Report, members []raftnode.Member, answers map[string]json.RawMessage) admin.Hour {
-	h := admin.Hour{Step: int(hour.Every / time.Second), End: now.UTC().Truncate(hour.Every), Workers: map[string]admin.WorkerHour{}}
+func together(now time.Time, name string, own hour.Report, members []raftnode.Member, answers map[string]json.RawMessage) admin.TrafficHistory {
+	h := admin.TrafficHistory{Step: int(hour.Every / time.Second), End: now.UTC().Truncate(hour.Every), Workers: map[string]admin.WorkerHour{}}
 	if !slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self }) { // it belongs to no cluster yet
 		members = append(members, raftnode.Member{Name: name, Self: true})
 	}

@@ -55,7 +55,7 @@ func doubt(t *route.Table, replica string, lost map[string]admin.Event) string {
 }
 
 // why answers GET /api/v1/why. Without a moment it asks the routing table in use.
-func (s *Server) why(q admin.Question) (admin.Why, error) {
+func (s *Server) why(q admin.WhyRequest) (admin.Why, error) {
 	settings := s.proxy.Settings()
 	q.Port = s.listenerPort(&q)
 	if q.At == "" {
@@ -74,7 +74,7 @@ func (s *Server) why(q admin.Question) (admin.Why, error) {
 
 // listenerPort is the port of this replica that a request reaches. If no listener has the one that it asks for, a port
 // mapping is in front of the first one for its scheme.
-func (s *Server) listenerPort(q *admin.Question) int {
+func (s *Server) listenerPort(q *admin.WhyRequest) int {
 	asked, fits := history.PortOf(q), 0
 	for i, address := range s.addresses.Traffic {
 		a, err := netip.ParseAddrPort(address)

@@ -126,14 +126,14 @@ func (s *Server) then(field, moment string) (*then, error) {
 	}
 	m, err := history.ParseMoment(moment, time.Now())
 	if err != nil {
-		return nil, admin.Wrong{Field: field, Err: err}
+		return nil, admin.InvalidRequestError{Field: field, Err: err}
 	}
 	t := &then{Moment: admin.Moment{At: m.String(), Index: last.Index, Time: m.Time.UTC()}, state: last.State}
 	switch {
 	case m.Time.After(time.Now().Add(time.Minute)) && m.Time.UnixMilli() > last.State.Time(): // clocks differ a little
-		return nil, admin.Wrong{Field: field, Err: fmt.Errorf("%s is in the future", m)}
+		return nil, admin.InvalidRequestError{Field: field, Err: fmt.Errorf("%s is in the future", m)}
 	case m.Index > last.Index:
-		return nil, admin.Wrong{Field: field, Err: fmt.Errorf("index %d does not exist yet: the latest index is %d", m.Index, last.Index)}
+		return nil, admin.InvalidRequestError{Field: field, Err: fmt.Errorf("index %d does not exist yet: the latest index is %d", m.Index, last.Index)}
 	case m.Time.IsZero() && m.Index == last.Index, !m.Time.IsZero() && m.Instant(last.State).UnixMilli() >= last.State.Time():
 		// perhaps the archive does not have it yet
 	default:

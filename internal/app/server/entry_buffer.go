@@ -236,7 +236,7 @@ func (e *entries) events(ctx context.Context, since admin.Since, newest uint64) 
 func (e *entries) start(since admin.Since, newest uint64) (index uint64, events int, err error) {
 	if since.ID != "" {
 		if _, err := fmt.Sscanf(since.ID, "%d.%d", &index, &events); err != nil || index == 0 {
-			return 0, 0, admin.Wrong{Field: "Last-Event-ID", Err: fmt.Errorf("%q: must be INDEX.POSITION", since.ID)}
+			return 0, 0, admin.InvalidRequestError{Field: "Last-Event-ID", Err: fmt.Errorf("%q: must be INDEX.POSITION", since.ID)}
 		}
 		return index - 1, events + 1, nil
 	}
@@ -245,7 +245,7 @@ func (e *entries) start(since admin.Since, newest uint64) (index uint64, events 
 	}
 	m, err := history.ParseMoment(since.Moment, time.Now())
 	if err != nil {
-		return 0, 0, admin.Wrong{Field: "since", Err: err}
+		return 0, 0, admin.InvalidRequestError{Field: "since", Err: err}
 	}
 	if m.Time.IsZero() {
 		return m.Index, 0, nil

@@ -59,7 +59,7 @@ func TestEventsFromArchiveAndMemory(t *testing.T) {
 		}
 	}
 	for _, since := range []admin.Since{{ID: "x"}, {ID: "0.1"}, {Moment: "yesterday"}} {
-		var wrong admin.Wrong
+		var wrong admin.InvalidRequestError
 		if _, err := e.events(t.Context(), since, 5); !errors.As(err, &wrong) || wrong.Field == "" {
 			t.Errorf("%+v: %v, want the wrong field", since, err)
 		}

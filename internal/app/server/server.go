@@ -91,7 +91,7 @@ type Server struct {
 	lastChange atomic.Pointer[admin.Change]
 	moved      atomic.Pointer[raftnode.Moved] // how operators moved the leadership last, through this replica
 	workers    workers
-	hour       func(context.Context) admin.Hour // traffic of the last hour, see openHour
+	hour       func(context.Context) admin.TrafficHistory // traffic of the last hour, see openHour
 	entries    entries
 	library    library
 	chronicle  chronicle

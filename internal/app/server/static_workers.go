@@ -214,7 +214,7 @@ func fileDiffers(c *config.Config, w config.Worker, defaultBalancer string) bool
 
 // wrongKey names the first key of a body that is wrong.
 func wrongKey(err error) error {
-	bad := admin.Wrong{Err: err}
+	bad := admin.InvalidRequestError{Err: err}
 	if all, ok := errors.AsType[config.Errors](err); ok {
 		first := all.List[0]
 		bad.Field = first.Key
