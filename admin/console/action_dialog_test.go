@@ -242,7 +242,7 @@ func TestActionRequiresRoleAndLeader(t *testing.T) {
 		if q.Body, err = c.loadActionDialog(q); err != nil {
 			t.Fatal(err)
 		}
-		page, err := c.renderTemplate(q, "act", "main")
+		page, err := c.renderTemplate(q, "action_dialog", "main")
 		if err != nil {
 			t.Fatal(err)
 		}

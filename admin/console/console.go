@@ -84,11 +84,11 @@ func (c *Console) pageTable() []page {
 		{"worker", "/workers/{route}", "Worker", "workers", c.loadWorker},
 		{"applications", "/applications", "Applications", "applications", c.loadApplications},
 		{"why", "/why", "Trace request", "why", c.loadWhy},
-		{"time", "/time", "History", "time", c.loadHistory},
-		{"compare", "/compare", "Compare", "time", c.loadCompare},
+		{"history", "/time", "History", "history", c.loadHistory},
+		{"compare", "/compare", "Compare", "history", c.loadCompare},
 		{"settings", "/settings", "Settings", "settings", c.loadSettings},
-		{"setting", "/settings/change", "Change a shared setting", "settings", c.loadSettingDialog},
-		{"act", "/act", "Action", "", c.loadActionDialog},
+		{"setting_dialog", "/settings/change", "Change a shared setting", "settings", c.loadSettingDialog},
+		{"action_dialog", "/act", "Action", "", c.loadActionDialog},
 	}
 }
 

@@ -1,6 +1,7 @@
-// settings.js changes a shared key in two steps: a form first shows the difference, and then makes it.
+// This script changes a shared setting in two steps: the form first previews the difference and
+// then applies it.
 
-// sectionOf writes a key with a value as a configuration file has it.
+// sectionOf formats a setting and its value as a configuration section.
 function sectionOf(form) {
   const names = form.dataset.setting.split('.')
   const { value } = form.elements.value
@@ -9,7 +10,7 @@ function sectionOf(form) {
   return names.map((name, i) => '  '.repeat(i) + name + ':').join('\n') + items + '\n'
 }
 
-// different cuts off what two long values have in common.
+// different trims the text that two long values have in common.
 function different(from, to) {
   const near = 40
   let begin = 0
@@ -66,7 +67,7 @@ document.addEventListener('input', e => {
   const reason = form.elements.reason.value
   form.querySelector('.command code').textContent = `printf %s ${shellWord(sectionOf(form))} | quorate config apply /dev/stdin` + (reason && ` --reason ${shellWord(reason)}`)
   if (e.target.name !== 'value') return
-  form.seen = null // what was shown is not what would be done
+  form.seen = null // the preview is outdated
   form.querySelector('.difference').replaceChildren()
   form.querySelector('.does').textContent = 'Preview change'
 })

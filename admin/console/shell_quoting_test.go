@@ -20,7 +20,7 @@ func TestScriptQuotesLikeTheServer(t *testing.T) {
 	if err != nil {
 		t.Skip("node is not installed")
 	}
-	script, err := os.ReadFile("act.js")
+	script, err := os.ReadFile("action_dialog.js")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,10 +1,10 @@
 
-// workers.js: a search shows what it finds while the reader types.
+// This script shows search results while the user types.
 {
   let later = 0
   document.addEventListener('input', e => {
     const form = e.target.closest('form[data-live]')
-    if (!form || document.body.dataset.at) return // the past has no stream: there the button asks
+    if (!form || document.body.dataset.at) return // historical views have no stream and use the button
     clearTimeout(later)
     later = setTimeout(() => {
       const asked = [...new FormData(form)].filter(([, value]) => value !== '')

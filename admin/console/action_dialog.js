@@ -1,29 +1,31 @@
-// act.js opens a dialog for each button that acts. The dialog shows a page of the server, which stays up to date like
-// any other. Its form is sent to the API, so what it begins goes on when the dialog is closed.
+// This script opens a dialog for each action button. The dialog shows a server-rendered page with
+// live updates. Its form is submitted to the API, so the action continues after the dialog is
+// closed.
 
 const actDialog = document.createElement('dialog')
 actDialog.setAttribute('aria-labelledby', 'act-title')
-actDialog.setAttribute('aria-label', 'Change') // until its page has come
+actDialog.setAttribute('aria-label', 'Change') // until the page has loaded
 actDialog.innerHTML = '<div></div><p class="problem error" role="alert"></p><button type="button" class="close" aria-label="Close">×</button>'
 document.body.append(actDialog)
-let actAddress = '' // of the page in the dialog; '' while it is closed
-let actNew = false // that page has not come yet
+let actAddress = '' // URL of the dialog's page; empty while it is closed
+let actNew = false // the page has not loaded yet
 let actStream = null
 
-// openDialog shows the page at an address of this server.
+// openDialog shows the page at the given URL in the dialog.
 function openDialog(address) {
   actAddress = address
   actNew = true
   followDialog()
 }
 
-// placeOf returns what opens the page after a form: in the dialog, if the form is there. Ask before the form is sent. News that
-// it is done can take it away before the answer comes.
+// placeOf returns the function that opens the next page after a form is submitted: in the dialog if
+// the form is inside it. Call it before submitting, because a live update can remove the form
+// before the response arrives.
 function placeOf(form) {
   return form.closest('dialog') ? openDialog : address => location.assign(address)
 }
 
-// followDialog keeps the dialog up to date while somebody looks at it.
+// followDialog keeps the dialog up to date while it is visible.
 function followDialog() {
   actStream?.close()
   actStream = null
@@ -32,7 +34,7 @@ function followDialog() {
   actStream = new EventSource(actAddress)
   actStream.addEventListener('main', e => {
     const next = document.createElement('div')
-    next.innerHTML = JSON.parse(e.data) // the server has escaped all names in it
+    next.innerHTML = JSON.parse(e.data) // already escaped by the server
     showTimes(next)
     if (actNew) actDialog.firstChild.replaceWith(next)
     else become(actDialog.firstChild, next)
@@ -51,14 +53,14 @@ function followDialog() {
   })
 }
 
-// startPage fills in what this browser remembers.
+// startPage fills in the values stored in this browser.
 function startPage(page) {
   for (const name of page.querySelectorAll('input[name=by]')) name.value = remembered()
   const form = page.querySelector('form')
   if (form) showCommand(form)
 }
 
-// remembered is the name that the user has given. A browser may keep nothing.
+// remembered stores or returns the name that the user entered. Browser storage can be unavailable.
 function remembered(name) {
   try {
     if (name) localStorage.setItem('name', name)
@@ -68,7 +70,8 @@ function remembered(name) {
   }
 }
 
-// sendChange asks the API for a change, and returns its answer. If that is no, the form shows it at the field.
+// sendChange sends a change to the API and returns the response. An error is shown next to the
+// invalid field.
 async function sendChange(form, request, body) {
   if (form.ariaBusy) return null
   const [method, path] = request.split(' ')
@@ -95,8 +98,8 @@ async function sendChange(form, request, body) {
   return null
 }
 
-// shellWord quotes an argument so that a shell passes it on unchanged. With shellArguments it is the browser's
-// counterpart of text.CommandLine.
+// shellWord quotes an argument so that a shell passes it on unchanged. Together with shellArguments
+// it is the browser's counterpart of textfmt.CommandLine.
 function shellWord(text) {
   return /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 }
@@ -110,13 +113,13 @@ function shellArguments(pairs) {
   return words.map(word => ' ' + shellWord(word)).join('')
 }
 
-// fieldValue is what the API gets of a field: a text, or a list.
+// fieldValue returns the value of a field for the API: a string or a list.
 function fieldValue(field) {
   if (field.dataset.body === 'list') return field.value.split(/[\s,]+/).filter(Boolean)
   return field.dataset.body === 'url' && /^[\w.-]+:\d+$/.test(field.value) ? 'http://' + field.value : field.value
 }
 
-// showCommand writes what the user has typed into the command that does the same.
+// showCommand updates the equivalent command with the user's input.
 function showCommand(form) {
   const typed = [...form.querySelectorAll('[data-flag]')].filter(field => field.value)
   const flags = form.querySelector('.flags')
@@ -135,7 +138,7 @@ document.addEventListener('click', e => {
     openDialog('/act?' + new URLSearchParams(about))
   } else if (button && 'copy' in button.dataset) {
     const code = button.parentElement.querySelector('code')
-    getSelection().selectAllChildren(code) // a page without TLS cannot write to the clipboard
+    getSelection().selectAllChildren(code) // fallback: the clipboard API requires HTTPS
     navigator.clipboard?.writeText(code.textContent).then(() => { button.textContent = 'Copied' }, () => {})
   } else if (button?.matches('dialog > .close')) {
     actDialog.close()
@@ -146,7 +149,7 @@ document.addEventListener('input', e => {
   const form = e.target.form
   if (!form?.querySelector('.command')) return
   e.target.removeAttribute('aria-invalid')
-  for (const wrong of form.querySelectorAll('[role=alert]')) wrong.textContent = '' // it was about what is no more
+  for (const wrong of form.querySelectorAll('[role=alert]')) wrong.textContent = '' // the error referred to the old input
   showCommand(form)
 })
 
@@ -167,5 +170,5 @@ actDialog.addEventListener('close', () => {
 })
 document.addEventListener('visibilitychange', followDialog)
 
-const actForm = document.getElementById('act-form') // the page may also be open by itself
+const actForm = document.getElementById('act-form') // the page can also be opened outside a dialog
 if (actForm) startPage(actForm.parentElement)

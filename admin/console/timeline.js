@@ -1,12 +1,13 @@
-// time.js moves the page Time to another moment without loading it anew, and reads moments in the reader's zone.
+// This script moves the History page to another point in time without a reload, and parses times in
+// the user's time zone.
 {
   const range = document.createElement('input')
   range.type = 'range'
   range.setAttribute('aria-label', 'Point in time shown on all pages')
-  let wanted = '' // the address of the moment to load next
+  let wanted = '' // URL of the point in time to load next
   let loading = false
 
-  // place puts the handle below the line, where the page is.
+  // place positions the slider under the timeline at the time being viewed.
   function place() {
     const line = document.getElementById('line')
     if (!line || loading) return
@@ -28,14 +29,14 @@
     url.searchParams.delete('end')
     if (!isNow()) {
       url.searchParams.set('at', new Date(range.value * 1000).toISOString())
-      url.searchParams.set('end', range.max) // the line stays while the handle moves
+      url.searchParams.set('end', range.max) // keep the timeline in place while the slider moves
     }
     tell()
     wanted = url.href
     if (!loading) load()
   })
 
-  // load shows the moment that is wanted. Moments that were passed meanwhile are left out.
+  // load shows the most recently selected point in time and skips the ones selected in between.
   async function load() {
     loading = true
     while (wanted) {
@@ -47,7 +48,7 @@
         if (wanted) continue
         range.setCustomValidity(answer.ok ? '' : page.querySelector('main .problem')?.textContent ?? answer.statusText)
         if (range.reportValidity()) show(address, page)
-      } catch { /* the replica does not answer: the page says so by itself */ }
+      } catch { /* the page already shows that the replica is unreachable */ }
     }
     loading = false
   }
@@ -62,25 +63,25 @@
     for (const part of ['header.top', '#past', '#main']) become(document.querySelector(part), page.querySelector(part))
   }
 
-  // zoneOf is the reader's zone at a time: +01:00.
+  // zoneOf returns the user's UTC offset at a given time, such as +01:00.
   function zoneOf(date) {
     const minutes = -date.getTimezoneOffset()
     const two = n => String(Math.floor(Math.abs(n))).padStart(2, '0')
     return (minutes < 0 ? '-' : '+') + two(minutes / 60) + ':' + two(minutes % 60)
   }
 
-  // asShown reads a time that somebody has copied from a page: 8:59:18 AM UTC. All else stays as it is: an index, 10m, or a
-  // time with its zone.
+  // asShown parses a time copied from a page, such as 8:59:18 AM UTC. Any other input (an index,
+  // 10m, a time with an offset) is returned unchanged.
   function asShown(typed) {
-    const text = typed.replaceAll('\u202f', ' ') // some browsers write it before AM
+    const text = typed.replaceAll('\u202f', ' ') // some browsers put this space before AM
     if (!/^[A-Z][a-z]{2} \d|\d [AP]M/.test(text)) return typed
     const dated = /\d{4}/.test(text)
     const date = new Date(dated ? text : `${new Date().toDateString()} ${text}`)
-    if (!dated && date > Date.now()) date.setDate(date.getDate() - 1) // today it is still to come
+    if (!dated && date > Date.now()) date.setDate(date.getDate() - 1) // a time later today means yesterday
     return isNaN(date) ? typed : date.toISOString()
   }
 
-  // The server takes a time without a zone for UTC. People mean their own.
+  // The server reads a time without a zone as UTC, but users mean their local time.
   document.addEventListener('submit', e => {
     for (const field of e.target.querySelectorAll('input.moment')) {
       const [text, day, time = '00:00'] = /^(?:(\d{4}-\d\d-\d\d)[ T]?)?(\d\d?:\d\d(?::\d\d)?)?$/.exec(field.value.trim()) ?? []
