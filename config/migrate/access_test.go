@@ -8,8 +8,9 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/result"
 )
 
-// site wraps directives in a virtual host that has another manual step on an earlier line.
-func site(directives string) string {
+// inVirtualHost wraps directives in a virtual host. The configuration has an unrelated manual step
+// on an earlier line.
+func inVirtualHost(directives string) string {
 	return "Listen 80\nProxyVia On\nJkWorkerProperty worker.app.port=8009\n<VirtualHost *:80>\nServerName a.example\n" + directives + "\nJkMount /* app\n</VirtualHost>\n"
 }
 
@@ -17,8 +18,8 @@ func site(directives string) string {
 func expectWidensFirst(t *testing.T, r *Result, directive string) {
 	t.Helper()
 	for _, all := range []bool{false, true} {
-		first, _, _ := strings.Cut(unwrapped(r, all), "\n")
-		if !strings.Contains(first, "!  "+directive+" ") || !strings.Contains(first, result.NowOpen) {
+		first, _, _ := strings.Cut(unwrappedReport(r, all), "\n")
+		if !strings.Contains(first, "!  "+directive+" ") || !strings.Contains(first, result.RestrictionLost) {
 			t.Errorf("%s is not reported first as widening access:\n%s", directive, r.Report(all))
 		}
 	}
@@ -53,7 +54,7 @@ func TestLostRestrictionsComeFirst(t *testing.T) {
 		"</VirtualHost>\n<VirtualHost intranet.example:80>":         "VirtualHost",
 		"<Location /a>\nSetHandler proxy:http://10.0.0.1\n</Location>\n<Directory /var/www>\nRequire local\n</Directory>": "Require",
 	} {
-		expectWidensFirst(t, converted(t, site(text)), directive)
+		expectWidensFirst(t, convertText(t, inVirtualHost(text)), directive)
 	}
 }
 
@@ -71,7 +72,7 @@ func TestOnlyHarmlessDirectivesAreDismissed(t *testing.T) {
 		"AddDefaultCharset Off": false, "UseCanonicalName Off": false, "SSLOptions +StdEnvVars": false, "SSLStaplingResponderTimeout 5": false,
 		"JkLogLevel info": false, "JkExtractSSL On": false, "ProxyPass /a http://10.0.0.1/a retry=0": false,
 	} {
-		if r := converted(t, site(text)); (r.Count(Manual) > 1) != manual {
+		if r := convertText(t, inVirtualHost(text)); (r.Count(Manual) > 1) != manual {
 			t.Errorf("%s: want manual step %t\n%s", text, manual, r.Report(true))
 		}
 	}
@@ -101,13 +102,13 @@ func TestRegistrationAccess(t *testing.T) {
 			host: "<Location />\n" + allow + "</Location>", want: everybody, widens: "EnableMCPMReceive"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := converted(t, "Listen 80\nListen 6666\n"+c.main+"<VirtualHost *:6666>\nEnableMCPMReceive\n"+c.host+"\n</VirtualHost>\n")
-			if got := listed(t, r, "mcmp.allowed_cidrs"); got != c.want {
+			r := convertText(t, "Listen 80\nListen 6666\n"+c.main+"<VirtualHost *:6666>\nEnableMCPMReceive\n"+c.host+"\n</VirtualHost>\n")
+			if got := listItems(t, r, "mcmp.allowed_cidrs"); got != c.want {
 				t.Errorf("allowed networks:\n%s\nwant\n%s", got, c.want)
 			}
 			if c.widens != "" {
 				expectWidensFirst(t, r, c.widens)
-			} else if byHand(r) != c.manual {
+			} else if manualSteps(r) != c.manual {
 				t.Errorf("want manual steps %q\n%s", c.manual, r.Report(false))
 			}
 		})
@@ -118,8 +119,8 @@ func TestRegistrationAccess(t *testing.T) {
 func TestModClusterFileAlone(t *testing.T) {
 	const host = "<VirtualHost *:6666>\nEnableMCPMReceive\n</VirtualHost>\n"
 	for _, text := range []string{"Listen 6666\n" + host, host, "Listen 6666\nEnableMCPMReceive\n"} {
-		r := converted(t, text)
-		if clients, workers := addresses(t, r); clients != ":80" || workers != ":6666" || r.Count(Manual) > 0 || !told(r, "port", "80 was assumed") {
+		r := convertText(t, text)
+		if clients, workers := listenerAddresses(t, r); clients != ":80" || workers != ":6666" || r.Count(Manual) > 0 || !reportMentions(r, "port", "80 was assumed") {
 			t.Errorf("clients at %s, workers at %s\n%s", clients, workers, r.Report(false))
 		}
 	}
@@ -127,14 +128,14 @@ func TestModClusterFileAlone(t *testing.T) {
 
 // Advice that applies to nearly every configuration is a hint, which only the verbose report shows.
 func TestStockAdviceIsNoWarning(t *testing.T) {
-	r := converted(t, "Listen 80\nListen 6666\n<VirtualHost *:6666>\nEnableMCPMReceive\nRequire local\n</VirtualHost>\nProxyPass /a ajp://10.0.0.1/a\n")
-	if len(r.Warnings) > 0 || len(r.Hints) != 5 || strings.Contains(r.Report(false), "hint:") || !told(r, "hint: WebSockets") {
+	r := convertText(t, "Listen 80\nListen 6666\n<VirtualHost *:6666>\nEnableMCPMReceive\nRequire local\n</VirtualHost>\nProxyPass /a ajp://10.0.0.1/a\n")
+	if len(r.Warnings) > 0 || len(r.Hints) != 5 || strings.Contains(r.Report(false), "hint:") || !reportMentions(r, "hint: WebSockets") {
 		t.Error(r.Report(true))
 	}
 }
 
 func TestStockDefaultCharsetIsAWarning(t *testing.T) {
-	r := converted(t, "Listen 80\nAddDefaultCharset UTF-8\n")
+	r := convertText(t, "Listen 80\nAddDefaultCharset UTF-8\n")
 	if !slices.ContainsFunc(r.Warnings, func(w string) bool { return strings.Contains(w, "charset") }) {
 		t.Error(r.Report(true))
 	}
@@ -142,15 +143,15 @@ func TestStockDefaultCharsetIsAWarning(t *testing.T) {
 
 func TestUnknownDirectivesHaveAReason(t *testing.T) {
 	for _, name := range []string{"SSLOpenSSLConfCmd", "ProxyRemote", "H2Padding", "BalancerFoo", "RemoteIPProxiesHeader"} {
-		if r := converted(t, "Listen 80\n"+name+" x\n"); !told(r, name, "no equivalent: quorate ") {
+		if r := convertText(t, "Listen 80\n"+name+" x\n"); !reportMentions(r, name, "no equivalent: quorate ") {
 			t.Error(r.Report(true))
 		}
 	}
 }
 
 func TestSuggestedArgumentsAreQuoted(t *testing.T) {
-	r := machine{"h": "Listen 80\nTimeout ${a;b}\n<IfDefine x&y>\n</IfDefine>\n"}.convert(t, Options{}, "h")
-	if !told(r, "--env 'a;b=VALUE'") || !told(r, "-D 'x&y'") {
+	r := fakeFiles{"h": "Listen 80\nTimeout ${a;b}\n<IfDefine x&y>\n</IfDefine>\n"}.convert(t, Options{}, "h")
+	if !reportMentions(r, "--env 'a;b=VALUE'") || !reportMentions(r, "-D 'x&y'") {
 		t.Error(r.Report(true))
 	}
 }
@@ -181,7 +182,7 @@ func TestProxySectionScope(t *testing.T) {
 			"{path_prefix: /x, action: route, balancer: b, rewrite_response: false, " + allowed + "\n{action: reject}"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if got := listed(t, converted(t, "Listen 80\n"+c.text), "shared.rules"); got != c.want {
+			if got := listItems(t, convertText(t, "Listen 80\n"+c.text), "shared.rules"); got != c.want {
 				t.Errorf("rules:\n%s\nwant\n%s", got, c.want)
 			}
 		})

@@ -8,10 +8,11 @@ import (
 	"testing"
 )
 
-// machine is Files of some texts. Links have "-> " before the name to which they lead.
-type machine map[string]string
+// fakeFiles is an in-memory Files that maps paths to contents. The content "-> TARGET" denotes a
+// symbolic link.
+type fakeFiles map[string]string
 
-func (m machine) ReadFile(name string) ([]byte, error) {
+func (m fakeFiles) ReadFile(name string) ([]byte, error) {
 	text, ok := m[path.Clean(name)]
 	if to, link := strings.CutPrefix(text, "-> "); link {
 		if !path.IsAbs(to) {
@@ -25,10 +26,10 @@ func (m machine) ReadFile(name string) ([]byte, error) {
 	return []byte(text), nil
 }
 
-func (m machine) Glob(pattern string) ([]string, error) {
+func (m fakeFiles) Glob(pattern string) ([]string, error) {
 	found := map[string]bool{}
 	for name := range m {
-		for ; name != "." && name != "/"; name = path.Dir(name) { // folders, too
+		for ; name != "." && name != "/"; name = path.Dir(name) { // also match parent directories
 			if ok, err := path.Match(path.Clean(pattern), name); err != nil {
 				return nil, err
 			} else if ok {
@@ -44,15 +45,15 @@ func (m machine) Glob(pattern string) ([]string, error) {
 	return names, nil
 }
 
-func (m machine) Readlink(name string) (string, error) {
+func (m fakeFiles) Readlink(name string) (string, error) {
 	if to, link := strings.CutPrefix(m[path.Clean(name)], "-> "); link {
 		return to, nil
 	}
 	return "", fs.ErrInvalid
 }
 
-// convert converts files of a machine.
-func (m machine) convert(t *testing.T, o Options, names ...string) *Result {
+// convert converts the named files and fails the test on error.
+func (m fakeFiles) convert(t *testing.T, o Options, names ...string) *Result {
 	t.Helper()
 	r, err := Convert(m, names, o)
 	if err != nil {
@@ -61,33 +62,33 @@ func (m machine) convert(t *testing.T, o Options, names ...string) *Result {
 	return r
 }
 
-// told says whether a line of the report has all these words.
-func told(r *Result, words ...string) bool {
-	return slices.ContainsFunc(strings.Split(unwrapped(r, true), "\n"), func(l string) bool {
+// reportMentions reports whether one entry of the verbose report contains all of words.
+func reportMentions(r *Result, words ...string) bool {
+	return slices.ContainsFunc(strings.Split(unwrappedReport(r, true), "\n"), func(l string) bool {
 		return !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(l, w) })
 	})
 }
 
-// unwrapped returns the report with each entry on one line.
-func unwrapped(r *Result, all bool) string {
+// unwrappedReport returns the report with each entry on one line.
+func unwrappedReport(r *Result, all bool) string {
 	return strings.NewReplacer("\n       ", " ", "\n    ", " ").Replace(r.Report(all))
 }
 
 const workersHost = "Listen 10.1.0.5:6666\n<VirtualHost 10.1.0.5:6666>\n  EnableMCPMReceive\n  Require ip 10.1.0.0/16\n</VirtualHost>\n"
 
-// The configuration of httpd is found and read whole, also from a copy on another machine.
-func TestCopiedFolders(t *testing.T) {
-	redhat := machine{"conf/httpd.conf": "ServerRoot /etc/httpd\nListen 80\nInclude conf.modules.d/*.conf\nIncludeOptional conf.d/*.conf\n",
+// The whole httpd configuration is found and read, also in a directory copied from another host.
+func TestCopiedDirectoryIsReadCompletely(t *testing.T) {
+	redhat := fakeFiles{"conf/httpd.conf": "ServerRoot /etc/httpd\nListen 80\nInclude conf.modules.d/*.conf\nIncludeOptional conf.d/*.conf\n",
 		"conf.modules.d/00.conf": "LoadModule unixd_module modules/mod_unixd.so\n", "conf.d/workers.conf": workersHost}
-	debian := machine{"apache2.conf": "IncludeOptional mods-enabled/*.load\nInclude ports.conf\nIncludeOptional conf-enabled/*.conf\nIncludeOptional sites-enabled/*.conf\nPidFile ${APACHE_PID_FILE}\n",
+	debian := fakeFiles{"apache2.conf": "IncludeOptional mods-enabled/*.load\nInclude ports.conf\nIncludeOptional conf-enabled/*.conf\nIncludeOptional sites-enabled/*.conf\nPidFile ${APACHE_PID_FILE}\n",
 		"envvars": "export APACHE_PID_FILE=/var/run/apache2$SUFFIX/apache2.pid\n", "ports.conf": "Listen 80\n", "httpd.conf": "",
 		"mods-enabled/unixd.load": "LoadModule unixd_module x.so\n", "sites-available/w.conf": workersHost, "sites-enabled/w.conf": "-> /etc/apache2/sites-available/w.conf"}
-	windows := machine{"conf/httpd.conf": "Define SRVROOT \"c:/Apache24\"\r\nServerRoot \"${SRVROOT}\"\r\nListen 80\r\nInclude conf/extra/a.conf\r\nInclude \"C:/Apache24/conf/extra/b.conf\"\r\n",
+	windows := fakeFiles{"conf/httpd.conf": "Define SRVROOT \"c:/Apache24\"\r\nServerRoot \"${SRVROOT}\"\r\nListen 80\r\nInclude conf/extra/a.conf\r\nInclude \"C:/Apache24/conf/extra/b.conf\"\r\n",
 		"conf/extra/a.conf": "Timeout 7\r\n", "conf/extra/b.conf": workersHost}
-	suse := machine{"httpd.conf": "Include /etc/apache2/listen.conf\nIncludeOptional /etc/apache2/vhosts.d/*.conf\n", "listen.conf": "Listen 80\n", "vhosts.d/w.conf": workersHost}
+	suse := fakeFiles{"httpd.conf": "Include /etc/apache2/listen.conf\nIncludeOptional /etc/apache2/vhosts.d/*.conf\n", "listen.conf": "Listen 80\n", "vhosts.d/w.conf": workersHost}
 	for name, c := range map[string]struct {
-		files machine
-		under string // where the folder is
+		files fakeFiles
+		under string // path of the configuration directory
 		args  []string
 		root  string
 	}{
@@ -106,7 +107,7 @@ func TestCopiedFolders(t *testing.T) {
 		"a copy of Debian's":       {debian, "/home/me/apache2", []string{"/home/me/apache2"}, ""},
 		"a copy of Debian's, file": {debian, "here", []string{"here/apache2.conf"}, ""},
 	} {
-		m := machine{"/etc/hostname": "x"}
+		m := fakeFiles{"/etc/hostname": "x"}
 		for file, text := range c.files {
 			m[path.Join(c.under, file)] = text
 		}
@@ -117,9 +118,9 @@ func TestCopiedFolders(t *testing.T) {
 	}
 }
 
-// Of two machines only the copied one is read.
-func TestCopyBesideAnotherHTTPD(t *testing.T) {
-	m := machine{"/etc/httpd/conf.d/mine.conf": "Listen 81\n",
+// If the local host also has an httpd configuration, only the copy is read.
+func TestCopyIgnoresLocalHTTPDInstallation(t *testing.T) {
+	m := fakeFiles{"/etc/httpd/conf.d/mine.conf": "Listen 81\n",
 		"/copy/conf/httpd.conf": "ServerRoot /etc/httpd\nListen 80\nInclude conf.d/*.conf\nInclude /etc/httpd/conf.d/other.conf\nInclude /usr/share/x.conf\n",
 		"/copy/conf.d/a.conf":   "Listen 82\n", "/copy/conf.d/other.conf": "Listen 83\n", "/usr/share/x.conf": "Listen 84\n"}
 	r := m.convert(t, Options{}, "/copy/conf/httpd.conf")
@@ -128,27 +129,26 @@ func TestCopyBesideAnotherHTTPD(t *testing.T) {
 			t.Errorf("port %s: %v in\n%s", port, got, r.Document)
 		}
 	}
-	if !told(r, "Include /usr/share/x.conf", "!", "--root") {
+	if !reportMentions(r, "Include /usr/share/x.conf", "!", "--root") {
 		t.Errorf("a missing file is not told:\n%s", r.Report(true))
 	}
 }
 
-// What is not there is asked for, and says where it was looked for.
-func TestMissingIncludes(t *testing.T) {
-	m := machine{"/a/httpd.conf": "ServerRoot /srv/old\nListen 80\nIncludeOptional conf.d/*.conf\nInclude extra/a.conf\n"}
+func TestMissingIncludeReportsSearchedPaths(t *testing.T) {
+	m := fakeFiles{"/a/httpd.conf": "ServerRoot /srv/old\nListen 80\nIncludeOptional conf.d/*.conf\nInclude extra/a.conf\n"}
 	r := m.convert(t, Options{}, "/a/httpd.conf")
-	if !told(r, "IncludeOptional", "!", "/a/conf.d/*.conf") || !told(r, "extra/a.conf", "!", "/a/extra/a.conf") {
+	if !reportMentions(r, "IncludeOptional", "!", "/a/conf.d/*.conf") || !reportMentions(r, "extra/a.conf", "!", "/a/extra/a.conf") {
 		t.Errorf("%s", r.Report(true))
 	}
 	m["/a/conf.d/b.conf"] = "-> /srv/gone/b.conf"
-	if r = m.convert(t, Options{}, "/a/httpd.conf"); !told(r, "IncludeOptional", "!", "/a/conf.d/b.conf", "link") {
+	if r = m.convert(t, Options{}, "/a/httpd.conf"); !reportMentions(r, "IncludeOptional", "!", "/a/conf.d/b.conf", "link") {
 		t.Errorf("a broken link:\n%s", r.Report(true))
 	}
 }
 
-// A folder without a configuration says what is in it.
-func TestOtherFolders(t *testing.T) {
-	m := machine{"/wf/standalone/configuration/standalone-lb.xml": "<server><mod-cluster name='lb'/></server>", "/wf/standalone/configuration/standalone.xml": "<server/>",
+// The error for a directory without an httpd configuration describes what the directory contains.
+func TestDirectoryWithoutHTTPDConfigIsExplained(t *testing.T) {
+	m := fakeFiles{"/wf/standalone/configuration/standalone-lb.xml": "<server><mod-cluster name='lb'/></server>", "/wf/standalone/configuration/standalone.xml": "<server/>",
 		"/worker/standalone.xml": "<server/>", "/home/x.txt": ""}
 	for folder, want := range map[string]string{"/wf": "is started with: /wf/standalone/configuration/standalone-lb.xml", "/worker": "none of its files", "/home": "is a directory that contains neither httpd.conf nor apache2.conf"} {
 		if _, err := Convert(m, []string{folder}, Options{}); err == nil || !strings.Contains(err.Error(), want) {

@@ -9,15 +9,15 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// format is what a file is written in.
+// format identifies the syntax of an input file.
 type format byte
 
 const (
-	ofHTTPD   format = iota
-	ofXML            // WildFly
-	ofScript         // jboss-cli
-	ofWorkers        // workers.properties of mod_jk
-	ofMounts         // uriworkermap.properties of mod_jk
+	formatHTTPD     format = iota
+	formatXML              // WildFly XML
+	formatScript           // jboss-cli script
+	formatJKWorkers        // mod_jk's workers.properties
+	formatJKMounts         // mod_jk's uriworkermap.properties
 )
 
 var (
@@ -26,8 +26,9 @@ var (
 	mountLine  = regexp.MustCompile(`(?m)^[ \t]*[!-]*[/*][^\s=]*[ \t]*=[ \t]*[\w*]`)
 )
 
-// strange are texts that people take for a configuration of httpd.
-var strange = []struct {
+// unsupportedFormats recognizes files that users might pass by mistake, so that the error can
+// identify them.
+var unsupportedFormats = []struct {
 	mark *regexp.Regexp
 	what string
 }{
@@ -46,16 +47,17 @@ var strange = []struct {
 	{regexp.MustCompile(`(?m)^\s*[\w-]+(\.[\w-]+)+\s*=`), "a properties file"},
 }
 
-// formatOf finds out what a file is written in. An error says what it seems to be instead.
-func formatOf(text []byte) (format, error) {
+// detectFormat determines the format of a file from its first 64 KiB. If the format is not
+// supported, the error describes what the file appears to be.
+func detectFormat(text []byte) (format, error) {
 	head := text[:min(len(text), 64<<10)]
 	if len(bytes.TrimSpace(head)) == 0 {
 		return 0, errors.New("is empty")
 	}
 	if source.IsXML(head) {
-		return ofXML, nil
+		return formatXML, nil
 	}
-	// Comments may name anything.
+	// Strip comments, which could match any of the patterns.
 	var b strings.Builder
 	for _, l := range source.Lines(head) {
 		b.WriteString(l.Text + "\n")
@@ -66,16 +68,16 @@ func formatOf(text []byte) (format, error) {
 	}
 	switch {
 	case scriptLine.MatchString(said):
-		return ofScript, nil
+		return formatScript, nil
 	case workerLine.MatchString(said):
-		return ofWorkers, nil
+		return formatJKWorkers, nil
 	case mountLine.MatchString(said) && !strings.Contains(said, "<"):
-		return ofMounts, nil
+		return formatJKMounts, nil
 	}
-	for _, s := range strange {
+	for _, s := range unsupportedFormats {
 		if s.mark.MatchString(said) {
-			return 0, errors.New("appears to be " + s.what + ". " + source.Readable)
+			return 0, errors.New("appears to be " + s.what + ". " + source.SupportedInputs)
 		}
 	}
-	return ofHTTPD, nil
+	return formatHTTPD, nil
 }

@@ -30,13 +30,13 @@ worker.lb.balance_workers=node2
 worker.status.type=status
 `
 
-// jkTree returns the directives that mod_jk's become, one in a line.
-func jkTree(t *testing.T, m machine, names ...string) string {
+// jkTree returns the directives that a mod_jk configuration is translated to, one per line.
+func jkTree(t *testing.T, m fakeFiles, names ...string) string {
 	t.Helper()
 	files := source.NewTree(m, "")
 	given := map[format][]source.File{}
 	for _, n := range names {
-		f, is, err := read(files, n)
+		f, is, err := readInput(files, n)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +46,7 @@ func jkTree(t *testing.T, m machine, names ...string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tree, err := treeOf(result.New(""), files, given, vars, nil)
+	tree, err := readDirectiveTree(result.New(""), files, given, vars, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func jkTree(t *testing.T, m machine, names ...string) string {
 	return b.String()
 }
 
-func TestJK(t *testing.T) {
+func TestJKBecomesProxyDirectives(t *testing.T) {
 	const balancer = `AJPSecret swordfish
 Proxy balancer://lb
   BalancerMember ajp://10.0.0.5 route=node1 timeout=120
@@ -80,34 +80,35 @@ Proxy balancer://lb
 			"ProxyPass / balancer://one/\nProxy balancer://one\n  BalancerMember ajp://localhost:8011 route=one timeout=3600\n  ProxySet stickysession=JSESSIONID|jsessionid\n"},
 		"no mod_jk": {"Listen 80\n", "Listen 80\n"},
 	} {
-		m := machine{"httpd.conf": c.conf, "workers.properties": workersProperties, "map.properties": "/m|/*=lb;reply_timeout=5\n!/m/x/*=lb\n-/off/*=lb\n"}
+		m := fakeFiles{"httpd.conf": c.conf, "workers.properties": workersProperties, "map.properties": "/m|/*=lb;reply_timeout=5\n!/m/x/*=lb\n-/off/*=lb\n"}
 		if got := jkTree(t, m, "httpd.conf"); got != c.want {
 			t.Errorf("%s:\n%s\nwant\n%s", name, got, c.want)
 		}
 	}
 }
 
-// Each property and each mount is in the report, without the secret.
-func TestJKReport(t *testing.T) {
-	m := machine{"httpd.conf": "Listen 80\nJkMount /*.jsp lb\nJkMount /shop/* lb\nJkEnvVar X\n", "workers.properties": workersProperties}
+// Every property and mount appears in the report, and the secret does not.
+func TestJKReportListsEveryProperty(t *testing.T) {
+	m := fakeFiles{"httpd.conf": "Listen 80\nJkMount /*.jsp lb\nJkMount /shop/* lb\nJkEnvVar X\n", "workers.properties": workersProperties}
 	r := m.convert(t, Options{}, "httpd.conf", "workers.properties")
 	report := r.Report(true)
 	for _, l := range source.Lines([]byte(workersProperties)) {
-		if name, _, _ := strings.Cut(l.Text, "="); !told(r, result.Place(Item{File: "workers.properties", Line: l.Number})+" ", name) {
+		if name, _, _ := strings.Cut(l.Text, "="); !reportMentions(r, result.Location(Item{File: "workers.properties", Line: l.Number})+" ", name) {
 			t.Errorf("%s is not told", l.Text)
 		}
 	}
 	if strings.Contains(report, "swordfish") || strings.Contains(string(r.Document), "swordfish") || len(r.Secrets) != 1 {
 		t.Errorf("%q\n%s%s", r.Secrets, report, r.Document)
 	}
-	if !told(r, "JkMount /*.jsp lb", "!") || !told(r, "JkEnvVar", "!") {
+	if !reportMentions(r, "JkMount /*.jsp lb", "!") || !reportMentions(r, "JkEnvVar", "!") {
 		t.Errorf("%s", report)
 	}
 }
 
-// The workers of mod_jk alone serve nothing. IIS has the paths in a file of its own.
+// workers.properties alone is rejected. With uriworkermap.properties, as used with IIS, it is
+// converted.
 func TestJKWithoutHTTPD(t *testing.T) {
-	m := machine{"workers.properties": workersProperties, "uriworkermap.properties": "/shop|/*=lb\n"}
+	m := fakeFiles{"workers.properties": workersProperties, "uriworkermap.properties": "/shop|/*=lb\n"}
 	if _, err := Convert(m, []string{"workers.properties"}, Options{}); err == nil || !strings.Contains(err.Error(), "also pass httpd.conf") {
 		t.Errorf("alone: %v", err)
 	}
@@ -121,7 +122,7 @@ func FuzzJK(f *testing.F) {
 	f.Add(workersProperties, "/shop|/*=lb\n!/x=*\n")
 	f.Add("worker.a.reference=worker.b\nworker.b.reference=worker.a\nx=$(x)$(y)\nworker.a.host=$(x)\n", "/*=a")
 	f.Fuzz(func(t *testing.T, workers, maps string) {
-		m := machine{"httpd.conf": "Listen 80\nJkWorkersFile w\nJkMountFile m\nJkMount /a/* lb\n", "w": workers, "m": maps}
+		m := fakeFiles{"httpd.conf": "Listen 80\nJkWorkersFile w\nJkMountFile m\nJkMount /a/* lb\n", "w": workers, "m": maps}
 		r, err := Convert(m, []string{"httpd.conf"}, Options{})
 		if err != nil {
 			return
@@ -133,7 +134,7 @@ func FuzzJK(f *testing.F) {
 	})
 }
 
-// A JkMount counts for its own host, unless JkMountCopy says more.
+// A JkMount applies only to its own host, unless JkMountCopy is set.
 func TestJKMountsAreNotInherited(t *testing.T) {
 	const main = "{ports: [80], path_prefix: /main/, action: route, balancer: lb}\n{ports: [80], action: reject}\n"
 	const shop = "{ports: [81], path_prefix: /shop/, action: route, balancer: lb}\n{ports: [81], action: reject}"
@@ -141,24 +142,24 @@ func TestJKMountsAreNotInherited(t *testing.T) {
 		"":                 main + shop,
 		"JkMountCopy On\n": main + "{ports: [81], path_prefix: /main/, action: route, balancer: lb}\n" + shop,
 	} {
-		m := machine{"workers.properties": workersProperties,
+		m := fakeFiles{"workers.properties": workersProperties,
 			"httpd.conf": "Listen 80\nListen 81\nJkWorkersFile workers.properties\nJkMount /main/* lb\n<VirtualHost *:81>\n" + copied + "JkMount /shop/* lb\n</VirtualHost>\n"}
-		if got := listed(t, m.convert(t, Options{}, "httpd.conf"), "shared.rules"); got != want {
+		if got := listItems(t, m.convert(t, Options{}, "httpd.conf"), "shared.rules"); got != want {
 			t.Errorf("%q:\n%s\nwant\n%s", copied, got, want)
 		}
 	}
 }
 
-// A worker that is disabled is mod_jk's hot standby: it keeps its sessions.
-func TestJKStandby(t *testing.T) {
-	m := machine{"httpd.conf": "Listen 80\nJkMount /* lb\n", "workers.properties": strings.Replace(workersProperties, "worker.node2.lbfactor=3", "worker.node2.activation=disabled", 1)}
+// A disabled worker is mod_jk's hot standby: it keeps its sessions.
+func TestJKDisabledWorkerBecomesHotStandby(t *testing.T) {
+	m := fakeFiles{"httpd.conf": "Listen 80\nJkMount /* lb\n", "workers.properties": strings.Replace(workersProperties, "worker.node2.lbfactor=3", "worker.node2.activation=disabled", 1)}
 	want := "BalancerMember ajp://10.0.0.6:8010 route=second timeout=120 status=+H\n"
 	if tree := jkTree(t, m, "httpd.conf", "workers.properties"); !strings.Contains(tree, want) {
 		t.Errorf("%swants %s", tree, want)
 	}
 }
 
-func TestJKRules(t *testing.T) {
+func TestJKMountsBecomeRules(t *testing.T) {
 	const all, none = "{action: route, balancer: lb}", "{action: reject}"
 	for _, c := range []struct{ name, text, want, manual string }{
 		{"a star within a segment", "JkMount /shop* lb", "{path_prefix: /shop*, action: route, balancer: lb}\n" + none, ""},
@@ -175,11 +176,11 @@ func TestJKRules(t *testing.T) {
 		{"an unknown worker type", "JkWorkerProperty worker.other.type=jni\nJkMount /* other", "{action: route, balancer: other}", "worker.other.type"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := machine{"httpd.conf": "Listen 80\n" + c.text + "\n", "workers.properties": workersProperties}.convert(t, Options{}, "httpd.conf", "workers.properties")
-			if got := listed(t, r, "shared.rules"); got != c.want || byHand(r) != c.manual {
-				t.Errorf("rules:\n%s\nwant\n%s\nmanual steps %q, want %q\n%s", got, c.want, byHand(r), c.manual, r.Report(false))
+			r := fakeFiles{"httpd.conf": "Listen 80\n" + c.text + "\n", "workers.properties": workersProperties}.convert(t, Options{}, "httpd.conf", "workers.properties")
+			if got := listItems(t, r, "shared.rules"); got != c.want || manualSteps(r) != c.manual {
+				t.Errorf("rules:\n%s\nwant\n%s\nmanual steps %q, want %q\n%s", got, c.want, manualSteps(r), c.manual, r.Report(false))
 			}
-			if strings.Contains(c.want, "/shop*") && !strings.Contains(listed(t, r, "shared.workers"), "contexts: [/]") {
+			if strings.Contains(c.want, "/shop*") && !strings.Contains(listItems(t, r, "shared.workers"), "contexts: [/]") {
 				t.Errorf("no context covers /shopping:\n%s", r.Document)
 			}
 		})

@@ -1,14 +1,15 @@
-// Package migrate converts the configuration of another balancer: Apache httpd with mod_cluster,
-// mod_proxy_balancer or mod_jk, WildFly or Undertow. The result is a configuration of quorate and a
-// report that says what became of every directive. docs/migration.md lists them.
+// Package migrate converts the configuration of another load balancer: Apache httpd with
+// mod_cluster, mod_proxy_balancer or mod_jk, or WildFly and Undertow. The result is a quorate
+// configuration and a report on the outcome of every directive. docs/migration.md lists the
+// supported directives.
 //
-//	internal/source      finds the old files and reads their text
+//	internal/source      locates and reads the input files
 //	internal/directives  httpd, mod_jk ──► a tree of directives
-//	internal/httpd       ──► the new document, with the help of internal/networks
-//	internal/wildfly     XML, scripts of jboss-cli ──► a tree of elements ──► the new document
-//	internal/result      the new document and the report
+//	internal/httpd       a tree of directives ──► the new configuration
+//	internal/wildfly     XML, jboss-cli scripts ──► a tree of elements ──► the new configuration
+//	internal/result      builds the new configuration and the report
 //
-// What is not in the document is in the report, so nothing is lost without a word.
+// Everything that is not converted appears in the report, so nothing is dropped silently.
 package migrate
 
 import (
@@ -23,45 +24,47 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/wildfly"
 )
 
-// What a conversion gives. The document is the new configuration, and the report has an Item for each directive.
-// Everybody should read the Warnings.
+// The output of a conversion. Result.Document is the new configuration, and Result.Items has an
+// entry for each directive. Callers should always show Result.Warnings to the user.
 type (
 	Result = result.Result
 	Item   = result.Item
-	Secret = result.Secret // a file for a secret; the document has its name
+	Secret = result.Secret // a secret file that the new configuration refers to by name
 )
 
-// Kind says what became of a directive.
+// Kind classifies the outcome of converting a directive.
 type Kind = result.Kind
 
-// The kinds.
+// The values of Kind.
 const (
 	Copied    = result.Copied    // the same value under another name
-	Converted = result.Converted // something that does the same, or nearly
-	Manual    = result.Manual    // there is no equal: do it by hand, or do without it
-	Needless  = result.Needless  // quorate needs no such thing
+	Converted = result.Converted // replaced by an equivalent or nearly equivalent setting
+	Manual    = result.Manual    // no equivalent; it needs manual review
+	Needless  = result.Needless  // not needed in quorate
 )
 
-// Files opens and lists the files that a configuration includes, by their names in the file system: ReadFile and
-// Glob. If it has the method Readlink, links lead into a copied folder, too.
+// Files reads and lists configuration files by their file system paths, with the methods ReadFile
+// and Glob. If it also has a Readlink method, broken symbolic links are resolved within a copied
+// directory.
 type Files = source.Files
 
-// Error says why a configuration cannot be converted at all: File, Line (0: the whole file) and Err.
+// Error describes a problem that prevents the whole conversion. Its fields are File, Line (0 for
+// the whole file) and Err.
 type Error = source.Error
 
-// Options of a conversion.
+// Options configures a conversion.
 type Options struct {
-	Defines  []string          // names for IfDefine, as for httpd -D
-	Secrets  string            // folder that the document names for secrets
-	Env      map[string]string // variables of the environment, and properties of WildFly
-	EnvFiles []string          // files that set them, as Debian's envvars
-	Modules  []string          // modules of httpd that are loaded by files which are not given
-	Root     string            // a copied folder: absolute names lead into it
+	Defines  []string          // names for <IfDefine>, as with httpd -D
+	Secrets  string            // directory in which the new configuration expects its secret files
+	Env      map[string]string // environment variables and WildFly system properties
+	EnvFiles []string          // files that set environment variables, such as Debian's envvars
+	Modules  []string          // httpd modules that are loaded by files outside the input
+	Root     string            // a copied directory in which absolute paths are resolved
 }
 
-// Convert reads the named files and those that they include. They are either files of httpd and mod_jk, or
-// of WildFly. A folder stands for the configuration of httpd in it. An error is an *Error: a file cannot be
-// read, or is no configuration.
+// Convert converts the named files and the files that they include. The files must belong either to
+// httpd and mod_jk or to WildFly. A directory stands for the httpd configuration in it. If a file
+// cannot be read or is not a supported configuration, the error is an *Error.
 func Convert(files Files, names []string, o Options) (*Result, error) {
 	if len(names) == 0 {
 		return nil, errors.New("no file was specified")
@@ -69,13 +72,13 @@ func Convert(files Files, names []string, o Options) (*Result, error) {
 	b, t := result.New(o.Secrets), source.NewTree(files, o.Root)
 	given := map[format][]source.File{}
 	for _, name := range names {
-		f, is, err := read(t, name)
+		f, is, err := readInput(t, name)
 		if err != nil {
 			return nil, err
 		}
 		given[is] = append(given[is], f)
 	}
-	ofWildFly := len(given[ofXML]) + len(given[ofScript])
+	ofWildFly := len(given[formatXML]) + len(given[formatScript])
 	if ofWildFly > 0 && ofWildFly < len(names) {
 		return nil, &Error{File: names[1], Err: errors.New("httpd and WildFly files cannot be converted together: convert them separately")}
 	}
@@ -85,9 +88,9 @@ func Convert(files Files, names []string, o Options) (*Result, error) {
 	}
 	b.HideNamed(vars.Values)
 	if ofWildFly > 0 {
-		err = wildfly.Convert(b, given[ofXML], given[ofScript], vars)
+		err = wildfly.Convert(b, given[formatXML], given[formatScript], vars)
 	} else {
-		err = apache(b, t, given, vars, o.Modules)
+		err = convertHTTPD(b, t, given, vars, o.Modules)
 	}
 	if err != nil {
 		return nil, err
@@ -95,17 +98,18 @@ func Convert(files Files, names []string, o Options) (*Result, error) {
 	return b.Result()
 }
 
-// read reads a file that was named, or the one that httpd begins with in a folder.
-func read(t *source.Tree, name string) (f source.File, is format, err error) {
+// readInput reads the named file and detects its format. For a directory, it reads httpd's main
+// file.
+func readInput(t *source.Tree, name string) (f source.File, is format, err error) {
 	text, err := t.Open(name)
-	if _, unread := errors.AsType[*fs.PathError](err); unread && (errors.Is(err, syscall.EISDIR) || len(t.Inside(name)) > 0) {
-		if name, err = t.Main(name); err != nil {
+	if _, unread := errors.AsType[*fs.PathError](err); unread && (errors.Is(err, syscall.EISDIR) || len(t.ListDir(name)) > 0) {
+		if name, err = t.FindMainFile(name); err != nil {
 			return f, is, err
 		}
 		text, err = t.Open(name)
 	}
 	if err == nil {
-		is, err = formatOf(text)
+		is, err = detectFormat(text)
 	}
 	if err != nil {
 		return f, is, &Error{File: name, Err: source.Cause(err)}
@@ -113,34 +117,34 @@ func read(t *source.Tree, name string) (f source.File, is format, err error) {
 	return source.File{Name: name, Text: text}, is, nil
 }
 
-// apache converts files of httpd, with those of mod_jk.
-func apache(b *result.Builder, t *source.Tree, given map[format][]source.File, vars *source.Variables, modules []string) error {
-	server, err := treeOf(b, t, given, vars, modules)
+// convertHTTPD converts httpd and mod_jk files.
+func convertHTTPD(b *result.Builder, t *source.Tree, given map[format][]source.File, vars *source.Variables, modules []string) error {
+	server, err := readDirectiveTree(b, t, given, vars, modules)
 	if err != nil {
 		return err
 	}
 	return httpd.Convert(b, t, server)
 }
 
-// treeOf reads files of httpd and mod_jk into one tree.
-func treeOf(b *result.Builder, t *source.Tree, given map[format][]source.File, vars *source.Variables, modules []string) (*source.Directive, error) {
-	if len(given[ofHTTPD]) == 0 && len(given[ofMounts]) == 0 {
-		return nil, &Error{File: given[ofWorkers][0].Name, Err: errors.New("defines only mod_jk's workers: also pass httpd.conf or uriworkermap.properties, which map paths to the workers")}
+// readDirectiveTree reads httpd and mod_jk files into one tree of directives.
+func readDirectiveTree(b *result.Builder, t *source.Tree, given map[format][]source.File, vars *source.Variables, modules []string) (*source.Directive, error) {
+	if len(given[formatHTTPD]) == 0 && len(given[formatJKMounts]) == 0 {
+		return nil, &Error{File: given[formatJKWorkers][0].Name, Err: errors.New("defines only mod_jk's workers: also pass httpd.conf or uriworkermap.properties, which map paths to the workers")}
 	}
 	server := &source.Directive{Section: true}
-	if main := given[ofHTTPD]; len(main) > 0 {
+	if main := given[formatHTTPD]; len(main) > 0 {
 		var err error
 		if server, vars, err = directives.Read(b, t, main, vars, modules); err != nil {
 			return nil, err
 		}
-		if len(server.Body) == 0 && len(b.Items) == 0 || len(server.Body) > 0 && !httpd.Familiar(server.Body) {
-			return nil, &Error{File: main[0].Name, Err: errors.New("contains no httpd directives. " + source.Readable)}
+		if len(server.Body) == 0 && len(b.Items) == 0 || len(server.Body) > 0 && !httpd.HasDirectives(server.Body) {
+			return nil, &Error{File: main[0].Name, Err: errors.New("contains no httpd directives. " + source.SupportedInputs)}
 		}
 	}
-	if maps := given[ofMounts]; len(server.Body) == 0 && len(maps) > 0 { // of IIS
+	if maps := given[formatJKMounts]; len(server.Body) == 0 && len(maps) > 0 { // mounts without httpd.conf, as used with IIS
 		from := &source.Directive{File: maps[0].Name, Line: 1, Name: "(IIS)"}
 		server.Body = append(server.Body, &source.Directive{File: from.File, Line: from.Line, Name: "Listen", Args: []string{"80"}, From: from})
 		b.Warn("no file specifies a port for client traffic, so port 80 was assumed")
 	}
-	return server, directives.AddJK(b, t, server, given[ofWorkers], given[ofMounts], vars)
+	return server, directives.AddJK(b, t, server, given[formatJKWorkers], given[formatJKMounts], vars)
 }

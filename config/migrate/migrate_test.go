@@ -24,16 +24,16 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// folder is Files of a folder. The machine has nothing else.
-type folder string
+// dirFiles is a Files that treats a directory as the root of the file system.
+type dirFiles string
 
-func (f folder) path(name string) string {
+func (f dirFiles) path(name string) string {
 	return filepath.Join(string(f), name)
 }
 
-func (f folder) ReadFile(name string) ([]byte, error) { return os.ReadFile(f.path(name)) }
+func (f dirFiles) ReadFile(name string) ([]byte, error) { return os.ReadFile(f.path(name)) }
 
-func (f folder) Glob(pattern string) ([]string, error) {
+func (f dirFiles) Glob(pattern string) ([]string, error) {
 	names, err := filepath.Glob(f.path(pattern))
 	for i, n := range names {
 		names[i] = filepath.ToSlash(strings.TrimPrefix(n, string(f)+string(filepath.Separator)))
@@ -41,8 +41,8 @@ func (f folder) Glob(pattern string) ([]string, error) {
 	return names, err
 }
 
-// one converts a case of testdata.
-func one(t *testing.T, name string) *Result {
+// convertTestdata converts the named case in testdata.
+func convertTestdata(t *testing.T, name string) *Result {
 	t.Helper()
 	dir := filepath.Join("testdata", name)
 	mains, err := filepath.Glob(dir + "/httpd.conf")
@@ -50,7 +50,7 @@ func one(t *testing.T, name string) *Result {
 		mains, err = filepath.Glob(dir + "/*.xml")
 	}
 	if err == nil && len(mains) == 0 {
-		mains = []string{"."} // a whole folder of httpd
+		mains = []string{"."} // the case is a whole httpd directory
 	}
 	if err != nil || len(mains) != 1 {
 		t.Fatalf("%s: %v, %v", dir, mains, err)
@@ -60,14 +60,14 @@ func one(t *testing.T, name string) *Result {
 		o.Defines = strings.Fields(string(defines))
 	}
 	o.Secrets = "/etc/quorate"
-	r, err := Convert(folder(dir), []string{filepath.Base(mains[0])}, o)
+	r, err := Convert(dirFiles(dir), []string{filepath.Base(mains[0])}, o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return r
 }
 
-func cases(t *testing.T) []string {
+func testdataCases(t *testing.T) []string {
 	t.Helper()
 	entries, err := os.ReadDir("testdata")
 	if err != nil {
@@ -85,41 +85,40 @@ func cases(t *testing.T) []string {
 	return names
 }
 
-// What a distribution has in each httpd leaves nothing to be done.
-func TestStockFolders(t *testing.T) {
+func TestStockConfigurationsNeedNoManualSteps(t *testing.T) {
 	for _, name := range []string{"debian", "redhat"} {
-		if r := one(t, name); r.Count(Manual) > 0 || !strings.Contains(string(r.Document), "10.1.0.5:6666") {
+		if r := convertTestdata(t, name); r.Count(Manual) > 0 || !strings.Contains(string(r.Document), "10.1.0.5:6666") {
 			t.Errorf("%s:\n%s%s", name, r.Report(false), r.Document)
 		}
 	}
 }
 
-// Every configuration gives the expected document and report, and quorate accepts the document.
-func TestGolden(t *testing.T) {
-	for _, name := range cases(t) {
+// Every case yields the expected configuration and report, and quorate accepts the configuration.
+func TestConversionMatchesGoldenFiles(t *testing.T) {
+	for _, name := range testdataCases(t) {
 		t.Run(name, func(t *testing.T) {
-			r := one(t, name)
+			r := convertTestdata(t, name)
 			golden.File(t, filepath.Join("testdata", name, "quorate.yaml"), string(r.Document))
 			golden.File(t, filepath.Join("testdata", name, "report.txt"), r.Report(true))
-			check(t, r)
+			checkDocumentLoads(t, r)
 		})
 	}
 }
 
-// Each line is in the report, except for comments and ends of sections.
+// Every input line appears in the report, except for comments and closing tags.
 func TestEveryLineIsReported(t *testing.T) {
-	for _, name := range cases(t) {
-		r := one(t, name)
+	for _, name := range testdataCases(t) {
+		r := convertTestdata(t, name)
 		told := map[string]bool{}
 		files := map[string]bool{}
 		for _, i := range r.Items {
-			told[result.Place(i)] = true
+			told[result.Location(i)] = true
 			files[i.File] = true
 		}
 		n := 0
 		for file := range files {
 			if strings.HasSuffix(file, ".xml") {
-				continue // TestEveryElementIsReported
+				continue // XML is covered by TestEveryElementIsReported
 			}
 			text, err := os.ReadFile(filepath.Join("testdata", name, file))
 			if err != nil {
@@ -127,7 +126,7 @@ func TestEveryLineIsReported(t *testing.T) {
 			}
 			for _, l := range source.Lines(text) {
 				n++
-				if at := result.Place(Item{File: file, Line: l.Number}); !told[at] && !strings.HasPrefix(l.Text, "</") {
+				if at := result.Location(Item{File: file, Line: l.Number}); !told[at] && !strings.HasPrefix(l.Text, "</") {
 					t.Errorf("%s: %s: %s is not in the report", name, at, l.Text)
 				}
 			}
@@ -136,10 +135,10 @@ func TestEveryLineIsReported(t *testing.T) {
 	}
 }
 
-// Each element of the two subsystems is in the report, with all its attributes except for its
-// name.
+// Every element of the undertow and modcluster subsystems appears in the report, with all
+// attributes except name.
 func TestEveryElementIsReported(t *testing.T) {
-	for _, name := range cases(t) {
+	for _, name := range testdataCases(t) {
 		mains, err := filepath.Glob(filepath.Join("testdata", name, "*.xml"))
 		if err != nil || len(mains) == 0 {
 			continue
@@ -149,11 +148,11 @@ func TestEveryElementIsReported(t *testing.T) {
 			t.Fatal(err)
 		}
 		told := map[string]bool{}
-		for _, i := range one(t, name).Items {
-			told[result.Place(i)+" "+i.Directive] = true
-			told[result.Place(i)+" "+strings.Fields(i.Directive)[0]] = true
+		for _, i := range convertTestdata(t, name).Items {
+			told[result.Location(i)+" "+i.Directive] = true
+			told[result.Location(i)+" "+strings.Fields(i.Directive)[0]] = true
 		}
-		n, depth := 0, 0 // depth in one of the subsystems
+		n, depth := 0, 0 // depth is the nesting depth within those subsystems
 		for d := xml.NewDecoder(bytes.NewReader(text)); ; {
 			line, _ := d.InputPos()
 			token, err := d.Token()
@@ -165,7 +164,7 @@ func TestEveryElementIsReported(t *testing.T) {
 			}
 			switch e := token.(type) {
 			case xml.StartElement:
-				at := result.Place(Item{File: filepath.Base(mains[0]), Line: line}) + " " + e.Name.Local
+				at := result.Location(Item{File: filepath.Base(mains[0]), Line: line}) + " " + e.Name.Local
 				if depth > 0 {
 					if n++; !told[at] && !slices.Contains([]string{"filters", "server", "host"}, e.Name.Local) {
 						t.Errorf("%s: %s is not in the report", name, at)
@@ -193,27 +192,27 @@ var ofSubsystem = regexp.MustCompile(":(undertow|modcluster):")
 
 var fileKey = regexp.MustCompile(`(?:cert_file|key_file|ca_file|client_ca_file): ([^\s,}]+)`)
 
-// check loads the document as quorate does. The files that it names are made; certificates and
-// keys are all the same pair.
-func check(t *testing.T, r *Result) {
+// checkDocumentLoads loads the new configuration as quorate does, after creating the files that it
+// refers to. All certificate and key files have the same content.
+func checkDocumentLoads(t *testing.T, r *Result) {
 	t.Helper()
 	dir := t.TempDir()
 	text := string(r.Document)
 	for _, m := range fileKey.FindAllStringSubmatch(text, -1) {
-		write(t, filepath.Join(dir, m[1]), pair())
+		writeFile(t, filepath.Join(dir, m[1]), certAndKeyPEM())
 	}
 	for _, s := range r.Secrets {
-		write(t, filepath.Join(dir, "/etc/quorate", s.Name), s.Text)
+		writeFile(t, filepath.Join(dir, "/etc/quorate", s.Name), s.Text)
 	}
 	text = strings.ReplaceAll(text, " /etc/", " "+dir+"/etc/")
 	file := filepath.Join(dir, "quorate.yaml")
-	write(t, file, []byte(text))
+	writeFile(t, file, []byte(text))
 	if _, err := config.Load(config.Source{File: file, Set: []string{"replica.name=lb1"}}); err != nil {
 		t.Errorf("the document is refused: %v\n%s", err, r.Document)
 	}
 }
 
-func write(t *testing.T, name string, text []byte) {
+func writeFile(t *testing.T, name string, text []byte) {
 	t.Helper()
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		t.Fatal(err)
@@ -223,21 +222,21 @@ func write(t *testing.T, name string, text []byte) {
 	}
 }
 
-// pair is a certificate and its key in one file.
-var pair = sync.OnceValue(func() []byte {
+// certAndKeyPEM returns a certificate followed by its key.
+var certAndKeyPEM = sync.OnceValue(func() []byte {
 	c := testcert.New("x")
 	return slices.Concat(c.CertPEM(), c.KeyPEM())
 })
 
-// Every known directive is in a report, and each of its lines has a kind.
+// Every known directive appears in the report of at least one case, and each entry has a kind.
 func TestEveryDirectiveIsReported(t *testing.T) {
 	text, err := os.ReadFile("testdata/directives")
 	if err != nil {
 		t.Fatal(err)
 	}
 	kinds := map[string]map[Kind]bool{}
-	for _, name := range cases(t) {
-		for _, i := range one(t, name).Items {
+	for _, name := range testdataCases(t) {
+		for _, i := range convertTestdata(t, name).Items {
 			if !strings.ContainsRune("=~!-", rune(i.Kind)) || i.Line == 0 || i.File == "" {
 				t.Errorf("%s: %+v", name, i)
 			}
@@ -252,7 +251,7 @@ func TestEveryDirectiveIsReported(t *testing.T) {
 		}
 	}
 	n := 0
-	var table strings.Builder // which kinds a directive has in the reports
+	var table strings.Builder // the kinds that each directive has in the reports
 	for _, name := range strings.Fields(string(text)) {
 		n++
 		if len(kinds[strings.ToLower(name)]) == 0 {
@@ -271,19 +270,19 @@ func TestEveryDirectiveIsReported(t *testing.T) {
 	t.Logf("figure: %d directives of the page, all in a report; %d names in all", n, len(slices.Collect(maps.Keys(kinds))))
 }
 
-// Names that stand for each other again and again do not fill the memory.
-func TestDefineGrows(t *testing.T) {
+// Variables that each double the previous one must not exhaust memory.
+func TestExponentialDefineIsBounded(t *testing.T) {
 	text := "Define a0 " + strings.Repeat("x", 1000) + "\n"
 	for i := range 40 {
 		text += fmt.Sprintf("Define a%d ${a%d}${a%d}\n", i+1, i, i)
 	}
-	r, err := Convert(memory(text+"Timeout ${a40}\n"), []string{"x"}, Options{})
+	r, err := Convert(singleFile(text+"Timeout ${a40}\n"), []string{"x"}, Options{})
 	if err != nil || len(r.Report(true)) > 100*source.MaxLine {
 		t.Errorf("%v", err)
 	}
 }
 
-// No secret is in the document, the report or the items.
+// No secret appears in the configuration, the report or the items.
 func TestSecretsAreHidden(t *testing.T) {
 	for name, secrets := range map[string][]string{
 		"mod_proxy_cluster-2": {"not so secret"},
@@ -291,7 +290,7 @@ func TestSecretsAreHidden(t *testing.T) {
 		"load-balancer":       {"topsecret"},
 		"secrets":             {"defined-one", "second-one", "ajp-part", "user-part", "basic-part", "skipped-one", "host-one", "${UNKNOWN}"},
 	} {
-		r := one(t, name)
+		r := convertTestdata(t, name)
 		for n, secret := range secrets {
 			if strings.Contains(string(r.Document), secret) || strings.Contains(r.Report(true), secret) || strings.Contains(fmt.Sprintf("%+v", r.Items), secret) {
 				t.Errorf("%s: %s is told", name, secret)
@@ -301,15 +300,14 @@ func TestSecretsAreHidden(t *testing.T) {
 			}
 		}
 	}
-	if r := converted(t, "AJPSecret \"half-open\n"); strings.Contains(r.Report(true), "half") {
+	if r := convertText(t, "AJPSecret \"half-open\n"); strings.Contains(r.Report(true), "half") {
 		t.Errorf("the report shows a secret with an unclosed quote:\n%s", r.Report(true))
 	}
 }
 
-// An error says where it is and why.
-func TestErrors(t *testing.T) {
+func TestErrorsReportLocationAndCause(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
-		"empty":         {"# nothing\n", "x.conf: contains no httpd directives. " + source.Readable},
+		"empty":         {"# nothing\n", "x.conf: contains no httpd directives. " + source.SupportedInputs},
 		"open":          {"Listen 1\n<VirtualHost *:80>\n", "x.conf: <VirtualHost> is not closed"},
 		"closed":        {"Listen 1\n</VirtualHost>\n", "x.conf:2: </VirtualHost> has no matching opening tag"},
 		"other":         {"<VirtualHost *:80>\n</Location>\n", "x.conf:2: </Location> has no matching opening tag"},
@@ -322,28 +320,28 @@ func TestErrors(t *testing.T) {
 		"two elements":  {"<server/><server/>", "x.conf: must contain exactly one root element"},
 	} {
 		dir := t.TempDir()
-		write(t, dir+"/x.conf", []byte(c.text))
-		_, err := Convert(folder(dir), []string{"x.conf"}, Options{})
+		writeFile(t, dir+"/x.conf", []byte(c.text))
+		_, err := Convert(dirFiles(dir), []string{"x.conf"}, Options{})
 		if err == nil || err.Error() != c.want {
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		}
 	}
-	if _, err := Convert(folder(t.TempDir()), []string{"gone.conf"}, Options{}); err == nil || err.Error() != "gone.conf: no such file or directory" {
+	if _, err := Convert(dirFiles(t.TempDir()), []string{"gone.conf"}, Options{}); err == nil || err.Error() != "gone.conf: no such file or directory" {
 		t.Errorf("no file: %v", err)
 	}
-	if _, err := Convert(folder(t.TempDir()), []string{"."}, Options{}); err == nil || err.Error() != ".: is a directory that contains neither httpd.conf nor apache2.conf. "+source.Readable {
+	if _, err := Convert(dirFiles(t.TempDir()), []string{"."}, Options{}); err == nil || err.Error() != ".: is a directory that contains neither httpd.conf nor apache2.conf. "+source.SupportedInputs {
 		t.Errorf("an empty folder: %v", err)
 	}
 }
 
-// memory is Files of one text.
-type memory []byte
+// singleFile is a Files that returns the same content for every path.
+type singleFile []byte
 
-func (m memory) ReadFile(string) ([]byte, error)       { return m, nil }
-func (m memory) Glob(pattern string) ([]string, error) { return []string{pattern}, nil }
+func (m singleFile) ReadFile(string) ([]byte, error)       { return m, nil }
+func (m singleFile) Glob(pattern string) ([]string, error) { return []string{pattern}, nil }
 
-// seeds are files of testdata.
-func seeds(f *testing.F, patterns ...string) {
+// addSeedFiles adds the files that match patterns to the seed corpus.
+func addSeedFiles(f *testing.F, patterns ...string) {
 	for _, pattern := range patterns {
 		names, err := filepath.Glob(pattern)
 		if err != nil || len(names) == 0 {
@@ -359,10 +357,10 @@ func seeds(f *testing.F, patterns ...string) {
 	}
 }
 
-// laws checks what is true for any input: each item has a place and a kind, the report has a line
-// for each, and quorate accepts the rules and workers.
-func laws(t *testing.T, text []byte) *Result {
-	r, err := Convert(memory(text), []string{"x"}, Options{Defines: []string{"A"}})
+// checkInvariants converts text and checks what must hold for any input: each item has a location
+// and a kind and appears in the report, and quorate accepts the rules and workers.
+func checkInvariants(t *testing.T, text []byte) *Result {
+	r, err := Convert(singleFile(text), []string{"x"}, Options{Defines: []string{"A"}})
 	if err != nil {
 		return nil
 	}
@@ -371,7 +369,7 @@ func laws(t *testing.T, text []byte) *Result {
 			t.Fatalf("%+v has no kind or no place", i)
 		}
 	}
-	if got, want := strings.Count(unwrapped(r, true), "\n"), len(r.Items)+len(r.Warnings)+len(r.Hints)+1; got != want {
+	if got, want := strings.Count(unwrappedReport(r, true), "\n"), len(r.Items)+len(r.Warnings)+len(r.Hints)+1; got != want {
 		t.Fatalf("the report has %d lines, want %d", got, want)
 	}
 	for line := range strings.SplitSeq(r.Report(true)+r.Report(false), "\n") {
@@ -386,22 +384,22 @@ func laws(t *testing.T, text []byte) *Result {
 	_, err = config.LoadSent("x", r.Document)
 	wrong, _ := errors.AsType[config.Errors](err)
 	for _, e := range wrong.List {
-		if !strings.Contains(e.Key, "error_page_files") { // they are not here
+		if !strings.Contains(e.Key, "error_page_files") { // these files do not exist in the test
 			t.Fatalf("%s in\n%s", e, r.Document)
 		}
 	}
 	return r
 }
 
-// FuzzHTTPD: no line of what is converted is missing from the report.
+// FuzzHTTPD checks that every line of a converted input appears in the report.
 func FuzzHTTPD(f *testing.F) {
-	seeds(f, "testdata/*/httpd.conf", "testdata/*/*/*.conf")
+	addSeedFiles(f, "testdata/*/httpd.conf", "testdata/*/*/*.conf")
 	f.Fuzz(func(t *testing.T, text []byte) {
 		text, err := source.Clean(text)
 		if err != nil || len(text) > 16<<10 || source.IsXML(text) {
 			return
 		}
-		r := laws(t, text)
+		r := checkInvariants(t, text)
 		if r == nil {
 			return
 		}
@@ -418,10 +416,10 @@ func FuzzHTTPD(f *testing.F) {
 }
 
 func FuzzWildFly(f *testing.F) {
-	seeds(f, "testdata/*/*.xml")
+	addSeedFiles(f, "testdata/*/*.xml")
 	f.Fuzz(func(t *testing.T, text []byte) {
 		if len(text) <= 64<<10 && source.IsXML(text) {
-			laws(t, text)
+			checkInvariants(t, text)
 		}
 	})
 }

@@ -9,8 +9,9 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// ports returns which ports from 81 on are listened on. Each test line has one.
-func ports(r *Result) string {
+// listenedPorts returns the ports from 81 to 89 that the new configuration listens on. Tests use
+// them to see which Listen directives took effect.
+func listenedPorts(r *Result) string {
 	var b strings.Builder
 	for p := 81; p < 90; p++ {
 		if strings.Contains(string(r.Document), fmt.Sprintf(":%d\"", p)) {
@@ -20,13 +21,13 @@ func ports(r *Result) string {
 	return strings.TrimSpace(b.String())
 }
 
-func TestConditions(t *testing.T) {
+func TestConditionalSectionsAreEvaluated(t *testing.T) {
 	const whole = "LoadModule unixd_module x\nLoadModule mpm_event_module x\n"
 	for name, c := range map[string]struct {
 		text string
 		o    Options
-		want string // ports
-		ask  string // in the report
+		want string // expected ports
+		ask  string // expected text in the report
 	}{
 		"a module":              {whole + "LoadModule ssl_module x\n<IfModule mod_ssl.c>\nListen 81\n</IfModule>\n<IfModule !mod_ssl.c>\nListen 82\n</IfModule>\n", Options{}, "81", ""},
 		"no such module":        {whole + "<IfModule mod_ssl.c>\nListen 81\n</IfModule>\n<IfModule !ssl_module>\nListen 82\n</IfModule>\n", Options{}, "82", ""},
@@ -45,62 +46,62 @@ func TestConditions(t *testing.T) {
 		"a pattern of versions": {"<IfVersion ~ ^2>\nListen 81\n</IfVersion>\n", Options{}, "81", "was assumed to be true"},
 		"within each other":     {whole + "<IfModule mod_ssl.c>\n<IfModule mod_so.c>\nListen 81\n</IfModule>\nListen 82\n</IfModule>\nListen 83\n", Options{}, "83", ""},
 	} {
-		r := machine{"h": c.text}.convert(t, c.o, "h")
-		if got := ports(r); got != c.want {
+		r := fakeFiles{"h": c.text}.convert(t, c.o, "h")
+		if got := listenedPorts(r); got != c.want {
 			t.Errorf("%s: ports %s, want %s\n%s", name, got, c.want, r.Report(true))
 		}
-		if c.ask == "" && r.Count(Manual) > 0 || !strings.Contains(unwrapped(r, true), c.ask) {
+		if c.ask == "" && r.Count(Manual) > 0 || !strings.Contains(unwrappedReport(r, true), c.ask) {
 			t.Errorf("%s: want %q in\n%s", name, c.ask, r.Report(true))
 		}
 	}
 }
 
-func TestVariables(t *testing.T) {
+func TestVariablesAreSubstituted(t *testing.T) {
 	const text = "Define OWN 81\nListen ${OWN}\nListen ${GIVEN}\nListen ${FILE}\nPidFile ${NOBODY}\nTimeout ${SECONDS}\n"
-	m := machine{"h": text, "env": "#!/bin/sh\nBASE=8\nexport FILE=\"${BASE}3\"\nFILE2=`date`\nif [ \"$A\" != \"$B\" ]; then\n  BASE=9\nfi\nOPTIONS=\"-D TLS -DCGI\"\n"}
+	m := fakeFiles{"h": text, "env": "#!/bin/sh\nBASE=8\nexport FILE=\"${BASE}3\"\nFILE2=`date`\nif [ \"$A\" != \"$B\" ]; then\n  BASE=9\nfi\nOPTIONS=\"-D TLS -DCGI\"\n"}
 	r := m.convert(t, Options{Env: map[string]string{"GIVEN": "82"}, EnvFiles: []string{"env"}}, "h")
-	if got := ports(r); got != "81 82 83" || r.Count(Manual) != 1 || !told(r, "Timeout", "!", "--env SECONDS=VALUE") {
+	if got := listenedPorts(r); got != "81 82 83" || r.Count(Manual) != 1 || !reportMentions(r, "Timeout", "!", "--env SECONDS=VALUE") {
 		t.Errorf("ports %s\n%s", got, r.Report(true))
 	}
 	if strings.Contains(string(r.Document), "${") {
 		t.Errorf("%s", r.Document)
 	}
 	m["h"] = "<IfDefine TLS>\nListen 81\n</IfDefine>\n<IfDefine CGI>\nListen 82\n</IfDefine>\n<IfDefine X>\nListen 83\n</IfDefine>\n"
-	if r := m.convert(t, Options{EnvFiles: []string{"env"}}, "h"); ports(r) != "81 82" || r.Count(Manual) > 0 {
-		t.Errorf("names of a service: %s\n%s", ports(r), r.Report(true))
+	if r := m.convert(t, Options{EnvFiles: []string{"env"}}, "h"); listenedPorts(r) != "81 82" || r.Count(Manual) > 0 {
+		t.Errorf("names of a service: %s\n%s", listenedPorts(r), r.Report(true))
 	}
 }
 
-func TestMacros(t *testing.T) {
-	m := machine{"h": "<Macro Host $name $n>\n  Listen $n\n  <VirtualHost *:$n>\n    ServerName $name.example\n  </VirtualHost>\n</Macro>\nUse host shop 81\nUse Host api 82\nUse Nobody\n"}
+func TestMacrosAreExpanded(t *testing.T) {
+	m := fakeFiles{"h": "<Macro Host $name $n>\n  Listen $n\n  <VirtualHost *:$n>\n    ServerName $name.example\n  </VirtualHost>\n</Macro>\nUse host shop 81\nUse Host api 82\nUse Nobody\n"}
 	r := m.convert(t, Options{}, "h")
-	if ports(r) != "81 82" || !told(r, "ServerName api.example") || !told(r, "Use Nobody", "!") {
-		t.Errorf("ports %s\n%s", ports(r), r.Report(true))
+	if listenedPorts(r) != "81 82" || !reportMentions(r, "ServerName api.example") || !reportMentions(r, "Use Nobody", "!") {
+		t.Errorf("ports %s\n%s", listenedPorts(r), r.Report(true))
 	}
 	for text, want := range map[string]string{
 		"<Macro A>\nListen 1\n":                         "h: <Macro> is not closed",
 		"<Macro A $x>\nListen $x\n</Macro>\nUse A\n":    "h:4: Use A: got 0 arguments, want 1",
 		"<Macro A>\nListen 1\nUse A\n</Macro>\nUse A\n": "h:3: macros form a loop or are nested too deeply",
 	} {
-		if _, err := Convert(machine{"h": text}, []string{"h"}, Options{}); err == nil || err.Error() != want {
+		if _, err := Convert(fakeFiles{"h": text}, []string{"h"}, Options{}); err == nil || err.Error() != want {
 			t.Errorf("%q: %v, want %s", text, err, want)
 		}
 	}
 }
 
-// The path of a closed area that is not known must not get lost, and folders of logs do not matter.
-func TestUnknownPaths(t *testing.T) {
-	m := machine{"h": "Listen 80\n<VirtualHost *:80>\n  ErrorLog ${LOGS}/e\n  <Directory ${ROOT}/x>\n    Require all denied\n  </Directory>\n" +
+// An unresolved variable in the path of a restricted <Location> is a manual step. In a log file or
+// <Directory> path it is irrelevant.
+func TestUnresolvedLocationPathIsReported(t *testing.T) {
+	m := fakeFiles{"h": "Listen 80\n<VirtualHost *:80>\n  ErrorLog ${LOGS}/e\n  <Directory ${ROOT}/x>\n    Require all denied\n  </Directory>\n" +
 		"  <Location /${HIDDEN}>\n    Require all denied\n  </Location>\n</VirtualHost>\n"}
-	if r := m.convert(t, Options{}, "h"); r.Count(Manual) != 1 || !told(r, "Location", "!", "--env HIDDEN=VALUE") {
+	if r := m.convert(t, Options{}, "h"); r.Count(Manual) != 1 || !reportMentions(r, "Location", "!", "--env HIDDEN=VALUE") {
 		t.Errorf("%s", r.Report(true))
 	}
 }
 
-// A large configuration takes as long as its parts together.
-func TestLargeTree(t *testing.T) {
-	tree := func(hosts int) machine {
-		m := machine{"httpd.conf": "Listen 80\nInclude hosts/*.conf\n"}
+func TestConversionScalesLinearly(t *testing.T) {
+	tree := func(hosts int) fakeFiles {
+		m := fakeFiles{"httpd.conf": "Listen 80\nInclude hosts/*.conf\n"}
 		for i := range hosts {
 			m[fmt.Sprintf("hosts/%05d.conf", i)] = fmt.Sprintf("<VirtualHost *:80>\n  ServerName s%d.example\n  ProxyPass /a balancer://b%d/a\n</VirtualHost>\n", i, i%7)
 		}
@@ -115,19 +116,19 @@ func TestLargeTree(t *testing.T) {
 	}
 	took(10)
 	small, large := took(200), took(4000)
-	if large > 100*small+time.Second { // 20 times as many; their square is 400 times
+	if large > 100*small+time.Second { // with 20 times as many hosts, quadratic growth would be a factor of 400
 		t.Errorf("200 hosts take %v, 4000 take %v", small, large)
 	}
 }
 
-// What is longer than the limits is refused before it fills the memory.
-func TestLimits(t *testing.T) {
+// Input that exceeds the limits is rejected before it can exhaust memory.
+func TestOversizedConfigurationIsRejected(t *testing.T) {
 	long := strings.Repeat("x", source.MaxLine-100)
 	for want, text := range map[string]string{
 		"the configuration has too many lines": strings.Repeat("Listen 1\n", source.MaxLines+1),
 		"the configuration is too large":       "Define A " + long + "\n" + strings.Repeat("ServerAdmin ${A}\n", 2000),
 	} {
-		if _, err := Convert(machine{"h": text}, []string{"h"}, Options{}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Convert(fakeFiles{"h": text}, []string{"h"}, Options{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}

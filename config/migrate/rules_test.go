@@ -9,19 +9,19 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// converted converts a configuration of httpd and checks that quorate accepts the result.
-func converted(t *testing.T, text string) *Result {
+// convertText converts an httpd configuration and checks that quorate accepts the result.
+func convertText(t *testing.T, text string) *Result {
 	t.Helper()
-	r, err := Convert(memory(text), []string{"httpd.conf"}, Options{Secrets: "/etc/quorate"})
+	r, err := Convert(singleFile(text), []string{"httpd.conf"}, Options{Secrets: "/etc/quorate"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	check(t, r)
+	checkDocumentLoads(t, r)
 	return r
 }
 
-// list returns the items of a list in the new file, each in one line.
-func listed(t *testing.T, r *Result, path string) string {
+// listItems returns the items of the list at path in the new configuration, one per line.
+func listItems(t *testing.T, r *Result, path string) string {
 	t.Helper()
 	var root yaml.Node
 	if err := yaml.Unmarshal(r.Document, &root); err != nil {
@@ -35,30 +35,30 @@ func listed(t *testing.T, r *Result, path string) string {
 	}
 	var lines []string
 	for _, item := range at.Content {
-		lines = append(lines, inline(item))
+		lines = append(lines, formatInline(item))
 	}
 	return strings.Join(lines, "\n")
 }
 
-func inline(n *yaml.Node) string {
+func formatInline(n *yaml.Node) string {
 	var all []string
 	switch n.Kind {
 	case yaml.MappingNode:
 		for i := 0; i < len(n.Content); i += 2 {
-			all = append(all, n.Content[i].Value+": "+inline(n.Content[i+1]))
+			all = append(all, n.Content[i].Value+": "+formatInline(n.Content[i+1]))
 		}
 		return "{" + strings.Join(all, ", ") + "}"
 	case yaml.SequenceNode:
 		for _, in := range n.Content {
-			all = append(all, inline(in))
+			all = append(all, formatInline(in))
 		}
 		return "[" + strings.Join(all, " ") + "]"
 	}
 	return n.Value
 }
 
-// byHand returns the directives that are left to be done by hand.
-func byHand(r *Result) string {
+// manualSteps returns the names of the directives that are reported as manual steps.
+func manualSteps(r *Result) string {
 	var all []string
 	for _, i := range r.Items {
 		if i.Kind == Manual {
@@ -68,7 +68,8 @@ func byHand(r *Result) string {
 	return strings.Join(all, " ")
 }
 
-// What each directive of a host becomes. The host forwards the rest to balancer one.
+// Each case adds directives to a virtual host that forwards all other requests to the balancer
+// "one".
 func TestDirectivesBecomeRules(t *testing.T) {
 	const rest = "{action: route, balancer: one}"
 	for _, c := range []struct{ name, text, want, manual string }{
@@ -239,19 +240,18 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"a time", "ProxyTimeout 600", "{action: route, balancer: one, response_timeout: 600s}", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := converted(t, "Listen 80\n<VirtualHost *:80>\nServerName a.example\nServerAlias www.a.example\n"+c.text+"\nProxyPass / balancer://one/\n</VirtualHost>\n")
-			if got := listed(t, r, "shared.rules"); got != c.want {
+			r := convertText(t, "Listen 80\n<VirtualHost *:80>\nServerName a.example\nServerAlias www.a.example\n"+c.text+"\nProxyPass / balancer://one/\n</VirtualHost>\n")
+			if got := listItems(t, r, "shared.rules"); got != c.want {
 				t.Errorf("rules:\n%s\nwant\n%s", got, c.want)
 			}
-			if got := byHand(r); got != c.manual {
+			if got := manualSteps(r); got != c.manual {
 				t.Errorf("by hand: %q, want %q\n%s", got, c.manual, r.Report(true))
 			}
 		})
 	}
 }
 
-// Hosts and ports keep what was said for them.
-func TestHostsAndPorts(t *testing.T) {
+func TestRulesAreScopedToHostsAndPorts(t *testing.T) {
 	const a, b = "<VirtualHost *:80>\nServerName a.example\nProxyPass /admin !\nProxyPass / balancer://one/\n</VirtualHost>\n", "<VirtualHost *:80>\nServerName b.example\nProxyPass / balancer://one/\n</VirtualHost>\n"
 	for _, c := range []struct{ name, text, want string }{
 		{"the first host answers for other names", "Listen 80\n" + a + b, `{hosts: [a.example *], path_prefix: /admin, action: reject}
@@ -280,19 +280,20 @@ func TestHostsAndPorts(t *testing.T) {
 		{"what the main server forwards", "Listen 80\nProxyPass /x balancer://two/x\n" + b, "{path_prefix: /x, action: route, balancer: two}\n{action: route, balancer: one}"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := converted(t, c.text)
-			if got := listed(t, r, "shared.rules"); got != c.want {
+			r := convertText(t, c.text)
+			if got := listItems(t, r, "shared.rules"); got != c.want {
 				t.Errorf("rules:\n%s\nwant\n%s", got, c.want)
 			}
-			if got := byHand(r); got != "" {
+			if got := manualSteps(r); got != "" {
 				t.Errorf("by hand: %s\n%s", got, r.Report(true))
 			}
 		})
 	}
 }
 
-// An alias *.DOMAIN takes no names from other hosts: neither on another port, nor by way of a host with the same rules.
-func TestWildcardAliases(t *testing.T) {
+// A *.DOMAIN alias must not capture the names of other hosts, either on another port or through
+// merging with a host that has the same rules.
+func TestWildcardAliasDoesNotCaptureOtherHosts(t *testing.T) {
 	host := func(port, names, balancer string) string {
 		return "<VirtualHost *:" + port + ">\nServerAlias " + names + "\nProxyPass / balancer://" + balancer + "/\n</VirtualHost>\n"
 	}
@@ -304,8 +305,8 @@ func TestWildcardAliases(t *testing.T) {
 		{"of a host with the same rules", "Listen 80\n" + host("80", "a.example", "one") + host("80", "api.shop.example", "two") + host("80", "*.shop.example", "one"),
 			"{hosts: [a.example], action: route, balancer: one}\n{hosts: [api.shop.example], action: route, balancer: two}\n{hosts: [*.shop.example *], action: route, balancer: one}"},
 	} {
-		r := converted(t, c.text)
-		if got := listed(t, r, "shared.rules"); got != c.want {
+		r := convertText(t, c.text)
+		if got := listItems(t, r, "shared.rules"); got != c.want {
 			t.Errorf("%s:\n%s\nwant\n%s", c.name, got, c.want)
 		}
 	}
@@ -329,18 +330,18 @@ func TestWildcardHostDoesNotReplacePathsOfEarlierHosts(t *testing.T) {
 			want: "{hosts: [api.shop.example], path_prefix: /v1, action: route, balancer: api, rewrite_response: true}"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := converted(t, "Listen 80\n"+host("www.example", "ProxyPass / balancer://www/")+host("api.shop.example", c.earlier)+host("*.shop.example", c.wildcard))
-			got := listed(t, r, "shared.rules")
+			r := convertText(t, "Listen 80\n"+host("www.example", "ProxyPass / balancer://www/")+host("api.shop.example", c.earlier)+host("*.shop.example", c.wildcard))
+			got := listItems(t, r, "shared.rules")
 			const outside = "{hosts: [www.example *], action: route, balancer: www, rewrite_response: true}\n"
-			if !strings.HasPrefix(got, outside+c.want+"\n") || byHand(r) != c.manual {
-				t.Errorf("rules:\n%s\nwant them to start with\n%s%s\nmanual steps: %q, want %q", got, outside, c.want, byHand(r), c.manual)
+			if !strings.HasPrefix(got, outside+c.want+"\n") || manualSteps(r) != c.manual {
+				t.Errorf("rules:\n%s\nwant them to start with\n%s%s\nmanual steps: %q, want %q", got, outside, c.want, manualSteps(r), c.manual)
 			}
 		})
 	}
 }
 
-// Who comes to an address gets the hosts that httpd asks there, and no others.
-func TestAddresses(t *testing.T) {
+// Each listen address serves exactly the virtual hosts that httpd would consider for it.
+func TestAddressSelectsVirtualHosts(t *testing.T) {
 	host := func(address, balancer string) string {
 		return "<VirtualHost " + address + ">\nServerName a.example\nProxyPass / balancer://" + balancer + "/\n</VirtualHost>\n"
 	}
@@ -365,71 +366,75 @@ func TestAddresses(t *testing.T) {
 			"{ports: [81], action: route, balancer: two}\n{ports: [80], action: route, balancer: one}", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := converted(t, c.text)
+			r := convertText(t, c.text)
 			for path, want := range map[string]string{"traffic.listeners": c.listeners, "shared.rules": c.rules} {
-				if got := listed(t, r, path); got != want {
+				if got := listItems(t, r, path); got != want {
 					t.Errorf("%s:\n%s\nwant\n%s", path, got, want)
 				}
 			}
-			if got := byHand(r); got != c.manual {
+			if got := manualSteps(r); got != c.manual {
 				t.Errorf("by hand: %q, want %q\n%s", got, c.manual, r.Report(true))
 			}
 		})
 	}
 }
 
-// A port with TLS never speaks plain HTTP, and no Location opens a host that asks for certificates.
-func TestCertificates(t *testing.T) {
+// A TLS port never falls back to plain HTTP, and no <Location> lifts the client certificate
+// requirement of its host.
+func TestTLSRequirementsAreNotWeakened(t *testing.T) {
 	const open = "<VirtualHost *:443>\nServerName a.example\nSSLEngine on\nProxyPass / balancer://one/\n</VirtualHost>\n"
-	if r := converted(t, "Listen 443\n"+open); listed(t, r, "traffic.listeners") != "" || byHand(r) != "SSLEngine" {
+	if r := convertText(t, "Listen 443\n"+open); listItems(t, r, "traffic.listeners") != "" || manualSteps(r) != "SSLEngine" {
 		t.Errorf("without a certificate: %s\n%s", r.Document, r.Report(true))
 	}
-	r := converted(t, "Listen 443\nSSLCertificateFile /etc/all.pem\nSSLCACertificateFile /etc/ca.pem\n"+open+
+	r := convertText(t, "Listen 443\nSSLCertificateFile /etc/all.pem\nSSLCACertificateFile /etc/ca.pem\n"+open+
 		strings.Replace(strings.Replace(open, "a.", "b.", 1), "ProxyPass", "SSLVerifyClient require\n<Location /x>\nSSLVerifyClient none\n</Location>\nProxyPass", 1))
-	if got := listed(t, r, "traffic.listeners"); !strings.Contains(got, "cert_file: /etc/all.pem") {
+	if got := listItems(t, r, "traffic.listeners"); !strings.Contains(got, "cert_file: /etc/all.pem") {
 		t.Errorf("the certificate of all hosts is lost: %s", got)
 	}
 	const want = "{hosts: [a.example *], action: route, balancer: one}\n{hosts: [b.example], action: route, balancer: one, client_certificate: required}"
-	if got := listed(t, r, "shared.rules"); got != want {
+	if got := listItems(t, r, "shared.rules"); got != want {
 		t.Errorf("rules:\n%s\nwant\n%s", got, want)
 	}
 }
 
-// The report says what to do about a site that a file closes, and which section is open now. A value of the main server
-// that hosts do not inherit is left out.
-func TestLeftOut(t *testing.T) {
-	r := converted(t, "Listen 80\nAllowEncodedSlashes NoDecode\n<VirtualHost *:80>\nRewriteEngine On\nRewriteCond /var/www/closed -f\nRewriteRule ^ - [R=503,L]\n"+
+// The report explains how to replace a maintenance file, and identifies the section whose
+// restriction is lost. A main server value that virtual hosts do not inherit is omitted.
+func TestOmittedDirectivesAreExplained(t *testing.T) {
+	r := convertText(t, "Listen 80\nAllowEncodedSlashes NoDecode\n<VirtualHost *:80>\nRewriteEngine On\nRewriteCond /var/www/closed -f\nRewriteRule ^ - [R=503,L]\n"+
 		"<Else>\nRequire all denied\n</Else>\nProxyPass / balancer://one/\n</VirtualHost>\n")
-	report := unwrapped(r, false)
-	if strings.Contains(string(r.Document), "encoded_slash") || !strings.Contains(report, "quorate hold --context / --page FILE") || !strings.Contains(report, result.NowOpen+"this section and its directives are not converted") {
+	report := unwrappedReport(r, false)
+	if strings.Contains(string(r.Document), "encoded_slash") || !strings.Contains(report, "quorate hold --context / --page FILE") || !strings.Contains(report, result.RestrictionLost+"this section and its directives are not converted") {
 		t.Errorf("%s\n%s", r.Document, report)
 	}
 }
 
-// httpd passes on what a proxy in front says of users, also if nothing names that proxy.
-func TestProxyInFront(t *testing.T) {
+// httpd passes on the forwarding headers of a front-end load balancer even if it is not configured
+// as trusted, so the report must advise setting traffic.trusted_proxies.
+func TestFrontEndLoadBalancerIsDetected(t *testing.T) {
 	for text, want := range map[string]bool{"": false, "LogFormat %{X-Forwarded-For}i front\n": true, "RemoteIPHeader X-Forwarded-For\nRemoteIPInternalProxy 10.0.0.0/8\n": false, "RemoteIPProxyProtocol On\n": false} {
-		r := converted(t, "Listen 80\n"+text+"<VirtualHost *:80>\nProxyPass / http://10.0.0.1/\n</VirtualHost>\n")
-		if got := strings.Contains(unwrapped(r, false), "list its networks in traffic.trusted_proxies"); got != want {
+		r := convertText(t, "Listen 80\n"+text+"<VirtualHost *:80>\nProxyPass / http://10.0.0.1/\n</VirtualHost>\n")
+		if got := strings.Contains(unwrappedReport(r, false), "list its networks in traffic.trusted_proxies"); got != want {
 			t.Errorf("%q:\n%s", text, r.Report(false))
 		}
 	}
 }
 
-// With the proxy in front a rule that asks for its header is converted, as the report promises.
+// Once the front-end load balancer is trusted, a RewriteCond on X-Forwarded-Proto is converted, as
+// the report promises.
 func TestRedirectBehindProxy(t *testing.T) {
 	const host = "Listen 80\n<VirtualHost *:80>\nRewriteEngine On\nRewriteCond %{HTTP:X-Forwarded-Proto} !https\nRewriteRule ^ https://%{HTTP_HOST}%{REQUEST_URI} [R=301,L]\nProxyPass / http://10.0.0.1/\n</VirtualHost>\n"
-	if r := converted(t, host); byHand(r) != "RewriteCond RewriteRule" || !strings.Contains(unwrapped(r, false), "with RemoteIPInternalProxy and convert again") {
+	if r := convertText(t, host); manualSteps(r) != "RewriteCond RewriteRule" || !strings.Contains(unwrappedReport(r, false), "with RemoteIPInternalProxy and convert again") {
 		t.Error(r.Report(false))
 	}
-	r := converted(t, "RemoteIPHeader X-Forwarded-For\nRemoteIPInternalProxy 10.0.0.0/8\n"+host)
-	if got := listed(t, r, "shared.rules"); byHand(r) != "" || !strings.Contains(got, "redirect_to_https: true") {
+	r := convertText(t, "RemoteIPHeader X-Forwarded-For\nRemoteIPInternalProxy 10.0.0.0/8\n"+host)
+	if got := listItems(t, r, "shared.rules"); manualSteps(r) != "" || !strings.Contains(got, "redirect_to_https: true") {
 		t.Errorf("%s\n%s", got, r.Report(false))
 	}
 }
 
-// quorate leads back what names the worker or the path that it was asked for. All else of ProxyPassReverse is left to do.
-func TestWhatLeadsBack(t *testing.T) {
+// quorate rewrites the worker's address and the replaced prefix in responses. Any other
+// ProxyPassReverse mapping is a manual step.
+func TestUnsupportedReverseMappingsAreManualSteps(t *testing.T) {
 	for _, c := range []struct{ text, manual string }{
 		{"ProxyPassReverse /new http://10.0.0.1:80/app\nProxyPassReverseCookiePath /app /new\nProxyPassReverseCookiePath /app/x /new/x\nProxyPassReverse / http://a.example/", ""},
 		{"ProxyPreserveHost On\nProxyPassReverse /new http://10.0.0.1/app", ""},
@@ -440,38 +445,39 @@ func TestWhatLeadsBack(t *testing.T) {
 		{"<Location /new>\nProxyPassReverse http://10.0.0.1/app\nProxyPassReverse http://10.0.0.9/app\n</Location>", "ProxyPassReverse"},
 		{"SSLEngine on\nSSLCertificateFile /etc/a.pem\nProxyPassReverse / http://a.example/", "ProxyPassReverse"},
 	} {
-		r := converted(t, "Listen 80\n<VirtualHost *:80>\nServerName a.example\nProxyPass /new http://10.0.0.1/app\nProxyPass /local http://localhost:9000/\n"+c.text+"\n</VirtualHost>\n")
-		if got := byHand(r); got != c.manual {
+		r := convertText(t, "Listen 80\n<VirtualHost *:80>\nServerName a.example\nProxyPass /new http://10.0.0.1/app\nProxyPass /local http://localhost:9000/\n"+c.text+"\n</VirtualHost>\n")
+		if got := manualSteps(r); got != c.manual {
 			t.Errorf("%s\nby hand: %q, want %q\n%s", c.text, got, c.manual, r.Report(true))
 		}
 	}
 }
 
-// WebSockets go where the other requests of a path go. The report says so if httpd sent them elsewhere.
-func TestWebSocketsElsewhere(t *testing.T) {
+// quorate routes WebSocket requests like other requests for the same path. It is a manual step if
+// httpd sent them elsewhere.
+func TestSeparateWebSocketTargetIsReported(t *testing.T) {
 	for to, manual := range map[string]string{"http://10.0.0.1:9002/": "", "http://10.0.0.1:9003/": "RewriteCond RewriteRule", "ajp://10.0.0.1:8009/": "RewriteCond RewriteRule"} {
-		r := converted(t, "Listen 80\n<VirtualHost *:80>\nRewriteEngine On\nRewriteCond %{HTTP:Upgrade} websocket [NC]\nRewriteRule ^/?(.*) ws://10.0.0.1:9002/$1 [P,L]\nProxyPass / "+to+"\n</VirtualHost>\n")
-		if got := byHand(r); got != manual {
+		r := convertText(t, "Listen 80\n<VirtualHost *:80>\nRewriteEngine On\nRewriteCond %{HTTP:Upgrade} websocket [NC]\nRewriteRule ^/?(.*) ws://10.0.0.1:9002/$1 [P,L]\nProxyPass / "+to+"\n</VirtualHost>\n")
+		if got := manualSteps(r); got != manual {
 			t.Errorf("%s: by hand %q\n%s", to, got, r.Report(true))
 		}
 	}
 }
 
-// What a folder leads elsewhere is not about local files.
-func TestFolders(t *testing.T) {
+// A proxy rule in a <Directory> is not dismissed as affecting only local files.
+func TestProxyRuleInDirectoryIsReported(t *testing.T) {
 	const folder = "<Directory /srv/www>\nAllowOverride All\nOptions None\nRewriteEngine On\nRewriteRule ^app/(.*)$ http://10.0.0.2/app/$1 [P,L]\nRewriteRule ^ index.php [L]\n" +
 		"<FilesMatch \\.php$>\nSetHandler proxy:unix:/run/php.sock|fcgi://localhost/\n</FilesMatch>\n</Directory>\n"
 	for path, manual := range map[string]string{"/api": "RewriteRule", "/": ""} {
-		r := converted(t, "Listen 80\n<VirtualHost *:80>\nDocumentRoot /srv/www\n"+folder+"ProxyPass "+path+" http://10.0.0.1"+path+"\n</VirtualHost>\n")
-		report := unwrapped(r, false)
-		if got := byHand(r); got != manual || strings.Contains(report, ".htaccess files in /srv/www.") != (manual != "") {
+		r := convertText(t, "Listen 80\n<VirtualHost *:80>\nDocumentRoot /srv/www\n"+folder+"ProxyPass "+path+" http://10.0.0.1"+path+"\n</VirtualHost>\n")
+		report := unwrappedReport(r, false)
+		if got := manualSteps(r); got != manual || strings.Contains(report, ".htaccess files in /srv/www.") != (manual != "") {
 			t.Errorf("%s: by hand %q\n%s", path, got, report)
 		}
 	}
 }
 
-// Balancers with members and single addresses become workers.
-func TestWorkers(t *testing.T) {
+// Both balancer members and single ProxyPass addresses become static workers.
+func TestBalancerMembersBecomeStaticWorkers(t *testing.T) {
 	for _, c := range []struct{ name, text, workers, rules, manual string }{
 		{"a balancer", "<Proxy balancer://Tomcats>\nBalancerMember ajp://10.0.0.1:8009 route=t1\nBalancerMember ajp://10.0.0.2:8009 route=t2 loadfactor=3 ping=5 retry=10\n" +
 			"BalancerMember ajp://10.0.0.3:8009 route=t3 status=+H timeout=30\nProxySet stickysession=JSESSIONID|jsessionid\n</Proxy>\nProxyPass /shop balancer://tomcats/shop",
@@ -504,54 +510,53 @@ func TestWorkers(t *testing.T) {
 		{"unknown protocol", "<Proxy balancer://a>\nBalancerMember fcgi://10.0.0.1\n</Proxy>\nProxyPass /a balancer://a/a", "", "{path_prefix: /a, action: route, balancer: a}\n{action: reject}", "BalancerMember"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := converted(t, "Listen 80\n"+c.text+"\n")
-			if got := listed(t, r, "shared.workers"); got != c.workers {
+			r := convertText(t, "Listen 80\n"+c.text+"\n")
+			if got := listItems(t, r, "shared.workers"); got != c.workers {
 				t.Errorf("workers:\n%s\nwant\n%s", got, c.workers)
 			}
-			if got := listed(t, r, "shared.rules"); got != c.rules {
+			if got := listItems(t, r, "shared.rules"); got != c.rules {
 				t.Errorf("rules:\n%s\nwant\n%s", got, c.rules)
 			}
-			if got := byHand(r); got != c.manual {
+			if got := manualSteps(r); got != c.manual {
 				t.Errorf("by hand: %q, want %q\n%s", got, c.manual, r.Report(true))
 			}
 		})
 	}
 }
 
-// Hosts inherit TLS from the main server.
-func TestInheritedTLS(t *testing.T) {
+func TestVirtualHostsInheritTLS(t *testing.T) {
 	const cert, on = "SSLCertificateFile /etc/a.pem\nSSLCertificateKeyFile /etc/a.key\n", "SSLEngine on\n"
 	const secure, plain = "{address: :443, protocols: [http/1.1], tls: {cert_file: /etc/a.pem, key_file: /etc/a.key}}", "{address: :443}"
 	for _, c := range []struct{ main, host, want, manual string }{
 		{cert, on, secure, ""}, {"", cert + on, secure, ""}, {cert + on, "", secure, ""}, {cert + on, "SSLEngine off\n", plain, ""},
 	} {
-		r := converted(t, "Listen 443\n"+c.main+"<VirtualHost *:443>\nServerName a.example\n"+c.host+"ProxyPass / http://10.0.0.1/\n</VirtualHost>\n")
-		if got := listed(t, r, "traffic.listeners"); got != c.want || byHand(r) != c.manual {
-			t.Errorf("%q, in the host %q: %s, by hand %q", c.main, c.host, got, byHand(r))
+		r := convertText(t, "Listen 443\n"+c.main+"<VirtualHost *:443>\nServerName a.example\n"+c.host+"ProxyPass / http://10.0.0.1/\n</VirtualHost>\n")
+		if got := listItems(t, r, "traffic.listeners"); got != c.want || manualSteps(r) != c.manual {
+			t.Errorf("%q, in the host %q: %s, by hand %q", c.main, c.host, got, manualSteps(r))
 		}
 	}
 }
 
-// What is one value for all hosts is not hindered by those that only lead to https.
-func TestHostsThatOnlyRedirect(t *testing.T) {
+// A virtual host that only redirects to https does not conflict with the other hosts over a global
+// setting.
+func TestRedirectOnlyHostsDoNotAffectGlobalSettings(t *testing.T) {
 	for _, all := range []string{"Redirect / https://a.example/", "RewriteEngine On\nRewriteRule ^ https://%{HTTP_HOST}%{REQUEST_URI} [R,L]"} {
-		r := converted(t, "Listen 80\nListen 81\n<VirtualHost *:80>\nServerName a.example\n"+all+"\n</VirtualHost>\n"+
+		r := convertText(t, "Listen 80\nListen 81\n<VirtualHost *:80>\nServerName a.example\n"+all+"\n</VirtualHost>\n"+
 			"<VirtualHost *:81>\nServerName a.example\nAllowEncodedSlashes NoDecode\nProxyPreserveHost On\nProxyPass / http://10.0.0.1/\n</VirtualHost>\n")
-		if m := byHand(r); m != "" || !strings.Contains(string(r.Document), "encoded_slash: keep") || strings.Contains(string(r.Document), "preserve_host") {
+		if m := manualSteps(r); m != "" || !strings.Contains(string(r.Document), "encoded_slash: keep") || strings.Contains(string(r.Document), "preserve_host") {
 			t.Errorf("by hand: %s\n%s", m, r.Document)
 		}
 	}
 }
 
-// Thousands of hosts become rules that quorate takes.
-func TestManyHosts(t *testing.T) {
+func TestThousandsOfHostsYieldValidRules(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("Listen 80\nHeader set X-A 1\n")
 	for i := range 3000 {
 		fmt.Fprintf(&b, "<VirtualHost *:80>\nServerName h%d.example\nProxyPass / balancer://b%d/\n</VirtualHost>\n", i, i%1000)
 	}
-	r := converted(t, b.String())
-	if n := strings.Count(listed(t, r, "shared.rules"), "\n") + 1; n != 1001 {
+	r := convertText(t, b.String())
+	if n := strings.Count(listItems(t, r, "shared.rules"), "\n") + 1; n != 1001 {
 		t.Errorf("%d rules", n)
 	}
 }
@@ -573,8 +578,8 @@ func TestRewriteResponseFollowsProxyPassReverse(t *testing.T) {
 		{"", "ProxyPass /a http://w/a\nProxyPassReverse / http://w:80/", "{path_prefix: /a, action: route, balancer: w}"},
 		{"", "ProxyPass /a ajp://w/a", "{path_prefix: /a, action: route, balancer: w}"},
 	} {
-		r := converted(t, "Listen 80\n"+c.main+"<VirtualHost *:80>\n"+c.host+"\n</VirtualHost>\n")
-		if got, _, _ := strings.Cut(listed(t, r, "shared.rules"), "\n"); got != c.want {
+		r := convertText(t, "Listen 80\n"+c.main+"<VirtualHost *:80>\n"+c.host+"\n</VirtualHost>\n")
+		if got, _, _ := strings.Cut(listItems(t, r, "shared.rules"), "\n"); got != c.want {
 			t.Errorf("%s%s\nfirst rule %s, want %s", c.main, c.host, got, c.want)
 		}
 	}

@@ -35,8 +35,8 @@ const standalone = `<server xmlns="urn:jboss:domain:20.0">
 </server>
 `
 
-// addresses are those of a document: of users, and of workers.
-func addresses(t *testing.T, r *Result) (users, workers string) {
+// listenerAddresses returns the traffic and MCMP listen addresses in the new configuration.
+func listenerAddresses(t *testing.T, r *Result) (users, workers string) {
 	t.Helper()
 	var doc struct {
 		Traffic, MCMP struct{ Listeners []struct{ Address string } }
@@ -53,9 +53,9 @@ func addresses(t *testing.T, r *Result) (users, workers string) {
 	return users, workers
 }
 
-// With -b and -D WildFly has other values than its file.
-func TestProperties(t *testing.T) {
-	m := machine{"s.xml": standalone, "options": "jboss.bind.address=10.0.0.3\n"}
+// WildFly's -b and -D options override the default values in its XML file.
+func TestWildFlyPropertiesOverrideDefaults(t *testing.T) {
+	m := fakeFiles{"s.xml": standalone, "options": "jboss.bind.address=10.0.0.3\n"}
 	for name, c := range map[string]struct {
 		o              Options
 		users, workers string
@@ -68,22 +68,22 @@ func TestProperties(t *testing.T) {
 		"a file":           {Options{EnvFiles: []string{"options"}}, "10.0.0.3:8080", "10.0.0.3:9090", ""},
 	} {
 		r := m.convert(t, c.o, "s.xml")
-		if users, workers := addresses(t, r); users != c.users || workers != c.workers {
+		if users, workers := listenerAddresses(t, r); users != c.users || workers != c.workers {
 			t.Errorf("%s: %s and %s, want %s and %s", name, users, workers, c.users, c.workers)
 		}
 		if r.Items == nil || r.Warnings == nil {
 			t.Errorf("%s: a list is null in JSON", name)
 		}
-		if (c.ask == "") != (r.Count(Manual) == 0) || !strings.Contains(unwrapped(r, false), c.ask) {
+		if (c.ask == "") != (r.Count(Manual) == 0) || !strings.Contains(unwrappedReport(r, false), c.ask) {
 			t.Errorf("%s: want %q in\n%s", name, c.ask, r.Report(false))
 		}
 	}
 }
 
-// Undertow sends %2F as it is, whatever allow-encoded-slash says.
-func TestEncodedSlash(t *testing.T) {
+// Undertow forwards %2F unchanged, regardless of allow-encoded-slash.
+func TestWildFlyKeepsEncodedSlashes(t *testing.T) {
 	for _, with := range []string{"", ` allow-encoded-slash="false"`, ` allow-encoded-slash="true"`} {
-		m := machine{"s.xml": strings.Replace(standalone, `socket-binding="http"`, `socket-binding="http"`+with, 1)}
+		m := fakeFiles{"s.xml": strings.Replace(standalone, `socket-binding="http"`, `socket-binding="http"`+with, 1)}
 		if doc := string(m.convert(t, Options{}, "s.xml").Document); !strings.Contains(doc, "encoded_slash: keep") {
 			t.Errorf("%q:\n%s", with, doc)
 		}
@@ -125,8 +125,8 @@ const hostXML = `<host name="one" xmlns="urn:jboss:domain:20.0">
 </host>
 `
 
-func TestDomain(t *testing.T) {
-	m := machine{"domain.xml": domainXML, "host.xml": hostXML, "lone.xml": strings.ReplaceAll(domainXML, `profile="balancer"`, `profile="none"`)}
+func TestWildFlyDomainResolvesAddresses(t *testing.T) {
+	m := fakeFiles{"domain.xml": domainXML, "host.xml": hostXML, "lone.xml": strings.ReplaceAll(domainXML, `profile="balancer"`, `profile="none"`)}
 	for _, c := range []struct{ files, users, workers string }{
 		{"domain.xml", ":9090", ":8100"},
 		{"domain.xml host.xml", "10.0.0.9:9190", "10.0.0.9:8200"},
@@ -134,7 +134,7 @@ func TestDomain(t *testing.T) {
 		{"lone.xml", ":9080", ":8090"},
 	} {
 		r := m.convert(t, Options{}, strings.Fields(c.files)...)
-		if users, workers := addresses(t, r); users != c.users || workers != c.workers {
+		if users, workers := listenerAddresses(t, r); users != c.users || workers != c.workers {
 			t.Errorf("%s: %s and %s, want %s and %s\n%s", c.files, users, workers, c.users, c.workers, r.Report(true))
 		}
 	}
@@ -160,10 +160,10 @@ cd /subsystem=undertow/configuration=filter
 run-batch
 `
 
-func TestScript(t *testing.T) {
-	m := machine{"s.xml": standalone, "balancer.cli": cli}
+func TestWildFlyScriptModifiesConfiguration(t *testing.T) {
+	m := fakeFiles{"s.xml": standalone, "balancer.cli": cli}
 	r := m.convert(t, Options{}, "s.xml", "balancer.cli")
-	if users, workers := addresses(t, r); users != "10.0.0.4:7070" || workers != "10.0.0.4:9090" {
+	if users, workers := listenerAddresses(t, r); users != "10.0.0.4:7070" || workers != "10.0.0.4:9090" {
 		t.Errorf("%s and %s\n%s", users, workers, r.Report(true))
 	}
 	doc := string(r.Document)
@@ -176,15 +176,15 @@ func TestScript(t *testing.T) {
 		t.Errorf("%q\n%s", r.Secrets, all)
 	}
 	for _, l := range source.Lines([]byte(cli)) {
-		if !told(r, result.Place(Item{File: "balancer.cli", Line: l.Number})+" ") {
+		if !reportMentions(r, result.Location(Item{File: "balancer.cli", Line: l.Number})+" ") {
 			t.Errorf("%s is not told", l.Text)
 		}
 	}
 	alone := m.convert(t, Options{}, "balancer.cli")
-	if !strings.Contains(unwrapped(alone, false), "also pass the XML file") || strings.Contains(unwrapped(alone, true), "swordfish") {
+	if !strings.Contains(unwrappedReport(alone, false), "also pass the XML file") || strings.Contains(unwrappedReport(alone, true), "swordfish") {
 		t.Errorf("%s", alone.Report(true))
 	}
-	if _, err := Convert(machine{"x": "/subsystem=undertow:add(key=swordfish\n"}, []string{"x"}, Options{}); err == nil || err.Error() != "x:1: missing closing parenthesis" {
+	if _, err := Convert(fakeFiles{"x": "/subsystem=undertow:add(key=swordfish\n"}, []string{"x"}, Options{}); err == nil || err.Error() != "x:1: missing closing parenthesis" {
 		t.Errorf("%v", err)
 	}
 }
@@ -193,7 +193,7 @@ func FuzzScript(f *testing.F) {
 	f.Add(cli)
 	f.Add("/interface=a:add(any-address=true)\n/subsystem=undertow/..:remove\ncd ..\n:read-resource\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		r, err := Convert(machine{"s.xml": standalone, "x": "/subsystem=undertow:read-resource\n" + text}, []string{"s.xml", "x"}, Options{})
+		r, err := Convert(fakeFiles{"s.xml": standalone, "x": "/subsystem=undertow:read-resource\n" + text}, []string{"s.xml", "x"}, Options{})
 		if err != nil {
 			return
 		}
@@ -204,8 +204,8 @@ func FuzzScript(f *testing.F) {
 	})
 }
 
-// What a host or a path did not give to the balancer stays closed.
-func TestHostsOfWildFly(t *testing.T) {
+// Hosts and paths that the mod-cluster filter did not cover are rejected.
+func TestWildFlyRoutesOnlyFilteredPaths(t *testing.T) {
 	const route = "<filter-ref name=\"lb\"/>"
 	for name, c := range map[string]struct{ hosts, want string }{
 		"one":       {`<host name="default-host" alias="a.example">` + route + `</host>`, ""},
@@ -214,7 +214,7 @@ func TestHostsOfWildFly(t *testing.T) {
 		"the other": {`<host name="default-host"/><host name="b" alias="b.example, c.example">` + route + `</host>`, "b.example c.example b route,reject"},
 		"a pattern": {`<host name="default-host"><filter-ref name="lb" predicate="method(GET)"/></host>`, "reject"},
 	} {
-		m := machine{"s.xml": strings.Replace(standalone, `<host name="default-host"><filter-ref name="lb"/></host>`, c.hosts, 1)}
+		m := fakeFiles{"s.xml": strings.Replace(standalone, `<host name="default-host"><filter-ref name="lb"/></host>`, c.hosts, 1)}
 		var doc struct {
 			Shared struct {
 				Rules []struct {
@@ -237,42 +237,41 @@ func TestHostsOfWildFly(t *testing.T) {
 	}
 }
 
-// Filters of WildFly that keep somebody out stay closed.
-func TestFiltersOfWildFly(t *testing.T) {
+func TestWildFlyAccessFiltersBecomeRules(t *testing.T) {
 	for _, c := range []struct{ name, ref, expression, want, note string }{
 		{"networks", "", "path-prefix('/in') -> ip-access-control(default-allow=false, acl={'10.0.0.0/8 allow'})", "{path_prefix: /in, allow_clients: [10.0.0.0/8]}", ""},
 		{"networks of the filter-ref", "path-prefix('/in')", "ip-access-control[default-allow=false, acl={'10.1.0.0/16 deny', '10.0.0.* allow', '10.1.0.1 allow'}]", "{path_prefix: /in, allow_clients: [10.0.0.0/24]}", ""},
 		{"nobody", "path-prefix('/in')", "path-prefix('/in/x', '/out') -> response-code(403)", "{path_prefix: /in/x, action: reject, status: 403}", ""},
 		{"an unknown list", "path-prefix('/in')", "ip-access-control(acl={'intern allow'})", "{path_prefix: /in, allow_clients: [none]}", "all clients are denied"},
-		{"an unknown part", "equals(%p,80)", "ip-access-control(acl={'10.0.0.1 allow'})", "", result.NowOpen},
+		{"an unknown part", "equals(%p,80)", "ip-access-control(acl={'10.0.0.1 allow'})", "", result.RestrictionLost},
 		{"a redirect", "equals(%p,80)", "redirect('https://a.example%U')", "", "forwarded without it (f)"},
 	} {
 		with := `<filter-ref name="lb"/><filter-ref name="f" predicate="` + c.ref + `"/></host><host name="b"><filter-ref name="lb"/></host>`
 		text := strings.Replace(standalone, `<filter-ref name="lb"/></host>`, with, 1)
 		text = strings.Replace(text, "<filters>", `<filters><expression-filter name="f" expression="`+c.expression+`"/>`, 1)
-		r := machine{"s.xml": text}.convert(t, Options{Env: map[string]string{"jboss.bind.address": "10.0.0.1"}}, "s.xml")
+		r := fakeFiles{"s.xml": text}.convert(t, Options{Env: map[string]string{"jboss.bind.address": "10.0.0.1"}}, "s.xml")
 		want := c.want
-		if want != "" { // the other host has no such filter
+		if want != "" { // the other host does not use the filter
 			want = "{hosts: [b], allow_clients: [all], action: route}\n" + want
 		}
-		if got := listed(t, r, "shared.rules"); got != want {
+		if got := listItems(t, r, "shared.rules"); got != want {
 			t.Errorf("%s:\n%s\nwant\n%s", c.name, got, want)
 		}
-		if report := unwrapped(r, false); !strings.Contains(report, c.note) || (c.note == "") != (r.Count(Manual) == 0) {
+		if report := unwrappedReport(r, false); !strings.Contains(report, c.note) || (c.note == "") != (r.Count(Manual) == 0) {
 			t.Errorf("%s: want %q in\n%s", c.name, c.note, report)
 		}
 	}
 }
 
 func TestWildFlyKeepsUnderscoresInHeaders(t *testing.T) {
-	if doc := string(machine{"s.xml": standalone}.convert(t, Options{}, "s.xml").Document); !strings.Contains(doc, "underscores_in_headers: true") {
+	if doc := string(fakeFiles{"s.xml": standalone}.convert(t, Options{}, "s.xml").Document); !strings.Contains(doc, "underscores_in_headers: true") {
 		t.Error(doc)
 	}
 }
 
 func TestDisabledWildFlyListenerStaysClosed(t *testing.T) {
 	text := strings.Replace(standalone, `socket-binding="http"`, `socket-binding="http" enabled="false"`, 1)
-	if clients, _ := addresses(t, machine{"s.xml": text}.convert(t, Options{}, "s.xml")); clients != "" {
+	if clients, _ := listenerAddresses(t, fakeFiles{"s.xml": text}.convert(t, Options{}, "s.xml")); clients != "" {
 		t.Errorf("quorate listens on %s", clients)
 	}
 }
@@ -281,7 +280,7 @@ func TestDisabledWildFlyListenerStaysClosed(t *testing.T) {
 func TestWildFlyFilterRestrictedMCMP(t *testing.T) {
 	text := strings.NewReplacer(`<filter-ref name="lb"/>`, `<filter-ref name="f"/><filter-ref name="lb"/>`,
 		"<filters>", `<filters><expression-filter name="f" expression="ip-access-control(acl={'10.0.0.0/8 allow'})"/>`).Replace(standalone)
-	if r := (machine{"s.xml": text}).convert(t, Options{}, "s.xml"); !told(r, "mcmp.allowed_cidrs", result.NowOpen) {
+	if r := (fakeFiles{"s.xml": text}).convert(t, Options{}, "s.xml"); !reportMentions(r, "mcmp.allowed_cidrs", result.RestrictionLost) {
 		t.Error(r.Report(true))
 	}
 }

@@ -13,30 +13,31 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// condition says whether a section that is a condition counts.
-func (r *reader) condition(d *source.Directive) (holds, known bool) {
+// evaluateCondition evaluates a conditional section such as <IfModule> and reports whether its
+// contents apply. known is false if d is not a conditional section.
+func (r *reader) evaluateCondition(d *source.Directive) (holds, known bool) {
 	what, not := strings.CutPrefix(d.Arg(0), "!")
 	note := ""
 	switch strings.ToLower(d.Name) {
 	case "ifmodule":
-		holds = r.loaded(what)
+		holds = r.isLoaded(what)
 	case "ifdefine":
 		holds = r.flags[what]
-		if !holds && !not && !r.offered[what] && !r.vars.Told {
+		if !holds && !not && !r.skippedDefines[what] && !r.vars.DefinesKnown {
 			r.b.Note(d, result.Manual, "", fmt.Sprintf("skipped, because httpd applies this section only if it is started with -D %s: pass each -D option that httpd is started with", textfmt.Word(what)))
 			return false, true
 		}
 	case "ifversion":
-		if holds, known = compared(d.Args); !known {
-			return r.taken(d)
+		if holds, known = evaluateIfVersion(d.Args); !known {
+			return r.assumeTrue(d)
 		}
-		not = false // compared has seen it
+		not = false // evaluateIfVersion has already applied the negation
 	case "iffile":
-		if holds = len(r.files.Found(what)) > 0; !holds && !r.files.Complete(what) {
-			return r.taken(d)
+		if holds = len(r.files.Matches(what)) > 0; !holds && !r.files.CanSearch(what) {
+			return r.assumeTrue(d)
 		}
 	case "ifdirective", "ifsection":
-		return r.taken(d)
+		return r.assumeTrue(d)
 	default:
 		return false, false
 	}
@@ -49,23 +50,25 @@ func (r *reader) condition(d *source.Directive) (holds, known bool) {
 	return holds, true
 }
 
-// taken takes a condition as true that only the old machine can judge.
-func (r *reader) taken(d *source.Directive) (holds, known bool) {
+// assumeTrue treats a condition that can be evaluated only on the original server as true, and
+// reports it as a manual step.
+func (r *reader) assumeTrue(d *source.Directive) (holds, known bool) {
 	r.b.Note(d, result.Manual, "", "the condition cannot be evaluated and was assumed to be true")
 	return true, true
 }
 
-// modules are the modules that httpd loads.
-type modules map[string]bool
+// moduleSet holds the canonical names of the modules that httpd loads.
+type moduleSet map[string]bool
 
-func (m modules) load(name string) {
+func (m moduleSet) load(name string) {
 	if name != "" {
-		m[module(name)] = true
+		m[canonicalModuleName(name)] = true
 	}
 }
 
-// whole says whether all LoadModule were read: httpd does not start without these.
-func (m modules) whole() bool {
+// isComplete reports whether the set appears to cover all LoadModule directives, that is, whether
+// it contains a module without which httpd cannot start.
+func (m moduleSet) isComplete() bool {
 	for name := range m {
 		if strings.HasPrefix(name, "mpm_") || slices.Contains([]string{"unixd", "authz_core", "authz_host"}, name) {
 			return true
@@ -74,21 +77,23 @@ func (m modules) whole() bool {
 	return false
 }
 
-// loaded says whether httpd has a module. If it cannot be known, it has: its section may close something.
-func (r *reader) loaded(name string) bool {
-	name = module(name)
-	if slices.Contains(linked, name) {
+// isLoaded reports whether httpd loads a module. If that is unknown, it assumes so, because the
+// <IfModule> section might restrict access.
+func (r *reader) isLoaded(name string) bool {
+	name = canonicalModuleName(name)
+	if slices.Contains(builtInModules, name) {
 		return true
 	}
-	is := r.modules[name] || !r.modules.whole()
-	r.judged[name] = is
+	is := r.modules[name] || !r.modules.isComplete()
+	r.assumed[name] = is
 	return is
 }
 
-// misjudged says whether a module that was missing was loaded later, or the reverse.
-func (r *reader) misjudged() bool {
-	whole := r.modules.whole()
-	for name, was := range r.judged {
+// hasStaleAssumptions reports whether a later LoadModule has invalidated an earlier result of
+// isLoaded.
+func (r *reader) hasStaleAssumptions() bool {
+	whole := r.modules.isComplete()
+	for name, was := range r.assumed {
 		if was != (r.modules[name] || !whole) {
 			return true
 		}
@@ -96,10 +101,10 @@ func (r *reader) misjudged() bool {
 	return false
 }
 
-// doubts names the modules that were taken as loaded.
-func (r *reader) doubts() {
+// warnAssumedModules adds a warning that lists the modules that were only assumed to be loaded.
+func (r *reader) warnAssumedModules() {
 	var names []string
-	for name, is := range r.judged {
+	for name, is := range r.assumed {
 		if is && !r.modules[name] {
 			names = append(names, name)
 		}
@@ -109,25 +114,26 @@ func (r *reader) doubts() {
 	}
 }
 
-// linked are the modules that distributions build into httpd: they have no LoadModule.
-var linked = []string{"core", "so", "http", "http_core", "unixd", "log_config", "logio", "version", "watchdog"}
+// builtInModules are the modules that distributions link statically, so they have no LoadModule.
+var builtInModules = []string{"core", "so", "http", "http_core", "unixd", "log_config", "logio", "version", "watchdog"}
 
-// module gives mod_ssl.c and ssl_module the same name.
-func module(s string) string {
+// canonicalModuleName maps both mod_ssl.c and ssl_module to "ssl".
+func canonicalModuleName(s string) string {
 	s = strings.ToLower(path.Base(strings.ReplaceAll(s, `\`, "/")))
 	s = strings.TrimSuffix(strings.TrimSuffix(s, ".c"), ".so")
 	s = strings.TrimSuffix(strings.TrimPrefix(s, "mod_"), "_module")
-	if slices.Contains([]string{"prefork", "worker", "event"}, s) { // their files before 2.4
+	if slices.Contains([]string{"prefork", "worker", "event"}, s) { // source file names of the MPMs before httpd 2.4
 		s = "mpm_" + s
 	}
 	return s
 }
 
-// reads is the version of httpd whose directives are converted.
-var reads = [3]int{2, 4, 99}
+// httpdVersion is the version that <IfVersion> is evaluated against.
+var httpdVersion = [3]int{2, 4, 99}
 
-// compared compares reads as <IfVersion OPERATOR VERSION> does. A pattern is not known.
-func compared(args []string) (holds, known bool) {
+// evaluateIfVersion evaluates the arguments of <IfVersion>. known is false for regular expressions
+// and invalid arguments.
+func evaluateIfVersion(args []string) (holds, known bool) {
 	operator, want := "=", ""
 	switch len(args) {
 	case 1:
@@ -137,7 +143,7 @@ func compared(args []string) (holds, known bool) {
 	}
 	operator, not := strings.CutPrefix(operator, "!")
 	parts := strings.Split(want, ".")
-	if len(parts) > len(reads) {
+	if len(parts) > len(httpdVersion) {
 		return false, false
 	}
 	order := 0
@@ -146,7 +152,7 @@ func compared(args []string) (holds, known bool) {
 		if err != nil {
 			return false, false
 		}
-		order = cmp.Or(order, cmp.Compare(reads[i], n))
+		order = cmp.Or(order, cmp.Compare(httpdVersion[i], n))
 	}
 	switch operator {
 	case "=", "==", "":

@@ -10,46 +10,47 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// AddJK makes directives of mod_proxy_balancer of those of mod_jk, which say the same:
+// AddJK replaces the mod_jk directives in server with equivalent mod_proxy_balancer directives:
 //
 //	worker.lb.balance_workers=node1         <Proxy balancer://lb>
 //	worker.node1.host=10.0.0.5       ──►      BalancerMember ajp://10.0.0.5 route=node1
 //	JkMount /shop|/* lb                     ProxyPass /shop balancer://lb/shop
 //
-// workers are workers.properties, maps uriworkermap.properties that were given beside httpd.conf.
+// workers and maps are the workers.properties and uriworkermap.properties files that were passed in
+// addition to httpd.conf.
 func AddJK(b *result.Builder, files *source.Tree, server *source.Directive, workers, maps []source.File, vars *source.Variables) error {
 	main := &jkHost{body: server}
 	hosts := []*jkHost{main}
-	main.take(server)
+	main.extractDirectives(server)
 	for _, d := range server.Body {
 		if d.Section && d.Is("VirtualHost") {
 			h := &jkHost{body: d}
-			h.take(d)
+			h.extractDirectives(d)
 			hosts = append(hosts, h)
 		}
 	}
 	if len(workers) == 0 && !slices.ContainsFunc(hosts, func(h *jkHost) bool { return len(h.all) > 0 }) {
 		return nil
 	}
-	w := &jkWorkers{b: b, vars: vars.Clone(), all: map[string]property{}, told: map[*source.Directive]bool{}}
+	w := &jkWorkers{b: b, vars: vars.Clone(), all: map[string]property{}, reported: map[*source.Directive]bool{}}
 	for _, f := range workers {
-		b.Reads(f.Name)
-		w.read(f.Name, source.Lines(f.Text))
+		b.AddFile(f.Name)
+		w.readProperties(f.Name, source.Lines(f.Text))
 	}
-	j := &jk{b: b, files: files, workers: w, used: map[string]bool{}}
+	j := &jkConverter{b: b, files: files, workers: w, used: map[string]bool{}}
 	for _, h := range hosts {
-		if err := j.directives(h, h == main, len(workers) > 0); err != nil {
+		if err := j.applyDirectives(h, h == main, len(workers) > 0); err != nil {
 			return err
 		}
 	}
 	for _, f := range maps {
-		b.Reads(f.Name)
-		j.file(main, f.Name, f.Text)
+		b.AddFile(f.Name)
+		j.readMountFile(main, f.Name, f.Text)
 	}
-	for _, name := range jkList(w.text("list")) {
+	for _, name := range jkList(w.valueOf("list")) {
 		if p, ok := w.get(name, "mount"); ok {
 			for _, pattern := range jkList(strings.ReplaceAll(p.value, "/*", "/\x00")) {
-				main.add(p.d, strings.ReplaceAll(pattern, "\x00", "*"), name)
+				main.addMount(p.d, strings.ReplaceAll(pattern, "\x00", "*"), name)
 			}
 		}
 	}
@@ -59,14 +60,14 @@ func AddJK(b *result.Builder, files *source.Tree, server *source.Directive, work
 		}
 	}
 	for _, h := range hosts {
-		j.passes(h)
+		j.addProxyPasses(h)
 	}
-	j.balancers(server)
-	w.report(j.used)
+	j.addBalancers(server)
+	w.reportRemaining(j.used)
 	return nil
 }
 
-type jk struct {
+type jkConverter struct {
 	b       *result.Builder
 	files   *source.Tree
 	workers *jkWorkers
@@ -77,26 +78,27 @@ type jk struct {
 // jkHost is the main server or a VirtualHost.
 type jkHost struct {
 	body   *source.Directive
-	all    []*source.Directive // its directives of mod_jk
+	all    []*source.Directive // its mod_jk directives
 	mounts []mount
 	copies bool // JkMountCopy
 }
 
-// mount is a JkMount, or JkUnMount.
+// mount is a JkMount or a JkUnMount.
 type mount struct {
 	d          *source.Directive
 	pattern    string
 	worker     string
-	not        bool
-	extensions string // of uriworkermap.properties
+	unmount    bool
+	extensions string // rule extensions from uriworkermap.properties
 }
 
-// take removes the directives of mod_jk from a section. In a Location they have its path.
-func (h *jkHost) take(section *source.Directive) {
+// extractDirectives moves the mod_jk directives from section to h.all. A mount inside a <Location>
+// gets the path of that section.
+func (h *jkHost) extractDirectives(section *source.Directive) {
 	section.Body = slices.DeleteFunc(section.Body, func(d *source.Directive) bool {
 		if d.Section {
 			if !d.Is("VirtualHost") {
-				h.take(d)
+				h.extractDirectives(d)
 			}
 			return false
 		}
@@ -111,32 +113,34 @@ func (h *jkHost) take(section *source.Directive) {
 	})
 }
 
-// add adds a mount. X|Y stands for X and XY. An extension follows the worker's name.
-func (h *jkHost) add(d *source.Directive, pattern, worker string) {
+// addMount adds a mount. The pattern X|Y expands to X and XY. Rule extensions can follow the worker
+// name after a semicolon.
+func (h *jkHost) addMount(d *source.Directive, pattern, worker string) {
 	worker, extensions, _ := strings.Cut(worker, ";")
-	m := mount{d: d, extensions: extensions, worker: strings.TrimSpace(worker), not: d.Is("JkUnMount")}
+	m := mount{d: d, extensions: extensions, worker: strings.TrimSpace(worker), unmount: d.Is("JkUnMount")}
 	if strings.HasPrefix(pattern, "-") {
 		return
 	}
 	pattern, not := strings.CutPrefix(pattern, "!")
-	m.not = m.not || not
+	m.unmount = m.unmount || not
 	first, second, both := strings.Cut(pattern, "|")
 	if m.pattern = first; both {
 		m.pattern = first + second
-		h.mounts = append(h.mounts, mount{d: d, pattern: first, worker: m.worker, not: m.not})
+		h.mounts = append(h.mounts, mount{d: d, pattern: first, worker: m.worker, unmount: m.unmount})
 	}
 	h.mounts = append(h.mounts, m)
 }
 
-// directives carries out the directives of a host. given: workers.properties was named beside httpd.conf.
-func (j *jk) directives(h *jkHost, main, given bool) error {
+// applyDirectives processes the mod_jk directives of a host. given reports whether
+// workers.properties was passed explicitly, which overrides JkWorkersFile.
+func (j *jkConverter) applyDirectives(h *jkHost, main, given bool) error {
 	for _, d := range h.all {
 		switch strings.ToLower(d.Name) {
 		case "jkmount", "jkunmount":
 			if len(d.Args) < 2 {
 				return d.Errorf("%s requires a path and a worker", d.Name)
 			}
-			h.add(d, d.Arg(0), d.Arg(1))
+			h.addMount(d, d.Arg(0), d.Arg(1))
 		case "jkmountcopy":
 			h.copies = strings.EqualFold(d.Arg(0), "On") || main && strings.EqualFold(d.Arg(0), "All")
 			j.b.Note(d, result.Needless, "", "")
@@ -151,36 +155,36 @@ func (j *jk) directives(h *jkHost, main, given bool) error {
 				continue
 			}
 			j.b.Note(d, result.Needless, "", "the file was read")
-			j.b.Reads(d.Arg(0))
+			j.b.AddFile(d.Arg(0))
 			if d.Is("JkMountFile") {
-				j.file(h, d.Arg(0), text)
+				j.readMountFile(h, d.Arg(0), text)
 			} else {
-				j.workers.read(d.Arg(0), source.Lines(text))
+				j.workers.readProperties(d.Arg(0), source.Lines(text))
 			}
 		case "jkworkerproperty":
-			j.workers.read(d.File, []source.Line{{Number: d.Line, Text: strings.Join(d.Args, " ")}})
+			j.workers.readProperties(d.File, []source.Line{{Number: d.Line, Text: strings.Join(d.Args, " ")}})
 		case "jkenvvar":
 			j.b.Note(d, result.Manual, "", "httpd's environment variables are not sent to workers")
 		case "jkautoalias":
 			j.b.Note(d, result.Manual, "", "quorate serves no files, so the workers must serve the static files of their applications")
 		case "jkoptions":
-			j.options(d)
+			j.reportOptions(d)
 		default:
-			j.other(d)
+			j.reportOther(d)
 		}
 	}
 	return nil
 }
 
-// options reports JkOptions. Only options that are known to be harmless are dismissed.
-func (j *jk) options(d *source.Directive) {
+// reportOptions reports JkOptions. Only options that are known to be harmless are dismissed.
+func (j *jkConverter) reportOptions(d *source.Directive) {
 	const harmless = `ForwardURIProxy ForwardURICompat ForwardURICompatUnparsed ForwardURIEscaped ForwardKeySize ForwardDirectories FlushPackets
 		FlushHeader DisableReuse CollapseSlashesAll CollapseSlashesNone CollapseSlashesUnmount`
 	for _, option := range d.Args {
 		switch name := strings.TrimPrefix(option, "+"); {
 		case strings.HasPrefix(name, "-"), source.OneOf(name, harmless):
 		case source.OneOf(name, "RejectUnsafeURI"):
-			j.b.Note(d, result.Manual, "", result.NowOpen+"paths that still contain % after decoding are now forwarded")
+			j.b.Note(d, result.Manual, "", result.RestrictionLost+"paths that still contain % after decoding are now forwarded")
 			return
 		default:
 			j.b.Note(d, result.Manual, "", name+" is not converted: workers receive only the client's own address and certificate")
@@ -190,8 +194,9 @@ func (j *jk) options(d *source.Directive) {
 	j.b.Note(d, result.Needless, "", "paths are forwarded as received")
 }
 
-// other reports the remaining directives of mod_jk. Only those that are known to be harmless are dismissed.
-func (j *jk) other(d *source.Directive) {
+// reportOther reports the remaining mod_jk directives. Only those that are known to be harmless are
+// dismissed.
+func (j *jkConverter) reportOther(d *source.Directive) {
 	const (
 		internal = "JkLogFile JkLogLevel JkLogStampFormat JkRequestLogFormat JkShmFile JkShmSize JkWatchdogInterval JkMountFileReload JkStripSession"
 		defaults = `JkExtractSSL=On JkHTTPSIndicator=HTTPS JkSessionIndicator=SSL_SESSION_ID JkCipherIndicator=SSL_CIPHER JkCertsIndicator=SSL_CLIENT_CERT
@@ -204,8 +209,8 @@ func (j *jk) other(d *source.Directive) {
 	j.b.Note(d, result.Manual, "", "quorate takes the AJP attributes from the client's connection")
 }
 
-// file reads uriworkermap.properties: PATTERN=WORKER.
-func (j *jk) file(h *jkHost, name string, text []byte) {
+// readMountFile reads the PATTERN=WORKER lines of a uriworkermap.properties file.
+func (j *jkConverter) readMountFile(h *jkHost, name string, text []byte) {
 	for _, l := range source.Lines(text) {
 		rule, _, _ := strings.Cut(l.Text, "#")
 		pattern, worker, _ := strings.Cut(rule, "=")
@@ -214,22 +219,23 @@ func (j *jk) file(h *jkHost, name string, text []byte) {
 			j.b.Note(d, result.Needless, "", "this mapping is disabled")
 			continue
 		}
-		h.add(d, d.Name, d.Arg(0))
+		h.addMount(d, d.Name, d.Arg(0))
 	}
 }
 
-// pass is a mount as a ProxyPass.
-type pass struct {
+// proxyPass is a mount expressed in terms of a ProxyPass path.
+type proxyPass struct {
 	mount
 	path    string
 	below   bool
-	both    bool // the path and what is below it
-	partial bool // every path that starts with path, as for /shop*
+	both    bool // matches both path and everything below it
+	partial bool // matches every path that starts with path, as in /shop*
 }
 
-// pass returns the paths of a mount. It returns false if the pattern has a wildcard before its end.
-func (m mount) pass() (p pass, ok bool) {
-	p = pass{mount: m}
+// toProxyPass converts the pattern of a mount. It returns false if the pattern has a wildcard
+// before its end.
+func (m mount) toProxyPass() (p proxyPass, ok bool) {
+	p = proxyPass{mount: m}
 	if m.pattern == "*" {
 		m.pattern = "/*"
 	}
@@ -241,9 +247,9 @@ func (m mount) pass() (p pass, ok bool) {
 }
 
 // rank orders mounts with the same path: exclusions first, and the widest pattern last.
-func (p pass) rank() int {
+func (p proxyPass) rank() int {
 	switch {
-	case p.not && !p.partial:
+	case p.unmount && !p.partial:
 		return 0
 	case !p.partial:
 		return 1
@@ -251,44 +257,45 @@ func (p pass) rank() int {
 	return 2
 }
 
-// passes adds a ProxyPass for each mount to a host. The longest path comes first, as in mod_jk.
-func (j *jk) passes(h *jkHost) {
-	var all, unmounted []pass
+// addProxyPasses adds a ProxyPass to the host for each mount. The longest path comes first, as in
+// mod_jk.
+func (j *jkConverter) addProxyPasses(h *jkHost) {
+	var all, unmounted []proxyPass
 	for _, m := range h.mounts {
-		p, ok := m.pass()
+		p, ok := m.toProxyPass()
 		if m.extensions != "" {
 			j.b.Note(m.d, result.Manual, "shared.rules", "the rule extensions "+m.extensions+" are not converted")
 		}
 		switch {
-		case !ok && m.not:
-			j.b.Note(m.d, result.Manual, "shared.rules", result.NowOpen+"workers now receive these requests, because rules match only path prefixes")
+		case !ok && m.unmount:
+			j.b.Note(m.d, result.Manual, "shared.rules", result.RestrictionLost+"workers now receive these requests, because rules match only path prefixes")
 		case !ok:
 			j.b.Note(m.d, result.Manual, "shared.rules", "not forwarded, because rules match only path prefixes: mount each application by its path, as in JkMount /shop/* "+m.worker)
-		case j.workers.kind(m.worker) == "status": // no worker gets its path
+		case j.workers.typeOf(m.worker) == "status": // the path of the status page is not forwarded
 			j.b.Note(m.d, result.Needless, "", "use quorate workers instead of the mod_jk status page")
-			j.b.Warn(result.OwnPages)
-			p.not = true
+			j.b.Warn(result.StatusPagesRemoved)
+			p.unmount = true
 			all = append(all, p)
-		case m.not:
+		case m.unmount:
 			unmounted = append(unmounted, p)
 			all = append(all, p)
 		default:
 			all = append(all, p)
 		}
 	}
-	all = slices.DeleteFunc(all, func(p pass) bool { // what is unmounted is not forwarded, however long its path is
-		dead := !p.not && slices.ContainsFunc(unmounted, func(u pass) bool { return slices.Contains([]string{p.worker, "*"}, u.worker) && u.covers(p) })
+	all = slices.DeleteFunc(all, func(p proxyPass) bool { // a JkUnMount takes precedence even over a longer JkMount
+		dead := !p.unmount && slices.ContainsFunc(unmounted, func(u proxyPass) bool { return slices.Contains([]string{p.worker, "*"}, u.worker) && u.covers(p) })
 		if dead {
 			j.b.Note(p.d, result.Needless, "", "a JkUnMount excludes this path")
 		}
 		return dead
 	})
-	slices.SortStableFunc(all, func(a, b pass) int {
+	slices.SortStableFunc(all, func(a, b proxyPass) int {
 		return cmp.Or(len(b.path)-len(a.path), strings.Compare(a.path, b.path), a.rank()-b.rank())
 	})
-	var some []pass // /shop|/* is one
+	var some []proxyPass // the two mounts of /shop|/* become one ProxyPass
 	for _, p := range all {
-		if n := len(some) - 1; n >= 0 && some[n].path == p.path && some[n].worker == p.worker && some[n].not == p.not && some[n].partial == p.partial {
+		if n := len(some) - 1; n >= 0 && some[n].path == p.path && some[n].worker == p.worker && some[n].unmount == p.unmount && some[n].partial == p.partial {
 			some[n].both = some[n].both || some[n].below != p.below
 			if p.d != some[n].d {
 				j.b.Note(p.d, result.Converted, "shared.rules", "")
@@ -298,28 +305,28 @@ func (j *jk) passes(h *jkHost) {
 		some = append(some, p)
 	}
 	for _, p := range some {
-		h.body.Body = append(h.body.Body, p.directive())
-		if !p.not && !j.used[p.worker] {
+		h.body.Body = append(h.body.Body, p.toDirective())
+		if !p.unmount && !j.used[p.worker] {
 			j.used[p.worker] = true
 			j.order = append(j.order, p.mount)
 		}
 	}
 }
 
-func (p pass) covers(q pass) bool {
+func (p proxyPass) covers(q proxyPass) bool {
 	if p.partial {
 		return strings.HasPrefix(q.path, p.path)
 	}
 	return p.below && strings.HasPrefix(q.path+"/", p.path+"/") && (q.path != p.path || q.below) || p.path == q.path && p.below == q.below && !q.partial
 }
 
-func (p pass) directive() *source.Directive {
+func (p proxyPass) toDirective() *source.Directive {
 	d := &source.Directive{File: p.d.File, Line: p.d.Line, Name: "ProxyPass", Unknown: p.d.Unknown, From: p.d, Mount: true}
 	to := "!"
 	switch {
 	case !p.below && !p.both:
 		d.Name = "ProxyPassMatch"
-		if !p.not {
+		if !p.unmount {
 			to = "balancer://" + p.worker
 		}
 		if d.Args = []string{"^" + regexp.QuoteMeta(p.path), to}; !p.partial {
@@ -329,49 +336,50 @@ func (p pass) directive() *source.Directive {
 	case !p.both:
 		p.path += "/"
 	}
-	if p.path = cmp.Or(p.path, "/"); !p.not {
+	if p.path = cmp.Or(p.path, "/"); !p.unmount {
 		to = "balancer://" + p.worker + p.path
 	}
 	d.Args = []string{p.path, to}
 	return d
 }
 
-// members are the workers to which a mount leads.
-func (j *jk) members(worker string) []string {
-	if j.workers.kind(worker) == "lb" {
-		return jkList(j.workers.text(worker, "balance_workers", "balanced_workers"))
+// membersOf returns the members of a load balancer worker, or the worker itself if it has another
+// type.
+func (j *jkConverter) membersOf(worker string) []string {
+	if j.workers.typeOf(worker) == "lb" {
+		return jkList(j.workers.valueOf(worker, "balance_workers", "balanced_workers"))
 	}
 	return []string{worker}
 }
 
-// balancers adds the workers that are mounted.
-func (j *jk) balancers(server *source.Directive) {
-	if secret := j.workers.secret(); secret != nil {
+// addBalancers adds a <Proxy balancer://NAME> section for each mounted worker.
+func (j *jkConverter) addBalancers(server *source.Directive) {
+	if secret := j.workers.secretDirective(); secret != nil {
 		server.Body = append(server.Body, secret)
 	}
 	for _, mounted := range j.order {
 		name := mounted.worker
-		at := j.workers.first(name)
+		at := j.workers.definitionOf(name)
 		if at == nil {
 			j.b.Note(mounted.d, result.Manual, "shared.workers", "no file defines the worker "+name+": also pass workers.properties")
 			continue
 		}
 		section := &source.Directive{File: at.File, Line: at.Line, Name: "Proxy", Args: []string{"balancer://" + strings.ToLower(name)}, Section: true, From: at}
-		if len(j.members(name)) == 0 {
+		if len(j.membersOf(name)) == 0 {
 			j.b.Note(at, result.Manual, "shared.workers", "the load balancer "+name+" has no balance_workers")
 		}
-		for _, m := range j.members(name) {
-			if !slices.Contains([]string{"ajp13", "ajp14"}, j.workers.kind(m)) {
-				j.b.Note(cmp.Or(j.workers.first(m, "type"), at), result.Manual, "shared.workers", "the worker "+m+" was omitted: its type must be ajp13 or ajp14, not "+j.workers.kind(m))
+		for _, m := range j.membersOf(name) {
+			if !slices.Contains([]string{"ajp13", "ajp14"}, j.workers.typeOf(m)) {
+				j.b.Note(cmp.Or(j.workers.definitionOf(m, "type"), at), result.Manual, "shared.workers", "the worker "+m+" was omitted: its type must be ajp13 or ajp14, not "+j.workers.typeOf(m))
 				continue
 			}
 			j.used[m] = true
-			member := j.workers.member(m)
-			member.From = cmp.Or(j.workers.first(m, "host"), at)
+			member := j.workers.memberDirective(m)
+			member.From = cmp.Or(j.workers.definitionOf(m, "host"), at)
 			member.File, member.Line = member.From.File, member.From.Line
 			section.Body = append(section.Body, member)
 		}
-		if sticky := j.workers.sticky(name); sticky != nil {
+		if sticky := j.workers.stickyParams(name); sticky != nil {
 			section.Body = append(section.Body, &source.Directive{File: at.File, Line: at.Line, Name: "ProxySet", Args: sticky, From: at})
 		}
 		server.Body = append(server.Body, section)

@@ -19,20 +19,20 @@ type property struct {
 	value string
 }
 
-// jkWorkers are the workers of mod_jk: of workers.properties and of JkWorkerProperty.
+// jkWorkers holds the mod_jk worker definitions from workers.properties and JkWorkerProperty.
 type jkWorkers struct {
-	b     *result.Builder
-	vars  *source.Variables
-	all   map[string]property // by name, as worker.node1.host
-	lines []*source.Directive // all, for the report
-	told  map[*source.Directive]bool
+	b        *result.Builder
+	vars     *source.Variables
+	all      map[string]property // keyed by full name, such as worker.node1.host
+	lines    []*source.Directive // every line, for the report
+	reported map[*source.Directive]bool
 }
 
-// several are properties that may be given more than once.
-var several = []string{"list", "balance_workers", "balanced_workers", "mount"}
+// repeatableProperties are the properties whose values accumulate when they appear more than once.
+var repeatableProperties = []string{"list", "balance_workers", "balanced_workers", "mount"}
 
-// read adds lines NAME=VALUE.
-func (w *jkWorkers) read(file string, all []source.Line) {
+// readProperties adds lines of the form NAME=VALUE.
+func (w *jkWorkers) readProperties(file string, all []source.Line) {
 	for _, l := range all {
 		text, _, _ := strings.Cut(l.Text, "#")
 		name, value, ok := strings.Cut(text, "=")
@@ -40,12 +40,12 @@ func (w *jkWorkers) read(file string, all []source.Line) {
 		if name == "" || !ok {
 			continue
 		}
-		value, unknown := w.insert(value)
+		value, unknown := w.expandVariables(value)
 		d := &source.Directive{File: file, Line: l.Number, Name: name, Args: []string{value}, Unknown: unknown}
 		w.lines = append(w.lines, d)
-		if old, again := w.all[name]; again && slices.Contains(several, name[strings.LastIndexByte(name, '.')+1:]) {
+		if old, again := w.all[name]; again && slices.Contains(repeatableProperties, name[strings.LastIndexByte(name, '.')+1:]) {
 			value = old.value + "," + value
-			w.told[d] = true // with the first one
+			w.reported[d] = true // reported on the next line, not by reportRemaining
 			w.b.Note(d, result.Needless, "", "merged with the other lines for this property")
 		}
 		w.all[name] = property{d, value}
@@ -55,15 +55,17 @@ func (w *jkWorkers) read(file string, all []source.Line) {
 	}
 }
 
-// insert replaces $(NAME), and ${NAME} as some write it.
-func (w *jkWorkers) insert(value string) (string, []string) {
+// expandVariables substitutes $(NAME) and the common variant ${NAME}. It also returns the names
+// that have no value.
+func (w *jkWorkers) expandVariables(value string) (string, []string) {
 	if before, rest, ok := strings.Cut(value, "$("); ok {
 		value = before + "${" + strings.NewReplacer("$(", "${", ")", "}").Replace(rest)
 	}
-	return w.vars.Insert(value)
+	return w.vars.Substitute(value)
 }
 
-// get returns a property of a worker, or that of the one to which it refers.
+// get returns the first of the named properties that the worker has, following its reference
+// property if it has none of them.
 func (w *jkWorkers) get(worker string, names ...string) (property, bool) {
 	at := "worker." + worker
 	for range source.MaxDepth {
@@ -81,7 +83,7 @@ func (w *jkWorkers) get(worker string, names ...string) (property, bool) {
 	return property{}, false
 }
 
-func (w *jkWorkers) text(worker string, names ...string) string {
+func (w *jkWorkers) valueOf(worker string, names ...string) string {
 	p, _ := w.get(worker, names...)
 	return p.value
 }
@@ -91,81 +93,82 @@ func jkList(s string) []string {
 	return strings.FieldsFunc(s, func(r rune) bool { return strings.ContainsRune(" \t,*", r) })
 }
 
-// kind is the type of a worker: ajp13, lb, status …
-func (w *jkWorkers) kind(worker string) string {
-	return cmp.Or(strings.ToLower(w.text(worker, "type")), "ajp13")
+// typeOf returns the type of a worker, such as ajp13, lb or status.
+func (w *jkWorkers) typeOf(worker string) string {
+	return cmp.Or(strings.ToLower(w.valueOf(worker, "type")), "ajp13")
 }
 
-// first is the line that stands for a worker in the report.
-func (w *jkWorkers) first(worker string, names ...string) *source.Directive {
+// definitionOf returns the line that represents a worker in the report, preferring the named
+// properties, and marks it as reported. It returns nil if the worker is not defined.
+func (w *jkWorkers) definitionOf(worker string, names ...string) *source.Directive {
 	for _, name := range append(names, "balance_workers", "balanced_workers", "host", "port", "type") {
 		if p, ok := w.get(worker, name); ok {
-			w.told[p.d] = true
+			w.reported[p.d] = true
 			return p.d
 		}
 	}
 	for _, d := range w.lines {
 		if strings.HasPrefix(d.Name, "worker."+worker+".") {
-			w.told[d] = true
+			w.reported[d] = true
 			return d
 		}
 	}
 	return nil
 }
 
-// member returns the BalancerMember that a worker is.
-func (w *jkWorkers) member(worker string) *source.Directive {
-	host, port := cmp.Or(w.text(worker, "host"), "localhost"), w.text(worker, "port")
+// memberDirective returns the BalancerMember directive that is equivalent to a worker.
+func (w *jkWorkers) memberDirective(worker string) *source.Directive {
+	host, port := cmp.Or(w.valueOf(worker, "host"), "localhost"), w.valueOf(worker, "port")
 	if h, p, err := net.SplitHostPort(host); err == nil {
 		host, port = h, cmp.Or(port, p)
 	}
-	address := net.JoinHostPort(strings.Trim(host, "[]"), cmp.Or(port, map[string]string{"ajp14": "8011"}[w.kind(worker)]))
-	args := []string{"ajp://" + strings.TrimSuffix(address, ":"), "route=" + cmp.Or(w.text(worker, "route", "jvm_route"), worker)}
+	address := net.JoinHostPort(strings.Trim(host, "[]"), cmp.Or(port, map[string]string{"ajp14": "8011"}[w.typeOf(worker)]))
+	args := []string{"ajp://" + strings.TrimSuffix(address, ":"), "route=" + cmp.Or(w.valueOf(worker, "route", "jvm_route"), worker)}
 	add := func(name, value string) {
 		if value != "" {
 			args = append(args, name+"="+value)
 		}
 	}
-	add("loadfactor", w.text(worker, "lbfactor"))
-	add("domain", w.text(worker, "domain"))
-	add("redirect", w.text(worker, "redirect"))
-	add("lbset", strings.TrimPrefix(w.text(worker, "distance"), "0"))
-	add("timeout", w.timeout(worker))
-	switch a := strings.ToLower(w.text(worker, "activation") + " "); {
-	case a[0] == 's', truth(w.text(worker, "stopped")):
+	add("loadfactor", w.valueOf(worker, "lbfactor"))
+	add("domain", w.valueOf(worker, "domain"))
+	add("redirect", w.valueOf(worker, "redirect"))
+	add("lbset", strings.TrimPrefix(w.valueOf(worker, "distance"), "0"))
+	add("timeout", w.responseTimeout(worker))
+	switch a := strings.ToLower(w.valueOf(worker, "activation") + " "); {
+	case a[0] == 's', parseJKBool(w.valueOf(worker, "stopped")):
 		add("status", "+S")
-	case a[0] == 'd', truth(w.text(worker, "disabled")):
-		add("status", "+H") // it keeps its sessions, and stands in for a worker that names it in redirect
+	case a[0] == 'd', parseJKBool(w.valueOf(worker, "disabled")):
+		add("status", "+H") // a disabled worker keeps its sessions and is the failover target of workers that redirect to it
 	}
 	return &source.Directive{Name: "BalancerMember", Args: args}
 }
 
-// sticky returns the arguments of a ProxySet that keeps the sessions of a balancer. They are those of Tomcat if
-// nothing else is said.
-func (w *jkWorkers) sticky(balancer string) []string {
-	if s := w.text(balancer, "sticky_session"); s != "" && !truth(s) {
+// stickyParams returns the ProxySet arguments for the sticky sessions of a balancer, or nil if they
+// are disabled. The cookie and path parameter default to Tomcat's.
+func (w *jkWorkers) stickyParams(balancer string) []string {
+	if s := w.valueOf(balancer, "sticky_session"); s != "" && !parseJKBool(s) {
 		return nil
 	}
-	cookie, path := cmp.Or(w.text(balancer, "session_cookie"), "JSESSIONID"), cmp.Or(w.text(balancer, "session_path"), ";jsessionid")
+	cookie, path := cmp.Or(w.valueOf(balancer, "session_cookie"), "JSESSIONID"), cmp.Or(w.valueOf(balancer, "session_path"), ";jsessionid")
 	args := []string{"stickysession=" + cookie + "|" + strings.TrimPrefix(path, ";")}
-	if truth(w.text(balancer, "sticky_session_force")) {
+	if parseJKBool(w.valueOf(balancer, "sticky_session_force")) {
 		args = append(args, "nofailover=On")
 	}
 	return args
 }
 
-// truth reads a boolean of mod_jk.
-func truth(s string) bool {
+func parseJKBool(s string) bool {
 	return s != "" && strings.ContainsRune("1tTyY", rune(s[0])) || strings.EqualFold(s, "on")
 }
 
-// forever is written where mod_jk waits without end, which quorate does not.
-const forever = time.Hour
+// unlimitedTimeout replaces mod_jk's default of waiting indefinitely, which quorate does not
+// support.
+const unlimitedTimeout = time.Hour
 
-// timeout is how long a worker may be silent, in seconds or with a unit.
-func (w *jkWorkers) timeout(worker string) string {
-	reply, _ := strconv.Atoi(w.text(worker, "reply_timeout"))
-	socket, _ := strconv.Atoi(w.text(worker, "socket_timeout"))
+// responseTimeout returns the timeout parameter for a worker, in seconds or with the suffix ms.
+func (w *jkWorkers) responseTimeout(worker string) string {
+	reply, _ := strconv.Atoi(w.valueOf(worker, "reply_timeout"))
+	socket, _ := strconv.Atoi(w.valueOf(worker, "socket_timeout"))
 	switch {
 	case reply > 0 && reply%1000 == 0:
 		return strconv.Itoa(reply / 1000)
@@ -174,18 +177,19 @@ func (w *jkWorkers) timeout(worker string) string {
 	case socket > 0:
 		return strconv.Itoa(socket)
 	}
-	return strconv.Itoa(int(forever / time.Second))
+	return strconv.Itoa(int(unlimitedTimeout / time.Second))
 }
 
-// secret is the one that workers want. quorate has one for all.
-func (w *jkWorkers) secret() *source.Directive {
+// secretDirective returns an AJPSecret directive for the workers' secret, or nil if they have none.
+// quorate uses one secret for all workers, so any different secret is a manual step.
+func (w *jkWorkers) secretDirective() *source.Directive {
 	var found *source.Directive
 	for _, name := range slices.Sorted(maps.Keys(w.all)) {
 		p := w.all[name]
 		if !strings.HasSuffix(name, ".secret") || p.value == "" {
 			continue
 		}
-		w.told[p.d] = true
+		w.reported[p.d] = true
 		w.b.Hide(p.value)
 		switch {
 		case found == nil:
@@ -199,16 +203,17 @@ func (w *jkWorkers) secret() *source.Directive {
 	return found
 }
 
-// tuning lists the properties that only tune mod_jk's connections, health checks and scheduling.
-const tuning = `socket_connect_timeout socket_keepalive socket_buffer ping_mode ping_timeout connection_ping_interval connection_pool_size
+// tuningProperties lists the properties that only tune mod_jk's connections, health checks and
+// scheduling.
+const tuningProperties = `socket_connect_timeout socket_keepalive socket_buffer ping_mode ping_timeout connection_ping_interval connection_pool_size
 	connection_pool_minsize connection_pool_timeout connection_acquire_timeout connect_timeout prepost_timeout retries retry_interval lb_retries
 	recovery_options recover_time error_escalation_time max_reply_timeouts method lock prefer_ipv6 cachesize cache_timeout recycle_timeout
 	local_worker local_worker_only session_cookie_path secret`
 
-// report says what became of the properties that nobody has told yet.
-func (w *jkWorkers) report(used map[string]bool) {
+// reportRemaining adds a report entry for each property that does not have one yet.
+func (w *jkWorkers) reportRemaining(used map[string]bool) {
 	for _, d := range w.lines {
-		if w.told[d] {
+		if w.reported[d] {
 			continue
 		}
 		owner, name, _ := strings.Cut(strings.TrimPrefix(d.Name, "worker."), ".")
@@ -217,20 +222,20 @@ func (w *jkWorkers) report(used map[string]bool) {
 			w.b.Note(d, result.Needless, "", "the value was substituted where it is used")
 		case name == "": // worker.list, worker.maintain
 			w.b.Note(d, result.Needless, "", "")
-		case !used[owner] && !w.template(owner, used):
+		case !used[owner] && !w.isTemplateInUse(owner, used):
 			w.b.Note(d, result.Needless, "", "no JkMount refers to this worker")
 		case slices.Contains([]string{"host", "port", "lbfactor", "route", "jvm_route", "domain", "redirect", "distance", "activation", "disabled", "stopped", "reply_timeout",
 			"socket_timeout", "balance_workers", "balanced_workers", "type", "reference", "mount", "session_cookie", "session_path", "sticky_session", "sticky_session_force"}, name):
 			w.b.Note(d, result.Converted, "shared.workers", "")
 		case name == "fail_on_status":
 			w.b.Note(d, result.Manual, "", "a response status never marks a worker as failed: configure health checks in upstream.health")
-		case name == "set_session_cookie" && truth(d.Arg(0)):
+		case name == "set_session_cookie" && parseJKBool(d.Arg(0)):
 			w.b.Note(d, result.Manual, "shared.workers[].session_cookie", "set this to the name of a cookie that quorate manages")
 		case name == "max_packet_size":
 			w.b.Note(d, result.Manual, "upstream.ajp.max_packet_bytes", "set this manually; one value applies to all workers")
 		case name == "busy_limit":
 			w.b.Note(d, result.Manual, "upstream.pool.max_connections", "set this manually; one value applies to all workers")
-		case name == "set_session_cookie" || source.OneOf(name, tuning):
+		case name == "set_session_cookie" || source.OneOf(name, tuningProperties):
 			w.b.Note(d, result.Needless, "", "connection pooling and health checks are configured in upstream.pool and upstream.health")
 		default:
 			w.b.Note(d, result.Manual, "", "quorate migrate does not recognize this property")
@@ -238,10 +243,11 @@ func (w *jkWorkers) report(used map[string]bool) {
 	}
 }
 
-// template says whether a worker that is used refers to this one.
-func (w *jkWorkers) template(name string, used map[string]bool) bool {
+// isTemplateInUse reports whether a worker in used inherits from the named worker through its
+// reference property.
+func (w *jkWorkers) isTemplateInUse(name string, used map[string]bool) bool {
 	for other := range used {
-		if w.text(other, "reference") == "worker."+name {
+		if w.valueOf(other, "reference") == "worker."+name {
 			return true
 		}
 	}

@@ -1,5 +1,5 @@
-// Package directives reads the files of Apache httpd into one tree of directives. What mod_jk's files say becomes
-// directives of mod_proxy_balancer in it.
+// Package directives reads Apache httpd configuration files into one tree of directives. It
+// translates mod_jk configuration to equivalent mod_proxy_balancer directives.
 package directives
 
 import (
@@ -15,44 +15,45 @@ import (
 
 // reader reads httpd's files into one tree.
 type reader struct {
-	b       *result.Builder
-	files   *source.Tree
-	vars    *source.Variables
-	flags   map[string]bool // names that IfDefine knows
-	offered map[string]bool // names of Define in sections that do not count
-	modules modules
-	judged  map[string]bool // whether a module was taken as loaded
-	macros  map[string]*macro
-	reading map[string]bool // files that are open
-	read    int             // number of lines
-	size    int             // of their texts, with the values of variables
+	b              *result.Builder
+	files          *source.Tree
+	vars           *source.Variables
+	flags          map[string]bool // names that are defined for <IfDefine>
+	skippedDefines map[string]bool // names of Define directives in skipped sections
+	modules        moduleSet
+	assumed        map[string]bool // the result of isLoaded for each module
+	macros         map[string]*macro
+	reading        map[string]bool // files being read, to detect Include loops
+	lineCount      int
+	size           int // total bytes after variable substitution
 }
 
-// Read reads a configuration of Apache httpd into a tree. It returns its variables, too. loaded are modules that
-// other files load. A module may be loaded by a later file than the one with its IfModule: then all is read again.
+// Read parses an httpd configuration and returns its directive tree and its variables. loaded lists
+// modules that are loaded by files outside main. If a LoadModule appears after an <IfModule> that
+// tests for it, Read parses all files again.
 func Read(b *result.Builder, files *source.Tree, main []source.File, vars *source.Variables, loaded []string) (*source.Directive, *source.Variables, error) {
-	files.Begin(main[0].Name)
-	vars.Debian(files)
-	all := modules{}
+	files.SetMainFile(main[0].Name)
+	vars.ReadDebianEnvvars(files)
+	all := moduleSet{}
 	for _, m := range loaded {
 		all.load(m)
 	}
 	for pass := 1; ; pass++ {
-		b.Forget()
-		r := &reader{b: b, files: files, vars: vars.Clone(), flags: map[string]bool{}, offered: map[string]bool{}, modules: all, judged: map[string]bool{},
+		b.ResetReport()
+		r := &reader{b: b, files: files, vars: vars.Clone(), flags: map[string]bool{}, skippedDefines: map[string]bool{}, modules: all, assumed: map[string]bool{},
 			macros: map[string]*macro{}, reading: map[string]bool{}}
 		for _, d := range vars.Defines {
 			r.flags[d] = true
 		}
 		server := &source.Directive{Section: true}
-		files.Begin(main[0].Name)
+		files.SetMainFile(main[0].Name)
 		for _, f := range main {
-			if err := r.file(server, f.Name, f.Text, 0); err != nil {
+			if err := r.readFile(server, f.Name, f.Text, 0); err != nil {
 				return nil, nil, err
 			}
 		}
-		if pass == maxPasses || !r.misjudged() {
-			r.doubts()
+		if pass == maxPasses || !r.hasStaleAssumptions() {
+			r.warnAssumedModules()
 			return server, r.vars, nil
 		}
 	}
@@ -60,24 +61,24 @@ func Read(b *result.Builder, files *source.Tree, main []source.File, vars *sourc
 
 const maxPasses = 5
 
-// file adds the contents of a file to a section.
-func (r *reader) file(into *source.Directive, name string, text []byte, depth int) error {
+// readFile adds the directives of a file to the section into.
+func (r *reader) readFile(into *source.Directive, name string, text []byte, depth int) error {
 	if depth > source.MaxDepth || r.reading[name] {
 		return &source.Error{File: name, Err: errors.New("Include directives form a loop or are nested too deeply")}
 	}
 	r.reading[name] = true
 	defer delete(r.reading, name)
-	r.b.Reads(name)
-	return r.lines(into, name, source.Lines(text), depth)
+	r.b.AddFile(name)
+	return r.readLines(into, name, source.Lines(text), depth)
 }
 
-// lines adds lines to a section. They close all sections that they open.
-func (r *reader) lines(into *source.Directive, name string, all []source.Line, depth int) error {
+// readLines adds directives to the section into. The lines must close every section that they open.
+func (r *reader) readLines(into *source.Directive, name string, all []source.Line, depth int) error {
 	open := []*source.Directive{into}
-	skipped := 0      // depth of sections whose condition is false
-	var define *macro // the one that is being defined
+	skipped := 0      // nesting depth within a section whose condition is false
+	var define *macro // the macro whose definition is being read
 	for _, l := range all {
-		if r.read++; r.read > source.MaxLines {
+		if r.lineCount++; r.lineCount > source.MaxLines {
 			return &source.Error{File: name, Line: l.Number, Err: errors.New("the configuration has too many lines")}
 		}
 		fail := func(format string, args ...any) error {
@@ -95,7 +96,7 @@ func (r *reader) lines(into *source.Directive, name string, all []source.Line, d
 		case define != nil:
 			define.lines = append(define.lines, l)
 			if !closes {
-				r.pass(name, l, l.Text, "part of a macro definition")
+				r.reportSkipped(name, l, l.Text, "part of a macro definition")
 			}
 			continue
 		case closes && skipped > 0:
@@ -117,15 +118,15 @@ func (r *reader) lines(into *source.Directive, name string, all []source.Line, d
 			if section {
 				skipped++
 			}
-			r.pass(name, l, inner, "the condition of the enclosing section is false")
+			r.reportSkipped(name, l, inner, "the condition of the enclosing section is false")
 			continue
 		}
-		d, err := r.parse(name, l, inner)
+		d, err := r.parseLine(name, l, inner)
 		if err != nil {
 			return fail("%s: %v", source.FirstWord(l.Text), err)
 		}
 		if !section {
-			if err := r.directive(enclosing(open), d, depth); err != nil {
+			if err := r.addDirective(enclosingSection(open), d, depth); err != nil {
 				return err
 			}
 			continue
@@ -134,18 +135,18 @@ func (r *reader) lines(into *source.Directive, name string, all []source.Line, d
 			return fail("sections are nested too deeply")
 		}
 		if d.Is("Macro") {
-			define = r.macro(d)
+			define = r.defineMacro(d)
 			continue
 		}
-		if holds, known := r.condition(d); known {
+		if holds, known := r.evaluateCondition(d); known {
 			if !holds {
 				skipped = 1
 				continue
 			}
-			open = append(open, &source.Directive{Name: d.Name, Section: true}) // its contents belong to the section around it
+			open = append(open, &source.Directive{Name: d.Name, Section: true}) // a placeholder: its contents go to the enclosing section
 			continue
 		}
-		holder := enclosing(open)
+		holder := enclosingSection(open)
 		holder.Body = append(holder.Body, d)
 		open = append(open, d)
 	}
@@ -158,9 +159,9 @@ func (r *reader) lines(into *source.Directive, name string, all []source.Line, d
 	return nil
 }
 
-// parse splits a line into a name and arguments.
-func (r *reader) parse(file string, l source.Line, text string) (*source.Directive, error) {
-	text, unknown := r.vars.Insert(text)
+// parseLine substitutes variables and splits a line into a directive name and arguments.
+func (r *reader) parseLine(file string, l source.Line, text string) (*source.Directive, error) {
+	text, unknown := r.vars.Substitute(text)
 	if r.size += len(text); r.size > source.MaxText {
 		return nil, errors.New("the configuration is too large after variable substitution")
 	}
@@ -171,23 +172,23 @@ func (r *reader) parse(file string, l source.Line, text string) (*source.Directi
 	return &source.Directive{File: file, Line: l.Number, Name: args[0], Args: args[1:], Unknown: unknown}, nil
 }
 
-// pass reports a line that does not count.
-func (r *reader) pass(file string, l source.Line, text, why string) {
+// reportSkipped reports a line that has no effect, with the reason why.
+func (r *reader) reportSkipped(file string, l source.Line, text, why string) {
 	if section, ok := strings.CutPrefix(text, "<"); ok {
 		text = strings.TrimSuffix(section, ">")
 	}
-	d, err := r.parse(file, l, text)
+	d, err := r.parseLine(file, l, text)
 	if err != nil {
 		d = &source.Directive{File: file, Line: l.Number, Name: source.FirstWord(text)}
 	}
 	if d.Is("Define") {
-		r.offered[d.Arg(0)] = true
+		r.skippedDefines[d.Arg(0)] = true
 	}
 	r.b.Note(d, result.Needless, "", why)
 }
 
-// enclosing is the innermost section that is not a condition.
-func enclosing(open []*source.Directive) *source.Directive {
+// enclosingSection returns the innermost open section that is not a conditional section.
+func enclosingSection(open []*source.Directive) *source.Directive {
 	for _, d := range slices.Backward(open) {
 		if d.File != "" || d == open[0] {
 			return d
@@ -196,9 +197,9 @@ func enclosing(open []*source.Directive) *source.Directive {
 	return open[0]
 }
 
-// directive adds a line to its section. Directives about the files themselves, such as Include,
-// are carried out here.
-func (r *reader) directive(into, d *source.Directive, depth int) error {
+// addDirective adds d to the section into. Directives that affect parsing, such as Include and
+// Define, are executed instead.
+func (r *reader) addDirective(into, d *source.Directive, depth int) error {
 	switch strings.ToLower(d.Name) {
 	case "define":
 		r.flags[d.Arg(0)] = true
@@ -212,7 +213,7 @@ func (r *reader) directive(into, d *source.Directive, depth int) error {
 		r.b.Note(d, result.Needless, "", "")
 	case "serverroot":
 		note := ""
-		if here := r.files.ServerRoot(d.Arg(0)); here != "" {
+		if here := r.files.SetServerRoot(d.Arg(0)); here != "" {
 			note = "its files were read from " + here
 		}
 		r.b.Note(d, result.Needless, "", note)
@@ -221,20 +222,20 @@ func (r *reader) directive(into, d *source.Directive, depth int) error {
 		r.modules.load(d.Arg(1))
 		r.b.Note(d, result.Needless, "", "")
 	case "use":
-		return r.use(into, d, depth)
+		return r.expandMacro(into, d, depth)
 	case "undefmacro":
 		delete(r.macros, strings.ToLower(d.Arg(0)))
 		r.b.Note(d, result.Needless, "", "")
 	case "include", "includeoptional":
-		return r.include(into, d, depth)
+		return r.handleInclude(into, d, depth)
 	default:
 		into.Body = append(into.Body, d)
 	}
 	return nil
 }
 
-// include reads the files that match a pattern, in the order of their names.
-func (r *reader) include(into, d *source.Directive, depth int) error {
+// handleInclude reads the files that match the pattern of an Include, sorted by name.
+func (r *reader) handleInclude(into, d *source.Directive, depth int) error {
 	pattern := d.Arg(0)
 	if pattern == "" {
 		return d.Errorf("%s requires a file name", d.Name)
@@ -244,27 +245,27 @@ func (r *reader) include(into, d *source.Directive, depth int) error {
 		return d.Errorf("%s %s: %w", d.Name, pattern, err)
 	}
 	if len(names) == 0 {
-		if d.Is("IncludeOptional") && r.files.Complete(pattern) {
+		if d.Is("IncludeOptional") && r.files.CanSearch(pattern) {
 			r.b.Note(d, result.Needless, "", "no file matches")
 			return nil
 		}
-		r.b.Note(d, result.Manual, "", "the included configuration was not converted: "+r.files.Missing(pattern).Error())
+		r.b.Note(d, result.Manual, "", "the included configuration was not converted: "+r.files.NotFoundError(pattern).Error())
 		return nil
 	}
 	r.b.Note(d, result.Needless, "", fmt.Sprintf("files read: %d", len(names)))
-	return r.each(into, d, names, depth)
+	return r.includeFiles(into, d, names, depth)
 }
 
-// each reads included files. If one is a folder, it reads all files in it, as httpd does.
-func (r *reader) each(into, d *source.Directive, names []string, depth int) error {
+// includeFiles reads the named files. Like httpd, it reads directories recursively.
+func (r *reader) includeFiles(into, d *source.Directive, names []string, depth int) error {
 	if depth > source.MaxDepth {
 		return d.Errorf("Include directives form a loop or are nested too deeply")
 	}
 	for _, name := range names {
 		text, err := r.files.Open(name)
 		if err != nil {
-			if inside := r.files.Inside(name); len(inside) > 0 {
-				if err := r.each(into, d, inside, depth+1); err != nil {
+			if inside := r.files.ListDir(name); len(inside) > 0 {
+				if err := r.includeFiles(into, d, inside, depth+1); err != nil {
 					return err
 				}
 				continue
@@ -277,30 +278,31 @@ func (r *reader) each(into, d *source.Directive, names []string, depth int) erro
 		if err != nil {
 			return d.Errorf("%s %s: %w", d.Name, name, source.Cause(err))
 		}
-		if err := r.file(into, name, text, depth+1); err != nil {
+		if err := r.readFile(into, name, text, depth+1); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// macro is a section of mod_macro.
+// macro is a <Macro> definition of mod_macro.
 type macro struct {
 	file   string
 	params []string
 	lines  []source.Line
 }
 
-// macro begins the definition of a macro.
-func (r *reader) macro(d *source.Directive) *macro {
+// defineMacro registers a macro and returns it, so that the caller can append its lines.
+func (r *reader) defineMacro(d *source.Directive) *macro {
 	r.b.Note(d, result.Needless, "", "the macro is expanded where it is used")
 	m := &macro{file: d.File, params: d.Args[min(1, len(d.Args)):]}
 	r.macros[strings.ToLower(d.Arg(0))] = m
 	return m
 }
 
-// use adds the lines of a macro, with the arguments in place of its parameters.
-func (r *reader) use(into, d *source.Directive, depth int) error {
+// expandMacro handles Use: it adds the lines of a macro with the arguments substituted for its
+// parameters.
+func (r *reader) expandMacro(into, d *source.Directive, depth int) error {
 	m := r.macros[strings.ToLower(d.Arg(0))]
 	switch {
 	case m == nil:
@@ -312,7 +314,7 @@ func (r *reader) use(into, d *source.Directive, depth int) error {
 		return d.Errorf("macros form a loop or are nested too deeply")
 	}
 	r.b.Note(d, result.Needless, "", "the macro was expanded: see its directives")
-	order := make([]int, len(m.params)) // the longest first: $a may begin another name
+	order := make([]int, len(m.params)) // longest name first, because $a can be a prefix of another parameter
 	for i := range order {
 		order[i] = i
 	}
@@ -332,5 +334,5 @@ func (r *reader) use(into, d *source.Directive, depth int) error {
 		}
 		all[i] = source.Line{Number: l.Number, Text: text}
 	}
-	return r.lines(into, m.file, all, depth+1)
+	return r.readLines(into, m.file, all, depth+1)
 }

@@ -11,104 +11,109 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// The directives that say who may come in. What quorate cannot find out, such as a password, nobody fulfils: an area that
-// was closed stays closed.
+// This file converts the access control directives. A condition that quorate cannot evaluate, such
+// as a password check, is treated as never satisfied, so that a restricted area stays restricted.
 
-// closing is the key about access of the place where a directive stands.
-func (w *walk) closing(s scope) string {
+// accessKey returns the configuration key that controls access in scope s.
+func (w *walker) accessKey(s scope) string {
 	switch {
-	case s.manager:
+	case s.inManagerPage:
 		return "admin.allowed_cidrs"
-	case s.host.mcmp, s.registration:
+	case s.host.mcmp, s.inMCMPDirectory:
 		return keyRegistration
 	}
 	return "shared.rules[].allow_clients"
 }
 
-// said returns what the section says about access.
-func (s scope) said() *admission {
-	if s.in.access == nil {
-		s.in.access = &admission{}
+// accessConfig returns the access configuration of the current section, creating it if necessary.
+func (s scope) accessConfig() *accessConfig {
+	if s.section.access == nil {
+		s.section.access = &accessConfig{}
 	}
-	return s.in.access
+	return s.section.access
 }
 
-// grouped returns the section of Require that a directive belongs to. Several lines without one are like RequireAny.
-func (s scope) grouped() *requirement {
+// requireContainer returns the authorization container to which a Require in s belongs. Outside an
+// explicit container, Require directives share an implicit <RequireAny>.
+func (s scope) requireContainer() *requirement {
 	if s.require != nil {
 		return s.require
 	}
-	a := s.said()
+	a := s.accessConfig()
 	if a.require == nil {
 		a.require = &requirement{}
 	}
 	return a.require
 }
 
-func requires(w *walk, d *source.Directive, s scope) {
+func handleRequire(w *walker, d *source.Directive, s scope) {
 	args := d.Args
 	not := strings.EqualFold(d.Arg(0), "not")
 	if not {
 		args = args[1:]
 	}
-	clients, problem := required(args)
-	in := s.grouped()
-	in.subs = append(in.subs, &requirement{who: &clients, limit: s.limit, not: not})
-	key := w.closing(s)
+	clients, problem := parseAuthzProvider(args)
+	in := s.requireContainer()
+	in.children = append(in.children, &requirement{clients: &clients, limit: s.limit, not: not})
+	key := w.accessKey(s)
 	switch {
 	case problem != "" && not:
-		w.c.Note(d, result.Manual, key, problem+"; all clients are denied, including those that other directives in this section allow")
+		w.conv.Note(d, result.Manual, key, problem+"; all clients are denied, including those that other directives in this section allow")
 	case problem != "" && len(clients.from) == 0:
-		w.c.Note(d, result.Manual, key, problem+"; until then, this directive allows no client")
+		w.conv.Note(d, result.Manual, key, problem+"; until then, this directive allows no client")
 	case problem != "":
-		w.c.Note(d, result.Manual, key, problem)
-	case not || !clients.everybody():
-		w.c.Note(d, result.Converted, key, "")
-	case s.host.mcmp && !s.manager:
-		w.c.Note(d, result.Manual, key, "any address can register a worker: list the networks of the workers")
+		w.conv.Note(d, result.Manual, key, problem)
+	case not || !clients.matchesAll():
+		w.conv.Note(d, result.Converted, key, "")
+	case s.host.mcmp && !s.inManagerPage:
+		w.conv.Note(d, result.Manual, key, "any address can register a worker: list the networks of the workers")
 	default:
-		w.c.Note(d, result.Needless, "", "")
+		w.conv.Note(d, result.Needless, "", "")
 	}
 }
 
-// everybody says whether nobody is left out.
-func (w *who) everybody() bool { return w.from.All() && w.methods == nil && !w.tls && !w.cert }
+// matchesAll reports whether the filter matches every request.
+func (w *clientFilter) matchesAll() bool {
+	return w.from.IsAll() && w.methods == nil && !w.tls && !w.cert
+}
 
-// required returns who fulfils a Require, and what of it quorate cannot know.
-func required(args []string) (who, string) {
+// parseAuthzProvider parses the arguments of a Require. It returns the clients that satisfy the
+// authorization provider, and a description of anything that quorate cannot evaluate.
+func parseAuthzProvider(args []string) (clientFilter, string) {
 	if len(args) == 0 {
-		return unknown, "Require has no arguments"
+		return unknownClients, "Require has no arguments"
 	}
 	values := args[1:]
 	switch strings.ToLower(args[0]) {
 	case "all":
 		if len(values) > 0 && strings.EqualFold(values[0], "granted") {
-			return anyone, ""
+			return allClients, ""
 		}
-		return nobody, ""
+		return noClients, ""
 	case "ip":
-		w, wrong := clientsOf(values)
+		w, wrong := parseNetworks(values)
 		if wrong != "" {
 			return w, wrong + " is not an IP address or network"
 		}
 		return w, ""
 	case "local":
-		return who{from: ipset.Loopback}, ""
+		return clientFilter{from: ipset.Loopback}, ""
 	case "ssl":
-		return who{from: ipset.Everybody, tls: true}, ""
+		return clientFilter{from: ipset.AllAddresses, tls: true}, ""
 	case "ssl-verify-client":
-		return who{from: ipset.Everybody, cert: true}, ""
+		return clientFilter{from: ipset.AllAddresses, cert: true}, ""
 	case "method":
-		return who{from: ipset.Everybody, methods: withHead(values)}, ""
+		return clientFilter{from: ipset.AllAddresses, methods: withHead(values)}, ""
 	case "host", "forward-dns":
-		return unknown, "hostnames are not resolved: use IP addresses or networks"
+		return unknownClients, "hostnames are not resolved: use IP addresses or networks"
 	case "user", "valid-user", "group", "file-owner", "file-group", "dbm-group", "dbd-group":
-		return unknown, "quorate does not authenticate users: move authentication into the application, then remove the rule"
+		return unknownClients, "quorate does not authenticate users: move authentication into the application, then remove the rule"
 	}
-	return unknown, "rules can restrict access by client network or client certificate, but not by this condition"
+	return unknownClients, "rules can restrict access by client network or client certificate, but not by this condition"
 }
 
-// withHead adds HEAD to a list of methods that has GET, and the other way round: they are one method to httpd.
+// withHead adds HEAD to a method list that contains GET, and vice versa, because httpd treats the
+// two as one method.
 func withHead(methods []string) []string {
 	for _, both := range [][]string{{"GET", "HEAD"}, {"HEAD", "GET"}} {
 		if slices.Contains(methods, both[0]) && !slices.Contains(methods, both[1]) {
@@ -118,78 +123,79 @@ func withHead(methods []string) []string {
 	return methods
 }
 
-// clientsOf reads a list of networks. wrong is the first word that is none.
-func clientsOf(words []string) (w who, wrong string) {
+// parseNetworks parses a list of networks. wrong is the first word that is not a network.
+func parseNetworks(words []string) (w clientFilter, wrong string) {
 	for _, a := range words {
-		n, ok := ipset.Read(a)
+		n, ok := ipset.Parse(a)
 		if !ok {
 			w.unknown = true
 			wrong = cmp.Or(wrong, a)
 		}
-		w.from = w.from.Or(n)
+		w.from = w.from.Union(n)
 	}
 	return w, wrong
 }
 
-// allowFrom is for Allow and Deny.
-func allowFrom(w *walk, d *source.Directive, s scope) {
-	key := w.closing(s)
+// handleAllowDeny converts Allow and Deny.
+func handleAllowDeny(w *walker, d *source.Directive, s scope) {
+	key := w.accessKey(s)
 	words := d.Args
 	if strings.EqualFold(d.Arg(0), "from") {
 		words = d.Args[1:]
 	}
-	clients, wrong := anyone, ""
+	clients, wrong := allClients, ""
 	if len(words) != 1 || !strings.EqualFold(words[0], "all") {
-		clients, wrong = clientsOf(words)
+		clients, wrong = parseNetworks(words)
 	}
-	s.byHost(d, hostRule{who: clients})
+	s.addCompatDirective(d, compatDirective{clients: clients})
 	switch {
 	case wrong != "" && d.Is("Deny"):
-		w.c.Note(d, result.Manual, key, fmt.Sprintf("%s: hostnames are not resolved, so all clients are denied: use IP addresses or networks", wrong))
+		w.conv.Note(d, result.Manual, key, fmt.Sprintf("%s: hostnames are not resolved, so all clients are denied: use IP addresses or networks", wrong))
 	case wrong != "":
-		w.c.Note(d, result.Manual, key, fmt.Sprintf("%s: hostnames are not resolved: use IP addresses or networks", wrong))
-	case d.Is("Deny") || !clients.from.All():
-		w.c.Note(d, result.Converted, key, "")
-	case s.host.mcmp && !s.manager:
-		w.c.Note(d, result.Manual, key, "any address can register a worker: list the networks of the workers")
+		w.conv.Note(d, result.Manual, key, fmt.Sprintf("%s: hostnames are not resolved: use IP addresses or networks", wrong))
+	case d.Is("Deny") || !clients.from.IsAll():
+		w.conv.Note(d, result.Converted, key, "")
+	case s.host.mcmp && !s.inManagerPage:
+		w.conv.Note(d, result.Manual, key, "any address can register a worker: list the networks of the workers")
 	default:
-		w.c.Note(d, result.Needless, "", "")
+		w.conv.Note(d, result.Needless, "", "")
 	}
 }
 
-// byHost adds a directive of mod_access_compat to its section.
-func (s scope) byHost(d *source.Directive, r hostRule) {
-	a := s.said()
+// addCompatDirective adds a mod_access_compat directive to the current section.
+func (s scope) addCompatDirective(d *source.Directive, r compatDirective) {
+	a := s.accessConfig()
 	r.name, r.limit = strings.ToLower(d.Name), s.limit
-	if n := len(a.hosts); n > 0 && r.value == "" && a.hosts[n-1].name == r.name && a.hosts[n-1].limit == r.limit { // people have thousands of them
-		last := &a.hosts[n-1].who
-		last.from, last.unknown = last.from.Or(r.who.from), last.unknown || r.who.unknown
+	// Merge consecutive Allow or Deny directives: real configurations have thousands of them.
+	if n := len(a.compat); n > 0 && r.value == "" && a.compat[n-1].name == r.name && a.compat[n-1].limit == r.limit {
+		last := &a.compat[n-1].clients
+		last.from, last.unknown = last.from.Union(r.clients.from), last.unknown || r.clients.unknown
 		return
 	}
-	a.hosts = append(a.hosts, r)
+	a.compat = append(a.compat, r)
 }
 
-func order(w *walk, d *source.Directive, s scope) {
-	s.byHost(d, hostRule{value: strings.ToLower(strings.Join(d.Args, ""))})
-	w.c.Note(d, result.Needless, "", "see Allow and Deny")
+func handleOrder(w *walker, d *source.Directive, s scope) {
+	s.addCompatDirective(d, compatDirective{value: strings.ToLower(strings.Join(d.Args, ""))})
+	w.conv.Note(d, result.Needless, "", "see Allow and Deny")
 }
 
-func authMerging(w *walk, d *source.Directive, s scope) {
-	s.said().merging = strings.ToLower(d.Arg(0))
-	w.c.Note(d, result.Needless, "", "see Require")
+func handleAuthMerging(w *walker, d *source.Directive, s scope) {
+	s.accessConfig().merging = strings.ToLower(d.Arg(0))
+	w.conv.Note(d, result.Needless, "", "see Require")
 }
 
-func satisfy(w *walk, d *source.Directive, s scope) {
-	s.byHost(d, hostRule{value: strings.ToLower(d.Arg(0))})
-	w.c.Note(d, result.Needless, "", "see Require and Allow")
+func handleSatisfy(w *walker, d *source.Directive, s scope) {
+	s.addCompatDirective(d, compatDirective{value: strings.ToLower(d.Arg(0))})
+	w.conv.Note(d, result.Needless, "", "see Require and Allow")
 }
 
-func requiresTLS(w *walk, d *source.Directive, s scope) {
-	s.said().tls = true
-	w.c.Note(d, result.Converted, w.closing(s), "requests without TLS receive 403")
+func handleSSLRequireSSL(w *walker, d *source.Directive, s scope) {
+	s.accessConfig().tls = true
+	w.conv.Note(d, result.Converted, w.accessKey(s), "requests without TLS receive 403")
 }
 
-func requiresExpression(w *walk, d *source.Directive, s scope) {
-	s.said().unclear = true
-	w.c.Note(d, result.Manual, w.closing(s), "all clients are denied, because rules cannot evaluate this expression; they can restrict access by client network or client certificate")
+func handleSSLRequire(w *walker, d *source.Directive, s scope) {
+	s.accessConfig().hasUnknownCondition = true
+	w.conv.Note(d, result.Manual, w.accessKey(s), "all clients are denied, because rules cannot evaluate this expression; they can restrict access by client network or client certificate")
 }

@@ -7,83 +7,85 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/ipset"
 )
 
-// How httpd decides who may come in. Its modules look at a request one after the other, and each one merges the sections
-// that are for it in its own way:
+// This file reproduces httpd's access control. Three modules check each request, and each merges
+// the matching sections in its own way:
 //
-//	mod_authz_core     Require: the last section that has one counts, or what AuthMerging says
-//	mod_access_compat  Order, Allow, Deny and Satisfy: the last section that has one of them counts alone
-//	mod_ssl            SSLRequireSSL and SSLRequire: each section counts
+//	mod_authz_core     Require: the last section with a Require wins, unless AuthMerging is set
+//	mod_access_compat  Order, Allow, Deny, Satisfy: the last section with any of them wins
+//	mod_ssl            SSLRequireSSL and SSLRequire: every section applies
 //
-// All of them must let the request in. With Satisfy Any one of the first two is enough.
+// All three modules must allow the request. With Satisfy Any, either of the first two is
+// sufficient.
 
-// visitor is a request, as far as these modules look at it.
-type visitor struct {
+// accessRequest holds the properties of a request that access control depends on.
+type accessRequest struct {
 	from   netip.Prefix
-	method string // "": one that no directive names
+	method string // "" stands for any method that no directive mentions
 	tls    bool
-	cert   bool // it has a valid certificate
+	cert   bool // the client presented a valid certificate
 }
 
-// who is for whom a Require, an Allow or a Deny is.
-type who struct {
+// clientFilter describes the requests that a Require, Allow or Deny matches.
+type clientFilter struct {
 	from      ipset.Set
-	methods   []string // nil: all
+	methods   []string // nil matches all methods
 	tls, cert bool
-	unknown   bool // there may be others, and quorate cannot know them: those with a password
+	unknown   bool // it may also match clients that quorate cannot identify, such as users with a password
 }
 
 var (
-	anyone  = who{from: ipset.Everybody}
-	nobody  = who{}
-	unknown = who{unknown: true}
+	allClients     = clientFilter{from: ipset.AllAddresses}
+	noClients      = clientFilter{}
+	unknownClients = clientFilter{unknown: true}
 )
 
-// has says whether it is for a visitor. doubt is the answer where nobody can know it.
-func (w *who) has(v *visitor, doubt bool) bool {
-	known := w.from.Has(v.from) && (w.methods == nil || slices.Contains(w.methods, v.method)) && (v.tls || !w.tls) && (v.cert || !w.cert)
+// matches reports whether the filter matches v. If that cannot be determined, it returns doubt.
+func (w *clientFilter) matches(v *accessRequest, doubt bool) bool {
+	known := w.from.Contains(v.from) && (w.methods == nil || slices.Contains(w.methods, v.method)) && (v.tls || !w.tls) && (v.cert || !w.cert)
 	return known || w.unknown && doubt
 }
 
-// limit is a section Limit or LimitExcept. nil is for all methods.
-type limit struct {
+// methodLimit is a <Limit> or <LimitExcept> section. A nil methodLimit applies to all methods.
+type methodLimit struct {
 	methods []string
 	except  bool
 }
 
-func (l *limit) has(method string) bool {
+func (l *methodLimit) appliesTo(method string) bool {
 	return l == nil || slices.Contains(l.methods, method) != l.except
 }
 
-// requirement is a Require, or a section of them.
+// requirement is a Require directive or an authorization container such as <RequireAll>.
 type requirement struct {
-	who   *who   // of a Require
-	limit *limit // of a Require
-	all   bool   // RequireAll: the others ask for one of them
-	not   bool
-	subs  []*requirement
+	clients  *clientFilter // nil for a container
+	limit    *methodLimit  // the <Limit> that encloses a Require, or nil
+	all      bool          // true for <RequireAll>; other containers need only one child to grant access
+	not      bool
+	children []*requirement
 }
 
-// limited says whether it asks nothing of a method.
-func (r *requirement) limited(method string) bool {
-	if r.who != nil {
-		return !r.limit.has(method)
+// ignoresMethod reports whether <Limit> sections exempt method from the whole requirement.
+func (r *requirement) ignoresMethod(method string) bool {
+	if r.clients != nil {
+		return !r.limit.appliesTo(method)
 	}
-	return !slices.ContainsFunc(r.subs, func(s *requirement) bool { return !s.limited(method) })
+	return !slices.ContainsFunc(r.children, func(s *requirement) bool { return !s.ignoresMethod(method) })
 }
 
-// verdict is the answer of a requirement.
-type verdict int
+// authzResult is the result of evaluating a requirement.
+type authzResult int
 
 const (
-	neutral verdict = iota // the others decide
+	neutral authzResult = iota // neither grants nor denies access
 	denied
 	granted
 )
 
-// judge is the answer for a visitor. amongAll says whether r stands in a RequireAll, and doubt is what is taken for what
-// nobody can know: the answer that keeps more visitors out.
-func (r *requirement) judge(v *visitor, amongAll, doubt bool) verdict {
-	if r.limited(v.method) {
+// evaluate returns the authorization result for v. amongAll reports whether r is inside a
+// <RequireAll>. doubt is the value assumed for conditions that quorate cannot evaluate; negation
+// inverts it, so that the result is always the more restrictive one.
+func (r *requirement) evaluate(v *accessRequest, amongAll, doubt bool) authzResult {
+	if r.ignoresMethod(v.method) {
 		if amongAll {
 			return granted
 		}
@@ -91,14 +93,14 @@ func (r *requirement) judge(v *visitor, amongAll, doubt bool) verdict {
 	}
 	doubt = doubt != r.not
 	is := neutral
-	if r.who != nil {
+	if r.clients != nil {
 		is = denied
-		if r.who.has(v, doubt) {
+		if r.clients.matches(v, doubt) {
 			is = granted
 		}
 	}
-	for _, s := range r.subs {
-		one := s.judge(v, r.all, doubt)
+	for _, s := range r.children {
+		one := s.evaluate(v, r.all, doubt)
 		if one != neutral && (is == neutral || (one == denied) == r.all) {
 			is = one
 		}
@@ -112,19 +114,20 @@ func (r *requirement) judge(v *visitor, amongAll, doubt bool) verdict {
 	return neutral
 }
 
-// hostRule is an Order, Allow, Deny or Satisfy.
-type hostRule struct {
-	name  string // in small letters
-	value string // of Order and Satisfy, in small letters
-	who   who    // of Allow and Deny
-	limit *limit
+// compatDirective is an Order, Allow, Deny or Satisfy directive of mod_access_compat.
+type compatDirective struct {
+	name    string       // in lower case
+	value   string       // argument of Order or Satisfy, in lower case
+	clients clientFilter // clients that an Allow or Deny matches
+	limit   *methodLimit
 }
 
-// byHost is what they say together: whether a visitor may come in, and whether that or a Require is enough.
-func byHost(rules []hostRule, v *visitor) (in, either bool) {
+// evaluateCompat evaluates mod_access_compat directives for v. in reports whether they allow the
+// request, and either reports whether Satisfy Any is in effect.
+func evaluateCompat(rules []compatDirective, v *accessRequest) (in, either bool) {
 	order, allow, deny := "deny,allow", false, false
 	for _, r := range rules {
-		if !r.limit.has(v.method) {
+		if !r.limit.appliesTo(v.method) {
 			continue
 		}
 		switch r.name {
@@ -133,9 +136,9 @@ func byHost(rules []hostRule, v *visitor) (in, either bool) {
 		case "satisfy":
 			either = r.value == "any"
 		case "allow":
-			allow = allow || r.who.has(v, false)
+			allow = allow || r.clients.matches(v, false)
 		case "deny":
-			deny = deny || r.who.has(v, true)
+			deny = deny || r.clients.matches(v, true)
 		}
 	}
 	if order == "deny,allow" {
@@ -144,17 +147,18 @@ func byHost(rules []hostRule, v *visitor) (in, either bool) {
 	return allow && !deny, either
 }
 
-// admission is what a section says about who may come in.
-type admission struct {
-	require *requirement
-	merging string // of AuthMerging, in small letters
-	hosts   []hostRule
-	tls     bool // SSLRequireSSL
-	unclear bool // there is a condition that quorate does not know
+// accessConfig holds the access control directives of one section.
+type accessConfig struct {
+	require             *requirement
+	merging             string // argument of AuthMerging, in lower case
+	compat              []compatDirective
+	tls                 bool // SSLRequireSSL
+	hasUnknownCondition bool // the section has a condition that quorate cannot evaluate
 }
 
-// after returns what is required when a section follows others.
-func (a *admission) after(before *requirement) *requirement {
+// mergeRequire merges the section's requirement with that of the preceding sections, according to
+// AuthMerging.
+func (a *accessConfig) mergeRequire(before *requirement) *requirement {
 	switch {
 	case a.merging == "off":
 		return a.require
@@ -163,23 +167,24 @@ func (a *admission) after(before *requirement) *requirement {
 	case before == nil || a.merging == "":
 		return a.require
 	}
-	return &requirement{all: a.merging == "and", subs: []*requirement{before, a.require}}
+	return &requirement{all: a.merging == "and", children: []*requirement{before, a.require}}
 }
 
-// checks are what the modules ask of a request. A section that counts only perhaps makes a further answer possible.
-type checks struct {
-	require []*requirement // nil: nothing is required
-	hosts   [][]hostRule
-	tls     bool
-	unclear bool
+// mergedAccess is the merged access configuration for a request. If it is uncertain whether a
+// section applies, require and compat hold the outcomes both with and without that section.
+type mergedAccess struct {
+	require             []*requirement // a nil element requires nothing
+	compat              [][]compatDirective
+	tls                 bool
+	hasUnknownCondition bool
 }
 
-// checksOf merges the sections that are for a visitor of an area.
-func checksOf(sections []*section, where *match, v *visitor) checks {
-	c := checks{require: []*requirement{nil}, hosts: [][]hostRule{nil}}
+// mergeAccess merges the sections that apply to the request v within the area where.
+func mergeAccess(sections []*section, where *match, v *accessRequest) mergedAccess {
+	c := mergedAccess{require: []*requirement{nil}, compat: [][]compatDirective{nil}}
 	for _, s := range sections {
 		a := s.access
-		if a == nil || !s.counts(where, v) {
+		if a == nil || !s.appliesTo(where, v) {
 			continue
 		}
 		var require []*requirement
@@ -187,30 +192,30 @@ func checksOf(sections []*section, where *match, v *visitor) checks {
 			require = slices.Clone(c.require)
 		}
 		for _, r := range c.require {
-			if r = a.after(r); !slices.Contains(require, r) {
+			if r = a.mergeRequire(r); !slices.Contains(require, r) {
 				require = append(require, r)
 			}
 		}
 		c.require = require
-		if a.hosts != nil {
+		if a.compat != nil {
 			if !s.loose {
-				c.hosts = nil
+				c.compat = nil
 			}
-			c.hosts = append(c.hosts, a.hosts)
+			c.compat = append(c.compat, a.compat)
 		}
-		c.tls, c.unclear = c.tls || a.tls, c.unclear || a.unclear
+		c.tls, c.hasUnknownCondition = c.tls || a.tls, c.hasUnknownCondition || a.hasUnknownCondition
 	}
 	return c
 }
 
-// admit says whether a visitor comes in, whichever answers are the right ones.
-func (c *checks) admit(v *visitor) bool {
-	if c.unclear || c.tls && !v.tls {
+// allows reports whether v is allowed access under every possible outcome of the merge.
+func (c *mergedAccess) allows(v *accessRequest) bool {
+	if c.hasUnknownCondition || c.tls && !v.tls {
 		return false
 	}
-	fulfilled := !slices.ContainsFunc(c.require, func(r *requirement) bool { return r != nil && r.judge(v, true, false) != granted })
-	return !slices.ContainsFunc(c.hosts, func(rules []hostRule) bool {
-		in, either := byHost(rules, v)
+	fulfilled := !slices.ContainsFunc(c.require, func(r *requirement) bool { return r != nil && r.evaluate(v, true, false) != granted })
+	return !slices.ContainsFunc(c.compat, func(rules []compatDirective) bool {
+		in, either := evaluateCompat(rules, v)
 		return !(in && fulfilled || either && (in || fulfilled))
 	})
 }

@@ -8,19 +8,20 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/ipset"
 )
 
-// From what httpd decides to rules. Sections divide the requests of a host into areas, and directives name networks and
-// methods. So it is enough to ask once for each area and each kind of visitor whether httpd lets them in.
+// This file turns httpd's access decisions into rules. Sections divide the requests of a virtual
+// host into areas, and directives divide clients into classes by network and method. Evaluating
+// each class once in each area therefore covers all requests.
 
-// kinds are the kinds of visitors that some sections tell apart.
-type kinds struct {
-	methods []string       // the last one, "", stands for all that are not named
-	clients []netip.Prefix // each before those in it
-	around  []int          // for each of them the innermost one that has it; -1: none
+// clientClasses lists the methods and networks that a set of sections distinguishes.
+type clientClasses struct {
+	methods []string       // the last element, "", stands for all other methods
+	clients []netip.Prefix // sorted so that a network precedes its subnets
+	parent  []int          // for each network, the index of the smallest enclosing network, or -1
 }
 
-func kindsOf(sections []*section) *kinds {
-	k := &kinds{}
-	clients := slices.Clone(ipset.Everybody)
+func classifyClients(sections []*section) *clientClasses {
+	k := &clientClasses{}
+	clients := slices.Clone(ipset.AllAddresses)
 	note := func(methods []string, from ipset.Set) {
 		for _, m := range methods {
 			if !slices.Contains(k.methods, m) {
@@ -29,7 +30,7 @@ func kindsOf(sections []*section) *kinds {
 		}
 		clients = append(clients, from...)
 	}
-	limited := func(l *limit) {
+	limited := func(l *methodLimit) {
 		if l != nil {
 			note(l.methods, nil)
 		}
@@ -37,10 +38,10 @@ func kindsOf(sections []*section) *kinds {
 	var required func(*requirement)
 	required = func(r *requirement) {
 		limited(r.limit)
-		if r.who != nil {
-			note(r.who.methods, r.who.from)
+		if r.clients != nil {
+			note(r.clients.methods, r.clients.from)
 		}
-		for _, s := range r.subs {
+		for _, s := range r.children {
 			required(s)
 		}
 	}
@@ -48,12 +49,12 @@ func kindsOf(sections []*section) *kinds {
 		if s.access == nil {
 			continue
 		}
-		for _, m := range s.named() {
+		for _, m := range s.allMatches() {
 			note(m.methods, m.clients)
 		}
-		for _, r := range s.access.hosts {
+		for _, r := range s.access.compat {
 			limited(r.limit)
-			note(nil, r.who.from)
+			note(nil, r.clients.from)
 		}
 		if s.access.require != nil {
 			required(s.access.require)
@@ -65,52 +66,56 @@ func kindsOf(sections []*section) *kinds {
 	for i, c := range k.clients {
 		at := i - 1
 		for at >= 0 && !k.clients[at].Contains(c.Addr()) {
-			at = k.around[at]
+			at = k.parent[at]
 		}
-		k.around = append(k.around, at)
+		k.parent = append(k.parent, at)
 	}
 	return k
 }
 
-// guests are those who may come to an area by one method.
-type guests struct {
-	in   string // for each network of the kinds, without those in it: "+" or "-"
-	cert bool   // only with a certificate
+// allowedClients records which client networks httpd allows to access an area with one HTTP method,
+// and whether they need a client certificate.
+type allowedClients struct {
+	verdicts string // '+' (allowed) or '-' (denied) for each network in clientClasses, excluding its listed subnets
+	cert     bool   // a client certificate is required
 }
 
-// guests asks httpd for each network that some sections name. The rest of v is given.
-func (k *kinds) guests(sections []*section, named []netip.Prefix, where *match, v visitor) (g guests) {
+// evaluateMethod evaluates access for each network in named, taking the other request properties
+// from v. The remaining networks inherit the result of their parent. If all networks are denied, it
+// tries again with a client certificate.
+func (k *clientClasses) evaluateMethod(sections []*section, named []netip.Prefix, where *match, v accessRequest) (g allowedClients) {
 	in := make([]byte, len(k.clients))
 	for i, c := range k.clients {
 		if _, is := slices.BinarySearchFunc(named, c, ipset.Compare); !is {
-			in[i] = in[k.around[i]]
+			in[i] = in[k.parent[i]]
 			continue
 		}
 		v.from = c
 		in[i] = '-'
-		if checks := checksOf(sections, where, &v); checks.admit(&v) {
+		if checks := mergeAccess(sections, where, &v); checks.allows(&v) {
 			in[i] = '+'
 		}
 	}
 	if !v.cert && !slices.Contains(in, '+') {
 		v.cert = true
-		g = k.guests(sections, named, where, v)
-		g.cert = strings.Contains(g.in, "+")
+		g = k.evaluateMethod(sections, named, where, v)
+		g.cert = strings.Contains(g.verdicts, "+")
 		return g
 	}
-	return guests{in: string(in)}
+	return allowedClients{verdicts: string(in)}
 }
 
-// levels are the networks that may come in, those in them that may not, those in these that may, and so on.
-func (k *kinds) levels(g guests) []ipset.Set {
+// nestingLevels groups networks by alternating result: level 0 holds the allowed networks, level 1
+// the denied subnets of those, level 2 the allowed subnets of level 1, and so on.
+func (k *clientClasses) nestingLevels(g allowedClients) []ipset.Set {
 	all := make([]ipset.Set, 1)
-	level := make([]int, len(k.clients)) // -1: it may not, and neither may those around it
+	level := make([]int, len(k.clients)) // -1 if the network and all enclosing networks are denied
 	for i, c := range k.clients {
 		level[i] = -1
-		if at := k.around[i]; at >= 0 {
+		if at := k.parent[i]; at >= 0 {
 			level[i] = level[at]
 		}
-		if (level[i]%2 == 0) != (g.in[i] == '+') {
+		if (level[i]%2 == 0) != (g.verdicts[i] == '+') {
 			if level[i]++; level[i] == len(all) {
 				all = append(all, nil)
 			}
@@ -120,53 +125,56 @@ func (k *kinds) levels(g guests) []ipset.Set {
 	return all
 }
 
-// allowed returns the networks that may come to an area. alone says whether only the network counts there.
-func allowed(sections []*section, where *match) (from ipset.Set, alone bool) {
-	k := kindsOf(sections)
+// allowedNetworks returns the networks that can access an area. alone reports whether access
+// depends only on the network, and not on the method, scheme or client certificate.
+func allowedNetworks(sections []*section, where *match) (from ipset.Set, alone bool) {
+	k := classifyClients(sections)
 	a := area{match: *where}
-	k.ask(sections, nil, &a)
+	k.evaluateArea(sections, nil, &a)
 	all := slices.Concat(a.plain, a.secure)
-	alone = !slices.ContainsFunc(all, func(g guests) bool { return g != all[0] || g.cert })
-	return k.networks(a.secure[len(a.secure)-1]), alone
+	alone = !slices.ContainsFunc(all, func(g allowedClients) bool { return g != all[0] || g.cert })
+	return k.networksOf(a.secure[len(a.secure)-1]), alone
 }
 
-// networks returns the addresses of the guests.
-func (k *kinds) networks(g guests) (from ipset.Set) {
-	for i, some := range k.levels(g) {
+// networksOf returns the set of addresses that g allows.
+func (k *clientClasses) networksOf(g allowedClients) (from ipset.Set) {
+	for i, some := range k.nestingLevels(g) {
 		if i%2 == 0 {
-			from = from.Or(some)
+			from = from.Union(some)
 		} else {
-			from = from.Without(some)
+			from = from.Subtract(some)
 		}
 	}
 	return from
 }
 
-// area is a part of the requests. An area that stands before it may have a part of its requests.
+// area is a set of requests and the clients that can access it. In a list, an earlier area takes
+// precedence where two overlap.
 type area struct {
 	match
-	from          string   // the line that names it
-	plain, secure []guests // by http and by https, for each method of the kinds
+	from          string           // FILE:LINE of the directive that defines the area
+	plain, secure []allowedClients // for http and https, indexed like clientClasses.methods
 }
 
-// same says whether the same visitors may come to two areas.
-func (a *area) same(b *area) bool {
+// sameAccess reports whether both areas allow the same clients.
+func (a *area) sameAccess(b *area) bool {
 	return slices.Equal(a.plain, b.plain) && slices.Equal(a.secure, b.secure)
 }
 
-// free says whether everybody may come.
-func (a *area) free() bool {
-	return !slices.ContainsFunc(slices.Concat(a.plain, a.secure), func(g guests) bool { return g.cert || strings.Contains(g.in, "-") })
+// isUnrestricted reports whether the area allows all clients.
+func (a *area) isUnrestricted() bool {
+	return !slices.ContainsFunc(slices.Concat(a.plain, a.secure), func(g allowedClients) bool { return g.cert || strings.Contains(g.verdicts, "-") })
 }
 
-// areasOf returns all areas that some sections and turns tell apart. Those within others come first.
-func areasOf(sections []*section, turns []turn) (all []area) {
+// areasOf returns all areas that sections and turns distinguish. An area precedes any area that
+// contains it.
+func areasOf(sections []*section, turns []passthrough) (all []area) {
 	add := func(m match, from string) {
 		at := slices.IndexFunc(all, func(a area) bool { return a.covers(&m) })
 		if at < 0 {
 			at = len(all)
 		} else if m.covers(&all[at].match) {
-			return // it is the same
+			return // the area is already listed
 		}
 		all = slices.Insert(all, at, area{match: m, from: from})
 	}
@@ -174,10 +182,10 @@ func areasOf(sections []*section, turns []turn) (all []area) {
 		if s.access == nil {
 			continue
 		}
-		for _, m := range s.named() {
+		for _, m := range s.allMatches() {
 			m.methods, m.clients = nil, nil
 			for _, a := range slices.Clone(all) {
-				if both, ok := a.and(m); ok && !a.covers(&m) && !m.covers(&a.match) {
+				if both, ok := a.intersect(m); ok && !a.covers(&m) && !m.covers(&a.match) {
 					add(both, s.from)
 				}
 			}
@@ -186,7 +194,7 @@ func areasOf(sections []*section, turns []turn) (all []area) {
 	}
 	for _, t := range turns {
 		for _, a := range slices.Clone(all) {
-			if m, ok := t.before(a.match); ok {
+			if m, ok := t.mapToSource(a.match); ok {
 				add(m, a.from)
 			}
 		}
@@ -195,60 +203,61 @@ func areasOf(sections []*section, turns []turn) (all []area) {
 	return all
 }
 
-// ask finds out who may come to an area.
-func (k *kinds) ask(sections []*section, turns []turn, a *area) {
+// evaluateArea fills in which clients can access a.
+func (k *clientClasses) evaluateArea(sections []*section, turns []passthrough, a *area) {
 	var here []*section
 	for _, s := range sections {
-		if s.access != nil && slices.ContainsFunc(s.named(), func(m match) bool { return m.around(&a.match) }) {
+		if s.access != nil && slices.ContainsFunc(s.allMatches(), func(m match) bool { return m.coversArea(&a.match) }) {
 			here = append(here, s)
 		}
 	}
-	named := kindsOf(here).clients
+	named := classifyClients(here).clients
 	for _, m := range k.methods {
-		a.plain = append(a.plain, k.guests(here, named, &a.match, visitor{method: m}))
-		a.secure = append(a.secure, k.guests(here, named, &a.match, visitor{method: m, tls: true}))
+		a.plain = append(a.plain, k.evaluateMethod(here, named, &a.match, accessRequest{method: m}))
+		a.secure = append(a.secure, k.evaluateMethod(here, named, &a.match, accessRequest{method: m, tls: true}))
 	}
 	for _, t := range turns {
 		if t.from.covers(&a.match) {
-			other := area{match: t.there(a.match)}
-			k.ask(sections, nil, &other)
-			a.meet(&other)
+			other := area{match: t.mapToTarget(a.match)}
+			k.evaluateArea(sections, nil, &other)
+			a.intersectAccess(&other)
 		}
 	}
 }
 
-// accessRules are the rules about access of a host. An area needs none if those around it say the same.
-func accessRules(sections []*section, turns []turn) (all []rule) {
-	k := kindsOf(sections)
+// accessRules returns the access rules of a virtual host. An area gets no rule if its enclosing
+// area allows the same clients.
+func accessRules(sections []*section, turns []passthrough) (all []rule) {
+	k := classifyClients(sections)
 	var kept []area
 	for _, a := range slices.Backward(areasOf(sections, turns)) {
-		k.ask(sections, turns, &a)
-		around := slices.IndexFunc(kept, func(o area) bool { _, both := o.and(a.match); return both })
-		if around < 0 && a.free() || around >= 0 && kept[around].covers(&a.match) && a.same(&kept[around]) {
+		k.evaluateArea(sections, turns, &a)
+		around := slices.IndexFunc(kept, func(o area) bool { _, both := o.intersect(a.match); return both })
+		if around < 0 && a.isUnrestricted() || around >= 0 && kept[around].covers(&a.match) && a.sameAccess(&kept[around]) {
 			continue
 		}
 		kept = slices.Insert(kept, 0, a)
 	}
 	for _, a := range kept {
 		if a.scheme == "" && slices.Equal(a.plain, a.secure) {
-			all = append(all, k.byMethod(a.from, a.match, a.secure)...)
+			all = append(all, k.areaRules(a.from, a.match, a.secure)...)
 			continue
 		}
 		for _, by := range []struct {
 			scheme string
-			guests []guests
+			guests []allowedClients
 		}{{"http", a.plain}, {"https", a.secure}} {
 			if where := a.match; where.scheme == "" || where.scheme == by.scheme {
 				where.scheme = by.scheme
-				all = append(all, k.byMethod(a.from, where, by.guests)...)
+				all = append(all, k.areaRules(a.from, where, by.guests)...)
 			}
 		}
 	}
 	return all
 }
 
-// byMethod are the rules for an area. Methods with the same guests share theirs.
-func (k *kinds) byMethod(from string, where match, all []guests) (rules []rule) {
+// areaRules returns the rules for one area. Methods that allow the same clients share rules.
+func (k *clientClasses) areaRules(from string, where match, all []allowedClients) (rules []rule) {
 	others := all[len(all)-1]
 	for i, g := range all {
 		if g == others || slices.Contains(all[:i], g) {
@@ -260,32 +269,32 @@ func (k *kinds) byMethod(from string, where match, all []guests) (rules []rule) 
 				some.methods = append(some.methods, k.methods[j])
 			}
 		}
-		rules = append(rules, k.let(from, some, g)...)
+		rules = append(rules, k.allowRules(from, some, g)...)
 	}
-	return append(rules, k.let(from, where, others)...)
+	return append(rules, k.allowRules(from, where, others)...)
 }
 
-// let returns the rules that let guests in.
-func (k *kinds) let(from string, where match, g guests) (all []rule) {
+// allowRules returns rules that allow exactly the clients in g.
+func (k *clientClasses) allowRules(from string, where match, g allowedClients) (all []rule) {
 	if g.cert {
-		all = append(all, saying(from, where, "client_certificate", "required"))
+		all = append(all, ruleWith(from, where, "client_certificate", "required"))
 	}
-	levels := k.levels(g)
+	levels := k.nestingLevels(g)
 	for i := len(levels) - 1; i > 0; i-- {
 		some := where
 		some.clients = levels[i]
-		all = append(all, saying(from, some, "allow_clients", []string{"all", "none"}[i%2]))
+		all = append(all, ruleWith(from, some, "allow_clients", []string{"all", "none"}[i%2]))
 	}
 	clients := levels[0].Strings()
 	switch {
 	case levels[0] == nil:
 		clients = []string{"none"}
-	case levels[0].All():
+	case levels[0].IsAll():
 		clients = []string{"all"}
 	}
 	r := rule{from: from, match: where, key: "allow_clients"}
 	for _, c := range clients {
-		r.parts = append(r.parts, part{at: []string{r.key}, value: c, item: true})
+		r.values = append(r.values, ruleValue{keys: []string{r.key}, value: c, item: true})
 	}
 	return append(all, r)
 }

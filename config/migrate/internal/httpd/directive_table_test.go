@@ -11,9 +11,8 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// TestDirectivesAreOnTheirPage: docs/migration.md names each directive that is carried over or
-// left to be done by hand.
-func TestDirectivesAreOnTheirPage(t *testing.T) {
+// docs/migration.md must list every directive that is converted or reported as a manual step.
+func TestDirectivesAreDocumented(t *testing.T) {
 	text, err := os.ReadFile("../../../../docs/migration.md")
 	if err != nil {
 		t.Fatal(err)
@@ -23,7 +22,7 @@ func TestDirectivesAreOnTheirPage(t *testing.T) {
 		told[strings.ToLower(word)] = true
 	}
 	checked := 0
-	for name := range table() {
+	for name := range directiveHandlers() {
 		b := result.New("")
 		body := []*source.Directive{{File: "x", Line: 1, Name: "Listen", Args: []string{"80"}}, {File: "x", Line: 2, Name: name, Args: []string{"On"}}}
 		if err := Convert(b, source.NewTree(fstest.MapFS{}, ""), &source.Directive{Section: true, Body: body}); err != nil { // ProxyRequests On

@@ -8,13 +8,14 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// Environment variables of a request. A variable that the administrator invented has an effect only through the
-// directives that read it, and those are reported. httpd and its proxy modules also read some variables themselves.
+// This file handles request environment variables. A user-defined variable has an effect only
+// through the directives that read it, and those are reported separately. httpd and its proxy
+// modules also read some variables directly.
 
 var (
 	// tuningVariable matches the variables that only affect connection handling, buffering or compression.
 	tuningVariable = regexp.MustCompile(`(?i)^(force-(response-1\.0|proxy-request-1\.0|no-vary|gzip)|proxy-(nokeepalive|initial-not-pooled|sendcl|sendchunk(s|ed)|flushall)|no-(gzip|brotli|cache))$`)
-	// reservedVariable matches the name spaces in which modules look for instructions.
+	// reservedVariable matches the variable names that httpd modules interpret.
 	reservedVariable = regexp.MustCompile(`(?i)^(AJP_|JK_|SSL_|BALANCER_|proxy-|force-|no-|rate-|(HTTPS|REMOTE_USER)$)`)
 )
 
@@ -36,7 +37,7 @@ func lostEffect(assignments []string) (effect string) {
 	for _, a := range assignments {
 		switch name := variableName(a); {
 		case excludesFromProxy(a):
-			return result.NowOpen + name + " prevented these requests from reaching the workers: add a rule with action: reject"
+			return result.RestrictionLost + name + " prevented these requests from reaching the workers: add a rule with action: reject"
 		case strings.HasPrefix(name, "AJP_"):
 			effect = "AJP workers no longer receive the request attribute " + strings.TrimPrefix(name, "AJP_") + ": send it as a header with request_headers in a rule"
 		case reservedVariable.MatchString(name) && !tuningVariable.MatchString(name):
@@ -46,8 +47,8 @@ func lostEffect(assignments []string) (effect string) {
 	return effect
 }
 
-// assignments returns the variables that a directive sets.
-func assignments(d *source.Directive) []string {
+// assignmentsOf returns the variable assignments that a directive makes.
+func assignmentsOf(d *source.Directive) []string {
 	skip := 0
 	switch strings.ToLower(d.Name) {
 	case "setenv":
@@ -65,29 +66,30 @@ func assignments(d *source.Directive) []string {
 	return d.Args[min(skip, len(d.Args)):]
 }
 
-// setsVariables converts SetEnv, SetEnvIf and similar directives. no-jk for a list of paths becomes a rule.
-func setsVariables(w *walk, d *source.Directive, s scope) {
-	all := assignments(d)
+// handleSetEnv converts SetEnv, SetEnvIf and similar directives. Setting no-jk for a list of paths
+// becomes a rule.
+func handleSetEnv(w *walker, d *source.Directive, s scope) {
+	all := assignmentsOf(d)
 	if paths := unmountedPaths(d, s); len(all) == 1 && variableName(all[0]) == "no-jk" && paths != nil {
 		for _, m := range paths {
-			s.host.unmounted = append(s.host.unmounted, rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "reject", late: true}})
+			s.host.unmounted = append(s.host.unmounted, rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "reject", afterAccessCheck: true}})
 		}
-		w.c.Note(d, result.Converted, "shared.rules", "these requests receive 404 instead of being forwarded by a JkMount")
+		w.conv.Note(d, result.Converted, "shared.rules", "these requests receive 404 instead of being forwarded by a JkMount")
 		return
 	}
 	if effect := lostEffect(all); effect != "" {
-		w.c.Note(d, result.Manual, "", effect)
+		w.conv.Note(d, result.Manual, "", effect)
 		return
 	}
-	w.c.Note(d, result.Needless, "", "quorate has no request environment variables: see the directives that read this variable")
+	w.conv.Note(d, result.Needless, "", "quorate has no request environment variables: see the directives that read this variable")
 }
 
 // unmountedPaths returns the requests for which a directive sets its variable, or nil if no rule can select them.
 func unmountedPaths(d *source.Directive, s scope) []match {
-	if d.Is("SetEnv") && s.located {
-		return s.in.where
+	if d.Is("SetEnv") && s.inLocation {
+		return s.section.where
 	}
-	if !d.Is("SetEnvIf") || s.located || !strings.EqualFold(d.Arg(0), "Request_URI") || strings.Contains(d.Arg(1), "(?i)") {
+	if !d.Is("SetEnvIf") || s.inLocation || !strings.EqualFold(d.Arg(0), "Request_URI") || strings.Contains(d.Arg(1), "(?i)") {
 		return nil
 	}
 	if p, ok := readPattern(d.Arg(1)); ok && p.except == nil {

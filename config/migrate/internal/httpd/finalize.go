@@ -9,37 +9,37 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/result"
 )
 
-// settle writes what several directives decide together, and the defaults of httpd that differ
-// from quorate's.
-func (c *converter) settle(s *server) {
-	c.balancers(s)
-	c.registrationAccess(s)
-	c.managerAccess(s)
-	c.workersTLS(s)
-	if s.aliases == nil {
+// finalize writes the settings that depend on several directives, and the httpd defaults that
+// differ from quorate's.
+func (c *converter) finalize(s *server) {
+	c.reportCreateBalancers(s)
+	c.writeRegistrationAccess(s)
+	c.writeManagerAccess(s)
+	c.writeUpstreamTLS(s)
+	if s.useAlias == nil {
 		c.Doc.Set("shared.use_alias", "false", "UseAlias defaults to Off in httpd")
 	}
 	if s.tunnels == nil {
 		c.Doc.List("upstream.upgrade.protocols", nil, "httpd does not proxy WebSockets without EnableWsTunnel")
 		c.Hint("WebSockets are disabled, as they were in httpd: remove upstream.upgrade.protocols to enable them")
 	}
-	if s.proxyWaits == nil && s.timeout != nil {
-		if t, ok := duration(s.timeout.Arg(0)); ok {
+	if s.proxyTimeout == nil && s.timeout != nil {
+		if t, ok := parseDuration(s.timeout.Arg(0)); ok {
 			c.Set(s.timeout, "upstream.response_timeout_default", result.Seconds(t))
 		}
 	}
-	if s.closes != nil {
-		c.Doc.Set("traffic.limits.requests_per_connection", "1", s.closes.Where())
+	if s.keepAliveOff != nil {
+		c.Doc.Set("traffic.limits.requests_per_connection", "1", s.keepAliveOff.Where())
 	}
-	if s.once["traffic.path.merge_slashes"] == nil {
+	if s.globals["traffic.path.merge_slashes"] == nil {
 		c.Doc.Set("traffic.path.merge_slashes", "true", "MergeSlashes defaults to On in httpd")
 	}
 	c.Doc.Set("traffic.path.dot_segments", "decode", "httpd resolves /../ in paths")
 	c.Doc.Set("traffic.underscores_in_headers", "true", "httpd forwards headers with underscores in their names")
 	switch {
 	case len(s.trusted) > 0:
-		c.Doc.List("traffic.trusted_proxies", s.trusted, s.trusts.Where())
-	case len(s.ports) > 0 && !s.main.proxy && !slices.ContainsFunc(s.hosts, func(h *host) bool { return h.proxy }):
+		c.Doc.List("traffic.trusted_proxies", s.trusted, s.trustedAt.Where())
+	case len(s.ports) > 0 && !s.main.proxyProtocol && !slices.ContainsFunc(s.hosts, func(h *host) bool { return h.proxyProtocol }):
 		const advice = "if quorate runs behind a load balancer or proxy, list its networks in traffic.trusted_proxies; otherwise workers see its address and scheme instead of the client's"
 		if d := s.frontEnd; d != nil {
 			c.Warn("%s suggests a front-end load balancer; %s", d.Where(), advice)
@@ -47,22 +47,22 @@ func (c *converter) settle(s *server) {
 			c.Hint(advice)
 		}
 	}
-	c.announced(s)
-	if s.secret == "" && (s.cluster || s.reaches("ajp")) {
+	c.checkAdvertiseAddress(s)
+	if s.secret == "" && (s.cluster || s.hasWorkerWithScheme("ajp")) {
 		c.Hint("no AJP secret is configured: set the same secret on the workers and in upstream.ajp.secret_file")
 	}
 }
 
-// reaches says whether httpd names a worker with a URL of this scheme.
-func (s *server) reaches(scheme string) bool {
-	return slices.ContainsFunc(s.pools, func(p *pool) bool {
+// hasWorkerWithScheme reports whether any balancer member has a URL with the given scheme.
+func (s *server) hasWorkerWithScheme(scheme string) bool {
+	return slices.ContainsFunc(s.balancers, func(p *balancer) bool {
 		return slices.ContainsFunc(p.members, func(m *member) bool { return strings.HasPrefix(m.url, scheme+"://") })
 	})
 }
 
-// announced switches announcements off if quorate would refuse them, because workers cannot reach
-// a wildcard address.
-func (c *converter) announced(s *server) {
+// checkAdvertiseAddress disables advertisements if the MCMP listener has a wildcard address.
+// Workers cannot connect to such an address, so quorate would reject the configuration.
+func (c *converter) checkAdvertiseAddress(s *server) {
 	on, listeners := c.Doc.Get("mcmp.advertise.enabled"), c.Doc.Get("mcmp.listeners")
 	if on == nil || c.Doc.Get("mcmp.advertise.address") != nil {
 		return
@@ -77,9 +77,9 @@ func (c *converter) announced(s *server) {
 	c.Doc.Remove("mcmp.advertise.enabled")
 }
 
-// balancers reports what became of CreateBalancers.
-func (c *converter) balancers(s *server) {
-	if d := s.creates; d != nil {
+// reportCreateBalancers adds the report entry for CreateBalancers.
+func (c *converter) reportCreateBalancers(s *server) {
+	if d := s.createBalancers; d != nil {
 		switch d.Arg(0) {
 		case "0":
 			c.Note(d, result.Needless, "", "every virtual host routes requests")
@@ -93,13 +93,13 @@ func (c *converter) balancers(s *server) {
 	}
 }
 
-// managerAccess writes who can use the admin port.
-func (c *converter) managerAccess(s *server) {
+// writeManagerAccess converts the access restrictions of the manager page to admin.allowed_cidrs.
+func (c *converter) writeManagerAccess(s *server) {
 	at := ""
 	var admins ipset.Set
 	for _, in := range s.managers {
-		if from, _ := allowed([]*section{in}, &in.where[0]); !from.All() {
-			admins, at = admins.Or(from), in.from
+		if from, _ := allowedNetworks([]*section{in}, &in.where[0]); !from.IsAll() {
+			admins, at = admins.Union(from), in.from
 		}
 	}
 	if len(admins) > 0 {
@@ -108,15 +108,15 @@ func (c *converter) managerAccess(s *server) {
 	}
 }
 
-// workersTLS decides how certificates of https workers are checked.
-func (c *converter) workersTLS(s *server) {
+// writeUpstreamTLS sets how the certificates of https workers are verified.
+func (c *converter) writeUpstreamTLS(s *server) {
 	verify, how := s.verify, "none"
-	if verify == nil && !s.cluster && !s.reaches("https") {
+	if verify == nil && !s.cluster && !s.hasWorkerWithScheme("https") {
 		return
 	}
 	if verify != nil && slices.Contains([]string{"require", "optional"}, strings.ToLower(verify.Arg(0))) {
 		how = "full"
-		if s.verifyName != nil && off(s.verifyName.Arg(0)) {
+		if s.verifyName != nil && isOff(s.verifyName.Arg(0)) {
 			how = "ca"
 		}
 	}
@@ -133,7 +133,7 @@ func (c *converter) workersTLS(s *server) {
 	const unverified = "certificates of https workers are NOT verified, as in httpd: set upstream.tls.verify to full and set upstream.tls.ca_file"
 	switch {
 	case how != "none":
-	case s.reaches("https"):
+	case s.hasWorkerWithScheme("https"):
 		c.Warn(unverified)
 	default:
 		c.Hint(unverified)

@@ -14,116 +14,117 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// scope is where a directive stands.
+// scope describes the sections that enclose a directive.
 type scope struct {
-	host         *host
-	in           *section     // the innermost one
-	located      bool         // it is a Location
-	manager      bool         // it is that of the manager page
-	registration bool         // it is a Directory that restricts MCMP
-	pool         *pool        // of <Proxy balancer://NAME>
-	limit        *limit       // of <Limit>
-	require      *requirement // of <RequireAll> and its like
+	host            *host
+	section         *section     // the innermost section
+	inLocation      bool         // inside a <Location> or a similar section
+	inManagerPage   bool         // inside the <Location> of the manager page
+	inMCMPDirectory bool         // inside a <Directory> that restricts MCMP
+	balancer        *balancer    // set inside <Proxy balancer://NAME>
+	limit           *methodLimit // set inside <Limit> and <LimitExcept>
+	require         *requirement // set inside an authorization container such as <RequireAll>
 }
 
-// walk converts a tree of directives, one after the other.
-type walk struct {
-	c     *converter
-	s     *server
-	table map[string]handler // handlers, by name in lower case
+// walker converts a tree of directives in file order.
+type walker struct {
+	conv     *converter
+	server   *server
+	handlers map[string]handler // keyed by lower-case directive name
 
-	conditions []condition // of the next RewriteRule
-	later      []func()    // what needs to know all files
+	conditions []condition // RewriteCond directives for the next RewriteRule
+	deferred   []func()    // steps that run after all directives have been visited
 }
 
-// handler converts one directive. It adds at least one line to the report.
-type handler func(w *walk, d *source.Directive, s scope)
+// A handler converts one directive. It adds at least one entry to the report.
+type handler func(w *walker, d *source.Directive, s scope)
 
-func (w *walk) all(body []*source.Directive, s scope) error {
+func (w *walker) convertAll(body []*source.Directive, s scope) error {
 	for _, d := range body {
-		if d.Is("ProxyRequests") && on(d.Arg(0)) {
+		if d.Is("ProxyRequests") && isOn(d.Arg(0)) {
 			return d.Errorf("ProxyRequests On configures a forward proxy, which cannot be converted: quorate is only a reverse proxy")
 		}
 		if d.Section {
-			if err := w.section(d, s); err != nil {
+			if err := w.convertSection(d, s); err != nil {
 				return err
 			}
 			continue
 		}
-		if w.s.frontEnd == nil && impliesFrontEnd(d, s.host) {
-			w.s.frontEnd = d
+		if w.server.frontEnd == nil && impliesFrontEnd(d, s.host) {
+			w.server.frontEnd = d
 		}
-		h, known := w.table[strings.ToLower(d.Name)]
+		h, known := w.handlers[strings.ToLower(d.Name)]
 		if !known {
-			h = manual(unknownReason(d))
+			h = unsupported(unknownReason(d))
 		}
 		h(w, d, s)
 	}
 	return nil
 }
 
-// one writes a value that httpd has for each host, but quorate only once.
-func (w *walk) one(d *source.Directive, s scope, path, value string) (note string) {
-	first, seen := w.s.once[path]
+// setGlobal writes a setting that is per virtual host in httpd but global in quorate. The last
+// value wins. It returns a note for the report if an earlier directive had a different value.
+func (w *walker) setGlobal(d *source.Directive, s scope, path, value string) (note string) {
+	first, seen := w.server.globals[path]
 	if seen && strings.Join(first.Args, " ") != strings.Join(d.Args, " ") {
 		note = "differs from the value at " + first.Where() + "; quorate has one global setting, which takes this value"
 	}
-	w.s.once[path] = d
-	w.c.Set(d, path, value)
+	w.server.globals[path] = d
+	w.conv.Set(d, path, value)
 	return note
 }
 
-// Words of httpd for on and off.
-func on(s string) bool  { return slices.Contains([]string{"on", "yes", "1"}, strings.ToLower(s)) }
-func off(s string) bool { return slices.Contains([]string{"off", "no", "0"}, strings.ToLower(s)) }
+// isOn and isOff recognize httpd's spellings of boolean arguments.
+func isOn(s string) bool  { return slices.Contains([]string{"on", "yes", "1"}, strings.ToLower(s)) }
+func isOff(s string) bool { return slices.Contains([]string{"off", "no", "0"}, strings.ToLower(s)) }
 
-// needless: quorate needs no such thing.
-func needless(why string) handler {
-	return func(w *walk, d *source.Directive, _ scope) { w.c.Note(d, result.Needless, "", why) }
+// notNeeded returns a handler that reports a directive as not needed.
+func notNeeded(why string) handler {
+	return func(w *walker, d *source.Directive, _ scope) { w.conv.Note(d, result.Needless, "", why) }
 }
 
-// needlessWith dismisses a directive only if each argument is one of the harmless values. Otherwise it is a manual step,
-// for the reason why.
-func needlessWith(harmless, why string) handler {
-	return func(w *walk, d *source.Directive, _ scope) {
+// notNeededWith returns a handler that reports a directive as not needed if every argument is one
+// of the harmless values, and otherwise as a manual step with the reason why.
+func notNeededWith(harmless, why string) handler {
+	return func(w *walker, d *source.Directive, _ scope) {
 		if slices.ContainsFunc(d.Args, func(arg string) bool { return !source.OneOf(arg, harmless) }) {
-			w.c.Note(d, result.Manual, "", why)
+			w.conv.Note(d, result.Manual, "", why)
 			return
 		}
-		w.c.Note(d, result.Needless, "", "")
+		w.conv.Note(d, result.Needless, "", "")
 	}
 }
 
-// manual: quorate has no equal.
-func manual(why string) handler {
-	return func(w *walk, d *source.Directive, _ scope) { w.c.Note(d, result.Manual, "", why) }
+// unsupported returns a handler that reports a directive as a manual step.
+func unsupported(why string) handler {
+	return func(w *walker, d *source.Directive, _ scope) { w.conv.Note(d, result.Manual, "", why) }
 }
 
-// wrong reports a value that httpd would refuse, too.
-func (w *walk) wrong(d *source.Directive, must string) {
-	w.c.Note(d, result.Manual, "", "must be "+must)
+// invalidValue reports an argument that httpd would also reject.
+func (w *walker) invalidValue(d *source.Directive, must string) {
+	w.conv.Note(d, result.Manual, "", "must be "+must)
 }
 
-// value copies or converts one value. If there is no equal, to returns false and says what the
-// value must be.
-func value(kind result.Kind, path string, to func(d *source.Directive) (value, note string, ok bool)) handler {
-	return func(w *walk, d *source.Directive, s scope) {
+// valueHandler returns a handler that writes the result of to at path. If the argument cannot be
+// converted, to returns false and a note that describes the valid values.
+func valueHandler(kind result.Kind, path string, to func(d *source.Directive) (value, note string, ok bool)) handler {
+	return func(w *walker, d *source.Directive, s scope) {
 		v, note, ok := to(d)
 		if !ok {
-			w.c.Note(d, result.Manual, path, note)
+			w.conv.Note(d, result.Manual, path, note)
 			return
 		}
-		if other := w.one(d, s, path, v); other != "" {
+		if other := w.setGlobal(d, s, path, v); other != "" {
 			if note != "" {
 				note += "; "
 			}
 			note += other
 		}
-		w.c.Note(d, kind, path, note)
+		w.conv.Note(d, kind, path, note)
 	}
 }
 
-func number(d *source.Directive, least, most int) (n int, note string, ok bool) {
+func parseNumber(d *source.Directive, least, most int) (n int, note string, ok bool) {
 	n, err := strconv.Atoi(d.Arg(0))
 	if err != nil || n < least || n > most {
 		return 0, fmt.Sprintf("must be a number from %d to %d", least, most), false
@@ -131,20 +132,20 @@ func number(d *source.Directive, least, most int) (n int, note string, ok bool) 
 	return n, "", true
 }
 
-const huge = 1<<31 - 1
+const maxNumber = 1<<31 - 1
 
-// count copies a number.
-func count(kind result.Kind, path string, least int) handler {
-	return value(kind, path, func(d *source.Directive) (string, string, bool) {
-		n, note, ok := number(d, least, huge)
+// countHandler returns a handler that copies an integer of at least least.
+func countHandler(kind result.Kind, path string, least int) handler {
+	return valueHandler(kind, path, func(d *source.Directive) (string, string, bool) {
+		n, note, ok := parseNumber(d, least, maxNumber)
 		return strconv.Itoa(n), note, ok
 	})
 }
 
-// wait copies a duration. httpd counts in seconds, or takes ms, s, min and h.
-func wait(kind result.Kind, path string, least time.Duration) handler {
-	return value(kind, path, func(d *source.Directive) (string, string, bool) {
-		t, ok := duration(d.Arg(0))
+// durationHandler returns a handler that copies a duration of at least least.
+func durationHandler(kind result.Kind, path string, least time.Duration) handler {
+	return valueHandler(kind, path, func(d *source.Directive) (string, string, bool) {
+		t, ok := parseDuration(d.Arg(0))
 		if !ok || t < least {
 			return "", "must be a duration of at least " + result.Seconds(least), false
 		}
@@ -152,11 +153,12 @@ func wait(kind result.Kind, path string, least time.Duration) handler {
 	})
 }
 
-// duration reads a duration of httpd.
-func duration(s string) (time.Duration, bool) {
+// parseDuration parses an httpd duration: a number of seconds, or a number with the unit ms, s, mi,
+// min or h.
+func parseDuration(s string) (time.Duration, bool) {
 	digits := strings.TrimRight(s, "abcdefghijklmnopqrstuvwxyz")
 	n, err := strconv.Atoi(digits)
-	if err != nil || n < 0 || n > huge {
+	if err != nil || n < 0 || n > maxNumber {
 		return 0, false
 	}
 	unit, known := map[string]time.Duration{"": time.Second, "s": time.Second, "ms": time.Millisecond, "mi": time.Minute,
@@ -164,23 +166,24 @@ func duration(s string) (time.Duration, bool) {
 	return time.Duration(n) * unit, known
 }
 
-// toggle converts on and off.
-func toggle(kind result.Kind, path, whenOn, whenOff string) handler {
-	return value(kind, path, func(d *source.Directive) (string, string, bool) {
+// flagHandler returns a handler that maps On to whenOn and Off to whenOff.
+func flagHandler(kind result.Kind, path, whenOn, whenOff string) handler {
+	return valueHandler(kind, path, func(d *source.Directive) (string, string, bool) {
 		switch {
-		case on(d.Arg(0)):
+		case isOn(d.Arg(0)):
 			return whenOn, "", true
-		case off(d.Arg(0)):
+		case isOff(d.Arg(0)):
 			return whenOff, "", true
 		}
 		return "", "must be On or Off", false
 	})
 }
 
-// users converts a directive with h in hosts for users, and with workers in hosts for workers.
-func users(h, workers handler) handler {
-	return func(w *walk, d *source.Directive, s scope) {
-		if s.host.onlyWorkers() {
+// byHostRole returns a handler that calls workers in MCMP-only virtual hosts, and h everywhere
+// else.
+func byHostRole(h, workers handler) handler {
+	return func(w *walker, d *source.Directive, s scope) {
+		if s.host.isMCMPOnly() {
 			workers(w, d, s)
 			return
 		}
@@ -188,11 +191,11 @@ func users(h, workers handler) handler {
 	}
 }
 
-// serverOnly refuses a directive that stands in a host, as httpd does.
+// serverOnly wraps h to reject the directive inside <VirtualHost>, as httpd does.
 func serverOnly(h handler) handler {
-	return func(w *walk, d *source.Directive, s scope) {
-		if s.host != w.s.main {
-			w.c.Note(d, result.Manual, "", "httpd accepts this directive only outside <VirtualHost>")
+	return func(w *walker, d *source.Directive, s scope) {
+		if s.host != w.server.main {
+			w.conv.Note(d, result.Manual, "", "httpd accepts this directive only outside <VirtualHost>")
 			return
 		}
 		h(w, d, s)
@@ -205,7 +208,7 @@ var accessModule = regexp.MustCompile(`(?i)^(auth|anonymous|sec[a-z]|mellon|shib
 // unknownReason explains why a directive that has no handler is a manual step. Such a directive is never dismissed.
 func unknownReason(d *source.Directive) string {
 	if accessModule.MatchString(d.Name) {
-		return result.NowOpen + "quorate does not authenticate or filter requests as this module did; they are forwarded unless a Require denies them"
+		return result.RestrictionLost + "quorate does not authenticate or filter requests as this module did; they are forwarded unless a Require denies them"
 	}
 	for _, family := range [][2]string{
 		{"rewrite", "quorate has no rewrite maps"},
@@ -221,7 +224,6 @@ func unknownReason(d *source.Directive) string {
 	return "quorate migrate does not recognize this directive"
 }
 
-// isIP says whether s is an address.
 func isIP(s string) bool { _, err := netip.ParseAddr(s); return err == nil }
 
 func portOf(s string) string { _, p, _ := net.SplitHostPort(s); return p }

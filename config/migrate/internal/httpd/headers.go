@@ -11,45 +11,47 @@ import (
 	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
-// Header and RequestHeader. httpd carries out all lines that count for a request, one after the other. For quorate
-// the first rule counts that has the name, so a rule says what all lines together come to.
+// This file converts Header and RequestHeader. httpd applies all matching directives in sequence,
+// whereas quorate applies only the first rule that mentions a header. Each rule must therefore
+// express the combined effect of all matching directives.
 
-// change is a Header or RequestHeader.
-type change struct {
+// headerChange is a Header or RequestHeader directive.
+type headerChange struct {
 	from   string
-	how    string // set, add, remove
+	action string // "set", "add" or "remove"
 	name   string
 	value  string
-	scheme string // it is for http or https only
+	scheme string // if not empty, the change applies only to this scheme
 }
 
-// headerRules are the rules about headers of a host.
+// headerRules returns the header rules of a virtual host.
 func headerRules(sections []*section) (all []rule) {
 	for i := len(sections); i > 0; i-- {
-		all = append(all, changed("request_headers", sections[:i], func(s *section) []change { return s.request })...)
-		all = append(all, changed("response_headers", sections[:i], func(s *section) []change { return s.response })...)
+		all = append(all, lastSectionHeaderRules("request_headers", sections[:i], func(s *section) []headerChange { return s.request })...)
+		all = append(all, lastSectionHeaderRules("response_headers", sections[:i], func(s *section) []headerChange { return s.response })...)
 	}
 	return all
 }
 
-// changed returns the rules for the names in the last one of some sections.
-func changed(key string, sections []*section, of func(*section) []change) (all []rule) {
+// lastSectionHeaderRules returns rules for the headers that the last of sections changes.
+func lastSectionHeaderRules(key string, sections []*section, of func(*section) []headerChange) (all []rule) {
 	last := sections[len(sections)-1]
 	var seen []string
 	for _, c := range of(last) {
 		if name := strings.ToLower(c.name); !slices.Contains(seen, name) {
 			seen = append(seen, name)
 			for _, m := range last.where {
-				all = append(all, together(key, c, sections, m, of)...)
+				all = append(all, mergedHeaderRules(key, c, sections, m, of)...)
 			}
 		}
 	}
 	return all
 }
 
-// together returns what becomes of a header in an area.
-func together(key string, c change, sections []*section, where match, of func(*section) []change) []rule {
-	var lines []change
+// mergedHeaderRules returns rules for the combined effect of all sections on the header c.name
+// within where.
+func mergedHeaderRules(key string, c headerChange, sections []*section, where match, of func(*section) []headerChange) []rule {
+	var lines []headerChange
 	byScheme := false
 	for _, s := range sections {
 		if !s.covers(&where) {
@@ -63,7 +65,7 @@ func together(key string, c change, sections []*section, where match, of func(*s
 		}
 	}
 	made := func(m match) rule {
-		return rule{from: c.from, match: m, key: key + " " + strings.ToLower(c.name), parts: outcome(key, lines, m.scheme)}
+		return rule{from: c.from, match: m, key: key + " " + strings.ToLower(c.name), values: combineHeaderChanges(key, lines, m.scheme)}
 	}
 	if !byScheme || where.scheme != "" {
 		return []rule{made(where)}
@@ -72,22 +74,22 @@ func together(key string, c change, sections []*section, where match, of func(*s
 	for _, scheme := range []string{"https", "http"} {
 		m := where
 		m.scheme = scheme
-		if r := made(m); len(r.parts) > 0 {
+		if r := made(m); len(r.values) > 0 {
 			both = append(both, r)
 		}
 	}
 	return both
 }
 
-// outcome is what some changes of one header come to.
-func outcome(key string, lines []change, scheme string) []part {
+// combineHeaderChanges reduces a sequence of changes to one header to the values of a single rule.
+func combineHeaderChanges(key string, lines []headerChange, scheme string) []ruleValue {
 	var values []string
 	dropped := false
 	for _, l := range lines {
 		if l.scheme != "" && l.scheme != scheme {
 			continue
 		}
-		switch l.how {
+		switch l.action {
 		case "add":
 			values = append(values, l.value)
 			continue
@@ -99,31 +101,31 @@ func outcome(key string, lines []change, scheme string) []part {
 		dropped = true
 	}
 	name := lines[0].name
-	var parts []part
+	var parts []ruleValue
 	switch {
 	case dropped && values == nil:
-		return []part{{at: []string{key, "remove"}, value: name, item: true}}
+		return []ruleValue{{keys: []string{key, "remove"}, value: name, item: true}}
 	case dropped:
-		parts, values = append(parts, part{at: []string{key, "set", name}, value: values[0], text: true}), values[1:]
+		parts, values = append(parts, ruleValue{keys: []string{key, "set", name}, value: values[0], quoted: true}), values[1:]
 	}
 	if len(values) > 0 {
-		parts = append(parts, part{at: []string{key, "add", name}, value: strings.Join(values, ", "), text: true})
+		parts = append(parts, ruleValue{keys: []string{key, "add", name}, value: strings.Join(values, ", "), quoted: true})
 	}
 	return parts
 }
 
-// changes converts a Header or a RequestHeader.
-func changes(w *walk, d *source.Directive, s scope) {
-	key, list := "shared.rules[].response_headers", &s.in.response
+// handleHeader converts Header and RequestHeader.
+func handleHeader(w *walker, d *source.Directive, s scope) {
+	key, list := "shared.rules[].response_headers", &s.section.response
 	if d.Is("RequestHeader") {
-		key, list = "shared.rules[].request_headers", &s.in.request
+		key, list = "shared.rules[].request_headers", &s.section.request
 	}
 	args := d.Args
 	if len(args) > 0 && slices.Contains([]string{"always", "onsuccess"}, strings.ToLower(args[0])) {
 		args = args[1:]
 	}
 	if len(args) < 2 {
-		w.wrong(d, "an action followed by a header name")
+		w.invalidValue(d, "an action followed by a header name")
 		return
 	}
 	how, name := strings.ToLower(args[0]), strings.TrimSuffix(args[1], ":")
@@ -131,8 +133,8 @@ func changes(w *walk, d *source.Directive, s scope) {
 	if how != "unset" && len(options) > 0 {
 		value, options = options[0], options[1:]
 	}
-	if note, ok := w.builtIn(d, how, name, value, s); ok {
-		w.c.Note(d, result.Needless, "", note)
+	if note, ok := w.isBuiltInHeader(d, how, name, value, s); ok {
+		w.conv.Note(d, result.Needless, "", note)
 		return
 	}
 	check := ruletemplate.CheckResponseHeader
@@ -140,24 +142,24 @@ func changes(w *walk, d *source.Directive, s scope) {
 		check = ruletemplate.CheckRequestHeader
 	}
 	byHand := func(why string) {
-		_, own := w.builtIn(d, "unset", name, "", s)
+		_, own := w.isBuiltInHeader(d, "unset", name, "", s)
 		needed := how == "setifempty" || strings.EqualFold(name, "Cookie") || check("remove", name) != nil
 		switch {
 		case !d.Is("RequestHeader") || own:
-		case needed: // without cookies nobody could log in
+		case needed: // removing a header such as Cookie would break the application
 			why += "; a header of this name from the client is forwarded unchanged"
-		default: // workers trust what httpd makes of it
-			*list = append(*list, change{from: d.Where(), how: "remove", name: name})
+		default: // workers trust the value that httpd set, so clients must not be able to supply it
+			*list = append(*list, headerChange{from: d.Where(), action: "remove", name: name})
 			why += "; a header of this name from the client is removed"
 		}
-		w.c.Note(d, result.Manual, key, why)
+		w.conv.Note(d, result.Manual, key, why)
 	}
 	action, known := map[string]string{"set": "set", "add": "add", "append": "add", "merge": "add", "unset": "remove"}[how]
 	if !known {
 		byHand("rules can set, add and remove headers, but do not support " + how)
 		return
 	}
-	c := change{from: d.Where(), how: action, name: name}
+	c := headerChange{from: d.Where(), action: action, name: name}
 	for _, o := range options {
 		if strings.EqualFold(o, "early") {
 			continue
@@ -169,12 +171,12 @@ func changes(w *walk, d *source.Directive, s scope) {
 		}
 		c.scheme = scheme
 	}
-	if how != "unset" && w.c.IsSecret(name, value) {
+	if how != "unset" && w.conv.IsSecret(name, value) {
 		byHand("the value looks like a secret: add it manually if it is acceptable that all replicas and backups store it")
 		return
 	}
-	if action == "add" && strings.EqualFold(name, "Set-Cookie") && slices.ContainsFunc(*list, func(o change) bool { return o.how == "add" && strings.EqualFold(o.name, name) }) {
-		w.c.Note(d, result.Manual, key, "a rule can add only one cookie")
+	if action == "add" && strings.EqualFold(name, "Set-Cookie") && slices.ContainsFunc(*list, func(o headerChange) bool { return o.action == "add" && strings.EqualFold(o.name, name) }) {
+		w.conv.Note(d, result.Manual, key, "a rule can add only one cookie")
 		return
 	}
 	if strings.Contains(value, "${") {
@@ -191,27 +193,28 @@ func changes(w *walk, d *source.Directive, s scope) {
 		if source.OneOf(name, "Connection Keep-Alive Transfer-Encoding Content-Length") {
 			kind = result.Needless
 		}
-		w.c.Note(d, kind, "", err.Error())
+		w.conv.Note(d, kind, "", err.Error())
 		return
 	}
 	for _, v := range values {
 		c.value, c.scheme = v.value, cmp.Or(v.scheme, c.scheme)
 		*list = append(*list, c)
 	}
-	w.c.Note(d, result.Converted, key, "")
+	w.conv.Note(d, result.Converted, key, "")
 }
 
-// variable is one in the value of a header.
-var variable = regexp.MustCompile(`%\{([^}]*)\}([a-z])?|%%|%[a-z]`)
+// headerVariable matches a format specifier or variable in a header value.
+var headerVariable = regexp.MustCompile(`%\{([^}]*)\}([a-z])?|%%|%[a-z]`)
 
-// headerValues translates a value. If it has %{HTTPS}, it has one value for https and one for http.
-func headerValues(text string) (values []change, ok bool) {
+// headerValues translates the variables in a header value. A value that contains %{HTTPS} yields
+// one result for https and one for http. ok is false if a variable is not supported.
+func headerValues(text string) (values []headerChange, ok bool) {
 	known := map[string]string{"remote_addr": "$client_ip", "request_scheme": "$scheme", "http_host": "$host", "server_name": "$host",
 		"unique_id": "$request_id"}
 	for _, scheme := range []string{"https", "http"} {
 		byScheme := false
 		ok = true
-		value := variable.ReplaceAllStringFunc(strings.ReplaceAll(strings.TrimPrefix(text, "expr="), "$", "$$"), func(v string) string {
+		value := headerVariable.ReplaceAllStringFunc(strings.ReplaceAll(strings.TrimPrefix(text, "expr="), "$", "$$"), func(v string) string {
 			name, _, _ := strings.Cut(strings.TrimPrefix(v, "%{"), "}")
 			switch name = strings.ToLower(name); {
 			case v == "%%":
@@ -225,14 +228,14 @@ func headerValues(text string) (values []change, ok bool) {
 			return to
 		})
 		if !byScheme {
-			return []change{{value: value}}, ok
+			return []headerChange{{value: value}}, ok
 		}
-		values = append(values, change{value: value, scheme: scheme})
+		values = append(values, headerChange{value: value, scheme: scheme})
 	}
 	return values, ok
 }
 
-// schemeOf reads a condition that asks for https.
+// schemeOf returns the scheme that a header condition such as env=HTTPS selects.
 func schemeOf(option string) (scheme string, ok bool) {
 	text := strings.ToLower(strings.Map(func(r rune) rune {
 		if strings.ContainsRune(` '"`, r) {
@@ -251,11 +254,12 @@ func schemeOf(option string) (scheme string, ok bool) {
 // routeCookie matches the session cookie of mod_proxy_balancer's manual: ROUTEID=.%{BALANCER_WORKER_ROUTE}e.
 var routeCookie = regexp.MustCompile(`^([^=;\s]+)=[^;]*%\{BALANCER_WORKER_ROUTE\}e`)
 
-// builtIn says whether quorate does by itself what a line asks for.
-func (w *walk) builtIn(d *source.Directive, how, name, value string, s scope) (note string, ok bool) {
+// isBuiltInHeader reports whether quorate already makes this header change automatically. If so,
+// note is the text for the report.
+func (w *walker) isBuiltInHeader(d *source.Directive, how, name, value string, s scope) (note string, ok bool) {
 	if d.Is("Header") {
 		if m := routeCookie.FindStringSubmatch(value); m != nil && strings.EqualFold(name, "Set-Cookie") {
-			w.s.routeCookies = append(w.s.routeCookies, m[1])
+			w.server.routeCookies = append(w.server.routeCookies, m[1])
 			return "replaced by session_cookie in shared.workers", true
 		}
 		return "", false
@@ -272,7 +276,7 @@ func (w *walk) builtIn(d *source.Directive, how, name, value string, s scope) (n
 		return "quorate manages this header automatically", how == "unset" || strings.Contains(value, "request_scheme") || s.host.tls.on != nil && value == "https"
 	case "x-forwarded-port":
 		return "quorate manages this header automatically", how == "unset" || strings.Contains(value, "server_port")
-	case "proxy": // the header of httpoxy
+	case "proxy": // the header that the httpoxy vulnerability exploits
 		return "quorate always removes this header", how == "unset"
 	}
 	return "", false

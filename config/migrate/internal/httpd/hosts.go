@@ -11,97 +11,97 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// host is a VirtualHost, or the main server.
+// host is a virtual host or the main server.
 type host struct {
-	d              *source.Directive // nil: the main server
-	addrs          []string          // its addresses, as VirtualHost has them
+	d              *source.Directive // the <VirtualHost> section; nil for the main server
+	addrs          []string          // arguments of <VirtualHost>
 	names          []string          // ServerName, ServerAlias
-	mcmp           bool              // workers register there
-	receives       *source.Directive // EnableMCMPReceive
-	proxied        bool              // it has a ProxyPass, so it is for users
-	tls            tlsFacts
+	mcmp           bool              // it receives MCMP
+	mcmpDirective  *source.Directive // EnableMCMPReceive
+	hasProxyPass   bool              // it has a ProxyPass, so it serves client traffic
+	tls            tlsConfig
 	proto          []string // Protocols
-	proxy          bool     // RemoteIPProxyProtocol
-	engine         string   // RewriteEngine
+	proxyProtocol  bool     // RemoteIPProxyProtocol
+	rewriteEngine  string   // argument of RewriteEngine
 	sectionEngine  bool     // a section has RewriteEngine On
 	inheritsFirst  bool     // RewriteOptions InheritBefore
 	ownProxiesOnly bool     // ProxyPassInherit Off
 	inherits       bool     // RewriteOptions Inherit
-	preserve       string   // ProxyPreserveHost
-	root           string   // DocumentRoot
-	slashes        string   // AllowEncodedSlashes
+	preserveHost   string   // argument of ProxyPreserveHost
+	documentRoot   string
+	encodedSlashes string // converted argument of AllowEncodedSlashes
 
-	top         *section          // what it says outside of Locations
-	located     []*section        // its Locations
-	toProxies   []*section        // <Proxy URL>
-	rewritten   []rule            // of mod_rewrite
-	refusals    []rule            // of AllowMethods, and of mod_rewrite in sections
-	reversed    []reversed        // ProxyPassReverse, ProxyPassReverseCookiePath
-	mounts      []rule            // of mod_jk
-	unmounted   []rule            // of the variable no-jk
-	directories []*section        // those that can restrict MCMP
-	passed      []match           // requests that its next lines are not for
-	turns       []turn            // of RewriteRule with PT
-	lastRule    *source.Directive // the last RewriteRule
-	proxies     []rule            // of mod_proxy
-	redirects   []rule            // of mod_alias
-	always      []rule            // what no section can change
-	rules       []rule            // all that its directives become; see rulesOf
+	top               *section           // directives outside any nested section
+	locations         []*section         // <Location>, <LocationMatch> and <If> sections
+	proxySections     []*section         // <Proxy> sections
+	rewriteRules      []rule             // rules from mod_rewrite
+	refusals          []rule             // rejections from AllowMethods and from RewriteRule inside sections
+	reverseDirectives []reverseDirective // ProxyPassReverse, ProxyPassReverseCookiePath
+	mounts            []rule             // rules from mod_jk
+	unmounted         []rule             // rules from the no-jk variable
+	directories       []*section         // <Directory> and <Files> sections that can restrict MCMP
+	rewriteExempt     []match            // requests that skip the following RewriteRules
+	passthroughs      []passthrough      // RewriteRules with the PT flag
+	lastRule          *source.Directive  // the last RewriteRule
+	proxies           []rule             // rules from mod_proxy
+	redirects         []rule             // rules from mod_alias
+	always            []rule             // rules that no section can override
+	rules             []rule             // cached result of rulesOf
 }
 
-// server collects what several directives of httpd decide together.
+// server collects the state that depends on several httpd directives.
 type server struct {
 	main           *host
 	hosts          []*host
-	hostOf         map[*source.Directive]*host // by VirtualHost
-	named          map[string][]*host          // by name
+	hostOf         map[*source.Directive]*host // keyed by <VirtualHost> section
+	hostsByName    map[string][]*host
 	listens        []*source.Directive
 	assumedListens bool    // see assumeListens
-	ports          []*port // for users
-	pools          []*pool
+	ports          []*port // ports for client traffic
+	balancers      []*balancer
 
-	registrars     []registrar
+	mcmpHosts      []mcmpHost
 	narrowedRoutes []rule            // see toWholeSegments
 	handlerProxies []*host           // hosts that forward with SetHandler
-	frontEnd       *source.Directive // it implies a front-end load balancer
+	frontEnd       *source.Directive // the first directive that implies a front-end load balancer
 
-	aliasesOf []alias
-	reversed  []reversed
-	overrides []string // folders with .htaccess files
+	fileAliases       []alias
+	reverseDirectives []reverseDirective
+	htaccessDirs      []string // directories in which httpd reads .htaccess files
 
-	creates                               *source.Directive // CreateBalancers
-	tunnels, aliases, timeout, proxyWaits *source.Directive
-	closes                                *source.Directive // KeepAlive Off
-	managed                               bool              // there is a manager page
-	secret                                string            // of AJP workers
-	managers                              []*section        // Locations of the manager page
-	barred                                bool              // workers need a certificate that nobody can check
-	trusted                               []string
-	trusts                                *source.Directive
-	verify, verifyName                    *source.Directive
-	advertise                             *source.Directive
-	once                                  map[string]*source.Directive
-	cluster                               bool     // workers register with mod_cluster
-	routeCookies                          []string // cookies that a Header sets for sessions
-	appCookie                             string   // shared.affinity.cookie
-	standard                              string   // ManagerBalancerName
-	logs                                  logs
+	createBalancers                          *source.Directive
+	tunnels, useAlias, timeout, proxyTimeout *source.Directive
+	keepAliveOff                             *source.Directive
+	hasManagerPage                           bool
+	secret                                   string     // the AJP secret
+	managers                                 []*section // <Location> sections of the manager page
+	mcmpLacksCA                              bool       // workers need a client certificate, but no CA is configured
+	trusted                                  []string
+	trustedAt                                *source.Directive
+	verify, verifyName                       *source.Directive
+	advertise                                *source.Directive
+	globals                                  map[string]*source.Directive
+	cluster                                  bool     // workers register with mod_cluster
+	routeCookies                             []string // session cookies that a Header directive sets
+	appCookie                                string   // shared.affinity.cookie
+	defaultBalancer                          string   // ManagerBalancerName
+	logs                                     logConfig
 }
 
-// look finds out what kind of host it is, before its directives are converted.
-func (s *server) look(h *host, body []*source.Directive, nested bool) {
+// scanHost records the role and the names of a virtual host before its directives are converted.
+func (s *server) scanHost(h *host, body []*source.Directive, nested bool) {
 	for _, d := range body {
 		switch {
 		case d.Section && !d.Is("VirtualHost"):
-			s.look(h, d.Body, true)
+			s.scanHost(h, d.Body, true)
 		case d.Is("EnableMCMPReceive"), d.Is("EnableMCPMReceive"):
-			h.mcmp, h.receives, s.cluster = true, d, true
+			h.mcmp, h.mcmpDirective, s.cluster = true, d, true
 		case d.Is("ProxyPass"), d.Is("ProxyPassMatch"):
-			h.proxied = true
+			h.hasProxyPass = true
 		case d.Is("RewriteEngine") && nested:
-			h.sectionEngine = h.sectionEngine || on(d.Arg(0))
+			h.sectionEngine = h.sectionEngine || isOn(d.Arg(0))
 		case d.Is("RewriteEngine"):
-			h.engine = d.Arg(0)
+			h.rewriteEngine = d.Arg(0)
 		case d.Is("SSLEngine"):
 			h.tls.engine = d
 		case d.Is("ServerName"), d.Is("ServerAlias"):
@@ -114,7 +114,7 @@ func (s *server) look(h *host, body []*source.Directive, nested bool) {
 	}
 }
 
-// bareName is the name in a ServerName, without scheme and port.
+// bareName returns the lower-case hostname in a ServerName argument, without scheme and port.
 func bareName(n string) string {
 	if _, rest, ok := strings.Cut(n, "://"); ok {
 		n = rest
@@ -125,8 +125,9 @@ func bareName(n string) string {
 	return strings.ToLower(n)
 }
 
-// adopt adds a name to a host that gets the requests for it: it has *.DOMAIN, or no other host of its address has the name.
-func (s *server) adopt(h *host, name string) {
+// adoptName adds name to h if h receives the requests for that name: either h has a matching
+// *.DOMAIN alias, or h is the default host of its address and no other host there has the name.
+func (s *server) adoptName(h *host, name string) {
 	if !isHostName(name) || slices.Contains(h.names, name) {
 		return
 	}
@@ -137,7 +138,7 @@ func (s *server) adopt(h *host, name string) {
 	shares := func(o *host) bool {
 		return !o.mcmp && slices.ContainsFunc(o.addrs, func(a string) bool { return slices.Contains(h.addrs, a) })
 	}
-	if slices.ContainsFunc(s.named[name], shares) {
+	if slices.ContainsFunc(s.hostsByName[name], shares) {
 		return
 	}
 	if first := slices.IndexFunc(s.hosts, shares); h == s.main || first >= 0 && s.hosts[first] == h {
@@ -145,29 +146,29 @@ func (s *server) adopt(h *host, name string) {
 	}
 }
 
-// listener is a Listen, with the hosts of its address.
+// listener is a Listen directive and the virtual hosts that serve its address.
 type listener struct {
-	d              *source.Directive
-	address        string
-	users, workers []*host
+	d                       *source.Directive
+	address                 string
+	trafficHosts, mcmpHosts []*host
 }
 
-// addresses reads all Listen directives.
-func (c *converter) addresses(s *server) (all []*listener) {
-	wild := map[string]*listener{} // by port, the one for all addresses
+// parseListens returns the listeners that the Listen directives define, with their virtual hosts.
+func (c *converter) parseListens(s *server) (all []*listener) {
+	wild := map[string]*listener{} // the wildcard listener of each port
 	for _, l := range s.listens {
 		x := &listener{d: l, address: listenAddress(l.Arg(0))}
 		if x.address == "" {
 			c.Note(l, result.Manual, "", "the address has no valid port")
 			continue
 		}
-		if rule := c.Refused("traffic.listeners[0].address", x.address); strings.HasPrefix(rule, "must be") {
+		if rule := c.ValidateValue("traffic.listeners[0].address", x.address); strings.HasPrefix(rule, "must be") {
 			c.Note(l, result.Manual, "", rule)
 			continue
 		}
 		host, port, _ := net.SplitHostPort(x.address)
-		if first := wild[port]; first != nil && isWild(host) {
-			if first.address != x.address { // 0.0.0.0 and [::] are one listener
+		if first := wild[port]; first != nil && isWildcardAddress(host) {
+			if first.address != x.address { // 0.0.0.0 and [::] become one listener
 				first.address = net.JoinHostPort("", port)
 			}
 			c.Note(l, result.Needless, "", "merged with an earlier Listen for the same port")
@@ -177,21 +178,21 @@ func (c *converter) addresses(s *server) (all []*listener) {
 			c.Note(l, result.Needless, "", "duplicate address")
 			continue
 		}
-		if isWild(host) {
+		if isWildcardAddress(host) {
 			wild[port] = x
 		}
 		all = append(all, x)
 	}
 	served := map[*host]bool{}
-	all = c.byAddress(s, all, served)
+	all = c.splitWildcardListeners(s, all, served)
 	for _, x := range all {
-		for _, h := range s.at(x.address) {
+		for _, h := range s.hostsAt(x.address) {
 			served[h] = true
 			if h.mcmp {
-				x.workers = append(x.workers, h)
+				x.mcmpHosts = append(x.mcmpHosts, h)
 			}
-			if !h.mcmp || h.proxied {
-				x.users = append(x.users, h)
+			if !h.mcmp || h.hasProxyPass {
+				x.trafficHosts = append(x.trafficHosts, h)
 			}
 		}
 	}
@@ -200,17 +201,19 @@ func (c *converter) addresses(s *server) (all []*listener) {
 			c.Note(h.d, result.Manual, "", "omitted, because no Listen matches this virtual host. If the Listen is in another file, also pass that file")
 		}
 	}
-	s.mainServer(all)
+	s.assignMainServer(all)
 	c.reportNamedAddresses(all)
 	return all
 }
 
-// byAddress makes one listener for each address that hosts have of a Listen for all addresses. httpd asks no other hosts
-// there. quorate cannot listen on one address and on all others, so other hosts are left out.
-func (c *converter) byAddress(s *server, listens []*listener, served map[*host]bool) (all []*listener) {
+// splitWildcardListeners replaces a wildcard listener with one listener for each specific address
+// that virtual hosts use on its port, because httpd considers only those hosts for such an address.
+// quorate cannot listen on a specific address and on the wildcard address of the same port, so the
+// remaining hosts are reported and omitted.
+func (c *converter) splitWildcardListeners(s *server, listens []*listener, served map[*host]bool) (all []*listener) {
 	const unserved = "not served: other virtual hosts use specific addresses on this port, and quorate cannot listen on those and on all addresses at the same time. Specify an IP address here and convert again"
 	for _, x := range listens {
-		own := s.own(x.address)
+		own := s.specificAddresses(x.address)
 		if len(own) == 0 {
 			all = append(all, x)
 			continue
@@ -218,8 +221,8 @@ func (c *converter) byAddress(s *server, listens []*listener, served map[*host]b
 		if s.prefersWildcard(x.address, own) {
 			all = append(all, x)
 			for _, address := range own {
-				for _, h := range s.at(address) {
-					if !slices.Contains(s.at(x.address), h) {
+				for _, h := range s.hostsAt(address) {
+					if !slices.Contains(s.hostsAt(x.address), h) {
 						served[h] = true
 						c.Note(h.d, result.Manual, "traffic.listeners", "omitted: quorate cannot listen both on "+address+" and on all addresses of that port. Give this virtual host its own port and convert again")
 					}
@@ -230,15 +233,15 @@ func (c *converter) byAddress(s *server, listens []*listener, served map[*host]b
 		for _, address := range own {
 			all = append(all, &listener{d: x.d, address: address})
 		}
-		if slices.ContainsFunc(s.at(own[0]), func(h *host) bool { return h.mcmp }) {
-			continue // users have other ports
+		if slices.ContainsFunc(s.hostsAt(own[0]), func(h *host) bool { return h.mcmp }) {
+			continue // clients use other ports
 		}
-		others := s.at(x.address)
+		others := s.hostsAt(x.address)
 		for _, h := range others {
-			served[h] = true // as far as it can be
+			served[h] = true // reported here, so that the caller does not report it again
 			c.Note(h.d, result.Manual, "traffic.listeners", unserved)
 		}
-		if len(others) == 0 && s.main.forwards(s) {
+		if len(others) == 0 && s.main.forwardsRequests(s) {
 			c.Note(x.d, result.Manual, "traffic.listeners", unserved)
 		}
 	}
@@ -248,10 +251,10 @@ func (c *converter) byAddress(s *server, listens []*listener, served map[*host]b
 // prefersWildcard reports whether a Listen for all addresses should be kept rather than the specific addresses of some
 // hosts: they are all loopback addresses, and remote clients are served too.
 func (s *server) prefersWildcard(address string, specific []string) bool {
-	if slices.ContainsFunc(specific, func(a string) bool { return !isLoopback(a) || slices.ContainsFunc(s.at(a), (*host).onlyWorkers) }) {
+	if slices.ContainsFunc(specific, func(a string) bool { return !isLoopback(a) || slices.ContainsFunc(s.hostsAt(a), (*host).isMCMPOnly) }) {
 		return false
 	}
-	return len(s.at(address)) > 0 || !s.assumedListens && s.main.forwards(s)
+	return len(s.hostsAt(address)) > 0 || !s.assumedListens && s.main.forwardsRequests(s)
 }
 
 // isLoopback reports whether HOST:PORT is reachable only from the local host.
@@ -264,13 +267,13 @@ func isLoopback(address string) bool {
 // httpd served them only on the address that the name resolved to, which may have been an internal one.
 func (c *converter) reportNamedAddresses(all []*listener) {
 	for _, x := range all {
-		hosts := slices.Concat(x.users, x.workers)
+		hosts := slices.Concat(x.trafficHosts, x.mcmpHosts)
 		if !slices.ContainsFunc(hosts, func(h *host) bool { return h.d != nil && !h.boundByName() }) {
 			continue
 		}
 		for _, h := range hosts {
 			if h.boundByName() {
-				c.Note(h.d, result.Manual, "traffic.listeners", result.NowOpen+"this virtual host is now served on every address: replace the hostname with its IP address, or with *, and convert again")
+				c.Note(h.d, result.Manual, "traffic.listeners", result.RestrictionLost+"this virtual host is now served on every address: replace the hostname with its IP address, or with *, and convert again")
 			}
 		}
 	}
@@ -284,14 +287,15 @@ func (h *host) boundByName() bool {
 	})
 }
 
-// own returns the addresses that hosts have at a Listen for all.
-func (s *server) own(address string) (all []string) {
+// specificAddresses returns the specific addresses that virtual hosts use on the port of a wildcard
+// listener.
+func (s *server) specificAddresses(address string) (all []string) {
 	lh, port, _ := net.SplitHostPort(address)
 	for _, h := range s.hosts {
 		for _, a := range h.addrs {
-			vh, _ := virtual(a)
+			vh, _ := splitVirtualHostAddress(a)
 			one := net.JoinHostPort(vh, port)
-			if isWild(lh) && vh != "" && fits(one, a) > 0 && !slices.Contains(all, one) {
+			if isWildcardAddress(lh) && vh != "" && addressMatchScore(one, a) > 0 && !slices.Contains(all, one) {
 				all = append(all, one)
 			}
 		}
@@ -299,13 +303,14 @@ func (s *server) own(address string) (all []string) {
 	return all
 }
 
-// at returns the hosts that httpd asks for an address: those that name it best.
-func (s *server) at(address string) (hosts []*host) {
+// hostsAt returns the virtual hosts that httpd considers for an address: those with the most
+// specific match.
+func (s *server) hostsAt(address string) (hosts []*host) {
 	best := 1
 	for _, h := range s.hosts {
 		n := 0
 		for _, a := range h.addrs {
-			n = max(n, fits(address, a))
+			n = max(n, addressMatchScore(address, a))
 		}
 		if n > best {
 			best, hosts = n, nil
@@ -317,69 +322,69 @@ func (s *server) at(address string) (hosts []*host) {
 	return hosts
 }
 
-// mainServer adds the main server to the addresses that no host has.
-func (s *server) mainServer(all []*listener) {
+// assignMainServer assigns the main server to the listeners that match no virtual host.
+func (s *server) assignMainServer(all []*listener) {
 	var mine []*listener
 	for _, x := range all {
-		if len(x.users) == 0 && len(x.workers) == 0 {
+		if len(x.trafficHosts) == 0 && len(x.mcmpHosts) == 0 {
 			mine = append(mine, x)
 		}
 	}
-	usual := slices.IndexFunc(mine, func(x *listener) bool { return portOf(x.address) == result.WorkersPort })
+	usual := slices.IndexFunc(mine, func(x *listener) bool { return portOf(x.address) == result.DefaultMCMPPort })
 	for i, x := range mine {
 		if s.main.mcmp && i == max(usual, 0) {
-			x.workers = []*host{s.main}
+			x.mcmpHosts = []*host{s.main}
 		}
 		if !s.main.mcmp || i != usual {
-			x.users = []*host{s.main}
+			x.trafficHosts = []*host{s.main}
 		}
 	}
 }
 
-// listeners writes the listeners for workers and for users.
-func (c *converter) listeners(s *server) {
-	all := c.addresses(s)
-	apart := slices.ContainsFunc(all, func(x *listener) bool { return len(x.workers) == 0 })
+// writeListeners writes the MCMP listeners and the traffic listeners.
+func (c *converter) writeListeners(s *server) {
+	all := c.parseListens(s)
+	apart := slices.ContainsFunc(all, func(x *listener) bool { return len(x.mcmpHosts) == 0 })
 	moved, users, told := "", 0, map[*host]bool{}
 	for _, x := range all {
-		if len(x.workers) > 0 {
-			h := x.workers[0]
-			for _, h := range x.workers {
-				s.registrars = append(s.registrars, registrar{h, x.address})
+		if len(x.mcmpHosts) > 0 {
+			h := x.mcmpHosts[0]
+			for _, h := range x.mcmpHosts {
+				s.mcmpHosts = append(s.mcmpHosts, mcmpHost{h, x.address})
 			}
-			if len(x.users) == 0 && apart {
+			if len(x.trafficHosts) == 0 && apart {
 				c.Note(x.d, result.Converted, "mcmp.listeners", "")
-				c.mcmpListener(s, x.d, x.address, h)
-				for _, h := range x.workers {
+				c.writeMCMPListener(s, x.d, x.address, h)
+				for _, h := range x.mcmpHosts {
 					told[h] = true
-					c.Note(h.receives, result.Converted, "mcmp.listeners", "this listener accepts only MCMP, whereas httpd also served clients on it")
+					c.Note(h.mcmpDirective, result.Converted, "mcmp.listeners", "this listener accepts only MCMP, whereas httpd also served clients on it")
 				}
 				continue
 			}
 			if moved == "" {
 				address, _, _ := net.SplitHostPort(x.address)
-				moved = net.JoinHostPort(address, s.free(result.WorkersPort))
-				c.mcmpListener(s, x.d, moved, h)
+				moved = net.JoinHostPort(address, s.unusedPort(result.DefaultMCMPPort))
+				c.writeMCMPListener(s, x.d, moved, h)
 			}
-			for _, h := range x.workers {
+			for _, h := range x.mcmpHosts {
 				told[h] = true
-				c.Note(h.receives, result.Manual, "mcmp.listeners", "clients keep this port, and MCMP moves to port "+portOf(moved)+": update the proxyList of each worker")
-				if !slices.Contains(x.users, h) {
-					x.users = append(x.users, h)
+				c.Note(h.mcmpDirective, result.Manual, "mcmp.listeners", "clients keep this port, and MCMP moves to port "+portOf(moved)+": update the proxyList of each worker")
+				if !slices.Contains(x.trafficHosts, h) {
+					x.trafficHosts = append(x.trafficHosts, h)
 				}
 			}
 		}
 		c.Note(x.d, result.Converted, "traffic.listeners", "")
-		if c.trafficListener(s, x.d, x.address, x.users) {
+		if c.writeTrafficListener(s, x.d, x.address, x.trafficHosts) {
 			users++
 		}
 	}
 	for _, h := range append([]*host{s.main}, s.hosts...) {
 		if h.mcmp && !told[h] {
-			c.Note(h.receives, result.Manual, "mcmp.listeners", "no Listen matches this virtual host: add the MCMP address manually")
+			c.Note(h.mcmpDirective, result.Manual, "mcmp.listeners", "no Listen matches this virtual host: add the MCMP address manually")
 		}
 	}
-	if c.Doc.Get("mcmp.listeners") == nil && (s.cluster || len(s.pools) == 0) {
+	if c.Doc.Get("mcmp.listeners") == nil && (s.cluster || len(s.balancers) == 0) {
 		c.Warn("no virtual host receives MCMP, so mcmp.listeners keeps its default, 127.0.0.1:6666")
 	}
 	if users == 0 {
@@ -388,8 +393,9 @@ func (c *converter) listeners(s *server) {
 	}
 }
 
-// free returns the first number from one on that no Listen has, and no rule.
-func (s *server) free(from string) string {
+// unusedPort returns the lowest port number, starting at from, that neither a Listen nor a rule
+// uses.
+func (s *server) unusedPort(from string) string {
 	n, _ := strconv.Atoi(from)
 	for slices.ContainsFunc(s.listens, func(l *source.Directive) bool { return portOf(listenAddress(l.Arg(0))) == strconv.Itoa(n) }) ||
 		slices.ContainsFunc(s.ports, func(p *port) bool { return p.number == strconv.Itoa(n) }) {
@@ -398,9 +404,10 @@ func (s *server) free(from string) string {
 	return strconv.Itoa(n)
 }
 
-func isWild(host string) bool { return host == "" || host == "0.0.0.0" || host == "::" }
+func isWildcardAddress(host string) bool { return host == "" || host == "0.0.0.0" || host == "::" }
 
-// listenAddress turns the forms of Listen into HOST:PORT.
+// listenAddress normalizes the argument of Listen to HOST:PORT. It returns "" if the port is
+// invalid.
 func listenAddress(s string) string {
 	if !strings.Contains(s, ":") {
 		s = ":" + s
@@ -415,9 +422,10 @@ func listenAddress(s string) string {
 	return net.JoinHostPort(h, port)
 }
 
-// virtual returns the address and the port of a VirtualHost. The address is "" if it is for all, or has a name: only the old
-// machine knows what that stands for. The port is "*" for all.
-func virtual(text string) (address, port string) {
+// splitVirtualHostAddress splits an argument of <VirtualHost> into address and port. The address is
+// "" for a wildcard, and also for a hostname, which can be resolved only on the original server.
+// The port is "*" for all ports.
+func splitVirtualHostAddress(text string) (address, port string) {
 	address, port, err := net.SplitHostPort(text)
 	if err != nil {
 		address, port = strings.Trim(text, "[]"), "*"
@@ -425,19 +433,20 @@ func virtual(text string) (address, port string) {
 	if strings.EqualFold(address, "localhost") {
 		address = "127.0.0.1"
 	}
-	if !isIP(address) || isWild(address) {
+	if !isIP(address) || isWildcardAddress(address) {
 		address = ""
 	}
 	return address, port
 }
 
-// fits says how well the address of a VirtualHost names that of a listener; 0: not at all. httpd looks at the address first.
-func fits(listener, text string) int {
+// addressMatchScore rates how specifically a <VirtualHost> address matches a listener address. Zero
+// means no match. As in httpd, a matching IP address outranks a matching port.
+func addressMatchScore(listener, text string) int {
 	lh, lp, _ := net.SplitHostPort(listener)
 	if strings.EqualFold(lh, "localhost") {
 		lh = "127.0.0.1"
 	}
-	address, port := virtual(text)
+	address, port := splitVirtualHostAddress(text)
 	if address != "" && !strings.EqualFold(address, lh) || port != "*" && port != lp {
 		return 0
 	}
@@ -451,7 +460,7 @@ func fits(listener, text string) int {
 	return n
 }
 
-// isHostName says whether rules can have a name: a host, or *.DOMAIN.
+// isHostName reports whether n is valid in the hosts list of a rule: a hostname or *.DOMAIN.
 func isHostName(n string) bool {
 	return len(n) <= 253 && hostName.MatchString(n) && (isIP(n) || strings.Trim(n, "*.0123456789") != "")
 }

@@ -1,15 +1,18 @@
-// Package httpd turns the directives of Apache httpd into a configuration of quorate:
+// Package httpd converts a tree of Apache httpd directives to a quorate configuration. The main
+// files are:
 //
-//	table.go     has a handler for each directive; handlers.go calls them
-//	sections.go  Location, Proxy, Limit and their like; places.go says for which requests they are
-//	hosts.go     which host answers at which address
-//	listen.go    the Listen directives that a partial configuration implies
-//	mcmp.go      which workers can register
-//	rules.go     what a rule is; guests.go, headers.go, redirects.go, rewrite.go make them
-//	access.go    who may come in: admission.go decides as httpd does, and guests.go makes rules of it
-//	sites.go     joins the rules of all hosts, and writes them
-//	reverse.go   what leads back from workers
-//	settle.go    what several directives decide together
+//	directive_table.go  the handler of each directive; handlers.go calls them
+//	sections.go         <Location>, <Proxy>, <Limit> and their merge order
+//	section_match.go    which requests a section matches
+//	hosts.go            which virtual host serves which address
+//	listen.go           the Listen directives that a partial configuration implies
+//	mcmp.go             which workers can register
+//	rules.go            the rule type and its set operations
+//	routing.go          ProxyPass, Redirect and SetHandler; rewrite.go converts mod_rewrite
+//	access_eval.go      httpd's access control; access_rules.go turns it into rules
+//	vhost_rules.go      merges and writes the rules of all virtual hosts
+//	workers.go          balancers and their members, which become static workers
+//	finalize.go         settings that depend on several directives
 package httpd
 
 import (
@@ -28,59 +31,60 @@ type converter struct {
 	files *source.Tree
 }
 
-// Convert turns httpd's tree into the document.
+// Convert converts the directives in tree and adds the settings and report entries to b.
 func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) error {
 	c := &converter{Builder: b, files: files}
-	s := &server{main: &host{top: newSection(nil, match{prefix: "/"})}, hostOf: map[*source.Directive]*host{}, named: map[string][]*host{}, once: map[string]*source.Directive{}}
+	s := &server{main: &host{top: newSection(nil, match{prefix: "/"})}, hostOf: map[*source.Directive]*host{}, hostsByName: map[string][]*host{}, globals: map[string]*source.Directive{}}
 	for _, d := range tree.Body {
 		if d.Section && d.Is("VirtualHost") {
 			h := &host{d: d, addrs: d.Args, top: newSection(d, match{prefix: "/"})}
 			s.hosts = append(s.hosts, h)
 			s.hostOf[d] = h
-			s.look(h, d.Body, false)
+			s.scanHost(h, d.Body, false)
 			for _, n := range h.names {
-				s.named[n] = append(s.named[n], h)
+				s.hostsByName[n] = append(s.hostsByName[n], h)
 			}
 		}
 	}
-	s.look(s.main, tree.Body, false)
+	s.scanHost(s.main, tree.Body, false)
 	for _, h := range append([]*host{s.main}, s.hosts...) {
-		if e := cmp.Or(h.tls.engine, s.main.tls.engine); e != nil && on(e.Arg(0)) {
+		if e := cmp.Or(h.tls.engine, s.main.tls.engine); e != nil && isOn(e.Arg(0)) {
 			h.tls.on = e
 		}
 	}
-	w := &walk{c: c, s: s, table: table()}
-	if err := w.all(tree.Body, scope{host: s.main, in: s.main.top}); err != nil {
+	w := &walker{conv: c, server: s, handlers: directiveHandlers()}
+	if err := w.convertAll(tree.Body, scope{host: s.main, section: s.main.top}); err != nil {
 		return err
 	}
-	w.forget()
+	w.discardConditions()
 	if len(tree.Body) > 0 {
 		c.assumeListens(s, tree.Body[0])
 	}
-	for _, do := range w.later {
+	for _, do := range w.deferred {
 		do()
 	}
 	if n := c.Doc.Get("shared.default_balancer"); n != nil {
-		s.standard = n.Value
+		s.defaultBalancer = n.Value
 	}
-	c.listeners(s)
-	c.workers(s)
-	c.hostHeader(s)
-	c.rules(s)
+	c.writeListeners(s)
+	c.writeWorkers(s)
+	c.writePreserveHost(s)
+	c.writeRules(s)
 	c.reportNarrowedRoutes(s)
-	c.leadsBack(s)
-	c.localFiles(s)
-	c.accessLogs(s)
-	c.settle(s)
+	c.reportReverseDirectives(s)
+	c.reportLocalFiles(s)
+	c.writeAccessLog(s)
+	c.finalize(s)
 	return nil
 }
 
-// Familiar says whether there is a directive of httpd: a known one, or one that is written LikeThis.
-func Familiar(body []*source.Directive) bool {
-	known := table()
+// HasDirectives reports whether body contains anything that looks like an httpd directive: a
+// section, a known directive or a name in CamelCase.
+func HasDirectives(body []*source.Directive) bool {
+	known := directiveHandlers()
 	return slices.ContainsFunc(body, func(d *source.Directive) bool {
-		return d.Section || known[strings.ToLower(d.Name)] != nil || likeThis.MatchString(d.Name)
+		return d.Section || known[strings.ToLower(d.Name)] != nil || directiveName.MatchString(d.Name)
 	})
 }
 
-var likeThis = regexp.MustCompile(`^([A-Z][a-z0-9]*){2,}$|^php_`)
+var directiveName = regexp.MustCompile(`^([A-Z][a-z0-9]*){2,}$|^php_`)

@@ -11,10 +11,11 @@ import (
 // isClientPort reports whether clients customarily connect to a port. MCMP on such a port shares it with them.
 func isClientPort(port string) bool { return source.OneOf(port, "80 443 8080 8443") }
 
-// ports returns the ports of a virtual host. For "*" it is the default port of the host's scheme.
-func (h *host) ports() (all []string) {
+// boundPorts returns the ports of a virtual host. A "*" port becomes the default port of the host's
+// scheme.
+func (h *host) boundPorts() (all []string) {
 	for _, a := range h.addrs {
-		_, port := virtual(a)
+		_, port := splitVirtualHostAddress(a)
 		if port == "*" {
 			port = h.defaultPort()
 		}
@@ -30,15 +31,15 @@ func (h *host) defaultPort() string {
 	return "80"
 }
 
-// onlyWorkers reports whether h is a virtual host that receives MCMP and no client traffic.
-func (h *host) onlyWorkers() bool {
-	return h.mcmp && h.d != nil && !h.proxied && !slices.ContainsFunc(h.ports(), isClientPort)
+// isMCMPOnly reports whether h is a virtual host that receives MCMP and no client traffic.
+func (h *host) isMCMPOnly() bool {
+	return h.mcmp && h.d != nil && !h.hasProxyPass && !slices.ContainsFunc(h.boundPorts(), isClientPort)
 }
 
-// onlyWorkersAt reports whether a port is dedicated to MCMP.
-func (s *server) onlyWorkersAt(port string) bool {
-	return s.main.mcmp && port == result.WorkersPort ||
-		slices.ContainsFunc(s.hosts, func(h *host) bool { return h.onlyWorkers() && slices.Contains(h.ports(), port) })
+// isMCMPOnlyPort reports whether a port is dedicated to MCMP.
+func (s *server) isMCMPOnlyPort(port string) bool {
+	return s.main.mcmp && port == result.DefaultMCMPPort ||
+		slices.ContainsFunc(s.hosts, func(h *host) bool { return h.isMCMPOnly() && slices.Contains(h.boundPorts(), port) })
 }
 
 // assumeListens adds Listen directives to a configuration that has none for clients, such as a single site file or
@@ -49,7 +50,7 @@ func (c *converter) assumeListens(s *server, first *source.Directive) {
 	for _, l := range s.listens {
 		ports = append(ports, portOf(listenAddress(l.Arg(0))))
 	}
-	forClients := func(port string) bool { return !s.onlyWorkersAt(port) }
+	forClients := func(port string) bool { return !s.isMCMPOnlyPort(port) }
 	if slices.ContainsFunc(ports, forClients) {
 		return
 	}
@@ -62,7 +63,7 @@ func (c *converter) assumeListens(s *server, first *source.Directive) {
 		}
 	}
 	for _, h := range s.hosts {
-		for _, port := range h.ports() {
+		for _, port := range h.boundPorts() {
 			assume(h.d, port)
 		}
 	}

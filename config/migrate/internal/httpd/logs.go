@@ -9,18 +9,18 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// logs are the access logs of httpd. quorate has one.
-type logs struct {
-	formats map[string]string // of LogFormat, by name
+// logConfig collects httpd's access logs. quorate has only one access log.
+type logConfig struct {
+	formats map[string]string // LogFormat strings by nickname
 	all     []accessLog
 }
 
 type accessLog struct {
 	d      *source.Directive
-	format string // or its name
+	format string // a format string or a nickname
 }
 
-func logLevel(w *walk, d *source.Directive, s scope) {
+func handleLogLevel(w *walker, d *source.Directive, s scope) {
 	general := ""
 	for _, a := range d.Args {
 		if !strings.Contains(a, ":") {
@@ -30,7 +30,7 @@ func logLevel(w *walk, d *source.Directive, s scope) {
 	level := "debug"
 	switch {
 	case general == "":
-		w.c.Note(d, result.Needless, "", "quorate has no per-module log levels")
+		w.conv.Note(d, result.Needless, "", "quorate has no per-module log levels")
 		return
 	case slices.Contains([]string{"emerg", "alert", "crit", "error"}, general):
 		level = "error"
@@ -39,41 +39,43 @@ func logLevel(w *walk, d *source.Directive, s scope) {
 	case slices.Contains([]string{"notice", "info"}, general):
 		level = "info"
 	}
-	w.c.Note(d, result.Converted, "log.level", w.one(d, s, "log.level", level))
+	w.conv.Note(d, result.Converted, "log.level", w.setGlobal(d, s, "log.level", level))
 }
 
-// outputs are the names of standard output and error.
-var outputs = map[string]string{"/dev/stderr": "stderr", "/proc/self/fd/2": "stderr", "/dev/stdout": "stdout", "/proc/self/fd/1": "stdout"}
+// standardStreams maps the file names of standard output and standard error to quorate's names for
+// them.
+var standardStreams = map[string]string{"/dev/stderr": "stderr", "/proc/self/fd/2": "stderr", "/dev/stdout": "stdout", "/proc/self/fd/1": "stdout"}
 
-// errorLog converts an ErrorLog. quorate's service cannot write httpd's files, and the journal has what it prints.
-func errorLog(w *walk, d *source.Directive, s scope) {
-	to := outputs[d.Arg(0)]
+// handleErrorLog converts ErrorLog. A file becomes standard error, because the quorate service
+// cannot write to httpd's log files and the systemd journal records its output.
+func handleErrorLog(w *walker, d *source.Directive, s scope) {
+	to := standardStreams[d.Arg(0)]
 	note := ""
 	if to == "" {
 		to, note = "stderr", "logs go to standard error (the systemd journal); for a file, set this to /var/log/quorate/quorate.log"
 	}
-	w.one(d, s, "log.output", to)
-	w.c.Note(d, result.Converted, "log.output", note)
+	w.setGlobal(d, s, "log.output", to)
+	w.conv.Note(d, result.Converted, "log.output", note)
 }
 
-// customLog converts CustomLog and TransferLog.
-func customLog(w *walk, d *source.Directive, s scope) {
+// handleCustomLog converts CustomLog and TransferLog.
+func handleCustomLog(w *walker, d *source.Directive, s scope) {
 	format := d.Arg(1)
 	if d.Is("TransferLog") {
 		format = "common"
 	}
-	w.s.logs.all = append(w.s.logs.all, accessLog{d, format})
-	if to := outputs[d.Arg(0)]; to != "" {
-		w.one(d, s, "access_log.output", to)
+	w.server.logs.all = append(w.server.logs.all, accessLog{d, format})
+	if to := standardStreams[d.Arg(0)]; to != "" {
+		w.setGlobal(d, s, "access_log.output", to)
 	}
 }
 
-func logFormat(w *walk, d *source.Directive, _ scope) {
-	if w.s.logs.formats == nil {
-		w.s.logs.formats = map[string]string{}
+func handleLogFormat(w *walker, d *source.Directive, _ scope) {
+	if w.server.logs.formats == nil {
+		w.server.logs.formats = map[string]string{}
 	}
-	w.s.logs.formats[d.Arg(1)] = d.Arg(0)
-	w.c.Note(d, result.Needless, "", "see CustomLog")
+	w.server.logs.formats[d.Arg(1)] = d.Arg(0)
+	w.conv.Note(d, result.Needless, "", "see CustomLog")
 }
 
 const (
@@ -81,8 +83,8 @@ const (
 	combinedFormat = commonFormat + ` "%{referer}i" "%{user-agent}i"`
 )
 
-// known returns quorate's name for a format, "" if it has none.
-func (l *logs) known(format string) string {
+// formatName returns quorate's name for a log format, or "" if quorate has no equivalent.
+func (l *logConfig) formatName(format string) string {
 	name := strings.ToLower(format)
 	if text, named := l.formats[format]; named {
 		format = text
@@ -100,20 +102,21 @@ func (l *logs) known(format string) string {
 	return ""
 }
 
-// accessLogs writes the format of the access log: the first one that quorate has, too. Debian has one more for all hosts
-// without a log of their own.
-func (c *converter) accessLogs(s *server) {
+// writeAccessLog sets the access log format to the first format that quorate supports. It prefers
+// common and combined, because Debian adds a vhost_combined log for all virtual hosts that have no
+// log of their own.
+func (c *converter) writeAccessLog(s *server) {
 	l := &s.logs
-	first := slices.IndexFunc(l.all, func(a accessLog) bool { return slices.Contains([]string{"common", "combined"}, l.known(a.format)) })
+	first := slices.IndexFunc(l.all, func(a accessLog) bool { return slices.Contains([]string{"common", "combined"}, l.formatName(a.format)) })
 	if first < 0 {
-		first = slices.IndexFunc(l.all, func(a accessLog) bool { return l.known(a.format) != "" })
+		first = slices.IndexFunc(l.all, func(a accessLog) bool { return l.formatName(a.format) != "" })
 	}
 	for i, a := range l.all {
 		note := "logs go to standard output (the systemd journal); for a file, set access_log.output to /var/log/quorate/access.log"
-		if outputs[a.d.Arg(0)] != "" {
+		if standardStreams[a.d.Arg(0)] != "" {
 			note = ""
 		}
-		switch name := l.known(a.format); {
+		switch name := l.formatName(a.format); {
 		case i == first:
 			c.Set(a.d, "access_log.format", name)
 			c.Note(a.d, result.Converted, "access_log.format", note)
@@ -129,7 +132,8 @@ func (c *converter) accessLogs(s *server) {
 	}
 }
 
-// formatHint says which fields of json have what users of mod_cluster log.
+// formatHint returns advice that lists the json log fields corresponding to the specifiers in
+// format.
 func formatHint(format string) string {
 	hints := []struct{ old, now string }{{"BALANCER_WORKER_ROUTE", "worker"}, {"BALANCER_SESSION_ROUTE", "route_wanted"}, {"BALANCER_NAME", "balancer"},
 		{"BALANCER_ROUTE_CHANGED", "route_changed"}, {"%D", "duration"}, {"%T", "duration"}, {"%h", "client"}, {"%a", "client"}, {"%r", "method, path, query, protocol"},

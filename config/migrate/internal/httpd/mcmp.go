@@ -14,36 +14,36 @@ import (
 
 const (
 	keyRegistration  = "mcmp.allowed_cidrs"
-	unrestrictedPort = result.NowOpen + "this directive no longer restricts the MCMP port: list the networks of the workers in " + keyRegistration
+	unrestrictedPort = result.RestrictionLost + "this directive no longer restricts the MCMP port: list the networks of the workers in " + keyRegistration
 )
 
 // mcmpMethods are the methods of MCMP messages.
 var mcmpMethods = strings.Fields("CONFIG ENABLE-APP DISABLE-APP STOP-APP REMOVE-APP STATUS INFO DUMP PING")
 
-// registrar is a host that receives MCMP, at the address of one Listen.
-type registrar struct {
+// mcmpHost is a host that receives MCMP, together with one of its listen addresses.
+type mcmpHost struct {
 	*host
 	address string
 }
 
-// registrationDirectory converts the access directives of a Directory or Files section that can apply to MCMP: older
-// versions of mod_cluster map messages to the file system, and their manual restricts them with <Directory />. It
-// returns false if the section is only about local files.
-func (w *walk) registrationDirectory(d *source.Directive, s scope) (bool, error) {
+// convertMCMPDirectory converts the access directives of a <Directory> or <Files> section that can
+// apply to MCMP. Older versions of mod_cluster map messages to the file system, and their manual
+// restricts them with <Directory />. It returns false if the section affects only local files.
+func (w *walker) convertMCMPDirectory(d *source.Directive, s scope) (bool, error) {
 	root := d.Is("Directory") && source.OneOf(d.Arg(0), "/ /* *")
-	access, others := divided(d.Body, aboutAccess)
+	access, others := partitionDirectives(d.Body, isAccessDirective)
 	selective := slices.ContainsFunc(access, func(in *source.Directive) bool { return limitsAccess(in) && !deniesEverybody(in) })
 	// Distributions deny <Directory /> in the main server. If workers registered nevertheless, that did not apply to them.
-	if !s.host.onlyWorkers() && !(root && selective && (s.host.mcmp || s.host == w.s.main)) {
+	if !s.host.isMCMPOnly() && !(root && selective && (s.host.mcmp || s.host == w.server.main)) {
 		return false, nil
 	}
 	rest := *d
 	rest.Body = others
-	w.folder(&rest, s)
-	s.in, s.limit, s.require, s.located, s.registration = newSection(d, match{prefix: "/"}), nil, nil, true, true
-	s.in.loose = !root
-	s.host.directories = append(s.host.directories, s.in)
-	return true, w.all(access, s)
+	w.convertDirectory(&rest, s)
+	s.section, s.limit, s.require, s.inLocation, s.inMCMPDirectory = newSection(d, match{prefix: "/"}), nil, nil, true, true
+	s.section.loose = !root
+	s.host.directories = append(s.host.directories, s.section)
+	return true, w.convertAll(access, s)
 }
 
 // registrationSections returns the sections that restrict MCMP on a host, in the order in which httpd merges them.
@@ -52,34 +52,38 @@ func (s *server) registrationSections(h *host) []*section {
 	if h != s.main {
 		directories = slices.Concat(directories, h.directories)
 	}
-	all := slices.DeleteFunc(s.sections(h), func(in *section) bool { return in.proxy != "" }) // MCMP is not forwarded to a URL
-	at := slices.IndexFunc(all, func(in *section) bool { return slices.Contains(h.located, in) || slices.Contains(s.main.located, in) })
+	all := slices.DeleteFunc(s.sectionsInMergeOrder(h), func(in *section) bool { return in.proxy != "" }) // MCMP is not forwarded to a URL
+	at := slices.IndexFunc(all, func(in *section) bool {
+		return slices.Contains(h.locations, in) || slices.Contains(s.main.locations, in)
+	})
 	if at < 0 {
 		at = len(all)
 	}
 	return slices.Concat(all[:at], directories, all[at:])
 }
 
-// admitted returns the networks from which sections accept all MCMP messages without a client certificate, or with one
-// if the listener requires it.
-func admitted(sections []*section, h *host, certified bool) ipset.Set {
-	k := kindsOf(sections)
-	from := ipset.Everybody
+// mcmpNetworks returns the networks from which sections accept all MCMP messages. certified reports
+// whether the listener requires a client certificate; if only the sections require one, the result
+// is empty.
+func mcmpNetworks(sections []*section, h *host, certified bool) ipset.Set {
+	k := classifyClients(sections)
+	from := ipset.AllAddresses
 	for _, method := range mcmpMethods {
-		g := k.guests(sections, k.clients, &match{path: "/"}, visitor{method: method, tls: h.tls.on != nil})
+		g := k.evaluateMethod(sections, k.clients, &match{path: "/"}, accessRequest{method: method, tls: h.tls.on != nil})
 		if g.cert && !certified {
 			return nil
 		}
-		from = from.And(k.networks(g))
+		from = from.Intersect(k.networksOf(g))
 	}
 	return from
 }
 
-// registrants returns the networks that can register on a host, and the section that decides it; "" if none does.
-func (s *server) registrants(h *host) (from ipset.Set, at string) {
+// registrationNetworks returns the networks that can register on a host, and the FILE:LINE of the
+// deciding section ("" if there is none).
+func (s *server) registrationNetworks(h *host) (from ipset.Set, at string) {
 	certified := h.tls.on != nil && (h.tls.clientAuth == "require" || h.tls.clientAuth == "" && s.main.tls.clientAuth == "require")
 	sections := s.registrationSections(h)
-	from = admitted(sections, h, certified)
+	from = mcmpNetworks(sections, h, certified)
 	for _, in := range sections {
 		if in.access != nil && in.covers(&match{path: "/"}) {
 			at = in.from
@@ -88,56 +92,56 @@ func (s *server) registrants(h *host) (from ipset.Set, at string) {
 	return from, at
 }
 
-// registrationAccess writes the networks from which workers can register.
-func (c *converter) registrationAccess(s *server) {
-	registrars := s.registrars
+// writeRegistrationAccess writes the networks from which workers can register.
+func (c *converter) writeRegistrationAccess(s *server) {
+	registrars := s.mcmpHosts
 	if registrars == nil && s.main.mcmp {
-		registrars = []registrar{{host: s.main}}
+		registrars = []mcmpHost{{host: s.main}}
 	}
 	var union ipset.Set
 	at, each := "", make([]ipset.Set, len(registrars))
 	for i, r := range registrars {
-		from, decided := s.registrants(r.host)
+		from, decided := s.registrationNetworks(r.host)
 		if each[i] = from; len(registrars) > 1 && isLoopback(r.address) {
-			from = from.And(ipset.Loopback)
+			from = from.Intersect(ipset.Loopback)
 		}
-		if union = union.Or(from); decided != "" {
+		if union = union.Union(from); decided != "" {
 			at = decided
 		}
 	}
 	switch {
 	case registrars == nil:
 		return
-	case s.barred || len(union) == 0:
+	case s.mcmpLacksCA || len(union) == 0:
 		c.Doc.List(keyRegistration, ipset.Loopback.Strings(), at+": list the networks of the workers")
-		c.Note(registrars[0].receives, result.Manual, keyRegistration, "only loopback addresses can register: list the networks of the workers")
+		c.Note(registrars[0].mcmpDirective, result.Manual, keyRegistration, "only loopback addresses can register: list the networks of the workers")
 		return
 	case at != "":
 		c.Doc.List(keyRegistration, union.Strings(), at)
 	default:
 		c.Doc.List(keyRegistration, union.Strings(), "httpd allowed any address: list the networks of the workers")
 	}
-	if union.All() {
+	if union.IsAll() {
 		c.Warn("workers can register from any address and receive your traffic: list their networks in mcmp.allowed_cidrs")
 	}
 	for i, r := range registrars {
 		reachable := union
 		if isLoopback(r.address) {
-			reachable = union.And(ipset.Loopback)
+			reachable = union.Intersect(ipset.Loopback)
 		}
 		switch {
-		case len(reachable.Without(each[i])) > 0:
-			c.Note(r.receives, result.Manual, keyRegistration, result.NowOpen+"one allowlist applies to all MCMP listeners, so this listener also accepts the networks of the other listeners")
-		case union.All() && r.boundByName() && !isLoopback(r.address):
-			c.Note(r.receives, result.Manual, keyRegistration, result.NowOpen+"httpd received MCMP only on the address that this hostname resolves to: list the networks of the workers")
+		case len(reachable.Subtract(each[i])) > 0:
+			c.Note(r.mcmpDirective, result.Manual, keyRegistration, result.RestrictionLost+"one allowlist applies to all MCMP listeners, so this listener also accepts the networks of the other listeners")
+		case union.IsAll() && r.boundByName() && !isLoopback(r.address):
+			c.Note(r.mcmpDirective, result.Manual, keyRegistration, result.RestrictionLost+"httpd received MCMP only on the address that this hostname resolves to: list the networks of the workers")
 		}
-		if r.onlyWorkers() {
-			c.reportLostRestrictions(r.d.Body, union.All())
+		if r.isMCMPOnly() {
+			c.reportLostRestrictions(r.d.Body, union.IsAll())
 		}
 		for _, refusal := range s.rewritesOf(r.host) {
-			_, applies := refusal.and(match{path: "/", methods: mcmpMethods})
+			_, applies := refusal.intersect(match{path: "/", methods: mcmpMethods})
 			if applies && refusal.act != nil && refusal.act.kind == "reject" {
-				c.Doubt(refusal.from, unrestrictedPort)
+				c.MarkManual(refusal.from, unrestrictedPort)
 			}
 		}
 	}
@@ -148,16 +152,16 @@ func (c *converter) registrationAccess(s *server) {
 func (c *converter) reportLostRestrictions(body []*source.Directive, unrestricted bool) {
 	for _, d := range body {
 		switch {
-		case d.Section && slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return in.Is("SetHandler") }): // not MCMP
+		case d.Section && slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return in.Is("SetHandler") }): // a section with a handler does not receive MCMP
 		case d.Section:
 			for _, in := range d.Body {
 				if in.Is("SSLVerifyClient") && limitsAccess(in) {
-					c.Note(in, result.Manual, "mcmp.listeners[].tls.client_auth", result.NowOpen+"workers can register without a client certificate: set client_auth to require")
+					c.Note(in, result.Manual, "mcmp.listeners[].tls.client_auth", result.RestrictionLost+"workers can register without a client certificate: set client_auth to require")
 				}
 			}
 			c.reportLostRestrictions(d.Body, unrestricted)
 		case !limitsAccess(d) || d.Is("SSLVerifyClient") || d.Is("SSLRequireSSL") || d.Is("Require") && strings.HasPrefix(d.Arg(0), "ssl"):
-		case unrestricted && aboutAccess(d):
+		case unrestricted && isAccessDirective(d):
 			c.Note(d, result.Manual, keyRegistration, unrestrictedPort)
 		}
 	}

@@ -12,34 +12,36 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// Directives of mod_manager, mod_proxy_cluster and mod_advertise.
+// This file converts the directives of mod_manager, mod_proxy_cluster and mod_advertise.
 
-// receives is for EnableMCMPReceive. The report has a line for it with the listeners.
-func receives(w *walk, d *source.Directive, s scope) {
-	if s.host.receives != d {
-		w.c.Note(d, result.Needless, "", "duplicate directive")
+// handleEnableMCMPReceive reports only duplicates. writeListeners reports the directive that takes
+// effect.
+func handleEnableMCMPReceive(w *walker, d *source.Directive, s scope) {
+	if s.host.mcmpDirective != d {
+		w.conv.Note(d, result.Needless, "", "duplicate directive")
 	}
 }
 
-// atLeast copies a limit only if it is larger than the default, because httpd counts all workers
-// together, and quorate's numbers are only upper limits.
-func atLeast(path string, least int) handler {
-	return func(w *walk, d *source.Directive, s scope) {
-		n, note, ok := number(d, 1, huge)
+// upperLimitHandler returns a handler that copies a limit only if it exceeds quorate's default,
+// least. httpd's limits are totals over all workers, and quorate's are only upper bounds, so
+// nothing is gained by lowering them.
+func upperLimitHandler(path string, least int) handler {
+	return func(w *walker, d *source.Directive, s scope) {
+		n, note, ok := parseNumber(d, 1, maxNumber)
 		switch {
 		case !ok:
-			w.c.Note(d, result.Manual, path, note)
+			w.conv.Note(d, result.Manual, path, note)
 		case n <= least:
-			w.c.Note(d, result.Converted, path, fmt.Sprintf("the default of %d is sufficient", least))
+			w.conv.Note(d, result.Converted, path, fmt.Sprintf("the default of %d is sufficient", least))
 		default:
-			w.c.Note(d, result.Converted, path, w.one(d, s, path, strconv.Itoa(n)))
+			w.conv.Note(d, result.Converted, path, w.setGlobal(d, s, path, strconv.Itoa(n)))
 		}
 	}
 }
 
-func bytesOf(path string, times, least int) handler {
-	return value(result.Converted, path, func(d *source.Directive) (string, string, bool) {
-		n, note, ok := number(d, 0, huge)
+func sizeHandler(path string, times, least int) handler {
+	return valueHandler(result.Converted, path, func(d *source.Directive) (string, string, bool) {
+		n, note, ok := parseNumber(d, 0, maxNumber)
 		if n == 0 {
 			return "0", note, ok
 		}
@@ -47,46 +49,46 @@ func bytesOf(path string, times, least int) handler {
 	})
 }
 
-func (w *walk) tunnel(d *source.Directive, protocols []string) {
-	w.s.tunnels = d
+func (w *walker) allowUpgrades(d *source.Directive, protocols []string) {
+	w.server.tunnels = d
 	if len(protocols) == 1 && protocols[0] == "websocket" {
-		w.c.Doc.Remove("upstream.upgrade.protocols")
+		w.conv.Doc.Remove("upstream.upgrade.protocols")
 		return
 	}
-	w.c.Doc.List("upstream.upgrade.protocols", protocols, d.Where())
+	w.conv.Doc.List("upstream.upgrade.protocols", protocols, d.Where())
 }
 
-func upgradeHeader(w *walk, d *source.Directive, _ scope) {
+func handleWSUpgradeHeader(w *walker, d *source.Directive, _ scope) {
 	switch strings.ToUpper(d.Arg(0)) {
 	case "":
-		w.wrong(d, "a protocol name")
+		w.invalidValue(d, "a protocol name")
 		return
 	case "*", "ANY", "NONE":
-		w.tunnel(d, []string{"*"})
+		w.allowUpgrades(d, []string{"*"})
 	default:
-		w.tunnel(d, strings.FieldsFunc(d.Arg(0), func(r rune) bool { return r == ',' || r == ' ' }))
+		w.allowUpgrades(d, strings.FieldsFunc(d.Arg(0), func(r rune) bool { return r == ',' || r == ' ' }))
 	}
-	w.c.Note(d, result.Converted, "upstream.upgrade.protocols", "")
+	w.conv.Note(d, result.Converted, "upstream.upgrade.protocols", "")
 }
 
-func recalculation(w *walk, d *source.Directive, s scope) {
-	t, ok := duration(d.Arg(0))
+func handleLBStatusRecalTime(w *walker, d *source.Directive, s scope) {
+	t, ok := parseDuration(d.Arg(0))
 	if !ok {
-		w.wrong(d, "a number of seconds")
+		w.invalidValue(d, "a number of seconds")
 		return
 	}
 	t = max(t, time.Second)
-	note := w.one(d, s, "upstream.health.interval", result.Seconds(t))
-	w.one(d, s, "upstream.health.remove_after", result.Seconds(60*t))
-	w.c.Note(d, result.Copied, "upstream.health.interval, .remove_after", note)
+	note := w.setGlobal(d, s, "upstream.health.interval", result.Seconds(t))
+	w.setGlobal(d, s, "upstream.health.remove_after", result.Seconds(60*t))
+	w.conv.Note(d, result.Copied, "upstream.health.interval, .remove_after", note)
 }
 
-func status(d *source.Directive) (string, string, bool) {
-	n, note, ok := number(d, 400, 599)
+func parseErrorStatus(d *source.Directive) (string, string, bool) {
+	n, note, ok := parseNumber(d, 400, 599)
 	return strconv.Itoa(n), note, ok
 }
 
-func healthTemplate(w *walk, d *source.Directive, s scope) {
+func handleHealthCheckTemplate(w *walker, d *source.Directive, s scope) {
 	note, kind := "", result.Converted
 	complain := func(format string, args ...any) {
 		kind, note = result.Manual, strings.TrimPrefix(note+"; "+fmt.Sprintf(format, args...), "; ")
@@ -101,101 +103,101 @@ func healthTemplate(w *walk, d *source.Directive, s scope) {
 				complain("hcmethod=%s: unknown method", v)
 				continue
 			}
-			w.one(d, s, "upstream.health.probe", probe)
+			w.setGlobal(d, s, "upstream.health.probe", probe)
 		case "hcinterval":
-			t, ok := duration(v)
+			t, ok := parseDuration(v)
 			if !ok || t < time.Second {
 				complain("hcinterval=%s: must be a duration of at least 1s", v)
 				continue
 			}
-			w.one(d, s, "upstream.health.interval", result.Seconds(t))
+			w.setGlobal(d, s, "upstream.health.interval", result.Seconds(t))
 		case "hcfails":
-			w.one(d, s, "upstream.health.fails", v)
+			w.setGlobal(d, s, "upstream.health.fails", v)
 		case "hcpasses":
 			if v != "1" {
 				complain("hcpasses=%s: quorate requires only one successful health check", v)
 			}
 		case "hcuri":
-			w.one(d, s, "upstream.health.path", v)
+			w.setGlobal(d, s, "upstream.health.path", v)
 		default:
 			complain("%s: health checks have no such setting", arg)
 		}
 	}
-	w.c.Note(d, kind, "upstream.health", note)
+	w.conv.Note(d, kind, "upstream.health", note)
 }
 
-// Advertising.
+// mod_advertise
 
-func advertises(w *walk, d *source.Directive, s scope) {
-	if off(d.Arg(0)) {
-		w.s.advertise = d
-		w.c.Doc.Remove("mcmp.advertise.enabled")
-		w.c.Note(d, result.Converted, "mcmp.advertise.enabled", "")
+func handleServerAdvertise(w *walker, d *source.Directive, s scope) {
+	if isOff(d.Arg(0)) {
+		w.server.advertise = d
+		w.conv.Doc.Remove("mcmp.advertise.enabled")
+		w.conv.Note(d, result.Converted, "mcmp.advertise.enabled", "")
 		return
 	}
-	w.announce(d)
+	w.enableAdvertising(d)
 	if to := d.Arg(1); to != "" {
 		if _, rest, ok := strings.Cut(to, "://"); ok {
 			to = rest
 		}
-		w.one(d, s, "mcmp.advertise.address", to)
+		w.setGlobal(d, s, "mcmp.advertise.address", to)
 	}
-	w.c.Note(d, result.Converted, "mcmp.advertise.enabled", "")
+	w.conv.Note(d, result.Converted, "mcmp.advertise.enabled", "")
 }
 
-// announce switches announcements on. httpd sends them if there is any of these directives, unless
-// one of them is Off.
-func (w *walk) announce(d *source.Directive) {
-	if a := w.s.advertise; a != nil && a.Is("ServerAdvertise") && off(a.Arg(0)) {
+// enableAdvertising turns advertisements on. httpd advertises if any mod_advertise directive is
+// present, unless ServerAdvertise is Off.
+func (w *walker) enableAdvertising(d *source.Directive) {
+	if a := w.server.advertise; a != nil && a.Is("ServerAdvertise") && isOff(a.Arg(0)) {
 		return
 	}
-	w.s.advertise = d
-	w.c.Set(d, "mcmp.advertise.enabled", "true")
+	w.server.advertise = d
+	w.conv.Set(d, "mcmp.advertise.enabled", "true")
 }
 
-func advertiseGroup(w *walk, d *source.Directive, s scope) {
+func handleAdvertiseGroup(w *walker, d *source.Directive, s scope) {
 	group, port := d.Arg(0), ""
 	if h, p, err := net.SplitHostPort(group); err == nil {
 		group, port = h, p
 	}
 	if !isIP(group) {
-		w.wrong(d, "an IP address with an optional port")
+		w.invalidValue(d, "an IP address with an optional port")
 		return
 	}
-	w.announce(d)
-	note := w.one(d, s, "mcmp.advertise.group", group)
+	w.enableAdvertising(d)
+	note := w.setGlobal(d, s, "mcmp.advertise.group", group)
 	if port != "" {
-		w.one(d, s, "mcmp.advertise.port", port)
+		w.setGlobal(d, s, "mcmp.advertise.port", port)
 	}
-	w.c.Note(d, result.Converted, "mcmp.advertise.group, .port", note)
+	w.conv.Note(d, result.Converted, "mcmp.advertise.group, .port", note)
 }
 
-// advertiseFrequency is s, s.ms or s,ms. The part behind the dot or comma is a number of
-// milliseconds.
-func advertiseFrequency(w *walk, d *source.Directive, s scope) {
+// handleAdvertiseFrequency converts an interval of the form "s", "s.ms" or "s,ms". The part after
+// the separator is a number of milliseconds, not a decimal fraction.
+func handleAdvertiseFrequency(w *walker, d *source.Directive, s scope) {
 	whole, ms, _ := strings.Cut(strings.Replace(d.Arg(0), ",", ".", 1), ".")
 	a, err := strconv.Atoi(whole)
 	b, berr := strconv.Atoi(cmp.Or(ms, "0"))
 	if err != nil || berr != nil || a < 0 || b < 0 || a+b == 0 {
-		w.wrong(d, "a number of seconds, optionally followed by a dot and milliseconds")
+		w.invalidValue(d, "a number of seconds, optionally followed by a dot and milliseconds")
 		return
 	}
-	w.announce(d)
-	note := w.one(d, s, "mcmp.advertise.interval", result.Seconds(time.Duration(a)*time.Second+time.Duration(b)*time.Millisecond))
-	w.c.Note(d, result.Converted, "mcmp.advertise.interval", note)
+	w.enableAdvertising(d)
+	note := w.setGlobal(d, s, "mcmp.advertise.interval", result.Seconds(time.Duration(a)*time.Second+time.Duration(b)*time.Millisecond))
+	w.conv.Note(d, result.Converted, "mcmp.advertise.interval", note)
 }
 
-func advertiseKey(w *walk, d *source.Directive, _ scope) {
-	w.announce(d)
-	w.c.Secret(d, "mcmp.advertise.security_key_file", "advertise-key", d.Arg(0))
+func handleAdvertiseSecurityKey(w *walker, d *source.Directive, _ scope) {
+	w.enableAdvertising(d)
+	w.conv.Secret(d, "mcmp.advertise.security_key_file", "advertise-key", d.Arg(0))
 }
 
-func advertiseBind(w *walk, d *source.Directive, _ scope) {
-	w.announce(d)
+func handleAdvertiseBindAddress(w *walker, d *source.Directive, _ scope) {
+	w.enableAdvertising(d)
 	port := portOf(d.Arg(0))
 	if port != "" && port != "23364" {
-		w.c.Note(d, result.Manual, "", "quorate sends advertisements from an ephemeral port")
+		w.conv.Note(d, result.Manual, "", "quorate sends advertisements from an ephemeral port")
 		return
 	}
-	w.c.Note(d, result.Needless, "", "mcmp.advertise.interfaces selects the interfaces for advertisements")
+	w.conv.Note(d, result.Needless, "", "mcmp.advertise.interfaces selects the interfaces for advertisements")
 }

@@ -8,23 +8,23 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/regex"
 )
 
-// pattern is a regular expression of httpd for paths, as far as rules can say the same.
+// pattern is a regular expression for URL paths, reduced to what rules can express.
 type pattern struct {
-	paths  []string // one of them is at the begin. "/old/" does not stand for /old
-	whole  bool     // they are whole paths
-	part   bool     // "/adm" stands for /admin, too
-	more   bool     // something follows: "^/a/.+" is not for /a/
-	except []match  // what does not match
-	re     *regexp.Regexp
+	paths       []string // alternative path prefixes; "/old/" does not match /old
+	exact       bool     // the paths must match exactly
+	partial     bool     // a prefix can end within a segment: "/adm" also matches /admin
+	needsSuffix bool     // at least one character must follow: "^/a/.+" does not match /a/
+	except      []match  // requests that negative lookaheads exclude
+	re          *regexp.Regexp
 }
 
-// readPattern reads a pattern. It returns false if there is no list of paths that says the same.
+// readPattern parses a regular expression. It returns false if no list of paths is equivalent.
 func readPattern(text string) (p pattern, ok bool) {
 	text, folds := strings.CutPrefix(text, "(?i)")
 	if text == "." || text == "^." {
 		text = ".*"
 	}
-	text, p.except = lookahead(text)
+	text, p.except = cutLookaheads(text)
 	text = regex.LiteralDots(text, regex.InPaths)
 	if folds {
 		text = "(?i)" + text
@@ -33,17 +33,18 @@ func readPattern(text string) (p pattern, ok bool) {
 	if p.re, err = regexp.Compile(text); err != nil {
 		return p, false
 	}
-	begin, rest, anchored := regex.Opened(text)
-	var s strings.Builder // what follows, in one spelling
+	begin, rest, anchored := regex.SplitPrefixes(text)
+	var s strings.Builder // the remainder in canonical form
 	for _, part := range rest {
-		regex.Shape(&s, part)
+		regex.WriteCanonical(&s, part)
 	}
-	ok = p.tail(&s) && p.begin(begin, anchored)
+	ok = p.parseTail(&s) && p.parsePrefixes(begin, anchored)
 	return p, ok
 }
 
-// readRulePattern reads the pattern of a RewriteRule. With "!" it is for all other paths. folds is for the flag NC. If the
-// rule closes, a pattern that no rule has stands for more paths, and doubt says so.
+// readRulePattern parses the pattern of a RewriteRule, in which a leading "!" negates the match.
+// folds is the NC flag. If the rule denies access (closes), a pattern that rules cannot express is
+// widened, and doubt describes the difference.
 func readRulePattern(text string, folds, closes bool) (p pattern, doubt string, ok bool) {
 	text, not := strings.CutPrefix(text, "!")
 	if folds {
@@ -51,34 +52,36 @@ func readRulePattern(text string, folds, closes bool) (p pattern, doubt string, 
 	}
 	p, ok = readPattern(text)
 	if not {
-		ok = ok && p.except == nil && !p.more
+		ok = ok && p.except == nil && !p.needsSuffix
 		p = pattern{paths: []string{"/"}, except: p.matches()}
 	}
 	switch {
 	case ok || !closes:
 		return p, "", ok
 	case not:
-		return pattern{paths: []string{"/"}}, wider, true
+		return pattern{paths: []string{"/"}}, noteWidened, true
 	}
-	return outer(text)
+	return widenPattern(text)
 }
 
-// outer reads a pattern that no rule has, to close its paths. doubt says which paths it closes too many, or too few.
-func outer(text string) (p pattern, doubt string, ok bool) {
-	doubt = wider
+// widenPattern approximates a pattern that rules cannot express by its literal prefixes, for use in
+// a restriction. doubt describes how the restricted paths differ from httpd's.
+func widenPattern(text string) (p pattern, doubt string, ok bool) {
+	doubt = noteWidened
 	if strings.HasPrefix(strings.TrimPrefix(text, "(?i)"), "/") {
-		text, doubt = strings.Replace(text, "/", "^/", 1), inside
+		text, doubt = strings.Replace(text, "/", "^/", 1), noteAnchored
 		if p, ok = readPattern(text); ok && p.except == nil {
 			return p, doubt, true
 		}
 	}
-	begin := around(text)
-	return pattern{paths: begin, part: true}, doubt, begin != nil
+	begin := literalPrefixes(text)
+	return pattern{paths: begin, partial: true}, doubt, begin != nil
 }
 
-// around returns texts with which all paths of a pattern begin. nil: nobody can say more than "/".
-func around(text string) []string {
-	begin, _, anchored := regex.Opened(regex.LiteralDots(text, regex.InPaths))
+// literalPrefixes returns prefixes such that every matching path starts with one of them. It
+// returns nil if nothing more specific than "/" is known.
+func literalPrefixes(text string) []string {
+	begin, _, anchored := regex.SplitPrefixes(regex.LiteralDots(text, regex.InPaths))
 	if !anchored || slices.ContainsFunc(begin, func(s string) bool { return len(s) < 2 || s[0] != '/' }) {
 		return nil
 	}
@@ -86,18 +89,19 @@ func around(text string) []string {
 	return slices.Compact(begin)
 }
 
-// tail takes over what follows the literal begin of a pattern.
-func (p *pattern) tail(s *strings.Builder) bool {
+// parseTail interprets the part of a pattern that follows its literal prefix. It reports whether
+// that part is supported.
+func (p *pattern) parseTail(s *strings.Builder) bool {
 	text, ended := strings.CutSuffix(s.String(), "$")
 	switch text {
 	case "":
-		p.whole, p.part = ended, !ended
+		p.exact, p.partial = ended, !ended
 	case "+", "(+)":
-		p.part, p.more = true, true
+		p.partial, p.needsSuffix = true, true
 	case "*", "(*)", "(.)?":
-		p.part = true
+		p.partial = true
 	case "(/*)?":
-		p.part = !ended
+		p.partial = !ended
 	case "(/|$)", "($|/)", "(/|$)*", "($|/)*", "(/*|$)", "($|/*)", "(/|$)(*)", "($|/)(*)":
 	default:
 		return false
@@ -105,24 +109,25 @@ func (p *pattern) tail(s *strings.Builder) bool {
 	return true
 }
 
-// begin takes over the texts with which a pattern begins.
-func (p *pattern) begin(all []string, anchored bool) bool {
-	if slices.Contains(all, "") && !p.whole { // "^/?(.*)": each path
-		p.paths, p.part, p.more = []string{"/"}, false, false
+// parsePrefixes sets p.paths from the literal prefixes of a pattern. It reports whether they are
+// usable as paths.
+func (p *pattern) parsePrefixes(all []string, anchored bool) bool {
+	if slices.Contains(all, "") && !p.exact { // a pattern such as "^/?(.*)" matches every path
+		p.paths, p.partial, p.needsSuffix = []string{"/"}, false, false
 		return true
 	}
-	part := p.part
-	p.part = false
+	part := p.partial
+	p.partial = false
 	for _, s := range all {
 		switch {
 		case s == "": // a path is never empty
 			continue
 		case s[0] != '/' || !anchored && s != "/":
 			return false
-		case !p.whole && len(s) > 1 && slices.Contains(all, strings.TrimSuffix(s, "/")) && strings.HasSuffix(s, "/"):
-			continue // "/old/?(.*)": the one without a slash has all
+		case !p.exact && len(s) > 1 && slices.Contains(all, strings.TrimSuffix(s, "/")) && strings.HasSuffix(s, "/"):
+			continue // in "/old/?(.*)", the prefix /old already covers /old/
 		case !strings.HasSuffix(s, "/"):
-			p.part = p.part || part
+			p.partial = p.partial || part
 		}
 		if !slices.Contains(p.paths, s) {
 			p.paths = append(p.paths, s)
@@ -131,15 +136,15 @@ func (p *pattern) begin(all []string, anchored bool) bool {
 	return len(p.paths) > 0
 }
 
-// matches returns where the rules for a pattern count.
+// matches returns one match for each path of the pattern.
 func (p *pattern) matches() []match {
 	var all []match
 	for _, s := range p.paths {
 		m := match{prefix: s}
 		switch {
-		case p.whole:
+		case p.exact:
 			m = match{path: s}
-		case p.part && !strings.HasSuffix(s, "/"):
+		case p.partial && !strings.HasSuffix(s, "/"):
 			m.prefix += "*"
 		}
 		all = append(all, m)
@@ -147,20 +152,22 @@ func (p *pattern) matches() []match {
 	return all
 }
 
-// more stands for what follows a path. No pattern that can be read looks at it.
-const more = "\x01"
+// restMarker is a placeholder for the part of a path after the prefix. Supported patterns do not
+// depend on the content of that part.
+const restMarker = "\x01"
 
-// expand fills a template such as https://new.example/$1 for a path of the pattern. keep says whether the rest of the path
-// is at its end, before a query.
+// expand substitutes the backreferences in a template such as https://new.example/$1 for the path
+// at. keep reports whether the rest of the request path is appended to the path of the result. ok
+// is false if the result still depends on the request in another way.
 func (p *pattern) expand(template string, at match) (to string, keep, ok bool) {
 	sample := at.path
 	if sample == "" {
-		sample = strings.TrimRight(strings.TrimSuffix(at.prefix, "*"), "/") + "/" + more
+		sample = strings.TrimRight(strings.TrimSuffix(at.prefix, "*"), "/") + "/" + restMarker
 	}
 	template = strings.ReplaceAll(template, "%{REQUEST_URI}", sample)
 	if p.re != nil {
 		groups := p.re.FindStringSubmatch(sample)
-		template = aGroup.ReplaceAllStringFunc(template, func(g string) string {
+		template = backreference.ReplaceAllStringFunc(template, func(g string) string {
 			if n := int(g[1] - '0'); n < len(groups) {
 				return groups[n]
 			}
@@ -168,16 +175,17 @@ func (p *pattern) expand(template string, at match) (to string, keep, ok bool) {
 		})
 	}
 	address, query, own := strings.Cut(template, "?")
-	if to, keep = strings.CutSuffix(address, more); own {
+	if to, keep = strings.CutSuffix(address, restMarker); own {
 		to += "?" + query
 	}
-	return to, keep, !strings.Contains(to, more) && !strings.Contains(to, "$") && !strings.Contains(to, "%{")
+	return to, keep, !strings.Contains(to, restMarker) && !strings.Contains(to, "$") && !strings.Contains(to, "%{")
 }
 
-var aGroup = regexp.MustCompile(`\$[0-9]`)
+var backreference = regexp.MustCompile(`\$[0-9]`)
 
-// lookahead takes "(?!...)" out of a pattern: paths that are excepted.
-func lookahead(text string) (rest string, not []match) {
+// cutLookaheads removes the negative lookaheads "(?!...)" from a pattern and returns the paths that
+// they exclude.
+func cutLookaheads(text string) (rest string, not []match) {
 	for {
 		before, after, ok := strings.Cut(text, "(?!")
 		if !ok || before != "" && before[0] != '^' {
@@ -202,7 +210,7 @@ func lookahead(text string) (rest string, not []match) {
 		}
 		inner, known := readPattern("^" + strings.TrimPrefix(before, "^") + "(?:" + after[:end] + ")")
 		if !known {
-			return text, not // Go's parser refuses it
+			return text, not // the lookahead stays, so the pattern will fail to compile
 		}
 		not = append(not, inner.matches()...)
 		text = before + after[end+1:]

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestPatterns(t *testing.T) {
+func TestPatternIsConvertedToPaths(t *testing.T) {
 	for text, want := range map[string]string{
 		"^(.*)$": "[/]", ".*": "[/]", "^": "[/]", "^/": "[/]", ".": "[/]", "^/?(.*)": "[/]", "^/(.*)$": "[/]", ".?": "[/]",
 		"^/$": "[/] whole", "^/?$": "[/] whole", "^/+$": "[/] whole", "^/a$": "[/a] whole", "^/a/?$": "[/a/ /a] whole", `^/a\.html$`: "[/a.html] whole",
@@ -23,7 +23,7 @@ func TestPatterns(t *testing.T) {
 		for _, f := range []struct {
 			is   bool
 			text string
-		}{{p.whole, " whole"}, {p.part, " part"}, {p.except != nil, " but"}} {
+		}{{p.exact, " whole"}, {p.partial, " part"}, {p.except != nil, " but"}} {
 			if f.is {
 				got += f.text
 			}
@@ -40,18 +40,18 @@ func TestPatterns(t *testing.T) {
 	}
 }
 
-// What no rule can say is closed where it can be.
-func TestAround(t *testing.T) {
+// A pattern that rules cannot express still yields prefixes under which access can be denied.
+func TestLiteralPrefixesOfUnsupportedPatterns(t *testing.T) {
 	for text, want := range map[string]string{
 		"^/v./in": "[/v]", "^/(a|b)/.*/x$": "[/a/ /b/]", "(?i)^/Ad.*/x$": "[/Ad /ad]", "^/adm.n": "[/adm]", "^/.*/x": "[]", `\.git`: "[]", "^/(?=a)": "[]", "^/a|^/b/.*x": "[]",
 	} {
-		if got := around(text); fmt.Sprint(got) != want {
+		if got := literalPrefixes(text); fmt.Sprint(got) != want {
 			t.Errorf("%s: %s, want %s", text, got, want)
 		}
 	}
 }
 
-func TestExpand(t *testing.T) {
+func TestExpandFillsBackreferences(t *testing.T) {
 	for _, c := range []struct{ pattern, template, want string }{
 		{"^/old/(.*)$", "http://h/new/$1", "http://h/new/ and the rest"}, {"^/old(/.*)?$", "http://h/new$1", "http://h/new/ and the rest"},
 		{"^/(shop|cart)(/.*)?$", "http://h/$1$2", "http://h/shop/ and the rest"}, {"^/a$", "http://h/b", "http://h/b"}, {"^/a$", "http://h$0", "http://h/a"},

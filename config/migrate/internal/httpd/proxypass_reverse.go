@@ -11,40 +11,42 @@ import (
 	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
-// ProxyPassReverse and ProxyPassReverseCookiePath. quorate leads back by itself what a worker says of its own address, and of
-// the path that it was asked for. What else such a line asks for is lost.
+// This file converts ProxyPassReverse and ProxyPassReverseCookiePath. quorate automatically
+// rewrites the worker's own address and the replaced path prefix in responses. Any other mapping is
+// reported as a manual step.
 
-// reversed is such a line, until all rules are known.
-type reversed struct {
+// reverseDirective holds a ProxyPassReverse or ProxyPassReverseCookiePath until all rules are
+// known.
+type reverseDirective struct {
 	d    *source.Directive
 	host *host
 	in   *section // the Location that contains it, or nil
 }
 
-func reverse(w *walk, d *source.Directive, s scope) {
-	r := reversed{d: d, host: s.host}
-	if s.located {
-		r.in = s.in
+func handleProxyPassReverse(w *walker, d *source.Directive, s scope) {
+	r := reverseDirective{d: d, host: s.host}
+	if s.inLocation {
+		r.in = s.section
 	}
-	w.s.reversed = append(w.s.reversed, r)
-	s.host.reversed = append(s.host.reversed, r)
+	w.server.reverseDirectives = append(w.server.reverseDirectives, r)
+	s.host.reverseDirectives = append(s.host.reverseDirectives, r)
 }
 
 // rewritesResponses reports whether a route should have its responses rewritten. httpd does that only for a
 // ProxyPassReverse or ProxyPassReverseCookiePath. The default is kept where it makes no difference: the path stays the
 // same, and no HTTP worker is configured whose address could appear in a response.
 func (s *server) rewritesResponses(h *host, route *rule, replaces bool) bool {
-	pool := route.act.target.pool
+	pool := route.act.target.balancer
 	if !replaces && !slices.ContainsFunc(pool.members, func(m *member) bool { return strings.HasPrefix(m.url, "http") }) {
 		return true
 	}
-	applies := func(r reversed) bool { return r.appliesTo(route, replaces) }
-	return slices.ContainsFunc(h.reversed, applies) || slices.ContainsFunc(s.main.reversed, applies)
+	applies := func(r reverseDirective) bool { return r.appliesTo(route, replaces) }
+	return slices.ContainsFunc(h.reverseDirectives, applies) || slices.ContainsFunc(s.main.reverseDirectives, applies)
 }
 
 // appliesTo reports whether the directive is meant for the responses of a route.
-func (r reversed) appliesTo(route *rule, replaces bool) bool {
-	if r.in != nil && len(r.in.narrowed(route.match)) == 0 {
+func (r reverseDirective) appliesTo(route *rule, replaces bool) bool {
+	if r.in != nil && len(r.in.narrowTo(route.match)) == 0 {
 		return false
 	}
 	prefix := strings.TrimRight(route.path+route.prefix, "/*")
@@ -55,11 +57,11 @@ func (r reversed) appliesTo(route *rule, replaces bool) bool {
 		return true
 	}
 	public := strings.TrimRight(r.d.Arg(0), "/")
-	return public == prefix || route.act.target.pool.hasURL(r.d.Arg(1)) && (!replaces || ruletemplate.Within(prefix, public))
+	return public == prefix || route.act.target.balancer.hasURL(r.d.Arg(1)) && (!replaces || ruletemplate.Within(prefix, public))
 }
 
 // hasURL reports whether a URL refers to the balancer or to one of its members.
-func (p *pool) hasURL(text string) bool {
+func (p *balancer) hasURL(text string) bool {
 	u, err := url.Parse(text)
 	if err != nil {
 		return false
@@ -69,7 +71,7 @@ func (p *pool) hasURL(text string) bool {
 	}
 	return slices.ContainsFunc(p.members, func(m *member) bool {
 		own, err := url.Parse(m.url)
-		return err == nil && plainAddress(own) == plainAddress(u)
+		return err == nil && canonicalAddress(own) == canonicalAddress(u)
 	})
 }
 
@@ -90,14 +92,15 @@ func protectRewriting(all []rule) {
 	}
 }
 
-// leadsBack reports what becomes of these lines.
-func (c *converter) leadsBack(s *server) {
-	for _, r := range s.reversed {
+// reportReverseDirectives adds the report entries for ProxyPassReverse and
+// ProxyPassReverseCookiePath.
+func (c *converter) reportReverseDirectives(s *server) {
+	for _, r := range s.reverseDirectives {
 		why := ""
 		if r.d.Is("ProxyPassReverse") {
-			why = s.foreign(r.host, r.d.Args)
+			why = s.checkReverseURL(r.host, r.d.Args)
 		} else {
-			why = s.otherPath(r.host, r.d.Arg(0), r.d.Arg(1))
+			why = s.checkReverseCookiePath(r.host, r.d.Arg(0), r.d.Arg(1))
 		}
 		if why != "" {
 			c.Note(r.d, result.Manual, "", why)
@@ -107,8 +110,9 @@ func (c *converter) leadsBack(s *server) {
 	}
 }
 
-// foreign says why redirects to the address of a ProxyPassReverse reach users as they are; "" if they do not.
-func (s *server) foreign(h *host, args []string) string {
+// checkReverseURL returns "" if quorate handles redirects to the URL of a ProxyPassReverse.
+// Otherwise it returns a note for the report.
+func (s *server) checkReverseURL(h *host, args []string) string {
 	to := ""
 	for _, a := range args {
 		if strings.Contains(a, "://") {
@@ -117,9 +121,9 @@ func (s *server) foreign(h *host, args []string) string {
 	}
 	u, err := url.Parse(to)
 	if err != nil || u.Host == "" || s.cluster || strings.EqualFold(u.Scheme, "balancer") {
-		return "" // mod_cluster's workers have addresses that no line names
+		return "" // registered workers can have addresses that the configuration does not list
 	}
-	if slices.ContainsFunc(s.pools, func(p *pool) bool { return p.hasURL(to) }) {
+	if slices.ContainsFunc(s.balancers, func(p *balancer) bool { return p.hasURL(to) }) {
 		return ""
 	}
 	if slices.Contains(h.names, strings.ToLower(u.Hostname())) {
@@ -131,8 +135,8 @@ func (s *server) foreign(h *host, args []string) string {
 	return "worker redirects to this address reach clients unchanged: make the application use its public URL"
 }
 
-// plainAddress is HOST:PORT, the same for all names of this machine.
-func plainAddress(u *url.URL) string {
+// canonicalAddress returns the HOST:PORT of u, with all loopback addresses replaced by localhost.
+func canonicalAddress(u *url.URL) string {
 	host, port := strings.ToLower(u.Hostname()), u.Port()
 	if ip := net.ParseIP(host); ip != nil && ip.IsLoopback() {
 		host = "localhost"
@@ -143,8 +147,9 @@ func plainAddress(u *url.URL) string {
 	return net.JoinHostPort(host, port)
 }
 
-// otherPath says why cookies with the path from do not get the path to; "" if they do.
-func (s *server) otherPath(h *host, from, to string) string {
+// checkReverseCookiePath returns "" if quorate rewrites the cookie path from to the path to.
+// Otherwise it returns a note for the report.
+func (s *server) checkReverseCookiePath(h *host, from, to string) string {
 	from, to = strings.TrimRight(from, "/"), strings.TrimRight(to, "/")
 	if from == to {
 		return ""

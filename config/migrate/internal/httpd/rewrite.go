@@ -12,22 +12,22 @@ import (
 	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
-// rewriteFlags are the flags of a RewriteRule that matter.
+// rewriteFlags holds the RewriteRule flags that affect the conversion.
 type rewriteFlags struct {
-	status    string // of R, F or G; "": it is no answer
-	proxy     bool
-	last      bool     // L, END or PT: the next lines do not count
-	turns     bool     // PT: httpd looks at the new path again
-	folds     bool     // NC: upper and lower case are the same
-	drops     bool     // QSD: the query does not go along
-	joins     bool     // QSA: it goes along with that of the target
-	other     string   // one that has no equal
-	effect    string   // CO, H or T: it changes the response
-	variables []string // E
+	status       string // from R, F or G; "" if the rule generates no response
+	proxy        bool
+	last         bool     // L, END or PT: the following rules are skipped
+	passthrough  bool     // PT: httpd processes the rewritten path as a new URL path
+	noCase       bool     // NC
+	discardQuery bool     // QSD
+	appendQuery  bool     // QSA
+	unsupported  string   // the name of a flag that has no equivalent
+	effect       string   // CO, H or T, which modify the response
+	variables    []string // assignments of the E flag
 }
 
-// refuses says whether nobody may have the path.
-func (f *rewriteFlags) refuses() bool { return strings.HasPrefix(f.status, "4") }
+// deniesAccess reports whether the rule responds with a 4xx status.
+func (f *rewriteFlags) deniesAccess() bool { return strings.HasPrefix(f.status, "4") }
 
 func readFlags(text string) (f rewriteFlags) {
 	for flag := range strings.SplitSeq(strings.Trim(text, "[]"), ",") {
@@ -35,7 +35,7 @@ func readFlags(text string) (f rewriteFlags) {
 		switch strings.ToUpper(name) {
 		case "R", "REDIRECT":
 			if f.status = "302"; value != "" {
-				f.status, _ = statusOf(value)
+				f.status, _ = parseStatus(value)
 			}
 		case "F", "FORBIDDEN":
 			f.status = "403"
@@ -44,17 +44,17 @@ func readFlags(text string) (f rewriteFlags) {
 		case "P", "PROXY":
 			f.proxy = true
 		case "PT", "PASSTHROUGH":
-			f.last, f.turns = true, true
+			f.last, f.passthrough = true, true
 		case "L", "LAST", "END":
 			f.last = true
 		case "NC", "NOCASE":
-			f.folds = true
+			f.noCase = true
 		case "QSD", "QSDISCARD":
-			f.drops = true
+			f.discardQuery = true
 		case "QSA", "QSAPPEND":
-			f.joins = true
+			f.appendQuery = true
 		case "S", "SKIP", "C", "CHAIN", "N", "NEXT":
-			f.other = strings.ToUpper(name)
+			f.unsupported = strings.ToUpper(name)
 		case "CO", "COOKIE", "H", "HANDLER", "T", "TYPE":
 			f.effect = strings.ToUpper(name)
 		case "E", "ENV":
@@ -64,22 +64,23 @@ func readFlags(text string) (f rewriteFlags) {
 	return f
 }
 
-// rewriteRule converts a RewriteRule when all files are read: its conditions need the names of all hosts.
-func rewriteRule(w *walk, d *source.Directive, s scope) {
+// handleRewriteRule defers the conversion of a RewriteRule, because its conditions depend on the
+// names of all virtual hosts.
+func handleRewriteRule(w *walker, d *source.Directive, s scope) {
 	conditions := w.conditions
 	w.conditions = nil
 	s.host.lastRule = d
-	w.later = append(w.later, func() {
-		kind, path, note := w.rewrite(d, s, conditions)
-		if lost := lostFlags(d); lost != "" && s.rewriting(w.s.main) {
+	w.deferred = append(w.deferred, func() {
+		kind, path, note := w.convertRewrite(d, s, conditions)
+		if lost := lostFlags(d); lost != "" && s.rewriteEngineOn(w.server.main) {
 			kind, note = result.Manual, strings.TrimSuffix(lost+"; "+note, "; ")
 		}
-		if kind == result.Manual && !strings.Contains(note, result.NowOpen) && divertsSomeClients(d, conditions) {
-			note = result.NowOpen + "clients that this rule redirected now reach the workers; " + note
+		if kind == result.Manual && !strings.Contains(note, result.RestrictionLost) && divertsSomeClients(d, conditions) {
+			note = result.RestrictionLost + "clients that this rule redirected now reach the workers; " + note
 		}
-		w.c.Note(d, kind, path, note)
+		w.conv.Note(d, kind, path, note)
 		for _, c := range conditions {
-			w.c.Note(c.d, kind, path, map[bool]string{true: "see the RewriteRule that follows"}[kind != result.Needless])
+			w.conv.Note(c.d, kind, path, map[bool]string{true: "see the RewriteRule that follows"}[kind != result.Needless])
 		}
 	})
 }
@@ -91,7 +92,7 @@ var identityVariable = regexp.MustCompile(`(?i)REMOTE_|COOKIE|AUTH|SSL_CLIENT|X-
 // login page.
 func divertsSomeClients(d *source.Directive, conditions []condition) bool {
 	f := readFlags(d.Arg(2))
-	return !f.refuses() && !f.proxy && (d.Arg(1) != "-" || f.status != "") &&
+	return !f.deniesAccess() && !f.proxy && (d.Arg(1) != "-" || f.status != "") &&
 		slices.ContainsFunc(conditions, func(c condition) bool { return identityVariable.MatchString(c.d.Arg(0)) })
 }
 
@@ -104,151 +105,155 @@ func lostFlags(d *source.Directive) string {
 	return "the flag " + f.effect + " is not converted"
 }
 
-// forget reports conditions that no RewriteRule follows.
-func (w *walk) forget() {
+// discardConditions reports and drops the pending RewriteCond directives, which no RewriteRule
+// follows.
+func (w *walker) discardConditions() {
 	for _, c := range w.conditions {
-		w.c.Note(c.d, result.Needless, "", "no RewriteRule follows this condition")
+		w.conv.Note(c.d, result.Needless, "", "no RewriteRule follows this condition")
 	}
 	w.conditions = nil
 }
 
-// rewriteOptions converts RewriteOptions: a host may have the rules of the main server, too.
-func rewriteOptions(w *walk, d *source.Directive, s scope) {
+// handleRewriteOptions records whether a virtual host inherits the RewriteRules of the main server.
+func handleRewriteOptions(w *walker, d *source.Directive, s scope) {
 	s.host.inherits = s.host.inherits || slices.ContainsFunc(d.Args, func(o string) bool { return strings.HasPrefix(strings.ToLower(o), "inherit") })
 	s.host.inheritsFirst = s.host.inheritsFirst || slices.ContainsFunc(d.Args, func(o string) bool { return source.OneOf(o, "InheritBefore InheritDownBefore") })
-	w.c.Note(d, result.Needless, "", "see RewriteRule")
+	w.conv.Note(d, result.Needless, "", "see RewriteRule")
 }
 
-// rewriting reports whether RewriteEngine is on. A section can inherit that from another section.
-func (s scope) rewriting(main *host) bool {
-	return on(cmp.Or(s.host.engine, main.engine)) || s.in != s.host.top && (s.host.sectionEngine || main.sectionEngine)
+// rewriteEngineOn reports whether RewriteEngine is on. A section can inherit that from another
+// section.
+func (s scope) rewriteEngineOn(main *host) bool {
+	return isOn(cmp.Or(s.host.rewriteEngine, main.rewriteEngine)) || s.section != s.host.top && (s.host.sectionEngine || main.sectionEngine)
 }
 
-// rewrite adds the rules for a RewriteRule, and says what became of it.
-func (w *walk) rewrite(d *source.Directive, s scope, conditions []condition) (kind result.Kind, path, note string) {
+// convertRewrite adds the rules for a RewriteRule and returns the contents of its report entry.
+func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condition) (kind result.Kind, path, note string) {
 	const key = "shared.rules"
-	if !s.rewriting(w.s.main) {
+	if !s.rewriteEngineOn(w.server.main) {
 		return result.Needless, "", "RewriteEngine is off here"
 	}
 	f := readFlags(d.Arg(2))
-	sub := needlessBackslash.ReplaceAllString(d.Arg(1), "$1")
+	sub := redundantBackslash.ReplaceAllString(d.Arg(1), "$1")
 	external := strings.HasPrefix(strings.ToLower(sub), "http://") || strings.HasPrefix(strings.ToLower(sub), "https://")
 	if f.status == "" && !f.proxy && external {
 		f.status = "302"
 	}
 	passes := f.status == "" && !f.proxy && sub == "-"
-	if passes && f.other == "" && (!f.last || s.host.lastRule == d) {
+	if passes && f.unsupported == "" && (!f.last || s.host.lastRule == d) {
 		return result.Needless, "", "this rule only sets variables"
 	}
-	if !f.refuses() && slices.ContainsFunc(conditions, func(c condition) bool { return c.what == oneFile }) {
+	if !f.deniesAccess() && slices.ContainsFunc(conditions, func(c condition) bool { return c.variable == fixedFile }) {
 		return result.Manual, key, "a file on disk enabled this rule: for maintenance mode, use `quorate hold --context / --page FILE` instead"
 	}
-	if f.proxy && slices.ContainsFunc(conditions, func(c condition) bool { return c.what == "HTTP:UPGRADE" && !c.not }) {
-		w.tunnel(d, []string{"websocket"})
-		if problem := w.socketsElsewhere(d, s, sub); problem != "" {
+	if f.proxy && slices.ContainsFunc(conditions, func(c condition) bool { return c.variable == "HTTP:UPGRADE" && !c.not }) {
+		w.allowUpgrades(d, []string{"websocket"})
+		if problem := w.checkWebSocketTarget(d, s, sub); problem != "" {
 			return result.Manual, "upstream.upgrade", problem
 		}
 		return result.Converted, "upstream.upgrade.protocols", "WebSocket requests are routed like other requests for the same path"
 	}
-	p, inDoubt, ok := readRulePattern(d.Arg(0), f.folds, f.refuses() && !s.located)
+	p, inDoubt, ok := readRulePattern(d.Arg(0), f.noCase, f.deniesAccess() && !s.inLocation)
 	for i := range conditions {
-		conditions[i].closes = f.refuses()
+		conditions[i].denies = f.deniesAccess()
 	}
 	areas := p.matches()
-	if s.located {
-		ok = ok && slices.Contains(p.paths, "/") && !p.whole
-		areas = s.in.where
+	if s.inLocation {
+		ok = ok && slices.Contains(p.paths, "/") && !p.exact
+		areas = s.section.where
 	}
-	sub = onSameHost(sub, s.host)
-	situations, doubt, why := w.s.conditions(s.host, conditions, hostVariable.MatchString(sub) && !toHTTPS(sub) || strings.Contains(sub, "%1"))
+	sub = trimSameHost(sub, s.host)
+	situations, doubt, why := w.server.matchConditions(s.host, conditions, hostVariable.MatchString(sub) && !isHTTPSRedirect(sub) || strings.Contains(sub, "%1"))
 	switch {
-	case f.other != "":
-		why = "the flag " + f.other + " is not supported: rules cannot be chained, skipped or repeated"
-	case !ok && f.refuses():
-		return result.Manual, key, result.NowOpen + aPattern
+	case f.unsupported != "":
+		why = "the flag " + f.unsupported + " is not supported: rules cannot be chained, skipped or repeated"
+	case !ok && f.deniesAccess():
+		return result.Manual, key, result.RestrictionLost + notePatternUnsupported
 	case !ok:
-		return result.Manual, key, aPattern
-	case passes && (s.located || p.except != nil || slices.ContainsFunc(situations, func(x situation) bool { return x.except != nil })):
+		return result.Manual, key, notePatternUnsupported
+	case passes && (s.inLocation || p.except != nil || slices.ContainsFunc(situations, func(x conditionMatch) bool { return x.except != nil })):
 		why = "this exception cannot be expressed as a rule, so the following RewriteRules also apply to these requests"
 	case f.status == "" && !f.proxy && !passes:
-		if why = "internal rewrites are not converted: set replace_prefix on the rule for this path"; f.turns && !s.located {
+		if why = "internal rewrites are not converted: set replace_prefix on the rule for this path"; f.passthrough && !s.inLocation {
 			why += ". The access restrictions of the target path also apply to this path"
-			s.host.turned(d, &p, sub)
+			s.host.addPassthrough(d, &p, sub)
 		}
 	}
 	if why != "" {
-		if !f.refuses() {
+		if !f.deniesAccess() {
 			return result.Manual, key, why
 		}
 		if slices.ContainsFunc(areas, func(m match) bool { return m.path == "" && m.prefix == "/" }) {
-			return result.Manual, key, result.NowOpen + why
+			return result.Manual, key, result.RestrictionLost + why
 		}
-		situations = []situation{{match: match{prefix: "/"}}}
+		situations = []conditionMatch{{match: match{prefix: "/"}}}
 		why = "all requests for these paths are denied: " + why
 	}
 	var found []rule
 	for _, x := range situations {
 		for _, area := range areas {
-			m, ok := area.and(x.match)
+			m, ok := area.intersect(x.match)
 			if !ok {
 				continue
 			}
 			r := rule{from: d.Where(), match: m, except: slices.Concat(p.except, x.except)}
 			if passes {
 				found = append(found, r)
-				s.host.passed = append(s.host.passed, m)
+				s.host.rewriteExempt = append(s.host.rewriteExempt, m)
 				continue
 			}
-			if !s.located { // httpd looks at Locations later
-				r.except = append(r.except, s.host.passed...)
+			if !s.inLocation { // httpd evaluates <Location> sections in a later phase
+				r.except = append(r.except, s.host.rewriteExempt...)
 			}
-			if problem := w.rewritten(&r, d, sub, f, &p, &x); problem != "" {
+			if problem := w.setRewriteAction(&r, d, sub, f, &p, &x); problem != "" {
 				return result.Manual, key, problem
 			}
-			if i := slices.IndexFunc(found, r.forOtherHosts); i >= 0 {
+			if i := slices.IndexFunc(found, r.differsOnlyInHosts); i >= 0 {
 				found[i].hosts = append(found[i].hosts, r.hosts...)
 				continue
 			}
 			found = append(found, r)
-			if r.key == keyToHTTPS { // an action that answers would come before it
-				r.key, r.scheme, r.parts, r.act = keyAction, "http", nil, &action{kind: "route"}
+			if r.key == keyToHTTPS { // otherwise a later redirect or reject action would take precedence
+				r.key, r.scheme, r.values, r.act = keyAction, "http", nil, &action{kind: "route"}
 				found = append(found, r)
 			}
 		}
 	}
 	switch {
 	case passes:
-	case s.in != s.host.top && f.refuses():
+	case s.section != s.host.top && f.deniesAccess():
 		s.host.refusals = append(s.host.refusals, found...)
 	default:
-		s.host.rewritten = append(s.host.rewritten, found...)
+		s.host.rewriteRules = append(s.host.rewriteRules, found...)
 	}
 	switch {
 	case why != "":
 		return result.Manual, key, why
-	case f.refuses() && doubt+inDoubt != "":
+	case f.deniesAccess() && doubt+inDoubt != "":
 		return result.Manual, key, cmp.Or(doubt, inDoubt)
 	case len(found) == 0:
 		return result.Needless, "", "no request can match the conditions"
-	case f.refuses() && (f.folds && strings.Trim(d.Arg(0), "^.*$/") != "" || slices.ContainsFunc(conditions, func(c condition) bool { return c.folds && c.what == "REQUEST_URI" })):
-		return result.Manual, key, inSmallLetters
-	case f.joins && strings.HasPrefix(f.status, "3") && strings.Contains(sub, "?") && !strings.Contains(sub, "?%{QUERY_STRING}"):
+	case f.deniesAccess() && (f.noCase && strings.Trim(d.Arg(0), "^.*$/") != "" || slices.ContainsFunc(conditions, func(c condition) bool { return c.noCase && c.variable == "REQUEST_URI" })):
+		return result.Manual, key, noteCaseSensitive
+	case f.appendQuery && strings.HasPrefix(f.status, "3") && strings.Contains(sub, "?") && !strings.Contains(sub, "?%{QUERY_STRING}"):
 		return result.Manual, key, "the client's query string is dropped: a redirect can keep it or set its own, but cannot combine the two"
-	case s.in != s.host.top && !f.refuses() && !passes && s.host == w.s.main && len(w.s.hosts) > 0:
+	case s.section != s.host.top && !f.deniesAccess() && !passes && s.host == w.server.main && len(w.server.hosts) > 0:
 		return result.Manual, key, "virtual hosts inherited this section: copy it into each of them and convert again"
 	case found[0].key == keyToHTTPS:
-		w.c.Warn("redirects from http to https use status 308, whereas httpd used 301 or 302")
+		w.conv.Warn("redirects from http to https use status 308, whereas httpd used 301 or 302")
 	}
 	return result.Converted, key, ""
 }
 
-// needlessBackslash matches one before a character that has no meaning. cPanel writes https\:\/\/a.example.
-var needlessBackslash = regexp.MustCompile(`\\([^$%\\])`)
+// redundantBackslash matches a backslash before a character that needs no escaping. cPanel
+// generates targets such as https\:\/\/a.example.
+var redundantBackslash = regexp.MustCompile(`\\([^$%\\])`)
 
 const keyToHTTPS = "redirect_to_https"
 
-// rewritten gives a rule what a RewriteRule does. problem says why no rule can do it.
-func (w *walk) rewritten(r *rule, d *source.Directive, sub string, f rewriteFlags, p *pattern, x *situation) (problem string) {
+// setRewriteAction sets the action of r to the effect of a RewriteRule. If rules cannot express
+// that effect, it returns the reason.
+func (w *walker) setRewriteAction(r *rule, d *source.Directive, sub string, f rewriteFlags, p *pattern, x *conditionMatch) (problem string) {
 	r.key = keyAction
 	if f.status != "" && f.status[0] != '3' {
 		if f.status < "400" || f.status > "599" {
@@ -257,45 +262,47 @@ func (w *walk) rewritten(r *rule, d *source.Directive, sub string, f rewriteFlag
 		r.act = &action{kind: "reject", status: f.status}
 		return ""
 	}
-	to, keep, ok := substituted(sub, p, r, x)
-	if f.drops && !strings.Contains(to, "?") {
+	to, keep, ok := expandSubstitution(sub, p, r, x)
+	if f.discardQuery && !strings.Contains(to, "?") {
 		to += "?"
 	}
-	if !ok && f.status != "" && toHTTPS(sub) && r.scheme != "https" && (strings.HasSuffix(sub, "}") || r.path == "" && ruletemplate.Within("/", r.prefix)) {
-		r.key, r.scheme, r.parts = keyToHTTPS, "", saying("", match{}, keyToHTTPS, "true").parts
+	if !ok && f.status != "" && isHTTPSRedirect(sub) && r.scheme != "https" && (strings.HasSuffix(sub, "}") || r.path == "" && ruletemplate.Within("/", r.prefix)) {
+		r.key, r.scheme, r.values = keyToHTTPS, "", ruleWith("", match{}, keyToHTTPS, "true").values
 		return ""
 	}
 	switch {
 	case !ok:
 		return "a rule can only use a fixed target, optionally followed by the rest of the path"
 	case f.proxy:
-		t, problem := w.targetOf(d, to)
+		t, problem := w.parseTarget(d, to)
 		if problem != "" {
 			return problem
 		}
 		if !keep && r.path == "" {
 			return "rules can forward the path unchanged or replace its prefix, but cannot map many paths to one"
 		}
-		w.route(r, t, "")
-	case !isTarget(completed(to)) || !isRedirect(f.status):
+		w.setRoute(r, t, "")
+	case !isRedirectTarget(withRootPath(to)) || !isRedirectStatus(f.status):
 		return "the redirect target or status is not supported"
 	default:
-		w.leads(r, f.status, completed(to), keep)
+		w.setRedirect(r, f.status, withRootPath(to), keep)
 	}
 	return ""
 }
 
-// hostVariable is the name that a client asks for. With UseCanonicalName Off the name of the server is the same.
+// hostVariable matches the variables that hold the requested hostname. With UseCanonicalName Off,
+// SERVER_NAME equals HTTP_HOST.
 var hostVariable = regexp.MustCompile(`(?i)%\{(HTTP_HOST|SERVER_NAME)\}`)
 
-// toHTTPS says whether a target is the same address by https.
-func toHTTPS(sub string) bool {
+// isHTTPSRedirect reports whether a substitution is the request URL with the scheme https.
+func isHTTPSRedirect(sub string) bool {
 	rest, ok := strings.CutPrefix(hostVariable.ReplaceAllString(strings.TrimSuffix(sub, "?%{QUERY_STRING}"), "HOST"), "https://HOST")
 	return ok && slices.Contains([]string{"%{REQUEST_URI}", "$1", "/$1"}, strings.TrimPrefix(rest, ":443"))
 }
 
-// onSameHost leaves out the host of a target if it is the one that was asked for, by the same scheme.
-func onSameHost(sub string, h *host) string {
+// trimSameHost reduces a substitution to its path if it has the same scheme and host as the
+// request.
+func trimSameHost(sub string, h *host) string {
 	scheme := "http://HOST/"
 	if h.tls.on != nil {
 		scheme = "https://HOST/"
@@ -306,17 +313,17 @@ func onSameHost(sub string, h *host) string {
 	return sub
 }
 
-// forOtherHosts says whether two rules do the same for different hosts.
-func (r *rule) forOtherHosts(o rule) bool {
+// differsOnlyInHosts reports whether two rules are equal except for their hostnames.
+func (r *rule) differsOnlyInHosts(o rule) bool {
 	a, b := r.match, o.match
 	a.hosts, b.hosts = nil, nil
 	return len(r.hosts) > 0 && len(o.hosts) > 0 && r.key == o.key && r.act != nil && o.act != nil && *r.act == *o.act && a.covers(&b) && b.covers(&a) &&
 		len(r.except) == 0 && len(o.except) == 0
 }
 
-// substituted returns the target of a RewriteRule for the requests of a rule. keep says whether the rest of the path is
-// appended.
-func substituted(sub string, p *pattern, r *rule, x *situation) (to string, keep, ok bool) {
+// expandSubstitution returns the target of a RewriteRule for the requests that r matches. keep
+// reports whether the rest of the path is appended.
+func expandSubstitution(sub string, p *pattern, r *rule, x *conditionMatch) (to string, keep, ok bool) {
 	sub = strings.TrimSuffix(sub, "?%{QUERY_STRING}")
 	if len(r.hosts) == 1 {
 		sub = hostVariable.ReplaceAllString(sub, r.hosts[0])
@@ -324,20 +331,21 @@ func substituted(sub string, p *pattern, r *rule, x *situation) (to string, keep
 	for i := 1; i < len(x.groups) && i < 10; i++ {
 		sub = strings.ReplaceAll(sub, "%"+strconv.Itoa(i), x.groups[i])
 	}
-	return p.leads(sub, r.match)
+	return p.expandTarget(sub, r.match)
 }
 
-// socketsElsewhere says what to do if WebSockets went to another address than the other requests; "" if they did not.
-func (w *walk) socketsElsewhere(d *source.Directive, s scope, to string) string {
+// checkWebSocketTarget returns a note for the report if httpd sent WebSocket requests to a
+// different address than other requests, and "" otherwise.
+func (w *walker) checkWebSocketTarget(d *source.Directive, s scope, to string) string {
 	if i := strings.IndexAny(to, "$%"); i >= 0 {
 		to = to[:i]
 	}
-	sockets, problem := memberOf(d, to)
+	sockets, problem := parseMember(d, to)
 	if problem != "" {
-		return "" // a balancer
+		return "" // the target is a balancer
 	}
-	lists := [][]rule{w.s.proxiesOf(s.host), s.host.mounts}
-	for _, in := range slices.Concat(w.s.main.located, s.host.located) {
+	lists := [][]rule{w.server.proxiesOf(s.host), s.host.mounts}
+	for _, in := range slices.Concat(w.server.main.locations, s.host.locations) {
 		lists = append(lists, in.actions)
 	}
 	why := "WebSocket requests went to a different address, but quorate routes them like other requests for the same path: give them their own path and add a rule for it"
@@ -345,7 +353,7 @@ func (w *walk) socketsElsewhere(d *source.Directive, s scope, to string) string 
 		if r.act == nil || r.act.target == nil {
 			continue
 		}
-		for _, m := range r.act.target.pool.members {
+		for _, m := range r.act.target.balancer.members {
 			if m.url == sockets.url {
 				return ""
 			}

@@ -6,50 +6,51 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// turn is a RewriteRule with the flag PT: httpd goes on with another path of the host, and looks there who may come in. No
-// rule can do that. So those who may come are those who may come to both paths.
-type turn struct {
-	line string
-	from match  // a path, or a prefix
-	to   string // its begin becomes this
-	one  bool   // all paths become this one
+// passthrough is a RewriteRule with the PT flag: httpd continues with the rewritten path and
+// applies the access restrictions of that path. Rules cannot do this, so the source path allows
+// only the clients that can access both paths.
+type passthrough struct {
+	line        string
+	from        match  // the source path or prefix
+	to          string // the replacement for that path or prefix
+	fixedTarget bool   // all source paths map to exactly this path
 }
 
-// turned notes where a RewriteRule leads.
-func (h *host) turned(d *source.Directive, p *pattern, target string) {
+// addPassthrough records the path mapping of a RewriteRule with the PT flag.
+func (h *host) addPassthrough(d *source.Directive, p *pattern, target string) {
 	for _, m := range p.matches() {
 		if to, keep, ok := p.expand(target, m); ok {
 			to, _, _ = strings.Cut(to, "?")
-			h.turns = append(h.turns, turn{d.Where(), m, strings.TrimSuffix(to, "/"), !keep && m.path == ""})
+			h.passthroughs = append(h.passthroughs, passthrough{d.Where(), m, strings.TrimSuffix(to, "/"), !keep && m.path == ""})
 		}
 	}
 }
 
-// begin is what all paths of a turn have in common.
-func (t *turn) begin() string {
+// sourcePrefix returns the common prefix of the source paths, without a trailing slash.
+func (t *passthrough) sourcePrefix() string {
 	return strings.TrimSuffix(strings.TrimSuffix(t.from.path+t.from.prefix, "*"), "/")
 }
 
-// there returns where the requests of an area get to.
-func (t *turn) there(m match) match {
+// mapToTarget returns the requests that m becomes after the rewrite.
+func (t *passthrough) mapToTarget(m match) match {
 	switch {
-	case t.one:
+	case t.fixedTarget:
 		m.path, m.prefix = t.to, ""
 	case m.path != "":
-		m.path = t.to + strings.TrimPrefix(m.path, t.begin())
+		m.path = t.to + strings.TrimPrefix(m.path, t.sourcePrefix())
 	default:
-		m.prefix = t.to + strings.TrimPrefix(m.prefix, t.begin())
+		m.prefix = t.to + strings.TrimPrefix(m.prefix, t.sourcePrefix())
 	}
 	return m
 }
 
-// before returns the requests that get to an area.
-func (t *turn) before(m match) (match, bool) {
+// mapToSource returns the requests that are rewritten to m, and reports whether there are any.
+func (t *passthrough) mapToSource(m match) (match, bool) {
 	path, ok := strings.CutPrefix(m.path+m.prefix, t.to)
-	if !ok || t.one || path == "" {
+	if !ok || t.fixedTarget || path == "" {
 		return m, false
 	}
-	if path = t.begin() + path; m.path != "" {
+	if path = t.sourcePrefix() + path; m.path != "" {
 		m.path = path
 	} else {
 		m.prefix = path
@@ -57,17 +58,17 @@ func (t *turn) before(m match) (match, bool) {
 	return m, t.from.covers(&m)
 }
 
-// meet leaves those in an area who may come to another one, too.
-func (a *area) meet(b *area) {
-	both := func(x, y []guests) {
+// intersectAccess restricts a to the clients that can also access b.
+func (a *area) intersectAccess(b *area) {
+	both := func(x, y []allowedClients) {
 		for i := range x {
-			in := []byte(x[i].in)
+			in := []byte(x[i].verdicts)
 			for j := range in {
-				if y[i].in[j] == '-' {
+				if y[i].verdicts[j] == '-' {
 					in[j] = '-'
 				}
 			}
-			x[i] = guests{string(in), x[i].cert || y[i].cert}
+			x[i] = allowedClients{string(in), x[i].cert || y[i].cert}
 		}
 	}
 	both(a.plain, b.plain)

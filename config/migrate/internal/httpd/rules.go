@@ -9,42 +9,42 @@ import (
 	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
-// match says which requests a rule is for, by the keys of shared.rules. What is empty does not count.
+// match selects requests by the matching keys of shared.rules. An empty field matches everything.
 type match struct {
 	hosts   []string
 	ports   []string
 	scheme  string
-	path    string // the whole path
-	prefix  string // its begin, in whole segments. "/" and "": each path
+	path    string // exact path
+	prefix  string // path prefix in whole segments; "/" and "" match every path
 	methods []string
-	clients ipset.Set // of users
+	clients ipset.Set // client addresses
 }
 
-// covers says whether m is for all requests that n is for.
+// covers reports whether m matches every request that n matches.
 func (m *match) covers(n *match) bool {
 	if m.path != "" && m.path != n.path || m.path == "" && !ruletemplate.Within(cmp.Or(n.path, n.prefix, "/"), m.prefix) {
 		return false
 	}
-	return within(n.hosts, m.hosts) && within(n.ports, m.ports) && within(n.methods, m.methods) &&
-		(m.scheme == "" || m.scheme == n.scheme) && (m.clients == nil || n.clients != nil && len(n.clients.Without(m.clients)) == 0)
+	return isSubset(n.hosts, m.hosts) && isSubset(n.ports, m.ports) && isSubset(n.methods, m.methods) &&
+		(m.scheme == "" || m.scheme == n.scheme) && (m.clients == nil || n.clients != nil && len(n.clients.Subtract(m.clients)) == 0)
 }
 
-// around says whether m is for all requests of an area, if neither methods nor clients matter.
-func (m match) around(area *match) bool {
+// coversArea is like covers, but ignores the methods and clients of m.
+func (m match) coversArea(area *match) bool {
 	m.methods, m.clients = nil, nil
 	return m.covers(area)
 }
 
-// within says whether the words of a list are in another one. An empty list has all words.
-func within(some, all []string) bool {
+// isSubset reports whether all contains every element of some. An empty list stands for all values.
+func isSubset(some, all []string) bool {
 	if len(all) == 0 {
 		return true
 	}
 	return len(some) > 0 && !slices.ContainsFunc(some, func(s string) bool { return !slices.Contains(all, s) })
 }
 
-// and returns what both are for. It returns false if there is no such request.
-func (m match) and(n match) (match, bool) {
+// intersect returns the requests that both m and n match. It returns false if there are none.
+func (m match) intersect(n match) (match, bool) {
 	switch {
 	case m.path != "":
 		if n.path != "" && n.path != m.path || n.path == "" && !ruletemplate.Within(m.path, n.prefix) {
@@ -60,9 +60,9 @@ func (m match) and(n match) (match, bool) {
 	case !ruletemplate.Within(cmp.Or(m.prefix, "/"), n.prefix):
 		return m, false
 	}
-	hosts, h := common(m.hosts, n.hosts)
-	ports, p := common(m.ports, n.ports)
-	methods, w := common(m.methods, n.methods)
+	hosts, h := intersectLists(m.hosts, n.hosts)
+	ports, p := intersectLists(m.ports, n.ports)
+	methods, w := intersectLists(m.methods, n.methods)
 	if !h || !p || !w || m.scheme != "" && n.scheme != "" && m.scheme != n.scheme {
 		return m, false
 	}
@@ -71,15 +71,16 @@ func (m match) and(n match) (match, bool) {
 	case m.clients == nil:
 		m.clients = n.clients
 	case n.clients != nil:
-		if m.clients = m.clients.And(n.clients); len(m.clients) == 0 {
+		if m.clients = m.clients.Intersect(n.clients); len(m.clients) == 0 {
 			return m, false
 		}
 	}
 	return m, true
 }
 
-// common has the words of both lists. An empty list has all words.
-func common(a, b []string) ([]string, bool) {
+// intersectLists returns the elements of both lists and reports whether there are any. An empty
+// list stands for all values.
+func intersectLists(a, b []string) ([]string, bool) {
 	switch {
 	case len(a) == 0:
 		return b, true
@@ -95,62 +96,64 @@ func common(a, b []string) ([]string, bool) {
 	return both, len(both) > 0
 }
 
-// rule is an item of shared.rules with one key. Rules for the same requests become one item when they are written.
+// rule is an item of shared.rules that sets a single key. ruleWriter merges rules that match the
+// same requests into one item.
 type rule struct {
-	from string // the line that it comes from
+	from string // FILE:LINE of the source directive
 	match
-	key    string  // of two rules with the same key the first one counts: "action", "response_headers Server"
-	act    *action // for "action"
-	parts  []part  // for all others
-	except []match // requests that it is not for
+	key    string      // such as "action" or "response_headers Server"; for each key, the first matching rule applies
+	act    *action     // set if key is "action"
+	values []ruleValue // set for all other keys
+	except []match     // requests that the rule does not apply to
 }
 
-// part is a value in a rule.
-type part struct {
-	at    []string // its keys
-	value string
-	item  bool // it is one of a list
-	text  bool // it stays a text if it looks like a number
+// ruleValue is one YAML value of a rule.
+type ruleValue struct {
+	keys   []string // path of the value within the rule
+	value  string
+	item   bool // the value is a list element
+	quoted bool // write it as a string even if it looks like a number
 }
 
-// saying makes a rule whose key has one value.
-func saying(from string, where match, key, value string) rule {
-	return rule{from: from, match: where, key: key, parts: []part{{at: []string{key}, value: value, item: key == "allow_clients"}}}
+// ruleWith returns a rule that sets key to a single value.
+func ruleWith(from string, where match, key, value string) rule {
+	return rule{from: from, match: where, key: key, values: []ruleValue{{keys: []string{key}, value: value, item: key == "allow_clients"}}}
 }
 
-// action is what happens to a request.
+// action describes how a request is handled.
 type action struct {
-	kind     string // route, reject, redirect; decline: mod_proxy leaves the request to others
-	balancer string
-	status   string
-	to       string
-	keep     bool    // what follows the prefix is appended to `to`
-	target   *target // for route, until all workers are known
-	replace  string  // instead of the prefix; "": the path stays
-	rewrite  string  // rewrite_response; "": the default
-	partial  bool    // for route: the prefix ends within a path segment
-	late     bool    // httpd finds it out after it has looked who may come in
+	kind             string // "route", "reject", "redirect", or "decline" if mod_proxy leaves the request to other modules
+	balancer         string
+	status           string
+	to               string
+	keep             bool    // append the rest of the path to the redirect target
+	target           *target // destination of a route, until resolveTargets replaces it
+	replace          string  // replace_prefix; "" leaves the path unchanged
+	rewrite          string  // rewrite_response; "" selects the default
+	partial          bool    // the prefix of the route ends within a path segment
+	afterAccessCheck bool    // httpd takes this action only after access control
 }
 
 const keyAction = "action"
 
-// rest is what a path has behind a prefix.
-func rest(path, prefix string) string {
+// pathAfterPrefix returns the part of path that follows prefix.
+func pathAfterPrefix(path, prefix string) string {
 	return strings.TrimPrefix(path, strings.TrimSuffix(prefix, "/"))
 }
 
-// narrowed returns r for the requests that where is for, too.
-func (r rule) narrowed(where match) (rule, bool) {
+// narrowTo restricts r to the requests that where also matches, and extends its target path
+// accordingly. It returns false if no request remains.
+func (r rule) narrowTo(where match) (rule, bool) {
 	old := cmp.Or(r.path, r.prefix)
 	var ok bool
-	if r.match, ok = r.and(where); !ok {
+	if r.match, ok = r.intersect(where); !ok {
 		return r, false
 	}
 	if r.act == nil || !r.act.keep && r.act.replace == "" {
 		return r, true
 	}
-	r.prefix = strings.TrimSuffix(r.prefix, "*") // a path changes in whole segments
-	if more := rest(cmp.Or(r.path, r.prefix), old); more != "" && more != "/" {
+	r.prefix = strings.TrimSuffix(r.prefix, "*") // only whole path segments can be replaced
+	if more := pathAfterPrefix(cmp.Or(r.path, r.prefix), old); more != "" && more != "/" {
 		deeper := *r.act
 		if deeper.keep {
 			to, query, own := strings.Cut(deeper.to, "?")
@@ -166,33 +169,34 @@ func (r rule) narrowed(where match) (rule, bool) {
 	return r, true
 }
 
-// neutral is the rule that has the key and changes nothing.
-func (r *rule) neutral() rule {
+// neutralRule returns a rule that sets the key of r to its no-op value for all requests.
+func (r *rule) neutralRule() rule {
 	everywhere := match{prefix: "/"}
 	if r.key == keyAction {
 		return rule{from: r.from, match: everywhere, key: r.key, act: &action{kind: "route"}}
 	}
-	return saying(r.from, everywhere, r.key, neutralValues[r.key])
+	return ruleWith(r.from, everywhere, r.key, neutralValues[r.key])
 }
 
-// neutralValues are the values of keys that change nothing.
+// neutralValues holds the no-op value of each key that has one.
 var neutralValues = map[string]string{"allow_clients": "all", "client_certificate": "none", "redirect_to_https": "false"}
 
 func (r *rule) isNeutral() bool {
 	if r.act != nil {
 		return *r.act == action{kind: "route"}
 	}
-	return len(r.parts) == 1 && r.parts[0].value == neutralValues[r.key] && r.parts[0].value != ""
+	return len(r.values) == 1 && r.values[0].value == neutralValues[r.key] && r.values[0].value != ""
 }
 
-// flat puts what happens to the exceptions of a rule in front of it.
-func flat(all []rule) []rule {
-	var out []rule // from the last to the first
+// expandExceptions replaces the exceptions of each rule with preceding rules that handle the
+// excepted requests.
+func expandExceptions(all []rule) []rule {
+	var out []rule // built in reverse order
 	for _, r := range slices.Backward(all) {
 		var before []rule
 		for _, x := range r.except {
-			if where, ok := r.and(x); ok {
-				before = append(before, otherwise(out, where, &r)...)
+			if where, ok := r.intersect(x); ok {
+				before = append(before, fallbackRules(out, where, &r)...)
 			}
 		}
 		r.except = nil
@@ -204,26 +208,27 @@ func flat(all []rule) []rule {
 	return out
 }
 
-// otherwise returns what happens to the requests of where without r. later are the rules behind it, from the last
-// to the first.
-func otherwise(later []rule, where match, r *rule) []rule {
+// fallbackRules returns the rules that would handle the requests in where if r did not exist. later
+// holds the rules that follow r, in reverse order.
+func fallbackRules(later []rule, where match, r *rule) []rule {
 	var all []rule
 	for _, l := range slices.Backward(later) {
 		if l.key != r.key {
 			continue
 		}
-		if n, ok := l.narrowed(where); ok {
+		if n, ok := l.narrowTo(where); ok {
 			if all = append(all, n); l.covers(&where) {
 				return all
 			}
 		}
 	}
-	n, _ := r.neutral().narrowed(where)
+	n, _ := r.neutralRule().narrowTo(where)
 	return append(all, n)
 }
 
-// pruned leaves out rules that an earlier one hides, and those at the end that change nothing.
-func pruned(all []rule) []rule {
+// pruneRules removes the rules that an earlier rule shadows, access rules for requests that never
+// reach a worker, and trailing no-op rules.
+func pruneRules(all []rule) []rule {
 	byKey := map[string][]int{}
 	var out []rule
 	for _, r := range all {
@@ -235,7 +240,7 @@ func pruned(all []rule) []rule {
 	needed := map[string]bool{}
 	var kept []rule
 	for _, r := range slices.Backward(out) {
-		if (r.key == "allow_clients" || r.key == "client_certificate") && answered(out, &r) {
+		if (r.key == "allow_clients" || r.key == "client_certificate") && isHandledLocally(out, &r) {
 			continue
 		}
 		if r.key == keyAction || needed[r.key] || !r.isNeutral() {
@@ -247,13 +252,14 @@ func pruned(all []rule) []rule {
 	return kept
 }
 
-// answered says whether quorate itself answers all requests of r. Then it does not matter who may come in.
-func answered(all []rule, r *rule) bool {
+// isHandledLocally reports whether quorate redirects or rejects every request that r matches.
+// Access control is irrelevant for such requests.
+func isHandledLocally(all []rule, r *rule) bool {
 	for _, a := range all {
 		if a.key != keyAction {
 			continue
 		}
-		if _, ok := a.and(r.match); ok && a.act.kind == "route" {
+		if _, ok := a.intersect(r.match); ok && a.act.kind == "route" {
 			return false
 		}
 		if a.covers(&r.match) {
@@ -263,7 +269,9 @@ func answered(all []rule, r *rule) bool {
 	return false
 }
 
-// keepPaths makes rules that leave the path say so if a later one would change it: replace_prefix is a key of its own.
+// keepPaths sets an identity replace_prefix on each route that overlaps a later route with a
+// replace_prefix. Each key is taken from the first matching rule that has it, so the route would
+// otherwise inherit the later value.
 func (s *server) keepPaths(all []rule) {
 	var changed []match
 	for i, r := range slices.Backward(all) {
@@ -271,7 +279,7 @@ func (s *server) keepPaths(all []rule) {
 		case r.act == nil || r.act.kind != "route" || strings.HasSuffix(r.prefix, "*") && !r.act.partial:
 		case r.act.replace != "":
 			changed = append(changed, r.match)
-		case slices.ContainsFunc(changed, func(m match) bool { _, both := m.and(r.match); return both }):
+		case slices.ContainsFunc(changed, func(m match) bool { _, both := m.intersect(r.match); return both }):
 			if strings.HasSuffix(r.prefix, "*") {
 				s.toWholeSegments(&all[i])
 			}

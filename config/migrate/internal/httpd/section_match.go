@@ -9,37 +9,39 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// For which requests a section is: Location, LocationMatch, If and their like.
+// This file determines which requests a <Location>, <LocationMatch>, <Proxy> or <If> section
+// matches.
 
-// place is where a section counts.
-type place struct {
-	section        // where, first and loose are given
-	partly  bool   // only what it says about access can count there
-	doubt   string // what is left to people
+// sectionMatch describes the requests that a section matches.
+type sectionMatch struct {
+	section           // only where, overrides and loose are set
+	accessOnly bool   // the match is inexact, so only access directives can be converted
+	caveat     string // how the match differs from httpd's; reported as a manual step
 }
 
 const (
-	aPattern       = "this pattern cannot be converted, because rules match only path prefixes"
-	inside         = result.NowOpen + "the pattern is enforced only at the start of the path, whereas httpd also matched it anywhere inside the path"
-	inSmallLetters = result.NowOpen + "rules are case-sensitive and restrict only the lowercase path and the spelling used here; variants such as /ADMIN reach the workers"
-	wider          = "rules do not support patterns, so the restriction now applies to all paths with the same prefix. Write rules for the exact paths if that is too broad"
+	notePatternUnsupported = "this pattern cannot be converted, because rules match only path prefixes"
+	noteAnchored           = result.RestrictionLost + "the pattern is enforced only at the start of the path, whereas httpd also matched it anywhere inside the path"
+	noteCaseSensitive      = result.RestrictionLost + "rules are case-sensitive and restrict only the lowercase path and the spelling used here; variants such as /ADMIN reach the workers"
+	noteWidened            = "rules do not support patterns, so the restriction now applies to all paths with the same prefix. Write rules for the exact paths if that is too broad"
 )
 
-// placeOf returns the place of a section. limits says whether it keeps somebody out. why says that no rule can do the same.
-func (w *walk) placeOf(d *source.Directive, s scope, limits bool) (p place, why string) {
-	closes := slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return aboutAccess(in) && limitsAccess(in) })
+// matchSection returns the requests that the section d matches. limits reports whether the section
+// restricts access. If rules cannot express the match, why gives the reason.
+func (w *walker) matchSection(d *source.Directive, s scope, limits bool) (p sectionMatch, why string) {
+	closes := slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return isAccessDirective(in) && limitsAccess(in) })
 	path, regular := d.Arg(0), d.Is("LocationMatch")
 	if path == "~" && len(d.Args) > 1 {
 		path, regular = d.Args[1], true
 	}
 	switch {
 	case d.Is("ProxyMatch"), d.Is("Proxy") && (regular || strings.ContainsAny(strings.TrimRight(path, "*"), "*?")):
-		return p, aPattern
+		return p, notePatternUnsupported
 	case d.Is("Proxy"):
 		p.where = []match{{prefix: "/"}}
 		return p, ""
 	case d.Is("If"):
-		return w.placeOfIf(d, s, limits)
+		return w.matchIfSection(d, s, limits)
 	case !regular:
 		path = "/" + strings.TrimLeft(path, "/")
 		begin, rest := path, ""
@@ -51,86 +53,87 @@ func (w *walk) placeOf(d *source.Directive, s scope, limits bool) (p place, why 
 			p.where = []match{{prefix: path}}
 			return p, ""
 		case rest != "*" && (!closes || begin == "/"):
-			return p, aPattern
+			return p, notePatternUnsupported
 		}
-		known := pattern{paths: []string{begin}, part: true}
-		p.where, p.loose, p.partly = known.matches(), true, rest != "*"
-		if slices.ContainsFunc(d.Body, aboutAccess) {
-			p.doubt = wider
+		known := pattern{paths: []string{begin}, partial: true}
+		p.where, p.loose, p.accessOnly = known.matches(), true, rest != "*"
+		if slices.ContainsFunc(d.Body, isAccessDirective) {
+			p.caveat = noteWidened
 		}
 		return p, ""
 	}
-	if anywhere(path) {
+	if isUnanchored(path) {
 		path = "^" + path
-		if p.doubt = "now matches only at the start of the path, whereas httpd also matched it anywhere inside the path"; limits {
-			p.doubt = inside
+		if p.caveat = "now matches only at the start of the path, whereas httpd also matched it anywhere inside the path"; limits {
+			p.caveat = noteAnchored
 		}
 	}
 	known, ok := readPattern(path)
 	switch {
 	case ok:
-		p.where, p.partly = known.matches(), known.except != nil
+		p.where, p.accessOnly = known.matches(), known.except != nil
 		for _, m := range known.except {
-			p.first = append(p.first, spot{match: m, out: true})
+			p.overrides = append(p.overrides, matchRegion{match: m, excluded: true})
 		}
 		for _, path := range known.paths {
-			if known.more {
-				p.first = append(p.first, spot{match: match{path: path}, out: true})
+			if known.needsSuffix {
+				p.overrides = append(p.overrides, matchRegion{match: match{path: path}, excluded: true})
 			}
 		}
 	case closes:
-		if known, _, ok = outer(path); !ok {
-			return p, aPattern
+		if known, _, ok = widenPattern(path); !ok {
+			return p, notePatternUnsupported
 		}
-		p.where, p.loose, p.partly, p.doubt = known.matches(), true, true, cmp.Or(p.doubt, wider)
+		p.where, p.loose, p.accessOnly, p.caveat = known.matches(), true, true, cmp.Or(p.caveat, noteWidened)
 	default:
-		return p, aPattern
+		return p, notePatternUnsupported
 	}
 	if limits && strings.Contains(path, "(?i)") {
-		p.doubt = inSmallLetters
+		p.caveat = noteCaseSensitive
 	}
 	return p, ""
 }
 
-// placeOfIf is placeOf for an If.
-func (w *walk) placeOfIf(d *source.Directive, s scope, limits bool) (p place, why string) {
+// matchIfSection implements matchSection for <If>.
+func (w *walker) matchIfSection(d *source.Directive, s scope, limits bool) (p sectionMatch, why string) {
 	const cannot = "rules cannot match on this condition"
 	c, ok := readExpression(strings.Join(d.Args, " "))
 	if !ok {
 		return p, cannot
 	}
-	p.loose = s.in.loose
-	c.closes = limits
-	all, doubt, why := w.s.conditions(s.host, []condition{c}, false)
-	opens := !limits && c.not && !c.equal && strings.HasSuffix(c.what, "_HOST") // also for names that the file does not have
-	if why != "" || opens || len(all) > 1 && slices.ContainsFunc(all, func(x situation) bool { return x.except != nil }) {
+	p.loose = s.section.loose
+	c.denies = limits
+	all, doubt, why := w.server.matchConditions(s.host, []condition{c}, false)
+	opens := !limits && c.not && !c.equal && strings.HasSuffix(c.variable, "_HOST") // it would also grant access under unlisted hostnames
+	if why != "" || opens || len(all) > 1 && slices.ContainsFunc(all, func(x conditionMatch) bool { return x.except != nil }) {
 		return p, cannot
 	}
 	for _, x := range all {
-		p.where = append(p.where, s.in.narrowed(x.match)...)
+		p.where = append(p.where, s.section.narrowTo(x.match)...)
 		for _, m := range x.except {
-			p.first, p.partly = append(p.first, spot{match: m, out: true}), true
+			p.overrides, p.accessOnly = append(p.overrides, matchRegion{match: m, excluded: true}), true
 		}
 	}
 	switch {
 	case limits && doubt != "":
-		p.doubt = doubt
-	case limits && c.folds && c.what == "REQUEST_URI":
-		p.doubt = inSmallLetters
+		p.caveat = doubt
+	case limits && c.noCase && c.variable == "REQUEST_URI":
+		p.caveat = noteCaseSensitive
 	}
 	return p, ""
 }
 
-// anywhere says whether a pattern is looked for within paths, too. Most who write /admin mean paths that begin with it.
-func anywhere(pattern string) bool {
+// isUnanchored reports whether a pattern such as "/admin" can also match in the middle of a path.
+// Its author usually meant a path prefix.
+func isUnanchored(pattern string) bool {
 	_, ok := readPattern(pattern)
 	return !ok && strings.HasPrefix(pattern, "/")
 }
 
-// narrowed returns the areas of a section in which m counts, too.
-func (s *section) narrowed(m match) (all []match) {
+// narrowTo returns the intersections of m with the areas of the section.
+func (s *section) narrowTo(m match) (all []match) {
 	for _, a := range s.where {
-		if both, ok := a.and(m); ok {
+		if both, ok := a.intersect(m); ok {
 			all = append(all, both)
 		}
 	}

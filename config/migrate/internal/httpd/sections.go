@@ -8,27 +8,29 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// section is a Location, or what a host or the main server says outside of them. It is what httpd merges for a
-// request: the main server, the host, the Locations of both in the order of the files. The last one counts.
+// section holds the directives of a <Location> or a similar section, or the top-level directives of
+// a virtual host or the main server. httpd's merge order is the main server, the virtual host, and
+// then the <Location> sections of both in file order. Later sections take precedence.
 type section struct {
-	from        string // its line
+	from        string // FILE:LINE of the section
 	where       []match
-	first       []spot // what decides before where does, for access alone
-	loose       bool   // where has more than with httpd: what it says about access counts only if it closes
-	conditional bool   // it is an If: httpd looks at them last
-	regular     bool   // it is a LocationMatch
-	proxy       string // of <Proxy URL>: where counts once it is known which paths lead there
-	access      *admission
-	request     []change // RequestHeader
-	response    []change // Header
-	others      []rule   // of one key each, in the order of the file
-	actions     []rule   // Redirect, ProxyPass and SetHandler in a Location
+	overrides   []matchRegion // checked before where, for access control only
+	loose       bool          // where matches more requests than in httpd, so the section can restrict access but not grant it
+	conditional bool          // an <If>, which httpd merges last
+	isRegex     bool          // a <LocationMatch> or <Location ~>
+	proxy       string        // the URL of a <Proxy>; resolveProxySections computes where from the routes to it
+	access      *accessConfig
+	request     []headerChange // RequestHeader
+	response    []headerChange // Header
+	others      []rule         // rules for all other keys, in file order
+	actions     []rule         // Redirect, ProxyPass and SetHandler in a Location
 }
 
-// spot is a part of the requests for which a section counts, or does not. The first spot that has a request decides.
-type spot struct {
+// matchRegion includes requests in a section or excludes them from it. The first region that
+// matches a request decides.
+type matchRegion struct {
 	match
-	out bool
+	excluded bool
 }
 
 func newSection(d *source.Directive, where ...match) *section {
@@ -39,50 +41,51 @@ func newSection(d *source.Directive, where ...match) *section {
 	return s
 }
 
-// covers says whether a section counts for all requests of an area.
+// covers reports whether the section applies to every request that where matches.
 func (s *section) covers(where *match) bool {
 	return slices.ContainsFunc(s.where, func(m match) bool { return m.covers(where) })
 }
 
-// named returns all areas that a section names.
-func (s *section) named() []match {
+// allMatches returns the matches in both where and overrides.
+func (s *section) allMatches() []match {
 	all := slices.Clone(s.where)
-	for _, p := range s.first {
+	for _, p := range s.overrides {
 		all = append(all, p.match)
 	}
 	return all
 }
 
-// counts says whether what a section says about access is for a visitor of an area. Nothing that the section names may
-// be a part of the area.
-func (s *section) counts(where *match, v *visitor) bool {
+// appliesTo reports whether the access directives of the section apply to the request v within the
+// area where. Each match of the section must either contain the area or be disjoint from it.
+func (s *section) appliesTo(where *match, v *accessRequest) bool {
 	has := func(m match) bool {
-		return (m.methods == nil || slices.Contains(m.methods, v.method)) && (m.clients == nil || m.clients.Has(v.from)) && m.around(where)
+		return (m.methods == nil || slices.Contains(m.methods, v.method)) && (m.clients == nil || m.clients.Contains(v.from)) && m.coversArea(where)
 	}
-	for _, p := range s.first {
+	for _, p := range s.overrides {
 		if has(p.match) {
-			return !p.out
+			return !p.excluded
 		}
 	}
 	return slices.ContainsFunc(s.where, has)
 }
 
-// sections of a host, in the order in which httpd merges them.
-func (s *server) sections(h *host) []*section {
+// sectionsInMergeOrder returns the sections that apply to a host, in httpd's merge order.
+func (s *server) sectionsInMergeOrder(h *host) []*section {
 	var all []*section
 	if h == s.main {
-		all = slices.Concat([]*section{h.top}, s.proxied(h, h), h.located)
+		all = slices.Concat([]*section{h.top}, s.resolveProxySections(h, h), h.locations)
 	} else {
-		all = slices.Concat([]*section{s.main.top, h.top}, s.proxied(h, s.main), s.proxied(h, h), s.main.located, h.located)
+		all = slices.Concat([]*section{s.main.top, h.top}, s.resolveProxySections(h, s.main), s.resolveProxySections(h, h), s.main.locations, h.locations)
 	}
 	last := map[bool]int{true: 1}
 	slices.SortStableFunc(all, func(a, b *section) int { return last[a.conditional] - last[b.conditional] })
 	return all
 }
 
-// proxied returns the sections <Proxy URL> of a host, for the paths of h that lead there.
-func (s *server) proxied(h, of *host) (all []*section) {
-	for _, in := range of.toProxies {
+// resolveProxySections returns the <Proxy> sections defined in of, each limited to the paths that h
+// forwards to its URL.
+func (s *server) resolveProxySections(h, of *host) (all []*section) {
+	for _, in := range of.proxySections {
 		if in.proxy == "" { // <Proxy *>
 			all = append(all, in)
 			continue
@@ -91,26 +94,26 @@ func (s *server) proxied(h, of *host) (all []*section) {
 			continue
 		}
 		here := *in
-		var routed []spot
-		for _, r := range s.leading(h) {
+		var routed []matchRegion
+		for _, r := range s.routingRules(h) {
 			if r.act == nil {
 				continue
 			}
 			if r.act.target != nil {
-				if m, ok := r.act.target.within(in.proxy, r.match); ok {
+				if m, ok := r.act.target.matchProxySection(in.proxy, r.match); ok {
 					here.where = append(here.where, m)
-					here.first = append(here.first, spot{match: m})
+					here.overrides = append(here.overrides, matchRegion{match: m})
 				}
 			}
 			if len(r.except) == 0 {
-				routed = append(routed, spot{match: r.match, out: true})
-				here.first = append(here.first, spot{match: r.match, out: true})
+				routed = append(routed, matchRegion{match: r.match, excluded: true})
+				here.overrides = append(here.overrides, matchRegion{match: r.match, excluded: true})
 			}
 		}
 		all = append(all, &here)
 		if m, ok := s.registeredPaths(in.proxy); ok && in.access != nil {
 			// Workers of other balancers may register these paths too, so the section can only restrict access.
-			all = append(all, &section{from: in.from, proxy: in.proxy, where: []match{m}, first: routed, loose: true, access: in.access})
+			all = append(all, &section{from: in.from, proxy: in.proxy, where: []match{m}, overrides: routed, loose: true, access: in.access})
 		}
 	}
 	return all
@@ -119,7 +122,7 @@ func (s *server) proxied(h, of *host) (all []*section) {
 // registeredPaths returns the paths that mod_cluster can forward to the URL of a <Proxy> section without a ProxyPass.
 func (s *server) registeredPaths(url string) (m match, ok bool) {
 	name, isBalancer := strings.CutPrefix(url, "balancer://")
-	if !s.cluster || !isBalancer || len(s.pool(name).members) > 0 {
+	if !s.cluster || !isBalancer || len(s.balancerNamed(name).members) > 0 {
 		return m, false
 	}
 	if _, path, _ := strings.Cut(name, "/"); path != "" {
@@ -128,145 +131,147 @@ func (s *server) registeredPaths(url string) (m match, ok bool) {
 	return match{prefix: "/"}, true
 }
 
-// leading returns the rules of a host that may lead to workers, in the order in which httpd looks.
-func (s *server) leading(h *host) []rule {
-	lists := [][]rule{h.rewritten}
-	for _, l := range slices.Backward(slices.Concat(s.main.located, h.located)) {
+// routingRules returns the rules of a host that can forward to workers, in httpd's order of
+// precedence.
+func (s *server) routingRules(h *host) []rule {
+	lists := [][]rule{h.rewriteRules}
+	for _, l := range slices.Backward(slices.Concat(s.main.locations, h.locations)) {
 		lists = append(lists, l.actions)
 	}
 	return slices.Concat(append(lists, s.proxiesOf(h), h.mounts)...)
 }
 
-// rulesOf returns the rules of a host, as if it were the only one.
+// rulesOf returns the rules of a host as if it were the only host. The result is cached.
 func (s *server) rulesOf(h *host) []rule {
 	if h.rules != nil {
 		return h.rules
 	}
-	sections := s.sections(h)
-	all := slices.Concat(s.actions(h), accessRules(sections, h.turns), headerRules(sections), h.always)
+	sections := s.sectionsInMergeOrder(h)
+	all := slices.Concat(s.actionRules(h), accessRules(sections, h.passthroughs), headerRules(sections), h.always)
 	for _, in := range slices.Backward(sections) {
 		for _, r := range slices.Backward(in.others) {
 			for _, m := range in.where {
-				if limited, ok := r.narrowed(m); ok {
+				if limited, ok := r.narrowTo(m); ok {
 					all = append(all, limited)
 				}
 			}
 		}
 	}
-	h.rules = pruned(flat(all))
+	h.rules = pruneRules(expandExceptions(all))
 	s.keepPaths(h.rules)
 	return h.rules
 }
 
-// section converts the contents of a section.
-func (w *walk) section(d *source.Directive, s scope) error {
+// convertSection converts a section and the directives in it.
+func (w *walker) convertSection(d *source.Directive, s scope) error {
 	switch name := strings.ToLower(d.Name); name {
 	case "virtualhost":
-		h := w.s.hostOf[d]
+		h := w.server.hostOf[d]
 		if h == nil {
-			w.c.Note(d, result.Manual, "", "a <VirtualHost> cannot be nested in another section")
-			return w.all(d.Body, s)
+			w.conv.Note(d, result.Manual, "", "a <VirtualHost> cannot be nested in another section")
+			return w.convertAll(d.Body, s)
 		}
 		path := "traffic.listeners"
 		if h.mcmp {
 			path = "mcmp.listeners"
 		}
-		w.c.Note(d, result.Converted, path, "see the enclosed directives")
-		err := w.all(d.Body, scope{host: h, in: h.top})
-		w.forget()
+		w.conv.Note(d, result.Converted, path, "see the enclosed directives")
+		err := w.convertAll(d.Body, scope{host: h, section: h.top})
+		w.discardConditions()
 		return err
 	case "location", "locationmatch", "if", "proxymatch", "proxy":
-		return w.area(d, s)
+		return w.convertMatchingSection(d, s)
 	case "requireall", "requireany", "requirenone":
 		inner := &requirement{all: name == "requireall", not: name == "requirenone"}
-		in := s.grouped()
-		in.subs = append(in.subs, inner)
+		in := s.requireContainer()
+		in.children = append(in.children, inner)
 		s.require = inner
-		w.c.Note(d, result.Needless, "", "see the enclosed directives")
-		return w.all(d.Body, s)
+		w.conv.Note(d, result.Needless, "", "see the enclosed directives")
+		return w.convertAll(d.Body, s)
 	case "limit", "limitexcept":
-		s.limit = &limit{methods: withHead(d.Args), except: name == "limitexcept"}
-		w.c.Note(d, result.Needless, "", "see the enclosed directives")
-		return w.all(d.Body, s)
+		s.limit = &methodLimit{methods: withHead(d.Args), except: name == "limitexcept"}
+		w.conv.Note(d, result.Needless, "", "see the enclosed directives")
+		return w.convertAll(d.Body, s)
 	case "directory", "directorymatch", "files", "filesmatch":
-		if w.s.cluster {
-			if converted, err := w.registrationDirectory(d, s); converted {
+		if w.server.cluster {
+			if converted, err := w.convertMCMPDirectory(d, s); converted {
 				return err
 			}
 		}
-		w.folder(d, s)
+		w.convertDirectory(d, s)
 		return nil
 	}
 	why := "this section and its directives are not converted"
 	if slices.ContainsFunc(d.Body, limitsAccess) {
-		why = result.NowOpen + why
+		why = result.RestrictionLost + why
 	}
-	w.c.Note(d, result.Manual, "", why)
-	w.unread(d, func(*source.Directive) (result.Kind, string) { return result.Manual, "inside <" + d.Name + ">" })
+	w.conv.Note(d, result.Manual, "", why)
+	w.reportUnconverted(d, func(*source.Directive) (result.Kind, string) { return result.Manual, "inside <" + d.Name + ">" })
 	return nil
 }
 
-// area converts a section for a part of the requests.
-func (w *walk) area(d *source.Directive, s scope) error {
+// convertMatchingSection converts a section that applies to a subset of requests: <Location>,
+// <Proxy>, <If> and their variants.
+func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 	limits := slices.ContainsFunc(d.Body, limitsAccess)
-	p, why := w.placeOf(d, s, limits)
+	p, why := w.matchSection(d, s, limits)
 	if why != "" {
 		if limits {
-			why = result.NowOpen + why
+			why = result.RestrictionLost + why
 		}
-		w.c.Note(d, w.weight(d.Body), "shared.rules", why)
-		w.unread(d, func(in *source.Directive) (result.Kind, string) {
-			return w.weight([]*source.Directive{in}), "inside <" + d.Name + ">"
+		w.conv.Note(d, w.unconvertedKind(d.Body), "shared.rules", why)
+		w.reportUnconverted(d, func(in *source.Directive) (result.Kind, string) {
+			return w.unconvertedKind([]*source.Directive{in}), "inside <" + d.Name + ">"
 		})
 		return nil
 	}
-	s.in = &p.section
-	s.in.from, s.in.regular, s.in.conditional = d.Where(), d.Is("LocationMatch") || d.Arg(0) == "~", d.Is("If")
-	if p.doubt != "" {
-		w.c.Note(d, result.Manual, "shared.rules", p.doubt)
+	s.section = &p.section
+	s.section.from, s.section.isRegex, s.section.conditional = d.Where(), d.Is("LocationMatch") || d.Arg(0) == "~", d.Is("If")
+	if p.caveat != "" {
+		w.conv.Note(d, result.Manual, "shared.rules", p.caveat)
 	} else {
-		w.c.Note(d, result.Needless, "", "see the enclosed directives")
+		w.conv.Note(d, result.Needless, "", "see the enclosed directives")
 	}
-	s.located, s.limit, s.require = !d.Is("Proxy") && !d.Is("ProxyMatch"), nil, nil
-	s.manager = slices.ContainsFunc(d.Body, func(in *source.Directive) bool {
+	s.inLocation, s.limit, s.require = !d.Is("Proxy") && !d.Is("ProxyMatch"), nil, nil
+	s.inManagerPage = slices.ContainsFunc(d.Body, func(in *source.Directive) bool {
 		return in.Is("SetHandler") && strings.EqualFold(in.Arg(0), "mod_cluster-manager")
 	})
-	if s.manager && s.in.where != nil {
-		w.s.managers = append(w.s.managers, s.in)
+	if s.inManagerPage && s.section.where != nil {
+		w.server.managers = append(w.server.managers, s.section)
 	}
-	if s.located {
-		s.host.located = append(s.host.located, s.in)
+	if s.inLocation {
+		s.host.locations = append(s.host.locations, s.section)
 	} else {
 		if !strings.HasPrefix(d.Arg(0), "*") {
-			s.in.proxy, s.in.where = proxyURL(d.Arg(0)), nil
-			if scheme, rest, _ := strings.Cut(s.in.proxy, "://"); schemes[scheme] != "" && schemes[scheme] != scheme {
+			s.section.proxy, s.section.where = proxyURL(d.Arg(0)), nil
+			if scheme, rest, _ := strings.Cut(s.section.proxy, "://"); workerSchemes[scheme] != "" && workerSchemes[scheme] != scheme {
 				// Routes to ws:// and h2:// become HTTP routes, so the section now also covers other requests.
-				s.in.proxy, s.in.loose = schemes[scheme]+"://"+rest, true
+				s.section.proxy, s.section.loose = workerSchemes[scheme]+"://"+rest, true
 			}
 		}
-		s.host.toProxies = append(s.host.toProxies, s.in)
+		s.host.proxySections = append(s.host.proxySections, s.section)
 	}
-	if name, ok := strings.CutPrefix(s.in.proxy, "balancer://"); ok {
-		s.pool = w.s.pool(name)
+	if name, ok := strings.CutPrefix(s.section.proxy, "balancer://"); ok {
+		s.balancer = w.server.balancerNamed(name)
 	}
 	body, skipped, reason := d.Body, *d, ""
 	switch {
-	case p.partly:
-		body, skipped.Body = divided(d.Body, aboutAccess)
+	case p.accessOnly:
+		body, skipped.Body = partitionDirectives(d.Body, isAccessDirective)
 		reason = "inside <" + d.Name + ">, whose pattern cannot be expressed as a rule"
-	case s.in.proxy != "":
-		skipped.Body, body = divided(d.Body, needsPaths)
+	case s.section.proxy != "":
+		skipped.Body, body = partitionDirectives(d.Body, needsPaths)
 		reason = "not converted inside <Proxy URL>: move it to a <Location> and convert again"
 	default:
 		skipped.Body = nil
 	}
-	w.unread(&skipped, func(in *source.Directive) (result.Kind, string) {
+	w.reportUnconverted(&skipped, func(in *source.Directive) (result.Kind, string) {
 		if limitsAccess(in) {
-			return result.Manual, result.NowOpen + reason
+			return result.Manual, result.RestrictionLost + reason
 		}
-		return w.weight([]*source.Directive{in}), reason
+		return w.unconvertedKind([]*source.Directive{in}), reason
 	})
-	return w.all(body, s)
+	return w.convertAll(body, s)
 }
 
 // needsPaths reports whether a directive can be converted only if the paths of its section are already known. Those
@@ -275,8 +280,8 @@ func needsPaths(d *source.Directive) bool {
 	return source.OneOf(d.Name, "If AllowMethods Redirect RedirectMatch RedirectPermanent RedirectTemp")
 }
 
-// divided returns the directives that are so, and the others.
-func divided(body []*source.Directive, is func(*source.Directive) bool) (some, others []*source.Directive) {
+// partitionDirectives splits body into the directives that satisfy is and the others.
+func partitionDirectives(body []*source.Directive, is func(*source.Directive) bool) (some, others []*source.Directive) {
 	for _, d := range body {
 		if is(d) {
 			some = append(some, d)
@@ -287,7 +292,8 @@ func divided(body []*source.Directive, is func(*source.Directive) bool) (some, o
 	return some, others
 }
 
-// proxyURL is the begin of the addresses of a <Proxy URL*>. Only paths have upper case.
+// proxyURL returns the URL prefix that a <Proxy URL*> section matches, with the scheme and host in
+// lower case.
 func proxyURL(text string) string {
 	scheme, rest, _ := strings.Cut(strings.TrimSuffix(text, "*"), "://")
 	host, path, deeper := strings.Cut(rest, "/")
@@ -297,7 +303,8 @@ func proxyURL(text string) string {
 	return strings.ToLower(scheme+"://"+host) + path
 }
 
-// limitsAccess says whether a directive, or one in it, is about who may come in.
+// limitsAccess reports whether d, or a directive nested in it, keeps some requests from reaching
+// workers.
 func limitsAccess(d *source.Directive) bool {
 	if d.Section {
 		return slices.ContainsFunc(d.Body, limitsAccess)
@@ -315,39 +322,42 @@ func limitsAccess(d *source.Directive) bool {
 		return value == "require"
 	case "rewriterule":
 		f := readFlags(d.Arg(2))
-		if f.refuses() {
+		if f.deniesAccess() {
 			return true
 		}
 	case "proxypass", "proxypassmatch":
 		return slices.Contains(d.Args, "!")
 	case "redirect", "redirectmatch":
-		status, ok := statusOf(d.Arg(0))
+		status, ok := parseStatus(d.Arg(0))
 		return ok && status >= "400"
 	case "sethandler": // httpd responded instead of a worker
 		return value != "none" && !forwardingHandler(d.Arg(0))
 	}
-	return accessModule.MatchString(d.Name) && !strings.HasPrefix(strings.ToLower(d.Name), "auth") || slices.ContainsFunc(assignments(d), excludesFromProxy)
+	return accessModule.MatchString(d.Name) && !strings.HasPrefix(strings.ToLower(d.Name), "auth") || slices.ContainsFunc(assignmentsOf(d), excludesFromProxy)
 }
 
-// aboutAccess says whether a directive is about who may come in, and can count for more paths than with httpd.
-func aboutAccess(d *source.Directive) bool {
+// isAccessDirective reports whether d is an access control directive, which can be applied to more
+// paths than in httpd.
+func isAccessDirective(d *source.Directive) bool {
 	return slices.Contains([]string{"require", "requireall", "requireany", "requirenone", "order", "allow", "deny", "satisfy", "authmerging",
 		"limit", "limitexcept", "sslrequire", "sslrequiressl"}, strings.ToLower(d.Name)) || d.Is("SSLVerifyClient") && limitsAccess(d)
 }
 
-// weight is Needless if all lines are about local files, else Manual.
-func (w *walk) weight(body []*source.Directive) result.Kind {
-	if slices.ContainsFunc(body, func(d *source.Directive) bool { return !aboutFiles(d) }) {
+// unconvertedKind returns Needless if all directives in body affect only local files, and Manual
+// otherwise.
+func (w *walker) unconvertedKind(body []*source.Directive) result.Kind {
+	if slices.ContainsFunc(body, func(d *source.Directive) bool { return !isFileDirective(d) }) {
 		return result.Manual
 	}
 	return result.Needless
 }
 
-// unread reports the contents of a section that is not converted.
-func (w *walk) unread(d *source.Directive, say func(*source.Directive) (result.Kind, string)) {
+// reportUnconverted reports all directives nested in a section that is not converted. say supplies
+// the kind and note of each.
+func (w *walker) reportUnconverted(d *source.Directive, say func(*source.Directive) (result.Kind, string)) {
 	for _, in := range d.Body {
 		kind, why := say(in)
-		w.c.Note(in, kind, "", why)
-		w.unread(in, say)
+		w.conv.Note(in, kind, "", why)
+		w.reportUnconverted(in, say)
 	}
 }

@@ -10,37 +10,38 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// tlsFacts are a host's directives about TLS.
-type tlsFacts struct {
-	engine     *source.Directive // SSLEngine
-	on         *source.Directive // the one that counts, if it is on
-	certs      []string
-	keys       []string
-	clientAuth string            // for the whole host
-	asks       *source.Directive // a Location needs a certificate of the client
-	ca         string
-	min        string
+// tlsConfig holds the mod_ssl directives of a host.
+type tlsConfig struct {
+	engine         *source.Directive // SSLEngine
+	on             *source.Directive // the effective SSLEngine directive, or nil if TLS is off
+	certs          []string
+	keys           []string
+	clientAuth     string            // host-level SSLVerifyClient, as a client_auth value
+	locationVerify *source.Directive // an SSLVerifyClient that requests a certificate inside a <Location>
+	ca             string
+	min            string
 }
 
-func (c *converter) mcmpListener(s *server, l *source.Directive, address string, h *host) {
-	t := c.tlsOf(s, []*host{h}, "mcmp.listeners[].tls", false)
+func (c *converter) writeMCMPListener(s *server, l *source.Directive, address string, h *host) {
+	t := c.listenerTLS(s, []*host{h}, "mcmp.listeners[].tls", false)
 	if t == nil && h.tls.on != nil {
 		return
 	}
 	c.Doc.Add("mcmp.listeners", result.Object("address", address, "tls", t), l.Where())
 }
 
-// trafficListener writes a listener for users, and notes which hosts are at its port. It returns false if there can be
-// none: without its certificate it would speak plain HTTP.
-func (c *converter) trafficListener(s *server, l *source.Directive, address string, users []*host) bool {
+// writeTrafficListener writes a traffic listener and records the virtual hosts of its port. It
+// writes nothing and returns false if a TLS listener has no certificate, because the listener would
+// otherwise serve plain HTTP.
+func (c *converter) writeTrafficListener(s *server, l *source.Directive, address string, users []*host) bool {
 	const key = "traffic.listeners[].tls"
 	with := slices.DeleteFunc(slices.Clone(users), func(h *host) bool { return h.tls.on == nil })
-	s.port(address, users).tls = len(with) > 0
+	s.addPort(address, users).tls = len(with) > 0
 	first := users[0]
 	var t *yaml.Node
 	if len(with) > 0 {
 		first = with[0]
-		if t = c.tlsOf(s, with, key, true); t == nil {
+		if t = c.listenerTLS(s, with, key, true); t == nil {
 			return false
 		}
 	} else if strings.EqualFold(l.Arg(1), "https") {
@@ -58,11 +59,11 @@ func (c *converter) trafficListener(s *server, l *source.Directive, address stri
 	case h2 && len(with) == 0:
 		names = []string{"http/1.1", "h2"}
 	case !h2 && len(with) > 0:
-		names = []string{"http/1.1"} // the default of httpd; that of quorate has h2, too
+		names = []string{"http/1.1"} // httpd's default; quorate's default also includes h2
 	}
 	proxied := ""
 	switch {
-	case !s.main.proxy && !first.proxy:
+	case !s.main.proxyProtocol && !first.proxyProtocol:
 	case len(s.trusted) == 0:
 		c.Note(l, result.Manual, "traffic.listeners[].proxy_protocol", "omitted: list the front-end load balancers in traffic.trusted_proxies, then enable this setting")
 	default:
@@ -72,8 +73,9 @@ func (c *converter) trafficListener(s *server, l *source.Directive, address stri
 	return true
 }
 
-// tlsOf makes the key tls of a listener; nil: no TLS, or no certificate.
-func (c *converter) tlsOf(s *server, hosts []*host, key string, users bool) *yaml.Node {
+// listenerTLS returns the tls mapping of a listener, or nil if TLS is off or no certificate is
+// configured.
+func (c *converter) listenerTLS(s *server, hosts []*host, key string, users bool) *yaml.Node {
 	first := hosts[0]
 	if first.tls.on == nil {
 		return nil
@@ -85,7 +87,7 @@ func (c *converter) tlsOf(s *server, hosts []*host, key string, users bool) *yam
 			own = s.main.tls
 		}
 		for i, cert := range own.certs {
-			pair := [2]string{cert, cert} // one file has both
+			pair := [2]string{cert, cert} // by default, the certificate file also contains the key
 			if i < len(own.keys) {
 				pair[1] = own.keys[i]
 			}
@@ -117,8 +119,9 @@ func (c *converter) tlsOf(s *server, hosts []*host, key string, users bool) *yam
 	return result.Object("cert_file", certs[0][0], "key_file", certs[0][1], "client_auth", auth, "client_ca_file", ca, "min_version", least, "certificates", more)
 }
 
-// clientAuth says how a listener asks for certificates of clients. If only a part of its hosts or paths needs one it
-// asks everybody, and rules refuse those without.
+// clientAuth returns the client_auth and client_ca_file values of a listener. If only some hosts or
+// paths need a client certificate, the listener requests one from every client, and rules reject
+// requests that lack it.
 func (c *converter) clientAuth(s *server, hosts []*host, key string, users bool) (auth, ca string) {
 	main := s.main
 	var needs, asks *host
@@ -130,7 +133,7 @@ func (c *converter) clientAuth(s *server, hosts []*host, key string, users bool)
 		} else {
 			all = false
 		}
-		if is == "request" || is == "require" || h.tls.asks != nil || main.tls.asks != nil {
+		if is == "request" || is == "require" || h.tls.locationVerify != nil || main.tls.locationVerify != nil {
 			asks = h
 		}
 		if own := cmp.Or(h.tls.ca, main.tls.ca); ca == "" {
@@ -145,12 +148,12 @@ func (c *converter) clientAuth(s *server, hosts []*host, key string, users bool)
 	if users && needs != nil && (!all || ca == "") {
 		for _, h := range hosts {
 			if cmp.Or(h.tls.clientAuth, main.tls.clientAuth) == "require" {
-				h.always = append(h.always, saying(h.top.from, match{prefix: "/"}, "client_certificate", "required"))
+				h.always = append(h.always, ruleWith(h.top.from, match{prefix: "/"}, "client_certificate", "required"))
 			}
 		}
 	}
 	if ca == "" {
-		s.barred = s.barred || !users && needs != nil
+		s.mcmpLacksCA = s.mcmpLacksCA || !users && needs != nil
 		c.Note(asks.tls.on, result.Manual, key+".client_ca_file", "no SSLCACertificateFile is set, so no client certificate is accepted: set client_auth and client_ca_file")
 		return "", ""
 	}
@@ -167,43 +170,44 @@ func tlsPath(s scope) string {
 	return "traffic.listeners[].tls"
 }
 
-func sslEngine(w *walk, d *source.Directive, s scope) {
-	if !on(d.Arg(0)) {
-		w.c.Note(d, result.Needless, "", "")
+func handleSSLEngine(w *walker, d *source.Directive, s scope) {
+	if !isOn(d.Arg(0)) {
+		w.conv.Note(d, result.Needless, "", "")
 		return
 	}
-	w.c.Note(d, result.Converted, tlsPath(s), "")
+	w.conv.Note(d, result.Converted, tlsPath(s), "")
 }
 
-func verifyClient(w *walk, d *source.Directive, s scope) {
+func handleSSLVerifyClient(w *walker, d *source.Directive, s scope) {
 	how, known := map[string]string{"none": "none", "optional": "request", "require": "require"}[strings.ToLower(d.Arg(0))]
 	switch {
 	case !known:
-		w.c.Note(d, result.Manual, tlsPath(s)+".client_auth", "this mode is not supported: quorate always verifies a certificate that a client presents")
+		w.conv.Note(d, result.Manual, tlsPath(s)+".client_auth", "this mode is not supported: quorate always verifies a certificate that a client presents")
 		return
-	case !s.located:
+	case !s.inLocation:
 		s.host.tls.clientAuth = how
-		w.c.Note(d, result.Converted, tlsPath(s)+".client_auth", "")
+		w.conv.Note(d, result.Converted, tlsPath(s)+".client_auth", "")
 		return
 	}
 	needs := "none"
 	if how != "none" {
-		s.host.tls.asks = d
+		s.host.tls.locationVerify = d
 	}
 	if how == "require" {
 		needs = "required"
 	}
-	s.in.others = append(s.in.others, saying(d.Where(), match{prefix: "/"}, "client_certificate", needs))
-	w.c.Note(d, result.Converted, "shared.rules[].client_certificate", "")
+	s.section.others = append(s.section.others, ruleWith(d.Where(), match{prefix: "/"}, "client_certificate", needs))
+	w.conv.Note(d, result.Converted, "shared.rules[].client_certificate", "")
 }
 
-func checksName(w *walk, d *source.Directive, _ scope) {
-	w.s.verifyName = d
-	w.c.Note(d, result.Converted, "upstream.tls.verify", "")
+func handleSSLProxyCheckPeerName(w *walker, d *source.Directive, _ scope) {
+	w.server.verifyName = d
+	w.conv.Note(d, result.Converted, "upstream.tls.verify", "")
 }
 
-// protocol finds the oldest version that is switched on.
-func (w *walk) protocol(d *source.Directive, least *string, path string) {
+// convertMinTLSVersion stores in least the oldest TLS version that an SSLProtocol directive
+// enables, but no older than 1.2.
+func (w *walker) convertMinTLSVersion(d *source.Directive, least *string, path string) {
 	allowed := map[string]bool{}
 	all := []string{"tlsv1", "tlsv1.1", "tlsv1.2", "tlsv1.3"}
 	for _, a := range d.Args {
@@ -223,11 +227,11 @@ func (w *walk) protocol(d *source.Directive, least *string, path string) {
 	if allowed["tlsv1.2"] || note != "" {
 		*least = "1.2"
 	}
-	w.c.Note(d, result.Converted, path, note)
+	w.conv.Note(d, result.Converted, path, note)
 }
 
-func (w *walk) proxyProtocol(d *source.Directive, s scope) {
+func (w *walker) convertSSLProxyProtocol(d *source.Directive, s scope) {
 	least := ""
-	w.protocol(d, &least, "upstream.tls.min_version")
-	w.one(d, s, "upstream.tls.min_version", least)
+	w.convertMinTLSVersion(d, &least, "upstream.tls.min_version")
+	w.setGlobal(d, s, "upstream.tls.min_version", least)
 }

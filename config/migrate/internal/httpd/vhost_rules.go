@@ -9,19 +9,21 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// port is a port for users, with its hosts. The first one answers for all names that no other one has. If hosts differ by
-// address, each address is a port of its own for rules.
+// port is a traffic port and its virtual hosts. The first host is the default for names that no
+// other host has. If the hosts of a port differ by address, each address gets its own port number
+// in rules.
 type port struct {
-	number    string // in rules
+	number    string // the number that rules match
 	addresses []string
 	tls       bool
 	hosts     []*host
-	owners    map[string]int // by name, the place of the first host that has it
-	wild      []string       // the names *.DOMAIN
+	owners    map[string]int // for each name, the index of the first host that has it
+	wild      []string       // wildcard names of the form *.DOMAIN
 }
 
-// port returns the port of an address that has these hosts.
-func (s *server) port(address string, hosts []*host) *port {
+// addPort records that hosts serve address and returns the port, reusing an existing port with the
+// same number and hosts.
+func (s *server) addPort(address string, hosts []*host) *port {
 	number := portOf(address)
 	for _, p := range s.ports {
 		if portOf(p.addresses[0]) != portOf(address) {
@@ -31,26 +33,26 @@ func (s *server) port(address string, hosts []*host) *port {
 			p.addresses = append(p.addresses, address)
 			return p
 		}
-		number = s.free("1")
+		number = s.unusedPort("1")
 	}
 	p := &port{number: number, addresses: []string{address}, hosts: hosts}
 	s.ports = append(s.ports, p)
 	return p
 }
 
-// site is what hosts do with requests, on some ports and for some names.
+// site holds the rules that apply to a set of ports and hostnames.
 type site struct {
-	ports []string
-	names []string // nil: all
-	rules []rule
-	text  string // the rules, to compare them
-	place int    // among all sites
+	ports       []string
+	names       []string // nil matches all names
+	rules       []rule
+	fingerprint string // see fingerprintRules
+	index       int    // position in the list of all sites
 }
 
-// sites returns what each host does on its ports. Names that no host of a port has come last: *.DOMAIN may be an alias on
-// another port, and must not take the names of this one.
-func (s *server) sites() (all []*site) {
-	known := map[string]bool{} // names of all ports
+// buildSites returns the sites of all hosts. Sites for names that no host on a port has come last,
+// because a *.DOMAIN alias from another port must not capture the names that this port defines.
+func (s *server) buildSites() (all []*site) {
+	known := map[string]bool{} // the hostnames on all ports
 	for _, p := range s.ports {
 		for _, h := range p.hosts {
 			for _, n := range h.names {
@@ -67,13 +69,13 @@ func (s *server) sites() (all []*site) {
 				return list
 			}
 			if text == "" {
-				text = written(s.rulesOf(h))
+				text = fingerprintRules(s.rulesOf(h))
 			}
 			if i := slices.IndexFunc(list, func(x *site) bool { return slices.Equal(x.names, names) && (x.names == nil) == (names == nil) }); i >= 0 {
 				list[i].ports = append(list[i].ports, p.number)
 				return list
 			}
-			return append(list, &site{ports: []string{p.number}, names: names, rules: s.rulesOf(h), text: text})
+			return append(list, &site{ports: []string{p.number}, names: names, rules: s.rulesOf(h), fingerprint: text})
 		}
 		for _, p := range s.ports {
 			switch {
@@ -81,9 +83,9 @@ func (s *server) sites() (all []*site) {
 			case len(p.hosts) == 1:
 				mine = add(mine, p, nil)
 			default:
-				mine = add(mine, p, p.names(h))
+				mine = add(mine, p, p.namesOf(h))
 				if h == p.hosts[0] {
-					others = add(others, p, p.unowned(known))
+					others = add(others, p, p.unownedNames(known))
 				}
 			}
 		}
@@ -92,21 +94,22 @@ func (s *server) sites() (all []*site) {
 	return append(all, last...)
 }
 
-// names returns the names of a host that lead to it on a port.
-func (p *port) names(h *host) []string {
+// namesOf returns the names of h that select h on this port.
+func (p *port) namesOf(h *host) []string {
 	names := []string{}
 	for _, n := range h.names {
-		if p.owner(n) == h {
+		if p.ownerOf(n) == h {
 			names = append(names, n)
 		}
 	}
 	return names
 }
 
-// unowned returns the names that no host of a port has. "*" does not stand for those that are in a rule for another port.
-func (p *port) unowned(known map[string]bool) (names []string) {
+// unownedNames returns "*" and the known names that no host on this port has. They must be listed,
+// because "*" does not match a name that appears in a rule for another port.
+func (p *port) unownedNames(known map[string]bool) (names []string) {
 	for n := range known {
-		if p.owner(n) == nil {
+		if p.ownerOf(n) == nil {
 			names = append(names, n)
 		}
 	}
@@ -114,8 +117,8 @@ func (p *port) unowned(known map[string]bool) (names []string) {
 	return append(names, "*")
 }
 
-// owner is the first host of a port that has a name, or *.DOMAIN for it.
-func (p *port) owner(name string) *host {
+// ownerOf returns the first host on the port that matches name, exactly or by wildcard, or nil.
+func (p *port) ownerOf(name string) *host {
 	if p.owners == nil {
 		p.owners = map[string]int{}
 		for i, h := range p.hosts {
@@ -141,11 +144,11 @@ func (p *port) owner(name string) *host {
 	return p.hosts[first]
 }
 
-// written is a text that is the same for the same rules.
-func written(rules []rule) string {
+// fingerprintRules returns a string that is equal for equal lists of rules.
+func fingerprintRules(rules []rule) string {
 	var b strings.Builder
 	for _, r := range rules {
-		fmt.Fprintf(&b, "%v %s %v", r.match, r.key, r.parts)
+		fmt.Fprintf(&b, "%v %s %v", r.match, r.key, r.values)
 		if r.act != nil {
 			fmt.Fprintf(&b, "%+v", *r.act)
 		}
@@ -154,24 +157,25 @@ func written(rules []rule) string {
 	return b.String()
 }
 
-// merged joins sites that do the same: first those for other names, then those on other ports.
-func (s *server) merged(all []*site) []*site {
+// mergeSites merges sites that have the same rules: first those that differ in their names, then
+// those that differ in their ports.
+func (s *server) mergeSites(all []*site) []*site {
 	byNames := map[string]*site{}
 	var some []*site
-	o := places{}
+	o := domainIndex{}
 	for i, x := range all {
-		x.place = i
-		key := fmt.Sprint(x.ports, x.text)
-		if old := byNames[key]; old != nil && x.names != nil && old.names != nil && o.free(x, old.place) {
+		x.index = i
+		key := fmt.Sprint(x.ports, x.fingerprint)
+		if old := byNames[key]; old != nil && x.names != nil && old.names != nil && o.canMoveUp(x, old.index) {
 			old.names = append(old.names, x.names...)
-			o.add(x, old.place)
+			o.add(x, old.index)
 			continue
 		}
 		byNames[key] = x
 		some = append(some, x)
 		o.add(x, i)
 	}
-	alone := map[string]int{} // by port, how many sites it has
+	alone := map[string]int{} // number of sites on each port
 	for _, x := range some {
 		for _, p := range x.ports {
 			alone[p]++
@@ -183,8 +187,8 @@ func (s *server) merged(all []*site) []*site {
 		if !slices.ContainsFunc(x.ports, func(p string) bool { return alone[p] > 1 }) {
 			x.names = nil
 		}
-		key := fmt.Sprintf("%q %t %s", x.names, x.names == nil, x.text)
-		if old := byPorts[key]; old != nil && o.free(x, old.place) {
+		key := fmt.Sprintf("%q %t %s", x.names, x.names == nil, x.fingerprint)
+		if old := byPorts[key]; old != nil && o.canMoveUp(x, old.index) {
 			old.ports = append(old.ports, x.ports...)
 			continue
 		}
@@ -194,10 +198,11 @@ func (s *server) merged(all []*site) []*site {
 	return left
 }
 
-// places has the place of the last site with a name in a domain, by port and domain.
-type places map[[2]string]int
+// domainIndex maps a port and a domain to the index of the last site that has a name in that
+// domain.
+type domainIndex map[[2]string]int
 
-func (o places) add(x *site, place int) {
+func (o domainIndex) add(x *site, place int) {
 	for _, p := range x.ports {
 		for _, n := range x.names {
 			for _, domain, ok := strings.Cut(n, "."); ok; _, domain, ok = strings.Cut(domain, ".") {
@@ -207,20 +212,22 @@ func (o places) add(x *site, place int) {
 	}
 }
 
-// free says whether a site can go up to a place: no site from there on has a name in a domain that it has as *.DOMAIN.
-func (o places) free(x *site, place int) bool {
+// canMoveUp reports whether x can move up to the index place without its *.DOMAIN names capturing
+// the names of a site in between.
+func (o domainIndex) canMoveUp(x *site, place int) bool {
 	for _, n := range x.names {
 		domain, wide := strings.CutPrefix(n, "*.")
-		if wide && slices.ContainsFunc(x.ports, func(p string) bool { at := o[[2]string{p, domain}]; return at > place && at < x.place }) {
+		if wide && slices.ContainsFunc(x.ports, func(p string) bool { at := o[[2]string{p, domain}]; return at > place && at < x.index }) {
 			return false
 		}
 	}
 	return true
 }
 
-// shield keeps what is said for *.DOMAIN away from earlier hosts with a name in that domain: their rules say that nothing
-// changes. It returns the keys for which no rule can say so.
-func (s *server) shield(sites []*site) (leaks []string) {
+// shieldFromWildcards keeps the rules of a *.DOMAIN site from applying to earlier sites in that
+// domain, by adding no-op rules to the earlier sites. It returns the keys that have no no-op value
+// and therefore still apply.
+func (s *server) shieldFromWildcards(sites []*site) (leaks []string) {
 	for i, wide := range sites {
 		for _, w := range wide.names {
 			if len(w) < 2 || w[0] != '*' {
@@ -239,14 +246,14 @@ func (s *server) shield(sites []*site) (leaks []string) {
 						leaks = append(leaks, r.key)
 						continue
 					}
-					n, _ := r.neutral().narrowed(r.match)
+					n, _ := r.neutralRule().narrowTo(r.match)
 					x.rules = append(slices.Clone(x.rules), n)
 				}
 				// The routes of x must also override the replace_prefix of the wildcard host's routes.
 				both := slices.Concat(x.rules, wide.rules)
 				s.keepPaths(both)
 				x.rules = both[:len(x.rules)]
-				x.text = written(x.rules)
+				x.fingerprint = fingerprintRules(x.rules)
 			}
 		}
 	}
@@ -254,17 +261,17 @@ func (s *server) shield(sites []*site) (leaks []string) {
 	return slices.Compact(leaks)
 }
 
-// rules writes the rules of all hosts for users.
-func (c *converter) rules(s *server) {
-	all := s.sites()
-	if leaks := s.shield(all); leaks != nil {
+// writeRules writes the rules of all hosts that serve client traffic.
+func (c *converter) writeRules(s *server) {
+	all := s.buildSites()
+	if leaks := s.shieldFromWildcards(all); leaks != nil {
 		c.Warn("the settings of a *.DOMAIN virtual host for %s also apply to other virtual hosts in that domain", strings.Join(leaks, ", "))
 	}
-	sites := s.merged(all)
+	sites := s.mergeSites(all)
 	if len(sites) == 0 {
 		return
 	}
-	common := shared(sites)
+	common := commonKeys(sites)
 	var list []rule
 	for _, x := range sites {
 		var here []rule
@@ -274,13 +281,14 @@ func (c *converter) rules(s *server) {
 				continue
 			}
 			if more := func(o rule) bool { return o.key == keyAction }; len(sites) == 1 && more(r) && r.isNeutral() && !slices.ContainsFunc(x.rules[i+1:], more) {
-				continue // workers' contexts decide anyway
+				continue // routing by context is the default
 			}
-			if !s.limit(&r, x.ports) {
+			if !s.restrictToPorts(&r, x.ports) {
 				continue
 			}
 			if i := slices.IndexFunc(here, func(o rule) bool { return o.key == r.key && o.covers(&r.match) }); i >= 0 {
-				// On a port without TLS a rule for http hides all later ones. It may still ask where requests go.
+				// On a port without TLS, a rule for http shadows all later rules. If it is a no-op
+				// route, it takes over the route that it shadows.
 				if here[i].act != nil && here[i].isNeutral() && r.act.kind == "route" && r.covers(&here[i].match) {
 					here[i].act, list[first+i].act = r.act, r.act
 				}
@@ -300,7 +308,7 @@ func (c *converter) rules(s *server) {
 	}
 	protectRewriting(list)
 	w := ruleWriter{c: c, last: map[string]int{}}
-	for _, r := range c.accepted(list) {
+	for _, r := range c.validRules(list) {
 		w.add(r)
 	}
 	w.write()
@@ -317,17 +325,18 @@ func (c *converter) rules(s *server) {
 	}
 }
 
-// accepted returns the rules that quorate takes.
-func (c *converter) accepted(all []rule) (kept []rule) {
+// validRules returns the rules that pass configuration validation. The others are reported as
+// manual steps.
+func (c *converter) validRules(all []rule) (kept []rule) {
 	items := make([]*yaml.Node, len(all))
 	for i := range all {
 		r := all[i]
-		r.hosts = nil // there may be thousands
-		items[i] = r.node()
+		r.hosts = nil // skipped for speed: there can be thousands
+		items[i] = r.matchNode()
 		items[i].HeadComment = r.from
-		r.put(items[i])
+		r.addTo(items[i])
 	}
-	wrong := c.RefusedItems("rules", items)
+	wrong := c.InvalidItems("rules", items)
 	for i, r := range all {
 		if !wrong[i] {
 			kept = append(kept, r)
@@ -336,9 +345,9 @@ func (c *converter) accepted(all []rule) (kept []rule) {
 	return kept
 }
 
-// shared returns the keys of rules that are the same for all sites. What happens to a request is always said for each
-// host, as "*" stands for names that are in no rule.
-func shared(sites []*site) map[string]string {
+// commonKeys returns the keys whose rules are the same in all sites. Actions are never shared,
+// because the host "*" matches only names that appear in no rule.
+func commonKeys(sites []*site) map[string]string {
 	common := map[string]string{}
 	if len(sites) < 2 {
 		return common
@@ -347,7 +356,7 @@ func shared(sites []*site) map[string]string {
 		keys := map[string]string{}
 		for _, r := range x.rules {
 			if r.key != keyAction && r.hosts == nil {
-				keys[r.key] += written([]rule{r})
+				keys[r.key] += fingerprintRules([]rule{r})
 			} else {
 				keys[r.key] = "\x00" + keys[r.key]
 			}
@@ -364,17 +373,18 @@ func shared(sites []*site) map[string]string {
 	return common
 }
 
-// limit makes a rule count on some ports alone. http and https say it shorter, and stay right if the ports change. It
-// returns false if no request there is as the rule says.
-func (s *server) limit(r *rule, ports []string) bool {
+// restrictToPorts limits r to ports. Where possible it matches the scheme instead, which is shorter
+// and stays correct if the ports change. It returns false if r cannot match any request on those
+// ports.
+func (s *server) restrictToPorts(r *rule, ports []string) bool {
 	byScheme := map[string][]string{}
 	for _, p := range s.ports {
 		scheme := map[bool]string{true: "https", false: "http"}[p.tls]
 		byScheme[scheme] = append(byScheme[scheme], p.number)
 	}
-	if len(s.trusted) == 0 { // else a proxy in front says how a client has come
+	if len(s.trusted) == 0 { // behind a trusted proxy, the port does not determine the scheme
 		for scheme, all := range byScheme {
-			if !within(ports, all) {
+			if !isSubset(ports, all) {
 				continue
 			}
 			if r.scheme != "" && r.scheme != scheme || r.key == keyToHTTPS && scheme == "https" {
@@ -395,18 +405,18 @@ func (s *server) limit(r *rule, ports []string) bool {
 	return true
 }
 
-// ruleWriter writes rules. One for the same requests as an earlier one is added to it, if none between them has the
-// same key.
+// ruleWriter writes shared.rules. It merges a rule into an earlier item that matches the same
+// requests, unless that item or a later one sets the same key.
 type ruleWriter struct {
 	c     *converter
-	items []*item
-	at    map[string]int // the last item for some requests
-	last  map[string]int // the last item that has a key
-	ports bool           // a rule is for some ports
+	items []*ruleItem
+	at    map[string]int // index of the last item for each match
+	last  map[string]int // index of the last item that sets each key
+	ports bool           // at least one rule matches on ports
 }
 
-// item is an item of shared.rules.
-type item struct {
+// ruleItem is an item of shared.rules and the locations of its source directives.
+type ruleItem struct {
 	node *yaml.Node
 	from []string
 }
@@ -417,7 +427,7 @@ func (w *ruleWriter) add(r rule) {
 	i, again := w.at[key]
 	if last, has := w.last[r.key]; !again || has && last >= i {
 		i = len(w.items)
-		w.items = append(w.items, &item{node: r.node()})
+		w.items = append(w.items, &ruleItem{node: r.matchNode()})
 		if w.at == nil {
 			w.at = map[string]int{}
 		}
@@ -428,7 +438,7 @@ func (w *ruleWriter) add(r rule) {
 	if r.from != "" && !slices.Contains(in.from, r.from) {
 		in.from = append(in.from, r.from)
 	}
-	r.put(in.node)
+	r.addTo(in.node)
 }
 
 func (w *ruleWriter) write() {
@@ -441,19 +451,19 @@ func (w *ruleWriter) write() {
 	}
 }
 
-// put adds what a rule says to an item.
-func (r *rule) put(at *yaml.Node) {
-	parts := r.parts
+// addTo adds the settings of r to the YAML mapping at.
+func (r *rule) addTo(at *yaml.Node) {
+	parts := r.values
 	if r.act != nil {
-		parts = r.act.parts()
+		parts = r.act.ruleValues()
 	}
 	for _, p := range parts {
-		p.put(at)
+		p.addTo(at)
 	}
 }
 
-// node begins an item with what the rule matches.
-func (r *rule) node() *yaml.Node {
+// matchNode returns a YAML mapping with the matching keys of r.
+func (r *rule) matchNode() *yaml.Node {
 	prefix := r.prefix
 	if prefix == "/" {
 		prefix = ""
@@ -465,16 +475,16 @@ func (r *rule) node() *yaml.Node {
 	return result.Object("hosts", r.hosts, "ports", r.ports, "scheme", r.scheme, "path", r.path, "path_prefix", prefix, "methods", r.methods, "clients", clients)
 }
 
-// parts are the keys of an action.
-func (a *action) parts() []part {
-	all := []part{{at: []string{"action"}, value: a.kind}}
+// ruleValues returns the YAML values that express the action.
+func (a *action) ruleValues() []ruleValue {
+	all := []ruleValue{{keys: []string{"action"}, value: a.kind}}
 	add := func(key, value string) {
 		if value != "" {
-			all = append(all, part{at: []string{key}, value: value})
+			all = append(all, ruleValue{keys: []string{key}, value: value})
 		}
 	}
 	add("balancer", a.balancer)
-	if a.status != map[string]string{"reject": "404", "redirect": "302"}[a.kind] { // the default
+	if a.status != map[string]string{"reject": "404", "redirect": "302"}[a.kind] { // omit the default status
 		add("status", a.status)
 	}
 	add("to", a.to)
@@ -486,9 +496,9 @@ func (a *action) parts() []part {
 	return all
 }
 
-// put adds a value to an item.
-func (p *part) put(at *yaml.Node) {
-	keys := p.at
+// addTo adds the value to the YAML mapping at, creating intermediate keys as needed.
+func (p *ruleValue) addTo(at *yaml.Node) {
+	keys := p.keys
 	if !p.item {
 		keys = keys[:len(keys)-1]
 	}
@@ -507,11 +517,11 @@ func (p *part) put(at *yaml.Node) {
 	switch {
 	case strings.Contains(p.value, "\n"):
 		value.Style = yaml.LiteralStyle
-	case p.text:
+	case p.quoted:
 		value.Style = yaml.DoubleQuotedStyle
 	}
 	if !p.item {
-		at.Content = append(at.Content, result.Scalar(p.at[len(p.at)-1]))
+		at.Content = append(at.Content, result.Scalar(p.keys[len(p.keys)-1]))
 	}
 	at.Content = append(at.Content, value)
 }

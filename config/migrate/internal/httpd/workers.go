@@ -15,71 +15,72 @@ import (
 	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
-// pool is a balancer of mod_proxy_balancer, or the one address of a ProxyPass. Without members it is a balancer whose
-// workers register by themselves.
-type pool struct {
-	name    string
-	members []*member
-	listed  bool     // it has a <Proxy balancer://NAME>, not only an address
-	paths   []string // which paths requests have there
-	base    string   // the path that all members have in their URL
-	same    *pool    // one with the same members, which gets the requests
+// balancer is a mod_proxy_balancer balancer, or the single address of a ProxyPass. A balancer
+// without members belongs to mod_cluster, whose workers register themselves.
+type balancer struct {
+	name        string
+	members     []*member
+	listed      bool      // it was defined with BalancerMember rather than by a ProxyPass URL
+	paths       []string  // the worker-side paths of the routes to it
+	base        string    // the path that the URLs of all members share
+	duplicateOf *balancer // an identical balancer that receives its requests
 
-	d        *source.Directive // what says something of the following
-	sticky   string            // the cookie with the route
+	d        *source.Directive // the last directive that set one of the following fields
+	sticky   string            // name of the sticky session cookie
 	force    bool              // nofailover
 	attempts string
 }
 
-// member is a worker of a pool.
+// member is a worker of a balancer.
 type member struct {
-	d       *source.Directive
-	url     string // without a path
-	path    string
-	route   string
-	domain  string
-	share   float64 // loadfactor
-	spare   bool    // it gets requests if all others fail
-	off     bool    // it gets none
-	timeout string
-	notes   []string
+	d          *source.Directive
+	url        string // without a path
+	path       string
+	route      string
+	domain     string
+	loadFactor float64
+	standby    bool // hot standby: used only if all other members fail
+	disabled   bool
+	timeout    string
+	notes      []string
 }
 
-// target is where a ProxyPass leads.
+// target is the destination of a ProxyPass.
 type target struct {
-	pool *pool
-	path string // "": none is named
+	balancer *balancer
+	path     string // "" if the URL has no path
 }
 
-// leads returns the balancer, and what replaces the begin of a path there: "" if it stays.
-func (t *target) leads(prefix string) (balancer, replace string) {
-	p := t.pool
-	if p.same != nil {
-		p = p.same
+// resolve returns the name of the balancer and the replacement for prefix, which is "" if the path
+// stays the same.
+func (t *target) resolve(prefix string) (balancer, replace string) {
+	p := t.balancer
+	if p.duplicateOf != nil {
+		p = p.duplicateOf
 	}
 	if len(p.members) == 0 && t.path == "" {
-		return p.id(), "" // mod_cluster sends the path on as it is
+		return p.configName(), "" // mod_cluster forwards the path unchanged
 	}
 	path := strings.TrimRight(p.base, "/") + "/" + strings.TrimLeft(t.path, "/")
 	if strings.TrimRight(path, "/") == strings.TrimRight(prefix, "/") {
-		return p.id(), ""
+		return p.configName(), ""
 	}
-	return p.id(), path
+	return p.configName(), path
 }
 
-// within returns those of some requests that <Proxy URL> is for. They all lead to t. httpd compares the whole address,
-// with the path that a worker gets.
-func (t *target) within(url string, requests match) (match, bool) {
+// matchProxySection narrows requests, which are all routed to t, to those that <Proxy url> matches.
+// httpd compares the whole worker URL, including the path that the worker receives.
+func (t *target) matchProxySection(url string, requests match) (match, bool) {
 	var to string
 	switch name, isBalancer := strings.CutPrefix(url, "balancer://"); {
 	case isBalancer && !strings.Contains(name, "/"):
-		return requests, strings.HasPrefix(t.pool.name, name)
-	case isBalancer && strings.HasPrefix(name, t.pool.name+"/"):
-		to = "balancer://" + t.pool.name
-	case isBalancer, len(t.pool.members) == 0:
+		return requests, strings.HasPrefix(t.balancer.name, name)
+	case isBalancer && strings.HasPrefix(name, t.balancer.name+"/"):
+		to = "balancer://" + t.balancer.name
+	case isBalancer, len(t.balancer.members) == 0:
 		return requests, false
 	default:
-		to = t.pool.members[0].url
+		to = t.balancer.members[0].url
 	}
 	to = strings.TrimRight(to+t.path, "/")
 	rest, deeper := strings.CutPrefix(url, to)
@@ -89,40 +90,42 @@ func (t *target) within(url string, requests match) (match, bool) {
 	case !deeper || requests.path != "":
 		return requests, false
 	}
-	return requests.and(match{prefix: strings.TrimRight(strings.TrimSuffix(requests.prefix, "*"), "/") + rest + "*"})
+	return requests.intersect(match{prefix: strings.TrimRight(strings.TrimSuffix(requests.prefix, "*"), "/") + rest + "*"})
 }
 
-const longestBalancer = 39
+const maxBalancerName = 39
 
-// id is the name of the balancer.
-func (p *pool) id() string {
-	if len(p.name) <= longestBalancer {
+// configName returns the name of the balancer in the new configuration. A long name is truncated
+// and given a hash suffix.
+func (p *balancer) configName() string {
+	if len(p.name) <= maxBalancerName {
 		return p.name
 	}
 	sum := fnv.New32a()
 	sum.Write([]byte(p.name))
-	return fmt.Sprintf("%s-%08x", p.name[:longestBalancer-9], sum.Sum32())
+	return fmt.Sprintf("%s-%08x", p.name[:maxBalancerName-9], sum.Sum32())
 }
 
-// pool returns the balancer with a name. httpd's balancers of the main server are those of all hosts, too.
-func (s *server) pool(name string) *pool {
+// balancerNamed returns the balancer with the given name, creating it if necessary. All hosts share
+// one namespace, because virtual hosts inherit the balancers of the main server.
+func (s *server) balancerNamed(name string) *balancer {
 	name, _, _ = strings.Cut(strings.ToLower(name), "/")
-	for _, p := range s.pools {
+	for _, p := range s.balancers {
 		if p.name == name {
 			return p
 		}
 	}
-	p := &pool{name: name}
-	s.pools = append(s.pools, p)
+	p := &balancer{name: name}
+	s.balancers = append(s.balancers, p)
 	return p
 }
 
-// schemes are those of a target, with what they are for quorate.
-var schemes = map[string]string{"http": "http", "https": "https", "ajp": "ajp", "ws": "http", "wss": "https", "h2c": "http", "h2": "https"}
+// workerSchemes maps the scheme of a ProxyPass target to the scheme of quorate's worker URL.
+var workerSchemes = map[string]string{"http": "http", "https": "https", "ajp": "ajp", "ws": "http", "wss": "https", "h2c": "http", "h2": "https"}
 
-// targetOf reads where a ProxyPass leads: balancer://NAME/PATH or a URL. problem says why quorate cannot send
-// requests there.
-func (w *walk) targetOf(d *source.Directive, to string) (t *target, problem string) {
+// parseTarget parses the target of a ProxyPass: balancer://NAME/PATH or a worker URL. If quorate
+// cannot forward to it, problem gives the reason.
+func (w *walker) parseTarget(d *source.Directive, to string) (t *target, problem string) {
 	to, query, _ := strings.Cut(to, "?")
 	if query != "" {
 		return nil, "rules forward the client's query string and cannot replace it"
@@ -130,42 +133,42 @@ func (w *walk) targetOf(d *source.Directive, to string) (t *target, problem stri
 	scheme, rest, _ := strings.Cut(to, "://")
 	if strings.EqualFold(scheme, "balancer") {
 		name, path, named := strings.Cut(rest, "/")
-		t = &target{pool: w.s.pool(name)}
+		t = &target{balancer: w.server.balancerNamed(name)}
 		if named {
 			t.path = "/" + path
 		}
 		return t, ""
 	}
-	m, problem := memberOf(d, to)
+	m, problem := parseMember(d, to)
 	if problem != "" {
 		return nil, problem
 	}
-	w.upgrades(d, scheme)
+	w.allowWebSocketScheme(d, scheme)
 	t = &target{path: m.path}
 	m.path = ""
 	scheme, address, _ := strings.Cut(m.url, "://")
 	name := strings.NewReplacer(":", "-", "[", "", "]", "").Replace(address)
-	if t.pool = w.s.pool(name); len(t.pool.members) > 0 && t.pool.members[0].url != m.url {
-		t.pool = w.s.pool(scheme + "-" + name)
+	if t.balancer = w.server.balancerNamed(name); len(t.balancer.members) > 0 && t.balancer.members[0].url != m.url {
+		t.balancer = w.server.balancerNamed(scheme + "-" + name)
 	}
-	if len(t.pool.members) == 0 {
-		t.pool.members = []*member{m}
+	if len(t.balancer.members) == 0 {
+		t.balancer.members = []*member{m}
 	}
 	return t, ""
 }
 
-// upgrades allows WebSockets to the addresses of ws:// and wss://.
-func (w *walk) upgrades(d *source.Directive, scheme string) {
+// allowWebSocketScheme enables WebSocket upgrades if scheme is ws or wss.
+func (w *walker) allowWebSocketScheme(d *source.Directive, scheme string) {
 	if strings.HasPrefix(strings.ToLower(scheme), "ws") {
-		w.tunnel(d, []string{"websocket"})
+		w.allowUpgrades(d, []string{"websocket"})
 	}
 }
 
-// memberOf reads the URL of a worker.
-func memberOf(d *source.Directive, text string) (m *member, problem string) {
+// parseMember parses the URL of a worker. If quorate cannot use it, problem gives the reason.
+func parseMember(d *source.Directive, text string) (m *member, problem string) {
 	scheme, rest, ok := strings.Cut(text, "://")
 	scheme = strings.ToLower(scheme)
-	to := schemes[scheme]
+	to := workerSchemes[scheme]
 	if !ok || to == "" {
 		return nil, "quorate connects to workers with http, https or ajp, not with " + scheme
 	}
@@ -177,28 +180,27 @@ func memberOf(d *source.Directive, text string) (m *member, problem string) {
 	if u.User != nil {
 		return nil, "credentials in a worker URL are not supported: the application must authenticate requests in another way"
 	}
-	return &member{d: d, url: strings.ToLower(u.String()), path: "/" + path, share: 1}, ""
+	return &member{d: d, url: strings.ToLower(u.String()), path: "/" + path, loadFactor: 1}, ""
 }
 
-// balancerMember converts a BalancerMember.
-func balancerMember(w *walk, d *source.Directive, s scope) {
-	p, args := s.pool, d.Args
+func handleBalancerMember(w *walker, d *source.Directive, s scope) {
+	p, args := s.balancer, d.Args
 	if p == nil && len(args) > 1 {
 		name, _ := strings.CutPrefix(strings.ToLower(args[0]), "balancer://")
-		p, args = w.s.pool(name), args[1:]
+		p, args = w.server.balancerNamed(name), args[1:]
 	}
 	if p == nil || len(args) == 0 {
-		w.wrong(d, "inside <Proxy balancer://NAME>")
+		w.invalidValue(d, "inside <Proxy balancer://NAME>")
 		return
 	}
-	m, problem := memberOf(d, args[0])
+	m, problem := parseMember(d, args[0])
 	if problem != "" {
-		w.c.Note(d, result.Manual, "shared.workers", problem)
+		w.conv.Note(d, result.Manual, "shared.workers", problem)
 		return
 	}
-	w.upgrades(d, args[0])
+	w.allowWebSocketScheme(d, args[0])
 	w.checkParams(d, args[1:])
-	w.member(m, args[1:], s)
+	w.applyMemberParams(m, args[1:], s)
 	p.members, p.listed = append(p.members, m), true
 }
 
@@ -207,17 +209,18 @@ const knownParams = `route domain loadfactor lbset status timeout connectiontime
 	failonstatus failontimeout lbmethod min max smax ttl acquire retry ping keepalive disablereuse enablereuse flushpackets flushwait iobuffersize
 	receivebuffersize responsefieldsize addressttl scolonpathdelim forcerecovery nonce growth`
 
-// checkParams reports any other parameter as a manual step.
-func (w *walk) checkParams(d *source.Directive, params []string) {
+// checkParams reports each parameter that is not in knownParams, and is not a health check
+// parameter, as a manual step.
+func (w *walker) checkParams(d *source.Directive, params []string) {
 	for _, p := range params {
 		if name, _, _ := strings.Cut(p, "="); !source.OneOf(name, knownParams) && !strings.HasPrefix(strings.ToLower(name), "hc") {
-			w.c.Note(d, result.Manual, "", "the parameter "+name+" is not converted")
+			w.conv.Note(d, result.Manual, "", "the parameter "+name+" is not converted")
 		}
 	}
 }
 
-// member takes over the parameters of a worker.
-func (w *walk) member(m *member, params []string, s scope) {
+// applyMemberParams applies worker parameters such as route and loadfactor to m.
+func (w *walker) applyMemberParams(m *member, params []string, s scope) {
 	var checks []string
 	for _, p := range params {
 		k, v, _ := strings.Cut(p, "=")
@@ -228,36 +231,36 @@ func (w *walk) member(m *member, params []string, s scope) {
 			m.domain = v
 		case "loadfactor":
 			if f, err := strconv.ParseFloat(v, 64); err == nil && f > 0 {
-				m.share = f
+				m.loadFactor = f
 			}
 		case "lbset":
-			m.spare = m.spare || v != "0"
+			m.standby = m.standby || v != "0"
 		case "status":
 			on := !strings.HasPrefix(v, "-")
 			for _, c := range strings.ToUpper(strings.TrimLeft(v, "+-")) {
 				switch c {
 				case 'H', 'R':
-					m.spare = on
+					m.standby = on
 				case 'D', 'S', 'N':
-					m.off = on
+					m.disabled = on
 				}
 			}
 		case "timeout":
-			if t, ok := duration(v); ok && t > 0 {
+			if t, ok := parseDuration(v); ok && t > 0 {
 				m.timeout = result.Seconds(t)
 			}
 		case "connectiontimeout":
-			if t, ok := duration(v); ok && t > 0 {
-				w.one(m.d, s, "upstream.connect_timeout", result.Seconds(t))
+			if t, ok := parseDuration(v); ok && t > 0 {
+				w.setGlobal(m.d, s, "upstream.connect_timeout", result.Seconds(t))
 			}
 		case "secret":
-			w.ajpSecret(m.d, v)
+			w.setAJPSecret(m.d, v)
 		case "upgrade":
 			if strings.EqualFold(v, "websocket") || strings.EqualFold(v, "ANY") {
-				w.tunnel(m.d, []string{map[bool]string{true: "*", false: "websocket"}[strings.EqualFold(v, "ANY")]})
+				w.allowUpgrades(m.d, []string{map[bool]string{true: "*", false: "websocket"}[strings.EqualFold(v, "ANY")]})
 			}
 		case "nocanon":
-			w.c.Warn("nocanon: quorate merges // in a path into /. If the workers need // (Nexus does, for URLs inside paths), set traffic.path.merge_slashes to false: %s", m.d.Where())
+			w.conv.Warn("nocanon: quorate merges // in a path into /. If the workers need // (Nexus does, for URLs inside paths), set traffic.path.merge_slashes to false: %s", m.d.Where())
 		case "redirect":
 			m.notes = append(m.notes, p+": the sessions of a failed worker fail over automatically")
 		case "hctemplate":
@@ -269,23 +272,25 @@ func (w *walk) member(m *member, params []string, s scope) {
 		}
 	}
 	if checks != nil {
-		healthTemplate(w, &source.Directive{File: m.d.File, Line: m.d.Line, Name: m.d.Name, Args: checks}, s)
+		handleHealthCheckTemplate(w, &source.Directive{File: m.d.File, Line: m.d.Line, Name: m.d.Name, Args: checks}, s)
 	}
 }
 
-// ajpSecret keeps the secret of AJP workers. quorate has one for all.
-func (w *walk) ajpSecret(d *source.Directive, value string) {
-	if w.s.secret != "" && w.s.secret != value {
-		w.c.Hide(value)
-		w.c.Note(d, result.Manual, "upstream.ajp.secret_file", "quorate uses one AJP secret for all workers, and an earlier directive set a different one")
+// setAJPSecret stores the AJP secret. quorate uses one secret for all workers, so a second,
+// different secret is a manual step.
+func (w *walker) setAJPSecret(d *source.Directive, value string) {
+	if w.server.secret != "" && w.server.secret != value {
+		w.conv.Hide(value)
+		w.conv.Note(d, result.Manual, "upstream.ajp.secret_file", "quorate uses one AJP secret for all workers, and an earlier directive set a different one")
 		return
 	}
-	w.s.secret = value
-	w.c.Secret(d, "upstream.ajp.secret_file", "ajp-secret", value)
+	w.server.secret = value
+	w.conv.Secret(d, "upstream.ajp.secret_file", "ajp-secret", value)
 }
 
-// balancing takes over the parameters of a balancer. notes say what is different.
-func (p *pool) balancing(d *source.Directive, params []string) (notes []string) {
+// applyParams applies balancer parameters such as stickysession. It returns notes on those that
+// quorate handles differently.
+func (p *balancer) applyParams(d *source.Directive, params []string) (notes []string) {
 	for _, param := range params {
 		k, v, _ := strings.Cut(param, "=")
 		switch k = strings.ToLower(k); k {
@@ -296,7 +301,7 @@ func (p *pool) balancing(d *source.Directive, params []string) (notes []string) 
 		case "stickysession":
 			p.sticky, _, _ = strings.Cut(v, "|")
 		case "nofailover":
-			p.force = on(v)
+			p.force = isOn(v)
 		case "maxattempts":
 			p.attempts = v
 		case "failonstatus", "failontimeout":
@@ -310,31 +315,33 @@ func (p *pool) balancing(d *source.Directive, params []string) (notes []string) 
 	return notes
 }
 
-// proxySet converts a ProxySet, in <Proxy balancer://NAME> or with that name.
-func proxySet(w *walk, d *source.Directive, s scope) {
-	p, args := s.pool, d.Args
+// handleProxySet converts a ProxySet that is inside a <Proxy> section or has the balancer as its
+// first argument.
+func handleProxySet(w *walker, d *source.Directive, s scope) {
+	p, args := s.balancer, d.Args
 	if name, ok := strings.CutPrefix(strings.ToLower(d.Arg(0)), "balancer://"); ok {
-		p, args = w.s.pool(name), args[1:]
+		p, args = w.server.balancerNamed(name), args[1:]
 	}
 	w.checkParams(d, args)
-	if p == nil && s.in.proxy != "" { // <Proxy http://HOST>
-		if t, problem := w.targetOf(d, s.in.proxy); problem == "" {
-			w.member(t.pool.members[0], args, s)
-			w.c.Note(d, result.Converted, "shared.workers", "")
+	if p == nil && s.section.proxy != "" { // <Proxy http://HOST>
+		if t, problem := w.parseTarget(d, s.section.proxy); problem == "" {
+			w.applyMemberParams(t.balancer.members[0], args, s)
+			w.conv.Note(d, result.Converted, "shared.workers", "")
 			return
 		}
 	}
 	if p == nil {
-		w.wrong(d, "inside <Proxy balancer://NAME>")
+		w.invalidValue(d, "inside <Proxy balancer://NAME>")
 		return
 	}
-	w.c.Note(d, result.Converted, "shared.workers", strings.Join(p.balancing(d, args), "; "))
+	w.conv.Note(d, result.Converted, "shared.workers", strings.Join(p.applyParams(d, args), "; "))
 }
 
-// workers writes shared.workers, and finds out which path requests have there.
-func (c *converter) workers(s *server) {
-	var fixed []*pool
-	for _, p := range s.pools {
+// writeWorkers writes the members of all used balancers to shared.workers, and resolves their base
+// paths and contexts.
+func (c *converter) writeWorkers(s *server) {
+	var fixed []*balancer
+	for _, p := range s.balancers {
 		if len(p.members) == 0 {
 			continue
 		}
@@ -344,11 +351,11 @@ func (c *converter) workers(s *server) {
 			}
 			continue
 		}
-		p.sameBase()
+		p.resolveBasePath()
 		if i := slices.IndexFunc(fixed, p.equals); i >= 0 {
-			p.same = fixed[i]
-			p.same.paths = append(p.same.paths, p.paths...)
-			p.report(c)
+			p.duplicateOf = fixed[i]
+			p.duplicateOf.paths = append(p.duplicateOf.paths, p.paths...)
+			p.reportMembers(c)
 			continue
 		}
 		fixed = append(fixed, p)
@@ -357,35 +364,35 @@ func (c *converter) workers(s *server) {
 	names := map[string]string{}
 	var again []string
 	for _, p := range fixed {
-		cookie := c.sessions(s, p)
-		if p.sticky != "" && slices.ContainsFunc(p.members, func(m *member) bool { return !m.off && names[m.route] != "" }) {
+		cookie := c.writeAffinity(s, p)
+		if p.sticky != "" && slices.ContainsFunc(p.members, func(m *member) bool { return !m.disabled && names[m.route] != "" }) {
 			again = append(again, p.name)
-			cookie = cmp.Or(cookie, ownSessionCookie) // what the application writes names a worker of another balancer
+			cookie = cmp.Or(cookie, ownSessionCookie) // the route in the application's cookie identifies a worker of another balancer
 		}
-		contexts := p.contexts()
+		contexts := p.contextPaths()
 		most := 0.0
 		for _, m := range p.members {
-			most = max(most, m.share)
+			most = max(most, m.loadFactor)
 		}
 		for _, m := range p.members {
-			if m.off {
+			if m.disabled {
 				continue
 			}
-			load := strconv.Itoa(max(1, int(100*m.share/most+0.5)))
+			load := strconv.Itoa(max(1, int(100*m.loadFactor/most+0.5)))
 			switch {
-			case m.spare:
+			case m.standby:
 				load = "0"
 			case load == "100":
 				load = ""
 			}
-			c.Doc.Add("shared.workers", result.Object("name", m.named(names), "url", m.url, "contexts", contexts, "balancer", p.id(), "domain", m.domain,
+			c.Doc.Add("shared.workers", result.Object("name", m.uniqueName(names), "url", m.url, "contexts", contexts, "balancer", p.configName(), "domain", m.domain,
 				"load", load, "session_cookie", cookie, "response_timeout", m.timeout), m.d.Where())
 		}
-		p.report(c)
+		p.reportMembers(c)
 	}
 	if len(again) > 0 {
 		c.Warn("workers of %s have the same routes as other workers. quorate sets its own cookie to keep their sessions sticky, but current users will have to log in again once. "+
-			"To avoid that, first give these workers unique routes in Tomcat (jvmRoute) and in httpd, and convert again", some(again))
+			"To avoid that, first give these workers unique routes in Tomcat (jvmRoute) and in httpd, and convert again", abbreviateList(again))
 	}
 	var listed []string
 	for _, p := range fixed {
@@ -394,12 +401,12 @@ func (c *converter) workers(s *server) {
 		}
 	}
 	if len(listed) > 0 {
-		c.Warn("the workers of %s are static workers in shared.workers. To take one out of service, use quorate drain or quorate hold instead of httpd's balancer-manager", some(listed))
+		c.Warn("the workers of %s are static workers in shared.workers. To take one out of service, use quorate drain or quorate hold instead of httpd's balancer-manager", abbreviateList(listed))
 	}
 }
 
-// some names the first ones of a list, and how many there are more.
-func some(names []string) string {
+// abbreviateList joins the first three names and appends the number of remaining ones.
+func abbreviateList(names []string) string {
 	more := ""
 	if n := len(names); n > 3 {
 		names, more = names[:3], fmt.Sprintf(" and %d more", n-3)
@@ -407,26 +414,28 @@ func some(names []string) string {
 	return strings.Join(names, ", ") + more
 }
 
-// sameBase finds the path that all members have. Others are left out.
-func (p *pool) sameBase() {
+// resolveBasePath sets p.base to the URL path of the first member, and disables members with a
+// different path.
+func (p *balancer) resolveBasePath() {
 	p.base = strings.TrimRight(p.members[0].path, "/")
 	for _, m := range p.members[1:] {
 		if strings.TrimRight(m.path, "/") != p.base {
-			m.off = true
+			m.disabled = true
 			m.notes = append(m.notes, "omitted: all workers of a balancer must have the same path in their URL")
 		}
 	}
 }
 
-// equals says whether two pools have the same workers.
-func (p *pool) equals(q *pool) bool {
+// equals reports whether two balancers have the same members, base path and session cookie.
+func (p *balancer) equals(q *balancer) bool {
 	return p.sticky == q.sticky && p.base == q.base && slices.EqualFunc(p.members, q.members, func(a, b *member) bool {
-		return a.url == b.url && a.route == b.route && a.domain == b.domain && a.share == b.share && a.spare == b.spare && a.off == b.off && a.timeout == b.timeout
+		return a.url == b.url && a.route == b.route && a.domain == b.domain && a.loadFactor == b.loadFactor && a.standby == b.standby && a.disabled == b.disabled && a.timeout == b.timeout
 	})
 }
 
-// contexts are the paths that requests have at the workers, without those below others.
-func (p *pool) contexts() (all []string) {
+// contextPaths returns the worker-side paths of the balancer, omitting those that another one
+// contains.
+func (p *balancer) contextPaths() (all []string) {
 	paths := make([]string, len(p.paths))
 	for i, path := range p.paths {
 		paths[i] = cmp.Or(strings.TrimRight(p.base+"/"+strings.Trim(path, "/"), "/"), "/")
@@ -440,16 +449,16 @@ func (p *pool) contexts() (all []string) {
 	return all
 }
 
-// report has a line for each BalancerMember.
-func (p *pool) report(c *converter) {
+// reportMembers adds a report entry for each BalancerMember.
+func (p *balancer) reportMembers(c *converter) {
 	if !p.listed {
-		return // the one for ProxyPass has it
+		return // the entry of the ProxyPass covers its worker
 	}
 	for _, m := range p.members {
 		switch {
-		case m.off && len(m.notes) > 0:
+		case m.disabled && len(m.notes) > 0:
 			c.Note(m.d, result.Manual, "shared.workers", strings.Join(m.notes, "; "))
-		case m.off:
+		case m.disabled:
 			c.Note(m.d, result.Converted, "shared.workers", "omitted, because this worker is disabled: add it later with quorate workers add")
 		default:
 			c.Note(m.d, result.Converted, "shared.workers", strings.Join(m.notes, "; "))
@@ -459,8 +468,9 @@ func (p *pool) report(c *converter) {
 
 var workerName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 
-// named returns a name for a worker that no other one has. Sessions name their worker by its route.
-func (m *member) named(taken map[string]string) string {
+// uniqueName returns a worker name that is not yet in taken, and adds it. It prefers the route,
+// because session cookies identify their worker by route.
+func (m *member) uniqueName(taken map[string]string) string {
 	_, address, _ := strings.Cut(m.url, "://")
 	name := strings.NewReplacer(":", "-", "[", "", "]", "").Replace(address)
 	name = name[:min(len(name), 60)]
@@ -478,28 +488,29 @@ func (m *member) named(taken map[string]string) string {
 	return free
 }
 
-// ownCookie matches names of cookies that httpd sets for itself, and not an application.
-var ownCookie = regexp.MustCompile(`(?i)route|balance|sticky|^lb|^srv|server`)
+// balancerCookieName matches cookie names that are typically set by httpd rather than by an
+// application.
+var balancerCookieName = regexp.MustCompile(`(?i)route|balance|sticky|^lb|^srv|server`)
 
 const (
 	jsessionid       = "JSESSIONID"
-	ownSessionCookie = "ROUTEID" // of quorate, if httpd had none
+	ownSessionCookie = "ROUTEID" // the cookie that quorate sets if httpd set none
 )
 
-// ownSession says whether the cookie of a balancer is one that httpd sets itself.
-func (s *server) ownSession(p *pool) bool {
-	return slices.Contains(s.routeCookies, p.sticky) || ownCookie.MatchString(p.sticky)
+// usesBalancerCookie reports whether httpd itself sets the sticky session cookie of p.
+func (s *server) usesBalancerCookie(p *balancer) bool {
+	return slices.Contains(s.routeCookies, p.sticky) || balancerCookieName.MatchString(p.sticky)
 }
 
-// findAppCookie finds the name of the session cookie that applications set. quorate has one for all balancers. That of
-// Tomcat comes first, as workers that register have it, too.
-func (s *server) findAppCookie(all []*pool) {
+// findAppCookie chooses the application session cookie, of which quorate supports one for all
+// balancers. JSESSIONID takes precedence, because registered workers also use it.
+func (s *server) findAppCookie(all []*balancer) {
 	if s.cluster {
 		s.appCookie = jsessionid
 	}
 	for _, p := range all {
 		switch {
-		case p.sticky == "" || s.ownSession(p):
+		case p.sticky == "" || s.usesBalancerCookie(p):
 		case strings.EqualFold(p.sticky, jsessionid):
 			s.appCookie = jsessionid
 		default:
@@ -508,8 +519,9 @@ func (s *server) findAppCookie(all []*pool) {
 	}
 }
 
-// sessions converts what a balancer says about sessions. It returns the name of the cookie that quorate sets.
-func (c *converter) sessions(s *server, p *pool) (cookie string) {
+// writeAffinity converts the sticky session settings of a balancer. It returns the name of the
+// cookie that quorate must set, or "" if none is needed.
+func (c *converter) writeAffinity(s *server, p *balancer) (cookie string) {
 	if p.d == nil {
 		return ""
 	}
@@ -522,7 +534,7 @@ func (c *converter) sessions(s *server, p *pool) (cookie string) {
 	switch {
 	case p.sticky == "" || strings.EqualFold(p.sticky, jsessionid):
 		return ""
-	case s.ownSession(p):
+	case s.usesBalancerCookie(p):
 		return p.sticky
 	case p.sticky == s.appCookie:
 		c.Set(p.d, "shared.affinity.cookie", p.sticky)

@@ -1,4 +1,4 @@
-// Package regex finds out which texts a regular expression stands for.
+// Package regex extracts literal strings and prefixes from regular expressions.
 package regex
 
 import (
@@ -8,9 +8,10 @@ import (
 	"unicode/utf8"
 )
 
-// Opened returns the texts with which all that matches begins, and what follows them. If case does not matter these are
-// small letters, and what is written.
-func Opened(text string) (begin []string, rest []*syntax.Regexp, anchored bool) {
+// SplitPrefixes splits a regular expression into its alternative literal prefixes and the remaining
+// subexpressions. For a case-insensitive expression, it returns the prefixes both in lower case and
+// as written.
+func SplitPrefixes(text string) (begin []string, rest []*syntax.Regexp, anchored bool) {
 	re, err := syntax.Parse(text, syntax.Perl)
 	if err != nil {
 		return nil, nil, false
@@ -25,32 +26,35 @@ func Opened(text string) (begin []string, rest []*syntax.Regexp, anchored bool) 
 	}
 	begin = []string{""}
 	for len(rest) > 0 {
-		more := texts(rest[0])
-		if more == nil || len(begin)*len(more) > maxTexts {
+		more := enumerateStrings(rest[0])
+		if more == nil || len(begin)*len(more) > maxStrings {
 			break
 		}
-		begin, rest = joined(begin, more), rest[1:]
+		begin, rest = crossJoin(begin, more), rest[1:]
 	}
 	if written, folds := strings.CutPrefix(text, "(?i)"); folds {
-		more, _, _ := Opened(written)
+		more, _, _ := SplitPrefixes(written)
 		begin = append(begin, more...)
 	}
 	return begin, rest, anchored
 }
 
-// Begins returns the texts with which all that matches begins, and whether nothing follows them.
-func Begins(text string) (all []string, whole, ok bool) {
-	all, rest, anchored := Opened(LiteralDots(text, InNames))
+// LiteralPrefixes returns the alternative literal prefixes of a pattern for names or addresses.
+// whole reports whether they must match exactly. ok reports whether the pattern is anchored and the
+// prefixes describe it completely.
+func LiteralPrefixes(text string) (all []string, whole, ok bool) {
+	all, rest, anchored := SplitPrefixes(LiteralDots(text, InNames))
 	end := func(re *syntax.Regexp) bool { return re.Op == syntax.OpEndText }
-	if len(rest) > 0 && rest[0].Op == syntax.OpStar && rest[0].Sub[0].Op == syntax.OpAnyCharNotNL { // "^10\..*$"
+	if len(rest) > 0 && rest[0].Op == syntax.OpStar && rest[0].Sub[0].Op == syntax.OpAnyCharNotNL { // as in "^10\..*$"
 		return all, false, anchored && (len(rest) == 1 || len(rest) == 2 && end(rest[1]))
 	}
 	whole = len(rest) == 1 && end(rest[0])
 	return all, whole, anchored && (whole || len(rest) == 0)
 }
 
-// LiteralDots escapes dots that people mean as dots: "^/.well-known/", "^/login.php". Those of "^/v./" and "^/20../" stand for
-// any character. meant matches what follows a dot that is meant.
+// LiteralDots escapes the dots that the author probably meant literally, as in "^/.well-known/" and
+// "^/login.php". The dots in "^/v./" and "^/20../" remain wildcards. A dot is literal if meant
+// matches the text that follows it.
 func LiteralDots(s string, meant *regexp.Regexp) string {
 	var b strings.Builder
 	class := false
@@ -71,16 +75,18 @@ func LiteralDots(s string, meant *regexp.Regexp) string {
 	return b.String()
 }
 
-// What follows a dot in names of hosts and addresses, and in paths: "php", "(jpg|png)".
+// Arguments for LiteralDots. InNames is for hostnames and addresses. InPaths is for paths, and
+// matches text such as "php" or "(jpg|png)".
 var (
 	InNames = regexp.MustCompile(`^[\pL\pN(]`)
 	InPaths = regexp.MustCompile(`^([\pL\pN]{2}|\()`)
 )
 
-const maxTexts = 64
+const maxStrings = 64
 
-// texts are all texts that an expression stands for, the longest of an option first. nil: too many.
-func texts(re *syntax.Regexp) []string {
+// enumerateStrings returns all strings that re matches, with an optional part first present and
+// then absent. It returns nil if there are too many.
+func enumerateStrings(re *syntax.Regexp) []string {
 	switch re.Op {
 	case syntax.OpEmptyMatch:
 		return []string{""}
@@ -100,30 +106,30 @@ func texts(re *syntax.Regexp) []string {
 		}
 		return all
 	case syntax.OpCapture:
-		return texts(re.Sub[0])
-	case syntax.OpPlus, syntax.OpStar: // "/+" is a slash
+		return enumerateStrings(re.Sub[0])
+	case syntax.OpPlus, syntax.OpStar: // treat repeated slashes as one
 		if re.Sub[0].Op == syntax.OpLiteral && string(re.Sub[0].Rune) == "/" {
 			return map[syntax.Op][]string{syntax.OpPlus: {"/"}, syntax.OpStar: {"/", ""}}[re.Op]
 		}
 	case syntax.OpQuest:
-		if all := texts(re.Sub[0]); all != nil {
+		if all := enumerateStrings(re.Sub[0]); all != nil {
 			return append(all, "")
 		}
 	case syntax.OpConcat:
 		all := []string{""}
 		for _, sub := range re.Sub {
-			more := texts(sub)
-			if more == nil || len(all)*len(more) > maxTexts {
+			more := enumerateStrings(sub)
+			if more == nil || len(all)*len(more) > maxStrings {
 				return nil
 			}
-			all = joined(all, more)
+			all = crossJoin(all, more)
 		}
 		return all
 	case syntax.OpAlternate:
 		var all []string
 		for _, sub := range re.Sub {
-			more := texts(sub)
-			if more == nil || len(all)+len(more) > maxTexts {
+			more := enumerateStrings(sub)
+			if more == nil || len(all)+len(more) > maxStrings {
 				return nil
 			}
 			all = append(all, more...)
@@ -133,7 +139,7 @@ func texts(re *syntax.Regexp) []string {
 	return nil
 }
 
-func joined(begins, ends []string) []string {
+func crossJoin(begins, ends []string) []string {
 	all := make([]string, 0, len(begins)*len(ends))
 	for _, b := range begins {
 		for _, e := range ends {
@@ -143,8 +149,9 @@ func joined(begins, ends []string) []string {
 	return all
 }
 
-// Shape writes an expression in one spelling: "(.*)$" is "(*)$", and so is "(?:.*)$".
-func Shape(to *strings.Builder, re *syntax.Regexp) {
+// WriteCanonical writes re in a canonical form for comparison: both "(.*)$" and "(?:.*)$" become
+// "(*)$".
+func WriteCanonical(to *strings.Builder, re *syntax.Regexp) {
 	switch re.Op {
 	case syntax.OpEmptyMatch:
 	case syntax.OpEndText:
@@ -161,31 +168,31 @@ func Shape(to *strings.Builder, re *syntax.Regexp) {
 		to.WriteByte(map[syntax.Op]byte{syntax.OpStar: '*', syntax.OpPlus: '+'}[re.Op])
 	case syntax.OpQuest:
 		if re.Sub[0].Op == syntax.OpCapture {
-			Shape(to, re.Sub[0])
+			WriteCanonical(to, re.Sub[0])
 		} else {
-			group(to, re.Sub[0])
+			writeGroup(to, re.Sub[0])
 		}
 		to.WriteByte('?')
 	case syntax.OpCapture:
-		group(to, re.Sub[0])
+		writeGroup(to, re.Sub[0])
 	case syntax.OpConcat:
 		for _, sub := range re.Sub {
-			Shape(to, sub)
+			WriteCanonical(to, sub)
 		}
 	case syntax.OpAlternate:
 		for i, sub := range re.Sub {
 			if i > 0 {
 				to.WriteByte('|')
 			}
-			Shape(to, sub)
+			WriteCanonical(to, sub)
 		}
 	default:
-		to.WriteByte('~') // in no shape that is known
+		to.WriteByte('~') // marks an unsupported construct
 	}
 }
 
-func group(to *strings.Builder, inner *syntax.Regexp) {
+func writeGroup(to *strings.Builder, inner *syntax.Regexp) {
 	to.WriteByte('(')
-	Shape(to, inner)
+	WriteCanonical(to, inner)
 	to.WriteByte(')')
 }

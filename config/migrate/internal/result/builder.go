@@ -13,71 +13,75 @@ import (
 
 // Builder collects the result of a conversion.
 type Builder struct {
-	Doc      *Document
-	Items    []Item
-	defaults map[string]string // of all single values, as config.Effective writes them
-	warnings []string
-	hints    []string
-	kept     []Secret
-	folder   string            // for the files with secrets
-	hidden   []string          // texts that must not be shown
-	order    map[string]int    // order in which the files were read
-	refusals map[string]string // what Refused has said, by path and value
+	Doc             *Document
+	Items           []Item
+	defaults        map[string]string // default of each scalar setting, formatted as by config.Effective
+	warnings        []string
+	hints           []string
+	secrets         []Secret
+	secretsDir      string
+	hidden          []string          // secret values to redact
+	order           map[string]int    // order in which the files were read
+	validationCache map[string]string // results of ValidateValue, keyed by "path=value"
 }
 
-// New begins a result. The document names files for secrets in a folder.
+// New returns an empty Builder. secrets is the directory in which the new configuration expects its
+// secret files.
 func New(secrets string) *Builder {
-	return &Builder{Doc: newDocument(), defaults: defaults(), folder: secrets, order: map[string]int{}, refusals: map[string]string{}}
+	return &Builder{Doc: newDocument(), defaults: defaultValues(), secretsDir: secrets, order: map[string]int{}, validationCache: map[string]string{}}
 }
 
-// Reads notes that a file is read now. The report has the files in this order.
-func (b *Builder) Reads(file string) {
+// AddFile records an input file. The report lists files in the order in which they were first
+// added.
+func (b *Builder) AddFile(file string) {
 	if _, again := b.order[file]; !again {
 		b.order[file] = len(b.order)
 	}
 }
 
-// Forget takes back what was reported.
-func (b *Builder) Forget() {
+// ResetReport discards all items and warnings, and the file order.
+func (b *Builder) ResetReport() {
 	b.Items, b.warnings = nil, nil
 	clear(b.order)
 }
 
-// Note adds a line to the report. What has a variable without a value is left to be done by hand.
+// Note adds an entry to the report. The entry becomes a manual step if the directive has an
+// unresolved variable or if the note reports a lost restriction.
 func (b *Builder) Note(d *source.Directive, kind Kind, path, note string) {
-	if len(d.Unknown) > 0 && !local(d, kind) {
+	if len(d.Unknown) > 0 && !isHostSpecific(d, kind) {
 		if kind = Manual; note != "" {
 			note = "; " + note
 		}
-		note = source.Ask(d.Unknown) + note
+		note = source.MissingValueAdvice(d.Unknown) + note
 	}
-	if strings.Contains(note, NowOpen) {
+	if strings.Contains(note, RestrictionLost) {
 		kind = Manual
 	}
 	if d.From != nil {
 		d = d.From
 	}
-	item := Item{d.File, d.Line, d.Name, b.shown(d), kind, path, note}
+	item := Item{d.File, d.Line, d.Name, b.displayValue(d), kind, path, note}
 	if n := len(b.Items); n > 0 && b.Items[n-1] == item {
 		return
 	}
 	b.Items = append(b.Items, item)
 }
 
-// local says whether a directive only concerns files or processes of the old machine, so that its values do not
-// matter.
-func local(d *source.Directive, kind Kind) bool {
+// isHostSpecific reports whether a directive affects only files or processes on the original
+// server, so that its unresolved variables do not matter.
+func isHostSpecific(d *source.Directive, kind Kind) bool {
 	if d.Section {
 		return slices.Contains([]string{"directory", "directorymatch", "files", "filesmatch"}, strings.ToLower(d.Name))
 	}
 	return kind == Needless || slices.Contains([]string{"errorlog", "customlog", "transferlog"}, strings.ToLower(d.Name))
 }
 
-// Secret writes a value to a file of its own, and the name of that file to the document.
+// Secret stores value as the secret file name, and sets path in the document to the location of
+// that file.
 func (b *Builder) Secret(d *source.Directive, path, name, value string) {
 	file := name
-	if b.folder != "" {
-		file = strings.TrimSuffix(b.folder, "/") + "/" + name
+	if b.secretsDir != "" {
+		file = strings.TrimSuffix(b.secretsDir, "/") + "/" + name
 	}
 	if value == "" || strings.Contains(value, "${") {
 		b.Note(d, Manual, path, "the value is not available in these files: write it to "+file)
@@ -86,16 +90,16 @@ func (b *Builder) Secret(d *source.Directive, path, name, value string) {
 	b.Hide(value)
 	b.Note(d, Converted, path, "written to a separate file")
 	b.Set(d, path, file)
-	for i := range b.kept {
-		if b.kept[i].Name == name {
-			b.kept[i].Text = []byte(value + "\n")
+	for i := range b.secrets {
+		if b.secrets[i].Name == name {
+			b.secrets[i].Text = []byte(value + "\n")
 			return
 		}
 	}
-	b.kept = append(b.kept, Secret{name, []byte(value + "\n")})
+	b.secrets = append(b.secrets, Secret{name, []byte(value + "\n")})
 }
 
-// Warn adds a warning, once.
+// Warn adds a warning unless it is a duplicate.
 func (b *Builder) Warn(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(b.warnings, text) {
 		b.warnings = append(b.warnings, text)
@@ -106,30 +110,32 @@ func (b *Builder) Warn(format string, args ...any) {
 // warnings.
 func (b *Builder) Hint(text string) { b.hints = append(b.hints, text) }
 
-// Set writes a value unless it is the default. If it is written twice, the later one counts.
+// Set writes a value to the document, replacing any earlier value. It omits a default value, and
+// reports an invalid value as a manual step.
 func (b *Builder) Set(d *source.Directive, path, value string) {
 	if len(d.Unknown) > 0 && strings.Contains(value, "${") {
-		return // Note says so
+		return // Note reports the unresolved variable
 	}
-	if is, known := b.defaults[path]; known && same(is, value) {
+	if is, known := b.defaults[path]; known && equalValues(is, value) {
 		b.Doc.Remove(path)
 		return
 	}
-	if rule := b.Refused(path, value); rule != "" {
+	if rule := b.ValidateValue(path, value); rule != "" {
 		b.Note(d, Manual, path, fmt.Sprintf("%s was omitted: %s", value, rule))
 		return
 	}
 	b.Doc.Set(path, value, d.Where())
 }
 
-// Refused says why quorate would not accept a value, "" if it does. Files need not exist yet. Thousands of
-// hosts often have the same value.
-func (b *Builder) Refused(path, value string) string {
+// ValidateValue returns the reason why quorate would reject value at path, or "" if it is valid.
+// File settings are not checked, because the files need not exist yet. Results are cached, because
+// thousands of virtual hosts often have the same value.
+func (b *Builder) ValidateValue(path, value string) string {
 	if strings.HasSuffix(path, "_file") {
 		return ""
 	}
 	set := path + "=" + value
-	rule, known := b.refusals[set]
+	rule, known := b.validationCache[set]
 	if known {
 		return rule
 	}
@@ -139,19 +145,20 @@ func (b *Builder) Refused(path, value string) string {
 			rule = all.List[i].Rule
 		}
 	}
-	b.refusals[set] = rule
+	b.validationCache[set] = rule
 	return rule
 }
 
-// Result returns what was collected, without secrets. Items that widen access come first.
+// Result returns the finished conversion, with secrets redacted from the report. Items that widen
+// access come first.
 func (b *Builder) Result() (*Result, error) {
-	b.drop("workers")
-	b.drop("rules")
-	text, err := b.Doc.text()
+	b.dropInvalidItems("workers")
+	b.dropInvalidItems("rules")
+	text, err := b.Doc.marshal()
 	if err != nil {
 		return nil, err
 	}
-	without := b.hider()
+	without := b.newRedactor()
 	for i := range b.Items {
 		b.Items[i].Value, b.Items[i].Note = without(b.Items[i].Value), without(b.Items[i].Note)
 	}
@@ -159,15 +166,15 @@ func (b *Builder) Result() (*Result, error) {
 		b.warnings[i] = without(b.warnings[i])
 	}
 	slices.SortStableFunc(b.Items, func(x, y Item) int {
-		if x.widens() != y.widens() {
-			if x.widens() {
+		if x.widensAccess() != y.widensAccess() {
+			if x.widensAccess() {
 				return -1
 			}
 			return 1
 		}
 		return cmp.Or(cmp.Compare(b.order[x.File], b.order[y.File]), cmp.Compare(x.Line, y.Line))
 	})
-	// Empty lists, not nil: programs read them in JSON.
+	// Use empty slices so that the JSON output has [] instead of null.
 	return &Result{Document: text, Items: append([]Item{}, b.Items...), Warnings: append([]string{}, b.warnings...),
-		Hints: append([]string{}, b.hints...), Secrets: b.kept}, nil
+		Hints: append([]string{}, b.hints...), Secrets: b.secrets}, nil
 }

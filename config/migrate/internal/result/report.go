@@ -9,36 +9,37 @@ import (
 	"unicode/utf8"
 )
 
-// What several packages say.
+// Report texts that several packages use.
 const (
-	NowOpen  = "open now (restriction lost): " // about an area that is less closed than before
-	OwnPages = "httpd's status pages, such as server-status, are no longer available: use quorate status, quorate workers and the metrics instead"
+	RestrictionLost    = "open now (restriction lost): " // prefix of a note about access that is now less restricted
+	StatusPagesRemoved = "httpd's status pages, such as server-status, are no longer available: use quorate status, quorate workers and the metrics instead"
 )
 
 // The layout of the report, in columns.
 const (
-	ReportWidth = 120
-	widest      = 44 // a longer location or directive does not widen its column
+	ReportWidth    = 120
+	maxColumnWidth = 44 // a longer location or directive does not widen its column
 )
 
-// Report returns the report as text. Directives that widen access come first, then the other manual steps, and equal
-// remarks share an entry. With all set there is an entry for each directive, including those of kind Needless, in the
-// order of Items, followed by the hints. An entry that does not fit continues on indented lines.
+// Report returns the report as text. Directives that widen access come first, then the other manual
+// steps, and directives with the same note share an entry. If all is set, there is an entry for
+// each directive, including those of kind Needless, in the order of Items, followed by the hints.
+// An entry that does not fit continues on indented lines.
 func (r *Result) Report(all bool) string {
 	var b strings.Builder
 	if all {
-		writeRows(&b, single(r.Items))
+		writeRows(&b, oneRowPerItem(r.Items))
 		writeRemarks(&b, "warning: ", r.Warnings)
 		writeRemarks(&b, "hint: ", r.Hints)
 	} else {
-		rows := grouped(r.Items)
+		rows := groupedRows(r.Items)
 		left := slices.IndexFunc(rows, func(row row) bool { return row.Kind != Manual })
 		if left < 0 {
 			left = len(rows)
 		}
 		writeRows(&b, rows[:left])
-		others := slices.DeleteFunc(slices.Clone(r.Warnings), open.MatchString)
-		writeRemarks(&b, "warning: ", slices.DeleteFunc(slices.Clone(r.Warnings), func(w string) bool { return !open.MatchString(w) }))
+		others := slices.DeleteFunc(slices.Clone(r.Warnings), accessWarning.MatchString)
+		writeRemarks(&b, "warning: ", slices.DeleteFunc(slices.Clone(r.Warnings), func(w string) bool { return !accessWarning.MatchString(w) }))
 		writeRemarks(&b, "warning: ", others)
 		writeRows(&b, rows[left:])
 		if len(r.Hints) > 0 {
@@ -49,8 +50,8 @@ func (r *Result) Report(all bool) string {
 	return b.String()
 }
 
-// open matches warnings about who may come in.
-var open = regexp.MustCompile(`(?i)any address|not verified|networks`)
+// accessWarning matches warnings about access control, which are printed first.
+var accessWarning = regexp.MustCompile(`(?i)any address|not verified|networks`)
 
 func writeRemarks(b *strings.Builder, label string, all []string) {
 	for _, remark := range all {
@@ -58,15 +59,16 @@ func writeRemarks(b *strings.Builder, label string, all []string) {
 	}
 }
 
-// word matches what a line break must not split: a command in backquotes, or a run without spaces.
-var word = regexp.MustCompile("(?:`[^`]*`|\\S)+")
+// unbreakable matches what a line break must not split: a command in backquotes, or a run without
+// spaces.
+var unbreakable = regexp.MustCompile("(?:`[^`]*`|\\S)+")
 
 // writeWrapped writes text after a label, in lines of at most ReportWidth columns. Only a word that is longer than a
 // whole line is split.
 func writeWrapped(b *strings.Builder, label, text string) {
 	const indent = "       "
 	line, space := label, ""
-	for _, w := range word.FindAllString(text, -1) {
+	for _, w := range unbreakable.FindAllString(text, -1) {
 		if width(line+space+w) > ReportWidth {
 			b.WriteString(strings.TrimRight(line, " ") + "\n")
 			line, space = indent, ""
@@ -83,13 +85,13 @@ func writeWrapped(b *strings.Builder, label, text string) {
 
 func width(s string) int { return utf8.RuneCountInString(s) }
 
-// row is a line of the report.
+// row is an entry of the report.
 type row struct {
 	Item
-	more int // further directives with the same remark
+	more int // number of further directives with the same note
 }
 
-func single(items []Item) []row {
+func oneRowPerItem(items []Item) []row {
 	rows := make([]row, len(items))
 	for i, item := range items {
 		rows[i].Item = item
@@ -97,8 +99,10 @@ func single(items []Item) []row {
 	return rows
 }
 
-// grouped joins equal remarks, and puts first what matters. Each place about access that is left to do has a line of its own.
-func grouped(items []Item) []row {
+// groupedRows merges items that have the same note and sorts the rows by importance. Manual steps
+// about access control are merged only if their values are equal, and lost restrictions are never
+// merged.
+func groupedRows(items []Item) []row {
 	type remark struct {
 		directive, path, note, value string
 		kind                         Kind
@@ -110,31 +114,31 @@ func grouped(items []Item) []row {
 			continue
 		}
 		is := remark{directive: strings.ToLower(i.Directive), path: i.Path, note: i.Note, kind: i.Kind}
-		if i.Kind == Manual && access.MatchString(i.Directive+" "+i.Path) {
+		if i.Kind == Manual && accessDirective.MatchString(i.Directive+" "+i.Path) {
 			is.value = i.Value
 		}
-		if n, again := at[is]; again && !i.widens() {
+		if n, again := at[is]; again && !i.widensAccess() {
 			rows[n].more++
 			continue
 		}
 		at[is] = len(rows)
 		rows = append(rows, row{Item: i})
 	}
-	slices.SortStableFunc(rows, func(a, b row) int { return cmp.Compare(a.weight(), b.weight()) })
+	slices.SortStableFunc(rows, func(a, b row) int { return cmp.Compare(a.sortRank(), b.sortRank()) })
 	return rows
 }
 
-// access matches what decides who may come in.
-var access = regexp.MustCompile(`(?i)^(require|allow|deny|order|satisfy|auth|limit(except)?\b|location|sslverify|sslca|include|remoteip)|predicate|allow|client_|verify-client|tokens_file`)
+// accessDirective matches the directives and keys that control access.
+var accessDirective = regexp.MustCompile(`(?i)^(require|allow|deny|order|satisfy|auth|limit(except)?\b|location|sslverify|sslca|include|remoteip)|predicate|allow|client_|verify-client|tokens_file`)
 
-// weight is the place of a line in the report: the lowest come first.
-func (r row) weight() int {
+// sortRank returns the rank of a row in the report. Lower ranks come first.
+func (r row) sortRank() int {
 	switch {
-	case r.widens():
+	case r.widensAccess():
 		return -1
-	case r.Kind == Manual && access.MatchString(r.Directive+" "+r.Path):
+	case r.Kind == Manual && accessDirective.MatchString(r.Directive+" "+r.Path):
 		return 0
-	case r.Kind == Manual && r.Path != "": // users or workers notice it
+	case r.Kind == Manual && r.Path != "": // it affects clients or workers
 		return 1
 	case r.Kind == Manual:
 		return 2
@@ -145,29 +149,30 @@ func (r row) weight() int {
 func writeRows(b *strings.Builder, rows []row) {
 	where, what := 0, 0
 	for _, r := range rows {
-		if n := width(Place(r.Item)); n <= widest {
+		if n := width(Location(r.Item)); n <= maxColumnWidth {
 			where = max(where, n)
 		}
-		if n := width(r.said()); n <= widest {
+		if n := width(r.directiveText()); n <= maxColumnWidth {
 			what = max(what, n)
 		}
 	}
 	for _, r := range rows {
-		label := fmt.Sprintf("%-*s  %c  ", where, Place(r.Item), r.Kind)
-		if line := fmt.Sprintf("%s%-*s -> %s", label, what, r.said(), became(r.Item)); width(line) <= ReportWidth {
+		label := fmt.Sprintf("%-*s  %c  ", where, Location(r.Item), r.Kind)
+		if line := fmt.Sprintf("%s%-*s -> %s", label, what, r.directiveText(), outcomeText(r.Item)); width(line) <= ReportWidth {
 			b.WriteString(line + "\n")
 			continue
 		}
-		writeWrapped(b, label, r.said())
-		writeWrapped(b, "    -> ", became(r.Item))
+		writeWrapped(b, label, r.directiveText())
+		writeWrapped(b, "    -> ", outcomeText(r.Item))
 	}
 }
 
-// Place is where an item was written: FILE:LINE.
-func Place(i Item) string { return fmt.Sprintf("%s:%d", i.File, i.Line) }
+// Location returns the FILE:LINE of an item.
+func Location(i Item) string { return fmt.Sprintf("%s:%d", i.File, i.Line) }
 
-// said is the directive as it was written. Bytes that would break the line become question marks.
-func (r row) said() string {
+// directiveText returns the directive as it was written, with control characters replaced by
+// question marks.
+func (r row) directiveText() string {
 	s := strings.TrimSpace(r.Directive + " " + r.Value)
 	if r.more > 0 {
 		s += fmt.Sprintf(" (and %d more)", r.more)
@@ -180,7 +185,7 @@ func (r row) said() string {
 	}, s)
 }
 
-func became(i Item) string {
+func outcomeText(i Item) string {
 	is := i.Path
 	switch {
 	case is != "":

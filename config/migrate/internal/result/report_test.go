@@ -2,8 +2,9 @@ package result
 
 import "testing"
 
-// The report begins with what is left to do, and equal remarks are one line, but for areas that are open now.
-func TestShortReport(t *testing.T) {
+// The report starts with the manual steps. Items with the same note share an entry, except for lost
+// restrictions.
+func TestShortReportGroupsAndSortsEntries(t *testing.T) {
 	r := &Result{Warnings: []string{"look", "open to any address"}, Items: []Item{
 		{"a", 1, "Listen", "80", Converted, "traffic.listeners", ""},
 		{"a", 2, "User", "x", Needless, "", ""},
@@ -15,8 +16,8 @@ func TestShortReport(t *testing.T) {
 		{"a", 6, "rewriterule", "^/c /d", Manual, "", "rewriting"},
 		{"b", 1, "RewriteRule", "^/e /f", Manual, "", "rewriting"},
 		{"b", 2, "Listen", "81", Converted, "traffic.listeners", ""},
-		{"b", 3, "If", "x", Manual, "shared.rules", NowOpen + "why"},
-		{"b", 4, "If", "x", Manual, "shared.rules", NowOpen + "why"},
+		{"b", 3, "If", "x", Manual, "shared.rules", RestrictionLost + "why"},
+		{"b", 4, "If", "x", Manual, "shared.rules", RestrictionLost + "why"},
 	}}
 	const want = `b:3  !  If x                            -> shared.rules: open now (restriction lost): why
 b:4  !  If x                            -> shared.rules: open now (restriction lost): why

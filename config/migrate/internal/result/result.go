@@ -1,5 +1,5 @@
-// Package result makes what a conversion gives: the new configuration, a report that has a line for each
-// directive, and files for secrets.
+// Package result builds the output of a conversion: the new configuration, a report with an entry
+// for each directive, and the secret files.
 package result
 
 import (
@@ -7,40 +7,40 @@ import (
 	"strings"
 )
 
-// Kind says what became of a directive.
+// Kind classifies the outcome of converting a directive.
 type Kind byte
 
 const (
 	Copied    Kind = '=' // the same value under another name
-	Converted Kind = '~' // something that does the same, or nearly
-	Manual    Kind = '!' // there is no equal: do it by hand, or do without it
-	Needless  Kind = '-' // quorate needs no such thing
+	Converted Kind = '~' // replaced by an equivalent or nearly equivalent setting
+	Manual    Kind = '!' // no equivalent; it needs manual review
+	Needless  Kind = '-' // not needed in quorate
 )
 
-// MarshalText writes the kind as the report does.
+// MarshalText returns the symbol that represents the kind in the report.
 func (k Kind) MarshalText() ([]byte, error) { return []byte{byte(k)}, nil }
 
-// Item is one line of the report.
+// Item is one entry of the report.
 type Item struct {
 	File      string `json:"file"`
 	Line      int    `json:"line"`
 	Directive string `json:"directive"`
-	Value     string `json:"value"` // as it was written, without secrets
+	Value     string `json:"value"` // the arguments as written, with secrets redacted
 	Kind      Kind   `json:"kind"`
-	Path      string `json:"path"` // in the document; "" for none
+	Path      string `json:"path"` // the key in the new configuration, or ""
 	Note      string `json:"note"`
 }
 
-// widens reports whether quorate admits clients or workers that the old server refused.
-func (i Item) widens() bool { return strings.Contains(i.Note, NowOpen) }
+// widensAccess reports whether quorate allows clients or workers that the old server denied.
+func (i Item) widensAccess() bool { return strings.Contains(i.Note, RestrictionLost) }
 
-// Secret is a file for a secret. The document has its name.
+// Secret is a secret file that the new configuration refers to by name.
 type Secret struct {
 	Name string
 	Text []byte
 }
 
-// Result is the result of a conversion. Everybody should read the Warnings.
+// Result is the result of a conversion. Callers should always show the Warnings to the user.
 type Result struct {
 	Document []byte
 	Items    []Item
@@ -49,7 +49,7 @@ type Result struct {
 	Secrets  []Secret
 }
 
-// Count returns how many directives are of these kinds.
+// Count returns the number of items that have one of the given kinds.
 func (r *Result) Count(kinds ...Kind) int {
 	n := 0
 	for _, i := range r.Items {

@@ -12,17 +12,18 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// A new file with one wrong value would not start. So what `config check` would refuse is left out, and the report
-// says so. For single values set sees to it, and here it is done for rules and workers.
+// A single invalid value would keep quorate from starting, so anything that `config check` would
+// reject is omitted and reported. Builder.Set does this for scalar values, and this file does it
+// for rules and workers.
 
-// drop takes the items out of a list of the document that quorate would refuse.
-func (b *Builder) drop(list string) {
+// dropInvalidItems removes the items that quorate would reject from shared.rules or shared.workers.
+func (b *Builder) dropInvalidItems(list string) {
 	at := b.Doc.Get("shared." + list)
 	if at == nil {
 		return
 	}
 	var kept []*yaml.Node
-	wrong := b.RefusedItems(list, at.Content)
+	wrong := b.InvalidItems(list, at.Content)
 	for i, item := range at.Content {
 		if !wrong[i] {
 			kept = append(kept, item)
@@ -33,11 +34,11 @@ func (b *Builder) drop(list string) {
 	}
 }
 
-// RefusedItems finds the items of shared.rules or shared.workers that `config check` would refuse. The lines of the
-// report that they come from say why.
-func (b *Builder) RefusedItems(list string, items []*yaml.Node) map[int]bool {
+// InvalidItems returns the indexes of the items of shared.rules or shared.workers that `config
+// check` would reject. It adds the reason to the report entry of each item's source directive.
+func (b *Builder) InvalidItems(list string, items []*yaml.Node) map[int]bool {
 	for _, item := range items {
-		name(item)
+		stripVariableSyntax(item)
 	}
 	text, err := yaml.Marshal(Object("shared", Object(list, &yaml.Node{Kind: yaml.SequenceNode, Content: items})))
 	if err == nil {
@@ -49,32 +50,33 @@ func (b *Builder) RefusedItems(list string, items []*yaml.Node) map[int]bool {
 		var i int
 		var key string
 		n, _ := fmt.Sscanf(e.Key, "shared."+list+"[%d].%s", &i, &key)
-		if n == 0 || wrong[i] || strings.HasPrefix(key, "error_page_files") { // files need not be here
+		if n == 0 || wrong[i] || strings.HasPrefix(key, "error_page_files") { // the files need not exist on this host
 			continue
 		}
 		wrong[i] = true
 		why := "omitted: " + strings.TrimSpace(key+" "+e.Rule)
-		if closes(items[i]) {
-			why = NowOpen + why
+		if restrictsAccess(items[i]) {
+			why = RestrictionLost + why
 		}
-		b.Doubt(items[i].HeadComment, why)
+		b.MarkManual(items[i].HeadComment, why)
 	}
 	return wrong
 }
 
-// closes says whether a rule keeps somebody out.
-func closes(item *yaml.Node) bool {
+// restrictsAccess reports whether a rule denies any request.
+func restrictsAccess(item *yaml.Node) bool {
 	says := func(key, value string) bool { n := Child(item, key); return n != nil && n.Value == value }
 	allow := Child(item, "allow_clients")
 	return says("action", "reject") || says("client_certificate", "required") || allow != nil && allow.Content[0].Value != "all"
 }
 
-// Doubt turns the report line at from (FILE:LINE) into a manual step, because quorate cannot do all that it asks for.
-func (b *Builder) Doubt(from, why string) {
+// MarkManual turns the report entries at from (FILE:LINE) into manual steps with the reason why. If
+// there is no such entry, it adds one.
+func (b *Builder) MarkManual(from, why string) {
 	known := false
 	for i := range b.Items {
 		item := &b.Items[i]
-		if Place(*item) != from || item.Path != "" && !strings.HasPrefix(item.Path, "shared.") {
+		if Location(*item) != from || item.Path != "" && !strings.HasPrefix(item.Path, "shared.") {
 			continue
 		}
 		if known = true; !strings.Contains(item.Note, why) {
@@ -85,7 +87,7 @@ func (b *Builder) Doubt(from, why string) {
 		item := Item{File: cmp.Or(from, "(generated)"), Line: 1, Directive: "(rule)", Kind: Manual, Path: "shared.rules", Note: why}
 		if m := fileAndLine.FindStringSubmatch(from); m != nil {
 			item.File = m[1]
-			item.Line, _ = strconv.Atoi(m[2]) // digits only
+			item.Line, _ = strconv.Atoi(m[2]) // the pattern matches only digits
 		}
 		b.Items = append(b.Items, item)
 	}

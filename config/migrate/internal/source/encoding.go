@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/internal/base/textfile"
 )
 
-// Clean returns a text in UTF-8 whose lines end in \n, whatever system or editor saved it. XML says
-// itself in which encoding it is.
+// Clean converts text to UTF-8 with \n line endings. XML in an 8-bit encoding is not transcoded,
+// because it declares its own encoding.
 func Clean(text []byte) ([]byte, error) {
 	plain, err := textfile.Clean(text)
 	if errors.Is(err, textfile.ErrUTF16) {
@@ -31,8 +31,8 @@ func Clean(text []byte) ([]byte, error) {
 	return plain, nil
 }
 
-// fromUTF16 decodes what Windows calls Unicode. Without a byte order mark the zero byte of the first
-// character tells the order.
+// fromUTF16 decodes UTF-16. Without a byte order mark, the position of the zero byte in the first
+// character determines the byte order.
 func fromUTF16(text []byte) []byte {
 	high := 1
 	if text[0] == 0xfe || text[0] == 0 {
@@ -53,7 +53,8 @@ func fromLatin1(text []byte) []byte {
 	return []byte(string(runes))
 }
 
-// IsXML says whether a file is one of WildFly. A file of httpd may begin with "<", too.
+// IsXML reports whether text starts like a WildFly or Tomcat XML file. A leading "<" is not enough,
+// because an httpd file can start with a section.
 func IsXML(text []byte) bool {
 	text = bytes.TrimSpace(text)
 	for _, first := range []string{"<?xml", "<server", "<Server", "<domain", "<host", "<!--", "<subsystem"} {

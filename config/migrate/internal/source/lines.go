@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Directive is a line of httpd's configuration, or a section with its contents. Attributes of
-// WildFly's elements are turned into directives, too.
+// Directive is an httpd directive, or a section with its contents. WildFly elements and attributes
+// are also represented as directives in the report.
 type Directive struct {
 	File    string
 	Line    int
@@ -14,23 +14,23 @@ type Directive struct {
 	Args    []string
 	Section bool
 	Body    []*Directive
-	Unknown []string   // variables in it that have no value
-	From    *Directive // what the report names instead: this one was made of it
+	Unknown []string   // variables in the line that have no value
+	From    *Directive // the directive from which this one was generated, which the report shows instead
 	Mount   bool       // a ProxyPass that stands for a JkMount: it is not inherited, and a Redirect takes precedence
 }
 
-// Where is the place of d: FILE:LINE.
+// Where returns the FILE:LINE of d.
 func (d *Directive) Where() string { return fmt.Sprintf("%s:%d", d.File, d.Line) }
 
-// Errorf says why nothing can be converted because of d.
+// Errorf returns an *Error at the location of d.
 func (d *Directive) Errorf(format string, args ...any) error {
 	return &Error{d.File, d.Line, fmt.Errorf(format, args...)}
 }
 
-// Is compares the name without regard to case, as httpd does.
+// Is reports whether d has the given name, ignoring case as httpd does.
 func (d *Directive) Is(name string) bool { return strings.EqualFold(d.Name, name) }
 
-// Arg is an argument by number, "" if there is none.
+// Arg returns argument n, counted from 0, or "" if there is none.
 func (d *Directive) Arg(n int) string {
 	if n < len(d.Args) {
 		return d.Args[n]
@@ -40,13 +40,13 @@ func (d *Directive) Arg(n int) string {
 
 // Limits of a configuration.
 const (
-	MaxDepth = 32 // sections in sections, and files that include files
+	MaxDepth = 32 // nesting of sections and of includes
 	MaxLines = 100_000
-	MaxLine  = 64 << 10 // bytes, with the values of variables
-	MaxText  = 64 << 20 // all lines together
+	MaxLine  = 64 << 10 // bytes in a line after variable substitution
+	MaxText  = 64 << 20 // bytes in all lines
 )
 
-// Line is one line, with those that continue it.
+// Line is a logical line, including its continuation lines.
 type Line struct {
 	Number int
 	Text   string
@@ -81,7 +81,8 @@ func Lines(text []byte) []Line {
 	return all
 }
 
-// FirstWord is the first word of a line. The others may be secret.
+// FirstWord returns the first word of a line. Error messages use it because the other words can be
+// secret.
 func FirstWord(text string) string {
 	if i := strings.IndexAny(text, " \t"); i >= 0 {
 		return text[:i]
@@ -89,9 +90,9 @@ func FirstWord(text string) string {
 	return text
 }
 
-// Words splits a line as httpd does. Blanks separate words, quotes of both kinds keep them
-// together, and within quotes a backslash before a quote or a backslash is dropped. An unclosed quote,
-// such as that of "D:\apps\", extends to the end of the line, and closed is false.
+// Words splits a line as httpd does. Whitespace separates words, single or double quotes group
+// them, and within quotes a backslash escapes the quote or another backslash. An unclosed quote,
+// such as that in "D:\apps\", extends to the end of the line, and closed is false.
 func Words(s string) (all []string, closed bool) {
 	for s = strings.TrimLeft(s, " \t"); s != ""; s = strings.TrimLeft(s, " \t") {
 		if quote := s[0]; quote == '"' || quote == '\'' {

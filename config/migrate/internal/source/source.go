@@ -1,5 +1,5 @@
-// Package source reads the files of another balancer: it finds them, also in a copied folder, and gives their text,
-// their lines and the values of their variables.
+// Package source locates and reads the configuration files of another load balancer, including
+// those in a directory copied from another host. It also splits lines and substitutes variables.
 package source
 
 import (
@@ -8,26 +8,26 @@ import (
 	"io/fs"
 )
 
-// Readable is what migrate reads, for those who gave it something else.
-const Readable = "migrate reads httpd configurations (httpd.conf, apache2.conf or their directory), mod_jk configurations (workers.properties) and WildFly configurations (XML or a jboss-cli script)"
+// SupportedInputs is appended to errors about unsupported input files.
+const SupportedInputs = "migrate reads httpd configurations (httpd.conf, apache2.conf or their directory), mod_jk configurations (workers.properties) and WildFly configurations (XML or a jboss-cli script)"
 
-// Files opens and lists the files that a configuration includes, by their names in the file
-// system. If it has the method Readlink, links lead into a copied folder, too.
+// Files reads and lists configuration files by their file system paths. If it also has a Readlink
+// method, broken symbolic links are resolved within a copied directory.
 type Files interface {
 	ReadFile(name string) ([]byte, error)
 	Glob(pattern string) ([]string, error)
 }
 
-// File is a file that was read.
+// File is the name and content of an input file.
 type File struct {
 	Name string
 	Text []byte
 }
 
-// Error says why a configuration cannot be converted at all.
+// Error describes a problem that prevents the whole conversion.
 type Error struct {
 	File string
-	Line int // 0: the whole file
+	Line int // 0 if the error applies to the whole file
 	Err  error
 }
 
@@ -40,7 +40,7 @@ func (e *Error) Error() string {
 
 func (e *Error) Unwrap() error { return e.Err }
 
-// Cause removes the operation and the name from an error of package os.
+// Cause returns the underlying error of an *fs.PathError, or err itself.
 func Cause(err error) error {
 	if p, ok := errors.AsType[*fs.PathError](err); ok {
 		return p.Err

@@ -11,34 +11,36 @@ import (
 	"strings"
 )
 
-// Tree finds the files that a configuration names, also if its folder was copied from another machine:
-// absolute names and links lead into the copy then. It implements Files.
+// Tree locates the files that a configuration refers to. If the configuration was copied from
+// another host, Tree resolves absolute paths and symbolic links within the copy. It implements
+// Files.
 type Tree struct {
-	files Files
-	copy  string // folder that --root names, or that the user gave
-	near  string // folder of the whole configuration, as far as the first file tells
-	root  string // ServerRoot, as the configuration names it
-	here  string // where the files of root are; "": there
-	texts map[string][]byte
+	files      Files
+	copyDir    string // the directory from --root, or the directory that was passed as input
+	configDir  string // top directory of the configuration, inferred from the main file
+	serverRoot string // ServerRoot as the configuration specifies it
+	localRoot  string // the directory that is read instead of serverRoot, or ""
+	texts      map[string][]byte
 }
 
-// mains are the files that httpd begins with, in a folder of httpd or of a whole machine.
-var mains = []string{"apache2.conf", "conf/httpd.conf", "httpd.conf", "etc/apache2/apache2.conf", "etc/httpd/conf/httpd.conf", "etc/apache2/httpd.conf"}
+// mainFiles are the usual paths of httpd's main file, relative to its configuration directory or to
+// the root of a copied file system.
+var mainFiles = []string{"apache2.conf", "conf/httpd.conf", "httpd.conf", "etc/apache2/apache2.conf", "etc/httpd/conf/httpd.conf", "etc/apache2/httpd.conf"}
 
-// parts are folders that a whole configuration of httpd has.
-var parts = []string{"conf.d", "conf.modules.d", "mods-enabled", "sites-enabled", "conf-enabled", "vhosts.d"}
+// configSubdirs are subdirectories that identify the top directory of an httpd configuration.
+var configSubdirs = []string{"conf.d", "conf.modules.d", "mods-enabled", "sites-enabled", "conf-enabled", "vhosts.d"}
 
-// NewTree returns the tree of some files. copied is the folder that --root names, "" for none.
+// NewTree returns a Tree that reads from files. copied is the directory from --root, or "".
 func NewTree(files Files, copied string) *Tree {
-	return &Tree{files: files, copy: copied, texts: map[string][]byte{}}
+	return &Tree{files: files, copyDir: copied, texts: map[string][]byte{}}
 }
 
-// Main returns the file that httpd begins with in a folder.
-func (t *Tree) Main(name string) (string, error) {
-	for _, m := range mains {
-		if file := path.Join(name, m); t.has(file) {
-			if t.copy == "" {
-				t.copy = name
+// FindMainFile returns the path of httpd's main configuration file in the directory name.
+func (t *Tree) FindMainFile(name string) (string, error) {
+	for _, m := range mainFiles {
+		if file := path.Join(name, m); t.exists(file) {
+			if t.copyDir == "" {
+				t.copyDir = name
 			}
 			return file, nil
 		}
@@ -60,71 +62,73 @@ func (t *Tree) Main(name string) (string, error) {
 	case len(found) > 0:
 		return "", &Error{File: name, Err: errors.New("is a WildFly directory, but none of its files has a mod-cluster filter, so it does not configure a load balancer")}
 	}
-	return "", &Error{File: name, Err: errors.New("is a directory that contains neither httpd.conf nor apache2.conf. " + Readable)}
+	return "", &Error{File: name, Err: errors.New("is a directory that contains neither httpd.conf nor apache2.conf. " + SupportedInputs)}
 }
 
-// Begin finds the folder of the whole configuration that a file belongs to.
-func (t *Tree) Begin(file string) {
-	t.near = path.Dir(file)
-	if above := path.Join(t.near, ".."); !t.whole(t.near) && (path.Base(t.near) == "conf" || t.whole(above)) {
-		t.near = above
+// SetMainFile infers the top directory of the configuration and the default ServerRoot from the
+// path of the main file.
+func (t *Tree) SetMainFile(file string) {
+	t.configDir = path.Dir(file)
+	if above := path.Join(t.configDir, ".."); !t.isConfigDir(t.configDir) && (path.Base(t.configDir) == "conf" || t.isConfigDir(above)) {
+		t.configDir = above
 	}
-	if t.copy != "" && t.whole(t.copy) {
-		t.near = t.copy
+	if t.copyDir != "" && t.isConfigDir(t.copyDir) {
+		t.configDir = t.copyDir
 	}
-	t.root, t.here = t.near, ""
-	if t.near != debian && (path.Base(file) == "apache2.conf" || t.whole(t.near)) { // no ServerRoot is in those of Debian and SUSE
-		t.root, t.here = debian, t.near
+	t.serverRoot, t.localRoot = t.configDir, ""
+	if t.configDir != debianRoot && (path.Base(file) == "apache2.conf" || t.isConfigDir(t.configDir)) { // Debian and SUSE do not set ServerRoot
+		t.serverRoot, t.localRoot = debianRoot, t.configDir
 	}
 }
 
-const debian = "/etc/apache2"
+const debianRoot = "/etc/apache2"
 
-// ServerRoot sets where relative names begin. It returns the folder that is read in its place, "" for
-// none: if the files are not there, or if they were given with the configuration.
-func (t *Tree) ServerRoot(name string) string {
-	if !absolute(name) {
-		name = path.Join(t.near, name)
+// SetServerRoot sets the base directory for relative paths. It returns the directory that is read
+// instead if name does not exist or the configuration is a copy, and "" otherwise.
+func (t *Tree) SetServerRoot(name string) string {
+	if !isAbsolute(name) {
+		name = path.Join(t.configDir, name)
 	}
-	t.root, t.here = path.Clean(name), ""
-	switch _, inside := below(t.root, t.near); {
+	t.serverRoot, t.localRoot = path.Clean(name), ""
+	switch _, inside := relativeTo(t.serverRoot, t.configDir); {
 	case inside:
-	case t.copy != "":
-		t.here = t.copy
-		if t.whole(t.near) {
-			t.here = t.near
+	case t.copyDir != "":
+		t.localRoot = t.copyDir
+		if t.isConfigDir(t.configDir) {
+			t.localRoot = t.configDir
 		}
-	case !t.has(t.root) || t.whole(t.near):
-		t.here = t.near
+	case !t.exists(t.serverRoot) || t.isConfigDir(t.configDir):
+		t.localRoot = t.configDir
 	}
-	return t.here
+	return t.localRoot
 }
 
-// whole says whether a folder has the parts of a whole configuration.
-func (t *Tree) whole(folder string) bool {
-	return slices.ContainsFunc(parts, func(p string) bool { return t.has(path.Join(folder, p)) })
+// isConfigDir reports whether folder contains one of configSubdirs.
+func (t *Tree) isConfigDir(folder string) bool {
+	return slices.ContainsFunc(configSubdirs, func(p string) bool { return t.exists(path.Join(folder, p)) })
 }
 
-func (t *Tree) has(name string) bool {
+func (t *Tree) exists(name string) bool {
 	found, err := t.files.Glob(name)
 	return err == nil && len(found) > 0
 }
 
-// FullName returns the whole name of a file. httpd's relative names begin at ServerRoot.
+// FullName resolves a relative file name against ServerRoot, as httpd does.
 func (t *Tree) FullName(name string) string {
-	if name == "" || path.IsAbs(name) || !path.IsAbs(t.root) {
+	if name == "" || path.IsAbs(name) || !path.IsAbs(t.serverRoot) {
 		return name
 	}
-	return path.Join(t.root, name)
+	return path.Join(t.serverRoot, name)
 }
 
-// absolute says whether a name begins at the root, or at a drive of Windows.
-func absolute(name string) bool { return path.IsAbs(name) || drive.MatchString(name) }
+// isAbsolute reports whether name is an absolute Unix or Windows path.
+func isAbsolute(name string) bool { return path.IsAbs(name) || drive.MatchString(name) }
 
 var drive = regexp.MustCompile(`^[A-Za-z]:[/\\]`)
 
-// below returns the rest of name if it is folder, or in it. Windows does not tell C: from c:.
-func below(folder, name string) (string, bool) {
+// relativeTo returns name relative to folder, and reports whether name is folder or is inside it.
+// Windows paths are compared without regard to case.
+func relativeTo(folder, name string) (string, bool) {
 	if n := len(folder); drive.MatchString(folder) && len(name) >= n && strings.EqualFold(name[:n], folder) {
 		name = folder + name[n:]
 	}
@@ -134,30 +138,31 @@ func below(folder, name string) (string, bool) {
 	return strings.CutPrefix(name, strings.TrimSuffix(folder, "/")+"/")
 }
 
-// places are where a file can be that the configuration names, the best one first.
-func (t *Tree) places(name string) []string {
+// candidatePaths returns the local paths at which a file that the configuration refers to might be,
+// most likely first.
+func (t *Tree) candidatePaths(name string) []string {
 	name = strings.ReplaceAll(name, `\`, "/")
-	if !absolute(name) {
-		name = path.Join(t.root, name)
+	if !isAbsolute(name) {
+		name = path.Join(t.serverRoot, name)
 	}
 	var all []string
-	rest, inside := below(t.root, name)
-	_, given := below(t.near, name)
+	rest, inside := relativeTo(t.serverRoot, name)
+	_, given := relativeTo(t.configDir, name)
 	switch {
-	case t.here == "" || given:
+	case t.localRoot == "" || given:
 		all = append(all, name)
 	case inside:
-		all = append(all, path.Join(t.here, rest))
+		all = append(all, path.Join(t.localRoot, rest))
 	}
-	if t.copy != "" {
-		all = append(all, path.Join(t.copy, name)) // a copy of the whole machine
+	if t.copyDir != "" {
+		all = append(all, path.Join(t.copyDir, name)) // in a copy of the whole file system
 	}
 	return all
 }
 
-// Glob lists the files that match a pattern of the configuration.
+// Glob returns the sorted files that match a pattern from the configuration.
 func (t *Tree) Glob(pattern string) ([]string, error) {
-	for _, p := range t.places(pattern) {
+	for _, p := range t.candidatePaths(pattern) {
 		if names, err := t.files.Glob(p); err != nil || len(names) > 0 {
 			slices.Sort(names)
 			return names, err
@@ -166,29 +171,29 @@ func (t *Tree) Glob(pattern string) ([]string, error) {
 	return nil, nil
 }
 
-// ReadFile returns the text of a file that the configuration names.
+// ReadFile returns the content of a file that the configuration refers to.
 func (t *Tree) ReadFile(name string) ([]byte, error) {
-	places := t.places(name)
+	places := t.candidatePaths(name)
 	for _, p := range places {
 		if text, err := t.Open(p); !errors.Is(err, fs.ErrNotExist) {
 			return text, err
 		}
 	}
-	return nil, &fs.PathError{Op: "open", Path: name, Err: missing(places)}
+	return nil, &fs.PathError{Op: "open", Path: name, Err: notFoundError(places)}
 }
 
-// Missing says where a file was looked for that the configuration names.
-func (t *Tree) Missing(name string) error { return missing(t.places(name)) }
+// NotFoundError returns an error that lists the paths at which name was searched for.
+func (t *Tree) NotFoundError(name string) error { return notFoundError(t.candidatePaths(name)) }
 
-// missing says where a file was looked for.
-func missing(places []string) error {
+func notFoundError(places []string) error {
 	if len(places) == 0 {
 		return fmt.Errorf("%w: it is outside the copied directory. Use --root to specify a copy that contains it", fs.ErrNotExist)
 	}
 	return fmt.Errorf("%w: searched for %s. Use --root to specify the directory of a copied configuration", fs.ErrNotExist, strings.Join(places, " and "))
 }
 
-// Open reads a file by its name in the file system, and follows links that lead out of a copy.
+// Open reads a file by its local path and normalizes it with Clean. A broken symbolic link is
+// resolved within the copied directory. Results are cached.
 func (t *Tree) Open(name string) ([]byte, error) {
 	if text, known := t.texts[name]; known {
 		return text, nil
@@ -199,7 +204,7 @@ func (t *Tree) Open(name string) ([]byte, error) {
 		if !errors.Is(err, fs.ErrNotExist) {
 			break
 		}
-		if at = t.leads(at); at == "" {
+		if at = t.resolveLink(at); at == "" {
 			break
 		}
 		text, err = t.files.ReadFile(at)
@@ -215,8 +220,9 @@ func (t *Tree) Open(name string) ([]byte, error) {
 
 const maxLinks = 8
 
-// leads returns where a broken link leads in the copy, "" if name is none.
-func (t *Tree) leads(name string) string {
+// resolveLink returns the target of a symbolic link within the copied directory. It returns "" if
+// name is not a link or its absolute target is not found.
+func (t *Tree) resolveLink(name string) string {
 	links, ok := t.files.(interface{ Readlink(string) (string, error) })
 	if !ok {
 		return ""
@@ -225,20 +231,20 @@ func (t *Tree) leads(name string) string {
 	if err != nil {
 		return ""
 	}
-	if !absolute(to) {
+	if !isAbsolute(to) {
 		return path.Join(path.Dir(name), to)
 	}
-	for _, p := range t.places(to) {
-		if p != name && t.has(p) {
+	for _, p := range t.candidatePaths(to) {
+		if p != name && t.exists(p) {
 			return p
 		}
 	}
 	return ""
 }
 
-// Inside lists the files of a folder that httpd includes as a whole. Debian's passes over those that
-// editors and packages leave behind.
-func (t *Tree) Inside(folder string) []string {
+// ListDir returns the sorted entries of a directory that httpd includes. Like Debian's httpd, it
+// skips hidden files and the backups that editors and dpkg leave behind.
+func (t *Tree) ListDir(folder string) []string {
 	all, err := t.files.Glob(path.Join(folder, "*"))
 	if err != nil {
 		return nil
@@ -250,19 +256,20 @@ func (t *Tree) Inside(folder string) []string {
 	})
 }
 
-// Complete says whether files that match a pattern would be here if there were any.
-func (t *Tree) Complete(pattern string) bool {
+// CanSearch reports whether the directory of a pattern is available, so that finding no match means
+// that the original server had no such file either.
+func (t *Tree) CanSearch(pattern string) bool {
 	fixed, _, _ := strings.Cut(pattern, "*")
-	for _, p := range t.places(path.Dir(fixed + "x")) {
-		if t.has(p) {
+	for _, p := range t.candidatePaths(path.Dir(fixed + "x")) {
+		if t.exists(p) {
 			return true
 		}
 	}
-	return !absolute(pattern) && (t.here == "" && t.whole(t.root) || t.here != "" && t.whole(t.here))
+	return !isAbsolute(pattern) && (t.localRoot == "" && t.isConfigDir(t.serverRoot) || t.localRoot != "" && t.isConfigDir(t.localRoot))
 }
 
-// Found lists the files of a pattern, "" if there are none or the pattern is wrong.
-func (t *Tree) Found(pattern string) []string {
+// Matches is like Glob, but returns nil if the pattern is invalid.
+func (t *Tree) Matches(pattern string) []string {
 	names, err := t.Glob(pattern)
 	if err != nil {
 		return nil

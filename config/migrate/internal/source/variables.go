@@ -10,52 +10,55 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// Variables are what ${NAME} stands for in httpd's files: values of Define, then of the environment.
+// Variables holds the values for ${NAME} in httpd's files. Define takes precedence over the
+// environment.
 type Variables struct {
-	Values  map[string]string
-	Defines []string // names of -D
-	Told    bool     // it is known with which names httpd is started
+	Values       map[string]string
+	Defines      []string // names passed with -D
+	DefinesKnown bool     // it is known which -D options httpd is started with
 }
 
-// ReadVariables takes over the environment that was given: variables, files that set them, and names of -D.
+// ReadVariables combines environment variables, environment files and -D names. Values in env take
+// precedence over those in envFiles.
 func ReadVariables(files *Tree, env map[string]string, envFiles, defines []string) (*Variables, error) {
-	v := &Variables{Values: map[string]string{}, Defines: slices.Clone(defines), Told: len(defines) > 0}
+	v := &Variables{Values: map[string]string{}, Defines: slices.Clone(defines), DefinesKnown: len(defines) > 0}
 	for _, name := range envFiles {
 		text, err := files.Open(name)
 		if err != nil {
 			return nil, &Error{File: name, Err: Cause(err)}
 		}
-		v.shell(text)
+		v.readShellScript(text)
 	}
 	maps.Copy(v.Values, env)
 	return v, nil
 }
 
-// Debian reads the environment that Debian's httpd has beside its configuration.
-func (v *Variables) Debian(files *Tree) {
-	text, err := files.Open(path.Join(files.near, "envvars"))
+// ReadDebianEnvvars reads the envvars file in Debian's configuration directory, if there is one.
+// Existing values take precedence.
+func (v *Variables) ReadDebianEnvvars(files *Tree) {
+	text, err := files.Open(path.Join(files.configDir, "envvars"))
 	if err != nil {
 		return
 	}
 	given := v.Values
 	v.Values = map[string]string{}
-	v.shell(text)
-	v.Told = true
+	v.readShellScript(text)
+	v.DefinesKnown = true
 	maps.Copy(v.Values, given)
 }
 
-// Clone returns variables that can be changed.
+// Clone returns a copy whose Values can be modified independently.
 func (v *Variables) Clone() *Variables {
-	return &Variables{Values: maps.Clone(v.Values), Defines: v.Defines, Told: v.Told}
+	return &Variables{Values: maps.Clone(v.Values), Defines: v.Defines, DefinesKnown: v.DefinesKnown}
 }
 
-// Set and Remove are for Define and UnDefine.
+// Set and Remove implement Define and UnDefine.
 func (v *Variables) Set(name, value string) { v.Values[name] = value }
 func (v *Variables) Remove(name string)     { delete(v.Values, name) }
 
-// Insert replaces ${NAME} by its value. Names without a value stay, and are returned. Those with a colon
-// are httpd's own: maps of mod_rewrite.
-func (v *Variables) Insert(s string) (text string, unknown []string) {
+// Substitute replaces each ${NAME} with its value. Names without a value are left in place and
+// returned in unknown, except for those with a colon, which are RewriteMap lookups.
+func (v *Variables) Substitute(s string) (text string, unknown []string) {
 	var b strings.Builder
 	for {
 		before, rest, ok := strings.Cut(s, "${")
@@ -77,12 +80,12 @@ func (v *Variables) Insert(s string) (text string, unknown []string) {
 	}
 }
 
-// startOptions are the variables in which services have the arguments of httpd.
+// startOptions are the variables in which service scripts store httpd's command-line arguments.
 var startOptions = []string{"OPTIONS", "APACHE2_OPTS", "APACHE_ARGUMENTS", "HTTPD_OPTS"}
 
-// shell reads NAME=VALUE lines of a shell script, such as Debian's envvars and /etc/sysconfig/httpd. Values
-// that only a shell can find out stay unknown. Of several the last one counts.
-func (v *Variables) shell(text []byte) {
+// readShellScript reads the NAME=VALUE lines of a script such as Debian's envvars or
+// /etc/sysconfig/httpd. It skips values that only a shell can compute. The last assignment wins.
+func (v *Variables) readShellScript(text []byte) {
 	for _, l := range Lines(text) {
 		name, value, ok := strings.Cut(strings.TrimPrefix(l.Text, "export "), "=")
 		if name = strings.TrimSpace(name); !ok || strings.ContainsAny(name, " \t$[(") {
@@ -95,19 +98,20 @@ func (v *Variables) shell(text []byte) {
 		}
 		value = strings.Join(all[:min(1, len(all))], "")
 		if !literal {
-			if value, ok = v.expand(value); !ok {
+			if value, ok = v.expandShell(value); !ok {
 				continue
 			}
 		}
 		v.Values[name] = value
 		if slices.Contains(startOptions, name) {
-			v.options(strings.Fields(value))
+			v.readStartOptions(strings.Fields(value))
 		}
 	}
 }
 
-// expand replaces $NAME and ${NAME} as a shell does. It returns false for other forms.
-func (v *Variables) expand(s string) (string, bool) {
+// expandShell substitutes $NAME and ${NAME} as a shell does. It returns false for other forms of
+// expansion.
+func (v *Variables) expandShell(s string) (string, bool) {
 	var b strings.Builder
 	for {
 		before, rest, ok := strings.Cut(s, "$")
@@ -115,10 +119,10 @@ func (v *Variables) expand(s string) (string, bool) {
 		if !ok {
 			return b.String(), b.Len() <= MaxLine
 		}
-		name := rest[:len(rest)-len(strings.TrimLeft(rest, letters))]
+		name := rest[:len(rest)-len(strings.TrimLeft(rest, identifierChars))]
 		s = rest[len(name):]
 		if inner, braced := strings.CutPrefix(rest, "{"); braced {
-			if name, s, ok = strings.Cut(inner, "}"); !ok || strings.Trim(name, letters) != "" {
+			if name, s, ok = strings.Cut(inner, "}"); !ok || strings.Trim(name, identifierChars) != "" {
 				return "", false
 			}
 		}
@@ -126,11 +130,11 @@ func (v *Variables) expand(s string) (string, bool) {
 	}
 }
 
-const letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789"
+const identifierChars = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789"
 
-// options keeps the names of -D.
-func (v *Variables) options(args []string) {
-	v.Told = v.Told || len(args) > 0
+// readStartOptions records the -D names in httpd's command-line arguments.
+func (v *Variables) readStartOptions(args []string) {
+	v.DefinesKnown = v.DefinesKnown || len(args) > 0
 	for i, a := range args {
 		name, ok := strings.CutPrefix(a, "-D")
 		if ok && name == "" && i+1 < len(args) {
@@ -142,7 +146,7 @@ func (v *Variables) options(args []string) {
 	}
 }
 
-// Ask says how to give the values of variables.
-func Ask(unknown []string) string {
+// MissingValueAdvice returns a note that explains how to supply values for the unknown variables.
+func MissingValueAdvice(unknown []string) string {
 	return fmt.Sprintf("no value is known for %s: pass --env %s", strings.Join(unknown, ", "), textfmt.Word(unknown[0]+"=VALUE"))
 }

@@ -10,9 +10,10 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// oneServer returns the tree to convert. Of a domain it makes the one server that is the balancer: a profile
-// with the filter, the socket bindings of its server group, and the interfaces of its host.
-func (w *wild) oneServer(trees []*element) (*element, error) {
+// selectServer returns the server tree to convert. For a managed domain, it assembles the load
+// balancer's server from the profile with the mod-cluster filter, the socket bindings of its server
+// group and the interfaces of its host.
+func (w *converter) selectServer(trees []*element) (*element, error) {
 	var domain, host, alone *element
 	for _, t := range trees {
 		into := &alone
@@ -31,29 +32,29 @@ func (w *wild) oneServer(trees []*element) (*element, error) {
 	case domain != nil && alone != nil:
 		return nil, &source.Error{File: alone.file, Err: errors.New("a standalone server and a domain cannot be converted together: convert them separately")}
 	case domain != nil:
-		return w.ofDomain(domain, host), nil
+		return w.serverFromDomain(domain, host), nil
 	case host != nil:
 		return nil, &source.Error{File: host.file, Err: errors.New("describes one host of a domain: also pass domain.xml")}
-	case alone == nil: // a script has all
+	case alone == nil: // only scripts were passed
 		alone = &element{name: "server", values: w.values}
 	}
 	return alone, nil
 }
 
-func (w *wild) ofDomain(domain, host *element) *element {
+func (w *converter) serverFromDomain(domain, host *element) *element {
 	var profile *element
 	for _, p := range domain.find("profile") {
 		if profile == nil && len(p.find("mod-cluster")) > 0 {
 			profile = p
 			continue
 		}
-		w.b.Note(w.say(p, "name"), result.Needless, "", "not the load balancer's profile")
+		w.b.Note(w.directiveFor(p, "name"), result.Needless, "", "not the load balancer's profile")
 	}
 	if profile == nil {
-		return domain // of workers
+		return domain // the domain contains only workers
 	}
 	server := &element{position: domain.position, name: "server", values: w.values, children: []*element{profile}}
-	group := w.group(domain, profile)
+	group := w.findServerGroup(domain, profile)
 	sockets, offset := "", 0
 	if group != nil {
 		if s := group.child("socket-binding-group"); s != nil {
@@ -62,12 +63,12 @@ func (w *wild) ofDomain(domain, host *element) *element {
 		}
 	}
 	if host != nil {
-		offset += w.onHost(server, host, group)
+		offset += w.applyHostConfig(server, host, group)
 	} else {
 		w.b.Warn("interface addresses and port offsets are defined in host.xml, so also pass that file: quorate migrate domain.xml host.xml")
 	}
 	server.children = append(server.children, domain.find("interfaces")...)
-	if all := w.sockets(domain, profile, sockets); all != nil {
+	if all := w.findSocketBindingGroup(domain, profile, sockets); all != nil {
 		bound := *all
 		bound.attrs = slices.Clone(all.attrs)
 		offset += numberOf(all.get("port-offset"))
@@ -79,32 +80,33 @@ func (w *wild) ofDomain(domain, host *element) *element {
 
 func numberOf(s string) int { n, _ := strconv.Atoi(s); return n }
 
-// group returns the server group that is the balancer.
-func (w *wild) group(domain, profile *element) *element {
+// findServerGroup returns the first server group that uses the load balancer's profile, or nil.
+func (w *converter) findServerGroup(domain, profile *element) *element {
 	var found *element
 	for _, g := range domain.find("server-group") {
 		switch {
 		case g.get("profile") != profile.get("name"):
-			w.b.Note(w.say(g, "name"), result.Needless, "", "not the load balancer's server group")
+			w.b.Note(w.directiveFor(g, "name"), result.Needless, "", "not the load balancer's server group")
 		case found == nil:
 			found = g
-			w.b.Note(w.say(g, "name"), result.Converted, "traffic.listeners, mcmp.listeners", "its socket bindings are used")
+			w.b.Note(w.directiveFor(g, "name"), result.Converted, "traffic.listeners, mcmp.listeners", "its socket bindings are used")
 		default:
-			w.b.Note(w.say(g, "name"), result.Manual, "traffic.listeners", "a second load balancer. To convert it separately, remove the server group "+found.get("name")+" from a copy of the file")
+			w.b.Note(w.directiveFor(g, "name"), result.Manual, "traffic.listeners", "a second load balancer. To convert it separately, remove the server group "+found.get("name")+" from a copy of the file")
 		}
 	}
 	return found
 }
 
-// onHost adds the interfaces of a host, and returns the port offset of the balancer there.
-func (w *wild) onHost(server, host, group *element) (offset int) {
+// applyHostConfig adds the interfaces from host.xml to server, and returns the port offset of the
+// load balancer on that host.
+func (w *converter) applyHostConfig(server, host, group *element) (offset int) {
 	first := true
 	for _, s := range host.find("server") {
 		if group == nil || s.get("group") != group.get("name") {
 			continue
 		}
 		if !first {
-			w.b.Note(w.say(s, "name"), result.Manual, "traffic.listeners", "a second load balancer on this host: create a separate configuration with different ports for it")
+			w.b.Note(w.directiveFor(s, "name"), result.Manual, "traffic.listeners", "a second load balancer on this host: create a separate configuration with different ports for it")
 			continue
 		}
 		first = false
@@ -112,7 +114,7 @@ func (w *wild) onHost(server, host, group *element) (offset int) {
 		for _, name := range []string{"socket-bindings", "socket-binding-group"} {
 			if b := s.child(name); b != nil {
 				offset = numberOf(b.get("port-offset"))
-				w.b.Note(w.say(b, "port-offset"), result.Converted, "traffic.listeners, mcmp.listeners", "")
+				w.b.Note(w.directiveFor(b, "port-offset"), result.Converted, "traffic.listeners, mcmp.listeners", "")
 			}
 		}
 	}
@@ -120,8 +122,9 @@ func (w *wild) onHost(server, host, group *element) (offset int) {
 	return offset
 }
 
-// sockets returns a group of socket bindings by its name, or else the one that the filter needs.
-func (w *wild) sockets(domain, profile *element, name string) *element {
+// findSocketBindingGroup returns the named socket binding group. If name is "", it returns the
+// first group that defines the filter's management socket binding.
+func (w *converter) findSocketBindingGroup(domain, profile *element, name string) *element {
 	var fit []*element
 	for _, g := range domain.find("socket-binding-group") {
 		has := func(s *element) bool {
@@ -135,7 +138,7 @@ func (w *wild) sockets(domain, profile *element, name string) *element {
 		return nil
 	}
 	if len(fit) > 1 {
-		w.b.Note(w.say(fit[0], "name"), result.Manual, "traffic.listeners, mcmp.listeners",
+		w.b.Note(w.directiveFor(fit[0], "name"), result.Manual, "traffic.listeners, mcmp.listeners",
 			fmt.Sprintf("no server group uses the profile %s, so the ports of %s were assumed", profile.get("name"), fit[0].get("name")))
 	}
 	return fit[0]

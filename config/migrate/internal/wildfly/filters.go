@@ -11,22 +11,23 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Filters that keep somebody out. An expression-filter has statements such as
+// This file converts the filters that restrict access. An expression-filter contains statements
+// such as
 //
 //	path-prefix('/admin') -> ip-access-control(default-allow=false, acl={'10.0.0.0/8 allow'})
 //
-// and counts for the hosts that have a filter-ref to it, which may have a predicate, too.
+// and applies to the hosts that refer to it with a filter-ref, which can have its own predicate.
 
-// guard is what a filter does for a path of a host.
-type guard struct {
-	from   string // its line
+// restriction is the effect of a filter on one path prefix of a host.
+type restriction struct {
+	from   string // FILE:LINE of the filter
 	path   string
-	allow  []string // networks that may come in
-	status string   // or what everybody gets
+	allow  []string // allowed networks
+	status string   // if set, all requests are rejected with this status
 }
 
-// rule is for the names of a host. nil: all names.
-func (g *guard) rule(names []string) *yaml.Node {
+// rule returns the restriction as a rule for the given hostnames, or for all hosts if names is nil.
+func (g *restriction) rule(names []string) *yaml.Node {
 	action := ""
 	if g.status != "" {
 		action = "reject"
@@ -37,18 +38,19 @@ func (g *guard) rule(names []string) *yaml.Node {
 var (
 	// statement matches PREDICATE -> HANDLER(ARGUMENTS). The predicate may be missing.
 	statement = regexp.MustCompile(`^\s*(?:(.*?)\s*->\s*)?([\w-]+)\s*[\[(](.*)[\])]\s*$`)
-	// refusal matches expressions that keep somebody out.
-	refusal = regexp.MustCompile(`access-control|response-code|allowed-methods|auth`)
-	// guarding matches classes that seem to do so.
-	guarding = regexp.MustCompile(`(?i)access|allow|auth|block|den(y|ied)|secur`)
-	// refused matches the arguments of response-code.
-	refused = regexp.MustCompile(`^\s*(?:value\s*=\s*)?['"]?([45]\d\d)['"]?\s*$`)
-	// acl matches the list of ip-access-control.
+	// restrictingExpression matches expressions that restrict access.
+	restrictingExpression = regexp.MustCompile(`access-control|response-code|allowed-methods|auth`)
+	// restrictingClass matches filter and class names that suggest access control.
+	restrictingClass = regexp.MustCompile(`(?i)access|allow|auth|block|den(y|ied)|secur`)
+	// errorStatusArgument matches a 4xx or 5xx argument of response-code.
+	errorStatusArgument = regexp.MustCompile(`^\s*(?:value\s*=\s*)?['"]?([45]\d\d)['"]?\s*$`)
+	// acl matches the acl argument of ip-access-control.
 	acl = regexp.MustCompile(`acl\s*=\s*(\{[^}]*\}|'[^']*'|"[^"]*")`)
 )
 
-// guards returns what a filter-ref to another filter than ours does, and reports it.
-func (w *wild) guards(ref *element) (all []guard) {
+// convertFilterRef reports a reference to a filter other than mod-cluster and returns the
+// restrictions that it imposes.
+func (w *converter) convertFilterRef(ref *element) (all []restriction) {
 	var filter *element
 	for _, group := range w.root.find("filters") {
 		for _, f := range group.children {
@@ -59,27 +61,27 @@ func (w *wild) guards(ref *element) (all []guard) {
 	}
 	for _, a := range ref.attrs {
 		if a.name != "name" {
-			w.b.Note(w.say(ref, a.name), result.Needless, "", "see the filter")
+			w.b.Note(w.directiveFor(ref, a.name), result.Needless, "", "see the filter")
 		}
 	}
 	switch {
-	case filter != nil && filter.name == "custom-filter" && guarding.MatchString(filter.get("class-name")):
-		w.b.Note(w.say(ref, "name"), result.Manual, "shared.rules", result.NowOpen+filter.get("class-name")+" is not converted: write a rule with allow_clients")
+	case filter != nil && filter.name == "custom-filter" && restrictingClass.MatchString(filter.get("class-name")):
+		w.b.Note(w.directiveFor(ref, "name"), result.Manual, "shared.rules", result.RestrictionLost+filter.get("class-name")+" is not converted: write a rule with allow_clients")
 		return nil
-	case filter != nil && guarding.MatchString(filter.name): // basic-auth
-		w.b.Note(w.say(ref, "name"), result.Manual, "shared.rules", result.NowOpen+filter.name+" is not converted: write a rule with allow_clients")
+	case filter != nil && restrictingClass.MatchString(filter.name): // such as basic-auth
+		w.b.Note(w.directiveFor(ref, "name"), result.Manual, "shared.rules", result.RestrictionLost+filter.name+" is not converted: write a rule with allow_clients")
 		return nil
 	case filter == nil || filter.name != "expression-filter":
-		w.b.Note(w.say(ref, "name"), result.Manual, "", aFilter)
+		w.b.Note(w.directiveFor(ref, "name"), result.Manual, "", noteFilterSkipped)
 		return nil
 	}
-	w.b.Note(w.say(ref, "name"), result.Needless, "", "see the filter")
-	d := w.say(filter, "expression")
+	w.b.Note(w.directiveFor(ref, "name"), result.Needless, "", "see the filter")
+	d := w.directiveFor(filter, "expression")
 	around, clear := pathsOf(ref.get("predicate"))
 	for text := range strings.SplitSeq(filter.get("expression"), ";") {
 		m := statement.FindStringSubmatch(text)
-		if !refusal.MatchString(text) {
-			w.b.Note(d, result.Manual, "", aFilter+" ("+filter.get("name")+")")
+		if !restrictingExpression.MatchString(text) {
+			w.b.Note(d, result.Manual, "", noteFilterSkipped+" ("+filter.get("name")+")")
 			continue
 		}
 		var inner []string
@@ -88,13 +90,13 @@ func (w *wild) guards(ref *element) (all []guard) {
 			inner, known = pathsOf(m[1])
 		}
 		if !known {
-			w.b.Note(d, result.Manual, "shared.rules", result.NowOpen+"rules cannot match on this predicate: write a rule with allow_clients")
+			w.b.Note(d, result.Manual, "shared.rules", result.RestrictionLost+"rules cannot match on this predicate: write a rule with allow_clients")
 			continue
 		}
-		g := guard{from: d.Where(), allow: []string{"none"}}
+		g := restriction{from: d.Where(), allow: []string{"none"}}
 		kind, note := result.Converted, ""
 		from, listed := networksOf(m[2], m[3])
-		switch code := refused.FindStringSubmatch(m[3]); {
+		switch code := errorStatusArgument.FindStringSubmatch(m[3]); {
 		case listed && from != nil:
 			g.allow = from.Strings()
 		case listed:
@@ -104,8 +106,8 @@ func (w *wild) guards(ref *element) (all []guard) {
 			kind, note = result.Manual, "all clients are denied, because only restrictions by network can be converted"
 		}
 		w.b.Note(d, kind, "shared.rules", note)
-		if slices.Contains(around, "/") && slices.Contains(inner, "/") && w.openToWorkers() {
-			w.b.Note(d, result.Manual, "mcmp.allowed_cidrs", result.NowOpen+"this filter no longer restricts MCMP: list the networks of the workers")
+		if slices.Contains(around, "/") && slices.Contains(inner, "/") && w.lacksManagementPredicate() {
+			w.b.Note(d, result.Manual, "mcmp.allowed_cidrs", result.RestrictionLost+"this filter no longer restricts MCMP: list the networks of the workers")
 		}
 		for _, a := range around {
 			for _, b := range inner {
@@ -124,20 +126,21 @@ func (w *wild) guards(ref *element) (all []guard) {
 	return all
 }
 
-// openToWorkers reports whether a mod-cluster filter has no access predicate of its own.
-func (w *wild) openToWorkers() bool {
+// lacksManagementPredicate reports whether a mod-cluster filter has no management-access-predicate.
+func (w *converter) lacksManagementPredicate() bool {
 	return slices.ContainsFunc(w.root.find("mod-cluster"), func(f *element) bool { return f.get("management-access-predicate") == "" })
 }
 
-// prefixes is a predicate that has only paths.
-var prefixes = regexp.MustCompile(`^path-prefix\s*[\[(]\s*(?:path\s*=\s*)?\{?(.*?)\}?\s*[\])]$`)
+// pathPrefixPredicate matches a predicate that consists of a single path-prefix call.
+var pathPrefixPredicate = regexp.MustCompile(`^path-prefix\s*[\[(]\s*(?:path\s*=\s*)?\{?(.*?)\}?\s*[\])]$`)
 
-// pathsOf returns the paths that a predicate is for: "/" without one.
+// pathsOf returns the path prefixes that a predicate matches, or "/" for an empty predicate. It
+// returns false for any other predicate.
 func pathsOf(predicate string) (paths []string, ok bool) {
 	if strings.TrimSpace(predicate) == "" {
 		return []string{"/"}, true
 	}
-	m := prefixes.FindStringSubmatch(strings.TrimSpace(predicate))
+	m := pathPrefixPredicate.FindStringSubmatch(strings.TrimSpace(predicate))
 	if m == nil {
 		return nil, false
 	}
@@ -147,8 +150,8 @@ func pathsOf(predicate string) (paths []string, ok bool) {
 	return paths, true
 }
 
-// networksOf returns the networks that ip-access-control lets in. It returns false if it is something else, or has more
-// than networks.
+// networksOf returns the networks that an ip-access-control handler allows. It returns false for
+// other handlers, and for arguments that it cannot convert.
 func networksOf(name, arguments string) (from ipset.Set, ok bool) {
 	list := acl.FindStringSubmatch(arguments)
 	if name != "ip-access-control" || list == nil {
@@ -157,23 +160,23 @@ func networksOf(name, arguments string) (from ipset.Set, ok bool) {
 	for p := range strings.SplitSeq(strings.Replace(arguments, list[0], "", 1), ",") {
 		switch key, value, _ := strings.Cut(strings.ReplaceAll(p, " ", ""), "="); {
 		case key == "default-allow" && value == "true":
-			from = ipset.Everybody
+			from = ipset.AllAddresses
 		case key != "" && key != "default-allow" && key != "failure-status":
 			return nil, false
 		}
 	}
 	entries := strings.Split(strings.Trim(list[1], "{}"), ",")
-	for _, e := range slices.Backward(entries) { // the first one that has a client counts
+	for _, e := range slices.Backward(entries) { // the first matching entry takes precedence
 		words := strings.Fields(strings.Trim(strings.TrimSpace(e), `'"`))
 		if len(words) != 2 {
 			return nil, false
 		}
-		n, known := ipset.Read(strings.ReplaceAll(words[0], ".*", ""))
+		n, known := ipset.Parse(strings.ReplaceAll(words[0], ".*", ""))
 		switch {
 		case known && words[1] == "allow":
-			from = from.Or(n)
+			from = from.Union(n)
 		case known && words[1] == "deny":
-			from = from.Without(n)
+			from = from.Subtract(n)
 		default:
 			return nil, false
 		}
@@ -181,21 +184,22 @@ func networksOf(name, arguments string) (from ipset.Set, ok bool) {
 	return from, true
 }
 
-// reportFilter reports a filter that no host has, and what each filter-ref says of the others.
-func (w *wild) reportFilter(f *element) {
+// reportFilter reports the definition of a filter. convertFilterRef reports the expression of a
+// filter that is in use.
+func (w *converter) reportFilter(f *element) {
 	used := slices.ContainsFunc(w.root.find("filter-ref"), func(r *element) bool { return r.get("name") == f.get("name") })
 	why := "see the filter's expression"
 	if !used {
 		why = "no host uses this filter"
 	}
 	if used && f.name != "expression-filter" {
-		w.b.Note(w.say(f, ""), result.Manual, "", aFilter)
+		w.b.Note(w.directiveFor(f, ""), result.Manual, "", noteFilterSkipped)
 		return
 	}
-	w.b.Note(w.say(f, ""), result.Needless, "", why)
+	w.b.Note(w.directiveFor(f, ""), result.Needless, "", why)
 	for _, a := range f.attrs {
 		if a.name != "name" && (a.name != "expression" || !used) {
-			w.b.Note(w.say(f, a.name), result.Needless, "", why)
+			w.b.Note(w.directiveFor(f, a.name), result.Needless, "", why)
 		}
 	}
 }

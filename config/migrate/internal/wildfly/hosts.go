@@ -9,9 +9,10 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/result"
 )
 
-// hosts writes rules if some hosts of a server, or some paths, had no balancer, or a filter kept somebody out. The default
-// host is that of all other names, so its rules come last.
-func (w *wild) hosts(server *element) {
+// convertHosts writes rules if the mod-cluster filter does not cover all hosts and paths of a
+// server, or if another filter restricts access. The rules of the default host come last, because
+// they match all other names.
+func (w *converter) convertHosts(server *element) {
 	first := cmp.Or(server.get("default-host"), "default-host")
 	var hosts []*element
 	for _, e := range server.children {
@@ -23,10 +24,10 @@ func (w *wild) hosts(server *element) {
 		last := map[bool]int{true: 1}
 		return last[a.get("name") == first] - last[b.get("name") == first]
 	})
-	paths, guards := map[*element][]string{}, map[*element][]guard{}
+	paths, guards := map[*element][]string{}, map[*element][]restriction{}
 	limited := false
 	for _, h := range hosts {
-		paths[h], guards[h] = w.host(h)
+		paths[h], guards[h] = w.convertHost(h)
 		limited = limited || !slices.Equal(paths[h], []string{"/"})
 	}
 	for _, h := range hosts {
@@ -35,9 +36,9 @@ func (w *wild) hosts(server *element) {
 			names = nil
 		}
 		if h.get("alias") != "" {
-			w.b.Note(w.say(h, "alias"), map[bool]result.Kind{true: result.Converted, false: result.Needless}[limited], "", "")
+			w.b.Note(w.directiveFor(h, "alias"), map[bool]result.Kind{true: result.Converted, false: result.Needless}[limited], "", "")
 		}
-		from := w.say(h, "").Where()
+		from := w.directiveFor(h, "").Where()
 		for _, g := range guards[h] {
 			w.b.Doc.Add("shared.rules", g.rule(names), g.from)
 		}
@@ -53,16 +54,17 @@ func (w *wild) hosts(server *element) {
 				}
 			}
 		}
-		if last := hosts[len(hosts)-1]; h != last && guards[last] != nil { // the filters of the default host are not for this one
+		if last := hosts[len(hosts)-1]; h != last && guards[last] != nil { // keep the filters of the default host from applying to this host
 			w.b.Doc.Add("shared.rules", result.Object("hosts", names, "allow_clients", []string{"all"}, "action", map[bool]string{false: "route"}[limited]), from)
 		}
 	}
 }
 
-// host returns the paths that a host gave to the balancer, and what its filters refuse.
-func (w *wild) host(e *element) (paths []string, refused []guard) {
+// convertHost returns the path prefixes that a host passes to the mod-cluster filter, and the
+// restrictions of its other filters.
+func (w *converter) convertHost(e *element) (paths []string, refused []restriction) {
 	for _, in := range e.children {
-		d := w.say(in, "name")
+		d := w.directiveFor(in, "name")
 		switch in.name {
 		case "filter-ref":
 			ours := slices.ContainsFunc(w.root.find("mod-cluster"), func(f *element) bool { return f.get("name") == in.get("name") })
@@ -70,26 +72,26 @@ func (w *wild) host(e *element) (paths []string, refused []guard) {
 			some, known := pathsOf(predicate)
 			switch {
 			case !ours:
-				refused = append(refused, w.guards(in)...)
+				refused = append(refused, w.convertFilterRef(in)...)
 			case predicate == "":
 				paths = some
 				w.b.Note(d, result.Converted, "", "every listener routes requests")
 			case known:
 				paths = append(paths, some...)
-				w.b.Note(w.say(in, "predicate"), result.Converted, "shared.rules", "")
+				w.b.Note(w.directiveFor(in, "predicate"), result.Converted, "shared.rules", "")
 			default:
-				w.b.Note(w.say(in, "predicate"), result.Manual, "shared.rules", "these requests now receive 404, because only path-prefix predicates are converted: write rules with action: route")
+				w.b.Note(w.directiveFor(in, "predicate"), result.Manual, "shared.rules", "these requests now receive 404, because only path-prefix predicates are converted: write rules with action: route")
 			}
 		case "location":
-			if to := w.proxied(in.get("handler")); to != nil {
+			if to := w.reverseProxyTargets(in.get("handler")); to != nil {
 				w.b.Note(d, result.Manual, "shared.workers", "a reverse-proxy handler: add its backends as static workers, with this path as their context: "+strings.Join(to, ", "))
 				continue
 			}
 			w.b.Note(d, result.Manual, "", "quorate serves no files")
 		case "access-log":
-			w.b.Note(w.say(in, ""), result.Converted, "access_log.enabled", "quorate uses its own log format")
+			w.b.Note(w.directiveFor(in, ""), result.Converted, "access_log.enabled", "quorate uses its own log format")
 		case "http-invoker", "single-sign-on":
-			w.b.Note(w.say(in, ""), result.Needless, "", ofApplications)
+			w.b.Note(w.directiveFor(in, ""), result.Needless, "", noteApplicationSetting)
 		default:
 			w.b.Note(d, result.Manual, "", "not converted")
 		}
@@ -97,8 +99,9 @@ func (w *wild) host(e *element) (paths []string, refused []guard) {
 	return paths, refused
 }
 
-// proxied returns the addresses to which a handler forwards requests. nil: it does not.
-func (w *wild) proxied(handler string) (to []string) {
+// reverseProxyTargets returns the backend URLs of the named reverse-proxy handler, or nil if there
+// is no such handler.
+func (w *converter) reverseProxyTargets(handler string) (to []string) {
 	for _, proxy := range w.root.find("reverse-proxy") {
 		if proxy.get("name") != handler {
 			continue

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/result"
 )
 
-// server converts the listeners for users.
-func (w *wild) server(e *element) {
+// convertServer converts the listeners and hosts of an Undertow server.
+func (w *converter) convertServer(e *element) {
 	managed := map[string]bool{}
 	for _, f := range w.root.find("mod-cluster") {
 		managed[f.get("management-socket-binding")] = true
@@ -20,53 +20,53 @@ func (w *wild) server(e *element) {
 		switch l.name {
 		case "http-listener", "https-listener":
 			if l.get("enabled") == "false" && !managed[l.get("socket-binding")] {
-				w.b.Note(w.say(l, ""), result.Needless, "", "the listener is disabled")
+				w.b.Note(w.directiveFor(l, ""), result.Needless, "", "the listener is disabled")
 				for _, a := range l.attrs {
-					w.b.Note(w.say(l, a.name), result.Needless, "", "the listener is disabled")
+					w.b.Note(w.directiveFor(l, a.name), result.Needless, "", "the listener is disabled")
 				}
 				continue
 			}
-			if managed[l.get("socket-binding")] && !w.shared {
-				w.b.Note(w.say(l, "socket-binding"), result.Converted, "mcmp.listeners", "accepts only MCMP")
+			if managed[l.get("socket-binding")] && !w.sharedPort {
+				w.b.Note(w.directiveFor(l, "socket-binding"), result.Converted, "mcmp.listeners", "accepts only MCMP")
 				for _, a := range l.attrs {
 					switch {
 					case a.name == "enabled" && l.get(a.name) == "false":
-						w.b.Note(w.say(l, a.name), result.Manual, "mcmp.listeners", result.NowOpen+"this listener was disabled")
+						w.b.Note(w.directiveFor(l, a.name), result.Manual, "mcmp.listeners", result.RestrictionLost+"this listener was disabled")
 					case !slices.Contains([]string{"name", "socket-binding", "ssl-context", "security-realm", "verify-client"}, a.name):
-						w.b.Note(w.say(l, a.name), result.Needless, "", "MCMP listeners use the settings in the mcmp section")
+						w.b.Note(w.directiveFor(l, a.name), result.Needless, "", "MCMP listeners use the settings in the mcmp section")
 					}
 				}
 				continue
 			}
-			w.listener(l)
+			w.convertListener(l)
 		case "ajp-listener":
-			w.b.Note(w.say(l, "socket-binding"), result.Manual, "", "quorate accepts client traffic only over HTTP and HTTPS, not AJP")
-		case "host": // below
+			w.b.Note(w.directiveFor(l, "socket-binding"), result.Manual, "", "quorate accepts client traffic only over HTTP and HTTPS, not AJP")
+		case "host": // handled by convertHosts
 		default:
-			w.b.Note(w.say(l, ""), result.Manual, "", "not converted")
+			w.b.Note(w.directiveFor(l, ""), result.Manual, "", "not converted")
 		}
 	}
-	w.hosts(e)
+	w.convertHosts(e)
 }
 
-// listenerTimes are attributes in ms.
-var listenerTimes = map[string]string{
+// listenerTimeouts maps listener attributes in milliseconds to configuration keys.
+var listenerTimeouts = map[string]string{
 	"no-request-timeout": "traffic.timeouts.idle", "request-parse-timeout": "traffic.timeouts.header",
 	"read-timeout": "traffic.timeouts.body", "write-timeout": "traffic.timeouts.write",
 }
 
-func (w *wild) listener(l *element) {
+func (w *converter) convertListener(l *element) {
 	secure := l.name == "https-listener"
 	var protocols []string
 	for _, a := range l.attrs {
-		d := w.say(l, a.name)
+		d := w.directiveFor(l, a.name)
 		value := l.get(a.name)
 		switch a.name {
 		case "name":
 		case "socket-binding":
 			w.b.Note(d, result.Converted, "traffic.listeners", "")
 		case "ssl-context", "security-realm":
-			w.keyStore(d, "traffic.listeners[].tls")
+			w.reportKeyStore(d, "traffic.listeners[].tls")
 		case "verify-client":
 			v := map[string]string{"NOT_REQUESTED": "none", "REQUESTED": "request", "REQUIRED": "require"}[value]
 			w.b.Note(d, result.Manual, "traffic.listeners[].tls.client_auth", "set this to "+cmp.Or(v, "none")+" when you add the certificate")
@@ -87,7 +87,7 @@ func (w *wild) listener(l *element) {
 		case "certificate-forwarding":
 			w.b.Note(d, result.Manual, "", "quorate does not read client certificates from request headers")
 		case "max-header-size":
-			if n, ok := w.numeric(l, a.name); ok {
+			if n, ok := w.intAttr(l, a.name); ok {
 				note := ""
 				if n > 64<<10 {
 					n, note = 64<<10, "reduced to 64KiB, the maximum that workers accept"
@@ -123,9 +123,9 @@ func (w *wild) listener(l *element) {
 			"enabled-cipher-suites", "ssl-session-cache-size", "ssl-session-timeout", "enabled":
 			w.b.Note(d, result.Needless, "", "")
 		default:
-			switch path, known := listenerTimes[a.name]; {
+			switch path, known := listenerTimeouts[a.name]; {
 			case known:
-				w.millis(l, a.name, path)
+				w.copyMillis(l, a.name, path)
 			case strings.HasPrefix(a.name, "http2-"):
 				w.b.Note(d, result.Needless, "", "")
 			default:
@@ -139,8 +139,8 @@ func (w *wild) listener(l *element) {
 	if secure && l.get("enable-http2") == "false" {
 		protocols = []string{"http/1.1"}
 	}
-	d := w.say(l, "socket-binding")
-	b, err := w.binding(l.get("socket-binding"))
+	d := w.directiveFor(l, "socket-binding")
+	b, err := w.findSocketBinding(l.get("socket-binding"))
 	if err != nil {
 		w.b.Note(d, result.Manual, "traffic.listeners", err.Error())
 		return
@@ -149,7 +149,7 @@ func (w *wild) listener(l *element) {
 		w.b.Note(d, result.Manual, "traffic.listeners", "the listener was omitted: export its certificate as PEM and add the listener manually")
 		return
 	}
-	w.users = true
+	w.hasTrafficListener = true
 	w.b.Doc.Set("traffic.path.encoded_slash", "keep", "Undertow forwards %2F unchanged")
 	w.b.Doc.Add("traffic.listeners", result.Object("address", net.JoinHostPort(b.host, strconv.Itoa(b.port)), "protocols", protocols), d.Where())
 }

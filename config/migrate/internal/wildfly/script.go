@@ -9,14 +9,14 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// script carries out the operations of a jboss-cli script on the tree of a server, as far as they are about
-// a balancer. Its other commands are reported, but never what they set: it may be a key.
-func (w *wild) script(f source.File) error {
+// runScript applies the load balancing operations of a jboss-cli script to the server tree. Other
+// commands are reported without their values, which can be secret.
+func (w *converter) runScript(f source.File) error {
 	if w.root.line == 0 {
 		w.root.position = position{f.Name, 1}
 	}
-	var within []node // after cd
-	skipped := false  // after else
+	var within []addressSegment // the current address, set by cd
+	skipped := false            // inside an else or catch block
 	for _, l := range source.Lines(f.Text) {
 		at := position{f.Name, l.Number}
 		say := func(kind result.Kind, name, why string) {
@@ -52,23 +52,23 @@ func (w *wild) script(f source.File) error {
 			say(result.Needless, op.String(), "the other branch was assumed to apply")
 			continue
 		}
-		kind, why := w.apply(op, at)
+		kind, why := w.applyOperation(op, at)
 		say(kind, op.String(), why)
 	}
 	return nil
 }
 
-// node is one step of an address, such as subsystem=undertow.
-type node struct{ kind, name string }
+// addressSegment is one segment of a resource address, such as subsystem=undertow.
+type addressSegment struct{ kind, name string }
 
 // operation is ADDRESS:NAME(PARAMETER=VALUE,...).
 type operation struct {
-	address []node
+	address []addressSegment
 	name    string
 	params  []attr
 }
 
-// String is the operation without its values.
+// String returns the address and name of the operation, without its parameters.
 func (o operation) String() string {
 	var b strings.Builder
 	for _, n := range o.address {
@@ -84,7 +84,7 @@ func (o operation) param(name string) string {
 	return ""
 }
 
-func parseOperation(s string, within []node) (op operation, err error) {
+func parseOperation(s string, within []addressSegment) (op operation, err error) {
 	op.address, s, err = parseAddress(s, within)
 	if err != nil {
 		return op, err
@@ -98,22 +98,23 @@ func parseOperation(s string, within []node) (op operation, err error) {
 	if end < 0 {
 		return op, errors.New("missing closing parenthesis")
 	}
-	for _, p := range split(rest[:end], ',') {
+	for _, p := range splitTopLevel(rest[:end], ',') {
 		name, value, _ := strings.Cut(p, "=")
 		op.params = append(op.params, attr{name: strings.TrimSpace(name), value: unquote(value)})
 	}
 	return op, nil
 }
 
-// parseAddress reads an address. rest begins with the colon before the operation.
-func parseAddress(s string, within []node) (address []node, rest string, err error) {
-	path := split(s, ':')[0]
+// parseAddress parses a resource address, resolving a relative one against within. rest starts at
+// the colon before the operation.
+func parseAddress(s string, within []addressSegment) (address []addressSegment, rest string, err error) {
+	path := splitTopLevel(s, ':')[0]
 	rest = s[len(path):]
 	relative, here := strings.CutPrefix(path, "./")
 	if here || !strings.HasPrefix(path, "/") {
 		address, path = slices.Clone(within), strings.TrimPrefix(relative, ".")
 	}
-	for _, step := range split(path, '/') {
+	for _, step := range splitTopLevel(path, '/') {
 		if step = strings.TrimSpace(step); step == "" {
 			continue
 		}
@@ -125,13 +126,13 @@ func parseAddress(s string, within []node) (address []node, rest string, err err
 		if !ok {
 			return nil, "", errors.New("each segment of a resource address must have the form TYPE=NAME")
 		}
-		address = append(address, node{kind, unquote(name)})
+		address = append(address, addressSegment{kind, unquote(name)})
 	}
 	return address, rest, nil
 }
 
-// split cuts a text at a character that stands neither in quotes nor in brackets.
-func split(s string, at byte) []string {
+// splitTopLevel splits s at each occurrence of at that is outside quotes and brackets.
+func splitTopLevel(s string, at byte) []string {
 	var all []string
 	depth, quoted, from := 0, false, 0
 	for i := 0; i < len(s); i++ {
@@ -160,10 +161,11 @@ func unquote(s string) string {
 	return strings.NewReplacer(`\\`, `\`, `\`, "").Replace(s)
 }
 
-// apply changes the tree as an operation changes the server.
-func (w *wild) apply(op operation, at position) (result.Kind, string) {
+// applyOperation applies a management operation to the server tree, and returns the kind and note
+// for its report entry.
+func (w *converter) applyOperation(op operation, at position) (result.Kind, string) {
 	steps := op.address
-	if len(steps) > 0 && slices.Contains([]string{"profile", "host"}, steps[0].kind) { // of a domain
+	if len(steps) > 0 && slices.Contains([]string{"profile", "host"}, steps[0].kind) { // an address in a managed domain
 		if p := w.root.child("profile"); p != nil && steps[0].kind == "profile" && !slices.Contains([]string{"", steps[0].name}, p.get("name")) {
 			return result.Needless, "not the load balancer's profile"
 		}
@@ -175,10 +177,10 @@ func (w *wild) apply(op operation, at position) (result.Kind, string) {
 	case steps[0].kind == "system-property":
 		w.values.given[steps[0].name] = op.param("value")
 		return result.Needless, "the value was substituted where it is used"
-	case steps[0] != node{"subsystem", "undertow"} && !slices.Contains([]string{"socket-binding-group", "interface"}, steps[0].kind):
+	case steps[0] != addressSegment{"subsystem", "undertow"} && !slices.Contains([]string{"socket-binding-group", "interface"}, steps[0].kind):
 		return result.Needless, "unrelated to load balancing"
 	}
-	e := w.node(steps, at)
+	e := w.elementAt(steps, at)
 	set := func(name, value string) {
 		if e.name == "interface" {
 			e.children = []*element{{position: at, name: name, values: w.values, attrs: []attr{{at, "value", value}}}}
@@ -203,24 +205,24 @@ func (w *wild) apply(op operation, at position) (result.Kind, string) {
 	return result.Needless, "applied to the configuration"
 }
 
-// node returns the element of an address, and makes it if there is none.
-func (w *wild) node(steps []node, at position) *element {
+// elementAt returns the element at a resource address, creating it if necessary.
+func (w *converter) elementAt(steps []addressSegment, at position) *element {
 	e := w.root
 	for _, n := range steps {
 		name, called := n.kind, n.name
 		var next *element
 		switch n.kind {
 		case "subsystem":
-			if i := slices.IndexFunc(e.find(name), func(s *element) bool { return s.subsystem(called) }); i >= 0 {
+			if i := slices.IndexFunc(e.find(name), func(s *element) bool { return s.isSubsystem(called) }); i >= 0 {
 				next = e.find(name)[i]
 			}
-		case "configuration": // <filters>
+		case "configuration": // such as <filters>
 			name, called = n.name+"s", ""
 			next = e.child(name)
-		case "affinity": // <ranked-affinity>
+		case "affinity": // such as <ranked-affinity>
 			name, called = strings.Replace(n.name, "none", "no", 1)+"-affinity", ""
 			next = e.child(name)
-		case "interface", "socket-binding-group": // in a section of their own
+		case "interface", "socket-binding-group": // these can be nested in a container element
 			if i := slices.IndexFunc(e.find(name), func(s *element) bool { return s.get("name") == called }); i >= 0 {
 				next = e.find(name)[i]
 			}
@@ -243,7 +245,7 @@ func (w *wild) node(steps []node, at position) *element {
 	return e
 }
 
-// remove takes an element out of the tree.
+// remove deletes old from the descendants of e.
 func (e *element) remove(old *element) {
 	e.children = slices.DeleteFunc(e.children, func(c *element) bool { return c == old })
 	for _, c := range e.children {

@@ -1,6 +1,6 @@
-// Package wildfly turns a configuration of WildFly or Undertow into one of quorate:
+// Package wildfly converts a WildFly or Undertow configuration to a quorate configuration:
 //
-//	xml.go, script.go, domain.go ──► a tree of elements, as of one server ──► wildfly.go, listeners.go, hosts.go
+//	xml.go, script.go, domain.go ──► the element tree of one server ──► wildfly.go, listeners.go, hosts.go
 package wildfly
 
 import (
@@ -21,25 +21,26 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// wild converts a configuration of WildFly.
-type wild struct {
-	b        *result.Builder
-	values   *properties
-	root     *element        // a server, or the part of a domain that is one
-	threads  int             // threads of the I/O worker; 0: not known
-	bound    map[string]bool // socket bindings that https listeners use
-	used     map[string]bool // interfaces whose address is in the document
-	balancer bool
-	shared   bool // users and workers come to the same listener
-	users    bool // there is a listener for users
+// converter converts one WildFly configuration.
+type converter struct {
+	b                  *result.Builder
+	values             *properties
+	root               *element        // a standalone server, or the server assembled from a domain
+	threads            int             // io-threads of the default I/O worker, or 0 if unknown
+	tlsBindings        map[string]bool // socket bindings that https listeners use
+	usedInterfaces     map[string]bool // interfaces whose address was written to the document
+	isBalancer         bool
+	sharedPort         bool // client traffic and MCMP use the same listener
+	hasTrafficListener bool
 }
 
-// Convert converts files of WildFly: server.xml or domain.xml, host.xml, and scripts that change them.
+// Convert converts WildFly XML files (a standalone configuration, or domain.xml and host.xml) after
+// applying the jboss-cli scripts to them.
 func Convert(b *result.Builder, files, scripts []source.File, vars *source.Variables) error {
 	values := &properties{given: map[string]string{}, assumed: map[string]string{}}
 	var trees []*element
 	for _, f := range files {
-		b.Reads(f.Name)
+		b.AddFile(f.Name)
 		root, err := parseXML(f.Name, f.Text, values)
 		if err != nil {
 			return err
@@ -58,19 +59,19 @@ func Convert(b *result.Builder, files, scripts []source.File, vars *source.Varia
 		}
 	}
 	maps.Copy(values.given, vars.Values)
-	for _, d := range vars.Defines { // as WildFly's -D
+	for _, d := range vars.Defines { // system properties, as with WildFly's -D option
 		if name, value, ok := strings.Cut(d, "="); ok {
 			values.given[name] = value
 		}
 	}
-	w := &wild{b: b, values: values, bound: map[string]bool{}, used: map[string]bool{}}
+	w := &converter{b: b, values: values, tlsBindings: map[string]bool{}, usedInterfaces: map[string]bool{}}
 	var err error
-	if w.root, err = w.oneServer(trees); err != nil {
+	if w.root, err = w.selectServer(trees); err != nil {
 		return err
 	}
 	for _, f := range scripts {
-		b.Reads(f.Name)
-		if err := w.script(f); err != nil {
+		b.AddFile(f.Name)
+		if err := w.runScript(f); err != nil {
 			return err
 		}
 	}
@@ -82,24 +83,24 @@ func Convert(b *result.Builder, files, scripts []source.File, vars *source.Varia
 }
 
 // convert writes the document from the tree of one server.
-func (w *wild) convert() {
+func (w *converter) convert() {
 	b, root := w.b, w.root
-	w.balancer = len(root.find("mod-cluster")) > 0
+	w.isBalancer = len(root.find("mod-cluster")) > 0
 	for _, e := range root.find("worker") {
 		if n, err := strconv.Atoi(e.get("io-threads")); err == nil && e.get("name") == "default" {
 			w.threads = n
 		}
 	}
 	for _, e := range root.find("https-listener") {
-		w.bound[e.get("socket-binding")] = true
+		w.tlsBindings[e.get("socket-binding")] = true
 	}
-	w.shared = w.onePort()
-	w.subsystems(root)
-	if w.balancer && !w.users {
+	w.sharedPort = w.hasOnlyMCMPListeners()
+	w.convertSubsystems(root)
+	if w.isBalancer && !w.hasTrafficListener {
 		b.Doc.List("traffic.listeners", nil, "no listener for client traffic was converted")
 		b.Warn("no listener for client traffic was converted: traffic.listeners is empty, so the replica is a witness and serves no traffic")
 	}
-	if !w.balancer {
+	if !w.isBalancer {
 		b.Warn("the configuration has no mod-cluster filter, so this WildFly is a worker and needs no conversion")
 		b.Warn("point the proxies of its modcluster subsystem to the addresses in quorate's mcmp.listeners")
 		return
@@ -108,11 +109,12 @@ func (w *wild) convert() {
 	b.Doc.List("upstream.upgrade.protocols", []string{"*"}, "Undertow allows upgrades to any protocol")
 	b.Note(&source.Directive{File: root.file, Line: root.line, Name: "(Undertow)"}, result.Converted, "upstream.upgrade.protocols", "Undertow allows upgrades to any protocol")
 	b.Note(&source.Directive{File: root.file, Line: root.line, Name: "(Undertow)"}, result.Copied, "upstream.http.preserve_host, upstream.forwarded.x_forwarded", "the defaults match Undertow's behavior")
-	w.defaults()
+	w.reportAssumedDefaults()
 }
 
-// onePort says whether all listeners are that of the workers.
-func (w *wild) onePort() bool {
+// hasOnlyMCMPListeners reports whether every HTTP listener uses a management socket binding, so
+// that clients must share it with MCMP.
+func (w *converter) hasOnlyMCMPListeners() bool {
 	workers := map[string]bool{}
 	for _, f := range w.root.find("mod-cluster") {
 		workers[f.get("management-socket-binding")] = true
@@ -121,19 +123,20 @@ func (w *wild) onePort() bool {
 	return len(listeners) > 0 && !slices.ContainsFunc(listeners, func(l *element) bool { return !workers[l.get("socket-binding")] })
 }
 
-// addressing matches properties about addresses and ports.
-var addressing = regexp.MustCompile(`port|address|offset`)
+// addressProperty matches the names of properties that hold an address or a port.
+var addressProperty = regexp.MustCompile(`port|address|offset`)
 
-// defaults names the properties that WildFly may be started with. With the default of its addresses nobody
-// else can connect, so that it usually has others.
-func (w *wild) defaults() {
+// reportAssumedDefaults reports the address and port properties whose default values were used. The
+// default addresses are unreachable from other hosts, so WildFly is usually started with different
+// values.
+func (w *converter) reportAssumedDefaults() {
 	for _, i := range w.root.find("interface") {
 		for _, in := range i.children {
-			if !w.used[i.get("name")] || in.attr("value").value == "" {
+			if !w.usedInterfaces[i.get("name")] || in.attr("value").value == "" {
 				continue
 			}
-			d := w.say(in, "value")
-			name := w.values.defaulted(d.Args[0])
+			d := w.directiveFor(in, "value")
+			name := w.values.defaultedProperty(d.Args[0])
 			switch {
 			case len(d.Unknown) > 0:
 				w.b.Note(d, result.Manual, "traffic.listeners, mcmp.listeners", "127.0.0.1 was assumed")
@@ -146,7 +149,7 @@ func (w *wild) defaults() {
 	}
 	var names []string
 	for _, name := range slices.Sorted(maps.Keys(w.values.assumed)) {
-		if addressing.MatchString(name) {
+		if addressProperty.MatchString(name) {
 			names = append(names, name+"="+w.values.assumed[name])
 		}
 	}
@@ -155,8 +158,9 @@ func (w *wild) defaults() {
 	}
 }
 
-// say makes the directive that stands for an attribute or an element in the report.
-func (w *wild) say(e *element, name string) *source.Directive {
+// directiveFor returns the directive that represents the named attribute of e in the report, or e
+// itself if name is "".
+func (w *converter) directiveFor(e *element, name string) *source.Directive {
 	if name == "" {
 		return &source.Directive{File: e.file, Line: e.line, Name: e.name}
 	}
@@ -164,36 +168,36 @@ func (w *wild) say(e *element, name string) *source.Directive {
 	if a.line == 0 {
 		a.position = e.position
 	}
-	d := &source.Directive{File: a.file, Line: a.line, Name: e.name + " " + name, Unknown: w.values.unknown(a.value)}
+	d := &source.Directive{File: a.file, Line: a.line, Name: e.name + " " + name, Unknown: w.values.unresolvedNames(a.value)}
 	if a.name != "" {
 		d.Args = []string{a.value}
 	}
 	return d
 }
 
-func (w *wild) subsystems(at *element) {
+func (w *converter) convertSubsystems(at *element) {
 	for _, e := range at.children {
 		switch {
-		case e.subsystem("undertow") || at == w.root && w.root.subsystem("undertow"):
-			if w.root.subsystem("undertow") {
+		case e.isSubsystem("undertow") || at == w.root && w.root.isSubsystem("undertow"):
+			if w.root.isSubsystem("undertow") {
 				e = w.root
 			}
-			w.undertow(e)
+			w.convertUndertow(e)
 			if e == w.root {
 				return
 			}
-		case e.subsystem("modcluster"):
-			w.worker(e)
+		case e.isSubsystem("modcluster"):
+			w.reportWorkerSubsystem(e)
 		case e.name == "subsystem":
-			w.b.Note(w.say(e, ""), result.Needless, "", kindOf(e.space)+": unrelated to load balancing")
+			w.b.Note(w.directiveFor(e, ""), result.Needless, "", subsystemName(e.space)+": unrelated to load balancing")
 		default:
-			w.subsystems(e)
+			w.convertSubsystems(e)
 		}
 	}
 }
 
-// kindOf is "io" for urn:jboss:domain:io:3.0.
-func kindOf(space string) string {
+// subsystemName returns "io" for the namespace urn:jboss:domain:io:3.0.
+func subsystemName(space string) string {
 	parts := strings.Split(space, ":")
 	if len(parts) > 3 {
 		return parts[3]
@@ -201,26 +205,28 @@ func kindOf(space string) string {
 	return space
 }
 
-// worker reports that a configuration is that of a worker, which stays as it is.
-func (w *wild) worker(e *element) {
+// reportWorkerSubsystem reports a modcluster subsystem, which configures a worker and is not
+// converted.
+func (w *converter) reportWorkerSubsystem(e *element) {
 	for _, p := range append(e.find("proxy"), e.find("mod-cluster-config")...) {
 		for _, a := range p.attrs {
 			if slices.Contains([]string{"proxies", "proxy-list"}, a.name) {
-				w.b.Note(w.say(p, a.name), result.Needless, "", "a worker setting: point it to the addresses in mcmp.listeners")
+				w.b.Note(w.directiveFor(p, a.name), result.Needless, "", "a worker setting: point it to the addresses in mcmp.listeners")
 			}
 		}
 	}
-	w.rest(e, result.Needless, ofWorker)
+	w.reportRemaining(e, result.Needless, noteWorkerSetting)
 }
 
 const (
-	ofWorker       = "a worker setting, which needs no change"
-	ofApplications = "applies only to deployed applications"
-	aFilter        = "this filter is not converted, so requests and responses are forwarded without it"
+	noteWorkerSetting      = "a worker setting, which needs no change"
+	noteApplicationSetting = "applies only to deployed applications"
+	noteFilterSkipped      = "this filter is not converted, so requests and responses are forwarded without it"
 )
 
-// rest reports all parts of e that have no line in the report yet, so that none is left out.
-func (w *wild) rest(e *element, kind result.Kind, why string) {
+// reportRemaining adds a report entry for each element and attribute below e that does not have one
+// yet.
+func (w *converter) reportRemaining(e *element, kind result.Kind, why string) {
 	told := map[result.Item]bool{}
 	for _, i := range w.b.Items {
 		element, _, _ := strings.Cut(i.Directive, " ")
@@ -228,42 +234,42 @@ func (w *wild) rest(e *element, kind result.Kind, why string) {
 		told[result.Item{File: i.File, Line: i.Line, Directive: element}] = true
 	}
 	for _, a := range e.attrs {
-		w.b.Note(w.say(e, a.name), result.Needless, "", "a subsystem attribute")
+		w.b.Note(w.directiveFor(e, a.name), result.Needless, "", "a subsystem attribute")
 	}
-	w.untold(e, kind, why, func(d *source.Directive) bool {
+	w.reportChildren(e, kind, why, func(d *source.Directive) bool {
 		return told[result.Item{File: d.File, Line: d.Line, Directive: d.Name}]
 	})
 }
 
-func (w *wild) untold(e *element, kind result.Kind, why string, told func(*source.Directive) bool) {
+func (w *converter) reportChildren(e *element, kind result.Kind, why string, told func(*source.Directive) bool) {
 	for _, in := range e.children {
 		kind, why := kind, why
 		switch {
 		case kind == result.Needless:
 		case slices.Contains([]string{"handlers", "servlet-container", "http-invoker", "single-sign-on"}, in.name):
-			kind, why = result.Needless, ofApplications
+			kind, why = result.Needless, noteApplicationSetting
 		case in.name == "filters":
-			why = aFilter
+			why = noteFilterSkipped
 		}
-		d := w.say(in, "")
+		d := w.directiveFor(in, "")
 		switch {
 		case told(d):
-		case slices.Contains([]string{"filters", "server", "host"}, in.name): // look into them
+		case slices.Contains([]string{"filters", "server", "host"}, in.name): // containers: only their contents are reported
 		default:
 			w.b.Note(d, kind, "", why)
 		}
 		for _, a := range in.attrs {
-			if d := w.say(in, a.name); a.name != "name" && !told(d) {
+			if d := w.directiveFor(in, a.name); a.name != "name" && !told(d) {
 				w.b.Note(d, kind, "", why)
 			}
 		}
-		w.untold(in, kind, why, told)
+		w.reportChildren(in, kind, why, told)
 	}
 }
 
-func (w *wild) undertow(sub *element) {
-	if !w.balancer {
-		w.rest(sub, result.Needless, ofWorker)
+func (w *converter) convertUndertow(sub *element) {
+	if !w.isBalancer {
+		w.reportRemaining(sub, result.Needless, noteWorkerSetting)
 		return
 	}
 	for _, e := range sub.children {
@@ -271,57 +277,57 @@ func (w *wild) undertow(sub *element) {
 		case "filters":
 			for _, f := range e.children {
 				if f.name == "mod-cluster" {
-					w.filter(f)
+					w.convertModCluster(f)
 					continue
 				}
 				w.reportFilter(f)
 			}
 		case "server":
-			w.server(e)
+			w.convertServer(e)
 		case "handlers", "servlet-container", "buffer-cache", "application-security-domains", "byte-buffer-pool":
-			w.b.Note(w.say(e, ""), result.Needless, "", ofApplications)
+			w.b.Note(w.directiveFor(e, ""), result.Needless, "", noteApplicationSetting)
 		default:
-			w.b.Note(w.say(e, ""), result.Manual, "", "not converted")
+			w.b.Note(w.directiveFor(e, ""), result.Manual, "", "not converted")
 		}
 	}
-	w.rest(sub, result.Manual, "not converted")
+	w.reportRemaining(sub, result.Manual, "not converted")
 }
 
-// numeric reads an attribute that is a number.
-func (w *wild) numeric(e *element, name string) (int, bool) {
+// intAttr parses an integer attribute, and reports an invalid value as a manual step.
+func (w *converter) intAttr(e *element, name string) (int, bool) {
 	n, err := strconv.Atoi(e.get(name))
 	if err != nil {
-		w.b.Note(w.say(e, name), result.Manual, "", "must be a number")
+		w.b.Note(w.directiveFor(e, name), result.Manual, "", "must be a number")
 	}
 	return n, err == nil
 }
 
-// millis copies a time in ms.
-func (w *wild) millis(e *element, name string, paths ...string) {
-	n, ok := w.numeric(e, name)
+// copyMillis copies an attribute in milliseconds to each of paths.
+func (w *converter) copyMillis(e *element, name string, paths ...string) {
+	n, ok := w.intAttr(e, name)
 	if !ok {
 		return
 	}
-	d := w.say(e, name)
+	d := w.directiveFor(e, name)
 	for _, path := range paths {
 		w.b.Set(d, path, result.Seconds(time.Duration(max(n, 0))*time.Millisecond))
 	}
 	w.b.Note(d, result.Copied, strings.Join(paths, ", "), "")
 }
 
-// filter converts the mod-cluster filter.
-func (w *wild) filter(e *element) {
+// convertModCluster converts the mod-cluster filter.
+func (w *converter) convertModCluster(e *element) {
 	for _, a := range e.attrs {
-		d := w.say(e, a.name)
+		d := w.directiveFor(e, a.name)
 		switch a.name {
 		case "name":
 		case "management-socket-binding":
-			w.management(e, d)
+			w.convertManagementBinding(e, d)
 		case "advertise-socket-binding":
-			w.advertise(e, d)
+			w.convertAdvertiseBinding(e, d)
 		case "advertise-frequency":
-			if n, ok := w.numeric(e, a.name); ok && n > 0 {
-				w.millis(e, a.name, "mcmp.advertise.interval")
+			if n, ok := w.intAttr(e, a.name); ok && n > 0 {
+				w.copyMillis(e, a.name, "mcmp.advertise.interval")
 			} else if ok {
 				w.b.Note(d, result.Converted, "mcmp.advertise.enabled", "0 disables advertisements")
 			}
@@ -330,15 +336,15 @@ func (w *wild) filter(e *element) {
 		case "security-key":
 			w.b.Secret(d, "mcmp.advertise.security_key_file", "advertise-key", e.get(a.name))
 		case "management-access-predicate":
-			w.predicate(e, d)
+			w.convertManagementPredicate(e, d)
 		case "health-check-interval":
-			w.millis(e, a.name, "upstream.health.interval")
+			w.copyMillis(e, a.name, "upstream.health.interval")
 		case "broken-node-timeout":
-			w.millis(e, a.name, "upstream.health.remove_after")
+			w.copyMillis(e, a.name, "upstream.health.remove_after")
 		case "max-request-time":
-			w.millis(e, a.name, "upstream.max_request_time")
+			w.copyMillis(e, a.name, "upstream.max_request_time")
 		case "max-retries":
-			if n, ok := w.numeric(e, a.name); ok {
+			if n, ok := w.intAttr(e, a.name); ok {
 				w.b.Set(d, "upstream.retry.max", strconv.Itoa(max(n, 0)))
 				w.b.Note(d, result.Converted, "upstream.retry.max", "overrides the Maxattempts value that workers register")
 			}
@@ -351,11 +357,11 @@ func (w *wild) filter(e *element) {
 			w.b.Set(d, "shared.failover", v)
 			w.b.Note(d, result.Copied, "shared.failover", "")
 		case "connections-per-thread":
-			w.perThread(e, d, "upstream.pool.max_connections", "0")
+			w.convertPerThread(e, d, "upstream.pool.max_connections", "0")
 		case "cached-connections-per-thread":
-			w.perThread(e, d, "upstream.pool.max_idle", "")
+			w.convertPerThread(e, d, "upstream.pool.max_idle", "")
 		case "connection-idle-timeout":
-			if n, ok := w.numeric(e, a.name); ok {
+			if n, ok := w.intAttr(e, a.name); ok {
 				w.b.Set(d, "upstream.pool.idle_timeout", result.Seconds(time.Duration(max(n, 0))*time.Second))
 				w.b.Note(d, result.Copied, "upstream.pool.idle_timeout", "interpreted as seconds, as WildFly documents it")
 			}
@@ -365,12 +371,12 @@ func (w *wild) filter(e *element) {
 			w.b.Set(d, "shared.use_alias", e.get(a.name))
 			w.b.Note(d, result.Copied, "shared.use_alias", "")
 		case "max-ajp-packet-size":
-			if n, ok := w.numeric(e, a.name); ok {
+			if n, ok := w.intAttr(e, a.name); ok {
 				w.b.Set(d, "upstream.ajp.max_packet_bytes", result.Size(int64(n)))
 				w.b.Note(d, result.Copied, "upstream.ajp.max_packet_bytes", "")
 			}
 		case "ssl-context", "security-realm":
-			w.keyStore(d, "upstream.tls")
+			w.reportKeyStore(d, "upstream.tls")
 		case "enable-http2":
 			w.b.Note(d, result.Needless, "", "quorate connects to workers with HTTP/1.1 or AJP")
 		case "worker":
@@ -384,16 +390,16 @@ func (w *wild) filter(e *element) {
 		}
 	}
 	if e.get("use-alias") == "" {
-		w.b.Doc.Set("shared.use_alias", "false", w.say(e, "").Where()+": use-alias defaults to false in WildFly")
+		w.b.Doc.Set("shared.use_alias", "false", w.directiveFor(e, "").Where()+": use-alias defaults to false in WildFly")
 	}
 	for _, in := range e.children {
-		w.affinity(in)
+		w.convertAffinity(in)
 	}
 }
 
-func (w *wild) affinity(e *element) {
+func (w *converter) convertAffinity(e *element) {
 	mode, known := map[string]string{"no-affinity": "none", "single-affinity": "single", "ranked-affinity": "ranked"}[e.name]
-	d := w.say(e, "")
+	d := w.directiveFor(e, "")
 	if !known {
 		w.b.Note(d, result.Manual, "", "quorate migrate does not recognize this element")
 		return
@@ -401,14 +407,15 @@ func (w *wild) affinity(e *element) {
 	w.b.Set(d, "shared.affinity.mode", mode)
 	if delimiter := e.get("delimiter"); delimiter != "" {
 		w.b.Set(d, "shared.affinity.delimiter", delimiter)
-		w.b.Note(w.say(e, "delimiter"), result.Copied, "shared.affinity.delimiter", "")
+		w.b.Note(w.directiveFor(e, "delimiter"), result.Copied, "shared.affinity.delimiter", "")
 	}
 	w.b.Note(d, result.Copied, "shared.affinity.mode", "")
 }
 
-// perThread multiplies a number that Undertow has for each I/O thread.
-func (w *wild) perThread(e *element, d *source.Directive, path, unknown string) {
-	n, ok := w.numeric(e, strings.TrimPrefix(d.Name, e.name+" "))
+// convertPerThread converts a per-thread limit to a total by multiplying it by the number of I/O
+// threads. If that number is not known, it writes unknown, or keeps the default if unknown is "".
+func (w *converter) convertPerThread(e *element, d *source.Directive, path, unknown string) {
+	n, ok := w.intAttr(e, strings.TrimPrefix(d.Name, e.name+" "))
 	switch {
 	case !ok:
 	case w.threads > 0:
@@ -422,18 +429,18 @@ func (w *wild) perThread(e *element, d *source.Directive, path, unknown string) 
 	}
 }
 
-func (w *wild) keyStore(d *source.Directive, path string) {
+func (w *converter) reportKeyStore(d *source.Directive, path string) {
 	w.b.Note(d, result.Manual, path, "export the key store to PEM: `keytool -importkeystore -srckeystore STORE -destkeystore s.p12 -deststoretype PKCS12`, then `openssl pkcs12 -in s.p12 -out PEM -nodes`")
 }
 
-// binding is a socket binding with the address of its interface.
-type binding struct {
+// socketBinding is a socket binding with the address of its interface.
+type socketBinding struct {
 	host, group string
 	port        int
 	groupPort   string
 }
 
-func (w *wild) binding(name string) (b binding, err error) {
+func (w *converter) findSocketBinding(name string) (b socketBinding, err error) {
 	for _, g := range w.root.find("socket-binding-group") {
 		offset, _ := strconv.Atoi(g.get("port-offset"))
 		for _, s := range g.children {
@@ -447,20 +454,21 @@ func (w *wild) binding(name string) (b binding, err error) {
 				b.port += offset
 			}
 			b.group, b.groupPort = s.get("multicast-address"), s.get("multicast-port")
-			b.host = w.address(cmp.Or(s.get("interface"), g.get("default-interface")))
+			b.host = w.interfaceAddress(cmp.Or(s.get("interface"), g.get("default-interface")))
 			return b, nil
 		}
 	}
 	return b, fmt.Errorf("socket binding %s is not defined in this file", name)
 }
 
-// address is that of an interface; "" for all, or if only the machine knows it.
-func (w *wild) address(name string) string {
+// interfaceAddress returns the address of the named interface. It returns "" for a wildcard
+// address, and for one that can be determined only on the original server.
+func (w *converter) interfaceAddress(name string) string {
 	for _, i := range w.root.find("interface") {
 		if i.get("name") != name {
 			continue
 		}
-		w.used[name] = true
+		w.usedInterfaces[name] = true
 		for _, in := range i.children {
 			if in.name == "inet-address" || in.name == "loopback-address" {
 				switch v := in.get("value"); {
@@ -480,23 +488,23 @@ func (w *wild) address(name string) string {
 	return ""
 }
 
-func (w *wild) management(e *element, d *source.Directive) {
-	b, err := w.binding(d.Args[0])
+func (w *converter) convertManagementBinding(e *element, d *source.Directive) {
+	b, err := w.findSocketBinding(d.Args[0])
 	if err != nil {
 		w.b.Note(d, result.Manual, "mcmp.listeners", err.Error())
 		return
 	}
-	if w.shared {
-		b.port, _ = strconv.Atoi(result.WorkersPort)
-		w.b.Note(d, result.Manual, "mcmp.listeners", "clients keep this port, and MCMP moves to port "+result.WorkersPort+": update the proxies of each worker")
+	if w.sharedPort {
+		b.port, _ = strconv.Atoi(result.DefaultMCMPPort)
+		w.b.Note(d, result.Manual, "mcmp.listeners", "clients keep this port, and MCMP moves to port "+result.DefaultMCMPPort+": update the proxies of each worker")
 	}
 	address := net.JoinHostPort(b.host, strconv.Itoa(b.port))
 	w.b.Doc.Add("mcmp.listeners", result.Object("address", address), d.Where())
-	if w.bound[d.Args[0]] {
-		w.b.Note(d, result.Manual, "mcmp.listeners[].tls", result.NowOpen+"workers registered over TLS, but this listener has no TLS yet: add its certificate as PEM")
-		w.keyStore(d, "mcmp.listeners[].tls")
+	if w.tlsBindings[d.Args[0]] {
+		w.b.Note(d, result.Manual, "mcmp.listeners[].tls", result.RestrictionLost+"workers registered over TLS, but this listener has no TLS yet: add its certificate as PEM")
+		w.reportKeyStore(d, "mcmp.listeners[].tls")
 	}
-	if !w.shared {
+	if !w.sharedPort {
 		w.b.Note(d, result.Converted, "mcmp.listeners", "")
 	}
 	if e.get("management-access-predicate") == "" && !isLoopback(b.host) {
@@ -510,8 +518,8 @@ func isLoopback(host string) bool {
 	return ip != nil && ip.IsLoopback()
 }
 
-func (w *wild) advertise(e *element, d *source.Directive) {
-	b, err := w.binding(d.Args[0])
+func (w *converter) convertAdvertiseBinding(e *element, d *source.Directive) {
+	b, err := w.findSocketBinding(d.Args[0])
 	if err == nil && b.group == "" {
 		err = errors.New("the socket binding has no multicast address")
 	}
@@ -523,7 +531,7 @@ func (w *wild) advertise(e *element, d *source.Directive) {
 	if b.groupPort != "" {
 		w.b.Set(d, "mcmp.advertise.port", b.groupPort)
 	}
-	if m, err := w.binding(e.get("management-socket-binding")); err == nil && m.host == "" {
+	if m, err := w.findSocketBinding(e.get("management-socket-binding")); err == nil && m.host == "" {
 		w.b.Note(d, result.Manual, "mcmp.advertise", "disabled, because the MCMP listener has no specific address to advertise: set mcmp.advertise.address, then set enabled to true")
 		return
 	}
@@ -533,7 +541,7 @@ func (w *wild) advertise(e *element, d *source.Directive) {
 	w.b.Note(d, result.Converted, "mcmp.advertise", "")
 }
 
-func (w *wild) predicate(e *element, d *source.Directive) {
+func (w *converter) convertManagementPredicate(e *element, d *source.Directive) {
 	var from ipset.Set
 	if m := statement.FindStringSubmatch(e.get("management-access-predicate")); m != nil && m[1] == "" {
 		from, _ = networksOf(m[2], m[3])

@@ -27,16 +27,16 @@ type attr struct {
 	name, value string
 }
 
-// position is where something was written.
+// position is a location in an input file.
 type position struct {
 	file string
 	line int
 }
 
-// get is the value of an attribute, with its expressions replaced.
+// get returns the value of an attribute with its expressions resolved.
 func (e *element) get(name string) string { return e.values.resolve(e.attr(name).value) }
 
-// attr is an attribute as it was written.
+// attr returns the named attribute as written, or the zero attr.
 func (e *element) attr(name string) attr {
 	if i := slices.IndexFunc(e.attrs, func(a attr) bool { return a.name == name }); i >= 0 {
 		return e.attrs[i]
@@ -53,13 +53,13 @@ func (e *element) set(a attr) {
 	e.attrs = append(e.attrs, a)
 }
 
-// parseXML reads a file into a tree. It reads no other file, because encoding/xml knows no
-// external entities.
+// parseXML parses a file into a tree. It never reads other files, because encoding/xml does not
+// resolve external entities.
 func parseXML(file string, text []byte, values *properties) (*element, error) {
 	d := xml.NewDecoder(bytes.NewReader(text))
 	d.CharsetReader = func(label string, in io.Reader) (io.Reader, error) {
 		if strings.HasPrefix(strings.ToLower(label), "utf-16") {
-			return in, nil // source.Clean has decoded it
+			return in, nil // source.Clean has already decoded it
 		}
 		encoding, err := htmlindex.Get(label)
 		if err != nil {
@@ -104,7 +104,7 @@ func parseXML(file string, text []byte, values *properties) (*element, error) {
 	return root.children[0], nil
 }
 
-// find returns all elements of a name below e.
+// find returns all descendants of e with the given name.
 func (e *element) find(name string) []*element {
 	var all []*element
 	for _, c := range e.children {
@@ -116,7 +116,7 @@ func (e *element) find(name string) []*element {
 	return all
 }
 
-// child returns the first child of a name, or nil.
+// child returns the first child with the given name, or nil.
 func (e *element) child(name string) *element {
 	if i := slices.IndexFunc(e.children, func(c *element) bool { return c.name == name }); i >= 0 {
 		return e.children[i]
@@ -124,19 +124,20 @@ func (e *element) child(name string) *element {
 	return nil
 }
 
-// subsystem says whether e is a subsystem of a kind, such as undertow.
-func (e *element) subsystem(kind string) bool {
+// isSubsystem reports whether e is the subsystem kind, such as "undertow".
+func (e *element) isSubsystem(kind string) bool {
 	return e.name == "subsystem" && strings.Contains(e.space, ":"+kind+":")
 }
 
-// properties are what expressions such as ${jboss.bind.address:127.0.0.1} stand for: system properties and
-// variables of the environment.
+// properties holds the system properties and environment variables for expressions such as
+// ${jboss.bind.address:127.0.0.1}.
 type properties struct {
 	given   map[string]string
-	assumed map[string]string // defaults that were taken, by the name of the property
+	assumed map[string]string // the default values that were used, by property name
 }
 
-// resolve replaces ${property:default}. An expression without a value stays as it is.
+// resolve substitutes each ${property:default} in s. An expression without a value is left
+// unchanged.
 func (p *properties) resolve(s string) string {
 	before, rest, ok := strings.Cut(s, "${")
 	if !ok || len(s) > source.MaxLine {
@@ -151,14 +152,14 @@ func (p *properties) resolve(s string) string {
 			depth--
 		}
 		if depth == 0 {
-			return before + p.value(rest[:i]) + p.resolve(rest[i+1:])
+			return before + p.evaluate(rest[:i]) + p.resolve(rest[i+1:])
 		}
 	}
 	return s
 }
 
-// value is that of NAME,NAME:DEFAULT.
-func (p *properties) value(expression string) string {
+// evaluate returns the value of an expression of the form NAME,NAME:DEFAULT.
+func (p *properties) evaluate(expression string) string {
 	names, fallback, given := strings.Cut(expression, ":")
 	for name := range strings.SplitSeq(names, ",") {
 		name = strings.TrimSpace(name)
@@ -169,7 +170,7 @@ func (p *properties) value(expression string) string {
 			return value
 		}
 	}
-	if !given || names == "VAULT" || names == "ENC" { // encrypted: only WildFly can read them
+	if !given || names == "VAULT" || names == "ENC" { // only WildFly can decrypt VAULT and ENC expressions
 		return "${" + expression + "}"
 	}
 	value := p.resolve(fallback)
@@ -177,8 +178,9 @@ func (p *properties) value(expression string) string {
 	return value
 }
 
-// defaulted returns the property whose default a text has, "" for none.
-func (p *properties) defaulted(s string) string {
+// defaultedProperty returns the name of the first property in s if its default value was used, and
+// "" otherwise.
+func (p *properties) defaultedProperty(s string) string {
 	_, expression, _ := strings.Cut(s, "${")
 	name, _, _ := strings.Cut(expression, ":")
 	if _, ok := p.assumed[name]; ok {
@@ -187,8 +189,8 @@ func (p *properties) defaulted(s string) string {
 	return ""
 }
 
-// unknown returns the properties in a text that have neither a value nor a default.
-func (p *properties) unknown(s string) []string {
-	_, names := new(source.Variables).Insert(p.resolve(s))
+// unresolvedNames returns the properties in s that have neither a value nor a default.
+func (p *properties) unresolvedNames(s string) []string {
+	_, names := new(source.Variables).Substitute(p.resolve(s))
 	return names
 }

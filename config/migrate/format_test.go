@@ -9,14 +9,14 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// saved are the ways in which people save a text.
-var saved = map[string]func(string) string{
+// encoders convert a text to the encodings and line endings that editors produce.
+var encoders = map[string]func(string) string{
 	"a byte order mark": func(s string) string { return "\ufeff" + s },
 	"Windows":           func(s string) string { return "\ufeff" + strings.ReplaceAll(s, "\n", "\r\n") },
 	"an old Mac":        func(s string) string { return strings.ReplaceAll(s, "\n", "\r") },
-	"Unicode":           func(s string) string { return wide("\ufeff"+strings.ReplaceAll(s, "\n", "\r\n"), 0) },
-	"UTF-16BE":          func(s string) string { return wide("\ufeff"+s, 1) },
-	"UTF-16 unmarked":   func(s string) string { return wide(s, 0) },
+	"Unicode":           func(s string) string { return encodeUTF16("\ufeff"+strings.ReplaceAll(s, "\n", "\r\n"), 0) },
+	"UTF-16BE":          func(s string) string { return encodeUTF16("\ufeff"+s, 1) },
+	"UTF-16 unmarked":   func(s string) string { return encodeUTF16(s, 0) },
 	"Latin-1": func(s string) string {
 		var b strings.Builder
 		for _, r := range s {
@@ -26,8 +26,8 @@ var saved = map[string]func(string) string{
 	},
 }
 
-// wide encodes a text as UTF-16. high is the place of the second byte.
-func wide(s string, high int) string {
+// encodeUTF16 encodes s as little-endian UTF-16 if high is 0, and as big-endian if high is 1.
+func encodeUTF16(s string, high int) string {
 	var b strings.Builder
 	for _, u := range utf16.Encode([]rune(s)) {
 		pair := [2]byte{byte(u), byte(u >> 8)}
@@ -36,25 +36,24 @@ func wide(s string, high int) string {
 	return b.String()
 }
 
-// However a file was saved, it gives the same.
-func TestSavedOtherwise(t *testing.T) {
+func TestResultIsIndependentOfEncoding(t *testing.T) {
 	for file, text := range map[string]string{
 		"httpd": "Listen 80\n# für alle Büros\nTimeout \\\n  7\n<VirtualHost *:80>\n  ServerName shop.example\n</VirtualHost>\n",
 		"XML":   "<?xml version='1.0' encoding='ENCODING'?>\n<!-- Büro -->\n<server xmlns='urn:jboss:domain:20.0'>\n</server>\n",
 	} {
 		encoded := func(as string) string { return strings.Replace(text, "ENCODING", as, 1) }
-		want, err := Convert(memory(encoded("UTF-8")), []string{"x"}, Options{})
+		want, err := Convert(singleFile(encoded("UTF-8")), []string{"x"}, Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		for how, save := range saved {
+		for how, save := range encoders {
 			as := "UTF-8"
 			if strings.Contains(how, "UTF-16") || how == "Unicode" {
 				as = "UTF-16"
 			} else if how == "Latin-1" {
 				as = "iso-8859-1"
 			}
-			got, err := Convert(memory(save(encoded(as))), []string{"x"}, Options{})
+			got, err := Convert(singleFile(save(encoded(as))), []string{"x"}, Options{})
 			if err != nil {
 				t.Errorf("%s, %s: %v", file, how, err)
 			} else if got.Report(true) != want.Report(true) || !bytes.Equal(got.Document, want.Document) {
@@ -64,8 +63,9 @@ func TestSavedOtherwise(t *testing.T) {
 	}
 }
 
-// What is no configuration of httpd or WildFly is refused, with what it seems to be.
-func TestOtherFiles(t *testing.T) {
+// A file that is neither an httpd nor a WildFly configuration is rejected, and the error describes
+// what it appears to be.
+func TestUnsupportedFormatsAreIdentified(t *testing.T) {
 	for what, text := range map[string]string{
 		"is empty":            " \n\n",
 		"HAProxy":             "global\n  daemon\ndefaults\n  mode http\nfrontend www\n  bind :80\n  default_backend app\n",
@@ -85,7 +85,7 @@ func TestOtherFiles(t *testing.T) {
 		"no httpd directives": "This file is about\nthe balancers of the shop.\n",
 		"<project>":           "<?xml version='1.0'?>\n<project/>\n",
 	} {
-		_, err := Convert(memory(text), []string{"x"}, Options{})
+		_, err := Convert(singleFile(text), []string{"x"}, Options{})
 		if err == nil || !strings.Contains(err.Error(), what) || !strings.HasPrefix(err.Error(), "x:") {
 			t.Errorf("%q: %v, want %s", text, err, what)
 		}
@@ -93,8 +93,8 @@ func TestOtherFiles(t *testing.T) {
 }
 
 func FuzzClean(f *testing.F) {
-	seeds(f, "testdata/*/httpd.conf")
-	for _, save := range saved {
+	addSeedFiles(f, "testdata/*/httpd.conf")
+	for _, save := range encoders {
 		f.Add([]byte(save("Listen 80\nServerName büro\n")))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {

@@ -1,4 +1,4 @@
-// Package ipset computes who may come in: sets of addresses.
+// Package ipset implements the sets of IP addresses that the conversion of access rules needs.
 package ipset
 
 import (
@@ -11,29 +11,29 @@ import (
 	"strings"
 )
 
-// Set are the addresses in some prefixes, which are sorted. None of them contains another one.
+// Set is a set of IP addresses, represented as sorted, non-overlapping prefixes.
 type Set []netip.Prefix
 
-// Everybody is each address.
-var Everybody = Set{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
+// AllAddresses contains every IPv4 and IPv6 address.
+var AllAddresses = Set{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 
-// Loopback are the addresses of this machine alone.
+// Loopback contains the IPv4 and IPv6 loopback addresses.
 var Loopback = Set{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 
-// All says whether it has each address.
-func (n Set) All() bool { return slices.Equal(n, Everybody) }
+// IsAll reports whether n equals AllAddresses.
+func (n Set) IsAll() bool { return slices.Equal(n, AllAddresses) }
 
-// Compare is the order of a set: by address, and each network before those in it.
+// Compare orders prefixes by address, with a network before its subnets.
 func Compare(a, b netip.Prefix) int { return cmp.Or(a.Addr().Compare(b.Addr()), a.Bits()-b.Bits()) }
 
-// Has says whether a whole network is in the set.
-func (n Set) Has(p netip.Prefix) bool {
+// Contains reports whether one prefix of the set contains all of p.
+func (n Set) Contains(p netip.Prefix) bool {
 	i, same := slices.BinarySearchFunc(n, p, Compare)
 	return same || i > 0 && n[i-1].Bits() <= p.Bits() && n[i-1].Contains(p.Addr())
 }
 
-// Or has the addresses of both.
-func (n Set) Or(m Set) Set {
+// Union returns the addresses that are in n or m.
+func (n Set) Union(m Set) Set {
 	whole := slices.Concat(n, m)
 	slices.SortFunc(whole, Compare)
 	var all Set
@@ -45,8 +45,8 @@ func (n Set) Or(m Set) Set {
 	return all
 }
 
-// And has the addresses that are in both.
-func (n Set) And(m Set) Set {
+// Intersect returns the addresses that are in both n and m.
+func (n Set) Intersect(m Set) Set {
 	var both Set
 	for _, a := range n {
 		for _, b := range m {
@@ -59,23 +59,23 @@ func (n Set) And(m Set) Set {
 			}
 		}
 	}
-	return Set(nil).Or(both)
+	return Set(nil).Union(both)
 }
 
-// Without has the addresses of n that are not in m.
-func (n Set) Without(m Set) Set {
+// Subtract returns the addresses of n that are not in m.
+func (n Set) Subtract(m Set) Set {
 	for _, b := range m {
 		var left Set
 		for _, a := range n {
-			left = append(left, cut(a, b)...)
+			left = append(left, subtractPrefix(a, b)...)
 		}
 		n = left
 	}
 	return n
 }
 
-// cut returns what is left of a without b.
-func cut(a, b netip.Prefix) Set {
+// subtractPrefix returns the addresses of a that are not in b.
+func subtractPrefix(a, b netip.Prefix) Set {
 	switch {
 	case !a.Overlaps(b):
 		return Set{a}
@@ -85,10 +85,10 @@ func cut(a, b netip.Prefix) Set {
 	upper := a.Addr().AsSlice()
 	upper[a.Bits()/8] |= 0x80 >> (a.Bits() % 8)
 	middle, _ := netip.AddrFromSlice(upper)
-	return append(cut(netip.PrefixFrom(a.Addr(), a.Bits()+1), b), cut(netip.PrefixFrom(middle, a.Bits()+1), b)...)
+	return append(subtractPrefix(netip.PrefixFrom(a.Addr(), a.Bits()+1), b), subtractPrefix(netip.PrefixFrom(middle, a.Bits()+1), b)...)
 }
 
-// Strings returns the prefixes as a configuration has them.
+// Strings returns the prefixes in CIDR notation.
 func (n Set) Strings() []string {
 	list := make([]string, len(n))
 	for i, p := range n {
@@ -97,9 +97,9 @@ func (n Set) Strings() []string {
 	return list
 }
 
-// Read reads a word of Require ip or Allow from: an address, a network, or the beginning of one, such as
-// 10.33.144. Names are not known, except for that of this machine.
-func Read(s string) (Set, bool) {
+// Parse parses an argument of "Require ip" or "Allow from": an address, a network, or a partial
+// address such as 10.33.144. The only hostname that it accepts is localhost.
+func Parse(s string) (Set, bool) {
 	if strings.EqualFold(s, "localhost") {
 		return Set{netip.MustParsePrefix("127.0.0.1/32"), netip.MustParsePrefix("::1/128")}, true
 	}
@@ -133,16 +133,17 @@ func Read(s string) (Set, bool) {
 	return Set{netip.PrefixFrom(a, 8*len(parts))}, true
 }
 
-// Beginning has the addresses whose text begins so: "10.1" is for 10.1.0.1 and for 10.15.0.1. It returns false for a text
-// without a dot, as addresses of IPv6 may begin with it, too.
-func Beginning(text string) (n Set, ok bool) {
+// WithTextPrefix returns the IPv4 addresses whose dotted form starts with text: "10.1" matches both
+// 10.1.0.1 and 10.15.0.1. It returns false if text has no dot, because IPv6 addresses could then
+// also match.
+func WithTextPrefix(text string) (n Set, ok bool) {
 	parts := strings.Split(text, ".")
 	last := len(parts) - 1
 	if last < 1 || last > 3 {
 		return nil, false
 	}
 	ok = true
-	var add func(from, size int) // numbers in place of the last part
+	var add func(from, size int) // covers the matching values in a range of the last octet
 	add = func(from, size int) {
 		fit := 0
 		for i := range size {
@@ -166,9 +167,9 @@ func Beginning(text string) (n Set, ok bool) {
 	return n, ok && len(n) > 0
 }
 
-// ReadOne is network for one network, as text.
-func ReadOne(s string) (string, bool) {
-	n, ok := Read(s)
+// ParseCIDR is like Parse, but requires a single network and returns it in CIDR notation.
+func ParseCIDR(s string) (string, bool) {
+	n, ok := Parse(s)
 	if !ok || len(n) != 1 {
 		return "", false
 	}
