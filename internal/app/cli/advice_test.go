@@ -20,8 +20,10 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// replicaWith answers as a replica with the workers w1, w2 and w3 for /shop. w3 cannot be reached.
-func replicaWith(t *testing.T, extra ...fsm.Command) (say func(args ...string) string) {
+// startFakeReplica serves the admin API of a replica with the workers w1, w2 and w3 for /shop, of
+// which w3 is unreachable. It returns a function that runs a command against it and returns the
+// output.
+func startFakeReplica(t *testing.T, extra ...fsm.Command) (say func(args ...string) string) {
 	t.Helper()
 	commands := []fsm.Command{{Op: fsm.OpSchema, Version: fsm.SchemaVersion}}
 	for _, name := range []string{"w1", "w2", "w3"} {
@@ -73,23 +75,24 @@ func replicaWith(t *testing.T, extra ...fsm.Command) (say func(args ...string) s
 	}
 }
 
-func operator(op fsm.Op, worker string) fsm.Command {
+func operatorCommand(op fsm.Op, worker string) fsm.Command {
 	return fsm.Command{Op: op, Origin: fsm.FromOperator, Route: fsm.JVMRoute(worker), By: "ops"}
 }
 
-// What commands say of workers in trouble names the cause, and commands that work at that moment.
-func TestAdvice(t *testing.T) {
-	healthy := replicaWith(t)
-	held := replicaWith(t, operator(fsm.OpHold, "w1"), operator(fsm.OpHold, "w2"))
-	draining := replicaWith(t, operator(fsm.OpDrain, "w1"))
-	closed := replicaWith(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Context: "/shop", By: "ops", Reason: "new version"})
-	twice := replicaWith(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Context: "/shop", By: "ops"},
+// Output about an unavailable worker states the cause and suggests commands that work in that
+// state.
+func TestAdviceNamesCauseAndNextCommand(t *testing.T) {
+	healthy := startFakeReplica(t)
+	held := startFakeReplica(t, operatorCommand(fsm.OpHold, "w1"), operatorCommand(fsm.OpHold, "w2"))
+	draining := startFakeReplica(t, operatorCommand(fsm.OpDrain, "w1"))
+	closed := startFakeReplica(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Context: "/shop", By: "ops", Reason: "new version"})
+	twice := startFakeReplica(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Context: "/shop", By: "ops"},
 		fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Context: "/shop", Alias: "a.example", By: "ops"},
 		fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Context: "/shop", Route: "w1", By: "ops"})
-	oneHost := replicaWith(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Context: "/shop", Alias: "a.example", By: "ops"})
+	oneHost := startFakeReplica(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Context: "/shop", Alias: "a.example", By: "ops"})
 	shop := historytest.Enable("w2", "/shop")
 	shop.Aliases = []string{"www.a.example", "*.b.example"}
-	named := replicaWith(t, shop)
+	named := startFakeReplica(t, shop)
 	for _, c := range []struct {
 		say  func(args ...string) string
 		args string
@@ -148,8 +151,8 @@ func TestAdvice(t *testing.T) {
 	}
 }
 
-// An application is held on all workers only if somebody says so.
-func TestArgumentsOfHold(t *testing.T) {
+// An application is held on all workers only if the arguments explicitly request that.
+func TestHoldValidatesArguments(t *testing.T) {
 	page := filepath.Join(t.TempDir(), "sorry.html")
 	if err := os.WriteFile(page, []byte("<p>$nobody"), 0o600); err != nil {
 		t.Fatal(err)
@@ -181,17 +184,17 @@ func TestDrainedWorkerMayStop(t *testing.T) {
 		"Do not stop the worker yet: lb2 may still send requests to it.":              {Hold: drain, Unconfirmed: []string{"lb2"}, Idle: 100},
 		"Idle for 20s. After 1m the worker is considered drained and can be stopped.": {Hold: drain, Idle: 20},
 	} {
-		if got := mayStop(now); got != want {
+		if got := workerStopAdvice(now); got != want {
 			t.Errorf("%s\nwant %s", got, want)
 		}
 	}
 }
 
-// "ago" counts from the moment that was asked for, not from the last change before it.
-func TestReplayStateAt(t *testing.T) {
+// Durations such as "5m ago" are relative to the requested time, not to the last change before it.
+func TestReplayStateAgesAreRelativeToRequestedTime(t *testing.T) {
 	p := historytest.New(t)
 	p.Add(2, "20:00:00", historytest.Config("w1", "", "ajp://10.0.1.21:8009"), historytest.Load("w1", 50))
-	p.Add(3, "20:00:02", operator(fsm.OpHold, "w1"))
+	p.Add(3, "20:00:02", operatorCommand(fsm.OpHold, "w1"))
 	dir := p.Close()
 	for at, want := range map[string]string{
 		"2026-11-24T20:01:13Z": "by ops 1m11s ago",
@@ -205,8 +208,8 @@ func TestReplayStateAt(t *testing.T) {
 	}
 }
 
-// The history says for which host alone an application was held.
-func TestHoldOfOneHostInEvents(t *testing.T) {
+// The event for a hold that is limited to one alias shows that alias.
+func TestEventsShowAliasOfHold(t *testing.T) {
 	for _, c := range []struct {
 		e    admin.Event
 		want string

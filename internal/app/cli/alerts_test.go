@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// The commands that alerts tell to type exist.
-func TestCommandsOfAlerts(t *testing.T) {
+func TestAlertsReferToExistingCommands(t *testing.T) {
 	text, err := os.ReadFile("../../../deploy/monitoring/alerts.yaml")
 	if err != nil {
 		t.Fatal(err)

@@ -19,13 +19,13 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// stateTimeout is for requests that send or receive the whole state, or thousands of rules.
+// stateTimeout is the timeout for requests that transfer the whole state or thousands of rules.
 const stateTimeout = time.Minute
 
-// backupSummary counts what a backup has.
+// backupSummary describes the contents of a backup.
 type backupSummary struct {
 	Index    uint64    `json:"index"`
-	Time     time.Time `json:"time"` // of the last change
+	Time     time.Time `json:"time"` // time of the last change
 	Workers  int       `json:"workers"`
 	Contexts int       `json:"contexts"`
 	Holds    int       `json:"holds"`
@@ -62,12 +62,12 @@ the cluster membership. It is verified before it overwrites an existing file.`,
   quorate backup /var/backups/quorate/$(date +%F).qb`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			client, err := g.client()
+			client, err := g.newClient()
 			if err != nil {
 				return err
 			}
 			client.http.Timeout = stateTimeout
-			b, age, err := client.backup(cmd.Context())
+			b, age, err := client.fetchBackup(cmd.Context())
 			if err != nil {
 				return fmt.Errorf("backup: %w", err)
 			}
@@ -80,7 +80,7 @@ the cluster membership. It is verified before it overwrites an existing file.`,
 			}
 			has := summarizeBackup(applied, len(b))
 			if len(b) > admin.MaxBackupBytes {
-				g.warning("the backup exceeds " + backupLimit + ", the limit of `quorate restore`")
+				g.printWarning("the backup exceeds " + backupLimit + ", the limit of `quorate restore`")
 			}
 			if age > 0 {
 				fmt.Fprintf(g.stderr, "quorate: warning: no quorum: the backup contains the state that %s had %s ago\n", client.addr, textfmt.Duration(age))
@@ -92,34 +92,34 @@ the cluster membership. It is verified before it overwrites an existing file.`,
 			return nil
 		},
 	}
-	g.clientFlags(c)
+	g.addClientFlags(c)
 	return c
 }
 
-// backup fetches the state. age is how old it may be; 0 if a quorum has confirmed that it is
-// the newest.
-func (c *apiClient) backup(ctx context.Context) (b []byte, age time.Duration, err error) {
+// fetchBackup downloads the cluster state. age is an upper bound on its staleness, or 0 if a quorum
+// confirmed that it is current.
+func (c *apiClient) fetchBackup(ctx context.Context) (b []byte, age time.Duration, err error) {
 	const path = "/api/v1/backup"
-	resp, err := c.open(ctx, "GET", path, nil)
+	resp, err := c.sendRequest(ctx, "GET", path, nil)
 	if err != nil {
 		return nil, 0, err
 	}
 	defer resp.Body.Close()
 	if b, err = io.ReadAll(resp.Body); err == nil && resp.StatusCode != http.StatusOK {
-		err = c.refused(path, resp.StatusCode, b)
+		err = c.statusError(path, resp.StatusCode, b)
 	}
-	seconds, _ := strconv.Atoi(resp.Header.Get("Age")) // absent: 0
+	seconds, _ := strconv.Atoi(resp.Header.Get("Age")) // a missing header means 0
 	return b, time.Duration(seconds) * time.Second, err
 }
 
-// replaceFile writes a file that only its owner can read. After an error the old file is still
-// there.
+// replaceFile atomically writes a file that only its owner can read. On error, an existing file is
+// left unchanged.
 func replaceFile(name string, b []byte) error {
 	f, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+".*")
 	if err != nil {
-		return folderFirst(err, name)
+		return withMkdirHint(err, name)
 	}
-	defer os.Remove(f.Name()) // does nothing after the rename
+	defer os.Remove(f.Name()) // no-op after a successful rename
 	_, err = f.Write(b)
 	if err == nil {
 		err = f.Sync()

@@ -15,8 +15,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// checkLogCommand is hidden: a replica runs it before it opens a log that was not closed in
-// order. bbolt can end the process that opens a damaged file, so that must be another process.
+// checkLogCommand returns the hidden command that a replica runs before it opens a Raft log that
+// was not closed cleanly. The check needs a separate process, because bbolt can crash on a corrupt
+// file.
 func checkLogCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "check-log FILE",
@@ -30,14 +31,15 @@ func checkLogCommand(g *globals) *cobra.Command {
 		err := raftnode.CheckLogAlone(args[0], *thorough)
 		if errors.Is(err, raftnode.ErrDamaged) {
 			fmt.Fprintln(g.stdout, err)
-			return exit(3)
+			return exitCodeError(3)
 		}
 		return err
 	}
 	return c
 }
 
-// checkLog runs check-log in another process of this program.
+// checkLog runs check-log in a child process. If it cannot start one, it checks the log in this
+// process.
 func checkLog(path string, thorough bool) error {
 	self, err := os.Executable()
 	if err != nil {
@@ -62,10 +64,10 @@ func checkLog(path string, thorough bool) error {
 		return raftnode.CheckLog(path, thorough)
 	case len(report) > 0:
 		return damageReport(bytes.TrimSpace(report))
-	case ended.ExitCode() > 1: // the damage crashed it
-		return fmt.Errorf("%w: %s", raftnode.ErrDamaged, reasonOf(said.String(), err))
+	case ended.ExitCode() > 1: // the corruption crashed the child
+		return fmt.Errorf("%w: %s", raftnode.ErrDamaged, exitReason(said.String(), err))
 	}
-	return fmt.Errorf("integrity check: %s", reasonOf(said.String(), err))
+	return fmt.Errorf("integrity check: %s", exitReason(said.String(), err))
 }
 
 // damageReport is the error that check-log printed. It matches raftnode.ErrDamaged.
@@ -74,9 +76,9 @@ type damageReport string
 func (r damageReport) Error() string { return string(r) }
 func (damageReport) Unwrap() error   { return raftnode.ErrDamaged }
 
-// reasonOf finds the line that says why a process ended: this program's error, or that of Go's
-// runtime.
-func reasonOf(said string, err error) string {
+// exitReason extracts the error message or Go runtime failure from the standard error output of a
+// child process. If there is none, it returns the text of err.
+func exitReason(said string, err error) string {
 	for line := range strings.Lines(said) {
 		line = strings.TrimSpace(line)
 		for _, begin := range []string{"quorate: ", "panic: ", "fatal error: ", "unexpected fault address"} {

@@ -28,22 +28,22 @@ const (
 	defaultAddr = "127.0.0.1:" + defaultPort
 )
 
-// What to do about errors that several causes have.
+// Hints that several errors share.
 const (
-	askAnother = "To query another replica, use --addr HOST:PORT or QUORATE_ADDR"
-	whichPort  = "Check that --addr HOST:PORT is the admin address of a replica (admin.address). The default port is " + defaultPort
+	hintOtherReplica = "To query another replica, use --addr HOST:PORT or QUORATE_ADDR"
+	hintAdminPort    = "Check that --addr HOST:PORT is the admin address of a replica (admin.address). The default port is " + defaultPort
 )
 
-// apiClient asks the admin listener of one replica.
+// apiClient is a client for the admin API of one replica.
 type apiClient struct {
-	addr     string // as the user gave it, with its port
-	portless bool   // the user gave no port
-	base     string // URL
+	addr     string // the address for error messages: as the user gave it, plus any implied port
+	portless bool   // --addr had no port
+	base     string // base URL
 	token    string
 	http     *http.Client
 }
 
-func (g *globals) client() (*apiClient, error) {
+func (g *globals) newClient() (*apiClient, error) {
 	c := &apiClient{addr: g.addr, base: strings.TrimSuffix(g.addr, "/")}
 	conf := &tls.Config{}
 	secure := false
@@ -80,7 +80,7 @@ func (g *globals) client() (*apiClient, error) {
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || !validPort(u.Port()) {
 		return nil, usageError{fmt.Errorf("--addr: %q: must be HOST:PORT or an http or https URL", g.addr)}
 	}
-	if short && u.Port() == "" { // it is that of the scheme, as in a URL: something may stand before the admin port
+	if short && u.Port() == "" { // as in a URL, use the scheme's port: a proxy may be in front of the admin listener
 		c.addr = net.JoinHostPort(u.Hostname(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
 		c.portless = true
 	}
@@ -96,18 +96,18 @@ func (g *globals) client() (*apiClient, error) {
 	return c, nil
 }
 
-// validPort says whether p is a port or empty.
+// validPort reports whether p is a port number or empty.
 func validPort(p string) bool {
 	_, err := strconv.ParseUint(p, 10, 16)
 	return p == "" || err == nil
 }
 
-// get returns the JSON of an answer with status 200. Any other answer is an error.
+// get returns the JSON body of a 200 response. Any other response is an error.
 func (c *apiClient) get(ctx context.Context, path string) ([]byte, error) {
 	return c.do(ctx, "GET", path, nil)
 }
 
-// getJSON is get, and decodes the body into a value.
+// getJSON is like get, but also decodes the body.
 func (c *apiClient) getJSON(ctx context.Context, path string, into any) ([]byte, error) {
 	body, err := c.get(ctx, path)
 	if err == nil {
@@ -123,13 +123,13 @@ func (c *apiClient) decode(path string, body []byte, into any) error {
 	return nil
 }
 
-// post is get with the method POST.
+// post is like get, but sends a POST without a body.
 func (c *apiClient) post(ctx context.Context, path string) ([]byte, error) {
 	return c.do(ctx, "POST", path, nil)
 }
 
-// change sends a value as JSON.
-func (c *apiClient) change(ctx context.Context, method, path string, what any) ([]byte, error) {
+// sendJSON sends a request whose body is the JSON encoding of what, and returns the response body.
+func (c *apiClient) sendJSON(ctx context.Context, method, path string, what any) ([]byte, error) {
 	body, err := json.Marshal(what)
 	if err != nil {
 		return nil, err
@@ -138,27 +138,28 @@ func (c *apiClient) change(ctx context.Context, method, path string, what any) (
 }
 
 func (c *apiClient) do(ctx context.Context, method, path string, send []byte) ([]byte, error) {
-	code, body, err := c.ask(ctx, method, path, send)
+	code, body, err := c.roundTrip(ctx, method, path, send)
 	if err != nil {
 		return nil, err
 	}
 	if code != http.StatusOK {
-		return nil, c.refused(path, code, body)
+		return nil, c.statusError(path, code, body)
 	}
 	if !json.Valid(body) {
-		return nil, c.stranger()
+		return nil, c.notAdminAPIError()
 	}
 	return body, nil
 }
 
-// stranger is the error after an answer that no replica gives on its admin port.
-func (c *apiClient) stranger() error {
-	return textfmt.WithHint(fmt.Errorf("%s responded, but not with quorate's admin API", c.addr), whichPort)
+// notAdminAPIError returns the error for a response that cannot have come from the admin API.
+func (c *apiClient) notAdminAPIError() error {
+	return textfmt.WithHint(fmt.Errorf("%s responded, but not with quorate's admin API", c.addr), hintAdminPort)
 }
 
-// refused makes an error of an answer whose status is not 200.
-func (c *apiClient) refused(path string, code int, body []byte) error {
-	no := &refusal{addr: c.addr, code: code}
+// statusError converts a response with a status other than 200 to an error, with a hint where
+// possible.
+func (c *apiClient) statusError(path string, code int, body []byte) error {
+	no := &apiError{addr: c.addr, code: code}
 	switch {
 	case json.Unmarshal(body, no) == nil && no.Detail != "":
 		switch {
@@ -171,31 +172,31 @@ func (c *apiClient) refused(path string, code int, body []byte) error {
 	case code == http.StatusBadRequest && bytes.Contains(body, []byte("HTTPS")) && strings.HasPrefix(c.base, "http://"):
 		return textfmt.WithHint(fmt.Errorf("%s requires TLS", c.addr), "Use --ca-file FILE or --addr https://"+strings.TrimPrefix(c.base, "http://"))
 	}
-	return textfmt.WithHint(fmt.Errorf("%s%s: %d %s", c.addr, path, code, http.StatusText(code)), whichPort)
+	return textfmt.WithHint(fmt.Errorf("%s%s: %d %s", c.addr, path, code, http.StatusText(code)), hintAdminPort)
 }
 
-// refusal is the reason why a replica did not do what it was asked.
-type refusal struct {
+// apiError is an error response from the admin API.
+type apiError struct {
 	addr   string
 	code   int
 	Detail string
-	Field  string // the wrong field of the request, if it is one
+	Field  string // the invalid request field, if any
 
-	Earliest string // the start of the history, if the request was about an earlier moment
+	Earliest string // the start of the history, if the request asked for an earlier point in time
 }
 
-// EarliestMoment is for admin.EarliestMoment.
-func (r *refusal) EarliestMoment() string { return r.Earliest }
+// EarliestMoment makes r.Earliest available to admin.EarliestMoment.
+func (r *apiError) EarliestMoment() string { return r.Earliest }
 
-func (r *refusal) Error() string {
+func (r *apiError) Error() string {
 	if r.Field != "" {
-		return r.Detail // it is about the arguments, not about the replica
+		return r.Detail // the arguments are invalid, so the replica's address is irrelevant
 	}
 	return r.addr + ": " + r.Detail
 }
 
-func (c *apiClient) ask(ctx context.Context, method, path string, send []byte) (int, []byte, error) {
-	resp, err := c.open(ctx, method, path, send)
+func (c *apiClient) roundTrip(ctx context.Context, method, path string, send []byte) (int, []byte, error) {
+	resp, err := c.sendRequest(ctx, method, path, send)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -207,8 +208,9 @@ func (c *apiClient) ask(ctx context.Context, method, path string, send []byte) (
 	return resp.StatusCode, body, nil
 }
 
-// open sends a request and returns when the answer begins.
-func (c *apiClient) open(ctx context.Context, method, path string, send []byte) (*http.Response, error) {
+// sendRequest sends a request and returns as soon as the response headers arrive. The caller must
+// close the response body.
+func (c *apiClient) sendRequest(ctx context.Context, method, path string, send []byte) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(send))
 	if err != nil {
 		return nil, usageError{fmt.Errorf("--addr: %w", err)}
@@ -220,19 +222,20 @@ func (c *apiClient) open(ctx context.Context, method, path string, send []byte) 
 	}
 	resp, err := c.http.Do(r)
 	if reads := method == "GET" || strings.Contains(path, "dry_run=true"); err != nil && !reads {
-		if what := c.unanswered(err); what != "" {
+		if what := c.lostResponseReason(err); what != "" {
 			return nil, textfmt.WithHint(fmt.Errorf("%s: %s, so the change may or may not have been applied", c.addr, what),
-				"Run `quorate events` to check whether it was applied. "+askAnother)
+				"Run `quorate events` to check whether it was applied. "+hintOtherReplica)
 		}
 	}
 	if err != nil {
-		return nil, c.explain(err)
+		return nil, c.connectionError(err)
 	}
 	return resp, nil
 }
 
-// unanswered says what has happened if a request may have arrived, and no answer came; else "".
-func (c *apiClient) unanswered(err error) string {
+// lostResponseReason describes err if the request may have reached the replica but no response
+// arrived. Otherwise it returns "".
+func (c *apiClient) lostResponseReason(err error) string {
 	var op *net.OpError
 	var timeout net.Error
 	switch {
@@ -245,8 +248,8 @@ func (c *apiClient) unanswered(err error) string {
 	return ""
 }
 
-// explain shortens the error of a connection, and says what to do if nothing listens there.
-func (c *apiClient) explain(err error) error {
+// connectionError shortens a transport error and adds a hint for the common causes.
+func (c *apiClient) connectionError(err error) error {
 	var authority x509.UnknownAuthorityError
 	var name x509.HostnameError
 	var op *net.OpError
@@ -255,22 +258,22 @@ func (c *apiClient) explain(err error) error {
 	case errors.Is(err, context.Canceled):
 		return context.Canceled
 	case errors.Is(err, syscall.ECONNREFUSED) && c.portless:
-		return textfmt.WithHint(fmt.Errorf("%s: %w", c.addr, syscall.ECONNREFUSED), whichPort)
+		return textfmt.WithHint(fmt.Errorf("%s: %w", c.addr, syscall.ECONNREFUSED), hintAdminPort)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return textfmt.WithHint(fmt.Errorf("%s: %w", c.addr, syscall.ECONNREFUSED),
-			"Is quorate running here? "+askAnother)
+			"Is quorate running here? "+hintOtherReplica)
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return textfmt.WithHint(fmt.Errorf("%s does not use TLS", c.addr), "Omit https://, --ca-file and --cert-file, or set admin.tls on the replica")
 	case errors.As(err, &authority):
 		return textfmt.WithHint(fmt.Errorf("%s: %w", c.addr, authority), "Use --ca-file FILE to trust the CA that issued the replica's certificate")
 	case errors.As(err, &name):
 		return textfmt.WithHint(fmt.Errorf("%s: %w", c.addr, name), "Use a host name that the certificate lists: --addr NAME:PORT")
-	case errors.As(err, &op) && op.Op == "remote error": // an alert of TLS
+	case errors.As(err, &op) && op.Op == "remote error": // a TLS alert from the replica
 		return textfmt.WithHint(fmt.Errorf("%s rejected the TLS handshake: %w", c.addr, op.Err), "The replica may require a client certificate: --cert-file FILE --key-file FILE")
 	case errors.As(err, &timeout) && timeout.Timeout():
-		return c.silent(c.http.Timeout)
+		return c.timeoutError(c.http.Timeout)
 	case errors.Is(err, io.EOF), strings.Contains(err.Error(), "malformed HTTP"):
-		return textfmt.WithHint(fmt.Errorf("%s did not send an HTTP response", c.addr), whichPort)
+		return textfmt.WithHint(fmt.Errorf("%s did not send an HTTP response", c.addr), hintAdminPort)
 	}
 	for {
 		inner := errors.Unwrap(err)
@@ -281,13 +284,15 @@ func (c *apiClient) explain(err error) error {
 	}
 }
 
-// silent is the error of a replica that does not answer in time. It may hang, or be stopped.
-func (c *apiClient) silent(limit time.Duration) error {
+// timeoutError returns the error for a replica that did not respond within limit, for example
+// because it hangs or is suspended.
+func (c *apiClient) timeoutError(limit time.Duration) error {
 	return textfmt.WithHint(fmt.Errorf("%s: no response within %s", c.addr, textfmt.Duration(limit)),
-		"Restart the replica if it is unresponsive. "+askAnother)
+		"Restart the replica if it is unresponsive. "+hintOtherReplica)
 }
 
-// operatorName is the user who runs this command. The history shows it beside the change.
+// operatorName returns the name of the user who invoked this command, even through sudo. The
+// history records it with each change.
 func operatorName() string {
 	for _, key := range []string{"SUDO_USER", "USER"} {
 		if name := os.Getenv(key); name != "" {
@@ -297,7 +302,7 @@ func operatorName() string {
 	return userName()
 }
 
-// userName is the user as whom this process runs.
+// userName returns the name of the user that this process runs as.
 func userName() string {
 	if u, err := account.LookupId(strconv.Itoa(os.Getuid())); err == nil {
 		return u.Username

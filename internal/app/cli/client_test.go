@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// Who speaks plain HTTP where TLS is expected, or the reverse, is told so, and what to do.
+// Using plain HTTP on a TLS listener, or the reverse, results in an error that explains the fix.
 func TestClientExplainsTLS(t *testing.T) {
 	ok := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "no such page", http.StatusNotFound) })
 	plain, secure := httptest.NewServer(ok), httptest.NewUnstartedServer(ok)
@@ -49,7 +49,7 @@ func TestClientExplainsTLS(t *testing.T) {
 	}
 }
 
-// Waiting does not help somebody without a token.
+// status --wait fails immediately on 401, because waiting cannot fix a missing token.
 func TestStatusDoesNotWaitForAToken(t *testing.T) {
 	asked := 0
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -65,7 +65,8 @@ func TestStatusDoesNotWaitForAToken(t *testing.T) {
 	}
 }
 
-// An update goes on while an application has no usable worker, though the cluster is not healthy.
+// A rolling upgrade can continue while an application has no available worker, although the cluster
+// is unhealthy.
 func TestStatusDoesNotWaitForWorkers(t *testing.T) {
 	for problem, waited := range map[string]int{"no_usable_worker": 0, "replica_unreachable": 3} {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -83,14 +84,14 @@ func TestStatusDoesNotWaitForWorkers(t *testing.T) {
 	}
 }
 
-// Who asks the wrong port, or a replica that hangs, is told what to type.
-func TestClientExplainsWhoAnswers(t *testing.T) {
+// The errors for a wrong port and for an unresponsive replica include a hint.
+func TestClientExplainsWrongPortAndTimeout(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	go func() { // as the cluster port does
+	go func() { // close without a response, as the cluster port does
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 			_, _ = conn.Read(make([]byte, 1))
 			_ = conn.(*net.TCPConn).CloseWrite()
@@ -124,8 +125,8 @@ func TestClientExplainsWhoAnswers(t *testing.T) {
 	}
 }
 
-// A replica that dies while it makes a change may have made it.
-func TestChangeWithoutAnswer(t *testing.T) {
+// If a replica dies while handling a change, the change may or may not have been applied.
+func TestLostResponseReportsUnknownOutcome(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		panic(http.ErrAbortHandler)
@@ -151,13 +152,13 @@ func TestChangeWithoutAnswer(t *testing.T) {
 	}
 }
 
-// An address without a port has that of its scheme, and errors name it.
-func TestClientAddress(t *testing.T) {
+// An address without a port uses the default port of its scheme, and error messages show that port.
+func TestClientDefaultsPortFromScheme(t *testing.T) {
 	for addr, want := range map[string][2]string{
 		"lb1": {"http://lb1", "lb1:80"}, "[::1]": {"http://[::1]", "[::1]:80"}, ":7402": {"http://127.0.0.1:7402", ":7402"}, "lb1:81": {"http://lb1:81", "lb1:81"},
 		"http://lb1": {"http://lb1", "http://lb1"}, "https://lb1/one/": {"https://lb1/one", "https://lb1/one/"},
 	} {
-		if c, err := (&globals{addr: addr}).client(); err != nil || c.base != want[0] || c.addr != want[1] {
+		if c, err := (&globals{addr: addr}).newClient(); err != nil || c.base != want[0] || c.addr != want[1] {
 			t.Errorf("%s: %+v, %v, want %s", addr, c, err, want)
 		}
 	}

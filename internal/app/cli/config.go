@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// interruptibly makes SIGTERM and Ctrl-C end a command also while it reads or checks its files, which may
-// be long or on a disk that hangs.
-func interruptibly(run func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
+// interruptibleCommand wraps run so that SIGTERM and Ctrl-C stop the command even while it reads or
+// checks files, which can be large or on an unresponsive disk.
+func interruptibleCommand(run func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		return interruptible(cmd.Context(), func() error { return run(cmd, args) })
 	}
@@ -36,24 +36,24 @@ func configCommand(g *globals) *cobra.Command {
 		Example: `  quorate config check quorate.yaml
   quorate config check quorate.yaml --set traffic.listeners=:8000`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: interruptibly(func(cmd *cobra.Command, args []string) error {
+		RunE: interruptibleCommand(func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				g.file = args[0]
 			}
 			if g.file == "" {
 				return usageError{errors.New("config check requires a file: quorate config check FILE")}
 			}
-			conf, err := g.load()
+			conf, err := g.loadConfig()
 			if err != nil {
 				return err
 			}
 			if err := server.CheckShared(conf); err != nil {
-				return server.ConfigError{Err: ownText{err}}
+				return server.ConfigError{Err: unprefixedError{err}}
 			}
 			fmt.Fprintf(g.stdout, "%s: valid, %s\n", filepath.Base(g.file), textfmt.Plural(conf.KeysSet(), "setting", "settings"))
-			would := g.wouldApply(cmd.Context(), g.file, conf)
+			would := g.previewApply(cmd.Context(), g.file, conf)
 			for _, what := range would.Doubts {
-				g.warning(what)
+				g.printWarning(what)
 			}
 			for _, d := range would.Changes {
 				from, to := textfmt.Differing(d.From, d.To)
@@ -62,7 +62,7 @@ func configCommand(g *globals) *cobra.Command {
 			return nil
 		}),
 	}
-	g.configFlags(check)
+	g.addConfigFlags(check)
 	var effective, cluster bool
 	show := &cobra.Command{
 		Use:   "print",
@@ -73,9 +73,9 @@ cluster are stored in the Raft log and can differ from the configuration files.`
   quorate config print --effective --config quorate.yaml
   quorate config print --cluster > shared.yaml`,
 		Args: cobra.NoArgs,
-		RunE: interruptibly(func(cmd *cobra.Command, _ []string) error {
+		RunE: interruptibleCommand(func(cmd *cobra.Command, _ []string) error {
 			if cluster {
-				return g.printCluster(cmd.Context())
+				return g.printClusterSettings(cmd.Context())
 			}
 			if !effective && g.file == "" {
 				if g.output == "json" {
@@ -84,7 +84,7 @@ cluster are stored in the Raft log and can differ from the configuration files.`
 				_, err := io.WriteString(g.stdout, config.Starter())
 				return err
 			}
-			conf, err := g.load()
+			conf, err := g.loadConfig()
 			if err != nil {
 				return err
 			}
@@ -94,8 +94,8 @@ cluster are stored in the Raft log and can differ from the configuration files.`
 			return conf.Effective(textfmt.Exact(g.stdout))
 		}),
 	}
-	g.configFlags(show)
-	g.clientFlags(show)
+	g.addConfigFlags(show)
+	g.addClientFlags(show)
 	show.Flags().BoolVar(&effective, "effective", false, "print every setting with its value and source")
 	show.Flags().BoolVar(&cluster, "cluster", false, "print the running cluster's shared settings, including static workers")
 	show.MarkFlagsMutuallyExclusive("effective", "cluster")

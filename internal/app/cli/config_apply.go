@@ -30,7 +30,7 @@ static workers that it does not list are removed.`,
 		Example: `  quorate config apply quorate.yaml --dry-run
   quorate config apply quorate.yaml`,
 		Args: cobra.ExactArgs(1),
-		RunE: interruptibly(func(cmd *cobra.Command, args []string) error {
+		RunE: interruptibleCommand(func(cmd *cobra.Command, args []string) error {
 			written, err := textfile.Read(args[0], config.MaxFile)
 			if err != nil {
 				return server.ConfigError{Err: fmt.Errorf("config apply: %w", err)}
@@ -40,48 +40,48 @@ static workers that it does not list are removed.`,
 				err = server.CheckRules(conf)
 			}
 			if err != nil {
-				return server.ConfigError{Err: ownText{err}}
+				return server.ConfigError{Err: unprefixedError{err}}
 			}
-			g.warn(conf)
+			g.printConfigWarnings(conf)
 			for _, e := range config.WrongBeside(args[0], written) {
-				g.warning(e.String())
+				g.printWarning(e.String())
 			}
 			if !conf.Given("shared") {
-				g.warning(args[0] + " contains no shared settings, so there is nothing to apply. A replica reads its other settings at startup, and reloads some on SIGHUP")
+				g.printWarning(args[0] + " contains no shared settings, so there is nothing to apply. A replica reads its other settings at startup, and reloads some on SIGHUP")
 			}
-			client, err := g.client()
+			client, err := g.newClient()
 			if err != nil {
 				return err
 			}
 			var did admin.Settings
 			client.http.Timeout = stateTimeout
-			raw, err := client.apply(cmd.Context(), conf, dry, reason, &did)
+			raw, err := client.applySettings(cmd.Context(), conf, dry, reason, &did)
 			if err != nil {
 				return fmt.Errorf("config apply: %w", err)
 			}
 			for _, what := range append(did.Unmet, did.Doubts...) {
-				g.warning(what)
+				g.printWarning(what)
 			}
-			g.unconfirmed(did.Unconfirmed)
+			g.warnUnconfirmed(did.Unconfirmed)
 			if g.output == "json" {
 				g.stdout.Write(raw)
 			} else {
 				printSettings(g.stdout, &did)
 			}
 			if dry && len(did.Changes) > 0 {
-				return exit(3)
+				return exitCodeError(3)
 			}
 			return nil
 		}),
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
 	c.Flags().BoolVar(&dry, "dry-run", false, "only show the changes; exit with 3 if there are any")
-	g.clientFlags(c)
+	g.addClientFlags(c)
 	return c
 }
 
-// apply sends the shared keys that a configuration has.
-func (c *apiClient) apply(ctx context.Context, conf *config.Config, dry bool, reason string, did *admin.Settings) ([]byte, error) {
+// applySettings sends the shared settings in conf to the cluster and decodes the response into did.
+func (c *apiClient) applySettings(ctx context.Context, conf *config.Config, dry bool, reason string, did *admin.Settings) ([]byte, error) {
 	path := fmt.Sprintf("/api/v1/settings?dry_run=%v&reason=%s", dry, url.QueryEscape(reason))
 	raw, err := c.do(ctx, "POST", path, conf.SharedText())
 	if err == nil {
@@ -108,13 +108,13 @@ func printSettings(w io.Writer, did *admin.Settings) {
 	}
 }
 
-// wouldApply says what `config apply` of a file would do. It asks the replica that the file is for; if that does not
-// answer, it says nothing.
-func (g *globals) wouldApply(ctx context.Context, file string, conf *config.Config) (would admin.Settings) {
+// previewApply performs a dry run of `config apply` against the replica that the file configures.
+// It returns an empty result if that replica does not respond within a second.
+func (g *globals) previewApply(ctx context.Context, file string, conf *config.Config) (would admin.Settings) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	g.addr, g.tokenFile = envOr("QUORATE_ADDR", conf.Admin.Address), os.Getenv("QUORATE_TOKEN_FILE")
-	client, err := g.client()
+	client, err := g.newClient()
 	if err != nil {
 		return would
 	}
@@ -122,8 +122,8 @@ func (g *globals) wouldApply(ctx context.Context, file string, conf *config.Conf
 	if err != nil {
 		return would
 	}
-	if shared, err := config.LoadShared(file, written); err == nil { // without what the environment and --set say
-		client.apply(ctx, shared, true, "", &would)
+	if shared, err := config.LoadShared(file, written); err == nil { // only the file, without overrides from the environment and --set
+		client.applySettings(ctx, shared, true, "", &would)
 	}
 	return would
 }

@@ -13,12 +13,12 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// plainText is a value that YAML takes as it is.
-var plainText = regexp.MustCompile(`^[A-Za-z0-9./_-]+$`)
+// plainYAMLScalar matches the values that need no quotes in YAML.
+var plainYAMLScalar = regexp.MustCompile(`^[A-Za-z0-9./_-]+$`)
 
-// printCluster asks a replica for the shared keys of its cluster.
-func (g *globals) printCluster(ctx context.Context) error {
-	client, err := g.client()
+// printClusterSettings fetches and prints the shared settings of the running cluster.
+func (g *globals) printClusterSettings(ctx context.Context) error {
+	client, err := g.newClient()
 	if err != nil {
 		return err
 	}
@@ -35,7 +35,8 @@ func (g *globals) printCluster(ctx context.Context) error {
 	return nil
 }
 
-// printShared writes the shared keys of a cluster as a file may have them. Those that have their default are left out.
+// printShared writes shared settings in the format of a configuration file, omitting default
+// values.
 func printShared(w io.Writer, all *admin.SharedKeys) {
 	fmt.Fprintf(w, "# Shared settings of the cluster at index %d. Default values are omitted.\n", all.Index)
 	keys := slices.DeleteFunc(slices.Clone(all.Keys), func(k admin.SharedKey) bool { return k.Value == k.Default })
@@ -58,7 +59,7 @@ func printShared(w io.Writer, all *admin.SharedKeys) {
 		switch name := indent + path[len(path)-1]; {
 		case k.List:
 			fmt.Fprintf(w, "%s:\n%s  %s\n", name, indent, strings.ReplaceAll(strings.TrimSuffix(k.Value, "\n"), "\n", "\n"+indent+"  "))
-		case plainText.MatchString(k.Value):
+		case plainYAMLScalar.MatchString(k.Value):
 			fmt.Fprintf(w, "%s: %s\n", name, k.Value)
 		default:
 			fmt.Fprintf(w, "%s: %s\n", name, strconv.Quote(k.Value))

@@ -14,8 +14,7 @@ import (
 	"github.com/quorate/quorate/config"
 )
 
-// A signal ends a command that waits for its file.
-func TestCommandsOfFilesCanBeInterrupted(t *testing.T) {
+func TestCommandsBlockedOnFileCanBeInterrupted(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if err := syscall.Mkfifo("pipe", 0o600); err != nil {
 		t.Skip(err)
@@ -26,7 +25,7 @@ func TestCommandsOfFilesCanBeInterrupted(t *testing.T) {
 		root.SetArgs(strings.Fields(args))
 		ended := make(chan error, 1)
 		go func() { ended <- root.ExecuteContext(ctx) }()
-		end, err := os.OpenFile("pipe", os.O_WRONLY, 0) // as soon as the command reads
+		end, err := os.OpenFile("pipe", os.O_WRONLY, 0) // blocks until the command opens the pipe
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -38,8 +37,7 @@ func TestCommandsOfFilesCanBeInterrupted(t *testing.T) {
 	}
 }
 
-// A configuration has a limit, also for apply.
-func TestApplyTakesNoHugeFile(t *testing.T) {
+func TestApplyRejectsOversizedFile(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if err := os.WriteFile("q.yaml", bytes.Repeat([]byte("#\n"), config.MaxFile), 0o600); err != nil {
 		t.Fatal(err)
@@ -50,8 +48,8 @@ func TestApplyTakesNoHugeFile(t *testing.T) {
 	}
 }
 
-// What is printed of a cluster can be applied again, and changes nothing.
-func TestPrintedSharedKeys(t *testing.T) {
+// Applying the output of `config print --cluster` changes nothing.
+func TestPrintedSharedSettingsRoundTrip(t *testing.T) {
 	c, err := config.LoadShared("a", []byte(`shared:
   voters: 5
   no_context_status: 410

@@ -15,17 +15,17 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// contextRow is an application with all workers that have it.
+// contextRow describes an application and the workers that serve it.
 type contextRow struct {
 	Path     string          `json:"path"`
 	Aliases  []string        `json:"aliases"`
 	More     int             `json:"more_aliases,omitempty"`
 	Balancer string          `json:"balancer"`
-	Usable   int             `json:"usable"` // workers that take new sessions for it
+	Usable   int             `json:"usable"` // number of workers that accept new sessions for it
 	Requests int64           `json:"requests"`
 	Workers  []contextWorker `json:"workers"`
 
-	hosts string // the aliases for people
+	hosts string // the aliases in human-readable form
 }
 
 type contextWorker struct {
@@ -33,20 +33,20 @@ type contextWorker struct {
 	Usable bool   `json:"usable"`
 	Why    string `json:"why"`
 
-	ordinary   bool // Why explains nothing
-	everywhere bool // Why is true on all workers
+	ordinary         bool // the worker is serving normally, so the text output omits Why
+	heldOnAllWorkers bool // Why describes a hold on all workers, which is printed only once
 }
 
 func contextsCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "contexts",
 		Short:   "List the applications and the workers that serve them",
-		GroupID: groupLook,
+		GroupID: groupInspect,
 		Example: `  quorate contexts
   quorate contexts -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			client, err := g.client()
+			client, err := g.newClient()
 			if err != nil {
 				return err
 			}
@@ -59,16 +59,16 @@ func contextsCommand(g *globals) *cobra.Command {
 				return json.NewEncoder(g.stdout).Encode(map[string]any{"index": list.Index, "contexts": rows})
 			}
 			printContexts(g.stdout, rows)
-			printApplications(g.stdout, list.Applications)
+			printApplicationHolds(g.stdout, list.Applications)
 			return nil
 		},
 	}
-	g.clientFlags(c)
+	g.addClientFlags(c)
 	return c
 }
 
-// applicationsOf makes a list of applications from a list of workers. An application is a path
-// with its aliases and its balancer.
+// applicationsOf groups the contexts of workers into applications. An application is identified by
+// its path, aliases and balancer.
 func applicationsOf(workers []admin.Worker) []*contextRow {
 	rows := []*contextRow{}
 	byKey := map[string]*contextRow{}
@@ -87,11 +87,11 @@ func applicationsOf(workers []admin.Worker) []*contextRow {
 				x.Why = w.Status + " " + w.Why
 			case !w.Usable:
 			case c.Hold != nil:
-				x.Why, x.everywhere = held(c.Hold), c.Hold.AllWorkers
+				x.Why, x.heldOnAllWorkers = describeHold(c.Hold), c.Hold.AllWorkers
 			case c.Effective != "ENABLED":
 				x.Why = "the worker reports " + c.Effective
 			default:
-				x.Usable, x.ordinary = true, ordinary(w)
+				x.Usable, x.ordinary = true, isServingNormally(w)
 				row.Usable++
 			}
 			row.Requests += c.Requests
@@ -118,7 +118,7 @@ func printContexts(w io.Writer, rows []*contextRow) {
 		t.Add(r.Path, r.hosts, r.Balancer, strconv.Itoa(len(r.Workers)), strconv.Itoa(r.Usable), strconv.FormatInt(r.Requests, 10))
 		slices.SortFunc(r.Workers, func(a, b contextWorker) int { return textfmt.Natural(a.Route, b.Route) })
 		for _, x := range r.Workers {
-			if !x.ordinary && !x.everywhere {
+			if !x.ordinary && !x.heldOnAllWorkers {
 				t.Note(textfmt.Short(x.Route) + ": " + x.Why)
 			}
 		}

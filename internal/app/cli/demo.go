@@ -54,12 +54,12 @@ to try. Ctrl-C stops it.`,
 	return c
 }
 
-// demo owns its replicas (child processes), its workers and its traffic.
+// demo runs a local cluster: replicas in child processes, example workers and a traffic generator.
 type demo struct {
 	g                       *globals
 	replicas, workers, rate int
 	dir                     string
-	temporary               bool // dir goes at the end
+	temporary               bool // dir is deleted on exit
 
 	cluster *localcluster.Cluster
 	leader  atomic.Pointer[string]
@@ -91,7 +91,8 @@ func (d *demo) run(ctx context.Context) error {
 	fmt.Fprintf(d.g.stdout, "quorate demo: %s, %s, %d requests/s, on localhost only\n\n",
 		textfmt.Plural(d.replicas, "replica", "replicas"), textfmt.Plural(d.workers, "worker", "workers"), d.rate)
 
-	// The children outlive ctx: first the workers leave, then the replicas stop.
+	// Replicas and workers get their own contexts, so that the workers can unregister before the
+	// replicas stop.
 	children, stopChildren := context.WithCancel(context.Background())
 	defer stopChildren()
 	var replicas errgroup.Group
@@ -100,17 +101,17 @@ func (d *demo) run(ctx context.Context) error {
 			stopChildren()
 			return errors.Join(err, replicas.Wait())
 		}
-		replicas.Go(func() error { return d.keep(children, r) })
+		replicas.Go(func() error { return d.superviseReplica(children, r) })
 	}
 	workers, stopWorkers := context.WithCancel(context.Background())
 	var apps errgroup.Group
 	for i := range d.workers {
-		apps.Go(func() error { return d.worker(workers, "w"+strconv.Itoa(i+1)) })
+		apps.Go(func() error { return d.runWorker(workers, "w"+strconv.Itoa(i+1)) })
 	}
 	var seen localcluster.Seen
-	if err = d.ready(ctx); err == nil {
-		d.announce(time.Since(start), os.Args[0])
-		seen = d.work(ctx)
+	if err = d.waitUntilReady(ctx); err == nil {
+		d.printIntro(time.Since(start), os.Args[0])
+		seen = d.generateTraffic(ctx)
 	}
 	stopWorkers()
 	err = errors.Join(err, apps.Wait())
@@ -123,17 +124,18 @@ func (d *demo) run(ctx context.Context) error {
 	return err
 }
 
-// keep starts a replica again five seconds after it died, until ctx ends; then it stops it.
-func (d *demo) keep(ctx context.Context, r *localcluster.Replica) error {
+// superviseReplica restarts r five seconds after each exit. When ctx is canceled, it stops r and
+// returns.
+func (d *demo) superviseReplica(ctx context.Context, r *localcluster.Replica) error {
 	for {
 		select {
 		case <-ctx.Done():
 			if r.Running() {
-				_ = r.Stop(20 * time.Second) // its log says what was wrong
+				_ = r.Stop(20 * time.Second) // the replica logs any error itself
 			}
 			return nil
 		case <-r.Process().Ended():
-			d.tellDeath(ctx, r)
+			d.reportExit(ctx, r)
 			if syncutil.Sleep(ctx, 5*time.Second) != nil {
 				return nil
 			}
@@ -144,8 +146,8 @@ func (d *demo) keep(ctx context.Context, r *localcluster.Replica) error {
 	}
 }
 
-// tellDeath says how a replica ended, and who leads once that is known.
-func (d *demo) tellDeath(ctx context.Context, dead *localcluster.Replica) {
+// reportExit prints why a replica exited, and the new leader if one is known within four seconds.
+func (d *demo) reportExit(ctx context.Context, dead *localcluster.Replica) {
 	since := time.Now()
 	why := dead.Process().State().String()
 	if s, ok := dead.Process().State().Sys().(syscall.WaitStatus); ok && s.Signaled() {
@@ -154,7 +156,7 @@ func (d *demo) tellDeath(ctx context.Context, dead *localcluster.Replica) {
 	leads := ""
 	for leads == "" && time.Since(since) < 4*time.Second {
 		for _, r := range d.cluster.Running() {
-			if s, err := status(ctx, r); err == nil && s.Cluster.Leader != "" && s.Cluster.Leader != dead.Name {
+			if s, err := replicaStatus(ctx, r); err == nil && s.Cluster.Leader != "" && s.Cluster.Leader != dead.Name {
 				leads = fmt.Sprintf(", leader %s after %s", s.Cluster.Leader, textfmt.Seconds(time.Since(since)))
 				break
 			}
@@ -165,20 +167,20 @@ func (d *demo) tellDeath(ctx context.Context, dead *localcluster.Replica) {
 	}
 	out, begin, end := d.g.stdout, "", "\n"
 	if f, ok := textfmt.File(out); ok && textfmt.IsTerminal(f) {
-		out, begin, end = f, "\r", "\x1b[K\n" // over the line that tells of the traffic
+		out, begin, end = f, "\r", "\x1b[K\n" // overwrite the progress line
 	}
 	fmt.Fprintf(out, "%s%s exited (%s)%s, restarting in 5s%s", begin, dead.Name, why, leads, end)
 }
 
-// worker runs an example worker that registers with all replicas.
-func (d *demo) worker(ctx context.Context, name string) error {
+// runWorker runs an example worker that registers with all replicas.
+func (d *demo) runWorker(ctx context.Context, name string) error {
 	conf := localcluster.WorkerConfig{Name: name, Contexts: []string{"/shop", "/api"}, Listen: "127.0.0.1:0"}
 	for _, r := range d.cluster.Replicas {
 		conf.Balancers = append(conf.Balancers, r.MCMP)
-		// A message before the cluster has a leader would be answered "again later", and
-		// later is the worker's next period.
+		// Wait for a leader. An earlier registration would be rejected, and the worker would not
+		// retry until its next STATUS interval.
 		for {
-			if s, err := status(ctx, r); err == nil && s.Cluster.Leader != "" {
+			if s, err := replicaStatus(ctx, r); err == nil && s.Cluster.Leader != "" {
 				break
 			}
 			if syncutil.Sleep(ctx, 20*time.Millisecond) != nil {
@@ -194,21 +196,22 @@ func (d *demo) worker(ctx context.Context, name string) error {
 	return nil
 }
 
-// status asks a replica that may be dead or frozen.
-func status(ctx context.Context, r *localcluster.Replica) (*admin.Status, error) {
+// replicaStatus requests the status of r with a short timeout, because r may be dead or suspended.
+func replicaStatus(ctx context.Context, r *localcluster.Replica) (*admin.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	return r.Status(ctx)
 }
 
-// ready waits until all replicas are ready, agree on a leader and use all workers.
-func (d *demo) ready(ctx context.Context) error {
+// waitUntilReady waits up to a minute until every replica is ready, has a leader and has all
+// workers available.
+func (d *demo) waitUntilReady(ctx context.Context) error {
 	limit, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for {
 		missing := ""
 		for _, r := range d.cluster.Replicas {
-			s, err := status(limit, r)
+			s, err := replicaStatus(limit, r)
 			switch {
 			case !r.Running():
 				return fmt.Errorf("%s exited: %s", r.Name, r.Said(1))
@@ -236,12 +239,12 @@ func (d *demo) ready(ctx context.Context) error {
 	}
 }
 
-// work makes traffic and tells about it until ctx ends.
-func (d *demo) work(ctx context.Context) (seen localcluster.Seen) {
+// generateTraffic sends requests and prints progress until ctx is canceled. It returns the totals.
+func (d *demo) generateTraffic(ctx context.Context) (seen localcluster.Seen) {
 	requests, failures := func() int { return 0 }, func() int { return 0 }
 	if d.rate > 0 && d.workers > 0 {
-		// Like a browser that knows several addresses of a site, a user tries the next one when a
-		// connection breaks. It ends its session after some seconds, so that a worker can be drained.
+		// Like a browser that knows several addresses of a site, each client tries the next replica
+		// when a connection breaks. Sessions last only a few seconds, so that a drain can complete.
 		conf := localcluster.UsersConfig{Users: 8, Rate: float64(d.rate), Session: true, Stay: 5 * time.Second, Move: true, Retry: true, Paths: func(user, n int) string {
 			return []string{"/shop/", "/api/plain", "/shop/", "/api/"}[(user+n)%4]
 		}}
@@ -255,7 +258,7 @@ func (d *demo) work(ctx context.Context) (seen localcluster.Seen) {
 	p := textfmt.NewProgress(d.g.stdout)
 	for syncutil.Sleep(ctx, 200*time.Millisecond) == nil {
 		for _, r := range d.cluster.Running() {
-			if s, err := status(ctx, r); err == nil && s.Cluster.Leader != "" {
+			if s, err := replicaStatus(ctx, r); err == nil && s.Cluster.Leader != "" {
 				d.leader.Store(&s.Cluster.Leader)
 				break
 			}

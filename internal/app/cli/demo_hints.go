@@ -12,8 +12,9 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// announce shows the replicas, and commands to try. program is what the user called.
-func (d *demo) announce(took time.Duration, program string) {
+// printIntro prints the replicas and the commands to try. program is the name by which the user
+// invoked quorate.
+func (d *demo) printIntro(took time.Duration, program string) {
 	t := textfmt.Table{Head: []string{"REPLICA", "PID", "TRAFFIC", "MCMP", "ADMIN"}, Right: map[string]bool{"PID": true}}
 	for _, r := range d.cluster.Replicas {
 		t.Add(r.Name, strconv.Itoa(r.PID()), "http://"+r.Traffic, r.MCMP, "http://"+r.Admin)
@@ -32,7 +33,7 @@ func (d *demo) announce(took time.Duration, program string) {
 		fmt.Fprint(d.g.stdout, ", in the same directory")
 	}
 	fmt.Fprintln(d.g.stdout, ":")
-	for _, x := range d.examples(program) {
+	for _, x := range d.exampleCommands(program) {
 		fmt.Fprintf(d.g.stdout, "\n  %s\n    %s\n", x[0], strings.Join(x[1:], "\n    "))
 	}
 	fmt.Fprint(d.g.stdout, "\nCtrl-C stops the demo")
@@ -42,8 +43,9 @@ func (d *demo) announce(took time.Duration, program string) {
 	fmt.Fprint(d.g.stdout, ".\n\n")
 }
 
-// examples are what to try: each a sentence, and commands that work as they are printed.
-func (d *demo) examples(program string) [][]string {
+// exampleCommands returns the suggestions to print. Each is a description followed by commands that
+// can be copied unchanged.
+func (d *demo) exampleCommands(program string) [][]string {
 	first := d.cluster.Replicas[0]
 	addr := first.Admin
 	if addr == cmp.Or(os.Getenv("QUORATE_ADDR"), defaultAddr) {

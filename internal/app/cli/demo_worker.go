@@ -27,7 +27,7 @@ and "plain".`,
 			if w.Name == "" {
 				return usageError{errors.New("demo worker: --name is required")}
 			}
-			// The balancers would refuse such a name for ever.
+			// The replicas would reject such a name on every attempt.
 			if len(w.Name) > 63 || strings.ContainsAny(w.Name, "<>\"'\\, \t") {
 				return usageError{fmt.Errorf("demo worker: --name: %q: must be at most 63 bytes, without spaces, commas, quotes, < > or \\", w.Name)}
 			}

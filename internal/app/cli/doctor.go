@@ -34,33 +34,34 @@ It omits key, token and secret files, and masks the secrets in rules.`,
   quorate doctor --bundle lb1.tar.gz`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			findings, err := g.examine(cmd.Context())
+			findings, err := g.runChecks(cmd.Context())
 			if err != nil {
 				return err
 			}
 			if g.output == "json" {
 				err = json.NewEncoder(g.stdout).Encode(admin.Findings{Findings: findings})
 			} else {
-				printFindings(g.stdout, findings, g.colour())
+				printFindings(g.stdout, findings, g.colourMode())
 			}
 			if err == nil && bundle != "" {
 				err = g.fetchBundle(cmd.Context(), bundle)
 			}
-			if err == nil && count(findings, "fail") > 0 {
-				return exit(3)
+			if err == nil && countFindings(findings, "fail") > 0 {
+				return exitCodeError(3)
 			}
 			return err
 		},
 	}
 	c.Flags().StringVar(&bundle, "bundle", "", "also write a support bundle (tar.gz) to `FILE`")
-	g.configFlags(c)
-	g.clientFlags(c)
+	g.addConfigFlags(c)
+	g.addClientFlags(c)
 	return c
 }
 
-// examine asks the running replica for its findings. If none runs, it examines this machine.
-func (g *globals) examine(ctx context.Context) ([]admin.Finding, error) {
-	client, err := g.client()
+// runChecks asks the replica to run its checks. If no replica is listening, it checks the local
+// host itself.
+func (g *globals) runChecks(ctx context.Context) ([]admin.Finding, error) {
+	client, err := g.newClient()
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +79,7 @@ func (g *globals) examine(ctx context.Context) ([]admin.Finding, error) {
 		}
 		return all.Findings, err
 	}
-	conf, err := g.load()
+	conf, err := g.loadConfig()
 	if err != nil {
 		return nil, err
 	}
@@ -87,27 +88,27 @@ func (g *globals) examine(ctx context.Context) ([]admin.Finding, error) {
 }
 
 func (g *globals) fetchBundle(ctx context.Context, file string) error {
-	client, err := g.client()
+	client, err := g.newClient()
 	if err != nil {
 		return err
 	}
 	client.http.Timeout = server.DoctorTime
 	const path = "/api/v1/bundle"
-	code, raw, err := client.ask(ctx, "GET", path, nil)
+	code, raw, err := client.roundTrip(ctx, "GET", path, nil)
 	if err == nil && code != http.StatusOK {
-		err = client.refused(path, code, raw)
+		err = client.statusError(path, code, raw)
 	}
 	if err != nil {
 		return fmt.Errorf("bundle: %w", err)
 	}
 	if err := os.WriteFile(file, raw, 0o600); err != nil {
-		return folderFirst(fmt.Errorf("bundle: %w", err), file)
+		return withMkdirHint(fmt.Errorf("bundle: %w", err), file)
 	}
 	fmt.Fprintf(g.stderr, "%s written, %s. Review it before sharing: it contains names, addresses and any secrets in rules.\n", file, textfmt.Size(int64(len(raw))))
 	return nil
 }
 
-func count(findings []admin.Finding, result string) (n int) {
+func countFindings(findings []admin.Finding, result string) (n int) {
 	for _, f := range findings {
 		if f.Result == result {
 			n++
@@ -130,11 +131,11 @@ func printFindings(w io.Writer, findings []admin.Finding, c textfmt.Colour) {
 		fmt.Fprintf(w, "%s  %s\n", mark, textfmt.Fold(w, f.What+": "+f.Detail, "      "))
 	}
 	var sums []string
-	if n := count(findings, "fail"); n > 0 {
+	if n := countFindings(findings, "fail"); n > 0 {
 		sums = append(sums, fmt.Sprintf("%d failed", n))
 	}
-	if n := count(findings, "warn"); n > 0 {
+	if n := countFindings(findings, "warn"); n > 0 {
 		sums = append(sums, textfmt.Plural(n, "warning", "warnings"))
 	}
-	fmt.Fprintln(w, strings.Join(append(sums, fmt.Sprintf("%d ok", count(findings, "ok"))), ", "))
+	fmt.Fprintln(w, strings.Join(append(sums, fmt.Sprintf("%d ok", countFindings(findings, "ok"))), ", "))
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// drainer has the flags of the command drain.
+// drainer holds the flags and state of the drain command.
 type drainer struct {
-	intent
+	holdTarget
 	idle, timeout time.Duration
 	then          string
 	noWait        bool
@@ -43,7 +43,7 @@ worker, unless the application replicates them. To keep every session, set
   quorate drain app-3 --idle 30m --timeout 8h --then hold
   quorate drain app-3 --context /shop --no-wait
   quorate drain --context /shop --then hold --page sorry.html`,
-		Args:              d.args(1),
+		Args:              d.validateArgs(1),
 		ValidArgsFunction: g.completeWorkers,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if d.then != "" && d.then != "hold" {
@@ -55,15 +55,15 @@ worker, unless the application replicates them. To keep every session, set
 			if d.idle < 0 || d.timeout <= 0 {
 				return usageError{errors.New("--idle must not be negative, and --timeout must be positive")}
 			}
-			if d.client, err = g.client(); err != nil {
+			if d.client, err = g.newClient(); err != nil {
 				return err
 			}
-			d.worker = strings.Join(args, "") // one, or none: all workers
+			d.worker = strings.Join(args, "") // at most one argument; none means all workers
 			return d.run(cmd.Context())
 		},
 	}
-	d.flags(g, c)
-	d.pages(c)
+	d.addFlags(g, c)
+	d.addPageFlags(c)
 	c.Flags().DurationVar(&d.idle, "idle", admin.DrainedAfter, "time without requests after which the worker is considered drained")
 	c.Flags().DurationVar(&d.timeout, "timeout", 30*time.Minute, "maximum time to wait")
 	c.Flags().StringVar(&d.then, "then", "", "once drained, `hold` the worker or application")
@@ -77,30 +77,30 @@ func (d *drainer) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.warnOfLast(ctx, d.g, "")
+	d.warnIfLastWorker(ctx, d.g, "")
 	if d.noWait {
-		return d.done(raw, "%s is draining%s, %s in flight.", d, ifSure(now, ": no new sessions"), textfmt.Plural(now.InFlight, "request", "requests"))
+		return d.printResult(raw, "%s is draining%s, %s in flight.", d, ifConfirmed(now, ": no new sessions"), textfmt.Plural(now.InFlight, "request", "requests"))
 	}
 	began := time.Now()
-	if raw, err = d.wait(ctx, raw, now); err != nil {
+	if raw, err = d.waitUntilDrained(ctx, raw, now); err != nil {
 		return err
 	}
 	took := textfmt.Duration(time.Since(began))
 	if raw == nil {
-		return d.done(nil, "%s unregistered after %s and receives no requests.", d, took)
+		return d.printResult(nil, "%s unregistered after %s and receives no requests.", d, took)
 	}
 	if d.then == "hold" {
 		if raw, _, err = d.send(ctx, d.g, d.client, "hold"); err != nil {
 			return err
 		}
-		return d.done(raw, "%s drained after %s and is now held.", d, took)
+		return d.printResult(raw, "%s drained after %s and is now held.", d, took)
 	}
-	return d.done(raw, "%s drained after %s: idle for %s, no requests in flight.", d, took, textfmt.Duration(d.idle))
+	return d.printResult(raw, "%s drained after %s: idle for %s, no requests in flight.", d, took, textfmt.Duration(d.idle))
 }
 
-// done prints the answer of the API, or a sentence. raw is nil if the worker is not registered any more. It
-// still drains when it is back.
-func (d *drainer) done(raw []byte, format string, args ...any) error {
+// printResult prints the API response raw for -o json, and otherwise the formatted message. raw is
+// nil if the worker has unregistered; the drain still applies when it registers again.
+func (d *drainer) printResult(raw []byte, format string, args ...any) error {
 	if d.g.output == "json" {
 		if raw == nil {
 			raw = []byte("null\n")
@@ -108,23 +108,23 @@ func (d *drainer) done(raw []byte, format string, args ...any) error {
 		_, err := d.g.stdout.Write(raw)
 		return err
 	}
-	_, err := fmt.Fprintf(d.g.stdout, format+"\nTo release: %s\n", append(args, d.release())...)
+	_, err := fmt.Fprintf(d.g.stdout, format+"\nTo release: %s\n", append(args, d.releaseCommandLine())...)
 	return err
 }
 
-// wait asks every second until the worker is drained. If the replica does not answer, wait
-// asks again, because the worker drains all the same. The result is nil if the worker has left
-// by itself.
-func (d *drainer) wait(ctx context.Context, raw []byte, now admin.Drain) ([]byte, error) {
+// waitUntilDrained polls every second until the worker is drained, and returns the last response.
+// It keeps polling after an error, because the drain continues regardless. It returns nil, nil if
+// the worker has unregistered.
+func (d *drainer) waitUntilDrained(ctx context.Context, raw []byte, now admin.Drain) ([]byte, error) {
 	p := textfmt.NewProgress(d.g.stderr)
 	defer p.End()
 	end := time.Now().Add(d.timeout)
-	path := d.address("drain", url.Values{"context": {d.Path}})
+	path := d.apiPath("drain", url.Values{"context": {d.Path}})
 	missing := now.Unconfirmed
 	var err error
 	told := false
 	for {
-		var no *refusal
+		var no *apiError
 		switch {
 		case errors.As(err, &no) && no.code == http.StatusNotFound:
 			return nil, nil
@@ -136,21 +136,21 @@ func (d *drainer) wait(ctx context.Context, raw []byte, now admin.Drain) ([]byte
 		if err == nil && !slices.Equal(now.Unconfirmed, missing) {
 			missing = now.Unconfirmed
 			p.End()
-			d.warn(d.g, missing)
+			d.warnUnconfirmed(d.g, missing)
 		}
 		left := time.Until(end)
 		if left <= 0 {
-			return nil, textfmt.WithHint(fmt.Errorf("drain %s: not drained after %s: %s", d, textfmt.Duration(d.timeout), d.waitsFor(now, err)),
-				fmt.Sprintf("The drain continues. Repeat the command to keep waiting, or cancel the drain with `%s`", d.release()))
+			return nil, textfmt.WithHint(fmt.Errorf("drain %s: not drained after %s: %s", d, textfmt.Duration(d.timeout), d.describeProgress(now, err)),
+				fmt.Sprintf("The drain continues. Repeat the command to keep waiting, or cancel the drain with `%s`", d.releaseCommandLine()))
 		}
-		if !told { // a line of its own: one that is written again and again must not be wider than the terminal
-			fmt.Fprintf(d.g.stderr, "Ctrl-C only stops waiting: %s keeps draining until you run `%s`.\n", d, d.release())
+		if !told { // a separate line, because the progress line is redrawn and must fit the terminal
+			fmt.Fprintf(d.g.stderr, "Ctrl-C only stops waiting: %s keeps draining until you run `%s`.\n", d, d.releaseCommandLine())
 			told = true
 		}
-		p.Say("waiting for %s: %s, %s left", d, d.waitsFor(now, err), textfmt.Duration(left))
+		p.Say("waiting for %s: %s, %s left", d, d.describeProgress(now, err), textfmt.Duration(left))
 		select {
 		case <-ctx.Done():
-			return nil, textfmt.WithHint(fmt.Errorf("drain %s: %w", d, ctx.Err()), fmt.Sprintf("The drain continues until you run `%s`", d.release()))
+			return nil, textfmt.WithHint(fmt.Errorf("drain %s: %w", d, ctx.Err()), fmt.Sprintf("The drain continues until you run `%s`", d.releaseCommandLine()))
 		case <-time.After(min(time.Second, left)):
 		}
 		now = admin.Drain{}
@@ -158,7 +158,7 @@ func (d *drainer) wait(ctx context.Context, raw []byte, now admin.Drain) ([]byte
 	}
 }
 
-func (d *drainer) waitsFor(now admin.Drain, err error) string {
+func (d *drainer) describeProgress(now admin.Drain, err error) string {
 	switch {
 	case err != nil:
 		return err.Error()
@@ -168,8 +168,8 @@ func (d *drainer) waitsFor(now admin.Drain, err error) string {
 	return fmt.Sprintf("idle for %s of %s", textfmt.Duration(time.Duration(now.Idle*float64(time.Second))), textfmt.Duration(d.idle))
 }
 
-// mayStop says whether a worker that operators drain or hold can be stopped now.
-func mayStop(now admin.Drain) string {
+// workerStopAdvice returns a sentence on whether a draining or held worker can be stopped now.
+func workerStopAdvice(now admin.Drain) string {
 	idle := time.Duration(now.Idle * float64(time.Second))
 	switch {
 	case len(now.Unconfirmed) > 0:

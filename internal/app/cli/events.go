@@ -23,11 +23,11 @@ import (
 func eventsCommand(g *globals) *cobra.Command {
 	var since string
 	var follow bool
-	var wanted filter
+	var wanted eventFilter
 	c := &cobra.Command{
 		Use:     "events",
 		Short:   "Show recent changes and who made them",
-		GroupID: groupLook,
+		GroupID: groupInspect,
 		Long: `Queries a replica for changes to the cluster state. The text output also
 includes what that replica has observed since it started: workers and replicas
 becoming unreachable (LOST) or reachable (BACK), new leaders (LEADER) and
@@ -42,7 +42,7 @@ leadership transfers (TRANSFER). With an index, --since starts after that index.
 			if err != nil {
 				return usageError{fmt.Errorf("--since: %w", err)}
 			}
-			client, err := g.client()
+			client, err := g.newClient()
 			if err != nil {
 				return err
 			}
@@ -53,10 +53,10 @@ leadership transfers (TRANSFER). With an index, --since starts after that index.
 			if !follow {
 				path += "&follow=false"
 			}
-			return g.paged(follow, func(w io.Writer) error {
+			return g.withPager(follow, func(w io.Writer) error {
 				p := newEventPrinter(g, w)
-				err := client.events(cmd.Context(), path, func(e *admin.Event) error {
-					if e == nil { // nothing more for now
+				err := client.streamEvents(cmd.Context(), path, func(e *admin.Event) error {
+					if e == nil { // no more events are buffered
 						return p.flush()
 					}
 					return p.add(e, &wanted)
@@ -70,46 +70,46 @@ leadership transfers (TRANSFER). With an index, --since starts after that index.
 	}
 	c.Flags().StringVar(&since, "since", "1h", "start `TIME`: "+history.MomentHelp)
 	c.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new events until interrupted")
-	wanted.flags(c)
-	g.pagerFlag(c)
-	g.clientFlags(c)
+	wanted.addFlags(c)
+	g.addPagerFlag(c)
+	g.addClientFlags(c)
 	return c
 }
 
-// filter says which events to show. An empty field allows all.
-type filter struct {
+// eventFilter selects the events to show. An empty field matches all events.
+type eventFilter struct {
 	workers, contexts, ops []string
 }
 
-func (f *filter) flags(c *cobra.Command) {
+func (f *eventFilter) addFlags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&f.workers, "worker", nil, "filter by these `WORKERS`")
 	c.Flags().StringSliceVar(&f.contexts, "context", nil, "filter by these context `PATHS`")
 	c.Flags().StringSliceVar(&f.ops, "op", nil, "filter by these `OPERATIONS` (the OP column)")
 }
 
-// admits says whether to show an event. It always admits a gap, because a wanted event may be
-// missing there.
-func (f *filter) admits(e *admin.Event) bool {
+// matches reports whether e should be shown. A gap always matches, because matching events may be
+// missing from it.
+func (f *eventFilter) matches(e *admin.Event) bool {
 	one := func(list []string, of string) bool { return len(list) == 0 || slices.Contains(list, of) }
 	op := len(f.ops) == 0 || slices.ContainsFunc(f.ops, func(op string) bool { return strings.EqualFold(op, e.Op) })
 	return e.Op == history.Gap || one(f.workers, e.Route) && one(f.contexts, e.Context) && op
 }
 
-// eventPrinter prints events as a table, with the day above its events, or as JSON with one
-// object in each line.
+// eventPrinter prints events either as a table with a heading for each day, or as one JSON object
+// per line.
 type eventPrinter struct {
 	w     io.Writer
-	held  bytes.Buffer  // not written yet
-	json  *json.Encoder // nil: text
+	buf   bytes.Buffer  // output that has not been written to w yet
+	json  *json.Encoder // nil for text output
 	zone  *time.Location
 	day   string
 	table textfmt.Table
 }
 
 func newEventPrinter(g *globals, w io.Writer) *eventPrinter {
-	p := &eventPrinter{w: w, zone: g.zone()}
+	p := &eventPrinter{w: w, zone: g.timeZone()}
 	if g.output == "json" {
-		p.json = json.NewEncoder(&p.held)
+		p.json = json.NewEncoder(&p.buf)
 		p.json.SetEscapeHTML(false)
 	}
 	p.table = textfmt.Table{
@@ -120,13 +120,14 @@ func newEventPrinter(g *globals, w io.Writer) *eventPrinter {
 	return p
 }
 
-// add prints the next event if the filter admits it.
-func (p *eventPrinter) add(e *admin.Event, wanted *filter) error {
-	if !wanted.admits(e) {
+// add prints e if it matches the filter. The output is buffered until flush is called or the buffer
+// is full.
+func (p *eventPrinter) add(e *admin.Event, wanted *eventFilter) error {
+	if !wanted.matches(e) {
 		return nil
 	}
 	if p.json != nil {
-		if err := p.json.Encode(e); err != nil || p.held.Len() < 64<<10 {
+		if err := p.json.Encode(e); err != nil || p.buf.Len() < 64<<10 {
 			return err
 		}
 		return p.flush()
@@ -137,20 +138,21 @@ func (p *eventPrinter) add(e *admin.Event, wanted *filter) error {
 			return err
 		}
 		p.day = day
-		fmt.Fprintln(&p.held, day)
+		fmt.Fprintln(&p.buf, day)
 	}
 	p.table.Add(strconv.FormatUint(e.Index, 10), at.Format("15:04:05"), textfmt.Dash(e.Replica), textfmt.Dash(e.Source), e.Op,
 		textfmt.Dash(e.Route), textfmt.Dash(e.Context), detailOf(e))
-	if p.table.Len() >= 1000 { // wide cells widen the columns only from here on
+	if p.table.Len() >= 1000 { // column widths can grow between batches
 		return p.flush()
 	}
 	return nil
 }
 
-// detailOf is the detail of an event for people. They know a replica by its name.
+// detailOf returns the human-readable detail of an event. It identifies replicas by name where
+// possible.
 func detailOf(e *admin.Event) string {
 	detail := e.Detail
-	if e.Op == "BAR" { // the detail is the id of the replica
+	if e.Op == "BAR" { // the detail is the ID of the removed replica
 		detail = textfmt.ShortID(detail)
 	}
 	switch {
@@ -168,23 +170,24 @@ func detailOf(e *admin.Event) string {
 
 func (p *eventPrinter) flush() error {
 	if p.table.Len() > 0 {
-		p.table.Print(&p.held)
+		p.table.Print(&p.buf)
 	}
-	_, err := p.held.WriteTo(p.w)
+	_, err := p.buf.WriteTo(p.w)
 	return err
 }
 
-// events reads the stream of GET /api/v1/events. take gets nil when nothing more has arrived for now. If the
-// replica ends the stream before its time, the error says why.
-func (c *apiClient) events(ctx context.Context, path string, take func(*admin.Event) error) error {
+// streamEvents reads the server-sent events of GET /api/v1/events and calls take for each. It calls
+// take with nil whenever no more data is buffered. If the replica closes the stream early, the
+// error contains its reason.
+func (c *apiClient) streamEvents(ctx context.Context, path string, take func(*admin.Event) error) error {
 	limit := c.http.Timeout
-	c.http.Timeout = 0 // it counts until the end of the answer, and a stream may have none
+	c.http.Timeout = 0 // the timeout covers the whole body, and the stream can be endless
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	late := time.AfterFunc(limit, cancel)
-	resp, err := c.open(ctx, "GET", path, nil)
+	resp, err := c.sendRequest(ctx, "GET", path, nil)
 	if !late.Stop() {
-		return c.silent(limit)
+		return c.timeoutError(limit)
 	}
 	if err != nil {
 		return err
@@ -192,10 +195,10 @@ func (c *apiClient) events(ctx context.Context, path string, take func(*admin.Ev
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		body, _ := io.ReadAll(resp.Body)
-		return c.refused(path, resp.StatusCode, body)
+		return c.statusError(path, resp.StatusCode, body)
 	}
 	lines := bufio.NewReader(resp.Body)
-	ended := "" // why the stream ends, in the replica's words
+	ended := "" // the reason that the replica gave for closing the stream
 	for {
 		line, err := lines.ReadBytes('\n')
 		switch {
@@ -204,9 +207,9 @@ func (c *apiClient) events(ctx context.Context, path string, take func(*admin.Ev
 		case err == io.EOF:
 			return nil
 		case err != nil:
-			return c.explain(err)
+			return c.connectionError(err)
 		}
-		if why, ok := bytes.CutPrefix(line, []byte(": ")); ok { // without a text it is a sign of life
+		if why, ok := bytes.CutPrefix(line, []byte(": ")); ok { // an empty comment is a heartbeat
 			ended = string(bytes.TrimSpace(why))
 		}
 		if data, ok := bytes.CutPrefix(line, []byte("data: ")); ok {
@@ -218,8 +221,8 @@ func (c *apiClient) events(ctx context.Context, path string, take func(*admin.Ev
 				return err
 			}
 		}
-		if len(bytes.TrimSpace(line)) > 0 && !bytes.Contains(line, []byte(":")) { // no line of an event stream
-			return c.stranger()
+		if len(bytes.TrimSpace(line)) > 0 && !bytes.Contains(line, []byte(":")) { // not valid in an event stream
+			return c.notAdminAPIError()
 		}
 		if lines.Buffered() == 0 {
 			if err := take(nil); err != nil {

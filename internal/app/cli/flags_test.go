@@ -50,7 +50,8 @@ func TestReplayDiffUntilNow(t *testing.T) {
 	if m, err := history.ParseMoment("now", before); err != nil || !m.Time.Equal(before) {
 		t.Errorf("now: %v, %v", m, err)
 	}
-	// The entries have a fixed date, which can be before or after today. Only exit code 2 is a refused argument.
+	// The entries have a fixed date, which can be before or after today. Only exit code 2 means
+	// that the argument was rejected.
 	if code := run([]string{"replay", "diff", "--dir", p.Close(), "2", "now"}, nil, &out, &out); code == 2 {
 		t.Errorf("exit %d: %s", code, &out)
 	}
@@ -77,7 +78,7 @@ func TestConfigPrintAsJSON(t *testing.T) {
 	}
 }
 
-func TestMaintenancePageOfOneWord(t *testing.T) {
+func TestOneWordMaintenancePageSuggestsPageText(t *testing.T) {
 	var out bytes.Buffer
 	code := run([]string{"hold", "--context", "/shop", "--page", "Maintenance"}, nil, &out, &out)
 	if code != 2 || !strings.Contains(out.String(), "`--page-text Maintenance`") {
@@ -97,7 +98,7 @@ func TestMaintenancePageOfOneWord(t *testing.T) {
 	}
 }
 
-func TestEventsOfOneContext(t *testing.T) {
+func TestEventsFilterByContext(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		io.WriteString(w, `data: {"op":"STOP","context":"/shop"}`+"\n\n"+`data: {"op":"STOP","context":"/api"}`+"\n\n"+`data: {"op":"HOLD","context":"/shop"}`+"\n\n")
 	}))

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra/doc"
 )
 
-// With the build tag `pages` the program writes its man pages and its shell completions
-// into the folder that PAGES names, and ends. `make package` calls it so.
+// With the build tag `pages`, the binary writes its man pages and shell completions to the
+// directory in $PAGES and exits. `make package` uses this.
 func init() {
 	if err := writePages(os.Getenv("PAGES")); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -29,7 +29,7 @@ func writePages(dir string) error {
 		}
 	}
 	root := rootCommand(&globals{stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr})
-	noDate(root)
+	disableDateFooter(root)
 	// The date comes from SOURCE_DATE_EPOCH.
 	if err := doc.GenManTree(root, &doc.GenManHeader{Section: "1", Source: "quorate", Manual: "quorate"}, man); err != nil {
 		return err
@@ -43,10 +43,11 @@ func writePages(dir string) error {
 	return root.GenFishCompletionFile(filepath.Join(completions, "quorate.fish"), true)
 }
 
-// noDate leaves out the line that says when a page was made.
-func noDate(c *cobra.Command) {
+// disableDateFooter removes cobra's "Auto generated" footer, which contains the date, from c and
+// its subcommands.
+func disableDateFooter(c *cobra.Command) {
 	c.DisableAutoGenTag = true
 	for _, sub := range c.Commands() {
-		noDate(sub)
+		disableDateFooter(sub)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// globals are the streams and flags that the subcommands share.
+// globals holds the streams and flags that the subcommands share.
 type globals struct {
 	stdin          io.Reader
 	stdout, stderr io.Writer
@@ -28,14 +28,14 @@ type globals struct {
 	addr, tokenFile, caFile, certFile, keyFile string
 }
 
-// configFlags are the flags of commands that read a configuration.
-func (g *globals) configFlags(c *cobra.Command) {
+// addConfigFlags adds the flags of commands that read a configuration.
+func (g *globals) addConfigFlags(c *cobra.Command) {
 	c.Flags().StringVar(&g.file, "config", os.Getenv("QUORATE_CONFIG"), "configuration `FILE` (QUORATE_CONFIG)")
 	c.Flags().StringArrayVar(&g.set, "set", nil, "override a setting, as `KEY=VALUE`; repeatable")
 	c.Flags().Var(levelFlag{g}, "log-level", "log `LEVEL`: debug, info, warn or error (overrides log.level)")
 }
 
-// levelFlag sets the key log.level.
+// levelFlag implements --log-level as shorthand for --set log.level=LEVEL.
 type levelFlag struct{ g *globals }
 
 func (levelFlag) String() string { return "" }
@@ -45,59 +45,60 @@ func (f levelFlag) Set(s string) error {
 	return nil
 }
 
-// read reads the configuration from flags, environment and file.
-func (g *globals) read() (*config.Config, error) {
+// readConfig loads the configuration from the flags, the environment and the file, and checks the
+// files that it refers to.
+func (g *globals) readConfig() (*config.Config, error) {
 	c, err := config.Load(config.Source{File: g.file, Set: g.set, Env: os.Environ()})
 	if err == nil {
 		err = server.CheckFiles(c)
 	}
 	if err != nil {
 		me := userName()
-		adviseReaders(err, readerOf(me), me)
+		addPermissionAdvice(err, configReader(me), me)
 	}
 	return c, err
 }
 
-// load is read for a command. It prints warnings, and its errors are printed as package config
-// words them.
-func (g *globals) load() (*config.Config, error) {
-	c, err := g.read()
+// loadConfig is like readConfig, but also prints the warnings. It wraps an error so that it is
+// printed without a prefix and results in exit code 2.
+func (g *globals) loadConfig() (*config.Config, error) {
+	c, err := g.readConfig()
 	if err != nil {
-		return nil, server.ConfigError{Err: ownText{err}}
+		return nil, server.ConfigError{Err: unprefixedError{err}}
 	}
-	g.warn(c)
+	g.printConfigWarnings(c)
 	return c, nil
 }
 
-func (g *globals) warn(c *config.Config) {
+func (g *globals) printConfigWarnings(c *config.Config) {
 	for _, w := range c.Warnings {
-		g.warning(w)
+		g.printWarning(w)
 	}
 }
 
-func (g *globals) warning(what string) {
-	say(g.stderr, textfmt.Fold(g.stderr, "quorate: warning: "+what, "  ")+"\n")
+func (g *globals) printWarning(what string) {
+	printWithTimeout(g.stderr, textfmt.Fold(g.stderr, "quorate: warning: "+what, "  ")+"\n")
 }
 
-// unconfirmed warns of replicas that have not applied a change.
-func (g *globals) unconfirmed(names []string) {
+// warnUnconfirmed prints a warning about replicas that have not confirmed a change.
+func (g *globals) warnUnconfirmed(names []string) {
 	if len(names) > 0 {
-		g.warning("not confirmed by " + strings.Join(names, ", ") + ": requests arriving there may still be routed as before")
+		g.printWarning("not confirmed by " + strings.Join(names, ", ") + ": requests arriving there may still be routed as before")
 	}
 }
 
-// clientFlags are the flags of commands that ask a running replica.
-func (g *globals) clientFlags(c *cobra.Command) {
+// addClientFlags adds the flags of commands that connect to a running replica.
+func (g *globals) addClientFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.StringVar(&g.addr, "addr", envOr("QUORATE_ADDR", defaultAddr), "admin address of a replica, `HOST:PORT` or URL (QUORATE_ADDR)")
 	f.StringVar(&g.tokenFile, "token-file", os.Getenv("QUORATE_TOKEN_FILE"), "`FILE` that contains the admin token (QUORATE_TOKEN_FILE)")
 	f.StringVar(&g.caFile, "ca-file", "", "CA certificate bundle (PEM `FILE`)")
 	f.StringVar(&g.certFile, "cert-file", "", "client certificate for mutual TLS (PEM `FILE`)")
 	f.StringVar(&g.keyFile, "key-file", "", "private key of the client certificate (PEM `FILE`)")
-	g.outputFlag(c)
+	g.addOutputFlag(c)
 }
 
-func (g *globals) outputFlag(c *cobra.Command) {
+func (g *globals) addOutputFlag(c *cobra.Command) {
 	g.output = "text"
 	c.Flags().VarP(outputFlag{g}, "output", "o", "output format: text or json")
 }
@@ -119,7 +120,7 @@ func (f outputFlag) Set(s string) error {
 	return nil
 }
 
-// printJSON prints a value on one line, with < and > as they are.
+// printJSON prints v on one line, without escaping HTML characters.
 func (g *globals) printJSON(v any) error {
 	e := json.NewEncoder(g.stdout)
 	e.SetEscapeHTML(false)
@@ -133,17 +134,17 @@ func envOr(key, other string) string {
 	return other
 }
 
-// colour says whether to print status words in colour: on a terminal, unless a flag or the
-// environment forbids it.
-func (g *globals) colour() textfmt.Colour {
+// colourMode enables colour if standard output is a terminal, unless --no-color, NO_COLOR or
+// TERM=dumb disables it.
+func (g *globals) colourMode() textfmt.Colour {
 	return textfmt.Colour(textfmt.IsTerminal(g.stdout) && !g.noColor && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb")
 }
 
 func (g *globals) stderrTerminal() bool { return textfmt.IsTerminal(g.stderr) }
 
-// zone is that of the times that a command prints. On a terminal they are the reader's own. Elsewhere they are
-// in UTC, as in logs and JSON.
-func (g *globals) zone() *time.Location {
+// timeZone returns the zone in which to print times: local time on a terminal, and otherwise UTC,
+// as in logs and JSON.
+func (g *globals) timeZone() *time.Location {
 	if textfmt.IsTerminal(g.stdout) {
 		return time.Local
 	}

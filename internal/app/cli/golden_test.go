@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/golden"
 )
 
-// now is the moment of the samples.
+// now is the current time in the sample data.
 var now = time.Date(2026, 11, 24, 21, 10, 21, 0, time.UTC)
 
 func ago(d time.Duration) time.Time { return now.Add(-d) }

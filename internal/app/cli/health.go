@@ -14,14 +14,14 @@ func healthCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "health",
 		Short:   "Check whether a replica is ready for traffic",
-		GroupID: groupLook,
+		GroupID: groupInspect,
 		Long: `Exits with 0 if the replica is ready. Otherwise it prints the reasons and exits
 with 1. Problems on other replicas are ignored. Use it as a container or service
 health check.`,
 		Example: "  quorate health\n  quorate health --live",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			client, err := g.client()
+			client, err := g.newClient()
 			if err != nil {
 				return err
 			}
@@ -29,24 +29,24 @@ health check.`,
 			if live {
 				path = "/health/live"
 			}
-			code, body, err := client.ask(cmd.Context(), "GET", path, nil)
+			code, body, err := client.roundTrip(cmd.Context(), "GET", path, nil)
 			if err != nil {
 				return err
 			}
 			ok := code == http.StatusOK
-			if ok && string(body) != "ok\n" { // a worker's answer on the traffic port, for example
-				return client.stranger()
+			if ok && string(body) != "ok\n" { // for example, a worker responded through the traffic port
+				return client.notAdminAPIError()
 			}
 			var not struct{ Reasons []string }
 			if !ok && (json.Unmarshal(body, &not) != nil || len(not.Reasons) == 0) {
-				return client.refused(path, code, body)
+				return client.statusError(path, code, body)
 			}
 			switch {
 			case g.output == "json":
 				if err := json.NewEncoder(g.stdout).Encode(map[string]any{"ok": ok, "reasons": append([]string{}, not.Reasons...)}); err != nil || ok {
 					return err
 				}
-				return exit(1)
+				return exitCodeError(1)
 			case ok:
 				fmt.Fprintln(g.stdout, "ok")
 				return nil
@@ -55,6 +55,6 @@ health check.`,
 		},
 	}
 	c.Flags().BoolVar(&live, "live", false, "check liveness instead of readiness")
-	g.clientFlags(c)
+	g.addClientFlags(c)
 	return c
 }

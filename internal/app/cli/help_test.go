@@ -28,7 +28,7 @@ func helpPage(t *testing.T, command string) string {
 }
 
 // Every help page starts with what the command does, has examples and fits a terminal.
-func TestHelpPages(t *testing.T) {
+func TestHelpPagesHaveSummaryAndExamples(t *testing.T) {
 	commands := allCommands(rootCommand(new(globals)))
 	if len(commands) < 40 {
 		t.Errorf("only %d commands were found", len(commands))
@@ -91,8 +91,8 @@ func TestTopLevelHelpNamesTheTechnology(t *testing.T) {
 	}
 }
 
-// The value of a flag is explained to people, not to Go programmers.
-func TestWrongFlagValues(t *testing.T) {
+// The error describes the valid values instead of quoting a strconv error.
+func TestInvalidFlagValuesAreExplained(t *testing.T) {
 	for args, want := range map[string]string{
 		"workers add a --load x":      "for \"--load\" flag: must be a number\n",
 		"why /a --port 70000":         "for \"--port\" flag: out of range\n",

@@ -16,27 +16,28 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// intent is an operator's wish for a worker, for one of its contexts, or for an application on all workers.
-type intent struct {
-	worker string // "": all, also those that register later
+// holdTarget is the subject of a drain, hold or release: a worker, one of its contexts, or an
+// application on all workers. Its exported fields are the body of the API request.
+type holdTarget struct {
+	worker string // "" means all current and future workers
 	Path   string `json:"context,omitempty"`
 	Alias  string `json:"alias,omitempty"`
 	Reason string `json:"reason,omitempty"`
 	Page   string `json:"page,omitempty"`
 }
 
-func (i *intent) flags(g *globals, c *cobra.Command) {
+func (i *holdTarget) addFlags(g *globals, c *cobra.Command) {
 	c.Flags().StringVar(&i.Path, "context", "", "context `PATH` of one application (default all)")
 	c.Flags().StringVar(&i.Alias, "alias", "", "limit --context to this virtual `HOST`")
 	c.Flags().StringVar(&i.Reason, "reason", "", "`TEXT` to record in the history")
 	c.RegisterFlagCompletionFunc("context", g.completeContexts)
-	g.clientFlags(c)
+	g.addClientFlags(c)
 }
 
-// pages adds the flags of drain and hold that set a maintenance page.
-func (i *intent) pages(c *cobra.Command) {
+// addPageFlags adds the flags of drain and hold that set a maintenance page.
+func (i *holdTarget) addPageFlags(c *cobra.Command) {
 	c.Flags().Func("page", "maintenance page: a `FILE`, or literal text if it contains a space", func(v string) (err error) {
-		i.Page, err = pageOf(v)
+		i.Page, err = readPage(v)
 		return err
 	})
 	c.Flags().Func("page-text", "maintenance page as literal `TEXT`", func(v string) error {
@@ -46,8 +47,9 @@ func (i *intent) pages(c *cobra.Command) {
 	c.MarkFlagsMutuallyExclusive("page", "page-text")
 }
 
-// pageOf reads a page from a file. A value that contains a space is the page itself.
-func pageOf(page string) (string, error) {
+// readPage returns the maintenance page for the value of --page. A value that contains a space or a
+// newline is the page itself; any other value is a file name.
+func readPage(page string) (string, error) {
 	if !strings.ContainsAny(page, " \n") {
 		b, err := textfile.Text(page)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -61,14 +63,14 @@ func pageOf(page string) (string, error) {
 	return page, ruletemplate.CheckPage(page)
 }
 
-// args says whether the arguments name workers, or with --context none. most is how many there can be, 0 any
-// number.
-func (i *intent) args(most int) cobra.PositionalArgs {
+// validateArgs returns a validator that requires worker names or --context, and rejects conflicting
+// flags. maxWorkers limits the number of names; 0 means no limit.
+func (i *holdTarget) validateArgs(most int) cobra.PositionalArgs {
 	return func(_ *cobra.Command, workers []string) error {
 		switch {
 		case len(workers) == 0 && i.Path == "":
 			return errors.New("specify a WORKER, or --context PATH for an application on all workers")
-		case slices.Contains(workers, ""): // a script's variable may be empty, and all workers are not meant then
+		case slices.Contains(workers, ""): // an empty shell variable must not select all workers
 			return errors.New("the worker name is empty")
 		case most > 0 && len(workers) > most:
 			return fmt.Errorf("accepts %s, received %d", textfmt.Plural(most, "worker", "workers"), len(workers))
@@ -81,8 +83,8 @@ func (i *intent) args(most int) cobra.PositionalArgs {
 	}
 }
 
-// String names the worker, or the context and the worker.
-func (i *intent) String() string {
+// String describes the target for messages, such as "/shop of w1".
+func (i *holdTarget) String() string {
 	name := i.Path
 	if i.Alias != "" {
 		name = i.Alias + name
@@ -96,42 +98,44 @@ func (i *intent) String() string {
 	return i.worker
 }
 
-// release is the command that ends a drain or hold.
-func (i *intent) release() textfmt.CommandLine {
+// releaseCommandLine returns the command that ends a drain or hold of the target.
+func (i *holdTarget) releaseCommandLine() textfmt.CommandLine {
 	return textfmt.Command("quorate", "release").Operands(textfmt.NonEmpty(i.worker)...).Flag("--context", i.Path).Flag("--alias", i.Alias)
 }
 
-// address is where a replica is told drain, hold or release.
-func (i *intent) address(word string, query url.Values) string {
+// apiPath returns the admin API path for the operation word, which is "drain", "hold" or "release".
+func (i *holdTarget) apiPath(word string, query url.Values) string {
 	if i.worker == "" {
 		return (&url.URL{Path: "/api/v1/contexts/" + word, RawQuery: query.Encode()}).String()
 	}
 	return admin.URLFor(workerPattern+"/"+word, i.worker, query)
 }
 
-// send asks a replica to do it. word is drain, hold or release.
-func (i *intent) send(ctx context.Context, g *globals, c *apiClient, word string) (raw []byte, d admin.Drain, err error) {
-	path := i.address(word, nil)
-	if raw, err = c.change(ctx, "POST", path, i); err == nil {
+// send requests the operation word ("drain", "hold" or "release") for the target, and warns about
+// replicas that have not confirmed it.
+func (i *holdTarget) send(ctx context.Context, g *globals, c *apiClient, word string) (raw []byte, d admin.Drain, err error) {
+	path := i.apiPath(word, nil)
+	if raw, err = c.sendJSON(ctx, "POST", path, i); err == nil {
 		err = c.decode(path, raw, &d)
 	}
 	if err != nil {
 		return nil, d, fmt.Errorf("%s: %w", word, err)
 	}
-	i.warn(g, d.Unconfirmed)
+	i.warnUnconfirmed(g, d.Unconfirmed)
 	return raw, d, nil
 }
 
-// warn names the replicas that have not confirmed a drain, hold or release.
-func (i *intent) warn(g *globals, unconfirmed []string) {
+// warnUnconfirmed prints a warning about replicas that have not confirmed a drain, hold or release.
+func (i *holdTarget) warnUnconfirmed(g *globals, unconfirmed []string) {
 	if len(unconfirmed) > 0 {
 		fmt.Fprintf(g.stderr, "quorate: warning: not confirmed by %s: the routing of requests for %s is unknown there\n", strings.Join(unconfirmed, ", "), i)
 	}
 }
 
-// run sends the wish for a worker. With -o json it has also printed the answer.
-func (i *intent) run(ctx context.Context, g *globals, worker, word string) (now admin.Drain, printed bool, err error) {
-	client, err := g.client()
+// execute sends the operation word for worker. With -o json it also prints the response and sets
+// printed.
+func (i *holdTarget) execute(ctx context.Context, g *globals, worker, word string) (now admin.Drain, printed bool, err error) {
+	client, err := g.newClient()
 	if err != nil {
 		return now, false, err
 	}
@@ -144,16 +148,18 @@ func (i *intent) run(ctx context.Context, g *globals, worker, word string) (now 
 	return now, false, err
 }
 
-// ifSure returns what is only true if all replicas have confirmed it. Else the warning says enough.
-func ifSure(now admin.Drain, what string) string {
+// ifConfirmed returns what if all replicas have confirmed the change. Otherwise it returns "",
+// because the statement might be false and a warning has already been printed.
+func ifConfirmed(now admin.Drain, what string) string {
 	if len(now.Unconfirmed) > 0 {
 		return ""
 	}
 	return what
 }
 
-// each does something for one worker after the other, until an error. Without any it does it once, for all.
-func each(do func(ctx context.Context, worker string) error) func(*cobra.Command, []string) error {
+// forEachWorker returns a RunE function that calls do for each argument and stops at the first
+// error. Without arguments it calls do once with "", which means all workers.
+func forEachWorker(do func(ctx context.Context, worker string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, workers []string) error {
 		if len(workers) == 0 {
 			workers = []string{""}
@@ -167,22 +173,24 @@ func each(do func(ctx context.Context, worker string) error) func(*cobra.Command
 	}
 }
 
-// warnOfLast warns of contexts that no other worker serves to new users. more says who else gets an error.
-func (i *intent) warnOfLast(ctx context.Context, g *globals, more string) {
-	client, err := g.client()
+// warnIfLastWorker warns about contexts for which no other worker accepts new sessions, appending
+// more to each warning. If the target is an application, it instead warns about an unknown path or
+// alias.
+func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more string) {
+	client, err := g.newClient()
 	if err != nil {
 		return
 	}
 	var list admin.Workers
 	if _, err := client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
-		return // the change is made all the same
+		return // the warning is optional, and the change has already been made
 	}
 	if i.worker == "" {
 		rows := applicationsOf(list.Workers)
 		if !slices.ContainsFunc(rows, func(x *contextRow) bool { return x.Path == i.Path }) {
 			fmt.Fprintf(g.stderr, "quorate: warning: no worker currently serves %s; %s\n", i.Path, admin.ThereAre("no application is deployed", pathsOf(rows)))
 		}
-		i.warnOfHost(g, list.Workers)
+		i.warnIfUnknownAlias(g, list.Workers)
 		return
 	}
 	for _, path := range list.Without(i.worker, i.Path, i.Alias) {
@@ -190,8 +198,9 @@ func (i *intent) warnOfLast(ctx context.Context, g *globals, more string) {
 	}
 }
 
-// warnOfHost warns of a host that no worker with the application names, if they name others.
-func (i *intent) warnOfHost(g *globals, workers []admin.Worker) {
+// warnIfUnknownAlias warns if the workers of the application have registered aliases, but none that
+// matches --alias.
+func (i *holdTarget) warnIfUnknownAlias(g *globals, workers []admin.Worker) {
 	var names []string
 	for _, w := range workers {
 		for _, c := range w.Contexts {
@@ -208,21 +217,21 @@ func (i *intent) warnOfHost(g *globals, workers []admin.Worker) {
 		}
 	}
 	slices.Sort(names)
-	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "localhost" }) // what Tomcat says of itself
+	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "localhost" }) // Tomcat's default host name
 	if len(names) > 0 {
-		g.warning("no worker has registered the alias " + i.Alias + " for " + i.Path + "; " + admin.ThereAre("", names))
+		g.printWarning("no worker has registered the alias " + i.Alias + " for " + i.Path + "; " + admin.ThereAre("", names))
 	}
 }
 
 func pathsOf(rows []*contextRow) (paths []string) {
-	for _, x := range rows { // by path
+	for _, x := range rows { // rows is sorted by path
 		paths = append(paths, x.Path)
 	}
 	return slices.Compact(paths)
 }
 
 func holdCommand(g *globals) *cobra.Command {
-	var i intent
+	var i holdTarget
 	c := &cobra.Command{
 		Use:     "hold [WORKER...]",
 		Short:   "Stop all requests to a worker or application (maintenance mode)",
@@ -236,33 +245,34 @@ replicates them. Use "quorate drain" to let them finish.`,
 		Example: `  quorate hold app-3 --reason "returns errors"
   quorate hold app-3 --context /shop
   quorate hold --context /shop --page sorry.html`,
-		Args:              i.args(0),
-		ValidArgsFunction: g.completeMoreWorkers,
-		RunE: each(func(ctx context.Context, worker string) error {
-			now, printed, err := i.run(ctx, g, worker, "hold")
+		Args:              i.validateArgs(0),
+		ValidArgsFunction: g.completeWorkerList,
+		RunE: forEachWorker(func(ctx context.Context, worker string) error {
+			now, printed, err := i.execute(ctx, g, worker, "hold")
 			if err != nil {
 				return err
 			}
-			i.warnOfLast(ctx, g, ", as will the existing sessions on "+worker)
+			i.warnIfLastWorker(ctx, g, ", as will the existing sessions on "+worker)
 			if !printed {
 				what := ": it receives no new requests"
 				if worker == "" {
 					what = ": clients receive 503"
 				}
-				fmt.Fprintf(g.stdout, "%s held%s, %s in flight.\nTo release: %s\n", &i, ifSure(now, what),
-					textfmt.Plural(now.InFlight, "request", "requests"), i.release())
+				fmt.Fprintf(g.stdout, "%s held%s, %s in flight.\nTo release: %s\n", &i, ifConfirmed(now, what),
+					textfmt.Plural(now.InFlight, "request", "requests"), i.releaseCommandLine())
 			}
 			return nil
 		}),
 	}
-	i.flags(g, c)
-	i.pages(c)
+	i.addFlags(g, c)
+	i.addPageFlags(c)
 	return c
 }
 
-// inForce lists the drains and holds of a worker, and those for all workers. It returns false if no replica tells.
-func (i *intent) inForce(ctx context.Context, g *globals) (all []intent, known bool) {
-	client, err := g.client()
+// activeHolds returns the drains and holds on the target's worker and those on all workers. known
+// is false if the replica could not be queried.
+func (i *holdTarget) activeHolds(ctx context.Context, g *globals) (all []holdTarget, known bool) {
+	client, err := g.newClient()
 	if err != nil {
 		return nil, false
 	}
@@ -272,7 +282,7 @@ func (i *intent) inForce(ctx context.Context, g *globals) (all []intent, known b
 	}
 	for _, x := range append(list.Away, list.Applications...) {
 		if x.Route == "" || x.Route == i.worker {
-			all = append(all, intent{worker: x.Route, Path: x.Context, Alias: x.Alias})
+			all = append(all, holdTarget{worker: x.Route, Path: x.Context, Alias: x.Alias})
 		}
 	}
 	for _, w := range list.Workers {
@@ -280,25 +290,27 @@ func (i *intent) inForce(ctx context.Context, g *globals) (all []intent, known b
 			continue
 		}
 		if w.Hold != nil {
-			all = append(all, intent{worker: w.Route})
+			all = append(all, holdTarget{worker: w.Route})
 		}
 		for _, c := range w.Contexts {
 			if c.Hold != nil && !c.Hold.AllWorkers {
-				all = append(all, intent{worker: w.Route, Path: c.Path})
+				all = append(all, holdTarget{worker: w.Route, Path: c.Path})
 			}
 		}
 	}
 	return all, true
 }
 
-// ends says whether a release ends x. That of a worker ends those of its applications, too. Without an alias it is for
-// all hosts. Of a worker a replica does not tell for which host something is held.
-func (i *intent) ends(x intent) bool {
+// releaseCovers reports whether releasing i also ends the drain or hold x. Releasing a worker
+// covers all its contexts, and a release without an alias covers all aliases. The API does not
+// report the alias of a hold on a single worker, so such a hold matches any alias.
+func (i *holdTarget) releaseCovers(x holdTarget) bool {
 	return x.worker == i.worker && (x.Path == i.Path || i.worker != "" && i.Path == "") && (i.Alias == "" || x.worker != "" || strings.EqualFold(x.Alias, i.Alias))
 }
 
-// others names those of a list that are not i itself, on a line that begins with a word. It is empty if there are none.
-func (i *intent) others(word string, list []intent) string {
+// describeOthers returns a line, labelled with word, that lists the targets other than i. It
+// returns "" if there are none.
+func (i *holdTarget) describeOthers(word string, list []holdTarget) string {
 	var names []string
 	for _, x := range list {
 		if x.String() != i.String() {
@@ -312,7 +324,7 @@ func (i *intent) others(word string, list []intent) string {
 }
 
 func releaseCommand(g *globals) *cobra.Command {
-	var i intent
+	var i holdTarget
 	c := &cobra.Command{
 		Use:     "release [WORKER...]",
 		Short:   "Return a drained or held worker or application to service",
@@ -323,17 +335,17 @@ worker has disabled stays disabled.`,
   quorate release app-3 app-4
   quorate release app-3 --context /shop
   quorate release --context /shop`,
-		Args:              i.args(0),
-		ValidArgsFunction: g.completeMoreWorkers,
-		RunE: each(func(ctx context.Context, worker string) error {
+		Args:              i.validateArgs(0),
+		ValidArgsFunction: g.completeWorkerList,
+		RunE: forEachWorker(func(ctx context.Context, worker string) error {
 			i.worker = worker
-			all, known := i.inForce(ctx, g)
-			ended := slices.DeleteFunc(slices.Clone(all), func(x intent) bool { return !i.ends(x) })
-			done, more := "released", i.others("Also released", ended)
+			all, known := i.activeHolds(ctx, g)
+			ended := slices.DeleteFunc(slices.Clone(all), func(x holdTarget) bool { return !i.releaseCovers(x) })
+			done, more := "released", i.describeOthers("Also released", ended)
 			if known && len(ended) == 0 {
-				done, more = "was not held or draining", i.others("Held or draining", all)
+				done, more = "was not held or draining", i.describeOthers("Held or draining", all)
 			}
-			_, printed, err := i.run(ctx, g, worker, "release")
+			_, printed, err := i.execute(ctx, g, worker, "release")
 			if err != nil || printed {
 				return err
 			}
@@ -357,6 +369,6 @@ worker has disabled stays disabled.`,
 			return nil
 		}),
 	}
-	i.flags(g, c)
+	i.addFlags(g, c)
 	return c
 }

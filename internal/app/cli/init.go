@@ -22,7 +22,7 @@ creates a second, independent cluster (split brain). Run it only once.`,
 		Example: "  quorate init\n  quorate init --addr 10.0.0.11:7302",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			client, err := g.client()
+			client, err := g.newClient()
 			if err != nil {
 				return err
 			}
@@ -46,6 +46,6 @@ creates a second, independent cluster (split brain). Run it only once.`,
 			return nil
 		},
 	}
-	g.clientFlags(c)
+	g.addClientFlags(c)
 	return c
 }

@@ -33,16 +33,16 @@ marked "open now" first: their access restrictions could not be converted.`,
   quorate migrate httpd.conf workers.properties > quorate.yaml
   quorate migrate standalone-load-balancer.xml > quorate.yaml`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: interruptibly(func(_ *cobra.Command, args []string) error {
+		RunE: interruptibleCommand(func(_ *cobra.Command, args []string) error {
 			folder, err := filepath.Abs(o.Secrets)
 			if err != nil {
 				return err
 			}
 			o.Secrets = folder
-			if o.Env, err = variables(env); err != nil {
+			if o.Env, err = parseEnvFlags(env); err != nil {
 				return server.ConfigError{Err: err}
 			}
-			r, err := migrate.Convert(disk{}, args, o)
+			r, err := migrate.Convert(osFiles{}, args, o)
 			if err != nil {
 				return server.ConfigError{Err: err}
 			}
@@ -52,7 +52,7 @@ marked "open now" first: their access restrictions could not be converted.`,
 				}
 			}
 			for _, s := range r.Secrets {
-				if err := keepSecret(filepath.Join(folder, s.Name), s.Text); err != nil {
+				if err := writeSecretFile(filepath.Join(folder, s.Name), s.Text); err != nil {
 					return err
 				}
 			}
@@ -64,7 +64,7 @@ marked "open now" first: their access restrictions could not be converted.`,
 				fmt.Fprint(g.stderr, r.Report(verbose))
 			}
 			if err == nil && r.Count(migrate.Manual) > 0 {
-				return exit(3)
+				return exitCodeError(3)
 			}
 			return err
 		}),
@@ -76,12 +76,13 @@ marked "open now" first: their access restrictions could not be converted.`,
 	c.Flags().StringVar(&o.Root, "root", "", "resolve absolute paths in `DIR`, a copy of httpd's directory or of the host's file system")
 	c.Flags().StringVar(&o.Secrets, "secrets", ".", "write the secret files to `DIR`")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "report every directive, including those that are not needed, and show hints about defaults")
-	g.outputFlag(c)
+	g.addOutputFlag(c)
 	return c
 }
 
-// variables reads NAME=VALUE. A NAME alone is taken from the environment of this command, as docker does.
-func variables(given []string) (map[string]string, error) {
+// parseEnvFlags parses the NAME=VALUE arguments of --env. As with docker, a bare NAME takes its
+// value from the current environment.
+func parseEnvFlags(given []string) (map[string]string, error) {
 	all := map[string]string{}
 	for _, v := range given {
 		name, value, ok := strings.Cut(v, "=")
@@ -96,9 +97,9 @@ func variables(given []string) (map[string]string, error) {
 	return all, nil
 }
 
-// keepSecret writes a file that only its owner can read. An existing file is kept if it has
-// the same contents, else it is an error.
-func keepSecret(name string, text []byte) error {
+// writeSecretFile creates a file that only its owner can read. If the file already exists, it must
+// have the same contents.
+func writeSecretFile(name string, text []byte) error {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, os.ErrExist) {
 		old, err := os.ReadFile(name)
@@ -108,19 +109,19 @@ func keepSecret(name string, text []byte) error {
 		return err
 	}
 	if err != nil {
-		return folderFirst(err, name)
+		return withMkdirHint(err, name)
 	}
 	_, err = f.Write(text)
 	return errors.Join(err, f.Close())
 }
 
-// maxMigrated is how long a configuration to convert may be, in bytes. A longer file is something else, such
-// as a log.
-const maxMigrated = 8 << 20
+// maxMigrateFileBytes limits the size of an input file. A larger file is not a configuration, but
+// something like a log.
+const maxMigrateFileBytes = 8 << 20
 
-// disk implements migrate.Files.
-type disk struct{}
+// osFiles implements migrate.Files on the local file system.
+type osFiles struct{}
 
-func (disk) ReadFile(name string) ([]byte, error)  { return textfile.Read(name, maxMigrated) }
-func (disk) Glob(pattern string) ([]string, error) { return filepath.Glob(pattern) }
-func (disk) Readlink(name string) (string, error)  { return os.Readlink(name) }
+func (osFiles) ReadFile(name string) ([]byte, error)  { return textfile.Read(name, maxMigrateFileBytes) }
+func (osFiles) Glob(pattern string) ([]string, error) { return filepath.Glob(pattern) }
+func (osFiles) Readlink(name string) (string, error)  { return os.Readlink(name) }

@@ -15,50 +15,50 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-func (g *globals) pagerFlag(c *cobra.Command) {
+func (g *globals) addPagerFlag(c *cobra.Command) {
 	c.Flags().BoolVar(&g.noPager, "no-pager", false, "do not pipe long output through $PAGER")
 }
 
-// paged lets print write a long answer. On a terminal, an answer that does not fit goes to
-// $PAGER, except with --follow, because that has no end.
-func (g *globals) paged(follow bool, print func(io.Writer) error) error {
+// withPager calls print with a writer for long output. Text output that does not fit the terminal
+// is piped through $PAGER, except if follow is set, because that output never ends.
+func (g *globals) withPager(follow bool, print func(io.Writer) error) error {
 	f, ok := textfmt.File(g.stdout)
 	program := strings.Fields(envOr("PAGER", "less"))
 	if !ok || follow || g.noPager || g.output == "json" || len(program) == 0 || program[0] == "cat" {
 		return print(g.stdout)
 	}
 	_, height, err := term.GetSize(int(f.Fd()))
-	if err != nil { // no terminal
+	if err != nil { // not a terminal
 		return print(g.stdout)
 	}
 	p := &pager{terminal: f, program: program, height: height}
 	err = print(&textfmt.Stream{Writer: p})
 	p.close()
-	if errors.Is(err, syscall.EPIPE) { // the user has left the pager before the end
+	if errors.Is(err, syscall.EPIPE) { // the user quit the pager early
 		return nil
 	}
 	return err
 }
 
-// pager holds the text back until there is more than fits the terminal. Then it starts the
+// pager buffers output until it exceeds the height of the terminal, and then starts the pager
 // program.
 type pager struct {
 	terminal *os.File
-	program  []string // with its arguments
+	program  []string // the command and its arguments
 	height   int
-	held     bytes.Buffer
+	buf      bytes.Buffer
 	cmd      *exec.Cmd
-	to       io.WriteCloser // once the program runs, or could not be started
+	to       io.WriteCloser // nil while buffering; then the program's input, or the terminal if it failed to start
 }
 
 func (p *pager) Write(b []byte) (int, error) {
 	if p.to != nil {
 		return p.to.Write(b)
 	}
-	p.held.Write(b)
-	if bytes.Count(p.held.Bytes(), []byte("\n")) >= p.height {
+	p.buf.Write(b)
+	if bytes.Count(p.buf.Bytes(), []byte("\n")) >= p.height {
 		p.start()
-		if _, err := p.held.WriteTo(p.to); err != nil {
+		if _, err := p.buf.WriteTo(p.to); err != nil {
 			return 0, err
 		}
 	}
@@ -69,7 +69,7 @@ func (p *pager) start() {
 	cmd := exec.Command(p.program[0], p.program[1:]...)
 	cmd.Stdout, cmd.Stderr = p.terminal, os.Stderr
 	if os.Getenv("LESS") == "" {
-		cmd.Env = append(os.Environ(), "LESS=FRX") // as git does: colours, and the text stays
+		cmd.Env = append(os.Environ(), "LESS=FRX") // as git does: pass colours through and leave the text on the screen
 	}
 	in, err := cmd.StdinPipe()
 	if err == nil {
@@ -84,7 +84,7 @@ func (p *pager) start() {
 
 func (p *pager) close() {
 	if p.to == nil {
-		p.held.WriteTo(p.terminal)
+		p.buf.WriteTo(p.terminal)
 	}
 	if p.cmd != nil {
 		p.to.Close()

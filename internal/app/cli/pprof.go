@@ -10,8 +10,8 @@ import (
 	"os"
 )
 
-// With the build tag `profile` the program also serves its profiles, at the address that PROFILE names.
-// `make profile` builds it so.
+// With the build tag `profile`, the binary serves net/http/pprof at the address in $PROFILE. `make
+// profile` uses this.
 func init() {
 	l, err := net.Listen("tcp", os.Getenv("PROFILE"))
 	if err != nil {

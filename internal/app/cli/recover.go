@@ -32,21 +32,21 @@ other replicas are only partitioned, you get two clusters (split brain).`,
 		Example: "  quorate recover --config /etc/quorate/quorate.yaml\n  quorate recover --config /etc/quorate/quorate.yaml --yes",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return recovery(cmd.Context(), g, yes)
+			return runRecover(cmd.Context(), g, yes)
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
-	g.configFlags(c)
-	g.outputFlag(c)
+	g.addConfigFlags(c)
+	g.addOutputFlag(c)
 	return c
 }
 
-func recovery(ctx context.Context, g *globals, yes bool) (err error) {
+func runRecover(ctx context.Context, g *globals, yes bool) (err error) {
 	asks := textfmt.IsTerminal(g.stdin) && g.stderrTerminal()
 	if !yes && !asks {
 		return usageError{errors.New("recover: --yes is required without a terminal, because changes that this replica has not received will be lost")}
 	}
-	conf, err := g.load()
+	conf, err := g.loadConfig()
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func recovery(ctx context.Context, g *globals, yes bool) (err error) {
 	fmt.Fprint(g.stderr, strings.Join(textfmt.Wrap(question, 78), "\n"), " ")
 	if yes {
 		fmt.Fprintln(g.stderr)
-	} else if err := confirmed(ctx, g.stdin); err != nil {
+	} else if err := readConfirmation(ctx, g.stdin); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
 	id, err := survivor.Recover()
@@ -99,9 +99,9 @@ func recovery(ctx context.Context, g *globals, yes bool) (err error) {
 	return nil
 }
 
-// confirmed reads an answer from the terminal. It returns nil for y or yes, and an error for
-// anything else.
-func confirmed(ctx context.Context, stdin io.Reader) error {
+// readConfirmation reads one line from stdin. It returns nil for "y" or "yes", and an error
+// otherwise.
+func readConfirmation(ctx context.Context, stdin io.Reader) error {
 	return interruptible(ctx, func() error {
 		line, _ := bufio.NewReader(stdin).ReadString('\n')
 		if answer := strings.ToLower(strings.TrimSpace(line)); answer != "y" && answer != "yes" {

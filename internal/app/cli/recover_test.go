@@ -7,12 +7,12 @@ import (
 	"testing"
 )
 
-func TestPromptHeedsCtrlC(t *testing.T) {
+func TestPromptCanBeInterrupted(t *testing.T) {
 	terminal, keys := io.Pipe()
 	defer keys.Close()
 	ctx, ctrlC := context.WithCancel(t.Context())
 	ctrlC()
-	if err := confirmed(ctx, terminal); !errors.Is(err, context.Canceled) {
+	if err := readConfirmation(ctx, terminal); !errors.Is(err, context.Canceled) {
 		t.Errorf("confirmed: %v, want the end of ctx", err)
 	}
 }

@@ -40,14 +40,14 @@ func sharedFlagGroups() []flagGroup {
 	}
 	g := new(globals)
 	return []flagGroup{
-		group("Output", g.outputFlag),
-		group("Connection", g.clientFlags),
-		group("Configuration", g.configFlags),
-		group("Pager", g.pagerFlag),
-		group("Filter", new(filter).flags),
-		group("Target", func(c *cobra.Command) { new(intent).flags(g, c) }),
-		group("Page", new(intent).pages),
-		group("Request", new(questionFlags).on),
+		group("Output", g.addOutputFlag),
+		group("Connection", g.addClientFlags),
+		group("Configuration", g.addConfigFlags),
+		group("Pager", g.addPagerFlag),
+		group("Filter", new(eventFilter).addFlags),
+		group("Target", func(c *cobra.Command) { new(holdTarget).addFlags(g, c) }),
+		group("Page", new(holdTarget).addPageFlags),
+		group("Request", new(requestFlags).addFlags),
 	}
 }
 
@@ -78,8 +78,8 @@ func flagTable(flags *pflag.FlagSet, listed map[string]bool) string {
 	return "\n```text\n" + rest.FlagUsagesWrapped(110) + "```\n"
 }
 
-// markdown converts a description: it marks warnings, and formats quoted commands and flags as code.
-func markdown(description string) string {
+// toMarkdown converts a description: it marks warnings, and formats quoted commands and flags as code.
+func toMarkdown(description string) string {
 	if strings.ContainsAny(description, "<*") {
 		return "```text\n" + description + "\n```"
 	}
@@ -93,7 +93,7 @@ func writeCommandReference(page *strings.Builder, c *cobra.Command, groups []fla
 	path := strings.Fields(c.CommandPath())
 	fmt.Fprintf(page, "\n%s %s\n\n%s.\n", strings.Repeat("#", max(2, len(path))), strings.Join(append(path[:len(path)-1], c.Use), " "), c.Short)
 	if c.Long != "" {
-		fmt.Fprintf(page, "\n%s\n", markdown(c.Long))
+		fmt.Fprintf(page, "\n%s\n", toMarkdown(c.Long))
 	}
 	fmt.Fprintf(page, "\n```sh\n%s\n```\n", strings.ReplaceAll(strings.TrimSpace(c.Example), "\n  ", "\n"))
 	listed := map[string]bool{"help": true, "no-color": true}

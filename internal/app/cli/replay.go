@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// replay has the flags that its subcommands share: where the archive is.
+// replay holds the flags that locate the archive for the replay subcommands.
 type replay struct {
 	*globals
 	dirs []string
@@ -40,13 +40,14 @@ never modify the archive or connect to a replica.`,
 	}
 	c.PersistentFlags().StringArrayVar(&r.dirs, "dir", nil, "`PATH` of a data directory, archive or exported file; repeatable (default: ./quorate-data, otherwise /var/lib/quorate)")
 	c.PersistentFlags().StringVar(&g.file, "config", os.Getenv("QUORATE_CONFIG"), "read replica.data_dir from this configuration `FILE` (QUORATE_CONFIG)")
-	c.AddCommand(replayInfo(r), replayLog(r), replayState(r), replayDiff(r), replayWhy(r), replayBisect(r), replayStep(r),
-		replayVerify(r), replayExport(r), replayImport(r))
+	c.AddCommand(replayInfoCommand(r), replayLogCommand(r), replayStateCommand(r), replayDiffCommand(r), replayWhyCommand(r), replayBisectCommand(r), replayStepCommand(r),
+		replayVerifyCommand(r), replayExportCommand(r), replayImportCommand(r))
 	return c
 }
 
-// open opens the archive. If no flag names a folder, it prints which one it reads.
-func (r *replay) open() (*archive.Reader, error) {
+// openArchive opens the archives in --dir. Without that flag, it prints the default directory that
+// it uses.
+func (r *replay) openArchive() (*archive.Reader, error) {
 	dirs := r.dirs
 	if len(dirs) == 0 {
 		dir, err := r.defaultDir()
@@ -70,11 +71,11 @@ func (r *replay) open() (*archive.Reader, error) {
 	return a, nil
 }
 
-// doubt warns if the dates of the history may be wrong at one of some moments.
-func (r *replay) doubt(a *archive.Reader, moments ...history.Moment) {
+// warnClockSkew prints a warning if the timestamps in the history are unreliable at any of moments.
+func (r *replay) warnClockSkew(a *archive.Reader, moments ...history.Moment) {
 	var told []string
 	for _, m := range moments {
-		doubts, _ := m.Doubts(a) // what is damaged there is reported when it is read
+		doubts, _ := m.Doubts(a) // corruption is reported later, when the entries are read
 		for _, d := range doubts {
 			if !slices.Contains(told, d) {
 				told = append(told, d)
@@ -84,10 +85,10 @@ func (r *replay) doubt(a *archive.Reader, moments ...history.Moment) {
 	}
 }
 
-// defaultDir is the data directory of the configuration. Without a configuration file it is
-// the one in this folder, or else the one that the Linux packages use.
+// defaultDir returns the configured data directory. If there is no configuration file and the
+// default directory does not exist, it falls back to that of the Linux packages.
 func (r *replay) defaultDir() (string, error) {
-	c, err := r.load()
+	c, err := r.loadConfig()
 	if err != nil {
 		return "", err
 	}
@@ -101,7 +102,7 @@ func (r *replay) defaultDir() (string, error) {
 
 const packagedDir = "/var/lib/quorate"
 
-func replayInfo(r *replay) *cobra.Command {
+func replayInfoCommand(r *replay) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "info",
 		Short: "Show the period that the history covers and any gaps",
@@ -109,14 +110,14 @@ func replayInfo(r *replay) *cobra.Command {
   quorate replay info --dir lb1/ --dir lb2/ -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			a, err := r.open()
+			a, err := r.openArchive()
 			if err != nil {
 				return err
 			}
 			return r.printInfo(a)
 		},
 	}
-	r.outputFlag(c)
+	r.addOutputFlag(c)
 	return c
 }
 
@@ -143,7 +144,7 @@ func (r *replay) printInfo(a *archive.Reader) error {
 			gaps = textfmt.Plural(len(i.Gaps), "gap", "gaps") + " (" + gapList(i.Gaps) + ")"
 		}
 		fmt.Fprintf(r.stdout, "%s: %d to %d, %s to %s, %s, %s\n", i.Replica, i.First, i.Last,
-			i.From.In(r.zone()).Format(time.RFC3339), i.To.In(r.zone()).Format(time.RFC3339), gaps, textfmt.Size(i.Bytes))
+			i.From.In(r.timeZone()).Format(time.RFC3339), i.To.In(r.timeZone()).Format(time.RFC3339), gaps, textfmt.Size(i.Bytes))
 	}
 	for _, m := range wrong {
 		fmt.Fprintln(r.stdout, m)
@@ -151,7 +152,7 @@ func (r *replay) printInfo(a *archive.Reader) error {
 	return nil
 }
 
-// gapList lists missing entries: "401 to 600, 812 to 900".
+// gapList formats ranges of missing entries, as in "401 to 600, 812 to 900".
 func gapList(gaps []archive.Gap) string {
 	var list []string
 	for _, g := range gaps {
@@ -160,7 +161,7 @@ func gapList(gaps []archive.Gap) string {
 	return strings.Join(list, ", ")
 }
 
-// replicaInfo is archive.Info as JSON.
+// replicaInfo is the JSON form of archive.Info.
 type replicaInfo struct {
 	Replica  string    `json:"replica"`
 	First    uint64    `json:"first"`
@@ -173,7 +174,7 @@ type replicaInfo struct {
 	Bytes    int64     `json:"bytes"`
 }
 
-// misdatedInfo is archive.Misdated as JSON.
+// misdatedInfo is the JSON form of archive.Misdated.
 type misdatedInfo struct {
 	From  uint64 `json:"from"`
 	To    uint64 `json:"to"`

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func replayBisect(r *replay) *cobra.Command {
+func replayBisectCommand(r *replay) *cobra.Command {
 	var when, from, to string
 	c := &cobra.Command{
 		Use:   "bisect --when CONDITION",
@@ -29,11 +29,11 @@ func replayBisect(r *replay) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			a, end, err := r.openAt("to", to)
+			a, end, err := r.openArchiveAt("to", to)
 			if err != nil {
 				return err
 			}
-			r.doubt(a, begin)
+			r.warnClockSkew(a, begin)
 			first, err := begin.FirstIn(a)
 			if err != nil {
 				return err
@@ -53,7 +53,7 @@ func replayBisect(r *replay) *cobra.Command {
 			if r.output == "json" {
 				return r.printJSON(found)
 			}
-			found.Time = found.Time.In(r.zone())
+			found.Time = found.Time.In(r.timeZone())
 			fmt.Fprintln(r.stdout, found)
 			return nil
 		},
@@ -61,6 +61,6 @@ func replayBisect(r *replay) *cobra.Command {
 	c.Flags().StringVar(&when, "when", "", "`CONDITION` to search for")
 	c.Flags().StringVar(&from, "from", "", "start `TIME` or index")
 	c.Flags().StringVar(&to, "to", "", "end `TIME` or index")
-	r.outputFlag(c)
+	r.addOutputFlag(c)
 	return c
 }

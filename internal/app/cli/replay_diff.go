@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func replayDiff(r *replay) *cobra.Command {
+func replayDiffCommand(r *replay) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "diff FROM TO",
 		Short: "Compare the state at two points in time",
@@ -25,7 +25,7 @@ before arguments that start with a hyphen. Each argument is
   quorate replay diff -- -10m -5m`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(_ *cobra.Command, args []string) error {
-			a, err := r.open()
+			a, err := r.openArchive()
 			if err != nil {
 				return err
 			}
@@ -40,7 +40,7 @@ before arguments that start with a hyphen. Each argument is
 				if err != nil {
 					return usageError{err}
 				}
-				r.doubt(a, m)
+				r.warnClockSkew(a, m)
 				state, last, err := history.StateAt(a, m)
 				if err != nil {
 					return err
@@ -51,15 +51,15 @@ before arguments that start with a hyphen. Each argument is
 			if r.output == "json" {
 				return r.printJSON(out)
 			}
-			return r.paged(false, func(w io.Writer) error { return printChanges(w, out.Changes) })
+			return r.withPager(false, func(w io.Writer) error { return printChanges(w, out.Changes) })
 		},
 	}
-	r.pagerFlag(c)
-	r.outputFlag(c)
+	r.addPagerFlag(c)
+	r.addOutputFlag(c)
 	return c
 }
 
-var signs = map[string]string{"added": "+", "removed": "-", "changed": "~"}
+var changeSigns = map[string]string{"added": "+", "removed": "-", "changed": "~"}
 
 func printChanges(w io.Writer, list []history.Change) error {
 	if len(list) == 0 {
@@ -77,7 +77,7 @@ func printChanges(w io.Writer, list []history.Change) error {
 		width = max(width, len(of(c)))
 	}
 	for _, c := range list {
-		line := fmt.Sprintf("%s %-*s  %s", signs[c.Change], width, of(c), strings.Join(textfmt.NonEmpty(c.Context, c.Detail), " "))
+		line := fmt.Sprintf("%s %-*s  %s", changeSigns[c.Change], width, of(c), strings.Join(textfmt.NonEmpty(c.Context, c.Detail), " "))
 		if _, err := fmt.Fprintln(w, strings.TrimRight(line, " ")); err != nil {
 			return err
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func replayExport(r *replay) *cobra.Command {
+func replayExportCommand(r *replay) *cobra.Command {
 	redact := false
 	c := &cobra.Command{
 		Use:   "export FILE",
@@ -23,13 +23,13 @@ operators, and any recorded reasons.`,
   quorate replay export --redact --dir /var/lib/quorate for-support.tar`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a, err := r.open()
+			a, err := r.openArchive()
 			if err != nil {
 				return err
 			}
 			f, err := os.OpenFile(args[0], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 			if err != nil {
-				return folderFirst(fmt.Errorf("export: %w", err), args[0])
+				return withMkdirHint(fmt.Errorf("export: %w", err), args[0])
 			}
 			write := a.Export
 			if redact {
@@ -39,14 +39,14 @@ operators, and any recorded reasons.`,
 			if err := errors.Join(err, f.Close()); err != nil {
 				return fmt.Errorf("export %s: %w", args[0], errors.Join(err, os.Remove(args[0])))
 			}
-			return r.printPlace(args[0])
+			return r.printArchiveSummary(args[0])
 		},
 	}
 	c.Flags().BoolVar(&redact, "redact", false, "replace names and reasons with pseudonyms")
 	return c
 }
 
-func replayImport(r *replay) *cobra.Command {
+func replayImportCommand(r *replay) *cobra.Command {
 	return &cobra.Command{
 		Use:   "import FILE [DIR]",
 		Short: "Unpack an exported history into a new directory",
@@ -63,13 +63,13 @@ directory faster than an exported file.`,
 			if err := archive.Import(args[0], dir); err != nil {
 				return fmt.Errorf("import: %w", err)
 			}
-			return r.printPlace(dir)
+			return r.printArchiveSummary(dir)
 		},
 	}
 }
 
-// printPlace describes the archive that was written to a place.
-func (r *replay) printPlace(place string) error {
+// printArchiveSummary prints the `replay info` output for a newly written file or directory.
+func (r *replay) printArchiveSummary(place string) error {
 	a, err := archive.OpenReader(place)
 	if err != nil {
 		return err

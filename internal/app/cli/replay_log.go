@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func replayLog(r *replay) *cobra.Command {
+func replayLogCommand(r *replay) *cobra.Command {
 	var from, to string
 	var follow bool
-	var wanted filter
+	var wanted eventFilter
 	c := &cobra.Command{
 		Use:   "log",
 		Short: "List the recorded changes, one per line",
@@ -34,11 +34,11 @@ func replayLog(r *replay) *cobra.Command {
 			if follow && to != "" {
 				return usageError{fmt.Errorf("--follow cannot be used with --to")}
 			}
-			a, err := r.open()
+			a, err := r.openArchive()
 			if err != nil {
 				return err
 			}
-			r.doubt(a, begin, end)
+			r.warnClockSkew(a, begin, end)
 			first, err := begin.FirstIn(a)
 			if err != nil {
 				return err
@@ -51,14 +51,14 @@ func replayLog(r *replay) *cobra.Command {
 				if end.Before(begin) {
 					return usageError{fmt.Errorf("--from %s is later than --to %s", from, to)}
 				}
-				if last < first { // nothing happened then
+				if last < first { // the period contains no entries
 					if r.output != "json" {
 						fmt.Fprintln(r.stdout, "No change.")
 					}
 					return nil
 				}
 			}
-			return r.paged(follow, func(w io.Writer) error {
+			return r.withPager(follow, func(w io.Writer) error {
 				l := historyLog{r: r, p: newEventPrinter(r.globals, w), wanted: &wanted, last: max(first, 1) - 1}
 				return l.print(cmd.Context(), a, first, last, follow)
 			})
@@ -67,17 +67,17 @@ func replayLog(r *replay) *cobra.Command {
 	c.Flags().StringVar(&from, "from", "", "start `TIME`: "+history.MomentHelp)
 	c.Flags().StringVar(&to, "to", "", "end `TIME` or index")
 	c.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new events until interrupted")
-	wanted.flags(c)
-	r.pagerFlag(c)
-	r.outputFlag(c)
+	wanted.addFlags(c)
+	r.addPagerFlag(c)
+	r.addOutputFlag(c)
 	return c
 }
 
-// historyLog prints records. If the archive is damaged, it prints all records that can be read.
+// historyLog prints archive records as events. It skips corrupt records with a warning.
 type historyLog struct {
 	r       *replay
 	p       *eventPrinter
-	wanted  *filter
+	wanted  *eventFilter
 	last    uint64 // index of the last entry printed
 	damaged bool
 }
@@ -102,7 +102,7 @@ func (l *historyLog) print(ctx context.Context, a *archive.Reader, first, last u
 		}
 	}
 	if l.damaged {
-		return exit(3)
+		return exitCodeError(3)
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func replayState(r *replay) *cobra.Command {
+func replayStateCommand(r *replay) *cobra.Command {
 	var at string
 	var info bool
 	c := &cobra.Command{
@@ -27,13 +27,13 @@ func replayState(r *replay) *cobra.Command {
   quorate replay state --at -10m -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			a, m, err := r.openAt("at", at)
+			a, m, err := r.openArchiveAt("at", at)
 			if err != nil {
 				return err
 			}
 			state, last, err := history.StateAt(a, m)
 			if err != nil {
-				return earliest(err)
+				return withEarliestHint(err)
 			}
 			if info {
 				_, err := textfmt.Exact(r.stdout).Write(mcmp.Info(state))
@@ -43,32 +43,33 @@ func replayState(r *replay) *cobra.Command {
 			if r.output == "json" {
 				return r.printJSON(w)
 			}
-			return r.paged(false, func(out io.Writer) error {
-				return printState(out, &w, placeOf(last.Index, history.TimeOf(state), r.zone()), r.colour())
+			return r.withPager(false, func(out io.Writer) error {
+				return printState(out, &w, formatPosition(last.Index, history.TimeOf(state), r.timeZone()), r.colourMode())
 			})
 		},
 	}
 	c.Flags().StringVar(&at, "at", "", "show the state at `TIME`: "+history.MomentHelp)
 	c.Flags().BoolVar(&info, "info", false, "print the MCMP INFO response instead; its counters are 0 because they are not recorded")
-	r.pagerFlag(c)
-	r.outputFlag(c)
+	r.addPagerFlag(c)
+	r.addOutputFlag(c)
 	return c
 }
 
-// openAt opens the archive and reads the value of a flag such as --at. Without a value the moment is the newest entry.
-func (r *replay) openAt(flag, at string) (*archive.Reader, history.Moment, error) {
+// openArchiveAt opens the archive and parses at, the value of the named flag. An empty value
+// selects the latest entry.
+func (r *replay) openArchiveAt(flag, at string) (*archive.Reader, history.Moment, error) {
 	m, err := r.momentFlag(flag, at)
 	if err != nil {
 		return nil, m, err
 	}
-	a, err := r.open()
+	a, err := r.openArchive()
 	if err != nil {
 		return nil, m, err
 	}
 	if at == "" {
 		m.Index = history.LastIndex(a)
 	}
-	r.doubt(a, m)
+	r.warnClockSkew(a, m)
 	return a, m, nil
 }
 
@@ -78,11 +79,11 @@ func printState(out io.Writer, list *admin.Workers, at string, c textfmt.Colour)
 	usable := 0
 	slices.SortFunc(list.Workers, func(a, b admin.Worker) int { return textfmt.Natural(a.Route, b.Route) })
 	for _, w := range list.Workers {
-		workers.Add(w.Route, w.Address(), strconv.Itoa(w.Load), paintStatus(w.Status, c))
+		workers.Add(w.Route, w.Address(), strconv.Itoa(w.Load), colourStatus(w.Status, c))
 		if w.Usable {
 			usable++
 		}
-		if !ordinary(w) {
+		if !isServingNormally(w) {
 			workers.Note(w.Why)
 		}
 		for _, k := range w.Contexts {

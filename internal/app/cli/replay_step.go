@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-func replayStep(r *replay) *cobra.Command {
+func replayStepCommand(r *replay) *cobra.Command {
 	var at string
 	c := &cobra.Command{
 		Use:   "step",
@@ -34,13 +34,13 @@ time, / to filter by worker name, and q to quit.`,
 			if !textfmt.IsTerminal(r.stdout) {
 				return usageError{errors.New("step requires a terminal; use `quorate replay log` or `quorate replay state` instead")}
 			}
-			a, m, err := r.openAt("at", at)
+			a, m, err := r.openArchiveAt("at", at)
 			if err != nil {
 				return err
 			}
-			s := newStepper(a, r.colour())
-			s.zone = r.zone()
-			if s.jump(m); s.problem != "" {
+			s := newStepper(a, r.colourMode())
+			s.zone = r.timeZone()
+			if s.jumpTo(m); s.problem != "" {
 				return errors.New(s.problem)
 			}
 			_, err = tea.NewProgram(s, tea.WithContext(cmd.Context())).Run()
@@ -54,7 +54,7 @@ time, / to filter by worker name, and q to quit.`,
 	return c
 }
 
-// stepper shows one entry of the history on the terminal.
+// stepper is the Bubble Tea model of `replay step`. It shows one history entry at a time.
 type stepper struct {
 	a      *archive.Reader
 	colour textfmt.Colour
@@ -63,13 +63,13 @@ type stepper struct {
 
 	entry       archive.Record
 	before, now *fsm.State
-	events      []string // what the entry did
+	events      []string // descriptions of the changes in entry
 
-	only    string // only workers with this text in their name are shown
-	top     int    // first row on the screen
-	asking  string // "jump to", "worker": the prompt that is open
-	typed   string
-	problem string // why the last key did nothing
+	workerFilter string // show only workers whose name contains this text
+	top          int    // index of the first visible row
+	prompt       string // the open prompt: "jump to", "worker" or ""
+	typed        string
+	problem      string // why the last key had no effect
 }
 
 func newStepper(a *archive.Reader, c textfmt.Colour) *stepper {
@@ -87,56 +87,56 @@ func (s *stepper) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		if msg.String() == "ctrl+c" {
 			return s, tea.Quit
 		}
-		if s.asking != "" {
-			s.answer(msg)
+		if s.prompt != "" {
+			s.handlePromptKey(msg)
 			return s, nil
 		}
-		return s, s.key(msg.String())
+		return s, s.handleKey(msg.String())
 	}
 	return s, nil
 }
 
-func (s *stepper) key(k string) tea.Cmd {
+func (s *stepper) handleKey(k string) tea.Cmd {
 	switch k {
 	case "q", "esc":
 		return tea.Quit
 	case "right", "l", "n", "space":
-		s.forward()
+		s.stepForward()
 	case "left", "h", "p":
-		s.back()
+		s.stepBack()
 	case "home":
-		s.jump(history.Moment{Index: history.FirstIndex(s.a)})
+		s.jumpTo(history.Moment{Index: history.FirstIndex(s.a)})
 	case "end":
-		s.jump(history.Moment{Index: history.LastIndex(s.a)})
+		s.jumpTo(history.Moment{Index: history.LastIndex(s.a)})
 	case "g":
-		s.asking = "jump to"
+		s.prompt = "jump to"
 	case "/":
-		s.asking = "worker"
+		s.prompt = "worker"
 	case "up", "k":
 		s.top--
 	case "down", "j":
 		s.top++
 	case "pgup":
-		s.top -= s.room()
+		s.top -= s.visibleRows()
 	case "pgdown":
-		s.top += s.room()
+		s.top += s.visibleRows()
 	}
 	return nil
 }
 
-// answer takes a key while a prompt is open.
-func (s *stepper) answer(k tea.KeyPressMsg) {
+// handlePromptKey handles a key press while a prompt is open.
+func (s *stepper) handlePromptKey(k tea.KeyPressMsg) {
 	switch k.String() {
 	case "esc":
-		s.asking, s.typed = "", ""
+		s.prompt, s.typed = "", ""
 	case "backspace":
 		_, last := utf8.DecodeLastRuneInString(s.typed)
 		s.typed = s.typed[:len(s.typed)-last]
 	case "enter":
-		asked, text := s.asking, strings.TrimSpace(s.typed)
-		s.asking, s.typed = "", ""
+		asked, text := s.prompt, strings.TrimSpace(s.typed)
+		s.prompt, s.typed = "", ""
 		if asked == "worker" {
-			s.only, s.top = text, 0
+			s.workerFilter, s.top = text, 0
 			return
 		}
 		m, err := history.ParseMoment(text, time.Now())
@@ -144,30 +144,30 @@ func (s *stepper) answer(k tea.KeyPressMsg) {
 			s.problem = err.Error()
 			return
 		}
-		s.jump(m)
+		s.jumpTo(m)
 	default:
 		s.typed += k.Text
 	}
 }
 
-// jump goes to the last entry at a moment.
-func (s *stepper) jump(m history.Moment) {
+// jumpTo shows the last entry at or before m.
+func (s *stepper) jumpTo(m history.Moment) {
 	index, err := m.LastIn(s.a)
 	if err == nil {
-		err = s.show(index)
+		err = s.showEntry(index)
 	}
 	if err != nil {
 		s.problem = err.Error()
 	}
 }
 
-// show goes to an index: it reads the state there and the one before.
-func (s *stepper) show(index uint64) error {
+// showEntry loads the entry at index, with the states before and after it.
+func (s *stepper) showEntry(index uint64) error {
 	now, entry, err := s.a.StateAt(index)
 	if err != nil {
 		return err
 	}
-	before := now // the archive begins with this state, so it shows no change
+	before := now // if the archive has no earlier state, no changes are marked
 	if len(entry.Entry.Commands) > 0 {
 		if b, _, err := s.a.StateAt(entry.Previous); err == nil {
 			before = b
@@ -178,18 +178,18 @@ func (s *stepper) show(index uint64) error {
 	for _, e := range history.Events(&entry, 0) {
 		s.events = append(s.events, strings.Join(textfmt.NonEmpty(e.Op, e.Route, e.Context, e.Detail), " "))
 	}
-	s.scroll()
+	s.scrollToChange()
 	return nil
 }
 
-// forward goes to the next entry that changed one of the workers shown.
-func (s *stepper) forward() {
+// stepForward shows the next entry that changes a worker matching the filter.
+func (s *stepper) stepForward() {
 	for next, err := range s.a.Records(s.entry.Index+1, 0) {
-		if err == nil && !s.concerns(&next) {
+		if err == nil && !s.matchesFilter(&next) {
 			continue
 		}
 		if err == nil {
-			err = s.show(next.Index)
+			err = s.showEntry(next.Index)
 		}
 		if err != nil {
 			s.problem = err.Error()
@@ -199,9 +199,9 @@ func (s *stepper) forward() {
 	s.problem = "no later changes"
 }
 
-// back goes to the previous such entry. Entries can only be read forward, so it reads longer
-// and longer pieces of the history before this entry.
-func (s *stepper) back() {
+// stepBack shows the previous entry that changes a worker matching the filter. The archive can only
+// be read forwards, so it scans exponentially growing ranges before the current entry.
+func (s *stepper) stepBack() {
 	first := history.FirstIndex(s.a)
 	for span := uint64(64); s.entry.Index > first; span *= 8 {
 		from, found := first, uint64(0)
@@ -209,12 +209,12 @@ func (s *stepper) back() {
 			from = s.entry.Index - span
 		}
 		for r, err := range s.a.Records(from, s.entry.Index-1) {
-			if err == nil && s.concerns(&r) {
+			if err == nil && s.matchesFilter(&r) {
 				found = r.Index
 			}
 		}
 		if found != 0 {
-			if err := s.show(found); err != nil {
+			if err := s.showEntry(found); err != nil {
 				s.problem = err.Error()
 			}
 			return
@@ -226,27 +226,27 @@ func (s *stepper) back() {
 	s.problem = "no earlier changes"
 }
 
-func (s *stepper) concerns(r *archive.Record) bool {
+func (s *stepper) matchesFilter(r *archive.Record) bool {
 	for _, e := range history.Events(r, 0) {
-		if strings.Contains(e.Route, s.only) {
+		if strings.Contains(e.Route, s.workerFilter) {
 			return true
 		}
 	}
 	return false
 }
 
-// row is one line of the table of workers and contexts.
-type row struct {
-	sign string // "+", "-", "~", " "
+// stepperRow is one line in the table of workers and contexts.
+type stepperRow struct {
+	sign string // "+", "-", "~", or "" if unchanged
 	text string
 }
 
-// rows lists the workers with their contexts, including those that this entry removed.
-func (s *stepper) rows() []row {
+// buildRows lists the workers with their contexts, including those that the current entry removed.
+func (s *stepper) buildRows() []stepperRow {
 	signed := map[[2]string]string{}
 	for _, c := range history.Changes(s.before, s.now) {
 		at := [2]string{c.Route, c.Context}
-		signed[at] = cmp.Or(signed[at], signs[c.Change])
+		signed[at] = cmp.Or(signed[at], changeSigns[c.Change])
 	}
 	list := history.WorkersIn(s.now, s.entry.Index, history.Moment{}).Workers
 	for _, was := range history.WorkersIn(s.before, 0, history.Moment{}).Workers {
@@ -264,35 +264,35 @@ func (s *stepper) rows() []row {
 		}
 	}
 	slices.SortFunc(list, func(a, b admin.Worker) int { return textfmt.Natural(a.Route, b.Route) })
-	var out []row
+	var out []stepperRow
 	for _, w := range list {
-		if !strings.Contains(w.Route, s.only) {
+		if !strings.Contains(w.Route, s.workerFilter) {
 			continue
 		}
-		out = append(out, row{signed[[2]string{w.Route, ""}], fmt.Sprintf("%-12s load %3d  %-9s %s", w.Route, w.Load, w.Status, w.Address())})
+		out = append(out, stepperRow{signed[[2]string{w.Route, ""}], fmt.Sprintf("%-12s load %3d  %-9s %s", w.Route, w.Load, w.Status, w.Address())})
 		for _, k := range w.Contexts {
-			out = append(out, row{signed[[2]string{w.Route, k.Path}], fmt.Sprintf("    %-20s %-9s %s", k.Path, strings.ToLower(k.Effective), k.Hosts())})
+			out = append(out, stepperRow{signed[[2]string{w.Route, k.Path}], fmt.Sprintf("    %-20s %-9s %s", k.Path, strings.ToLower(k.Effective), k.Hosts())})
 		}
 	}
 	return out
 }
 
-// frame is the number of lines around the rows.
-const frame = 7
+// frameLines is the number of screen lines reserved for the header and footer.
+const frameLines = 7
 
-func (s *stepper) room() int { return max(1, s.height-frame) }
+func (s *stepper) visibleRows() int { return max(1, s.height-frameLines) }
 
-// scroll moves the rows so that the first change is visible.
-func (s *stepper) scroll() {
-	first := slices.IndexFunc(s.rows(), func(r row) bool { return r.sign != "" })
-	if first >= 0 && (first < s.top || first >= s.top+s.room()) {
+// scrollToChange scrolls so that the first changed row is visible.
+func (s *stepper) scrollToChange() {
+	first := slices.IndexFunc(s.buildRows(), func(r stepperRow) bool { return r.sign != "" })
+	if first >= 0 && (first < s.top || first >= s.top+s.visibleRows()) {
 		s.top = first
 	}
 }
 
 func (s *stepper) View() tea.View {
 	var b strings.Builder
-	fmt.Fprintf(&b, "at %s  (%d to %d)\n", placeOf(s.entry.Index, history.TimeOf(s.now), s.zone), history.FirstIndex(s.a), history.LastIndex(s.a))
+	fmt.Fprintf(&b, "at %s  (%d to %d)\n", formatPosition(s.entry.Index, history.TimeOf(s.now), s.zone), history.FirstIndex(s.a), history.LastIndex(s.a))
 	what := "nothing changed"
 	if len(s.events) > 0 {
 		what = s.events[0]
@@ -301,9 +301,9 @@ func (s *stepper) View() tea.View {
 		what += fmt.Sprintf(" (and %d more)", more)
 	}
 	fmt.Fprintf(&b, "%s\n\n", what)
-	rows := s.rows()
-	s.top = max(0, min(s.top, len(rows)-s.room()))
-	for _, r := range rows[s.top:min(len(rows), s.top+s.room())] {
+	rows := s.buildRows()
+	s.top = max(0, min(s.top, len(rows)-s.visibleRows()))
+	for _, r := range rows[s.top:min(len(rows), s.top+s.visibleRows())] {
 		line := fmt.Sprintf("%1s %s", r.sign, r.text)
 		if r.sign != "" {
 			line = s.colour.Yellow(line)
@@ -312,12 +312,12 @@ func (s *stepper) View() tea.View {
 	}
 	fmt.Fprintln(&b)
 	switch {
-	case s.asking != "":
-		fmt.Fprintf(&b, "%s: %s_", s.asking, s.typed)
+	case s.prompt != "":
+		fmt.Fprintf(&b, "%s: %s_", s.prompt, s.typed)
 	case s.problem != "":
 		b.WriteString(s.problem)
-	case s.only != "":
-		fmt.Fprintf(&b, "filter: %q (press / and Enter to clear)", s.only)
+	case s.workerFilter != "":
+		fmt.Fprintf(&b, "filter: %q (press / and Enter to clear)", s.workerFilter)
 	}
 	b.WriteString("\nleft/right: previous/next change   g: jump   /: filter   q: quit")
 	v := tea.NewView(textfmt.Lines(b.String()))

@@ -11,13 +11,13 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-func TestStep(t *testing.T) {
+func TestStepperNavigatesHistory(t *testing.T) {
 	a, err := archive.OpenReader(historytest.Sample(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := newStepper(a, false)
-	s.jump(history.Moment{Index: history.LastIndex(a)})
+	s.jumpTo(history.Moment{Index: history.LastIndex(a)})
 	press := func(keys ...string) string {
 		for _, k := range keys {
 			msg := tea.KeyPressMsg{Text: k}

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/internal/app/history/historytest"
 )
 
-// The user is told that a history is there, and who may read it.
-func TestReplayWithoutRights(t *testing.T) {
+// If the archive exists but is unreadable, the error explains which user can read it.
+func TestReplayExplainsPermissionError(t *testing.T) {
 	archive := historytest.Sample(t)
 	data := filepath.Join(t.TempDir(), "lb1")
 	if err := os.CopyFS(filepath.Join(data, "archive"), os.DirFS(archive)); err != nil {
@@ -34,8 +34,8 @@ func TestReplayWithoutRights(t *testing.T) {
 	}
 }
 
-// Missing entries are named, and bisect goes on behind them.
-func TestReplayGap(t *testing.T) {
+// Missing entries are reported, and bisect continues after them.
+func TestReplayReportsAndSkipsGaps(t *testing.T) {
 	p := historytest.New(t)
 	p.Add(2, "20:00:00", historytest.Config("w1", "", "ajp://10.0.1.21:8009"), historytest.Load("w1", 50))
 	p.Lose(3, "20:00:01", historytest.Load("w1", 40))
@@ -53,8 +53,9 @@ func TestReplayGap(t *testing.T) {
 	}
 }
 
-// A history that ends long before another one is not whole. One that ends a moment earlier may be.
-func TestReplayVerifyEnds(t *testing.T) {
+// A history that ends long before another one is incomplete. One that ends only slightly earlier is
+// accepted.
+func TestReplayVerifyDetectsTruncatedHistory(t *testing.T) {
 	for last, want := range map[string]struct {
 		code int
 		says string
@@ -76,8 +77,8 @@ func TestReplayVerifyEnds(t *testing.T) {
 	}
 }
 
-// An application that all workers hold is in all that the history shows.
-func TestReplayOfMaintenance(t *testing.T) {
+// A hold of an application on all workers appears in the output of the replay commands.
+func TestReplayShowsApplicationHolds(t *testing.T) {
 	p := historytest.New(t)
 	p.Add(2, "20:00:00", fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion}, historytest.Config("w1", "", "ajp://10.0.1.21:8009"),
 		historytest.Enable("w1", "/shop"), historytest.Load("w1", 50))

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-func replayVerify(r *replay) *cobra.Command {
+func replayVerifyCommand(r *replay) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "verify",
 		Short: "Verify the checksums and state hashes of the history",
@@ -22,7 +22,7 @@ With several archives, it also compares the replicas with each other. Exits with
   quorate replay verify --dir lb1/ --dir lb2/ --dir lb3/`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			a, err := r.open()
+			a, err := r.openArchive()
 			if err != nil {
 				return err
 			}
@@ -44,17 +44,17 @@ With several archives, it also compares the replicas with each other. Exits with
 			} else {
 				r.printVerdicts(verdicts, common, differ)
 			}
-			if err == nil && !sound(verdicts, differ) {
-				return exit(3)
+			if err == nil && !isConsistent(verdicts, differ) {
+				return exitCodeError(3)
 			}
 			return err
 		},
 	}
-	r.outputFlag(c)
+	r.addOutputFlag(c)
 	return c
 }
 
-func sound(verdicts []archive.Verdict, differ []archive.Difference) bool {
+func isConsistent(verdicts []archive.Verdict, differ []archive.Difference) bool {
 	for _, v := range verdicts {
 		if len(v.Findings)+len(v.Gaps) > 0 {
 			return false
@@ -136,5 +136,5 @@ func verdictJSON(verdicts []archive.Verdict, common int, differ []archive.Differ
 		}
 		differences = append(differences, difference{d.Index, hashes})
 	}
-	return map[string]any{"sound": sound(verdicts, differ), "replicas": replicas, "common": common, "differences": differences}
+	return map[string]any{"sound": isConsistent(verdicts, differ), "replicas": replicas, "common": common, "differences": differences}
 }

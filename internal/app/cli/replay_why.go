@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func replayWhy(r *replay) *cobra.Command {
-	var f questionFlags
+func replayWhyCommand(r *replay) *cobra.Command {
+	var f requestFlags
 	c := &cobra.Command{
 		Use:   "why [URL]",
 		Short: "Explain how a request was routed at a point in time",
@@ -18,34 +18,34 @@ the selected worker can differ from the actual one.`,
   quorate replay why --at 8412 --path /shop/a --cookie JSESSIONID=8F.app-4`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			q, err := f.question(cmd, args)
+			q, err := f.buildRequest(cmd, args)
 			if err != nil {
 				return err
 			}
-			conf, err := config.Load(config.Source{}) // the defaults
+			conf, err := config.Load(config.Source{}) // the default configuration
 			if r.file != "" {
-				conf, err = r.load()
+				conf, err = r.loadConfig()
 			}
 			if err != nil {
 				return err
 			}
-			a, m, err := r.openAt("at", q.At)
+			a, m, err := r.openArchiveAt("at", q.At)
 			if err != nil {
 				return err
 			}
 			table, index, err := history.TableAt(a, m)
 			if err != nil {
-				return earliest(err)
+				return withEarliestHint(err)
 			}
 			why := history.ExplainPast(table, index, m.Instant(table.State()), q, server.RequestSettings(conf), history.NotKnown)
 			if r.output == "json" {
 				return r.printJSON(why)
 			}
-			printWhy(r.stdout, &why, r.zone())
+			printWhy(r.stdout, &why, r.timeZone())
 			return nil
 		},
 	}
-	f.on(c)
-	r.outputFlag(c)
+	f.addFlags(c)
+	r.addOutputFlag(c)
 	return c
 }

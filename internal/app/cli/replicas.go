@@ -24,7 +24,7 @@ func replicasCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "replicas",
 		Short:   "List the cluster members, remove one or transfer leadership",
-		GroupID: groupLook,
+		GroupID: groupInspect,
 		Example: `  quorate replicas
   quorate replicas remove lb3
   quorate replicas transfer lb1`,
@@ -41,7 +41,7 @@ func replicasCommand(g *globals) *cobra.Command {
 			return nil
 		},
 	}
-	g.clientFlags(c)
+	g.addClientFlags(c)
 	c.AddCommand(removeCommand(g), transferCommand(g))
 	return c
 }
@@ -69,12 +69,13 @@ func printMembers(w io.Writer, s *admin.Status) {
 	if s.Cluster.ID != "" {
 		fmt.Fprintf(w, "%s, %s.\n", textfmt.Plural(s.Cluster.Voters, "voter", "voters"), textfmt.MayFail(s.Cluster.FailureTolerance))
 	}
-	printMayStop(w, s)
+	printReplicaStopAdvice(w, s)
 }
 
-// printMayStop says whether a replica can be stopped now, and what that means for users and workers.
-func printMayStop(w io.Writer, s *admin.Status) {
-	if s.Cluster.Leader == "" { // the first line of the status says what is wrong
+// printReplicaStopAdvice prints whether a replica can be stopped now, and the effect on clients and
+// workers.
+func printReplicaStopAdvice(w io.Writer, s *admin.Status) {
+	if s.Cluster.Leader == "" { // the first line of the status already reports the missing leader
 		return
 	}
 	worst := server.Harmless
@@ -125,7 +126,7 @@ directory.`,
 				_, err := g.stdout.Write(raw)
 				return err
 			}
-			s, err := settled(cmd.Context(), g, gone.ID)
+			s, err := waitForRemoval(cmd.Context(), g, gone.ID)
 			if err != nil {
 				return err
 			}
@@ -134,14 +135,14 @@ directory.`,
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the process log")
-	g.clientFlags(c)
+	g.addClientFlags(c)
 	return c
 }
 
-// settled waits until the asked replica no longer lists the removed one, and until a non-voter
-// has taken its place. The result is nil if the asked replica was removed itself, or does not
-// answer.
-func settled(ctx context.Context, g *globals, gone string) (*admin.Status, error) {
+// waitForRemoval polls for up to ten seconds until the queried replica no longer lists the removed
+// one, and any available non-voter has been promoted. It returns a nil status if the queried
+// replica is the removed one or does not respond.
+func waitForRemoval(ctx context.Context, g *globals, gone string) (*admin.Status, error) {
 	p := textfmt.NewProgress(g.stderr)
 	defer p.End()
 	for end := time.Now().Add(10 * time.Second); ; {
@@ -164,14 +165,14 @@ func settled(ctx context.Context, g *globals, gone string) (*admin.Status, error
 	}
 }
 
-// removedText says which replica was removed and how many may fail now. s is the status since
-// then; nil if it is not known.
+// removedText describes a removal and the resulting failure tolerance. s is the status after the
+// removal, or nil if it is unknown.
 func removedText(gone admin.Removed, s *admin.Status) string {
 	name := gone.Name
 	if s != nil {
 		gone.Voters, gone.WantedVoters, gone.FailureTolerance = s.Cluster.Voters, s.Cluster.WantedVoters, s.Cluster.FailureTolerance
 		if slices.ContainsFunc(s.Replicas, func(r admin.Replica) bool { return r.Name == gone.Name }) {
-			name += " (" + textfmt.ShortID(gone.ID) + ")" // after a lost disk the new replica has the same name
+			name += " (" + textfmt.ShortID(gone.ID) + ")" // a replica that rejoined after losing its disk has the same name
 		}
 	}
 	more := ""
@@ -213,14 +214,14 @@ func transferCommand(g *globals) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the process log")
-	g.clientFlags(c)
+	g.addClientFlags(c)
 	return c
 }
 
-// changeMembers asks a replica to change the membership. A refusal is printed in the replica's
-// words.
+// changeMembers sends a membership change and decodes the response. If the replica rejects the
+// change, the error contains its explanation and hint.
 func (g *globals) changeMembers(ctx context.Context, what, who, method, path, reason string, into any) ([]byte, error) {
-	client, err := g.client()
+	client, err := g.newClient()
 	if err != nil {
 		return nil, err
 	}
@@ -229,7 +230,7 @@ func (g *globals) changeMembers(ctx context.Context, what, who, method, path, re
 	if err != nil {
 		return nil, err
 	}
-	code, body, err := client.ask(ctx, method, path, why)
+	code, body, err := client.roundTrip(ctx, method, path, why)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
@@ -238,7 +239,7 @@ func (g *globals) changeMembers(ctx context.Context, what, who, method, path, re
 	}
 	var no struct{ Detail, Hint string }
 	if json.Unmarshal(body, &no) != nil || no.Detail == "" {
-		return nil, fmt.Errorf("%s: %w", what, client.refused(path, code, body))
+		return nil, fmt.Errorf("%s: %w", what, client.statusError(path, code, body))
 	}
 	if who != "" && code != http.StatusNotFound {
 		what += " " + who

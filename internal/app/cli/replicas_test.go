@@ -42,8 +42,9 @@ func TestRemovedText(t *testing.T) {
 	}
 }
 
-// Whether a replica can be stopped depends on the quorum, on who serves users, and on who reaches the workers.
-func TestMayStop(t *testing.T) {
+// Whether a replica can be stopped depends on the quorum, on which replicas serve traffic and on
+// which can reach the workers.
+func TestReplicaStopAdviceReflectsRedundancy(t *testing.T) {
 	for want, change := range map[string]func(*admin.Status){
 		"":                                      func(s *admin.Status) { s.Cluster.Leader = "" },
 		"This is the only replica":              func(s *admin.Status) { s.Replicas = s.Replicas[:1] },
@@ -57,7 +58,7 @@ func TestMayStop(t *testing.T) {
 		s := sampleStatus()
 		change(&s)
 		var b bytes.Buffer
-		printMayStop(&b, &s)
+		printReplicaStopAdvice(&b, &s)
 		if got := strings.Join(strings.Fields(b.String()), " "); !strings.HasPrefix(got, want) || want == "" && got != "" {
 			t.Errorf("%q, want %q", got, want)
 		}

@@ -8,9 +8,10 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// requestID returns an error if somebody asks about the id of a request, as the error page shows it, and not
-// about a URL. Only the access log knows the request.
-func requestID(arg string) error {
+// rejectRequestID returns a usage error if arg is a request ID, as shown on error pages, instead of
+// a URL. The hint explains how to find the request in the access log, which is the only record of
+// it.
+func rejectRequestID(arg string) error {
 	id, err := ulid.ParseStrict(arg)
 	if err != nil {
 		return nil

@@ -37,7 +37,7 @@ lost on all replicas. Run "quorate backup" first.`,
 			if err != nil {
 				return fmt.Errorf("restore: %w", err)
 			}
-			client, err := g.client()
+			client, err := g.newClient()
 			if err != nil {
 				return err
 			}
@@ -56,7 +56,7 @@ lost on all replicas. Run "quorate backup" first.`,
 			if len(would.Changes) > 0 {
 				fmt.Fprintf(g.stderr, "%s: %s, %s ago\n%s\n", args[0], has, textfmt.Duration(time.Since(has.Time)), strings.Join(would.Changes, "\n"))
 				if !yes {
-					if err := g.agrees(cmd.Context(), "Restore this backup?"); err != nil {
+					if err := g.confirm(cmd.Context(), "Restore this backup?"); err != nil {
 						return fmt.Errorf("restore: %w", err)
 					}
 				}
@@ -64,7 +64,7 @@ lost on all replicas. Run "quorate backup" first.`,
 					return fmt.Errorf("restore: %w", err)
 				}
 			}
-			g.unconfirmed(would.Unconfirmed)
+			g.warnUnconfirmed(would.Unconfirmed)
 			switch {
 			case g.output == "json":
 				_, err = g.stdout.Write(raw)
@@ -77,11 +77,11 @@ lost on all replicas. Run "quorate backup" first.`,
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt; required without a terminal")
-	g.clientFlags(c)
+	g.addClientFlags(c)
 	return c
 }
 
-// backupLimit is admin.MaxBackupBytes for messages.
+// backupLimit is admin.MaxBackupBytes formatted for messages.
 var backupLimit = fmt.Sprintf("%d MiB", admin.MaxBackupBytes>>20)
 
 // loadBackup reads and checks a backup file. It stops reading as soon as the file turns out to be too large or not to be
@@ -107,12 +107,12 @@ func loadBackup(name string) ([]byte, backupSummary, error) {
 	return content.Bytes(), summarizeBackup(applied, content.Len()), nil
 }
 
-// agrees asks the user a question. It returns nil for yes, and an error for no or without a
+// confirm asks a yes-or-no question. It returns an error if the user declines or there is no
 // terminal.
-func (g *globals) agrees(ctx context.Context, question string) error {
+func (g *globals) confirm(ctx context.Context, question string) error {
 	if !textfmt.IsTerminal(g.stdin) || !g.stderrTerminal() {
 		return textfmt.WithHint(errors.New("nothing was changed"), "Use --yes to confirm without a terminal")
 	}
 	fmt.Fprint(g.stderr, question+" [y/N] ")
-	return confirmed(ctx, g.stdin)
+	return readConfirmation(ctx, g.stdin)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-func TestLoadBackup(t *testing.T) {
+func TestLoadBackupValidatesFile(t *testing.T) {
 	var backup bytes.Buffer
 	if err := (raftnode.Applied{Index: 7, State: fsm.New()}).Write(&backup); err != nil {
 		t.Fatal(err)

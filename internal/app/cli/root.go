@@ -25,36 +25,38 @@ import (
 func Main(linkedVersion, linkedRevision string) int {
 	version, revision = linkedVersion, linkedRevision
 	if info, ok := debug.ReadBuildInfo(); ok && version == "dev" {
-		version, revision = recorded(info)
+		version, revision = versionFromBuildInfo(info)
 	}
 	return run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 }
 
-// run is main with its arguments and streams as parameters. It returns the exit code: 0 done,
-// 1 failed, 2 wrong use or configuration, 3 done and something was found, 130 interrupted.
+// run executes a command line and returns its exit code: 0 for success, 1 for failure, 2 for
+// invalid usage or configuration, 3 if the command completed and has findings, and 130 if it was
+// interrupted.
 func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	// What workers and operators have chosen must not steer the terminal.
+	// Escape control characters, so that names from workers and operators cannot control the
+	// terminal.
 	g := &globals{stdin: stdin, stderr: &textfmt.Stream{Writer: stderr}}
 	g.stdout = &textfmt.Stream{Writer: stdout, Exact: func() bool { return g.output == "json" }}
 	root := rootCommand(g)
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
 	code := exitCode(err)
-	var silent exit
+	var silent exitCodeError
 	var usage usageError
 	switch {
-	case err == nil || errors.As(err, &silent) || err == context.Canceled: // after Ctrl-C nothing needs to be explained
+	case err == nil || errors.As(err, &silent) || err == context.Canceled: // Ctrl-C needs no message
 	case errors.As(err, &usage):
-		say(g.stderr, g.complaint(err, fmt.Sprintf("Run %q.", cmd.CommandPath()+" --help")))
+		printWithTimeout(g.stderr, g.formatError(err, fmt.Sprintf("Run %q.", cmd.CommandPath()+" --help")))
 	default:
-		var own ownText
+		var own unprefixedError
 		if errors.As(err, &own) {
-			say(g.stderr, own.Error()+"\n")
+			printWithTimeout(g.stderr, own.Error()+"\n")
 			break
 		}
-		say(g.stderr, g.complaint(err, ""))
+		printWithTimeout(g.stderr, g.formatError(err, ""))
 	}
 	if code == 1 && ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		return 130
@@ -62,8 +64,9 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return code
 }
 
-// complaint is the text of an error and of what to do about it: its own hint, or else the given one.
-func (g *globals) complaint(err error, hint string) string {
+// formatError formats err for the terminal, followed by its hint. If err has no hint, the given one
+// is used.
+func (g *globals) formatError(err error, hint string) string {
 	what := err.Error()
 	if errors.Is(err, context.Canceled) {
 		what = "interrupted"
@@ -81,9 +84,9 @@ func (g *globals) complaint(err error, hint string) string {
 	return lines.String()
 }
 
-// say writes a text for people. If nobody reads it, the program goes on after 5 s: a replica must
-// start and end although its terminal is stopped or its pipe is full.
-func say(w io.Writer, text string) {
+// printWithTimeout writes text to w, but waits at most five seconds. A replica must be able to
+// start and exit even if its terminal is suspended or its output pipe is full.
+func printWithTimeout(w io.Writer, text string) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -95,8 +98,9 @@ func say(w io.Writer, text string) {
 	}
 }
 
-// interruptible runs a function that does not look at ctx, such as a read from a terminal. It
-// returns as soon as ctx ends, while the function still runs; the process ends then.
+// interruptible calls a function that cannot be canceled, such as a read from the terminal. If ctx
+// is canceled first, it returns immediately and leaves the function running until the process
+// exits.
 func interruptible(ctx context.Context, run func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- run() }()
@@ -108,21 +112,22 @@ func interruptible(ctx context.Context, run func() error) error {
 	}
 }
 
-// exit is an error that ends the program with a code and prints nothing.
-type exit int
+// exitCodeError makes the process exit with this code without printing a message.
+type exitCodeError int
 
-func (e exit) Error() string { return fmt.Sprintf("exit %d", int(e)) }
+func (e exitCodeError) Error() string { return fmt.Sprintf("exit %d", int(e)) }
 
-// usageError is a wrong argument or flag. The program ends with 2 and names the help.
+// usageError reports an invalid argument or flag. It results in exit code 2 and a pointer to
+// --help.
 type usageError struct{ error }
 
 func (e usageError) Unwrap() error { return e.error }
 
-// ownText is an error that is printed without "quorate: " before it.
-type ownText struct{ error }
+// unprefixedError is an error that is printed without the "quorate: " prefix.
+type unprefixedError struct{ error }
 
 func exitCode(err error) int {
-	var e exit
+	var e exitCodeError
 	var u usageError
 	var c server.ConfigError
 	switch {
@@ -138,7 +143,7 @@ func exitCode(err error) int {
 
 const (
 	groupStart    = "start"
-	groupLook     = "look"
+	groupInspect  = "look"
 	groupChange   = "change"
 	groupHistory  = "history"
 	groupMaintain = "maintain"
@@ -170,7 +175,7 @@ the replicas share the registrations through Raft.`,
 	root.Flags().BoolVar(&showVersion, "version", false, "show version information")
 	root.SetOut(g.stdout)
 	root.SetErr(g.stderr)
-	root.AddGroup(&cobra.Group{ID: groupStart, Title: "Setup commands:"}, &cobra.Group{ID: groupLook, Title: "Inspection commands:"},
+	root.AddGroup(&cobra.Group{ID: groupStart, Title: "Setup commands:"}, &cobra.Group{ID: groupInspect, Title: "Inspection commands:"},
 		&cobra.Group{ID: groupChange, Title: "Traffic control commands:"}, &cobra.Group{ID: groupHistory, Title: "History commands:"},
 		&cobra.Group{ID: groupMaintain, Title: "Maintenance commands:"})
 	root.SetHelpCommandGroupID(groupMaintain)
@@ -179,7 +184,7 @@ the replicas share the registrations through Raft.`,
 		if c == root && c.Flags().NArg() > 0 { // the flag belongs to a misspelled command
 			return usageError{unknownCommand(c, c.Flags().Args())}
 		}
-		return usageError{plainValue(err)}
+		return usageError{rewordFlagError(err)}
 	})
 	root.PersistentFlags().BoolVar(&g.noColor, "no-color", false, "disable colored output")
 	root.AddCommand(
@@ -244,8 +249,9 @@ func wrapArgs(c *cobra.Command) {
 	}
 }
 
-// plainValue says what the value of a flag must be, in place of the name of a Go function.
-func plainValue(err error) error {
+// rewordFlagError replaces the strconv error for an invalid flag value with a description of the
+// valid values.
+func rewordFlagError(err error) error {
 	invalid, isValue := errors.AsType[*pflag.InvalidValueError](err)
 	number, isNumber := errors.AsType[*strconv.NumError](err)
 	if !isValue || !isNumber {

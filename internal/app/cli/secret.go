@@ -37,7 +37,7 @@ Warning: anyone who has the secret can join the cluster.`,
 				return nil
 			}
 			if err != nil {
-				return folderFirst(err, out)
+				return withMkdirHint(err, out)
 			}
 			defer f.Close()
 			if _, err := fmt.Fprintln(f, raftnode.NewSecret().Text()); err != nil {

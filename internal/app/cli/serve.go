@@ -29,7 +29,7 @@ immediately. SIGHUP reloads the configuration, and SIGUSR1 reopens log files.`,
   quorate serve --set traffic.listeners=:8000`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			conf, err := g.load()
+			conf, err := g.loadConfig()
 			if err != nil {
 				return err
 			}
@@ -40,24 +40,25 @@ immediately. SIGHUP reloads the configuration, and SIGUSR1 reopens log files.`,
 			defer o.Logs.Close()
 			if textfmt.IsTerminal(g.stderr) {
 				o.Ready = func(listening admin.Addresses, workers int) {
-					say(g.stderr, readyText(conf, listening, workers))
+					printWithTimeout(g.stderr, readyText(conf, listening, workers))
 				}
 			}
 			return server.New(o).Run(cmd.Context())
 		},
 	}
-	g.configFlags(c)
+	g.addConfigFlags(c)
 	return c
 }
 
-// serverOptions are what the commands that open a replica give it: serve and recover.
+// serverOptions opens the logs and returns the server options for serve and recover.
 func (g *globals) serverOptions(conf *config.Config) (server.Options, error) {
 	logs, err := logging.Open(conf, textfmt.Exact(g.stdout), textfmt.Exact(g.stderr))
-	return server.Options{Config: conf, ConfigFile: g.file, Reload: g.read, Logs: logs,
+	return server.Options{Config: conf, ConfigFile: g.file, Reload: g.readConfig, Logs: logs,
 		Version: version, Revision: revision, WriteVersion: writeVersion, CheckLog: checkLog}, err
 }
 
-// readyText says where a replica listens, and what to configure on the first worker.
+// readyText returns the startup banner: the listen addresses and, if no worker has registered yet,
+// the setting that workers need.
 func readyText(conf *config.Config, a admin.Addresses, workers int) string {
 	var w strings.Builder
 	data, _ := filepath.Abs(conf.Replica.DataDir)

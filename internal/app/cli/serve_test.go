@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/config"
 )
 
-// Who starts a replica by hand is told where its console is, if it has one.
-func TestServeNamesTheConsole(t *testing.T) {
+// The startup banner shows the URL of the web console if the console is enabled.
+func TestServePrintsConsoleURL(t *testing.T) {
 	for _, c := range []struct{ set, admin, want string }{
 		{"admin.console=true", "127.0.0.1:7302", "http://127.0.0.1:7302/"},
 		{"admin.console=true", "[::]:7302", "http://127.0.0.1:7302/"},

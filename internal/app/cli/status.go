@@ -25,7 +25,7 @@ func statusCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "status",
 		Short:   "Show cluster health",
-		GroupID: groupLook,
+		GroupID: groupInspect,
 		Long: `Reports the voters, leader, replication lag, workers and problems. Exits with 0
 if the cluster is healthy and 3 otherwise. With --wait, exit code 0 means that a
 rolling upgrade can continue: every replica is also ready for traffic, although
@@ -43,23 +43,23 @@ an application may still have no available worker.`,
 			if g.output == "json" {
 				g.stdout.Write(raw)
 			} else {
-				printStatus(g.stdout, s, time.Now(), g.colour())
+				printStatus(g.stdout, s, time.Now(), g.colourMode())
 			}
 			if wait == 0 && !s.Cluster.Healthy || wait > 0 && pendingCondition(s) != "" {
-				return exit(3)
+				return exitCodeError(3)
 			}
 			return nil
 		},
 	}
 	c.Flags().DurationVar(&wait, "wait", 0, "wait up to this long for the cluster to be healthy and ready")
-	g.clientFlags(c)
+	g.addClientFlags(c)
 	return c
 }
 
 // fetchStatus requests the status. With wait it polls until no condition is pending or wait has
 // elapsed.
 func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.Status, []byte, error) {
-	client, err := g.client()
+	client, err := g.newClient()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -67,7 +67,7 @@ func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.St
 	defer p.End()
 	end := time.Now().Add(wait)
 	for {
-		if wait > 0 { // a replica that does not answer must not make the wait longer
+		if wait > 0 { // an unresponsive replica must not extend the wait
 			client.http.Timeout = max(time.Second, min(client.http.Timeout, time.Until(end)))
 		}
 		raw, err := client.get(ctx, "/api/v1/status")
@@ -76,7 +76,7 @@ func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.St
 			err = json.Unmarshal(raw, s)
 		}
 		left := time.Until(end)
-		var no *refusal
+		var no *apiError
 		hopeless := errors.As(err, &no) && (no.code == http.StatusUnauthorized || no.code == http.StatusForbidden)
 		if left <= 0 || hopeless || err == nil && pendingCondition(s) == "" {
 			return s, raw, err
@@ -100,7 +100,7 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 		fmt.Fprintln(w, "- "+strings.Join(textfmt.Wrap(why, 78), "\n  "))
 	}
 	if slices.ContainsFunc(s.Problems, func(p admin.Problem) bool { return p.Code == problem.NoLeader }) {
-		printAdvice(w, problem.NoLeader, false) // the first line names the problem
+		printAdvice(w, problem.NoLeader, false) // the first line already describes this problem
 	}
 	for i, p := range s.Problems {
 		if p.Code == problem.NoLeader {
@@ -109,7 +109,7 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 		fmt.Fprintln(w, textfmt.Fold(w, "- "+problemLine(p, now), "  "))
 		same := func(q admin.Problem) bool { return q.Code == p.Code }
 		if slices.ContainsFunc(s.Problems[i+1:], same) {
-			continue // what to do is said once, below the last one of a kind
+			continue // print the advice once, after the last problem with this code
 		}
 		printAdvice(w, p.Code, s.Cluster.Leader != "")
 	}
@@ -133,30 +133,31 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 			lost = append(lost, textfmt.Short(x.Route))
 		}
 	}
-	printSome(w, trouble)
+	printTruncatedList(w, trouble)
 	if len(lost) > 0 {
-		fmt.Fprintln(w, "  "+startAgain(lost))
+		fmt.Fprintln(w, "  "+restartAdvice(lost))
 	}
 	for _, x := range s.Workers.Holds {
-		i := intent{worker: x.Route, Path: x.Context, Alias: x.Alias}
-		holds = append(holds, fmt.Sprintf("%s: %s for %s.\nTo release: %s", textfmt.Short(i.String()), holdNote(&x.Hold), textfmt.Duration(now.Sub(x.Hold.Since)), i.release()))
+		i := holdTarget{worker: x.Route, Path: x.Context, Alias: x.Alias}
+		holds = append(holds, fmt.Sprintf("%s: %s for %s.\nTo release: %s", textfmt.Short(i.String()), holdNote(&x.Hold), textfmt.Duration(now.Sub(x.Hold.Since)), i.releaseCommandLine()))
 	}
-	printSome(w, holds)
-	if len(s.Replicas) > 0 { // none before the cluster is formed
+	printTruncatedList(w, holds)
+	if len(s.Replicas) > 0 { // empty until the cluster is formed
 		fmt.Fprintln(w)
 		printReplicas(w, s)
 	}
 }
 
-// printAdvice says what to do about a problem.
+// printAdvice prints the remedy for a problem code. led reports whether the cluster has a leader.
 func printAdvice(w io.Writer, code string, led bool) {
 	if advice := problem.Of(code).Advice(led); advice != "" {
 		fmt.Fprintln(w, "  "+strings.Join(textfmt.Wrap(advice, 78), "\n  "))
 	}
 }
 
-// printSome prints the first entries of a list about workers. The command for all is `quorate workers`.
-func printSome(w io.Writer, list []string) {
+// printTruncatedList prints the first five entries of a list about workers, and refers to `quorate
+// workers` for the rest.
+func printTruncatedList(w io.Writer, list []string) {
 	const most = 5
 	for _, x := range list[:min(len(list), most)] {
 		var lines []string
@@ -212,5 +213,5 @@ func printReplicas(w io.Writer, s *admin.Status) {
 	}
 	t.Print(w)
 	fmt.Fprintln(w, "* replica queried")
-	printMayStop(w, s)
+	printReplicaStopAdvice(w, s)
 }

@@ -17,11 +17,13 @@ import (
 	"github.com/quorate/quorate/internal/app/history/historytest"
 )
 
-// steering is a name that clears the screen, sets the title of the window and turns a line round.
-const steering = "a\x1b[2J\x1b]0;t\x07b\u009b2J\u202ec\u2066d\u2028e"
+// escapeSequences is a name that would clear the screen, set the window title and reverse the text
+// direction.
+const escapeSequences = "a\x1b[2J\x1b]0;t\x07b\u009b2J\u202ec\u2066d\u2028e"
 
-// fill puts text into every string of a value, one element into each list, and a 1 into each number.
-func fill(v reflect.Value, text string) {
+// fillStrings recursively sets every string in v to text and every number to 1, and gives every
+// list one element.
+func fillStrings(v reflect.Value, text string) {
 	switch v.Kind() {
 	case reflect.String:
 		v.SetString(text)
@@ -33,14 +35,14 @@ func fill(v reflect.Value, text string) {
 		v.SetUint(1)
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
-		fill(v.Elem(), text)
+		fillStrings(v.Elem(), text)
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
-		fill(v.Index(0), text)
+		fillStrings(v.Index(0), text)
 	case reflect.Map:
 		key, value := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
-		fill(key, text)
-		fill(value, text)
+		fillStrings(key, text)
+		fillStrings(value, text)
 		v.Set(reflect.MakeMap(v.Type()))
 		v.SetMapIndex(key, value)
 	case reflect.Struct:
@@ -48,15 +50,16 @@ func fill(v reflect.Value, text string) {
 			return
 		}
 		for i := range v.NumField() {
-			fill(v.Field(i), text)
+			fillStrings(v.Field(i), text)
 		}
 	}
 }
 
-// hostileReplica answers everything with steering, or refuses everything with it.
+// hostileReplica starts a fake replica that puts escapeSequences into every response. If refuses is
+// set, all responses are errors.
 func hostileReplica(t *testing.T, refuses bool) (address string) {
 	answer := func(w http.ResponseWriter, into any) {
-		fill(reflect.ValueOf(into).Elem(), steering)
+		fillStrings(reflect.ValueOf(into).Elem(), escapeSequences)
 		if err := json.NewEncoder(w).Encode(into); err != nil {
 			t.Error(err)
 		}
@@ -91,10 +94,10 @@ func hostileReplica(t *testing.T, refuses bool) (address string) {
 	return strings.TrimPrefix(s.URL, "http://")
 }
 
-// Whatever names, reasons and errors there are, no command lets them steer the terminal.
-func TestNothingSteersTheTerminal(t *testing.T) {
+// No command passes control characters from names, reasons or errors to the terminal.
+func TestOutputEscapesControlCharacters(t *testing.T) {
 	p := historytest.New(t)
-	name := fsm.JVMRoute("w\u009b2J\u202e") // what a worker may be called
+	name := fsm.JVMRoute("w\u009b2J\u202e") // a valid worker name
 	p.Add(2, "20:00:00", historytest.Config(string(name), "", "ajp://10.0.1.21:8009"))
 	p.Add(3, "20:00:01", fsm.Command{Op: fsm.OpEnable, Origin: fsm.FromWorker, Route: name, Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/\u202ea"}})
 	p.Add(4, "20:00:02", fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: name, By: "\u202eops", Reason: "\u2066why"})
@@ -102,15 +105,15 @@ func TestNothingSteersTheTerminal(t *testing.T) {
 	for _, refuses := range []bool{false, true} {
 		address := hostileReplica(t, refuses)
 		for _, args := range [][]string{
-			{"status"}, {"workers"}, {"workers", steering}, {"workers", "remove", steering}, {"workers", "add", "a", "--url", "http://10.0.0.5"}, {"workers", "add", steering}, {"contexts"}, {"why", "/" + steering}, {"events"},
-			{"doctor"}, {"replicas"}, {"replicas", "remove", steering}, {"replicas", "transfer", steering}, {"health"},
-			{"hold", steering, "--reason", steering}, {"release", steering, "--context", steering}, {"drain", steering, "--no-wait"},
+			{"status"}, {"workers"}, {"workers", escapeSequences}, {"workers", "remove", escapeSequences}, {"workers", "add", "a", "--url", "http://10.0.0.5"}, {"workers", "add", escapeSequences}, {"contexts"}, {"why", "/" + escapeSequences}, {"events"},
+			{"doctor"}, {"replicas"}, {"replicas", "remove", escapeSequences}, {"replicas", "transfer", escapeSequences}, {"health"},
+			{"hold", escapeSequences, "--reason", escapeSequences}, {"release", escapeSequences, "--context", escapeSequences}, {"drain", escapeSequences, "--no-wait"},
 			{"replay", "log"}, {"replay", "state"}, {"replay", "diff", "2", "4"}, {"replay", "why", "/\u202ea/b"}, {"replay", "info"},
-			{"replay", "bisect", "--when", "holds > 0"}, {steering}, {"status", "--" + steering},
+			{"replay", "bisect", "--when", "holds > 0"}, {escapeSequences}, {"status", "--" + escapeSequences},
 		} {
 			if args[0] == "replay" {
 				args = append(args, "--dir", dir)
-			} else if args[0] != steering {
+			} else if args[0] != escapeSequences {
 				args = append(args, "--addr", address)
 			}
 			var out bytes.Buffer

@@ -44,6 +44,6 @@ attributes changes to NAME.`,
 	}
 	c.Flags().StringVar(&role, "role", "", "`ROLE` of the token: view, drain or admin")
 	c.RegisterFlagCompletionFunc("role", cobra.FixedCompletions([]string{"view", "drain", "admin"}, cobra.ShellCompDirectiveNoFileComp))
-	g.outputFlag(c)
+	g.addOutputFlag(c)
 	return c
 }

@@ -10,10 +10,11 @@ import (
 	"github.com/quorate/quorate/internal/base/textfile"
 )
 
-// tokensLine is a line of admin.tokens_file: the name, the role and the hash of a token.
+// tokensLine matches a line of admin.tokens_file: the name, role and hash of a token.
 var tokensLine = regexp.MustCompile(`^\S+ (view|drain|admin) [0-9a-fA-F]{64}$`)
 
-// readToken reads a file that has one token and nothing else. Its errors name the line and what is wrong there.
+// readToken reads a file that must contain one token and nothing else. Errors include the line
+// number.
 func readToken(file string) (token string, err error) {
 	text, err := textfile.Text(file)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/base/textfile"
 )
 
-func TestReadToken(t *testing.T) {
+func TestReadTokenAcceptsOnlyOneToken(t *testing.T) {
 	hash := strings.Repeat("0a", 32)
 	for content, want := range map[string]string{
 		"SESAME\n":                          "SESAME",

@@ -18,9 +18,10 @@ var (
 	revision = ""
 )
 
-// recorded returns the module's version, and the commit if the program was built in a clone.
-// `go install …@v1.2.3` records v1.2.3. A build without version control records neither.
-func recorded(info *debug.BuildInfo) (version, revision string) {
+// versionFromBuildInfo returns the module version, and the commit if the binary was built in a Git
+// checkout. `go install …@v1.2.3` records v1.2.3. A build without version control records
+// neither.
+func versionFromBuildInfo(info *debug.BuildInfo) (version, revision string) {
 	version = "dev"
 	if v := info.Main.Version; v != "" && v != "(devel)" {
 		version = v
@@ -52,7 +53,7 @@ func versionCommand(g *globals) *cobra.Command {
 				"go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH, "libraries": libraries})
 		},
 	}
-	g.outputFlag(c)
+	g.addOutputFlag(c)
 	return c
 }
 
@@ -66,7 +67,7 @@ func writeVersion(w io.Writer) error {
 	return err
 }
 
-// libraryVersions has the name and version of each library that decides how a cluster behaves.
+// libraryVersions returns the name and version of each library that determines cluster behaviour.
 func libraryVersions() [][2]string {
 	versions := map[string]string{}
 	if info, ok := debug.ReadBuildInfo(); ok {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestRecordedVersion(t *testing.T) {
+func TestVersionIsReadFromBuildInfo(t *testing.T) {
 	commit := []debug.BuildSetting{{Key: "vcs", Value: "git"}, {Key: "vcs.revision", Value: "0c5daa0f8a4a6ff6fcd4d8d3cbb1d3be4f1f1c55"}}
 	for _, c := range []struct {
 		how, main string
@@ -18,7 +18,7 @@ func TestRecordedVersion(t *testing.T) {
 		{how: "go build -buildvcs=false", main: "(devel)", version: "dev"},
 		{how: "a test binary", main: "", version: "dev"},
 	} {
-		version, revision := recorded(&debug.BuildInfo{Main: debug.Module{Version: c.main}, Settings: c.settings})
+		version, revision := versionFromBuildInfo(&debug.BuildInfo{Main: debug.Module{Version: c.main}, Settings: c.settings})
 		if version != c.version || revision != c.revision {
 			t.Errorf("%s: version %q, revision %q, want %q, %q", c.how, version, revision, c.version, c.revision)
 		}

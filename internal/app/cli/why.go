@@ -18,28 +18,28 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// mostWorkers is how many workers printWhy prints.
-const mostWorkers = 20
+// maxWhyWorkers limits the number of workers that printWhy lists.
+const maxWhyWorkers = 20
 
-// printWhy prints the steps of a decision, one in each line.
+// printWhy prints the steps of a routing decision, one per line.
 func printWhy(w io.Writer, why *admin.Why, zone *time.Location) {
 	workers := 0
 	for _, s := range why.Steps {
 		if s.Step == "worker" {
-			if workers++; workers > mostWorkers {
+			if workers++; workers > maxWhyWorkers {
 				continue
 			}
 		}
 		switch s.Step {
 		case "at":
-			if why.At == "" { // from an older version
+			if why.At == "" { // older replicas do not send At
 				fmt.Fprintf(w, "at index %s\n", s.Detail)
 				continue
 			}
-			fmt.Fprintf(w, "at %s\n", placeOf(why.Index, why.At, zone))
+			fmt.Fprintf(w, "at %s\n", formatPosition(why.Index, why.At, zone))
 		case "answer":
-			if workers > mostWorkers {
-				fmt.Fprintf(w, "%-7s  and %d more; see quorate workers\n", "", workers-mostWorkers)
+			if workers > maxWhyWorkers {
+				fmt.Fprintf(w, "%-7s  and %d more; see quorate workers\n", "", workers-maxWhyWorkers)
 			}
 			fmt.Fprintln(w, s.Detail)
 		default:
@@ -48,8 +48,9 @@ func printWhy(w io.Writer, why *admin.Why, zone *time.Location) {
 	}
 }
 
-// placeOf names a state: index 812, 2026-11-24 21:09:40 UTC. at is what history.TimeOf gives.
-func placeOf(index uint64, at string, zone *time.Location) string {
+// formatPosition formats a position in the history, as in "index 812, 2026-11-24 21:09:40 UTC". at
+// is a result of history.TimeOf.
+func formatPosition(index uint64, at string, zone *time.Location) string {
 	return fmt.Sprintf("index %d, %s", index, timeIn(at, zone))
 }
 
@@ -61,9 +62,9 @@ func timeIn(at string, zone *time.Location) string {
 	return at
 }
 
-// questionFlags are the flags of `why` and `replay why`. They describe a request in parts. Instead
-// of them the command takes a URL, also without http:// or without the host.
-type questionFlags struct {
+// requestFlags holds the flags of `why` and `replay why` that describe a request. Instead of --host
+// and --path, the commands accept a URL, in which the scheme and the host are optional.
+type requestFlags struct {
 	host, path     string
 	cookies        []string
 	headers        []string
@@ -74,7 +75,7 @@ type questionFlags struct {
 	certificate    bool
 }
 
-func (f *questionFlags) on(c *cobra.Command) {
+func (f *requestFlags) addFlags(c *cobra.Command) {
 	c.Flags().StringVar(&f.host, "host", "", "request `HOST`")
 	c.Flags().StringVar(&f.path, "path", "/", "request `PATH`, including any query string")
 	c.Flags().StringArrayVar(&f.cookies, "cookie", nil, "request `COOKIE`, as NAME=VALUE; repeatable")
@@ -87,8 +88,9 @@ func (f *questionFlags) on(c *cobra.Command) {
 	c.Flags().BoolVar(&f.certificate, "certificate", false, "assume a valid client certificate")
 }
 
-// question makes a request of the flags, or of the argument.
-func (f *questionFlags) question(c *cobra.Command, args []string) (admin.Question, error) {
+// buildRequest validates the flags and the optional URL argument, and returns the request that they
+// describe.
+func (f *requestFlags) buildRequest(c *cobra.Command, args []string) (admin.Question, error) {
 	q := admin.Question{Host: f.host, Path: f.path, Cookies: f.cookies, Headers: f.headers, At: f.at,
 		Method: f.method, Scheme: f.scheme, Port: int(f.port), Certificate: f.certificate}
 	var err error
@@ -112,7 +114,7 @@ func (f *questionFlags) question(c *cobra.Command, args []string) (admin.Questio
 	if c.Flags().Changed("host") || c.Flags().Changed("path") {
 		return q, usageError{fmt.Errorf("specify either a URL or --host and --path, not both")}
 	}
-	if err := requestID(args[0]); err != nil {
+	if err := rejectRequestID(args[0]); err != nil {
 		return q, err
 	}
 	scheme, host, path, ok := admin.SplitURL(args[0])
@@ -123,10 +125,11 @@ func (f *questionFlags) question(c *cobra.Command, args []string) (admin.Questio
 	return q, nil
 }
 
-// releaseFor returns the command that ends the drains and holds because of which a request fails, if there are any.
+// releaseFor returns the command that ends the drains and holds that make a request fail, and
+// reports whether there are any.
 func releaseFor(why *admin.Why) (textfmt.CommandLine, bool) {
 	if h := why.Hold; h != nil {
-		return (&intent{Path: h.Context, Alias: h.Alias}).release(), true
+		return (&holdTarget{Path: h.Context, Alias: h.Alias}).releaseCommandLine(), true
 	}
 	fails := why.Status != nil && *why.Status == http.StatusServiceUnavailable
 	var held []string
@@ -141,8 +144,9 @@ func releaseFor(why *admin.Why) (textfmt.CommandLine, bool) {
 	return textfmt.Command("quorate", "release").Operands(held...), fails && len(held) > 0
 }
 
-// earliest adds to an error about a moment before the history which one can be asked for.
-func earliest(err error) error {
+// withEarliestHint adds the earliest available point in time to an error about a time before the
+// start of the history.
+func withEarliestHint(err error) error {
 	if first := admin.EarliestMoment(err); first != "" {
 		return textfmt.WithHint(err, "Earliest available point in time: --at "+first)
 	}
@@ -150,11 +154,11 @@ func earliest(err error) error {
 }
 
 func whyCommand(g *globals) *cobra.Command {
-	var f questionFlags
+	var f requestFlags
 	c := &cobra.Command{
 		Use:     "why [URL]",
 		Short:   "Explain step by step how a request is routed",
-		GroupID: groupLook,
+		GroupID: groupInspect,
 		Long: `Simulates the request on a replica, without contacting a worker or changing a
 counter. If a setting rejects the request or drops one of its headers, the
 output names that setting.`,
@@ -164,11 +168,11 @@ output names that setting.`,
   quorate why --host localhost --path /shop/a --at -10m`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			q, err := f.question(cmd, args)
+			q, err := f.buildRequest(cmd, args)
 			if err != nil {
 				return err
 			}
-			client, err := g.client()
+			client, err := g.newClient()
 			if err != nil {
 				return err
 			}
@@ -181,7 +185,7 @@ output names that setting.`,
 			}
 			raw, err := client.get(cmd.Context(), "/api/v1/why?"+q.Values().Encode())
 			if err != nil {
-				return earliest(err)
+				return withEarliestHint(err)
 			}
 			if g.output == "json" {
 				_, err := g.stdout.Write(raw)
@@ -191,7 +195,7 @@ output names that setting.`,
 			if err := json.Unmarshal(raw, &why); err != nil {
 				return fmt.Errorf("%s/api/v1/why: %w", client.addr, err)
 			}
-			printWhy(g.stdout, &why, g.zone())
+			printWhy(g.stdout, &why, g.timeZone())
 			if why.Status != nil && *why.Status == http.StatusNotFound {
 				fmt.Fprintln(g.stderr, "To list the deployed applications: quorate contexts")
 			}
@@ -200,7 +204,7 @@ output names that setting.`,
 			}
 			if len(args) == 1 && slices.ContainsFunc(g.knownWorkers(cmd.Context()), func(w admin.Worker) bool { return w.Route == args[0] }) {
 				show := textfmt.Command("quorate", "workers").Operands(args[0])
-				if _, rest, _ := cmd.Root().Find([]string{"workers", args[0]}); len(rest) == 0 { // the name of a subcommand
+				if _, rest, _ := cmd.Root().Find([]string{"workers", args[0]}); len(rest) == 0 { // the worker has the same name as a subcommand
 					show = show.Separated()
 				}
 				fmt.Fprintf(g.stdout, "%s is also the name of a worker. To inspect it: %s\n", args[0], show)
@@ -208,7 +212,7 @@ output names that setting.`,
 			return nil
 		},
 	}
-	f.on(c)
-	g.clientFlags(c)
+	f.addFlags(c)
+	g.addClientFlags(c)
 	return c
 }

@@ -26,14 +26,14 @@ func workersCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "workers [NAME]",
 		Short:   "List the workers and explain their status",
-		GroupID: groupLook,
+		GroupID: groupInspect,
 		Example: `  quorate workers
   quorate workers app-3
   quorate workers --at 02:30
   quorate workers -o json`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			client, err := g.client()
+			client, err := g.newClient()
 			if err != nil {
 				return err
 			}
@@ -48,13 +48,13 @@ func workersCommand(g *globals) *cobra.Command {
 			var list admin.Workers
 			raw, err := client.getJSON(cmd.Context(), path, &list)
 			if err != nil {
-				return earliest(err)
+				return withEarliestHint(err)
 			}
 			if at != "" && list.At == "" {
 				return errors.New("this replica runs an older version that does not support --at; run `quorate replay state` on its data directory instead")
 			}
 			if len(args) == 1 {
-				if err := only(&list, args[0]); err != nil {
+				if err := filterByWorker(&list, args[0]); err != nil {
 					return err
 				}
 				if raw, err = json.Marshal(list); err != nil {
@@ -67,44 +67,45 @@ func workersCommand(g *globals) *cobra.Command {
 				return err
 			}
 			if at != "" {
-				return printPast(g.stdout, &list, m, g.colour(), g.zone())
+				return printHistoricalWorkers(g.stdout, &list, m, g.colourMode(), g.timeZone())
 			}
 			if len(args) == 1 && len(list.Workers) == 1 {
-				printWorker(g.stdout, list.Workers[0], g.colour(), g.zone())
+				printWorker(g.stdout, list.Workers[0], g.colourMode(), g.timeZone())
 				if list.Workers[0].Hold != nil {
 					var now admin.Drain
 					if _, err := client.getJSON(cmd.Context(), admin.URLFor(workerPattern+"/drain", args[0], nil), &now); err == nil && now.Hold != nil {
-						fmt.Fprintln(g.stdout, mayStop(now))
+						fmt.Fprintln(g.stdout, workerStopAdvice(now))
 					}
 				}
 				printRefused(g.stdout, list.Refused)
 			} else {
-				printWorkers(g.stdout, &list, g.colour())
+				printWorkers(g.stdout, &list, g.colourMode())
 			}
 			return nil
 		},
 	}
 	c.Flags().StringVar(&at, "at", "", "show the workers at `TIME`: "+history.MomentHelp)
 	c.ValidArgsFunction = g.completeWorkers
-	g.clientFlags(c)
+	g.addClientFlags(c)
 	c.AddCommand(workersAddCommand(g), workersRemoveCommand(g))
 	return c
 }
 
-// only leaves in a list what it has of one worker.
-func only(list *admin.Workers, name string) error {
+// filterByWorker reduces list to the entries for the named worker. It returns an error if there are
+// none.
+func filterByWorker(list *admin.Workers, name string) error {
 	all := list.Workers
 	list.Workers = slices.DeleteFunc(slices.Clone(all), func(w admin.Worker) bool { return w.Route != name })
 	list.Away = slices.DeleteFunc(list.Away, func(a admin.Away) bool { return a.Route != name })
 	list.Refused = slices.DeleteFunc(list.Refused, func(r admin.RefusedWorker) bool { return r.Worker != name })
 	list.Applications = nil
 	if len(list.Workers)+len(list.Away)+len(list.Refused) == 0 {
-		return fmt.Errorf("workers: no worker %q; %s", name, thereAre(all))
+		return fmt.Errorf("workers: no worker %q; %s", name, describeKnownWorkers(all))
 	}
 	return nil
 }
 
-func thereAre(workers []admin.Worker) string {
+func describeKnownWorkers(workers []admin.Worker) string {
 	var names []string
 	for _, w := range workers {
 		names = append(names, w.Route)
@@ -128,7 +129,7 @@ worker registers again; use "quorate hold" to keep it out of service.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completeWorkers,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			client, err := g.client()
+			client, err := g.newClient()
 			if err != nil {
 				return err
 			}
@@ -137,11 +138,11 @@ worker registers again; use "quorate hold" to keep it out of service.`,
 				if w.Route == args[0] && w.Fixed {
 					after = "It was a static worker, so it will not register again."
 				} else if w.Route == args[0] && slices.Contains(slices.Collect(maps.Values(w.Reachable)), true) {
-					after = comesBack(w)
+					after = reregistrationNote(w)
 				}
 			}
 			path := admin.URLFor(workerPattern, args[0], nil)
-			raw, err := client.change(cmd.Context(), "DELETE", path, map[string]string{"reason": reason})
+			raw, err := client.sendJSON(cmd.Context(), "DELETE", path, map[string]string{"reason": reason})
 			var did admin.Dropped
 			if err == nil {
 				err = client.decode(path, raw, &did)
@@ -149,7 +150,7 @@ worker registers again; use "quorate hold" to keep it out of service.`,
 			if err != nil {
 				return fmt.Errorf("workers remove: %w", err)
 			}
-			g.unconfirmed(did.Unconfirmed)
+			g.warnUnconfirmed(did.Unconfirmed)
 			if g.output == "json" {
 				_, err := g.stdout.Write(raw)
 				return err
@@ -159,12 +160,13 @@ worker registers again; use "quorate hold" to keep it out of service.`,
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
-	g.clientFlags(c)
+	g.addClientFlags(c)
 	return c
 }
 
-// comesBack says what follows when a worker that runs is removed. It cannot be held before it is back.
-func comesBack(w admin.Worker) string {
+// reregistrationNote explains what happens after a running worker is removed. The worker cannot be
+// held until it has registered again.
+func reregistrationNote(w admin.Worker) string {
 	if w.Hold != nil {
 		return "It is still running, so it will register again. Its " + w.Hold.Mode + " remains in effect."
 	}
@@ -175,16 +177,17 @@ func comesBack(w admin.Worker) string {
 // workerPattern is the API path of one worker, for admin.URLFor.
 const workerPattern = "/api/v1/workers/{route}"
 
-// completeWorkers completes the name of a worker, if a replica answers.
+// completeWorkers completes a single worker name, if a replica responds.
 func (g *globals) completeWorkers(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return g.completeMoreWorkers(cmd, args, "")
+	return g.completeWorkerList(cmd, args, "")
 }
 
-// completeMoreWorkers is completeWorkers for a command that takes several. It leaves out those that are there.
-func (g *globals) completeMoreWorkers(cmd *cobra.Command, args []string, _ string) (names []string, _ cobra.ShellCompDirective) {
+// completeWorkerList completes worker names for commands that take several, omitting those already
+// in args.
+func (g *globals) completeWorkerList(cmd *cobra.Command, args []string, _ string) (names []string, _ cobra.ShellCompDirective) {
 	for _, w := range g.knownWorkers(cmd.Context()) {
 		if !slices.Contains(args, w.Route) {
 			names = append(names, w.Route)
@@ -193,7 +196,8 @@ func (g *globals) completeMoreWorkers(cmd *cobra.Command, args []string, _ strin
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-// completeContexts completes a context of the worker that is already on the command line.
+// completeContexts completes a context path of the workers in args, or of all workers if args is
+// empty.
 func (g *globals) completeContexts(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	var names []string
 	for _, w := range g.knownWorkers(cmd.Context()) {
@@ -207,13 +211,13 @@ func (g *globals) completeContexts(cmd *cobra.Command, args []string, _ string) 
 	return slices.Compact(names), cobra.ShellCompDirectiveNoFileComp
 }
 
-// knownWorkers lists the workers for completion. It waits for a second at most, and reports no
-// error.
+// knownWorkers returns the registered workers on a best-effort basis. It waits at most one second
+// and ignores errors.
 func (g *globals) knownWorkers(ctx context.Context) []admin.Worker {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	var list admin.Workers
-	if client, err := g.client(); err == nil {
+	if client, err := g.newClient(); err == nil {
 		client.getJSON(ctx, "/api/v1/workers", &list)
 	}
 	return list.Workers
@@ -230,8 +234,8 @@ func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 			requests += x.Requests
 		}
 		t.Add(w.Route, w.Address(), strconv.Itoa(w.Load),
-			strconv.Itoa(len(w.Contexts)), strconv.FormatInt(requests, 10), paintStatus(w.Status, c))
-		if !ordinary(w) {
+			strconv.Itoa(len(w.Contexts)), strconv.FormatInt(requests, 10), colourStatus(w.Status, c))
+		if !isServingNormally(w) {
 			t.Note(w.Why)
 		}
 		if w.Hold != nil && w.Status != route.StatusHeld && w.Status != route.StatusDraining {
@@ -247,11 +251,11 @@ func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 	return t
 }
 
-// ordinary says that a worker gets its share of new sessions, so that nothing needs to be
-// explained.
-func ordinary(w admin.Worker) bool { return w.Usable && w.Status == route.StatusUp }
+// isServingNormally reports whether a worker receives its share of new sessions, so that its status
+// needs no explanation.
+func isServingNormally(w admin.Worker) bool { return w.Usable && w.Status == route.StatusUp }
 
-func paintStatus(s string, c textfmt.Colour) string {
+func colourStatus(s string, c textfmt.Colour) string {
 	switch s {
 	case "up":
 		return c.Green(s)
@@ -278,48 +282,49 @@ func printWorkers(w io.Writer, list *admin.Workers, c textfmt.Colour) {
 	case len(list.Away) == 0:
 		fmt.Fprintln(w, "No worker has registered yet.")
 	}
-	printAway(w, list.Away)
+	printUnregisteredHolds(w, list.Away)
 	printRefused(w, list.Refused)
-	printApplications(w, list.Applications)
+	printApplicationHolds(w, list.Applications)
 }
 
-// printRefused names the workers that want to register, and are refused.
+// printRefused lists the workers whose registration was rejected.
 func printRefused(w io.Writer, list []admin.RefusedWorker) {
 	for _, r := range list {
 		fmt.Fprintln(w, textfmt.Fold(w, fmt.Sprintf("%s from %s was rejected: %s.", cmp.Or(r.Worker, "An unnamed worker"), r.Source, r.Why), "  "))
 	}
 }
 
-// printApplications names the applications that all workers drain or hold.
-func printApplications(w io.Writer, list []admin.Intent) {
+// printApplicationHolds lists the applications that are drained or held on all workers.
+func printApplicationHolds(w io.Writer, list []admin.Intent) {
 	for _, x := range list {
-		i := intent{Path: x.Context, Alias: x.Alias}
-		fmt.Fprintf(w, "%s: %s.\n  To release: %s\n", &i, holdNote(&x.Hold), i.release())
+		i := holdTarget{Path: x.Context, Alias: x.Alias}
+		fmt.Fprintf(w, "%s: %s.\n  To release: %s\n", &i, holdNote(&x.Hold), i.releaseCommandLine())
 	}
 }
 
-// printPast prints the workers of an earlier moment as `replay state` does, and what is not certain.
-func printPast(w io.Writer, list *admin.Workers, m history.Moment, c textfmt.Colour, zone *time.Location) error {
-	at := placeOf(list.Index, list.At, zone)
-	if !m.Time.IsZero() { // the last change may be much older
+// printHistoricalWorkers prints the workers at a past point in time, in the format of `replay
+// state`, followed by any caveats.
+func printHistoricalWorkers(w io.Writer, list *admin.Workers, m history.Moment, c textfmt.Colour, zone *time.Location) error {
+	at := formatPosition(list.Index, list.At, zone)
+	if !m.Time.IsZero() { // the last change can be much older than the requested time
 		at = fmt.Sprintf("%s: index %d, since %s", textfmt.Time(m.Time, zone), list.Index, timeIn(list.At, zone))
 	}
 	if err := printState(w, list, at, c); err != nil {
 		return err
 	}
-	printAway(w, list.Away)
-	printApplications(w, list.Applications)
+	printUnregisteredHolds(w, list.Away)
+	printApplicationHolds(w, list.Applications)
 	for _, note := range list.Notes {
 		fmt.Fprintln(w, textfmt.Fold(w, note+".", ""))
 	}
 	return nil
 }
 
-// printAway names the drains and holds of workers that are not registered.
-func printAway(w io.Writer, list []admin.Away) {
+// printUnregisteredHolds lists the drains and holds on workers that are not currently registered.
+func printUnregisteredHolds(w io.Writer, list []admin.Away) {
 	for _, x := range list {
-		i := intent{worker: x.Route, Path: x.Context}
-		fmt.Fprintf(w, "%s is not registered: %s.\n  To release: %s\n", &i, holdNote(&x.Hold), i.release())
+		i := holdTarget{worker: x.Route, Path: x.Context}
+		fmt.Fprintf(w, "%s is not registered: %s.\n  To release: %s\n", &i, holdNote(&x.Hold), i.releaseCommandLine())
 	}
 }
 
@@ -339,16 +344,16 @@ func printWorker(w io.Writer, x admin.Worker, c textfmt.Colour, zone *time.Locat
 	for _, k := range x.Contexts {
 		now := k.Effective
 		if now == "ENABLED" && slices.Contains([]string{"new", "down", "unreachable"}, x.Status) {
-			now = x.Status // nobody gets there, whatever was said
+			now = x.Status // the worker receives no requests, whatever state it reported
 		}
 		t.Add(k.Path, k.Hosts(), k.Status, now, strconv.FormatInt(k.Requests, 10))
 		if k.Hold != nil {
-			i := intent{worker: x.Route, Path: k.Path}
+			i := holdTarget{worker: x.Route, Path: k.Path}
 			if k.Hold.AllWorkers {
 				i.worker = ""
 			}
 			t.Note(holdNote(k.Hold) + ".")
-			t.Command("To release", i.release())
+			t.Command("To release", i.releaseCommandLine())
 		}
 	}
 	t.Print(w)
@@ -371,14 +376,14 @@ func printWorker(w io.Writer, x admin.Worker, c textfmt.Colour, zone *time.Locat
 		fmt.Fprintf(w, "Reachable from %s, not from %s.\n", strings.Join(yes, ", "), strings.Join(no, ", "))
 	}
 	if x.Status == "unreachable" || x.Status == "held" && len(yes) == 0 && len(no) > 0 {
-		fmt.Fprintln(w, startAgain([]string{x.Route}))
+		fmt.Fprintln(w, restartAdvice([]string{x.Route}))
 	}
 	if x.Hold != nil {
-		fmt.Fprintf(w, "To release: %s\n", (&intent{worker: x.Route}).release())
+		fmt.Fprintf(w, "To release: %s\n", (&holdTarget{worker: x.Route}).releaseCommandLine())
 	}
 }
 
-// userOf is the name in the source of a change: ops in cli:ops.
+// userOf returns the user name in the source of a change, such as "ops" for "cli:ops".
 func userOf(source string) string {
 	for _, kind := range []string{"cli:", "api:", "console:"} {
 		if user, ok := strings.CutPrefix(source, kind); ok {
@@ -388,26 +393,26 @@ func userOf(source string) string {
 	return source
 }
 
-// startAgain says what to do about workers that no replica can reach.
-func startAgain(names []string) string {
+// restartAdvice returns advice for workers that no replica can reach.
+func restartAdvice(names []string) string {
 	if len(names) == 1 {
 		return "Restart the worker, or remove it: " + textfmt.Command("quorate", "workers", "remove").Operands(names[0]).String()
 	}
 	return "Restart the workers, or remove them: quorate workers remove NAME"
 }
 
-// heldContexts names the contexts that operators drain or hold on this worker alone.
+// heldContexts describes the contexts that are drained or held on this worker only.
 func heldContexts(w admin.Worker) (list []string) {
 	for _, c := range w.Contexts {
 		if c.Hold != nil && !c.Hold.AllWorkers {
-			list = append(list, c.Path+" "+held(c.Hold))
+			list = append(list, c.Path+" "+describeHold(c.Hold))
 		}
 	}
 	return list
 }
 
-// held says what an operator's drain or hold does: held by ops.
-func held(h *admin.Hold) string {
+// describeHold describes the effect of a drain or hold, as in "held by ops".
+func describeHold(h *admin.Hold) string {
 	text := map[string]string{"drain": "draining", "hold": "held"}[h.Mode] + " by " + h.By
 	if h.AllWorkers {
 		text += " on all workers"
@@ -415,7 +420,7 @@ func held(h *admin.Hold) string {
 	return text
 }
 
-// holdNote describes an operator's drain or hold: hold by ops ("kernel update").
+// holdNote describes a drain or hold with its reason, as in: hold by ops ("kernel update").
 func holdNote(h *admin.Hold) string {
 	text := h.Mode + " by " + h.By
 	if h.Reason != "" {

@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// fixedWorker is an item of shared.workers. What is not given has the default of that key.
-type fixedWorker struct {
+// staticWorker is an item of shared.workers. Omitted fields take their default values.
+type staticWorker struct {
 	Name            string   `json:"name"`
 	URL             string   `json:"url"`
 	Contexts        []string `json:"contexts,omitempty"`
@@ -27,14 +27,15 @@ type fixedWorker struct {
 	ResponseTimeout string   `json:"response_timeout,omitempty"`
 }
 
-// addFlags are the flags for these keys. name is the argument.
-var addFlags = map[string]string{
+// staticWorkerFlags maps the keys of shared.workers to the flags of `workers add`. The name is a
+// positional argument.
+var staticWorkerFlags = map[string]string{
 	"url": "--url", "contexts": "--context", "hosts": "--alias", "balancer": "--balancer", "domain": "--domain", "load": "--load",
 	"session_cookie": "--cookie", "response_timeout": "--response-timeout",
 }
 
 func workersAddCommand(g *globals) *cobra.Command {
-	var w fixedWorker
+	var w staticWorker
 	replace := false
 	c := &cobra.Command{
 		Use:   "add NAME --url URL",
@@ -63,25 +64,25 @@ the session ID's suffix after the dot. If the backend adds no route, use
 	f.StringVar(&w.SessionCookie, "cookie", "", "set a sticky session cookie with this `NAME`")
 	f.StringVar(&w.ResponseTimeout, "response-timeout", "", "maximum `DURATION` to wait for response data (default upstream.response_timeout)")
 	f.BoolVar(&replace, "replace", false, "replace an existing static worker; omitted flags revert to their defaults")
-	f.StringSliceVar(&w.Contexts, "contexts", nil, "same as --context") // as the keys of shared.workers are called
+	f.StringSliceVar(&w.Contexts, "contexts", nil, "same as --context") // hidden aliases that match the keys of shared.workers
 	f.StringSliceVar(&w.Hosts, "hosts", nil, "same as --alias")
 	f.StringVar(&w.SessionCookie, "session-cookie", "", "same as --cookie")
 	for _, name := range []string{"contexts", "hosts", "session-cookie"} {
-		_ = f.MarkHidden(name) // it is there
+		_ = f.MarkHidden(name) // cannot fail: the flag was just defined
 	}
-	g.clientFlags(c)
+	g.addClientFlags(c)
 	return c
 }
 
-func (w *fixedWorker) add(ctx context.Context, g *globals, replace bool) error {
+func (w *staticWorker) add(ctx context.Context, g *globals, replace bool) error {
 	item, err := json.Marshal(w)
 	if err != nil {
 		return err
 	}
 	if _, err := config.LoadWorker(item); err != nil {
-		return usageError{fmt.Errorf("workers add: %w", inFlags(err))}
+		return usageError{fmt.Errorf("workers add: %w", withFlagName(err))}
 	}
-	client, err := g.client()
+	client, err := g.newClient()
 	if err != nil {
 		return err
 	}
@@ -94,12 +95,12 @@ func (w *fixedWorker) add(ctx context.Context, g *globals, replace bool) error {
 	if err != nil {
 		return fmt.Errorf("workers add: %w", err)
 	}
-	g.unconfirmed(did.Unconfirmed)
+	g.warnUnconfirmed(did.Unconfirmed)
 	if did.Trouble != "" {
-		g.warning(did.Trouble)
+		g.printWarning(did.Trouble)
 	}
 	if len(did.Also) > 0 {
-		g.warning(strings.Join(did.Also, ", ") + " has the same address, so the backend receives the requests for each of these workers")
+		g.printWarning(strings.Join(did.Also, ", ") + " has the same address, so the backend receives the requests for each of these workers")
 	}
 	if did.FileDiffers {
 		fmt.Fprintf(g.stderr, "quorate: warning: shared.workers in the replica's configuration file does not match: update the file, or the next `quorate config apply` will revert this change\n")
@@ -109,11 +110,11 @@ func (w *fixedWorker) add(ctx context.Context, g *globals, replace bool) error {
 		return err
 	}
 	printAdded(g.stdout, &did)
-	i := intent{worker: w.Name}
-	before, _ := i.inForce(ctx, g)
-	for _, x := range before { // they outlive a worker that is removed
+	i := holdTarget{worker: w.Name}
+	before, _ := i.activeHolds(ctx, g)
+	for _, x := range before { // drains and holds outlive a removed worker
 		if x.worker != "" || slices.Contains(did.Contexts, x.Path) {
-			fmt.Fprintf(g.stdout, "%s: an earlier drain or hold still applies. To release: %s\n", &x, x.release())
+			fmt.Fprintf(g.stdout, "%s: an earlier drain or hold still applies. To release: %s\n", &x, x.releaseCommandLine())
 		}
 	}
 	return nil
@@ -130,15 +131,16 @@ func printAdded(w io.Writer, did *admin.Added) {
 	fmt.Fprintf(w, "%s %s: %s serves %s.\n", did.Route, what, did.URL, strings.Join(did.Contexts, ", "))
 }
 
-// inFlags names the flag of the first key that is wrong.
-func inFlags(err error) error {
+// withFlagName returns the first validation error in err, with the configuration key replaced by
+// its flag.
+func withFlagName(err error) error {
 	all, ok := errors.AsType[config.Errors](err)
 	if !ok {
 		return err
 	}
 	first := all.List[0]
 	key, _, _ := strings.Cut(first.Key, "[")
-	if flag, ok := addFlags[key]; ok {
+	if flag, ok := staticWorkerFlags[key]; ok {
 		first.Key = flag
 	}
 	return errors.New(first.Message())

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// asNobody does what may read only files for everybody. Root may read all, so for the file system this
-// thread is somebody else meanwhile.
+// asNobody calls do without root's file system privileges. Root can read every file, so as root it
+// switches the file system uid of this thread during the call.
 func asNobody(t *testing.T, do func()) {
 	t.Helper()
 	if os.Geteuid() != 0 {

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/config"
 )
 
-func TestAdviseReaders(t *testing.T) {
+func TestUnreadableFileGetsPermissionAdvice(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(file, nil, 0); err != nil {
 		t.Fatal(err)
@@ -21,7 +21,7 @@ func TestAdviseReaders(t *testing.T) {
 			{Key: "cluster.secret_file", Value: file, Rule: "permission denied"},
 			{Key: "cluster.tls.ca_file", Value: file, Rule: "has no PEM certificate"},
 		}}
-		adviseReaders(all, "quorate", me)
+		addPermissionAdvice(all, "quorate", me)
 		if got := all.List[0].Advice; got != want {
 			t.Errorf("as %s: %q, want %q", me, got, want)
 		}

@@ -8,7 +8,8 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// momentFlag parses the value of a flag, which can be empty.
+// momentFlag parses the point in time given in the named flag. An empty value yields the zero
+// Moment.
 func (g *globals) momentFlag(name, value string) (history.Moment, error) {
 	if value == "" {
 		return history.Moment{}, nil

@@ -39,22 +39,22 @@ func TestPrintedCommandsCanBeCopied(t *testing.T) {
 		}
 		path := "/a/long/path/that/does/not/fit/into/one/line/" + name
 		worker := []fsm.Command{historytest.Config(name, "", "http://10.0.1.30:8080"), historytest.Enable(name, "/own", fsm.Path(path)), historytest.Load(name, 100)}
-		running := replicaWith(t, worker...)
-		held := replicaWith(t, append(worker, operator(fsm.OpHold, name))...)
-		closed := replicaWith(t, append(worker, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Context: fsm.Path(path), By: "ops"})...)
+		running := startFakeReplica(t, worker...)
+		held := startFakeReplica(t, append(worker, operatorCommand(fsm.OpHold, name))...)
+		closed := startFakeReplica(t, append(worker, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Context: fsm.Path(path), By: "ops"})...)
 
 		check(held("workers", "--", name), "To release: ", "quorate release", "", name)
 		check(held("why", "/own/"), "To end a drain or hold: ", "quorate release", "", name)
 		check(running("hold", "--", name), "To release: ", "quorate release", "", name)
 		check(closed("workers", "--", name), "To release: ", "quorate release", "context", path)
-		check(comesBack(admin.Worker{Route: name}), "and run: ", "quorate hold", "", name)
-		check(startAgain([]string{name}), "or remove it: ", "quorate workers remove", "", name)
-		if name == "remove" || name == "-x" || name == "a!b" { // also valid as a host, which is what why takes them for
+		check(reregistrationNote(admin.Worker{Route: name}), "and run: ", "quorate hold", "", name)
+		check(restartAdvice([]string{name}), "or remove it: ", "quorate workers remove", "", name)
+		if name == "remove" || name == "-x" || name == "a!b" { // why parses its argument as a host, and these names are valid hosts
 			check(running("why", "--", name), "To inspect it: ", "quorate workers", "", name)
 		}
 	}
 	file := t.TempDir() + "/my $(key).pem"
-	_, line, _ := strings.Cut(readerAdvice(file, "ops", "ops"), "read it: ")
+	_, line, _ := strings.Cut(permissionAdvice(file, "ops", "ops"), "read it: ")
 	if got := shelltest.Words(t, line); !slices.Equal(got, []string{"chown", "ops:", file}) {
 		t.Errorf("%s: %q", line, got)
 	}

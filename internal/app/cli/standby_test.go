@@ -14,10 +14,9 @@ import (
 	"github.com/quorate/quorate/internal/app/history"
 )
 
-// While a standby worker is there, nobody gets an error because another one is drained, and no
-// command says so. It is the same when the replica is of an older version, which does not send
-// "usable".
-func TestStandbyIsUsable(t *testing.T) {
+// While a standby worker is available, draining another worker causes no errors, and no command
+// warns of any. This also holds for older replicas, which do not send the "usable" field.
+func TestStandbyCountsAsAvailable(t *testing.T) {
 	register := func(route string, load int) []fsm.Command {
 		name := fsm.JVMRoute(route)
 		config := &fsm.NodeConfig{Balancer: "mycluster", Type: "http", Host: route + ".example", Port: 8080, MaxAttempts: 1}
@@ -75,7 +74,7 @@ func TestStandbyIsUsable(t *testing.T) {
 			t.Errorf("%s: drain says\n%s", what, drain)
 		}
 
-		// Without the standby worker the warning is right.
+		// Without the standby worker, the warning is justified.
 		gone := fsm.Command{Op: fsm.OpStop, Origin: fsm.FromWorker, Route: "app-2", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}}
 		if _, _, drain := ask(older, drained, gone); !strings.Contains(drain, warning) {
 			t.Errorf("%s: with the standby worker stopped drain says\n%s", what, drain)
