@@ -62,20 +62,20 @@ func detectFormat(text []byte) (format, error) {
 	for _, l := range source.Lines(head) {
 		b.WriteString(l.Text + "\n")
 	}
-	said := b.String()
-	if strings.HasPrefix(string(head), "#!") && !scriptLine.MatchString(said) {
-		said = string(head)
+	content := b.String()
+	if strings.HasPrefix(string(head), "#!") && !scriptLine.MatchString(content) {
+		content = string(head)
 	}
 	switch {
-	case scriptLine.MatchString(said):
+	case scriptLine.MatchString(content):
 		return formatScript, nil
-	case workerLine.MatchString(said):
+	case workerLine.MatchString(content):
 		return formatJKWorkers, nil
-	case mountLine.MatchString(said) && !strings.Contains(said, "<"):
+	case mountLine.MatchString(content) && !strings.Contains(content, "<"):
 		return formatJKMounts, nil
 	}
 	for _, s := range unsupportedFormats {
-		if s.mark.MatchString(said) {
+		if s.mark.MatchString(content) {
 			return 0, errors.New("appears to be " + s.what + ". " + source.SupportedInputs)
 		}
 	}

@@ -109,10 +109,10 @@ func TestConversionMatchesGoldenFiles(t *testing.T) {
 func TestEveryLineIsReported(t *testing.T) {
 	for _, name := range testdataCases(t) {
 		r := convertTestdata(t, name)
-		told := map[string]bool{}
+		reported := map[string]bool{}
 		files := map[string]bool{}
 		for _, i := range r.Items {
-			told[result.Location(i)] = true
+			reported[result.Location(i)] = true
 			files[i.File] = true
 		}
 		n := 0
@@ -126,7 +126,7 @@ func TestEveryLineIsReported(t *testing.T) {
 			}
 			for _, l := range source.Lines(text) {
 				n++
-				if at := result.Location(Item{File: file, Line: l.Number}); !told[at] && !strings.HasPrefix(l.Text, "</") {
+				if at := result.Location(Item{File: file, Line: l.Number}); !reported[at] && !strings.HasPrefix(l.Text, "</") {
 					t.Errorf("%s: %s: %s is not in the report", name, at, l.Text)
 				}
 			}
@@ -147,10 +147,10 @@ func TestEveryElementIsReported(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		told := map[string]bool{}
+		reported := map[string]bool{}
 		for _, i := range convertTestdata(t, name).Items {
-			told[result.Location(i)+" "+i.Directive] = true
-			told[result.Location(i)+" "+strings.Fields(i.Directive)[0]] = true
+			reported[result.Location(i)+" "+i.Directive] = true
+			reported[result.Location(i)+" "+strings.Fields(i.Directive)[0]] = true
 		}
 		n, depth := 0, 0 // depth is the nesting depth within those subsystems
 		for d := xml.NewDecoder(bytes.NewReader(text)); ; {
@@ -166,11 +166,11 @@ func TestEveryElementIsReported(t *testing.T) {
 			case xml.StartElement:
 				at := result.Location(Item{File: filepath.Base(mains[0]), Line: line}) + " " + e.Name.Local
 				if depth > 0 {
-					if n++; !told[at] && !slices.Contains([]string{"filters", "server", "host"}, e.Name.Local) {
+					if n++; !reported[at] && !slices.Contains([]string{"filters", "server", "host"}, e.Name.Local) {
 						t.Errorf("%s: %s is not in the report", name, at)
 					}
 					for _, a := range e.Attr {
-						if n++; a.Name.Local != "name" && !told[at+" "+a.Name.Local] {
+						if n++; a.Name.Local != "name" && !reported[at+" "+a.Name.Local] {
 							t.Errorf("%s: %s %s is not in the report", name, at, a.Name.Local)
 						}
 					}
@@ -403,12 +403,12 @@ func FuzzHTTPD(f *testing.F) {
 		if r == nil {
 			return
 		}
-		told := map[int]bool{}
+		reported := map[int]bool{}
 		for _, i := range r.Items {
-			told[i.Line] = true
+			reported[i.Line] = true
 		}
 		for _, l := range source.Lines(text) {
-			if !told[l.Number] && !strings.HasPrefix(l.Text, "</") {
+			if !reported[l.Number] && !strings.HasPrefix(l.Text, "</") {
 				t.Fatalf("line %d is not in the report: %q", l.Number, l.Text)
 			}
 		}

@@ -53,8 +53,8 @@ func checkLog(path string, thorough bool) error {
 	}
 	cmd := exec.CommandContext(ctx, self, args...)
 	cmd.SysProcAttr = childproc.Attributes()
-	var said bytes.Buffer
-	cmd.Stderr = &said
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
 	report, err := cmd.Output()
 	ended, started := errors.AsType[*exec.ExitError](err)
 	switch {
@@ -65,9 +65,9 @@ func checkLog(path string, thorough bool) error {
 	case len(report) > 0:
 		return damageReport(bytes.TrimSpace(report))
 	case ended.ExitCode() > 1: // the corruption crashed the child
-		return fmt.Errorf("%w: %s", raftnode.ErrDamaged, exitReason(said.String(), err))
+		return fmt.Errorf("%w: %s", raftnode.ErrDamaged, exitReason(stderr.String(), err))
 	}
-	return fmt.Errorf("integrity check: %s", exitReason(said.String(), err))
+	return fmt.Errorf("integrity check: %s", exitReason(stderr.String(), err))
 }
 
 // damageReport is the error that check-log printed. It matches raftnode.ErrDamaged.
@@ -78,8 +78,8 @@ func (damageReport) Unwrap() error   { return raftnode.ErrDamaged }
 
 // exitReason extracts the error message or Go runtime failure from the standard error output of a
 // child process. If there is none, it returns the text of err.
-func exitReason(said string, err error) string {
-	for line := range strings.Lines(said) {
+func exitReason(stderr string, err error) string {
+	for line := range strings.Lines(stderr) {
 		line = strings.TrimSpace(line)
 		for _, begin := range []string{"quorate: ", "panic: ", "fatal error: ", "unexpected fault address"} {
 			if rest, ok := strings.CutPrefix(line, begin); ok {

@@ -159,16 +159,16 @@ func (c *apiClient) notAdminAPIError() error {
 // statusError converts a response with a status other than 200 to an error, with a hint where
 // possible.
 func (c *apiClient) statusError(path string, code int, body []byte) error {
-	no := &apiError{addr: c.addr, code: code}
+	apiErr := &apiError{addr: c.addr, code: code}
 	switch {
-	case json.Unmarshal(body, no) == nil && no.Detail != "":
+	case json.Unmarshal(body, apiErr) == nil && apiErr.Detail != "":
 		switch {
 		case code == http.StatusUnauthorized && c.token == "":
-			return textfmt.WithHint(no, "Provide a token with --token-file FILE or QUORATE_TOKEN_FILE")
+			return textfmt.WithHint(apiErr, "Provide a token with --token-file FILE or QUORATE_TOKEN_FILE")
 		case code == http.StatusUnauthorized:
-			return textfmt.WithHint(no, "Provide a different token with --token-file FILE. To create one, run `quorate token NAME --role ROLE`")
+			return textfmt.WithHint(apiErr, "Provide a different token with --token-file FILE. To create one, run `quorate token NAME --role ROLE`")
 		}
-		return no
+		return apiErr
 	case code == http.StatusBadRequest && bytes.Contains(body, []byte("HTTPS")) && strings.HasPrefix(c.base, "http://"):
 		return textfmt.WithHint(fmt.Errorf("%s requires TLS", c.addr), "Use --ca-file FILE or --addr https://"+strings.TrimPrefix(c.base, "http://"))
 	}

@@ -122,11 +122,11 @@ func (d *drainer) waitUntilDrained(ctx context.Context, raw []byte, now admin.Dr
 	path := d.apiPath("drain", url.Values{"context": {d.Path}})
 	missing := now.Unconfirmed
 	var err error
-	told := false
+	printed := false
 	for {
-		var no *apiError
+		var apiErr *apiError
 		switch {
-		case errors.As(err, &no) && no.code == http.StatusNotFound:
+		case errors.As(err, &apiErr) && apiErr.code == http.StatusNotFound:
 			return nil, nil
 		case err == nil && now.Hold == nil:
 			return nil, fmt.Errorf("drain %s: released before the drain completed", d)
@@ -143,9 +143,9 @@ func (d *drainer) waitUntilDrained(ctx context.Context, raw []byte, now admin.Dr
 			return nil, textfmt.WithHint(fmt.Errorf("drain %s: not drained after %s: %s", d, textfmt.Duration(d.timeout), d.describeProgress(now, err)),
 				fmt.Sprintf("The drain continues. Repeat the command to keep waiting, or cancel the drain with `%s`", d.releaseCommandLine()))
 		}
-		if !told { // a separate line, because the progress line is redrawn and must fit the terminal
+		if !printed { // a separate line, because the progress line is redrawn and must fit the terminal
 			fmt.Fprintf(d.g.stderr, "Ctrl-C only stops waiting: %s keeps draining until you run `%s`.\n", d, d.releaseCommandLine())
-			told = true
+			printed = true
 		}
 		p.Say("waiting for %s: %s, %s left", d, d.describeProgress(now, err), textfmt.Duration(left))
 		select {

@@ -65,15 +65,15 @@ func readPage(page string) (string, error) {
 
 // validateArgs returns a validator that requires worker names or --context, and rejects conflicting
 // flags. maxWorkers limits the number of names; 0 means no limit.
-func (i *holdTarget) validateArgs(most int) cobra.PositionalArgs {
+func (i *holdTarget) validateArgs(maxWorkers int) cobra.PositionalArgs {
 	return func(_ *cobra.Command, workers []string) error {
 		switch {
 		case len(workers) == 0 && i.Path == "":
 			return errors.New("specify a WORKER, or --context PATH for an application on all workers")
 		case slices.Contains(workers, ""): // an empty shell variable must not select all workers
 			return errors.New("the worker name is empty")
-		case most > 0 && len(workers) > most:
-			return fmt.Errorf("accepts %s, received %d", textfmt.Plural(most, "worker", "workers"), len(workers))
+		case maxWorkers > 0 && len(workers) > maxWorkers:
+			return fmt.Errorf("accepts %s, received %d", textfmt.Plural(maxWorkers, "worker", "workers"), len(workers))
 		case len(workers) > 0 && i.Page != "":
 			return errors.New("--page cannot be used with a WORKER: its clients fail over to other workers and never see the page")
 		case i.Alias != "" && i.Path == "":
@@ -103,23 +103,23 @@ func (i *holdTarget) releaseCommandLine() textfmt.CommandLine {
 	return textfmt.Command("quorate", "release").Operands(textfmt.NonEmpty(i.worker)...).Flag("--context", i.Path).Flag("--alias", i.Alias)
 }
 
-// apiPath returns the admin API path for the operation word, which is "drain", "hold" or "release".
-func (i *holdTarget) apiPath(word string, query url.Values) string {
+// apiPath returns the admin API path for the operation op, which is "drain", "hold" or "release".
+func (i *holdTarget) apiPath(op string, query url.Values) string {
 	if i.worker == "" {
-		return (&url.URL{Path: "/api/v1/contexts/" + word, RawQuery: query.Encode()}).String()
+		return (&url.URL{Path: "/api/v1/contexts/" + op, RawQuery: query.Encode()}).String()
 	}
-	return admin.URLFor(workerPattern+"/"+word, i.worker, query)
+	return admin.URLFor(workerPattern+"/"+op, i.worker, query)
 }
 
-// send requests the operation word ("drain", "hold" or "release") for the target, and warns about
+// send requests the operation op ("drain", "hold" or "release") for the target, and warns about
 // replicas that have not confirmed it.
-func (i *holdTarget) send(ctx context.Context, g *globals, c *apiClient, word string) (raw []byte, d admin.Drain, err error) {
-	path := i.apiPath(word, nil)
+func (i *holdTarget) send(ctx context.Context, g *globals, c *apiClient, op string) (raw []byte, d admin.Drain, err error) {
+	path := i.apiPath(op, nil)
 	if raw, err = c.sendJSON(ctx, "POST", path, i); err == nil {
 		err = c.decode(path, raw, &d)
 	}
 	if err != nil {
-		return nil, d, fmt.Errorf("%s: %w", word, err)
+		return nil, d, fmt.Errorf("%s: %w", op, err)
 	}
 	i.warnUnconfirmed(g, d.Unconfirmed)
 	return raw, d, nil
@@ -132,15 +132,15 @@ func (i *holdTarget) warnUnconfirmed(g *globals, unconfirmed []string) {
 	}
 }
 
-// execute sends the operation word for worker. With -o json it also prints the response and sets
+// execute sends the operation op for worker. With -o json it also prints the response and sets
 // printed.
-func (i *holdTarget) execute(ctx context.Context, g *globals, worker, word string) (now admin.Drain, printed bool, err error) {
+func (i *holdTarget) execute(ctx context.Context, g *globals, worker, op string) (now admin.Drain, printed bool, err error) {
 	client, err := g.newClient()
 	if err != nil {
 		return now, false, err
 	}
 	i.worker = worker
-	raw, now, err := i.send(ctx, g, client, word)
+	raw, now, err := i.send(ctx, g, client, op)
 	if err == nil && g.output == "json" {
 		_, err = g.stdout.Write(raw)
 		return now, true, err
@@ -308,9 +308,9 @@ func (i *holdTarget) releaseCovers(x holdTarget) bool {
 	return x.worker == i.worker && (x.Path == i.Path || i.worker != "" && i.Path == "") && (i.Alias == "" || x.worker != "" || strings.EqualFold(x.Alias, i.Alias))
 }
 
-// describeOthers returns a line, labelled with word, that lists the targets other than i. It
+// describeOthers returns a line that starts with label and lists the targets other than i. It
 // returns "" if there are none.
-func (i *holdTarget) describeOthers(word string, list []holdTarget) string {
+func (i *holdTarget) describeOthers(label string, list []holdTarget) string {
 	var names []string
 	for _, x := range list {
 		if x.String() != i.String() {
@@ -320,7 +320,7 @@ func (i *holdTarget) describeOthers(word string, list []holdTarget) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return word + ": " + textfmt.Some(slices.Compact(names), 5) + ".\n"
+	return label + ": " + textfmt.Some(slices.Compact(names), 5) + ".\n"
 }
 
 func releaseCommand(g *globals) *cobra.Command {

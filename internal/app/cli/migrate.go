@@ -34,11 +34,11 @@ marked "open now" first: their access restrictions could not be converted.`,
   quorate migrate standalone-load-balancer.xml > quorate.yaml`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: interruptibleCommand(func(_ *cobra.Command, args []string) error {
-			folder, err := filepath.Abs(o.Secrets)
+			dir, err := filepath.Abs(o.Secrets)
 			if err != nil {
 				return err
 			}
-			o.Secrets = folder
+			o.Secrets = dir
 			if o.Env, err = parseEnvFlags(env); err != nil {
 				return server.ConfigError{Err: err}
 			}
@@ -47,12 +47,12 @@ marked "open now" first: their access restrictions could not be converted.`,
 				return server.ConfigError{Err: err}
 			}
 			if len(r.Secrets) > 0 {
-				if err := os.MkdirAll(folder, 0o700); err != nil {
+				if err := os.MkdirAll(dir, 0o700); err != nil {
 					return err
 				}
 			}
 			for _, s := range r.Secrets {
-				if err := writeSecretFile(filepath.Join(folder, s.Name), s.Text); err != nil {
+				if err := writeSecretFile(filepath.Join(dir, s.Name), s.Text); err != nil {
 					return err
 				}
 			}

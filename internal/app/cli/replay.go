@@ -73,12 +73,12 @@ func (r *replay) openArchive() (*archive.Reader, error) {
 
 // warnClockSkew prints a warning if the timestamps in the history are unreliable at any of moments.
 func (r *replay) warnClockSkew(a *archive.Reader, moments ...history.Moment) {
-	var told []string
+	var printed []string
 	for _, m := range moments {
 		doubts, _ := m.Doubts(a) // corruption is reported later, when the entries are read
 		for _, d := range doubts {
-			if !slices.Contains(told, d) {
-				told = append(told, d)
+			if !slices.Contains(printed, d) {
+				printed = append(printed, d)
 				fmt.Fprintf(r.stderr, "quorate: warning: %s\n", d)
 			}
 		}
@@ -123,7 +123,7 @@ func replayInfoCommand(r *replay) *cobra.Command {
 
 func (r *replay) printInfo(a *archive.Reader) error {
 	list := a.Info()
-	wrong, err := a.Misdated()
+	ranges, err := a.Misdated()
 	if err != nil {
 		return err
 	}
@@ -132,8 +132,8 @@ func (r *replay) printInfo(a *archive.Reader) error {
 		for _, i := range list {
 			out = append(out, infoJSON(i))
 		}
-		misdated := make([]misdatedInfo, 0, len(wrong))
-		for _, m := range wrong {
+		misdated := make([]misdatedInfo, 0, len(ranges))
+		for _, m := range ranges {
 			misdated = append(misdated, misdatedInfo{m.From, m.To, int(m.By.Seconds())})
 		}
 		return json.NewEncoder(r.stdout).Encode(map[string]any{"replicas": out, "misdated": misdated})
@@ -146,7 +146,7 @@ func (r *replay) printInfo(a *archive.Reader) error {
 		fmt.Fprintf(r.stdout, "%s: %d to %d, %s to %s, %s, %s\n", i.Replica, i.First, i.Last,
 			i.From.In(r.timeZone()).Format(time.RFC3339), i.To.In(r.timeZone()).Format(time.RFC3339), gaps, textfmt.Size(i.Bytes))
 	}
-	for _, m := range wrong {
+	for _, m := range ranges {
 		fmt.Fprintln(r.stdout, m)
 	}
 	return nil

@@ -76,9 +76,9 @@ func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.St
 			err = json.Unmarshal(raw, s)
 		}
 		left := time.Until(end)
-		var no *apiError
-		hopeless := errors.As(err, &no) && (no.code == http.StatusUnauthorized || no.code == http.StatusForbidden)
-		if left <= 0 || hopeless || err == nil && pendingCondition(s) == "" {
+		var apiErr *apiError
+		unauthorized := errors.As(err, &apiErr) && (apiErr.code == http.StatusUnauthorized || apiErr.code == http.StatusForbidden)
+		if left <= 0 || unauthorized || err == nil && pendingCondition(s) == "" {
 			return s, raw, err
 		}
 		what := pendingCondition(s)
@@ -158,15 +158,15 @@ func printAdvice(w io.Writer, code string, led bool) {
 // printTruncatedList prints the first five entries of a list about workers, and refers to `quorate
 // workers` for the rest.
 func printTruncatedList(w io.Writer, list []string) {
-	const most = 5
-	for _, x := range list[:min(len(list), most)] {
+	const maxEntries = 5
+	for _, x := range list[:min(len(list), maxEntries)] {
 		var lines []string
 		for line := range strings.SplitSeq(x, "\n") {
 			lines = append(lines, textfmt.Wrap(line, 78)...)
 		}
 		fmt.Fprintln(w, "- "+strings.Join(lines, "\n  "))
 	}
-	if more := len(list) - most; more > 0 {
+	if more := len(list) - maxEntries; more > 0 {
 		fmt.Fprintf(w, "- and %d more; see quorate workers\n", more)
 	}
 }

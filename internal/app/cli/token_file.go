@@ -24,21 +24,21 @@ func readToken(file string) (token string, err error) {
 	for line := range strings.Lines(string(text)) {
 		n++
 		line = strings.TrimSpace(line)
-		wrong := ""
+		reason := ""
 		switch name, _, _ := strings.Cut(line, " "); {
 		case line == "":
 			continue
 		case token != "":
-			wrong = "unexpected second line: the file must contain only the token"
+			reason = "unexpected second line: the file must contain only the token"
 		case strings.EqualFold(name, "Authorization:") || strings.EqualFold(name, "Bearer"):
-			wrong = "found an HTTP header: the file must contain only the token"
+			reason = "found an HTTP header: the file must contain only the token"
 		case tokensLine.MatchString(line):
-			wrong = "this line belongs in admin.tokens_file: the file must contain the token itself, which `quorate token` prints first"
+			reason = "this line belongs in admin.tokens_file: the file must contain the token itself, which `quorate token` prints first"
 		case strings.ContainsFunc(line, unicode.IsControl):
-			wrong = "a token cannot contain control characters"
+			reason = "a token cannot contain control characters"
 		}
-		if wrong != "" {
-			return "", fmt.Errorf("%s:%d: %s", file, n, wrong)
+		if reason != "" {
+			return "", fmt.Errorf("%s:%d: %s", file, n, reason)
 		}
 		token = line
 	}

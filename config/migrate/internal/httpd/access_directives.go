@@ -91,9 +91,9 @@ func parseAuthzProvider(args []string) (clientFilter, string) {
 		}
 		return noClients, ""
 	case "ip":
-		w, wrong := parseNetworks(values)
-		if wrong != "" {
-			return w, wrong + " is not an IP address or network"
+		w, invalid := parseNetworks(values)
+		if invalid != "" {
+			return w, invalid + " is not an IP address or network"
 		}
 		return w, ""
 	case "local":
@@ -123,17 +123,17 @@ func withHead(methods []string) []string {
 	return methods
 }
 
-// parseNetworks parses a list of networks. wrong is the first word that is not a network.
-func parseNetworks(words []string) (w clientFilter, wrong string) {
+// parseNetworks parses a list of networks. invalid is the first word that is not a network.
+func parseNetworks(words []string) (w clientFilter, invalid string) {
 	for _, a := range words {
 		n, ok := ipset.Parse(a)
 		if !ok {
 			w.unknown = true
-			wrong = cmp.Or(wrong, a)
+			invalid = cmp.Or(invalid, a)
 		}
 		w.from = w.from.Union(n)
 	}
-	return w, wrong
+	return w, invalid
 }
 
 // handleAllowDeny converts Allow and Deny.
@@ -143,16 +143,16 @@ func handleAllowDeny(w *walker, d *source.Directive, s scope) {
 	if strings.EqualFold(d.Arg(0), "from") {
 		words = d.Args[1:]
 	}
-	clients, wrong := allClients, ""
+	clients, invalid := allClients, ""
 	if len(words) != 1 || !strings.EqualFold(words[0], "all") {
-		clients, wrong = parseNetworks(words)
+		clients, invalid = parseNetworks(words)
 	}
 	s.addCompatDirective(d, compatDirective{clients: clients})
 	switch {
-	case wrong != "" && d.Is("Deny"):
-		w.conv.Note(d, result.Manual, key, fmt.Sprintf("%s: hostnames are not resolved, so all clients are denied: use IP addresses or networks", wrong))
-	case wrong != "":
-		w.conv.Note(d, result.Manual, key, fmt.Sprintf("%s: hostnames are not resolved: use IP addresses or networks", wrong))
+	case invalid != "" && d.Is("Deny"):
+		w.conv.Note(d, result.Manual, key, fmt.Sprintf("%s: hostnames are not resolved, so all clients are denied: use IP addresses or networks", invalid))
+	case invalid != "":
+		w.conv.Note(d, result.Manual, key, fmt.Sprintf("%s: hostnames are not resolved: use IP addresses or networks", invalid))
 	case d.Is("Deny") || !clients.from.IsAll():
 		w.conv.Note(d, result.Converted, key, "")
 	case s.host.mcmp && !s.inManagerPage:

@@ -39,10 +39,10 @@ var (
 	unknownClients = clientFilter{unknown: true}
 )
 
-// matches reports whether the filter matches v. If that cannot be determined, it returns doubt.
-func (w *clientFilter) matches(v *accessRequest, doubt bool) bool {
+// matches reports whether the filter matches v. If that cannot be determined, it returns assumed.
+func (w *clientFilter) matches(v *accessRequest, assumed bool) bool {
 	known := w.from.Contains(v.from) && (w.methods == nil || slices.Contains(w.methods, v.method)) && (v.tls || !w.tls) && (v.cert || !w.cert)
-	return known || w.unknown && doubt
+	return known || w.unknown && assumed
 }
 
 // methodLimit is a <Limit> or <LimitExcept> section. A nil methodLimit applies to all methods.
@@ -82,25 +82,25 @@ const (
 )
 
 // evaluate returns the authorization result for v. amongAll reports whether r is inside a
-// <RequireAll>. doubt is the value assumed for conditions that quorate cannot evaluate; negation
+// <RequireAll>. assumed is the result used for conditions that quorate cannot evaluate; negation
 // inverts it, so that the result is always the more restrictive one.
-func (r *requirement) evaluate(v *accessRequest, amongAll, doubt bool) authzResult {
+func (r *requirement) evaluate(v *accessRequest, amongAll, assumed bool) authzResult {
 	if r.ignoresMethod(v.method) {
 		if amongAll {
 			return granted
 		}
 		return neutral
 	}
-	doubt = doubt != r.not
+	assumed = assumed != r.not
 	is := neutral
 	if r.clients != nil {
 		is = denied
-		if r.clients.matches(v, doubt) {
+		if r.clients.matches(v, assumed) {
 			is = granted
 		}
 	}
 	for _, s := range r.children {
-		one := s.evaluate(v, r.all, doubt)
+		one := s.evaluate(v, r.all, assumed)
 		if one != neutral && (is == neutral || (one == denied) == r.all) {
 			is = one
 		}

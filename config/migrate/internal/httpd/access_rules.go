@@ -166,9 +166,9 @@ func (a *area) isUnrestricted() bool {
 	return !slices.ContainsFunc(slices.Concat(a.plain, a.secure), func(g allowedClients) bool { return g.cert || strings.Contains(g.verdicts, "-") })
 }
 
-// areasOf returns all areas that sections and turns distinguish. An area precedes any area that
+// areasOf returns all areas that sections and passthroughs distinguish. An area precedes any area that
 // contains it.
-func areasOf(sections []*section, turns []passthrough) (all []area) {
+func areasOf(sections []*section, passthroughs []passthrough) (all []area) {
 	add := func(m match, from string) {
 		at := slices.IndexFunc(all, func(a area) bool { return a.covers(&m) })
 		if at < 0 {
@@ -192,7 +192,7 @@ func areasOf(sections []*section, turns []passthrough) (all []area) {
 			add(m, s.from)
 		}
 	}
-	for _, t := range turns {
+	for _, t := range passthroughs {
 		for _, a := range slices.Clone(all) {
 			if m, ok := t.mapToSource(a.match); ok {
 				add(m, a.from)
@@ -204,7 +204,7 @@ func areasOf(sections []*section, turns []passthrough) (all []area) {
 }
 
 // evaluateArea fills in which clients can access a.
-func (k *clientClasses) evaluateArea(sections []*section, turns []passthrough, a *area) {
+func (k *clientClasses) evaluateArea(sections []*section, passthroughs []passthrough, a *area) {
 	var here []*section
 	for _, s := range sections {
 		if s.access != nil && slices.ContainsFunc(s.allMatches(), func(m match) bool { return m.coversArea(&a.match) }) {
@@ -216,7 +216,7 @@ func (k *clientClasses) evaluateArea(sections []*section, turns []passthrough, a
 		a.plain = append(a.plain, k.evaluateMethod(here, named, &a.match, accessRequest{method: m}))
 		a.secure = append(a.secure, k.evaluateMethod(here, named, &a.match, accessRequest{method: m, tls: true}))
 	}
-	for _, t := range turns {
+	for _, t := range passthroughs {
 		if t.from.covers(&a.match) {
 			other := area{match: t.mapToTarget(a.match)}
 			k.evaluateArea(sections, nil, &other)
@@ -227,11 +227,11 @@ func (k *clientClasses) evaluateArea(sections []*section, turns []passthrough, a
 
 // accessRules returns the access rules of a virtual host. An area gets no rule if its enclosing
 // area allows the same clients.
-func accessRules(sections []*section, turns []passthrough) (all []rule) {
+func accessRules(sections []*section, passthroughs []passthrough) (all []rule) {
 	k := classifyClients(sections)
 	var kept []area
-	for _, a := range slices.Backward(areasOf(sections, turns)) {
-		k.evaluateArea(sections, turns, &a)
+	for _, a := range slices.Backward(areasOf(sections, passthroughs)) {
+		k.evaluateArea(sections, passthroughs, &a)
 		around := slices.IndexFunc(kept, func(o area) bool { _, both := o.intersect(a.match); return both })
 		if around < 0 && a.isUnrestricted() || around >= 0 && kept[around].covers(&a.match) && a.sameAccess(&kept[around]) {
 			continue
@@ -244,12 +244,12 @@ func accessRules(sections []*section, turns []passthrough) (all []rule) {
 			continue
 		}
 		for _, by := range []struct {
-			scheme string
-			guests []allowedClients
+			scheme  string
+			clients []allowedClients
 		}{{"http", a.plain}, {"https", a.secure}} {
 			if where := a.match; where.scheme == "" || where.scheme == by.scheme {
 				where.scheme = by.scheme
-				all = append(all, k.areaRules(a.from, where, by.guests)...)
+				all = append(all, k.areaRules(a.from, where, by.clients)...)
 			}
 		}
 	}

@@ -17,9 +17,9 @@ func TestDirectivesAreDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	told := map[string]bool{}
+	reported := map[string]bool{}
 	for _, word := range regexp.MustCompile(`[A-Za-z0-9]+`).FindAllString(string(text), -1) {
-		told[strings.ToLower(word)] = true
+		reported[strings.ToLower(word)] = true
 	}
 	checked := 0
 	for name := range directiveHandlers() {
@@ -37,7 +37,7 @@ func TestDirectivesAreDocumented(t *testing.T) {
 				continue
 			}
 			checked++
-			if !told[name] {
+			if !reported[name] {
 				t.Errorf("%s is not in docs/migration.md; it becomes %c %s", name, i.Kind, i.Path)
 			}
 		}

@@ -124,30 +124,30 @@ func valueHandler(kind result.Kind, path string, to func(d *source.Directive) (v
 	}
 }
 
-func parseNumber(d *source.Directive, least, most int) (n int, note string, ok bool) {
+func parseNumber(d *source.Directive, minimum, maximum int) (n int, note string, ok bool) {
 	n, err := strconv.Atoi(d.Arg(0))
-	if err != nil || n < least || n > most {
-		return 0, fmt.Sprintf("must be a number from %d to %d", least, most), false
+	if err != nil || n < minimum || n > maximum {
+		return 0, fmt.Sprintf("must be a number from %d to %d", minimum, maximum), false
 	}
 	return n, "", true
 }
 
 const maxNumber = 1<<31 - 1
 
-// countHandler returns a handler that copies an integer of at least least.
-func countHandler(kind result.Kind, path string, least int) handler {
+// countHandler returns a handler that copies an integer of at least minimum.
+func countHandler(kind result.Kind, path string, minimum int) handler {
 	return valueHandler(kind, path, func(d *source.Directive) (string, string, bool) {
-		n, note, ok := parseNumber(d, least, maxNumber)
+		n, note, ok := parseNumber(d, minimum, maxNumber)
 		return strconv.Itoa(n), note, ok
 	})
 }
 
-// durationHandler returns a handler that copies a duration of at least least.
-func durationHandler(kind result.Kind, path string, least time.Duration) handler {
+// durationHandler returns a handler that copies a duration of at least minimum.
+func durationHandler(kind result.Kind, path string, minimum time.Duration) handler {
 	return valueHandler(kind, path, func(d *source.Directive) (string, string, bool) {
 		t, ok := parseDuration(d.Arg(0))
-		if !ok || t < least {
-			return "", "must be a duration of at least " + result.Seconds(least), false
+		if !ok || t < minimum {
+			return "", "must be a duration of at least " + result.Seconds(minimum), false
 		}
 		return result.Seconds(t), "", true
 	})

@@ -141,7 +141,7 @@ func handleHeader(w *walker, d *source.Directive, s scope) {
 	if d.Is("RequestHeader") {
 		check = ruletemplate.CheckRequestHeader
 	}
-	byHand := func(why string) {
+	reportManual := func(why string) {
 		_, own := w.isBuiltInHeader(d, "unset", name, "", s)
 		needed := how == "setifempty" || strings.EqualFold(name, "Cookie") || check("remove", name) != nil
 		switch {
@@ -156,7 +156,7 @@ func handleHeader(w *walker, d *source.Directive, s scope) {
 	}
 	action, known := map[string]string{"set": "set", "add": "add", "append": "add", "merge": "add", "unset": "remove"}[how]
 	if !known {
-		byHand("rules can set, add and remove headers, but do not support " + how)
+		reportManual("rules can set, add and remove headers, but do not support " + how)
 		return
 	}
 	c := headerChange{from: d.Where(), action: action, name: name}
@@ -166,13 +166,13 @@ func handleHeader(w *walker, d *source.Directive, s scope) {
 		}
 		scheme, ok := schemeOf(o)
 		if !ok {
-			byHand(o + ": rules cannot match on this condition")
+			reportManual(o + ": rules cannot match on this condition")
 			return
 		}
 		c.scheme = scheme
 	}
 	if how != "unset" && w.conv.IsSecret(name, value) {
-		byHand("the value looks like a secret: add it manually if it is acceptable that all replicas and backups store it")
+		reportManual("the value looks like a secret: add it manually if it is acceptable that all replicas and backups store it")
 		return
 	}
 	if action == "add" && strings.EqualFold(name, "Set-Cookie") && slices.ContainsFunc(*list, func(o headerChange) bool { return o.action == "add" && strings.EqualFold(o.name, name) }) {
@@ -180,12 +180,12 @@ func handleHeader(w *walker, d *source.Directive, s scope) {
 		return
 	}
 	if strings.Contains(value, "${") {
-		byHand("the value contains an unresolved variable")
+		reportManual("the value contains an unresolved variable")
 		return
 	}
 	values, ok := headerValues(value)
 	if !ok {
-		byHand("only the variables $client_ip, $scheme, $host and $request_id are supported")
+		reportManual("only the variables $client_ip, $scheme, $host and $request_id are supported")
 		return
 	}
 	if err := check(action, name); err != nil {

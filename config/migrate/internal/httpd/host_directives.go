@@ -60,9 +60,9 @@ func handleRequestReadTimeout(w *walker, d *source.Directive, s scope) {
 	for _, arg := range d.Args {
 		stage, rest, _ := strings.Cut(strings.ToLower(arg), "=")
 		span, options, _ := strings.Cut(rest, ",")
-		first, most, ranged := strings.Cut(span, "-")
+		first, maximum, ranged := strings.Cut(span, "-")
 		if ranged {
-			first = most
+			first = maximum
 		}
 		t, ok := parseDuration(first)
 		rate, rated := strings.CutPrefix(options, "minrate=")

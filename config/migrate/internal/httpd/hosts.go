@@ -345,7 +345,7 @@ func (s *server) assignMainServer(all []*listener) {
 func (c *converter) writeListeners(s *server) {
 	all := c.parseListens(s)
 	apart := slices.ContainsFunc(all, func(x *listener) bool { return len(x.mcmpHosts) == 0 })
-	moved, users, told := "", 0, map[*host]bool{}
+	moved, users, reported := "", 0, map[*host]bool{}
 	for _, x := range all {
 		if len(x.mcmpHosts) > 0 {
 			h := x.mcmpHosts[0]
@@ -356,7 +356,7 @@ func (c *converter) writeListeners(s *server) {
 				c.Note(x.d, result.Converted, "mcmp.listeners", "")
 				c.writeMCMPListener(s, x.d, x.address, h)
 				for _, h := range x.mcmpHosts {
-					told[h] = true
+					reported[h] = true
 					c.Note(h.mcmpDirective, result.Converted, "mcmp.listeners", "this listener accepts only MCMP, whereas httpd also served clients on it")
 				}
 				continue
@@ -367,7 +367,7 @@ func (c *converter) writeListeners(s *server) {
 				c.writeMCMPListener(s, x.d, moved, h)
 			}
 			for _, h := range x.mcmpHosts {
-				told[h] = true
+				reported[h] = true
 				c.Note(h.mcmpDirective, result.Manual, "mcmp.listeners", "clients keep this port, and MCMP moves to port "+portOf(moved)+": update the proxyList of each worker")
 				if !slices.Contains(x.trafficHosts, h) {
 					x.trafficHosts = append(x.trafficHosts, h)
@@ -380,7 +380,7 @@ func (c *converter) writeListeners(s *server) {
 		}
 	}
 	for _, h := range append([]*host{s.main}, s.hosts...) {
-		if h.mcmp && !told[h] {
+		if h.mcmp && !reported[h] {
 			c.Note(h.mcmpDirective, result.Manual, "mcmp.listeners", "no Listen matches this virtual host: add the MCMP address manually")
 		}
 	}

@@ -189,10 +189,10 @@ func deniesEverybody(d *source.Directive) bool {
 	return d.Is("Require") && strings.EqualFold(d.Arg(1), "denied") || d.Is("Deny") && strings.EqualFold(d.Arg(1), "all")
 }
 
-// servesDirectory reports whether folder overlaps a DocumentRoot or the target of an Alias.
-func (s *server) servesDirectory(folder string) bool {
+// servesDirectory reports whether dir overlaps a DocumentRoot or the target of an Alias.
+func (s *server) servesDirectory(dir string) bool {
 	has := func(root string) bool {
-		return root != "" && (ruletemplate.Within(root, folder) || ruletemplate.Within(folder, root))
+		return root != "" && (ruletemplate.Within(root, dir) || ruletemplate.Within(dir, root))
 	}
 	return has(s.main.documentRoot) || slices.ContainsFunc(s.hosts, func(h *host) bool { return has(h.documentRoot) }) ||
 		slices.ContainsFunc(s.fileAliases, func(a alias) bool { return has(a.to) })

@@ -25,27 +25,27 @@ func handleEnableMCMPReceive(w *walker, d *source.Directive, s scope) {
 // upperLimitHandler returns a handler that copies a limit only if it exceeds quorate's default,
 // least. httpd's limits are totals over all workers, and quorate's are only upper bounds, so
 // nothing is gained by lowering them.
-func upperLimitHandler(path string, least int) handler {
+func upperLimitHandler(path string, minimum int) handler {
 	return func(w *walker, d *source.Directive, s scope) {
 		n, note, ok := parseNumber(d, 1, maxNumber)
 		switch {
 		case !ok:
 			w.conv.Note(d, result.Manual, path, note)
-		case n <= least:
-			w.conv.Note(d, result.Converted, path, fmt.Sprintf("the default of %d is sufficient", least))
+		case n <= minimum:
+			w.conv.Note(d, result.Converted, path, fmt.Sprintf("the default of %d is sufficient", minimum))
 		default:
 			w.conv.Note(d, result.Converted, path, w.setGlobal(d, s, path, strconv.Itoa(n)))
 		}
 	}
 }
 
-func sizeHandler(path string, times, least int) handler {
+func sizeHandler(path string, times, minimum int) handler {
 	return valueHandler(result.Converted, path, func(d *source.Directive) (string, string, bool) {
 		n, note, ok := parseNumber(d, 0, maxNumber)
 		if n == 0 {
 			return "0", note, ok
 		}
-		return result.Size(max(int64(n)*int64(times), int64(least))), note, ok
+		return result.Size(max(int64(n)*int64(times), int64(minimum))), note, ok
 	})
 }
 

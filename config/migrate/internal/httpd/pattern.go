@@ -20,13 +20,13 @@ type pattern struct {
 
 // readPattern parses a regular expression. It returns false if no list of paths is equivalent.
 func readPattern(text string) (p pattern, ok bool) {
-	text, folds := strings.CutPrefix(text, "(?i)")
+	text, noCase := strings.CutPrefix(text, "(?i)")
 	if text == "." || text == "^." {
 		text = ".*"
 	}
 	text, p.except = cutLookaheads(text)
 	text = regex.LiteralDots(text, regex.InPaths)
-	if folds {
+	if noCase {
 		text = "(?i)" + text
 	}
 	var err error
@@ -43,11 +43,11 @@ func readPattern(text string) (p pattern, ok bool) {
 }
 
 // readRulePattern parses the pattern of a RewriteRule, in which a leading "!" negates the match.
-// folds is the NC flag. If the rule denies access (closes), a pattern that rules cannot express is
-// widened, and doubt describes the difference.
-func readRulePattern(text string, folds, closes bool) (p pattern, doubt string, ok bool) {
+// noCase is the NC flag. If the rule denies access (denies), a pattern that rules cannot express is
+// widened, and caveat describes the difference.
+func readRulePattern(text string, noCase, denies bool) (p pattern, caveat string, ok bool) {
 	text, not := strings.CutPrefix(text, "!")
-	if folds {
+	if noCase {
 		text = "(?i)" + text
 	}
 	p, ok = readPattern(text)
@@ -56,7 +56,7 @@ func readRulePattern(text string, folds, closes bool) (p pattern, doubt string, 
 		p = pattern{paths: []string{"/"}, except: p.matches()}
 	}
 	switch {
-	case ok || !closes:
+	case ok || !denies:
 		return p, "", ok
 	case not:
 		return pattern{paths: []string{"/"}}, noteWidened, true
@@ -65,17 +65,17 @@ func readRulePattern(text string, folds, closes bool) (p pattern, doubt string, 
 }
 
 // widenPattern approximates a pattern that rules cannot express by its literal prefixes, for use in
-// a restriction. doubt describes how the restricted paths differ from httpd's.
-func widenPattern(text string) (p pattern, doubt string, ok bool) {
-	doubt = noteWidened
+// a restriction. caveat describes how the restricted paths differ from httpd's.
+func widenPattern(text string) (p pattern, caveat string, ok bool) {
+	caveat = noteWidened
 	if strings.HasPrefix(strings.TrimPrefix(text, "(?i)"), "/") {
-		text, doubt = strings.Replace(text, "/", "^/", 1), noteAnchored
+		text, caveat = strings.Replace(text, "/", "^/", 1), noteAnchored
 		if p, ok = readPattern(text); ok && p.except == nil {
-			return p, doubt, true
+			return p, caveat, true
 		}
 	}
 	begin := literalPrefixes(text)
-	return pattern{paths: begin, partial: true}, doubt, begin != nil
+	return pattern{paths: begin, partial: true}, caveat, begin != nil
 }
 
 // literalPrefixes returns prefixes such that every matching path starts with one of them. It

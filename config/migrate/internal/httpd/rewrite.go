@@ -153,7 +153,7 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 		}
 		return result.Converted, "upstream.upgrade.protocols", "WebSocket requests are routed like other requests for the same path"
 	}
-	p, inDoubt, ok := readRulePattern(d.Arg(0), f.noCase, f.deniesAccess() && !s.inLocation)
+	p, patternCaveat, ok := readRulePattern(d.Arg(0), f.noCase, f.deniesAccess() && !s.inLocation)
 	for i := range conditions {
 		conditions[i].denies = f.deniesAccess()
 	}
@@ -163,7 +163,7 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 		areas = s.section.where
 	}
 	sub = trimSameHost(sub, s.host)
-	situations, doubt, why := w.server.matchConditions(s.host, conditions, hostVariable.MatchString(sub) && !isHTTPSRedirect(sub) || strings.Contains(sub, "%1"))
+	matched, caveat, why := w.server.matchConditions(s.host, conditions, hostVariable.MatchString(sub) && !isHTTPSRedirect(sub) || strings.Contains(sub, "%1"))
 	switch {
 	case f.unsupported != "":
 		why = "the flag " + f.unsupported + " is not supported: rules cannot be chained, skipped or repeated"
@@ -171,7 +171,7 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 		return result.Manual, key, result.RestrictionLost + notePatternUnsupported
 	case !ok:
 		return result.Manual, key, notePatternUnsupported
-	case passes && (s.inLocation || p.except != nil || slices.ContainsFunc(situations, func(x conditionMatch) bool { return x.except != nil })):
+	case passes && (s.inLocation || p.except != nil || slices.ContainsFunc(matched, func(x conditionMatch) bool { return x.except != nil })):
 		why = "this exception cannot be expressed as a rule, so the following RewriteRules also apply to these requests"
 	case f.status == "" && !f.proxy && !passes:
 		if why = "internal rewrites are not converted: set replace_prefix on the rule for this path"; f.passthrough && !s.inLocation {
@@ -186,11 +186,11 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 		if slices.ContainsFunc(areas, func(m match) bool { return m.path == "" && m.prefix == "/" }) {
 			return result.Manual, key, result.RestrictionLost + why
 		}
-		situations = []conditionMatch{{match: match{prefix: "/"}}}
+		matched = []conditionMatch{{match: match{prefix: "/"}}}
 		why = "all requests for these paths are denied: " + why
 	}
 	var found []rule
-	for _, x := range situations {
+	for _, x := range matched {
 		for _, area := range areas {
 			m, ok := area.intersect(x.match)
 			if !ok {
@@ -229,8 +229,8 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 	switch {
 	case why != "":
 		return result.Manual, key, why
-	case f.deniesAccess() && doubt+inDoubt != "":
-		return result.Manual, key, cmp.Or(doubt, inDoubt)
+	case f.deniesAccess() && caveat+patternCaveat != "":
+		return result.Manual, key, cmp.Or(caveat, patternCaveat)
 	case len(found) == 0:
 		return result.Needless, "", "no request can match the conditions"
 	case f.deniesAccess() && (f.noCase && strings.Trim(d.Arg(0), "^.*$/") != "" || slices.ContainsFunc(conditions, func(c condition) bool { return c.noCase && c.variable == "REQUEST_URI" })):

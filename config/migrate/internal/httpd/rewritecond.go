@@ -48,13 +48,13 @@ type conditionMatch struct {
 // maxConditionMatches limits the number of rules that the conditions of one directive can produce.
 const maxConditionMatches = 100
 
-// matchConditions returns the requests that satisfy all conditions. doubt describes any difference
+// matchConditions returns the requests that satisfy all conditions. caveat describes any difference
 // from httpd that matters if these requests are denied. If rules cannot express the conditions, why
 // gives the reason.
 //
 // If byName is set, there is one result for each name of the virtual host, for use with a target
 // that contains the hostname.
-func (s *server) matchConditions(h *host, all []condition, byName bool) (list []conditionMatch, doubt, why string) {
+func (s *server) matchConditions(h *host, all []condition, byName bool) (list []conditionMatch, caveat, why string) {
 	list = []conditionMatch{{match: match{prefix: "/"}}}
 	for i := 0; i < len(all); i++ {
 		either := []condition{all[i]}
@@ -76,9 +76,9 @@ func (s *server) matchConditions(h *host, all []condition, byName bool) (list []
 		}
 	}
 	for _, x := range list {
-		doubt = cmp.Or(doubt, x.caveat)
+		caveat = cmp.Or(caveat, x.caveat)
 	}
-	return slices.DeleteFunc(list, func(x conditionMatch) bool { return x.never }), doubt, ""
+	return slices.DeleteFunc(list, func(x conditionMatch) bool { return x.never }), caveat, ""
 }
 
 // compileMatcher returns a function that tests a string against the value or pattern of the

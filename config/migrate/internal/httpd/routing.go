@@ -18,11 +18,11 @@ import (
 func handleProxyPass(w *walker, d *source.Directive, s scope) {
 	const key = "shared.rules"
 	where, p, args := s.section.where, &pattern{}, d.Args
-	regular := d.Is("ProxyPassMatch")
+	isRegex := d.Is("ProxyPassMatch")
 	if d.Arg(0) == "~" {
-		regular, args = true, args[1:]
+		isRegex, args = true, args[1:]
 	}
-	doubt := ""
+	caveat := ""
 	if !s.inLocation {
 		if len(args) < 2 {
 			w.invalidValue(d, "a path followed by a target URL")
@@ -31,14 +31,14 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) {
 		from := args[0]
 		args = args[1:]
 		where = []match{{prefix: from}}
-		if regular {
+		if isRegex {
 			known, ok := readPattern(from)
 			ok = ok && len(known.except) == 0
 			if args[0] == "!" {
-				known, doubt, ok = readDenyPattern(from, ok)
+				known, caveat, ok = readDenyPattern(from, ok)
 			}
 			if !ok {
-				w.conv.Note(d, result.Manual, key, cmp.Or(doubt, notePatternUnsupported))
+				w.conv.Note(d, result.Manual, key, cmp.Or(caveat, notePatternUnsupported))
 				return
 			}
 			p, where = &known, known.matches()
@@ -62,7 +62,7 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) {
 		for _, m := range where {
 			add(m, action{kind: "decline"})
 		}
-		w.noteRule(d, "these paths receive 404, unless a Redirect matches", doubt)
+		w.noteRule(d, "these paths receive 404, unless a Redirect matches", caveat)
 		return
 	}
 	var t *target
@@ -75,7 +75,7 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) {
 			if to, keep, ok = p.expandTarget(to, m); !ok || !keep && m.path == "" {
 				problem = "rules can forward the path unchanged or replace its prefix, but cannot rewrite it in other ways"
 			}
-		} else if regular || s.section.isRegex { // httpd appends the whole path
+		} else if isRegex || s.section.isRegex { // httpd appends the whole path
 			more = m.path + strings.TrimSuffix(m.prefix, "*")
 		}
 		if problem == "" {
@@ -106,25 +106,25 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) {
 }
 
 // readDenyPattern parses a pattern whose paths must not reach a worker. If rules cannot express it
-// exactly, all paths with the same prefix are denied instead. doubt describes the difference, and
+// exactly, all paths with the same prefix are denied instead. caveat describes the difference, and
 // ok is false if not even a prefix is known.
-func readDenyPattern(text string, exact bool) (p pattern, doubt string, ok bool) {
+func readDenyPattern(text string, exact bool) (p pattern, caveat string, ok bool) {
 	if p, ok = readPattern(text); !exact {
-		p, doubt, ok = widenPattern(text)
+		p, caveat, ok = widenPattern(text)
 	}
 	switch {
 	case !ok:
-		doubt = result.RestrictionLost + notePatternUnsupported
+		caveat = result.RestrictionLost + notePatternUnsupported
 	case strings.Contains(text, "(?i)"):
-		doubt = noteCaseSensitive
+		caveat = noteCaseSensitive
 	}
-	return p, doubt, ok
+	return p, caveat, ok
 }
 
-// noteRule reports a directive as converted to a rule, or as a manual step if doubt is not empty.
-func (w *walker) noteRule(d *source.Directive, note, doubt string) {
-	if doubt != "" {
-		w.conv.Note(d, result.Manual, "shared.rules", doubt)
+// noteRule reports a directive as converted to a rule, or as a manual step if caveat is not empty.
+func (w *walker) noteRule(d *source.Directive, note, caveat string) {
+	if caveat != "" {
+		w.conv.Note(d, result.Manual, "shared.rules", caveat)
 		return
 	}
 	w.conv.Note(d, result.Converted, "shared.rules", note)
@@ -198,16 +198,16 @@ func handleRedirect(w *walker, d *source.Directive, s scope) {
 		}
 	}
 	where, p := s.section.where, &pattern{}
-	away, all, doubt := status[0] == '3', false, ""
+	away, all, caveat := status[0] == '3', false, ""
 	if len(args) > 1 || !away && len(args) == 1 { // the directive has a URL path argument
 		where, all = []match{{prefix: args[0]}}, true
 		if d.Is("RedirectMatch") {
 			known, ok := readPattern(args[0])
 			if status >= "400" {
-				known, doubt, ok = readDenyPattern(args[0], ok)
+				known, caveat, ok = readDenyPattern(args[0], ok)
 			}
 			if !ok {
-				w.deferred = append(w.deferred, func() { w.reportUnconvertedRedirect(d, s, cmp.Or(doubt, notePatternUnsupported)) })
+				w.deferred = append(w.deferred, func() { w.reportUnconvertedRedirect(d, s, cmp.Or(caveat, notePatternUnsupported)) })
 				return
 			}
 			p, where, all = &known, known.matches(), false
@@ -234,8 +234,8 @@ func handleRedirect(w *walker, d *source.Directive, s scope) {
 		}
 		*list = append(*list, r)
 	}
-	if doubt != "" {
-		w.deferred = append(w.deferred, func() { w.reportUnconvertedRedirect(d, s, doubt) })
+	if caveat != "" {
+		w.deferred = append(w.deferred, func() { w.reportUnconvertedRedirect(d, s, caveat) })
 		return
 	}
 	w.conv.Note(d, result.Converted, key, "")

@@ -29,20 +29,20 @@ const (
 // matchSection returns the requests that the section d matches. limits reports whether the section
 // restricts access. If rules cannot express the match, why gives the reason.
 func (w *walker) matchSection(d *source.Directive, s scope, limits bool) (p sectionMatch, why string) {
-	closes := slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return isAccessDirective(in) && limitsAccess(in) })
-	path, regular := d.Arg(0), d.Is("LocationMatch")
+	denies := slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return isAccessDirective(in) && limitsAccess(in) })
+	path, isRegex := d.Arg(0), d.Is("LocationMatch")
 	if path == "~" && len(d.Args) > 1 {
-		path, regular = d.Args[1], true
+		path, isRegex = d.Args[1], true
 	}
 	switch {
-	case d.Is("ProxyMatch"), d.Is("Proxy") && (regular || strings.ContainsAny(strings.TrimRight(path, "*"), "*?")):
+	case d.Is("ProxyMatch"), d.Is("Proxy") && (isRegex || strings.ContainsAny(strings.TrimRight(path, "*"), "*?")):
 		return p, notePatternUnsupported
 	case d.Is("Proxy"):
 		p.where = []match{{prefix: "/"}}
 		return p, ""
 	case d.Is("If"):
 		return w.matchIfSection(d, s, limits)
-	case !regular:
+	case !isRegex:
 		path = "/" + strings.TrimLeft(path, "/")
 		begin, rest := path, ""
 		if i := strings.IndexAny(path, "*?["); i >= 0 {
@@ -52,7 +52,7 @@ func (w *walker) matchSection(d *source.Directive, s scope, limits bool) (p sect
 		case rest == "":
 			p.where = []match{{prefix: path}}
 			return p, ""
-		case rest != "*" && (!closes || begin == "/"):
+		case rest != "*" && (!denies || begin == "/"):
 			return p, notePatternUnsupported
 		}
 		known := pattern{paths: []string{begin}, partial: true}
@@ -80,7 +80,7 @@ func (w *walker) matchSection(d *source.Directive, s scope, limits bool) (p sect
 				p.overrides = append(p.overrides, matchRegion{match: match{path: path}, excluded: true})
 			}
 		}
-	case closes:
+	case denies:
 		if known, _, ok = widenPattern(path); !ok {
 			return p, notePatternUnsupported
 		}
@@ -103,7 +103,7 @@ func (w *walker) matchIfSection(d *source.Directive, s scope, limits bool) (p se
 	}
 	p.loose = s.section.loose
 	c.denies = limits
-	all, doubt, why := w.server.matchConditions(s.host, []condition{c}, false)
+	all, caveat, why := w.server.matchConditions(s.host, []condition{c}, false)
 	opens := !limits && c.not && !c.equal && strings.HasSuffix(c.variable, "_HOST") // it would also grant access under unlisted hostnames
 	if why != "" || opens || len(all) > 1 && slices.ContainsFunc(all, func(x conditionMatch) bool { return x.except != nil }) {
 		return p, cannot
@@ -115,8 +115,8 @@ func (w *walker) matchIfSection(d *source.Directive, s scope, limits bool) (p se
 		}
 	}
 	switch {
-	case limits && doubt != "":
-		p.caveat = doubt
+	case limits && caveat != "":
+		p.caveat = caveat
 	case limits && c.noCase && c.variable == "REQUEST_URI":
 		p.caveat = noteCaseSensitive
 	}

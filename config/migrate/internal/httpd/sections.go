@@ -352,12 +352,12 @@ func (w *walker) unconvertedKind(body []*source.Directive) result.Kind {
 	return result.Needless
 }
 
-// reportUnconverted reports all directives nested in a section that is not converted. say supplies
+// reportUnconverted reports all directives nested in a section that is not converted. describe supplies
 // the kind and note of each.
-func (w *walker) reportUnconverted(d *source.Directive, say func(*source.Directive) (result.Kind, string)) {
+func (w *walker) reportUnconverted(d *source.Directive, describe func(*source.Directive) (result.Kind, string)) {
 	for _, in := range d.Body {
-		kind, why := say(in)
+		kind, why := describe(in)
 		w.conv.Note(in, kind, "", why)
-		w.reportUnconverted(in, say)
+		w.reportUnconverted(in, describe)
 	}
 }

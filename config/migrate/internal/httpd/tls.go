@@ -112,11 +112,11 @@ func (c *converter) listenerTLS(s *server, hosts []*host, key string, users bool
 		}
 	}
 	auth, ca := c.clientAuth(s, hosts, key, users)
-	least := cmp.Or(first.tls.min, s.main.tls.min)
-	if least == "1.2" {
-		least = ""
+	minimum := cmp.Or(first.tls.min, s.main.tls.min)
+	if minimum == "1.2" {
+		minimum = ""
 	}
-	return result.Object("cert_file", certs[0][0], "key_file", certs[0][1], "client_auth", auth, "client_ca_file", ca, "min_version", least, "certificates", more)
+	return result.Object("cert_file", certs[0][0], "key_file", certs[0][1], "client_auth", auth, "client_ca_file", ca, "min_version", minimum, "certificates", more)
 }
 
 // clientAuth returns the client_auth and client_ca_file values of a listener. If only some hosts or
@@ -205,9 +205,9 @@ func handleSSLProxyCheckPeerName(w *walker, d *source.Directive, _ scope) {
 	w.conv.Note(d, result.Converted, "upstream.tls.verify", "")
 }
 
-// convertMinTLSVersion stores in least the oldest TLS version that an SSLProtocol directive
+// convertMinTLSVersion stores in minimum the oldest TLS version that an SSLProtocol directive
 // enables, but no older than 1.2.
-func (w *walker) convertMinTLSVersion(d *source.Directive, least *string, path string) {
+func (w *walker) convertMinTLSVersion(d *source.Directive, minimum *string, path string) {
 	allowed := map[string]bool{}
 	all := []string{"tlsv1", "tlsv1.1", "tlsv1.2", "tlsv1.3"}
 	for _, a := range d.Args {
@@ -223,15 +223,15 @@ func (w *walker) convertMinTLSVersion(d *source.Directive, least *string, path s
 	if allowed["tlsv1"] || allowed["tlsv1.1"] {
 		note = "quorate requires at least TLS 1.2"
 	}
-	*least = "1.3"
+	*minimum = "1.3"
 	if allowed["tlsv1.2"] || note != "" {
-		*least = "1.2"
+		*minimum = "1.2"
 	}
 	w.conv.Note(d, result.Converted, path, note)
 }
 
 func (w *walker) convertSSLProxyProtocol(d *source.Directive, s scope) {
-	least := ""
-	w.convertMinTLSVersion(d, &least, "upstream.tls.min_version")
-	w.setGlobal(d, s, "upstream.tls.min_version", least)
+	minimum := ""
+	w.convertMinTLSVersion(d, &minimum, "upstream.tls.min_version")
+	w.setGlobal(d, s, "upstream.tls.min_version", minimum)
 }

@@ -336,9 +336,9 @@ func (c *converter) validRules(all []rule) (kept []rule) {
 		items[i].HeadComment = r.from
 		r.addTo(items[i])
 	}
-	wrong := c.InvalidItems("rules", items)
+	invalid := c.InvalidItems("rules", items)
 	for i, r := range all {
-		if !wrong[i] {
+		if !invalid[i] {
 			kept = append(kept, r)
 		}
 	}

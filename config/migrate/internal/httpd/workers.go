@@ -340,7 +340,7 @@ func handleProxySet(w *walker, d *source.Directive, s scope) {
 // writeWorkers writes the members of all used balancers to shared.workers, and resolves their base
 // paths and contexts.
 func (c *converter) writeWorkers(s *server) {
-	var fixed []*balancer
+	var static []*balancer
 	for _, p := range s.balancers {
 		if len(p.members) == 0 {
 			continue
@@ -352,33 +352,33 @@ func (c *converter) writeWorkers(s *server) {
 			continue
 		}
 		p.resolveBasePath()
-		if i := slices.IndexFunc(fixed, p.equals); i >= 0 {
-			p.duplicateOf = fixed[i]
+		if i := slices.IndexFunc(static, p.equals); i >= 0 {
+			p.duplicateOf = static[i]
 			p.duplicateOf.paths = append(p.duplicateOf.paths, p.paths...)
 			p.reportMembers(c)
 			continue
 		}
-		fixed = append(fixed, p)
+		static = append(static, p)
 	}
-	s.findAppCookie(fixed)
+	s.findAppCookie(static)
 	names := map[string]string{}
 	var again []string
-	for _, p := range fixed {
+	for _, p := range static {
 		cookie := c.writeAffinity(s, p)
 		if p.sticky != "" && slices.ContainsFunc(p.members, func(m *member) bool { return !m.disabled && names[m.route] != "" }) {
 			again = append(again, p.name)
 			cookie = cmp.Or(cookie, ownSessionCookie) // the route in the application's cookie identifies a worker of another balancer
 		}
 		contexts := p.contextPaths()
-		most := 0.0
+		maximum := 0.0
 		for _, m := range p.members {
-			most = max(most, m.loadFactor)
+			maximum = max(maximum, m.loadFactor)
 		}
 		for _, m := range p.members {
 			if m.disabled {
 				continue
 			}
-			load := strconv.Itoa(max(1, int(100*m.loadFactor/most+0.5)))
+			load := strconv.Itoa(max(1, int(100*m.loadFactor/maximum+0.5)))
 			switch {
 			case m.standby:
 				load = "0"
@@ -395,7 +395,7 @@ func (c *converter) writeWorkers(s *server) {
 			"To avoid that, first give these workers unique routes in Tomcat (jvmRoute) and in httpd, and convert again", abbreviateList(again))
 	}
 	var listed []string
-	for _, p := range fixed {
+	for _, p := range static {
 		if p.listed {
 			listed = append(listed, p.name)
 		}

@@ -23,9 +23,9 @@ func (b *Builder) dropInvalidItems(list string) {
 		return
 	}
 	var kept []*yaml.Node
-	wrong := b.InvalidItems(list, at.Content)
+	invalid := b.InvalidItems(list, at.Content)
 	for i, item := range at.Content {
-		if !wrong[i] {
+		if !invalid[i] {
 			kept = append(kept, item)
 		}
 	}
@@ -44,30 +44,30 @@ func (b *Builder) InvalidItems(list string, items []*yaml.Node) map[int]bool {
 	if err == nil {
 		_, err = config.LoadSent(list, text)
 	}
-	wrong := map[int]bool{}
+	invalid := map[int]bool{}
 	all, _ := errors.AsType[config.Errors](err)
 	for _, e := range all.List {
 		var i int
 		var key string
 		n, _ := fmt.Sscanf(e.Key, "shared."+list+"[%d].%s", &i, &key)
-		if n == 0 || wrong[i] || strings.HasPrefix(key, "error_page_files") { // the files need not exist on this host
+		if n == 0 || invalid[i] || strings.HasPrefix(key, "error_page_files") { // the files need not exist on this host
 			continue
 		}
-		wrong[i] = true
+		invalid[i] = true
 		why := "omitted: " + strings.TrimSpace(key+" "+e.Rule)
 		if restrictsAccess(items[i]) {
 			why = RestrictionLost + why
 		}
 		b.MarkManual(items[i].HeadComment, why)
 	}
-	return wrong
+	return invalid
 }
 
 // restrictsAccess reports whether a rule denies any request.
 func restrictsAccess(item *yaml.Node) bool {
-	says := func(key, value string) bool { n := Child(item, key); return n != nil && n.Value == value }
+	has := func(key, value string) bool { n := Child(item, key); return n != nil && n.Value == value }
 	allow := Child(item, "allow_clients")
-	return says("action", "reject") || says("client_certificate", "required") || allow != nil && allow.Content[0].Value != "all"
+	return has("action", "reject") || has("client_certificate", "required") || allow != nil && allow.Content[0].Value != "all"
 }
 
 // MarkManual turns the report entries at from (FILE:LINE) into manual steps with the reason why. If

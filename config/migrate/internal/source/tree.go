@@ -103,9 +103,9 @@ func (t *Tree) SetServerRoot(name string) string {
 	return t.localRoot
 }
 
-// isConfigDir reports whether folder contains one of configSubdirs.
-func (t *Tree) isConfigDir(folder string) bool {
-	return slices.ContainsFunc(configSubdirs, func(p string) bool { return t.exists(path.Join(folder, p)) })
+// isConfigDir reports whether dir contains one of configSubdirs.
+func (t *Tree) isConfigDir(dir string) bool {
+	return slices.ContainsFunc(configSubdirs, func(p string) bool { return t.exists(path.Join(dir, p)) })
 }
 
 func (t *Tree) exists(name string) bool {
@@ -126,16 +126,16 @@ func isAbsolute(name string) bool { return path.IsAbs(name) || drive.MatchString
 
 var drive = regexp.MustCompile(`^[A-Za-z]:[/\\]`)
 
-// relativeTo returns name relative to folder, and reports whether name is folder or is inside it.
+// relativeTo returns name relative to dir, and reports whether name is dir or is inside it.
 // Windows paths are compared without regard to case.
-func relativeTo(folder, name string) (string, bool) {
-	if n := len(folder); drive.MatchString(folder) && len(name) >= n && strings.EqualFold(name[:n], folder) {
-		name = folder + name[n:]
+func relativeTo(dir, name string) (string, bool) {
+	if n := len(dir); drive.MatchString(dir) && len(name) >= n && strings.EqualFold(name[:n], dir) {
+		name = dir + name[n:]
 	}
-	if name == folder {
+	if name == dir {
 		return "", true
 	}
-	return strings.CutPrefix(name, strings.TrimSuffix(folder, "/")+"/")
+	return strings.CutPrefix(name, strings.TrimSuffix(dir, "/")+"/")
 }
 
 // candidatePaths returns the local paths at which a file that the configuration refers to might be,
@@ -244,8 +244,8 @@ func (t *Tree) resolveLink(name string) string {
 
 // ListDir returns the sorted entries of a directory that httpd includes. Like Debian's httpd, it
 // skips hidden files and the backups that editors and dpkg leave behind.
-func (t *Tree) ListDir(folder string) []string {
-	all, err := t.files.Glob(path.Join(folder, "*"))
+func (t *Tree) ListDir(dir string) []string {
+	all, err := t.files.Glob(path.Join(dir, "*"))
 	if err != nil {
 		return nil
 	}

@@ -19,17 +19,17 @@ func (w *converter) runScript(f source.File) error {
 	skipped := false            // inside an else or catch block
 	for _, l := range source.Lines(f.Text) {
 		at := position{f.Name, l.Number}
-		say := func(kind result.Kind, name, why string) {
+		report := func(kind result.Kind, name, why string) {
 			w.b.Note(&source.Directive{File: at.file, Line: at.line, Name: name}, kind, "", why)
 		}
 		command := source.FirstWord(l.Text)
 		switch command {
 		case "if", "for", "try":
-			say(result.Manual, command, "the condition cannot be evaluated and was assumed to be true")
+			report(result.Manual, command, "the condition cannot be evaluated and was assumed to be true")
 			continue
 		case "else", "catch", "finally", "end-if", "end-for", "end-try", "done":
 			skipped = command == "else" || command == "catch"
-			say(result.Needless, command, "")
+			report(result.Needless, command, "")
 			continue
 		case "cd":
 			to, _, err := parseAddress(strings.TrimSpace(strings.TrimPrefix(l.Text, "cd")), within)
@@ -37,11 +37,11 @@ func (w *converter) runScript(f source.File) error {
 				return &source.Error{File: at.file, Line: at.line, Err: err}
 			}
 			within = to
-			say(result.Needless, command, "")
+			report(result.Needless, command, "")
 			continue
 		}
 		if !strings.ContainsAny(l.Text[:1], "/:.") {
-			say(result.Needless, command, "a jboss-cli command that does not change the configuration")
+			report(result.Needless, command, "a jboss-cli command that does not change the configuration")
 			continue
 		}
 		op, err := parseOperation(l.Text, within)
@@ -49,11 +49,11 @@ func (w *converter) runScript(f source.File) error {
 			return &source.Error{File: at.file, Line: at.line, Err: err}
 		}
 		if skipped {
-			say(result.Needless, op.String(), "the other branch was assumed to apply")
+			report(result.Needless, op.String(), "the other branch was assumed to apply")
 			continue
 		}
 		kind, why := w.applyOperation(op, at)
-		say(kind, op.String(), why)
+		report(kind, op.String(), why)
 	}
 	return nil
 }

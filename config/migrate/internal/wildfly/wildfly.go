@@ -227,21 +227,21 @@ const (
 // reportRemaining adds a report entry for each element and attribute below e that does not have one
 // yet.
 func (w *converter) reportRemaining(e *element, kind result.Kind, why string) {
-	told := map[result.Item]bool{}
+	reported := map[result.Item]bool{}
 	for _, i := range w.b.Items {
 		element, _, _ := strings.Cut(i.Directive, " ")
-		told[result.Item{File: i.File, Line: i.Line, Directive: i.Directive}] = true
-		told[result.Item{File: i.File, Line: i.Line, Directive: element}] = true
+		reported[result.Item{File: i.File, Line: i.Line, Directive: i.Directive}] = true
+		reported[result.Item{File: i.File, Line: i.Line, Directive: element}] = true
 	}
 	for _, a := range e.attrs {
 		w.b.Note(w.directiveFor(e, a.name), result.Needless, "", "a subsystem attribute")
 	}
 	w.reportChildren(e, kind, why, func(d *source.Directive) bool {
-		return told[result.Item{File: d.File, Line: d.Line, Directive: d.Name}]
+		return reported[result.Item{File: d.File, Line: d.Line, Directive: d.Name}]
 	})
 }
 
-func (w *converter) reportChildren(e *element, kind result.Kind, why string, told func(*source.Directive) bool) {
+func (w *converter) reportChildren(e *element, kind result.Kind, why string, reported func(*source.Directive) bool) {
 	for _, in := range e.children {
 		kind, why := kind, why
 		switch {
@@ -253,17 +253,17 @@ func (w *converter) reportChildren(e *element, kind result.Kind, why string, tol
 		}
 		d := w.directiveFor(in, "")
 		switch {
-		case told(d):
+		case reported(d):
 		case slices.Contains([]string{"filters", "server", "host"}, in.name): // containers: only their contents are reported
 		default:
 			w.b.Note(d, kind, "", why)
 		}
 		for _, a := range in.attrs {
-			if d := w.directiveFor(in, a.name); a.name != "name" && !told(d) {
+			if d := w.directiveFor(in, a.name); a.name != "name" && !reported(d) {
 				w.b.Note(d, kind, "", why)
 			}
 		}
-		w.reportChildren(in, kind, why, told)
+		w.reportChildren(in, kind, why, reported)
 	}
 }
 
