@@ -23,7 +23,7 @@ func handleEnableMCMPReceive(w *walker, d *source.Directive, s scope) {
 }
 
 // upperLimitHandler returns a handler that copies a limit only if it exceeds quorate's default,
-// least. httpd's limits are totals over all workers, and quorate's are only upper bounds, so
+// minimum. httpd's limits are totals over all workers, and quorate's are only upper bounds, so
 // nothing is gained by lowering them.
 func upperLimitHandler(path string, minimum int) handler {
 	return func(w *walker, d *source.Directive, s scope) {
