@@ -49,7 +49,7 @@ func TestClientExplainsTLS(t *testing.T) {
 	}
 }
 
-// status --wait fails immediately on 401, because waiting cannot fix a missing token.
+// With --wait, status still fails immediately on 401, because waiting cannot fix a missing token.
 func TestStatusDoesNotWaitForAToken(t *testing.T) {
 	asked := 0
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -12,14 +12,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// interruptibleCommand wraps run so that SIGTERM and Ctrl-C stop the command even while it reads or
-// checks files, which can be large or on an unresponsive disk.
-func interruptibleCommand(run func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
-	return func(cmd *cobra.Command, args []string) error {
-		return interruptible(cmd.Context(), func() error { return run(cmd, args) })
-	}
-}
-
 func configCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "config",

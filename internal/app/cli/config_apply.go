@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -113,7 +114,7 @@ func printSettings(w io.Writer, did *admin.Settings) {
 func (g *globals) previewApply(ctx context.Context, file string, conf *config.Config) (would admin.Settings) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	g.addr, g.tokenFile = envOr("QUORATE_ADDR", conf.Admin.Address), os.Getenv("QUORATE_TOKEN_FILE")
+	g.addr, g.tokenFile = cmp.Or(os.Getenv("QUORATE_ADDR"), conf.Admin.Address), os.Getenv("QUORATE_TOKEN_FILE")
 	client, err := g.newClient()
 	if err != nil {
 		return would

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -90,7 +91,7 @@ func (g *globals) warnUnconfirmed(names []string) {
 // addClientFlags adds the flags of commands that connect to a running replica.
 func (g *globals) addClientFlags(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&g.addr, "addr", envOr("QUORATE_ADDR", defaultAddr), "admin address of a replica, `HOST:PORT` or URL (QUORATE_ADDR)")
+	f.StringVar(&g.addr, "addr", cmp.Or(os.Getenv("QUORATE_ADDR"), defaultAddr), "admin address of a replica, `HOST:PORT` or URL (QUORATE_ADDR)")
 	f.StringVar(&g.tokenFile, "token-file", os.Getenv("QUORATE_TOKEN_FILE"), "`FILE` that contains the admin token (QUORATE_TOKEN_FILE)")
 	f.StringVar(&g.caFile, "ca-file", "", "CA certificate bundle (PEM `FILE`)")
 	f.StringVar(&g.certFile, "cert-file", "", "client certificate for mutual TLS (PEM `FILE`)")
@@ -125,13 +126,6 @@ func (g *globals) printJSON(v any) error {
 	e := json.NewEncoder(g.stdout)
 	e.SetEscapeHTML(false)
 	return e.Encode(v)
-}
-
-func envOr(key, other string) string {
-	if v := os.Getenv(key); v != "" {
-		return v
-	}
-	return other
 }
 
 // colourMode enables colour if standard output is a terminal, unless --no-color, NO_COLOR or

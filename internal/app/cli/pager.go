@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"os"
@@ -23,7 +24,7 @@ func (g *globals) addPagerFlag(c *cobra.Command) {
 // is piped through $PAGER, except if follow is set, because that output never ends.
 func (g *globals) withPager(follow bool, print func(io.Writer) error) error {
 	f, ok := textfmt.File(g.stdout)
-	program := strings.Fields(envOr("PAGER", "less"))
+	program := strings.Fields(cmp.Or(os.Getenv("PAGER"), "less"))
 	if !ok || follow || g.noPager || g.output == "json" || len(program) == 0 || program[0] == "cat" {
 		return print(g.stdout)
 	}

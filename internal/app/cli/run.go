@@ -1,0 +1,59 @@
+// Package cli implements the quorate command: its subcommands, flags and terminal output.
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"runtime/debug"
+	"syscall"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// Main runs the command line of this process and returns its exit code. linkedVersion and
+// linkedRevision are the values that the linker set in package main.
+func Main(linkedVersion, linkedRevision string) int {
+	version, revision = linkedVersion, linkedRevision
+	if info, ok := debug.ReadBuildInfo(); ok && version == "dev" {
+		version, revision = versionFromBuildInfo(info)
+	}
+	return run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
+}
+
+// run executes a command line and returns its exit code: 0 for success, 1 for failure, 2 for
+// invalid usage or configuration, 3 if the command completed and has findings, and 130 if it was
+// interrupted.
+func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	// Escape control characters, so that names from workers and operators cannot control the
+	// terminal.
+	g := &globals{stdin: stdin, stderr: &textfmt.Stream{Writer: stderr}}
+	g.stdout = &textfmt.Stream{Writer: stdout, Exact: func() bool { return g.output == "json" }}
+	root := rootCommand(g)
+	root.SetArgs(args)
+	cmd, err := root.ExecuteContextC(ctx)
+	code := exitCode(err)
+	var silent exitCodeError
+	var usage usageError
+	switch {
+	case err == nil || errors.As(err, &silent) || err == context.Canceled: // Ctrl-C needs no message
+	case errors.As(err, &usage):
+		printWithTimeout(g.stderr, g.formatError(err, fmt.Sprintf("Run %q.", cmd.CommandPath()+" --help")))
+	default:
+		var own unprefixedError
+		if errors.As(err, &own) {
+			printWithTimeout(g.stderr, own.Error()+"\n")
+			break
+		}
+		printWithTimeout(g.stderr, g.formatError(err, ""))
+	}
+	if code == 1 && ctx.Err() != nil && errors.Is(err, context.Canceled) {
+		return 130
+	}
+	return code
+}
