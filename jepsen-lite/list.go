@@ -13,14 +13,14 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/sim"
 )
 
-// table is one part of what `list` prints. docs/jepsen-lite.md has the same tables.
+// table is one section of the output of `list`. docs/jepsen-lite.md contains the same tables.
 type table struct {
-	title string // of `list`
+	title string // heading in the output of `list`
 	head  [2]string
 	rows  [][2]string
 }
 
-func tables() []table {
+func listTables() []table {
 	faults := table{title: "Faults", head: [2]string{"Fault", "Effect"}}
 	for _, f := range local.Faults {
 		faults.rows = append(faults.rows, [2]string{f.Name, f.Text})
@@ -40,11 +40,11 @@ func tables() []table {
 	return []table{faults, simulated, checks, bugs}
 }
 
-func list(_ context.Context, args []string, stdout, stderr io.Writer) int {
+func listCommand(_ context.Context, args []string, stdout, stderr io.Writer) int {
 	if code, ok := flags.New("list").Read(args, stdout, stderr); !ok {
 		return code
 	}
-	for i, t := range tables() {
+	for i, t := range listTables() {
 		if i > 0 {
 			fmt.Fprintln(stdout)
 		}

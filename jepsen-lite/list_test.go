@@ -7,9 +7,10 @@ import (
 	"github.com/quorate/quorate/internal/testutil/golden"
 )
 
-// docs/jepsen-lite.md has the tables that `list` prints: `go test ./jepsen-lite -rewrite` writes them.
-func TestPage(t *testing.T) {
-	for _, part := range tables() {
+// docs/jepsen-lite.md contains the tables that `list` prints. Regenerate them with `go test
+// ./jepsen-lite -rewrite`.
+func TestDocsContainListTables(t *testing.T) {
+	for _, part := range listTables() {
 		for _, r := range part.rows {
 			if r[0] == "" || r[1] == "" || strings.ContainsAny(r[0]+r[1], "|\n") {
 				t.Errorf("%s: %q is no row of a table: both cells need text, without bars and ends of lines", part.title, r)

@@ -1,5 +1,5 @@
-// jepsen-lite breaks a cluster of real replicas on purpose, and proves from a record of everything
-// that nothing was lost. docs/jepsen-lite.md says how to read what it prints.
+// jepsen-lite injects faults into a cluster of real replicas under load, records the history, and
+// checks it against quorate's guarantees. docs/jepsen-lite.md explains its output.
 package main
 
 import (
@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/sim"
 )
 
-// command is one word that may follow jepsen-lite. It returns the exit code.
+// command is a subcommand. Its run function returns the exit code.
 type command struct {
 	name, args string
 	run        func(ctx context.Context, args []string, stdout, stderr io.Writer) int
@@ -24,16 +24,16 @@ type command struct {
 
 func commands() []command {
 	return []command{
-		{"smoke", "", smoke},
-		{"run", "", run},
+		{"smoke", "", smokeCommand},
+		{"run", "", runCommand},
 		{"sim", "", sim.Command},
-		{"check", "DIR", judge},
+		{"check", "DIR", checkCommand},
 		{"self-test", "", selftest.Command},
-		{"list", "", list},
+		{"list", "", listCommand},
 	}
 }
 
-func usage(w io.Writer) {
+func printUsage(w io.Writer) {
 	fmt.Fprintln(w, "jepsen-lite injects faults into a quorate cluster under load and checks the recorded history.\n\nUsage:")
 	for _, c := range commands() {
 		fmt.Fprintf(w, "  jepsen-lite %-11s %s\n", strings.TrimSpace(c.name+" "+c.args), flags.Summary(c.name))
@@ -46,14 +46,14 @@ Run jepsen-lite COMMAND --help for a command's flags.
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the program at once
-	os.Exit(start(ctx, os.Args[1:], os.Stdout, os.Stderr))
+	context.AfterFunc(ctx, stop) // a second Ctrl-C terminates the process immediately
+	os.Exit(dispatch(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// start runs the command that the arguments name. It returns the exit code.
-func start(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+// dispatch runs the subcommand that args select and returns its exit code.
+func dispatch(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if len(args) == 0 {
-		usage(stderr)
+		printUsage(stderr)
 		return flags.Misuse
 	}
 	for _, c := range commands() {
@@ -63,7 +63,7 @@ func start(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	}
 	switch args[0] {
 	case "help", "--help", "-help", "-h":
-		usage(stdout)
+		printUsage(stdout)
 		return 0
 	}
 	fmt.Fprintf(stderr, "jepsen-lite: unknown command %q. Run jepsen-lite --help for a list\n", args[0])

@@ -12,28 +12,29 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/local"
 )
 
-// try runs a command and returns its exit code, what it printed, and the last line of that.
-func try(t *testing.T, args ...string) (code int, out, last string) {
+// invoke runs a subcommand and returns its exit code, its output, and the last line of its
+// standard output.
+func invoke(t *testing.T, args ...string) (code int, out, last string) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	code = start(t.Context(), args, &stdout, &stderr)
+	code = dispatch(t.Context(), args, &stdout, &stderr)
 	lines := strings.Split(strings.TrimSpace(stdout.String()), "\n")
 	return code, stdout.String() + stderr.String(), lines[len(lines)-1]
 }
 
-func TestInconclusive(t *testing.T) {
+func TestCheckOfShortOrMissingRunIsInconclusive(t *testing.T) {
 	recorded := t.TempDir()
 	if err := os.CopyFS(recorded, os.DirFS("check/testdata/short")); err != nil {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{"check", recorded}, {"check", "testdata/none"}} {
-		if code, out, last := try(t, args...); code != 2 || last != "inconclusive" {
+		if code, out, last := invoke(t, args...); code != 2 || last != "inconclusive" {
 			t.Errorf("%v: exit %d, want 2:\n%s", args, code, out)
 		}
 	}
 }
 
-// The record keeps the program that was tried, whatever is built later.
+// The results directory has a copy of the tested binary, which later builds do not affect.
 func TestProgramIsKept(t *testing.T) {
 	built := filepath.Join(t.TempDir(), "quorate")
 	write := func(version string) {
@@ -43,7 +44,7 @@ func TestProgramIsKept(t *testing.T) {
 	}
 	write("1")
 	c := local.Config{Program: built, Dir: t.TempDir()}
-	if err := prepare(t.Context(), &c, io.Discard); err != nil {
+	if err := prepareResultsDir(t.Context(), &c, io.Discard); err != nil {
 		t.Fatal(err)
 	}
 	write("2")
@@ -52,7 +53,7 @@ func TestProgramIsKept(t *testing.T) {
 	}
 }
 
-func TestUsage(t *testing.T) {
+func TestInvalidArgumentsAreRejected(t *testing.T) {
 	for _, test := range []struct{ args, says string }{
 		{"", "jepsen-lite smoke"},
 		{"smok", `unknown command "smok"`},
@@ -70,7 +71,7 @@ func TestUsage(t *testing.T) {
 		{"sim --seeds 0", "--seeds and --jobs must be"},
 		{"self-test --bug none", `unknown bug "none"`},
 	} {
-		if code, out, _ := try(t, strings.Fields(test.args)...); code != 2 || !strings.Contains(out, test.says) {
+		if code, out, _ := invoke(t, strings.Fields(test.args)...); code != 2 || !strings.Contains(out, test.says) {
 			t.Errorf("%q: exit %d, want 2 and %q:\n%s", test.args, code, test.says, out)
 		}
 	}
@@ -81,7 +82,7 @@ func TestUsage(t *testing.T) {
 		{"sim --help", "-seeds"},
 		{"list", "kill-leader"},
 	} {
-		if code, out, _ := try(t, strings.Fields(test.args)...); code != 0 || !strings.Contains(out, test.says) {
+		if code, out, _ := invoke(t, strings.Fields(test.args)...); code != 0 || !strings.Contains(out, test.says) {
 			t.Errorf("%q: exit %d, want 0 and %q:\n%s", test.args, code, test.says, out)
 		}
 	}
@@ -90,7 +91,7 @@ func TestUsage(t *testing.T) {
 func TestHelpHasSummaryAndExample(t *testing.T) {
 	for _, c := range commands() {
 		var out strings.Builder
-		code := start(t.Context(), []string{c.name, "--help"}, &out, &out)
+		code := dispatch(t.Context(), []string{c.name, "--help"}, &out, &out)
 		summary, _, _ := strings.Cut(out.String(), "\n\nUsage:")
 		if code != 0 || len(strings.Fields(summary)) < 2 || !strings.Contains(out.String(), "Example:\n  jepsen-lite "+c.name) {
 			t.Errorf("%s --help: exit code %d\n%s", c.name, code, &out)

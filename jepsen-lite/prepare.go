@@ -14,21 +14,21 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/local"
 )
 
-// prepare makes the folder of a record, with the program that is tried. Its replay can open the
-// archives later.
-func prepare(ctx context.Context, c *local.Config, stdout io.Writer) error {
+// prepareResultsDir creates the results directory and puts the binary under test in it, so that
+// `quorate replay` of the same version can open the archives later.
+func prepareResultsDir(ctx context.Context, c *local.Config, stdout io.Writer) error {
 	given := c.Dir != ""
-	if err := folder(c); err != nil {
+	if err := createResultsDir(c); err != nil {
 		return err
 	}
-	err := program(ctx, c, stdout)
+	err := installBinary(ctx, c, stdout)
 	if err != nil && !given {
 		os.RemoveAll(c.Dir)
 	}
 	return err
 }
 
-func folder(c *local.Config) (err error) {
+func createResultsDir(c *local.Config) (err error) {
 	if c.Dir == "" {
 		c.Dir, err = os.MkdirTemp("", "jepsen-lite-")
 		return err
@@ -46,7 +46,7 @@ func folder(c *local.Config) (err error) {
 	return err
 }
 
-func program(ctx context.Context, c *local.Config, stdout io.Writer) error {
+func installBinary(ctx context.Context, c *local.Config, stdout io.Writer) error {
 	name, place := c.Program, filepath.Join(c.Dir, "quorate")
 	if c.Program == "" {
 		fmt.Fprintln(stdout, "building quorate; the first build can take a few minutes")
@@ -60,7 +60,7 @@ func program(ctx context.Context, c *local.Config, stdout io.Writer) error {
 			return fmt.Errorf("go build: %w\n%sRun this in a clone of quorate, or pass a quorate binary with --program", err, out)
 		}
 	} else {
-		// A copy, since the next build writes another program to the same place.
+		// Copy the binary, because the next build would overwrite the original.
 		found, err := exec.LookPath(c.Program)
 		var text []byte
 		if err == nil {

@@ -16,16 +16,16 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/local"
 )
 
-func smoke(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	return breakCluster(ctx, "smoke", args, stdout, stderr)
+func smokeCommand(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	return runLocalCluster(ctx, "smoke", args, stdout, stderr)
 }
 
-func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	return breakCluster(ctx, "run", args, stdout, stderr)
+func runCommand(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	return runLocalCluster(ctx, "run", args, stdout, stderr)
 }
 
-// breakCluster is smoke and run, which differ in their defaults.
-func breakCluster(ctx context.Context, name string, args []string, stdout, stderr io.Writer) int {
+// runLocalCluster implements `smoke` and `run`, which differ only in their defaults.
+func runLocalCluster(ctx context.Context, name string, args []string, stdout, stderr io.Writer) int {
 	var names []string
 	for _, f := range local.Faults {
 		names = append(names, f.Name)
@@ -80,7 +80,7 @@ func breakCluster(ctx context.Context, name string, args []string, stdout, stder
 		}
 	}
 	if c.Seed == 0 {
-		c.Seed = 1 + rand.Uint64N(1e9) // short enough to be typed
+		c.Seed = 1 + rand.Uint64N(1e9) // short enough to type
 	}
 	c.Repeat = textfmt.Command("go", "run", "./jepsen-lite", "run").Flag("--seed", fmt.Sprint(c.Seed)).Flag("--for", c.For.String()).
 		Flag("--replicas", fmt.Sprint(c.Replicas)).Flag("--workers", fmt.Sprint(c.Workers)).
@@ -88,16 +88,16 @@ func breakCluster(ctx context.Context, name string, args []string, stdout, stder
 	c.Began = time.Now().UTC()
 	c.Faults, c.LeftOut = local.Possible(c)
 	if len(c.Faults) == 0 {
-		return inconclusive(stdout, stderr, fmt.Errorf("none of the selected faults can be injected: %s", strings.Join(c.LeftOut, "; ")))
+		return reportInconclusive(stdout, stderr, fmt.Errorf("none of the selected faults can be injected: %s", strings.Join(c.LeftOut, "; ")))
 	}
-	if err := prepare(ctx, &c, stdout); err != nil {
-		return inconclusive(stdout, stderr, err)
+	if err := prepareResultsDir(ctx, &c, stdout); err != nil {
+		return reportInconclusive(stdout, stderr, err)
 	}
-	return record(ctx, c, stdout, stderr)
+	return recordAndCheck(ctx, c, stdout, stderr)
 }
 
-// record does a run and judges it.
-func record(ctx context.Context, c local.Config, stdout, stderr io.Writer) int {
+// recordAndCheck performs a run, checks its history and returns the exit code.
+func recordAndCheck(ctx context.Context, c local.Config, stdout, stderr io.Writer) int {
 	fmt.Fprintf(stdout, "testing: %s\nresults: %s\nrepeat:  %s\n", c.Version, c.Dir, c.Repeat)
 	for _, f := range c.LeftOut {
 		fmt.Fprintln(stdout, "skipped:", f)
@@ -124,14 +124,14 @@ func record(ctx context.Context, c local.Config, stdout, stderr io.Writer) int {
 	}
 	r, err := check.Load(c.Dir)
 	if err != nil {
-		if ran != nil { // that is why the record is not whole
+		if ran != nil { // the run's error explains why the results are incomplete
 			err = ran
 		}
-		return inconclusive(stdout, stderr, err)
+		return reportInconclusive(stdout, stderr, err)
 	}
 	verdicts := check.All(r)
 	if ran != nil && !r.Full {
 		verdicts = append(verdicts, check.Verdict{Check: "run", Result: check.Inconclusive, Looked: "the run itself", Findings: []string{ran.Error()}})
 	}
-	return conclude(c.Dir, r, verdicts, stdout, stderr)
+	return reportVerdicts(c.Dir, r, verdicts, stdout, stderr)
 }

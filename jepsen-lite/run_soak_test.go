@@ -14,18 +14,19 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/report"
 )
 
-// A run of a few seconds, from the build of quorate to the verdict, which the record alone gives again.
-// Then somebody removes an acknowledged message from the record.
-func TestSoakRun(t *testing.T) {
+// The test performs a short run, from building quorate to the verdict, and gets the same verdict
+// from the results directory alone. It then removes an acknowledged message from the history and
+// expects a violation.
+func TestSoakRunDetectsTamperedHistory(t *testing.T) {
 	dir := t.TempDir()
-	code, out, last := try(t, "run", "--for", "4s", "--faults", "kill-leader", "--dir", dir)
+	code, out, last := invoke(t, "run", "--for", "4s", "--faults", "kill-leader", "--dir", dir)
 	if code != 0 || last != "held" {
 		t.Fatalf("exit %d, want 0:\n%s", code, out)
 	}
 	if p := reportOf(t, dir); p.Verdict != check.Held || len(p.Checks) != len(check.Checks) || !strings.Contains(out, p.Repeat) {
 		t.Errorf("report.json: %+v", p)
 	}
-	if code, out, last := try(t, "check", dir); code != 0 || last != "held" {
+	if code, out, last := invoke(t, "check", dir); code != 0 || last != "held" {
 		t.Errorf("check: exit %d, want 0:\n%s", code, out)
 	}
 
@@ -43,11 +44,11 @@ func TestSoakRun(t *testing.T) {
 	if err := os.WriteFile(file, []byte(strings.Join(kept, "")), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, out, last := try(t, "check", dir); code != 1 || last != "violation" || !strings.Contains(out, "app3 ENABLE /app3-0") {
+	if code, out, last := invoke(t, "check", dir); code != 1 || last != "violation" || !strings.Contains(out, "app3 ENABLE /app3-0") {
 		t.Errorf("check after a message was removed: exit %d, want 1 and its name:\n%s", code, out)
 	}
 
-	// The report shows where that was, and its commands open that moment.
+	// The report locates the violation, and its replay commands work.
 	p := reportOf(t, dir)
 	if len(p.Windows) == 0 || len(p.Windows[0].Commands) == 0 {
 		t.Fatalf("the report has no moment: %+v", p)

@@ -4,9 +4,9 @@ package main
 
 import "testing"
 
-// Each planted bug is found, and the same seeds hold without it.
+// Each planted bug is detected, and the same seeds hold without it.
 func TestSoakSelfTest(t *testing.T) {
-	if code, out, _ := try(t, "self-test"); code != 0 {
+	if code, out, _ := invoke(t, "self-test"); code != 0 {
 		t.Errorf("exit %d, want 0:\n%s", code, out)
 	}
 }

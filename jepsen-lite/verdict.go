@@ -17,34 +17,34 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/report"
 )
 
-// judge is `check DIR`.
-func judge(_ context.Context, args []string, stdout, stderr io.Writer) int {
+// checkCommand implements `check DIR`.
+func checkCommand(_ context.Context, args []string, stdout, stderr io.Writer) int {
 	f := flags.New("check", "DIR")
 	if code, ok := f.Read(args, stdout, stderr); !ok {
 		return code
 	}
 	dir := f.Arg(0)
 	if info, err := os.Stat(dir); err != nil {
-		return inconclusive(stdout, stderr, err)
+		return reportInconclusive(stdout, stderr, err)
 	} else if _, err := os.Stat(filepath.Join(dir, "run.json")); !info.IsDir() || errors.Is(err, fs.ErrNotExist) {
-		return inconclusive(stdout, stderr, fmt.Errorf("%s is not a results directory: run.json is missing", dir))
+		return reportInconclusive(stdout, stderr, fmt.Errorf("%s is not a results directory: run.json is missing", dir))
 	}
 	r, err := check.Load(dir)
 	if err != nil {
-		return inconclusive(stdout, stderr, err)
+		return reportInconclusive(stdout, stderr, err)
 	}
-	return conclude(dir, r, check.All(r), stdout, stderr)
+	return reportVerdicts(dir, r, check.All(r), stdout, stderr)
 }
 
-// conclude writes the report, prints the verdicts, and returns the exit code.
-func conclude(dir string, r *check.Run, verdicts []check.Verdict, stdout, stderr io.Writer) int {
-	show(stdout, verdicts)
+// reportVerdicts prints the verdicts, writes the report and returns the exit code.
+func reportVerdicts(dir string, r *check.Run, verdicts []check.Verdict, stdout, stderr io.Writer) int {
+	printVerdicts(stdout, verdicts)
 	if err := check.SavePictures(dir, verdicts); err != nil {
 		fmt.Fprintln(stderr, err)
 	}
 	p := report.Of(r, verdicts)
 	fmt.Fprintf(stdout, "\nseed:    %d\ncounts:  %s\n", p.Seed, p.Counts)
-	// Somebody else's record may lie where nothing can be written. Its verdict stands all the same.
+	// The results directory may be read-only, which does not affect the verdict.
 	if page, err := p.Write(dir); err != nil {
 		fmt.Fprintln(stderr, "cannot write the report:", err)
 	} else {
@@ -54,10 +54,11 @@ func conclude(dir string, r *check.Run, verdicts []check.Verdict, stdout, stderr
 	return p.Verdict.ExitCode()
 }
 
-// show prints the verdicts. Those that had nothing to judge for the same reason share a line at the end.
-func show(w io.Writer, verdicts []check.Verdict) {
+// printVerdicts prints the verdicts. Checks that were inconclusive or left out for the same reason
+// share one line at the end.
+func printVerdicts(w io.Writer, verdicts []check.Verdict) {
 	const most = 10
-	idle := map[string][]string{} // names of checks, by result and reason
+	idle := map[string][]string{} // check names, by result and reason
 	for _, v := range verdicts {
 		if (v.Result == check.Inconclusive || v.Result == check.LeftOut) && len(v.Findings) == 1 {
 			reason := fmt.Sprintf("%-12s %s", v.Result, v.Findings[0])
@@ -77,7 +78,7 @@ func show(w io.Writer, verdicts []check.Verdict) {
 	}
 }
 
-func inconclusive(stdout, stderr io.Writer, err error) int {
+func reportInconclusive(stdout, stderr io.Writer, err error) int {
 	fmt.Fprintln(stderr, err)
 	fmt.Fprintln(stdout, check.Inconclusive)
 	return check.Inconclusive.ExitCode()

@@ -14,10 +14,10 @@ import (
 	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
-func TestFlags(t *testing.T) {
+func TestFlagsSelectScenariosAndPeers(t *testing.T) {
 	for _, c := range []struct {
 		args  string
-		wrong string // part of the error
+		wrong string // substring of the expected error
 		want  string // scenarios, peers, series
 	}{
 		{args: "-scenarios tls,get1k -peers quorate,nginx -pinned no", want: "get1k,tls nginx,quorate unpinned"},
@@ -33,7 +33,7 @@ func TestFlags(t *testing.T) {
 		{args: "get1k", wrong: "unexpected arguments"},
 	} {
 		var b bench
-		err := b.parse(strings.Fields(c.args), io.Discard)
+		err := b.parseFlags(strings.Fields(c.args), io.Discard)
 		if c.wrong != "" {
 			if err == nil || !strings.Contains(err.Error(), c.wrong) {
 				t.Errorf("%s: %v", c.args, err)
@@ -50,21 +50,20 @@ func TestFlags(t *testing.T) {
 	}
 }
 
-// Goals name scenarios and peers that exist.
-func TestGoals(t *testing.T) {
+func TestGoalsReferToExistingScenariosAndPeers(t *testing.T) {
 	for _, g := range allGoals() {
-		s, err := choose("scenario", g.scenario, allScenarios(), func(s *scenario) string { return s.name })
+		s, err := selectByName("scenario", g.scenario, allScenarios(), func(s *scenario) string { return s.name })
 		if err != nil {
 			t.Error(err)
 			continue
 		}
-		if g.over != "" && !s[0].takes(g.over) {
+		if g.over != "" && !s[0].includesPeer(g.over) {
 			t.Errorf("%s: %s takes no part", g.scenario, g.over)
 		}
 	}
 }
 
-func TestConfigurations(t *testing.T) {
+func TestConfigurationsRenderForAllPeers(t *testing.T) {
 	var workers []worker
 	for i := range 1000 {
 		workers = append(workers, worker{fmt.Sprintf("w%d", i+1), fmt.Sprintf("127.10.%d.%d:80", i/250, i%250)})
@@ -84,7 +83,7 @@ func TestConfigurations(t *testing.T) {
 				continue
 			}
 			s := &setup{Dir: t.TempDir(), Port: 1001, PortTLS: 1002, PortMCMP: 1003, PortAdmin: 1004, Groups: groups, Table: table, Hosts: hostNames(), Register: p.register}
-			if err := p.write(s); err != nil {
+			if err := p.writeConfig(s); err != nil {
 				t.Errorf("%s: %v", p.name, err)
 				continue
 			}
@@ -111,13 +110,13 @@ func TestConfigurations(t *testing.T) {
 	}
 }
 
-// With AJP, the same peers reach the same workers by another protocol.
+// With AJP, the same proxies are configured to reach the same workers over that protocol.
 func TestConfigurationsAJP(t *testing.T) {
 	var workers []worker
 	for i := range 4 {
 		workers = append(workers, worker{fmt.Sprintf("w%d", i+1), fmt.Sprintf("127.0.0.1:%d", 2001+i)})
 	}
-	scenarios, err := choose("scenario", "ajp-get100k", allScenarios(), func(s *scenario) string { return s.name })
+	scenarios, err := selectByName("scenario", "ajp-get100k", allScenarios(), func(s *scenario) string { return s.name })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,12 +128,12 @@ func TestConfigurationsAJP(t *testing.T) {
 		if p.name == against {
 			continue
 		}
-		if scenarios[0].takes(p.name) != (wants[p.name] != nil) {
-			t.Errorf("%s takes part: %t", p.name, scenarios[0].takes(p.name))
+		if scenarios[0].includesPeer(p.name) != (wants[p.name] != nil) {
+			t.Errorf("%s takes part: %t", p.name, scenarios[0].includesPeer(p.name))
 		}
 		for _, packet := range []int{0, 64 << 10} {
 			s := &setup{Dir: t.TempDir(), Groups: groupsOf(workers, false), Packet: packet, Register: p.register}
-			if err := p.write(s); err != nil {
+			if err := p.writeConfig(s); err != nil {
 				t.Fatalf("%s: %v", p.name, err)
 			}
 			b, err := os.ReadFile(s.Dir + "/" + p.conf)
@@ -150,8 +149,8 @@ func TestConfigurationsAJP(t *testing.T) {
 	}
 }
 
-// What a process started ends with it, and its processor time counts.
-func TestProcess(t *testing.T) {
+// The children of a process are terminated with it, and their CPU time is included in its total.
+func TestChildProcessesAreCountedAndStopped(t *testing.T) {
 	p, err := startProcess(t.TempDir(), nil, nil, []string{"/bin/sh", "-c", "trap '' TERM; (exec sleep 1000) & i=0; while [ $i -lt 100000 ]; do i=$((i+1)); done; echo counted; wait; wait"})
 	if err != nil {
 		t.Fatal(err)
@@ -178,7 +177,7 @@ func TestProcess(t *testing.T) {
 	}
 	for _, s := range children {
 		for end := time.Now().Add(20 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-			// A zombie has ended; its new parent may not have collected it yet.
+			// A zombie has exited, although its new parent may not have reaped it yet.
 			b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.PID))
 			if err != nil || strings.Contains(string(b), ") Z ") {
 				break
@@ -190,31 +189,31 @@ func TestProcess(t *testing.T) {
 	}
 }
 
-// Two runs at the same time would measure each other.
-func TestAlone(t *testing.T) {
+// Concurrent runs would distort each other's measurements.
+func TestHostLockExcludesSecondRun(t *testing.T) {
 	name := t.TempDir() + "/lock"
-	first, err := alone(t.Context(), name, io.Discard)
+	first, err := acquireHostLock(t.Context(), name, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if f, err := alone(ctx, name, io.Discard); err == nil {
+	if f, err := acquireHostLock(ctx, name, io.Discard); err == nil {
 		f.Close()
 		t.Error("two at a time")
 	}
 	first.Close()
-	next, err := alone(t.Context(), name, io.Discard)
+	next, err := acquireHostLock(t.Context(), name, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
 	next.Close()
 }
 
-// The work of this process does not count as that of others.
-func TestShare(t *testing.T) {
-	others := share()
-	before, err := busy()
+// This process's own CPU time is not attributed to other programs.
+func TestOwnCPUTimeIsNotCountedAsOther(t *testing.T) {
+	others := measureOtherCPU()
+	before, err := hostCPUSeconds()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -227,7 +226,7 @@ func TestShare(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	after, err := busy()
+	after, err := hostCPUSeconds()
 	if err != nil {
 		t.Fatal(err)
 	}

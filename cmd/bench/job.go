@@ -16,57 +16,57 @@ import (
 	"github.com/quorate/quorate/internal/base/childproc"
 )
 
-// Job is one load on one proxy. A child process reads it as JSON from its standard
-// input and writes a Result to its standard output.
+// Job describes one load on one proxy. A child process reads it as JSON from standard input and
+// writes a Result to standard output.
 type Job struct {
 	Kind    string // "http", "websocket", "tls", "h2", "idle", "idletls" or "idleh2"
-	Address string // of the proxy, host:port
-	PID     int    // of the proxy; its processor time is read at the start and at the end of the measured time
+	Address string // the proxy's host:port
+	PID     int    // the proxy's process, whose CPU time is read before and after the measurement
 
 	Method  string
 	Path    string
-	Body    int      // bytes of the request's body
-	Hosts   []string // that the connections ask, in turn; none: localhost
-	Cookies []string // every second connection carries one of them; may be empty
-	CA      []byte   // DER of the one certificate that is accepted; kinds with TLS
+	Body    int      // size of the request body in bytes
+	Hosts   []string // Host headers, assigned to connections in turn; default localhost
+	Cookies []string // optional; every second connection sends one of them
+	CA      []byte   // for TLS, the only accepted certificate, in DER
 
-	Clients int           // connections with traffic; for idle kinds: how many connect and ask at a time
-	Idle    int           // connections that ask once and then stay open
-	NewConn bool          // every request has a connection of its own
-	Rate    int           // requests per second of all clients together; 0: each as soon as it is answered
-	Streams int           // h2: requests in flight per connection
-	Warm    time.Duration // load before the measured time
+	Clients int           // active connections; for idle kinds, how many connect concurrently
+	Idle    int           // connections that send one request and then stay open
+	NewConn bool          // use a new connection for every request
+	Rate    int           // total requests per second; if 0, each client sends as soon as it has a response
+	Streams int           // for h2, requests in flight per connection
+	Warm    time.Duration // warm-up before the measurement
 	Measure time.Duration
-	Hold    time.Duration // idle kinds: from the last request to the look at memory
-	// Patience is how long to wait for the last answers when the load is over; default 5 s.
+	Hold    time.Duration // for idle kinds, the time from the last request until memory is measured
+	// Patience is how long to wait for the last responses after the load ends. The default is 5 s.
 	Patience time.Duration
-	Slow     string // answers of this worker are left out of Result.Others
+	Slow     string // the worker whose responses are excluded from Result.Others
 }
 
-// Result is what one Job found. Err is empty only if every answer was right.
+// Result is the outcome of a Job. Err is empty only if every response was correct.
 type Result struct {
 	Err      string
-	Requests int     // answered right in the measured time
-	Seconds  float64 // the measured time
-	CPU      float64 // user and system seconds of all the proxy's processes in it
-	RSS      int64   // bytes resident in all the proxy's processes at its end
-	Before   int64   // idle kinds: bytes resident before the first connection
-	Total    int     // answered right from start to end; what the access log must hold
-	All      Latency // Rate > 0 only: from the time a request was due
-	Others   Latency // without those of worker Slow
+	Requests int     // correct responses during the measurement
+	Seconds  float64 // duration of the measurement
+	CPU      float64 // user and system CPU seconds of all proxy processes during the measurement
+	RSS      int64   // resident bytes of all proxy processes at the end of the measurement
+	Before   int64   // for idle kinds, resident bytes before the first connection
+	Total    int     // correct responses during the whole job; the access log must have them all
+	All      Latency // measured from when each request was due; set only if Rate > 0
+	Others   Latency // like All, but excluding the worker Job.Slow
 }
 
-// Latency is in microseconds.
+// Latency holds percentiles in microseconds.
 type Latency struct{ P50, P99, P999 float64 }
 
 const (
 	bodyKB    = 1024
 	body100KB = 100 * 1024
-	frameSize = 128 // bytes of a WebSocket message
+	frameSize = 128 // size of a WebSocket message in bytes
 	closeWait = 5 * time.Second
 )
 
-// wantBody is what the origin answers to path.
+// wantBody returns the body with which the origin responds to path.
 func wantBody(path string) []byte {
 	switch path {
 	case pathKB, pathShopKB:
@@ -74,13 +74,13 @@ func wantBody(path string) []byte {
 	case path100KB:
 		return pattern(body100KB)
 	case pathSink:
-		return []byte(sinkAnswer)
+		return []byte(sinkResponse)
 	}
 	return nil
 }
 
-// pattern is n bytes without near repetitions, so that a piece that is lost, doubled or wrong is
-// noticed.
+// pattern returns n bytes without short repetitions, so that lost, duplicated or corrupted data is
+// detected.
 func pattern(n int) []byte {
 	b := make([]byte, 0, n+16)
 	for i := 0; len(b) < n; i++ {
@@ -89,11 +89,11 @@ func pattern(n int) []byte {
 	return b[:n]
 }
 
-// request is the bytes of one request of connection number i.
+// request returns the serialized request for connection i.
 func (j *Job) request(i int) []byte {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "%s %s HTTP/1.1\r\nHost: %s\r\n", j.Method, j.Path, j.host(i))
-	for _, f := range j.fields(i) {
+	fmt.Fprintf(&b, "%s %s HTTP/1.1\r\nHost: %s\r\n", j.Method, j.Path, j.hostFor(i))
+	for _, f := range j.headerFields(i) {
 		fmt.Fprintf(&b, "%s: %s\r\n", f.name, f.value)
 	}
 	if j.NewConn {
@@ -104,19 +104,19 @@ func (j *Job) request(i int) []byte {
 	return b.Bytes()
 }
 
-func (j *Job) patience() time.Duration { return cmp.Or(j.Patience, closeWait) }
+func (j *Job) drainTimeout() time.Duration { return cmp.Or(j.Patience, closeWait) }
 
-// field is a line of a request's head.
+// field is a request header field.
 type field struct{ name, value string }
 
-// fields are the lines that HTTP/1.1 and HTTP/2 have in common.
-func (j *Job) fields(i int) []field {
+// headerFields returns the header fields that HTTP/1.1 and HTTP/2 requests share.
+func (j *Job) headerFields(i int) []field {
 	fields := []field{
 		{"User-Agent", "Mozilla/5.0 (X11; Linux x86_64) quorate-bench"},
 		{"Accept", "text/html,application/xhtml+xml;q=0.9,*/*;q=0.8"},
 		{"Accept-Language", "en"},
 	}
-	if c := j.cookie(i); c != "" {
+	if c := j.cookieFor(i); c != "" {
 		fields = append(fields, field{"Cookie", c})
 	}
 	if j.Body > 0 {
@@ -125,22 +125,22 @@ func (j *Job) fields(i int) []field {
 	return fields
 }
 
-func (j *Job) host(i int) string {
+func (j *Job) hostFor(i int) string {
 	if len(j.Hosts) == 0 {
 		return "localhost"
 	}
 	return j.Hosts[i%len(j.Hosts)]
 }
 
-func (j *Job) cookie(i int) string {
+func (j *Job) cookieFor(i int) string {
 	if len(j.Cookies) == 0 || i%2 == 1 {
 		return ""
 	}
 	return j.Cookies[i/2%len(j.Cookies)]
 }
 
-// load runs j in a child process on the processors that cpus names.
-func (b *bench) load(ctx context.Context, j Job, cpus string) Result {
+// runJob runs j in a child process that is pinned to the given CPUs.
+func (b *bench) runJob(ctx context.Context, j Job, cpus string) Result {
 	in, err := json.Marshal(j)
 	if err != nil {
 		return Result{Err: err.Error()}
@@ -157,7 +157,7 @@ func (b *bench) load(ctx context.Context, j Job, cpus string) Result {
 		if ctx.Err() == context.DeadlineExceeded {
 			err = fmt.Errorf("the load generator did not finish within %s", limit)
 		}
-		return Result{Err: fmt.Sprintf("%v %s", err, tail(errs.Bytes()))}
+		return Result{Err: fmt.Sprintf("%v %s", err, outputTail(errs.Bytes()))}
 	}
 	var r Result
 	if err := json.Unmarshal(out.Bytes(), &r); err != nil {
@@ -166,7 +166,7 @@ func (b *bench) load(ctx context.Context, j Job, cpus string) Result {
 	return r
 }
 
-// loadMain is the child process.
+// loadMain is the main function of the load generator's child process.
 func loadMain() int {
 	var j Job
 	if err := json.NewDecoder(os.Stdin).Decode(&j); err != nil {
@@ -198,7 +198,7 @@ func (j *Job) run() (Result, error) {
 	return Result{}, fmt.Errorf("unknown load type %q", j.Kind)
 }
 
-// meter reads the proxy's processor time at both ends of the measured time.
+// meter reads the proxy's CPU time at the start and the end of a measurement.
 type meter struct {
 	pid   int
 	cpu   float64

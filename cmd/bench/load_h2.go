@@ -17,74 +17,74 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// What the client lets a proxy send before it has read it. Browsers say about the same.
+// The client's flow-control windows, which are similar to those of browsers.
 const (
 	h2StreamWindow = 6 << 20
 	h2Window       = 15 << 20
-	h2FirstWindow  = 65535 // of a connection, and of a stream if nobody says otherwise (RFC 9113 §6.9.2)
+	h2FirstWindow  = 65535 // initial window of a connection, and the default for a stream (RFC 9113 §6.9.2)
 	h2FrameSize    = 16384
 )
 
-// h2Client is one HTTP/2 connection. Package http's client would use more processor time than the
-// proxies that it asks.
+// h2Client is a minimal HTTP/2 client for one connection. The net/http client would use more CPU
+// time than the proxies under test.
 type h2Client struct {
-	conn    *tls.Conn
-	in      *bufio.Reader
-	out     bytes.Buffer // frames for the proxy; they leave when nothing is left to read
-	framer  *http2.Framer
-	encoder *hpack.Encoder
-	head    bytes.Buffer // what the encoder writes
-	want    []byte
-	body    []byte
-	length  string // of want, as the answer's Content-Length
-	streams []h2Stream
-	nextID  uint32
-	read    int // bytes of bodies since the last WINDOW_UPDATE
-	window  int // bytes that the proxy takes on all streams together
-	first   int // … and on a new one
+	conn          *tls.Conn
+	in            *bufio.Reader
+	out           bytes.Buffer // outgoing frames, flushed when there is nothing left to read
+	framer        *http2.Framer
+	encoder       *hpack.Encoder
+	headerBlock   bytes.Buffer // the encoder's output
+	want          []byte
+	body          []byte
+	length        string // the expected Content-Length
+	streams       []h2Stream
+	nextID        uint32
+	read          int // body bytes received since the last WINDOW_UPDATE
+	window        int // the connection's send window
+	initialWindow int // the initial send window of a new stream
 }
 
-// h2Stream is a place for one request at a time.
+// h2Stream is a slot that carries one request at a time.
 type h2Stream struct {
-	fields []hpack.HeaderField // of each of its requests
-	id     uint32              // 0: no request in flight
-	rest   []byte              // of the request's body
+	fields []hpack.HeaderField // the header fields of each request
+	id     uint32              // 0 if no request is in flight
+	rest   []byte              // unsent part of the request body
 	window int
-	begun  bool // the answer's head has come
-	got    int  // bytes of the answer's body
+	begun  bool // the response headers have arrived
+	got    int  // response body bytes received
 }
 
-// newH2Client makes a client of connection number i of j, with places for so many requests. buffer is the
-// size of what is read at a time.
+// newH2Client returns the client for connection i of j, with the given number of stream slots and
+// read buffer size.
 func newH2Client(conn *tls.Conn, j *Job, i, streams, buffer int) (*h2Client, error) {
 	c := &h2Client{conn: conn, in: bufio.NewReaderSize(conn, buffer), want: wantBody(j.Path), body: pattern(j.Body),
-		streams: make([]h2Stream, streams), nextID: 1, window: h2FirstWindow, first: h2FirstWindow}
+		streams: make([]h2Stream, streams), nextID: 1, window: h2FirstWindow, initialWindow: h2FirstWindow}
 	c.length = strconv.Itoa(len(c.want))
 	for n := range c.streams {
 		c.streams[n].fields = h2Fields(j, i+n*j.Clients)
 	}
-	c.encoder = hpack.NewEncoder(&c.head)
+	c.encoder = hpack.NewEncoder(&c.headerBlock)
 	c.framer = http2.NewFramer(&c.out, c.in)
 	c.framer.SetReuseFrames()
 	c.framer.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
-	if err := c.greet(); err != nil {
+	if err := c.exchangeSettings(); err != nil {
 		return nil, fmt.Errorf("first frames: %w", err)
 	}
 	return c, nil
 }
 
-// h2Fields is the head of request number i.
+// h2Fields returns the header fields of request i.
 func h2Fields(j *Job, i int) []hpack.HeaderField {
 	head := []hpack.HeaderField{{Name: ":method", Value: j.Method}, {Name: ":scheme", Value: "https"},
-		{Name: ":authority", Value: j.host(i)}, {Name: ":path", Value: j.Path}}
-	for _, f := range j.fields(i) {
+		{Name: ":authority", Value: j.hostFor(i)}, {Name: ":path", Value: j.Path}}
+	for _, f := range j.headerFields(i) {
 		head = append(head, hpack.HeaderField{Name: strings.ToLower(f.name), Value: f.value})
 	}
 	return head
 }
 
-// greet tells the proxy our settings and waits for its own.
-func (c *h2Client) greet() error {
+// exchangeSettings sends the client's preface and waits for the proxy's SETTINGS frame.
+func (c *h2Client) exchangeSettings() error {
 	if p := c.conn.ConnectionState().NegotiatedProtocol; p != "h2" {
 		return fmt.Errorf("the proxy chose protocol %q", p)
 	}
@@ -102,15 +102,15 @@ func (c *h2Client) greet() error {
 	if !ok {
 		return fmt.Errorf("got %s, want SETTINGS", f.Header())
 	}
-	return c.settings(settings)
+	return c.applySettings(settings)
 }
 
-// serve keeps as many requests in flight as there are places, as long as more says so. It calls more
-// after each answer, and returns when all have come.
-func (c *h2Client) serve(more func() bool) error {
+// runRequests keeps a request in flight in every slot. It calls more after each response, and stops
+// sending once more returns false. It returns when all responses have arrived.
+func (c *h2Client) runRequests(more func() bool) error {
 	busy := len(c.streams)
 	for i := range c.streams {
-		c.ask(&c.streams[i])
+		c.sendRequest(&c.streams[i])
 	}
 	for busy > 0 {
 		if c.in.Buffered() == 0 {
@@ -122,14 +122,14 @@ func (c *h2Client) serve(more func() bool) error {
 		if err != nil {
 			return fmt.Errorf("%d requests without a response: %w", busy, err)
 		}
-		s, err := c.take(f)
+		s, err := c.handleFrame(f)
 		if err != nil {
 			return err
 		}
 		switch {
 		case s == nil:
 		case more():
-			c.ask(s)
+			c.sendRequest(s)
 		default:
 			busy--
 		}
@@ -145,20 +145,20 @@ func (c *h2Client) flush() error {
 	return err
 }
 
-// ask sends the next request of s.
-func (c *h2Client) ask(s *h2Stream) {
-	*s = h2Stream{fields: s.fields, id: c.nextID, rest: c.body, window: c.first}
+// sendRequest sends the next request in slot s.
+func (c *h2Client) sendRequest(s *h2Stream) {
+	*s = h2Stream{fields: s.fields, id: c.nextID, rest: c.body, window: c.initialWindow}
 	c.nextID += 2
-	c.head.Reset()
+	c.headerBlock.Reset()
 	for _, f := range s.fields {
 		c.encoder.WriteField(f)
 	}
-	c.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: s.id, BlockFragment: c.head.Bytes(), EndHeaders: true, EndStream: len(s.rest) == 0})
-	c.upload(s)
+	c.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: s.id, BlockFragment: c.headerBlock.Bytes(), EndHeaders: true, EndStream: len(s.rest) == 0})
+	c.sendBody(s)
 }
 
-// upload sends as much of the body of s as the proxy takes now.
-func (c *h2Client) upload(s *h2Stream) {
+// sendBody sends as much of the request body of s as flow control allows.
+func (c *h2Client) sendBody(s *h2Stream) {
 	for len(s.rest) > 0 {
 		n := min(len(s.rest), s.window, c.window, h2FrameSize)
 		if n <= 0 {
@@ -171,18 +171,18 @@ func (c *h2Client) upload(s *h2Stream) {
 	}
 }
 
-// take handles a frame. It returns the stream whose answer is complete, and right, if there is one.
-func (c *h2Client) take(f http2.Frame) (*h2Stream, error) {
+// handleFrame processes a frame. If the frame completes a correct response, it returns that stream.
+func (c *h2Client) handleFrame(f http2.Frame) (*h2Stream, error) {
 	switch f := f.(type) {
 	case *http2.MetaHeadersFrame:
-		s := c.stream(f.StreamID)
+		s := c.streamByID(f.StreamID)
 		if s == nil || s.begun {
 			return nil, fmt.Errorf("unexpected response headers: %v", f)
 		}
 		s.begun = true
-		return c.complete(s, f.StreamEnded(), c.checkHead(f))
+		return c.completedStream(s, f.StreamEnded(), c.checkHeaders(f))
 	case *http2.DataFrame:
-		s, data := c.stream(f.StreamID), f.Data()
+		s, data := c.streamByID(f.StreamID), f.Data()
 		if s == nil || !s.begun {
 			return nil, fmt.Errorf("unexpected response body: %v", f)
 		}
@@ -191,21 +191,21 @@ func (c *h2Client) take(f http2.Frame) (*h2Stream, error) {
 			c.read = 0
 		}
 		if len(data) > len(c.want)-s.got || !bytes.Equal(data, c.want[s.got:s.got+len(data)]) {
-			return nil, fmt.Errorf("wrong body at byte %d: %q", s.got, cut(data))
+			return nil, fmt.Errorf("wrong body at byte %d: %q", s.got, truncate(data))
 		}
 		s.got += len(data)
-		return c.complete(s, f.StreamEnded(), nil)
+		return c.completedStream(s, f.StreamEnded(), nil)
 	case *http2.WindowUpdateFrame:
-		if s := c.stream(f.StreamID); s != nil {
+		if s := c.streamByID(f.StreamID); s != nil {
 			s.window += int(f.Increment)
-			c.upload(s)
+			c.sendBody(s)
 		} else if f.StreamID == 0 {
 			c.window += int(f.Increment)
-			c.uploadAll()
+			c.sendAllBodies()
 		}
 	case *http2.SettingsFrame:
 		if !f.IsAck() {
-			return nil, c.settings(f)
+			return nil, c.applySettings(f)
 		}
 	case *http2.PingFrame:
 		if !f.IsAck() {
@@ -217,8 +217,9 @@ func (c *h2Client) take(f http2.Frame) (*h2Stream, error) {
 	return nil, nil
 }
 
-// stream is the one whose request has this id, nil if it has ended.
-func (c *h2Client) stream(id uint32) *h2Stream {
+// streamByID returns the slot whose request has the given stream ID, or nil if the request has
+// ended.
+func (c *h2Client) streamByID(id uint32) *h2Stream {
 	i := slices.IndexFunc(c.streams, func(s h2Stream) bool { return s.id == id && id > 0 })
 	if i < 0 {
 		return nil
@@ -226,7 +227,7 @@ func (c *h2Client) stream(id uint32) *h2Stream {
 	return &c.streams[i]
 }
 
-func (c *h2Client) checkHead(f *http2.MetaHeadersFrame) error {
+func (c *h2Client) checkHeaders(f *http2.MetaHeadersFrame) error {
 	if status := f.PseudoValue("status"); status != "200" {
 		return fmt.Errorf("unexpected response %s %v", status, f.RegularFields())
 	}
@@ -238,8 +239,8 @@ func (c *h2Client) checkHead(f *http2.MetaHeadersFrame) error {
 	return nil
 }
 
-// complete returns s if its answer has ended.
-func (c *h2Client) complete(s *h2Stream, ended bool, err error) (*h2Stream, error) {
+// completedStream returns s if its response has ended and is complete.
+func (c *h2Client) completedStream(s *h2Stream, ended bool, err error) (*h2Stream, error) {
 	switch {
 	case err != nil || !ended:
 		return nil, err
@@ -252,13 +253,13 @@ func (c *h2Client) complete(s *h2Stream, ended bool, err error) (*h2Stream, erro
 	return s, nil
 }
 
-func (c *h2Client) uploadAll() {
+func (c *h2Client) sendAllBodies() {
 	for i := range c.streams {
-		c.upload(&c.streams[i])
+		c.sendBody(&c.streams[i])
 	}
 }
 
-func (c *h2Client) settings(f *http2.SettingsFrame) error {
+func (c *h2Client) applySettings(f *http2.SettingsFrame) error {
 	if n, ok := f.Value(http2.SettingMaxConcurrentStreams); ok && int(n) < len(c.streams) {
 		return fmt.Errorf("the proxy allows %d streams, want %d", n, len(c.streams))
 	}
@@ -267,17 +268,18 @@ func (c *h2Client) settings(f *http2.SettingsFrame) error {
 	}
 	if n, ok := f.Value(http2.SettingInitialWindowSize); ok {
 		for i := range c.streams {
-			c.streams[i].window += int(n) - c.first
+			c.streams[i].window += int(n) - c.initialWindow
 		}
-		c.first = int(n)
-		c.uploadAll()
+		c.initialWindow = int(n)
+		c.sendAllBodies()
 	}
 	return c.framer.WriteSettingsAck()
 }
 
-// loadH2 is HTTP/2 over TLS: Clients connections with Streams requests in flight on each.
+// loadH2 generates HTTP/2 load over TLS, with j.Streams requests in flight on each of j.Clients
+// connections.
 func loadH2(j *Job) (Result, error) {
-	c := &crew{Job: j}
+	c := &loadState{Job: j}
 	conf := clientTLS(j.CA, "h2")
 	clients := make([]*h2Client, j.Clients)
 	for i := range clients {
@@ -289,14 +291,14 @@ func loadH2(j *Job) (Result, error) {
 		if clients[i], err = newH2Client(conn, j, i, j.Streams, h2FrameSize); err != nil {
 			return Result{}, err
 		}
-		// A proxy that owes an answer at the end is found out.
-		if err := conn.SetDeadline(time.Now().Add(j.Warm + j.Measure + j.patience())); err != nil {
+		// The deadline detects a proxy that never sends the last responses.
+		if err := conn.SetDeadline(time.Now().Add(j.Warm + j.Measure + j.drainTimeout())); err != nil {
 			return Result{}, err
 		}
 	}
 	return c.run(func(i int) error {
-		return clients[i].serve(func() bool {
-			c.answered.Add(1)
+		return clients[i].runRequests(func() bool {
+			c.responses.Add(1)
 			return !c.over.Load()
 		})
 	})

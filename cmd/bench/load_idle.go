@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// loadIdle opens Idle connections and sends one request on each. After the time Hold it reads the
-// proxy's memory. Then each connection must still answer.
+// loadIdle opens j.Idle connections and sends one request on each. After j.Hold it measures the
+// proxy's memory, and then verifies that every connection still works.
 func loadIdle(j *Job) (r Result, err error) {
 	if r.Before, err = treeRSS(j.PID); err != nil {
 		return r, err
@@ -36,11 +36,11 @@ func loadIdle(j *Job) (r Result, err error) {
 	case "idleh2":
 		conf = clientTLS(j.CA, "h2")
 	}
-	err = each(j, func(i int, a *answer, buffer []byte) error {
+	err = forEachConn(j, func(i int, a *responseChecker, buffer []byte) error {
 		if err := conns[i].open(j, i, conf); err != nil {
 			return err
 		}
-		return conns[i].ask(j, i, a, buffer)
+		return conns[i].roundTrip(j, i, a, buffer)
 	})
 	if err != nil {
 		return r, fmt.Errorf("opening: %w", err)
@@ -53,8 +53,8 @@ func loadIdle(j *Job) (r Result, err error) {
 	if err := m.stop(&r); err != nil {
 		return r, err
 	}
-	err = each(j, func(i int, a *answer, buffer []byte) error {
-		return conns[i].ask(j, i, a, buffer)
+	err = forEachConn(j, func(i int, a *responseChecker, buffer []byte) error {
+		return conns[i].roundTrip(j, i, a, buffer)
 	})
 	if err != nil {
 		return r, fmt.Errorf("after being idle for %s: %w", j.Hold, err)
@@ -63,13 +63,13 @@ func loadIdle(j *Job) (r Result, err error) {
 	return r, nil
 }
 
-// idleConn is a connection that asks now and then.
+// idleConn is a mostly idle connection.
 type idleConn struct {
 	net.Conn
-	h2 *h2Client // nil: HTTP/1.1
+	h2 *h2Client // nil for HTTP/1.1
 }
 
-// open connects. Without conf it does so without TLS.
+// open connects to the proxy, with TLS unless conf is nil.
 func (c *idleConn) open(j *Job, i int, conf *tls.Config) (err error) {
 	if conf == nil {
 		c.Conn, err = net.DialTimeout("tcp", j.Address, closeWait)
@@ -81,24 +81,24 @@ func (c *idleConn) open(j *Job, i int, conf *tls.Config) (err error) {
 	}
 	c.Conn = conn
 	if j.Kind == "idleh2" {
-		c.h2, err = newH2Client(conn, j, i, 1, 1<<10) // small, for there are thousands
+		c.h2, err = newH2Client(conn, j, i, 1, 1<<10) // a small buffer, because there are thousands of connections
 	}
 	return err
 }
 
-// ask sends a request and checks the answer.
-func (c *idleConn) ask(j *Job, i int, a *answer, buffer []byte) error {
+// roundTrip sends a request and checks the response.
+func (c *idleConn) roundTrip(j *Job, i int, a *responseChecker, buffer []byte) error {
 	if c.h2 == nil {
-		return exchange(c, j.request(i), a, buffer)
+		return roundTrip(c, j.request(i), a, buffer)
 	}
 	if err := c.SetDeadline(time.Now().Add(2 * closeWait)); err != nil {
 		return err
 	}
-	return c.h2.serve(func() bool { return false })
+	return c.h2.runRequests(func() bool { return false })
 }
 
-// each calls do once for every connection, Clients at a time.
-func each(j *Job, do func(i int, a *answer, buffer []byte) error) error {
+// forEachConn calls do for every connection, with j.Clients calls running concurrently.
+func forEachConn(j *Job, do func(i int, a *responseChecker, buffer []byte) error) error {
 	want := wantBody(j.Path)
 	numbers := make(chan int, j.Idle)
 	for i := range j.Idle {
@@ -109,7 +109,7 @@ func each(j *Job, do func(i int, a *answer, buffer []byte) error) error {
 	var group sync.WaitGroup
 	for range j.Clients {
 		group.Go(func() {
-			a, buffer := new(answer), make([]byte, 64<<10)
+			a, buffer := new(responseChecker), make([]byte, 64<<10)
 			for i := range numbers {
 				a.reset(want)
 				if err := do(i, a, buffer); err != nil {
@@ -126,8 +126,8 @@ func each(j *Job, do func(i int, a *answer, buffer []byte) error) error {
 	return nil
 }
 
-// bindLate lets the kernel choose the local port when it knows the target, so that every target can
-// have all ports of a source address.
+// bindLate makes the kernel choose the local port at connect time, when it knows the destination.
+// All ports of a source address are then available for each destination.
 func bindLate(_, _ string, c syscall.RawConn) (err error) {
 	outer := c.Control(func(fd uintptr) {
 		err = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1)

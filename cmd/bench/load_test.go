@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// listen is a listener on loopback, closed at the end; done waits for its server.
+// listen runs serve on a loopback listener until the test ends, and returns the address.
 func listen(t *testing.T, serve func(net.Listener)) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -38,8 +38,8 @@ func listen(t *testing.T, serve func(net.Listener)) string {
 	return l.Addr().String()
 }
 
-// origins starts a worker that serves HTTP, HTTPS and HTTP/2.
-func origins(t *testing.T) (plain, secure, h2 string, cert certificate) {
+// startOrigins starts a worker that serves HTTP, HTTPS and HTTP/2.
+func startOrigins(t *testing.T) (plain, secure, h2 string, cert certificate) {
 	t.Helper()
 	cert, err := newCertificate(t.TempDir())
 	if err != nil {
@@ -49,9 +49,9 @@ func origins(t *testing.T) (plain, secure, h2 string, cert certificate) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plain = listen(t, func(l net.Listener) { serveWorker(l, newSite("w1", 0)) })
+	plain = listen(t, func(l net.Listener) { serveWorker(l, newWorkerServer("w1", 0)) })
 	conf := &tls.Config{Certificates: []tls.Certificate{pair}}
-	secure = listen(t, func(l net.Listener) { serveWorker(tls.NewListener(l, conf), newSite("w1", 0)) })
+	secure = listen(t, func(l net.Listener) { serveWorker(tls.NewListener(l, conf), newWorkerServer("w1", 0)) })
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if body, err := io.ReadAll(r.Body); err == nil && (len(body) == 0 || bytes.Equal(body, pattern(postBody))) {
 			w.Write(wantBody(r.URL.Path))
@@ -62,9 +62,9 @@ func origins(t *testing.T) (plain, secure, h2 string, cert certificate) {
 	return plain, secure, h2, cert
 }
 
-// Every kind of load works against the workers themselves, without a proxy.
-func TestLoads(t *testing.T) {
-	plain, secure, h2, cert := origins(t)
+// Every kind of load works directly against the workers, without a proxy.
+func TestEveryLoadKindWorksWithoutProxy(t *testing.T) {
+	plain, secure, h2, cert := startOrigins(t)
 	for name, j := range map[string]Job{
 		"keep-alive": {Kind: "http", Path: pathKB},
 		"100 KB":     {Kind: "http", Path: path100KB},
@@ -88,7 +88,7 @@ func TestLoads(t *testing.T) {
 			if j.Method == "" {
 				j.Method = http.MethodGet
 			}
-			r := loadOf(t, &j)
+			r := runLoad(t, &j)
 			if r.Err != "" || r.Requests == 0 || r.Total < r.Requests || r.Seconds < 0.2 || r.RSS == 0 {
 				t.Fatalf("%+v", r)
 			}
@@ -100,14 +100,14 @@ func TestLoads(t *testing.T) {
 	for kind, address := range map[string]string{"idle": plain, "idletls": secure, "idleh2": h2} {
 		j := Job{Kind: kind, Address: address, PID: os.Getpid(), Method: http.MethodGet, Path: pathKB, CA: cert.der,
 			Clients: 4, Idle: 20, Hold: 10 * time.Millisecond}
-		if r := loadOf(t, &j); r.Err != "" || r.Requests != 20 || r.Total != 40 || r.Before == 0 {
+		if r := runLoad(t, &j); r.Err != "" || r.Requests != 20 || r.Total != 40 || r.Before == 0 {
 			t.Errorf("%s: %+v", kind, r)
 		}
 	}
 }
 
-// loadOf runs j as the child process does, on a thread of its own.
-func loadOf(t *testing.T, j *Job) (r Result) {
+// runLoad runs j on its own thread, as the child process does.
+func runLoad(t *testing.T, j *Job) (r Result) {
 	t.Helper()
 	done := make(chan struct{})
 	go func() {
@@ -121,14 +121,14 @@ func loadOf(t *testing.T, j *Job) (r Result) {
 	return r
 }
 
-// A load that gets any wrong answer has no figures.
-func TestWrongAnswers(t *testing.T) {
-	right := string(newSite("w1", 0).kb)
+// A load fails if any response is invalid.
+func TestInvalidResponseFailsLoad(t *testing.T) {
+	right := string(newWorkerServer("w1", 0).kb)
 	late := 300 * time.Millisecond
 	for name, c := range map[string]struct {
-		answer string // to each request
-		close  bool   // at once
-		idle   bool   // closes while nothing is asked
+		answer string // the response to every request
+		close  bool   // close the connection immediately
+		idle   bool   // close the connection between requests
 		says   string
 	}{
 		"status":     {answer: strings.Replace(right, "200 OK", "502 Bad Gateway", 1), says: "unexpected response"},
@@ -166,18 +166,17 @@ func TestWrongAnswers(t *testing.T) {
 			j := Job{Kind: "http", Address: address, PID: os.Getpid(), Method: http.MethodGet, Path: pathKB,
 				Clients: 1, Measure: late, Patience: late}
 			if c.idle {
-				// The next request is due after a second. The load ends when it sees the close.
+				// The next request is due after a second. The load ends when it notices the close.
 				j.Rate, j.Measure = 1, time.Minute
 			}
-			if r := loadOf(t, &j); !strings.Contains(r.Err, c.says) {
+			if r := runLoad(t, &j); !strings.Contains(r.Err, c.says) {
 				t.Errorf("%q, not %q", r.Err, c.says)
 			}
 		})
 	}
 }
 
-// The same for HTTP/2.
-func TestWrongAnswersH2(t *testing.T) {
+func TestInvalidHTTP2ResponseFailsLoad(t *testing.T) {
 	cert, err := newCertificate(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -195,15 +194,15 @@ func TestWrongAnswersH2(t *testing.T) {
 		address := listen(t, func(l net.Listener) { server.ServeTLS(l, cert.cert, cert.key) })
 		j := Job{Kind: "h2", Address: address, PID: os.Getpid(), Method: http.MethodGet, Path: pathKB, CA: cert.der,
 			Clients: 1, Streams: 2, Measure: 200 * time.Millisecond, Patience: 200 * time.Millisecond}
-		if r := loadOf(t, &j); !strings.Contains(r.Err, says) {
+		if r := runLoad(t, &j); !strings.Contains(r.Err, says) {
 			t.Errorf("%q, not %q", r.Err, says)
 		}
 		server.Close()
 	}
 }
 
-func TestWrongUpload(t *testing.T) {
-	address := listen(t, func(l net.Listener) { serveWorker(l, newSite("w1", 0)) })
+func TestWorkerRejectsCorruptUpload(t *testing.T) {
+	address := listen(t, func(l net.Listener) { serveWorker(l, newWorkerServer("w1", 0)) })
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		t.Fatal(err)

@@ -14,9 +14,10 @@ import (
 	"time"
 )
 
-// clientTLS is the TLS of all loads: a key exchange and versions that every proxy here knows, so
-// that all do the same work, and no session to resume. The certificate is compared and not
-// verified, because verifying is the client's work and not the proxy's.
+// clientTLS returns the TLS configuration of all loads. It uses a version and a key exchange that
+// every proxy supports, and no session resumption, so that all proxies do the same work. The
+// certificate is compared instead of verified, because verification costs the client's CPU time,
+// not the proxy's.
 func clientTLS(ca []byte, protocols ...string) *tls.Config {
 	return &tls.Config{
 		ServerName:         "localhost",
@@ -33,9 +34,9 @@ func clientTLS(ca []byte, protocols ...string) *tls.Config {
 	}
 }
 
-// dialTLS opens a connection from source address number n.
+// dialTLS opens a TLS connection from the nth source address.
 func dialTLS(ctx context.Context, address string, n uint32, c *tls.Config) (*tls.Conn, error) {
-	from := source(n)
+	from := sourceAddress(n)
 	d := net.Dialer{Timeout: closeWait, LocalAddr: &net.TCPAddr{IP: from[:]}, Control: bindLate}
 	conn, err := d.DialContext(ctx, "tcp", address)
 	if err != nil {
@@ -52,16 +53,16 @@ func dialTLS(ctx context.Context, address string, n uint32, c *tls.Config) (*tls
 	return t, nil
 }
 
-// crew is what the goroutines of a load share.
-type crew struct {
+// loadState is the state that the goroutines of a load share.
+type loadState struct {
 	*Job
-	answered atomic.Int64
-	over     atomic.Bool
-	dials    atomic.Uint32
+	responses atomic.Int64
+	over      atomic.Bool
+	dials     atomic.Uint32
 }
 
-// run lets one goroutine per client work, and measures.
-func (c *crew) run(work func(i int) error) (r Result, err error) {
+// run calls work repeatedly in one goroutine per client, and measures the result.
+func (c *loadState) run(work func(i int) error) (r Result, err error) {
 	var group sync.WaitGroup
 	failed := make(chan error, c.Clients)
 	for i := range c.Clients {
@@ -77,7 +78,7 @@ func (c *crew) run(work func(i int) error) (r Result, err error) {
 	err = c.measure(&r, failed)
 	c.over.Store(true)
 	group.Wait()
-	r.Total = int(c.answered.Load())
+	r.Total = int(c.responses.Load())
 	select {
 	case late := <-failed:
 		err = errors.Join(err, late)
@@ -89,7 +90,7 @@ func (c *crew) run(work func(i int) error) (r Result, err error) {
 	return r, err
 }
 
-func (c *crew) measure(r *Result, failed <-chan error) error {
+func (c *loadState) measure(r *Result, failed <-chan error) error {
 	wait := func(d time.Duration) error {
 		select {
 		case err := <-failed:
@@ -105,21 +106,21 @@ func (c *crew) measure(r *Result, failed <-chan error) error {
 	if err != nil {
 		return err
 	}
-	before := c.answered.Load()
+	before := c.responses.Load()
 	if err := wait(c.Measure); err != nil {
 		return err
 	}
-	r.Requests = int(c.answered.Load() - before)
+	r.Requests = int(c.responses.Load() - before)
 	return m.stop(r)
 }
 
-// loadTLS is HTTP/1.1 over TLS, on connections that stay or on a new one each time.
+// loadTLS generates HTTP/1.1 load over TLS, with keep-alive or with a new connection per request.
 func loadTLS(j *Job) (Result, error) {
-	c := &crew{Job: j}
+	c := &loadState{Job: j}
 	conf := clientTLS(j.CA, "http/1.1")
 	want := wantBody(j.Path)
 	conns := make([]*tls.Conn, j.Clients)
-	answers := make([]answer, j.Clients)
+	answers := make([]responseChecker, j.Clients)
 	buffers := make([][]byte, j.Clients)
 	requests := make([][]byte, j.Clients)
 	for i := range j.Clients {
@@ -133,23 +134,23 @@ func loadTLS(j *Job) (Result, error) {
 		}
 		a := &answers[i]
 		a.reset(want)
-		if err := exchange(conns[i], requests[i], a, buffers[i]); err != nil {
+		if err := roundTrip(conns[i], requests[i], a, buffers[i]); err != nil {
 			return err
 		}
 		if j.NewConn || a.close {
 			if n, err := conns[i].Read(buffers[i]); n > 0 || err == nil {
-				return fmt.Errorf("extra bytes after the last response: %q", cut(buffers[i][:n]))
+				return fmt.Errorf("extra bytes after the last response: %q", truncate(buffers[i][:n]))
 			}
 			conns[i].Close()
 			conns[i] = nil
 		}
-		c.answered.Add(1)
+		c.responses.Add(1)
 		return nil
 	})
 }
 
-// exchange asks and checks the answer.
-func exchange(conn net.Conn, request []byte, a *answer, buffer []byte) error {
+// roundTrip sends a request and checks the response.
+func roundTrip(conn net.Conn, request []byte, a *responseChecker, buffer []byte) error {
 	if err := conn.SetDeadline(time.Now().Add(2 * closeWait)); err != nil {
 		return err
 	}

@@ -16,15 +16,15 @@ import (
 
 const websocketKey = "cXVvcmF0ZS1iZW5jaC0wMQ=="
 
-// acceptKey is the answer to a Sec-WebSocket-Key (RFC 6455 §4.2.2).
+// acceptKey returns the Sec-WebSocket-Accept value for a Sec-WebSocket-Key (RFC 6455 §4.2.2).
 func acceptKey(key string) string {
 	sum := sha1.Sum([]byte(key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"))
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
-// frame is one binary WebSocket message of less than 64 KiB; mask is what a client
-// has to use (RFC 6455 §5.3), nil for a server.
-func frame(payload, mask []byte) []byte {
+// websocketFrame encodes a binary WebSocket message of less than 64 KiB. Clients must supply a mask
+// (RFC 6455 §5.3), and servers pass nil.
+func websocketFrame(payload, mask []byte) []byte {
 	b := []byte{0x82, 0}
 	if len(payload) < 126 {
 		b[1] = byte(len(payload))
@@ -43,18 +43,18 @@ func frame(payload, mask []byte) []byte {
 	return b
 }
 
-// upgrade makes a WebSocket of client c. From then on its request is a frame, and
-// the answer must be the same message.
-func (l *raw) upgrade(c *client, i int) error {
+// upgradeWebSocket performs the WebSocket handshake on c. Afterwards, the request of c is a frame,
+// and the response must echo its message.
+func (l *epollLoad) upgradeWebSocket(c *client, i int) error {
 	if err := l.connect(c); err != nil {
 		return err
 	}
 	head := fmt.Sprintf("GET %s HTTP/1.1\r\nHost: localhost\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"+
 		"Sec-WebSocket-Key: %s\r\nSec-WebSocket-Version: 13\r\n", pathEcho, websocketKey)
-	if cookie := l.cookie(i); cookie != "" {
+	if cookie := l.cookieFor(i); cookie != "" {
 		head += "Cookie: " + cookie + "\r\n"
 	}
-	if err := ready(c.fd, unix.POLLOUT); err != nil {
+	if err := awaitFD(c.fd, unix.POLLOUT); err != nil {
 		return err
 	}
 	if n, err := unix.Write(c.fd, []byte(head+"\r\n")); err != nil || n < len(head)+2 {
@@ -62,26 +62,26 @@ func (l *raw) upgrade(c *client, i int) error {
 	}
 	var got []byte
 	for !bytes.Contains(got, []byte("\r\n\r\n")) {
-		if err := ready(c.fd, unix.POLLIN); err != nil {
+		if err := awaitFD(c.fd, unix.POLLIN); err != nil {
 			return err
 		}
 		n, err := unix.Read(c.fd, l.buffer)
 		if err != nil || n == 0 {
-			return fmt.Errorf("read %q: %w", cut(got), errors.Join(err, errors.New("closed")))
+			return fmt.Errorf("read %q: %w", truncate(got), errors.Join(err, errors.New("closed")))
 		}
 		got = append(got, l.buffer[:n]...)
 	}
 	if !bytes.HasPrefix(got, []byte("HTTP/1.1 101 ")) || !bytes.HasSuffix(got, []byte("\r\n\r\n")) ||
 		!bytes.Contains(got, []byte(": "+acceptKey(websocketKey)+"\r\n")) {
-		return fmt.Errorf("unexpected response %q", cut(got))
+		return fmt.Errorf("unexpected response %q", truncate(got))
 	}
 	message := pattern(frameSize)
-	c.request, l.frame = frame(message, []byte{0x3b, 0xa4, 0x71, 0xe5}), frame(message, nil)
-	return l.watch(c, unix.EPOLL_CTL_MOD, false)
+	c.request, l.frame = websocketFrame(message, []byte{0x3b, 0xa4, 0x71, 0xe5}), websocketFrame(message, nil)
+	return l.setInterest(c, unix.EPOLL_CTL_MOD, false)
 }
 
-// ready waits until fd can be read or written.
-func ready(fd int, events int16) error {
+// awaitFD waits until fd is ready for the given poll events.
+func awaitFD(fd int, events int16) error {
 	set := []unix.PollFd{{Fd: int32(fd), Events: events}}
 	for end := time.Now().Add(closeWait); time.Now().Before(end); {
 		n, err := unix.Poll(set, 1000)

@@ -1,27 +1,27 @@
 //go:build linux
 
-// Bench measures quorate beside HAProxy, nginx, Apache httpd, Caddy and a bare
-// httputil.ReverseProxy, each with what it needs in earnest: access log,
-// X-Forwarded-For, sessions that stay at their worker, health checks, and the rights
-// of an ordinary user.
+// Bench compares quorate with HAProxy, nginx, Apache httpd, Caddy and a bare httputil.ReverseProxy.
+// The proxies run in a production-like configuration, with an access log, X-Forwarded-For, sticky
+// sessions and health checks, as an unprivileged user.
 //
-//	go run ./cmd/bench                               all of it, about an hour
-//	go run ./cmd/bench -short                        a first look, a minute
+//	go run ./cmd/bench                               everything, about an hour
+//	go run ./cmd/bench -short                        a quick run, about a minute
 //	go run ./cmd/bench -scenarios get1k,tls -peers haproxy,nginx,quorate
 //	go run ./cmd/bench -scenarios ajp-get1k,ajp-post10k,ajp-get100k
-//	go run ./cmd/bench -against bin/before           another build of quorate, in the same rounds
-//	go run ./cmd/bench -profile bin/profile          profiles of quorate, one for each scenario
-//	go run ./cmd/bench -out docs                     also writes figures and picture
+//	go run ./cmd/bench -against bin/before           also measure another build of quorate
+//	go run ./cmd/bench -profile bin/profile          a CPU profile of quorate per scenario
+//	go run ./cmd/bench -out docs                     also write the tables and the chart
 //
-// One run is a list of scenarios, each in two series: pinned, where the proxy has
-// processor 0 with one thread, and workers and load have processor 1; and unpinned,
-// where all have all. In a scenario every proxy runs all the time and gets the load in
-// turn, A B C A B C; ratios are taken within a round, and the median of the rounds
-// counts. Memory is measured with 10,000 connections, or as many as the limit of open
-// files carries. Every answer is compared with what it must be, byte by byte: one that is
-// wrong spoils the cell.
+// A run measures each scenario in two series. In the pinned series, the proxy has one thread on CPU
+// 0, and the workers and the load generator share CPU 1. In the unpinned series, all processes
+// share all CPUs. During a scenario, all proxies keep running and receive the load in turn (A B C A
+// B C). Ratios are computed within each round, and the median over the rounds is reported.
 //
-// Everything happens on loopback, and what was started here is ended here.
+// Memory is measured with 10,000 connections, or as many as the open file limit allows. Every
+// response is verified byte by byte, and one incorrect response invalidates the proxy's result for
+// the scenario.
+//
+// All traffic stays on loopback, and Bench stops every process that it starts.
 package main
 
 import (
@@ -42,7 +42,7 @@ import (
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
-// options are the flags, taken apart.
+// options holds the parsed flags.
 type options struct {
 	scenarios []*scenario
 	peers     []*peer
@@ -51,19 +51,19 @@ type options struct {
 	duration  time.Duration
 	short     bool
 	rerun     bool
-	to        string    // folder for performance.svg and the tables of performance.md; "": none
-	json      string    // file for every round, for programs; "": none
-	keep      bool      // what json has of other scenarios
-	binary    string    // of quorate; "": built from ./cmd/quorate
-	against   string    // binary of another quorate; "": none
-	profiles  *profiles // nil: none are taken
-	files     int       // limit of open files, found out at the start
+	to        string    // optional directory for performance.svg and the tables of performance.md
+	json      string    // optional file for the results of every round
+	keep      bool      // keep the results of other scenarios in that file
+	binary    string    // the quorate binary; if empty, it is built from ./cmd/quorate
+	against   string    // optional second quorate binary to compare with
+	profiles  *profiles // nil unless profiling
+	files     int       // the open file limit, determined at startup
 }
 
 func main() { os.Exit(run(os.Args[1:])) }
 
-// run returns 0 when every goal is met, 3 when one is missed, 1 when a cell failed,
-// 2 for wrong use.
+// run returns the exit code: 0 if every goal is met, 1 if a measurement failed, 2 for invalid
+// arguments, and 3 if a goal was missed.
 func run(args []string) int {
 	if len(args) > 0 {
 		switch args[0] {
@@ -78,14 +78,14 @@ func run(args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	b := &bench{out: os.Stdout}
-	if err := b.parse(args, os.Stderr); err != nil {
+	if err := b.parseFlags(args, os.Stderr); err != nil {
 		if errors.Is(err, flag.ErrHelp) {
 			return 0
 		}
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		return 2
 	}
-	code, err := b.all(ctx)
+	code, err := b.runAll(ctx)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 	}
@@ -95,9 +95,9 @@ func run(args []string) int {
 	return code
 }
 
-// all is a run from start to end.
-func (b *bench) all(ctx context.Context) (code int, err error) {
-	lock, err := alone(ctx, filepath.Join(os.TempDir(), "quorate-bench.lock"), b.out)
+// runAll performs a complete run, from preparation to the report.
+func (b *bench) runAll(ctx context.Context) (code int, err error) {
+	lock, err := acquireHostLock(ctx, filepath.Join(os.TempDir(), "quorate-bench.lock"), b.out)
 	if err != nil {
 		return 1, err
 	}
@@ -109,21 +109,21 @@ func (b *bench) all(ctx context.Context) (code int, err error) {
 	if err := b.prepare(ctx); err != nil {
 		return 1, err
 	}
-	b.report.begin(b)
-	b.report.head(b.out)
+	b.report.initFrom(b)
+	b.report.printHeader(b.out)
 	if err := b.run(ctx); err != nil {
 		return 1, err
 	}
 	if b.profiles != nil {
-		if b.report.code() == 1 {
+		if b.report.exitCode() == 1 {
 			return 1, errors.New("no PGO profile was written because a scenario failed")
 		}
 		return 0, b.profiles.write()
 	}
-	b.report.summary(b.out)
-	code = b.report.code()
+	b.report.printSummary(b.out)
+	code = b.report.exitCode()
 	if b.keep {
-		if err := b.report.keep(b.json); err != nil {
+		if err := b.report.mergeEarlier(b.json); err != nil {
 			return 1, err
 		}
 	}
@@ -133,16 +133,16 @@ func (b *bench) all(ctx context.Context) (code int, err error) {
 		}
 	}
 	if b.to != "" {
-		if err := b.report.write(b.to); err != nil {
+		if err := b.report.writeDocs(b.to); err != nil {
 			return 1, err
 		}
 	}
 	return code, nil
 }
 
-// alone waits until no other run measures on this machine. Closing the file lets the
-// next one go.
-func alone(ctx context.Context, name string, out io.Writer) (*os.File, error) {
+// acquireHostLock waits until no other benchmark is running on this host. Closing the file releases
+// the lock.
+func acquireHostLock(ctx context.Context, name string, out io.Writer) (*os.File, error) {
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_RDWR, 0o666)
 	if err != nil {
 		return nil, err
@@ -166,7 +166,7 @@ func alone(ctx context.Context, name string, out io.Writer) (*os.File, error) {
 	}
 }
 
-func (b *bench) parse(args []string, errs io.Writer) error {
+func (b *bench) parseFlags(args []string, errs io.Writer) error {
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.SetOutput(errs)
 	scenarios := f.String("scenarios", "", "comma-separated scenarios to run (default all): "+namesOf(allScenarios(), func(s *scenario) string { return s.name }))
@@ -226,10 +226,10 @@ func (b *bench) parse(args []string, errs io.Writer) error {
 		*peers += "," + against
 	}
 	var err error
-	if b.scenarios, err = choose("scenario", *scenarios, allScenarios(), func(s *scenario) string { return s.name }); err != nil {
+	if b.scenarios, err = selectByName("scenario", *scenarios, allScenarios(), func(s *scenario) string { return s.name }); err != nil {
 		return err
 	}
-	if b.peers, err = choose("peer", *peers, allPeers(), func(p *peer) string { return p.name }); err != nil {
+	if b.peers, err = selectByName("peer", *peers, allPeers(), func(p *peer) string { return p.name }); err != nil {
 		return err
 	}
 	b.peers = slices.DeleteFunc(b.peers, func(p *peer) bool {
@@ -265,8 +265,9 @@ func namesOf[T any](all []T, name func(T) string) string {
 	return strings.Join(names, ",")
 }
 
-// choose is those of all that list names, in the order of all; "" is all.
-func choose[T any](what, list string, all []T, name func(T) string) (chosen []T, err error) {
+// selectByName returns the elements of all whose names are in the comma-separated list, in their
+// original order. An empty list selects all of them.
+func selectByName[T any](what, list string, all []T, name func(T) string) (chosen []T, err error) {
 	if list == "" {
 		return all, nil
 	}

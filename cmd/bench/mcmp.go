@@ -15,18 +15,18 @@ import (
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
-// statusPeriod is how often a worker's mod_cluster reports its load.
+// statusPeriod is the interval at which a mod_cluster worker reports its load factor.
 const statusPeriod = 10 * time.Second
 
-// registrar plays the mod_cluster side of all workers over one connection.
+// registrar sends the MCMP messages of all workers over one connection.
 type registrar struct {
 	conn net.Conn
 	in   *bufio.Reader
 }
 
-// register tells the balancer at address every worker and its contexts, and that all of them are
-// idle. Kind is "http" or "ajp". The caller must run the registrar that it returns.
-func register(ctx context.Context, address, kind string, groups []group) (*registrar, error) {
+// registerWorkers registers all workers and their contexts with the proxy at address, and reports
+// them as idle. kind is "http" or "ajp". The caller must run the returned registrar.
+func registerWorkers(ctx context.Context, address, kind string, groups []group) (*registrar, error) {
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "tcp", address)
 	if err != nil {
@@ -36,12 +36,12 @@ func register(ctx context.Context, address, kind string, groups []group) (*regis
 	for _, g := range groups {
 		for _, w := range g.Workers {
 			host, port, _ := net.SplitHostPort(w.Address)
-			err := r.tell("CONFIG", fmt.Sprintf("JVMRoute=%s&Host=%s&Port=%s&StickySessionForce=No&Type=%s", w.Name, host, port, kind))
+			err := r.sendMessage("CONFIG", fmt.Sprintf("JVMRoute=%s&Host=%s&Port=%s&StickySessionForce=No&Type=%s", w.Name, host, port, kind))
 			if err == nil {
-				err = r.tell("ENABLE-APP", fmt.Sprintf("JVMRoute=%s&Alias=localhost&Context=%s", w.Name, strings.Join(g.Contexts, ",")))
+				err = r.sendMessage("ENABLE-APP", fmt.Sprintf("JVMRoute=%s&Alias=localhost&Context=%s", w.Name, strings.Join(g.Contexts, ",")))
 			}
 			if err == nil {
-				err = r.status(w)
+				err = r.sendStatus(w)
 			}
 			if err != nil {
 				conn.Close()
@@ -52,9 +52,9 @@ func register(ctx context.Context, address, kind string, groups []group) (*regis
 	return r, nil
 }
 
-// run reports the load of every worker, as long as ctx lasts.
+// run periodically reports the load factor of every worker until ctx is done.
 func (r *registrar) run(ctx context.Context, groups []group) error {
-	// No answer is awaited after the end.
+	// Closing the connection interrupts a wait for a reply.
 	stop := context.AfterFunc(ctx, func() { r.conn.Close() })
 	defer stop()
 	defer r.conn.Close()
@@ -64,7 +64,7 @@ func (r *registrar) run(ctx context.Context, groups []group) error {
 		}
 		for _, g := range groups {
 			for _, w := range g.Workers {
-				if err := r.status(w); err != nil && ctx.Err() == nil {
+				if err := r.sendStatus(w); err != nil && ctx.Err() == nil {
 					return fmt.Errorf("STATUS of %s: %w", w.Name, err)
 				}
 			}
@@ -72,12 +72,12 @@ func (r *registrar) run(ctx context.Context, groups []group) error {
 	}
 }
 
-func (r *registrar) status(w worker) error {
-	return r.tell("STATUS", "JVMRoute="+w.Name+"&Load=100")
+func (r *registrar) sendStatus(w worker) error {
+	return r.sendMessage("STATUS", "JVMRoute="+w.Name+"&Load=100")
 }
 
-// tell is one message and its answer, which must be 200.
-func (r *registrar) tell(command, body string) error {
+// sendMessage sends one MCMP message and returns an error unless the reply has status 200.
+func (r *registrar) sendMessage(command, body string) error {
 	if err := r.conn.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
 		return err
 	}

@@ -18,31 +18,31 @@ import (
 	"time"
 )
 
-// What the workers of the bench serve, mostly below contextReal.
+// The paths that the benchmark's workers serve, most of them under contextReal.
 const (
 	contextReal = "/app"
 	pathKB      = contextReal + "/1k"
 	path100KB   = contextReal + "/100k"
-	pathSink    = contextReal + "/sink"  // takes postBody bytes
-	pathEcho    = contextReal + "/echo"  // WebSocket
-	pathLogin   = contextReal + "/login" // a session of this worker
-	pathHead    = contextReal + "/head"  // the request as it arrived
-	pathShopKB  = "/shop/1k"             // the rules of each host make pathKB of it
-	pathDelay   = "/delay/"              // sent to the worker itself: its answers are delayed by this time from now on
+	pathSink    = contextReal + "/sink"  // accepts an upload of postBody bytes
+	pathEcho    = contextReal + "/echo"  // WebSocket echo
+	pathLogin   = contextReal + "/login" // starts a session on this worker
+	pathHead    = contextReal + "/head"  // echoes the request headers
+	pathShopKB  = "/shop/1k"             // each host's rules rewrite it to pathKB
+	pathDelay   = "/delay/"              // sent directly to a worker, with a duration, to delay its later responses
 
-	postBody   = 10 * 1024
-	sinkAnswer = "10240 bytes, all right\n"
+	postBody     = 10 * 1024
+	sinkResponse = "10240 bytes, all right\n"
 )
 
-// worker is one back end.
+// worker is one backend.
 type worker struct {
 	Name, Address string
 }
 
-// originMain is the child process with all workers: four at 127.0.0.1, and others, which get no
-// traffic, at addresses of their own. It prints the addresses as one line of JSON and ends when its
-// standard input does. Its arguments are the number of the others and the size of an AJP packet, 0
-// for HTTP.
+// originMain is the main function of the child process that runs all workers. Four listen on
+// 127.0.0.1. The additional ones get no traffic and have their own addresses. It prints the
+// addresses as one line of JSON, and exits when standard input is closed. args are the number of
+// additional workers and the AJP packet size, which is 0 for HTTP.
 func originMain(args []string) int {
 	count, more, packet := 4, 0, 0
 	if len(args) == 2 {
@@ -62,7 +62,7 @@ func originMain(args []string) int {
 		}
 		w := worker{fmt.Sprintf("w%d", i+1), l.Addr().String()}
 		workers = append(workers, w)
-		go serveWorker(l, newSite(w.Name, packet))
+		go serveWorker(l, newWorkerServer(w.Name, packet))
 	}
 	if err := json.NewEncoder(os.Stdout).Encode(workers); err != nil {
 		return 1
@@ -71,31 +71,32 @@ func originMain(args []string) int {
 	return 0
 }
 
-// site is the prepared answers of one worker.
-type site struct {
+// workerServer serves one worker's precomputed responses.
+type workerServer struct {
 	name            string
-	packet          int // bytes of an AJP packet; 0: it speaks HTTP
+	packet          int // AJP packet size in bytes, or 0 for HTTP
 	kb, kb100, sink []byte
-	none            []byte // to OPTIONS, HEAD and health checks
+	none            []byte // the empty response to OPTIONS, HEAD and health checks
 	upload          []byte
-	delay           atomic.Int64 // nanoseconds
+	delay           atomic.Int64 // response delay in nanoseconds
 }
 
-func newSite(name string, packet int) *site {
-	s := &site{name: name, packet: packet, upload: pattern(postBody)}
-	s.kb = s.answer("text/html;charset=UTF-8", wantBody(pathKB))
-	s.kb100 = s.answer("application/octet-stream", wantBody(path100KB))
-	s.sink = s.answer("text/plain", wantBody(pathSink))
-	s.none = s.answer("text/plain", nil)
+func newWorkerServer(name string, packet int) *workerServer {
+	s := &workerServer{name: name, packet: packet, upload: pattern(postBody)}
+	s.kb = s.buildResponse("text/html;charset=UTF-8", wantBody(pathKB))
+	s.kb100 = s.buildResponse("application/octet-stream", wantBody(path100KB))
+	s.sink = s.buildResponse("text/plain", wantBody(pathSink))
+	s.none = s.buildResponse("text/plain", nil)
 	return s
 }
 
-// answer builds a complete answer. more has names and values of header lines, in turn.
-func (s *site) answer(kind string, body []byte, more ...string) []byte {
+// buildResponse returns a complete serialized response. more holds alternating header names and
+// values.
+func (s *workerServer) buildResponse(kind string, body []byte, more ...string) []byte {
 	lines := append([]string{"X-Worker", s.name, "Content-Type", kind}, more...)
 	lines = append(lines, "Content-Length", strconv.Itoa(len(body)), "Date", "Thu, 01 Jan 2026 00:00:00 GMT")
 	if s.packet > 0 {
-		return ajpAnswer(s.packet, body, lines...)
+		return ajpResponse(s.packet, body, lines...)
 	}
 	b := []byte("HTTP/1.1 200 OK\r\n")
 	for i := 0; i < len(lines); i += 2 {
@@ -104,7 +105,7 @@ func (s *site) answer(kind string, body []byte, more ...string) []byte {
 	return append(append(b, "\r\n"...), body...)
 }
 
-func serveWorker(l net.Listener, s *site) {
+func serveWorker(l net.Listener, s *workerServer) {
 	for {
 		c, err := l.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -117,7 +118,7 @@ func serveWorker(l net.Listener, s *site) {
 		}
 		go func() {
 			defer c.Close()
-			serve := s.serve
+			serve := s.serveHTTP
 			if s.packet > 0 {
 				serve = s.serveAJP
 			}
@@ -130,8 +131,8 @@ func serveWorker(l net.Listener, s *site) {
 	}
 }
 
-// serve answers the requests of one connection.
-func (s *site) serve(c net.Conn) error {
+// serveHTTP serves the requests on one connection.
+func (s *workerServer) serveHTTP(c net.Conn) error {
 	b := make([]byte, 16<<10)
 	have := 0
 	for {
@@ -150,7 +151,7 @@ func (s *site) serve(c net.Conn) error {
 		head, rest := b[:end+4], b[end+4:have]
 		method, target, ok := requestLine(head)
 		if !ok {
-			return fmt.Errorf("malformed request %q", cut(head))
+			return fmt.Errorf("malformed request %q", truncate(head))
 		}
 		if bytes.Contains(bytes.ToLower(head), []byte("\r\ntransfer-encoding:")) {
 			return fmt.Errorf("unexpected chunked request: %q", head)
@@ -159,18 +160,18 @@ func (s *site) serve(c net.Conn) error {
 		var err error
 		switch {
 		case target == pathEcho:
-			return s.echo(c, head, rest)
+			return s.echoWebSocket(c, head, rest)
 		case target == pathSink && method == "POST":
-			if rest, err = s.takeUpload(c, head, rest); err != nil {
+			if rest, err = s.readUpload(c, head, rest); err != nil {
 				return err
 			}
 			out = s.sink
 		case method == "GET":
-			if out, err = s.get(target, head); err != nil {
+			if out, err = s.responseToGet(target, head); err != nil {
 				return err
 			}
 		}
-		s.wait(target)
+		s.applyDelay(target)
 		if _, err := c.Write(out); err != nil {
 			return err
 		}
@@ -181,17 +182,17 @@ func (s *site) serve(c net.Conn) error {
 	}
 }
 
-// get returns the answer to a GET with this head.
-func (s *site) get(target string, head []byte) ([]byte, error) {
+// responseToGet returns the response to a GET request with the given header section.
+func (s *workerServer) responseToGet(target string, head []byte) ([]byte, error) {
 	switch {
 	case target == pathKB:
 		return s.kb, nil
 	case target == path100KB:
 		return s.kb100, nil
 	case target == pathHead:
-		return s.answer("text/plain", head), nil
+		return s.buildResponse("text/plain", head), nil
 	case target == pathLogin:
-		return s.answer("text/plain", []byte(s.name), "Set-Cookie", "JSESSIONID=0123456789ABCDEF0123456789ABCDEF."+s.name+"; Path=/; HttpOnly"), nil
+		return s.buildResponse("text/plain", []byte(s.name), "Set-Cookie", "JSESSIONID=0123456789ABCDEF0123456789ABCDEF."+s.name+"; Path=/; HttpOnly"), nil
 	case strings.HasPrefix(target, pathDelay):
 		d, err := time.ParseDuration(target[len(pathDelay):])
 		if err != nil {
@@ -202,8 +203,8 @@ func (s *site) get(target string, head []byte) ([]byte, error) {
 	return s.none, nil
 }
 
-// wait is the time that an answer takes.
-func (s *site) wait(target string) {
+// applyDelay sleeps for the worker's configured delay if target is under contextReal.
+func (s *workerServer) applyDelay(target string) {
 	if d := time.Duration(s.delay.Load()); d > 0 && strings.HasPrefix(target, contextReal) {
 		time.Sleep(d)
 	}
@@ -219,9 +220,9 @@ func requestLine(head []byte) (method, target string, ok bool) {
 	return string(m), string(t), true
 }
 
-// takeUpload reads the body of a POST and compares every byte. It returns the bytes that came after
-// it.
-func (s *site) takeUpload(c net.Conn, head, rest []byte) ([]byte, error) {
+// readUpload reads the body of a POST and verifies every byte. It returns the data that followed
+// the body.
+func (s *workerServer) readUpload(c net.Conn, head, rest []byte) ([]byte, error) {
 	i := bytes.Index(bytes.ToLower(head), []byte("\r\ncontent-length: "))
 	if i < 0 {
 		return nil, errors.New("POST without Content-Length")
@@ -235,7 +236,7 @@ func (s *site) takeUpload(c net.Conn, head, rest []byte) ([]byte, error) {
 	for piece := rest; ; {
 		n := min(len(piece), postBody-got)
 		if !bytes.Equal(piece[:n], s.upload[got:got+n]) {
-			return nil, fmt.Errorf("POST with a wrong body at byte %d: %q", got, cut(piece))
+			return nil, fmt.Errorf("POST with a wrong body at byte %d: %q", got, truncate(piece))
 		}
 		got += n
 		if got == postBody {
@@ -249,8 +250,8 @@ func (s *site) takeUpload(c net.Conn, head, rest []byte) ([]byte, error) {
 	}
 }
 
-// echo sends every WebSocket message back.
-func (s *site) echo(c net.Conn, head, rest []byte) error {
+// echoWebSocket completes the WebSocket handshake and echoes every message.
+func (s *workerServer) echoWebSocket(c net.Conn, head, rest []byte) error {
 	i := bytes.Index(bytes.ToLower(head), []byte("\r\nsec-websocket-key: "))
 	if i < 0 {
 		return errors.New("upgrade request without Sec-WebSocket-Key")
@@ -263,7 +264,7 @@ func (s *site) echo(c net.Conn, head, rest []byte) error {
 	b := make([]byte, 16<<10)
 	have := copy(b, rest)
 	for {
-		payload, size := unmask(b[:have])
+		payload, size := unmaskFrame(b[:have])
 		if size == 0 {
 			n, err := c.Read(b[have:])
 			if n == 0 {
@@ -272,15 +273,16 @@ func (s *site) echo(c net.Conn, head, rest []byte) error {
 			have += n
 			continue
 		}
-		if _, err := c.Write(frame(payload, nil)); err != nil {
+		if _, err := c.Write(websocketFrame(payload, nil)); err != nil {
 			return err
 		}
 		have = copy(b, b[size:have])
 	}
 }
 
-// unmask decodes the first message of b in place. size is 0 as long as it is incomplete.
-func unmask(b []byte) (payload []byte, size int) {
+// unmaskFrame decodes the first WebSocket frame in b in place. size is 0 if the frame is
+// incomplete.
+func unmaskFrame(b []byte) (payload []byte, size int) {
 	if len(b) < 6 {
 		return nil, 0
 	}

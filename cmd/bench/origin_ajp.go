@@ -10,17 +10,17 @@ import (
 	"net"
 )
 
-// Packets have four bytes of head; what else stands beside the data of a body is in
-// these.
+// The overhead of AJP body packets, including the four-byte packet header, and the maximum packet
+// size.
 const (
-	ajpBodyHead  = 6 // of a body packet to a worker: head, length
-	ajpChunkRest = 8 // of SEND_BODY_CHUNK: head, type, length, a zero at the end
-	ajpLargest   = 64 << 10
+	ajpBodyHead  = 6 // request body packet: header and length
+	ajpChunkRest = 8 // SEND_BODY_CHUNK: header, type, length and terminating zero
+	ajpMaxPacket = 64 << 10
 )
 
-// ajpAnswer is one answer, ready made: SEND_HEADERS, as many SEND_BODY_CHUNK as packets
-// of that size need, END_RESPONSE. The names and values of lines alternate.
-func ajpAnswer(packet int, body []byte, lines ...string) []byte {
+// ajpResponse returns a serialized response: SEND_HEADERS, as many SEND_BODY_CHUNK packets as the
+// packet size requires, and END_RESPONSE. lines holds alternating header names and values.
+func ajpResponse(packet int, body []byte, lines ...string) []byte {
 	head := []byte("\x04\x00\xc8\x00\x03200\x00")
 	head = binary.BigEndian.AppendUint16(head, uint16(len(lines)/2))
 	for i, s := range lines {
@@ -37,7 +37,7 @@ func ajpAnswer(packet int, body []byte, lines ...string) []byte {
 		chunk := append(binary.BigEndian.AppendUint16([]byte{3}, uint16(n)), body[:n]...)
 		out, body = appendAJP(out, append(chunk, 0)), body[n:]
 	}
-	return appendAJP(out, []byte{5, 1}) // the connection may be used again
+	return appendAJP(out, []byte{5, 1}) // END_RESPONSE with the reuse flag set
 }
 
 func ajpHeader(name string) byte {
@@ -58,9 +58,9 @@ func appendAJP(b, payload []byte) []byte {
 	return append(binary.BigEndian.AppendUint16(append(b, 'A', 'B'), uint16(len(payload))), payload...)
 }
 
-// serveAJP answers the requests of one connection.
-func (s *site) serveAJP(c net.Conn) error {
-	r := bufio.NewReaderSize(c, ajpLargest)
+// serveAJP serves the requests on one connection.
+func (s *workerServer) serveAJP(c net.Conn) error {
+	r := bufio.NewReaderSize(c, ajpMaxPacket)
 	for {
 		p, err := readAJP(r)
 		if err != nil {
@@ -74,31 +74,31 @@ func (s *site) serveAJP(c net.Conn) error {
 		}
 		method, target, client, ok := parseAJP(p)
 		if !ok {
-			return fmt.Errorf("malformed request %q", cut(p))
+			return fmt.Errorf("malformed request %q", truncate(p))
 		}
 		out := s.none
 		switch {
 		case target == pathSink && method == "POST":
-			if err := s.takeUploadAJP(c, r); err != nil {
+			if err := s.readUploadAJP(c, r); err != nil {
 				return err
 			}
 			out = s.sink
 		case method == "GET":
-			if out, err = s.get(target, fmt.Appendf(nil, "%s %s\r\n%s: %s\r\n", method, target, ajpClient, client)); err != nil {
+			if out, err = s.responseToGet(target, fmt.Appendf(nil, "%s %s\r\n%s: %s\r\n", method, target, ajpClient, client)); err != nil {
 				return err
 			}
 		}
-		s.wait(target)
+		s.applyDelay(target)
 		if _, err := c.Write(out); err != nil {
 			return err
 		}
 	}
 }
 
-// ajpClient names the line of pathHead with the client's address.
+// ajpClient is the name under which the response to pathHead reports the client's address.
 const ajpClient = "remote_addr"
 
-// readAJP is the payload of the next packet, valid until the one after it.
+// readAJP returns the payload of the next packet. It is valid until the next read from r.
 func readAJP(r *bufio.Reader) ([]byte, error) {
 	head, err := r.Peek(4)
 	if err != nil {
@@ -115,7 +115,7 @@ func readAJP(r *bufio.Reader) ([]byte, error) {
 	return p[4:], err
 }
 
-// parseAJP takes the start of a FORWARD_REQUEST apart.
+// parseAJP parses the first fields of a FORWARD_REQUEST.
 func parseAJP(p []byte) (method, target, client string, ok bool) {
 	if len(p) < 2 || p[0] != 2 {
 		return "", "", "", false
@@ -141,9 +141,9 @@ func parseAJP(p []byte) (method, target, client string, ok bool) {
 	return method, texts[1], texts[2], true
 }
 
-// takeUploadAJP reads the body of a POST and compares every byte. The first packet
-// comes without being asked for.
-func (s *site) takeUploadAJP(c net.Conn, r *bufio.Reader) error {
+// readUploadAJP reads the body of a POST and verifies every byte. The proxy sends the first packet
+// without a GET_BODY_CHUNK.
+func (s *workerServer) readUploadAJP(c net.Conn, r *bufio.Reader) error {
 	for got := 0; got < postBody; {
 		if got > 0 {
 			ask := binary.BigEndian.AppendUint16([]byte{6}, uint16(s.packet-ajpBodyHead))
@@ -156,11 +156,11 @@ func (s *site) takeUploadAJP(c net.Conn, r *bufio.Reader) error {
 			return fmt.Errorf("POST body truncated after %d bytes: %w", got, err)
 		}
 		if len(p) < 3 || int(binary.BigEndian.Uint16(p)) != len(p)-2 {
-			return fmt.Errorf("POST of %d bytes followed by extra data %q", got, cut(p))
+			return fmt.Errorf("POST of %d bytes followed by extra data %q", got, truncate(p))
 		}
 		p = p[2:]
 		if len(p) > postBody-got || !bytes.Equal(p, s.upload[got:got+len(p)]) {
-			return fmt.Errorf("POST with a wrong body at byte %d: %q", got, cut(p))
+			return fmt.Errorf("POST with a wrong body at byte %d: %q", got, truncate(p))
 		}
 		got += len(p)
 	}

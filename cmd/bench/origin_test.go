@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// ajpPacket is one as a balancer sends it.
+// ajpPacket frames a payload as a packet from a proxy to a worker.
 func ajpPacket(payload string) string {
 	return "\x12\x34" + string(binary.BigEndian.AppendUint16(nil, uint16(len(payload)))) + payload
 }
@@ -22,7 +22,7 @@ func ajpText(s string) string {
 	return string(binary.BigEndian.AppendUint16(nil, uint16(len(s)))) + s + "\x00"
 }
 
-// ajpForward is a FORWARD_REQUEST without headers.
+// ajpForward returns a FORWARD_REQUEST packet without headers.
 func ajpForward(method byte, path string) string {
 	return ajpPacket("\x02" + string(method) + ajpText("HTTP/1.1") + ajpText(path) + ajpText("127.0.0.9") +
 		"\xff\xff" + ajpText("localhost") + "\x00\x50\x00\x00\x00\xff")
@@ -34,7 +34,7 @@ func ajpBody(data []byte) string {
 
 func dialAJP(t *testing.T, packet int) (net.Conn, *bufio.Reader) {
 	t.Helper()
-	address := listen(t, func(l net.Listener) { serveWorker(l, newSite("w1", packet)) })
+	address := listen(t, func(l net.Listener) { serveWorker(l, newWorkerServer("w1", packet)) })
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		t.Fatal(err)
@@ -44,8 +44,8 @@ func dialAJP(t *testing.T, packet int) (net.Conn, *bufio.Reader) {
 	return conn, bufio.NewReader(conn)
 }
 
-// said reads one packet of a worker.
-func said(t *testing.T, r io.Reader, packet int) []byte {
+// readWorkerPacket reads one packet from a worker.
+func readWorkerPacket(t *testing.T, r io.Reader, packet int) []byte {
 	t.Helper()
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -62,10 +62,10 @@ func said(t *testing.T, r io.Reader, packet int) []byte {
 	return p
 }
 
-// answered reads an answer up to END_RESPONSE, and returns its body.
-func answered(t *testing.T, r io.Reader, packet int, lines ...string) string {
+// readAJPResponse reads a response up to END_RESPONSE and returns its body.
+func readAJPResponse(t *testing.T, r io.Reader, packet int, lines ...string) string {
 	t.Helper()
-	head := said(t, r, packet)
+	head := readWorkerPacket(t, r, packet)
 	if !strings.HasPrefix(string(head), "\x04\x00\xc8\x00\x03200\x00") {
 		t.Fatalf("%q, not SEND_HEADERS", head)
 	}
@@ -76,38 +76,38 @@ func answered(t *testing.T, r io.Reader, packet int, lines ...string) string {
 	}
 	var body strings.Builder
 	for {
-		switch p := said(t, r, packet); {
+		switch p := readWorkerPacket(t, r, packet); {
 		case p[0] == 3 && int(binary.BigEndian.Uint16(p[1:])) == len(p)-4 && p[len(p)-1] == 0:
 			body.Write(p[3 : len(p)-1])
 		case string(p) == "\x05\x01":
 			return body.String()
 		default:
-			t.Fatalf("%q in an answer", cut(p))
+			t.Fatalf("%q in an answer", truncate(p))
 		}
 	}
 }
 
-// A worker that speaks AJP answers what one that speaks HTTP does, with any packets.
-func TestWorkerAJP(t *testing.T) {
+// An AJP worker sends the same responses as an HTTP worker, with any packet size.
+func TestAJPWorkerMatchesHTTPWorker(t *testing.T) {
 	for _, packet := range []int{8 << 10, 64 << 10} {
 		conn, r := dialAJP(t, packet)
 		fmt.Fprint(conn, ajpPacket("\x0a"))
-		if p := said(t, r, packet); string(p) != "\x09" {
+		if p := readWorkerPacket(t, r, packet); string(p) != "\x09" {
 			t.Fatalf("CPING was answered %q", p)
 		}
 		for _, path := range []string{pathKB, path100KB} {
 			fmt.Fprint(conn, ajpForward(2, path))
 			want := string(wantBody(path))
-			if body := answered(t, r, packet, "\xa0\x03"+ajpText(fmt.Sprint(len(want))), ajpText("X-Worker")+ajpText("w1")); body != want {
-				t.Fatalf("%s: %d bytes, starting with %q", path, len(body), cut([]byte(body)))
+			if body := readAJPResponse(t, r, packet, "\xa0\x03"+ajpText(fmt.Sprint(len(want))), ajpText("X-Worker")+ajpText("w1")); body != want {
+				t.Fatalf("%s: %d bytes, starting with %q", path, len(body), truncate([]byte(body)))
 			}
 		}
 		fmt.Fprint(conn, ajpForward(2, pathLogin))
-		if body := answered(t, r, packet, "\xa0\x07", "JSESSIONID=0123456789ABCDEF0123456789ABCDEF.w1;"); body != "w1" {
+		if body := readAJPResponse(t, r, packet, "\xa0\x07", "JSESSIONID=0123456789ABCDEF0123456789ABCDEF.w1;"); body != "w1" {
 			t.Errorf("login: %q", body)
 		}
 		fmt.Fprint(conn, ajpForward(2, pathHead))
-		if body := answered(t, r, packet); body != "GET "+pathHead+"\r\nremote_addr: 127.0.0.9\r\n" {
+		if body := readAJPResponse(t, r, packet); body != "GET "+pathHead+"\r\nremote_addr: 127.0.0.9\r\n" {
 			t.Errorf("head: %q", body)
 		}
 		fmt.Fprint(conn, ajpForward(4, pathSink))
@@ -117,18 +117,18 @@ func TestWorkerAJP(t *testing.T) {
 			if body = body[n:]; len(body) == 0 {
 				break
 			}
-			if p := said(t, r, packet); p[0] != 6 || int(binary.BigEndian.Uint16(p[1:])) != packet-ajpBodyHead {
-				t.Fatalf("%q, not GET_BODY_CHUNK", cut(p))
+			if p := readWorkerPacket(t, r, packet); p[0] != 6 || int(binary.BigEndian.Uint16(p[1:])) != packet-ajpBodyHead {
+				t.Fatalf("%q, not GET_BODY_CHUNK", truncate(p))
 			}
 		}
-		if body := answered(t, r, packet); body != sinkAnswer {
+		if body := readAJPResponse(t, r, packet); body != sinkResponse {
 			t.Errorf("upload: %q", body)
 		}
 	}
 }
 
-// What is wrong is not answered.
-func TestWorkerAJPRefuses(t *testing.T) {
+// Invalid requests get no response.
+func TestAJPWorkerRejectsInvalidRequests(t *testing.T) {
 	bad := pattern(postBody)
 	bad[100]++
 	for name, sent := range map[string]string{
@@ -142,7 +142,7 @@ func TestWorkerAJPRefuses(t *testing.T) {
 		conn, r := dialAJP(t, 64<<10)
 		fmt.Fprint(conn, sent)
 		if b, err := io.ReadAll(r); len(b) > 0 {
-			t.Errorf("%s was answered %q, %v", name, cut(b), err)
+			t.Errorf("%s was answered %q, %v", name, truncate(b), err)
 		}
 	}
 }

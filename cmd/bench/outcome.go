@@ -15,43 +15,44 @@ type Outcome struct {
 	Scenario string
 	Title    string
 	Series   string
-	Err      string  `json:",omitempty"` // something that spoils all cells
-	Again    bool    `json:",omitempty"` // the second try, after a goal was missed
-	Others   float64 // share of the processors that other programs used meanwhile
+	Err      string  `json:",omitempty"` // an error that invalidates all cells
+	Again    bool    `json:",omitempty"` // this is the second attempt, after a goal was missed
+	Others   float64 // fraction of the CPUs that other programs used during the scenario
 	Cells    []*Cell
 	Verdicts []Verdict
 }
 
-// quiet is the share of the processors that others may use without harm to the figures.
-const quiet = 0.05
+// maxOtherCPU is the fraction of the CPUs that other programs can use without distorting the
+// results.
+const maxOtherCPU = 0.05
 
-// Cell is the result of one proxy.
+// Cell is the result of one proxy in one scenario.
 type Cell struct {
 	Peer   string
-	Err    string `json:",omitempty"` // an answer was wrong or missing; then its rounds do not count
+	Err    string `json:",omitempty"` // a response was incorrect or missing, which invalidates the rounds
 	Rounds []Result
 }
 
-// Verdict is one goal and what was reached.
+// Verdict is a goal and the measured value.
 type Verdict struct {
-	Figure string  // "CPU", "p99"
-	Over   string  // the peer whose figure is the unit; "": none
-	Most   float64 // the goal
-	Got    float64 // 0: could not be measured
+	Figure string  // the metric, such as "CPU" or "p99"
+	Over   string  // the proxy that the goal is relative to, or "" for an absolute goal
+	Most   float64 // the upper limit
+	Got    float64 // 0 if it could not be measured
 	Met    bool
 }
 
-func missed(o *Outcome) bool {
+func missedGoal(o *Outcome) bool {
 	return slices.ContainsFunc(o.Verdicts, func(v Verdict) bool { return !v.Met })
 }
 
-// failed tells whether a cell has no figures.
-func failed(o *Outcome) bool {
+// hasFailure reports whether the scenario or any of its cells failed.
+func hasFailure(o *Outcome) bool {
 	return o.Err != "" || slices.ContainsFunc(o.Cells, func(c *Cell) bool { return c.Err != "" })
 }
 
-// cell of peer, if it was measured.
-func (o *Outcome) cell(peer string) *Cell {
+// cellOf returns the cell of a proxy, or nil if the proxy was not measured.
+func (o *Outcome) cellOf(peer string) *Cell {
 	i := slices.IndexFunc(o.Cells, func(c *Cell) bool { return c.Peer == peer })
 	if i < 0 {
 		return nil
@@ -59,8 +60,9 @@ func (o *Outcome) cell(peer string) *Cell {
 	return o.Cells[i]
 }
 
-// figure is the median of a cell's rounds; false if there are none.
-func (c *Cell) figure(f figure) (float64, bool) {
+// medianOf returns the median of a metric over the cell's rounds, and whether there are valid
+// rounds.
+func (c *Cell) medianOf(f figure) (float64, bool) {
 	if c == nil || c.Err != "" || len(c.Rounds) == 0 {
 		return 0, false
 	}
@@ -71,11 +73,11 @@ func (c *Cell) figure(f figure) (float64, bool) {
 	return median(values), true
 }
 
-// ratio is the median over all rounds of f of peer divided by that of over.
-func (o *Outcome) ratio(peer, over string, f figure) (float64, bool) {
-	a, b := o.cell(peer), o.cell(over)
-	_, okA := a.figure(f)
-	_, okB := b.figure(f)
+// medianRatio returns the median, over all rounds, of the metric f of peer divided by that of over.
+func (o *Outcome) medianRatio(peer, over string, f figure) (float64, bool) {
+	a, b := o.cellOf(peer), o.cellOf(over)
+	_, okA := a.medianOf(f)
+	_, okB := b.medianOf(f)
 	if o.Err != "" || !okA || !okB {
 		return 0, false
 	}
@@ -87,24 +89,24 @@ func (o *Outcome) ratio(peer, over string, f figure) (float64, bool) {
 	return got, !math.IsNaN(got) && !math.IsInf(got, 0)
 }
 
-// judge compares the figures with the goals. A goal relative to a peer that did not take part is
-// left out.
-func (o *Outcome) judge() {
+// evaluateGoals compares the results with the goals. It skips goals that are relative to a proxy
+// that was not measured.
+func (o *Outcome) evaluateGoals() {
 	o.Verdicts = nil
-	if o.cell("quorate") == nil {
+	if o.cellOf("quorate") == nil {
 		return
 	}
 	for _, g := range allGoals() {
-		if g.scenario != o.Scenario || g.over != "" && o.cell(g.over) == nil {
+		if g.scenario != o.Scenario || g.over != "" && o.cellOf(g.over) == nil {
 			continue
 		}
-		v := Verdict{Figure: g.figure.title, Over: g.over, Most: g.most}
+		v := Verdict{Figure: g.figure.title, Over: g.over, Most: g.limit}
 		var ok bool
 		if g.over == "" {
-			v.Got, ok = o.cell("quorate").figure(g.figure)
+			v.Got, ok = o.cellOf("quorate").medianOf(g.figure)
 			ok = ok && o.Err == ""
 		} else {
-			v.Got, ok = o.ratio("quorate", g.over, g.figure)
+			v.Got, ok = o.medianRatio("quorate", g.over, g.figure)
 		}
 		v.Met = ok && v.Got <= v.Most
 		o.Verdicts = append(o.Verdicts, v)
@@ -116,7 +118,7 @@ func (o *Outcome) print(w io.Writer) {
 	if o.Err != "" {
 		fmt.Fprintf(w, "FAILED: %s\n", o.Err)
 	}
-	if o.Others > quiet {
+	if o.Others > maxOtherCPU {
 		fmt.Fprintf(w, "other processes used %.0f%% of the CPUs, so these results are approximate\n", o.Others*100)
 	}
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
@@ -138,14 +140,14 @@ func (o *Outcome) print(w io.Writer) {
 	for _, c := range o.Cells {
 		fmt.Fprintf(t, "%s\t", c.Peer)
 		put := func(f figure, format string, scale float64) {
-			if v, ok := c.figure(f); ok {
+			if v, ok := c.medianOf(f); ok {
 				fmt.Fprintf(t, format+"\t", v*scale)
 			} else {
 				fmt.Fprint(t, "-\t")
 			}
 		}
 		over := func(f figure) {
-			if v, ok := o.ratio(c.Peer, "haproxy", f); ok {
+			if v, ok := o.medianRatio(c.Peer, "haproxy", f); ok {
 				fmt.Fprintf(t, "%.2f\t", v)
 			} else {
 				fmt.Fprint(t, "-\t")
@@ -188,18 +190,18 @@ func (v Verdict) String() string {
 	if !v.Met {
 		word = "MISSED"
 	}
-	return fmt.Sprintf("goal: quorate's %s <= %s: %s, %s", v.what(), v.number(v.Most), v.got(), word)
+	return fmt.Sprintf("goal: quorate's %s <= %s: %s, %s", v.metricLabel(), v.formatValue(v.Most), v.formatResult(), word)
 }
 
-// what is measured, in words.
-func (v Verdict) what() string {
+// metricLabel describes what the goal measures.
+func (v Verdict) metricLabel() string {
 	if v.Over == "" {
 		return v.Figure
 	}
 	return v.Figure + " ÷ " + v.Over
 }
 
-func (v Verdict) number(x float64) string {
+func (v Verdict) formatValue(x float64) string {
 	switch {
 	case x == 0:
 		return "-"
@@ -209,16 +211,16 @@ func (v Verdict) number(x float64) string {
 	return fmt.Sprintf("%.2f", x)
 }
 
-// got is the figure. One that misses its goal by little has one more digit.
-func (v Verdict) got() string {
-	text := v.number(v.Got)
-	if !v.Met && text == v.number(v.Most) {
+// formatResult formats the measured value, with an extra digit if it narrowly misses the goal.
+func (v Verdict) formatResult() string {
+	text := v.formatValue(v.Got)
+	if !v.Met && text == v.formatValue(v.Most) {
 		return fmt.Sprintf("%.3f", v.Got)
 	}
 	return text
 }
 
-// median of values, which it sorts.
+// median returns the median of values, which it sorts in place.
 func median(values []float64) float64 {
 	if len(values) == 0 {
 		return math.NaN()
@@ -228,7 +230,8 @@ func median(values []float64) float64 {
 	return (values[(n-1)/2] + values[n/2]) / 2
 }
 
-// quantiles of times in nanoseconds, which it sorts; zero without any.
+// quantiles returns the percentiles of latencies given in nanoseconds, or zeros if there are none.
+// It sorts ns in place.
 func quantiles(ns []int64) Latency {
 	if len(ns) == 0 {
 		return Latency{}

@@ -19,10 +19,11 @@ import (
 	"github.com/quorate/quorate/internal/base/childproc"
 )
 
-const ticks = 100 // USER_HZ: what /proc counts processor time in
+const ticksPerSecond = 100 // USER_HZ, the unit of CPU time in /proc
 
-// ordinary is the user that proxies run as when we are root, else nil.
-func ordinary() (*syscall.Credential, error) {
+// unprivilegedUser returns the user that proxies run as if this process runs as root, and nil
+// otherwise.
+func unprivilegedUser() (*syscall.Credential, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil
 	}
@@ -41,7 +42,8 @@ func ordinary() (*syscall.Credential, error) {
 	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, nil
 }
 
-// onCPUs is argv, bound to processors such as "0" or "0-1"; "" binds it to none.
+// onCPUs returns argv wrapped to run on the given CPUs, such as "0" or "0-1". If cpus is empty, it
+// returns argv unchanged.
 func onCPUs(cpus string, argv ...string) []string {
 	if cpus == "" {
 		return argv
@@ -49,10 +51,10 @@ func onCPUs(cpus string, argv ...string) []string {
 	return append([]string{"taskset", "-c", cpus}, argv...)
 }
 
-// outputLog is the file in a proxy's folder that has what it prints.
+// outputLog is the file in a proxy's directory that receives its output.
 const outputLog = "output.log"
 
-// startProcess starts argv in dir, as the user u (nil: as ours).
+// startProcess starts argv in dir as user u, or as the current user if u is nil.
 func startProcess(dir string, u *syscall.Credential, env, argv []string) (*localcluster.Process, error) {
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Dir = dir
@@ -62,7 +64,7 @@ func startProcess(dir string, u *syscall.Credential, env, argv []string) (*local
 	return localcluster.Start(cmd, filepath.Join(dir, outputLog))
 }
 
-// treeCPU is user and system seconds of pid and all that descend from it so far.
+// treeCPU returns the user and system CPU seconds that pid and its descendants have used.
 func treeCPU(pid int) (float64, error) {
 	all, err := localcluster.Tree(pid)
 	var sum time.Duration
@@ -72,16 +74,16 @@ func treeCPU(pid int) (float64, error) {
 	return sum.Seconds(), err
 }
 
-// busy is how long all processors together have worked so far, in seconds, for
-// programs or for other machines on the same host.
-func busy() (float64, error) {
+// hostCPUSeconds returns the total time for which all CPUs have been busy, including time stolen by
+// other virtual machines.
+func hostCPUSeconds() (float64, error) {
 	b, err := os.ReadFile("/proc/stat")
 	if err != nil {
 		return 0, err
 	}
 	f := strings.Fields(strings.SplitN(string(b), "\n", 2)[0])
 	if len(f) < 9 || f[0] != "cpu" {
-		return 0, fmt.Errorf("/proc/stat: %q", cut(b))
+		return 0, fmt.Errorf("/proc/stat: %q", truncate(b))
 	}
 	var sum int64
 	for _, i := range []int{1, 2, 3, 8} { // user, nice, system, steal
@@ -91,17 +93,17 @@ func busy() (float64, error) {
 		}
 		sum += n
 	}
-	return float64(sum) / ticks, nil
+	return float64(sum) / ticksPerSecond, nil
 }
 
-// share starts a measurement. The function that it returns ends it and says which share of the
-// processors was used by programs other than this one and its children.
-func share() func() float64 {
-	all, err := busy()
+// measureOtherCPU starts a measurement. The returned function ends it, and returns the fraction of
+// the CPUs used by programs other than this process and its children.
+func measureOtherCPU() func() float64 {
+	all, err := hostCPUSeconds()
 	ours, err2 := treeCPU(os.Getpid())
 	start := time.Now()
 	return func() float64 {
-		allNow, err3 := busy()
+		allNow, err3 := hostCPUSeconds()
 		oursNow, err4 := treeCPU(os.Getpid())
 		if errors.Join(err, err2, err3, err4) != nil {
 			return 0
@@ -111,8 +113,8 @@ func share() func() float64 {
 	}
 }
 
-// treeRSS is the resident memory, in bytes, of pid and all its descendants: the sum of what each
-// has for itself, and the largest of what they may share.
+// treeRSS returns the resident memory of pid and its descendants in bytes: the sum of their private
+// memory, plus the largest amount that any of them may share.
 func treeRSS(pid int) (int64, error) {
 	all, err := localcluster.Tree(pid)
 	if err != nil {

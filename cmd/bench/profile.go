@@ -13,38 +13,40 @@ import (
 	"github.com/google/pprof/profile"
 )
 
-// profileScenarios are those whose work the compiler shall optimize: what most users do, each as long as the others.
+// profileScenarios lists the scenarios for profile-guided optimization. They represent typical
+// traffic and run for equal times.
 const profileScenarios = "get1k,get100k,post10k,connect,table,rules,tls,tls-connect,h2,h2-get100k,h2-post10k,h2-streams,websocket,ajp-get1k"
 
-// profiles are what -profile takes of quorate.
+// profiles collects the CPU profiles of quorate for -profile.
 type profiles struct {
 	dir string
-	all []taken
+	all []scenarioProfile
 }
 
-type taken struct {
+type scenarioProfile struct {
 	scenario string
 	*profile.Profile
 }
 
-// take starts a CPU profile of r, and returns a func that waits for it. Nothing happens if p is nil, and for
-// scenarios about memory.
-func (p *profiles) take(ctx context.Context, sc *scenario, r *running, d time.Duration) func() error {
+// startProfile starts a CPU profile of r and returns a function that waits for it. It does nothing
+// if p is nil or the scenario measures memory.
+func (p *profiles) startProfile(ctx context.Context, sc *scenario, r *proxyProcess, d time.Duration) func() error {
 	if p == nil || sc.memory {
 		return func() error { return nil }
 	}
 	done := make(chan error, 1)
 	go func() {
-		got, err := fetchProfile(ctx, address(r.setup.PortProfile), d)
+		got, err := fetchProfile(ctx, loopbackAddress(r.setup.PortProfile), d)
 		if err == nil {
-			p.all = append(p.all, taken{sc.name, got})
+			p.all = append(p.all, scenarioProfile{sc.name, got})
 		}
 		done <- err
 	}()
 	return func() error { return <-done }
 }
 
-// fetchProfile asks package net/http/pprof, which a quorate with the build tag `profile` has.
+// fetchProfile fetches a CPU profile from net/http/pprof, which quorate serves if it is built with
+// the tag `profile`.
 func fetchProfile(ctx context.Context, address string, d time.Duration) (*profile.Profile, error) {
 	seconds := max(1, int(d.Seconds()))
 	ctx, cancel := context.WithTimeout(ctx, d+10*time.Second)
@@ -69,7 +71,7 @@ func fetchProfile(ctx context.Context, address string, d time.Duration) (*profil
 	return p, nil
 }
 
-// write writes SCENARIO.prof for people, and default.pgo for the compiler.
+// write writes SCENARIO.prof for analysis, and default.pgo for the compiler.
 func (p *profiles) write() error {
 	if err := os.MkdirAll(p.dir, 0o755); err != nil {
 		return err
@@ -103,8 +105,8 @@ func writeProfile(name string, p *profile.Profile) error {
 	return f.Close()
 }
 
-// forCompiler is p without what the compiler does not read: it wants to know how often each line called which
-// function, and looks at the last call of each sample alone.
+// forCompiler strips p to what profile-guided optimization uses: how often each line called each
+// function, taken from the innermost call of each sample.
 func forCompiler(p *profile.Profile) (*profile.Profile, error) {
 	for _, s := range p.Sample {
 		s.Location = s.Location[:min(2, len(s.Location))]
@@ -115,7 +117,7 @@ func forCompiler(p *profile.Profile) (*profile.Profile, error) {
 		l.Mapping = nil
 	}
 	p.Mapping, p.Comments, p.TimeNanos, p.DurationNanos = nil, nil, 0, 0
-	// Without names of files and addresses many samples are the same.
+	// Without file names and addresses, many samples become identical and can be merged.
 	if err := p.Aggregate(true, true, false, true, false, false); err != nil {
 		return nil, err
 	}

@@ -8,8 +8,7 @@ import (
 	"github.com/google/pprof/profile"
 )
 
-// The compiler gets what it reads, and nothing else.
-func TestForCompiler(t *testing.T) {
+func TestCompilerProfileIsStripped(t *testing.T) {
 	p := &profile.Profile{
 		SampleType: []*profile.ValueType{{Type: "samples", Unit: "count"}, {Type: "cpu", Unit: "nanoseconds"}},
 		Mapping:    []*profile.Mapping{{ID: 1, Start: 0x1000, Limit: 0x9000, File: "/home/somebody/quorate"}},
@@ -40,7 +39,7 @@ func TestForCompiler(t *testing.T) {
 	checkForCompiler(t, p)
 }
 
-// checkForCompiler checks that p has counts, and no path of the machine where it was made.
+// checkForCompiler checks that p has sample counts and no paths from the host that created it.
 func checkForCompiler(t *testing.T, p *profile.Profile) {
 	t.Helper()
 	if len(p.Sample) == 0 || len(p.SampleType) != 1 || p.SampleType[0].Type != "samples" {

@@ -19,28 +19,28 @@ import (
 //go:embed conf
 var confFiles embed.FS
 
-// setup is what the configuration of a proxy is made from.
+// setup is the input of a proxy's configuration template.
 type setup struct {
-	Dir         string // its own; configuration, logs, data
+	Dir         string // the proxy's directory for configuration, logs and data
 	Port        int
 	PortTLS     int
 	PortMCMP    int
 	PortAdmin   int
 	PortProfile int
 	Cert, Key   string // PEM files
-	PEM         string // both in one file
+	PEM         string // certificate and key in one file
 	Threads     int
-	Connections int // so many must be possible at once
-	Files       int // limit of open files
+	Connections int // required number of concurrent connections
+	Files       int // open file limit
 	Groups      []group
-	Table       bool     // Groups are many
-	Packet      int      // bytes of an AJP packet; 0: the workers speak HTTP
-	Hosts       []string // each has rules of its own
-	Register    bool     // workers register with it by MCMP
-	Modules     []module // of httpd
+	Table       bool     // Groups holds the large worker table
+	Packet      int      // AJP packet size in bytes, or 0 for HTTP workers
+	Hosts       []string // virtual hosts, each with its own rules
+	Register    bool     // workers register over MCMP
+	Modules     []module // httpd modules to load
 }
 
-// group is workers that serve the same contexts. The first group is the real one.
+// group is a set of workers that serve the same contexts. Only the first group receives traffic.
 type group struct {
 	Name     string
 	Workers  []worker
@@ -49,30 +49,30 @@ type group struct {
 
 type module struct{ Name, File string }
 
-// peer is one kind of proxy.
+// peer describes one of the proxies that are compared.
 type peer struct {
 	name     string
 	title    string
-	program  string   // looked for in PATH and in the sbin folders; "": made here
+	program  string   // searched in PATH and the sbin directories; empty if the benchmark provides it
 	version  []string // arguments that print the version
-	conf     string   // in conf/
+	conf     string   // template file in conf/
 	args     func(s *setup) []string
 	register bool
-	bare     bool   // no access log, no sessions
-	optional string // it takes part only where this file exists
+	bare     bool   // no access log and no sticky sessions
+	optional string // if set, the proxy is measured only if this file exists
 	modules  []string
 }
 
-// against is the peer that is another build of quorate.
+// against is the name of the peer that is another build of quorate.
 const against = "against"
 
 const httpdModules = "/usr/lib/apache2/modules/"
 
-func usualModules() []string {
+func defaultModules() []string {
 	return []string{"mpm_event", "authz_core", "ssl", "socache_shmcb", "http2", "slotmem_shm", "proxy", "proxy_http", "proxy_wstunnel"}
 }
 
-// allPeers are all proxies. In the tables, figures are relative to the first one.
+// allPeers returns all proxies. The tables show results relative to the first one.
 func allPeers() []*peer {
 	httpd := func(s *setup) []string { return []string{"-D", "FOREGROUND", "-f", s.Dir + "/httpd.conf"} }
 	quorate := func(s *setup) []string { return []string{"serve", "--config", s.Dir + "/quorate.yaml"} }
@@ -84,10 +84,10 @@ func allPeers() []*peer {
 				return []string{"-p", s.Dir, "-e", s.Dir + "/error.log", "-c", s.Dir + "/nginx.conf"}
 			}},
 		{name: "httpd", title: "Apache httpd", program: "apache2", version: []string{"-v"}, conf: "httpd.conf", args: httpd,
-			modules: append(usualModules(), "proxy_balancer", "lbmethod_byrequests", "proxy_hcheck")},
+			modules: append(defaultModules(), "proxy_balancer", "lbmethod_byrequests", "proxy_hcheck")},
 		{name: "mod_proxy_cluster", title: "mod_proxy_cluster", program: "apache2", version: []string{"-v"}, conf: "httpd.conf", args: httpd,
 			register: true, optional: httpdModules + "mod_proxy_cluster.so",
-			modules: append(usualModules(), "proxy_hcheck", "manager", "proxy_cluster")},
+			modules: append(defaultModules(), "proxy_hcheck", "manager", "proxy_cluster")},
 		{name: "caddy", title: "Caddy", program: "caddy", version: []string{"version"}, conf: "Caddyfile",
 			args: func(s *setup) []string {
 				return []string{"run", "--adapter", "caddyfile", "--config", s.Dir + "/Caddyfile"}
@@ -105,8 +105,9 @@ func allPeers() []*peer {
 	}
 }
 
-// find is where program is; Debian keeps daemons out of a user's PATH.
-func find(program string) (string, error) {
+// findProgram returns the path of a program. It also searches the sbin directories, which Debian
+// omits from an ordinary user's PATH.
+func findProgram(program string) (string, error) {
 	if path, err := exec.LookPath(program); err == nil {
 		return path, nil
 	}
@@ -120,11 +121,11 @@ func find(program string) (string, error) {
 
 var aVersion = regexp.MustCompile(`\d+\.\d+[0-9A-Za-z.+~-]*|\bdev\b|\b[0-9a-f]{7,}\b`)
 
-// versionOf runs program with its arguments for that and takes the number out.
+// versionOf runs program with args and extracts the version number from its output.
 func versionOf(program string, args []string) (string, error) {
 	out, err := exec.Command(program, args...).CombinedOutput()
 	if err != nil {
-		return "", fmt.Errorf("%s %s: %w: %s", program, strings.Join(args, " "), err, tail(out))
+		return "", fmt.Errorf("%s %s: %w: %s", program, strings.Join(args, " "), err, outputTail(out))
 	}
 	line, _, _ := bytes.Cut(out, []byte("\n"))
 	if v := aVersion.Find(line); v != nil {
@@ -133,8 +134,8 @@ func versionOf(program string, args []string) (string, error) {
 	return strings.TrimSpace(string(line)), nil
 }
 
-// write puts the configuration of p into its folder.
-func (p *peer) write(s *setup) error {
+// writeConfig writes the proxy's configuration to s.Dir.
+func (p *peer) writeConfig(s *setup) error {
 	modules := p.modules
 	if s.Packet > 0 && p.name == "httpd" {
 		modules = append(slices.Clone(modules), "proxy_ajp", "env")
@@ -161,7 +162,7 @@ func (p *peer) write(s *setup) error {
 	return os.WriteFile(filepath.Join(s.Dir, p.conf), b.Bytes(), 0o644)
 }
 
-// contextMap is the file by which haproxy finds the group of a path.
+// contextMap returns the HAProxy map file from context paths to groups.
 func contextMap(groups []group) []byte {
 	var b bytes.Buffer
 	for _, g := range groups {
@@ -172,8 +173,8 @@ func contextMap(groups []group) []byte {
 	return b.Bytes()
 }
 
-// groupsOf gives workers their contexts: the first four the one that is asked for,
-// or, in the table of 1,000 workers, 50 contexts for every group of about 50.
+// groupsOf assigns contexts to workers. The first four serve the context that the load requests.
+// With table set, the others form groups of about 50 workers with 50 contexts each.
 func groupsOf(workers []worker, table bool) []group {
 	groups := []group{{Name: "g0", Workers: workers[:4], Contexts: []string{contextReal}}}
 	if !table {

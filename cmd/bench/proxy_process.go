@@ -23,21 +23,21 @@ import (
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
-// running is one proxy that takes requests.
-type running struct {
-	peer    *peer
-	process *localcluster.Process
-	setup   setup
-	cookies []string // one for each worker, as this proxy wants them
-	end     context.CancelFunc
-	ended   sync.WaitGroup
-	failed  error // of the registrar; read after ended
-	asked   int   // requests it must have logged
+// proxyProcess is a running proxy.
+type proxyProcess struct {
+	peer         *peer
+	process      *localcluster.Process
+	setup        setup
+	cookies      []string // a session cookie for each worker, in this proxy's format
+	end          context.CancelFunc
+	ended        sync.WaitGroup
+	failed       error // the registrar's error; read only after ended
+	wantLogLines int   // number of requests that the access log must contain
 }
 
-// start starts p. It returns when p serves all workers and has passed the checks that every peer
-// must pass.
-func (b *bench) start(ctx context.Context, p *peer, s setup, cpus string) (_ *running, err error) {
+// startProxy starts p. It returns once p routes to all workers and has passed the checks that apply
+// to every proxy.
+func (b *bench) startProxy(ctx context.Context, p *peer, s setup, cpus string) (_ *proxyProcess, err error) {
 	s.Dir = filepath.Join(b.dir, p.name+".run")
 	if err := os.RemoveAll(s.Dir); err != nil {
 		return nil, err
@@ -56,14 +56,14 @@ func (b *bench) start(ctx context.Context, p *peer, s setup, cpus string) (_ *ru
 		}
 	}
 	s.Register = p.register
-	if err := p.write(&s); err != nil {
+	if err := p.writeConfig(&s); err != nil {
 		return nil, fmt.Errorf("%s: configuration: %w", p.name, err)
 	}
-	env := []string{"PROFILE=" + address(s.PortProfile)} // only a quorate that is built for profiles looks at it
+	env := []string{"PROFILE=" + loopbackAddress(s.PortProfile)} // used only by a quorate built for profiling
 	if cpus != "" {
 		env = append(env, "GOMAXPROCS=1")
 	}
-	r := &running{peer: p, setup: s}
+	r := &proxyProcess{peer: p, setup: s}
 	r.process, err = startProcess(s.Dir, b.user, env, onCPUs(cpus, append([]string{b.programs[p.name]}, p.args(&s)...)...))
 	if err != nil {
 		return nil, err
@@ -78,34 +78,34 @@ func (b *bench) start(ctx context.Context, p *peer, s setup, cpus string) (_ *ru
 	}()
 	ctx, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
-	if err := r.await(ctx, s.Port); err != nil {
+	if err := r.awaitListener(ctx, s.Port); err != nil {
 		return nil, err
 	}
 	if p.register {
-		if err := r.await(ctx, s.PortMCMP); err != nil {
+		if err := r.awaitListener(ctx, s.PortMCMP); err != nil {
 			return nil, err
 		}
 		kind := "http"
 		if s.Packet > 0 {
 			kind = "ajp"
 		}
-		// A balancer that has just started may refuse a worker, which tries again.
-		reg, err := register(ctx, address(s.PortMCMP), kind, s.Groups)
+		// A proxy that has just started may reject registrations, so retry as a worker would.
+		reg, err := registerWorkers(ctx, loopbackAddress(s.PortMCMP), kind, s.Groups)
 		for err != nil {
 			if syncutil.Sleep(ctx, 200*time.Millisecond) != nil {
 				return nil, err
 			}
-			reg, err = register(ctx, address(s.PortMCMP), kind, s.Groups)
+			reg, err = registerWorkers(ctx, loopbackAddress(s.PortMCMP), kind, s.Groups)
 		}
 		r.ended.Go(func() { r.failed = reg.run(background, s.Groups) })
 	}
-	return r, r.check(ctx)
+	return r, r.checkBehavior(ctx)
 }
 
-// await waits until something accepts connections on port.
-func (r *running) await(ctx context.Context, port int) error {
-	return r.process.Await(ctx, "a listener on "+address(port), func() error {
-		c, err := net.DialTimeout("tcp", address(port), time.Second)
+// awaitListener waits until port accepts connections.
+func (r *proxyProcess) awaitListener(ctx context.Context, port int) error {
+	return r.process.Await(ctx, "a listener on "+loopbackAddress(port), func() error {
+		c, err := net.DialTimeout("tcp", loopbackAddress(port), time.Second)
 		if err != nil {
 			return err
 		}
@@ -113,15 +113,16 @@ func (r *running) await(ctx context.Context, port int) error {
 	})
 }
 
-// stop ends the proxy and returns what is wrong with its access log.
-func (r *running) stop() error {
+// stop stops the proxy. It returns an error if the registrar failed or the access log is
+// incomplete.
+func (r *proxyProcess) stop() error {
 	r.end()
 	r.ended.Wait()
-	_ = r.process.Stop(5 * time.Second) // proxies have exit codes of their own
+	_ = r.process.Stop(5 * time.Second) // exit codes differ between proxies
 	if r.failed != nil {
 		return fmt.Errorf("%s: %w", r.peer.name, r.failed)
 	}
-	if r.peer.bare || r.asked == 0 {
+	if r.peer.bare || r.wantLogLines == 0 {
 		return nil
 	}
 	name := r.setup.Dir + "/access.log"
@@ -132,8 +133,8 @@ func (r *running) stop() error {
 	if err != nil {
 		return fmt.Errorf("%s: access log: %w", r.peer.name, err)
 	}
-	if lines < r.asked {
-		return fmt.Errorf("%s: %d lines in the access log after %d requests", r.peer.name, lines, r.asked)
+	if lines < r.wantLogLines {
+		return fmt.Errorf("%s: %d lines in the access log after %d requests", r.peer.name, lines, r.wantLogLines)
 	}
 	return nil
 }
@@ -157,13 +158,13 @@ func countLines(name string) (n int, err error) {
 	}
 }
 
-// check checks that the proxy answers correctly, runs as an ordinary user, tells workers the
-// client's address, and keeps a session at its worker. It collects a session of each worker.
-func (r *running) check(ctx context.Context) error {
+// checkBehavior verifies that the proxy responds correctly, runs unprivileged, forwards the
+// client's address and keeps sessions sticky. It collects a session cookie for each worker.
+func (r *proxyProcess) checkBehavior(ctx context.Context) error {
 	err := r.process.Await(ctx, "a correct response to a GET request", func() error {
-		_, body, err := get(ctx, r.setup.Port, pathKB, "")
+		_, body, err := getOK(ctx, r.setup.Port, pathKB, "")
 		if err == nil && !bytes.Equal(body, wantBody(pathKB)) {
-			err = fmt.Errorf("unexpected response %q", cut(body))
+			err = fmt.Errorf("unexpected response %q", truncate(body))
 		}
 		return err
 	})
@@ -175,7 +176,7 @@ func (r *running) check(ctx context.Context) error {
 			return err
 		}
 	}
-	_, head, err := get(ctx, r.setup.Port, pathHead, "")
+	_, head, err := getOK(ctx, r.setup.Port, pathHead, "")
 	if err != nil {
 		return err
 	}
@@ -196,7 +197,7 @@ func (r *running) check(ctx context.Context) error {
 	}
 	sessions := make(map[string]string)
 	for range 400 {
-		resp, name, err := get(ctx, r.setup.Port, pathLogin, "")
+		resp, name, err := getOK(ctx, r.setup.Port, pathLogin, "")
 		if err != nil {
 			return err
 		}
@@ -215,7 +216,7 @@ func (r *running) check(ctx context.Context) error {
 	for name, cookie := range sessions {
 		r.cookies = append(r.cookies, cookie)
 		for range 5 {
-			resp, _, err := get(ctx, r.setup.Port, pathKB, cookie)
+			resp, _, err := getOK(ctx, r.setup.Port, pathKB, cookie)
 			if err != nil {
 				return err
 			}
@@ -228,29 +229,29 @@ func (r *running) check(ctx context.Context) error {
 	return nil
 }
 
-// checkRules checks that every rule of a host is in force.
-func (r *running) checkRules(ctx context.Context, host string) error {
+// checkRules verifies that every rule of a virtual host takes effect.
+func (r *proxyProcess) checkRules(ctx context.Context, host string) error {
 	sent := http.Header{"X-Tenant": {"another"}, "X-Debug": {"1"}}
-	resp, head, err := ask(ctx, r.setup.Port, host, "/shop/head", sent)
+	resp, head, err := doRequest(ctx, r.setup.Port, host, "/shop/head", sent)
 	if err != nil {
 		return err
 	}
 	arrived, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(head)))
 	if err != nil {
-		return fmt.Errorf("unexpected response %s %q", resp.Status, cut(head))
+		return fmt.Errorf("unexpected response %s %q", resp.Status, truncate(head))
 	}
 	got := fmt.Sprint(arrived.URL, arrived.Header["X-Tenant"], arrived.Header["X-Debug"],
 		resp.Header["Strict-Transport-Security"], resp.Header["X-Frame-Options"], resp.Header["X-Worker"])
 	if want := fmt.Sprintf("%s [%s] [] [max-age=31536000] [DENY] []", pathHead, host); got != want {
 		return fmt.Errorf("got %s, want %s", got, want)
 	}
-	if resp, _, err = ask(ctx, r.setup.Port, host, "/shop/admin/head", nil); err != nil {
+	if resp, _, err = doRequest(ctx, r.setup.Port, host, "/shop/admin/head", nil); err != nil {
 		return err
 	}
 	if resp.StatusCode != http.StatusForbidden {
 		return fmt.Errorf("path restricted to other networks: unexpected response %s", resp.Status)
 	}
-	if resp, _, err = ask(ctx, r.setup.Port, host, "/old/1k", nil); err != nil {
+	if resp, _, err = doRequest(ctx, r.setup.Port, host, "/old/1k", nil); err != nil {
 		return err
 	}
 	if to := resp.Header.Get("Location"); resp.StatusCode != http.StatusMovedPermanently || !strings.HasSuffix(to, pathShopKB) {
@@ -259,24 +260,24 @@ func (r *running) checkRules(ctx context.Context, host string) error {
 	return nil
 }
 
-// get asks localhost for a page. The answer must be 200.
-func get(ctx context.Context, port int, path, cookie string) (*http.Response, []byte, error) {
+// getOK sends a GET request for localhost and returns an error unless the status is 200.
+func getOK(ctx context.Context, port int, path, cookie string) (*http.Response, []byte, error) {
 	head := make(http.Header)
 	if cookie != "" {
 		head.Set("Cookie", cookie)
 	}
-	resp, body, err := ask(ctx, port, "localhost", path, head)
+	resp, body, err := doRequest(ctx, port, "localhost", path, head)
 	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("GET %s: unexpected response %s %q", path, resp.Status, cut(body))
+		err = fmt.Errorf("GET %s: unexpected response %s %q", path, resp.Status, truncate(body))
 	}
 	return resp, body, err
 }
 
-// ask sends one request on a new connection.
-func ask(ctx context.Context, port int, host, path string, head http.Header) (*http.Response, []byte, error) {
+// doRequest sends one request on a new connection.
+func doRequest(ctx context.Context, port int, host, path string, head http.Header) (*http.Response, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address(port)+path, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+loopbackAddress(port)+path, nil)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -293,19 +294,19 @@ func ask(ctx context.Context, port int, host, path string, head http.Header) (*h
 	return resp, body, err
 }
 
-// checkResumption checks that a second connection resumes the TLS session of the first.
-func (r *running) checkResumption(ctx context.Context, ca []byte) error {
+// checkResumption verifies that a second connection resumes the TLS session of the first.
+func (r *proxyProcess) checkResumption(ctx context.Context, ca []byte) error {
 	conf := clientTLS(ca, "http/1.1")
 	conf.ClientSessionCache = tls.NewLRUClientSessionCache(4)
 	job := Job{Method: "GET", Path: pathKB, NewConn: true}
 	for n := range 2 {
-		conn, err := dialTLS(ctx, address(r.setup.PortTLS), 0, conf)
+		conn, err := dialTLS(ctx, loopbackAddress(r.setup.PortTLS), 0, conf)
 		if err != nil {
 			return fmt.Errorf("%s: %w", r.peer.name, err)
 		}
-		var a answer
+		var a responseChecker
 		a.reset(wantBody(pathKB))
-		err = exchange(conn, job.request(1), &a, make([]byte, 4096))
+		err = roundTrip(conn, job.request(1), &a, make([]byte, 4096))
 		resumed := conn.ConnectionState().DidResume
 		conn.Close()
 		if err != nil {
@@ -318,4 +319,4 @@ func (r *running) checkResumption(ctx context.Context, ca []byte) error {
 	return nil
 }
 
-func address(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }
+func loopbackAddress(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }

@@ -20,7 +20,7 @@ import (
 	"time"
 )
 
-// Report is all of one run, as the file of -json has it.
+// Report holds all results of a run. It is the format of the -json file.
 type Report struct {
 	Started  time.Time
 	Took     time.Duration
@@ -32,14 +32,14 @@ type Report struct {
 	Outcomes []*Outcome
 }
 
-func (r *Report) begin(b *bench) {
+func (r *Report) initFrom(b *bench) {
 	r.Started = time.Now().UTC().Truncate(time.Second)
-	r.Machine = machine()
+	r.Machine = describeHost()
 	r.Short, r.Rounds, r.Duration = b.short, b.rounds, b.duration
 }
 
-// machine is processor, kernel and Go.
-func machine() string {
+// describeHost describes the CPU, the kernel and the Go version.
+func describeHost() string {
 	model := "unknown CPU"
 	if b, err := os.ReadFile("/proc/cpuinfo"); err == nil {
 		for line := range strings.Lines(string(b)) {
@@ -65,7 +65,7 @@ func machine() string {
 	return fmt.Sprintf("%d CPUs (%s), %s, %s, loopback", runtime.NumCPU(), model, kernel, runtime.Version())
 }
 
-func (r *Report) versions() string {
+func (r *Report) formatVersions() string {
 	var words []string
 	for _, p := range allPeers() {
 		if v := r.Versions[p.name]; v != "" {
@@ -75,12 +75,12 @@ func (r *Report) versions() string {
 	return strings.Join(words, "; ")
 }
 
-func (r *Report) head(w io.Writer) {
-	fmt.Fprintf(w, "%s\n%s\n", r.Machine, r.versions())
+func (r *Report) printHeader(w io.Writer) {
+	fmt.Fprintf(w, "%s\n%s\n", r.Machine, r.formatVersions())
 }
 
-// summary is the list of goals, at the end.
-func (r *Report) summary(w io.Writer) {
+// printSummary prints the final list of goals.
+func (r *Report) printSummary(w io.Writer) {
 	r.Took = time.Since(r.Started).Truncate(time.Second)
 	fmt.Fprintf(w, "\nAll goals (%s)\n", r.Took)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
@@ -94,30 +94,30 @@ func (r *Report) summary(w io.Writer) {
 			} else {
 				word = "MISSED"
 			}
-			fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", o.Scenario, o.Series, v.what(), v.number(v.Most), v.got(), word)
+			fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", o.Scenario, o.Series, v.metricLabel(), v.formatValue(v.Most), v.formatResult(), word)
 		}
 	}
 	t.Flush()
 	fmt.Fprintf(w, "%d of %d goals met\n", met, all)
 	for _, o := range r.Outcomes {
-		if failed(o) {
+		if hasFailure(o) {
 			fmt.Fprintf(w, "FAILED: %s (%s)\n", o.Scenario, o.Series)
 		}
 	}
 }
 
-// code is 1 if a cell failed, 3 if a goal was missed, else 0.
-func (r *Report) code() int {
+// exitCode returns 1 if a measurement failed, 3 if a goal was missed, and 0 otherwise.
+func (r *Report) exitCode() int {
 	switch {
-	case slices.ContainsFunc(r.Outcomes, failed):
+	case slices.ContainsFunc(r.Outcomes, hasFailure):
 		return 1
-	case slices.ContainsFunc(r.Outcomes, missed):
+	case slices.ContainsFunc(r.Outcomes, missedGoal):
 		return 3
 	}
 	return 0
 }
 
-// writeJSON writes every round of every cell to a file, for programs.
+// writeJSON writes the report, including every round, to a file.
 func (r *Report) writeJSON(name string) error {
 	data, err := json.MarshalIndent(r, "", " ")
 	if err != nil {
@@ -126,8 +126,9 @@ func (r *Report) writeJSON(name string) error {
 	return os.WriteFile(name, append(data, '\n'), 0o644)
 }
 
-// keep adds what the file of an earlier run has of other scenarios, as if all had been measured in one.
-func (r *Report) keep(name string) error {
+// mergeEarlier adds the other scenarios' results from an earlier run's JSON file, as if all had
+// been measured in one run.
+func (r *Report) mergeEarlier(name string) error {
 	data, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -160,9 +161,9 @@ func (r *Report) keep(name string) error {
 	return nil
 }
 
-// write puts the picture and the tables into folder dir.
-func (r *Report) write(dir string) error {
-	if err := os.WriteFile(filepath.Join(dir, "performance.svg"), r.picture(), 0o644); err != nil {
+// writeDocs writes the chart and the tables to dir.
+func (r *Report) writeDocs(dir string) error {
+	if err := os.WriteFile(filepath.Join(dir, "performance.svg"), r.renderSVG(), 0o644); err != nil {
 		return err
 	}
 	name := filepath.Join(dir, "performance.md")
@@ -181,7 +182,7 @@ const (
 	endFigures   = "<!-- /bench -->"
 )
 
-// replaceFigures puts figures between the two marks of page.
+// replaceFigures replaces the text between the two markers in page with figures.
 func replaceFigures(page, figures []byte) ([]byte, error) {
 	before, rest, ok := bytes.Cut(page, []byte(beginFigures))
 	_, after, ended := bytes.Cut(rest, []byte(endFigures))
@@ -191,10 +192,10 @@ func replaceFigures(page, figures []byte) ([]byte, error) {
 	return slices.Concat(before, []byte(beginFigures), figures, []byte(endFigures), after), nil
 }
 
-// markdown is the figures as a page shows them.
+// markdown formats the results as Markdown tables.
 func (r *Report) markdown() []byte {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "%s, %s. %s.\n", r.Started.Format("2006-01-02"), r.Machine, r.versions())
+	fmt.Fprintf(&b, "%s, %s. %s.\n", r.Started.Format("2006-01-02"), r.Machine, r.formatVersions())
 	if r.Short {
 		b.WriteString("\n**These results are from a short run and are approximate.**\n")
 	}
@@ -202,18 +203,18 @@ func (r *Report) markdown() []byte {
 	for _, o := range r.Outcomes {
 		most = max(most, o.Others)
 	}
-	if most > quiet {
+	if most > maxOtherCPU {
 		fmt.Fprintf(&b, "\n**Other processes used up to %.0f%% of the CPUs, so these results are approximate.**\n", most*100)
 	}
 	b.WriteString("\n![CPU time and latency compared with other proxies](performance.svg)\n")
-	fmt.Fprintf(&b, "\nEach value is the median of at least %s of %s. Runs: %s.\n", rounds(r.Rounds), r.Duration, strings.Join(r.series(), " and "))
-	r.table(&b, "CPU time per request in µs (in parentheses: the ratio to HAProxy), and quorate's throughput and resident memory:",
+	fmt.Fprintf(&b, "\nEach value is the median of at least %s of %s. Runs: %s.\n", formatRounds(r.Rounds), r.Duration, strings.Join(r.seriesNames(), " and "))
+	r.writeTable(&b, "CPU time per request in µs (in parentheses: the ratio to HAProxy), and quorate's throughput and resident memory:",
 		func(o *Outcome) bool { return !hasMemory(o) },
 		append(r.proxyColumns(formatCPU),
 			column{"quorate requests/s", "quorate", formatThroughput},
 			column{"quorate MiB", "quorate", formatScaled(rss, 1.0/(1<<20))}))
-	r.table(&b, "Latency in µs (p50 / p99 / p99.9):", hasLatency, r.proxyColumns(formatLatency))
-	r.table(&b, "Memory per idle connection in bytes:", hasMemory, r.proxyColumns(formatScaled(idle, 1)))
+	r.writeTable(&b, "Latency in µs (p50 / p99 / p99.9):", hasLatency, r.proxyColumns(formatLatency))
+	r.writeTable(&b, "Memory per idle connection in bytes:", hasMemory, r.proxyColumns(formatScaled(idle, 1)))
 	return b.Bytes()
 }
 
@@ -221,12 +222,12 @@ func (r *Report) markdown() []byte {
 type cellFormat func(*Outcome, *Cell) string
 
 func formatCPU(o *Outcome, c *Cell) string {
-	v, ok := c.figure(cpu)
+	v, ok := c.medianOf(cpu)
 	if !ok {
-		return failure(c)
+		return formatFailure(c)
 	}
-	text := fmt.Sprintf("%.1f", v*100) // from seconds per 10,000 requests to µs per request
-	if x, ok := o.ratio(c.Peer, "haproxy", cpu); ok && c.Peer != "haproxy" {
+	text := fmt.Sprintf("%.1f", v*100) // convert seconds per 10,000 requests to µs per request
+	if x, ok := o.medianRatio(c.Peer, "haproxy", cpu); ok && c.Peer != "haproxy" {
 		text += fmt.Sprintf(" (%.2f)", x)
 	}
 	return text
@@ -241,26 +242,26 @@ func formatThroughput(o *Outcome, c *Cell) string {
 }
 
 func formatLatency(_ *Outcome, c *Cell) string {
-	x, ok := c.figure(p50)
-	y, _ := c.figure(p99)
-	z, _ := c.figure(p999)
+	x, ok := c.medianOf(p50)
+	y, _ := c.medianOf(p99)
+	z, _ := c.medianOf(p999)
 	if !ok {
-		return failure(c)
+		return formatFailure(c)
 	}
 	return fmt.Sprintf("%.0f / %.0f / %.0f", x, y, z)
 }
 
 func formatScaled(f figure, scale float64) cellFormat {
 	return func(_ *Outcome, c *Cell) string {
-		v, ok := c.figure(f)
+		v, ok := c.medianOf(f)
 		if !ok {
-			return failure(c)
+			return formatFailure(c)
 		}
 		return fmt.Sprintf("%.0f", v*scale)
 	}
 }
 
-func failure(c *Cell) string {
+func formatFailure(c *Cell) string {
 	if c != nil && c.Err != "" {
 		return "**failed**"
 	}
@@ -271,15 +272,15 @@ func hasMemory(o *Outcome) bool { return strings.HasPrefix(o.Scenario, "memory")
 
 func hasLatency(o *Outcome) bool {
 	for _, c := range o.Cells {
-		if v, ok := c.figure(p99); ok && v > 0 {
+		if v, ok := c.medianOf(p99); ok && v > 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// series are those that were run, in order.
-func (r *Report) series() (names []string) {
+// seriesNames returns the names of the series that were run, in order.
+func (r *Report) seriesNames() (names []string) {
 	for _, o := range r.Outcomes {
 		if !slices.Contains(names, o.Series) {
 			names = append(names, o.Series)
@@ -297,16 +298,16 @@ type column struct {
 // proxyColumns returns a column for each proxy that was measured.
 func (r *Report) proxyColumns(format cellFormat) (columns []column) {
 	for _, p := range allPeers() {
-		if slices.ContainsFunc(r.Outcomes, func(o *Outcome) bool { return o.cell(p.name) != nil }) {
+		if slices.ContainsFunc(r.Outcomes, func(o *Outcome) bool { return o.cellOf(p.name) != nil }) {
 			columns = append(columns, column{p.title, p.name, format})
 		}
 	}
 	return columns
 }
 
-// table writes a row for each wanted scenario and series, or nothing if there is none. Rows of
+// writeTable writes a row for each wanted scenario and series, or nothing if there is none. Rows of
 // the same scenario are adjacent.
-func (r *Report) table(b *bytes.Buffer, caption string, wanted func(*Outcome) bool, columns []column) {
+func (r *Report) writeTable(b *bytes.Buffer, caption string, wanted func(*Outcome) bool, columns []column) {
 	var titles []string
 	for _, o := range r.Outcomes {
 		if wanted(o) && !slices.Contains(titles, o.Title) {
@@ -327,12 +328,12 @@ func (r *Report) table(b *bytes.Buffer, caption string, wanted func(*Outcome) bo
 				continue
 			}
 			label := title
-			if len(r.series()) > 1 {
+			if len(r.seriesNames()) > 1 {
 				label += " (" + o.Series + ")"
 			}
 			fmt.Fprintf(b, "| %s |", label)
 			for _, col := range columns {
-				if c := o.cell(col.peer); c != nil {
+				if c := o.cellOf(col.peer); c != nil {
 					fmt.Fprintf(b, " %s", col.format(o, c))
 				}
 				b.WriteString(" |")

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-func TestMedian(t *testing.T) {
+func TestMedianOfOddEvenAndEmptyInput(t *testing.T) {
 	for _, c := range []struct {
 		values []float64
 		want   float64
@@ -26,7 +26,7 @@ func TestMedian(t *testing.T) {
 	}
 }
 
-func TestQuantiles(t *testing.T) {
+func TestQuantilesAreInMicroseconds(t *testing.T) {
 	var ns []int64
 	for i := 1000; i >= 1; i-- {
 		ns = append(ns, int64(i)*1000)
@@ -39,8 +39,8 @@ func TestQuantiles(t *testing.T) {
 	}
 }
 
-// sample is a scenario in which the machine was twice as slow in each further round.
-func sample() *Outcome {
+// sampleOutcome returns a scenario's outcome on a host that became twice as slow in each round.
+func sampleOutcome() *Outcome {
 	cell := func(peer string, seconds ...float64) *Cell {
 		c := &Cell{Peer: peer}
 		for _, s := range seconds {
@@ -52,40 +52,40 @@ func sample() *Outcome {
 		cell("haproxy", 0.2, 0.4, 0.8), cell("httpd", 1, 2, 4), cell("quorate", 0.24, 0.44, 0.8)}}
 }
 
-// Ratios are taken within a round, because a slow machine slows all proxies down.
-func TestRatio(t *testing.T) {
-	o := sample()
-	if got, ok := o.ratio("quorate", "haproxy", cpu); !ok || math.Abs(got-1.1) > 1e-9 {
+// Ratios are computed within a round, because a slow host slows all proxies down.
+func TestRatioIsComputedWithinRound(t *testing.T) {
+	o := sampleOutcome()
+	if got, ok := o.medianRatio("quorate", "haproxy", cpu); !ok || math.Abs(got-1.1) > 1e-9 {
 		t.Errorf("%v, %t", got, ok)
 	}
 	o.Cells[0].Err = "round 2: wrong body"
-	if got, ok := o.ratio("quorate", "haproxy", cpu); ok {
+	if got, ok := o.medianRatio("quorate", "haproxy", cpu); ok {
 		t.Errorf("ratio to a cell that failed: %v", got)
 	}
 }
 
-func TestVerdicts(t *testing.T) {
-	o := sample()
-	o.judge()
-	if len(o.Verdicts) != 2 || o.Verdicts[0].Met || !o.Verdicts[1].Met { // 0.85 of haproxy, 0.25 of httpd
+func TestMissedGoalSetsExitCode(t *testing.T) {
+	o := sampleOutcome()
+	o.evaluateGoals()
+	if len(o.Verdicts) != 2 || o.Verdicts[0].Met || !o.Verdicts[1].Met { // the goals are 0.85 of haproxy and 0.25 of httpd
 		t.Errorf("%v", o.Verdicts)
 	}
 	r := &Report{Outcomes: []*Outcome{o}}
-	if r.code() != 3 {
-		t.Errorf("a missed goal ends with %d", r.code())
+	if r.exitCode() != 3 {
+		t.Errorf("a missed goal ends with %d", r.exitCode())
 	}
 	o.Cells[2].Err = "wrong"
-	o.judge()
-	if len(o.Verdicts) != 2 || o.Verdicts[0].Met || o.Verdicts[1].Met || r.code() != 1 {
-		t.Errorf("a failed cell: %v, code %d", o.Verdicts, r.code())
+	o.evaluateGoals()
+	if len(o.Verdicts) != 2 || o.Verdicts[0].Met || o.Verdicts[1].Met || r.exitCode() != 1 {
+		t.Errorf("a failed cell: %v, code %d", o.Verdicts, r.exitCode())
 	}
 }
 
-func TestPicture(t *testing.T) {
-	o := sample()
-	o.judge()
+func TestChartIsWellFormedSVG(t *testing.T) {
+	o := sampleOutcome()
+	o.evaluateGoals()
 	r := &Report{Started: time.Unix(0, 0).UTC(), Rounds: 3, Outcomes: []*Outcome{o}}
-	picture := r.picture()
+	picture := r.renderSVG()
 	for d := xml.NewDecoder(bytes.NewReader(picture)); ; {
 		_, err := d.Token()
 		if errors.Is(err, io.EOF) {
@@ -105,9 +105,9 @@ func TestPicture(t *testing.T) {
 	}
 }
 
-func TestMarkdown(t *testing.T) {
-	o := sample()
-	o.judge()
+func TestMarkdownReplacesOldTables(t *testing.T) {
+	o := sampleOutcome()
+	o.evaluateGoals()
 	r := &Report{Rounds: 3, Outcomes: []*Outcome{o}, Versions: map[string]string{"haproxy": "2.6"}}
 	page, err := replaceFigures([]byte("before\n"+beginFigures+"old\n"+endFigures+"\nafter\n"), r.markdown())
 	if err != nil {
@@ -133,8 +133,8 @@ func TestMarkdown(t *testing.T) {
 	}
 }
 
-// A part that is measured again takes the place of the old one, and the rest stays.
-func TestKeep(t *testing.T) {
+// A scenario that is measured again replaces its old results, and the other results are kept.
+func TestMergeKeepsOtherScenarios(t *testing.T) {
 	outcome := func(name string, peers ...string) *Outcome {
 		o := &Outcome{Scenario: name, Series: "pinned"}
 		for _, p := range peers {
@@ -143,7 +143,7 @@ func TestKeep(t *testing.T) {
 		return o
 	}
 	name := t.TempDir() + "/old.json"
-	if err := new(Report).keep(name); err != nil {
+	if err := new(Report).mergeEarlier(name); err != nil {
 		t.Errorf("the first run: %v", err)
 	}
 	old := &Report{Rounds: 9, Duration: time.Second, Versions: map[string]string{"caddy": "2.6", "quorate": "1"}, Outcomes: []*Outcome{outcome("get1k", "caddy"), outcome("h2", "caddy"), outcome("websocket")}}
@@ -151,7 +151,7 @@ func TestKeep(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := &Report{Rounds: 5, Duration: 2 * time.Second, Versions: map[string]string{"quorate": "2"}, Outcomes: []*Outcome{outcome("h2", "nginx")}}
-	if err := r.keep(name); err != nil {
+	if err := r.mergeEarlier(name); err != nil {
 		t.Fatal(err)
 	}
 	got := namesOf(r.Outcomes, func(o *Outcome) string { return o.Scenario })
@@ -163,10 +163,10 @@ func TestKeep(t *testing.T) {
 	}
 }
 
-func TestMissedByLittle(t *testing.T) {
+func TestNarrowMissShowsExtraDigit(t *testing.T) {
 	for got, want := range map[float64]string{0.854: "0.854", 0.92: "0.92"} {
 		v := Verdict{Figure: "CPU", Over: "haproxy", Most: 0.85, Got: got}
-		if text := v.got(); text != want {
+		if text := v.formatResult(); text != want {
 			t.Errorf("%s, want %s", text, want)
 		}
 	}

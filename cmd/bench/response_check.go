@@ -8,28 +8,29 @@ import (
 	"strconv"
 )
 
-const maxHead = 16 << 10 // bytes of an answer's head
+const maxHeaderBytes = 16 << 10 // maximum size of the response headers in bytes
 
-// answer checks one HTTP/1.1 answer as its bytes come: status 200, a Content-Length, and exactly
-// the wanted body.
-type answer struct {
+// responseChecker incrementally verifies one HTTP/1.1 response. It must have status 200, a
+// Content-Length, and exactly the expected body.
+type responseChecker struct {
 	want   []byte
-	head   []byte // the part of the head that has come
+	head   []byte // header bytes received so far
 	inBody bool
-	got    int  // bytes of the body so far
+	got    int  // body bytes received so far
 	close  bool // the proxy will close the connection
-	slow   bool // worker slowName answered
+	slow   bool // the response came from the slow worker
 }
 
-func (a *answer) reset(want []byte) {
-	*a = answer{want: want, head: a.head[:0]}
+func (a *responseChecker) reset(want []byte) {
+	*a = responseChecker{want: want, head: a.head[:0]}
 }
 
-// begun tells whether any byte of the answer has come.
-func (a *answer) begun() bool { return a.inBody || len(a.head) > 0 }
+// hasStarted reports whether any byte of the response has arrived.
+func (a *responseChecker) hasStarted() bool { return a.inBody || len(a.head) > 0 }
 
-// feed takes what came. It is an error if b holds more than this answer.
-func (a *answer) feed(b []byte, slowName string) (done bool, err error) {
+// feed consumes received data and reports whether the response is complete. Data beyond the end of
+// the response is an error.
+func (a *responseChecker) feed(b []byte, slowName string) (done bool, err error) {
 	if !a.inBody {
 		head := b
 		if len(a.head) > 0 {
@@ -38,15 +39,15 @@ func (a *answer) feed(b []byte, slowName string) (done bool, err error) {
 		}
 		end := bytes.Index(head, []byte("\r\n\r\n"))
 		if end < 0 {
-			if len(head) > maxHead {
-				return false, fmt.Errorf("response headers exceed %d bytes", maxHead)
+			if len(head) > maxHeaderBytes {
+				return false, fmt.Errorf("response headers exceed %d bytes", maxHeaderBytes)
 			}
 			if len(a.head) == 0 {
 				a.head = append(a.head, b...)
 			}
 			return false, nil
 		}
-		if err := a.readHead(head[:end+2], slowName); err != nil {
+		if err := a.parseHeaders(head[:end+2], slowName); err != nil {
 			return false, err
 		}
 		a.inBody = true
@@ -54,10 +55,10 @@ func (a *answer) feed(b []byte, slowName string) (done bool, err error) {
 	}
 	rest := a.want[a.got:]
 	if len(b) > len(rest) {
-		return false, fmt.Errorf("%d extra bytes after the response: %q", len(b)-len(rest), cut(b[len(rest):]))
+		return false, fmt.Errorf("%d extra bytes after the response: %q", len(b)-len(rest), truncate(b[len(rest):]))
 	}
 	if !bytes.Equal(b, rest[:len(b)]) {
-		return false, fmt.Errorf("wrong body at byte %d: %q", a.got, cut(b))
+		return false, fmt.Errorf("wrong body at byte %d: %q", a.got, truncate(b))
 	}
 	a.got += len(b)
 	return a.got == len(a.want), nil
@@ -70,9 +71,9 @@ var (
 	wordClose      = []byte("close")
 )
 
-func (a *answer) readHead(h []byte, slowName string) error {
+func (a *responseChecker) parseHeaders(h []byte, slowName string) error {
 	if !bytes.HasPrefix(h, []byte("HTTP/1.1 200 ")) {
-		return fmt.Errorf("unexpected response %q", cut(h))
+		return fmt.Errorf("unexpected response %q", truncate(h))
 	}
 	length := -1
 	for {
@@ -84,7 +85,7 @@ func (a *answer) readHead(h []byte, slowName string) error {
 		colon := bytes.IndexByte(h, ':')
 		eol := bytes.IndexByte(h, '\r')
 		if colon < 0 || eol < colon {
-			return fmt.Errorf("header line without a name: %q", cut(h))
+			return fmt.Errorf("header line without a name: %q", truncate(h))
 		}
 		name, value := h[:colon], bytes.TrimSpace(h[colon+1:eol])
 		switch len(name) {
@@ -112,8 +113,8 @@ func (a *answer) readHead(h []byte, slowName string) error {
 	return nil
 }
 
-// cut is the beginning of b, for messages.
-func cut(b []byte) []byte { return b[:min(len(b), 120)] }
+// truncate returns the start of b, for use in error messages.
+func truncate(b []byte) []byte { return b[:min(len(b), 120)] }
 
-// tail is the end of what a process printed.
-func tail(b []byte) []byte { return bytes.TrimSpace(b[max(0, len(b)-600):]) }
+// outputTail returns the end of a process's output.
+func outputTail(b []byte) []byte { return bytes.TrimSpace(b[max(0, len(b)-600):]) }

@@ -7,11 +7,11 @@ import (
 	"testing"
 )
 
-func TestAnswer(t *testing.T) {
+func TestResponseCheckerHandlesSplitAndInvalidInput(t *testing.T) {
 	const want = "0123456789"
 	right := "HTTP/1.1 200 OK\r\nX-Worker: w4\r\ncontent-length: 10\r\nConnection: close\r\n\r\n" + want
 	for cut := range right {
-		a := &answer{want: []byte(want)}
+		a := &responseChecker{want: []byte(want)}
 		first, err := a.feed([]byte(right[:cut]), "w4")
 		if err != nil || first {
 			t.Fatalf("%q: done %t, %v", right[:cut], first, err)
@@ -31,18 +31,18 @@ func TestAnswer(t *testing.T) {
 		"one byte":        "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\n0123456780",
 		"one behind it":   right + "x",
 		"another answer":  right + right,
-		"an endless head": "HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", maxHead),
+		"an endless head": "HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", maxHeaderBytes),
 	} {
-		a := &answer{want: []byte(want)}
+		a := &responseChecker{want: []byte(want)}
 		if done, err := a.feed([]byte(wrong), ""); err == nil {
 			t.Errorf("%s: taken, done %t", name, done)
 		}
 	}
 }
 
-func TestAnswerAgain(t *testing.T) {
+func TestResponseCheckerIsReusable(t *testing.T) {
 	const head, body = "HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\n", "x"
-	a := new(answer)
+	a := new(responseChecker)
 	for range 3 {
 		a.reset([]byte(body))
 		if done, err := a.feed([]byte(head[:20]), ""); done || err != nil {

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// reverseProxyMain is the proxy made of Go's standard library. args are the address where it
-// listens, and the workers, which it uses in turn.
+// reverseProxyMain runs a proxy built on httputil.ReverseProxy. args are the listen address
+// followed by the workers, which it uses in round-robin order.
 func reverseProxyMain(args []string) int {
 	var next atomic.Uint64
 	var targets []*url.URL

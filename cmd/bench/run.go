@@ -21,40 +21,40 @@ import (
 	"github.com/quorate/quorate/internal/base/childproc"
 )
 
-// bench is one run.
+// bench holds the state of one run.
 type bench struct {
 	options
 	out      io.Writer
-	dir      string // of this run; removed at the end
-	self     string // a copy of this program that every user may execute
+	dir      string // temporary directory, removed at the end
+	self     string // path of a world-executable copy of this binary
 	user     *syscall.Credential
-	programs map[string]string // of each peer
+	programs map[string]string // binary path by peer name
 	cert     certificate
 	report   Report
 }
 
-// series is how the processors are shared out.
+// series is an assignment of CPUs to processes.
 type series struct {
 	name    string
-	proxy   string // processors of the proxy; "": all
-	load    string // processors of workers and load
+	proxy   string // CPUs of the proxy; empty for all
+	load    string // CPUs of the workers and the load generator
 	threads int
 }
 
-// run measures what the options ask for.
+// run measures the selected scenarios in the selected series.
 func (b *bench) run(ctx context.Context) error {
 	for _, s := range b.series {
 		for _, sc := range b.scenarios {
 			if sc.memory && s != b.series[0] {
-				continue // memory does not depend on processors
+				continue // memory use does not depend on the CPUs
 			}
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			out := b.scenario(ctx, s, sc)
-			if missed(out) && b.rerun && ctx.Err() == nil {
+			out := b.runScenario(ctx, s, sc)
+			if missedGoal(out) && b.rerun && ctx.Err() == nil {
 				fmt.Fprintln(b.out, "a goal was missed; repeating the scenario")
-				out = b.scenario(ctx, s, sc)
+				out = b.runScenario(ctx, s, sc)
 				out.Again = true
 			}
 			b.report.Outcomes = append(b.report.Outcomes, out)
@@ -63,12 +63,12 @@ func (b *bench) run(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// scenario measures all peers in turn, round by round.
-func (b *bench) scenario(ctx context.Context, s series, sc *scenario) (out *Outcome) {
+// runScenario measures all proxies in turn, round by round.
+func (b *bench) runScenario(ctx context.Context, s series, sc *scenario) (out *Outcome) {
 	out = &Outcome{Scenario: sc.name, Title: sc.title, Series: s.name}
 	fmt.Fprintf(b.out, "\n%s (%s)\n", sc.title, s.name)
 	defer func() {
-		out.judge()
+		out.evaluateGoals()
 		out.print(b.out)
 	}()
 	origin, workers, err := b.startOrigin(s, sc)
@@ -81,7 +81,7 @@ func (b *bench) scenario(ctx context.Context, s series, sc *scenario) (out *Outc
 			out.Err = "the workers reported: " + said
 		}
 	}()
-	var proxies []*running
+	var proxies []*proxyProcess
 	defer func() {
 		for i, r := range proxies {
 			if r == nil {
@@ -98,11 +98,11 @@ func (b *bench) scenario(ctx context.Context, s series, sc *scenario) (out *Outc
 		Groups: groupsOf(workers, sc.table), Table: sc.table, Packet: sc.packet, Hosts: sc.job.Hosts,
 	}
 	for _, p := range b.peers {
-		if !sc.takes(p.name) {
+		if !sc.includesPeer(p.name) {
 			continue
 		}
 		cell := &Cell{Peer: p.name}
-		r, err := b.start(ctx, p, set, s.proxy)
+		r, err := b.startProxy(ctx, p, set, s.proxy)
 		if err == nil && sc.tls {
 			err = r.checkResumption(ctx, b.cert.der)
 		}
@@ -112,19 +112,19 @@ func (b *bench) scenario(ctx context.Context, s series, sc *scenario) (out *Outc
 		proxies, out.Cells = append(proxies, r), append(out.Cells, cell)
 	}
 	if sc.slow {
-		// Only now, so that the checks at the start need not wait.
-		if err := delay(ctx, workers[3], slowDelay); err != nil {
+		// Set the delay only now, so that it does not slow down the startup checks.
+		if err := setWorkerDelay(ctx, workers[3], slowDelay); err != nil {
 			out.Err = err.Error()
 			return out
 		}
 	}
-	others := share()
+	others := measureOtherCPU()
 	defer func() { out.Others = others() }()
 	if sc.memory {
 		var group sync.WaitGroup
 		for i, r := range proxies {
 			if out.Cells[i].Err == "" {
-				group.Go(func() { b.cell(ctx, s, sc, r, out.Cells[i]) })
+				group.Go(func() { b.measureRound(ctx, s, sc, r, out.Cells[i]) })
 			}
 		}
 		group.Wait()
@@ -137,34 +137,34 @@ func (b *bench) scenario(ctx context.Context, s series, sc *scenario) (out *Outc
 	for range rounds {
 		for i, r := range proxies {
 			if out.Cells[i].Err == "" && ctx.Err() == nil {
-				b.cell(ctx, s, sc, r, out.Cells[i])
+				b.measureRound(ctx, s, sc, r, out.Cells[i])
 			}
 		}
 	}
 	return out
 }
 
-// cell is one load on one proxy.
-func (b *bench) cell(ctx context.Context, s series, sc *scenario, r *running, cell *Cell) {
+// measureRound runs one load on one proxy and adds the result to cell.
+func (b *bench) measureRound(ctx context.Context, s series, sc *scenario, r *proxyProcess, cell *Cell) {
 	j := sc.job
 	j.PID, j.Cookies, j.CA = r.process.PID(), r.cookies, b.cert.der
-	j.Address = address(r.setup.Port)
+	j.Address = loopbackAddress(r.setup.Port)
 	if sc.tls {
-		j.Address = address(r.setup.PortTLS)
+		j.Address = loopbackAddress(r.setup.PortTLS)
 	}
 	j.Warm, j.Measure = b.duration/5, b.duration
 	if j.Rate > 0 {
-		j.Measure *= 2 // so that clock ticks of 10 ms do not show
+		j.Measure *= 2 // so that the 10 ms resolution of CPU time is negligible
 	}
 	if sc.memory {
 		j.Measure = 0
 		if b.short {
 			j.Hold, j.Idle = 5*time.Second, 2000
 		}
-		j.Idle = min(j.Idle, r.setup.Connections-500) // a proxy may need two descriptors for each
+		j.Idle = min(j.Idle, r.setup.Connections-500) // a proxy may need two descriptors per connection
 	}
-	profiled := b.profiles.take(ctx, sc, r, j.Measure)
-	res := b.load(ctx, j, s.load)
+	profiled := b.profiles.startProfile(ctx, sc, r, j.Measure)
+	res := b.runJob(ctx, j, s.load)
 	if err := profiled(); err != nil && res.Err == "" {
 		res.Err = err.Error()
 	}
@@ -172,7 +172,7 @@ func (b *bench) cell(ctx context.Context, s series, sc *scenario, r *running, ce
 		res.Err = ctx.Err().Error()
 	}
 	if j.Kind != "websocket" {
-		r.asked += res.Total
+		r.wantLogLines += res.Total
 	}
 	if res.Err != "" {
 		cell.Err = fmt.Sprintf("round %d: %s", len(cell.Rounds)+1, res.Err)
@@ -181,21 +181,21 @@ func (b *bench) cell(ctx context.Context, s series, sc *scenario, r *running, ce
 	cell.Rounds = append(cell.Rounds, res)
 }
 
-// delay delays the answers of w from now on.
-func delay(ctx context.Context, w worker, d time.Duration) error {
+// setWorkerDelay delays all later responses of w by d.
+func setWorkerDelay(ctx context.Context, w worker, d time.Duration) error {
 	var port int
 	if _, err := fmt.Sscanf(w.Address, "127.0.0.1:%d", &port); err != nil {
 		return err
 	}
-	_, _, err := get(ctx, port, pathDelay+d.String(), "")
+	_, _, err := getOK(ctx, port, pathDelay+d.String(), "")
 	return err
 }
 
-// origin is the process that plays the workers.
+// origin is the child process that runs the workers.
 type origin struct {
-	process *exec.Cmd
-	in      io.Closer
-	said    string // file with its complaints
+	process  *exec.Cmd
+	in       io.Closer
+	errorLog string // path of the file with its error output
 }
 
 func (b *bench) startOrigin(s series, sc *scenario) (*origin, []worker, error) {
@@ -204,8 +204,8 @@ func (b *bench) startOrigin(s series, sc *scenario) (*origin, []worker, error) {
 		more = "996"
 	}
 	argv := onCPUs(s.load, b.self, "origin", more, strconv.Itoa(sc.packet))
-	o := &origin{process: exec.Command(argv[0], argv[1:]...), said: filepath.Join(b.dir, "origin.log")}
-	errs, err := os.Create(o.said)
+	o := &origin{process: exec.Command(argv[0], argv[1:]...), errorLog: filepath.Join(b.dir, "origin.log")}
+	errs, err := os.Create(o.errorLog)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -235,22 +235,23 @@ func (b *bench) startOrigin(s series, sc *scenario) (*origin, []worker, error) {
 	return o, workers, nil
 }
 
-// stop ends the workers and returns their complaints, such as a request with a wrong body.
+// stop stops the workers and returns their error output, which reports problems such as a corrupt
+// request body.
 func (o *origin) stop() string {
 	o.in.Close()
 	end := time.AfterFunc(5*time.Second, func() { o.process.Process.Kill() })
 	defer end.Stop()
 	o.process.Wait()
-	b, _ := os.ReadFile(o.said)
-	return string(tail(b))
+	b, _ := os.ReadFile(o.errorLog)
+	return string(outputTail(b))
 }
 
-// prepare makes what every scenario needs.
+// prepare creates the resources that all scenarios share.
 func (b *bench) prepare(ctx context.Context) (err error) {
-	if b.user, err = ordinary(); err != nil {
+	if b.user, err = unprivilegedUser(); err != nil {
 		return err
 	}
-	// The proxies run as another user and must be able to read it.
+	// The proxies run as another user and must be able to read the directory.
 	if err := os.Chmod(b.dir, 0o755); err != nil {
 		return err
 	}
@@ -265,7 +266,7 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 	if b.cert, err = newCertificate(b.dir); err != nil {
 		return err
 	}
-	b.files = raiseFiles()
+	b.files = raiseFileLimit()
 	b.programs = make(map[string]string)
 	b.report.Versions = make(map[string]string)
 	var missing []error
@@ -274,12 +275,12 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 		switch {
 		case p.name == "quorate":
 			program = filepath.Join(b.dir, p.name)
-			err = b.quorate(ctx, program)
+			err = b.installQuorate(ctx, program)
 		case p.name == against:
 			program = filepath.Join(b.dir, p.name)
 			err = copyProgram(b.against, program)
 		case p.program != "":
-			program, err = find(p.program)
+			program, err = findProgram(p.program)
 		}
 		if err == nil && p.version != nil {
 			b.report.Versions[p.name], err = versionOf(program, p.version)
@@ -290,7 +291,7 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 		b.programs[p.name] = program
 	}
 	if len(b.series) > 0 && b.series[0].proxy != "" || len(b.series) > 1 {
-		if _, err := find("taskset"); err != nil {
+		if _, err := findProgram("taskset"); err != nil {
 			missing = append(missing, err)
 		}
 		if runtime.NumCPU() < 2 {
@@ -300,8 +301,8 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 	return errors.Join(missing...)
 }
 
-// quorate puts the binary that is measured at path.
-func (b *bench) quorate(ctx context.Context, path string) error {
+// installQuorate copies or builds the quorate binary under test to path.
+func (b *bench) installQuorate(ctx context.Context, path string) error {
 	if b.binary != "" {
 		if err := copyProgram(b.binary, path); err != nil {
 			return err
@@ -309,7 +310,7 @@ func (b *bench) quorate(ctx context.Context, path string) error {
 	} else {
 		args := []string{"build", "-trimpath", "-ldflags", "-s -w", "-o", path}
 		if b.profiles != nil {
-			args = append(args, "-tags", "profile", "-pgo=off") // the last profile shall not shape the next
+			args = append(args, "-tags", "profile", "-pgo=off") // the previous profile must not influence the next one
 		}
 		build := exec.CommandContext(ctx, "go", append(args, "./cmd/quorate")...)
 		build.Env = append(os.Environ(), "CGO_ENABLED=0")
@@ -328,8 +329,9 @@ func copyProgram(from, to string) error {
 	return os.WriteFile(to, data, 0o755)
 }
 
-// raiseFiles raises the limit of open files for this process and its children, and returns it.
-func raiseFiles() int {
+// raiseFileLimit raises the open file limit for this process and its children, and returns the new
+// limit.
+func raiseFileLimit() int {
 	const wanted = 65536
 	for _, n := range []uint64{wanted, 0} {
 		var limit syscall.Rlimit

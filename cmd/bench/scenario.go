@@ -9,18 +9,18 @@ import (
 	"time"
 )
 
-// scenario is one kind of traffic.
+// scenario is one traffic pattern.
 type scenario struct {
 	name   string
 	title  string
 	job    Job
-	peers  string // besides those that take part in all
-	table  bool   // 1,000 workers × 50 contexts are registered
+	peers  string // proxies to measure in addition to the default ones
+	table  bool   // register 1,000 workers with 50 contexts each
 	tls    bool
-	packet int  // the workers speak AJP with packets of so many bytes; 0: HTTP
-	slow   bool // the last worker answers late
-	rounds int  // at least so many
-	memory bool // no rounds: all proxies at once, to look at their memory
+	packet int  // AJP packet size in bytes, or 0 for HTTP workers
+	slow   bool // the last worker responds slowly
+	rounds int  // minimum number of rounds
+	memory bool // measure memory, for all proxies concurrently and without rounds
 }
 
 const (
@@ -35,7 +35,7 @@ const (
 	hostCount  = 20
 )
 
-// hostNames are those of the hosts with rules. They are also names of haproxy's backends.
+// hostNames returns the virtual hosts that have rules. HAProxy's backends have the same names.
 func hostNames() (names []string) {
 	for i := range hostCount {
 		names = append(names, fmt.Sprintf("shop%d.example", i))
@@ -43,8 +43,8 @@ func hostNames() (names []string) {
 	return names
 }
 
-// takes tells whether the peer of a name takes part.
-func (s *scenario) takes(name string) bool {
+// includesPeer reports whether the named proxy is measured in the scenario.
+func (s *scenario) includesPeer(name string) bool {
 	all := everywhere
 	switch {
 	case s.packet > 0:
@@ -102,7 +102,7 @@ func allScenarios() []*scenario {
 	}
 }
 
-// figure is something that is measured.
+// figure is a metric that is computed from a Result.
 type figure struct {
 	name, title string
 	of          func(Result) float64
@@ -121,13 +121,13 @@ var (
 	idle   = figure{"idle", "bytes per idle connection", func(r Result) float64 { return float64(r.RSS-r.Before) / float64(r.Requests) }}
 )
 
-// goal is the most that quorate's figure may be: in units of another proxy's figure in the same
-// round, or absolute if over is empty.
+// goal is an upper limit on one of quorate's metrics. It is relative to the same metric of the
+// proxy over in the same round, or absolute if over is empty.
 type goal struct {
 	scenario string
 	figure   figure
 	over     string
-	most     float64
+	limit    float64
 }
 
 func allGoals() []goal {

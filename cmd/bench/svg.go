@@ -9,24 +9,24 @@ import (
 	"strings"
 )
 
-// The picture has two columns of small bar charts, one for each scenario: what every
-// proxy needs, with HAProxy as the unit.
+// The image has two columns of small bar charts, one per scenario. Each shows the cost of every
+// proxy relative to HAProxy.
 const (
-	picWidth   = 920
-	picMargin  = 24
-	picGap     = 36
-	picColumn  = (picWidth - 2*picMargin - picGap) / 2
-	picLabels  = 96 // names left of the bars
-	picNumbers = 40 // numbers right of them
-	picBar     = 11
-	picRow     = 16
-	picHead    = 26 // title of a chart
-	picFoot    = 18 // space below it
-	picMost    = 6.0
-	picTop     = 92
+	picWidth    = 920
+	picMargin   = 24
+	picGap      = 36
+	picColumn   = (picWidth - 2*picMargin - picGap) / 2
+	picLabels   = 96 // width of the names to the left of the bars
+	picNumbers  = 40 // width of the numbers to their right
+	picBar      = 11
+	picRow      = 16
+	picHead     = 26 // height of a chart's title
+	picFoot     = 18 // space below a chart
+	picMaxRatio = 6.0
+	picTop      = 92
 )
 
-// chart is one scenario of the picture.
+// chart is the bar chart of one scenario.
 type chart struct {
 	title string
 	bars  []bar
@@ -35,13 +35,13 @@ type chart struct {
 type bar struct {
 	name  string
 	value float64
-	unit  string // of HAProxy: what 1 stands for
+	unit  string // for HAProxy, the absolute value that corresponds to 1
 	ours  bool
 }
 
-// charts are the ratios of the first series.
-func (r *Report) charts() (charts []chart) {
-	names := r.series()
+// ratioCharts returns a chart of the ratios for each scenario of the first series.
+func (r *Report) ratioCharts() (charts []chart) {
+	names := r.seriesNames()
 	if len(names) == 0 {
 		return nil
 	}
@@ -56,15 +56,15 @@ func (r *Report) charts() (charts []chart) {
 		for _, f := range figures {
 			c := chart{title: f.title + ": " + o.Title}
 			for _, p := range allPeers() {
-				v, ok := o.ratio(p.name, "haproxy", f)
+				v, ok := o.medianRatio(p.name, "haproxy", f)
 				if !ok {
 					continue
 				}
 				b := bar{name: p.title, value: v, ours: p.name == "quorate"}
 				if p.name == "haproxy" {
-					one, _ := o.cell(p.name).figure(f)
+					one, _ := o.cellOf(p.name).medianOf(f)
 					if f.name == cpu.name {
-						one *= 100 // seconds per 10,000, in µs each
+						one *= 100 // convert seconds per 10,000 requests to µs per request
 					}
 					b.unit = fmt.Sprintf("%.0f µs", one)
 				}
@@ -93,14 +93,14 @@ const picStyle = `
   }
 `
 
-// picture is an SVG file.
-func (r *Report) picture() []byte {
-	charts := r.charts()
+// renderSVG returns all charts as an SVG image.
+func (r *Report) renderSVG() []byte {
+	charts := r.ratioCharts()
 	total := 0
 	for _, c := range charts {
 		total += c.height()
 	}
-	// The left column gets charts until half of the height is used.
+	// Fill the left column up to half of the total height.
 	left, split := 0, 0
 	for split < len(charts) && left < total/2 {
 		left += charts[split].height()
@@ -112,9 +112,9 @@ func (r *Report) picture() []byte {
 		picWidth, height, picWidth, height)
 	fmt.Fprintf(&b, "\n<style>%s</style>\n", picStyle)
 	fmt.Fprintf(&b, `<rect class="ground" width="%d" height="%d" rx="8"/>`+"\n", picWidth, height)
-	text(&b, picMargin, 36, "title", "CPU time and latency relative to HAProxy (lower is better)")
-	series := strings.Join(r.series()[:min(1, len(r.series()))], "")
-	text(&b, picMargin, 56, "text", fmt.Sprintf("Proxy CPU time per request and p99 latency; %s, median of at least %s, %s", series, rounds(r.Rounds), r.Started.Format("2006-01-02")))
+	drawText(&b, picMargin, 36, "title", "CPU time and latency relative to HAProxy (lower is better)")
+	series := strings.Join(r.seriesNames()[:min(1, len(r.seriesNames()))], "")
+	drawText(&b, picMargin, 56, "text", fmt.Sprintf("Proxy CPU time per request and p99 latency; %s, median of at least %s, %s", series, formatRounds(r.Rounds), r.Started.Format("2006-01-02")))
 	y := picTop
 	for i, c := range charts {
 		x := picMargin
@@ -134,10 +134,10 @@ func (r *Report) picture() []byte {
 func (c chart) height() int { return picHead + len(c.bars)*picRow + picFoot }
 
 func (c chart) draw(b *bytes.Buffer, x, y int) {
-	text(b, x, y+12, "head", c.title)
+	drawText(b, x, y+12, "head", c.title)
 	zero := x + picLabels
-	scale := float64(picColumn-picLabels-picNumbers) / picMost
-	at := func(v float64) float64 { return float64(zero) + min(v, picMost)*scale }
+	scale := float64(picColumn-picLabels-picNumbers) / picMaxRatio
+	at := func(v float64) float64 { return float64(zero) + min(v, picMaxRatio)*scale }
 	top := y + picHead
 	fmt.Fprintf(b, `<line class="line" x1="%.1f" y1="%d" x2="%.1f" y2="%d"/>`+"\n", at(1), top-4, at(1), top+len(c.bars)*picRow-2)
 	for i, bar := range c.bars {
@@ -149,24 +149,24 @@ func (c chart) draw(b *bytes.Buffer, x, y int) {
 			class = " unit"
 		}
 		row := top + i*picRow
-		text(b, zero-8, row+9, "name"+class, bar.name)
+		drawText(b, zero-8, row+9, "name"+class, bar.name)
 		fmt.Fprintf(b, `<rect class="bar%s" x="%d" y="%d" width="%.1f" height="%d" rx="2"/>`+"\n", class, zero, row, at(bar.value)-float64(zero), picBar)
 		number := fmt.Sprintf("%.2f", bar.value)
-		if bar.value > picMost {
+		if bar.value > picMaxRatio {
 			number = "▸ " + number
 		}
 		if bar.unit != "" {
 			number += " = " + bar.unit
 		}
-		text(b, int(at(bar.value)+5), row+9, "number"+class, number)
+		drawText(b, int(at(bar.value)+5), row+9, "number"+class, number)
 	}
 }
 
-func text(b *bytes.Buffer, x, y int, class, s string) {
+func drawText(b *bytes.Buffer, x, y int, class, s string) {
 	fmt.Fprintf(b, `<text class="%s" x="%d" y="%d">%s</text>`+"\n", class, x, y, html.EscapeString(s))
 }
 
-func rounds(n int) string {
+func formatRounds(n int) string {
 	if n == 1 {
 		return "1 round"
 	}

@@ -8,27 +8,29 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// facts are a run with what several checks need to know of it.
-type facts struct {
+// analysis is a run together with the derived data that several checkers need.
+type analysis struct {
 	*Run
-	finished bool // see unfinished
-	sent     map[told]*tries
-	trouble  *trouble
-	moments  *moments
-	apps     map[string]map[string]standings    // by application and worker
-	arrivals map[string][]*history.Operation    // by the id of the request
-	refused  map[[2]string][]*history.Operation // messages that a replica did not acknowledge, by it and the worker
-	unsure   map[string][]*history.Operation    // orders and messages about a worker that may be in some log
+	finished bool // the history has an End operation; see unfinishedVerdict
+	sent     map[messageKey]*attempts
+	faults   *faultPeriods
+	commits  *commitTimes
+	apps     map[string]map[string]statusHistory // by application, then by worker
+	arrivals map[string][]*history.Operation     // by request ID
+	refused  map[[2]string][]*history.Operation  // unacknowledged messages, by replica and worker
+	// unsure holds, by worker, the operator commands and messages with an unknown outcome. They may
+	// be in some replica's log.
+	unsure map[string][]*history.Operation
 }
 
-func study(r *Run) *facts {
-	f := &facts{Run: r, sent: map[told]*tries{}, arrivals: map[string][]*history.Operation{}, refused: map[[2]string][]*history.Operation{}, unsure: map[string][]*history.Operation{}}
+func analyze(r *Run) *analysis {
+	f := &analysis{Run: r, sent: map[messageKey]*attempts{}, arrivals: map[string][]*history.Operation{}, refused: map[[2]string][]*history.Operation{}, unsure: map[string][]*history.Operation{}}
 	for i := range r.Operations {
 		switch o := &r.Operations[i]; o.Kind {
 		case history.End:
 			f.finished = true
 		case history.Message:
-			f.note(o)
+			f.recordAttempt(o)
 			if o.Outcome != history.OK {
 				f.refused[[2]string{o.Via, o.Who}] = append(f.refused[[2]string{o.Via, o.Who}], o)
 			}
@@ -43,24 +45,24 @@ func study(r *Run) *facts {
 			f.arrivals[o.ID] = append(f.arrivals[o.ID], o)
 		}
 	}
-	f.trouble = troubles(r)
-	f.moments = momentsOf(r, f.sent, f.trouble)
-	f.apps = standingsOf(r, f.moments)
+	f.faults = newFaultPeriods(r)
+	f.commits = newCommitTimes(r, f.sent, f.faults)
+	f.apps = newStatusHistories(r, f.commits)
 	return f
 }
 
-// tries is what is known of a message from those who sent it.
-type tries struct {
+// attempts summarizes all attempts to send one message.
+type attempts struct {
 	once  bool
-	first time.Time          // when it was first sent
-	acked *history.Operation // the first acknowledgement; nil: there was none
+	first time.Time          // start of the first attempt
+	acked *history.Operation // the earliest acknowledgement, or nil
 }
 
-func (f *facts) note(o *history.Operation) {
-	key := told{o.Who, o.What}
+func (f *analysis) recordAttempt(o *history.Operation) {
+	key := messageKey{o.Who, o.What}
 	m := f.sent[key]
 	if m == nil {
-		m = &tries{once: o.Once, first: o.Began}
+		m = &attempts{once: o.Once, first: o.Began}
 		f.sent[key] = m
 	}
 	if o.Began.Before(m.first) {
@@ -71,9 +73,9 @@ func (f *facts) note(o *history.Operation) {
 	}
 }
 
-// member says whether a replica belonged to the cluster when the run ended. One that was removed did not
-// run any more, and its archive ends earlier.
-func (f *facts) member(replica string) bool {
+// isFinalMember reports whether a replica belonged to the cluster when the run ended. A removed
+// replica was no longer running then, so its archive ends earlier.
+func (f *analysis) isFinalMember(replica string) bool {
 	i := slices.IndexFunc(f.Operations, func(o history.Operation) bool { return o.Kind == history.End })
-	return i < 0 || !f.trouble.down[replica].touch(during(&f.Operations[i]))
+	return i < 0 || !f.faults.down[replica].overlaps(spanOf(&f.Operations[i]))
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-func posts(f *facts) Verdict {
+func checkAtMostOnce(f *analysis) Verdict {
 	sent := 0
 	var findings []string
 	for i := range f.Operations {
@@ -26,5 +26,5 @@ func posts(f *facts) Verdict {
 			findings = append(findings, fmt.Sprintf("%s %s succeeded without reaching a worker", o, o.ID))
 		}
 	}
-	return verdict(sent, "POST requests", findings)
+	return newVerdict(sent, "POST requests", findings)
 }

@@ -7,19 +7,19 @@ import (
 	"slices"
 )
 
-// Result is what a check, or all of them, found.
+// Result is the outcome of one checker, or of a whole run.
 type Result string
 
-// The results. A run is as good as its worst check: a violation is worse than Inconclusive. What was
-// LeftOut does not count.
+// The possible results. A run has the result of its worst checker: Violated is worse than
+// Inconclusive, and LeftOut is ignored.
 const (
 	Held         Result = "held"
-	Inconclusive Result = "inconclusive" // too little happened to say anything
+	Inconclusive Result = "inconclusive" // the history is insufficient for a verdict
 	Violated     Result = "violation"
-	LeftOut      Result = "left out" // the faults and the workload of this run have nothing to do with it
+	LeftOut      Result = "left out" // the checker does not apply to this run's faults and workload
 )
 
-// ExitCode is that of a program that ends with this result.
+// ExitCode returns the process exit code for the result.
 func (r Result) ExitCode() int {
 	switch r {
 	case Held:
@@ -30,63 +30,64 @@ func (r Result) ExitCode() int {
 	return 2
 }
 
-// Verdict is the result of one check.
+// Verdict is the result of one checker, with its findings.
 type Verdict struct {
 	Check    string   `json:"check"`
 	Result   Result   `json:"result"`
 	Looked   string   `json:"looked_at"`
-	Findings []string `json:"findings"` // what is wrong or missing
+	Findings []string `json:"findings"` // the violations, or the reasons for having no verdict
 
-	idle bool // there was nothing to look at
+	idle bool // there was nothing to check
 
-	Pictures map[string][]byte `json:"-"` // HTML pages by file name, of violations that are easier to see than to read
+	Pictures map[string][]byte `json:"-"` // HTML diagrams of violations, by file name
 }
 
-// Check is one promise, and the function that compares a run with it.
+// Check is a guarantee and the checker that verifies it against a run.
 type Check struct {
 	Name, Text string
-	judge      func(*facts) Verdict
+	checker    func(*analysis) Verdict
 }
 
-// Checks are all that there are.
+// Checks lists all checkers in the order in which they run.
 var Checks = []Check{
-	{"messages", "every replica's Raft log has each acknowledged message exactly once, and no message that was never sent", messages},
-	{"operators", "every acknowledged drain or hold is in the Raft log", operators},
-	{"order", "a message acknowledged before another was sent precedes it in the Raft log", order},
-	{"states", "all replicas have the same state at the same index, and a replay reproduces it", states},
-	{"kept", "every replica ends with the application status that the worker last reported", kept},
-	{"cluster", "all replicas belong to one cluster, and a replica that lost its disk has a new ID", cluster},
-	{"registrations", "reads of a worker's registration are linearizable across replicas", registrations},
-	{"stopped", "stopped and removed applications get no requests, and disabled ones only sticky sessions", stopped},
-	{"drained", "the STOP-APP response counts the in-flight requests of all replicas", drained},
-	{"sessions", "sessions stay sticky while their worker is available", sessions},
-	{"failover", "all replicas fail a session over to the same worker", failover},
-	{"posts", "a POST is delivered at most once", posts},
-	{"reach", "no replica reports a running worker as unreachable", reach},
-	{"requests", "no request fails on a running replica, even during a graceful shutdown", requests},
-	{"leaderless", "no request fails because there is no leader", leaderless},
-	{"recovery", "a leader is elected within 5 s of each fault, and replicas converge within 10 s at the end", recovery},
-	{"resources", "replicas leak no memory, goroutines, file descriptors or disk space", resources},
-	{"enough", "every fault type took effect, and the run had enough operations", enough},
+	{"messages", "every replica's Raft log has each acknowledged message exactly once, and no message that was never sent", checkMessages},
+	{"operators", "every acknowledged drain or hold is in the Raft log", checkOperators},
+	{"order", "a message acknowledged before another was sent precedes it in the Raft log", checkRealTimeOrder},
+	{"states", "all replicas have the same state at the same index, and a replay reproduces it", checkConvergence},
+	{"kept", "every replica ends with the application status that the worker last reported", checkDurability},
+	{"cluster", "all replicas belong to one cluster, and a replica that lost its disk has a new ID", checkCluster},
+	{"registrations", "reads of a worker's registration are linearizable across replicas", checkLinearizability},
+	{"stopped", "stopped and removed applications get no requests, and disabled ones only sticky sessions", checkStopped},
+	{"drained", "the STOP-APP response counts the in-flight requests of all replicas", checkDrained},
+	{"sessions", "sessions stay sticky while their worker is available", checkSessions},
+	{"failover", "all replicas fail a session over to the same worker", checkFailover},
+	{"posts", "a POST is delivered at most once", checkAtMostOnce},
+	{"reach", "no replica reports a running worker as unreachable", checkReachability},
+	{"requests", "no request fails on a running replica, even during a graceful shutdown", checkRequests},
+	{"leaderless", "no request fails because there is no leader", checkLeaderless},
+	{"recovery", "a leader is elected within 5 s of each fault, and replicas converge within 10 s at the end", checkRecovery},
+	{"resources", "replicas leak no memory, goroutines, file descriptors or disk space", checkResources},
+	{"enough", "every fault type took effect, and the run had enough operations", checkCoverage},
 }
 
-// All does every check. On a full disk there is nothing that any could trust.
+// All runs every checker and returns the verdicts. If the results disk was full, the recorded data
+// is unreliable, and All returns a single inconclusive verdict.
 func All(r *Run) (list []Verdict) {
 	if r.Full {
-		v := nothing("the disk that holds the results is full")
+		v := inconclusiveVerdict("the disk that holds the results is full")
 		v.Check = "run"
 		return []Verdict{v}
 	}
-	f := study(r)
+	f := analyze(r)
 	for _, c := range Checks {
-		v := c.judge(f)
+		v := c.checker(f)
 		v.Check = c.Name
 		list = append(list, v)
 	}
 	return list
 }
 
-// SavePictures writes those of all verdicts to the folder of the run.
+// SavePictures writes the diagrams of all verdicts to the results directory dir.
 func SavePictures(dir string, list []Verdict) error {
 	for _, v := range list {
 		for name, page := range v.Pictures {
@@ -98,7 +99,7 @@ func SavePictures(dir string, list []Verdict) error {
 	return nil
 }
 
-// Worst is the result of a whole run.
+// Worst returns the overall result of a run. It is Inconclusive if no checker held.
 func Worst(list []Verdict) Result {
 	has := func(r Result) bool { return slices.ContainsFunc(list, func(v Verdict) bool { return v.Result == r }) }
 	switch {
@@ -110,32 +111,35 @@ func Worst(list []Verdict) Result {
 	return Held
 }
 
-// verdict is Violated if there are findings, and Inconclusive if there was nothing to look at.
-func verdict(looked int, what string, findings []string) Verdict {
-	v := Verdict{Result: Held, Looked: fmt.Sprintf("%d %s", looked, what), Findings: findings}
+// newVerdict returns a verdict that is Violated if there are findings, Inconclusive if no items
+// were checked, and Held otherwise.
+func newVerdict(checked int, what string, findings []string) Verdict {
+	v := Verdict{Result: Held, Looked: fmt.Sprintf("%d %s", checked, what), Findings: findings}
 	switch {
 	case len(findings) > 0:
 		v.Result = Violated
-	case looked == 0:
+	case checked == 0:
 		v.Result, v.idle = Inconclusive, true
 		v.Findings = []string{"there was nothing to check"}
 	}
 	return v
 }
 
-// unless is v. But if there was nothing to look at, because of what this run is, it is LeftOut.
-func (v Verdict) unless(why string) Verdict {
+// orLeftOut returns v, or a LeftOut verdict with the given reason if there was nothing to check. It
+// is for checkers that apply only to some runs.
+func (v Verdict) orLeftOut(why string) Verdict {
 	if v.idle {
 		v.Result, v.Findings = LeftOut, []string{why}
 	}
 	return v
 }
 
-// unfinished is the verdict of checks that need the end of a run. Without it the replicas were killed
-// before their archives were whole, and nobody recorded what was under way.
-func unfinished() Verdict { return nothing("the run did not finish") }
+// unfinishedVerdict is the verdict of a checker that needs a complete run. In an incomplete run,
+// the replicas were killed before they had written their archives, and operations in flight were
+// not recorded.
+func unfinishedVerdict() Verdict { return inconclusiveVerdict("the run did not finish") }
 
-// nothing is the verdict of a check that could not look at anything.
-func nothing(why string) Verdict {
+// inconclusiveVerdict is the verdict of a checker that could not run at all.
+func inconclusiveVerdict(why string) Verdict {
 	return Verdict{Result: Inconclusive, Looked: "nothing", Findings: []string{why}}
 }

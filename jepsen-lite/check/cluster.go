@@ -7,12 +7,12 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// cluster looks for a second cluster in the archives, and for ids that were used again. A replica that
-// has lost its disk does not know how it voted. With its old id it could vote a second time, and then
-// messages are lost.
-func cluster(f *facts) Verdict {
+// checkCluster verifies that only one cluster was formed and that no replica ID was reused. A
+// replica that has lost its disk has also lost its vote. With its old ID it could vote twice in one
+// term, which can lose acknowledged messages.
+func checkCluster(f *analysis) Verdict {
 	var findings []string
-	formed := map[string]string{} // the first replica in whose archive it is, by cluster
+	formed := map[string]string{} // maps a cluster ID to the first replica whose archive shows it
 	for _, c := range f.Copies {
 		for _, e := range c.Entries {
 			for _, cmd := range e.Commands {
@@ -23,9 +23,9 @@ func cluster(f *facts) Verdict {
 		}
 	}
 	if len(formed) > 1 {
-		findings = append(findings, "there is more than one cluster: "+list(formed, " of "))
+		findings = append(findings, "there is more than one cluster: "+formatPairs(formed, " of "))
 	}
-	owner, has := map[string]string{}, map[string]string{} // replica by id, and the reverse
+	owner, has := map[string]string{}, map[string]string{} // replica by ID, and ID by replica
 	belongs, starts := map[string]string{}, 0
 	for i := range f.Operations {
 		o := &f.Operations[i]
@@ -48,12 +48,12 @@ func cluster(f *facts) Verdict {
 		}
 	}
 	if len(belongs) > 1 {
-		findings = append(findings, "the replicas belonged to more than one cluster: "+list(belongs, " of "))
+		findings = append(findings, "the replicas belonged to more than one cluster: "+formatPairs(belongs, " of "))
 	}
-	return verdict(max(len(formed), len(belongs)), fmt.Sprintf("cluster, %d replica starts", starts), findings)
+	return newVerdict(max(len(formed), len(belongs)), fmt.Sprintf("cluster, %d replica starts", starts), findings)
 }
 
-func list(m map[string]string, between string) string {
+func formatPairs(m map[string]string, between string) string {
 	var all []string
 	for k, v := range m {
 		all = append(all, k+between+v)

@@ -7,30 +7,32 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// status is how an application of a worker stood, as the log says.
+// status is the state of one application on one worker according to the log.
 type status struct {
-	takes   string // ENABLED, DISABLED, STOPPED, NEW (see serves), or "" if it is not deployed or the worker takes nothing
-	standby bool   // load 0
+	// takes is ENABLED, DISABLED, STOPPED or NEW (see routingView). It is empty if the application
+	// is not deployed or the worker accepts no requests.
+	takes   string
+	standby bool // the load factor is 0
 }
 
-// standing is a status and since when an application had it.
-type standing struct {
+// statusChange is a status and the log entry that set it.
+type statusChange struct {
 	status
-	place int    // in the log, of the entry that made it so
-	by    string // what that entry says
+	position int    // position of the entry in the log
+	by       string // the entry's commands, as text
 }
 
-// standings are those of one application of one worker, in the order of the log.
-type standings []standing
+// statusHistory lists the status changes of one application on one worker in log order.
+type statusHistory []statusChange
 
-// standingsOf is by application and worker.
-func standingsOf(r *Run, m *moments) map[string]map[string]standings {
-	all := map[string]map[string]standings{}
-	now := map[string]map[string]status{} // by worker and application
+// newStatusHistories returns the status histories by application, then by worker.
+func newStatusHistories(r *Run, m *commitTimes) map[string]map[string]statusHistory {
+	all := map[string]map[string]statusHistory{}
+	now := map[string]map[string]status{} // by worker, then by application
 	for _, c := range r.Changes {
 		reg, err := history.ParseRegistration(c.Serves)
 		if err != nil {
-			continue // made by package history, so there is none
+			continue // cannot happen: package history formatted the text
 		}
 		next := map[string]status{}
 		if reg != nil {
@@ -41,9 +43,9 @@ func standingsOf(r *Run, m *moments) map[string]map[string]standings {
 		}
 		set := func(path string, is status) {
 			if all[path] == nil {
-				all[path] = map[string]standings{}
+				all[path] = map[string]statusHistory{}
 			}
-			all[path][c.Worker] = append(all[path][c.Worker], standing{is, m.place(c.Entry), c.By})
+			all[path][c.Worker] = append(all[path][c.Worker], statusChange{is, m.position(c.Entry), c.By})
 		}
 		for path, is := range next {
 			if now[c.Worker][path] != is {
@@ -60,19 +62,20 @@ func standingsOf(r *Run, m *moments) map[string]map[string]standings {
 	return all
 }
 
-// during returns the standing that an application certainly had from one moment to another, for a
-// replica that a request came to at the first one. It returns nil if that is not certain.
-func (all standings) during(m *moments, replica string, s span) *standing {
-	// The last one that may have begun.
-	i := sort.Search(len(all), func(i int) bool { return m.from[all[i].place].After(s.to) }) - 1
-	if i < 0 || !m.routes(replica, all[i].place, s.from) {
+// during returns the status that the application certainly had throughout s, as seen by a replica
+// that received a request at the start of s. It returns nil if the status is uncertain.
+func (all statusHistory) during(m *commitTimes, replica string, s span) *statusChange {
+	// Find the last change that may have been committed by the end of s.
+	i := sort.Search(len(all), func(i int) bool { return m.from[all[i].position].After(s.to) }) - 1
+	if i < 0 || !m.hasApplied(replica, all[i].position, s.from) {
 		return nil
 	}
 	return &all[i]
 }
 
-// application is the one that a request is for: the longest path that any worker had.
-func (f *facts) application(o *history.Operation) string {
+// applicationOf returns the application that a request addresses: the longest matching context path
+// that any worker registered.
+func (f *analysis) applicationOf(o *history.Operation) string {
 	_, target, _ := strings.Cut(o.What, " ")
 	path, _, _ := strings.Cut(target, "?")
 	for path != "" {

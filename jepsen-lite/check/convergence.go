@@ -7,9 +7,10 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-func states(f *facts) Verdict {
+func checkConvergence(f *analysis) Verdict {
 	var findings []string
-	// At the end the replicas stop one after the other. Those that are left may still add entries of their own.
+	// At the end of a run the replicas stop one by one, and the remaining ones may still append
+	// system entries. Only the entries up to the last other command must be in every archive.
 	last := uint64(0)
 	for _, e := range f.Log {
 		if slices.ContainsFunc(e.Commands, func(c Command) bool { return c.Origin != fsm.FromSystem }) {
@@ -26,8 +27,8 @@ func states(f *facts) Verdict {
 		for _, d := range c.Verdict.Findings {
 			findings = append(findings, c.Replica+": "+d.String())
 		}
-		if !f.finished || !f.member(c.Replica) {
-			continue // a replica fills its gaps while it runs
+		if !f.finished || !f.isFinalMember(c.Replica) {
+			continue // only a running replica fills the gaps in its archive
 		}
 		for _, g := range c.Verdict.Gaps {
 			findings = append(findings, fmt.Sprintf("%s is missing entries %d to %d", c.Replica, g.From, g.To))
@@ -41,5 +42,5 @@ func states(f *facts) Verdict {
 	for _, d := range f.Differ {
 		findings = append(findings, fmt.Sprintf("the states diverge at entry %d: %v", d.Index, d.Hash))
 	}
-	return verdict(f.Common, "entries compared between replicas", findings)
+	return newVerdict(f.Common, "entries compared between replicas", findings)
 }

@@ -6,13 +6,13 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// What must have happened at least, so that a run says anything.
+// A run needs at least this many successful operations to be conclusive.
 const (
-	leastMessages = 100
-	leastRequests = 500
+	minMessages = 100
+	minRequests = 500
 )
 
-func enough(f *facts) Verdict {
+func checkCoverage(f *analysis) Verdict {
 	all, good, effect := map[history.Kind]int{}, map[history.Kind]int{}, map[string]int{}
 	var missing []string
 	for i := range f.Operations {
@@ -43,11 +43,11 @@ func enough(f *facts) Verdict {
 			missing = append(missing, fmt.Sprintf("the history has no %s operation, although the workload includes them", kind))
 		}
 	}
-	if n := good[history.Message]; n < leastMessages {
-		missing = append(missing, fmt.Sprintf("%d messages were acknowledged, want %d", n, leastMessages))
+	if n := good[history.Message]; n < minMessages {
+		missing = append(missing, fmt.Sprintf("%d messages were acknowledged, want %d", n, minMessages))
 	}
-	if n := good[history.Request]; n < leastRequests {
-		missing = append(missing, fmt.Sprintf("%d requests succeeded, want %d", n, leastRequests))
+	if n := good[history.Request]; n < minRequests {
+		missing = append(missing, fmt.Sprintf("%d requests succeeded, want %d", n, minRequests))
 	}
 	v := Verdict{Result: Held, Findings: missing,
 		Looked: fmt.Sprintf("%d messages, %d requests, %d faults of %d types", good[history.Message], good[history.Request], good[history.Fault], len(effect))}

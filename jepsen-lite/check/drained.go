@@ -9,9 +9,10 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// drained compares the number that STOP-APP is answered with to the requests that were certainly in
-// flight: a worker had them before the message, and still had them after the answer.
-func drained(f *facts) Verdict {
+// checkDrained compares the count in each STOP-APP reply with the requests that were certainly in
+// flight: those that reached the worker before the message was sent and were still there after the
+// reply.
+func checkDrained(f *analysis) Verdict {
 	type place struct{ worker, app string }
 	type visit struct {
 		arrival, request *history.Operation
@@ -24,7 +25,7 @@ func drained(f *facts) Verdict {
 		}
 		for _, a := range f.arrivals[o.ID] {
 			if a.Ended.After(a.Began) {
-				at := place{a.Who, f.application(o)}
+				at := place{a.Who, f.applicationOf(o)}
 				visits[at] = append(visits[at], visit{a, o})
 				longest = max(longest, a.Ended.Sub(a.Began))
 			}
@@ -33,8 +34,8 @@ func drained(f *facts) Verdict {
 	for _, list := range visits {
 		sort.Slice(list, func(i, j int) bool { return list[i].arrival.Began.Before(list[j].arrival.Began) })
 	}
-	looked := 0
-	findings := f.findings()
+	checked := 0
+	findings := f.newFindings()
 	for i := range f.Operations {
 		o := &f.Operations[i]
 		app, isStop := strings.CutPrefix(o.What, "STOP ")
@@ -45,18 +46,19 @@ func drained(f *facts) Verdict {
 		list, n, example := visits[place{o.Who, app}], 0, ""
 		for i := sort.Search(len(list), func(i int) bool { return list[i].arrival.Began.After(o.Began) }) - 1; i >= 0 && o.Began.Sub(list[i].arrival.Began) <= longest; i-- {
 			a, r := list[i].arrival, list[i].request
-			// The replicas tell each other of their requests. Those that cannot are not counted.
-			heard := r.Via == o.Via || !f.trouble.between(o.Via, r.Via, history.Replicas).touch(during(o).longer(time.Second))
+			// Replicas exchange their in-flight counts, so requests through a partitioned replica
+			// are not expected in the count.
+			heard := r.Via == o.Via || !f.faults.between(o.Via, r.Via, history.Replicas).overlaps(spanOf(o).extendBack(time.Second))
 			if a.Ended.After(o.Ended) && r.Ended.After(o.Ended) && heard {
 				n, example = n+1, r.String()
 			}
 		}
 		if n > 0 {
-			looked++
+			checked++
 		}
 		if told < n {
 			findings.add(o, time.Second, "%s reported %d requests in flight, but there were %d, including %s", o, told, n, example)
 		}
 	}
-	return findings.verdict(looked, "STOP-APP responses with requests in flight").unless("no application was stopped while a request was in flight")
+	return findings.verdict(checked, "STOP-APP responses with requests in flight").orLeftOut("no application was stopped while a request was in flight")
 }

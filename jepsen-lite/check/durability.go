@@ -8,13 +8,14 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// kept looks at the state that each replica has at the end. It knows the messages by what
-// docs/protocol.md says of them, and not by the code that applies them.
-func kept(f *facts) Verdict {
+// checkDurability verifies that each replica's final state reflects the last message about each
+// application. It models the messages as docs/protocol.md specifies them, independently of the
+// state machine.
+func checkDurability(f *analysis) Verdict {
 	if !f.finished {
-		return unfinished()
+		return unfinishedVerdict()
 	}
-	last := map[told]*history.Operation{} // by worker and application
+	last := map[messageKey]*history.Operation{} // by worker and application
 	for i := range f.Operations {
 		o := &f.Operations[i]
 		_, paths, _ := strings.Cut(o.What, " ")
@@ -22,37 +23,38 @@ func kept(f *facts) Verdict {
 			continue
 		}
 		for path := range strings.SplitSeq(paths, ",") {
-			key := told{o.Who, path}
+			key := messageKey{o.Who, path}
 			if old := last[key]; old == nil || !o.Began.Before(old.Began) {
 				last[key] = o
 			}
 		}
 	}
-	looked := 0
+	checked := 0
 	var findings []string
 	for _, c := range f.Copies {
-		if !f.member(c.Replica) {
+		if !f.isFinalMember(c.Replica) {
 			continue
 		}
 		for key, o := range last {
 			if o.Outcome != history.OK {
 				continue
 			}
-			looked++
+			checked++
 			op, _, _ := strings.Cut(o.What, " ")
 			if want, is := statusAfter[op], statusIn(c.Workers[key.Who], key.What); is != want {
-				findings = append(findings, fmt.Sprintf("at the end, %s shows %s on %s %s, but the last message was: %s", c.Replica, key.What, key.Who, orNothing(is), o))
+				findings = append(findings, fmt.Sprintf("at the end, %s shows %s on %s %s, but the last message was: %s", c.Replica, key.What, key.Who, describeStatus(is), o))
 			}
 		}
 	}
 	slices.Sort(findings)
-	return verdict(looked, "applications in the replicas' final states", findings)
+	return newVerdict(checked, "applications in the replicas' final states", findings)
 }
 
-// statusAfter is the status of an application after a message.
+// statusAfter maps a message type to the application status that it sets.
 var statusAfter = map[string]string{"ENABLE": "ENABLED", "DISABLE": "DISABLED", "STOP": "STOPPED", "REMOVE": ""}
 
-// statusIn is the status of an application in a worker's registration.
+// statusIn returns the status of an application in a formatted registration, or "" if the
+// application is not listed.
 func statusIn(shown, path string) string {
 	for text := range strings.SplitSeq(shown, ", ") {
 		if is, ok := strings.CutPrefix(text, path+" "); ok {
@@ -62,7 +64,7 @@ func statusIn(shown, path string) string {
 	return ""
 }
 
-func orNothing(status string) string {
+func describeStatus(status string) string {
 	if status == "" {
 		return "as unregistered"
 	}

@@ -11,41 +11,43 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// Entry is one entry of the log, with what the checks need of it.
+// Entry is a Raft log entry, reduced to what the checkers need.
 type Entry struct {
 	Index    uint64
-	Time     int64 // the leader's, Unix ms
+	Time     int64 // the leader's clock, in Unix milliseconds
 	Commands []Command
-	Skipped  uint64 // an earlier entry that some replica had not applied when it applied this one; 0: none
+	Skipped  uint64 // index of an earlier entry that a replica skipped before applying this one, or 0
 }
 
 // Command is one command of an Entry.
 type Command struct {
-	told               // What is as in a Message
-	Origin  fsm.Origin // who asked for it
-	ID      fsm.CommandID
-	Changed bool   // it changed something
-	Cluster string // the cluster that it formed
+	messageKey            // What has the same format as in a Message operation
+	Origin     fsm.Origin // the kind of sender
+	ID         fsm.CommandID
+	Changed    bool   // the command changed the state
+	Cluster    string // ID of the cluster that the command formed, if any
 }
 
-// told is a message by what it says: all tries to send it are one.
-type told struct{ Who, What string }
+// messageKey identifies a message by its sender and content, so all attempts to send it have the
+// same key.
+type messageKey struct{ Who, What string }
 
-func (t told) String() string { return t.Who + " " + t.What }
+func (t messageKey) String() string { return t.Who + " " + t.What }
 
-// Change is what an entry made of a worker.
+// Change is the effect of a log entry on one worker.
 type Change struct {
 	Entry  uint64
 	Worker string
-	By     string // what the entry says
-	Shown  string // the worker as INFO shows it
-	Serves string // the same, with the status that replicas go by: operators and the load count, too
+	By     string // the entry's commands for this worker, as text
+	Shown  string // the registration as INFO shows it
+	Serves string // the registration as used for routing, including operator commands and the load factor
 }
 
-// vocabulary keeps each text once. A long run says the same thousand words a million times.
-type vocabulary map[string]string
+// interner stores one copy of each string. A long run repeats the same thousand strings millions of
+// times.
+type interner map[string]string
 
-func (v vocabulary) word(s string) string {
+func (v interner) intern(s string) string {
 	if kept, ok := v[s]; ok {
 		return kept
 	}
@@ -54,7 +56,7 @@ func (v vocabulary) word(s string) string {
 	return s
 }
 
-func (v vocabulary) entry(rec *archive.Record) Entry {
+func (v interner) newEntry(rec *archive.Record) Entry {
 	e := Entry{Index: rec.Index, Time: rec.Entry.Time, Commands: make([]Command, len(rec.Entry.Commands))}
 	for i := range rec.Entry.Commands {
 		c := &rec.Entry.Commands[i]
@@ -62,25 +64,26 @@ func (v vocabulary) entry(rec *archive.Record) Entry {
 		for _, p := range c.Contexts {
 			contexts = append(contexts, string(p))
 		}
-		if c.Context != "" { // an operator names one at most
+		if c.Context != "" { // an operator command has at most one context
 			contexts = append(contexts, string(c.Context))
 		}
 		e.Commands[i] = Command{
-			told:   told{v.word(string(c.Route)), v.word(history.MessageText(c.Op.String(), c.Whole, contexts, c.Load))},
-			Origin: c.Origin, ID: c.ID, Changed: rec.Results[i].Changed, Cluster: c.ClusterID,
+			messageKey: messageKey{v.intern(string(c.Route)), v.intern(history.MessageText(c.Op.String(), c.Whole, contexts, c.Load))},
+			Origin:     c.Origin, ID: c.ID, Changed: rec.Results[i].Changed, Cluster: c.ClusterID,
 		}
 	}
 	return e
 }
 
-// replay applies the entries of all archives together. stateAt is for those after a gap.
-func replay(records iter.Seq2[archive.Record, error], stateAt func(uint64) (*fsm.State, archive.Record, error), words vocabulary) (log []Entry, changes []Change, err error) {
+// replay applies the merged entries of all archives, and returns the log and the changes to
+// workers. After a gap it gets the state from stateAt.
+func replay(records iter.Seq2[archive.Record, error], stateAt func(uint64) (*fsm.State, archive.Record, error), words interner) (log []Entry, changes []Change, err error) {
 	state, last := fsm.New(), uint64(0)
 	for rec, err := range records {
 		if err != nil {
-			continue // the archive that is damaged says so, too
+			continue // loadCopy reports the damage for the affected archive
 		}
-		entry := words.entry(&rec)
+		entry := words.newEntry(&rec)
 		if rec.Previous < last {
 			entry.Skipped = last
 		}
@@ -95,7 +98,7 @@ func replay(records iter.Seq2[archive.Record, error], stateAt func(uint64) (*fsm
 				routes = append(routes, r.Nodes...)
 			}
 		} else {
-			// No archive has the entries before this one.
+			// No archive has the preceding entries.
 			if state, _, err = stateAt(rec.Index); err != nil {
 				return nil, nil, err
 			}
@@ -107,15 +110,15 @@ func replay(records iter.Seq2[archive.Record, error], stateAt func(uint64) (*fsm
 		slices.Sort(routes)
 		for _, route := range slices.Compact(routes) {
 			n := state.Node(route)
-			c := Change{Entry: rec.Index, Worker: words.word(string(route)), By: words.word(by(&entry, string(route))), Shown: words.word(shown(n)), Serves: words.word(serves(n))}
+			c := Change{Entry: rec.Index, Worker: words.intern(string(route)), By: words.intern(describeCommands(&entry, string(route))), Shown: words.intern(infoView(n)), Serves: words.intern(routingView(n))}
 			changes = append(changes, c)
 		}
 	}
 	return log, changes, nil
 }
 
-// by is what an entry says of a worker.
-func by(e *Entry, worker string) string {
+// describeCommands formats the commands in e that changed a worker.
+func describeCommands(e *Entry, worker string) string {
 	var list []string
 	for _, c := range e.Commands {
 		if c.Who == worker && c.Changed {
@@ -128,16 +131,17 @@ func by(e *Entry, worker string) string {
 	return strings.Join(list, ", ")
 }
 
-// shown is what INFO says of a worker.
-func shown(n *fsm.Node) string {
-	return registration(n, func(c *fsm.Context) fmt.Stringer { return c.Status }).String()
+// infoView formats a worker's registration as INFO shows it.
+func infoView(n *fsm.Node) string {
+	return registrationOf(n, func(c *fsm.Context) fmt.Stringer { return c.Status }).String()
 }
 
-// serves is what replicas go by. A worker that takes no requests has no contexts then. The contexts
-// of one that has said no load yet are NEW: a replica without a leader may have heard its load, and
-// then sends requests there.
-func serves(n *fsm.Node) string {
-	r := registration(n, func(c *fsm.Context) fmt.Stringer { return n.Effective(c) })
+// routingView formats a worker's registration as replicas use it for routing. A worker that accepts
+// no requests has no contexts. The contexts of a worker that has not reported a load factor yet are
+// NEW, because a replica without a leader may have received the load factor and may already route
+// to it.
+func routingView(n *fsm.Node) string {
+	r := registrationOf(n, func(c *fsm.Context) fmt.Stringer { return n.Effective(c) })
 	if r == nil {
 		return r.String()
 	}
@@ -156,7 +160,7 @@ func serves(n *fsm.Node) string {
 	return r.String()
 }
 
-func registration(n *fsm.Node, status func(*fsm.Context) fmt.Stringer) *history.Registration {
+func registrationOf(n *fsm.Node, status func(*fsm.Context) fmt.Stringer) *history.Registration {
 	if n == nil || n.Removed != 0 {
 		return nil
 	}

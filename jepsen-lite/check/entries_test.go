@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// An entry that one replica skipped is a violation, not a gap in the record.
+// An entry that one replica skipped is a violation, not a gap in the recorded data.
 func TestSkippedEntryViolatesStates(t *testing.T) {
 	records := func(yield func(archive.Record, error) bool) {
 		entry := fsm.Entry{Schema: 1, Time: 1, Commands: []fsm.Command{{Op: fsm.OpTick, Origin: fsm.FromSystem}}}
@@ -19,11 +19,11 @@ func TestSkippedEntryViolatesStates(t *testing.T) {
 			}
 		}
 	}
-	log, _, err := replay(records, nil, vocabulary{})
+	log, _, err := replay(records, nil, interner{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := states(&facts{Run: &Run{Log: log, Common: 3}})
+	v := checkConvergence(&analysis{Run: &Run{Log: log, Common: 3}})
 	if v.Result != Violated || !slices.Equal(v.Findings, []string{"a replica applied entry 3 without entry 2"}) {
 		t.Errorf("%v: %q", v.Result, v.Findings)
 	}

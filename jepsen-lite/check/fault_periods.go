@@ -7,20 +7,23 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// trouble is when something was broken. What nobody could do then is no violation.
-type trouble struct {
-	down   map[string]spans       // replicas and workers that did not run
-	stops  map[string][]time.Time // when a replica was asked to end
+// faultPeriods records when each part of the system was faulty. A failure that was unavoidable
+// during such a period is not a violation.
+type faultPeriods struct {
+	down   map[string]spans       // downtime, by replica or worker
+	stops  map[string][]time.Time // starts of graceful shutdowns, by replica
 	cuts   []history.Operation
-	unrest spans                // faults that hit replicas, and the time that the cluster needed after them
-	late   map[string]spans     // when a replica was so slow that it may have taken a worker for gone. "": any replica
-	slow   []*history.Operation // Late, for a while that a busy machine needs. See busy
-	hit    map[string]spans     // faults, by whom they hit
-	pairs  map[[2]string]spans
+	unrest spans // faults that affected replicas, and the recovery periods after them
+	// late holds, by replica, the periods in which it was so slow that it may have marked a worker
+	// unreachable. The key "" applies to all replicas.
+	late  map[string]spans
+	slow  []*history.Operation // Late operations that suggest an overloaded host; see hostOverloaded
+	hit   map[string]spans     // faults, by target
+	pairs map[[2]string]spans
 }
 
-func troubles(r *Run) *trouble {
-	t := &trouble{down: map[string]spans{}, stops: map[string][]time.Time{}, late: map[string]spans{}, hit: map[string]spans{}, pairs: map[[2]string]spans{}}
+func newFaultPeriods(r *Run) *faultPeriods {
+	t := &faultPeriods{down: map[string]spans{}, stops: map[string][]time.Time{}, late: map[string]spans{}, hit: map[string]spans{}, pairs: map[[2]string]spans{}}
 	down, hit, unrest := map[string][]span{}, map[string][]span{}, []span(nil)
 	var late []*history.Operation
 	for i := range r.Operations {
@@ -28,7 +31,7 @@ func troubles(r *Run) *trouble {
 		replica := history.IsReplica(o.Who)
 		switch o.Kind {
 		case history.Down:
-			down[o.Who] = append(down[o.Who], during(o))
+			down[o.Who] = append(down[o.Who], spanOf(o))
 			if o.What == history.InOrder {
 				t.stops[o.Who] = append(t.stops[o.Who], o.Began)
 			}
@@ -36,7 +39,7 @@ func troubles(r *Run) *trouble {
 			if o.What == history.OfLeader {
 				continue
 			}
-			if o.Ended.Sub(o.Began) > slow {
+			if o.Ended.Sub(o.Began) > slowResponse {
 				t.slow = append(t.slow, o)
 			}
 			if o.Ended.Sub(o.Began) > stalled {
@@ -49,12 +52,12 @@ func troubles(r *Run) *trouble {
 			replica = !strings.HasPrefix(o.What, history.WorkersAgain)
 		case history.Fault:
 			replica = strings.Contains(o.Who, "lb") || o.Who == "all"
-			hit[o.Who] = append(hit[o.Who], during(o))
+			hit[o.Who] = append(hit[o.Who], spanOf(o))
 		default:
 			continue
 		}
 		if replica {
-			unrest = append(unrest, during(o))
+			unrest = append(unrest, spanOf(o))
 		}
 	}
 	for who, list := range down {
@@ -64,34 +67,34 @@ func troubles(r *Run) *trouble {
 		t.hit[who] = union(list)
 	}
 	for _, o := range late {
-		who := "" // the machine was busy
-		if t.hit[o.Who].touch(during(o)) {
-			who = o.Who // it was frozen, for example
+		who := "" // the host was overloaded
+		if t.hit[o.Who].overlaps(spanOf(o)) {
+			who = o.Who // a fault, such as freeze, explains the delay
 		}
-		t.late[who] = union(append(t.late[who], during(o)))
+		t.late[who] = union(append(t.late[who], spanOf(o)))
 	}
 	t.unrest = union(unrest)
 	return t
 }
 
-// stalled is how long such a replica needs for an answer. To take a worker for gone, it must have waited
-// at least a second for a connection.
+// stalled is the response time above which a replica may have marked a worker unreachable. For
+// that, it must have waited at least one second for a connection.
 const stalled = 500 * time.Millisecond
 
-// probed is how long a replica may think that it cannot reach a worker when it can again: it tries
+// probeDelay is how long a replica may consider a recovered worker unreachable. Replicas probe
 // every 5 s.
-const probed = 6 * time.Second
+const probeDelay = 6 * time.Second
 
-// lately says whether a replica may think, in a span, that it cannot reach a worker: just before that
-// it could not, or it was so slow that it may have thought so.
-func (t *trouble) lately(replica, worker string, s span) bool {
-	s = s.longer(probed)
-	return t.late[""].touch(s) || t.late[replica].touch(s) || t.between(replica, worker, history.Workers).touch(s)
+// maySuspect reports whether a replica may have considered a worker unreachable during s. That is
+// so if, shortly before, the worker was unreachable or the replica was stalled.
+func (t *faultPeriods) maySuspect(replica, worker string, s span) bool {
+	s = s.extendBack(probeDelay)
+	return t.late[""].overlaps(s) || t.late[replica].overlaps(s) || t.between(replica, worker, history.Workers).overlaps(s)
 }
 
-// between returns when a replica could not talk to another replica, a worker or a user: one of them
-// did not run, or they did not hear each other.
-func (t *trouble) between(replica, other, group string) spans {
+// between returns the periods in which a replica could not communicate with another replica, a
+// worker or a client, because one of them was down or they were partitioned.
+func (t *faultPeriods) between(replica, other, group string) spans {
 	pair := [2]string{replica, other}
 	all, ok := t.pairs[pair]
 	if !ok {
@@ -99,7 +102,7 @@ func (t *trouble) between(replica, other, group string) spans {
 		list = append(append(list, t.down[replica]...), t.down[other]...)
 		for i := range t.cuts {
 			if t.cuts[i].Concerns(replica, other, group) {
-				list = append(list, during(&t.cuts[i]))
+				list = append(list, spanOf(&t.cuts[i]))
 			}
 		}
 		all = union(list)

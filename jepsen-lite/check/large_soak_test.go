@@ -15,12 +15,12 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// The record of a run of 20 minutes is judged within a minute on a slow machine, and in less memory
-// than such a machine has. Twice the record takes about twice of both.
+// A 20-minute run is checked within a minute and within the memory of a small host. Time and memory
+// grow about linearly with the length of the history.
 func TestSoakLargeRecord(t *testing.T) {
 	for _, seconds := range []int{300, 600, 1200} {
 		dir := t.TempDir()
-		large(t, dir, seconds)
+		writeLargeRun(t, dir, seconds)
 		var before, after runtime.MemStats
 		runtime.GC()
 		runtime.ReadMemStats(&before)
@@ -45,9 +45,9 @@ func TestSoakLargeRecord(t *testing.T) {
 	}
 }
 
-// large writes the record of a run with 400 requests, 100 messages and 39 looks a second.
-func large(t *testing.T, dir string, seconds int) {
-	s := begun()
+// writeLargeRun records a run with 400 requests, 100 messages and 39 reads per second.
+func writeLargeRun(t *testing.T, dir string, seconds int) {
+	s := newRunBuilder()
 	record, err := history.Create(dir, history.About{For: time.Duration(seconds) * time.Second, Replicas: 3, Began: s.clock})
 	if err != nil {
 		t.Fatal(err)
@@ -59,9 +59,9 @@ func large(t *testing.T, dir string, seconds int) {
 		s.history = s.history[:0]
 	}
 	for i := range 10 {
-		s.say(fmt.Sprintf("a%d", 11+i), "CONFIG", "lb1")
+		s.addMessage(fmt.Sprintf("a%d", 11+i), "CONFIG", "lb1")
 	}
-	s.since(1, history.Operation{Kind: history.Recovery, What: history.LeaderAgain})
+	s.addSince(1, history.Operation{Kind: history.Recovery, What: history.LeaderAgain})
 	for n := range seconds * 100 {
 		second := s.clock
 		at := func(o *history.Operation, ms int) {
@@ -69,9 +69,9 @@ func large(t *testing.T, dir string, seconds int) {
 		}
 		worker, app := fmt.Sprintf("a%d", 11+n%10), n/40*10+n%10
 		via := fmt.Sprintf("lb%d", 1+n%3)
-		at(s.say(worker, []string{"ENABLE", "DISABLE", "STOP", "REMOVE"}[n/10%4]+fmt.Sprintf(" /%s-%d", worker, app), via), 1)
+		at(s.addMessage(worker, []string{"ENABLE", "DISABLE", "STOP", "REMOVE"}[n/10%4]+fmt.Sprintf(" /%s-%d", worker, app), via), 1)
 		for i := range 4 {
-			o := s.ask(fmt.Sprintf("user%d", n*4%20+i), []string{"GET /shop/", "POST /shop/echo"}[i/3], via, "8F3A.w1", "w1")
+			o := s.addRequest(fmt.Sprintf("user%d", n*4%20+i), []string{"GET /shop/", "POST /shop/echo"}[i/3], via, "8F3A.w1", "w1")
 			o.ID = fmt.Sprintf("user%d-%d", n*4%20+i, n)
 			last(s.history).ID = o.ID
 			at(o, 2+i)
@@ -79,7 +79,7 @@ func large(t *testing.T, dir string, seconds int) {
 		}
 		if n%10 == 0 {
 			for _, w := range []string{"w1", "w2", "w3", worker} {
-				s.look(w, via, shown(s.state.Node(fsm.JVMRoute(w))))
+				s.addRead(w, via, infoView(s.state.Node(fsm.JVMRoute(w))))
 				at(last(s.history), 6)
 			}
 		}

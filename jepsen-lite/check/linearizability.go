@@ -15,17 +15,17 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// registrations asks porcupine for each worker: is there one order of all changes and all looks that
-// fits the times at which they happened? A look through a replica that is behind, or that wrongly
-// thinks it leads, has no place in any order.
+// checkLinearizability uses Porcupine to verify, for each worker, that the changes and reads of its
+// registration have a total order consistent with real time. A read from a lagging replica or a
+// deposed leader fits no such order.
 //
-// Messages whose outcome nobody knows need no guess: those that had one are in the log, which also
-// says between which moments (see moments).
-func registrations(f *facts) Verdict {
+// Messages with an unknown outcome need no special treatment. Those that took effect are in the
+// log, and commitTimes bounds when they did.
+func checkLinearizability(f *analysis) Verdict {
 	if !f.finished {
-		return unfinished()
+		return unfinishedVerdict()
 	}
-	looked := 0
+	checked := 0
 	var findings []string
 	histories := map[string][]porcupine.Operation{}
 	for i := range f.Operations {
@@ -35,32 +35,32 @@ func registrations(f *facts) Verdict {
 		case o.Outcome == history.Refused:
 			findings = append(findings, fmt.Sprintf("cannot parse the response: %s", o))
 		case o.Outcome == history.OK:
-			looked++
+			checked++
 			histories[o.What] = append(histories[o.What], porcupine.Operation{
-				ClientId: 1 + number(o.Via), Input: look{o}, Output: o.Saw, Call: stamp(o.Began), Return: stamp(o.Ended)})
+				ClientId: 1 + replicaNumber(o.Via), Input: readOp{o}, Output: o.Saw, Call: porcupineTime(o.Began), Return: porcupineTime(o.Ended)})
 		}
 	}
 	for i := range f.Changes {
 		c := &f.Changes[i]
 		if histories[c.Worker] == nil {
-			continue // nobody looked
+			continue // the worker was never read
 		}
-		at := f.moments.place(c.Entry)
-		from, to := f.moments.from[at], f.moments.to[at]
+		at := f.commits.position(c.Entry)
+		from, to := f.commits.from[at], f.commits.to[at]
 		histories[c.Worker] = append(histories[c.Worker], porcupine.Operation{
-			Input: c, Call: stamp(from), Return: max(stamp(from), stamp(to))})
+			Input: c, Call: porcupineTime(from), Return: max(porcupineTime(from), porcupineTime(to))})
 	}
 	v := Verdict{Pictures: map[string][]byte{}}
 	undecided := 0
 	for worker, all := range histories {
-		for _, part := range windows(all) {
-			switch result, info := porcupine.CheckOperationsVerbose(register, part, patience); result {
+		for _, part := range splitWindows(all) {
+			switch result, info := porcupine.CheckOperationsVerbose(registerModel, part, windowTimeout); result {
 			case porcupine.Unknown:
 				undecided++
 			case porcupine.Illegal:
-				findings = append(findings, explain(part))
+				findings = append(findings, explainViolation(part))
 				var page bytes.Buffer
-				if name := "registrations-" + worker + ".html"; v.Pictures[name] == nil && porcupine.Visualize(register, info, &page) == nil {
+				if name := "registrations-" + worker + ".html"; v.Pictures[name] == nil && porcupine.Visualize(registerModel, info, &page) == nil {
 					v.Pictures[name] = page.Bytes()
 				}
 			}
@@ -68,22 +68,24 @@ func registrations(f *facts) Verdict {
 	}
 	slices.Sort(findings)
 	pictures := v.Pictures
-	v = verdict(looked, fmt.Sprintf("reads of %d workers", len(histories)), findings).unless("no worker registration was read")
+	v = newVerdict(checked, fmt.Sprintf("reads of %d workers", len(histories)), findings).orLeftOut("no worker registration was read")
 	v.Pictures = pictures
 	if v.Result == Held && undecided > 0 {
-		v.Result, v.Findings = Inconclusive, []string{fmt.Sprintf("%d linearizability checks timed out after %s because of too many concurrent operations", undecided, patience)}
+		v.Result, v.Findings = Inconclusive, []string{fmt.Sprintf("%d linearizability checks timed out after %s because of too many concurrent operations", undecided, windowTimeout)}
 	}
 	return v
 }
 
-// patience is for one window. Usual ones take less than a millisecond.
-var patience = 10 * time.Second
+// windowTimeout limits the time for checking one window. A typical window takes less than a
+// millisecond.
+var windowTimeout = 10 * time.Second
 
-// look is a Look as porcupine's picture shows it.
-type look struct{ *history.Operation }
+// readOp is the Porcupine input for a Look operation.
+type readOp struct{ *history.Operation }
 
-// register is a place that holds one text: what INFO shows of a worker. nil: that is not known yet.
-var register = porcupine.Model{
+// registerModel models a register that holds a worker's registration as INFO shows it. The state is
+// nil until the value is known.
+var registerModel = porcupine.Model{
 	Init: func() any { return nil },
 	Step: func(state, input, output any) (bool, any) {
 		if c, ok := input.(*Change); ok {
@@ -95,19 +97,20 @@ var register = porcupine.Model{
 		if c, ok := input.(*Change); ok {
 			return fmt.Sprintf("entry %d: %s → %s", c.Entry, c.By, c.Shown)
 		}
-		return fmt.Sprintf("%s showed %s", input.(look).Via, output)
+		return fmt.Sprintf("%s showed %s", input.(readOp).Via, output)
 	},
 	DescribeState: func(state any) string { return fmt.Sprint(state) },
 }
 
-// windows cuts a history where all is quiet but for a look. That look says what the next part begins
-// with, so it belongs to both. Time for a history without cuts grows much faster than its length.
-func windows(all []porcupine.Operation) (parts [][]porcupine.Operation) {
+// splitWindows splits a history at reads that overlap no earlier operation and no change. Such a
+// read determines the initial state of the next window, so it belongs to both windows. Splitting is
+// necessary because the checking time grows much faster than the length of a history.
+func splitWindows(all []porcupine.Operation) (parts [][]porcupine.Operation) {
 	const least = 20
 	slices.SortStableFunc(all, func(a, b porcupine.Operation) int { return cmp.Compare(a.Call, b.Call) })
-	begin, busy := 0, int64(math.MinInt64) // until then an earlier one was under way
+	begin, busy := 0, int64(math.MinInt64) // busy is the latest return time so far
 	for i := range all {
-		if i-begin >= least && all[i].Call > busy && isLook(&all[i]) && !changesDuring(all[i+1:], all[i].Return) {
+		if i-begin >= least && all[i].Call > busy && isRead(&all[i]) && !changesDuring(all[i+1:], all[i].Return) {
 			parts = append(parts, all[begin:i+1:i+1])
 			begin = i
 		}
@@ -116,41 +119,41 @@ func windows(all []porcupine.Operation) (parts [][]porcupine.Operation) {
 	return append(parts, all[begin:])
 }
 
-func isLook(o *porcupine.Operation) bool { _, ok := o.Input.(look); return ok }
+func isRead(o *porcupine.Operation) bool { _, ok := o.Input.(readOp); return ok }
 
 func changesDuring(next []porcupine.Operation, until int64) bool {
 	for i := range next {
 		if next[i].Call > until {
 			return false
 		}
-		if !isLook(&next[i]) {
+		if !isRead(&next[i]) {
 			return true
 		}
 	}
 	return false
 }
 
-// explain names the first look that has no place.
-func explain(part []porcupine.Operation) string {
+// explainViolation describes the first read that cannot be linearized.
+func explainViolation(part []porcupine.Operation) string {
 	var looks []porcupine.Operation
 	for i := range part {
-		if isLook(&part[i]) {
+		if isRead(&part[i]) {
 			looks = append(looks, part[i])
 		}
 	}
 	slices.SortFunc(looks, func(a, b porcupine.Operation) int { return cmp.Compare(a.Return, b.Return) })
 	until := func(t int64) (list []porcupine.Operation) {
 		for _, o := range part {
-			if o.Call <= t && (!isLook(&o) || o.Return <= t) {
+			if o.Call <= t && (!isRead(&o) || o.Return <= t) {
 				list = append(list, o)
 			}
 		}
 		return list
 	}
 	first := sort.Search(len(looks)-1, func(i int) bool {
-		return porcupine.CheckOperationsTimeout(register, until(looks[i].Return), patience) == porcupine.Illegal
+		return porcupine.CheckOperationsTimeout(registerModel, until(looks[i].Return), windowTimeout) == porcupine.Illegal
 	})
-	wrong := looks[first].Input.(look).Operation
+	wrong := looks[first].Input.(readOp).Operation
 	text := fmt.Sprintf("%s queried %s for %s at %s and saw %q", wrong.Who, wrong.Via, wrong.What, wrong.Began.Format("15:04:05.000"), wrong.Saw)
 	var newest *Change
 	var seen *history.Operation
@@ -163,7 +166,7 @@ func explain(part []porcupine.Operation) string {
 			if newest == nil || in.Entry > newest.Entry {
 				newest = in
 			}
-		case look:
+		case readOp:
 			seen = in.Operation
 		}
 	}
@@ -178,13 +181,13 @@ func explain(part []porcupine.Operation) string {
 	return text
 }
 
-func number(replica string) (n int) {
+func replicaNumber(replica string) (n int) {
 	fmt.Sscanf(strings.TrimPrefix(replica, "lb"), "%d", &n)
 	return n
 }
 
-// stamp is a moment as porcupine takes it.
-func stamp(t time.Time) int64 {
+// porcupineTime converts t to a Porcupine timestamp.
+func porcupineTime(t time.Time) int64 {
 	switch {
 	case t.IsZero():
 		return math.MinInt64

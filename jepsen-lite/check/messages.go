@@ -7,15 +7,15 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-func messages(f *facts) Verdict {
+func checkMessages(f *analysis) Verdict {
 	if !f.finished {
-		return unfinished()
+		return unfinishedVerdict()
 	}
-	logged := map[told]uint64{} // the entry of each message that is to be there once
+	logged := map[messageKey]uint64{} // entry index of each exactly-once message
 	for i := range f.Log {
 		for _, c := range f.Log[i].Commands {
-			if s := f.sent[c.told]; s != nil && s.once && c.Changed {
-				logged[c.told] = f.Log[i].Index
+			if s := f.sent[c.messageKey]; s != nil && s.once && c.Changed {
+				logged[c.messageKey] = f.Log[i].Index
 			}
 		}
 	}
@@ -30,18 +30,18 @@ func messages(f *facts) Verdict {
 		}
 	}
 	for i := range f.Copies {
-		findings = append(findings, f.copied(&f.Copies[i], logged)...)
+		findings = append(findings, f.checkCopy(&f.Copies[i], logged)...)
 	}
 	slices.Sort(findings)
-	return verdict(acked*len(f.Copies), fmt.Sprintf("copies of %d acknowledged messages in %d archives", acked, len(f.Copies)), findings)
+	return newVerdict(acked*len(f.Copies), fmt.Sprintf("copies of %d acknowledged messages in %d archives", acked, len(f.Copies)), findings)
 }
 
-// copied compares the archive of one replica with what was sent.
-func (f *facts) copied(c *Copy, logged map[told]uint64) (findings []string) {
+// checkCopy compares one replica's archive with the messages that were sent.
+func (f *analysis) checkCopy(c *Copy, logged map[messageKey]uint64) (findings []string) {
 	say := func(format string, args ...any) {
 		findings = append(findings, c.Replica+" "+fmt.Sprintf(format, args...))
 	}
-	at := map[told]uint64{} // the entry in which it changed something
+	at := map[messageKey]uint64{} // index of the entry in which the message took effect
 	ran := map[fsm.CommandID]uint64{}
 	for _, e := range c.Entries {
 		for i := range e.Commands {
@@ -49,26 +49,26 @@ func (f *facts) copied(c *Copy, logged map[told]uint64) (findings []string) {
 			if cmd.Origin != fsm.FromWorker {
 				continue
 			}
-			s := f.sent[cmd.told]
+			s := f.sent[cmd.messageKey]
 			if s == nil {
-				say("has %s in entry %d, which was never sent", cmd.told, e.Index)
+				say("has %s in entry %d, which was never sent", cmd.messageKey, e.Index)
 			}
 			if !cmd.Changed {
 				continue
 			}
 			if first := ran[cmd.ID]; first != 0 && cmd.ID != (fsm.CommandID{}) {
-				say("applied the command %s twice, in entries %d and %d", cmd.told, first, e.Index)
-			} else if first := at[cmd.told]; first != 0 && s != nil && s.once {
-				say("has %s more than once, in entries %d and %d", cmd.told, first, e.Index)
+				say("applied the command %s twice, in entries %d and %d", cmd.messageKey, first, e.Index)
+			} else if first := at[cmd.messageKey]; first != 0 && s != nil && s.once {
+				say("has %s more than once, in entries %d and %d", cmd.messageKey, first, e.Index)
 			}
-			ran[cmd.ID], at[cmd.told] = e.Index, e.Index
+			ran[cmd.ID], at[cmd.messageKey] = e.Index, e.Index
 		}
 	}
-	if len(c.Entries) == 0 || !f.member(c.Replica) {
+	if len(c.Entries) == 0 || !f.isFinalMember(c.Replica) {
 		return findings
 	}
 	for key, s := range f.sent {
-		// A replica that began with an empty disk has no entries from before.
+		// A replica that started with an empty disk lacks the earlier entries.
 		if !s.once || s.acked == nil || at[key] != 0 || logged[key] < c.Entries[0].Index {
 			continue
 		}

@@ -8,16 +8,16 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// The last entry of a story is the one that a test spoils.
+// last returns a pointer to the last element, which tests corrupt.
 func last[T any](list []T) *T { return &list[len(list)-1] }
 
-func TestMessages(t *testing.T) {
-	stop := func(s *story) { s.say("w2", "STOP /shop", "lb3") }
-	for _, x := range []tale{
-		{name: "all is there", happened: stop},
+func TestMessagesMustBeLoggedExactlyOnce(t *testing.T) {
+	stop := func(s *runBuilder) { s.addMessage("w2", "STOP /shop", "lb3") }
+	for _, x := range []checkerCase{
+		{name: "all is there", build: stop},
 		{"nobody sent it", "lb2 has w2 STOP /old in entry 12, which was never sent", stop, func(r *Run) {
 			c := &r.Copies[1]
-			c.Entries = append(c.Entries, Entry{Index: 12, Commands: []Command{{told: told{"w2", "STOP /old"}, Origin: fsm.FromWorker}}})
+			c.Entries = append(c.Entries, Entry{Index: 12, Commands: []Command{{messageKey: messageKey{"w2", "STOP /old"}, Origin: fsm.FromWorker}}})
 		}},
 		{"one archive lacks it", "lb3 has lost an acknowledged message: w2 STOP /shop through lb3 at 12:00:10.000", stop, func(r *Run) {
 			c := &r.Copies[2]
@@ -33,38 +33,38 @@ func TestMessages(t *testing.T) {
 			again.Index++
 			c.Entries = append(c.Entries, again)
 		}},
-		{"one command ran twice", "lb1 applied the command w2 STATUS 50 twice, in entries 11 and 13", func(s *story) {
+		{"one command ran twice", "lb1 applied the command w2 STATUS 50 twice, in entries 11 and 13", func(s *runBuilder) {
 			for _, load := range []string{"50", "60", "50"} {
-				s.say("w2", "STATUS "+load, "lb1").Once = false
+				s.addMessage("w2", "STATUS "+load, "lb1").Once = false
 			}
 		}, func(r *Run) {
 			for _, i := range []int{10, 12} {
 				r.Copies[0].Entries[i].Commands[0].ID = fsm.CommandID{1}
 			}
 		}},
-		{name: "a replica that was removed has an old archive", happened: stop, spoiled: func(r *Run) {
+		{name: "a replica that was removed has an old archive", build: stop, corrupt: func(r *Run) {
 			c := &r.Copies[2]
 			c.Entries = c.Entries[:5]
 			end := *last(r.Operations)
 			r.Operations = append(r.Operations, history.Operation{Kind: history.Down, Who: "lb3", Began: end.Began.Add(-step), Ended: end.Ended})
 		}},
-		{name: "a replica that began with an empty disk", happened: stop, spoiled: func(r *Run) {
+		{name: "a replica that began with an empty disk", build: stop, corrupt: func(r *Run) {
 			c := &r.Copies[2]
 			c.Entries = c.Entries[5:]
 		}},
 	} {
-		x.try(t, messages)
+		x.run(t, checkMessages)
 	}
-	quietly(t, messages, Inconclusive)
+	expectOnEmptyRun(t, checkMessages, Inconclusive)
 }
 
-func TestOrder(t *testing.T) {
-	happened := func(s *story) {
-		s.say("w1", "STOP /shop", "lb1")
-		s.say("w2", "STOP /shop", "lb2")
+func TestLogOrderMustMatchRealTime(t *testing.T) {
+	happened := func(s *runBuilder) {
+		s.addMessage("w1", "STOP /shop", "lb1")
+		s.addMessage("w2", "STOP /shop", "lb2")
 	}
-	tale{name: "in order", happened: happened}.try(t, order)
-	tale{"turned round", "lb2 committed w1 STOP /shop (entry 11) after w2 STOP /shop (entry 12), although the former was acknowledged before the latter was sent",
-		happened, func(r *Run) { slices.Reverse(r.Copies[1].Entries[10:]) }}.try(t, order)
-	quietly(t, order, Inconclusive)
+	checkerCase{name: "in order", build: happened}.run(t, checkRealTimeOrder)
+	checkerCase{"turned round", "lb2 committed w1 STOP /shop (entry 11) after w2 STOP /shop (entry 12), although the former was acknowledged before the latter was sent",
+		happened, func(r *Run) { slices.Reverse(r.Copies[1].Entries[10:]) }}.run(t, checkRealTimeOrder)
+	expectOnEmptyRun(t, checkRealTimeOrder, Inconclusive)
 }

@@ -8,21 +8,21 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// operators counts the orders to drain or to hold. Each has an entry of its own in the log, even if it
-// changes nothing.
-func operators(f *facts) Verdict {
+// checkOperators verifies that every acknowledged drain or hold command is in the log. It counts
+// them, because each is logged even if it changes nothing.
+func checkOperators(f *analysis) Verdict {
 	if !f.finished {
-		return unfinished()
+		return unfinishedVerdict()
 	}
-	logged := map[told]int{}
+	logged := map[messageKey]int{}
 	for i := range f.Log {
 		for _, c := range f.Log[i].Commands {
 			if c.Origin == fsm.FromOperator {
-				logged[c.told]++
+				logged[c.messageKey]++
 			}
 		}
 	}
-	looked := 0
+	checked := 0
 	var findings []string
 	for i := range f.Operations {
 		o := &f.Operations[i]
@@ -30,12 +30,12 @@ func operators(f *facts) Verdict {
 		if o.Kind != history.Order || o.Outcome != history.OK || op != "drain" && op != "hold" {
 			continue
 		}
-		looked++
+		checked++
 		worker, path, _ := strings.Cut(on, " ")
-		said := told{worker, history.MessageText(strings.ToUpper(op), false, []string{path}, 0)}
+		said := messageKey{worker, history.MessageText(strings.ToUpper(op), false, []string{path}, 0)}
 		if logged[said]--; logged[said] < 0 {
 			findings = append(findings, fmt.Sprintf("all replicas have lost an acknowledged operator command: %s", o))
 		}
 	}
-	return verdict(looked, "acknowledged operator commands", findings).unless("no operator drained or held a worker")
+	return newVerdict(checked, "acknowledged operator commands", findings).orLeftOut("no operator drained or held a worker")
 }

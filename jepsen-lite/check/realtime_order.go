@@ -2,27 +2,28 @@ package check
 
 import "fmt"
 
-// order compares the log with the clock. All times in a history are from the same clock.
-func order(f *facts) Verdict {
-	looked := 0
+// checkRealTimeOrder verifies that the log order is consistent with real time. All timestamps in a
+// history come from the same clock.
+func checkRealTimeOrder(f *analysis) Verdict {
+	checked := 0
 	var findings []string
 	for _, c := range f.Copies {
-		var latest told // of the messages so far, the one that was sent last
+		var latest messageKey // the most recently sent message among the entries so far
 		var entry uint64
 		for _, e := range c.Entries {
-			now := latest // commands of one entry have an order, too, but they were under way together
+			now := latest // the commands of one entry were concurrent, so they are not compared
 			for _, cmd := range e.Commands {
-				s := f.sent[cmd.told]
+				s := f.sent[cmd.messageKey]
 				if s == nil || !s.once || !cmd.Changed {
 					continue
 				}
-				looked++
+				checked++
 				if l := f.sent[latest]; l != nil && s.acked != nil && s.acked.Ended.Before(l.first) {
 					findings = append(findings, fmt.Sprintf("%s committed %s (entry %d) after %s (entry %d), although the former was acknowledged before the latter was sent",
-						c.Replica, cmd.told, e.Index, latest, entry))
+						c.Replica, cmd.messageKey, e.Index, latest, entry))
 				}
 				if l := f.sent[now]; l == nil || s.first.After(l.first) {
-					now = cmd.told
+					now = cmd.messageKey
 				}
 			}
 			if now != latest {
@@ -30,5 +31,5 @@ func order(f *facts) Verdict {
 			}
 		}
 	}
-	return verdict(looked, "positions in the archives", findings)
+	return newVerdict(checked, "positions in the archives", findings)
 }

@@ -4,18 +4,18 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-func recovery(f *facts) Verdict {
-	looked := 0
-	findings := f.findings()
+func checkRecovery(f *analysis) Verdict {
+	checked := 0
+	findings := f.newFindings()
 	for i := range f.Operations {
 		o := &f.Operations[i]
 		if o.Kind != history.Recovery {
 			continue
 		}
-		looked++
+		checked++
 		if o.Outcome != history.OK {
 			findings.add(o, 0, "not within %.0f s: %s", o.Ended.Sub(o.Began).Seconds(), o)
 		}
 	}
-	return findings.verdict(looked, "recoveries")
+	return findings.verdict(checked, "recoveries")
 }

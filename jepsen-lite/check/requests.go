@@ -8,106 +8,109 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-func requests(f *facts) Verdict {
+func checkRequests(f *analysis) Verdict {
 	if !f.finished {
-		return unfinished()
+		return unfinishedVerdict()
 	}
-	looked, findings := f.failed(func(*history.Operation) bool { return true })
-	return findings.verdict(looked, "requests to running replicas")
+	checked, findings := f.failedRequests(func(*history.Operation) bool { return true })
+	return findings.verdict(checked, "requests to running replicas")
 }
 
-// leaderless is requests for the time in which no replica led.
-func leaderless(f *facts) Verdict {
+// checkLeaderless is checkRequests restricted to the periods without a leader.
+func checkLeaderless(f *analysis) Verdict {
 	if !f.finished {
-		return unfinished()
+		return unfinishedVerdict()
 	}
 	var led []span
 	for i := range f.Operations {
 		if o := &f.Operations[i]; o.Kind == history.Leader {
-			led = append(led, during(o))
+			led = append(led, spanOf(o))
 		}
 	}
 	without := union(led).gaps()
-	looked, findings := f.failed(func(o *history.Operation) bool { return without.touch(span{o.Began, o.Began}) })
-	v := findings.verdict(looked, "requests while there was no leader")
+	checked, findings := f.failedRequests(func(o *history.Operation) bool { return without.overlaps(span{o.Began, o.Began}) })
+	v := findings.verdict(checked, "requests while there was no leader")
 	switch {
 	case led == nil:
-		return v.unless("leadership was not recorded")
+		return v.orLeftOut("leadership was not recorded")
 	case !slices.ContainsFunc(without, func(s span) bool { return s.to.Sub(s.from) >= heartbeat }):
-		return v.unless("there was always a leader, except during brief leadership transfers")
+		return v.orLeftOut("there was always a leader, except during brief leadership transfers")
 	}
 	return v
 }
 
-// failed returns the requests that had no good answer and no excuse, of those that want selects.
-func (f *facts) failed(want func(*history.Operation) bool) (looked int, findings *findings) {
-	findings = f.findings()
+// failedRequests checks the requests that want selects and no fault excuses. It returns their
+// number and a finding for each one that failed.
+func (f *analysis) failedRequests(want func(*history.Operation) bool) (checked int, findings *deadlineFindings) {
+	findings = f.newFindings()
 	for i := range f.Operations {
 		o := &f.Operations[i]
-		if o.Kind != history.Request || !want(o) || f.excused(o) {
+		if o.Kind != history.Request || !want(o) || f.isExcused(o) {
 			continue
 		}
-		looked++
+		checked++
 		if o.Outcome != history.OK {
-			findings.add(o, probed, "%s", o)
+			findings.add(o, probeDelay, "%s", o)
 		}
 	}
-	return looked, findings
+	return checked, findings
 }
 
-// excused says whether a request may fail.
-func (f *facts) excused(o *history.Operation) bool {
-	now := f.needed(o)
-	if o.Outcome == history.GaveUp || f.trouble.between(o.Via, o.Who, history.Users).touch(now) {
+// isExcused reports whether a request is allowed to fail.
+func (f *analysis) isExcused(o *history.Operation) bool {
+	now := f.faultWindow(o)
+	if o.Outcome == history.GaveUp || f.faults.between(o.Via, o.Who, history.Users).overlaps(now) {
 		return true
 	}
-	app := f.application(o)
+	app := f.applicationOf(o)
 	workers, usable, broken := f.apps[app], 0, 0
 	for worker, all := range workers {
-		if f.trouble.between(o.Via, worker, history.Workers).touch(now) {
+		if f.faults.between(o.Via, worker, history.Workers).overlaps(now) {
 			broken++
-		} else if s := all.during(f.moments, o.Via, now); s != nil && s.takes == "ENABLED" && !f.alone(o, worker, app) {
+		} else if s := all.during(f.commits, o.Via, now); s != nil && s.takes == "ENABLED" && !f.mayHaveOverridden(o, worker, app) {
 			usable++
 		}
 	}
 	switch {
 	case usable == 0:
-		return true // nobody certainly served the application
+		return true // no worker was certainly serving the application
 	case broken == 0:
 		return false
 	case isPost(o) || o.Outcome == history.Unknown:
-		// The worker may have got the request, or sent a part of the answer, before it was killed or cut
-		// off. Then nobody may send it again.
+		// The worker may have received the request, or sent part of the response, before it was
+		// killed or partitioned. The request must then not be retried.
 		return true
 	}
-	return broken > 1 // the one more try may have gone to the other one
+	return broken > 1 // the single retry may have gone to another faulty worker
 }
 
-// readable is how long a replica that is asked to end waits until users have read its answers.
-const readable = 5 * time.Second
+// shutdownGrace is how long a replica that shuts down gracefully waits for clients to read its
+// responses.
+const shutdownGrace = 5 * time.Second
 
-// needed is the time in which nothing may be broken for a request. A replica that is asked to end first
-// answers the requests that it has, so for those its end is no excuse.
-func (f *facts) needed(o *history.Operation) span {
-	now := during(o)
-	for _, stop := range f.trouble.stops[o.Via] {
+// faultWindow returns the period in which a fault excuses the failure of request o. A replica
+// completes its in-flight requests during a graceful shutdown, so the shutdown does not excuse
+// them.
+func (f *analysis) faultWindow(o *history.Operation) span {
+	now := spanOf(o)
+	for _, stop := range f.faults.stops[o.Via] {
 		had := slices.ContainsFunc(f.arrivals[o.ID], func(a *history.Operation) bool { return a.Began.Before(stop) })
-		if had && stop.Before(o.Ended) && o.Ended.Before(stop.Add(readable)) {
+		if had && stop.Before(o.Ended) && o.Ended.Before(stop.Add(shutdownGrace)) {
 			now.to = stop.Add(-1)
 		}
 	}
 	return now
 }
 
-// Excuse returns a function that says whether a message or a request may fail, because nobody could
-// answer it: its replica did not run or was cut off, or no worker certainly served the application.
+// Excuse returns a function that reports whether a message or request was allowed to fail: its
+// replica was down or partitioned, or no worker was certainly serving the application.
 func (r *Run) Excuse() func(*history.Operation) bool {
-	f := study(r)
+	f := analyze(r)
 	return func(o *history.Operation) bool {
 		if o.Kind == history.Message {
-			return f.trouble.between(o.Via, o.Who, history.Workers).touch(during(o))
+			return f.faults.between(o.Via, o.Who, history.Workers).overlaps(spanOf(o))
 		}
-		return f.excused(o)
+		return f.isExcused(o)
 	}
 }
 

@@ -7,260 +7,263 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// down is a time in which somebody did not run, and which ends now.
-func (s *story) down(who string, seconds int) {
-	s.since(seconds, history.Operation{Kind: history.Down, Who: who})
+// addDowntime adds a period of downtime that ends now.
+func (s *runBuilder) addDowntime(who string, seconds int) {
+	s.addSince(seconds, history.Operation{Kind: history.Down, Who: who})
 }
 
-// lose is a replica that comes back with an empty disk.
-func (s *story) lose(replica string) {
-	s.down(replica, 1)
+// addDiskLoss adds the restart of a replica with an empty disk.
+func (s *runBuilder) addDiskLoss(replica string) {
+	s.addDowntime(replica, 1)
 	s.add(history.Operation{Kind: history.Identity, Who: replica, What: history.EmptyDisk})
 }
 
-func (s *story) wait(seconds int) { s.clock = s.clock.Add(time.Duration(seconds) * time.Second) }
+func (s *runBuilder) advanceClock(seconds int) {
+	s.clock = s.clock.Add(time.Duration(seconds) * time.Second)
+}
 
-func TestStopped(t *testing.T) {
+func TestRequestsToStoppedApplicationsAreViolations(t *testing.T) {
 	const get = "GET /shop/x?y=z"
-	for _, x := range []tale{
-		{name: "all are enabled", happened: func(s *story) { s.ask("user1", get, "lb2", "", "w1") }},
-		{"stopped", "user1 GET /shop/x?y=z through lb1 at 12:00:11.000 reached w1, which must not receive requests for /shop since entry 11: STOP /shop", func(s *story) {
-			s.say("w1", "STOP /shop", "lb1")
-			s.ask("user1", get, "lb1", "", "w1")
+	for _, x := range []checkerCase{
+		{name: "all are enabled", build: func(s *runBuilder) { s.addRequest("user1", get, "lb2", "", "w1") }},
+		{"stopped", "user1 GET /shop/x?y=z through lb1 at 12:00:11.000 reached w1, which must not receive requests for /shop since entry 11: STOP /shop", func(s *runBuilder) {
+			s.addMessage("w1", "STOP /shop", "lb1")
+			s.addRequest("user1", get, "lb1", "", "w1")
 		}, nil},
-		{"stopped, and the replica lost its data later", "reached w1, which must not receive requests for /shop since entry 11: STOP /shop", func(s *story) {
-			s.say("w1", "STOP /shop", "lb1")
-			s.ask("user1", get, "lb1", "", "w1")
-			s.lose("lb1")
+		{"stopped, and the replica lost its data later", "reached w1, which must not receive requests for /shop since entry 11: STOP /shop", func(s *runBuilder) {
+			s.addMessage("w1", "STOP /shop", "lb1")
+			s.addRequest("user1", get, "lb1", "", "w1")
+			s.addDiskLoss("lb1")
 		}, nil},
-		{name: "stopped, and the replica has just lost its data", happened: func(s *story) {
-			s.ask("user1", get, "lb1", "", "w2")
-			s.say("w1", "STOP /shop", "lb1")
-			s.lose("lb1")
+		{name: "stopped, and the replica has just lost its data", build: func(s *runBuilder) {
+			s.addRequest("user1", get, "lb1", "", "w2")
+			s.addMessage("w1", "STOP /shop", "lb1")
+			s.addDiskLoss("lb1")
 			s.clock = s.clock.Add(-900 * time.Millisecond)
-			s.ask("user1", get, "lb1", "", "w1")
+			s.addRequest("user1", get, "lb1", "", "w1")
 		}},
-		{name: "released after its user had left, and then sent there", happened: func(s *story) {
-			s.ask("user1", get, "lb1", "", "w2")
-			s.say("w1", "STOP /shop", "lb1")
-			o := s.ask("user1", get, "lb1", "", "w1")
+		{name: "released after its user had left, and then sent there", build: func(s *runBuilder) {
+			s.addRequest("user1", get, "lb1", "", "w2")
+			s.addMessage("w1", "STOP /shop", "lb1")
+			o := s.addRequest("user1", get, "lb1", "", "w1")
 			o.Worker, o.Outcome = "", history.GaveUp
 			at := len(s.history) - 1
-			s.say("w1", "ENABLE /shop", "lb1")
+			s.addMessage("w1", "ENABLE /shop", "lb1")
 			s.history[at].Began, s.history[at].Ended = s.clock.Add(time.Second), s.clock.Add(time.Second+step)
 		}},
-		{"removed, and another replica", "reached w1, which must not receive requests for /shop since entry 11: REMOVE /shop", func(s *story) {
-			s.say("w1", "REMOVE /shop", "lb1")
-			s.ask("user1", get, "lb3", "", "w1")
+		{"removed, and another replica", "reached w1, which must not receive requests for /shop since entry 11: REMOVE /shop", func(s *runBuilder) {
+			s.addMessage("w1", "REMOVE /shop", "lb1")
+			s.addRequest("user1", get, "lb3", "", "w1")
 		}, nil},
-		{"held by an operator", "reached w1, which must not receive requests for /shop since entry 11: HOLD", func(s *story) {
-			c := command("w1", "STOP *")
+		{"held by an operator", "reached w1, which must not receive requests for /shop since entry 11: HOLD", func(s *runBuilder) {
+			c := parseCommand("w1", "STOP *")
 			c.Op, c.Whole, c.Origin = 8, false, 2 // OpHold, FromOperator
-			s.entry(c)
-			s.say("w2", "STATUS 99", "lb1")
-			s.ask("user1", get, "lb1", "", "w1")
+			s.addEntry(c)
+			s.addMessage("w2", "STATUS 99", "lb1")
+			s.addRequest("user1", get, "lb1", "", "w1")
 		}, nil},
-		{name: "within a heartbeat through another replica", happened: func(s *story) {
-			s.ask("user1", get, "lb1", "", "w2")
-			s.say("w1", "STOP /shop", "lb1")
+		{name: "within a heartbeat through another replica", build: func(s *runBuilder) {
+			s.addRequest("user1", get, "lb1", "", "w2")
+			s.addMessage("w1", "STOP /shop", "lb1")
 			s.clock = s.clock.Add(-900 * time.Millisecond)
-			s.ask("user1", get, "lb3", "", "w1")
+			s.addRequest("user1", get, "lb3", "", "w1")
 		}},
-		{"within a heartbeat through the same replica", "through lb1 at 12:00:10.100 reached w1", func(s *story) {
-			s.say("w1", "STOP /shop", "lb1")
+		{"within a heartbeat through the same replica", "through lb1 at 12:00:10.100 reached w1", func(s *runBuilder) {
+			s.addMessage("w1", "STOP /shop", "lb1")
 			s.clock = s.clock.Add(-900 * time.Millisecond)
-			s.ask("user1", get, "lb1", "", "w1")
+			s.addRequest("user1", get, "lb1", "", "w1")
 		}, nil},
-		{name: "through a replica that is cut off", happened: func(s *story) {
-			s.ask("user1", get, "lb1", "", "w2")
-			s.say("w1", "STOP /shop", "lb1")
-			s.ask("user1", get, "lb3", "", "w1")
-			s.since(5, history.Operation{Kind: history.Cut, Who: "lb3", Via: history.Replicas})
+		{name: "through a replica that is cut off", build: func(s *runBuilder) {
+			s.addRequest("user1", get, "lb1", "", "w2")
+			s.addMessage("w1", "STOP /shop", "lb1")
+			s.addRequest("user1", get, "lb3", "", "w1")
+			s.addSince(5, history.Operation{Kind: history.Cut, Who: "lb3", Via: history.Replicas})
 		}},
-		{name: "while the machine was busy", happened: func(s *story) {
-			s.ask("user1", get, "lb1", "", "w2")
-			s.say("w1", "STOP /shop", "lb1")
-			s.ask("user1", get, "lb3", "", "w1")
-			s.since(5, history.Operation{Kind: history.Late, Who: "lb3"})
+		{name: "while the machine was busy", build: func(s *runBuilder) {
+			s.addRequest("user1", get, "lb1", "", "w2")
+			s.addMessage("w1", "STOP /shop", "lb1")
+			s.addRequest("user1", get, "lb3", "", "w1")
+			s.addSince(5, history.Operation{Kind: history.Late, Who: "lb3"})
 		}},
-		{name: "registered again, and its load was heard without a leader", happened: func(s *story) {
-			s.ask("user1", get, "lb1", "", "w2")
-			s.say("w1", "REMOVE *", "lb1")
-			s.say("w1", "CONFIG", "lb1")
-			s.say("w1", "ENABLE /shop", "lb1")
-			s.ask("user1", get, "lb1", "", "w1")
+		{name: "registered again, and its load was heard without a leader", build: func(s *runBuilder) {
+			s.addRequest("user1", get, "lb1", "", "w2")
+			s.addMessage("w1", "REMOVE *", "lb1")
+			s.addMessage("w1", "CONFIG", "lb1")
+			s.addMessage("w1", "ENABLE /shop", "lb1")
+			s.addRequest("user1", get, "lb1", "", "w1")
 		}},
-		{name: "held, and the replica was killed while it released the worker", happened: func(s *story) {
-			s.ask("user1", get, "lb1", "", "w2")
-			s.say("w1", "STOP /shop", "lb1")
+		{name: "held, and the replica was killed while it released the worker", build: func(s *runBuilder) {
+			s.addRequest("user1", get, "lb1", "", "w2")
+			s.addMessage("w1", "STOP /shop", "lb1")
 			s.add(history.Operation{Kind: history.Order, Who: "operator", What: "release w1 /shop", Via: "lb3", Outcome: history.Unknown})
-			s.since(1, history.Operation{Kind: history.Fault, What: "kill-all", Who: "lb3"})
-			s.down("lb3", 1)
+			s.addSince(1, history.Operation{Kind: history.Fault, What: "kill-all", Who: "lb3"})
+			s.addDowntime("lb3", 1)
 			s.clock = s.clock.Add(-900 * time.Millisecond)
-			s.ask("user1", get, "lb3", "", "w1")
+			s.addRequest("user1", get, "lb3", "", "w1")
 		}},
-		{name: "disabled, with a session of its own", happened: func(s *story) {
-			s.say("w1", "DISABLE /shop", "lb1")
-			s.ask("user1", get, "lb1", "8F3A.w1", "w1")
+		{name: "disabled, with a session of its own", build: func(s *runBuilder) {
+			s.addMessage("w1", "DISABLE /shop", "lb1")
+			s.addRequest("user1", get, "lb1", "8F3A.w1", "w1")
 		}},
-		{"disabled, without a session", "reached w1 without a session, but /shop is disabled there since entry 11: DISABLE /shop", func(s *story) {
-			s.say("w1", "DISABLE /shop", "lb1")
-			s.ask("user1", get, "lb1", "", "w1")
+		{"disabled, without a session", "reached w1 without a session, but /shop is disabled there since entry 11: DISABLE /shop", func(s *runBuilder) {
+			s.addMessage("w1", "DISABLE /shop", "lb1")
+			s.addRequest("user1", get, "lb1", "", "w1")
 		}, nil},
-		{"disabled, with a session of another one", "reached w1 with a session of w2, but /shop is disabled there", func(s *story) {
-			s.say("w1", "DISABLE /shop", "lb1")
-			s.ask("user1", get, "lb1", "8F3A.w2", "w1")
+		{"disabled, with a session of another one", "reached w1 with a session of w2, but /shop is disabled there", func(s *runBuilder) {
+			s.addMessage("w1", "DISABLE /shop", "lb1")
+			s.addRequest("user1", get, "lb1", "8F3A.w2", "w1")
 		}, nil},
-		{name: "disabled, with a session that lost its worker", happened: func(s *story) {
-			s.say("w1", "DISABLE /shop", "lb1")
-			s.say("w2", "STOP /shop", "lb1")
-			s.ask("user1", get, "lb1", "8F3A.w2", "w1")
+		{name: "disabled, with a session that lost its worker", build: func(s *runBuilder) {
+			s.addMessage("w1", "DISABLE /shop", "lb1")
+			s.addMessage("w2", "STOP /shop", "lb1")
+			s.addRequest("user1", get, "lb1", "8F3A.w2", "w1")
 		}},
 	} {
-		x.try(t, stopped)
+		x.run(t, checkStopped)
 	}
-	quietly(t, stopped, Inconclusive)
+	expectOnEmptyRun(t, checkStopped, Inconclusive)
 }
 
-// frozen is a replica that was frozen for a second, and did not answer.
-func (s *story) frozen(replica string) {
-	s.since(1, history.Operation{Kind: history.Fault, What: "freeze", Who: replica})
-	s.since(1, history.Operation{Kind: history.Late, Who: replica})
-	s.wait(2)
+// addFreeze adds a second in which a replica was frozen and unresponsive.
+func (s *runBuilder) addFreeze(replica string) {
+	s.addSince(1, history.Operation{Kind: history.Fault, What: "freeze", Who: replica})
+	s.addSince(1, history.Operation{Kind: history.Late, Who: replica})
+	s.advanceClock(2)
 }
 
-func TestSessions(t *testing.T) {
-	moved := func(s *story) { s.ask("user1", "GET /shop/", "lb2", "8F3A.w1", "w2") }
-	for _, x := range []tale{
-		{name: "stays", happened: func(s *story) { s.wait(9); s.ask("user1", "GET /shop/", "lb2", "8F3A.w1", "w1") }},
+func TestSessionsMustStaySticky(t *testing.T) {
+	moved := func(s *runBuilder) { s.addRequest("user1", "GET /shop/", "lb2", "8F3A.w1", "w2") }
+	for _, x := range []checkerCase{
+		{name: "stays", build: func(s *runBuilder) { s.advanceClock(9); s.addRequest("user1", "GET /shop/", "lb2", "8F3A.w1", "w1") }},
 		{"moves", "user1 GET /shop/ through lb2 at 12:00:10.000 was served by w2, but its session belongs to w1, which was available", moved, nil},
-		{name: "its worker was down a moment ago", happened: func(s *story) {
-			s.ask("user1", "GET /shop/", "lb2", "8F3A.w2", "w2")
-			s.down("w1", 1)
+		{name: "its worker was down a moment ago", build: func(s *runBuilder) {
+			s.addRequest("user1", "GET /shop/", "lb2", "8F3A.w2", "w2")
+			s.addDowntime("w1", 1)
 			moved(s)
 		}},
-		{"its worker was down long ago", "was served by w2", func(s *story) { s.down("w1", 1); s.wait(9); moved(s) }, nil},
-		{name: "the replica cannot reach its worker", happened: func(s *story) {
-			s.ask("user1", "GET /shop/", "lb2", "8F3A.w2", "w2")
+		{"its worker was down long ago", "was served by w2", func(s *runBuilder) { s.addDowntime("w1", 1); s.advanceClock(9); moved(s) }, nil},
+		{name: "the replica cannot reach its worker", build: func(s *runBuilder) {
+			s.addRequest("user1", "GET /shop/", "lb2", "8F3A.w2", "w2")
 			moved(s)
-			s.since(5, history.Operation{Kind: history.Cut, Who: "lb2", Via: "w1"})
+			s.addSince(5, history.Operation{Kind: history.Cut, Who: "lb2", Via: "w1"})
 		}},
-		{"another replica cannot reach its worker", "was served by w2", func(s *story) {
+		{"another replica cannot reach its worker", "was served by w2", func(s *runBuilder) {
 			moved(s)
-			s.since(5, history.Operation{Kind: history.Cut, Who: "lb3", Via: "w1"})
+			s.addSince(5, history.Operation{Kind: history.Cut, Who: "lb3", Via: "w1"})
 		}, nil},
-		{"another replica was frozen", "was served by w2", func(s *story) { s.frozen("lb3"); moved(s) }, nil},
-		{name: "the replica was frozen", happened: func(s *story) {
-			s.ask("user1", "GET /shop/", "lb2", "8F3A.w2", "w2")
-			s.frozen("lb2")
+		{"another replica was frozen", "was served by w2", func(s *runBuilder) { s.addFreeze("lb3"); moved(s) }, nil},
+		{name: "the replica was frozen", build: func(s *runBuilder) {
+			s.addRequest("user1", "GET /shop/", "lb2", "8F3A.w2", "w2")
+			s.addFreeze("lb2")
 			moved(s)
 		}},
-		{"the leader answered late", "was served by w2", func(s *story) {
-			s.since(1, history.Operation{Kind: history.Late, Who: "lb3", What: history.OfLeader})
-			s.wait(2)
+		{"the leader answered late", "was served by w2", func(s *runBuilder) {
+			s.addSince(1, history.Operation{Kind: history.Late, Who: "lb3", What: history.OfLeader})
+			s.advanceClock(2)
 			moved(s)
 		}, nil},
-		{name: "the machine was busy", happened: func(s *story) {
-			s.ask("user1", "GET /shop/", "lb2", "8F3A.w2", "w2")
-			s.wait(9)
-			s.since(1, history.Operation{Kind: history.Late, Who: "lb3"})
+		{name: "the machine was busy", build: func(s *runBuilder) {
+			s.addRequest("user1", "GET /shop/", "lb2", "8F3A.w2", "w2")
+			s.advanceClock(9)
+			s.addSince(1, history.Operation{Kind: history.Late, Who: "lb3"})
 			moved(s)
 		}},
-		{name: "its worker stopped the application", happened: func(s *story) {
-			s.ask("user1", "GET /shop/", "lb2", "8F3A.w2", "w2")
-			s.say("w1", "STOP /shop", "lb1")
+		{name: "its worker stopped the application", build: func(s *runBuilder) {
+			s.addRequest("user1", "GET /shop/", "lb2", "8F3A.w2", "w2")
+			s.addMessage("w1", "STOP /shop", "lb1")
 			moved(s)
 		}},
 	} {
-		x.try(t, sessions)
+		x.run(t, checkSessions)
 	}
-	quietly(t, sessions, LeftOut)
+	expectOnEmptyRun(t, checkSessions, LeftOut)
 }
 
-func TestFailover(t *testing.T) {
-	// w1 ends, and a session of it moves.
-	ended := func(s *story) {
-		s.say("w1", "REMOVE *", "lb1")
-		s.wait(1)
-		s.ask("user1", "GET /shop/", "lb1", "8F3A.w1", "w2")
+func TestReplicasMustAgreeOnFailover(t *testing.T) {
+	// w1 shuts down, and one of its sessions fails over.
+	ended := func(s *runBuilder) {
+		s.addMessage("w1", "REMOVE *", "lb1")
+		s.advanceClock(1)
+		s.addRequest("user1", "GET /shop/", "lb1", "8F3A.w1", "w2")
 	}
-	for _, x := range []tale{
-		{name: "the same", happened: func(s *story) { ended(s); s.ask("user2", "GET /shop/", "lb2", "8F3A.w1", "w2") }},
-		{"another one", "session 8F3A.w1 of w1 failed over to w2 through lb1, and to w3 through lb2", func(s *story) {
+	for _, x := range []checkerCase{
+		{name: "the same", build: func(s *runBuilder) { ended(s); s.addRequest("user2", "GET /shop/", "lb2", "8F3A.w1", "w2") }},
+		{"another one", "session 8F3A.w1 of w1 failed over to w2 through lb1, and to w3 through lb2", func(s *runBuilder) {
 			ended(s)
-			s.ask("user2", "GET /shop/", "lb2", "8F3A.w1", "w3")
+			s.addRequest("user2", "GET /shop/", "lb2", "8F3A.w1", "w3")
 		}, nil},
-		{name: "another one, since the first choice has stopped", happened: func(s *story) {
+		{name: "another one, since the first choice has stopped", build: func(s *runBuilder) {
 			ended(s)
-			s.ask("user2", "GET /shop/", "lb2", "8F3A.w1", "w2")
-			s.say("w2", "STOP /shop", "lb1")
-			s.ask("user2", "GET /shop/", "lb2", "8F3A.w1", "w3")
+			s.addRequest("user2", "GET /shop/", "lb2", "8F3A.w1", "w2")
+			s.addMessage("w2", "STOP /shop", "lb1")
+			s.addRequest("user2", "GET /shop/", "lb2", "8F3A.w1", "w3")
 		}},
-		{name: "another one, since the first choice was down", happened: func(s *story) {
+		{name: "another one, since the first choice was down", build: func(s *runBuilder) {
 			ended(s)
-			s.ask("user2", "GET /shop/", "lb2", "8F3A.w1", "w2")
-			s.wait(1)
-			s.down("w2", 1)
-			s.ask("user2", "GET /shop/", "lb2", "8F3A.w1", "w3")
+			s.addRequest("user2", "GET /shop/", "lb2", "8F3A.w1", "w2")
+			s.advanceClock(1)
+			s.addDowntime("w2", 1)
+			s.addRequest("user2", "GET /shop/", "lb2", "8F3A.w1", "w3")
 		}},
 	} {
-		x.try(t, failover)
+		x.run(t, checkFailover)
 	}
-	quietly(t, failover, LeftOut)
+	expectOnEmptyRun(t, checkFailover, LeftOut)
 }
 
-func TestPosts(t *testing.T) {
-	post := func(s *story) { s.ask("user1", "POST /shop/echo", "lb1", "", "w1") }
-	get := func(s *story) { s.ask("user1", "GET /shop/", "lb1", "", "w1") }
+func TestPostMustArriveAtMostOnce(t *testing.T) {
+	post := func(s *runBuilder) { s.addRequest("user1", "POST /shop/echo", "lb1", "", "w1") }
+	get := func(s *runBuilder) { s.addRequest("user1", "GET /shop/", "lb1", "", "w1") }
 	again := func(r *Run) { r.Operations = append(r.Operations, r.Operations[len(r.Operations)-2]) }
-	for _, x := range []tale{
-		{name: "once", happened: post},
+	for _, x := range []checkerCase{
+		{name: "once", build: post},
 		{"twice", "user1 POST /shop/echo through lb1 at 12:00:10.000 user1-9 reached workers 2 times: [w1 w1]", post, again},
 		{"answered by nobody", "user1-9 succeeded without reaching a worker", post, func(r *Run) { r.Operations[len(r.Operations)-2].ID = "another" }},
-		{name: "a GET may come twice", happened: func(s *story) { post(s); get(s) }, spoiled: again},
+		{name: "a GET may come twice", build: func(s *runBuilder) { post(s); get(s) }, corrupt: again},
 	} {
-		x.try(t, posts)
+		x.run(t, checkAtMostOnce)
 	}
-	quietly(t, posts, Inconclusive)
+	expectOnEmptyRun(t, checkAtMostOnce, Inconclusive)
 }
 
-func TestReach(t *testing.T) {
-	says := func(s *story, saw string) {
+func TestRunningWorkerMustBeReachable(t *testing.T) {
+	says := func(s *runBuilder, saw string) {
 		s.add(history.Operation{Kind: history.Reach, Who: "w1", Via: "lb2", Saw: saw})
 	}
-	for _, x := range []tale{
-		{name: "yes", happened: func(s *story) { says(s, "yes") }},
-		{"no", "lb2 reported at 12:00:10.000 that it cannot reach w1, which was running", func(s *story) { says(s, "no") }, nil},
-		{name: "no, and it was down", happened: func(s *story) { says(s, "yes"); s.wait(1); s.down("w1", 1); says(s, "no") }},
+	for _, x := range []checkerCase{
+		{name: "yes", build: func(s *runBuilder) { says(s, "yes") }},
+		{"no", "lb2 reported at 12:00:10.000 that it cannot reach w1, which was running", func(s *runBuilder) { says(s, "no") }, nil},
+		{name: "no, and it was down", build: func(s *runBuilder) { says(s, "yes"); s.advanceClock(1); s.addDowntime("w1", 1); says(s, "no") }},
 	} {
-		x.try(t, reach)
+		x.run(t, checkReachability)
 	}
-	quietly(t, reach, LeftOut)
+	expectOnEmptyRun(t, checkReachability, LeftOut)
 }
 
-func TestDrained(t *testing.T) {
-	// A request through one replica takes 5 s, and the application is stopped through another one.
-	stop := func(saw string) func(*story) {
-		return func(s *story) {
-			s.say("w1", "STOP /shop", "lb1").Saw = saw
-			s.ask("user1", "GET /shop/slow", "lb2", "", "w1")
+func TestStopReplyMustCountInFlightRequests(t *testing.T) {
+	// A request through one replica takes 5 s, and the application is stopped through another
+	// replica.
+	stop := func(saw string) func(*runBuilder) {
+		return func(s *runBuilder) {
+			s.addMessage("w1", "STOP /shop", "lb1").Saw = saw
+			s.addRequest("user1", "GET /shop/slow", "lb2", "", "w1")
 			for i := range 2 {
 				o := &s.history[len(s.history)-1-i]
 				o.Began, o.Ended = o.Began.Add(-3*time.Second), o.Ended.Add(2*time.Second)
 			}
 		}
 	}
-	for _, x := range []tale{
-		{name: "counted", happened: stop("1")},
+	for _, x := range []checkerCase{
+		{name: "counted", build: stop("1")},
 		{"not counted", "w1 STOP /shop through lb1 at 12:00:10.000 reported 0 requests in flight, but there were 1, including user1 GET /shop/slow through lb2", stop("0"), nil},
-		{name: "the replicas do not hear each other", happened: func(s *story) {
+		{name: "the replicas do not hear each other", build: func(s *runBuilder) {
 			stop("0")(s)
-			s.since(5, history.Operation{Kind: history.Cut, Who: "lb1", Via: "lb2"})
-			s.wait(5)
+			s.addSince(5, history.Operation{Kind: history.Cut, Who: "lb1", Via: "lb2"})
+			s.advanceClock(5)
 			stop("1")(s)
-		}, spoiled: nil},
+		}, corrupt: nil},
 	} {
-		x.try(t, drained)
+		x.run(t, checkDrained)
 	}
-	quietly(t, drained, LeftOut)
+	expectOnEmptyRun(t, checkDrained, LeftOut)
 }

@@ -1,5 +1,5 @@
-// Package check judges a recorded run. Its checks are pure functions of what everybody did and saw,
-// and of the replicas' archives.
+// Package check contains the checkers, which verify quorate's guarantees against a recorded run.
+// They are pure functions of the history and the replicas' archives.
 package check
 
 import (
@@ -16,28 +16,28 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// Run is a recorded run in memory.
+// Run is a recorded run, loaded into memory.
 type Run struct {
 	About      history.About
 	Operations []history.Operation
-	Log        []Entry // what any archive has
+	Log        []Entry // the union of all archives
 	Changes    []Change
 	Copies     []Copy
-	Common     int                  // entries that several replicas have
-	Differ     []archive.Difference // of them, those after which the states differ
-	Full       bool                 // the disk of the record was full, so nothing is known of the replicas
+	Common     int                  // number of entries that are in more than one archive
+	Differ     []archive.Difference // the common entries after which the replicas' states differ
+	Full       bool                 // the results disk was full, so the archives were not loaded
 }
 
-// Copy is what one replica's archive holds.
+// Copy is the content of one replica's archive.
 type Copy struct {
 	Replica string
 	Entries []Entry
-	Workers map[string]string // after the last entry, as INFO shows them
-	Damage  []string          // what could not be read
+	Workers map[string]string // final registrations by worker, as INFO shows them
+	Damage  []string          // errors from reading the archive
 	Verdict archive.Verdict
 }
 
-// Load reads the run in dir. It changes nothing there.
+// Load reads the run recorded in dir. It does not modify the directory.
 func Load(dir string) (*Run, error) {
 	r := new(Run)
 	var err error
@@ -50,7 +50,7 @@ func Load(dir string) (*Run, error) {
 	if r.Full = history.IsFull(dir); r.Full {
 		return r, nil
 	}
-	names, err := replicas(dir)
+	names, err := replicaDirs(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -64,10 +64,10 @@ func Load(dir string) (*Run, error) {
 		return nil, fmt.Errorf("%s has no data for %s", dir, strings.Join(missing, ", "))
 	}
 	var places []string
-	words := vocabulary{}
+	words := interner{}
 	for _, name := range names {
 		place := filepath.Join(dir, name)
-		c, err := load(place, name, words)
+		c, err := loadCopy(place, name, words)
 		switch {
 		case errors.Is(err, archive.ErrNone):
 			c = Copy{Replica: name}
@@ -96,8 +96,8 @@ func Load(dir string) (*Run, error) {
 	return r, err
 }
 
-// replicas are the folders of replicas in dir: lb1, lb2 …
-func replicas(dir string) (names []string, err error) {
+// replicaDirs returns the names of the replica directories in dir (lb1, lb2, ...) in numeric order.
+func replicaDirs(dir string) (names []string, err error) {
 	list, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func replicas(dir string) (names []string, err error) {
 	return names, nil
 }
 
-func load(place, name string, words vocabulary) (Copy, error) {
+func loadCopy(place, name string, words interner) (Copy, error) {
 	c := Copy{Replica: name, Workers: map[string]string{}}
 	a, err := archive.OpenReader(place)
 	if err != nil {
@@ -126,7 +126,7 @@ func load(place, name string, words vocabulary) (Copy, error) {
 			c.Damage = append(c.Damage, err.Error())
 			continue
 		}
-		c.Entries = append(c.Entries, words.entry(&rec))
+		c.Entries = append(c.Entries, words.newEntry(&rec))
 	}
 	verdicts, err := a.Verify()
 	if err != nil {
@@ -143,7 +143,7 @@ func load(place, name string, words vocabulary) (Copy, error) {
 	}
 	for _, n := range last.Nodes() {
 		if n.Removed == 0 {
-			c.Workers[string(n.Route)] = shown(n)
+			c.Workers[string(n.Route)] = infoView(n)
 		}
 	}
 	return c, nil

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// testdata/short is a recorded run of one second, of the first version of the record. Everything held,
-// but it was too short, and nobody looked at much.
+// testdata/short is a one-second run in the first version of the history format. It has no
+// violation, but too few operations for a verdict.
 func TestShortRunIsInconclusive(t *testing.T) {
 	r, err := Load("testdata/short")
 	if err != nil {
@@ -37,20 +37,20 @@ func TestShortRunIsInconclusive(t *testing.T) {
 	}
 }
 
-// The same run, after somebody changed a file.
-func TestSpoiledFiles(t *testing.T) {
+// Each case corrupts one file of testdata/short.
+func TestCorruptedResultsAreViolations(t *testing.T) {
 	for _, test := range []struct {
 		name, check, finding string
 		spoil                func(t *testing.T, dir string)
 	}{
 		{"a message is missing in the history", "messages", "lb2 has app3 ENABLE /app3-1 in entry 50, which was never sent", func(t *testing.T, dir string) {
-			edit(t, filepath.Join(dir, "history.jsonl"), func(text []byte) []byte {
+			editFile(t, filepath.Join(dir, "history.jsonl"), func(text []byte) []byte {
 				lines := bytes.SplitAfter(text, []byte("\n"))
 				return bytes.Join(slices.DeleteFunc(lines, func(l []byte) bool { return bytes.Contains(l, []byte(`"ENABLE /app3-1"`)) }), nil)
 			})
 		}},
 		{"an archive has lost its end", "states", "lb1 is missing entries", func(t *testing.T, dir string) {
-			edit(t, filepath.Join(dir, "lb1/archive/000000000001.seg"), func(text []byte) []byte { return text[:len(text)/2] })
+			editFile(t, filepath.Join(dir, "lb1/archive/000000000001.seg"), func(text []byte) []byte { return text[:len(text)/2] })
 		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -75,8 +75,8 @@ func TestSpoiledFiles(t *testing.T) {
 	}
 }
 
-// What is no whole record is an error, and not judged.
-func TestNoRecord(t *testing.T) {
+// Loading an incomplete results directory returns an error instead of a verdict.
+func TestLoadRejectsIncompleteResults(t *testing.T) {
 	for _, x := range []struct {
 		want  string
 		spoil func(dir string) error
@@ -98,13 +98,13 @@ func TestNoRecord(t *testing.T) {
 	}
 }
 
-// On a full disk the replicas lose what no fault took from them. That is no violation.
-func TestFullDisk(t *testing.T) {
+// Data that replicas lose because the results disk is full is not a violation.
+func TestFullDiskIsInconclusive(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("testdata/short")); err != nil {
 		t.Fatal(err)
 	}
-	edit(t, filepath.Join(dir, "lb1/archive/000000000001.seg"), func(text []byte) []byte { return text[:len(text)/2] })
+	editFile(t, filepath.Join(dir, "lb1/archive/000000000001.seg"), func(text []byte) []byte { return text[:len(text)/2] })
 	if err := history.SetFull(dir); err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +117,7 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-func edit(t *testing.T, file string, change func([]byte) []byte) {
+func editFile(t *testing.T, file string, change func([]byte) []byte) {
 	t.Helper()
 	text, err := os.ReadFile(file)
 	if err == nil {
@@ -128,9 +128,9 @@ func edit(t *testing.T, file string, change func([]byte) []byte) {
 	}
 }
 
-// A run that was interrupted leaves archives without their last entries, and requests without an
-// answer. That is no violation.
-func TestInterruptedRun(t *testing.T) {
+// An interrupted run leaves truncated archives and requests without a response. Neither is a
+// violation.
+func TestInterruptedRunIsNotViolation(t *testing.T) {
 	r, err := Load("testdata/short")
 	if err != nil {
 		t.Fatal(err)

@@ -2,12 +2,12 @@ package check
 
 import "github.com/quorate/quorate/jepsen-lite/history"
 
-func sessions(f *facts) Verdict {
+func checkSessions(f *analysis) Verdict {
 	if !f.finished {
-		return unfinished()
+		return unfinishedVerdict()
 	}
-	had, looked := 0, 0
-	findings := f.findings()
+	had, checked := 0, 0
+	findings := f.newFindings()
 	for i := range f.Operations {
 		o := &f.Operations[i]
 		owner := history.SessionWorker(o.Session)
@@ -15,17 +15,17 @@ func sessions(f *facts) Verdict {
 			continue
 		}
 		had++
-		if !f.serves(o, during(o), owner, f.application(o)) {
+		if !f.isAvailable(o, spanOf(o), owner, f.applicationOf(o)) {
 			continue
 		}
-		looked++
+		checked++
 		if o.Worker != owner {
-			findings.add(o, probed, "%s was served by %s, but its session belongs to %s, which was available", o, o.Worker, owner)
+			findings.add(o, probeDelay, "%s was served by %s, but its session belongs to %s, which was available", o, o.Worker, owner)
 		}
 	}
-	v := findings.verdict(looked, "sticky requests whose worker was available")
+	v := findings.verdict(checked, "sticky requests whose worker was available")
 	if had == 0 {
-		return v.unless("no request had a session")
+		return v.orLeftOut("no request had a session")
 	}
 	return v
 }

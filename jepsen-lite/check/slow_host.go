@@ -7,18 +7,19 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// slow is how long an answer takes on a busy machine if it usually takes some milliseconds.
-const slow = 200 * time.Millisecond
+// slowResponse is the response time that indicates an overloaded host, for a query that normally
+// takes a few milliseconds.
+const slowResponse = 200 * time.Millisecond
 
-// busy says whether this machine was too busy in a span to do anything in time: for half of it or more, whoever
-// was asked was slow. A fault can make a replica slow, too. So one that it hit does not count, or else the
-// slowest one.
-func (t *trouble) busy(s span) bool {
+// hostOverloaded reports whether the host was too busy during s to meet deadlines, that is, whether
+// queries were slow for at least half of s. A fault can also slow a replica down, so replicas that
+// a fault targeted are ignored. If there are none, the slowest replica is ignored instead.
+func (t *faultPeriods) hostOverloaded(s span) bool {
 	waited, hit := map[string]time.Duration{}, map[string]bool{}
 	for _, o := range t.slow {
 		if common := earlier(o.Ended, s.to).Sub(later(o.Began, s.from)); common > 0 {
 			waited[o.Who] += common
-			hit[o.Who] = t.hit[o.Who].touch(s)
+			hit[o.Who] = t.hit[o.Who].overlaps(s)
 		}
 	}
 	slowest, left := "", s.to.Sub(s.from)
@@ -30,7 +31,7 @@ func (t *trouble) busy(s span) bool {
 			slowest = who
 		}
 	}
-	if len(hit) == len(waited) { // no fault hit any of them
+	if len(hit) == len(waited) { // no fault targeted a slow replica
 		left -= waited[slowest]
 		delete(waited, slowest)
 	}
@@ -55,28 +56,29 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// findings are what a check of things that must happen soon finds.
-type findings struct {
-	trouble *trouble
-	wrong   []string
-	unclear []string // this machine was too busy
+// deadlineFindings collects the findings of a checker whose guarantee depends on timing.
+type deadlineFindings struct {
+	faults     *faultPeriods
+	violations []string
+	unclear    []string // findings that an overloaded host may explain
 }
 
-func (f *facts) findings() *findings { return &findings{trouble: f.trouble} }
+func (f *analysis) newFindings() *deadlineFindings { return &deadlineFindings{faults: f.faults} }
 
-// add notes what is wrong. It began to go wrong some time before the operation at the earliest.
-func (x *findings) add(o *history.Operation, before time.Duration, format string, args ...any) {
+// add records a finding about o. Its cause can precede o by at most before.
+func (x *deadlineFindings) add(o *history.Operation, before time.Duration, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	if now := during(o); x.trouble.busy(now) || x.trouble.busy(now.longer(before)) {
+	if now := spanOf(o); x.faults.hostOverloaded(now) || x.faults.hostOverloaded(now.extendBack(before)) {
 		x.unclear = append(x.unclear, "the host was overloaded: "+text)
 	} else {
-		x.wrong = append(x.wrong, text)
+		x.violations = append(x.violations, text)
 	}
 }
 
-// verdict is Inconclusive if only a busy machine was to blame.
-func (x *findings) verdict(looked int, what string) Verdict {
-	v := verdict(looked, what, x.wrong)
+// verdict returns the checker's verdict, which is Inconclusive if an overloaded host explains all
+// findings.
+func (x *deadlineFindings) verdict(checked int, what string) Verdict {
+	v := newVerdict(checked, what, x.violations)
 	if v.Result != Violated && x.unclear != nil {
 		v.Result, v.Findings = Inconclusive, x.unclear
 	}

@@ -8,18 +8,18 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// span is a time from one moment to another.
+// span is a closed time interval.
 type span struct{ from, to time.Time }
 
-func during(o *history.Operation) span { return span{o.Began, o.Ended} }
+func spanOf(o *history.Operation) span { return span{o.Began, o.Ended} }
 
-// longer is s with some time before it.
-func (s span) longer(before time.Duration) span { return span{s.from.Add(-before), s.to} }
+// extendBack returns s with its start moved earlier by before.
+func (s span) extendBack(before time.Duration) span { return span{s.from.Add(-before), s.to} }
 
-// spans are in order, and none touches another.
+// spans is a sorted list of disjoint intervals.
 type spans []span
 
-// union makes spans of any list.
+// union merges arbitrary intervals into spans. It sorts list in place.
 func union(list []span) (all spans) {
 	slices.SortFunc(list, func(a, b span) int { return a.from.Compare(b.from) })
 	for _, s := range list {
@@ -34,19 +34,20 @@ func union(list []span) (all spans) {
 	return all
 }
 
-// after returns those that end at a moment or later.
+// after returns the intervals that end at or after t.
 func (all spans) after(t time.Time) spans {
 	return all[sort.Search(len(all), func(i int) bool { return !all[i].to.Before(t) }):]
 }
 
-// touch says whether one of them has a moment in common with s.
-func (all spans) touch(s span) bool {
+// overlaps reports whether any of the intervals overlaps s.
+func (all spans) overlaps(s span) bool {
 	rest := all.after(s.from)
 	return len(rest) > 0 && !rest[0].from.After(s.to)
 }
 
-// quiet returns the first moment at which none of them was there for some time, beginning at t.
-func (all spans) quiet(t time.Time, lasts time.Duration) time.Time {
+// quietPeriodEnd returns the end of the first period of length lasts that starts at or after t and
+// overlaps none of the intervals.
+func (all spans) quietPeriodEnd(t time.Time, lasts time.Duration) time.Time {
 	for _, s := range all.after(t) {
 		if s.from.After(t.Add(lasts)) {
 			break
@@ -58,7 +59,7 @@ func (all spans) quiet(t time.Time, lasts time.Duration) time.Time {
 	return t.Add(lasts)
 }
 
-// gaps returns the times between them.
+// gaps returns the periods between the intervals.
 func (all spans) gaps() (list spans) {
 	for i := 1; i < len(all); i++ {
 		list = append(list, span{all[i-1].to, all[i].from})

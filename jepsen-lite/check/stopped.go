@@ -6,43 +6,43 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// stopped looks at each request that reached a worker: did the application take it, when the user
-// sent it? See docs/routing.md, "Contexts and aliases".
-func stopped(f *facts) Verdict {
+// checkStopped verifies, for each request that reached a worker, that the application's status
+// allowed the request when the client sent it. docs/routing.md defines the statuses.
+func checkStopped(f *analysis) Verdict {
 	if !f.finished {
-		return unfinished()
+		return unfinishedVerdict()
 	}
-	looked := 0
-	findings := f.findings()
+	checked := 0
+	findings := f.newFindings()
 	for i := range f.Operations {
 		o := &f.Operations[i]
 		if o.Kind != history.Request {
 			continue
 		}
-		app := f.application(o)
-		for _, worker := range f.reached(o) {
-			now := f.routed(o, worker)
-			s := f.apps[app][worker].during(f.moments, o.Via, now)
-			if s == nil || f.trouble.down[worker].touch(now) || f.mayHaveMore(o, worker) { // one that comes back may have the address of another
+		app := f.applicationOf(o)
+		for _, worker := range f.workersReached(o) {
+			now := f.routingSpan(o, worker)
+			s := f.apps[app][worker].during(f.commits, o.Via, now)
+			if s == nil || f.faults.down[worker].overlaps(now) || f.mayRouteByUncommitted(o, worker) { // a restarted worker may have another worker's address
 				continue
 			}
-			looked++
+			checked++
 			owner := history.SessionWorker(o.Session)
 			switch {
 			case s.takes == "STOPPED" || s.takes == "":
-				findings.add(o, probed, "%s reached %s, which must not receive requests for %s since entry %d: %s", o, worker, app, f.Log[s.place].Index, s.by)
+				findings.add(o, probeDelay, "%s reached %s, which must not receive requests for %s since entry %d: %s", o, worker, app, f.Log[s.position].Index, s.by)
 			case s.takes == "DISABLED" && owner == "":
-				findings.add(o, probed, "%s reached %s without a session, but %s is disabled there since entry %d: %s", o, worker, app, f.Log[s.place].Index, s.by)
-			case s.takes == "DISABLED" && owner != worker && f.serves(o, now, owner, app):
-				findings.add(o, probed, "%s reached %s with a session of %s, but %s is disabled there since entry %d: %s", o, worker, owner, app, f.Log[s.place].Index, s.by)
+				findings.add(o, probeDelay, "%s reached %s without a session, but %s is disabled there since entry %d: %s", o, worker, app, f.Log[s.position].Index, s.by)
+			case s.takes == "DISABLED" && owner != worker && f.isAvailable(o, now, owner, app):
+				findings.add(o, probeDelay, "%s reached %s with a session of %s, but %s is disabled there since entry %d: %s", o, worker, owner, app, f.Log[s.position].Index, s.by)
 			}
 		}
 	}
-	return findings.verdict(looked, "requests that reached applications")
+	return findings.verdict(checked, "requests that reached applications")
 }
 
-// reached are the workers that a request came to.
-func (f *facts) reached(o *history.Operation) (workers []string) {
+// workersReached returns the workers that received a request.
+func (f *analysis) workersReached(o *history.Operation) (workers []string) {
 	if o.Worker != "" {
 		workers = append(workers, o.Worker)
 	}
@@ -54,9 +54,10 @@ func (f *facts) reached(o *history.Operation) (workers []string) {
 	return workers
 }
 
-// routed is the time in which a request was sent to a worker. Its user may have left meanwhile.
-func (f *facts) routed(o *history.Operation, worker string) span {
-	s := during(o)
+// routingSpan returns the period in which a request may have been routed to a worker. It can
+// outlast the request if the client disconnected.
+func (f *analysis) routingSpan(o *history.Operation, worker string) span {
+	s := spanOf(o)
 	for _, a := range f.arrivals[o.ID] {
 		if a.Who == worker {
 			s.to = later(s.to, a.Began)
@@ -65,10 +66,10 @@ func (f *facts) routed(o *history.Operation, worker string) span {
 	return s
 }
 
-// serves says whether a worker could certainly take a request for an application by a session of its
-// own, and the replica knew that.
-func (f *facts) serves(o *history.Operation, now span, worker, app string) bool {
-	s := f.apps[app][worker].during(f.moments, o.Via, now)
+// isAvailable reports whether a worker could certainly serve its own sticky sessions of an
+// application, and the replica knew that.
+func (f *analysis) isAvailable(o *history.Operation, now span, worker, app string) bool {
+	s := f.apps[app][worker].during(f.commits, o.Via, now)
 	return s != nil && (s.takes == "ENABLED" || s.takes == "DISABLED") &&
-		!f.trouble.lately(o.Via, worker, now) && !f.alone(o, worker, app)
+		!f.faults.maySuspect(o.Via, worker, now) && !f.mayHaveOverridden(o, worker, app)
 }

@@ -7,31 +7,31 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// mayHaveMore says whether the replica of a request may have routed by an order or a message that the
-// cluster never agreed on. One that was killed has it in its log, and goes by that log until it hears a
-// leader again.
-func (f *facts) mayHaveMore(o *history.Operation, worker string) bool {
-	for _, d := range slices.Backward(f.trouble.down[o.Via]) {
+// mayRouteByUncommitted reports whether the replica of request o may have routed by an operator
+// command or a message that was never committed. A killed replica can have such an entry in its
+// log, and after a restart it routes by that log until it has contact with a leader.
+func (f *analysis) mayRouteByUncommitted(o *history.Operation, worker string) bool {
+	for _, d := range slices.Backward(f.faults.down[o.Via]) {
 		if d.to.After(o.Ended) {
 			continue
 		}
-		return !f.moments.unrest.quiet(d.to, heartbeat).Before(o.Began) && slices.ContainsFunc(f.unsure[worker], func(x *history.Operation) bool { return x.Began.Before(d.to) })
+		return !f.commits.unrest.quietPeriodEnd(d.to, heartbeat).Before(o.Began) && slices.ContainsFunc(f.unsure[worker], func(x *history.Operation) bool { return x.Began.Before(d.to) })
 	}
 	return false
 }
 
-// alone says whether a replica may have taken an application out of service by itself while a request
-// was there. Without a leader it refuses what a worker says, but it follows a DISABLE, STOP or REMOVE
-// until the cluster agrees on what the worker says next.
-func (f *facts) alone(o *history.Operation, worker, app string) bool {
+// mayHaveOverridden reports whether the replica may have taken an application out of service
+// locally during request o. Without a leader, a replica rejects a worker's messages, but it still
+// honors DISABLE, STOP and REMOVE until the worker's next message is committed.
+func (f *analysis) mayHaveOverridden(o *history.Operation, worker, app string) bool {
 	for _, m := range f.refused[[2]string{o.Via, worker}] {
 		op, paths, _ := strings.Cut(m.What, " ")
 		if op != "DISABLE" && op != "STOP" && op != "REMOVE" || m.Began.After(o.Ended) ||
 			paths != "*" && !slices.Contains(strings.Split(paths, ","), app) {
 			continue
 		}
-		acked := f.sent[told{m.Who, m.What}].acked
-		if acked == nil || !f.moments.unrest.quiet(acked.Ended, heartbeat).Before(o.Began) {
+		acked := f.sent[messageKey{m.Who, m.What}].acked
+		if acked == nil || !f.commits.unrest.quietPeriodEnd(acked.Ended, heartbeat).Before(o.Began) {
 			return true
 		}
 	}

@@ -1,4 +1,4 @@
-// Package flags reads what follows the name of a command of jepsen-lite.
+// Package flags parses the arguments of jepsen-lite's subcommands.
 package flags
 
 import (
@@ -9,23 +9,25 @@ import (
 	"strings"
 )
 
-// Misuse is the exit code for wrong arguments: nothing was tried.
+// Misuse is the exit code for invalid arguments.
 const Misuse = 2
 
-// Set is the flags of one command, and the words that must follow them.
+// Set describes the flags and the required positional arguments of a subcommand.
 type Set struct {
 	*flag.FlagSet
 	words []string
 }
 
-// New begins the flags of a command. words say what must follow them, such as DIR.
+// New returns an empty Set for the named subcommand. words are the names of its positional
+// arguments, such as DIR.
 func New(name string, words ...string) *Set {
 	s := &Set{flag.NewFlagSet(name, flag.ContinueOnError), words}
-	s.SetOutput(io.Discard) // Read says what is wrong, without all flags behind it
+	s.SetOutput(io.Discard) // Read prints the error itself, without the list of flags
 	return s
 }
 
-// Read reads the arguments. If ok is false, there is nothing more to do, and code is the exit code.
+// Read parses args. If ok is false, it has printed the help or an error, and the caller should exit
+// with code.
 func (s *Set) Read(args []string, stdout, stderr io.Writer) (code int, ok bool) {
 	switch err := s.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
@@ -45,7 +47,7 @@ func (s *Set) Read(args []string, stdout, stderr io.Writer) (code int, ok bool) 
 	return 0, true
 }
 
-// Wrong says what is wrong with the arguments, and returns Misuse.
+// Wrong prints a usage error and returns Misuse.
 func (s *Set) Wrong(stderr io.Writer, format string, args ...any) int {
 	fmt.Fprintf(stderr, "jepsen-lite %s: %s. Run jepsen-lite %s --help for usage\n", s.Name(), fmt.Sprintf(format, args...), s.Name())
 	return Misuse

@@ -8,23 +8,23 @@ import (
 	"syscall"
 )
 
-// full is a file without content that says that the disk of a record was full. A line of the history could
-// be lost.
-const full = "disk-full"
+// diskFullMarker is the name of an empty file that marks the results disk as full. A line in the
+// history would not do, because it could be lost on a full disk.
+const diskFullMarker = "disk-full"
 
-// Free is how many bytes may still be written to the disk of dir.
+// Free returns the number of bytes available on the file system of dir.
 func Free(dir string) (uint64, error) {
 	var s syscall.Statfs_t
 	err := syscall.Statfs(dir, &s)
 	return uint64(s.Bavail) * uint64(s.Bsize), err
 }
 
-// SetFull notes that the disk of the record in dir is full. What the replicas keep there, and what they said
-// since then, tells nothing about them.
-func SetFull(dir string) error { return os.WriteFile(filepath.Join(dir, full), nil, 0o644) }
+// SetFull marks the results disk of dir as full. The replicas' data and their responses are
+// unreliable from then on.
+func SetFull(dir string) error { return os.WriteFile(filepath.Join(dir, diskFullMarker), nil, 0o644) }
 
-// IsFull says whether SetFull was called.
+// IsFull reports whether SetFull was called for dir.
 func IsFull(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, full))
+	_, err := os.Stat(filepath.Join(dir, diskFullMarker))
 	return !errors.Is(err, fs.ErrNotExist)
 }

@@ -1,6 +1,6 @@
-// Package history is the record of a run: a folder with run.json, which says what was asked for,
-// and history.jsonl, which has a line for everything that happened. The folders of the replicas,
-// with their archives, lie beside them.
+// Package history reads and writes the results directory of a run. In it, run.json holds the
+// parameters and history.jsonl has one line per operation. The replicas' data directories, with
+// their archives, are in the same directory.
 package history
 
 import (
@@ -16,37 +16,38 @@ import (
 	"time"
 )
 
-// About is what a run was asked to do.
+// About holds the parameters of a run.
 type About struct {
 	Seed     uint64        `json:"seed"`
 	For      time.Duration `json:"for_ns"`
 	Replicas int           `json:"replicas"`
 	Faults   []string      `json:"faults"`
-	LeftOut  []string      `json:"left_out,omitempty"` // faults that this system cannot do, each with the reason
+	LeftOut  []string      `json:"left_out,omitempty"` // skipped faults, each with the reason
 	Began    time.Time     `json:"began"`
-	Repeat   string        `json:"repeat"`            // the command that does it again
-	Version  string        `json:"version,omitempty"` // of quorate
+	Repeat   string        `json:"repeat"`            // the command that repeats the run
+	Version  string        `json:"version,omitempty"` // quorate's version
 
-	// Makes are the kinds of operations that the workload and these faults make. If one of them is not
-	// there, the run says nothing about it, and is inconclusive. A check of other kinds is left out.
+	// Makes lists the kinds of operations that the workload and the faults produce. The run is
+	// inconclusive if the history lacks one of them. Checks of other kinds are left out.
 	Makes []Kind `json:"makes,omitempty"`
 }
 
-// flushed is how long a Writer keeps an operation to itself. A run that is killed loses no more.
-const flushed = time.Second
+// flushDelay is the longest time for which a Writer buffers an operation, and so the most history
+// that a killed run can lose.
+const flushDelay = time.Second
 
-// Writer writes a history while it happens. Its methods may be called from any goroutine.
+// Writer records a history during a run. It is safe for concurrent use.
 type Writer struct {
 	mu    sync.Mutex
 	file  *os.File
-	lines *bufio.Writer // to file
-	flush *time.Timer   // runs while lines keeps something
-	err   error         // the first one
+	lines *bufio.Writer // buffers writes to file
+	flush *time.Timer   // armed while lines holds data
+	err   error         // the first error
 	count map[Kind]int
-	last  string // fault
+	last  string // description of the last fault
 }
 
-// Create begins the record of a run in dir, which must not have one.
+// Create starts a new history in dir. It fails if dir already has one.
 func Create(dir string, a About) (*Writer, error) {
 	text, err := json.MarshalIndent(a, "", "  ")
 	if err != nil {
@@ -61,23 +62,23 @@ func Create(dir string, a About) (*Writer, error) {
 		return nil, err
 	}
 	w := &Writer{file: f, lines: bufio.NewWriterSize(f, 64<<10), count: map[Kind]int{}}
-	w.flush = time.AfterFunc(flushed, func() {
+	w.flush = time.AfterFunc(flushDelay, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.lines.Flush() // Close returns its error
+		w.lines.Flush() // Close returns any error
 	})
 	return w, nil
 }
 
-// Add writes an operation that has ended. Close reports an error.
+// Add records a completed operation. Write errors are returned by Close.
 func (w *Writer) Add(o Operation) {
-	o.Began, o.Ended = o.Began.UTC(), o.Ended.UTC() // as all that quorate prints
+	o.Began, o.Ended = o.Began.UTC(), o.Ended.UTC() // quorate also prints all times in UTC
 	line, err := json.Marshal(o)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err == nil {
 		if w.lines.Buffered() == 0 {
-			w.flush.Reset(flushed)
+			w.flush.Reset(flushDelay)
 		}
 		_, err = w.lines.Write(append(line, '\n'))
 	}
@@ -90,21 +91,21 @@ func (w *Writer) Add(o Operation) {
 	}
 }
 
-// Count is the number of operations of a kind so far.
+// Count returns the number of operations of kind k recorded so far.
 func (w *Writer) Count(k Kind) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.count[k]
 }
 
-// LastFault is what was done last, and to whom.
+// LastFault returns the name and the target of the most recent fault.
 func (w *Writer) LastFault() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.last
 }
 
-// Close returns the first error that there was.
+// Close flushes and closes the history, and returns any error that occurred while writing it.
 func (w *Writer) Close() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -112,7 +113,7 @@ func (w *Writer) Close() error {
 	return errors.Join(w.err, w.lines.Flush(), w.file.Close())
 }
 
-// Read reads the record of the run in dir.
+// Read returns the parameters and the history of the run recorded in dir.
 func Read(dir string) (a About, list []Operation, err error) {
 	text, err := os.ReadFile(filepath.Join(dir, "run.json"))
 	if err != nil {
@@ -135,11 +136,13 @@ func Read(dir string) (a About, list []Operation, err error) {
 		if len(line) > 0 {
 			var o Operation
 			err := json.Unmarshal(line, &o)
-			if err != nil && end == io.EOF { // the run was killed while it wrote. There is no End, so nobody takes this for all
+			// The run was killed in the middle of a write. The history then has no End operation,
+			// so the checkers know that it is incomplete.
+			if err != nil && end == io.EOF {
 				return a, list, nil
 			}
 			if err == nil {
-				err = o.valid()
+				err = o.validate()
 			}
 			if err != nil {
 				return a, nil, fmt.Errorf("%s, line %d: %w", f.Name(), number, err)

@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// A run may be killed while it writes a line. Any other damage is an error that names the place.
-func TestDamagedRecord(t *testing.T) {
+// A truncated last line is ignored, because a run can be killed during a write. Any other damage is
+// an error that gives the location.
+func TestReadToleratesOnlyTruncatedLastLine(t *testing.T) {
 	dir := t.TempDir()
 	w, err := Create(dir, About{Seed: 7})
 	if err != nil {
@@ -51,8 +52,8 @@ func TestDamagedRecord(t *testing.T) {
 	}
 }
 
-// The record of a run that is killed has all but the last second. No operation is a write of its own.
-func TestUnfinishedRecord(t *testing.T) {
+// A killed run loses at most the last second of its history, although writes are buffered.
+func TestWriterFlushesWithinOneSecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		w, err := Create(dir, About{})
@@ -69,7 +70,7 @@ func TestUnfinishedRecord(t *testing.T) {
 			w.Add(Operation{Kind: Message, Began: time.Now()})
 			w.Add(Operation{Kind: Message, Began: time.Now()})
 			has("at once", 2*n)
-			time.Sleep(flushed)
+			time.Sleep(flushDelay)
 			synctest.Wait()
 			has("after a second", 2*n+2)
 		}

@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 )
 
-// Lose deletes the folder of a replica that does not run, as if its disk were lost. The archive stays in
-// a folder beside it: without it the record may lack a part of the log.
+// Lose simulates the loss of a stopped replica's disk by deleting its data directory. It moves the
+// archive to a sibling directory, because that may hold the only copy of some log entries.
 func Lose(dir string) error {
-	aside, err := os.MkdirTemp(filepath.Dir(dir), filepath.Base(dir)+lost)
+	aside, err := os.MkdirTemp(filepath.Dir(dir), filepath.Base(dir)+lostInfix)
 	if err != nil {
 		return err
 	}
@@ -24,7 +24,9 @@ func Lose(dir string) error {
 	return os.RemoveAll(dir)
 }
 
-const lost = "-lost-"
+const lostInfix = "-lost-"
 
-// Lost lists the folders that Lose made in dir.
-func Lost(dir string) ([]string, error) { return filepath.Glob(filepath.Join(dir, "lb*"+lost+"*")) }
+// Lost returns the directories that Lose created in dir.
+func Lost(dir string) ([]string, error) {
+	return filepath.Glob(filepath.Join(dir, "lb*"+lostInfix+"*"))
+}

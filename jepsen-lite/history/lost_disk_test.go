@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-func TestLose(t *testing.T) {
+func TestLoseKeepsOnlyTheArchive(t *testing.T) {
 	dir := t.TempDir()
 	lb1 := filepath.Join(dir, "lb1")
-	for range 2 { // the disk that replaced the first one is lost, too
+	for range 2 { // the replacement disk is also lost
 		if err := os.MkdirAll(filepath.Join(lb1, "archive", "1"), 0o755); err != nil {
 			t.Fatal(err)
 		}
@@ -17,7 +17,7 @@ func TestLose(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := Lose(lb1); err != nil { // there is none
+	if err := Lose(lb1); err != nil { // the directory does not exist
 		t.Error(err)
 	}
 	if _, err := os.Stat(lb1); !os.IsNotExist(err) {

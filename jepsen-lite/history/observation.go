@@ -9,17 +9,18 @@ import (
 	"github.com/quorate/quorate/mcmp/client"
 )
 
-// Registration is what a replica tells of one worker.
+// Registration is a worker's registration as a replica reports it.
 type Registration struct {
 	Address  string // host:port
 	Load     int
-	Contexts []string // "/shop ENABLED", in order
+	Contexts []string // sorted, in the form "/shop ENABLED"
 }
 
-// Unregistered is what a Look saw if the worker was not listed.
+// Unregistered is the Saw value of a Look that did not find the worker.
 const Unregistered = "nothing"
 
-// String is Saw of a Look: "127.0.0.1:8080 load 100, /shop ENABLED".
+// String formats r as the Saw value of a Look, for example "127.0.0.1:8080 load 100, /shop
+// ENABLED".
 func (r *Registration) String() string {
 	if r == nil {
 		return Unregistered
@@ -27,7 +28,7 @@ func (r *Registration) String() string {
 	return strings.Join(append([]string{fmt.Sprintf("%s load %d", r.Address, r.Load)}, r.Contexts...), ", ")
 }
 
-// ParseRegistration reads Saw of a Look. For Unregistered it returns nil.
+// ParseRegistration parses the Saw value of a Look. It returns nil for Unregistered.
 func ParseRegistration(saw string) (*Registration, error) {
 	if saw == Unregistered {
 		return nil, nil
@@ -41,9 +42,9 @@ func ParseRegistration(saw string) (*Registration, error) {
 	return &Registration{Address: address, Load: n, Contexts: parts[1:]}, nil
 }
 
-// Looks makes a Look of an answer to INFO for each of the workers. o has what is the same for all:
-// Who, Via, Began, Ended and Outcome. The Outcome of an answer with the header Age is Unknown: such
-// an answer may be out of date.
+// Looks converts an INFO reply into one Look operation for each of the workers. o supplies the
+// common fields Who, Via, Began, Ended and Outcome. A reply with an Age header may be stale, so the
+// caller should give it the outcome Unknown.
 func Looks(o Operation, info string, workers ...string) ([]Operation, error) {
 	all, err := client.ParseInfo(info)
 	if err != nil {

@@ -12,7 +12,7 @@ Context: [0:1:0], Context: /shop, Status: ENABLED
 Context: [0:1:1], Context: /blog, Status: STOPPED
 `
 
-func TestLooks(t *testing.T) {
+func TestLooksParsesInfoReply(t *testing.T) {
 	list, err := Looks(Operation{Who: "reader1", Via: "lb2", Outcome: OK}, info, "w1", "w2", "w3")
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +38,7 @@ func TestLooks(t *testing.T) {
 	}
 }
 
-func TestConcerns(t *testing.T) {
+func TestCutConcernsMatchingPairs(t *testing.T) {
 	type question struct{ replica, other, group string }
 	for _, test := range []struct {
 		cut     Operation

@@ -7,66 +7,94 @@ import (
 	"time"
 )
 
-// Kind is what an Operation is about.
+// Kind is the type of an Operation. It determines the meaning of the other fields.
 type Kind string
 
-// The kinds. Replicas are called lb1, lb2 …; no worker's and no user's name begins like that.
+// The kinds of operations. Replicas are named lb1, lb2 and so on. No worker or client has a name
+// that starts with "lb".
 const (
-	Message  Kind = "message"  // Who, a worker, told the replica Via
-	Request  Kind = "request"  // Who, a user, asked the replica Via for What: "GET /shop/". ID: the same as at its arrival
-	Arrival  Kind = "arrival"  // the request with this ID reached the worker Who. Ended: the worker had answered, or cannot say when
-	Look     Kind = "look"     // Who asked the replica Via for the worker What, and saw Saw. See Looks
-	Reach    Kind = "reach"    // the replica Via said whether it can reach the worker Who. Saw: "yes" or "no"
-	Order    Kind = "order"    // Who, an operator, told the replica Via to do What: "drain w1", "hold w1 /shop", "release w1", "remove w1"
-	Fault    Kind = "fault"    // What was done to Who: a name, or "all". Ok: it had an effect
-	Down     Kind = "down"     // the replica or worker Who did not run, or the worker was frozen. What: InOrder or nothing
-	Cut      Kind = "cut"      // Who and Via did not hear each other, or late, in one direction at least. See Operation.Concerns
-	Recovery Kind = "recovery" // how long the cluster needed for What, see LeaderAgain. Ok: it got there
-	Leader   Kind = "leader"   // the replicas called Who their leader from Began to Ended
-	Identity Kind = "identity" // the replica Who has started with this ID, in the cluster Saw. What: EmptyDisk, OldDisk or nothing
-	Late     Kind = "late"     // the replica Who needed long for an easy question: this machine was busy. What: OfLeader or nothing
-	Measure  Kind = "measure"  // the replica Who used Values. What: Before or After
-	End      Kind = "end"      // the last line of a run that was not interrupted
+	// Message is an MCMP message from worker Who to replica Via.
+	Message Kind = "message"
+	// Request is an HTTP request from client Who to replica Via. What is, for example, "GET
+	// /shop/". ID links it to its Arrival.
+	Request Kind = "request"
+	// Arrival records that the request with this ID reached worker Who. Ended is when the worker
+	// responded, if that is known.
+	Arrival Kind = "arrival"
+	// Look is a read by Who of the registration of worker What from replica Via. Saw is the result.
+	// See Looks.
+	Look Kind = "look"
+	// Reach records whether replica Via reported worker Who as reachable. Saw is "yes" or "no".
+	Reach Kind = "reach"
+	// Order is a command from operator Who to replica Via. What is, for example, "drain w1", "hold
+	// w1 /shop", "release w1" or "remove w1".
+	Order Kind = "order"
+	// Fault records that fault What was injected into Who, which is a name or "all". The outcome is
+	// OK if the fault took effect.
+	Fault Kind = "fault"
+	// Down is a period in which replica or worker Who was not running, or the worker was frozen.
+	// What is InOrder or empty.
+	Down Kind = "down"
+	// Cut is a period in which traffic between Who and Via was blocked or delayed in at least one
+	// direction. See Operation.Concerns.
+	Cut Kind = "cut"
+	// Recovery is the time that the cluster needed to reach condition What, such as LeaderAgain.
+	// The outcome is OK if it did so in time.
+	Recovery Kind = "recovery"
+	// Leader is a period in which the replicas reported Who as their leader.
+	Leader Kind = "leader"
+	// Identity records that replica Who started with this ID in the cluster Saw. What is EmptyDisk,
+	// OldDisk or empty.
+	Identity Kind = "identity"
+	// Late is a slow response from replica Who to a trivial query, which suggests an overloaded
+	// host. What is OfLeader or empty.
+	Late Kind = "late"
+	// Measure records the resource use of replica Who in Values. What is Before or After.
+	Measure Kind = "measure"
+	// End is the last operation of a run that was not interrupted.
+	End Kind = "end"
 )
 
-// Groups that a Cut can name instead of one.
+// Groups that a Cut can specify instead of a single name.
 const (
 	Replicas = "replicas"
 	Workers  = "workers"
 	Users    = "users"
 )
 
-// What a Recovery begins with. More words may follow.
+// Prefixes of the What field of a Recovery.
 const (
-	LeaderAgain  = "a leader"      // all replicas that run name the same one
+	LeaderAgain  = "a leader"      // all running replicas report the same leader
 	EqualAgain   = "equal indexes" // all replicas have applied the same entries
-	WorkersAgain = "all workers"   // every replica lists every worker that lives, and can reach it
+	WorkersAgain = "all workers"   // every replica lists every running worker and can reach it
 )
 
-// InOrder is What of a Down if the replica was asked to end. It first answers the requests that it has.
+// InOrder is the What value of a Down that was a graceful shutdown, in which the replica first
+// completes its in-flight requests.
 const InOrder = "in order"
 
-// OfLeader is What of a Late if the replica had to ask the leader. That may take long on an idle machine, too.
+// OfLeader is the What value of a Late query that involved the leader. Such a query can be slow
+// even on an idle host.
 const OfLeader = "of the leader"
 
-// What of an Identity if the replica did not find its last data.
+// What values of an Identity whose replica started without its latest data.
 const (
-	EmptyDisk = "empty disk" // it found none
-	OldDisk   = "old disk"   // it found older or damaged ones, and may have a new id
+	EmptyDisk = "empty disk" // the replica had no data
+	OldDisk   = "old disk"   // the data was stale or corrupt; the replica may have a new ID
 )
 
-// What of a Measure: when it was taken.
+// What values of a Measure, which specify when it was taken.
 const (
-	Before = "before" // the first fault, with the whole workload running
-	After  = "after"  // the last fault, when the cluster has recovered and the same workload has run for a while
+	Before = "before" // before the first fault, under the full workload
+	After  = "after"  // after recovery from the last fault, and some time under the same workload
 )
 
-// Names of Values in a Measure.
+// Keys of the Values of a Measure.
 const (
-	Memory      = "memory" // bytes that the process holds
+	Memory      = "memory" // resident bytes
 	Goroutines  = "goroutines"
 	Descriptors = "descriptors" // open files and sockets
-	Disk        = "disk"        // bytes of the data directory without archive/, which grows by intention
+	Disk        = "disk"        // size of the data directory in bytes, excluding archive/, which grows by design
 )
 
 // Outcome is how an operation ended.
@@ -75,9 +103,9 @@ type Outcome string
 // The outcomes.
 const (
 	OK      Outcome = "ok"
-	Refused Outcome = "refused" // there was an answer, and it was no
-	Unknown Outcome = "unknown" // there was no answer: it may have happened or not
-	GaveUp  Outcome = "gave up" // who asked did not wait for the whole answer, on purpose
+	Refused Outcome = "refused" // the response was negative
+	Unknown Outcome = "unknown" // there was no response, so the operation may or may not have taken effect
+	GaveUp  Outcome = "gave up" // the client disconnected on purpose before the response was complete
 )
 
 // Operation is one line of the history.
@@ -87,20 +115,20 @@ type Operation struct {
 	What    string    `json:"what,omitempty"`
 	Via     string    `json:"via,omitempty"`
 	ID      string    `json:"id,omitempty"`
-	Once    bool      `json:"once,omitempty"`    // a message that changes something, and that nobody sends again after its acknowledgement
-	Worker  string    `json:"worker,omitempty"`  // that answered a request
-	Session string    `json:"session,omitempty"` // the session id of a request, with the worker's name behind the dot
-	Saw     string    `json:"saw,omitempty"`     // the answer to a Look; to a STOP: how many requests are in flight
+	Once    bool      `json:"once,omitempty"`    // the message changes the state and is not resent once acknowledged
+	Worker  string    `json:"worker,omitempty"`  // the worker that served the request
+	Session string    `json:"session,omitempty"` // the request's session ID, with the worker's name after the dot
+	Saw     string    `json:"saw,omitempty"`     // the result of a Look, or the in-flight count in the reply to a STOP
 	Began   time.Time `json:"began"`
 	Ended   time.Time `json:"ended"`
 	Outcome Outcome   `json:"outcome,omitempty"`
-	Note    string    `json:"note,omitempty"` // why it was not ok
+	Note    string    `json:"note,omitempty"` // why the outcome is not OK
 
-	Values map[string]float64 `json:"values,omitempty"` // of a Measure
+	Values map[string]float64 `json:"values,omitempty"` // the measurements of a Measure
 }
 
-// valid returns an error for what no Writer has written.
-func (o *Operation) valid() error {
+// validate returns an error if o cannot have been written by a Writer.
+func (o *Operation) validate() error {
 	switch o.Kind {
 	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Recovery, Leader, Identity, Late, Measure, End:
 	default:
@@ -117,7 +145,8 @@ func (o *Operation) valid() error {
 	return nil
 }
 
-// MessageText is What of a Message, the same for one that was sent and for one in the log.
+// MessageText returns the What value of a Message. It is the same for a sent message and for its
+// command in the log.
 func MessageText(op string, whole bool, contexts []string, load int) string {
 	switch {
 	case op == "STATUS":
@@ -130,23 +159,23 @@ func MessageText(op string, whole bool, contexts []string, load int) string {
 	return op + " " + strings.Join(contexts, ",")
 }
 
-// IsReplica says whether a name is one of a replica.
+// IsReplica reports whether name is the name of a replica.
 func IsReplica(name string) bool { return strings.HasPrefix(name, "lb") }
 
-// Concerns says whether a Cut lies between a replica and another replica, a worker or a user.
-// Without Via, Who heard nobody.
+// Concerns reports whether the Cut o separates replica from other, which is a member of group. A
+// Cut without Via separates Who from everything.
 func (o *Operation) Concerns(replica, other string, group string) bool {
 	is := func(said, name string, group string) bool { return said == "" || said == name || said == group }
 	return is(o.Who, replica, Replicas) && is(o.Via, other, group) || is(o.Via, replica, Replicas) && is(o.Who, other, group)
 }
 
-// SessionWorker is the worker that a session id names.
+// SessionWorker returns the worker name in a session ID.
 func SessionWorker(session string) string {
 	_, worker, _ := strings.Cut(session, ".")
 	return worker
 }
 
-// String names the operation for people.
+// String returns a human-readable description of the operation.
 func (o Operation) String() string {
 	s := fmt.Sprintf("%s %s", o.Who, o.What)
 	if o.Via != "" {

@@ -14,51 +14,52 @@ import (
 	"github.com/quorate/quorate/internal/base/childproc"
 )
 
-// A process asks for the time thousands of times a second, and waits for each answer. So the answers come
-// from a process that does nothing else. It is this program again, under another name.
-const clock = "answer-for-the-clock"
+// clockServerName is the argv[0] with which this binary re-executes itself to serve clock_gettime.
+// The target process reads the clock thousands of times per second and blocks on each call, so a
+// dedicated process handles these calls.
+const clockServerName = "answer-for-the-clock"
 
 func init() {
-	if os.Args[0] == clock {
-		if err := tellTime(os.Args[1]); err != nil {
+	if os.Args[0] == clockServerName {
+		if err := serveClock(os.Args[1]); err != nil {
 			fmt.Fprintln(os.Stderr, "intercept:", err)
 		}
 		os.Exit(0)
 	}
 }
 
-// SetClock writes to a file for Clock by how much the clock is ahead.
+// SetClock writes the clock offset to the file that was passed to Clock.
 func SetClock(file string, ahead time.Duration) error {
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	_, err = f.WriteAt(binary.NativeEndian.AppendUint64(nil, uint64(ahead)), 0) // as a whole, since somebody may read it now
+	_, err = f.WriteAt(binary.NativeEndian.AppendUint64(nil, uint64(ahead)), 0) // a single write, because the file may be read concurrently
 	return err
 }
 
-// Clock gives a command that was not started yet a time of day of its own, which SetClock sets. How much
-// time passes it still learns from the kernel, as on a machine whose clock is set. Its program must be one
-// of WithoutVDSO.
+// Clock gives cmd, which must not have been started, its own wall clock, whose offset SetClock
+// controls. The monotonic clock still comes from the kernel, as on a host whose clock is stepped.
+// The binary must have been prepared with WithoutVDSO.
 func Clock(cmd *exec.Cmd, file string) error {
 	timeOfDay := uint32(unix.CLOCK_REALTIME)
 	return wrap(cmd, []Rule{{Number: unix.SYS_CLOCK_GETTIME, First: &timeOfDay}}, func(fd int) {
 		listener := os.NewFile(uintptr(fd), "listener")
 		defer listener.Close()
 		own := exec.Command("/proc/self/exe")
-		own.Args, own.ExtraFiles, own.Stderr, own.SysProcAttr = []string{clock, file}, []*os.File{listener}, os.Stderr, childproc.Attributes()
-		_ = own.Run() // if it ends too early, the process gets an error instead of the time, and says strange things
+		own.Args, own.ExtraFiles, own.Stderr, own.SysProcAttr = []string{clockServerName, file}, []*os.File{listener}, os.Stderr, childproc.Attributes()
+		_ = own.Run() // if the server exits early, the target's clock calls fail
 	})
 }
 
-func tellTime(file string) error {
+func serveClock(file string) error {
 	set, err := os.Open(file)
 	if err != nil {
 		return err
 	}
 	b := make([]byte, 8)
-	each(3, func(c *Call) { // the first one of ExtraFiles
+	forEachCall(3, func(c *Call) { // descriptor 3 is ExtraFiles[0]
 		if _, err := set.ReadAt(b, 0); err != nil {
 			clear(b)
 		}
@@ -68,13 +69,13 @@ func tellTime(file string) error {
 		local[0].SetLen(int(unsafe.Sizeof(spec)))
 		remote := []unix.RemoteIovec{{Base: uintptr(c.Args[1]), Len: int(unsafe.Sizeof(spec))}}
 		_, err := unix.ProcessVMWritev(int(c.Thread), local, remote, 0)
-		c.answer(3, Answer{Done: err == nil})
+		c.respond(3, Answer{Done: err == nil})
 	})
 	return nil
 }
 
-// WithoutVDSO copies a program of Go, and has the copy ask the kernel for the time. Usually it reads memory
-// that the kernel shares with it, vdso(7), and there is no system call to answer.
+// WithoutVDSO copies a Go binary and patches the copy to read the clock with a system call. Go
+// normally reads it through the vdso(7), which cannot be intercepted.
 func WithoutVDSO(program, to string) error {
 	text, err := os.ReadFile(program)
 	if err != nil {

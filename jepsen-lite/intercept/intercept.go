@@ -1,7 +1,9 @@
-// Package intercept answers system calls of another process in place of the kernel: a write finds no
-// room, an fsync hangs, a clock is wrong. It needs Linux, and no root.
+// Package intercept handles another process's system calls in place of the kernel, for example to
+// fail a write with ENOSPC, to block an fsync or to skew the clock. It requires Linux, but not
+// root.
 //
-// The kernel asks about the chosen calls (seccomp_unotify(2)). The process waits until there is an answer.
+// The kernel reports the selected calls through seccomp_unotify(2), and the calling thread blocks
+// until it gets a response.
 package intercept
 
 import (
@@ -10,7 +12,8 @@ import (
 	"syscall"
 )
 
-// Call is a system call that waits for its answer. Its layout is that of struct seccomp_notif.
+// Call is an intercepted system call that awaits a response. Its layout matches struct
+// seccomp_notif.
 type Call struct {
 	id     uint64
 	Thread uint32
@@ -21,22 +24,24 @@ type Call struct {
 	Args   [6]uint64
 }
 
-// File is the path of the file whose descriptor is the first argument. Of a socket it is no path.
+// File returns the path of the file whose descriptor is the call's first argument. For a socket,
+// the result is not a path.
 func (c *Call) File() string {
 	name, err := os.Readlink(fmt.Sprintf("/proc/%d/fd/%d", c.Thread, int32(c.Args[0])))
 	if err != nil {
-		return "" // the process was killed meanwhile
+		return "" // the process has been killed
 	}
 	return name
 }
 
-// Answer is what a call returns. The zero Answer lets the kernel do it.
+// Answer is the response to a Call. The zero Answer lets the kernel execute the call.
 type Answer struct {
-	Errno syscall.Errno // the call fails with it
-	Done  bool          // the call succeeds, and the kernel does nothing
+	Errno syscall.Errno // if nonzero, the call fails with this error
+	Done  bool          // the call succeeds without being executed
 }
 
-// Rule chooses calls by their number. If First is set, only calls with this first argument.
+// Rule selects system calls by number. If First is set, it selects only calls with that first
+// argument.
 type Rule struct {
 	Number int32
 	First  *uint32

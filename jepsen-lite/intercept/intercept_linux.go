@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Numbers of system calls.
+// System call numbers.
 const (
 	Write     int32 = unix.SYS_WRITE
 	Pwrite    int32 = unix.SYS_PWRITE64
@@ -22,7 +22,7 @@ const (
 	Fallocate int32 = unix.SYS_FALLOCATE
 )
 
-// Available says why calls cannot be intercepted here, nil if they can.
+// Available returns nil if this host supports interception, and the reason otherwise.
 func Available() error {
 	action := uint32(unix.SECCOMP_RET_USER_NOTIF)
 	if _, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_GET_ACTION_AVAIL, 0, uintptr(unsafe.Pointer(&action))); errno != 0 {
@@ -31,19 +31,22 @@ func Available() error {
 	return nil
 }
 
-// starter is the name by which this program calls itself, to become the one that is to be watched.
-const starter = "intercept-system-calls"
+// launcherName is the argv[0] with which this binary re-executes itself to install the filter and
+// execute the target.
+const launcherName = "intercept-system-calls"
 
-// Wrap changes a command that was not started yet. Its process, and all that it starts, will ask answer
-// about the calls that rules choose. Each call has a goroutine, so answer may take as long as it likes.
+// Wrap modifies cmd, which must not have been started, so that answer handles the system calls that
+// rules select, in the process and all its descendants. Each call runs in its own goroutine, so
+// answer can block.
 func Wrap(cmd *exec.Cmd, rules []Rule, answer func(*Call) Answer) error {
 	return wrap(cmd, rules, func(fd int) {
 		defer unix.Close(fd)
-		each(fd, func(c *Call) { go func() { c.answer(fd, answer(c)) }() })
+		forEachCall(fd, func(c *Call) { go func() { c.respond(fd, answer(c)) }() })
 	})
 }
 
-// wrap gives the descriptor by which the kernel asks to serve.
+// wrap makes cmd start through the launcher, and calls serve with the seccomp notification
+// descriptor.
 func wrap(cmd *exec.Cmd, rules []Rule, serve func(fd int)) error {
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -60,22 +63,22 @@ func wrap(cmd *exec.Cmd, rules []Rule, serve func(fd int)) error {
 	if err != nil {
 		return err
 	}
-	cmd.Args = append([]string{starter, string(text), cmd.Path}, cmd.Args...)
+	cmd.Args = append([]string{launcherName, string(text), cmd.Path}, cmd.Args...)
 	cmd.Path = "/proc/self/exe"
 	cmd.ExtraFiles = []*os.File{theirs}
-	// Nobody here knows when the process has started and theirs can be closed. That happens when cmd is
-	// not used any more.
+	// This function cannot know when the process has started, so it does not close theirs. The
+	// file's finalizer does so once cmd is unreachable.
 	go func() {
 		defer conn.Close()
-		if fd, err := receive(conn.(*net.UnixConn)); err == nil {
+		if fd, err := receiveFD(conn.(*net.UnixConn)); err == nil {
 			serve(fd)
 		}
 	}()
 	return nil
 }
 
-// receive waits for the descriptor.
-func receive(conn *net.UnixConn) (int, error) {
+// receiveFD waits for the launcher to send the notification descriptor.
+func receiveFD(conn *net.UnixConn) (int, error) {
 	if err := conn.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
 		return 0, err
 	}
@@ -103,8 +106,8 @@ type response struct {
 	flags uint32
 }
 
-// each calls do for each call, until the process has ended.
-func each(fd int, do func(*Call)) {
+// forEachCall calls do for each intercepted call until the process exits.
+func forEachCall(fd int, do func(*Call)) {
 	for {
 		wait := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
 		if _, err := unix.Poll(wait, -1); err != nil && err != unix.EINTR {
@@ -117,13 +120,13 @@ func each(fd int, do func(*Call)) {
 			continue
 		}
 		c := new(Call)
-		if ioctl(fd, unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(c)) == 0 { // else the thread was killed meanwhile
+		if ioctl(fd, unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(c)) == 0 { // fails if the thread has been killed
 			do(c)
 		}
 	}
 }
 
-func (c *Call) answer(fd int, a Answer) {
+func (c *Call) respond(fd int, a Answer) {
 	r := response{id: c.id, errno: -int32(a.Errno)}
 	if a == (Answer{}) {
 		r.flags = unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE

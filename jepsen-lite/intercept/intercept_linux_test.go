@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A process writes to a file, and each answer has the effect that it says.
-func TestAnswers(t *testing.T) {
+// Each kind of Answer has its documented effect on a process that writes to a file.
+func TestAnswerControlsSystemCall(t *testing.T) {
 	if err := Available(); err != nil {
 		t.Skip(err)
 	}
@@ -46,7 +46,7 @@ func TestAnswers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			_ = cmd.Run() // if the write fails, so does echo
+			_ = cmd.Run() // echo fails if its write does
 			took := time.Since(began)
 			text, err := os.ReadFile(file.Name())
 			if err != nil || string(text) != test.has || !strings.Contains(says.String(), test.says) {
@@ -59,8 +59,9 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
-// A process of Go has the time that was set, before and after a jump. The test runs itself as that process.
-func TestClock(t *testing.T) {
+// A Go process sees the configured time, before and after a clock jump. The test re-executes itself
+// as that process.
+func TestProcessSeesClockOffset(t *testing.T) {
 	if os.Getenv("TELL_TIME") != "" {
 		for range 2 {
 			fmt.Println(time.Now().Unix())
@@ -72,7 +73,7 @@ func TestClock(t *testing.T) {
 		t.Skip(err)
 	}
 	program, file := filepath.Join(t.TempDir(), "program"), filepath.Join(t.TempDir(), "clock")
-	cmd := exec.Command(program, "-test.run", "^TestClock$")
+	cmd := exec.Command(program, "-test.run", "^TestProcessSeesClockOffset$")
 	cmd.Env = append(os.Environ(), "TELL_TIME=1")
 	in, err := cmd.StdinPipe()
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Numbers of system calls. No call comes.
+// Placeholder system call numbers. No calls are intercepted on this platform.
 const (
 	Write int32 = iota
 	Pwrite
@@ -17,17 +17,17 @@ const (
 	Fallocate
 )
 
-// Available says why calls cannot be intercepted here.
+// Available returns an error, because interception requires Linux.
 func Available() error { return errors.New("system call interception requires Linux") }
 
-// Wrap fails.
+// Wrap returns the error of Available.
 func Wrap(*exec.Cmd, []Rule, func(*Call) Answer) error { return Available() }
 
-// SetClock fails.
+// SetClock returns the error of Available.
 func SetClock(string, time.Duration) error { return Available() }
 
-// Clock fails.
+// Clock returns the error of Available.
 func Clock(*exec.Cmd, string) error { return Available() }
 
-// WithoutVDSO fails.
+// WithoutVDSO returns the error of Available.
 func WithoutVDSO(string, string) error { return Available() }

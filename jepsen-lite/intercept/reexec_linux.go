@@ -9,18 +9,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// This program calls itself to become another one: a filter can only be set by the process that it
-// is for.
+// A process can install a seccomp filter only on itself. This binary therefore re-executes itself
+// as a launcher, which installs the filter and then executes the target.
 func init() {
-	if os.Args[0] == starter {
-		fmt.Fprintln(os.Stderr, "intercept:", become(os.Args[1], os.Args[2], os.Args[3:]))
+	if os.Args[0] == launcherName {
+		fmt.Fprintln(os.Stderr, "intercept:", execWithFilter(os.Args[1], os.Args[2], os.Args[3:]))
 		os.Exit(1)
 	}
 }
 
-// become returns only if it fails.
-func become(text, program string, args []string) error {
-	const socket = 3 // the first one of ExtraFiles
+// execWithFilter installs a filter for the JSON-encoded rules in text and executes program. It
+// returns only on failure.
+func execWithFilter(text, program string, args []string) error {
+	const socket = 3 // ExtraFiles[0]
 	unix.CloseOnExec(socket)
 	var rules []Rule
 	if err := json.Unmarshal([]byte(text), &rules); err != nil {
@@ -29,10 +30,11 @@ func become(text, program string, args []string) error {
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
 		return err
 	}
-	code := filter(rules)
+	code := compileFilter(rules)
 	list := unix.SockFprog{Len: uint16(len(code)), Filter: &code[0]}
 	const flags = unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
-	// An init function runs on the main thread, and only that one survives exec.
+	// The filter applies to the calling thread. An init function runs on the main thread, which is
+	// the one that survives exec.
 	fd, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags, uintptr(unsafe.Pointer(&list)))
 	if errno != 0 {
 		return fmt.Errorf("seccomp: %w", errno)
@@ -43,13 +45,14 @@ func become(text, program string, args []string) error {
 	return unix.Exec(program, args, os.Environ())
 }
 
-// filter is a program for the kernel that chooses the calls. It reads struct seccomp_data.
-func filter(rules []Rule) []unix.SockFilter {
-	const number, first = 0, 16 // where they are in seccomp_data; of the argument, its lower half
+// compileFilter returns a BPF program over struct seccomp_data that selects the calls matching
+// rules.
+func compileFilter(rules []Rule) []unix.SockFilter {
+	const number, first = 0, 16 // offsets in seccomp_data of the call number and the first argument's low half
 	load := func(at uint32) unix.SockFilter {
 		return unix.SockFilter{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: at}
 	}
-	// unless skips the next instructions if what was loaded is another value.
+	// unless skips the next skip instructions unless the loaded word equals value.
 	unless := func(value uint32, skip uint8) unix.SockFilter {
 		return unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: value, Jf: skip}
 	}

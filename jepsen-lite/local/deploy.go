@@ -10,15 +10,15 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/workload"
 )
 
-// site is the web server of a deployer.
-type site struct {
+// deployerServer is the web server of a deployer.
+type deployerServer struct {
 	*localcluster.Worker
-	app atomic.Value // path of one of its applications, for users
+	app atomic.Value // path of one of its applications, for clients to request
 }
 
-// deploy is one deployer at work, until the lab stops.
-func (l *lab) deploy(ctx context.Context, i int, s *site) {
-	d := &workload.Deployer{Name: s.Name, Rand: rand.New(rand.NewPCG(l.Seed, uint64(i+1))), Record: l.record, Send: l.sender(s.Name)}
+// runDeployer runs the ith deployer until the workload stops.
+func (l *localRunner) runDeployer(ctx context.Context, i int, s *deployerServer) {
+	d := &workload.Deployer{Name: s.Name, Rand: rand.New(rand.NewPCG(l.Seed, uint64(i+1))), Record: l.record, Send: l.mcmpSender(s.Name)}
 	for _, r := range l.replicas {
 		d.Replicas = append(d.Replicas, workload.Replica{Name: r.Name, MCMP: r.MCMP})
 	}
@@ -26,12 +26,13 @@ func (l *lab) deploy(ctx context.Context, i int, s *site) {
 		return
 	}
 	began := time.Now()
-	for n := 0; l.next(began, n*deployers+i, messageRate) && d.Deploy(ctx); n++ {
+	for n := 0; l.awaitDue(began, n*deployers+i, messageRate) && d.Deploy(ctx); n++ {
 		s.app.Store(d.App())
 	}
 }
 
-// next waits until the nth thing is due at a rate. It returns false when the lab stops.
-func (l *lab) next(began time.Time, n, rate int) bool {
+// awaitDue waits until the nth operation is due at the given rate. It returns false if the workload
+// stops first.
+func (l *localRunner) awaitDue(began time.Time, n, rate int) bool {
 	return workload.Due(l.stop, began, n, rate)
 }

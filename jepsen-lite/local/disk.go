@@ -15,66 +15,68 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/intercept"
 )
 
-// disk stands between a process of a replica and its data directory: it answers the system calls that
-// write there. It remembers what was not synced yet, so that a power cut can take it away.
+// disk intercepts the system calls with which a replica process writes to its data directory. It
+// tracks unsynced writes, so that a simulated power cut can undo them.
 //
-// Names of files are durable at once. A real power cut may lose new ones that were not synced.
+// Directory entries are durable immediately, whereas a real power cut can lose unsynced ones.
 type disk struct {
 	dir string
 
 	mu       sync.Mutex
 	state    diskState
 	changed  chan struct{} // closed when the state changes
-	hit      int           // calls that failed or hang since the state began
-	unsynced []write
-	writes   int // so far
+	hit      int           // calls that have failed or blocked in the current state
+	unsynced []unsyncedWrite
+	writes   int // number of writes so far
 }
 
-// written is after what time the kernel has written by itself what nobody synced.
-const written = 30 * time.Second
+// writebackDelay is the time after which the kernel writes back unsynced data automatically.
+const writebackDelay = 30 * time.Second
 
 type diskState string
 
 const (
-	works diskState = "works"
-	full  diskState = "full"  // there is room only if the replica removes its ballast
-	fails diskState = "fails" // writes and syncs return an error
-	hangs diskState = "hangs" // writes and syncs do not return
-	races diskState = "races" // the next sync of Raft's log does not return, so what was written before it is not safe
+	stateHealthy      diskState = "works"
+	stateFull         diskState = "full"  // writes fail with ENOSPC until the replica removes its ballast file
+	stateFailing      diskState = "fails" // writes and syncs return an error
+	stateHanging      diskState = "hangs" // writes and syncs block
+	stateBlockLogSync diskState = "races" // the next sync of the Raft log blocks, which leaves earlier writes unsynced
 )
 
-// write is what a part of a file was before a write that is not synced.
-type write struct {
+// unsyncedWrite holds what is needed to undo a write.
+type unsyncedWrite struct {
 	number int
 	when   time.Time
 	file   string
-	size   int64 // of the whole file
+	size   int64 // size of the file before the write
 	at     int64
 	old    []byte
 }
 
-// diskCalls are those that a disk answers.
+// diskCalls selects the system calls that a disk intercepts.
 var diskCalls = []intercept.Rule{{Number: intercept.Write}, {Number: intercept.Pwrite},
 	{Number: intercept.Fsync}, {Number: intercept.Fdatasync}, {Number: intercept.Fallocate}}
 
-func newDisk(dir string) *disk { return &disk{dir: dir, state: works, changed: make(chan struct{})} }
+func newDisk(dir string) *disk {
+	return &disk{dir: dir, state: stateHealthy, changed: make(chan struct{})}
+}
 
-// set begins a state.
-func (d *disk) set(s diskState) {
+// setState switches the disk to state s and resets the hit count.
+func (d *disk) setState(s diskState) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	close(d.changed)
 	d.state, d.changed, d.hit = s, make(chan struct{}), 0
 }
 
-// hits counts the calls that the present state has hit.
-func (d *disk) hits() int {
+// hitCount returns the number of calls that the current state has affected.
+func (d *disk) hitCount() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.hit
 }
 
-func (d *disk) answer(c *intercept.Call) intercept.Answer {
+func (d *disk) handleCall(c *intercept.Call) intercept.Answer {
 	file := c.File()
 	if !strings.HasPrefix(file, d.dir+"/") {
 		return intercept.Answer{}
@@ -82,7 +84,7 @@ func (d *disk) answer(c *intercept.Call) intercept.Answer {
 	syncs := c.Number == intercept.Fsync || c.Number == intercept.Fdatasync
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for d.state == hangs || d.state == races && syncs && d.racing(file) {
+	for d.state == stateHanging || d.state == stateBlockLogSync && syncs && d.isUnsyncedLog(file) {
 		d.hit++
 		changed := d.changed
 		d.mu.Unlock()
@@ -90,16 +92,16 @@ func (d *disk) answer(c *intercept.Call) intercept.Answer {
 		d.mu.Lock()
 	}
 	switch {
-	case d.state == fails:
+	case d.state == stateFailing:
 		d.hit++
 		return intercept.Answer{Errno: syscall.EIO}
-	case d.state == full && !syncs && (c.Number == intercept.Fallocate || d.hasBallast()):
+	case d.state == stateFull && !syncs && (c.Number == intercept.Fallocate || d.hasBallast()):
 		d.hit++
 		return intercept.Answer{Errno: syscall.ENOSPC}
 	case syncs:
-		return d.sync(file)
+		return d.syncFile(file)
 	case c.Number != intercept.Fallocate:
-		d.remember(c, file)
+		d.recordWrite(c, file)
 	}
 	return intercept.Answer{}
 }
@@ -109,13 +111,14 @@ func (d *disk) hasBallast() bool {
 	return err == nil && info.Size() > 0
 }
 
-// racing says whether file is Raft's log, and has something that is not synced.
-func (d *disk) racing(file string) bool {
-	return filepath.Base(file) == "log.db" && slices.ContainsFunc(d.unsynced, func(w write) bool { return w.file == file })
+// isUnsyncedLog reports whether file is the Raft log and has unsynced writes.
+func (d *disk) isUnsyncedLog(file string) bool {
+	return filepath.Base(file) == "log.db" && slices.ContainsFunc(d.unsynced, func(w unsyncedWrite) bool { return w.file == file })
 }
 
-// sync does it in place of the process, to know when it is done.
-func (d *disk) sync(file string) intercept.Answer {
+// syncFile performs the sync on behalf of the process, in order to know when it completes. d.mu
+// must be held, and is released during the sync.
+func (d *disk) syncFile(file string) intercept.Answer {
 	f, err := os.Open(file)
 	if err != nil {
 		return intercept.Answer{} // the file was removed
@@ -128,12 +131,12 @@ func (d *disk) sync(file string) intercept.Answer {
 	if err != nil {
 		return intercept.Answer{Errno: syscall.EIO}
 	}
-	d.unsynced = slices.DeleteFunc(d.unsynced, func(w write) bool { return w.file == file && w.number <= until })
+	d.unsynced = slices.DeleteFunc(d.unsynced, func(w unsyncedWrite) bool { return w.file == file && w.number <= until })
 	return intercept.Answer{Done: true}
 }
 
-// remember keeps what a write is about to replace.
-func (d *disk) remember(c *intercept.Call, file string) {
+// recordWrite saves the data that a write is about to overwrite.
+func (d *disk) recordWrite(c *intercept.Call, file string) {
 	f, err := os.Open(file)
 	if err != nil {
 		return
@@ -144,11 +147,11 @@ func (d *disk) remember(c *intercept.Call, file string) {
 		return
 	}
 	d.writes++
-	for len(d.unsynced) > 0 && time.Since(d.unsynced[0].when) > written {
+	for len(d.unsynced) > 0 && time.Since(d.unsynced[0].when) > writebackDelay {
 		d.unsynced = d.unsynced[1:]
 	}
-	w := write{number: d.writes, when: time.Now(), file: file, size: info.Size(), at: info.Size()}
-	if c.Number == intercept.Pwrite { // the others append
+	w := unsyncedWrite{number: d.writes, when: time.Now(), file: file, size: info.Size(), at: info.Size()}
+	if c.Number == intercept.Pwrite { // other writes append
 		w.at = int64(c.Args[3])
 		w.old = make([]byte, max(0, min(int64(c.Args[2]), w.size-w.at)))
 		if _, err := f.ReadAt(w.old, w.at); err != nil {
@@ -158,23 +161,24 @@ func (d *disk) remember(c *intercept.Call, file string) {
 	d.unsynced = append(d.unsynced, w)
 }
 
-// cutPower takes away a part of what was not synced, and returns how many pages and ends of files that
-// are. The process must have ended.
-func (d *disk) cutPower(fate *rand.Rand) (lost int, err error) {
+// cutPower undoes a random part of the unsynced writes and returns the number of pages and file
+// tails that were lost. The process must have exited.
+func (d *disk) cutPower(rng *rand.Rand) (lost int, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, w := range slices.Backward(d.unsynced) {
-		n, e := w.undo(fate)
+		n, e := w.undo(rng)
 		lost, err = lost+n, errors.Join(err, e)
 	}
 	return lost, err
 }
 
-// undo takes back some pages of a write, and a part of what it appended. A disk writes in any order.
-func (w *write) undo(fate *rand.Rand) (lost int, err error) {
+// undo reverts random pages of a write and part of what it appended, because a disk can persist
+// pages in any order.
+func (w *unsyncedWrite) undo(rng *rand.Rand) (lost int, err error) {
 	f, err := os.OpenFile(w.file, os.O_RDWR, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		return 0, nil // it has another name by now, or was removed
+		return 0, nil // the file has been renamed or removed
 	}
 	if err != nil {
 		return 0, err
@@ -182,7 +186,7 @@ func (w *write) undo(fate *rand.Rand) (lost int, err error) {
 	defer f.Close()
 	at := w.at
 	for page := range slices.Chunk(w.old, os.Getpagesize()) {
-		if fate.IntN(2) == 0 {
+		if rng.IntN(2) == 0 {
 			lost++
 			if _, err := f.WriteAt(page, at); err != nil {
 				return lost, err
@@ -192,7 +196,7 @@ func (w *write) undo(fate *rand.Rand) (lost int, err error) {
 	}
 	if info, err := f.Stat(); err == nil && info.Size() > w.size {
 		lost++
-		return lost, f.Truncate(w.size + fate.Int64N(info.Size()-w.size))
+		return lost, f.Truncate(w.size + rng.Int64N(info.Size()-w.size))
 	}
 	return lost, nil
 }

@@ -12,19 +12,19 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// errFull is why a run ended early.
-var errFull = errors.New("the disk that holds the results is full")
+// errDiskFull ends a run when the results disk is full.
+var errDiskFull = errors.New("the disk that holds the results is full")
 
-// reserve is what a replica gives back when its disk is full.
-const reserve = 16 << 20
+// ballastSize is the space that a replica frees when its disk is full.
+const ballastSize = 16 << 20
 
-// room is how many bytes must be free on the disk of the record. What the replicas give back must not hide
-// that it was full.
-func (c *Config) room() uint64 { return uint64(c.Replicas+1) * reserve }
+// minFreeSpace returns the number of bytes that must remain free on the results disk. It exceeds
+// what the replicas can free, so that removing their ballast cannot hide a full disk.
+func (c *Config) minFreeSpace() uint64 { return uint64(c.Replicas+1) * ballastSize }
 
-// withRoom does a run as long as so many bytes are free in dir. On a full disk the replicas lose what no
-// fault took from them.
-func withRoom(ctx context.Context, dir string, least uint64, run func(context.Context) error) error {
+// withFreeSpace calls run and cancels it if fewer than least bytes are free in dir. On a full disk,
+// replicas would lose data for reasons unrelated to the injected faults.
+func withFreeSpace(ctx context.Context, dir string, least uint64, run func(context.Context) error) error {
 	ctx, end := context.WithCancelCause(ctx)
 	full := func() bool {
 		free, err := history.Free(dir)
@@ -35,24 +35,24 @@ func withRoom(ctx context.Context, dir string, least uint64, run func(context.Co
 		defer close(watched)
 		for ctx.Err() == nil {
 			if full() {
-				end(errFull)
+				end(errDiskFull)
 			}
 			syncutil.Sleep(ctx, 100*time.Millisecond)
 		}
 	}()
 	err := run(ctx)
 	if full() || errors.Is(err, syscall.ENOSPC) {
-		end(errFull)
+		end(errDiskFull)
 	}
 	end(nil)
 	<-watched
-	if context.Cause(ctx) != errFull {
+	if context.Cause(ctx) != errDiskFull {
 		return err
 	}
-	// No replica runs any more. What they kept in reserve is enough for the report.
+	// All replicas have exited. Removing their ballast frees enough space for the report.
 	kept, _ := filepath.Glob(filepath.Join(dir, "lb*", "ballast"))
 	for _, file := range kept {
 		os.Remove(file)
 	}
-	return errors.Join(errFull, history.SetFull(dir))
+	return errors.Join(errDiskFull, history.SetFull(dir))
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// A run ends when its disk is full, and its record says so.
-func TestRoom(t *testing.T) {
+// A run ends when the results disk is full, and its results are marked accordingly.
+func TestFullDiskEndsRun(t *testing.T) {
 	broken := errors.New("broken")
 	for _, x := range []struct {
 		name     string
@@ -23,11 +23,11 @@ func TestRoom(t *testing.T) {
 	}{
 		{"there is room", 0, func(context.Context) error { return nil }, nil, false},
 		{"there is room, and the run fails", 0, func(context.Context) error { return broken }, broken, false},
-		{"no room", math.MaxUint64, func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, errFull, true},
-		{"no room for a moment", 0, func(context.Context) error { return fmt.Errorf("history.jsonl: %w", syscall.ENOSPC) }, errFull, true},
+		{"no room", math.MaxUint64, func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, errDiskFull, true},
+		{"no room for a moment", 0, func(context.Context) error { return fmt.Errorf("history.jsonl: %w", syscall.ENOSPC) }, errDiskFull, true},
 	} {
 		dir := t.TempDir()
-		if err := withRoom(t.Context(), dir, x.least, x.run); !errors.Is(err, x.want) || history.IsFull(dir) != x.wantFull {
+		if err := withFreeSpace(t.Context(), dir, x.least, x.run); !errors.Is(err, x.want) || history.IsFull(dir) != x.wantFull {
 			t.Errorf("%s: %v, noted that the disk is full: %t; want %v, %t", x.name, err, history.IsFull(dir), x.want, x.wantFull)
 		}
 	}

@@ -13,10 +13,10 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/intercept"
 )
 
-// clockJumps gives a replica a clock of its own, has it lead, and sets its clock forward or back, and right
-// again. Entries of the log are dated by the leader.
-func (l *lab) clockJumps(ctx context.Context) (string, error) {
-	other, r, err := l.follower(ctx)
+// clockJumps restarts a replica with its own clock and makes it the leader, because the leader
+// timestamps log entries. It then steps the clock forward or backward, and restores it.
+func (l *localRunner) clockJumps(ctx context.Context) (string, error) {
+	other, r, err := l.leaderAndFollower(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -25,25 +25,25 @@ func (l *lab) clockJumps(ctx context.Context) (string, error) {
 		return r.Name, err
 	}
 	l.programs[r.Name], l.clocks[r.Name] = own, file
-	err = l.down(ctx, inOrder, nothing, r)
+	err = l.restartAround(ctx, stopGracefully, doNothing, r)
 	if err == nil {
-		err = errors.Join(l.cluster.WaitHealthy(ctx, r), l.command(ctx, r, "replicas", "transfer", r.Name))
+		err = errors.Join(l.cluster.WaitHealthy(ctx, r), l.retryCLI(ctx, r, "replicas", "transfer", r.Name))
 	}
 	if err == nil {
-		ahead := time.Duration(2+l.fate.IntN(3600)) * time.Second
-		if l.fate.IntN(2) == 0 {
+		ahead := time.Duration(2+l.rng.IntN(3600)) * time.Second
+		if l.rng.IntN(2) == 0 {
 			ahead = -ahead
 		}
-		err = errors.Join(intercept.SetClock(file, ahead), l.problemSaid(ctx, other, r, "clock_skew", true), l.moment(ctx)(), syncutil.Sleep(ctx, time.Second),
-			datedWell(ctx, other), intercept.SetClock(file, 0))
+		err = errors.Join(intercept.SetClock(file, ahead), l.awaitProblemReportedBy(ctx, other, r, "clock_skew", true), l.randomDelay(ctx)(), syncutil.Sleep(ctx, time.Second),
+			checkNoFutureChange(ctx, other), intercept.SetClock(file, 0))
 	}
 	l.programs[r.Name] = usual
 	delete(l.clocks, r.Name)
-	return r.Name, errors.Join(err, l.down(ctx, inOrder, nothing, r))
+	return r.Name, errors.Join(err, l.restartAround(ctx, stopGracefully, doNothing, r))
 }
 
-// datedWell returns an error if a change has a date that is still to come.
-func datedWell(ctx context.Context, r *localcluster.Replica) error {
+// checkNoFutureChange returns an error if the last change has a timestamp in the future.
+func checkNoFutureChange(ctx context.Context, r *localcluster.Replica) error {
 	s, err := r.Status(ctx)
 	if err == nil && s.LastChange != nil && time.Until(s.LastChange.Time) > time.Second {
 		err = fmt.Errorf("the change at index %d is dated in the future: %s", s.LastChange.Index, s.LastChange.Time)

@@ -16,25 +16,26 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/intercept"
 )
 
-// What happens to the disks, folders and clocks of replicas.
+// diskFaults affect the disks and clocks of replicas.
 var diskFaults = []Fault{
-	{"disk-full", "a replica's disk is full for up to 3 s", (*lab).diskFull, noIntercept},
-	{"disk-fails", "a replica's writes and syncs fail for up to 2 s; it is restarted if it exits", (*lab).diskFails, noIntercept},
-	{"disk-hangs", "the leader's writes and syncs block for up to 8 s", (*lab).diskHangs, noIntercept},
-	{"disk-dies", "a replica's writes and syncs block until it exits after 30 s and is restarted", (*lab).diskDies, noIntercept},
-	{"power-cut", "all replicas crash and lose some unsynced writes", (*lab).powerCut, noIntercept},
-	{"flipped-bits", "bits are flipped in a stopped replica's Raft log", (*lab).flippedBits, nil},
-	{"empty-disk", "a replica restarts with an empty disk, and its old ID is removed", (*lab).emptyDisk, nil},
-	{"clock-jumps", "the leader's clock jumps forward or backward by up to an hour", (*lab).clockJumps, noIntercept},
-	{"old-disk", "a replica restarts from a stale copy of its disk, which is then wiped", (*lab).oldDisk, nil},
+	{"disk-full", "a replica's disk is full for up to 3 s", (*localRunner).diskFull, requireIntercept},
+	{"disk-fails", "a replica's writes and syncs fail for up to 2 s; it is restarted if it exits", (*localRunner).diskFails, requireIntercept},
+	{"disk-hangs", "the leader's writes and syncs block for up to 8 s", (*localRunner).diskHangs, requireIntercept},
+	{"disk-dies", "a replica's writes and syncs block until it exits after 30 s and is restarted", (*localRunner).diskDies, requireIntercept},
+	{"power-cut", "all replicas crash and lose some unsynced writes", (*localRunner).powerCut, requireIntercept},
+	{"flipped-bits", "bits are flipped in a stopped replica's Raft log", (*localRunner).flippedBits, nil},
+	{"empty-disk", "a replica restarts with an empty disk, and its old ID is removed", (*localRunner).emptyDisk, nil},
+	{"clock-jumps", "the leader's clock jumps forward or backward by up to an hour", (*localRunner).clockJumps, requireIntercept},
+	{"old-disk", "a replica restarts from a stale copy of its disk, which is then wiped", (*localRunner).oldDisk, nil},
 }
 
-func noIntercept(Config) error { return intercept.Available() }
+func requireIntercept(Config) error { return intercept.Available() }
 
-// prepare decides what happens at each start of a replica: which program runs, and whether the lab answers
-// its system calls.
-func (l *lab) prepare(ctx context.Context) error {
-	l.disks, l.clocks, l.found = map[string]*disk{}, map[string]string{}, map[string]string{}
+// installStartHooks installs the hook that selects, at each start of a replica, which binary runs
+// and whether its system calls are intercepted. It also builds the old version, if one is
+// configured.
+func (l *localRunner) installStartHooks(ctx context.Context) error {
+	l.disks, l.clocks, l.nextDisk = map[string]*disk{}, map[string]string{}, map[string]string{}
 	for _, r := range l.replicas {
 		r.Command = func(cmd *exec.Cmd) {
 			if p := l.programs[r.Name]; p != "" {
@@ -43,42 +44,43 @@ func (l *lab) prepare(ctx context.Context) error {
 			var err error
 			if file := l.clocks[r.Name]; file != "" {
 				err = intercept.Clock(cmd, file)
-			} else if l.watched {
+			} else if l.intercepting {
 				d := newDisk(r.Dir)
-				err = intercept.Wrap(cmd, diskCalls, d.answer)
+				err = intercept.Wrap(cmd, diskCalls, d.handleCall)
 				l.disks[r.Name] = d
 			}
 			if err != nil {
-				cmd.Err = err // starting it fails
+				cmd.Err = err // makes the start fail
 			}
 		}
 	}
 	return l.buildOld(ctx)
 }
 
-// watchDisks restarts replicas so that the lab answers their system calls, until their next start. It does so
-// only for a fault, because a replica waits for each answer. On a busy machine that may be too slow. Then they are
-// restarted without it.
-func (l *lab) watchDisks(ctx context.Context, end func(*localcluster.Replica) error, replicas ...*localcluster.Replica) error {
-	limited, cancel := context.WithTimeout(ctx, healed/2)
+// interceptDisks restarts replicas with their disk calls intercepted until their next start.
+// Interception is enabled only during a fault, because it delays every call. If the replicas do not
+// become healthy in time, which can happen on a busy host, they are restarted without it.
+func (l *localRunner) interceptDisks(ctx context.Context, end func(*localcluster.Replica) error, replicas ...*localcluster.Replica) error {
+	limited, cancel := context.WithTimeout(ctx, healTimeout/2)
 	defer cancel()
-	l.watched = true
-	err := errors.Join(l.down(limited, end, nothing, replicas...), l.cluster.WaitHealthy(limited, replicas...))
-	if l.watched = false; err != nil {
-		err = errors.Join(err, l.down(ctx, end, nothing, replicas...))
+	l.intercepting = true
+	err := errors.Join(l.restartAround(limited, end, doNothing, replicas...), l.cluster.WaitHealthy(limited, replicas...))
+	if l.intercepting = false; err != nil {
+		err = errors.Join(err, l.restartAround(ctx, end, doNothing, replicas...))
 	}
 	return err
 }
 
-func nothing() error { return nil }
+func doNothing() error { return nil }
 
-// problem waits until a replica says that it has a problem, or that it has none of this kind.
-func (l *lab) problem(ctx context.Context, r *localcluster.Replica, code string, want bool) error {
-	return l.problemSaid(ctx, r, r, code, want)
+// awaitProblem waits until r reports a problem with the given code about itself or, if want is
+// false, no longer reports it.
+func (l *localRunner) awaitProblem(ctx context.Context, r *localcluster.Replica, code string, want bool) error {
+	return l.awaitProblemReportedBy(ctx, r, r, code, want)
 }
 
-// problemSaid is the same if another replica says it.
-func (l *lab) problemSaid(ctx context.Context, by, r *localcluster.Replica, code string, want bool) error {
+// awaitProblemReportedBy is like awaitProblem, but queries the replica by about r.
+func (l *localRunner) awaitProblemReportedBy(ctx context.Context, by, r *localcluster.Replica, code string, want bool) error {
 	return r.Process().Await(ctx, fmt.Sprintf("%s: %s %v", r.Name, code, want), func() error {
 		s, err := by.Status(ctx)
 		if err != nil {
@@ -95,51 +97,53 @@ func (l *lab) problemSaid(ctx context.Context, by, r *localcluster.Replica, code
 	})
 }
 
-// sick gives the disk of r a state until whatever meanwhile waits for has happened.
-func (l *lab) sick(r *localcluster.Replica, s diskState, meanwhile func() error) error {
+// withDiskState puts the disk of r into state s while meanwhile runs. It returns an error if no
+// system call was affected.
+func (l *localRunner) withDiskState(r *localcluster.Replica, s diskState, meanwhile func() error) error {
 	d := l.disks[r.Name]
-	d.set(s)
+	d.setState(s)
 	err := meanwhile()
-	hits := d.hits()
-	d.set(works)
+	hits := d.hitCount()
+	d.setState(stateHealthy)
 	if err == nil && hits == 0 {
 		err = errors.New("the replica did not write during the fault")
 	}
 	return err
 }
 
-func (l *lab) diskFull(ctx context.Context) (string, error) {
-	r, lasts := l.any(), time.Duration(l.fate.IntN(3000))*time.Millisecond
-	if err := l.watchDisks(ctx, inOrder, r); err != nil {
+func (l *localRunner) diskFull(ctx context.Context) (string, error) {
+	r, lasts := l.randomReplica(), time.Duration(l.rng.IntN(3000))*time.Millisecond
+	if err := l.interceptDisks(ctx, stopGracefully, r); err != nil {
 		return r.Name, err
 	}
-	err := l.sick(r, full, func() error {
-		return errors.Join(l.problem(ctx, r, "disk_full", true), syncutil.Sleep(ctx, lasts))
+	err := l.withDiskState(r, stateFull, func() error {
+		return errors.Join(l.awaitProblem(ctx, r, "disk_full", true), syncutil.Sleep(ctx, lasts))
 	})
-	return r.Name, errors.Join(err, l.problem(ctx, r, "disk_full", false), l.down(ctx, inOrder, nothing, r))
+	return r.Name, errors.Join(err, l.awaitProblem(ctx, r, "disk_full", false), l.restartAround(ctx, stopGracefully, doNothing, r))
 }
 
-func (l *lab) diskFails(ctx context.Context) (string, error) {
-	who, _, err := l.givesUp(ctx, fails, time.Duration(100+l.fate.IntN(1900))*time.Millisecond)
+func (l *localRunner) diskFails(ctx context.Context) (string, error) {
+	who, _, err := l.failDisk(ctx, stateFailing, time.Duration(100+l.rng.IntN(1900))*time.Millisecond)
 	return who, err
 }
 
-func (l *lab) diskDies(ctx context.Context) (string, error) {
-	who, gaveUp, err := l.givesUp(ctx, hangs, patience+15*time.Second)
+func (l *localRunner) diskDies(ctx context.Context) (string, error) {
+	who, gaveUp, err := l.failDisk(ctx, stateHanging, stepTimeout+15*time.Second)
 	if err == nil && !gaveUp {
 		err = errors.New("the replica did not exit")
 	}
 	return who, err
 }
 
-// givesUp gives the disk of a replica a state for some time, or until the replica ends because of that.
-func (l *lab) givesUp(ctx context.Context, s diskState, lasts time.Duration) (who string, gaveUp bool, err error) {
-	r := l.any()
-	if err := l.watchDisks(ctx, inOrder, r); err != nil {
+// failDisk puts the disk of a random replica into state s for the given time, or until the replica
+// exits because of it. It then restarts the replica.
+func (l *localRunner) failDisk(ctx context.Context, s diskState, lasts time.Duration) (who string, gaveUp bool, err error) {
+	r := l.randomReplica()
+	if err := l.interceptDisks(ctx, stopGracefully, r); err != nil {
 		return r.Name, false, err
 	}
 	began := time.Now()
-	err = l.sick(r, s, func() error {
+	err = l.withDiskState(r, s, func() error {
 		select {
 		case <-r.Process().Ended():
 		case <-time.After(lasts):
@@ -147,57 +151,58 @@ func (l *lab) givesUp(ctx context.Context, s diskState, lasts time.Duration) (wh
 		}
 		return ctx.Err()
 	})
-	if !r.Running() { // as a service it would be started again
-		return r.Name, true, errors.Join(err, l.up(ctx, began, r))
+	if !r.Running() { // a service manager would restart it
+		return r.Name, true, errors.Join(err, l.startReplicas(ctx, began, r))
 	}
-	return r.Name, false, errors.Join(err, l.down(ctx, inOrder, nothing, r))
+	return r.Name, false, errors.Join(err, l.restartAround(ctx, stopGracefully, doNothing, r))
 }
 
-func (l *lab) diskHangs(ctx context.Context) (string, error) {
-	_, r, err := l.follower(ctx)
+func (l *localRunner) diskHangs(ctx context.Context) (string, error) {
+	_, r, err := l.leaderAndFollower(ctx)
 	if err != nil {
 		return "", err
 	}
-	if err := l.watchDisks(ctx, inOrder, r); err != nil {
+	if err := l.interceptDisks(ctx, stopGracefully, r); err != nil {
 		return r.Name, err
 	}
-	limited, cancel := context.WithTimeout(ctx, patience)
+	limited, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	if err := l.command(limited, r, "replicas", "transfer", r.Name); err != nil {
-		return r.Name, errors.Join(err, l.down(ctx, inOrder, nothing, r))
+	if err := l.retryCLI(limited, r, "replicas", "transfer", r.Name); err != nil {
+		return r.Name, errors.Join(err, l.restartAround(ctx, stopGracefully, doNothing, r))
 	}
-	long, lasts := l.fate.IntN(2) == 0, time.Duration(100+l.fate.IntN(4000))*time.Millisecond
-	err = l.sick(r, hangs, func() error {
-		if long { // then it steps down, and says why
-			err = l.problem(ctx, r, "disk_slow", true)
+	long, lasts := l.rng.IntN(2) == 0, time.Duration(100+l.rng.IntN(4000))*time.Millisecond
+	err = l.withDiskState(r, stateHanging, func() error {
+		if long { // wait until the leader steps down and reports why
+			err = l.awaitProblem(ctx, r, "disk_slow", true)
 		}
 		return errors.Join(err, syncutil.Sleep(ctx, lasts))
 	})
-	return r.Name, errors.Join(err, l.problem(ctx, r, "disk_slow", false), l.down(ctx, inOrder, nothing, r))
+	return r.Name, errors.Join(err, l.awaitProblem(ctx, r, "disk_slow", false), l.restartAround(ctx, stopGracefully, doNothing, r))
 }
 
-func (l *lab) powerCut(ctx context.Context) (string, error) {
-	if err := l.watchDisks(ctx, (*localcluster.Replica).Kill, l.replicas...); err != nil {
+func (l *localRunner) powerCut(ctx context.Context) (string, error) {
+	if err := l.interceptDisks(ctx, (*localcluster.Replica).Kill, l.replicas...); err != nil {
 		return "all", err
 	}
-	// At once is too kind: between two writes everything is safe. So each disk stops in the middle of one.
+	// An immediate kill would rarely lose data, because everything is synced between two writes.
+	// Block each disk in the middle of a write first.
 	for _, r := range l.replicas {
-		l.disks[r.Name].set(races)
+		l.disks[r.Name].setState(stateBlockLogSync)
 	}
 	end := time.Now().Add(time.Second)
 	for _, r := range l.replicas {
-		for l.disks[r.Name].hits() == 0 && time.Now().Before(end) {
+		for l.disks[r.Name].hitCount() == 0 && time.Now().Before(end) {
 			if err := syncutil.Sleep(ctx, time.Millisecond); err != nil {
 				return "all", err
 			}
 		}
 	}
 	lost := 0
-	return "all", l.down(ctx, (*localcluster.Replica).Kill, func() error {
+	return "all", l.restartAround(ctx, (*localcluster.Replica).Kill, func() error {
 		for _, r := range l.replicas {
 			d := l.disks[r.Name]
-			n, err := d.cutPower(l.fate)
-			d.set(works) // nobody waits for it any more
+			n, err := d.cutPower(l.rng)
+			d.setState(stateHealthy) // release the blocked calls of the killed process
 			if err != nil {
 				return err
 			}
@@ -210,12 +215,12 @@ func (l *lab) powerCut(ctx context.Context) (string, error) {
 	}, l.replicas...)
 }
 
-// flips is how many bits change at once. All of them may hit pages that the log does not use any more.
-// Then some more change.
-const flips = 20
+// bitsPerFlip is the number of bits that flipBits changes. All of them may fall in unused pages of
+// the log, in which case flippedBits tries again.
+const bitsPerFlip = 20
 
-func (l *lab) flippedBits(ctx context.Context) (string, error) {
-	_, r, err := l.follower(ctx)
+func (l *localRunner) flippedBits(ctx context.Context) (string, error) {
+	_, r, err := l.leaderAndFollower(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -229,60 +234,60 @@ func (l *lab) flippedBits(ctx context.Context) (string, error) {
 		return r.Name, err
 	}
 	end := (*localcluster.Replica).Kill
-	if l.fate.IntN(2) == 0 {
-		end = inOrder
+	if l.rng.IntN(2) == 0 {
+		end = stopGracefully
 	}
 	for range 10 {
-		l.found[r.Name] = history.OldDisk // with a new id, if it notices the damage
-		if err := l.down(ctx, end, func() error { return l.flip(filepath.Join(r.Dir, "raft", "log.db")) }, r); err != nil {
+		l.nextDisk[r.Name] = history.OldDisk // the replica gets a new ID if it detects the corruption
+		if err := l.restartAround(ctx, end, func() error { return l.flipBits(filepath.Join(r.Dir, "raft", "log.db")) }, r); err != nil {
 			return r.Name, err
 		}
 		after, err := r.LogLines(says)
 		if err != nil || len(after) > len(before) {
-			return r.Name, errors.Join(err, l.replaced(ctx, r, old.Replica.ID))
+			return r.Name, errors.Join(err, l.completeReplacement(ctx, r, old.Replica.ID))
 		}
 	}
 	return r.Name, errors.New("the replica did not detect the corruption")
 }
 
-func (l *lab) flip(file string) error {
+func (l *localRunner) flipBits(file string) error {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
-	for n := 0; n < flips; {
-		if at := l.fate.IntN(len(text)); text[at] != 0 { // else it is probably a page without content
-			text[at] ^= 1 << l.fate.IntN(8)
+	for n := 0; n < bitsPerFlip; {
+		if at := l.rng.IntN(len(text)); text[at] != 0 { // a zero byte is probably in an empty page
+			text[at] ^= 1 << l.rng.IntN(8)
 			n++
 		}
 	}
 	return os.WriteFile(file, text, 0o600)
 }
 
-func (l *lab) emptyDisk(ctx context.Context) (string, error) {
-	r := l.any()
-	return r.Name, l.replace(ctx, r, (*localcluster.Replica).Kill)
+func (l *localRunner) emptyDisk(ctx context.Context) (string, error) {
+	r := l.randomReplica()
+	return r.Name, l.replaceDisk(ctx, r, (*localcluster.Replica).Kill)
 }
 
-func (l *lab) oldDisk(ctx context.Context) (string, error) {
-	_, r, err := l.follower(ctx)
+func (l *localRunner) oldDisk(ctx context.Context) (string, error) {
+	_, r, err := l.leaderAndFollower(ctx)
 	if err != nil {
 		return "", err
 	}
 	kept := r.Dir + "-old"
 	defer os.RemoveAll(kept)
-	if err := l.down(ctx, (*localcluster.Replica).Kill, func() error { return os.CopyFS(kept, os.DirFS(r.Dir)) }, r); err != nil {
+	if err := l.restartAround(ctx, (*localcluster.Replica).Kill, func() error { return os.CopyFS(kept, os.DirFS(r.Dir)) }, r); err != nil {
 		return r.Name, err
 	}
-	if err := errors.Join(l.cluster.WaitHealthy(ctx, r), l.moment(ctx)()); err != nil {
+	if err := errors.Join(l.cluster.WaitHealthy(ctx, r), l.randomDelay(ctx)()); err != nil {
 		return r.Name, err
 	}
 	before, err := r.Status(ctx)
 	if err != nil {
 		return r.Name, err
 	}
-	l.found[r.Name] = history.OldDisk
-	err = l.down(ctx, (*localcluster.Replica).Kill, func() error {
+	l.nextDisk[r.Name] = history.OldDisk
+	err = l.restartAround(ctx, (*localcluster.Replica).Kill, func() error {
 		return errors.Join(history.Lose(r.Dir), os.Rename(kept, r.Dir))
 	}, r)
 	if err != nil {
@@ -295,6 +300,6 @@ func (l *lab) oldDisk(ctx context.Context) (string, error) {
 		}
 		return err
 	})
-	// A replica that has forgotten a vote must not stay.
-	return r.Name, errors.Join(err, l.replace(ctx, r, inOrder))
+	// A replica that may have forgotten a vote must be replaced.
+	return r.Name, errors.Join(err, l.replaceDisk(ctx, r, stopGracefully))
 }

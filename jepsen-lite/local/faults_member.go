@@ -16,39 +16,39 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// What happens to the membership of the cluster.
+// memberFaults change the cluster's membership or configuration.
 var memberFaults = []Fault{
-	{"join", "a new replica joins and is then removed", (*lab).join, nil},
-	{"remove-leader", "the leader is removed and rejoins with an empty disk", (*lab).removeLeader, nil},
-	{"more-voters", "two more voters join and then leave", (*lab).moreVoters, roomForVoters},
-	{"new-secret", "the cluster secret is rotated without a restart", (*lab).newSecret, nil},
-	{"other-version", "a replica is upgraded from, or rolled back to, the --old version", (*lab).otherVersion, hasOld},
+	{"join", "a new replica joins and is then removed", (*localRunner).joinGuest, nil},
+	{"remove-leader", "the leader is removed and rejoins with an empty disk", (*localRunner).removeLeader, nil},
+	{"more-voters", "two more voters join and then leave", (*localRunner).moreVoters, requireVoterCapacity},
+	{"new-secret", "the cluster secret is rotated without a restart", (*localRunner).newSecret, nil},
+	{"other-version", "a replica is upgraded from, or rolled back to, the --old version", (*localRunner).otherVersion, requireOldVersion},
 }
 
-func roomForVoters(c Config) error {
+func requireVoterCapacity(c Config) error {
 	if c.Replicas+2 > 7 {
 		return errors.New("the cluster already has 7 voters")
 	}
 	return nil
 }
 
-// guests starts further replicas with empty disks, and waits until they have joined. They are in a list of
-// their own, so that no worker, user or other fault counts on them.
-func (l *lab) guests(ctx context.Context, n int) ([]*localcluster.Replica, error) {
-	if l.visitors == nil {
+// startGuests starts n additional replicas with empty disks and waits until they have joined.
+// Guests are kept in a separate list, so that no worker, client or other fault relies on them.
+func (l *localRunner) startGuests(ctx context.Context, n int) ([]*localcluster.Replica, error) {
+	if l.guests == nil {
 		visitors := *l.cluster
 		visitors.Replicas = nil
-		l.visitors = &visitors
+		l.guests = &visitors
 	}
-	for len(l.visitors.Replicas) < n {
-		if _, err := l.visitors.Add("lb" + strconv.Itoa(len(l.replicas)+len(l.visitors.Replicas)+1)); err != nil {
+	for len(l.guests.Replicas) < n {
+		if _, err := l.guests.Add("lb" + strconv.Itoa(len(l.replicas)+len(l.guests.Replicas)+1)); err != nil {
 			return nil, err
 		}
 	}
-	list, now := l.visitors.Replicas[:n], time.Now()
-	l.away(now)
-	for _, r := range l.visitors.Replicas[n:] {
-		l.left = append(l.left, history.Operation{Kind: history.Down, Who: r.Name, Began: now})
+	list, now := l.guests.Replicas[:n], time.Now()
+	l.recordGuestDowntime(now)
+	for _, r := range l.guests.Replicas[n:] {
+		l.guestDowntime = append(l.guestDowntime, history.Operation{Kind: history.Down, Who: r.Name, Began: now})
 	}
 	for _, r := range list {
 		if err := errors.Join(history.Lose(r.Dir), r.Start()); err != nil {
@@ -56,54 +56,54 @@ func (l *lab) guests(ctx context.Context, n int) ([]*localcluster.Replica, error
 		}
 	}
 	for _, r := range list {
-		if err := errors.Join(l.untilMember(ctx, r), l.identify(ctx, r, history.EmptyDisk)); err != nil {
+		if err := errors.Join(l.awaitMembership(ctx, r), l.recordIdentity(ctx, r, history.EmptyDisk)); err != nil {
 			return list, err
 		}
 	}
 	return list, nil
 }
 
-// away records that no guest has run since the last one left.
-func (l *lab) away(until time.Time) {
-	for _, o := range l.left {
+// recordGuestDowntime records the downtime of the stopped guests up to the given time.
+func (l *localRunner) recordGuestDowntime(until time.Time) {
+	for _, o := range l.guestDowntime {
 		o.Ended = until
 		l.record.Add(o)
 	}
-	l.left = nil
+	l.guestDowntime = nil
 }
 
-// farewell has an operator remove guests, which then end.
-func (l *lab) farewell(ctx context.Context, guests ...*localcluster.Replica) (err error) {
+// removeGuests removes guests from the cluster and stops them.
+func (l *localRunner) removeGuests(ctx context.Context, guests ...*localcluster.Replica) (err error) {
 	for _, r := range guests {
 		if r.Running() {
-			err = errors.Join(err, l.command(ctx, l.any(), "replicas", "remove", r.Name), r.Stop(patience))
-			l.left = append(l.left, history.Operation{Kind: history.Down, Who: r.Name, Began: time.Now()})
+			err = errors.Join(err, l.retryCLI(ctx, l.randomReplica(), "replicas", "remove", r.Name), r.Stop(stepTimeout))
+			l.guestDowntime = append(l.guestDowntime, history.Operation{Kind: history.Down, Who: r.Name, Began: time.Now()})
 		}
 	}
 	return errors.Join(err, l.cluster.WaitHealthy(ctx, l.replicas...))
 }
 
-func (l *lab) join(ctx context.Context) (string, error) {
-	guests, err := l.guests(ctx, 1)
-	return names(guests), errors.Join(err, l.moment(ctx)(), l.farewell(ctx, guests...))
+func (l *localRunner) joinGuest(ctx context.Context) (string, error) {
+	guests, err := l.startGuests(ctx, 1)
+	return joinNames(guests), errors.Join(err, l.randomDelay(ctx)(), l.removeGuests(ctx, guests...))
 }
 
-func (l *lab) moreVoters(ctx context.Context) (string, error) {
-	guests, err := l.guests(ctx, 2)
+func (l *localRunner) moreVoters(ctx context.Context) (string, error) {
+	guests, err := l.startGuests(ctx, 2)
 	if err == nil {
-		err = l.voters(ctx, len(l.replicas)+2)
+		err = l.setVoters(ctx, len(l.replicas)+2)
 	}
-	return names(guests), errors.Join(err, l.moment(ctx)(), l.voters(ctx, len(l.replicas)), l.farewell(ctx, guests...))
+	return joinNames(guests), errors.Join(err, l.randomDelay(ctx)(), l.setVoters(ctx, len(l.replicas)), l.removeGuests(ctx, guests...))
 }
 
-// voters has an operator say how many replicas shall vote, and waits until they do.
-func (l *lab) voters(ctx context.Context, n int) error {
+// setVoters configures the number of voters and waits until the cluster has that many.
+func (l *localRunner) setVoters(ctx context.Context, n int) error {
 	file := filepath.Join(l.Dir, "voters.yaml")
 	if err := os.WriteFile(file, fmt.Appendf(nil, "shared: {voters: %d}\n", n), 0o600); err != nil {
 		return err
 	}
-	r := l.any()
-	if err := l.command(ctx, r, "config", "apply", file); err != nil {
+	r := l.randomReplica()
+	if err := l.retryCLI(ctx, r, "config", "apply", file); err != nil {
 		return err
 	}
 	return localcluster.Wait(ctx, fmt.Sprintf("%d voters", n), func() error {
@@ -115,12 +115,12 @@ func (l *lab) voters(ctx context.Context, n int) error {
 	})
 }
 
-func (l *lab) removeLeader(ctx context.Context) (string, error) {
+func (l *localRunner) removeLeader(ctx context.Context) (string, error) {
 	r, err := l.cluster.Leader(ctx)
 	if err != nil {
 		return "", err
 	}
-	_, other, err := l.follower(ctx)
+	_, other, err := l.leaderAndFollower(ctx)
 	if err != nil {
 		return r.Name, err
 	}
@@ -128,23 +128,24 @@ func (l *lab) removeLeader(ctx context.Context) (string, error) {
 	if err != nil {
 		return r.Name, err
 	}
-	// From its removal on it serves by what it knew, and hears nothing new.
+	// After its removal, the replica keeps serving from its last state and receives no updates.
 	cut := history.Operation{Kind: history.Cut, Who: r.Name, Began: time.Now()}
-	if err := l.command(ctx, other, "replicas", "remove", r.Name); err != nil {
+	if err := l.retryCLI(ctx, other, "replicas", "remove", r.Name); err != nil {
 		return r.Name, err
 	}
-	l.found[r.Name] = history.EmptyDisk
-	err = l.down(ctx, inOrder, func() error { return history.Lose(r.Dir) }, r)
+	l.nextDisk[r.Name] = history.EmptyDisk
+	err = l.restartAround(ctx, stopGracefully, func() error { return history.Lose(r.Dir) }, r)
 	if err == nil {
-		err = l.untilNew(ctx, r, old.Replica.ID)
+		err = l.awaitNewID(ctx, r, old.Replica.ID)
 	}
 	cut.Ended = time.Now()
 	l.record.Add(cut)
 	return r.Name, errors.Join(err, l.cluster.WaitHealthy(ctx, l.replicas...))
 }
 
-// newSecret does what docs/security.md says: three rounds, in which each replica reads its file again.
-func (l *lab) newSecret(ctx context.Context) (string, error) {
+// newSecret rotates the cluster secret as docs/security.md describes: in three rounds, each of
+// which reloads every replica.
+func (l *localRunner) newSecret(ctx context.Context) (string, error) {
 	old, err := os.ReadFile(l.cluster.Secret)
 	if err != nil {
 		return "all", err
@@ -158,7 +159,7 @@ func (l *lab) newSecret(ctx context.Context) (string, error) {
 			return "all", err
 		}
 		for _, r := range l.replicas {
-			if err := l.reload(ctx, r); err != nil {
+			if err := l.reloadConfig(ctx, r); err != nil {
 				return r.Name, err
 			}
 		}
@@ -166,8 +167,8 @@ func (l *lab) newSecret(ctx context.Context) (string, error) {
 	return "all", nil
 }
 
-// reload has r read its files again, and waits until it says that it did.
-func (l *lab) reload(ctx context.Context, r *localcluster.Replica) error {
+// reloadConfig sends SIGHUP to r and waits until it logs the reload.
+func (l *localRunner) reloadConfig(ctx context.Context, r *localcluster.Replica) error {
 	const says = "configuration reloaded"
 	before, err := r.LogLines(says)
 	if err != nil {

@@ -11,15 +11,15 @@ import (
 	"strings"
 )
 
-func hasOld(c Config) error {
+func requireOldVersion(c Config) error {
 	if c.Old == "" {
 		return errors.New("requires --old")
 	}
 	return nil
 }
 
-// Commit returns the short id of a commit of the repository that this is run in. Names such as HEAD mean
-// another one tomorrow.
+// Commit resolves a revision of the current git repository to a short commit ID, which stays valid
+// when a name such as HEAD moves.
 func Commit(name string) (string, error) {
 	git := func(args ...string) (string, error) {
 		out, err := exec.Command("git", args...).Output()
@@ -35,9 +35,9 @@ func Commit(name string) (string, error) {
 	return id, nil
 }
 
-// buildOld builds the program of the commit Old. All replicas begin with it, because a log that a newer
-// one has written may be too new for it.
-func (l *lab) buildOld(ctx context.Context) error {
+// buildOld builds quorate at the commit Old. All replicas start with that version, because it may
+// be unable to read a log that a newer version wrote.
+func (l *localRunner) buildOld(ctx context.Context) error {
 	l.programs = map[string]string{}
 	if l.Old == "" {
 		return nil
@@ -71,10 +71,10 @@ func (l *lab) buildOld(ctx context.Context) error {
 	return nil
 }
 
-// otherVersion updates a replica, or takes it back. The first replica keeps the old version: when all
-// have the new one, there may be no way back.
-func (l *lab) otherVersion(ctx context.Context) (string, error) {
-	r := l.replicas[1+l.fate.IntN(len(l.replicas)-1)]
+// otherVersion upgrades a replica or rolls it back. The first replica keeps the old version,
+// because a rollback may be impossible once all replicas are upgraded.
+func (l *localRunner) otherVersion(ctx context.Context) (string, error) {
+	r := l.replicas[1+l.rng.IntN(len(l.replicas)-1)]
 	before, err := r.Status(ctx)
 	if err != nil {
 		return r.Name, err
@@ -84,7 +84,7 @@ func (l *lab) otherVersion(ctx context.Context) (string, error) {
 	} else {
 		delete(l.programs, r.Name)
 	}
-	if err := l.down(ctx, inOrder, nothing, r); err != nil {
+	if err := l.restartAround(ctx, stopGracefully, doNothing, r); err != nil {
 		return r.Name, err
 	}
 	now, err := r.Status(ctx)

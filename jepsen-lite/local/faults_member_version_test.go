@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestCommit(t *testing.T) {
+func TestCommitResolvesRevision(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip(err)
 	}

@@ -13,50 +13,51 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// What happens to the network between replicas. Meanwhile all of them serve users. One that hears no
-// leader refuses what workers say, and they tell another one.
+// networkFaults affect the connections of replicas. All replicas keep serving clients during these
+// faults. A replica without a leader rejects MCMP messages, and the workers retry at another
+// replica.
 var networkFaults = []Fault{
-	{Name: "cut-leader", Text: "the leader is partitioned from the other replicas", strike: (*lab).cutLeader, lacks: noNetwork},
-	{Name: "cut-follower", Text: "a follower is partitioned from the other replicas", strike: (*lab).cutFollower, lacks: noNetwork},
-	{Name: "cut-and-kill", Text: "a partitioned replica falls behind, and the leader is killed before the partition heals", strike: (*lab).cutAndKill, lacks: noNetwork},
-	{Name: "cut-all", Text: "all replicas are partitioned from each other", strike: (*lab).cutAll, lacks: noNetwork},
-	{Name: "cut-one-way", Text: "a replica is partitioned in one direction only", strike: (*lab).cutOneWay, lacks: noNetwork},
-	{Name: "cut-pair", Text: "two replicas are partitioned from each other only", strike: (*lab).cutPair, lacks: noNetwork},
-	{Name: "cut-raft", Text: "a replica's cluster port is blocked, but gossip works", strike: (*lab).cutRaft, lacks: noNetwork},
-	{Name: "cut-gossip", Text: "a replica's gossip is blocked, but Raft works", strike: (*lab).cutGossip, lacks: noNetwork},
-	{Name: "delay", Text: "a replica's cluster traffic is delayed by up to 300 ms", strike: (*lab).delay, lacks: noNetwork},
-	{Name: "slow-link", Text: "a replica's cluster connections are throttled to 2 to 10 KB/s", strike: (*lab).slowLink, lacks: noNetwork},
-	{Name: "cut-messages", Text: "a replica's MCMP traffic is blocked, but requests still reach the workers", strike: (*lab).cutMessages},
-	{Name: "reset-replicas", Text: "connections between replicas are reset, losing data in flight", strike: (*lab).resetReplicas, lacks: noNetwork},
-	{Name: "reset-users", Text: "a replica's client connections are reset during responses", strike: (*lab).resetUsers},
-	{Name: "reset-worker", Text: "a worker's connections are reset during responses and MCMP messages", strike: (*lab).resetWorker},
-	{Name: "reset-messages", Text: "a replica's MCMP connections are reset during responses", strike: (*lab).resetMessages},
+	{Name: "cut-leader", Text: "the leader is partitioned from the other replicas", inject: (*localRunner).cutLeader, unsupported: requireNetwork},
+	{Name: "cut-follower", Text: "a follower is partitioned from the other replicas", inject: (*localRunner).cutFollower, unsupported: requireNetwork},
+	{Name: "cut-and-kill", Text: "a partitioned replica falls behind, and the leader is killed before the partition heals", inject: (*localRunner).cutAndKill, unsupported: requireNetwork},
+	{Name: "cut-all", Text: "all replicas are partitioned from each other", inject: (*localRunner).cutAll, unsupported: requireNetwork},
+	{Name: "cut-one-way", Text: "a replica is partitioned in one direction only", inject: (*localRunner).cutOneWay, unsupported: requireNetwork},
+	{Name: "cut-pair", Text: "two replicas are partitioned from each other only", inject: (*localRunner).cutPair, unsupported: requireNetwork},
+	{Name: "cut-raft", Text: "a replica's cluster port is blocked, but gossip works", inject: (*localRunner).cutRaft, unsupported: requireNetwork},
+	{Name: "cut-gossip", Text: "a replica's gossip is blocked, but Raft works", inject: (*localRunner).cutGossip, unsupported: requireNetwork},
+	{Name: "delay", Text: "a replica's cluster traffic is delayed by up to 300 ms", inject: (*localRunner).delayLinks, unsupported: requireNetwork},
+	{Name: "slow-link", Text: "a replica's cluster connections are throttled to 2 to 10 KB/s", inject: (*localRunner).slowLink, unsupported: requireNetwork},
+	{Name: "cut-messages", Text: "a replica's MCMP traffic is blocked, but requests still reach the workers", inject: (*localRunner).cutMessages},
+	{Name: "reset-replicas", Text: "connections between replicas are reset, losing data in flight", inject: (*localRunner).resetReplicas, unsupported: requireNetwork},
+	{Name: "reset-users", Text: "a replica's client connections are reset during responses", inject: (*localRunner).resetUsers},
+	{Name: "reset-worker", Text: "a worker's connections are reset during responses and MCMP messages", inject: (*localRunner).resetWorker},
+	{Name: "reset-messages", Text: "a replica's MCMP connections are reset during responses", inject: (*localRunner).resetMessages},
 }
 
-func noNetwork(Config) error { return localcluster.BetweenReplicas() }
+func requireNetwork(Config) error { return localcluster.BetweenReplicas() }
 
 type (
-	way     = localcluster.Way
-	trouble = localcluster.Trouble
+	link      = localcluster.Way
+	linkFault = localcluster.Trouble
 )
 
-var cut = trouble{Cut: true}
+var partition = linkFault{Cut: true}
 
-// between says whether replicas talk there.
-func between(w way) bool { return w.Raft || w.Gossip }
+// isClusterLink reports whether a link connects two replicas.
+func isClusterLink(w link) bool { return w.Raft || w.Gossip }
 
-// around are the ways between a replica and the others.
-func around(r *localcluster.Replica) func(way) bool {
-	return func(w way) bool { return between(w) && (w.From == r.Name || w.To == r.Name) }
+// clusterLinksOf selects the links between r and the other replicas.
+func clusterLinksOf(r *localcluster.Replica) func(link) bool {
+	return func(w link) bool { return isClusterLink(w) && (w.From == r.Name || w.To == r.Name) }
 }
 
-// trouble makes trouble between a replica and others, until heal. who is "" if no request may fail
-// because of it.
-func (l *lab) trouble(who, others string, where func(way) bool, what trouble) (heal func()) {
+// startLinkFault applies what to the links that where selects, until heal is called. heal records a
+// Cut between who and others. who is empty if the fault must not cause any request to fail.
+func (l *localRunner) startLinkFault(who, others string, where func(link) bool, what linkFault) (heal func()) {
 	o := history.Operation{Kind: history.Cut, Who: who, Via: others, Began: time.Now()}
-	l.network.Set(func(w way) trouble {
+	l.network.Set(func(w link) linkFault {
 		if !where(w) {
-			return trouble{}
+			return linkFault{}
 		}
 		return what
 	})
@@ -69,34 +70,34 @@ func (l *lab) trouble(who, others string, where func(way) bool, what trouble) (h
 	}
 }
 
-// disturb makes trouble until seen finds its effect, and for a while longer. Meanwhile the replicas in
-// able, if there are any, must have a leader.
-func (l *lab) disturb(ctx context.Context, who, others string, where func(way) bool, what trouble, able []*localcluster.Replica, seen func(context.Context) error) error {
-	defer l.trouble(who, others, where, what)()
+// runLinkFault applies a link fault until seen confirms its effect, and for a random time
+// afterwards. During the fault, the replicas in able, if any, must have a leader.
+func (l *localRunner) runLinkFault(ctx context.Context, who, others string, where func(link) bool, what linkFault, able []*localcluster.Replica, seen func(context.Context) error) error {
+	defer l.startLinkFault(who, others, where, what)()
 	limited, cancel := context.WithTimeout(ctx, 2*LeaderWithin)
 	defer cancel()
 	if err := localcluster.Wait(limited, "the fault to take effect", func() error { return seen(limited) }); err != nil {
 		return err
 	}
 	if able != nil {
-		l.recovery(ctx, history.LeaderAgain+" of "+names(able), LeaderWithin, func(ctx context.Context) error {
+		l.recovery(ctx, history.LeaderAgain+" of "+joinNames(able), LeaderWithin, func(ctx context.Context) error {
 			return localcluster.Wait(ctx, "a leader", func() error {
 				leader, err := l.cluster.LeaderOf(ctx, able...)
 				if err == nil {
-					_, err = l.cluster.LeaderOf(ctx, leader) // it must think so, too
+					_, err = l.cluster.LeaderOf(ctx, leader) // the leader itself must agree
 				}
 				return err
 			})
 		})
 	}
-	lasts := time.Duration(l.fate.IntN(1000)) * time.Millisecond
-	if l.fate.IntN(4) == 0 {
-		lasts *= 6 // the replicas give each other up
+	lasts := time.Duration(l.rng.IntN(1000)) * time.Millisecond
+	if l.rng.IntN(4) == 0 {
+		lasts *= 6 // long enough for the replicas to declare each other dead
 	}
 	return syncutil.Sleep(ctx, lasts)
 }
 
-func names(replicas []*localcluster.Replica) string {
+func joinNames(replicas []*localcluster.Replica) string {
 	var all []string
 	for _, r := range replicas {
 		all = append(all, r.Name)
@@ -104,13 +105,13 @@ func names(replicas []*localcluster.Replica) string {
 	return strings.Join(all, ", ")
 }
 
-// others are the replicas that run, without r.
-func (l *lab) others(r *localcluster.Replica) []*localcluster.Replica {
+// otherReplicas returns the running replicas except r.
+func (l *localRunner) otherReplicas(r *localcluster.Replica) []*localcluster.Replica {
 	return slices.DeleteFunc(l.cluster.Running(), func(o *localcluster.Replica) bool { return o == r })
 }
 
-// alone returns nil when r knows no leader.
-func alone(r *localcluster.Replica) func(context.Context) error {
+// hasNoLeader returns a condition that is met when r knows no leader.
+func hasNoLeader(r *localcluster.Replica) func(context.Context) error {
 	return func(ctx context.Context) error {
 		s, err := r.Status(ctx)
 		if err == nil && s.Cluster.Leader != "" {
@@ -120,11 +121,11 @@ func alone(r *localcluster.Replica) func(context.Context) error {
 	}
 }
 
-func (l *lab) cutOff(ctx context.Context, r *localcluster.Replica) (string, error) {
-	return r.Name, l.disturb(ctx, r.Name, history.Replicas, around(r), cut, l.others(r), alone(r))
+func (l *localRunner) cutOff(ctx context.Context, r *localcluster.Replica) (string, error) {
+	return r.Name, l.runLinkFault(ctx, r.Name, history.Replicas, clusterLinksOf(r), partition, l.otherReplicas(r), hasNoLeader(r))
 }
 
-func (l *lab) cutLeader(ctx context.Context) (string, error) {
+func (l *localRunner) cutLeader(ctx context.Context) (string, error) {
 	r, err := l.cluster.Leader(ctx)
 	if err != nil {
 		return "", err
@@ -132,36 +133,36 @@ func (l *lab) cutLeader(ctx context.Context) (string, error) {
 	return l.cutOff(ctx, r)
 }
 
-func (l *lab) cutFollower(ctx context.Context) (string, error) {
-	_, r, err := l.follower(ctx)
+func (l *localRunner) cutFollower(ctx context.Context) (string, error) {
+	_, r, err := l.leaderAndFollower(ctx)
 	if err != nil {
 		return "", err
 	}
 	return l.cutOff(ctx, r)
 }
 
-func (l *lab) cutAndKill(ctx context.Context) (string, error) {
-	leader, late, err := l.follower(ctx)
+func (l *localRunner) cutAndKill(ctx context.Context) (string, error) {
+	leader, late, err := l.leaderAndFollower(ctx)
 	if err != nil {
 		return "", err
 	}
 	who := late.Name + " and " + leader.Name
-	heal := l.trouble(late.Name, history.Replicas, around(late), cut)
-	err = localcluster.Wait(ctx, "the fault to take effect", func() error { return alone(late)(ctx) })
-	if err = errors.Join(err, l.moment(ctx)()); err != nil {
+	heal := l.startLinkFault(late.Name, history.Replicas, clusterLinksOf(late), partition)
+	err = localcluster.Wait(ctx, "the fault to take effect", func() error { return hasNoLeader(late)(ctx) })
+	if err = errors.Join(err, l.randomDelay(ctx)()); err != nil {
 		heal()
 		return who, err
 	}
-	return who, l.depose(ctx, leader, func(r *localcluster.Replica) error {
+	return who, l.deposeLeader(ctx, leader, func(r *localcluster.Replica) error {
 		defer heal()
 		return r.Kill()
 	})
 }
 
-func (l *lab) cutAll(ctx context.Context) (string, error) {
-	return "all", l.disturb(ctx, history.Replicas, history.Replicas, between, cut, nil, func(ctx context.Context) error {
+func (l *localRunner) cutAll(ctx context.Context) (string, error) {
+	return "all", l.runLinkFault(ctx, history.Replicas, history.Replicas, isClusterLink, partition, nil, func(ctx context.Context) error {
 		for _, r := range l.cluster.Running() {
-			if err := alone(r)(ctx); err != nil {
+			if err := hasNoLeader(r)(ctx); err != nil {
 				return err
 			}
 		}
@@ -169,32 +170,32 @@ func (l *lab) cutAll(ctx context.Context) (string, error) {
 	})
 }
 
-func (l *lab) cutOneWay(ctx context.Context) (string, error) {
-	r, deaf := l.any(), l.fate.IntN(2) == 0
-	return r.Name, l.disturb(ctx, r.Name, history.Replicas, func(w way) bool {
-		return between(w) && (w.From == r.Name && !deaf || w.To == r.Name && deaf)
-	}, cut, l.others(r), alone(r))
+func (l *localRunner) cutOneWay(ctx context.Context) (string, error) {
+	r, deaf := l.randomReplica(), l.rng.IntN(2) == 0
+	return r.Name, l.runLinkFault(ctx, r.Name, history.Replicas, func(w link) bool {
+		return isClusterLink(w) && (w.From == r.Name && !deaf || w.To == r.Name && deaf)
+	}, partition, l.otherReplicas(r), hasNoLeader(r))
 }
 
-func (l *lab) cutRaft(ctx context.Context) (string, error) {
-	r := l.any()
-	return r.Name, l.disturb(ctx, r.Name, history.Replicas, func(w way) bool {
-		return w.Raft && around(r)(w)
-	}, cut, l.others(r), func(ctx context.Context) error {
-		return errors.Join(alone(r)(ctx), l.gossips(r, true))
+func (l *localRunner) cutRaft(ctx context.Context) (string, error) {
+	r := l.randomReplica()
+	return r.Name, l.runLinkFault(ctx, r.Name, history.Replicas, func(w link) bool {
+		return w.Raft && clusterLinksOf(r)(w)
+	}, partition, l.otherReplicas(r), func(ctx context.Context) error {
+		return errors.Join(hasNoLeader(r)(ctx), l.checkGossip(r, true))
 	})
 }
 
-// cutPair parts a follower from any other replica.
-func (l *lab) cutPair(ctx context.Context) (string, error) {
-	_, a, err := l.follower(ctx)
+// cutPair partitions a follower from one other replica.
+func (l *localRunner) cutPair(ctx context.Context) (string, error) {
+	_, a, err := l.leaderAndFollower(ctx)
 	if err != nil {
 		return "", err
 	}
-	b := l.others(a)[l.fate.IntN(len(l.others(a)))]
-	return a.Name + " and " + b.Name, l.disturb(ctx, a.Name, b.Name, func(w way) bool {
-		return around(a)(w) && around(b)(w)
-	}, cut, l.others(a), func(ctx context.Context) error {
+	b := l.otherReplicas(a)[l.rng.IntN(len(l.otherReplicas(a)))]
+	return a.Name + " and " + b.Name, l.runLinkFault(ctx, a.Name, b.Name, func(w link) bool {
+		return clusterLinksOf(a)(w) && clusterLinksOf(b)(w)
+	}, partition, l.otherReplicas(a), func(ctx context.Context) error {
 		s, err := b.Status(ctx)
 		if err != nil {
 			return err
@@ -208,43 +209,45 @@ func (l *lab) cutPair(ctx context.Context) (string, error) {
 	})
 }
 
-func (l *lab) cutMessages(ctx context.Context) (string, error) {
-	r := l.any()
-	return r.Name, l.disturb(ctx, "", "", messages(r), cut, l.cluster.Running(), l.met)
+func (l *localRunner) cutMessages(ctx context.Context) (string, error) {
+	r := l.randomReplica()
+	return r.Name, l.runLinkFault(ctx, "", "", mcmpLinksOf(r), partition, l.cluster.Running(), l.trafficAffected)
 }
 
-// messages are the ways between workers and a replica, but not those of requests.
-func messages(r *localcluster.Replica) func(way) bool {
-	return func(w way) bool {
+// mcmpLinksOf selects the MCMP links between the workers and r. Links that carry requests are
+// excluded.
+func mcmpLinksOf(r *localcluster.Replica) func(link) bool {
+	return func(w link) bool {
 		worker := w.From
 		if w.From == r.Name {
 			worker = w.To
 		}
-		return (w.From == r.Name || w.To == r.Name) && !between(w) && !strings.HasPrefix(worker, "user")
+		return (w.From == r.Name || w.To == r.Name) && !isClusterLink(w) && !strings.HasPrefix(worker, "user")
 	}
 }
 
-// met returns nil when something was said where there is trouble.
-func (l *lab) met(context.Context) error {
+// trafficAffected returns nil once traffic has crossed a faulty link.
+func (l *localRunner) trafficAffected(context.Context) error {
 	if len(l.network.Met()) == 0 {
 		return errors.New("no traffic crossed the faulty link")
 	}
 	return nil
 }
 
-// cutGossip lasts until the others have forgotten the replica, which takes them 5 s.
-func (l *lab) cutGossip(ctx context.Context) (string, error) {
-	r := l.any()
-	return r.Name, l.disturb(ctx, r.Name, history.Replicas, func(w way) bool {
-		return w.Gossip && around(r)(w)
-	}, cut, l.cluster.Running(), func(ctx context.Context) error {
-		return errors.Join(l.gossips(r, false), syncutil.Sleep(ctx, 5*time.Second))
+// cutGossip blocks a replica's gossip until the others have declared it dead, which takes 5 s.
+func (l *localRunner) cutGossip(ctx context.Context) (string, error) {
+	r := l.randomReplica()
+	return r.Name, l.runLinkFault(ctx, r.Name, history.Replicas, func(w link) bool {
+		return w.Gossip && clusterLinksOf(r)(w)
+	}, partition, l.cluster.Running(), func(ctx context.Context) error {
+		return errors.Join(l.checkGossip(r, false), syncutil.Sleep(ctx, 5*time.Second))
 	})
 }
 
-// gossips returns nil if another replica's gossip gets an answer of r, or gets none, as wanted.
-func (l *lab) gossips(r *localcluster.Replica, wanted bool) error {
-	_, said, _, err := l.others(r)[0].Run("doctor")
+// checkGossip returns nil if r responds to another replica's gossip probe or, if wanted is false,
+// does not respond.
+func (l *localRunner) checkGossip(r *localcluster.Replica, wanted bool) error {
+	_, said, _, err := l.otherReplicas(r)[0].Run("doctor")
 	if err != nil {
 		return err
 	}
@@ -257,19 +260,20 @@ func (l *lab) gossips(r *localcluster.Replica, wanted bool) error {
 	return fmt.Errorf("gossip with %s: want reachable=%v; doctor output:\n%s", r.Name, wanted, said)
 }
 
-func (l *lab) delay(ctx context.Context) (string, error) {
-	r, delay := l.any(), time.Duration(50+l.fate.IntN(250))*time.Millisecond
-	return r.Name, l.disturb(ctx, r.Name, history.Replicas, around(r), trouble{Delay: delay}, l.others(r), l.late(2*delay))
+func (l *localRunner) delayLinks(ctx context.Context) (string, error) {
+	r, delay := l.randomReplica(), time.Duration(50+l.rng.IntN(250))*time.Millisecond
+	return r.Name, l.runLinkFault(ctx, r.Name, history.Replicas, clusterLinksOf(r), linkFault{Delay: delay}, l.otherReplicas(r), l.infoTakesAtLeast(2*delay))
 }
 
-func (l *lab) slowLink(ctx context.Context) (string, error) {
-	r, rate := l.any(), 2000+l.fate.IntN(8000)
-	return r.Name, l.disturb(ctx, r.Name, history.Replicas, around(r), trouble{Rate: rate}, l.others(r), l.late(200*time.Millisecond))
+func (l *localRunner) slowLink(ctx context.Context) (string, error) {
+	r, rate := l.randomReplica(), 2000+l.rng.IntN(8000)
+	return r.Name, l.runLinkFault(ctx, r.Name, history.Replicas, clusterLinksOf(r), linkFault{Rate: rate}, l.otherReplicas(r), l.infoTakesAtLeast(200*time.Millisecond))
 }
 
-// late returns nil when a replica needs so long for INFO. For that it asks the leader, and the leader
-// asks the others.
-func (l *lab) late(least time.Duration) func(context.Context) error {
+// infoTakesAtLeast returns a condition that is met when an INFO request to some replica takes at
+// least the given time. INFO involves a round trip to the leader, and from the leader to the other
+// replicas.
+func (l *localRunner) infoTakesAtLeast(least time.Duration) func(context.Context) error {
 	return func(ctx context.Context) error {
 		var slowest time.Duration
 		for _, r := range l.cluster.Running() {

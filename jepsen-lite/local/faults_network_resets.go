@@ -14,45 +14,47 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/workload"
 )
 
-func (l *lab) resetReplicas(ctx context.Context) (string, error) {
-	return "all", l.breaks(ctx, history.Replicas, history.Replicas, nil, between)
+func (l *localRunner) resetReplicas(ctx context.Context) (string, error) {
+	return "all", l.resetConnections(ctx, history.Replicas, history.Replicas, nil, isClusterLink)
 }
 
-// resetUsers breaks answers to users. They may ask again, but nobody may send their POST twice.
-func (l *lab) resetUsers(ctx context.Context) (string, error) {
-	r := l.any()
-	return r.Name, l.breaks(ctx, r.Name, history.Users, l.cluster.Running(), func(w way) bool {
+// resetUsers resets client connections during responses. Clients can retry, but no POST may be
+// delivered twice.
+func (l *localRunner) resetUsers(ctx context.Context) (string, error) {
+	r := l.randomReplica()
+	return r.Name, l.resetConnections(ctx, r.Name, history.Users, l.cluster.Running(), func(w link) bool {
 		return w.From == r.Name && strings.HasPrefix(w.To, "user")
 	})
 }
 
-// resetWorker breaks a worker's messages, and its answers to requests. The replica may ask another worker
-// if it has seen nothing of an answer, and if the request was no POST.
-func (l *lab) resetWorker(ctx context.Context) (string, error) {
-	name := l.workers[l.fate.IntN(len(l.workers))].Name
-	return name, l.breaks(ctx, history.Replicas, name, l.cluster.Running(), func(w way) bool {
+// resetWorker resets a worker's connections during MCMP messages and responses. The replica can
+// retry a request on another worker only if it is not a POST and no part of the response has
+// arrived.
+func (l *localRunner) resetWorker(ctx context.Context) (string, error) {
+	name := l.workers[l.rng.IntN(len(l.workers))].Name
+	return name, l.resetConnections(ctx, history.Replicas, name, l.cluster.Running(), func(w link) bool {
 		return w.From == name
 	})
 }
 
-// resetMessages breaks what a replica answers to workers. They do not know then whether the cluster has
-// the message, and tell another replica.
-func (l *lab) resetMessages(ctx context.Context) (string, error) {
-	r := l.any()
-	return r.Name, l.breaks(ctx, "", "", l.cluster.Running(), func(w way) bool {
-		return w.From == r.Name && messages(r)(w)
+// resetMessages resets MCMP connections during a replica's replies. The workers then do not know
+// whether their message was committed, and retry at another replica.
+func (l *localRunner) resetMessages(ctx context.Context) (string, error) {
+	r := l.randomReplica()
+	return r.Name, l.resetConnections(ctx, "", "", l.cluster.Running(), func(w link) bool {
+		return w.From == r.Name && mcmpLinksOf(r)(w)
 	})
 }
 
-// breaks resets connections for a moment whenever there are bytes on these ways. Either all of these
-// are lost, or the last one.
-func (l *lab) breaks(ctx context.Context, who, others string, able []*localcluster.Replica, these func(way) bool) error {
-	lost := []int{1, math.MaxInt}[l.fate.IntN(2)]
-	return l.disturb(ctx, who, others, these, trouble{Reset: lost}, able, l.met)
+// resetConnections briefly resets every connection that carries data on the selected links. Either
+// all data in flight is lost, or only its last byte.
+func (l *localRunner) resetConnections(ctx context.Context, who, others string, able []*localcluster.Replica, these func(link) bool) error {
+	lost := []int{1, math.MaxInt}[l.rng.IntN(2)]
+	return l.runLinkFault(ctx, who, others, these, linkFault{Reset: lost}, able, l.trafficAffected)
 }
 
-// dial connects a worker to the address of a replica. The connection can be reset.
-func (l *lab) dial(ctx context.Context, worker, replica, address string) (net.Conn, error) {
+// dialReplica connects a worker to a replica through the fault-injecting network.
+func (l *localRunner) dialReplica(ctx context.Context, worker, replica, address string) (net.Conn, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
@@ -60,13 +62,13 @@ func (l *lab) dial(ctx context.Context, worker, replica, address string) (net.Co
 	return l.network.Wrap(conn.(*net.TCPConn), worker, replica)
 }
 
-// sender returns localcluster.Send for a worker, whose connections can be reset.
-func (l *lab) sender(worker string) workload.Send {
+// mcmpSender returns a workload.Send for a worker that uses the fault-injecting network.
+func (l *localRunner) mcmpSender(worker string) workload.Send {
 	client := &http.Client{Timeout: 15 * time.Second, Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			for _, r := range l.replicas {
 				if r.MCMP == address {
-					return l.dial(ctx, worker, r.Name, address)
+					return l.dialReplica(ctx, worker, r.Name, address)
 				}
 			}
 			return nil, errors.New("no replica listens on " + address)

@@ -13,19 +13,20 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// What happens to the processes of replicas.
+// processFaults affect replica processes.
 var processFaults = []Fault{
-	{Name: "kill-leader", Text: "the leader is killed (SIGKILL) and restarted after the election", strike: (*lab).killLeader},
-	{Name: "kill-follower", Text: "a follower is killed", strike: (*lab).killFollower},
-	{Name: "kill-all", Text: "all replicas are killed simultaneously", strike: (*lab).killAll},
-	{Name: "freeze", Text: "a replica is suspended for up to 4 s with its connections open", strike: (*lab).freeze},
-	{Name: "stop", Text: "a replica shuts down gracefully and restarts", strike: (*lab).stopOne},
-	{Name: "rolling-restart", Text: "each replica in turn shuts down gracefully and restarts", strike: (*lab).rolling},
-	{Name: "transfer", Text: "leadership is transferred", strike: (*lab).transfer},
+	{Name: "kill-leader", Text: "the leader is killed (SIGKILL) and restarted after the election", inject: (*localRunner).killLeader},
+	{Name: "kill-follower", Text: "a follower is killed", inject: (*localRunner).killFollower},
+	{Name: "kill-all", Text: "all replicas are killed simultaneously", inject: (*localRunner).killAll},
+	{Name: "freeze", Text: "a replica is suspended for up to 4 s with its connections open", inject: (*localRunner).freezeReplica},
+	{Name: "stop", Text: "a replica shuts down gracefully and restarts", inject: (*localRunner).stopOne},
+	{Name: "rolling-restart", Text: "each replica in turn shuts down gracefully and restarts", inject: (*localRunner).rollingRestart},
+	{Name: "transfer", Text: "leadership is transferred", inject: (*localRunner).transferLeadership},
 }
 
-// down ends replicas, lets meanwhile happen, starts them again and waits until they accept requests.
-func (l *lab) down(ctx context.Context, end func(*localcluster.Replica) error, meanwhile func() error, replicas ...*localcluster.Replica) error {
+// restartAround stops replicas with end, calls meanwhile, restarts them and waits until they accept
+// connections.
+func (l *localRunner) restartAround(ctx context.Context, end func(*localcluster.Replica) error, meanwhile func() error, replicas ...*localcluster.Replica) error {
 	began := time.Now()
 	var errs []error
 	for _, r := range replicas {
@@ -36,11 +37,12 @@ func (l *lab) down(ctx context.Context, end func(*localcluster.Replica) error, m
 			errs = append(errs, fmt.Errorf("%s is still running", r.Name))
 		}
 	}
-	return errors.Join(errors.Join(errs...), meanwhile(), l.up(ctx, began, replicas...))
+	return errors.Join(errors.Join(errs...), meanwhile(), l.startReplicas(ctx, began, replicas...))
 }
 
-// up starts replicas that have not run since began, and waits until they accept requests.
-func (l *lab) up(ctx context.Context, began time.Time, replicas ...*localcluster.Replica) error {
+// startReplicas starts replicas that have been down since began, and waits until they accept
+// connections.
+func (l *localRunner) startReplicas(ctx context.Context, began time.Time, replicas ...*localcluster.Replica) error {
 	var errs []error
 	how := map[*localcluster.Replica]string{}
 	for _, r := range replicas {
@@ -51,7 +53,7 @@ func (l *lab) up(ctx context.Context, began time.Time, replicas ...*localcluster
 	}
 	for _, r := range replicas {
 		errs = append(errs, localcluster.Wait(ctx, r.Name+" to accept connections", func() error {
-			if !r.Running() { // it may need the others. A service is started again after a second
+			if !r.Running() { // it may depend on the others; retry after a second, like a service manager
 				said := r.Said(1)
 				return errors.Join(fmt.Errorf("%s exited: %s", r.Name, said), syncutil.Sleep(ctx, time.Second), r.Start())
 			}
@@ -62,14 +64,14 @@ func (l *lab) up(ctx context.Context, began time.Time, replicas ...*localcluster
 			return err
 		}))
 		l.record.Add(history.Operation{Kind: history.Down, Who: r.Name, What: how[r], Began: began, Ended: time.Now()})
-		errs = append(errs, l.identify(ctx, r, l.found[r.Name]))
-		delete(l.found, r.Name)
+		errs = append(errs, l.recordIdentity(ctx, r, l.nextDisk[r.Name]))
+		delete(l.nextDisk, r.Name)
 	}
 	return errors.Join(errs...)
 }
 
-// identify records who a replica is since its start, and what disk it found.
-func (l *lab) identify(ctx context.Context, r *localcluster.Replica, disk string) error {
+// recordIdentity records the ID of a replica that has just started, and the state of its disk.
+func (l *localRunner) recordIdentity(ctx context.Context, r *localcluster.Replica, disk string) error {
 	o := history.Operation{Kind: history.Identity, Who: r.Name, What: disk, Began: time.Now()}
 	return r.Process().Await(ctx, r.Name+" to report its ID", func() error {
 		s, err := r.Status(ctx)
@@ -81,37 +83,37 @@ func (l *lab) identify(ctx context.Context, r *localcluster.Replica, disk string
 	})
 }
 
-func (l *lab) moment(ctx context.Context) func() error {
-	d := time.Duration(l.fate.IntN(1000)) * time.Millisecond
+func (l *localRunner) randomDelay(ctx context.Context) func() error {
+	d := time.Duration(l.rng.IntN(1000)) * time.Millisecond
 	return func() error { return syncutil.Sleep(ctx, d) }
 }
 
-func (l *lab) any() *localcluster.Replica {
-	return l.cluster.Replicas[l.fate.IntN(len(l.cluster.Replicas))]
+func (l *localRunner) randomReplica() *localcluster.Replica {
+	return l.cluster.Replicas[l.rng.IntN(len(l.cluster.Replicas))]
 }
 
-// follower is a replica that does not lead.
-func (l *lab) follower(ctx context.Context) (leader, follower *localcluster.Replica, err error) {
+// leaderAndFollower returns the leader and a random follower.
+func (l *localRunner) leaderAndFollower(ctx context.Context) (leader, follower *localcluster.Replica, err error) {
 	if leader, err = l.cluster.Leader(ctx); err != nil {
 		return nil, nil, err
 	}
-	for follower = l.any(); follower == leader; {
-		follower = l.any()
+	for follower = l.randomReplica(); follower == leader; {
+		follower = l.randomReplica()
 	}
 	return leader, follower, nil
 }
 
-func (l *lab) killLeader(ctx context.Context) (string, error) {
+func (l *localRunner) killLeader(ctx context.Context) (string, error) {
 	old, err := l.cluster.Leader(ctx)
 	if err != nil {
 		return "", err
 	}
-	return old.Name, l.depose(ctx, old, (*localcluster.Replica).Kill)
+	return old.Name, l.deposeLeader(ctx, old, (*localcluster.Replica).Kill)
 }
 
-// depose ends the leader, and starts it again when the others have a new one.
-func (l *lab) depose(ctx context.Context, old *localcluster.Replica, end func(*localcluster.Replica) error) error {
-	return l.down(ctx, end, func() error {
+// deposeLeader stops the leader with end and restarts it once the others have elected a new one.
+func (l *localRunner) deposeLeader(ctx context.Context, old *localcluster.Replica, end func(*localcluster.Replica) error) error {
+	return l.restartAround(ctx, end, func() error {
 		what := "a leader other than " + old.Name
 		if !l.recovery(ctx, what, LeaderWithin, func(ctx context.Context) error {
 			return localcluster.Wait(ctx, what, func() error {
@@ -128,28 +130,28 @@ func (l *lab) depose(ctx context.Context, old *localcluster.Replica, end func(*l
 	}, old)
 }
 
-func (l *lab) killFollower(ctx context.Context) (string, error) {
-	_, r, err := l.follower(ctx)
+func (l *localRunner) killFollower(ctx context.Context) (string, error) {
+	_, r, err := l.leaderAndFollower(ctx)
 	if err != nil {
 		return "", err
 	}
-	return r.Name, l.down(ctx, (*localcluster.Replica).Kill, l.moment(ctx), r)
+	return r.Name, l.restartAround(ctx, (*localcluster.Replica).Kill, l.randomDelay(ctx), r)
 }
 
-func (l *lab) killAll(ctx context.Context) (string, error) {
-	return "all", l.down(ctx, (*localcluster.Replica).Kill, l.moment(ctx), l.cluster.Replicas...)
+func (l *localRunner) killAll(ctx context.Context) (string, error) {
+	return "all", l.restartAround(ctx, (*localcluster.Replica).Kill, l.randomDelay(ctx), l.cluster.Replicas...)
 }
 
-func inOrder(r *localcluster.Replica) error { return r.Stop(patience) }
+func stopGracefully(r *localcluster.Replica) error { return r.Stop(stepTimeout) }
 
-func (l *lab) stopOne(ctx context.Context) (string, error) {
-	r := l.any()
-	return r.Name, l.down(ctx, inOrder, l.moment(ctx), r)
+func (l *localRunner) stopOne(ctx context.Context) (string, error) {
+	r := l.randomReplica()
+	return r.Name, l.restartAround(ctx, stopGracefully, l.randomDelay(ctx), r)
 }
 
-func (l *lab) rolling(ctx context.Context) (string, error) {
+func (l *localRunner) rollingRestart(ctx context.Context) (string, error) {
 	for _, r := range l.cluster.Replicas {
-		if err := l.down(ctx, inOrder, nothing, r); err != nil {
+		if err := l.restartAround(ctx, stopGracefully, doNothing, r); err != nil {
 			return r.Name, err
 		}
 		if err := l.cluster.WaitHealthy(ctx, l.cluster.Replicas...); err != nil {
@@ -159,13 +161,13 @@ func (l *lab) rolling(ctx context.Context) (string, error) {
 	return "all", nil
 }
 
-func (l *lab) freeze(ctx context.Context) (string, error) {
-	r, lasts := l.any(), time.Duration(100+l.fate.IntN(3900))*time.Millisecond
+func (l *localRunner) freezeReplica(ctx context.Context) (string, error) {
+	r, lasts := l.randomReplica(), time.Duration(100+l.rng.IntN(3900))*time.Millisecond
 	p := r.Process()
 	if err := p.Freeze(); err != nil {
 		return r.Name, err
 	}
-	answered := time.Now() // for the last time: the signal needs a moment
+	answered := time.Now() // time of the last response; the signal takes effect with a delay
 	short, cancel := context.WithTimeout(ctx, lasts)
 	defer cancel()
 	for short.Err() == nil {
@@ -183,8 +185,8 @@ func (l *lab) freeze(ctx context.Context) (string, error) {
 	return r.Name, localcluster.Wait(ctx, r.Name+" to respond again", func() error { _, err := r.Status(ctx); return err })
 }
 
-func (l *lab) transfer(ctx context.Context) (string, error) {
-	_, to, err := l.follower(ctx)
+func (l *localRunner) transferLeadership(ctx context.Context) (string, error) {
+	_, to, err := l.leaderAndFollower(ctx)
 	if err != nil {
 		return "", err
 	}

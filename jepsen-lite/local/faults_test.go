@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-func TestShort(t *testing.T) {
-	if short := Short(); len(short)+len(long) != len(Faults) {
-		t.Errorf("%d faults are short, %d long, but there are %d: does long name one that is not there?", len(short), len(long), len(Faults))
-	} else if slices.Contains(short, long[0]) {
-		t.Errorf("%s is both", long[0])
+func TestShortExcludesSlowFaults(t *testing.T) {
+	if short := Short(); len(short)+len(slowFaults) != len(Faults) {
+		t.Errorf("%d faults are short, %d long, but there are %d: does long name one that is not there?", len(short), len(slowFaults), len(Faults))
+	} else if slices.Contains(short, slowFaults[0]) {
+		t.Errorf("%s is both", slowFaults[0])
 	}
 }

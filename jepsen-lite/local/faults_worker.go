@@ -13,19 +13,20 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// What happens to workers. Each counts only when every replica uses the workers again.
+// workerFaults affect workers. Such a fault is healed only when every replica routes to the workers
+// again.
 var workerFaults = []Fault{
-	{Name: "kill-worker", Text: "a worker crashes and restarts on another port", strike: (*lab).killWorker},
-	{Name: "freeze-worker", Text: "a worker is suspended for up to 4 s with its connections open", strike: (*lab).freezeWorker},
-	{Name: "drop-posts", Text: "a worker processes each POST but closes the connection without responding", strike: (*lab).dropPosts},
-	{Name: "swap-workers", Text: "two workers crash and restart with each other's addresses", strike: (*lab).swapWorkers},
-	{Name: "remove-worker", Text: "a running worker is removed and re-registers automatically", strike: (*lab).removeWorker},
-	{Name: "storm", Text: "all workers crash and re-register simultaneously", strike: (*lab).storm},
+	{Name: "kill-worker", Text: "a worker crashes and restarts on another port", inject: (*localRunner).killWorker},
+	{Name: "freeze-worker", Text: "a worker is suspended for up to 4 s with its connections open", inject: (*localRunner).freezeWorker},
+	{Name: "drop-posts", Text: "a worker processes each POST but closes the connection without responding", inject: (*localRunner).dropPosts},
+	{Name: "swap-workers", Text: "two workers crash and restart with each other's addresses", inject: (*localRunner).swapWorkers},
+	{Name: "remove-worker", Text: "a running worker is removed and re-registers automatically", inject: (*localRunner).removeWorker},
+	{Name: "storm", Text: "all workers crash and re-register simultaneously", inject: (*localRunner).restartAllWorkers},
 }
 
-// restart ends workers, starts each at its new address, and waits until every replica uses them.
-// They are given by their places in l.workers; the address "" is any.
-func (l *lab) restart(ctx context.Context, at []int, address func(i int) string) error {
+// restartWorkers kills the workers at the given indexes of l.workers, restarts each at its new
+// address, and waits until every replica routes to them. An empty address selects a free port.
+func (l *localRunner) restartWorkers(ctx context.Context, at []int, address func(i int) string) error {
 	began := time.Now()
 	var names []string
 	var listen []string
@@ -36,7 +37,7 @@ func (l *lab) restart(ctx context.Context, at []int, address func(i int) string)
 	for _, i := range at {
 		l.workers[i].Kill()
 	}
-	err := l.moment(ctx)()
+	err := l.randomDelay(ctx)()
 	var back []*localcluster.Worker
 	for k, i := range at {
 		if err != nil {
@@ -50,7 +51,7 @@ func (l *lab) restart(ctx context.Context, at []int, address func(i int) string)
 		}
 	}
 	if err == nil {
-		err = l.untilUsed(ctx, back...)
+		err = l.awaitRoutable(ctx, back...)
 	}
 	for _, name := range names {
 		l.record.Add(history.Operation{Kind: history.Down, Who: name, Began: began, Ended: time.Now()})
@@ -58,64 +59,65 @@ func (l *lab) restart(ctx context.Context, at []int, address func(i int) string)
 	return err
 }
 
-func anywhere(int) string { return "" }
+func anyAddress(int) string { return "" }
 
-func (l *lab) killWorker(ctx context.Context) (string, error) {
-	i := l.fate.IntN(len(l.workers))
-	return l.workers[i].Name, l.restart(ctx, []int{i}, anywhere)
+func (l *localRunner) killWorker(ctx context.Context) (string, error) {
+	i := l.rng.IntN(len(l.workers))
+	return l.workers[i].Name, l.restartWorkers(ctx, []int{i}, anyAddress)
 }
 
-func (l *lab) swapWorkers(ctx context.Context) (string, error) {
-	two := l.fate.Perm(len(l.workers))[:2]
+func (l *localRunner) swapWorkers(ctx context.Context) (string, error) {
+	two := l.rng.Perm(len(l.workers))[:2]
 	who := l.workers[two[0]].Name + " and " + l.workers[two[1]].Name
 	other := map[int]int{two[0]: two[1], two[1]: two[0]}
-	return who, l.restart(ctx, two, func(i int) string { return l.workers[other[i]].Address.String() })
+	return who, l.restartWorkers(ctx, two, func(i int) string { return l.workers[other[i]].Address.String() })
 }
 
-func (l *lab) storm(ctx context.Context) (string, error) {
-	all := l.fate.Perm(len(l.workers))
-	return "all workers", l.restart(ctx, all, anywhere)
+func (l *localRunner) restartAllWorkers(ctx context.Context) (string, error) {
+	all := l.rng.Perm(len(l.workers))
+	return "all workers", l.restartWorkers(ctx, all, anyAddress)
 }
 
-func (l *lab) freezeWorker(ctx context.Context) (string, error) {
-	w, began := l.workers[l.fate.IntN(len(l.workers))], time.Now()
-	lasts := time.Duration(100+l.fate.IntN(3900)) * time.Millisecond
+func (l *localRunner) freezeWorker(ctx context.Context) (string, error) {
+	w, began := l.workers[l.rng.IntN(len(l.workers))], time.Now()
+	lasts := time.Duration(100+l.rng.IntN(3900)) * time.Millisecond
 	w.Freeze()
-	err := silent(w, lasts)
+	err := checkUnresponsive(w, lasts)
 	w.Thaw()
 	if err == nil {
-		err = l.untilUsed(ctx, w)
+		err = l.awaitRoutable(ctx, w)
 	}
 	l.record.Add(history.Operation{Kind: history.Down, Who: w.Name, Began: began, Ended: time.Now()})
 	return w.Name, err
 }
 
-// silent asks a worker, and returns nil if it has not answered after so long.
-func silent(w *localcluster.Worker, lasts time.Duration) error {
-	me := localcluster.NewUser(w.Address.String())
-	defer me.HangUp()
-	if err := me.Connect(); err != nil {
+// checkUnresponsive sends a request to a worker and returns nil if there is no response within the
+// given time.
+func checkUnresponsive(w *localcluster.Worker, lasts time.Duration) error {
+	hc := localcluster.NewUser(w.Address.String())
+	defer hc.HangUp()
+	if err := hc.Connect(); err != nil {
 		return err
 	}
-	me.Conn.SetDeadline(time.Now().Add(lasts))
-	_, _, err := me.Exchange(http.MethodGet, "GET /shop/plain HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	hc.Conn.SetDeadline(time.Now().Add(lasts))
+	_, _, err := hc.Exchange(http.MethodGet, "GET /shop/plain HTTP/1.1\r\nHost: localhost\r\n\r\n")
 	if localcluster.IsTimeout(err) {
 		return nil
 	}
 	return fmt.Errorf("the worker was not unresponsive: %v", err)
 }
 
-// drop is a worker that answers no POST.
-type drop struct {
+// postDropper is the state of a worker that does not respond to POST requests.
+type postDropper struct {
 	worker string
-	posts  atomic.Int64 // so far
+	posts  atomic.Int64 // number of requests dropped so far
 }
 
-// dropPosts has a worker close the connections of POST requests. It may have done what they want, so nobody
-// may send them again.
-func (l *lab) dropPosts(ctx context.Context) (string, error) {
-	d, began := &drop{worker: l.workers[l.fate.IntN(len(l.workers))].Name}, time.Now()
-	lasts := time.Duration(500+l.fate.IntN(1000)) * time.Millisecond
+// dropPosts makes a worker close the connection after each POST without responding. The worker may
+// have processed the request, so it must not be retried.
+func (l *localRunner) dropPosts(ctx context.Context) (string, error) {
+	d, began := &postDropper{worker: l.workers[l.rng.IntN(len(l.workers))].Name}, time.Now()
+	lasts := time.Duration(500+l.rng.IntN(1000)) * time.Millisecond
 	l.dropping.Store(d)
 	err := localcluster.Wait(ctx, "a POST", func() error {
 		if d.posts.Load() == 0 {
@@ -131,10 +133,10 @@ func (l *lab) dropPosts(ctx context.Context) (string, error) {
 	return d.worker, err
 }
 
-func (l *lab) removeWorker(ctx context.Context) (string, error) {
-	w := l.workers[l.fate.IntN(len(l.workers))]
-	if !l.order(ctx, l.fate, "remove "+w.Name, http.MethodDelete, "/api/v1/workers/"+w.Name, "") {
+func (l *localRunner) removeWorker(ctx context.Context) (string, error) {
+	w := l.workers[l.rng.IntN(len(l.workers))]
+	if !l.sendOperatorCommand(ctx, l.rng, "remove "+w.Name, http.MethodDelete, "/api/v1/workers/"+w.Name, "") {
 		return w.Name, errors.New("the command was not acknowledged")
 	}
-	return w.Name, l.untilUsed(ctx, w)
+	return w.Name, l.awaitRoutable(ctx, w)
 }

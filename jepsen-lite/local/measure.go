@@ -13,16 +13,16 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// metrics are what a replica says of itself, by the names in the record.
-var metrics = map[string]string{
+// resourceMetrics maps the keys of a Measure to the replica metrics that supply them.
+var resourceMetrics = map[string]string{
 	history.Memory:      "process_resident_memory_bytes",
 	history.Goroutines:  "go_goroutines",
 	history.Descriptors: "process_open_fds",
 }
 
-// measure records what each replica uses once the workload has run for a moment.
-func (l *lab) measure(ctx context.Context, when string) error {
-	if err := syncutil.Sleep(ctx, settled); err != nil {
+// measureResources lets the workload settle and then records each replica's resource use.
+func (l *localRunner) measureResources(ctx context.Context, when string) error {
+	if err := syncutil.Sleep(ctx, settleTime); err != nil {
 		return err
 	}
 	var all sync.WaitGroup
@@ -30,7 +30,7 @@ func (l *lab) measure(ctx context.Context, when string) error {
 		all.Go(func() {
 			o := history.Operation{Kind: history.Measure, Who: r.Name, What: when, Began: time.Now(), Outcome: history.OK}
 			var err error
-			if o.Values, err = uses(ctx, r); err != nil {
+			if o.Values, err = sampleResources(ctx, r); err != nil {
 				o.Outcome, o.Note = history.Unknown, err.Error()
 			}
 			o.Ended = time.Now()
@@ -41,11 +41,12 @@ func (l *lab) measure(ctx context.Context, when string) error {
 	return ctx.Err()
 }
 
-// uses returns the least of some values, since connections come and go.
-func uses(ctx context.Context, r *localcluster.Replica) (map[string]float64, error) {
+// sampleResources returns a replica's resource use. It takes the minimum of several samples,
+// because the number of connections fluctuates.
+func sampleResources(ctx context.Context, r *localcluster.Replica) (map[string]float64, error) {
 	least := map[string]float64{}
 	for range 3 {
-		for name, metric := range metrics {
+		for name, metric := range resourceMetrics {
 			v, err := r.Metric(ctx, metric)
 			if err != nil {
 				return nil, err
@@ -59,16 +60,16 @@ func uses(ctx context.Context, r *localcluster.Replica) (map[string]float64, err
 		}
 	}
 	var err error
-	least[history.Disk], err = diskOf(r.Dir)
+	least[history.Disk], err = dataDirSize(r.Dir)
 	return least, err
 }
 
-// diskOf is the size of a data directory without archive/.
-func diskOf(dir string) (sum float64, err error) {
+// dataDirSize returns the size of a data directory in bytes, excluding archive/.
+func dataDirSize(dir string) (sum float64, err error) {
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			return nil // a snapshot was removed or renamed meanwhile
+			return nil // a snapshot was removed or renamed during the walk
 		case err != nil:
 			return err
 		case d.IsDir() && path == filepath.Join(dir, "archive"):

@@ -6,15 +6,15 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// Progress is how far a run is.
+// Progress describes the progress of a run.
 type Progress struct {
-	Left                       time.Duration // until the last fault; 0: it waits until all replicas agree
+	Left                       time.Duration // remaining time for faults; 0 while waiting for the replicas to converge
 	Messages, Requests, Faults int
-	Last                       string // fault
+	Last                       string // the most recent fault
 }
 
-// tell calls Config.Progress once a second, until the returned function is called.
-func (l *lab) tell(end time.Time) (stop func()) {
+// reportProgress calls Config.Progress once per second until stop is called.
+func (l *localRunner) reportProgress(end time.Time) (stop func()) {
 	ended, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)

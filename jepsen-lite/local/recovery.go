@@ -10,15 +10,13 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// Within these times the cluster recovers from every fault.
+// The cluster must recover from every fault within these times.
 const (
-	LeaderWithin = 5 * time.Second  // all running replicas name the same leader
-	EqualWithin  = 10 * time.Second // all replicas have applied the same entries
+	LeaderWithin = 5 * time.Second  // until all running replicas report the same leader
+	EqualWithin  = 10 * time.Second // until all replicas have applied the same entries
 )
 
-// led waits until there is a leader after a fault. The record says whether there was one within the first time.
-// The next fault needs a leader, so without one for the second time the run ends.
-func (l *lab) led(ctx context.Context, fault string, within, most time.Duration) error {
+func (l *localRunner) led(ctx context.Context, fault string, within, most time.Duration) error {
 	leader := func(ctx context.Context) error {
 		_, err := l.cluster.Leader(ctx)
 		return err
@@ -31,8 +29,7 @@ func (l *lab) led(ctx context.Context, fault string, within, most time.Duration)
 	return leader(ctx)
 }
 
-// equal says which replicas have not applied the same entries, or have made different states of them.
-func (l *lab) equal(ctx context.Context) error {
+func (l *localRunner) equal(ctx context.Context) error {
 	var seen []string
 	for _, r := range l.cluster.Replicas {
 		s, err := r.Status(ctx)
@@ -47,8 +44,7 @@ func (l *lab) equal(ctx context.Context) error {
 	return nil
 }
 
-// caughtUp waits until every replica that runs has applied what one of them has applied by now.
-func (l *lab) caughtUp(ctx context.Context) error {
+func (l *localRunner) caughtUp(ctx context.Context) error {
 	var furthest uint64
 	for _, r := range l.cluster.Running() {
 		if s, err := r.Status(ctx); err == nil {
@@ -69,13 +65,12 @@ func (l *lab) caughtUp(ctx context.Context) error {
 	})
 }
 
-// recovery records how long the cluster needs for something.
-func (l *lab) recovery(ctx context.Context, what string, limit time.Duration, wait func(context.Context) error) bool {
+func (l *localRunner) recovery(ctx context.Context, what string, limit time.Duration, wait func(context.Context) error) bool {
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	o := history.Operation{Kind: history.Recovery, What: what, Began: time.Now(), Outcome: history.OK}
 	if err := wait(limited); ctx.Err() != nil {
-		return false // the run was interrupted: that says nothing about the cluster
+		return false
 	} else if err != nil {
 		o.Outcome, o.Note = history.Refused, err.Error()
 	}

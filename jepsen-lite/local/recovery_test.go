@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// A leader that comes late is noted, and the run goes on.
+// A late election is recorded, and the run continues.
 func TestLateLeader(t *testing.T) {
 	sleep, err := exec.LookPath("sleep")
 	if err != nil {
@@ -48,7 +48,7 @@ func TestLateLeader(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &lab{cluster: cluster, record: record}
+	l := &localRunner{cluster: cluster, record: record}
 	if err := l.led(t.Context(), "freeze lb1", 50*time.Millisecond, time.Minute); err != nil {
 		t.Errorf("the run ends: %v", err)
 	}

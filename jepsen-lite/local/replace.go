@@ -10,30 +10,31 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// replace does what docs/cluster.md says for a lost disk.
-func (l *lab) replace(ctx context.Context, r *localcluster.Replica, end func(*localcluster.Replica) error) error {
+// replaceDisk wipes the disk of r and replaces the replica as docs/cluster.md describes.
+func (l *localRunner) replaceDisk(ctx context.Context, r *localcluster.Replica, end func(*localcluster.Replica) error) error {
 	old, err := r.Status(ctx)
 	if err != nil {
 		return err
 	}
-	l.found[r.Name] = history.EmptyDisk
-	if err := l.down(ctx, end, func() error { return history.Lose(r.Dir) }, r); err != nil {
+	l.nextDisk[r.Name] = history.EmptyDisk
+	if err := l.restartAround(ctx, end, func() error { return history.Lose(r.Dir) }, r); err != nil {
 		return err
 	}
-	return l.replaced(ctx, r, old.Replica.ID)
+	return l.completeReplacement(ctx, r, old.Replica.ID)
 }
 
-// replaced waits until r has joined with a new id, and has an operator remove the old one.
-func (l *lab) replaced(ctx context.Context, r *localcluster.Replica, old string) error {
-	if err := l.untilNew(ctx, r, old); err != nil {
+// completeReplacement waits until r has joined with a new ID, and then removes the old ID from the
+// cluster.
+func (l *localRunner) completeReplacement(ctx context.Context, r *localcluster.Replica, old string) error {
+	if err := l.awaitNewID(ctx, r, old); err != nil {
 		return err
 	}
-	return errors.Join(l.command(ctx, r, "replicas", "remove", old[:8]), l.cluster.WaitHealthy(ctx, l.replicas...))
+	return errors.Join(l.retryCLI(ctx, r, "replicas", "remove", old[:8]), l.cluster.WaitHealthy(ctx, l.replicas...))
 }
 
-// untilNew waits until r is a member with another id than its old one.
-func (l *lab) untilNew(ctx context.Context, r *localcluster.Replica, old string) error {
-	if err := l.untilMember(ctx, r); err != nil {
+// awaitNewID waits until r is a member, and returns an error if it still has the old ID.
+func (l *localRunner) awaitNewID(ctx context.Context, r *localcluster.Replica, old string) error {
+	if err := l.awaitMembership(ctx, r); err != nil {
 		return err
 	}
 	s, err := r.Status(ctx)
@@ -43,8 +44,8 @@ func (l *lab) untilNew(ctx context.Context, r *localcluster.Replica, old string)
 	return err
 }
 
-// untilMember waits until r is ready as a member.
-func (l *lab) untilMember(ctx context.Context, r *localcluster.Replica) error {
+// awaitMembership waits until r is a ready member of a cluster.
+func (l *localRunner) awaitMembership(ctx context.Context, r *localcluster.Replica) error {
 	return r.Process().Await(ctx, r.Name+" to be a member", func() error {
 		s, err := r.Status(ctx)
 		if err == nil && (!s.Replica.Ready || s.Cluster.ID == "") {
@@ -54,8 +55,8 @@ func (l *lab) untilMember(ctx context.Context, r *localcluster.Replica) error {
 	})
 }
 
-// command has an operator run a command of quorate, again and again until it succeeds.
-func (l *lab) command(ctx context.Context, r *localcluster.Replica, args ...string) error {
+// retryCLI runs a quorate command against r until it succeeds.
+func (l *localRunner) retryCLI(ctx context.Context, r *localcluster.Replica, args ...string) error {
 	return localcluster.Wait(ctx, "quorate "+strings.Join(args, " "), func() error {
 		code, out, complaint, err := r.Run(args...)
 		if err == nil && code != 0 {

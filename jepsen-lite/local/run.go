@@ -1,5 +1,5 @@
-// Package local runs real replicas, workers and users on this machine, breaks them by a seed, and
-// records what everybody did and saw. It judges nothing: that is package check.
+// Package local runs real replicas, workers and clients on this host, injects the faults that a
+// seed determines, and records the history. Package check evaluates the history.
 package local
 
 import (
@@ -19,118 +19,121 @@ import (
 // The size of the workload.
 const (
 	deployers   = 10
-	messageRate = 60 // per second, of all deployers
-	users       = 100
-	requestRate = 500 // per second, of all users
+	messageRate = 60 // per second, for all deployers together
+	clientCount = 100
+	requestRate = 500 // per second, for all clients together
 )
 
-// settled is how long the workload runs before the replicas are measured.
-const settled = 2 * time.Second
+// settleTime is how long the workload runs before resource use is measured.
+const settleTime = 2 * time.Second
 
-// Config says what to run.
+// Config holds the parameters of a run.
 type Config struct {
 	history.About
 	Workers  int            // 3 to 300
-	Program  string         // quorate
-	Old      string         // a commit whose quorate some replicas run at times; "": none
-	Dir      string         // for the record and the files of the replicas
-	Progress func(Progress) // is called once a second
+	Program  string         // path of the quorate binary
+	Old      string         // optional commit of an older quorate for a mixed-version cluster
+	Dir      string         // results directory, which also holds the replicas' files
+	Progress func(Progress) // called once per second
 }
 
-// lab is one run.
-type lab struct {
+// localRunner holds the state of one run.
+type localRunner struct {
 	Config
 	network  *localcluster.Network
 	cluster  *localcluster.Cluster
-	replicas []*localcluster.Replica // those of the start. Faults may add others to the cluster
+	replicas []*localcluster.Replica // the initial replicas; faults can add others to the cluster
 	record   *history.Writer
-	fate     *rand.Rand // decides on the fault that happens now
+	rng      *rand.Rand // random source of the current fault
 
-	// By replica
-	disks    map[string]*disk  // of its process
-	clocks   map[string]string // the file that sets its clock; none: it has the machine's
-	found    map[string]string // what disk it will find at its next start
-	programs map[string]string // that it runs, if not Program
+	// The following maps are keyed by replica name.
+	disks    map[string]*disk  // disk interceptor of the current process
+	clocks   map[string]string // clock offset file; absent if the replica uses the host's clock
+	nextDisk map[string]string // state of the disk at the next start, as the What of an Identity
+	programs map[string]string // binary to run instead of Program
 
-	watched bool // replicas that start now get a disk
+	intercepting bool // intercept the disk calls of replicas that start now
 
-	visitors *localcluster.Cluster // replicas that join for a while; nil: there was none
-	left     []history.Operation   // Down, of those that do not run
+	guests        *localcluster.Cluster // replicas that join temporarily; nil until the first does
+	guestDowntime []history.Operation   // unfinished Down operations of the stopped guests
 
-	workers  []*localcluster.Worker // belong to who breaks things
-	dropping atomic.Pointer[drop]   // nil: all workers answer
-	sites    []*site                // of the deployers
-	stop     chan struct{}          // ends all who work
-	group    sync.WaitGroup         // they
+	workers         []*localcluster.Worker      // accessed only by the nemesis goroutine
+	dropping        atomic.Pointer[postDropper] // nil if no worker drops POST requests
+	deployerServers []*deployerServer           // the deployers' web servers
+	stop            chan struct{}               // closed to stop the workload
+	group           sync.WaitGroup              // the workload's goroutines
 }
 
-// makes are the kinds of operations that there must be in a record, whatever the faults.
-var makes = []history.Kind{history.Message, history.Request, history.Arrival, history.Look, history.Reach, history.Order,
+// expectedKinds lists the kinds of operations that every history must contain, regardless of the
+// faults.
+var expectedKinds = []history.Kind{history.Message, history.Request, history.Arrival, history.Look, history.Reach, history.Order,
 	history.Recovery, history.Leader, history.Measure}
 
-// Run does it. An error says why the run could not be finished; its record is there all the same.
+// Run performs a run and records its history in c.Dir. If the run cannot be completed, Run returns
+// an error and leaves the partial history.
 func Run(ctx context.Context, c Config) error {
-	return withRoom(ctx, c.Dir, c.room(), func(ctx context.Context) error { return run(ctx, c) })
+	return withFreeSpace(ctx, c.Dir, c.minFreeSpace(), func(ctx context.Context) error { return run(ctx, c) })
 }
 
 func run(ctx context.Context, c Config) (err error) {
-	c.Makes = makes
-	l := &lab{Config: c, stop: make(chan struct{}), network: localcluster.NewNetwork()}
+	c.Makes = expectedKinds
+	l := &localRunner{Config: c, stop: make(chan struct{}), network: localcluster.NewNetwork()}
 	defer l.network.Close()
 	if l.record, err = history.Create(c.Dir, c.About); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, l.record.Close()) }()
-	// All workers here have the same address, and together more messages than one address may send.
+	// All workers share one source address, and together they would exceed its rate limit.
 	l.cluster, err = localcluster.New(localcluster.Config{Program: c.Program, Dir: c.Dir, Replicas: c.Replicas, HTTP2: true, Network: l.network, Set: []string{
 		"mcmp.rate.per_source=0",
-		"cluster.snapshot_threshold=100", "cluster.trailing_logs=5000", // so that replicas begin with snapshots
+		"cluster.snapshot_threshold=100", "cluster.trailing_logs=5000", // so that replicas restart from snapshots
 	}})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, l.cluster.Close()) }()
 	l.replicas = slices.Clone(l.cluster.Replicas)
-	if err := l.prepare(ctx); err != nil {
+	if err := l.installStartHooks(ctx); err != nil {
 		return err
 	}
 	defer func() {
-		if l.visitors != nil {
-			err = errors.Join(err, l.visitors.Close())
+		if l.guests != nil {
+			err = errors.Join(err, l.guests.Close())
 		}
 	}()
 	defer l.killWorkers()
-	if err := l.start(ctx); err != nil {
+	if err := l.startCluster(ctx); err != nil {
 		return err
 	}
-	defer l.rest()
+	defer l.stopWorkload()
 	working, giveUp := context.WithCancel(ctx)
-	defer giveUp() // after an error nobody finishes what may never end
-	l.work(working)
-	if err := l.measure(ctx, history.Before); err != nil {
+	defer giveUp() // after an error, abort operations that might never complete
+	l.startWorkload(working)
+	if err := l.measureResources(ctx, history.Before); err != nil {
 		return err
 	}
 	end := time.Now().Add(l.For)
-	defer l.tell(end)()
-	if err := l.breakThings(ctx, end); err != nil {
+	defer l.reportProgress(end)()
+	if err := l.runNemesis(ctx, end); err != nil {
 		return err
 	}
-	if err := l.measure(ctx, history.After); err != nil {
+	if err := l.measureResources(ctx, history.After); err != nil {
 		return err
 	}
-	l.rest()
+	l.stopWorkload()
 	return l.finish(ctx)
 }
 
-// start starts replicas and workers, and waits until they know each other.
-func (l *lab) start(ctx context.Context) error {
+// startCluster starts the replicas and workers, and waits until every replica routes to the
+// workers.
+func (l *localRunner) startCluster(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	if err := l.cluster.Start(ctx); err != nil {
 		return err
 	}
 	for _, r := range l.replicas {
-		if err := l.identify(ctx, r, ""); err != nil {
+		if err := l.recordIdentity(ctx, r, ""); err != nil {
 			return err
 		}
 	}
@@ -147,34 +150,35 @@ func (l *lab) start(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		l.sites = append(l.sites, &site{Worker: w})
+		l.deployerServers = append(l.deployerServers, &deployerServer{Worker: w})
 	}
-	return l.untilUsed(ctx, l.workers...)
+	return l.awaitRoutable(ctx, l.workers...)
 }
 
-func (l *lab) killWorkers() {
+func (l *localRunner) killWorkers() {
 	for _, w := range l.workers {
 		w.Kill()
 	}
-	for _, s := range l.sites {
+	for _, s := range l.deployerServers {
 		s.Kill()
 	}
 }
 
-// work lets everybody begin. They work until rest.
-func (l *lab) work(ctx context.Context) {
-	for i, s := range l.sites {
-		l.group.Go(func() { l.deploy(ctx, i, s) })
+// startWorkload starts the deployers, the clients, the operator and the observer. They run until
+// stopWorkload.
+func (l *localRunner) startWorkload(ctx context.Context) {
+	for i, s := range l.deployerServers {
+		l.group.Go(func() { l.runDeployer(ctx, i, s) })
 	}
-	for i := range users {
-		l.group.Go(func() { l.use(i) })
+	for i := range clientCount {
+		l.group.Go(func() { l.runClient(i) })
 	}
-	l.group.Go(func() { l.operate(ctx) })
-	l.group.Go(func() { l.watch(ctx) })
+	l.group.Go(func() { l.runOperator(ctx) })
+	l.group.Go(func() { l.runObserver(ctx) })
 }
 
-// rest stops them, and waits for what is under way. A second call does nothing.
-func (l *lab) rest() {
+// stopWorkload stops the workload and waits for the operations in flight. It is idempotent.
+func (l *localRunner) stopWorkload() {
 	select {
 	case <-l.stop:
 	default:
@@ -183,9 +187,10 @@ func (l *lab) rest() {
 	l.group.Wait()
 }
 
-// finish waits until all replicas agree, and stops them in order, so that their archives are whole.
-func (l *lab) finish(ctx context.Context) error {
-	l.killWorkers() // no message comes any more
+// finish waits until the replicas have converged, and shuts them down gracefully so that their
+// archives are complete.
+func (l *localRunner) finish(ctx context.Context) error {
+	l.killWorkers() // so that no more messages arrive
 	l.recovery(ctx, history.EqualAgain+" at the end", EqualWithin, func(ctx context.Context) error {
 		return localcluster.Wait(ctx, "equal indexes", func() error { return l.equal(ctx) })
 	})
@@ -198,7 +203,7 @@ func (l *lab) finish(ctx context.Context) error {
 		}
 	}
 	now := time.Now()
-	l.away(now)
+	l.recordGuestDowntime(now)
 	l.record.Add(history.Operation{Kind: history.End, Began: now, Ended: now})
 	return nil
 }

@@ -10,15 +10,16 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/workload"
 )
 
-// lookTime is how long who watches waits for a replica. One that is frozen must not hide the others.
-const lookTime = 500 * time.Millisecond
+// pollTimeout is how long the observer waits for a replica, so that a frozen replica does not block
+// the polling of the others.
+const pollTimeout = 500 * time.Millisecond
 
-// watch records what the replicas say, until the lab stops: who leads, whom they can reach, and
-// what INFO tells of the workers.
-func (l *lab) watch(ctx context.Context) {
+// runObserver polls the replicas until the workload stops. It records the leader, the reachability
+// of workers, and the registrations that INFO shows.
+func (l *localRunner) runObserver(ctx context.Context) {
 	w, began := workload.NewWatch(l.record), time.Now()
 	defer w.End()
-	for n := 0; l.next(began, n, 5); n++ {
+	for n := 0; l.awaitDue(began, n, 5); n++ {
 		l.watchLeader(ctx, w)
 		r := l.replicas[n%len(l.replicas)]
 		l.watchReach(ctx, w, r)
@@ -26,11 +27,11 @@ func (l *lab) watch(ctx context.Context) {
 	}
 }
 
-func (l *lab) watchLeader(ctx context.Context, w *workload.Watch) {
+func (l *localRunner) watchLeader(ctx context.Context, w *workload.Watch) {
 	var named []string
 	asked := time.Now()
 	for _, r := range l.replicas {
-		l.ask(ctx, r, "", func(ctx context.Context) {
+		l.timedQuery(ctx, r, "", func(ctx context.Context) {
 			if s, err := r.Status(ctx); err == nil {
 				named = append(named, s.Cluster.Leader)
 			}
@@ -39,10 +40,10 @@ func (l *lab) watchLeader(ctx context.Context, w *workload.Watch) {
 	w.Leader(asked, len(l.replicas), named)
 }
 
-func (l *lab) watchReach(ctx context.Context, w *workload.Watch, r *localcluster.Replica) {
+func (l *localRunner) watchReach(ctx context.Context, w *workload.Watch, r *localcluster.Replica) {
 	asked := time.Now()
-	l.ask(ctx, r, "", func(ctx context.Context) {
-		list, _ := r.Workers(ctx) // none from one that does not run
+	l.timedQuery(ctx, r, "", func(ctx context.Context) {
+		list, _ := r.Workers(ctx) // empty if the replica is down
 		for _, k := range list {
 			if can, said := k.Reachable[r.Name]; said {
 				w.Reach(asked, r.Name, k.Route, can)
@@ -51,11 +52,12 @@ func (l *lab) watchReach(ctx context.Context, w *workload.Watch, r *localcluster
 	})
 }
 
-// ask gives a replica lookTime to answer a question. Usually it needs a few milliseconds. If it needs
-// long, this machine is busy, and whatever a replica promises to do soon is late, too.
-func (l *lab) ask(ctx context.Context, r *localcluster.Replica, what string, question func(context.Context)) {
+// timedQuery runs a query with pollTimeout, and records a Late operation if it is slow. A query
+// normally takes a few milliseconds, so a slow one suggests an overloaded host, on which replicas
+// also miss their deadlines.
+func (l *localRunner) timedQuery(ctx context.Context, r *localcluster.Replica, what string, question func(context.Context)) {
 	const long = 100 * time.Millisecond
-	limited, cancel := context.WithTimeout(ctx, lookTime)
+	limited, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	o := history.Operation{Kind: history.Late, Who: r.Name, What: what, Began: time.Now()}
 	question(limited)
@@ -64,15 +66,16 @@ func (l *lab) ask(ctx context.Context, r *localcluster.Replica, what string, que
 	}
 }
 
-func (l *lab) readInfo(ctx context.Context, r *localcluster.Replica) {
-	l.ask(ctx, r, history.OfLeader, func(ctx context.Context) {
-		workload.ReadInfo(ctx, localcluster.Send, workload.Replica{Name: r.Name, MCMP: r.MCMP}, l.record, l.looked()...)
+func (l *localRunner) readInfo(ctx context.Context, r *localcluster.Replica) {
+	l.timedQuery(ctx, r, history.OfLeader, func(ctx context.Context) {
+		workload.ReadInfo(ctx, localcluster.Send, workload.Replica{Name: r.Name, MCMP: r.MCMP}, l.record, l.observedWorkers()...)
 	})
 }
 
-// looked are the workers that readers look for: those that change much, and some others.
-func (l *lab) looked() (names []string) {
-	for _, s := range l.sites {
+// observedWorkers returns the workers whose registrations are read: all deployers, which change
+// often, and up to three others.
+func (l *localRunner) observedWorkers() (names []string) {
+	for _, s := range l.deployerServers {
 		names = append(names, s.Name)
 	}
 	for i := range min(3, l.Workers) {

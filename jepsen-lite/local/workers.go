@@ -13,12 +13,15 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/workload"
 )
 
-// period is the time between two STATUS messages of a worker. Many workers speak less often, so that
-// together they do not keep the replicas from all else.
-func (l *lab) period() time.Duration { return max(1, time.Duration(l.Workers)/30) * time.Second }
+// statusPeriod returns the interval between a worker's STATUS messages. It grows with the number of
+// workers, so that they do not overload the replicas.
+func (l *localRunner) statusPeriod() time.Duration {
+	return max(1, time.Duration(l.Workers)/30) * time.Second
+}
 
-// newWorker starts a web server that can register as the Java client does. listen is its address; "": any.
-func (l *lab) newWorker(name, listen, app string) (*localcluster.Worker, error) {
+// newWorker starts a web server that can register like mod_cluster's Java client. An empty listen
+// address selects a free port.
+func (l *localRunner) newWorker(name, listen, app string) (*localcluster.Worker, error) {
 	if listen == "" {
 		var err error
 		if listen, err = localcluster.FreeAddress(0); err != nil {
@@ -26,15 +29,15 @@ func (l *lab) newWorker(name, listen, app string) (*localcluster.Worker, error) 
 		}
 	}
 	var balancers []string
-	via := map[string]string{} // replica by address
+	via := map[string]string{} // replica name by MCMP address
 	for _, r := range l.cluster.Replicas {
 		balancers = append(balancers, r.MCMP)
 		via[r.MCMP] = r.Name
 	}
 	return localcluster.NewWorker(localcluster.WorkerConfig{
-		Name: name, Network: l.network, Contexts: []string{app}, Listen: listen, Balancers: balancers, Period: l.period(), Timeout: 2 * time.Second,
+		Name: name, Network: l.network, Contexts: []string{app}, Listen: listen, Balancers: balancers, Period: l.statusPeriod(), Timeout: 2 * time.Second,
 		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
-			conn, err := l.dial(ctx, name, via[address], address)
+			conn, err := l.dialReplica(ctx, name, via[address], address)
 			if err != nil {
 				return nil, err
 			}
@@ -49,15 +52,15 @@ func (l *lab) newWorker(name, listen, app string) (*localcluster.Worker, error) 
 				}
 				if d := l.dropping.Load(); d != nil && d.worker == name && r.Method == http.MethodPost {
 					d.posts.Add(1)
-					panic(http.ErrAbortHandler) // the answer is still in a buffer, and is thrown away
+					panic(http.ErrAbortHandler) // discards the response, which is still buffered
 				}
 			}
 		},
 	})
 }
 
-// used returns nil when every replica that runs sends requests to all these workers.
-func (l *lab) used(ctx context.Context, workers ...*localcluster.Worker) error {
+// checkRoutable returns nil if every running replica routes requests to all the given workers.
+func (l *localRunner) checkRoutable(ctx context.Context, workers ...*localcluster.Worker) error {
 	for _, r := range l.cluster.Running() {
 		list, err := r.Workers(ctx)
 		if err != nil {
@@ -87,10 +90,10 @@ func (l *lab) used(ctx context.Context, workers ...*localcluster.Worker) error {
 	return nil
 }
 
-func (l *lab) untilUsed(ctx context.Context, workers ...*localcluster.Worker) error {
+func (l *localRunner) awaitRoutable(ctx context.Context, workers ...*localcluster.Worker) error {
 	return localcluster.Wait(ctx, "the workers to be available on all replicas", func() error {
-		err := l.used(ctx, workers...)
-		if err != nil { // the list of many workers is long, and must not keep the replicas from all else
+		err := l.checkRoutable(ctx, workers...)
+		if err != nil { // poll less often with many workers, because listing them is expensive
 			syncutil.Sleep(ctx, time.Duration(l.Workers)*time.Millisecond)
 		}
 		return err

@@ -14,39 +14,40 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// Window is the shortest time that shows a violation, with what happened in it to those whom the
-// finding names.
+// Window is the shortest period that shows a violation, with the events in it that concern the
+// finding.
 type Window struct {
 	Check    string    `json:"check"`
 	Finding  string    `json:"finding"`
 	From     time.Time `json:"from"`
 	To       time.Time `json:"to"`
 	Events   []Event   `json:"events"`
-	Commands []Command `json:"commands"` // that open this moment, in the folder of the run
+	Commands []Command `json:"commands"` // replay commands, to be run in the results directory
 }
 
-// Event is an operation, a fault or an entry of the log.
+// Event is an operation, a fault or a log entry.
 type Event struct {
 	At    time.Time     `json:"at"`
 	Took  time.Duration `json:"took_ns"`
 	Kind  string        `json:"kind"`
 	Text  string        `json:"text"`
-	Bad   bool          `json:"bad"`   // it failed
-	Named bool          `json:"named"` // by the finding
+	Bad   bool          `json:"bad"`   // the operation failed
+	Named bool          `json:"named"` // the finding refers to this event
 }
 
-// Command answers a question about the moment.
+// Command is a `quorate replay` command line for investigating a violation.
 type Command struct {
 	Question string `json:"question"`
 	Line     string `json:"line"`
 }
 
-const mostEvents = 30
+const maxEvents = 30
 
-// shortest makes the window of that finding which needs the least time. It is nil if none has a place.
-func shortest(r *check.Run, v check.Verdict) *Window {
-	var best *place
-	for _, p := range places(r, v.Findings[:min(100, len(v.Findings))]) {
+// shortestWindow returns the window of the finding that spans the least time, or nil if no finding
+// can be located.
+func shortestWindow(r *check.Run, v check.Verdict) *Window {
+	var best *location
+	for _, p := range locateFindings(r, v.Findings[:min(100, len(v.Findings))]) {
 		if !p.from.IsZero() && (best == nil || p.to.Sub(p.from) < best.to.Sub(best.from)) {
 			best = p
 		}
@@ -54,13 +55,13 @@ func shortest(r *check.Run, v check.Verdict) *Window {
 	if best == nil {
 		return nil
 	}
-	return &Window{Check: v.Check, Finding: best.finding, From: best.from, To: best.to, Events: best.events(r), Commands: best.commands(r)}
+	return &Window{Check: v.Check, Finding: best.finding, From: best.from, To: best.to, Events: best.events(r), Commands: best.replayCommands(r)}
 }
 
-// events are what happened there, in order of time. If there are too many, the first ones that the
-// finding does not name are left out.
-func (p *place) events(r *check.Run) (list []Event) {
-	var before *Event // the last fault that was healed before
+// events returns the events at the location in chronological order. If there are too many, it drops
+// the earliest ones, except for faults and events that the finding refers to.
+func (p *location) events(r *check.Run) (list []Event) {
+	var before *Event // the last fault that was healed before the window
 	for i := range r.Operations {
 		o := &r.Operations[i]
 		e := Event{At: o.Began, Took: o.Ended.Sub(o.Began), Kind: string(o.Kind), Text: textOf(o), Bad: o.Outcome == history.Refused || o.Outcome == history.Unknown}
@@ -74,9 +75,9 @@ func (p *place) events(r *check.Run) (list []Event) {
 	if before != nil {
 		list = append(list, *before)
 	}
-	list = append(list, p.log(r)...)
+	list = append(list, p.logEvents(r)...)
 	slices.SortStableFunc(list, func(a, b Event) int { return a.At.Compare(b.At) })
-	for i := 0; len(list) > mostEvents && i < len(list); {
+	for i := 0; len(list) > maxEvents && i < len(list); {
 		if list[i].Named || list[i].Kind == string(history.Fault) {
 			i++
 		} else {
@@ -86,8 +87,9 @@ func (p *place) events(r *check.Run) (list []Event) {
 	return list
 }
 
-// log are the entries that concern the finding: those of its time, and the last one before.
-func (p *place) log(r *check.Run) (list []Event) {
+// logEvents returns the log entries that concern the finding: those within its period, and the last
+// one before it.
+func (p *location) logEvents(r *check.Run) (list []Event) {
 	for _, e := range r.Log {
 		at, named := time.UnixMilli(e.Time).UTC(), slices.Contains(p.entries, e.Index)
 		if at.After(p.to) && !named {
@@ -96,7 +98,7 @@ func (p *place) log(r *check.Run) (list []Event) {
 		var some, all []string
 		for _, c := range e.Commands {
 			all = append(all, c.String())
-			if p.about(c.Who, c.What) {
+			if p.mentions(c.Who, c.What) {
 				some = append(some, c.String())
 			}
 		}
@@ -107,7 +109,7 @@ func (p *place) log(r *check.Run) (list []Event) {
 			continue
 		}
 		if n := len(list); n > 0 && at.Before(p.from) && !list[n-1].Named {
-			list = list[:n-1] // it was not the last one before
+			list = list[:n-1] // keep only the last entry before the period
 		}
 		list = append(list, Event{At: at, Kind: "entry " + strconv.FormatUint(e.Index, 10), Text: strings.Join(some, ", "), Named: named})
 	}
@@ -144,8 +146,9 @@ func textOf(o *history.Operation) string {
 	return text
 }
 
-// commands open the moment in a replica's archive. They are for the folder of the run.
-func (p *place) commands(r *check.Run) []Command {
+// replayCommands returns commands that inspect the location in the replicas' archives. Their paths
+// are relative to the results directory.
+func (p *location) replayCommands(r *check.Run) []Command {
 	if len(r.Copies) == 0 || len(r.Log) == 0 {
 		return nil
 	}
@@ -159,9 +162,9 @@ func (p *place) commands(r *check.Run) []Command {
 	for _, c := range r.Copies {
 		all = append(all, c.Replica)
 	}
-	where := all // what one lacks, another one has
+	where := all // by default use all archives, which fill each other's gaps
 	for _, c := range r.Copies {
-		if p.words[c.Replica] && has(c, first) && has(c, last) {
+		if p.words[c.Replica] && hasEntry(c, first) && hasEntry(c, last) {
 			where = []string{c.Replica}
 			break
 		}
@@ -196,14 +199,15 @@ func (p *place) commands(r *check.Run) []Command {
 	return append(list, Command{"Verify that all replicas have the same history", replay("verify", all)})
 }
 
-// entryAt is the newest entry of a moment, or the first one of all.
+// entryAt returns the index of the latest entry at time t, or of the first entry if t precedes it.
 func entryAt(r *check.Run, t time.Time) uint64 {
 	i := sort.Search(len(r.Log), func(i int) bool { return r.Log[i].Time > t.UnixMilli() })
 	return r.Log[max(0, i-1)].Index
 }
 
-// has says whether a replica's archive has an entry. One with a new disk lacks the older ones.
-func has(c check.Copy, index uint64) bool {
+// hasEntry reports whether a replica's archive contains an entry. A replica whose disk was replaced
+// lacks the older entries.
+func hasEntry(c check.Copy, index uint64) bool {
 	_, found := slices.BinarySearchFunc(c.Entries, index, func(e check.Entry, index uint64) int { return cmp.Compare(e.Index, index) })
 	return found
 }

@@ -11,38 +11,38 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// place is where a finding lies. Findings say it as people read it: "at 15:04:05.678" for an
-// operation, and "entry 812" for one of the log.
-type place struct {
+// location is the position of a finding in the history and the log. It is parsed from the finding's
+// text, where "at 15:04:05.678" refers to an operation and "entry 812" to a log entry.
+type location struct {
 	finding  string
-	words    map[string]bool // of the finding: names of workers, replicas and users are among them
-	paths    []string        // applications that it names
+	words    map[string]bool // the finding's words, which include the names of workers, replicas and clients
+	paths    []string        // application paths in the finding
 	named    []*history.Operation
 	entries  []uint64
 	from, to time.Time
 }
 
 var (
-	clock = regexp.MustCompile(`\b\d\d:\d\d:\d\d\.\d{3}\b`)
-	entry = regexp.MustCompile(`\bentr(?:y|ies) \[?(\d+)(?: (?:to )?(\d+))?`)
+	timeOfDayPattern = regexp.MustCompile(`\b\d\d:\d\d:\d\d\.\d{3}\b`)
+	entryPattern     = regexp.MustCompile(`\bentr(?:y|ies) \[?(\d+)(?: (?:to )?(\d+))?`)
 )
 
-func places(r *check.Run, findings []string) (list []*place) {
-	at := map[int64][]*place{} // by Unix ms
+func locateFindings(r *check.Run, findings []string) (list []*location) {
+	at := map[int64][]*location{} // by Unix time in milliseconds
 	for _, f := range findings {
-		p := &place{finding: f, words: map[string]bool{}}
+		p := &location{finding: f, words: map[string]bool{}}
 		for _, w := range strings.FieldsFunc(f, func(c rune) bool { return strings.ContainsRune(" ,:;()[]\"'", c) }) {
 			p.words[w] = true
 			if path, _, _ := strings.Cut(w, "?"); len(path) > 1 && path[0] == '/' {
 				p.paths = append(p.paths, path)
 			}
 		}
-		for _, c := range clock.FindAllString(f, -1) {
-			t := momentOf(c, r.About.Began)
-			p.reach(t, t)
+		for _, c := range timeOfDayPattern.FindAllString(f, -1) {
+			t := parseTimeOfDay(c, r.About.Began)
+			p.extend(t, t)
 			at[t.UnixMilli()] = append(at[t.UnixMilli()], p)
 		}
-		for _, m := range entry.FindAllStringSubmatch(f, -1) {
+		for _, m := range entryPattern.FindAllStringSubmatch(f, -1) {
 			for _, number := range m[1:] {
 				if n, err := strconv.ParseUint(number, 10, 64); err == nil {
 					p.entries = append(p.entries, n)
@@ -56,22 +56,23 @@ func places(r *check.Run, findings []string) (list []*place) {
 		for _, p := range at[o.Began.UnixMilli()] {
 			if p.words[o.Who] && strings.Contains(p.finding, o.What) {
 				p.named = append(p.named, o)
-				p.reach(o.Began, o.Ended)
+				p.extend(o.Began, o.Ended)
 			}
 		}
 	}
 	for _, e := range r.Log {
 		for _, p := range list {
 			if slices.Contains(p.entries, e.Index) {
-				p.reach(time.UnixMilli(e.Time).UTC(), time.UnixMilli(e.Time).UTC())
+				p.extend(time.UnixMilli(e.Time).UTC(), time.UnixMilli(e.Time).UTC())
 			}
 		}
 	}
 	return list
 }
 
-// momentOf is the time at which a clock showed that, in a run of less than a day.
-func momentOf(clock string, began time.Time) time.Time {
+// parseTimeOfDay converts a time of day to an absolute time within a run that lasted less than a
+// day.
+func parseTimeOfDay(clock string, began time.Time) time.Time {
 	t, err := time.Parse("15:04:05.000", clock)
 	if err != nil {
 		return began
@@ -84,8 +85,8 @@ func momentOf(clock string, began time.Time) time.Time {
 	return t
 }
 
-// reach makes the place long enough for another moment.
-func (p *place) reach(from, to time.Time) {
+// extend widens the location's period to include the given one.
+func (p *location) extend(from, to time.Time) {
 	if p.from.IsZero() || from.Before(p.from) {
 		p.from = from
 	}
@@ -94,26 +95,27 @@ func (p *place) reach(from, to time.Time) {
 	}
 }
 
-// concerns says whether an operation has to do with those whom the finding names.
-func (p *place) concerns(o *history.Operation) bool {
+// concerns reports whether an operation is relevant to the finding.
+func (p *location) concerns(o *history.Operation) bool {
 	switch o.Kind {
 	case history.Fault:
 		return true
 	case history.Down, history.Cut, history.Identity:
 		return p.words[o.Who] || p.words[o.Via]
 	case history.Message:
-		return p.about(o.Who, o.What)
+		return p.mentions(o.Who, o.What)
 	case history.Order:
-		return slices.ContainsFunc(strings.Fields(o.What), func(w string) bool { return p.about(w, o.What) })
+		return slices.ContainsFunc(strings.Fields(o.What), func(w string) bool { return p.mentions(w, o.What) })
 	case history.Recovery:
 		return o.Outcome != history.OK
 	}
 	return false
 }
 
-// about says whether what is said of a worker concerns an application that the finding names, or, if
-// it names none, that worker. The load of a worker changes all the time, and does not count.
-func (p *place) about(worker, what string) bool {
+// mentions reports whether a command for a worker concerns an application in the finding. If the
+// finding or the command has no application, it compares the worker instead. STATUS messages are
+// ignored, because load factors change constantly.
+func (p *location) mentions(worker, what string) bool {
 	if strings.HasPrefix(what, "STATUS ") {
 		return false
 	}

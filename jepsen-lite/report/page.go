@@ -23,66 +23,66 @@ var (
 	pageTemplate = template.Must(template.New("page").Parse(pageHTML))
 )
 
-// view is what page.html shows.
-type view struct {
+// pageData is the input of the template page.html.
+type pageData struct {
 	*Report
 	Style      template.CSS
-	Head, Lead string   // the verdict in plain words
-	Reasons    []judged // checks that did not hold
+	Head, Lead string        // headline and summary of the verdict
+	Reasons    []checkResult // the checks that determined a verdict other than held
 	Facts      []fact
 	Rows       []row
 	Ticks      []tick
 	Steps      int
-	Said       []string // what the page says of each step
-	First      int      // the step that it begins with
-	Judged     []judged
+	Said       []string // description of each timeline step
+	First      int      // the initially selected step
+	Judged     []checkResult
 }
 
 type fact struct{ Name, Text string }
 
-// judged is a check with its verdict.
-type judged struct {
+// checkResult is a check and its verdict, prepared for display.
+type checkResult struct {
 	check.Verdict
 	Class, Text string
-	More        int // findings that are not shown
+	More        int // number of omitted findings
 }
 
-const mostFindings = 10
+const maxFindings = 10
 
-// HTML writes the page.
+// HTML writes the report as an HTML page.
 func (p *Report) HTML(w io.Writer) error {
-	v := view{Report: p, Style: template.CSS(webstyle.Pages + pageCSS), Facts: p.facts(), Rows: p.rows(), Ticks: p.Line.ticks(), Steps: p.Line.steps(), Said: p.said()}
+	v := pageData{Report: p, Style: template.CSS(webstyle.Pages + pageCSS), Facts: p.runFacts(), Rows: p.timelineRows(), Ticks: p.Line.timeTicks(), Steps: p.Line.stepCount(), Said: p.describeSteps()}
 	for _, c := range p.Checks {
-		j := judged{Verdict: c, Class: class(c.Result)}
+		j := checkResult{Verdict: c, Class: cssClass(c.Result)}
 		for _, known := range check.Checks {
 			if known.Name == c.Check {
 				j.Text = known.Text
 			}
 		}
-		j.More = max(0, len(c.Findings)-mostFindings)
+		j.More = max(0, len(c.Findings)-maxFindings)
 		j.Findings = c.Findings[:len(c.Findings)-j.More]
 		v.Judged = append(v.Judged, j)
 		if c.Result == p.Verdict && c.Result != check.Held {
 			v.Reasons = append(v.Reasons, j)
 		}
 	}
-	slices.SortStableFunc(v.Judged, func(a, b judged) int { return rank(a.Result) - rank(b.Result) })
-	v.Head, v.Lead = p.words(len(v.Reasons))
+	slices.SortStableFunc(v.Judged, func(a, b checkResult) int { return displayRank(a.Result) - displayRank(b.Result) })
+	v.Head, v.Lead = p.summarize(len(v.Reasons))
 	if len(p.Windows) > 0 {
-		v.First = p.Line.step(p.Windows[0].From)
+		v.First = p.Line.stepAt(p.Windows[0].From)
 	}
 	return pageTemplate.Execute(w, v)
 }
 
-func class(r check.Result) string { return strings.ReplaceAll(string(r), " ", "-") }
+func cssClass(r check.Result) string { return strings.ReplaceAll(string(r), " ", "-") }
 
-// rank brings the worst to the top.
-func rank(r check.Result) int {
+// displayRank orders results from worst to best.
+func displayRank(r check.Result) int {
 	return slices.Index([]check.Result{check.Violated, check.Inconclusive, check.Held, check.LeftOut}, r)
 }
 
-// words are the verdict for somebody who knows nothing of the checks.
-func (p *Report) words(reasons int) (head, lead string) {
+// summarize returns a headline and a summary for readers who do not know the checks.
+func (p *Report) summarize(reasons int) (head, lead string) {
 	c := p.Counts
 	hit := "no faults"
 	if c.Faults > 0 {
@@ -99,7 +99,7 @@ func (p *Report) words(reasons int) (head, lead string) {
 	return "Inconclusive run", "Some checks could not reach a verdict, for the reasons below. A longer run may help."
 }
 
-func (p *Report) facts() []fact {
+func (p *Report) runFacts() []fact {
 	list := []fact{
 		{"Seed", strconv.FormatUint(p.Seed, 10)},
 		{"Version", p.Version},
@@ -113,23 +113,23 @@ func (p *Report) facts() []fact {
 	return slices.DeleteFunc(list, func(f fact) bool { return f.Text == "" })
 }
 
-// said tells in words what the time line shows of each step.
-func (p *Report) said() (list []string) {
+// describeSteps returns a text description of each timeline step.
+func (p *Report) describeSteps() (list []string) {
 	l := &p.Line
 	series := func(name string, s *Series, i int) string {
 		words := plural(s.OK[i], name)
 		if s.OK[i] > 0 {
-			words += " (median " + brief(s.Median[i]) + ", p99 " + brief(s.Most[i]) + ")"
+			words += " (median " + formatLatency(s.Median[i]) + ", p99 " + formatLatency(s.Most[i]) + ")"
 		}
 		if s.Failed[i] > 0 {
-			words += ", " + number(s.Failed[i]) + " failed"
+			words += ", " + formatCount(s.Failed[i]) + " failed"
 		}
 		if s.Excused[i] > 0 {
-			words += ", " + number(s.Excused[i]) + " excused by a fault"
+			words += ", " + formatCount(s.Excused[i]) + " excused by a fault"
 		}
 		return words
 	}
-	for i := range l.steps() {
+	for i := range l.stepCount() {
 		from := time.Duration(i) * l.Step
 		faults, leader := l.during(Span{from, from + l.Step})
 		if leader == "" {
@@ -144,19 +144,19 @@ func (p *Report) said() (list []string) {
 	return list
 }
 
-// brief prints a short time as people say it.
-func brief(d time.Duration) string {
+// formatLatency formats a short duration in milliseconds or seconds.
+func formatLatency(d time.Duration) string {
 	switch {
 	case d < 10*time.Millisecond:
-		return short(d.Seconds()*1000) + " ms"
+		return formatFloat(d.Seconds()*1000) + " ms"
 	case d < time.Second:
 		return strconv.Itoa(int(d.Milliseconds())) + " ms"
 	}
-	return short(d.Seconds()) + " s"
+	return formatFloat(d.Seconds()) + " s"
 }
 
-// number separates thousands: 50,211.
-func number(n int) string {
+// formatCount formats n with thousands separators, as in 50,211.
+func formatCount(n int) string {
 	s := strconv.Itoa(n)
 	for i := len(s) - 3; i > 0; i -= 3 {
 		s = s[:i] + "," + s[i:]
@@ -164,21 +164,21 @@ func number(n int) string {
 	return s
 }
 
-// plural is for nouns that get an s.
+// plural formats a count and a noun whose plural ends in "s".
 func plural(n int, noun string) string {
 	if n != 1 {
 		noun += "s"
 	}
-	return number(n) + " " + noun
+	return formatCount(n) + " " + noun
 }
 
-// Clock is for the events of a window.
+// Clock returns the event's time of day in UTC.
 func (e Event) Clock() string { return e.At.UTC().Format("15:04:05.000") }
 
-// Lasted is empty for what has no length.
+// Lasted returns the event's formatted duration, or "" for an instantaneous event.
 func (e Event) Lasted() string {
 	if e.Took == 0 {
 		return ""
 	}
-	return brief(e.Took)
+	return formatLatency(e.Took)
 }

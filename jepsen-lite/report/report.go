@@ -1,5 +1,4 @@
-// Package report writes what a run was and what its checks found: report.json for programs, and
-// report.html for people.
+// Package report writes the parameters and verdicts of a run as report.json and report.html.
 package report
 
 import (
@@ -15,23 +14,23 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// Report is report.json.
+// Report is the content of report.json.
 type Report struct {
 	Verdict check.Result `json:"verdict"`
 	history.About
 	Ended   time.Time       `json:"ended"`
 	Counts  Counts          `json:"counts"`
 	Checks  []check.Verdict `json:"checks"`
-	Windows []Window        `json:"windows"` // one for each violation that has a moment
+	Windows []Window        `json:"windows"` // one for each violated check whose findings can be located
 	Line    Line            `json:"time_line"`
 }
 
-// Counts is how much happened.
+// Counts holds the operation totals of a run.
 type Counts struct {
-	Messages int `json:"messages"` // of workers, acknowledged
-	Requests int `json:"requests"` // answered
-	Failed   int `json:"failed"`   // messages and requests, without those that nobody could have answered
-	Faults   int `json:"faults"`   // that had an effect
+	Messages int `json:"messages"` // acknowledged MCMP messages
+	Requests int `json:"requests"` // successful requests
+	Failed   int `json:"failed"`   // failed messages and requests that no fault excuses
+	Faults   int `json:"faults"`   // faults that took effect
 	Kinds    int `json:"kinds_of_faults"`
 }
 
@@ -39,25 +38,26 @@ func (c Counts) String() string {
 	return plural(c.Messages, "acknowledged message") + ", " + plural(c.Requests, "successful request") + ", " + plural(c.Faults, "fault") + " of " + plural(c.Kinds, "type")
 }
 
-// Of makes the report of a run.
+// Of builds the report for a run.
 func Of(r *check.Run, verdicts []check.Verdict) *Report {
-	p := &Report{Verdict: check.Worst(verdicts), About: r.About, Checks: verdicts, Line: lineOf(r)}
+	p := &Report{Verdict: check.Worst(verdicts), About: r.About, Checks: verdicts, Line: newTimeline(r)}
 	p.Counts = p.Line.counts()
 	p.Ended = p.Line.Began.Add(p.Line.Lasted)
 	for _, v := range verdicts {
 		if v.Result != check.Violated {
 			continue
 		}
-		if w := shortest(r, v); w != nil {
+		if w := shortestWindow(r, v); w != nil {
 			p.Windows = append(p.Windows, *w)
 		}
 	}
 	return p
 }
 
-// Write writes both files into dir, the folder of the run, and returns the name of the page.
+// Write writes both report files to the results directory dir and returns the path of the HTML
+// page.
 func (p *Report) Write(dir string) (page string, err error) {
-	if _, err := os.Stat(filepath.Join(dir, "quorate")); err != nil { // virtual time needs no program
+	if _, err := os.Stat(filepath.Join(dir, "quorate")); err != nil { // simulation results contain no binary
 		for _, w := range p.Windows {
 			for i := range w.Commands {
 				w.Commands[i].Line = strings.TrimPrefix(w.Commands[i].Line, "./")

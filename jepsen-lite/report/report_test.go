@@ -17,16 +17,16 @@ import (
 	"golang.org/x/net/html"
 )
 
-var began = time.Date(2026, 12, 23, 23, 59, 50, 0, time.UTC) // midnight comes in the middle
+var began = time.Date(2026, 12, 23, 23, 59, 50, 0, time.UTC) // the run crosses midnight
 
-// operation lasts some milliseconds, at a time since the beginning.
+// operation returns an operation that starts at the given offset from the start of the run.
 func operation(kind history.Kind, at, lasts time.Duration, who, what, via string, outcome history.Outcome) history.Operation {
 	return history.Operation{Kind: kind, Who: who, What: what, Via: via, Began: began.Add(at), Ended: began.Add(at + lasts), Outcome: outcome}
 }
 
-// run is 20 s of two replicas. lb1 leads for 8 s, and is killed then. A worker disables an
-// application, and a request reaches it all the same.
-func run() *check.Run {
+// sampleRun returns a 20 s run with two replicas. lb1 is the leader until it is killed after 8 s. A
+// worker disables an application, but a request still reaches it.
+func sampleRun() *check.Run {
 	r := &check.Run{
 		About:  history.About{Seed: 7, For: 20 * time.Second, Replicas: 2, Faults: []string{"kill-leader"}, Began: began, Repeat: "go run ./jepsen-lite run --seed 7", Version: "quorate v1"},
 		Copies: []check.Copy{{Replica: "lb1"}, {Replica: "lb2"}},
@@ -55,24 +55,24 @@ func run() *check.Run {
 
 const finding = "user1 GET /shop/cart?n=1 through lb2 at 00:00:04.000 reached app1, which must not receive requests for /shop since entry 21: STOP /shop"
 
-func violated(findings ...string) []check.Verdict {
+func violatedVerdicts(findings ...string) []check.Verdict {
 	return []check.Verdict{{Check: "messages", Result: check.Held, Looked: "7 messages"},
 		{Check: "stopped", Result: check.Violated, Looked: "11 requests", Findings: findings}}
 }
 
-func TestTimeLine(t *testing.T) {
-	r := run()
+func TestTimelineSummarizesRun(t *testing.T) {
+	r := sampleRun()
 	for i := range r.Operations {
 		if o := &r.Operations[i]; o.Who == "user2" && o.Began.After(began.Add(8*time.Second)) {
 			o.Outcome = history.Unknown
 		}
 	}
-	p := Of(r, violated())
+	p := Of(r, violatedVerdicts())
 	if want := (Counts{Messages: 2, Requests: 9, Faults: 1, Kinds: 1}); p.Counts != want {
 		t.Errorf("counts %+v, want %+v: two requests went to a replica that was down", p.Counts, want)
 	}
 	l := p.Line
-	if l.Step != time.Second || l.steps() != 21 || l.Requests.OK[3] != 1 || l.Requests.Excused[8] != 1 || l.Requests.Median[14] != 30*time.Millisecond {
+	if l.Step != time.Second || l.stepCount() != 21 || l.Requests.OK[3] != 1 || l.Requests.Excused[8] != 1 || l.Requests.Median[14] != 30*time.Millisecond {
 		t.Errorf("steps of %s: %+v", l.Step, l.Requests)
 	}
 	if len(l.Replicas) != 2 {
@@ -84,15 +84,15 @@ func TestTimeLine(t *testing.T) {
 			t.Errorf("second %d: %q leads, want %q", at, leader, want)
 		}
 	}
-	if said := p.said()[8]; !strings.Contains(said, "23:59:58 · leader: none · kill-leader lb1") || !strings.Contains(said, "1 excused by a fault") {
+	if said := p.describeSteps()[8]; !strings.Contains(said, "23:59:58 · leader: none · kill-leader lb1") || !strings.Contains(said, "1 excused by a fault") {
 		t.Errorf("second 8: %s", said)
 	}
 }
 
-// The shortest window has what concerns the finding, and nothing else.
-func TestWindow(t *testing.T) {
+// The shortest window contains only the events that concern the finding.
+func TestShortestWindowHasOnlyRelevantEvents(t *testing.T) {
 	longer := strings.Replace(finding, "entry 21", "entry 20", 1)
-	p := Of(run(), violated("nobody knows when", longer, finding))
+	p := Of(sampleRun(), violatedVerdicts("nobody knows when", longer, finding))
 	if len(p.Windows) != 1 || p.Windows[0].Finding != finding {
 		t.Fatalf("%+v, want one with the shorter finding", p.Windows)
 	}
@@ -126,10 +126,11 @@ func TestWindow(t *testing.T) {
 	}
 }
 
-// Names and answers come from outside. They are text on the page, never markup or script.
+// Names and responses are untrusted input. They must appear on the page as text, never as markup or
+// script.
 func TestPageIsSafe(t *testing.T) {
 	const evil = `</script><img src=x onerror=alert(1)>"'`
-	r := run()
+	r := sampleRun()
 	r.About.Repeat, r.About.Version, r.About.LeftOut = evil, evil, []string{evil}
 	for i := range r.Operations {
 		r.Operations[i].Note = evil
@@ -137,7 +138,7 @@ func TestPageIsSafe(t *testing.T) {
 			r.Operations[i].Who = evil
 		}
 	}
-	v := violated(finding, evil)
+	v := violatedVerdicts(finding, evil)
 	v[1].Pictures = map[string][]byte{`javascript:alert(1)`: nil, "registrations-w1.html": nil}
 	var page bytes.Buffer
 	if err := Of(r, v).HTML(&page); err != nil {
@@ -152,7 +153,7 @@ func TestPageIsSafe(t *testing.T) {
 				scripts++
 			}
 			for _, a := range token.Attr {
-				// The page needs nothing but itself.
+				// The page must be self-contained.
 				if a.Key == "src" || strings.HasPrefix(a.Key, "on") || a.Key == "href" && regexp.MustCompile(`^\w+:|^//`).MatchString(a.Val) {
 					t.Errorf("<%s %s=%q>", token.Data, a.Key, a.Val)
 				}
@@ -167,7 +168,7 @@ func TestPageIsSafe(t *testing.T) {
 	}
 }
 
-func TestWords(t *testing.T) {
+func TestPageSummarizesVerdict(t *testing.T) {
 	for _, test := range []struct {
 		result check.Result
 		says   []string
@@ -177,7 +178,7 @@ func TestWords(t *testing.T) {
 		{check.Inconclusive, []string{"Inconclusive run", "this fault was never injected: freeze"}},
 	} {
 		var page bytes.Buffer
-		if err := Of(run(), []check.Verdict{{Check: "requests", Result: test.result, Findings: []string{"this fault was never injected: freeze"}}}).HTML(&page); err != nil {
+		if err := Of(sampleRun(), []check.Verdict{{Check: "requests", Result: test.result, Findings: []string{"this fault was never injected: freeze"}}}).HTML(&page); err != nil {
 			t.Fatal(err)
 		}
 		for _, want := range test.says {
@@ -188,18 +189,18 @@ func TestWords(t *testing.T) {
 	}
 }
 
-// A long run has a page that a phone can open.
+// The page for a long run is small enough to open on a phone.
 func TestLongRunIsSmall(t *testing.T) {
-	r := run()
+	r := sampleRun()
 	for i := range 500_000 {
-		at := time.Duration(i) * 7200 * time.Microsecond // an hour
+		at := time.Duration(i) * 7200 * time.Microsecond // one hour in total
 		r.Operations = append(r.Operations, operation(history.Request, at, time.Duration(i%97)*time.Millisecond, "user3", "GET /shop/", "lb2", history.OK))
 		if i%250 == 0 {
 			r.Operations = append(r.Operations, operation(history.Fault, at, time.Second, "lb1", fmt.Sprintf("fault-%d", i%30), "", history.OK))
 		}
 	}
 	dir := t.TempDir()
-	page, err := Of(r, violated(finding)).Write(dir)
+	page, err := Of(r, violatedVerdicts(finding)).Write(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -210,8 +211,8 @@ func TestLongRunIsSmall(t *testing.T) {
 	}
 }
 
-// A run that ended before anything happened has a page, too.
-func TestEmptyRun(t *testing.T) {
+// A run without operations also gets a page.
+func TestEmptyRunHasPage(t *testing.T) {
 	dir := t.TempDir()
 	page, err := Of(&check.Run{About: history.About{Began: began}}, nil).Write(dir)
 	if err != nil {
@@ -230,11 +231,11 @@ func TestEmptyRun(t *testing.T) {
 	}
 }
 
-// The commands name a replica only if its archive has that moment.
+// The commands use a single replica only if its archive covers the violation.
 func TestCommandsWithoutAnArchive(t *testing.T) {
-	r := run()
+	r := sampleRun()
 	r.Copies[1].Entries = r.Log[2:]
-	w := Of(r, violated(finding)).Windows[0]
+	w := Of(r, violatedVerdicts(finding)).Windows[0]
 	if got, want := w.Commands[0].Line, "./quorate replay log --dir lb1 --dir lb2 --from 21 --to 22"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}

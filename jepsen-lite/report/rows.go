@@ -5,27 +5,27 @@ import (
 	"time"
 )
 
-// row is one line of the time line, with pictures.
+// row is one row of the timeline, with its SVG paths.
 type row struct {
-	Title      string // above it, if a new group of rows begins
+	Title      string // set in the first row of a group
 	Legend     string
 	Name, Note string
-	Chart      bool // it is higher
+	Chart      bool // the row is a chart, which is taller
 	Paths      []path
-	Levels     []tick // from above
+	Levels     []tick // y-axis labels, positioned from the top
 }
 
 type path struct{ Class, D string }
 
-// tick is a label at a place in percent.
+// tick is an axis label at a position in percent.
 type tick struct {
 	At    float64
 	Text  string
-	Minor bool // left out on a narrow screen
+	Minor bool // hidden on narrow screens
 }
 
-// rows are what lies below each other on the time line.
-func (p *Report) rows() (rows []row) {
+// timelineRows returns the rows of the timeline from top to bottom.
+func (p *Report) timelineRows() (rows []row) {
 	l := &p.Line
 	group := func(title, legend string, list []row) {
 		if len(list) > 0 {
@@ -36,21 +36,21 @@ func (p *Report) rows() (rows []row) {
 	var broken []row
 	for _, w := range p.Windows {
 		s := Span{w.From.Sub(l.Began), w.To.Sub(l.Began)}
-		broken = append(broken, row{Name: w.Check, Paths: []path{{"bad", l.spans([]Span{s})}}})
+		broken = append(broken, row{Name: w.Check, Paths: []path{{"bad", l.spansPath([]Span{s})}}})
 	}
 	group("Violations", "the first or clearest occurrence of each", broken)
 	group("Faults", "from injection until healed; gray: no effect", l.faultRows())
 	var replicas []row
 	for _, r := range l.Replicas {
-		replicas = append(replicas, row{Name: r.Name, Paths: []path{{"good", l.spans(r.Led)}, {"bad", l.spans(r.Down)}}})
+		replicas = append(replicas, row{Name: r.Name, Paths: []path{{"good", l.spansPath(r.Led)}, {"bad", l.spansPath(r.Down)}}})
 	}
 	group("Replicas", "green: leader; red: down", replicas)
-	group("MCMP messages", "blue: acknowledged; red: rejected, for example without a leader; gray: the replica was down or partitioned", l.charts(&l.Messages))
-	group("Client requests", "blue: succeeded; red: failed; gray: excused by a fault, for example the replica was down", l.charts(&l.Requests))
+	group("MCMP messages", "blue: acknowledged; red: rejected, for example without a leader; gray: the replica was down or partitioned", l.chartRows(&l.Messages))
+	group("Client requests", "blue: succeeded; red: failed; gray: excused by a fault, for example the replica was down", l.chartRows(&l.Requests))
 	return rows
 }
 
-// faultRows has a row for each kind, in the order in which they came first.
+// faultRows returns a row for each fault type, in order of first occurrence.
 func (l *Line) faultRows() (rows []row) {
 	var kinds []string
 	for _, f := range l.Faults {
@@ -69,31 +69,32 @@ func (l *Line) faultRows() (rows []row) {
 				none = append(none, f.Span)
 			}
 		}
-		rows = append(rows, row{Name: kind, Paths: []path{{"some", l.spans(some)}, {"quiet", l.spans(none)}}})
+		rows = append(rows, row{Name: kind, Paths: []path{{"some", l.spansPath(some)}, {"quiet", l.spansPath(none)}}})
 	}
 	return rows
 }
 
-// charts shows how many there were, and how long they took.
-func (l *Line) charts(s *Series) []row {
-	most, answered := 1, make([]int, len(s.OK)) // or failed
+// chartRows returns the rate chart and the latency chart of a series.
+func (l *Line) chartRows(s *Series) []row {
+	most, answered := 1, make([]int, len(s.OK)) // answered counts successes and unexcused failures
 	for i := range s.OK {
 		answered[i] = s.OK[i] + s.Failed[i]
 		most = max(most, answered[i]+s.Excused[i])
 	}
-	rate := round(float64(most) / l.Step.Seconds())
+	rate := roundUp(float64(most) / l.Step.Seconds())
 	top := rate * l.Step.Seconds()
-	note := number(sum(s.Failed)) + " failed"
+	note := formatCount(sum(s.Failed)) + " failed"
 	return []row{
-		{Name: "per second", Note: note, Chart: true, Levels: []tick{{0, short(rate), false}, {50, short(rate / 2), false}},
-			Paths: []path{{"link", bars(s.OK, nil, top)}, {"bad", bars(s.Failed, s.OK, top)}, {"quiet", bars(s.Excused, answered, top)}}},
-		{Name: "latency", Note: "p50 to p99", Chart: true, Paths: []path{{"link", bands(s.Median, s.Most)}},
-			Levels: []tick{{height(time.Second), "1 s", false}, {height(10 * time.Millisecond), "10 ms", false}}},
+		{Name: "per second", Note: note, Chart: true, Levels: []tick{{0, formatFloat(rate), false}, {50, formatFloat(rate / 2), false}},
+			Paths: []path{{"link", barsPath(s.OK, nil, top)}, {"bad", barsPath(s.Failed, s.OK, top)}, {"quiet", barsPath(s.Excused, answered, top)}}},
+		{Name: "latency", Note: "p50 to p99", Chart: true, Paths: []path{{"link", bandsPath(s.Median, s.Most)}},
+			Levels: []tick{{latencyY(time.Second), "1 s", false}, {latencyY(10 * time.Millisecond), "10 ms", false}}},
 	}
 }
 
-// round returns the next number that begins with 1, 2, 4, 6 or 8 and goes on with zeros.
-func round(f float64) float64 {
+// roundUp returns the smallest number that is at least f and is 1, 2, 4, 6 or 8 times a power of
+// ten.
+func roundUp(f float64) float64 {
 	for unit := 1.0; ; unit *= 10 {
 		for _, first := range []float64{1, 2, 4, 6, 8} {
 			if first*unit >= f {
@@ -103,11 +104,11 @@ func round(f float64) float64 {
 	}
 }
 
-// ticks are times below the line, eight at most.
-func (l *Line) ticks() (list []tick) {
-	whole := time.Duration(l.steps()) * l.Step
+// timeTicks returns at most eight labels for the time axis.
+func (l *Line) timeTicks() (list []tick) {
+	whole := time.Duration(l.stepCount()) * l.Step
 	every := time.Second
-	for _, s := range steps {
+	for _, s := range stepLengths {
 		if every = s; whole <= 8*s {
 			break
 		}
@@ -122,7 +123,7 @@ func (l *Line) ticks() (list []tick) {
 	return list
 }
 
-// step is the one that has a moment.
-func (l *Line) step(t time.Time) int {
-	return min(max(0, int(t.Sub(l.Began)/l.Step)), l.steps()-1)
+// stepAt returns the index of the step that contains t.
+func (l *Line) stepAt(t time.Time) int {
+	return min(max(0, int(t.Sub(l.Began)/l.Step)), l.stepCount()-1)
 }

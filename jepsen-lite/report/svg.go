@@ -8,10 +8,12 @@ import (
 	"time"
 )
 
-// Pictures are paths of SVG in a box that is as wide as the time line has steps, and 100 high.
+// The functions in this file return SVG path data for a view box that is 100 units high and one
+// unit wide per timeline step.
 
-// bars draws a bar for each value, standing on those of below. Whatever is above 0 can be seen.
-func bars(values, below []int, top float64) string {
+// barsPath draws a bar for each value, stacked on the bars for below. Every nonzero value gets a
+// visible minimum height.
+func barsPath(values, below []int, top float64) string {
 	const least = 5
 	var b strings.Builder
 	for i, v := range values {
@@ -23,49 +25,49 @@ func bars(values, below []int, top float64) string {
 			ground = 100 * float64(below[i]) / top
 		}
 		high := max(least, 100*float64(v)/top)
-		fmt.Fprintf(&b, "M%d %sh1v-%sh-1z", i, short(max(high, 100-ground)), short(high))
+		fmt.Fprintf(&b, "M%d %sh1v-%sh-1z", i, formatFloat(max(high, 100-ground)), formatFloat(high))
 	}
 	return b.String()
 }
 
-// Times are drawn by their logarithm, from fastest at the ground to slowest at the top.
+// The range of the logarithmic latency axis, from bottom to top.
 const (
-	fastest = 100 * time.Microsecond
-	slowest = 10 * time.Second
+	minLatency = 100 * time.Microsecond
+	maxLatency = 10 * time.Second
 )
 
-// height is where a time lies, from above.
-func height(d time.Duration) float64 {
-	d = min(max(d, fastest), slowest)
-	return 100 * (1 - math.Log(float64(d)/float64(fastest))/math.Log(float64(slowest)/float64(fastest)))
+// latencyY returns the y coordinate of a latency, measured from the top.
+func latencyY(d time.Duration) float64 {
+	d = min(max(d, minLatency), maxLatency)
+	return 100 * (1 - math.Log(float64(d)/float64(minLatency))/math.Log(float64(maxLatency)/float64(minLatency)))
 }
 
-// bands draws a band from one time to another for each step.
-func bands(from, to []time.Duration) string {
+// bandsPath draws, for each step i, a band between the latencies from[i] and to[i].
+func bandsPath(from, to []time.Duration) string {
 	var b strings.Builder
 	for i := range from {
 		if to[i] > 0 {
-			high, low := height(to[i]), height(from[i])
-			fmt.Fprintf(&b, "M%d %sh1v%sh-1z", i, short(high), short(max(3, low-high)))
+			high, low := latencyY(to[i]), latencyY(from[i])
+			fmt.Fprintf(&b, "M%d %sh1v%sh-1z", i, formatFloat(high), formatFloat(max(3, low-high)))
 		}
 	}
 	return b.String()
 }
 
-// spans draws when something was. Whatever was can be seen.
-func (l *Line) spans(list []Span) string {
-	least := float64(l.steps()) / 250
+// spansPath draws a box for each period, with a visible minimum width.
+func (l *Line) spansPath(list []Span) string {
+	least := float64(l.stepCount()) / 250
 	var b strings.Builder
 	for _, s := range list {
 		from, long := float64(s.From)/float64(l.Step), float64(s.To-s.From)/float64(l.Step)
-		fmt.Fprintf(&b, "M%s 0h%sv100h-%sz", short(from), short(max(least, long)), short(max(least, long)))
+		fmt.Fprintf(&b, "M%s 0h%sv100h-%sz", formatFloat(from), formatFloat(max(least, long)), formatFloat(max(least, long)))
 	}
 	return b.String()
 }
 
-func (l *Line) steps() int { return len(l.Requests.OK) }
+func (l *Line) stepCount() int { return len(l.Requests.OK) }
 
-// short prints a number with two decimals at most.
-func short(f float64) string {
+// formatFloat formats f with at most two decimals.
+func formatFloat(f float64) string {
 	return strconv.FormatFloat(math.Round(f*100)/100, 'f', -1, 64)
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// Line is a run on a time line. It has at most some hundred steps, however long the run was.
+// Line is the timeline of a run. It has at most a few hundred steps, regardless of the run's
+// length.
 type Line struct {
 	Began    time.Time     `json:"began"`
 	Lasted   time.Duration `json:"lasted_ns"`
@@ -21,7 +22,7 @@ type Line struct {
 	Requests Series        `json:"requests"`
 }
 
-// Fault is when something was broken until it was healed.
+// Fault is the period from the injection of a fault until it was healed.
 type Fault struct {
 	What   string `json:"what"`
 	Who    string `json:"who"`
@@ -29,36 +30,36 @@ type Fault struct {
 	Span
 }
 
-// Replica is when a replica led, and when it did not run.
+// Replica holds the periods in which a replica was the leader or was down.
 type Replica struct {
 	Name string `json:"name"`
 	Led  []Span `json:"led"`
 	Down []Span `json:"down"`
 }
 
-// Span is a time since Line.Began.
+// Span is a period, given as offsets from Line.Began.
 type Span struct {
 	From time.Duration `json:"from_ns"`
 	To   time.Duration `json:"to_ns"`
 }
 
-// Series has a value for each step.
+// Series holds operation statistics with one value per step.
 type Series struct {
 	OK      []int           `json:"ok"`
 	Failed  []int           `json:"failed"`
-	Excused []int           `json:"excused"`       // failed, too, but nobody could have answered them
-	Median  []time.Duration `json:"median_ns"`     // of those that were answered
-	Most    []time.Duration `json:"99_percent_ns"` // 99 % took no longer
+	Excused []int           `json:"excused"`       // failures that a fault excuses
+	Median  []time.Duration `json:"median_ns"`     // median latency of successful operations
+	Most    []time.Duration `json:"99_percent_ns"` // 99th percentile of the same latencies
 }
 
-// steps are the lengths that a step may have.
-var steps = []time.Duration{time.Second, 2 * time.Second, 5 * time.Second, 10 * time.Second, 15 * time.Second, 30 * time.Second,
+// stepLengths lists the possible lengths of a step.
+var stepLengths = []time.Duration{time.Second, 2 * time.Second, 5 * time.Second, 10 * time.Second, 15 * time.Second, 30 * time.Second,
 	time.Minute, 2 * time.Minute, 5 * time.Minute, 10 * time.Minute, 30 * time.Minute, time.Hour}
 
-const mostSteps = 300
+const maxSteps = 300
 
-func lineOf(r *check.Run) Line {
-	l := Line{Began: r.About.Began, Step: steps[len(steps)-1]}
+func newTimeline(r *check.Run) Line {
+	l := Line{Began: r.About.Began, Step: stepLengths[len(stepLengths)-1]}
 	end := l.Began
 	for i := range r.Operations {
 		o := &r.Operations[i]
@@ -71,21 +72,21 @@ func lineOf(r *check.Run) Line {
 	}
 	l.Began = l.Began.Truncate(time.Second)
 	l.Lasted = end.Sub(l.Began)
-	for _, s := range steps {
-		if l.Lasted <= mostSteps*s {
+	for _, s := range stepLengths {
+		if l.Lasted <= maxSteps*s {
 			l.Step = s
 			break
 		}
 	}
-	l.rows(r)
+	l.collectPeriods(r)
 	excused := r.Excuse()
 	l.Messages = l.series(r, history.Message, excused)
 	l.Requests = l.series(r, history.Request, excused)
 	return l
 }
 
-// rows finds faults, leaders and replicas that did not run.
-func (l *Line) rows(r *check.Run) {
+// collectPeriods fills in the faults, and the leadership and downtime of each replica.
+func (l *Line) collectPeriods(r *check.Run) {
 	replicas := map[string]*Replica{}
 	of := func(name string) *Replica {
 		if replicas[name] == nil {
@@ -102,7 +103,7 @@ func (l *Line) rows(r *check.Run) {
 		switch {
 		case o.Kind == history.Fault:
 			l.Faults = append(l.Faults, Fault{o.What, o.Who, o.Outcome == history.OK, s})
-		case o.Kind == history.Leader && o.Who != "": // else there was none
+		case o.Kind == history.Leader && o.Who != "": // an empty name means that there was no leader
 			of(o.Who).Led = append(of(o.Who).Led, s)
 		case o.Kind == history.Down && history.IsReplica(o.Who):
 			of(o.Who).Down = append(of(o.Who).Down, s)
@@ -115,7 +116,8 @@ func (l *Line) rows(r *check.Run) {
 	slices.SortStableFunc(l.Faults, func(a, b Fault) int { return int(a.From - b.From) })
 }
 
-// series counts operations by the step in which they ended. Who gave up on purpose did not fail.
+// series counts operations by the step in which they ended. Requests that the client abandoned on
+// purpose are not counted.
 func (l *Line) series(r *check.Run, kind history.Kind, excused func(*history.Operation) bool) Series {
 	n := int(l.Lasted/l.Step) + 1
 	s := Series{OK: make([]int, n), Failed: make([]int, n), Excused: make([]int, n), Median: make([]time.Duration, n), Most: make([]time.Duration, n)}
@@ -166,7 +168,7 @@ func sum(list []int) (all int) {
 	return all
 }
 
-// during names the faults and the leader of a time.
+// during returns the faults and the leader in the period s.
 func (l *Line) during(s Span) (faults []string, leader string) {
 	meets := func(o Span) bool { return o.From < s.To && s.From < o.To }
 	for _, f := range l.Faults {

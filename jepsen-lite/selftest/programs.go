@@ -17,10 +17,10 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/check"
 )
 
-// programs is a folder with quorate and jepsen-lite.
-type programs string
+// binaryDir is a directory that contains the quorate and jepsen-lite binaries.
+type binaryDir string
 
-func build(ctx context.Context, dir string, flags ...string) (programs, error) {
+func buildBinaries(ctx context.Context, dir string, flags ...string) (binaryDir, error) {
 	const module = "github.com/quorate/quorate/"
 	args := append([]string{"build", "-o", dir + "/"}, append(flags, module+"cmd/quorate", module+"jepsen-lite")...)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -29,33 +29,35 @@ func build(ctx context.Context, dir string, flags ...string) (programs, error) {
 	if out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}
-	return programs(dir), nil
+	return binaryDir(dir), nil
 }
 
-// trial is what some seeds of a scenario gave.
+// trial is the result of running some seeds of a scenario.
 type trial struct {
 	result check.Result
-	seed   map[string]uint64 // that violated a check, by the name of the check
+	seed   map[string]uint64 // the lowest seed that violated each check, by check name
 }
 
-// try runs seeds of a scenario, with a bug or without one. Their records are then in dir.
-func (p programs) try(ctx context.Context, s *scenario, bug planted.Bug, first uint64, seeds int, dir string) (trial, error) {
+// runTrial runs seeds of a scenario with the given bug, or with none if bug is empty. It leaves
+// their results in dir.
+func (p binaryDir) runTrial(ctx context.Context, s *scenario, bug planted.Bug, first uint64, seeds int, dir string) (trial, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return trial{}, err
 	}
 	args := append(s.command, "--seed", strconv.FormatUint(first, 10), "--dir", dir)
-	if s.simulated() {
+	if s.isSimulated() {
 		args = append(args, "--seeds", strconv.Itoa(seeds))
 	} else {
 		args = append(args, "--program", filepath.Join(string(p), "quorate"))
 	}
-	// A cluster that cannot recover may keep jepsen-lite waiting. Its record says enough by then.
-	limited, cancel := context.WithTimeout(ctx, tryTime)
+	// A cluster that cannot recover may keep jepsen-lite waiting. When the timeout expires, the
+	// history is long enough for a verdict.
+	limited, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(limited, filepath.Join(string(p), "jepsen-lite"), args...)
 	cmd.Env = append(os.Environ(), planted.Variable+"="+string(bug))
 	cmd.SysProcAttr = childproc.Attributes()
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // then it ends its replicas, and judges
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // jepsen-lite then stops its replicas and runs the checks
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &said, &said
 	err := cmd.Run()
@@ -74,15 +76,15 @@ func (p programs) try(ctx context.Context, s *scenario, bug planted.Bug, first u
 	default:
 		return t, fmt.Errorf("%s: exit code %d\n%s", cmd, code, said.Bytes())
 	}
-	records, err := t.read(dir)
+	records, err := t.checkResults(dir)
 	if err == nil && records == 0 {
 		err = fmt.Errorf("%s: no results were written\n%s", cmd, said.Bytes())
 	}
 	return t, err
 }
 
-// read judges the records below dir, and returns how many there are.
-func (t *trial) read(dir string) (records int, err error) {
+// checkResults checks all results directories under dir and returns their number.
+func (t *trial) checkResults(dir string) (records int, err error) {
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.Name() != "run.json" {
 			return err
@@ -90,7 +92,7 @@ func (t *trial) read(dir string) (records int, err error) {
 		records++
 		r, err := check.Load(filepath.Dir(path))
 		if err != nil {
-			return nil // a bug can make archives that nobody can read. Another seed shows more
+			return nil // a bug can make the archives unreadable; another seed will expose it
 		}
 		for _, v := range check.All(r) {
 			if old, ok := t.seed[v.Check]; v.Result == check.Violated && (!ok || r.About.Seed < old) {

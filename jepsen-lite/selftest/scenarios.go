@@ -6,47 +6,48 @@ import (
 	"github.com/quorate/quorate/internal/base/planted"
 )
 
-// scenario is how a bug shows itself.
+// scenario is a run that exposes a planted bug.
 type scenario struct {
 	bug     planted.Bug
-	check   string   // that must find it
-	command []string // of jepsen-lite, without seeds and folder
+	check   string   // the check that must detect the bug
+	command []string // jepsen-lite's arguments, without the seeds and the directory
 }
 
-func (s *scenario) simulated() bool { return s.command[0] == "sim" }
+func (s *scenario) isSimulated() bool { return s.command[0] == "sim" }
 
-// atOnce is how many seeds are tried together.
-func (s *scenario) atOnce() int {
-	if s.simulated() {
+// batchSize returns the number of seeds to run concurrently.
+func (s *scenario) batchSize() int {
+	if s.isSimulated() {
 		return runtime.NumCPU()
 	}
 	return 1
 }
 
-// virtual breaks a cluster in virtual time; without names of faults, by all that there are.
-func virtual(length, faults string) []string {
+// simArgs returns the arguments for a simulation. An empty faults selects all faults.
+func simArgs(length, faults string) []string {
 	return []string{"sim", "--for", length, "--faults", faults}
 }
 
-// real breaks one of real processes. Virtual time has no proxy.
-func real(length, faults string) []string {
+// localArgs returns the arguments for a run with real processes. Bugs in the proxy need one,
+// because the simulation does not include the proxy.
+func localArgs(length, faults string) []string {
 	return []string{"run", "--for", length, "--faults", faults}
 }
 
-// scenarios has one for each bug.
+// scenarios has one entry for each planted bug.
 var scenarios = []scenario{
-	{planted.UncommittedAck, "messages", virtual("20s", "")},
-	{planted.UnsyncedAck, "messages", virtual("30s", "power-cut,transfer")},
-	{planted.DeposedLeader, "registrations", virtual("20s", "cut-leader")},
-	{planted.NoDedupe, "states", virtual("20s", "")},
-	{planted.MapOrder, "states", virtual("20s", "")},
-	{planted.LocalClock, "states", virtual("20s", "")},
-	{planted.LaggingInfo, "registrations", virtual("20s", "")},
-	{planted.OwnRequests, "drained", virtual("20s", "")},
-	{planted.LossySnapshot, "states", virtual("20s", "")},
-	{planted.SameID, "cluster", virtual("20s", "empty-disk,transfer")},
-	{planted.TwoClusters, "cluster", virtual("20s", "")},
-	{planted.BlamedWorker, "reach", real("5s", "transfer")},
-	{planted.PostAgain, "posts", real("2s", "drop-posts")},
-	{planted.PlaceholderCommit, "states", virtual("20s", "divergent-tail")},
+	{planted.UncommittedAck, "messages", simArgs("20s", "")},
+	{planted.UnsyncedAck, "messages", simArgs("30s", "power-cut,transfer")},
+	{planted.DeposedLeader, "registrations", simArgs("20s", "cut-leader")},
+	{planted.NoDedupe, "states", simArgs("20s", "")},
+	{planted.MapOrder, "states", simArgs("20s", "")},
+	{planted.LocalClock, "states", simArgs("20s", "")},
+	{planted.LaggingInfo, "registrations", simArgs("20s", "")},
+	{planted.OwnRequests, "drained", simArgs("20s", "")},
+	{planted.LossySnapshot, "states", simArgs("20s", "")},
+	{planted.SameID, "cluster", simArgs("20s", "empty-disk,transfer")},
+	{planted.TwoClusters, "cluster", simArgs("20s", "")},
+	{planted.BlamedWorker, "reach", localArgs("5s", "transfer")},
+	{planted.PostAgain, "posts", localArgs("2s", "drop-posts")},
+	{planted.PlaceholderCommit, "states", simArgs("20s", "divergent-tail")},
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/check"
 )
 
-// Each bug has a scenario, in the same order, and a check that there is.
-func TestScenarios(t *testing.T) {
+// The scenarios are in the same order as the bugs, and each refers to an existing check.
+func TestEveryBugHasScenario(t *testing.T) {
 	if len(scenarios) != len(planted.Texts) {
 		t.Fatalf("%d scenarios for %d bugs", len(scenarios), len(planted.Texts))
 	}

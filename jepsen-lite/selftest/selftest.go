@@ -1,5 +1,5 @@
-// Package selftest tests the tester: jepsen-lite must find each bug that package planted has, and
-// must find nothing at the same seeds in a program without it.
+// Package selftest tests jepsen-lite itself. The checkers must detect each bug in package planted,
+// and must find no violation with the same seeds in a build without the bugs.
 package selftest
 
 import (
@@ -15,16 +15,16 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/flags"
 )
 
-// A bug must be found within so many seeds and so much time.
+// A bug must be detected within these limits.
 const (
-	mostSeeds = 50
-	mostTime  = time.Minute
+	maxSeeds = 50
+	maxTime  = time.Minute
 )
 
-// tryTime is how long one call of jepsen-lite may take.
-const tryTime = 50 * time.Second
+// trialTimeout limits one invocation of jepsen-lite.
+const trialTimeout = 50 * time.Second
 
-// Command is `jepsen-lite self-test`. It returns the exit code.
+// Command implements `jepsen-lite self-test` and returns the exit code.
 func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	f := flags.New("self-test")
 	only := f.String("bug", "", "test only the planted bug with this `NAME` (see jepsen-lite list)")
@@ -44,8 +44,8 @@ func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	sum := summary{bugs: len(chosen)}
 	dir, err := os.MkdirTemp("", "jepsen-lite-self-test-")
 	if err == nil {
-		err = tryAll(ctx, chosen, *first, dir, stdout, &sum)
-		if os.Remove(dir) != nil { // it is not empty
+		err = runScenarios(ctx, chosen, *first, dir, stdout, &sum)
+		if os.Remove(dir) != nil { // the directory is not empty
 			fmt.Fprintln(stdout, "the results are in", dir)
 		}
 	}
@@ -56,22 +56,22 @@ func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return sum.result().ExitCode()
 }
 
-// tryAll tries one scenario after the other. dir keeps the records of what went wrong.
-func tryAll(ctx context.Context, chosen []scenario, first uint64, dir string, stdout io.Writer, sum *summary) error {
+// runScenarios runs the scenarios in sequence. Only the results of failed scenarios remain in dir.
+func runScenarios(ctx context.Context, chosen []scenario, first uint64, dir string, stdout io.Writer, sum *summary) error {
 	fmt.Fprintln(stdout, "building quorate and jepsen-lite, once with the bugs and once without")
 	defer os.RemoveAll(filepath.Join(dir, "programs"))
-	with, err := build(ctx, filepath.Join(dir, "programs", "with"), "-tags", "planted")
+	with, err := buildBinaries(ctx, filepath.Join(dir, "programs", "with"), "-tags", "planted")
 	if err != nil {
 		return err
 	}
-	without, err := build(ctx, filepath.Join(dir, "programs", "without"))
+	without, err := buildBinaries(ctx, filepath.Join(dir, "programs", "without"))
 	if err != nil {
 		return err
 	}
-	known := map[string]int{} // how many seeds hold without a bug, by command
+	known := map[string]int{} // number of seeds known to hold without a bug, by command
 	for _, s := range chosen {
 		began := time.Now()
-		seeds, err := with.find(ctx, &s, first, filepath.Join(dir, string(s.bug)))
+		seeds, err := with.findBug(ctx, &s, first, filepath.Join(dir, string(s.bug)))
 		took := time.Since(began)
 		if err != nil {
 			return err
@@ -82,7 +82,7 @@ func tryAll(ctx context.Context, chosen []scenario, first uint64, dir string, st
 			continue
 		}
 		fmt.Fprintf(stdout, "%-16s found by %-14s seed %-4d %3.0f s   without it: ", s.bug, s.check, first+uint64(seeds)-1, took.Seconds())
-		result, err := without.hold(ctx, &s, first, seeds, known, filepath.Join(dir, string(s.bug)+"-without"))
+		result, err := without.runWithoutBug(ctx, &s, first, seeds, known, filepath.Join(dir, string(s.bug)+"-without"))
 		if err != nil {
 			fmt.Fprintln(stdout)
 			return err
@@ -93,11 +93,11 @@ func tryAll(ctx context.Context, chosen []scenario, first uint64, dir string, st
 	return nil
 }
 
-// find tries seeds until the scenario's check has found its bug. It returns how many it needed, 0 if
-// all that may be tried were not enough.
-func (p programs) find(ctx context.Context, s *scenario, first uint64, dir string) (seeds int, err error) {
-	for began := time.Now(); seeds < mostSeeds && time.Since(began) < mostTime; seeds += s.atOnce() {
-		t, err := p.try(ctx, s, s.bug, first+uint64(seeds), s.atOnce(), filepath.Join(dir, fmt.Sprint(seeds)))
+// findBug runs seeds until the scenario's check detects its bug. It returns the number of seeds
+// needed, or 0 if it reached maxSeeds or maxTime first.
+func (p binaryDir) findBug(ctx context.Context, s *scenario, first uint64, dir string) (seeds int, err error) {
+	for began := time.Now(); seeds < maxSeeds && time.Since(began) < maxTime; seeds += s.batchSize() {
+		t, err := p.runTrial(ctx, s, s.bug, first+uint64(seeds), s.batchSize(), filepath.Join(dir, fmt.Sprint(seeds)))
 		if err != nil {
 			return 0, err
 		}
@@ -108,14 +108,14 @@ func (p programs) find(ctx context.Context, s *scenario, first uint64, dir strin
 	return 0, nil
 }
 
-// hold tries the same seeds without the bug, except those that are known to hold. It returns the worst
-// result.
-func (p programs) hold(ctx context.Context, s *scenario, first uint64, seeds int, known map[string]int, dir string) (check.Result, error) {
+// runWithoutBug runs the same seeds without the bug, skipping those that are known to hold. It
+// returns the first result other than Held, if there is one.
+func (p binaryDir) runWithoutBug(ctx context.Context, s *scenario, first uint64, seeds int, known map[string]int, dir string) (check.Result, error) {
 	command := strings.Join(s.command, " ")
 	for known[command] < seeds {
 		n := known[command]
-		more := min(s.atOnce(), seeds-n)
-		t, err := p.try(ctx, s, "", first+uint64(n), more, filepath.Join(dir, fmt.Sprint(n)))
+		more := min(s.batchSize(), seeds-n)
+		t, err := p.runTrial(ctx, s, "", first+uint64(n), more, filepath.Join(dir, fmt.Sprint(n)))
 		if err != nil || t.result != check.Held {
 			return t.result, err
 		}

@@ -7,14 +7,14 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/check"
 )
 
-// summary is what has come of the bugs so far.
+// summary accumulates the results of the self-test.
 type summary struct {
-	bugs    int            // to be tried
-	missed  int            // were not found
-	without []check.Result // of the program without a bug, for each one that was found
+	bugs    int            // number of bugs to test
+	missed  int            // number of bugs that were not detected
+	without []check.Result // for each detected bug, the result without it
 }
 
-// result is Held if all bugs were found, and the same seeds held without them.
+// result returns Held if all bugs were detected and the same seeds held without them.
 func (s *summary) result() check.Result {
 	switch {
 	case s.missed > 0 || slices.Contains(s.without, check.Violated):
@@ -25,7 +25,7 @@ func (s *summary) result() check.Result {
 	return check.Held
 }
 
-// String is the last lines that people see.
+// String returns the final lines of the output.
 func (s *summary) String() string {
 	line := fmt.Sprintf("%d of %d bugs found", len(s.without), s.bugs)
 	if tried := len(s.without); tried > 0 {

@@ -6,13 +6,13 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/check"
 )
 
-func TestSummary(t *testing.T) {
+func TestSummaryReportsCountsAndVerdict(t *testing.T) {
 	for _, c := range []struct {
 		sum  summary
 		want string
 	}{
 		{summary{bugs: 2, without: []check.Result{check.Held, check.Held}}, "2 of 2 bugs found; without them 2 of 2 scenarios held\nheld"},
-		{summary{bugs: 1, missed: 1}, "0 of 1 bugs found\nviolation"}, // nothing about the program without it
+		{summary{bugs: 1, missed: 1}, "0 of 1 bugs found\nviolation"}, // no run without the bug took place
 		{summary{bugs: 2, missed: 1, without: []check.Result{check.Held}}, "1 of 2 bugs found; without them 1 of 1 scenarios held\nviolation"},
 		{summary{bugs: 1, without: []check.Result{check.Violated}}, "1 of 1 bugs found; without them 0 of 1 scenarios held\nviolation"},
 		{summary{bugs: 1, without: []check.Result{check.Inconclusive}}, "1 of 1 bugs found; without them 0 of 1 scenarios held\ninconclusive"},

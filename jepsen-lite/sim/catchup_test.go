@@ -8,59 +8,59 @@ import (
 	"time"
 )
 
-// scenario runs something in virtual time, in place of the faults that a seed decides on.
-func scenario(t *testing.T, happen func(context.Context, *lab) error) {
+// runScenario runs a simulation in which happen replaces the planned faults.
+func runScenario(t *testing.T, happen func(context.Context, *simRunner) error) {
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(begin))
+		time.Sleep(time.Until(startTime))
 		c := config{seed: 1, length: time.Minute, dir: t.TempDir(), progress: func(time.Duration) {}}
 		if err := c.simulate(nil, happen); err != nil {
 			t.Error(err)
 		}
-		time.Sleep(time.Minute) // until all goroutines have ended
+		time.Sleep(time.Minute) // let all goroutines exit
 	})
 }
 
-// behind says for how long a replica does not have what the others have.
-func behind(ctx context.Context, t *testing.T, l *lab) error {
+// expectQuickCatchUp checks that all replicas catch up within 2 s of virtual time.
+func expectQuickCatchUp(ctx context.Context, t *testing.T, sr *simRunner) error {
 	t.Helper()
 	began := time.Now()
-	err := l.wait(ctx, time.Minute, l.caughtUp())
+	err := sr.poll(ctx, time.Minute, sr.caughtUp())
 	took := time.Since(began)
 	t.Logf("figure: it has all entries after %s", took.Round(time.Millisecond))
-	if took > 2*time.Second { // with a slow network and a snapshot on the way
+	if took > 2*time.Second { // allows for a slow network and a snapshot transfer
 		t.Errorf("it missed entries for %s", took)
 	}
 	return err
 }
 
-// A replica that was down for long soon has what it missed. Raft alone would wait up to 10 s before it
-// sends entries again, though its heartbeats arrive. Meanwhile the replica would send requests to
-// workers that have stopped.
+// A replica catches up quickly after a long downtime. Raft's backoff alone would delay the entries
+// by up to 10 s, although heartbeats get through. During that time the replica would route requests
+// to stopped workers.
 func TestCatchUpAfterLongDowntime(t *testing.T) {
-	scenario(t, func(ctx context.Context, l *lab) error {
-		r, err := l.follower()
+	runScenario(t, func(ctx context.Context, sr *simRunner) error {
+		r, err := sr.randomFollower()
 		if err != nil {
 			return err
 		}
 		r.Kill()
-		time.Sleep(21 * time.Second) // a wait of 10 s has just begun
+		time.Sleep(21 * time.Second) // a backoff of 10 s has just started
 		if err := r.Start(); err != nil {
 			return err
 		}
-		return behind(ctx, t, l)
+		return expectQuickCatchUp(ctx, t, sr)
 	})
 }
 
-// The same after its disk has failed.
+// A replica also catches up quickly after a disk failure.
 func TestCatchUpAfterFailingDisk(t *testing.T) {
-	scenario(t, func(ctx context.Context, l *lab) error {
-		r, err := l.follower()
+	runScenario(t, func(ctx context.Context, sr *simRunner) error {
+		r, err := sr.randomFollower()
 		if err != nil {
 			return err
 		}
 		r.Disk.Fail(syscall.EIO)
 		time.Sleep(21 * time.Second)
 		r.Disk.Fail(nil)
-		return behind(ctx, t, l)
+		return expectQuickCatchUp(ctx, t, sr)
 	})
 }

@@ -17,22 +17,22 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/flags"
 )
 
-// options are the flags of `jepsen-lite sim`.
+// options holds the flags of `jepsen-lite sim`.
 type options struct {
 	seeds, jobs int
 	first       uint64
 	length      time.Duration
-	faults      string // names; "": all
-	dir         string // gets the records of seeds that did not hold
+	faults      string // comma-separated names; empty for all faults
+	dir         string // receives the results of seeds that did not hold
 }
 
-// shortest is the virtual time in which enough happens for the checks.
-const shortest = 20 * time.Second
+// minDuration is the virtual time that a seed needs to produce enough operations for the checkers.
+const minDuration = 20 * time.Second
 
-// Command is `jepsen-lite sim`. It returns the exit code.
+// Command implements `jepsen-lite sim` and returns the exit code.
 func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if len(args) > 0 && args[0] == oneSeed {
-		return runHere(args[1:], stdout, stderr)
+		return seedMain(args[1:], stdout, stderr)
 	}
 	var o options
 	f := flags.New("sim")
@@ -48,8 +48,8 @@ func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if o.seeds < 1 || o.jobs < 1 {
 		return f.Wrong(stderr, "--seeds and --jobs must be greater than 0")
 	}
-	if o.length < shortest {
-		return f.Wrong(stderr, "--for %s is too short for a conclusive run: use at least %s", o.length, shortest)
+	if o.length < minDuration {
+		return f.Wrong(stderr, "--for %s is too short for a conclusive run: use at least %s", o.length, minDuration)
 	}
 	if _, err := faultsNamed(o.faults); err != nil {
 		return f.Wrong(stderr, "%v", err)
@@ -62,7 +62,7 @@ func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stderr, err)
 	}
 	sum.print(stdout)
-	worst := sum.worst()
+	worst := sum.overallResult()
 	if err != nil && worst == check.Held {
 		worst = check.Inconclusive
 	}
@@ -70,8 +70,8 @@ func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return worst.ExitCode()
 }
 
-// run runs all seeds. Others take the place of those in which too little happened, up to one in ten. An error
-// says why some did not run.
+// run runs all seeds. Inconclusive seeds are replaced by further ones, up to a tenth of the total.
+// An error explains why some seeds did not run.
 func (o *options) run(ctx context.Context, stdout io.Writer) (*summary, error) {
 	sum := &summary{options: o, began: time.Now()}
 	var err error
@@ -83,15 +83,15 @@ func (o *options) run(ctx context.Context, stdout io.Writer) (*summary, error) {
 	if err != nil {
 		return sum, err
 	}
-	defer os.Remove(o.dir)              // if it is empty
-	scratch, remove, err := MemoryDir() // replicas wait for their disk all the time, and the virtual clock with them
+	defer os.Remove(o.dir)              // succeeds only if the directory is empty
+	scratch, remove, err := MemoryDir() // the virtual clock stands still during disk I/O, so avoid a real disk
 	if err != nil {
 		return sum, err
 	}
 	defer remove()
 	fmt.Fprintf(stdout, "seeds from %d, %s each\n", o.first, o.length)
-	for ctx.Err() == nil && sum.missing() > 0 && sum.verdict[check.Inconclusive] <= o.seeds/10 {
-		o.runSome(ctx, sum, scratch, stdout)
+	for ctx.Err() == nil && sum.missingSeeds() > 0 && sum.verdict[check.Inconclusive] <= o.seeds/10 {
+		o.runMissingSeeds(ctx, sum, scratch, stdout)
 	}
 	if ctx.Err() != nil {
 		return sum, errors.New("interrupted")
@@ -99,9 +99,9 @@ func (o *options) run(ctx context.Context, stdout io.Writer) (*summary, error) {
 	return sum, nil
 }
 
-// runSome runs as many seeds as are missing.
-func (o *options) runSome(ctx context.Context, sum *summary, scratch string, stdout io.Writer) {
-	n, first := sum.missing(), o.first+uint64(sum.seeds())
+// runMissingSeeds runs as many new seeds as are still needed for the requested total.
+func (o *options) runMissingSeeds(ctx context.Context, sum *summary, scratch string, stdout io.Writer) {
+	n, first := sum.missingSeeds(), o.first+uint64(sum.seedsRun())
 	seeds, results := make(chan uint64), make(chan *result)
 	var group sync.WaitGroup
 	for range min(o.jobs, n) {
@@ -122,7 +122,7 @@ func (o *options) runSome(ctx context.Context, sum *summary, scratch string, std
 		group.Wait()
 		close(results)
 	}()
-	say := time.NewTicker(sayEvery(stdout))
+	say := time.NewTicker(progressInterval(stdout))
 	defer say.Stop()
 	for {
 		select {
@@ -134,12 +134,12 @@ func (o *options) runSome(ctx context.Context, sum *summary, scratch string, std
 				sum.add(r)
 			}
 		case <-say.C:
-			fmt.Fprintln(stdout, sum.progress())
+			fmt.Fprintln(stdout, sum.progressText())
 		}
 	}
 }
 
-func sayEvery(w io.Writer) time.Duration {
+func progressInterval(w io.Writer) time.Duration {
 	if textfmt.IsTerminal(w) {
 		return 5 * time.Second
 	}

@@ -12,15 +12,15 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/check"
 )
 
-func sim(t *testing.T, args ...string) (code int, said string) {
+func runSimCommand(t *testing.T, args ...string) (code int, said string) {
 	var out bytes.Buffer
 	code = Command(t.Context(), args, &out, &out)
 	return code, out.String()
 }
 
-func TestSeeds(t *testing.T) {
+func TestCommandRunsSeeds(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "records")
-	code, said := sim(t, "--seeds", "2", "--seed", "7", "--for", "20s", "--faults", "transfer,kill-worker", "--dir", dir)
+	code, said := runSimCommand(t, "--seeds", "2", "--seed", "7", "--for", "20s", "--faults", "transfer,kill-worker", "--dir", dir)
 	if lines := strings.Split(strings.TrimSpace(said), "\n"); code != 0 || lines[len(lines)-1] != "held" || !strings.Contains(said, "faults of 2 types") {
 		t.Errorf("exit code %d\n%s", code, said)
 	}
@@ -29,8 +29,9 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// A run that was too short says nothing. Its record and the command that repeats it are named.
-func TestShortSeed(t *testing.T) {
+// A seed that is too short is inconclusive. The output gives its results directory and the command
+// that repeats it.
+func TestShortSeedIsInconclusive(t *testing.T) {
 	dir := t.TempDir()
 	o := options{seeds: 2, jobs: 2, first: 7, length: 2 * time.Second, faults: "transfer", dir: dir}
 	var out bytes.Buffer
@@ -44,8 +45,8 @@ func TestShortSeed(t *testing.T) {
 		"seed 8: inconclusive", "messages were acknowledged, want 100", "results: " + filepath.Join(dir, "8"),
 		"repeat: go run ./jepsen-lite sim --seeds 1 --seed 8 --for 2s --faults transfer",
 	} {
-		if sum.worst() != check.Inconclusive || !strings.Contains(said, want) {
-			t.Errorf("%s, and it did not say %q\n%s", sum.worst(), want, said)
+		if sum.overallResult() != check.Inconclusive || !strings.Contains(said, want) {
+			t.Errorf("%s, and it did not say %q\n%s", sum.overallResult(), want, said)
 		}
 	}
 	for _, file := range []string{"run.json", "history.jsonl", "report.html", "lb1/archive", "lb1.log"} {
@@ -55,8 +56,8 @@ func TestShortSeed(t *testing.T) {
 	}
 }
 
-// An interrupted run leaves nothing behind that it does not name.
-func TestInterrupted(t *testing.T) {
+// An interrupted run leaves no files that its output does not mention.
+func TestInterruptedRunCleansUp(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "records")
 	ctx, cancel := context.WithCancel(t.Context())
 	time.AfterFunc(300*time.Millisecond, cancel)
@@ -70,9 +71,9 @@ func TestInterrupted(t *testing.T) {
 	}
 }
 
-func TestWrongWords(t *testing.T) {
+func TestInvalidArgumentsAreRejected(t *testing.T) {
 	for _, args := range [][]string{{"--seeds", "0"}, {"--faults", "rain"}, {"more"}, {"--for", "10s"}} {
-		if code, said := sim(t, args...); code != 2 || said == "" {
+		if code, said := runSimCommand(t, args...); code != 2 || said == "" {
 			t.Errorf("%q: exit code %d, %q", args, code, said)
 		}
 	}

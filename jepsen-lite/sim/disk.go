@@ -14,60 +14,60 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// Disk is what a replica's log is on. It can be slow, full or broken, and lose what was not synced. Its files
-// are real.
+// Disk simulates the disk that holds a replica's log. It can be slow, full or failing, and can lose
+// unsynced data. Its files are real.
 type Disk struct {
 	dir string // the replica's data directory
 
 	mu      sync.Mutex
-	latency time.Duration // of a write with its fsync
-	failure error         // of writes; nil: they succeed
-	failed  int           // writes so far
+	latency time.Duration // duration of a write, including its fsync
+	failure error         // the error that writes return, or nil
+	failed  int           // number of failed writes so far
 
-	unsynced int               // see wrote
-	synced   map[string][]byte // by file
+	unsynced int               // number of writes without an fsync; see afterWrite
+	synced   map[string][]byte // durable content, by file
 }
 
-// usualLatency is that of an SSD.
-const usualLatency = 500 * time.Microsecond
+// defaultLatency is the write latency of an SSD.
+const defaultLatency = 500 * time.Microsecond
 
-// ballast is the file with which a replica reserves room for a full disk.
-func (d *Disk) ballast() string { return filepath.Join(d.dir, "ballast") }
+// ballastPath returns the path of the file with which a replica reserves space for a full disk.
+func (d *Disk) ballastPath() string { return filepath.Join(d.dir, "ballast") }
 
-// prepare makes the directory, with a ballast that takes no room: to reserve some takes as long as all else at
-// a start.
-func (d *Disk) prepare() error {
-	if err := os.RemoveAll(d.ballast()); err != nil {
+// prepareDir creates the data directory with a sparse ballast file. Allocating a real one would
+// take as long as the rest of the start.
+func (d *Disk) prepareDir() error {
+	if err := os.RemoveAll(d.ballastPath()); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(d.dir, 0o700); err != nil {
 		return err
 	}
-	f, err := os.Create(d.ballast())
+	f, err := os.Create(d.ballastPath())
 	if err != nil {
 		return err
 	}
 	return errors.Join(f.Truncate(16<<20), f.Close())
 }
 
-// Slow changes how long a write takes. 0 brings back the usual time.
+// Slow sets the write latency. Zero restores the default.
 func (d *Disk) Slow(latency time.Duration) {
 	if latency == 0 {
-		latency = usualLatency
+		latency = defaultLatency
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.latency = latency
 }
 
-// Fail makes writes to the log fail: with syscall.EIO all of them, with syscall.ENOSPC new entries, until the
-// replica makes room by removing its ballast. nil mends the disk.
+// Fail makes log writes fail with err. With syscall.EIO, all writes fail. With syscall.ENOSPC, only
+// appends fail, until the replica frees space by removing its ballast. A nil err repairs the disk.
 func (d *Disk) Fail(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.failure = err
-	if info, e := os.Stat(d.ballast()); err == nil && e == nil && info.IsDir() {
-		_ = os.RemoveAll(d.ballast())
+	if info, e := os.Stat(d.ballastPath()); err == nil && e == nil && info.IsDir() {
+		_ = os.RemoveAll(d.ballastPath())
 	}
 }
 
@@ -78,29 +78,31 @@ func (d *Disk) Failed() int {
 	return d.failed
 }
 
-// fails returns why a write fails, and whether it gets to the file all the same.
-func (d *Disk) fails(kind raftnode.LogWrite) (err error, written bool) {
+// injectedError returns the error for a write, if any, and whether the data reaches the file
+// despite the error.
+func (d *Disk) injectedError(kind raftnode.LogWrite) (err error, written bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.failure == nil || d.failure == syscall.ENOSPC && (kind != raftnode.WriteEntries || d.hasRoom()) {
+	if d.failure == nil || d.failure == syscall.ENOSPC && (kind != raftnode.WriteEntries || d.ballastRemoved()) {
 		return nil, false
 	}
 	d.failed++
 	return d.failure, d.failed%2 == 0
 }
 
-// hasRoom says whether the replica has removed its ballast from the full disk. A folder then takes its place,
-// so that the replica cannot put it back: the file system below has room.
-func (d *Disk) hasRoom() bool {
-	info, err := os.Stat(d.ballast())
+// ballastRemoved reports whether the replica has removed its ballast file. If so, it puts a
+// directory in the file's place. Otherwise the replica could recreate the ballast, because the real
+// file system is not full.
+func (d *Disk) ballastRemoved() bool {
+	info, err := os.Stat(d.ballastPath())
 	if errors.Is(err, fs.ErrNotExist) {
-		return os.MkdirAll(filepath.Join(d.ballast(), "full"), 0o700) == nil
+		return os.MkdirAll(filepath.Join(d.ballastPath(), "full"), 0o700) == nil
 	}
 	return err == nil && info.IsDir()
 }
 
-// wait takes half of the time of a write, or less if that ends before.
-func (d *Disk) wait(end <-chan struct{}) {
+// waitHalfWrite waits for half of the write latency, or until end is closed.
+func (d *Disk) waitHalfWrite(end <-chan struct{}) {
 	d.mu.Lock()
 	half := d.latency / 2
 	d.mu.Unlock()
@@ -110,8 +112,8 @@ func (d *Disk) wait(end <-chan struct{}) {
 	}
 }
 
-// FlipBit changes one bit in each place of the log where text is, as the name of a worker. The replica must
-// not run.
+// FlipBit flips one bit in every occurrence of text, such as a worker's name, in the log file. The
+// replica must be stopped.
 func (d *Disk) FlipBit(text string) error {
 	path := filepath.Join(d.dir, "raft", "log.db")
 	file, err := os.ReadFile(path)
@@ -127,10 +129,11 @@ func (d *Disk) FlipBit(text string) error {
 	return os.WriteFile(path, damaged, 0o600)
 }
 
-// loseUnsynced cuts off the end of the file of the archive that was written last. Such a file is synced only
-// when it is full or closed. The log has nothing to lose, because each of its writes has ended with an fsync or failed.
+// loseUnsynced truncates the most recently written archive segment, which is synced only when it is
+// full or closed. The log loses nothing without a planted bug, because each of its writes either
+// ended with an fsync or failed.
 func (d *Disk) loseUnsynced() error {
-	if err := d.loseLog(); err != nil {
+	if err := d.revertLog(); err != nil {
 		return err
 	}
 	files, err := filepath.Glob(filepath.Join(d.dir, "archive", "*.seg"))
@@ -151,43 +154,44 @@ func (d *Disk) loseUnsynced() error {
 	return os.Truncate(live, last.Size()*3/4)
 }
 
-// logFile writes the log of one process to a Disk.
+// logFile routes the log writes of one process through a Disk.
 type logFile struct {
 	disk  *Disk
-	crash func() // ends the process
+	crash func() // kills the process
 
 	once sync.Once
-	dead chan struct{} // closed by off
+	dead chan struct{} // closed by detach
 
-	stuck time.Time // since when raft's term or vote cannot be written; zero: it can
+	stuck time.Time // since when writes of the Raft term or vote have been failing, or zero
 }
 
-// A replica ends when it has tried for 30 s to write its term or vote. It then leaves goroutines behind, which
-// end with the process. Here it must end before.
-const stuckFor = 25 * time.Second
+// maxStuckTime is how long writes of the term or vote can fail before the simulation kills the
+// process. After 30 s the replica would exit and leak goroutines, which only a real process exit
+// cleans up.
+const maxStuckTime = 25 * time.Second
 
 var (
 	errNoProcess = errors.New("the process was killed")
 	errStuck     = errors.New("the disk has failed for too long")
 )
 
-// off ends all writes. One that is under way was in time, or is lost.
-func (f *logFile) off() { f.once.Do(func() { close(f.dead) }) }
+// detach makes all further writes fail. A write in progress may or may not reach the disk.
+func (f *logFile) detach() { f.once.Do(func() { close(f.dead) }) }
 
 func (f *logFile) write(kind raftnode.LogWrite, write func() error) error {
 	switch kind {
 	case raftnode.WriteClose:
-		// Of a process that was killed nobody may note that the log was closed in order.
-		return errors.Join(write(), f.alive())
+		// A killed process must not mark its log as cleanly closed.
+		return errors.Join(write(), f.checkAlive())
 	case raftnode.WriteVote:
-		return f.insist(func() error { return f.try(kind, write) })
+		return f.writeVote(func() error { return f.attemptWrite(kind, write) })
 	}
-	return f.try(kind, write)
+	return f.attemptWrite(kind, write)
 }
 
-// insist does a write that the replica repeats until it succeeds. When the process has been killed it pretends
-// that, so that raft can end. Nothing that follows from it leaves the process.
-func (f *logFile) insist(write func() error) error {
+// writeVote performs a write that the replica retries until it succeeds. After the process has been
+// killed, it reports success so that Raft can shut down. That has no effect outside the process.
+func (f *logFile) writeVote(write func() error) error {
 	err := write()
 	if err == nil {
 		f.stuck = time.Time{}
@@ -196,34 +200,34 @@ func (f *logFile) insist(write func() error) error {
 	if f.stuck.IsZero() {
 		f.stuck = time.Now()
 	}
-	if time.Since(f.stuck) >= stuckFor {
+	if time.Since(f.stuck) >= maxStuckTime {
 		f.crash()
 	}
-	if f.alive() != nil {
+	if f.checkAlive() != nil {
 		return nil
 	}
 	return err
 }
 
-// try writes in the middle of the time that a write takes. So a process can be killed before the data is on
-// the disk, or before it knows that.
-func (f *logFile) try(kind raftnode.LogWrite, write func() error) error {
-	f.disk.wait(f.dead)
-	if err := f.alive(); err != nil {
+// attemptWrite performs a write halfway through the write latency. A process can therefore be
+// killed before the data is on disk, or after that but before it learns of it.
+func (f *logFile) attemptWrite(kind raftnode.LogWrite, write func() error) error {
+	f.disk.waitHalfWrite(f.dead)
+	if err := f.checkAlive(); err != nil {
 		return err
 	}
-	err, written := f.disk.fails(kind)
+	err, written := f.disk.injectedError(kind)
 	if err == nil || written {
-		err = errors.Join(err, write(), f.disk.wrote())
+		err = errors.Join(err, write(), f.disk.afterWrite())
 	}
 	if err != nil {
 		return err
 	}
-	f.disk.wait(f.dead)
-	return f.alive()
+	f.disk.waitHalfWrite(f.dead)
+	return f.checkAlive()
 }
 
-func (f *logFile) alive() error {
+func (f *logFile) checkAlive() error {
 	select {
 	case <-f.dead:
 		return errNoProcess

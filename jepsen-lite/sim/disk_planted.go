@@ -7,16 +7,17 @@ import (
 	"github.com/quorate/quorate/internal/base/planted"
 )
 
-// late is how many writes the disk is behind at most if nobody syncs them.
-const late = 20
+// maxUnsyncedWrites is the most writes by which the disk lags if they are not synced.
+const maxUnsyncedWrites = 20
 
-// wrote is called after each write to the log. It has ended with an fsync, unless the program has the
-// planted bug that leaves this out. Then wrote keeps what is on the disk: an older log.
-func (d *Disk) wrote() error {
+// afterWrite is called after each log write. Normally the write has been synced, and there is
+// nothing to do. With the planted bug that omits the fsync, afterWrite periodically saves a copy of
+// the log as its durable state.
+func (d *Disk) afterWrite() error {
 	if !planted.UnsyncedAck.On() {
 		return nil
 	}
-	if d.unsynced++; d.unsynced%late != 1 {
+	if d.unsynced++; d.unsynced%maxUnsyncedWrites != 1 {
 		return nil
 	}
 	d.synced = map[string][]byte{}
@@ -31,8 +32,8 @@ func (d *Disk) wrote() error {
 	return nil
 }
 
-// loseLog brings back the older log.
-func (d *Disk) loseLog() error {
+// revertLog restores the copy that afterWrite saved, if any.
+func (d *Disk) revertLog() error {
 	for file, text := range d.synced {
 		if err := os.WriteFile(file, text, 0o600); err != nil {
 			return err

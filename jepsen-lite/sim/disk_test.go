@@ -10,71 +10,71 @@ import (
 	"time"
 )
 
-// A replica finds a bit that has changed on its disk, in an entry or in raft's term, and gets its log from the
-// others.
-func TestFlippedBit(t *testing.T) {
+// A replica detects a flipped bit in an entry or in the Raft term, and restores its log from its
+// peers.
+func TestFlippedBitIsDetectedAndRepaired(t *testing.T) {
 	for _, text := range []string{"w1", "CurrentTerm"} {
 		t.Run(text, func(t *testing.T) {
-			bubble(t, func(l *trio) {
-				if err := l.register(l.all[0], "w1", 8080); err != nil {
-					l.Fatal(err)
+			runWithCluster(t, func(tc *testCluster) {
+				if err := tc.register(tc.all[0], "w1", 8080); err != nil {
+					tc.Fatal(err)
 				}
-				l.equal([]string{"w1"})
-				r := l.all[0]
+				tc.awaitConvergence([]string{"w1"})
+				r := tc.all[0]
 				was := r.Node().ID()
 				r.Kill()
 				if err := r.Disk.FlipBit("nobody"); err == nil {
-					l.Error("a text that is not in the log was changed")
+					tc.Error("a text that is not in the log was changed")
 				}
 				if err := r.Disk.FlipBit(text); err != nil {
-					l.Fatal(err)
+					tc.Fatal(err)
 				}
-				l.start(r)
+				tc.start(r)
 				if _, err := os.Stat(filepath.Join(r.Dir, "damaged")); err != nil || r.Node().ID() == was {
-					l.Errorf("the damage was not found: %v, id %s", err, r.Node().ID())
+					tc.Errorf("the damage was not found: %v, id %s", err, r.Node().ID())
 				}
-				l.equal([]string{"w1"})
+				tc.awaitConvergence([]string{"w1"})
 			})
 		})
 	}
 }
 
-// The process of a leader whose disk is broken ends, and the others go on.
-func TestBrokenDisk(t *testing.T) {
-	bubble(t, func(l *trio) {
-		leader := l.leader()
+// A leader whose disk fails exits, and the other replicas continue.
+func TestLeaderWithFailingDiskExits(t *testing.T) {
+	runWithCluster(t, func(tc *testCluster) {
+		leader := tc.leader()
 		leader.Disk.Fail(syscall.EIO)
-		l.soon("registered", func() bool { return l.register(l.other(leader), "w1", 8080) == nil })
-		l.soon("ended", func() bool { return !leader.Runs() })
+		tc.eventually("registered", func() bool { return tc.register(tc.replicaOtherThan(leader), "w1", 8080) == nil })
+		tc.eventually("ended", func() bool { return !leader.Runs() })
 		if err := leader.Err(); !errors.Is(err, errStuck) || leader.Disk.Failed() == 0 {
-			l.Errorf("it ended after %d failed writes: %v", leader.Disk.Failed(), err)
+			tc.Errorf("it ended after %d failed writes: %v", leader.Disk.Failed(), err)
 		}
 		leader.Disk.Fail(nil)
-		l.start(leader)
-		l.equal([]string{"w1"})
+		tc.start(leader)
+		tc.awaitConvergence([]string{"w1"})
 	})
 }
 
-// A replica whose disk is full takes no messages of workers, but learns what the others agree on.
-func TestFullDisk(t *testing.T) {
-	bubble(t, func(l *trio) {
-		full := l.leader()
+// A replica whose disk is full rejects MCMP messages, but still applies committed entries.
+func TestReplicaWithFullDiskKeepsFollowing(t *testing.T) {
+	runWithCluster(t, func(tc *testCluster) {
+		full := tc.leader()
 		full.Disk.Fail(syscall.ENOSPC)
-		l.soon("registered", func() bool { return l.register(l.other(full), "w1", 8080) == nil })
-		l.equal([]string{"w1"})
+		tc.eventually("registered", func() bool { return tc.register(tc.replicaOtherThan(full), "w1", 8080) == nil })
+		tc.awaitConvergence([]string{"w1"})
 		time.Sleep(10 * time.Second)
-		if err := l.register(full, "w2", 8081); err == nil || !strings.Contains(err.Error(), "disk of this replica is full") {
-			l.Errorf("a message to a replica with a full disk: %v", err)
+		if err := tc.register(full, "w2", 8081); err == nil || !strings.Contains(err.Error(), "disk of this replica is full") {
+			tc.Errorf("a message to a replica with a full disk: %v", err)
 		}
 		full.Disk.Fail(nil)
-		l.soon("registered there", func() bool { return l.register(full, "w2", 8081) == nil })
-		l.equal([]string{"w1", "w2"})
+		tc.eventually("registered there", func() bool { return tc.register(full, "w2", 8081) == nil })
+		tc.awaitConvergence([]string{"w1", "w2"})
 	})
 }
 
-func (l *trio) other(r *Replica) *Replica {
-	if l.all[0] == r {
-		return l.all[1]
+func (tc *testCluster) replicaOtherThan(r *Replica) *Replica {
+	if tc.all[0] == r {
+		return tc.all[1]
 	}
-	return l.all[0]
+	return tc.all[0]
 }

@@ -12,18 +12,20 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// Fault is one way to break things.
+// Fault is a type of fault that the nemesis can inject.
 type Fault struct {
 	Name, Text string
 
-	// strike does it, heals it, and returns whom it hit. An error says why it had no effect.
-	strike func(*lab, context.Context) (who string, err error)
+	// inject injects the fault, heals it, and returns its target. An error explains why the fault
+	// had no effect.
+	inject func(*simRunner, context.Context) (who string, err error)
 }
 
-// Faults are all that there are.
+// Faults lists all fault types.
 var Faults = slices.Concat(processFaults, networkFaults, rpcFaults, diskFaults, memberFaults, workerFaults)
 
-// faultsNamed returns the faults with these names, with commas between them; "": all.
+// faultsNamed returns the faults in a comma-separated list of names, or all faults if the list is
+// empty.
 func faultsNamed(names string) ([]Fault, error) {
 	if names == "" {
 		return Faults, nil
@@ -39,63 +41,63 @@ func faultsNamed(names string) ([]Fault, error) {
 	return list, nil
 }
 
-// plan chooses the faults of this seed. In one of three seeds there are twice as many, so that the next one
-// often comes as soon as all replicas have the same entries.
-func (c *config) plan() []Fault {
-	dice := c.source("plan")
+// planFaults chooses the faults for this seed. One in three seeds gets twice as many, so that a
+// fault often starts as soon as the replicas have caught up after the previous one.
+func (c *config) planFaults() []Fault {
+	rng := c.newRand("plan")
 	spacing := 5 * time.Second
-	if dice.IntN(3) == 0 {
+	if rng.IntN(3) == 0 {
 		spacing /= 2
 	}
 	var list []Fault
 	for range max(1, c.length/spacing) {
-		list = append(list, c.faults[dice.IntN(len(c.faults))])
+		list = append(list, c.faults[rng.IntN(len(c.faults))])
 	}
 	return list
 }
 
-// patience is how long a fault may take to have its effect, and to be healed.
-const patience = 30 * time.Second
+// stepTimeout is how long a fault can take to have its effect and to be healed.
+const stepTimeout = 30 * time.Second
 
-// fault does one, and then waits for a leader.
-func (l *lab) fault(ctx context.Context, f Fault) error {
-	limited, cancel := context.WithTimeout(ctx, patience)
+// runFault injects a fault and waits until the cluster has recovered.
+func (sr *simRunner) runFault(ctx context.Context, f Fault) error {
+	limited, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	o := history.Operation{Kind: history.Fault, What: f.Name, Began: time.Now(), Outcome: history.OK}
 	var err error
-	if o.Who, err = f.strike(l, limited); err != nil {
+	if o.Who, err = f.inject(sr, limited); err != nil {
 		o.Outcome, o.Note = history.Unknown, err.Error()
 	}
 	o.Ended = time.Now()
-	l.record.Add(o)
+	sr.record.Add(o)
 	after := " after " + f.Name + " " + o.Who
-	l.recovery(ctx, history.LeaderAgain+after, leaderWithin, l.led)
-	if err := l.wait(ctx, patience, l.led); err != nil {
-		return err // the next fault needs a leader
+	sr.recovery(ctx, history.LeaderAgain+after, leaderWithin, sr.checkLeader)
+	if err := sr.poll(ctx, stepTimeout, sr.checkLeader); err != nil {
+		return err
 	}
-	l.recovery(ctx, history.EqualAgain+after, equalWithin, l.caughtUp())
-	if !l.hurry {
-		l.healing.Store(true)
-		l.recovery(ctx, history.WorkersAgain+after, workersWithin, l.allRegistered)
-		l.healing.Store(false)
+	sr.recovery(ctx, history.EqualAgain+after, equalWithin, sr.caughtUp())
+	if !sr.behindSchedule {
+		sr.healing.Store(true)
+		sr.recovery(ctx, history.WorkersAgain+after, workersWithin, sr.allRegistered)
+		sr.healing.Store(false)
 	}
 	return nil
 }
 
-// led says why there is no leader.
-func (l *lab) led() error { _, err := l.leader(); return err }
+// checkLeader returns an error unless the running replicas agree on a leader.
+func (sr *simRunner) checkLeader() error { _, err := sr.leader(); return err }
 
-// leader is the one that all replicas name that run.
-func (l *lab) leader() (*Replica, error) {
+// leader returns the leader that all running replicas report.
+func (sr *simRunner) leader() (*Replica, error) {
 	var ids, names []string
-	for _, r := range l.running() {
+	for _, r := range sr.runningReplicas() {
 		s := r.Node().Status()
 		ids, names = append(ids, s.Leader), append(names, r.Name+": "+s.LeaderName)
 	}
 	if len(ids) == 0 || slices.Contains(ids, "") || len(slices.Compact(ids)) > 1 {
 		return nil, fmt.Errorf("the replicas do not agree on a leader: %q", names)
 	}
-	for _, r := range l.running() {
+	for _, r := range sr.runningReplicas() {
 		if r.Node().ID() == ids[0] {
 			return r, nil
 		}
@@ -103,20 +105,20 @@ func (l *lab) leader() (*Replica, error) {
 	return nil, fmt.Errorf("the reported leader is not running (%s)", names[0])
 }
 
-// running are the replicas that run.
-func (l *lab) running() []*Replica {
-	all := slices.Clone(l.replicas)
-	if l.spare != nil {
-		all = append(all, l.spare)
+// runningReplicas returns the running replicas, including the spare.
+func (sr *simRunner) runningReplicas() []*Replica {
+	all := slices.Clone(sr.replicas)
+	if sr.spare != nil {
+		all = append(all, sr.spare)
 	}
 	return slices.DeleteFunc(all, func(r *Replica) bool { return !r.Runs() })
 }
 
-// otherLeader waits until the replicas other than old have a leader among them.
-func (l *lab) otherLeader(ctx context.Context, old *Replica) error {
-	return l.wait(ctx, patience, func() error {
+// awaitOtherLeader waits until the replicas other than old have elected one of themselves.
+func (sr *simRunner) awaitOtherLeader(ctx context.Context, old *Replica) error {
+	return sr.poll(ctx, stepTimeout, func() error {
 		seen := ""
-		for _, r := range l.running() {
+		for _, r := range sr.runningReplicas() {
 			if r == old {
 				continue
 			}
@@ -131,31 +133,32 @@ func (l *lab) otherLeader(ctx context.Context, old *Replica) error {
 	})
 }
 
-// any is a replica by chance.
-func (l *lab) any(dice *rand.Rand) *Replica { return l.replicas[dice.IntN(len(l.replicas))] }
+func (sr *simRunner) randomReplica(rng *rand.Rand) *Replica {
+	return sr.replicas[rng.IntN(len(sr.replicas))]
+}
 
-// follower is a replica that does not lead.
-func (l *lab) follower() (*Replica, error) {
-	leader, err := l.leader()
+// randomFollower returns a random replica other than the leader.
+func (sr *simRunner) randomFollower() (*Replica, error) {
+	leader, err := sr.leader()
 	if err != nil {
 		return nil, err
 	}
 	for {
-		if r := l.any(l.fate); r != leader {
+		if r := sr.randomReplica(sr.rng); r != leader {
 			return r, nil
 		}
 	}
 }
 
-// replicaBeside is another replica than r.
-func (l *lab) replicaBeside(r *Replica) *Replica {
-	if r == l.replicas[0] {
-		return l.replicas[1]
+// replicaOtherThan returns the first replica that is not r.
+func (sr *simRunner) replicaOtherThan(r *Replica) *Replica {
+	if r == sr.replicas[0] {
+		return sr.replicas[1]
 	}
-	return l.replicas[0]
+	return sr.replicas[0]
 }
 
-// moment waits between least and most.
-func (l *lab) moment(ctx context.Context, least, most time.Duration) error {
-	return syncutil.Sleep(ctx, least+time.Duration(l.fate.Int64N(int64(most-least))))
+// randomDelay sleeps for a random time between least and most.
+func (sr *simRunner) randomDelay(ctx context.Context, least, most time.Duration) error {
+	return syncutil.Sleep(ctx, least+time.Duration(sr.rng.Int64N(int64(most-least))))
 }

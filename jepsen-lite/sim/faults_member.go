@@ -9,23 +9,23 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// What happens to the membership of the cluster.
+// memberFaults change the cluster's leader or membership.
 var memberFaults = []Fault{
-	{"transfer", "leadership is transferred", (*lab).transfer},
-	{"replace", "a fourth replica joins and replaces another, and is later removed", (*lab).replaceMember},
+	{"transfer", "leadership is transferred", (*simRunner).transferLeadership},
+	{"replace", "a fourth replica joins and replaces another, and is later removed", (*simRunner).replaceMember},
 }
 
-func (l *lab) transfer(ctx context.Context) (string, error) {
-	to, err := l.follower()
+func (sr *simRunner) transferLeadership(ctx context.Context) (string, error) {
+	to, err := sr.randomFollower()
 	if err != nil {
 		return "", err
 	}
-	asked := l.any(l.fate)
-	return to.Name, l.wait(ctx, 5*time.Second, func() error { // a replica that has just come back is refused at first
+	asked := sr.randomReplica(sr.rng)
+	return to.Name, sr.poll(ctx, 5*time.Second, func() error { // a transfer to a just-restarted replica is rejected at first
 		if _, err := asked.Node().Transfer(ctx, to.Name); err != nil {
 			return err
 		}
-		now, err := l.leader()
+		now, err := sr.leader()
 		if err == nil && now != to {
 			err = errors.New(now.Name + " is the leader")
 		}
@@ -33,29 +33,29 @@ func (l *lab) transfer(ctx context.Context) (string, error) {
 	})
 }
 
-// replaceMember ends with the same replicas as before. The one that was removed comes back with an empty
-// disk, because its id may not.
-func (l *lab) replaceMember(ctx context.Context) (string, error) {
-	old := l.any(l.fate)
-	spare, err := l.newReplica(len(l.replicas))
+// replaceMember replaces a replica with a spare, and then reverses the replacement. The removed
+// replica rejoins with an empty disk, because its ID cannot be reused.
+func (sr *simRunner) replaceMember(ctx context.Context) (string, error) {
+	old := sr.randomReplica(sr.rng)
+	spare, err := sr.newReplica(len(sr.replicas))
 	if err != nil {
 		return "", err
 	}
 	began := time.Now()
-	if l.spareEnded != (time.Time{}) {
-		began = l.spareEnded
+	if sr.spareEnded != (time.Time{}) {
+		began = sr.spareEnded
 	}
-	l.found[spare.Name] = history.EmptyDisk
-	if err := errors.Join(history.Lose(spare.Dir), l.up(began, spare)); err != nil {
+	sr.nextDisk[spare.Name] = history.EmptyDisk
+	if err := errors.Join(history.Lose(spare.Dir), sr.startReplicas(began, spare)); err != nil {
 		return spare.Name, err
 	}
-	l.spare = spare
+	sr.spare = spare
 	defer func() {
 		spare.Kill()
-		l.spare, l.spareEnded = nil, time.Now()
+		sr.spare, sr.spareEnded = nil, time.Now()
 	}()
 	who := fmt.Sprintf("%s by %s", old.Name, spare.Name)
-	if err := l.wait(ctx, patience, func() error {
+	if err := sr.poll(ctx, stepTimeout, func() error {
 		if spare.Node().ClusterID() == "" {
 			return fmt.Errorf("%s has not joined", spare.Name)
 		}
@@ -64,17 +64,17 @@ func (l *lab) replaceMember(ctx context.Context) (string, error) {
 		return who, err
 	}
 	began = time.Now()
-	if err := l.remove(ctx, old.Node().ID(), spare); err != nil {
+	if err := sr.removeMember(ctx, old.Node().ID(), spare); err != nil {
 		return who, err
 	}
-	if err := l.moment(ctx, 0, time.Second); err != nil {
+	if err := sr.randomDelay(ctx, 0, time.Second); err != nil {
 		return who, err
 	}
-	// Since it was removed it hears nothing.
-	l.record.Add(history.Operation{Kind: history.Cut, Who: old.Name, Via: history.Replicas, Began: began, Ended: time.Now()})
-	l.found[old.Name] = history.EmptyDisk
-	if err := l.down(kill, func() error { return history.Lose(old.Dir) }, old); err != nil {
+	// The replica has received no updates since its removal.
+	sr.record.Add(history.Operation{Kind: history.Cut, Who: old.Name, Via: history.Replicas, Began: began, Ended: time.Now()})
+	sr.nextDisk[old.Name] = history.EmptyDisk
+	if err := sr.restartAround(killReplica, func() error { return history.Lose(old.Dir) }, old); err != nil {
 		return who, err
 	}
-	return who, l.replaced(ctx, old, spare.Node().ID())
+	return who, sr.completeReplacement(ctx, old, spare.Node().ID())
 }

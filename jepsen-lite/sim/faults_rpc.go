@@ -14,8 +14,8 @@ import (
 
 // rpcFaults drop individual Raft RPCs while other traffic on the same link passes.
 var rpcFaults = []Fault{
-	{"lose-responses", "a follower receives entries and snapshots, but its responses are lost", (*lab).loseResponses},
-	{"divergent-tail", "a deposed leader with many uncommitted entries installs a snapshot, and the next requests to it are lost", (*lab).divergentTail},
+	{"lose-responses", "a follower receives entries and snapshots, but its responses are lost", (*simRunner).loseResponses},
+	{"divergent-tail", "a deposed leader with many uncommitted entries installs a snapshot, and the next requests to it are lost", (*simRunner).divergentTail},
 }
 
 // rpcFilter performs an outgoing RPC by calling send, or returns errLost.
@@ -44,18 +44,18 @@ func filterRPCs(filter rpcFilter, senders ...*Replica) (restore func()) {
 }
 
 // recordIsolated records that a replica could not rely on the other replicas from began until now.
-func (l *lab) recordIsolated(r *Replica, began time.Time) {
-	l.record.Add(history.Operation{Kind: history.Cut, Who: r.Name, Via: history.Replicas, Began: began, Ended: time.Now()})
+func (sr *simRunner) recordIsolated(r *Replica, began time.Time) {
+	sr.record.Add(history.Operation{Kind: history.Cut, Who: r.Name, Via: history.Replicas, Began: began, Ended: time.Now()})
 }
 
 // loseResponses lets a follower get ahead of what the leader knows about it. The leader then resends
 // entries that the follower has compacted, and snapshots that are older than the follower's state.
-func (l *lab) loseResponses(ctx context.Context) (string, error) {
-	r, err := l.follower()
+func (sr *simRunner) loseResponses(ctx context.Context) (string, error) {
+	r, err := sr.randomFollower()
 	if err != nil {
 		return "", err
 	}
-	defer l.recordIsolated(r, time.Now())
+	defer sr.recordIsolated(r, time.Now())
 	id := r.Node().ID()
 	restore := filterRPCs(func(kind raftnode.RPCKind, to string, send func() error) error {
 		err := send()
@@ -63,48 +63,48 @@ func (l *lab) loseResponses(ctx context.Context) (string, error) {
 			return errLost
 		}
 		return err
-	}, l.replicas...)
-	err = l.moment(ctx, time.Second, 5*time.Second)
+	}, sr.replicas...)
+	err = sr.randomDelay(ctx, time.Second, 5*time.Second)
 	restore()
 	if err != nil {
 		return r.Name, err
 	}
 	// The leader's retry backoff has grown with every loss. Only a new entry shows that it has ended.
 	index := r.Node().State().Index
-	return r.Name, l.wait(ctx, patience, func() error {
+	return r.Name, sr.poll(ctx, stepTimeout, func() error {
 		if r.Node().State().Index == index {
 			return errors.New("the replica receives no entries")
 		}
-		return l.caughtUp()()
+		return sr.caughtUp()()
 	})
 }
 
 // divergentTail makes a replica install a snapshot that ends before its own divergent log does. The
 // requests that follow are lost, and the workload resumes during the leader's retry backoff.
-func (l *lab) divergentTail(ctx context.Context) (string, error) {
-	old, err := l.leader()
+func (sr *simRunner) divergentTail(ctx context.Context) (string, error) {
+	old, err := sr.leader()
 	if err != nil {
 		return "", err
 	}
-	l.quiet.Store(true)
-	defer l.quiet.Store(false)
+	sr.quiet.Store(true)
+	defer sr.quiet.Store(false)
 	if err := syncutil.Sleep(ctx, 500*time.Millisecond); err != nil { // commands in flight complete
 		return old.Name, err
 	}
-	defer l.recordIsolated(old, time.Now())
-	if err := l.growUncommittedTail(ctx, old, uint64(6+l.fate.IntN(4))); err != nil {
+	defer sr.recordIsolated(old, time.Now())
+	if err := sr.growUncommittedTail(ctx, old, uint64(6+sr.rng.IntN(4))); err != nil {
 		return old.Name, err
 	}
 
-	id, losses := old.Node().ID(), int32(6+l.fate.IntN(3))
+	id, losses := old.Node().ID(), int32(6+sr.rng.IntN(3))
 	var installed atomic.Bool
 	var lost atomic.Int32
-	err = l.cut(l.alone(old, 0), func() error {
-		if err := l.otherLeader(ctx, old); err != nil {
+	err = sr.partitionAround(sr.clusterLinksOf(old, 0), func() error {
+		if err := sr.awaitOtherLeader(ctx, old); err != nil {
 			return err
 		}
-		l.changeSettings(ctx, l.replicaBeside(old)) // a snapshot needs a new command
-		return syncutil.Sleep(ctx, 5*time.Second)   // Raft checks every 2 to 4 s whether a snapshot is due
+		sr.changeSettings(ctx, sr.replicaOtherThan(old)) // a snapshot needs a new command
+		return syncutil.Sleep(ctx, 5*time.Second)        // Raft checks every 2 to 4 s whether a snapshot is due
 	})
 	defer filterRPCs(func(kind raftnode.RPCKind, to string, send func() error) error {
 		if to == id && kind == raftnode.RPCAppend && installed.Load() && lost.Add(1) <= losses {
@@ -115,13 +115,13 @@ func (l *lab) divergentTail(ctx context.Context) (string, error) {
 			installed.Store(true)
 		}
 		return err
-	}, l.replicas...)()
+	}, sr.replicas...)()
 	if err != nil {
 		return old.Name, err
 	}
 	// With a long trailing log the leader needs no snapshot, and overwrites the tail with entries.
-	committed := l.replicaBeside(old).Node().Status().CommitIndex
-	err = l.wait(ctx, patience, func() error {
+	committed := sr.replicaOtherThan(old).Node().Status().CommitIndex
+	err = sr.poll(ctx, stepTimeout, func() error {
 		if lost.Load() >= losses || !installed.Load() && old.Node().Status().CommitIndex >= committed {
 			return nil
 		}
@@ -133,24 +133,24 @@ func (l *lab) divergentTail(ctx context.Context) (string, error) {
 	if err := syncutil.Sleep(ctx, 150*time.Millisecond); err != nil { // the backoff starts after the next heartbeat
 		return old.Name, err
 	}
-	l.quiet.Store(false)
+	sr.quiet.Store(false)
 	return old.Name, syncutil.Sleep(ctx, time.Second)
 }
 
 // changeSettings commits one command through a replica.
-func (l *lab) changeSettings(ctx context.Context, r *Replica) {
+func (sr *simRunner) changeSettings(ctx context.Context, r *Replica) {
 	s := fsm.DefaultSettings()
 	s.MaxAliases = r.Node().State().State.Settings().MaxAliases + 1
-	l.order(ctx, r, "settings", fsm.Command{Op: fsm.OpSettings, Settings: &s})
+	sr.sendOperatorCommand(ctx, r, "settings", fsm.Command{Op: fsm.OpSettings, Settings: &s})
 }
 
 // growUncommittedTail makes the leader append at least n entries that no other replica receives. A
 // leader waits for one entry to commit before it appends the next, so a partition alone leaves a tail
 // of one entry. Here only its vote requests arrive: it wins one election after another, and starts each
 // term with new entries.
-func (l *lab) growUncommittedTail(ctx context.Context, leader *Replica, n uint64) error {
-	for _, r := range l.replicas {
-		defer l.recordIsolated(r, time.Now())
+func (sr *simRunner) growUncommittedTail(ctx context.Context, leader *Replica, n uint64) error {
+	for _, r := range sr.replicas {
+		defer sr.recordIsolated(r, time.Now())
 		defer filterRPCs(func(kind raftnode.RPCKind, _ string, send func() error) error {
 			if r == leader && kind == raftnode.RPCVote {
 				return send()
@@ -159,7 +159,7 @@ func (l *lab) growUncommittedTail(ctx context.Context, leader *Replica, n uint64
 		}, r)()
 	}
 	want := leader.Node().Status().LastIndex + n
-	return l.wait(ctx, patience, func() error {
+	return sr.poll(ctx, stepTimeout, func() error {
 		if s := leader.Node().Status(); s.LastIndex < want || s.Role == "leader" {
 			return errors.New("the replica's log has not grown enough")
 		}

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestMain makes the test binary run a seed if Command has started it for that.
+// TestMain lets the test binary act as the child process that Command starts for a seed.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "sim" {
 		os.Exit(Command(context.Background(), os.Args[2:], os.Stdout, os.Stderr))

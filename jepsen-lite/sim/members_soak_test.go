@@ -10,11 +10,11 @@ import (
 	"time"
 )
 
-// A voter that is dead for 5 minutes is replaced by a replica that waits for that. It may not come back with
+// A voter that has been dead for 5 minutes is replaced by a standby replica, and cannot rejoin with
 // its old data.
 func TestSoakDeadVoterIsReplaced(t *testing.T) {
-	scenario(t, func(ctx context.Context, l *lab) error {
-		spare, err := l.newReplica(len(l.replicas))
+	runScenario(t, func(ctx context.Context, sr *simRunner) error {
+		spare, err := sr.newReplica(len(sr.replicas))
 		if err != nil {
 			return err
 		}
@@ -27,13 +27,13 @@ func TestSoakDeadVoterIsReplaced(t *testing.T) {
 				return nil
 			}
 		}
-		dead, err := l.follower()
-		if err := errors.Join(err, spare.Start(), l.wait(ctx, patience, voting(spare, false))); err != nil {
+		dead, err := sr.randomFollower()
+		if err := errors.Join(err, spare.Start(), sr.poll(ctx, stepTimeout, voting(spare, false))); err != nil {
 			return err
 		}
 		dead.Kill()
 		began := time.Now()
-		if err := l.wait(ctx, 10*time.Minute, voting(spare, true)); err != nil {
+		if err := sr.poll(ctx, 10*time.Minute, voting(spare, true)); err != nil {
 			return err
 		}
 		if took := time.Since(began); took < 5*time.Minute || took > 6*time.Minute {
@@ -42,7 +42,7 @@ func TestSoakDeadVoterIsReplaced(t *testing.T) {
 		if err := dead.Start(); err != nil {
 			return err
 		}
-		return l.wait(ctx, time.Minute, func() error {
+		return sr.poll(ctx, time.Minute, func() error {
 			if !dead.Node().IsRemoved() {
 				return fmt.Errorf("%s does not know that it was removed", dead.Name)
 			}

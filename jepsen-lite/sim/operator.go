@@ -9,28 +9,29 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// operate is an operator at work, until the lab stops. Never more than one worker is out of service.
-func (l *lab) operate(ctx context.Context) {
-	dice := l.source("operator")
+// runOperator simulates an operator until the workload stops. It takes at most one worker out of
+// service at a time.
+func (sr *simRunner) runOperator(ctx context.Context) {
+	rng := sr.newRand("operator")
 	pause := func(least, most int) bool {
-		return l.pause(time.Duration(least+dice.IntN(most-least))*time.Millisecond) && l.awaitActive()
+		return sr.pause(time.Duration(least+rng.IntN(most-least))*time.Millisecond) && sr.awaitActive()
 	}
-	// order tells one replica after the other until one says that it is done, or has a reason against it.
+	// order retries a command at random replicas until one accepts or rejects it.
 	order := func(what string, c fsm.Command) {
-		for l.order(ctx, l.any(dice), what, c) == history.Unknown && pause(50, 200) {
+		for sr.sendOperatorCommand(ctx, sr.randomReplica(rng), what, c) == history.Unknown && pause(50, 200) {
 		}
 	}
 	for pause(500, 2000) {
-		who := l.workers[dice.IntN(len(l.workers))].name
+		who := sr.workers[rng.IntN(len(sr.workers))].name
 		c := fsm.Command{Route: fsm.JVMRoute(who)}
-		switch dice.IntN(6) {
+		switch rng.IntN(6) {
 		case 0:
 			s := fsm.DefaultSettings()
-			s.MaxAliases += dice.IntN(20)
+			s.MaxAliases += rng.IntN(20)
 			order("settings", fsm.Command{Op: fsm.OpSettings, Settings: &s})
 			continue
 		case 1:
-			if c.Op = fsm.OpDrop; !l.healing.Load() {
+			if c.Op = fsm.OpDrop; !sr.healing.Load() {
 				order("remove "+who, c)
 			}
 			continue
@@ -38,7 +39,7 @@ func (l *lab) operate(ctx context.Context) {
 			c.Context = "/shop"
 		}
 		on := strings.TrimSpace(who + " " + string(c.Context))
-		if c.Op = fsm.OpDrain; dice.IntN(2) == 0 {
+		if c.Op = fsm.OpDrain; rng.IntN(2) == 0 {
 			c.Op = fsm.OpHold
 		}
 		order(strings.ToLower(c.Op.String())+" "+on, c)
@@ -48,8 +49,8 @@ func (l *lab) operate(ctx context.Context) {
 	}
 }
 
-// order proposes what an operator has said to a replica.
-func (l *lab) order(ctx context.Context, r *Replica, what string, c fsm.Command) history.Outcome {
+// sendOperatorCommand proposes an operator command through r, records it and returns its outcome.
+func (sr *simRunner) sendOperatorCommand(ctx context.Context, r *Replica, what string, c fsm.Command) history.Outcome {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	o := history.Operation{Kind: history.Order, Who: "operator", Via: r.Name, What: what, Began: time.Now(), Outcome: history.OK}
@@ -65,6 +66,6 @@ func (l *lab) order(ctx context.Context, r *Replica, what string, c fsm.Command)
 	case result.Code != fsm.OK:
 		o.Outcome, o.Note = history.Refused, result.Mess
 	}
-	l.record.Add(o)
+	sr.record.Add(o)
 	return o.Outcome
 }

@@ -11,26 +11,28 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// Within these times the cluster recovers from every fault.
+// The cluster must recover from every fault within these times.
 const (
-	leaderWithin  = 5 * time.Second
-	equalWithin   = 2 * time.Second
-	workersWithin = 4 * period // an operator may have removed one a moment ago. It notices after one period, and registers in the next
+	leaderWithin = 5 * time.Second
+	equalWithin  = 2 * time.Second
+	// The operator may just have removed a worker, which notices that after one status period and
+	// re-registers in the next.
+	workersWithin = 4 * statusPeriod
 )
 
-// recovery records how long the cluster needs for something.
-func (l *lab) recovery(ctx context.Context, what string, limit time.Duration, there func() error) {
+func (sr *simRunner) recovery(ctx context.Context, what string, limit time.Duration, there func() error) {
 	o := history.Operation{Kind: history.Recovery, What: what, Began: time.Now(), Outcome: history.OK}
-	err := l.wait(ctx, limit, there)
+	err := sr.poll(ctx, limit, there)
 	if err != nil {
 		o.Outcome, o.Note = history.Refused, err.Error()
 	}
 	o.Ended = time.Now()
-	l.record.Add(o)
+	sr.record.Add(o)
 }
 
-// wait looks every 10 ms until there returns nil, and returns its last error when time is up.
-func (l *lab) wait(ctx context.Context, limit time.Duration, there func() error) error {
+// poll calls there every 10 ms until it returns nil. If limit expires first, poll returns the last
+// error.
+func (sr *simRunner) poll(ctx context.Context, limit time.Duration, there func() error) error {
 	for end := time.Now().Add(limit); ; {
 		err := there()
 		if err == nil || !time.Now().Before(end) {
@@ -42,14 +44,13 @@ func (l *lab) wait(ctx context.Context, limit time.Duration, there func() error)
 	}
 }
 
-// caughtUp returns a function that says which replica has not applied what one of them has applied by now.
-func (l *lab) caughtUp() func() error {
+func (sr *simRunner) caughtUp() func() error {
 	var furthest uint64
-	for _, r := range l.running() {
+	for _, r := range sr.runningReplicas() {
 		furthest = max(furthest, r.Node().State().Index)
 	}
 	return func() error {
-		for _, r := range l.running() {
+		for _, r := range sr.runningReplicas() {
 			if is := r.Node().State().Index; is < furthest {
 				return fmt.Errorf("%s is at index %d, but another replica reached %d", r.Name, is, furthest)
 			}
@@ -58,9 +59,9 @@ func (l *lab) caughtUp() func() error {
 	}
 }
 
-// gaps says whether an archive lacks entries.
-func (l *lab) gaps() bool {
-	for _, r := range l.replicas {
+// hasArchiveGaps reports whether any replica's archive is missing entries.
+func (sr *simRunner) hasArchiveGaps() bool {
+	for _, r := range sr.replicas {
 		if a, err := archive.OpenReader(r.Dir); err == nil && len(a.Info()[0].Gaps) > 0 {
 			return true
 		}
@@ -68,10 +69,9 @@ func (l *lab) gaps() bool {
 	return false
 }
 
-// equal says which replicas have not applied the same entries, or have made different states of them.
-func (l *lab) equal() error {
+func (sr *simRunner) equal() error {
 	var seen []string
-	for _, r := range l.replicas {
+	for _, r := range sr.replicas {
 		s := r.Node().State()
 		seen = append(seen, fmt.Sprintf("%d %s", s.Index, s.State.Hash()))
 		if seen[0] != seen[len(seen)-1] {

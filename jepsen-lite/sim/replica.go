@@ -1,14 +1,15 @@
-// Package sim runs replicas in one process and in virtual time, on a network and on disks that fail
-// when it wants. The code of raftnode, gossip, mcmp, fsm and proxy/route is the real one.
+// Package sim runs replicas in one process and in virtual time, on a simulated network and
+// simulated disks into which it injects faults. It uses the production code of raftnode, gossip,
+// mcmp, fsm and proxy/route.
 //
 //	workers ──► mcmp ──► raftnode ──► Disk
-//	users ────► router ◄─────┘
+//	clients ──► router ◄─────┘
 //
-// All that they say to each other passes package memnet.
+// All network traffic goes through package memnet.
 //
-// Everything here must run in a testing/synctest bubble. Before the bubble ends, let a minute pass after the
-// last replica has ended: some goroutines of memberlist end only when their time is up. It is fastest in a
-// process with GOMAXPROCS=1 and GOGC=400.
+// The simulation must run in a testing/synctest bubble. After the last replica has stopped, let a
+// minute pass before leaving the bubble, because some memberlist goroutines exit only on a timer.
+// The simulation is fastest with GOMAXPROCS=1 and GOGC=400.
 package sim
 
 import (
@@ -20,117 +21,120 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// The ports of each replica, on an address of its own.
+// The ports on which every replica listens. Each replica has its own IP address.
 const (
 	ClusterPort = 7300
 	GossipPort  = 7400
 	MCMPPort    = 6666
 )
 
-// ReplicaConfig says what a Replica needs.
+// ReplicaConfig configures a Replica.
 type ReplicaConfig struct {
-	Name    string   // as lb1
-	Host    string   // its IP address, in 10.0.0.0/8
+	Name    string   // for example lb1
+	Host    string   // IP address in 10.0.0.0/8
 	Dir     string   // the data directory; see MemoryDir
 	Others  []string // hosts of the other replicas
 	Secret  raftnode.Secret
 	Network *memnet.Network
-	Log     *slog.Logger // default: discard
+	Log     *slog.Logger // by default, log output is discarded
 
 	SnapshotThreshold uint64 // entries between snapshots; default 8192
-	TrailingLogs      uint64 // entries kept behind a snapshot; default 100000
+	TrailingLogs      uint64 // entries retained after a snapshot; default 100000
 }
 
-// Replica is one replica of the simulated cluster. It can be started again after it has ended.
+// Replica is one replica of the simulated cluster. It can be restarted after it has stopped.
 //
-// Start, Stop, Kill and PowerLoss must be called one at a time. All else may be called at any time.
+// Calls to Start, Stop, Kill and PowerLoss must not overlap. The other methods are safe for
+// concurrent use.
 type Replica struct {
 	ReplicaConfig
 	Disk *Disk
 
-	life atomic.Pointer[life]      // the last one; nil before the first Start
-	loss atomic.Pointer[rpcFilter] // decides which of its Raft RPCs are lost; nil: none
+	process atomic.Pointer[process]   // the most recent process; nil before the first Start
+	loss    atomic.Pointer[rpcFilter] // decides which outgoing Raft RPCs are lost; nil if none are
 }
 
-// NewReplica makes a replica that does not run yet.
+// NewReplica returns a replica that has not been started.
 func NewReplica(c ReplicaConfig) *Replica {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
-	return &Replica{ReplicaConfig: c, Disk: &Disk{dir: c.Dir, latency: usualLatency}}
+	return &Replica{ReplicaConfig: c, Disk: &Disk{dir: c.Dir, latency: defaultLatency}}
 }
 
-// Start starts a process of this replica. It returns once that process listens.
+// Start starts a new process for the replica and returns once it is listening.
 func (r *Replica) Start() error {
 	if r.Runs() {
 		return fmt.Errorf("start %s: already running", r.Name)
 	}
-	if last := r.life.Load(); last != nil {
+	if last := r.process.Load(); last != nil {
 		<-last.ended
 	}
-	l, err := r.open()
+	p, err := r.startProcess()
 	if err != nil {
 		return fmt.Errorf("start %s: %w", r.Name, err)
 	}
-	r.life.Store(l)
+	r.process.Store(p)
 	return nil
 }
 
-// Stop ends the replica in order, as SIGTERM does.
+// Stop shuts the replica down gracefully, as SIGTERM does.
 func (r *Replica) Stop() error {
 	if !r.Runs() {
 		return fmt.Errorf("stop %s: not running", r.Name)
 	}
-	l := r.life.Load()
-	l.stop()
+	p := r.process.Load()
+	p.stop()
 	return nil
 }
 
-// Kill ends the replica as SIGKILL does. A write to the log that is under way may be lost. When Kill
-// returns, nothing of the replica runs any more.
+// Kill terminates the replica as SIGKILL does, and waits for its goroutines to exit. A log write in
+// progress may be lost.
 func (r *Replica) Kill() {
-	if l := r.life.Load(); l != nil {
-		l.kill(nil)
-		<-l.ended
+	if p := r.process.Load(); p != nil {
+		p.kill(nil)
+		<-p.ended
 	}
 }
 
-// PowerLoss is Kill, and what was not synced is lost from the disk.
+// PowerLoss kills the replica and discards its unsynced data.
 func (r *Replica) PowerLoss() error {
 	r.Kill()
 	return r.Disk.loseUnsynced()
 }
 
-// Runs says whether there is a process of this replica. One that was killed, or that has failed, does not
-// count, though parts of it may need some time to end.
+// Runs reports whether the replica has a live process. It returns false as soon as the process is
+// killed or fails, even if some of its goroutines are still running.
 func (r *Replica) Runs() bool {
-	l := r.life.Load()
-	if l == nil {
+	p := r.process.Load()
+	if p == nil {
 		return false
 	}
 	select {
-	case <-l.ended:
+	case <-p.ended:
 		return false
-	case <-l.disk.dead:
+	case <-p.disk.dead:
 		return false
 	default:
 		return true
 	}
 }
 
-// Err says why the last process has ended by itself; nil if it runs, or if Stop or Kill ended it.
+// Err returns the error with which the last process failed. It returns nil if the process is
+// running or was ended by Stop or Kill.
 func (r *Replica) Err() error {
-	l := r.life.Load()
-	if l == nil || r.Runs() {
+	p := r.process.Load()
+	if p == nil || r.Runs() {
 		return nil
 	}
-	return l.err
+	return p.err
 }
 
-// Node is the member of the Raft cluster of the last process. It must have been started once.
-func (r *Replica) Node() *raftnode.Replica { return r.life.Load().node }
+// Node returns the Raft node of the most recent process. The replica must have been started at
+// least once.
+func (r *Replica) Node() *raftnode.Replica { return r.process.Load().node }
 
-// MCMP is where the replica listens for workers.
-func (r *Replica) MCMP() string { return at(r.Host, MCMPPort) }
+// MCMP returns the address of the replica's MCMP listener.
+func (r *Replica) MCMP() string { return hostPort(r.Host, MCMPPort) }
 
-func at(host string, port int) string { return fmt.Sprintf("%s:%d", host, port) }
+func hostPort(host string, port int) string { return fmt.Sprintf("%s:%d", host, port) }

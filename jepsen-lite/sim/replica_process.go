@@ -15,94 +15,94 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// life is one process of a replica. It has the parts that package internal/app/server opens, but for the
-// proxy and the admin port.
-type life struct {
+// process is one run of a replica, from start to exit. It has the same components as package
+// internal/app/server, except for the proxy and the admin listener.
+type process struct {
 	net    *memnet.Process
 	disk   *logFile
 	node   *raftnode.Replica
-	gossip *gossip.Gossip // nil until it is open
+	gossip *gossip.Gossip // nil until it has been opened
 	mcmp   *mcmp.Server
 	router *router
 
 	endMCMP context.CancelFunc
-	end     context.CancelCauseFunc // of all parts
-	ended   chan struct{}           // closed when all parts have ended
+	end     context.CancelCauseFunc // cancels all components
+	ended   chan struct{}           // closed when all components have exited
 	reason  sync.Once
-	err     error // why it has ended by itself; nil: it was told to; set before ended is closed
+	err     error // why the process failed, or nil if it was stopped; set before ended is closed
 }
 
-// open opens all parts and runs them.
-func (r *Replica) open() (*life, error) {
-	l := &life{net: r.Network.Process(r.Host), ended: make(chan struct{})}
-	l.disk = &logFile{disk: r.Disk, crash: func() { l.kill(errStuck) }, dead: make(chan struct{})}
-	if err := l.openParts(r); err != nil {
-		l.net.Kill()
-		if l.gossip != nil {
-			l.gossip.Close()
+// startProcess opens all components and runs them.
+func (r *Replica) startProcess() (*process, error) {
+	p := &process{net: r.Network.Process(r.Host), ended: make(chan struct{})}
+	p.disk = &logFile{disk: r.Disk, crash: func() { p.kill(errStuck) }, dead: make(chan struct{})}
+	if err := p.openComponents(r); err != nil {
+		p.net.Kill()
+		if p.gossip != nil {
+			p.gossip.Close()
 		}
-		if l.node != nil {
-			l.node.Close()
+		if p.node != nil {
+			p.node.Close()
 		}
 		return nil, err
 	}
-	l.run()
-	return l, nil
+	p.run()
+	return p, nil
 }
 
-func (l *life) openParts(r *Replica) (err error) {
-	if err := r.Disk.prepare(); err != nil {
+func (p *process) openComponents(r *Replica) (err error) {
+	if err := r.Disk.prepareDir(); err != nil {
 		return err
 	}
 	var seeds []string
 	for _, host := range r.Others {
-		seeds = append(seeds, at(host, GossipPort))
+		seeds = append(seeds, hostPort(host, GossipPort))
 	}
-	l.node, err = raftnode.Open(raftnode.Config{
+	p.node, err = raftnode.Open(raftnode.Config{
 		Dir:               r.Dir,
 		Name:              r.Name,
 		Version:           "sim",
-		Listen:            at(r.Host, ClusterPort),
+		Listen:            hostPort(r.Host, ClusterPort),
 		Secrets:           []raftnode.Secret{r.Secret},
 		Join:              seeds,
 		BootstrapExpect:   len(seeds) + 1,
 		SnapshotThreshold: r.SnapshotThreshold,
 		TrailingLogs:      r.TrailingLogs,
-		Hints:             l.hints,
-		Report:            l.report,
-		OnApply:           func(a raftnode.Applied, e fsm.Entry, results []fsm.Result) { l.router.apply(a, e, results) },
-		OnReset:           func(a raftnode.Applied) { l.router.reset(a) },
+		Hints:             p.hints,
+		Report:            p.report,
+		OnApply:           func(a raftnode.Applied, e fsm.Entry, results []fsm.Result) { p.router.apply(a, e, results) },
+		OnReset:           func(a raftnode.Applied) { p.router.reset(a) },
 		Log:               r.Log,
-		Network:           l.net,
-		LogWrites:         l.disk.write,
+		Network:           p.net,
+		LogWrites:         p.disk.write,
 		RaftRPCs:          r.sendRPC,
 	})
 	if err != nil {
 		return err
 	}
-	l.router = newRouter(l.net, l.node.State().State)
-	l.gossip, err = gossip.Open(gossip.Config{
-		ID:             l.node.ID(),
+	p.router = newRouter(p.net, p.node.State().State)
+	p.gossip, err = gossip.Open(gossip.Config{
+		ID:             p.node.ID(),
 		Name:           r.Name,
-		ClusterID:      l.node.ClusterID,
-		Ready:          func() bool { return l.node.ClusterID() != "" },
+		ClusterID:      p.node.ClusterID,
+		Ready:          func() bool { return p.node.ClusterID() != "" },
 		Version:        "sim",
-		ClusterAddress: l.node.Address(),
-		Bind:           at(r.Host, GossipPort),
+		ClusterAddress: p.node.Address(),
+		Bind:           hostPort(r.Host, GossipPort),
 		Join:           seeds,
 		Keys:           [][]byte{r.Secret.GossipKey()},
-		Network:        l.net,
+		Network:        p.net,
 		Log:            r.Log,
 	})
 	if err != nil {
 		return err
 	}
-	listener, err := l.net.Listen(at(r.Host, MCMPPort))
+	listener, err := p.net.Listen(hostPort(r.Host, MCMPPort))
 	if err != nil {
 		return err
 	}
-	cluster := wiring.Cluster{Replica: l.node}
-	l.mcmp, err = mcmp.New(mcmp.Config{
+	cluster := wiring.Cluster{Replica: p.node}
+	p.mcmp, err = mcmp.New(mcmp.Config{
 		Listeners: []mcmp.Listener{{Listener: listener, Allowed: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}}},
 		Name:      r.Name,
 		Version:   "sim",
@@ -111,77 +111,77 @@ func (l *life) openParts(r *Replica) (err error) {
 		Propose:   cluster.Propose,
 		State:     cluster.State,
 		Read:      cluster.Read,
-		Check:     func(ctx context.Context, worker fsm.JVMRoute) error { return l.router.check(ctx, string(worker)) },
+		Check:     func(ctx context.Context, worker fsm.JVMRoute) error { return p.router.checkWorker(ctx, string(worker)) },
 		CheckAddress: func(ctx context.Context, _, host string, port int) error {
-			return l.router.connect(ctx, host, port)
+			return p.router.connect(ctx, host, port)
 		},
-		InFlight: func(ctx context.Context, worker fsm.JVMRoute, p fsm.Path) int {
-			return cluster.InFlight(ctx, worker, p, l.router.inFlight)
+		InFlight: func(ctx context.Context, worker fsm.JVMRoute, path fsm.Path) int {
+			return cluster.InFlight(ctx, worker, path, p.router.inFlight)
 		},
 		Counters: func(fsm.JVMRoute) mcmp.Counters { return mcmp.Counters{} },
-		Gone:     func(worker fsm.JVMRoute) bool { return cluster.Gone(worker, l.mcmp.Silent, l.router.reached) },
-		Override: l.router.override,
-		Agreed:   l.router.agreed,
+		Gone:     func(worker fsm.JVMRoute) bool { return cluster.Gone(worker, p.mcmp.Silent, p.router.isReachable) },
+		Override: p.router.override,
+		Agreed:   p.router.agreed,
 	})
 	return err
 }
 
-func (l *life) hints() []raftnode.Hint {
-	if l.gossip == nil {
+func (p *process) hints() []raftnode.Hint {
+	if p.gossip == nil {
 		return nil
 	}
-	return wiring.Hints(l.gossip.Members(), l.node.ID())
+	return wiring.Hints(p.gossip.Members(), p.node.ID())
 }
 
-func (l *life) report() raftnode.Report {
-	rep := l.router.report()
-	rep.Heard = wiring.Heard(l.mcmp.Heard())
+func (p *process) report() raftnode.Report {
+	rep := p.router.report()
+	rep.Heard = wiring.Heard(p.mcmp.Heard())
 	return rep
 }
 
-// run runs the parts until one fails, or until stop or kill.
-func (l *life) run() {
+// run runs the components until one fails, or until stop or kill is called.
+func (p *process) run() {
 	var ctx, serving context.Context
-	ctx, l.end = context.WithCancelCause(context.Background())
-	serving, l.endMCMP = context.WithCancel(ctx)
+	ctx, p.end = context.WithCancelCause(context.Background())
+	serving, p.endMCMP = context.WithCancel(ctx)
 	var parts sync.WaitGroup
 	part := func(name string, ctx context.Context, run func(context.Context) error) {
 		parts.Go(func() {
 			if err := run(ctx); err != nil {
-				l.kill(fmt.Errorf("%s: %w", name, err)) // a process ends with its first part that fails
+				p.kill(fmt.Errorf("%s: %w", name, err)) // the first failing component ends the process
 			}
 		})
 	}
-	part("replica", ctx, l.node.Run)
-	part("gossip", ctx, l.gossip.Run)
-	part("mcmp", serving, l.mcmp.Run)
+	part("replica", ctx, p.node.Run)
+	part("gossip", ctx, p.gossip.Run)
+	part("mcmp", serving, p.mcmp.Run)
 	go func() {
 		parts.Wait()
-		l.net.Kill() // what a process has left open ends with it
-		close(l.ended)
+		p.net.Kill() // close any sockets that are still open
+		close(p.ended)
 	}()
 }
 
-// stop ends the parts in the order of internal/app/server.
-func (l *life) stop() {
-	l.because(nil)
+// stop shuts the components down in the same order as internal/app/server.
+func (p *process) stop() {
+	p.setExitReason(nil)
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	_ = l.node.HandOver(ctx) // if nobody can take over, the others will elect
-	l.endMCMP()
-	_ = l.gossip.Leave(time.Second)
-	l.end(nil)
-	<-l.ended
+	_ = p.node.HandOver(ctx) // if the transfer fails, the others hold an election
+	p.endMCMP()
+	_ = p.gossip.Leave(time.Second)
+	p.end(nil)
+	<-p.ended
 }
 
-// kill ends everything at once, and does not wait. First nobody hears of this process any more, then
-// it writes nothing, then it ends. why is nil if somebody else wants it.
-func (l *life) kill(why error) {
-	l.because(why)
-	l.net.Kill()
-	l.disk.off()
-	l.end(raftnode.ErrKilled)
+// kill terminates the process without waiting. It first cuts off the network, then the disk, and
+// then cancels the components. why is nil if the kill is not caused by a failure of the process.
+func (p *process) kill(why error) {
+	p.setExitReason(why)
+	p.net.Kill()
+	p.disk.detach()
+	p.end(raftnode.ErrKilled)
 }
 
-// because keeps the first reason of the end.
-func (l *life) because(why error) { l.reason.Do(func() { l.err = why }) }
+// setExitReason records why the process ends. Only the first call has an effect.
+func (p *process) setExitReason(why error) { p.reason.Do(func() { p.err = why }) }

@@ -12,12 +12,12 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// router keeps the table that a replica routes by, as package proxy does.
+// router maintains a replica's routing table, as package proxy does.
 type router struct {
 	net   *memnet.Process
 	table atomic.Pointer[route.Table]
 
-	mu       sync.Mutex // held during each change of table
+	mu       sync.Mutex // serializes changes to table
 	follower route.Follower
 }
 
@@ -27,7 +27,7 @@ func newRouter(net *memnet.Process, s *fsm.State) *router {
 	return r
 }
 
-func (r *router) change(next func(*route.Table) (*route.Table, []fsm.JVMRoute)) {
+func (r *router) updateTable(next func(*route.Table) (*route.Table, []fsm.JVMRoute)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if t, _ := next(r.table.Load()); t != nil {
@@ -36,23 +36,23 @@ func (r *router) change(next func(*route.Table) (*route.Table, []fsm.JVMRoute)) 
 }
 
 func (r *router) apply(a raftnode.Applied, _ fsm.Entry, results []fsm.Result) {
-	r.change(func(t *route.Table) (*route.Table, []fsm.JVMRoute) { return r.follower.Apply(t, a.State, results) })
+	r.updateTable(func(t *route.Table) (*route.Table, []fsm.JVMRoute) { return r.follower.Apply(t, a.State, results) })
 }
 
 func (r *router) reset(a raftnode.Applied) {
-	r.change(func(t *route.Table) (*route.Table, []fsm.JVMRoute) { return r.follower.Reset(t, a.State) })
+	r.updateTable(func(t *route.Table) (*route.Table, []fsm.JVMRoute) { return r.follower.Reset(t, a.State) })
 }
 
 func (r *router) override(c fsm.Command) {
-	r.change(func(t *route.Table) (*route.Table, []fsm.JVMRoute) { return r.follower.Override(t, c) })
+	r.updateTable(func(t *route.Table) (*route.Table, []fsm.JVMRoute) { return r.follower.Override(t, c) })
 }
 
 func (r *router) agreed(worker fsm.JVMRoute) {
-	r.change(func(t *route.Table) (*route.Table, []fsm.JVMRoute) { return r.follower.Agreed(t, worker) })
+	r.updateTable(func(t *route.Table) (*route.Table, []fsm.JVMRoute) { return r.follower.Agreed(t, worker) })
 }
 
-// check connects to a worker, and notes whether that works.
-func (r *router) check(ctx context.Context, worker string) error {
+// checkWorker connects to a worker and records in the table whether it is reachable.
+func (r *router) checkWorker(ctx context.Context, worker string) error {
 	t := r.table.Load()
 	n := t.Node(worker)
 	if n == nil {
@@ -65,7 +65,7 @@ func (r *router) check(ctx context.Context, worker string) error {
 }
 
 func (r *router) connect(ctx context.Context, host string, port int) error {
-	conn, err := r.net.Dial(ctx, at(host, port))
+	conn, err := r.net.Dial(ctx, hostPort(host, port))
 	if err != nil {
 		return err
 	}
@@ -76,12 +76,12 @@ func (r *router) inFlight(worker fsm.JVMRoute, p fsm.Path) int {
 	return int(r.table.Load().InFlight(worker, p))
 }
 
-func (r *router) reached(worker fsm.JVMRoute) bool {
+func (r *router) isReachable(worker fsm.JVMRoute) bool {
 	n := r.table.Load().Node(string(worker))
 	return n != nil && !n.Suspect()
 }
 
-// report is what the other replicas are told.
+// report returns the status that the replica shares with its peers.
 func (r *router) report() raftnode.Report {
 	rep := raftnode.Report{Ready: true}
 	t := r.table.Load()

@@ -22,48 +22,48 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// trio has three replicas, and a machine from which workers speak to them.
-type trio struct {
+// testCluster has three replicas, and a host from which workers send messages to them.
+type testCluster struct {
 	*testing.T
 	net     *memnet.Network
 	all     []*Replica
 	workers *http.Client
 }
 
-// bubble runs f in virtual time, with three replicas that have a leader.
-func bubble(t *testing.T, f func(l *trio)) {
+// runWithCluster runs f in virtual time, with three replicas that have elected a leader.
+func runWithCluster(t *testing.T, f func(tc *testCluster)) {
 	dir, remove, err := MemoryDir()
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(remove)
 	var virtual time.Duration
-	began, used := time.Now(), processorTime(t)
+	began, used := time.Now(), cpuTime(t)
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		defer time.Sleep(time.Minute) // some goroutines of memberlist end only when their time is up
-		l := &trio{T: t, net: memnet.New(time.Millisecond)}
-		l.workers = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DialContext: l.dialer("10.0.1.1")}}
-		defer l.workers.CloseIdleConnections()
+		defer time.Sleep(time.Minute) // some memberlist goroutines exit only on a timer
+		tc := &testCluster{T: t, net: memnet.New(time.Millisecond)}
+		tc.workers = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DialContext: tc.dialer("10.0.1.1")}}
+		defer tc.workers.CloseIdleConnections()
 		secret := raftnode.NewSecret()
 		hosts := []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
 		for i, host := range hosts {
 			name := fmt.Sprintf("lb%d", i+1)
-			r := NewReplica(ReplicaConfig{Name: name, Host: host, Dir: filepath.Join(dir, name), Others: append(append([]string(nil), hosts[:i]...), hosts[i+1:]...), Secret: secret, Network: l.net})
+			r := NewReplica(ReplicaConfig{Name: name, Host: host, Dir: filepath.Join(dir, name), Others: append(append([]string(nil), hosts[:i]...), hosts[i+1:]...), Secret: secret, Network: tc.net})
 			defer r.Kill()
-			l.start(r)
-			l.all = append(l.all, r)
+			tc.start(r)
+			tc.all = append(tc.all, r)
 		}
-		l.leader()
-		f(l)
+		tc.leader()
+		f(tc)
 		virtual = time.Since(began)
 	})
-	used = processorTime(t) - used
+	used = cpuTime(t) - used
 	t.Logf("figure: %s of the cluster took %s, and %s of a processor: virtual ÷ processor time is %.0f",
 		virtual.Round(time.Millisecond), time.Since(began).Round(time.Millisecond), used.Round(time.Millisecond), float64(virtual)/float64(used))
 }
 
-func processorTime(t *testing.T) time.Duration {
+func cpuTime(t *testing.T) time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
 		t.Fatal(err)
@@ -71,34 +71,34 @@ func processorTime(t *testing.T) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-func (l *trio) start(r *Replica) {
-	l.Helper()
+func (tc *testCluster) start(r *Replica) {
+	tc.Helper()
 	if err := r.Start(); err != nil {
-		l.Fatal(err)
+		tc.Fatal(err)
 	}
 }
 
-func (l *trio) soon(what string, ok func() bool) {
-	l.Helper()
+func (tc *testCluster) eventually(what string, ok func() bool) {
+	tc.Helper()
 	for began := time.Now(); !ok(); time.Sleep(10 * time.Millisecond) {
 		if time.Since(began) > time.Minute {
-			l.Fatalf("after a minute: not %s", what)
+			tc.Fatalf("after a minute: not %s", what)
 		}
 	}
 }
 
-func (l *trio) dialer(host string) func(ctx context.Context, _, addr string) (net.Conn, error) {
-	p := l.net.Process(host)
+func (tc *testCluster) dialer(host string) func(ctx context.Context, _, addr string) (net.Conn, error) {
+	p := tc.net.Process(host)
 	return func(ctx context.Context, _, addr string) (net.Conn, error) { return p.Dial(ctx, addr) }
 }
 
-// leader returns the one that all running replicas follow.
-func (l *trio) leader() (leader *Replica) {
-	l.Helper()
-	l.soon("a leader that all follow", func() bool {
+// leader waits until all running replicas follow the same leader, and returns it.
+func (tc *testCluster) leader() (leader *Replica) {
+	tc.Helper()
+	tc.eventually("a leader that all follow", func() bool {
 		leader = nil
 		ids := map[string]bool{}
-		for _, r := range l.all {
+		for _, r := range tc.all {
 			if !r.Runs() {
 				continue
 			}
@@ -113,13 +113,13 @@ func (l *trio) leader() (leader *Replica) {
 	return leader
 }
 
-// tell sends a worker's message to a replica.
-func (l *trio) tell(r *Replica, command, body string) error {
-	q, err := http.NewRequestWithContext(l.Context(), command, "http://"+r.MCMP()+"/", strings.NewReader(body))
+// sendMessage sends an MCMP message to a replica.
+func (tc *testCluster) sendMessage(r *Replica, command, body string) error {
+	q, err := http.NewRequestWithContext(tc.Context(), command, "http://"+r.MCMP()+"/", strings.NewReader(body))
 	if err != nil {
 		return err
 	}
-	a, err := l.workers.Do(q)
+	a, err := tc.workers.Do(q)
 	if err != nil {
 		return err
 	}
@@ -131,16 +131,17 @@ func (l *trio) tell(r *Replica, command, body string) error {
 	return err
 }
 
-func (l *trio) register(r *Replica, worker string, port int) error {
-	return l.tell(r, "CONFIG", fmt.Sprintf("JVMRoute=%s&Host=10.0.1.1&Port=%d&Type=http", worker, port))
+func (tc *testCluster) register(r *Replica, worker string, port int) error {
+	return tc.sendMessage(r, "CONFIG", fmt.Sprintf("JVMRoute=%s&Host=10.0.1.1&Port=%d&Type=http", worker, port))
 }
 
-// equal waits until all replicas have the same state, and looks for the workers in it.
-func (l *trio) equal(workers []string) {
-	l.Helper()
-	l.soon("equal states", func() bool {
-		a := l.all[0].Node().State()
-		for _, r := range l.all[1:] {
+// awaitConvergence waits until all replicas have the same state, and checks that it contains the
+// workers.
+func (tc *testCluster) awaitConvergence(workers []string) {
+	tc.Helper()
+	tc.eventually("equal states", func() bool {
+		a := tc.all[0].Node().State()
+		for _, r := range tc.all[1:] {
 			if b := r.Node().State(); a.Index != b.Index || a.State.Hash() != b.State.Hash() {
 				return false
 			}
@@ -148,34 +149,34 @@ func (l *trio) equal(workers []string) {
 		return true
 	})
 	for _, w := range workers {
-		if l.all[0].Node().State().State.Node(fsm.JVMRoute(w)) == nil {
-			l.Errorf("%s was acknowledged and is lost", w)
+		if tc.all[0].Node().State().State.Node(fsm.JVMRoute(w)) == nil {
+			tc.Errorf("%s was acknowledged and is lost", w)
 		}
 	}
 }
 
-func TestRoute(t *testing.T) {
-	bubble(t, func(l *trio) {
+func TestRegisteredWorkerIsRoutable(t *testing.T) {
+	runWithCluster(t, func(tc *testCluster) {
 		for _, m := range [][2]string{{"CONFIG", "JVMRoute=w1&Host=10.0.1.1&Port=8080&Type=http"}, {"ENABLE-APP", "JVMRoute=w1&Context=/shop&Alias=localhost"}, {"STATUS", "JVMRoute=w1&Load=50"}} {
-			if err := l.tell(l.all[0], m[0], m[1]); err != nil {
-				l.Fatal(m[0], err)
+			if err := tc.sendMessage(tc.all[0], m[0], m[1]); err != nil {
+				tc.Fatal(m[0], err)
 			}
 		}
 		path, _ := route.ParsePath("/shop/cart", route.PathOptions{})
 		f := route.NewFacts("localhost", path, nil)
-		for _, r := range l.all {
-			l.soon("a request goes to the worker", func() bool {
-				d := route.Decide(r.life.Load().router.table.Load(), &f)
+		for _, r := range tc.all {
+			tc.eventually("a request goes to the worker", func() bool {
+				d := route.Decide(r.process.Load().router.table.Load(), &f)
 				return d.Node != nil && d.Node.Route == "w1"
 			})
 		}
 	})
 }
 
-// Workers register through all replicas, while these are cut off, killed and lose power. Afterwards all have
-// what was acknowledged.
-func TestFaults(t *testing.T) {
-	bubble(t, func(l *trio) {
+// Workers register through all replicas during partitions, crashes and power cuts. Afterwards,
+// every replica has every acknowledged registration.
+func TestAcknowledgedMessagesSurviveFaults(t *testing.T) {
+	runWithCluster(t, func(tc *testCluster) {
 		var mu sync.Mutex
 		var acknowledged []string
 		var working sync.WaitGroup
@@ -189,7 +190,7 @@ func TestFaults(t *testing.T) {
 					case <-time.After(100 * time.Millisecond):
 					}
 					w, port := fmt.Sprintf("w%d-%d", i, k%20), 1000*(i+1)+k%20
-					if l.register(l.all[rand.IntN(3)], w, port) == nil {
+					if tc.register(tc.all[rand.IntN(3)], w, port) == nil {
 						mu.Lock()
 						acknowledged = append(acknowledged, w)
 						mu.Unlock()
@@ -204,74 +205,74 @@ func TestFaults(t *testing.T) {
 			return links
 		}
 		for round := range 20 {
-			leader := l.leader()
+			leader := tc.leader()
 			switch round % 5 {
 			case 0:
-				l.net.Cut(hosts(leader)...)
+				tc.net.Cut(hosts(leader)...)
 				time.Sleep(5 * time.Second)
-				l.net.Heal(hosts(leader)...)
+				tc.net.Heal(hosts(leader)...)
 			case 1:
 				leader.Kill()
 				time.Sleep(2 * time.Second)
-				l.start(leader)
+				tc.start(leader)
 			case 2:
-				for _, r := range l.all {
+				for _, r := range tc.all {
 					if err := r.PowerLoss(); err != nil {
-						l.Fatal(err)
+						tc.Fatal(err)
 					}
 				}
-				for _, r := range l.all {
-					l.start(r)
+				for _, r := range tc.all {
+					tc.start(r)
 				}
 			case 3:
 				if err := leader.Stop(); err != nil {
-					l.Fatal(err)
+					tc.Fatal(err)
 				}
-				l.start(leader)
+				tc.start(leader)
 			case 4:
 				leader.Disk.Fail(syscall.ENOSPC)
 				time.Sleep(5 * time.Second)
 				leader.Disk.Fail(nil)
 				if !leader.Runs() {
-					l.start(leader)
+					tc.start(leader)
 				}
 			}
 			time.Sleep(5 * time.Second)
 		}
 		close(stop)
 		working.Wait()
-		l.leader()
-		l.equal(acknowledged)
-		l.Logf("%d messages acknowledged", len(acknowledged))
-		for _, r := range l.all {
+		tc.leader()
+		tc.awaitConvergence(acknowledged)
+		tc.Logf("%d messages acknowledged", len(acknowledged))
+		for _, r := range tc.all {
 			if err := r.Stop(); err != nil {
-				l.Fatal(err)
+				tc.Fatal(err)
 			}
 		}
-		l.compareArchives()
+		tc.compareArchives()
 	})
 }
 
-func (l *trio) compareArchives() {
+func (tc *testCluster) compareArchives() {
 	var dirs []string
-	for _, r := range l.all {
+	for _, r := range tc.all {
 		dirs = append(dirs, r.Dir)
 	}
 	a, err := archive.OpenReader(dirs...)
 	if err != nil {
-		l.Fatal(err)
+		tc.Fatal(err)
 	}
 	common, differ := a.Compare()
 	if common == 0 || len(differ) > 0 {
-		l.Errorf("%d entries in common, the states differ at %v", common, differ)
+		tc.Errorf("%d entries in common, the states differ at %v", common, differ)
 	}
 	verdicts, err := a.Verify()
 	if err != nil {
-		l.Fatal(err)
+		tc.Fatal(err)
 	}
 	for i, v := range verdicts {
 		if len(v.Findings)+len(v.Gaps) > 0 {
-			l.Errorf("%s: %v, gaps %v", dirs[i], v.Findings, v.Gaps)
+			tc.Errorf("%s: %v, gaps %v", dirs[i], v.Findings, v.Gaps)
 		}
 	}
 }

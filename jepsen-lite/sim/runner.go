@@ -21,155 +21,155 @@ import (
 // The size of the workload.
 const (
 	replicas    = 3
-	workers     = 3  // that behave as the Java client
-	deployers   = 4  // whose applications change all the time
-	users       = 12 // each asks one replica
-	messageRate = 12 // per second, of all deployers
-	requestRate = 30 // per second, of all users
-	lookRate    = 4  // per second: INFO
+	workers     = 3  // behave like mod_cluster's Java client
+	deployers   = 4  // continually deploy and undeploy applications
+	clientCount = 12 // simulated HTTP clients
+	messageRate = 12 // per second, for all deployers together
+	requestRate = 30 // per second, for all clients together
+	infoRate    = 4  // INFO requests per second
 )
 
-// makes are the kinds of operations that every simulation has.
-var makes = []history.Kind{history.Message, history.Request, history.Arrival, history.Look, history.Reach, history.Order, history.Leader, history.Fault, history.Recovery}
+// expectedKinds lists the kinds of operations that every simulated history must contain.
+var expectedKinds = []history.Kind{history.Message, history.Request, history.Arrival, history.Look, history.Reach, history.Order, history.Leader, history.Fault, history.Recovery}
 
-// config is what the process of one seed is asked to do.
+// config holds the parameters of one seed.
 type config struct {
 	seed     uint64
-	length   time.Duration // virtual
-	faults   []Fault       // to choose from
-	repeat   string        // the command that does it again
-	dir      string        // for the record and the data of the replicas
+	length   time.Duration // in virtual time
+	faults   []Fault       // the faults to choose from
+	repeat   string        // the command that repeats the seed
+	dir      string        // results directory, which also holds the replicas' data
 	progress func(at time.Duration)
 }
 
-// lab is one simulation.
-type lab struct {
+// simRunner holds the state of one simulation.
+type simRunner struct {
 	config
-	always     conditions
-	net        *memnet.Network
-	record     *history.Writer
-	secret     raftnode.Secret
-	replicas   []*Replica
-	spare      *Replica          // one more, while there is one
-	spareEnded time.Time         // when the last one ended; zero: there was none
-	found      map[string]string // What of the next Identity, by replica
-	workers    []*worker
-	sites      []*site       // of the deployers
-	fate       *rand.Rand    // decides on the fault that happens now
-	hurry      bool          // there are more faults than time
-	healing    atomic.Bool   // the lab waits until all workers are registered: operators remove none
-	quiet      atomic.Bool   // deployers and the operator are paused, so that the log does not grow
-	over       chan struct{} // closed when nobody may ask or tell anything any more
-	group      sync.WaitGroup
+	env             environment
+	net             *memnet.Network
+	record          *history.Writer
+	secret          raftnode.Secret
+	replicas        []*Replica
+	spare           *Replica          // the temporary extra replica, or nil
+	spareEnded      time.Time         // when the last spare stopped; zero if there was none
+	nextDisk        map[string]string // by replica, the state of its disk at the next start, as the What of an Identity
+	workers         []*worker
+	deployerServers []*workerServer // the deployers' web servers
+	rng             *rand.Rand      // random source of the current fault
+	behindSchedule  bool            // the faults are behind schedule
+	healing         atomic.Bool     // the nemesis waits for all workers to register, so the operator must not remove any
+	quiet           atomic.Bool     // deployers and the operator are paused, so that the log does not grow
+	stop            chan struct{}   // closed to stop the workload
+	group           sync.WaitGroup
 }
 
-// source returns a source of random numbers that only the seed and the name of its user decide on.
-func (c *config) source(name string) *rand.Rand {
+// newRand returns a random number generator that depends only on the seed and on name.
+func (c *config) newRand(name string) *rand.Rand {
 	var key [32]byte
 	copy(key[:], fmt.Sprintf("%d %s", c.seed, name))
 	return rand.New(rand.NewChaCha8(key))
 }
 
-// run does in a bubble what the seed decides. An error says why it could not be finished; its record is
-// there all the same.
+// run simulates one seed. It must be called in a synctest bubble. If the simulation cannot be
+// completed, run returns an error and leaves the partial history.
 func run(c config) error {
-	plan := c.plan()
+	plan := c.planFaults()
 	var names []string
 	for _, f := range plan {
 		names = append(names, f.Name)
 	}
-	return c.simulate(names, func(ctx context.Context, l *lab) error { return l.breakThings(ctx, plan) })
+	return c.simulate(names, func(ctx context.Context, sr *simRunner) error { return sr.runNemesis(ctx, plan) })
 }
 
-// simulate starts everything, lets something happen, and ends in order.
-func (c config) simulate(faults []string, happen func(context.Context, *lab) error) (err error) {
-	always := c.conditions(faults)
-	fmt.Fprintln(os.Stderr, always) // to output.txt
-	l := &lab{config: c, always: always, net: memnet.New(always.delay), secret: raftnode.NewSecret(), found: map[string]string{}, fate: c.source("fate"), over: make(chan struct{})}
-	l.record, err = history.Create(c.dir, history.About{
-		Seed: c.seed, For: c.length, Replicas: replicas, Faults: faults, Began: time.Now(), Repeat: c.repeat, Makes: makes})
+// simulate starts the cluster and the workload, calls happen, and shuts everything down gracefully.
+func (c config) simulate(faults []string, happen func(context.Context, *simRunner) error) (err error) {
+	env := c.chooseEnvironment(faults)
+	fmt.Fprintln(os.Stderr, env) // standard error goes to output.txt
+	sr := &simRunner{config: c, env: env, net: memnet.New(env.delay), secret: raftnode.NewSecret(), nextDisk: map[string]string{}, rng: c.newRand("fate"), stop: make(chan struct{})}
+	sr.record, err = history.Create(c.dir, history.About{
+		Seed: c.seed, For: c.length, Replicas: replicas, Faults: faults, Began: time.Now(), Repeat: c.repeat, Makes: expectedKinds})
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, l.record.Close()) }()
+	defer func() { err = errors.Join(err, sr.record.Close()) }()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	go l.tell(ctx)
+	go sr.reportProgress(ctx)
 
-	defer l.kill()
-	if err := l.start(ctx); err != nil {
+	defer sr.killEverything()
+	if err := sr.start(ctx); err != nil {
 		return err
 	}
-	if err := happen(ctx, l); err != nil {
+	if err := happen(ctx, sr); err != nil {
 		return err
 	}
-	l.rest()
-	return l.finish(ctx)
+	sr.stopWorkload()
+	return sr.finish(ctx)
 }
 
-// room is how many bytes must be free where the data of the replicas lies. On a full disk they would lose what no
-// fault took from them.
-const room = 16 << 20
+// minFreeSpace is the number of bytes that must remain free for the replicas' data. On a full disk,
+// replicas would lose data for reasons unrelated to the injected faults.
+const minFreeSpace = 16 << 20
 
-// tell says each virtual second that time passes, and notes if there is no room.
-func (l *lab) tell(ctx context.Context) {
+// reportProgress reports progress every virtual second, and marks the results if the disk is full.
+func (sr *simRunner) reportProgress(ctx context.Context) {
 	for syncutil.Sleep(ctx, time.Second) == nil {
-		l.progress(time.Since(begin))
-		if free, err := history.Free(l.dir); err == nil && free < room {
-			history.SetFull(l.dir)
+		sr.progress(time.Since(startTime))
+		if free, err := history.Free(sr.dir); err == nil && free < minFreeSpace {
+			history.SetFull(sr.dir)
 		}
 	}
 }
 
-// start starts replicas, then workers, then users.
-func (l *lab) start(ctx context.Context) error {
+// start starts the replicas, the workers and the workload, in that order.
+func (sr *simRunner) start(ctx context.Context) error {
 	for i := range replicas {
-		r, err := l.newReplica(i)
+		r, err := sr.newReplica(i)
 		if err != nil {
 			return err
 		}
-		l.replicas = append(l.replicas, r)
-		l.found[r.Name] = history.EmptyDisk
+		sr.replicas = append(sr.replicas, r)
+		sr.nextDisk[r.Name] = history.EmptyDisk
 	}
-	if err := l.up(time.Now(), l.replicas...); err != nil {
+	if err := sr.startReplicas(time.Now(), sr.replicas...); err != nil {
 		return err
 	}
-	if err := l.wait(ctx, patience, l.led); err != nil {
+	if err := sr.poll(ctx, stepTimeout, sr.checkLeader); err != nil {
 		return err
 	}
 	for i := range workers {
-		w, err := l.startWorker(fmt.Sprintf("w%d", i+1), fmt.Sprintf("10.0.1.%d:8080", i+1))
+		w, err := sr.startWorker(fmt.Sprintf("w%d", i+1), fmt.Sprintf("10.0.1.%d:8080", i+1))
 		if err != nil {
 			return err
 		}
-		l.workers = append(l.workers, w)
+		sr.workers = append(sr.workers, w)
 	}
-	if err := l.wait(ctx, patience, l.allRegistered); err != nil {
+	if err := sr.poll(ctx, stepTimeout, sr.allRegistered); err != nil {
 		return err
 	}
 	for i := range deployers {
-		s, err := l.serve(fmt.Sprintf("app%d", i+1), fmt.Sprintf("10.0.2.%d:8080", i+1))
+		s, err := sr.startServer(fmt.Sprintf("app%d", i+1), fmt.Sprintf("10.0.2.%d:8080", i+1))
 		if err != nil {
 			return err
 		}
-		l.sites = append(l.sites, s)
+		sr.deployerServers = append(sr.deployerServers, s)
 	}
-	for i, s := range l.sites {
-		l.group.Go(func() { l.deploy(ctx, i, s) })
+	for i, s := range sr.deployerServers {
+		sr.group.Go(func() { sr.runDeployer(ctx, i, s) })
 	}
-	for i := range users {
-		l.group.Go(func() { l.use(i) })
+	for i := range clientCount {
+		sr.group.Go(func() { sr.runClient(i) })
 	}
-	l.group.Go(func() { l.operate(ctx) })
-	l.group.Go(func() { l.readInfo(ctx) })
-	l.group.Go(l.watchLeader)
-	l.group.Go(l.watchReach)
+	sr.group.Go(func() { sr.runOperator(ctx) })
+	sr.group.Go(func() { sr.readInfo(ctx) })
+	sr.group.Go(sr.watchLeader)
+	sr.group.Go(sr.watchReach)
 	return nil
 }
 
-// newReplica makes the replica with a number from 0, which does not run yet. All but the first ones only
-// join a cluster that is there.
-func (l *lab) newReplica(number int) (*Replica, error) {
+// newReplica creates, but does not start, the replica with the given zero-based number. Replicas
+// beyond the initial ones can only join an existing cluster.
+func (sr *simRunner) newReplica(number int) (*Replica, error) {
 	var others []string
 	for i := 0; len(others) < replicas-1; i++ {
 		if i != number {
@@ -177,101 +177,102 @@ func (l *lab) newReplica(number int) (*Replica, error) {
 		}
 	}
 	name := fmt.Sprintf("lb%d", number+1)
-	log, err := os.OpenFile(filepath.Join(l.dir, name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	log, err := os.OpenFile(filepath.Join(sr.dir, name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return nil, err
 	}
 	r := NewReplica(ReplicaConfig{
-		Name: name, Host: replicaHost(number), Dir: filepath.Join(l.dir, name), Others: others,
-		Secret: l.secret, Network: l.net, Log: slog.New(slog.NewTextHandler(log, nil)),
-		SnapshotThreshold: l.always.snapshots, TrailingLogs: l.always.trailing,
+		Name: name, Host: replicaHost(number), Dir: filepath.Join(sr.dir, name), Others: others,
+		Secret: sr.secret, Network: sr.net, Log: slog.New(slog.NewTextHandler(log, nil)),
+		SnapshotThreshold: sr.env.snapshots, TrailingLogs: sr.env.trailing,
 	})
-	r.Disk.Slow(l.always.fsync)
+	r.Disk.Slow(sr.env.fsync)
 	return r, nil
 }
 
 func replicaHost(number int) string { return fmt.Sprintf("10.0.0.%d", number+1) }
 
-// rest stops all who ask and tell, and waits for what is under way. A second call does nothing.
-func (l *lab) rest() {
+// stopWorkload stops the workload and waits for the operations in flight. It is idempotent.
+func (sr *simRunner) stopWorkload() {
 	select {
-	case <-l.over:
+	case <-sr.stop:
 	default:
-		close(l.over)
+		close(sr.stop)
 	}
-	l.group.Wait()
+	sr.group.Wait()
 }
 
-// kill ends all that still runs.
-func (l *lab) kill() {
-	for _, r := range l.running() {
+// killEverything kills the replicas and workers that are still running, and stops the workload.
+func (sr *simRunner) killEverything() {
+	for _, r := range sr.runningReplicas() {
 		r.Kill()
 	}
-	l.endWorkers()
-	l.rest()
+	sr.killWorkers()
+	sr.stopWorkload()
 }
 
-func (l *lab) endWorkers() {
-	for _, w := range l.workers {
+func (sr *simRunner) killWorkers() {
+	for _, w := range sr.workers {
 		w.kill()
 	}
-	for _, s := range l.sites {
+	for _, s := range sr.deployerServers {
 		s.kill()
 	}
 }
 
-// pause waits, and returns false when the lab stops.
-func (l *lab) pause(d time.Duration) bool {
+// pause sleeps for d. It returns false if the workload stops first.
+func (sr *simRunner) pause(d time.Duration) bool {
 	select {
-	case <-l.over:
+	case <-sr.stop:
 		return false
 	case <-time.After(d):
 		return true
 	}
 }
 
-// awaitActive blocks while the workload is paused, and returns false when the lab stops.
-func (l *lab) awaitActive() bool {
-	for l.quiet.Load() {
-		if !l.pause(10 * time.Millisecond) {
+// awaitActive blocks while the workload is paused. It returns false if the workload stops first.
+func (sr *simRunner) awaitActive() bool {
+	for sr.quiet.Load() {
+		if !sr.pause(10 * time.Millisecond) {
 			return false
 		}
 	}
 	return true
 }
 
-// breakThings does what was planned, evenly over the time.
-func (l *lab) breakThings(ctx context.Context, plan []Fault) error {
+// runNemesis injects the planned faults, spread evenly over the simulation.
+func (sr *simRunner) runNemesis(ctx context.Context, plan []Fault) error {
 	began := time.Now()
 	for i, f := range plan {
-		l.fate = l.source(fmt.Sprint("fault ", i))
-		due := began.Add(l.length * time.Duration(i) / time.Duration(len(plan)))
-		l.hurry = time.Now().After(due)
-		syncutil.Sleep(ctx, time.Until(due)+time.Duration(500+l.fate.IntN(1000))*time.Millisecond)
-		if err := l.fault(ctx, f); err != nil {
+		sr.rng = sr.newRand(fmt.Sprint("fault ", i))
+		due := began.Add(sr.length * time.Duration(i) / time.Duration(len(plan)))
+		sr.behindSchedule = time.Now().After(due)
+		syncutil.Sleep(ctx, time.Until(due)+time.Duration(500+sr.rng.IntN(1000))*time.Millisecond)
+		if err := sr.runFault(ctx, f); err != nil {
 			return err
 		}
 	}
-	return syncutil.Sleep(ctx, time.Until(began.Add(l.length)))
+	return syncutil.Sleep(ctx, time.Until(began.Add(sr.length)))
 }
 
-// finish waits until all replicas agree, and stops them in order, so that their archives are whole.
-func (l *lab) finish(ctx context.Context) error {
-	l.recovery(ctx, history.WorkersAgain, workersWithin, l.allRegistered)
-	l.endWorkers() // no message comes any more
-	l.recovery(ctx, history.EqualAgain, equalWithin, l.equal)
-	for i := 0; i < 100 && l.gaps(); i++ {
-		time.Sleep(500 * time.Millisecond) // replicas fill the gaps in their archives, sooner or later
+// finish waits until the replicas have converged, and shuts them down gracefully so that their
+// archives are complete.
+func (sr *simRunner) finish(ctx context.Context) error {
+	sr.recovery(ctx, history.WorkersAgain, workersWithin, sr.allRegistered)
+	sr.killWorkers() // so that no more messages arrive
+	sr.recovery(ctx, history.EqualAgain, equalWithin, sr.equal)
+	for i := 0; i < 100 && sr.hasArchiveGaps(); i++ {
+		time.Sleep(500 * time.Millisecond) // replicas eventually fill the gaps in their archives
 	}
-	for _, r := range l.replicas {
+	for _, r := range sr.replicas {
 		if err := r.Stop(); err != nil {
 			return fmt.Errorf("stop %s: %w", r.Name, err)
 		}
 	}
 	now := time.Now()
-	if l.spareEnded != (time.Time{}) {
-		l.record.Add(history.Operation{Kind: history.Down, Who: fmt.Sprintf("lb%d", replicas+1), Began: l.spareEnded, Ended: now})
+	if sr.spareEnded != (time.Time{}) {
+		sr.record.Add(history.Operation{Kind: history.Down, Who: fmt.Sprintf("lb%d", replicas+1), Began: sr.spareEnded, Ended: now})
 	}
-	l.record.Add(history.Operation{Kind: history.End, Began: now, Ended: now})
+	sr.record.Add(history.Operation{Kind: history.End, Began: now, Ended: now})
 	return nil
 }

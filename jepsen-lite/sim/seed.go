@@ -14,12 +14,13 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// begin is when every simulation begins. The bubble's clock starts in the year 2000, when the
-// certificates of the replicas are not yet valid.
-var begin = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+// startTime is the virtual time at which every simulation starts. A bubble's clock starts in the
+// year 2000, when the replicas' certificates are not yet valid.
+var startTime = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// runHere runs one seed in this process, and prints lines for the parent. It ends the process.
-func runHere(args []string, stdout, stderr io.Writer) int {
+// seedMain is the main function of the child process that runs one seed. It prints progress and the
+// result for the parent, and exits. It returns only if the arguments are invalid.
+func seedMain(args []string, stdout, stderr io.Writer) int {
 	var c config
 	flags := flag.NewFlagSet(oneSeed, flag.ContinueOnError)
 	flags.SetOutput(stderr)
@@ -37,39 +38,39 @@ func runHere(args []string, stdout, stderr io.Writer) int {
 		return 2
 	}
 	lines := json.NewEncoder(stdout)
-	c.progress = func(at time.Duration) { lines.Encode(line{At: at}) }
-	inBubble(func(t *testing.T) {
+	c.progress = func(at time.Duration) { lines.Encode(progressLine{At: at}) }
+	runAsTest(func(t *testing.T) {
 		r := &result{Seed: c.seed}
 		var ran error
 		synctest.Test(t, func(*testing.T) {
-			time.Sleep(time.Until(begin))
+			time.Sleep(time.Until(startTime))
 			ran = run(c)
-			r.Virtual = time.Since(begin)
+			r.Virtual = time.Since(startTime)
 			c.progress(r.Virtual)
-			time.Sleep(time.Minute) // whatever still waits then waits for ever, and the bubble says so
+			time.Sleep(time.Minute) // any goroutine that is still blocked after this has leaked, which synctest reports
 		})
-		lines.Encode(line{Over: true})
-		r.judge(c.dir)
+		lines.Encode(progressLine{Over: true})
+		r.checkHistory(c.dir)
 		if ran != nil {
-			r.failed(check.Inconclusive, ran)
+			r.addRunFailure(check.Inconclusive, ran)
 		}
-		lines.Encode(line{Result: r})
+		lines.Encode(progressLine{Result: r})
 		os.Exit(0)
 	})
 	return 2
 }
 
-// inBubble runs f as a test, because a bubble needs one. It does not return.
-func inBubble(f func(*testing.T)) {
+// runAsTest runs f as a test, because synctest requires a *testing.T. It does not return.
+func runAsTest(f func(*testing.T)) {
 	os.Args = []string{os.Args[0], "-test.timeout=0"}
 	testing.Main(func(string, string) (bool, error) { return true, nil }, []testing.InternalTest{{Name: "seed", F: f}}, nil, nil)
 }
 
-// judge compares the record in dir with what quorate promises.
-func (r *result) judge(dir string) {
+// checkHistory runs the checkers on the results in dir and stores the verdicts and counts in r.
+func (r *result) checkHistory(dir string) {
 	recorded, err := check.Load(dir)
 	if err != nil {
-		r.failed(check.Inconclusive, fmt.Errorf("record: %w", err))
+		r.addRunFailure(check.Inconclusive, fmt.Errorf("record: %w", err))
 		return
 	}
 	r.Verdicts = check.All(recorded)

@@ -19,70 +19,71 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/report"
 )
 
-// oneSeed is the word after `sim` that makes a process the child that runs one seed.
+// oneSeed is the hidden subcommand of `sim` that runs one seed in a child process.
 const oneSeed = "one-seed"
 
-// line is what the process of a seed prints: one for each virtual second, and the result at the end.
-type line struct {
+// progressLine is one line of a child's output. The child prints one per virtual second, and the
+// result last.
+type progressLine struct {
 	At     time.Duration `json:"at,omitempty"`
-	Over   bool          `json:"over,omitempty"` // the simulation; now it is judged
+	Over   bool          `json:"over,omitempty"` // the simulation has ended, and the checkers are running
 	Result *result       `json:"result,omitempty"`
 }
 
-// result is how one seed ended.
+// result is the outcome of one seed.
 type result struct {
 	Seed     uint64
 	Verdicts []check.Verdict
-	Virtual  time.Duration        // time that passed in the simulation
-	Count    map[history.Kind]int // of operations
-	Faults   map[string]int       // that had an effect, by name
+	Virtual  time.Duration        // elapsed virtual time
+	Count    map[history.Kind]int // number of operations by kind
+	Faults   map[string]int       // number of faults that took effect, by name
 
-	dir, page string // of the record, and of its report, if they were kept
+	dir, page string // paths of the results and the HTML report, if they were kept
 }
 
-// runSeed runs a seed in a process with one thread. It moves the record out of scratch if it is
-// worth a look.
+// runSeed runs a seed in a single-threaded child process. It copies the results out of scratch if
+// the seed did not hold or is the only one.
 func (o *options) runSeed(ctx context.Context, seed uint64, scratch string) *result {
 	r := &result{Seed: seed}
 	defer os.RemoveAll(scratch)
 	if err := os.Mkdir(scratch, 0o755); err != nil {
-		return r.failed(check.Inconclusive, err)
+		return r.addRunFailure(check.Inconclusive, err)
 	}
-	output := filepath.Join(scratch, "output.txt") // what replicas and the Go runtime say
-	if err := o.follow(ctx, r, scratch, output); err != nil {
-		r.failed(check.Inconclusive, err)
-		if complaint := panicked(output); complaint != "" {
-			r.failed(check.Violated, errors.New(complaint))
+	output := filepath.Join(scratch, "output.txt") // output of the replicas and the Go runtime
+	if err := o.runChild(ctx, r, scratch, output); err != nil {
+		r.addRunFailure(check.Inconclusive, err)
+		if complaint := firstPanicLine(output); complaint != "" {
+			r.addRunFailure(check.Violated, errors.New(complaint))
 		}
 	}
 	if ctx.Err() != nil {
-		return r // it was interrupted, so its record says nothing
+		return r // the results of an interrupted seed are meaningless
 	}
 	if check.Worst(r.Verdicts) != check.Held || o.seeds == 1 {
 		r.dir = filepath.Join(o.dir, fmt.Sprint(seed))
 		if err := os.CopyFS(r.dir, os.DirFS(scratch)); err != nil {
-			return r.failed(check.Inconclusive, err)
+			return r.addRunFailure(check.Inconclusive, err)
 		}
-		r.report()
+		r.writeReport()
 	}
 	return r
 }
 
-// report writes the page about the run. Without a whole record there is none.
-func (r *result) report() {
+// writeReport writes the HTML report, unless the results are incomplete.
+func (r *result) writeReport() {
 	if recorded, err := check.Load(r.dir); err == nil {
 		r.page, _ = report.Of(recorded, r.Verdicts).Write(r.dir)
 	}
 }
 
-// failed adds a verdict of the run itself.
-func (r *result) failed(how check.Result, err error) *result {
+// addRunFailure adds a verdict for a failure of the run itself, and returns r.
+func (r *result) addRunFailure(how check.Result, err error) *result {
 	r.Verdicts = append(r.Verdicts, check.Verdict{Check: "run", Result: how, Looked: "the run itself", Findings: []string{err.Error()}})
 	return r
 }
 
-// follow starts the process, and takes its result.
-func (o *options) follow(ctx context.Context, r *result, dir, output string) error {
+// runChild starts the child process, monitors its progress and stores its result in r.
+func (o *options) runChild(ctx context.Context, r *result, dir, output string) error {
 	self, err := os.Executable()
 	if err != nil {
 		return err
@@ -93,7 +94,7 @@ func (o *options) follow(ctx context.Context, r *result, dir, output string) err
 	}
 	defer out.Close()
 	cmd := exec.CommandContext(ctx, self, "sim", oneSeed,
-		"--seed", fmt.Sprint(r.Seed), "--for", o.length.String(), "--faults", o.faults, "--dir", dir, "--repeat", o.repeat(r.Seed))
+		"--seed", fmt.Sprint(r.Seed), "--for", o.length.String(), "--faults", o.faults, "--dir", dir, "--repeat", o.repeatCommand(r.Seed))
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=400", "GOTRACEBACK=all")
 	cmd.SysProcAttr = childproc.Attributes()
 	cmd.Stderr = out
@@ -105,21 +106,21 @@ func (o *options) follow(ctx context.Context, r *result, dir, output string) err
 		return err
 	}
 	var last time.Duration
-	dog, whole := watch(cmd.Process), false
+	dog, whole := startWatchdog(cmd.Process), false
 	for scan := bufio.NewReader(lines); ; {
 		text, err := scan.ReadBytes('\n')
 		if err != nil {
 			break
 		}
-		var l line
+		var l progressLine
 		if json.Unmarshal(text, &l) != nil {
 			out.Write(text)
 			continue
 		}
 		if l.Over {
-			dog.progress(judgedIn)
+			dog.recordProgress(checkTimeout)
 		} else {
-			dog.progress(stuckAfter)
+			dog.recordProgress(stuckAfter)
 		}
 		last = max(last, l.At)
 		if l.Result != nil {
@@ -139,8 +140,8 @@ func (o *options) follow(ctx context.Context, r *result, dir, output string) err
 	return nil
 }
 
-// panicked returns the first line of a panic, "" if there was none.
-func panicked(output string) string {
+// firstPanicLine returns the first line of a panic in the file output, or "" if there is none.
+func firstPanicLine(output string) string {
 	text, err := os.ReadFile(output)
 	if err != nil {
 		return ""

@@ -13,16 +13,16 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// summary is what all seeds together gave.
+// summary aggregates the results of all seeds.
 type summary struct {
 	options *options
 	began   time.Time
 	virtual time.Duration
-	verdict map[check.Result]int // seeds
+	verdict map[check.Result]int // number of seeds by result
 	count   map[history.Kind]int
 	faults  map[string]int
-	bad     []*result // did not hold
-	records []*result // held, and their record was kept
+	bad     []*result // seeds that did not hold
+	records []*result // seeds that held and whose results were kept
 }
 
 func (s *summary) add(r *result) {
@@ -45,35 +45,35 @@ func (s *summary) add(r *result) {
 	}
 }
 
-func (s *summary) worst() check.Result {
+func (s *summary) overallResult() check.Result {
 	switch {
 	case s.verdict[check.Violated] > 0:
 		return check.Violated
-	case s.missing() > 0:
+	case s.missingSeeds() > 0:
 		return check.Inconclusive
 	}
 	return check.Held
 }
 
-// missing is how many of the wanted seeds have said nothing yet.
-func (s *summary) missing() int {
+// missingSeeds returns how many more conclusive seeds are needed.
+func (s *summary) missingSeeds() int {
 	return s.options.seeds - s.verdict[check.Held] - s.verdict[check.Violated]
 }
 
-func (s *summary) seeds() int {
+func (s *summary) seedsRun() int {
 	return s.verdict[check.Held] + s.verdict[check.Violated] + s.verdict[check.Inconclusive]
 }
 
-func (s *summary) progress() string {
+func (s *summary) progressText() string {
 	return fmt.Sprintf("%d of %d seeds: %d held, %d violations, %d inconclusive; %.0f times real time",
-		s.seeds(), s.options.seeds, s.verdict[check.Held], s.verdict[check.Violated], s.verdict[check.Inconclusive], s.speed())
+		s.seedsRun(), s.options.seeds, s.verdict[check.Held], s.verdict[check.Violated], s.verdict[check.Inconclusive], s.speedup())
 }
 
-// speed is virtual time divided by real time.
-func (s *summary) speed() float64 { return s.virtual.Seconds() / time.Since(s.began).Seconds() }
+// speedup returns the ratio of virtual time to real time.
+func (s *summary) speedup() float64 { return s.virtual.Seconds() / time.Since(s.began).Seconds() }
 
 func (s *summary) print(w io.Writer) {
-	fmt.Fprintln(w, s.progress())
+	fmt.Fprintln(w, s.progressText())
 	fmt.Fprintf(w, "%.0f s of virtual time in %.0f s: %d messages, %d requests, %d faults of %d types\n", s.virtual.Seconds(),
 		time.Since(s.began).Seconds(), s.count[history.Message], s.count[history.Request], s.count[history.Fault], len(s.faults))
 	var kinds []string
@@ -103,13 +103,13 @@ func (s *summary) print(w io.Writer) {
 		if r.page != "" {
 			fmt.Fprintf(w, "  report: %s\n", r.page)
 		}
-		fmt.Fprintf(w, "  repeat: %s\n", s.options.repeat(r.Seed))
+		fmt.Fprintf(w, "  repeat: %s\n", s.options.repeatCommand(r.Seed))
 	}
 	fmt.Fprintln(w)
 }
 
-// repeat is the command that runs a seed again.
-func (o *options) repeat(seed uint64) string {
+// repeatCommand returns the command line that runs a seed again.
+func (o *options) repeatCommand(seed uint64) string {
 	return textfmt.Command("go", "run", "./jepsen-lite", "sim", "--seeds", "1").Flag("--seed", fmt.Sprint(seed)).
 		Flag("--for", o.length.String()).Flag("--faults", o.faults).String()
 }

@@ -6,8 +6,9 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/check"
 )
 
-// Seeds hold as a whole when as many have held as were wanted. Those that say nothing do not count.
-func TestSummary(t *testing.T) {
+// The overall result is Held once the requested number of seeds have held. Inconclusive seeds are
+// not counted.
+func TestSummaryIgnoresInconclusiveSeeds(t *testing.T) {
 	s := &summary{options: &options{seeds: 2}}
 	for _, x := range []struct {
 		add     check.Result
@@ -20,8 +21,8 @@ func TestSummary(t *testing.T) {
 		{check.Violated, -1, check.Violated},
 	} {
 		s.add(&result{Verdicts: []check.Verdict{{Check: "run", Result: x.add}}})
-		if s.missing() != x.missing || s.worst() != x.worst {
-			t.Errorf("after %s: %d seeds are missing, %s; want %d, %s", x.add, s.missing(), s.worst(), x.missing, x.worst)
+		if s.missingSeeds() != x.missing || s.overallResult() != x.worst {
+			t.Errorf("after %s: %d seeds are missing, %s; want %d, %s", x.add, s.missingSeeds(), s.overallResult(), x.missing, x.worst)
 		}
 	}
 }

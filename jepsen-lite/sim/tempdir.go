@@ -7,34 +7,34 @@ import (
 	"syscall"
 )
 
-// scratchName is how the names of directories begin that MemoryDir makes.
-const scratchName = "quorate-sim-data-"
+// tempDirPrefix starts the name of every directory that MemoryDir creates.
+const tempDirPrefix = "quorate-sim-data-"
 
-// MemoryDir makes a directory for replicas' data, which remove removes: in memory where that is possible, because
-// an fsync on a real disk takes most of the time of a simulation. It also removes the directories of processes
-// that were killed.
+// MemoryDir creates a temporary directory for replica data, and returns a function that removes it.
+// The directory is in memory if possible, because fsync on a real disk would dominate the
+// simulation's run time. MemoryDir also removes the directories that killed processes left behind.
 func MemoryDir() (dir string, remove func(), err error) {
-	if dir, remove, err = scratchIn("/dev/shm"); err != nil {
-		dir, remove, err = scratchIn(os.TempDir())
+	if dir, remove, err = tempDirIn("/dev/shm"); err != nil {
+		dir, remove, err = tempDirIn(os.TempDir())
 	}
 	return dir, remove, err
 }
 
-func scratchIn(parent string) (dir string, remove func(), err error) {
-	old, _ := filepath.Glob(filepath.Join(parent, scratchName+"*"))
+func tempDirIn(parent string) (dir string, remove func(), err error) {
+	old, _ := filepath.Glob(filepath.Join(parent, tempDirPrefix+"*"))
 	for _, dir := range old {
-		if unlock, err := lock(dir, syscall.LOCK_NB); err == nil {
+		if unlock, err := lockDir(dir, syscall.LOCK_NB); err == nil {
 			os.RemoveAll(dir)
 			unlock()
 		}
 	}
 	for {
-		if dir, err = os.MkdirTemp(parent, scratchName); err != nil {
+		if dir, err = os.MkdirTemp(parent, tempDirPrefix); err != nil {
 			return "", nil, err
 		}
-		unlock, err := lock(dir, 0)
+		unlock, err := lockDir(dir, 0)
 		if errors.Is(err, os.ErrNotExist) {
-			continue // another process took it for an old one just now
+			continue // another process just removed it as a leftover
 		}
 		if err != nil {
 			return "", nil, errors.Join(err, os.Remove(dir))
@@ -43,8 +43,8 @@ func scratchIn(parent string) (dir string, remove func(), err error) {
 	}
 }
 
-// lock locks a directory until unlock, or the end of this process.
-func lock(dir string, how int) (unlock func(), err error) {
+// lockDir locks a directory until unlock is called or the process exits.
+func lockDir(dir string, how int) (unlock func(), err error) {
 	f, err := os.Open(dir)
 	if err != nil {
 		return nil, err

@@ -6,18 +6,18 @@ import (
 	"testing"
 )
 
-// What a killed process left behind is removed, and nothing else.
-func TestLeftovers(t *testing.T) {
+// Only the directories that killed processes left behind are removed.
+func TestLeftoverDirectoriesAreRemoved(t *testing.T) {
 	parent := t.TempDir()
-	left := filepath.Join(parent, scratchName+"1")
+	left := filepath.Join(parent, tempDirPrefix+"1")
 	if err := os.MkdirAll(filepath.Join(left, "7", "lb1"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	first, remove, err := scratchIn(parent)
+	first, remove, err := tempDirIn(parent)
 	if err != nil {
 		t.Fatal(err)
 	}
-	second, removeSecond, err := scratchIn(parent)
+	second, removeSecond, err := tempDirIn(parent)
 	if err != nil {
 		t.Fatal(err)
 	}

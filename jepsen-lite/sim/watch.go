@@ -11,58 +11,58 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/workload"
 )
 
-// watchLeader records who leads, until the lab stops.
-func (l *lab) watchLeader() {
-	w := workload.NewWatch(l.record)
+// watchLeader records leader changes until the workload stops.
+func (sr *simRunner) watchLeader() {
+	w := workload.NewWatch(sr.record)
 	defer w.End()
-	for l.pause(20 * time.Millisecond) {
+	for sr.pause(20 * time.Millisecond) {
 		var named []string
-		for _, r := range l.running() {
+		for _, r := range sr.runningReplicas() {
 			named = append(named, r.Node().Status().LeaderName)
 		}
-		w.Leader(time.Now(), len(l.replicas), named)
+		w.Leader(time.Now(), len(sr.replicas), named)
 	}
 }
 
-// watchReach records whenever a replica changes its mind about a worker, until the lab stops.
-func (l *lab) watchReach() {
-	w := workload.NewWatch(l.record)
-	for l.pause(200 * time.Millisecond) {
-		for _, r := range l.running() {
-			for _, n := range r.life.Load().router.table.Load().Nodes() {
+// watchReach records changes in the reachability of workers until the workload stops.
+func (sr *simRunner) watchReach() {
+	w := workload.NewWatch(sr.record)
+	for sr.pause(200 * time.Millisecond) {
+		for _, r := range sr.runningReplicas() {
+			for _, n := range r.process.Load().router.table.Load().Nodes() {
 				w.Reach(time.Now(), r.Name, n.Route, !n.Suspect())
 			}
 		}
 	}
 }
 
-// readInfo asks any replica for INFO again and again, until the lab stops.
-func (l *lab) readInfo(ctx context.Context) {
-	by := l.clientAt("10.0.3.1")
+// readInfo sends INFO to random replicas until the workload stops.
+func (sr *simRunner) readInfo(ctx context.Context) {
+	by := sr.clientAt("10.0.3.1")
 	defer by.CloseIdleConnections()
-	dice, began := l.source("reader"), time.Now()
+	rng, began := sr.newRand("reader"), time.Now()
 	var names []string
-	for _, w := range l.workers {
+	for _, w := range sr.workers {
 		names = append(names, w.name)
 	}
-	for _, s := range l.sites {
+	for _, s := range sr.deployerServers {
 		names = append(names, s.name)
 	}
-	for n := 0; l.next(began, n, lookRate); n++ {
-		r := l.any(dice)
-		workload.ReadInfo(ctx, sendBy(by), workload.Replica{Name: r.Name, MCMP: r.MCMP()}, l.record, names...)
+	for n := 0; sr.awaitDue(began, n, infoRate); n++ {
+		r := sr.randomReplica(rng)
+		workload.ReadInfo(ctx, sendBy(by), workload.Replica{Name: r.Name, MCMP: r.MCMP()}, sr.record, names...)
 	}
 }
 
-// sendBy returns localcluster.Send for a client on the simulated network.
+// sendBy returns a workload.Send that uses a client on the simulated network.
 func sendBy(by *http.Client) workload.Send {
 	return func(ctx context.Context, address, command, target, body string) (localcluster.Answer, error) {
 		return localcluster.SendBy(ctx, by, address, command, target, body)
 	}
 }
 
-// clientAt speaks HTTP from a host.
-func (l *lab) clientAt(host string) *http.Client { return clientOf(l.net.Process(host)) }
+// clientAt returns an HTTP client on the given simulated host.
+func (sr *simRunner) clientAt(host string) *http.Client { return clientOf(sr.net.Process(host)) }
 
 func clientOf(p *memnet.Process) *http.Client {
 	return &http.Client{Timeout: 15 * time.Second, Transport: &http.Transport{

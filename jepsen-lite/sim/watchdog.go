@@ -9,45 +9,48 @@ import (
 	"github.com/quorate/quorate/internal/app/localcluster"
 )
 
-// A seed may take so long without progress. A virtual second takes some milliseconds.
+// Limits on the real time without progress, during the simulation and while the checkers run. A
+// virtual second normally takes a few milliseconds.
 const (
-	stuckAfter = 10 * time.Second
-	judgedIn   = time.Minute
+	stuckAfter   = 10 * time.Second
+	checkTimeout = time.Minute
 )
 
-// watchdog ends the process of a seed that stands still: one whose goroutines wait for what no clock brings,
-// or one that goes round and round.
+// watchdog terminates a seed's process if it makes no progress, because it is deadlocked or
+// spinning.
 type watchdog struct {
 	process *os.Process
 	timer   *time.Timer
-	used    atomic.Int64 // processor time at the last progress
+	used    atomic.Int64 // CPU time at the last sign of progress
 	stuck   atomic.Bool
 }
 
-func watch(p *os.Process) *watchdog {
+func startWatchdog(p *os.Process) *watchdog {
 	w := &watchdog{process: p}
-	w.timer = time.AfterFunc(stuckAfter, w.look)
+	w.timer = time.AfterFunc(stuckAfter, w.onTimeout)
 	return w
 }
 
-// progress says that the process works, and when there will be the next sign of that at the latest.
-func (w *watchdog) progress(within time.Duration) {
-	w.used.Store(int64(w.processorTime()))
+// recordProgress notes that the process is making progress, and must do so again within the given
+// time.
+func (w *watchdog) recordProgress(within time.Duration) {
+	w.used.Store(int64(w.cpuTime()))
 	w.timer.Reset(within)
 }
 
-func (w *watchdog) look() {
-	// On a busy machine a process may get next to nothing. One that works has used a little.
-	if used := w.processorTime() - time.Duration(w.used.Load()); used > 20*time.Millisecond && used < time.Second {
+func (w *watchdog) onTimeout() {
+	// On a busy host, a process can be starved of CPU. If it has used a little CPU time, it is
+	// neither deadlocked nor spinning.
+	if used := w.cpuTime() - time.Duration(w.used.Load()); used > 20*time.Millisecond && used < time.Second {
 		w.timer.Reset(stuckAfter)
 		return
 	}
 	w.stuck.Store(true)
-	w.process.Signal(syscall.SIGQUIT) // the Go runtime prints all stacks and ends
+	w.process.Signal(syscall.SIGQUIT) // the Go runtime prints all stacks and exits
 }
 
-// processorTime is 0 where the system does not tell.
-func (w *watchdog) processorTime() time.Duration {
+// cpuTime returns the CPU time that the process has used, or 0 if the system does not report it.
+func (w *watchdog) cpuTime() time.Duration {
 	s, err := localcluster.ReadStat(w.process.Pid)
 	if err != nil {
 		return 0

@@ -13,30 +13,31 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 )
 
-// site is the web server of a worker. A request is one line, and so is the answer: the session.
-type site struct {
-	name     string // of the worker
+// workerServer is a worker's simulated web server. A request is one line, and the response is one
+// line with the session ID.
+type workerServer struct {
+	name     string // the worker's name
 	process  *memnet.Process
 	listener net.Listener
 	record   *history.Writer
 	group    sync.WaitGroup
 
-	app atomic.Value // of a deployer: path of one of its applications, for users
+	app atomic.Value // for a deployer, the path of one of its applications, for clients to request
 }
 
-// request is what a worker is asked.
+// request is a request to a workerServer.
 type request struct {
 	id      string
 	takes   time.Duration
-	session string // "" without one
+	session string // empty if there is no session
 }
 
 func (q request) String() string { return fmt.Sprintf("%s %d %s", q.id, q.takes, q.session) }
 
-// serve starts a web server for a worker.
-func (l *lab) serve(name, address string) (*site, error) {
+// startServer starts the web server of a worker.
+func (sr *simRunner) startServer(name, address string) (*workerServer, error) {
 	host, _, _ := net.SplitHostPort(address)
-	s := &site{name: name, process: l.net.Process(host), record: l.record}
+	s := &workerServer{name: name, process: sr.net.Process(host), record: sr.record}
 	var err error
 	if s.listener, err = s.process.Listen(address); err != nil {
 		return nil, err
@@ -47,23 +48,23 @@ func (l *lab) serve(name, address string) (*site, error) {
 			if err != nil {
 				return
 			}
-			s.group.Go(func() { s.answer(conn) })
+			s.group.Go(func() { s.handleConn(conn) })
 		}
 	})
 	return s, nil
 }
 
-func (s *site) answer(conn net.Conn) {
+func (s *workerServer) handleConn(conn net.Conn) {
 	defer conn.Close()
 	text, err := bufio.NewReader(conn).ReadString('\n')
 	if err != nil {
-		return // a replica looks whether the worker is there
+		return // a health check, which only connects
 	}
 	var q request
-	fmt.Sscanf(text, "%s %d %s", &q.id, &q.takes, &q.session) // there may be no session
+	fmt.Sscanf(text, "%s %d %s", &q.id, &q.takes, &q.session) // the session can be missing
 	o := history.Operation{Kind: history.Arrival, Who: s.name, ID: q.id, Began: time.Now()}
 	time.Sleep(q.takes)
-	// A session that comes from another worker keeps its id, and gets the name of this one.
+	// A session that fails over from another worker keeps its ID and gets this worker's name.
 	id, _, _ := strings.Cut(q.session, ".")
 	if id == "" {
 		id = q.id
@@ -73,8 +74,8 @@ func (s *site) answer(conn net.Conn) {
 	s.record.Add(o)
 }
 
-// kill ends the server as SIGKILL does.
-func (s *site) kill() {
+// kill terminates the server as SIGKILL does.
+func (s *workerServer) kill() {
 	s.process.Kill()
 	s.group.Wait()
 }

@@ -10,38 +10,38 @@ import (
 	"github.com/quorate/quorate/mcmp/client"
 )
 
-// period is the time between two STATUS messages of a worker.
-const period = time.Second
+// statusPeriod is the interval between a worker's STATUS messages.
+const statusPeriod = time.Second
 
-// worker registers as the Java client of mod_cluster does.
+// worker is a simulated worker that registers like mod_cluster's Java client.
 type worker struct {
 	name, address string
-	site          *site
+	server        *workerServer
 	client        *client.Client
 	stop          context.CancelFunc
 	ended         chan struct{}
 }
 
 // startWorker starts a worker that serves /shop at an address.
-func (l *lab) startWorker(name, address string) (*worker, error) {
-	s, err := l.serve(name, address)
+func (sr *simRunner) startWorker(name, address string) (*worker, error) {
+	s, err := sr.startServer(name, address)
 	if err != nil {
 		return nil, err
 	}
-	w := &worker{name: name, address: address, site: s, ended: make(chan struct{})}
+	w := &worker{name: name, address: address, server: s, ended: make(chan struct{})}
 	c := client.Config{
 		Node:         nodeAt(name, address),
 		Hosts:        []client.Host{{Name: "localhost", Contexts: []client.Context{{Path: "/shop"}}}},
-		StatusPeriod: period, SocketTimeout: 2 * time.Second,
+		StatusPeriod: statusPeriod, SocketTimeout: 2 * time.Second,
 		Dial: func(ctx context.Context, _, to string) (net.Conn, error) {
 			conn, err := s.process.Dial(ctx, to)
 			if err != nil {
 				return nil, err
 			}
-			return workload.Tap(conn, l.nameOf(to), l.record), nil
+			return workload.Tap(conn, sr.replicaNameAt(to), sr.record), nil
 		},
 	}
-	for _, r := range l.replicas {
+	for _, r := range sr.replicas {
 		c.Proxies = append(c.Proxies, client.Proxy{Address: r.MCMP()})
 	}
 	if w.client, err = client.New(c); err != nil {
@@ -69,16 +69,16 @@ func (w *worker) host() string {
 	return host
 }
 
-// kill ends a worker without a word. A second call does nothing.
+// kill terminates the worker without unregistering it. It is idempotent.
 func (w *worker) kill() {
-	w.site.kill()
+	w.server.kill()
 	w.stop()
 	<-w.ended
 }
 
-// nameOf is the replica that takes messages at an address.
-func (l *lab) nameOf(mcmp string) string {
-	for _, r := range l.replicas {
+// replicaNameAt returns the name of the replica with the given MCMP address.
+func (sr *simRunner) replicaNameAt(mcmp string) string {
+	for _, r := range sr.replicas {
 		if r.MCMP() == mcmp {
 			return r.Name
 		}
@@ -86,11 +86,11 @@ func (l *lab) nameOf(mcmp string) string {
 	return ""
 }
 
-// allRegistered says which replica does not route to a worker that lives.
-func (l *lab) allRegistered() error {
-	for _, r := range l.replicas {
-		for _, w := range l.workers {
-			n := r.life.Load().router.table.Load().Node(w.name)
+// allRegistered returns an error unless every replica routes to every worker.
+func (sr *simRunner) allRegistered() error {
+	for _, r := range sr.replicas {
+		for _, w := range sr.workers {
+			n := r.process.Load().router.table.Load().Node(w.name)
 			switch {
 			case n == nil:
 				return fmt.Errorf("%s does not know %s", r.Name, w.name)
@@ -104,12 +104,12 @@ func (l *lab) allRegistered() error {
 	return nil
 }
 
-// deploy is a worker whose applications change all the time, until the lab stops.
-func (l *lab) deploy(ctx context.Context, i int, s *site) {
+// runDeployer runs the ith deployer until the workload stops.
+func (sr *simRunner) runDeployer(ctx context.Context, i int, s *workerServer) {
 	by := clientOf(s.process)
 	defer by.CloseIdleConnections()
-	d := &workload.Deployer{Name: s.name, Record: l.record, Rand: l.source(s.name), Send: sendBy(by)}
-	for _, r := range l.replicas {
+	d := &workload.Deployer{Name: s.name, Record: sr.record, Rand: sr.newRand(s.name), Send: sendBy(by)}
+	for _, r := range sr.replicas {
 		d.Replicas = append(d.Replicas, workload.Replica{Name: r.Name, MCMP: r.MCMP()})
 	}
 	at := s.listener.Addr().(*net.TCPAddr)
@@ -117,12 +117,13 @@ func (l *lab) deploy(ctx context.Context, i int, s *site) {
 		return
 	}
 	began := time.Now()
-	for n := 0; l.next(began, n*deployers+i, messageRate) && l.awaitActive() && d.Deploy(ctx); n++ {
+	for n := 0; sr.awaitDue(began, n*deployers+i, messageRate) && sr.awaitActive() && d.Deploy(ctx); n++ {
 		s.app.Store(d.App())
 	}
 }
 
-// next waits until the nth thing is due at a rate. It returns false when the lab stops.
-func (l *lab) next(began time.Time, n, rate int) bool {
-	return workload.Due(l.over, began, n, rate)
+// awaitDue waits until the nth operation is due at the given rate. It returns false if the workload
+// stops first.
+func (sr *simRunner) awaitDue(began time.Time, n, rate int) bool {
+	return workload.Due(sr.stop, began, n, rate)
 }

@@ -1,5 +1,5 @@
-// Package workload is what workers say to replicas, and what a watcher sees of these. It is the same for
-// real processes and in virtual time.
+// Package workload generates MCMP messages and records observations of the replicas. The local
+// runner and the simulation both use it.
 package workload
 
 import (
@@ -16,18 +16,19 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// Patience is how long a Deployer tries to have one message acknowledged.
+// Patience is how long a Deployer retries one message until it is acknowledged.
 const Patience = time.Minute
 
-// Replica is one that takes messages.
+// Replica is the name and MCMP address of a replica.
 type Replica struct{ Name, MCMP string }
 
-// Send sends a message to an address. It is localcluster.Send, on the sender's own network.
+// Send sends an MCMP message to an address like localcluster.Send, but over the sender's own
+// network.
 type Send func(ctx context.Context, address, command, target, body string) (localcluster.Answer, error)
 
-// Deployer is a worker whose applications change all the time. Each of its messages changes
-// something, and it sends the next one only when the last was acknowledged. It never says the same
-// thing again later, so the log must have each message once.
+// Deployer is a worker that continually deploys and undeploys applications. Each of its messages
+// changes the state, and is sent only after the previous one was acknowledged. It never repeats an
+// acknowledged message, so the log must contain each message exactly once.
 type Deployer struct {
 	Name     string
 	Rand     *rand.Rand
@@ -41,18 +42,18 @@ type Deployer struct {
 
 type app struct{ path, status string }
 
-// Register tells where the worker serves, and that it has nothing to do. It returns false if nobody
-// acknowledged that.
+// Register sends the worker's address and the load factor of an idle worker. It reports whether
+// both messages were acknowledged.
 func (d *Deployer) Register(ctx context.Context, host string, port int) bool {
-	// Settings of sessions belong to the balancer: these are what the other workers say, too.
-	return d.say(ctx, "CONFIG", "", fmt.Sprintf("JVMRoute=%s&Host=%s&Port=%d&StickySessionForce=No&Type=http", d.Name, host, port)) &&
-		d.say(ctx, "STATUS", "", fmt.Sprintf("JVMRoute=%s&Load=%d", d.Name, idle))
+	// Session settings apply to the whole balancer, so they must match those of the other workers.
+	return d.sendUntilAcked(ctx, "CONFIG", "", fmt.Sprintf("JVMRoute=%s&Host=%s&Port=%d&StickySessionForce=No&Type=http", d.Name, host, port)) &&
+		d.sendUntilAcked(ctx, "STATUS", "", fmt.Sprintf("JVMRoute=%s&Load=%d", d.Name, idleLoad))
 }
 
-const idle = 100 // as a load
+const idleLoad = 100 // the load factor of an idle worker
 
-// App is the path of an application that takes requests, the same one until it takes none any more. If
-// there is no such one, it is any application, or "".
+// App returns the path of the oldest enabled application. If none is enabled, it returns the path
+// of any application, or "" if there is none.
 func (d *Deployer) App() string {
 	at := slices.IndexFunc(d.apps, func(a app) bool { return a.status == "ENABLE" })
 	if len(d.apps) == 0 {
@@ -61,34 +62,34 @@ func (d *Deployer) App() string {
 	return d.apps[max(at, 0)].path
 }
 
-// Deploy tells one change. It returns false if nobody acknowledged that.
+// Deploy sends one change and reports whether it was acknowledged.
 func (d *Deployer) Deploy(ctx context.Context) bool {
-	op, path := d.think()
-	if !d.say(ctx, op, path, fmt.Sprintf("JVMRoute=%s&Alias=localhost,%s.example&Context=%s", d.Name, d.Name, path)) {
+	op, path := d.nextChange()
+	if !d.sendUntilAcked(ctx, op, path, fmt.Sprintf("JVMRoute=%s&Alias=localhost,%s.example&Context=%s", d.Name, d.Name, path)) {
 		return false
 	}
-	d.learn(op, path)
+	d.applyChange(op, path)
 	return true
 }
 
-// think chooses the next message.
-func (d *Deployer) think() (op, path string) {
-	dice := d.Rand.IntN(10)
-	if dice < 4 && len(d.apps) < 20 || len(d.apps) == 0 {
+// nextChange chooses the next message.
+func (d *Deployer) nextChange() (op, path string) {
+	roll := d.Rand.IntN(10)
+	if roll < 4 && len(d.apps) < 20 || len(d.apps) == 0 {
 		return "ENABLE", fmt.Sprintf("/%s-%d", d.Name, d.next)
 	}
 	a := d.apps[d.Rand.IntN(len(d.apps))]
 	switch {
 	case a.status == "STOP":
 		return "REMOVE", a.path
-	case a.status == "ENABLE" && dice < 8:
+	case a.status == "ENABLE" && roll < 8:
 		return "DISABLE", a.path
 	}
 	return "STOP", a.path
 }
 
-// learn takes note of an acknowledged message.
-func (d *Deployer) learn(op, path string) {
+// applyChange updates the list of applications after an acknowledged message.
+func (d *Deployer) applyChange(op, path string) {
 	at := slices.IndexFunc(d.apps, func(a app) bool { return a.path == path })
 	switch op {
 	case "ENABLE":
@@ -101,8 +102,9 @@ func (d *Deployer) learn(op, path string) {
 	}
 }
 
-// say tells one replica after the other, beginning with any, until one acknowledges the message.
-func (d *Deployer) say(ctx context.Context, op, path, body string) bool {
+// sendUntilAcked sends a message to each replica in turn, starting with a random one, until one
+// acknowledges it. It returns false if none does within Patience.
+func (d *Deployer) sendUntilAcked(ctx context.Context, op, path, body string) bool {
 	command := op
 	if path != "" {
 		command += "-APP"
@@ -111,9 +113,10 @@ func (d *Deployer) say(ctx context.Context, op, path, body string) bool {
 	defer cancel()
 	for at := d.Rand.IntN(len(d.Replicas)); ; at = (at + 1) % len(d.Replicas) {
 		r := d.Replicas[at]
-		// Without a leader a load is acknowledged, too, and not written.
+		// Without a leader, STATUS is acknowledged but not logged, so it is not an exactly-once
+		// message.
 		o := history.Operation{Kind: history.Message, Who: d.Name, Via: r.Name, Once: op != "STATUS", Began: time.Now(), Outcome: history.OK,
-			What: history.MessageText(op, false, []string{path}, idle)}
+			What: history.MessageText(op, false, []string{path}, idleLoad)}
 		a, err := d.Send(ctx, r.MCMP, command, "/", body)
 		switch {
 		case err != nil:

@@ -15,27 +15,27 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// Tap returns conn, a worker's connection to the replica via, and records the messages that pass
-// through it.
+// Tap wraps conn, a worker's connection to the replica via, and records the MCMP messages that are
+// sent on it.
 func Tap(conn net.Conn, via string, record *history.Writer) net.Conn {
-	return &tapped{Conn: conn, via: via, record: record}
+	return &tappedConn{Conn: conn, via: via, record: record}
 }
 
-// tapped is a connection with never more than one message under way.
-type tapped struct {
+// tappedConn records the messages on a connection that has at most one message in flight.
+type tappedConn struct {
 	net.Conn
 	via    string
 	record *history.Writer
 
-	mu      sync.Mutex         // the connection may be closed at any time
-	message *history.Operation // that waits for its answer
-	answer  []byte
+	mu      sync.Mutex         // Close can be called concurrently
+	message *history.Operation // the message that awaits its reply, or nil
+	reply   []byte
 }
 
-func (c *tapped) Write(b []byte) (int, error) {
+func (c *tappedConn) Write(b []byte) (int, error) {
 	c.mu.Lock()
-	c.ended(history.Unknown, "no response")
-	c.message, c.answer = messageOf(b), nil
+	c.finishMessage(history.Unknown, "no response")
+	c.message, c.reply = parseMessage(b), nil
 	if c.message != nil {
 		c.message.Via = c.via
 	}
@@ -43,31 +43,31 @@ func (c *tapped) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-func (c *tapped) Read(b []byte) (int, error) {
+func (c *tappedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.message != nil {
-		c.answer = append(c.answer, b[:n]...)
-		if line, _, whole := bytes.Cut(c.answer, []byte("\r\n")); whole {
+		c.reply = append(c.reply, b[:n]...)
+		if line, _, whole := bytes.Cut(c.reply, []byte("\r\n")); whole {
 			if bytes.Contains(line, []byte(" 200 ")) {
-				c.ended(history.OK, "")
+				c.finishMessage(history.OK, "")
 			} else {
-				c.ended(history.Refused, string(line))
+				c.finishMessage(history.Refused, string(line))
 			}
 		}
 	}
 	return n, err
 }
 
-func (c *tapped) Close() error {
+func (c *tappedConn) Close() error {
 	c.mu.Lock()
-	c.ended(history.Unknown, "no response")
+	c.finishMessage(history.Unknown, "no response")
 	c.mu.Unlock()
 	return c.Conn.Close()
 }
 
-func (c *tapped) ended(how history.Outcome, why string) {
+func (c *tappedConn) finishMessage(how history.Outcome, why string) {
 	if c.message != nil {
 		c.message.Ended, c.message.Outcome, c.message.Note = time.Now(), how, why
 		c.record.Add(*c.message)
@@ -75,8 +75,8 @@ func (c *tapped) ended(how history.Outcome, why string) {
 	}
 }
 
-// messageOf reads a message that can change something. Others are nil.
-func messageOf(text []byte) *history.Operation {
+// parseMessage parses an MCMP request. It returns nil if the request is malformed or read-only.
+func parseMessage(text []byte) *history.Operation {
 	r, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(text)))
 	if err != nil {
 		return nil

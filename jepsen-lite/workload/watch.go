@@ -8,20 +8,21 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// Watch records what replicas say of the leader and of workers, whenever that changes.
+// Watch records changes in what the replicas report about the leader and about the reachability of
+// workers.
 type Watch struct {
 	record *history.Writer
 	leader history.Operation
 	reach  map[[2]string]bool // by replica and worker
 }
 
-// NewWatch begins a Watch. Nothing is known yet.
+// NewWatch returns a Watch that writes to record.
 func NewWatch(record *history.Writer) *Watch {
 	return &Watch{record: record, reach: map[[2]string]bool{}}
 }
 
-// Leader takes whom each replica called its leader that answered when all were asked. The leader is the
-// one that most of all replicas name.
+// Leader processes one poll of all replicas. named holds the leader reported by each replica that
+// responded. A leader is recorded only if a majority of all replicas report it.
 func (w *Watch) Leader(asked time.Time, replicas int, named []string) {
 	votes, name := map[string]int{}, ""
 	for _, n := range named {
@@ -36,7 +37,7 @@ func (w *Watch) Leader(asked time.Time, replicas int, named []string) {
 	w.leader.Ended = time.Now()
 }
 
-// Reach takes whether a replica said that it can reach a worker.
+// Reach processes a replica's report of whether it can reach a worker.
 func (w *Watch) Reach(asked time.Time, replica, worker string, can bool) {
 	pair := [2]string{replica, worker}
 	if before, old := w.reach[pair]; old && before == can {
@@ -50,15 +51,15 @@ func (w *Watch) Reach(asked time.Time, replica, worker string, can bool) {
 	w.record.Add(o)
 }
 
-// End records the last leader, if there still is one.
+// End records the current leader's period, if there is a leader.
 func (w *Watch) End() {
 	if w.leader.Who != "" {
 		w.record.Add(w.leader)
 	}
 }
 
-// ReadInfo asks a replica for INFO, and records what it shows of these workers. Without an answer there is
-// nothing to record: the replica does not run, or is just starting.
+// ReadInfo sends INFO to a replica and records a Look for each of the workers. It records nothing
+// if the request fails, because the replica is then down or still starting.
 func ReadInfo(ctx context.Context, send Send, r Replica, record *history.Writer, workers ...string) {
 	o := history.Operation{Who: "reader", Via: r.Name, Began: time.Now(), Outcome: history.OK}
 	a, err := send(ctx, r.MCMP, "INFO", "/", "")

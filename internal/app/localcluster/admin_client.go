@@ -16,18 +16,18 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// asker asks admin and MCMP listeners.
-var asker = &http.Client{Timeout: 15 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 32}}
+// controlClient sends requests to admin and MCMP listeners.
+var controlClient = &http.Client{Timeout: 15 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 32}}
 
-// CloseIdle closes the connections that are kept for further questions.
-func CloseIdle() { asker.CloseIdleConnections() }
+// CloseIdle closes the idle connections to admin and MCMP listeners.
+func CloseIdle() { controlClient.CloseIdleConnections() }
 
 func (r *Replica) get(ctx context.Context, path string) (*http.Response, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+r.Admin+path, nil)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := asker.Do(request)
+	resp, err := controlClient.Do(request)
 	if err == nil && resp.StatusCode != http.StatusOK {
 		resp.Body.Close()
 		err = fmt.Errorf("%s%s: %s", r.Admin, path, resp.Status)
@@ -35,14 +35,15 @@ func (r *Replica) get(ctx context.Context, path string) (*http.Response, error) 
 	return resp, err
 }
 
-// Order asks the admin listener for a change, as an operator does. An answer other than 200 is an error.
+// Order sends an operator's change request to the admin listener. It returns a *Refusal if the
+// status is not 200.
 func (r *Replica) Order(ctx context.Context, method, path, body string) error {
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+r.Admin+path, strings.NewReader(body))
 	if err != nil {
 		return err
 	}
 	request.Header.Set("X-Quorate-Request", "1")
-	resp, err := asker.Do(request)
+	resp, err := controlClient.Do(request)
 	if err != nil {
 		return err
 	}
@@ -54,7 +55,7 @@ func (r *Replica) Order(ctx context.Context, method, path, body string) error {
 	return err
 }
 
-// Refusal is an answer other than 200 to an Order.
+// Refusal is the error for an Order response whose status is not 200.
 type Refusal struct {
 	Status int
 	Text   string
@@ -62,7 +63,7 @@ type Refusal struct {
 
 func (r *Refusal) Error() string { return fmt.Sprintf("%d %s", r.Status, r.Text) }
 
-// JSON decodes the admin listener's answer to a GET of path.
+// JSON sends a GET request for path to the admin listener and decodes the response.
 func (r *Replica) JSON(ctx context.Context, path string, into any) error {
 	resp, err := r.get(ctx, path)
 	if err != nil {
@@ -72,13 +73,13 @@ func (r *Replica) JSON(ctx context.Context, path string, into any) error {
 	return json.NewDecoder(resp.Body).Decode(into)
 }
 
-// Status is what `quorate status` shows.
+// Status returns the data that `quorate status` shows.
 func (r *Replica) Status(ctx context.Context) (*admin.Status, error) {
 	s := new(admin.Status)
 	return s, r.JSON(ctx, "/api/v1/status", s)
 }
 
-// Problems names the problems of a Status in one line.
+// Problems formats the problems of a Status on one line.
 func Problems(list []admin.Problem) string {
 	var all []string
 	for _, p := range list {
@@ -87,14 +88,14 @@ func Problems(list []admin.Problem) string {
 	return strings.Join(all, "; ")
 }
 
-// Workers is what `quorate workers` shows.
+// Workers returns the data that `quorate workers` shows.
 func (r *Replica) Workers(ctx context.Context) ([]admin.Worker, error) {
 	var w admin.Workers
 	err := r.JSON(ctx, "/api/v1/workers", &w)
 	return w.Workers, err
 }
 
-// Worker is one worker as the replica sees it, nil if it knows none of that name.
+// Worker returns the replica's view of the named worker, or nil if the worker is not registered.
 func (r *Replica) Worker(ctx context.Context, name string) (*admin.Worker, error) {
 	all, err := r.Workers(ctx)
 	for i := range all {
@@ -105,8 +106,8 @@ func (r *Replica) Worker(ctx context.Context, name string) (*admin.Worker, error
 	return nil, err
 }
 
-// Metric is the sum of the samples of a metric whose labels hold all of having. It is 0
-// without any.
+// Metric returns the sum of a metric's samples whose labels contain every string in having. It
+// returns 0 if no sample matches.
 func (r *Replica) Metric(ctx context.Context, name string, having ...string) (sum float64, err error) {
 	resp, err := r.get(ctx, "/metrics")
 	if err != nil {
@@ -134,7 +135,7 @@ lines:
 	return sum, scan.Err()
 }
 
-// Run runs a command of the program that asks this replica.
+// Run runs a quorate CLI command against this replica.
 func (r *Replica) Run(args ...string) (code int, stdout, stderr string, err error) {
 	var out, complaints strings.Builder
 	cmd := exec.Command(r.cluster.Program, append(args, "--addr", r.Admin)...)
@@ -147,11 +148,11 @@ func (r *Replica) Run(args ...string) (code int, stdout, stderr string, err erro
 	return cmd.ProcessState.ExitCode(), out.String(), complaints.String(), nil
 }
 
-// Answer is what a replica said to one MCMP message.
+// Answer is a replica's reply to an MCMP message.
 type Answer struct {
 	Status int
-	Type   string // of an error: SYNTAX, MEM or GENERAL
-	Age    string // not "": the replica has no quorum, and what it says may be this many seconds old
+	Type   string // the error type: SYNTAX, MEM or GENERAL
+	Age    string // if set, the replica has no quorum and the reply may be this many seconds old
 	Body   string
 	Took   time.Duration
 }
@@ -160,13 +161,13 @@ func (a Answer) String() string {
 	return strings.TrimSpace(fmt.Sprintf("%d %s %s", a.Status, a.Type, a.Body))
 }
 
-// Send sends one MCMP message to the listener at address; target is "/" or "/*". An answer
-// other than 200 is no error.
+// Send sends one MCMP message to the listener at address. target is "/" or "/*". A status other
+// than 200 is not an error.
 func Send(ctx context.Context, address, command, target, body string) (Answer, error) {
-	return SendBy(ctx, asker, address, command, target, body)
+	return SendBy(ctx, controlClient, address, command, target, body)
 }
 
-// SendBy is Send by another client, such as one of a network in memory.
+// SendBy is like Send, but uses the given HTTP client, for example one on an in-memory network.
 func SendBy(ctx context.Context, by *http.Client, address, command, target, body string) (Answer, error) {
 	began := time.Now()
 	r, err := http.NewRequestWithContext(ctx, command, "http://"+address+target, strings.NewReader(body))

@@ -1,15 +1,15 @@
-// Package localcluster runs replicas, workers and users on this machine: it starts, kills and
-// freezes them, makes trouble on the network between them, and asks them how they are. The demo, the
-// end-to-end tests, the benchmarks and jepsen-lite use it.
+// Package localcluster runs replicas, workers and clients on the local host. It starts, kills and
+// freezes them, injects faults into the network between them, and queries their status. The demo,
+// the end-to-end tests, the benchmarks and jepsen-lite use it.
 //
 //	c, err := localcluster.New(localcluster.Config{Program: "bin/quorate", Dir: dir, Replicas: 3})
 //	defer c.Close()
-//	err = c.Start(ctx)                        all run, are healthy and know each other
-//	w, err := localcluster.NewWorker(...)     a web server that registers itself
-//	u := localcluster.StartUsers(...)         requests, and a judgement of the answers
+//	err = c.Start(ctx)                    // waits until all replicas are healthy
+//	w, err := localcluster.NewWorker(...) // a web server that can register itself
+//	u := localcluster.StartUsers(...)     // sends requests and checks the responses
 //	err = c.Replicas[0].Kill()
 //
-// A replica keeps its addresses and its folder from one start to the next.
+// A replica keeps its addresses and its data directory across restarts.
 package localcluster
 
 import (
@@ -25,31 +25,31 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// Config says which replicas to prepare.
+// Config describes the replicas of a Cluster.
 type Config struct {
-	Program  string   // quorate
-	Dir      string   // for the files of all replicas
-	Replicas int      // a single one gets no section cluster
-	Set      []string // KEY=VALUE, given to every replica as --set
+	Program  string   // path of the quorate binary
+	Dir      string   // directory for the files of all replicas
+	Replicas int      // a single replica gets no cluster section
+	Set      []string // KEY=VALUE settings, passed to every replica with --set
 
-	Network *Network // carries what the replicas say to each other; nil: nothing stands between them
+	Network *Network // carries the traffic between replicas; if nil, they connect directly
 
-	UsualPorts bool          // those of the documentation where they are free: 8080, 6666, 7302, and the next ones
-	HTTP2      bool          // users may speak it, too; without TLS
+	UsualPorts bool          // count up from the documented ports 8080, 6666 and 7302 if they are free
+	HTTP2      bool          // also accept cleartext HTTP/2 from clients
 	LogFormat  string        // default json
 	Drain      time.Duration // replica.drain_timeout; default 20 s
 }
 
-// Cluster is the replicas of one Config.
+// Cluster is a set of local replicas.
 type Cluster struct {
 	Config
 	Replicas []*Replica
-	Secret   string   // the file with the cluster's secret
-	Join     []string // gossip addresses that new replicas are told
+	Secret   string   // path of the cluster secret file
+	Join     []string // gossip addresses that new replicas join
 }
 
-// New writes the files of replicas that form one cluster. It starts nothing. A secret that is
-// in Dir already is kept.
+// New writes the configuration files for a cluster, without starting it. It keeps an existing
+// secret in conf.Dir.
 func New(conf Config) (*Cluster, error) {
 	if conf.LogFormat == "" {
 		conf.LogFormat = "json"
@@ -64,11 +64,11 @@ func New(conf Config) (*Cluster, error) {
 		}
 	}
 	for i := range conf.Replicas {
-		r, err := c.place("lb" + strconv.Itoa(i+1))
+		r, err := c.newReplica("lb" + strconv.Itoa(i+1))
 		if err != nil {
 			return nil, err
 		}
-		c.Join = append(c.Join, r.reached(r.Gossip))
+		c.Join = append(c.Join, r.advertisedAddress(r.Gossip))
 	}
 	for _, r := range c.Replicas {
 		section := ""
@@ -82,17 +82,17 @@ func New(conf Config) (*Cluster, error) {
 	return c, nil
 }
 
-// Add prepares a further replica, which is told only where the others are, and the secret.
+// Add prepares an additional replica, which can join the cluster but not bootstrap it.
 func (c *Cluster) Add(name string) (*Replica, error) {
-	r, err := c.place(name)
+	r, err := c.newReplica(name)
 	if err != nil {
 		return nil, err
 	}
 	return r, c.Configure(r, "  # no bootstrap_expect\n")
 }
 
-// place gives a replica its addresses and files.
-func (c *Cluster) place(name string) (*Replica, error) {
+// newReplica allocates the addresses and file names of a replica.
+func (c *Cluster) newReplica(name string) (*Replica, error) {
 	file := func(end string) string { return filepath.Join(c.Dir, name+end) }
 	r := &Replica{Name: name, Dir: file(""), File: file(".yaml"), Log: file(".log"), AccessLog: file("-access.log"), cluster: c}
 	traffic, mcmp, admin := 0, 0, 0
@@ -109,7 +109,7 @@ func (c *Cluster) place(name string) (*Replica, error) {
 		}
 	}
 	if c.Network != nil {
-		if err := c.Network.stand(r); err != nil {
+		if err := c.Network.addGate(r); err != nil {
 			return nil, err
 		}
 	}
@@ -117,8 +117,8 @@ func (c *Cluster) place(name string) (*Replica, error) {
 	return r, nil
 }
 
-// Configure writes r's configuration. section is further lines of its section cluster; if it
-// is empty, r has no such section and is a cluster of its own.
+// Configure writes the configuration file of r. section holds additional lines for its cluster
+// section. If section is empty, r gets no cluster section and runs standalone.
 func (c *Cluster) Configure(r *Replica, section string) error {
 	traffic := strconv.Quote(r.Traffic)
 	if c.HTTP2 {
@@ -159,7 +159,7 @@ func (c *Cluster) Start(ctx context.Context) error {
 	return c.WaitHealthy(ctx, c.Replicas...)
 }
 
-// Close kills what runs.
+// Close kills all running replicas.
 func (c *Cluster) Close() error {
 	var errs []error
 	for _, r := range c.Replicas {
@@ -167,11 +167,11 @@ func (c *Cluster) Close() error {
 			errs = append(errs, r.Kill())
 		}
 	}
-	asker.CloseIdleConnections()
+	controlClient.CloseIdleConnections()
 	return errors.Join(errs...)
 }
 
-// Running is the replicas that run.
+// Running returns the replicas that are running.
 func (c *Cluster) Running() (all []*Replica) {
 	for _, r := range c.Replicas {
 		if r.Running() {
@@ -181,7 +181,7 @@ func (c *Cluster) Running() (all []*Replica) {
 	return all
 }
 
-// Named is the replica with this name, or nil.
+// Named returns the replica with the given name, or nil.
 func (c *Cluster) Named(name string) *Replica {
 	for _, r := range c.Replicas {
 		if r.Name == name {
@@ -191,21 +191,21 @@ func (c *Cluster) Named(name string) *Replica {
 	return nil
 }
 
-// WaitHealthy returns when each of these replicas is ready and sees no problem.
+// WaitHealthy waits until each of the replicas is ready and reports no cluster problem.
 func (c *Cluster) WaitHealthy(ctx context.Context, replicas ...*Replica) error {
 	for _, r := range replicas {
 		p := r.Process()
 		if p == nil {
 			return fmt.Errorf("%s was never started", r.Name)
 		}
-		if err := p.Await(ctx, r.Name+" to be healthy", func() error { return r.healthy(ctx) }); err != nil {
+		if err := p.Await(ctx, r.Name+" to be healthy", func() error { return r.checkHealthy(ctx) }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Leader is the replica that all running ones call leader. It waits until there is one.
+// Leader waits until all running replicas report the same leader, and returns it.
 func (c *Cluster) Leader(ctx context.Context) (leader *Replica, err error) {
 	err = Wait(ctx, "one leader", func() (err error) {
 		leader, err = c.LeaderOf(ctx, c.Running()...)
@@ -214,7 +214,8 @@ func (c *Cluster) Leader(ctx context.Context) (leader *Replica, err error) {
 	return leader, err
 }
 
-// LeaderOf is the replica that all of these call leader now.
+// LeaderOf returns the leader that all the given replicas currently report, or an error if they do
+// not agree on one.
 func (c *Cluster) LeaderOf(ctx context.Context, replicas ...*Replica) (leader *Replica, err error) {
 	for _, r := range replicas {
 		s, err := r.Status(ctx)

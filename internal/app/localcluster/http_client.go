@@ -12,151 +12,152 @@ import (
 	"time"
 )
 
-// answerTime is how long a user waits for an answer.
-const answerTime = 30 * time.Second
+// responseTimeout is how long a client waits for a response.
+const responseTimeout = 30 * time.Second
 
-// User keeps one connection to one address, as a browser does, and perhaps a session.
+// User is an HTTP client that, like a browser, keeps one connection open and can have a session.
 type User struct {
-	Conn   net.Conn // nil when there is none
+	Conn   net.Conn // nil if not connected
 	Reader *bufio.Reader
 
-	c      *UsersConfig
+	cfg    *UsersConfig
 	target int
 	cookie string
-	worker string    // of the session
-	since  time.Time // when the session began
+	worker string    // the worker that owns the session
+	since  time.Time // when the session started
 }
 
-// NewUser is a user of one address who has no connection yet.
-func NewUser(target string) *User { return &User{c: &UsersConfig{Targets: []string{target}}} }
+// NewUser returns an unconnected client for the given address.
+func NewUser(target string) *User { return &User{cfg: &UsersConfig{Targets: []string{target}}} }
 
-// Target is the address that the user asks.
-func (me *User) Target() string { return me.c.Targets[me.target] }
+// Target returns the address to which the client currently sends requests.
+func (u *User) Target() string { return u.cfg.Targets[u.target] }
 
-// Adopt makes conn the user's connection.
-func (me *User) Adopt(conn net.Conn) { me.Conn, me.Reader = conn, bufio.NewReader(conn) }
+// Adopt makes conn the client's connection.
+func (u *User) Adopt(conn net.Conn) { u.Conn, u.Reader = conn, bufio.NewReader(conn) }
 
 // HangUp closes the connection if there is one.
-func (me *User) HangUp() {
-	if me.Conn != nil {
-		me.Conn.Close()
-		me.Conn = nil
+func (u *User) HangUp() {
+	if u.Conn != nil {
+		u.Conn.Close()
+		u.Conn = nil
 	}
 }
 
-// Connect makes a connection.
-func (me *User) Connect() error { return me.dial(&Seen{}) }
+// Connect opens a connection to the target.
+func (u *User) Connect() error { return u.dial(&Seen{}) }
 
-// dial connects; a user who may move takes whichever address accepts.
-func (me *User) dial(got *Seen) error {
+// dial connects to the target. A client that is allowed to move tries the other addresses in turn.
+func (u *User) dial(got *Seen) error {
 	for tries := 1; ; tries++ {
-		conn, err := net.DialTimeout("tcp", me.Target(), 5*time.Second)
+		conn, err := net.DialTimeout("tcp", u.Target(), 5*time.Second)
 		if err == nil {
-			me.Adopt(conn)
+			u.Adopt(conn)
 			return nil
 		}
 		reset := errors.Is(err, syscall.ECONNRESET)
-		if !me.c.Move || !reset && !errors.Is(err, syscall.ECONNREFUSED) || tries == 2*len(me.c.Targets) {
+		if !u.cfg.Move || !reset && !errors.Is(err, syscall.ECONNREFUSED) || tries == 2*len(u.cfg.Targets) {
 			return err
 		}
 		if reset {
 			got.Reset++
 		}
-		me.move(got)
+		u.nextTarget(got)
 	}
 }
 
-func (me *User) move(got *Seen) {
-	me.target = (me.target + 1) % len(me.c.Targets)
+func (u *User) nextTarget(got *Seen) {
+	u.target = (u.target + 1) % len(u.cfg.Targets)
 	got.Moves++
 }
 
-// Ask sends GET path, on the kept connection or a new one, and reads the answer. An error is
-// a failure: UsersConfig says what is none.
-func (me *User) Ask(path string) (*Seen, error) {
+// Ask sends a GET request for path, on the existing connection or a new one, and reads the
+// response. It returns an error for any failure that the UsersConfig does not tolerate.
+func (u *User) Ask(path string) (*Seen, error) {
 	got := &Seen{Workers: map[string]int{}}
 	began := time.Now()
-	if me.c.Stay > 0 && began.Sub(me.since) >= me.c.Stay {
-		me.cookie = ""
+	if u.cfg.Stay > 0 && began.Sub(u.since) >= u.cfg.Stay {
+		u.cookie = ""
 	}
 	for retries := 0; ; {
-		kept := me.Conn != nil
+		kept := u.Conn != nil
 		if !kept {
-			if err := me.dial(got); err != nil {
-				if me.died(began, got) {
+			if err := u.dial(got); err != nil {
+				if u.excuseIfDown(began, got) {
 					return got, nil
 				}
 				return got, err
 			}
 		}
-		me.Conn.SetDeadline(time.Now().Add(answerTime))
-		resp, body, begun, err := me.get(path)
+		u.Conn.SetDeadline(time.Now().Add(responseTimeout))
+		resp, body, begun, err := u.get(path)
 		switch {
 		case err == nil:
-			return got, me.take(resp, body, got)
-		case me.died(began, got):
+			return got, u.handleResponse(resp, body, got)
+		case u.excuseIfDown(began, got):
 			return got, nil
-		case me.c.Retry && retries < len(me.c.Targets) && !IsTimeout(err):
-			me.HangUp()
+		case u.cfg.Retry && retries < len(u.cfg.Targets) && !IsTimeout(err):
+			u.HangUp()
 			retries++
 			got.Again++
-			me.move(got)
+			u.nextTarget(got)
 		case begun:
-			me.HangUp()
-			if me.c.Cut {
+			u.HangUp()
+			if u.cfg.Cut {
 				got.Cut++
 				return got, nil
 			}
 			return got, fmt.Errorf("response truncated after %d bytes: %w", len(body), err)
 		case kept && !IsTimeout(err):
-			me.HangUp() // it was closed between two requests
+			u.HangUp() // the connection was closed between two requests
 			got.Again++
-		case me.c.Move && got.Reset < len(me.c.Targets) && !IsTimeout(err):
-			me.HangUp()
+		case u.cfg.Move && got.Reset < len(u.cfg.Targets) && !IsTimeout(err):
+			u.HangUp()
 			got.Reset++
-			me.move(got)
+			u.nextTarget(got)
 		default:
-			me.HangUp()
+			u.HangUp()
 			return got, fmt.Errorf("no response: %w", err)
 		}
 	}
 }
 
-// died excuses a request whose replica was dead meanwhile.
-func (me *User) died(since time.Time, got *Seen) bool {
-	if me.c.Down == nil || !me.c.Down(me.Target(), since) {
+// excuseIfDown reports whether the replica was down at some time during a failed request. If so, it
+// counts the request in got.Died and moves to the next address.
+func (u *User) excuseIfDown(since time.Time, got *Seen) bool {
+	if u.cfg.Down == nil || !u.cfg.Down(u.Target(), since) {
 		return false
 	}
-	me.HangUp()
+	u.HangUp()
 	got.Died++
-	me.move(got)
+	u.nextTarget(got)
 	return true
 }
 
-// IsTimeout says whether a connection failed because time was up.
+// IsTimeout reports whether err is a network timeout.
 func IsTimeout(err error) bool {
 	var n net.Error
 	return errors.As(err, &n) && n.Timeout()
 }
 
-// get sends one request and reads the answer; begun: some of it came.
-func (me *User) get(path string) (resp *http.Response, body []byte, begun bool, err error) {
+// get sends one request and reads the response. begun reports whether any of the response arrived.
+func (u *User) get(path string) (resp *http.Response, body []byte, begun bool, err error) {
 	head := "GET " + path + " HTTP/1.1\r\nHost: localhost\r\n"
-	if me.cookie != "" {
-		head += "Cookie: JSESSIONID=" + me.cookie + "\r\n"
+	if u.cookie != "" {
+		head += "Cookie: JSESSIONID=" + u.cookie + "\r\n"
 	}
-	if _, err := io.WriteString(me.Conn, head+"\r\n"); err != nil {
+	if _, err := io.WriteString(u.Conn, head+"\r\n"); err != nil {
 		return nil, nil, false, err
 	}
-	if _, err := me.Reader.Peek(1); err != nil {
+	if _, err := u.Reader.Peek(1); err != nil {
 		return nil, nil, false, err
 	}
-	resp, body, err = me.answer(http.MethodGet)
+	resp, body, err = u.readResponse(http.MethodGet)
 	return resp, body, true, err
 }
 
-func (me *User) answer(method string) (*http.Response, []byte, error) {
-	resp, err := http.ReadResponse(me.Reader, &http.Request{Method: method})
+func (u *User) readResponse(method string) (*http.Response, []byte, error) {
+	resp, err := http.ReadResponse(u.Reader, &http.Request{Method: method})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -165,71 +166,72 @@ func (me *User) answer(method string) (*http.Response, []byte, error) {
 	return resp, body, err
 }
 
-// take draws the conclusions of a whole answer.
-func (me *User) take(resp *http.Response, body []byte, got *Seen) error {
-	if resp.Close || me.c.Fresh {
-		me.HangUp()
+// handleResponse updates the connection, the session and the statistics after a complete response.
+func (u *User) handleResponse(resp *http.Response, body []byte, got *Seen) error {
+	if resp.Close || u.cfg.Fresh {
+		u.HangUp()
 	}
-	if resp.Close && me.c.Move {
-		me.move(got)
+	if resp.Close && u.cfg.Move {
+		u.nextTarget(got)
 	}
 	if resp.StatusCode >= 400 {
 		return fmt.Errorf("%s: %s", resp.Status, strings.TrimSpace(string(body)))
 	}
 	worker := resp.Header.Get("X-Worker")
 	got.Workers[worker]++
-	if !me.c.Session {
+	if !u.cfg.Session {
 		return nil
 	}
-	if me.cookie != "" && worker != me.worker {
+	if u.cookie != "" && worker != u.worker {
 		got.Switched++
 	}
-	me.worker = worker
+	u.worker = worker
 	for _, c := range resp.Cookies() {
 		if c.Name == "JSESSIONID" {
-			if me.cookie == "" {
-				me.since = time.Now()
+			if u.cookie == "" {
+				u.since = time.Now()
 			}
-			me.cookie = c.Value
+			u.cookie = c.Value
 		}
 	}
 	return nil
 }
 
-// Send sends a request as it is, on the kept connection or a new one, and reads the answer.
-// It never sends twice.
-func (me *User) Send(method, text string) (*http.Response, []byte, error) {
-	if me.Conn == nil {
-		if err := me.Connect(); err != nil {
+// Send sends a raw request, on the existing connection or a new one, and reads the response. It
+// never retries.
+func (u *User) Send(method, text string) (*http.Response, []byte, error) {
+	if u.Conn == nil {
+		if err := u.Connect(); err != nil {
 			return nil, nil, err
 		}
 	}
-	me.Conn.SetDeadline(time.Now().Add(answerTime))
-	resp, body, err := me.Exchange(method, text)
+	u.Conn.SetDeadline(time.Now().Add(responseTimeout))
+	resp, body, err := u.Exchange(method, text)
 	if err != nil || resp.Close {
-		me.HangUp()
+		u.HangUp()
 	}
 	return resp, body, err
 }
 
-// Exchange is Send on the connection that there is, which stays open and keeps its deadline.
-func (me *User) Exchange(method, text string) (*http.Response, []byte, error) {
-	if _, err := io.WriteString(me.Conn, text); err != nil {
+// Exchange is like Send, but uses the existing connection, leaves it open and does not change its
+// deadline.
+func (u *User) Exchange(method, text string) (*http.Response, []byte, error) {
+	if _, err := io.WriteString(u.Conn, text); err != nil {
 		return nil, nil, err
 	}
-	return me.answer(method)
+	return u.readResponse(method)
 }
 
-// Get is one GET on a connection of its own. cookie is a session's id, or empty.
+// Get sends one GET request on a new connection. cookie is a session ID, or empty.
 func Get(address, path, cookie string) (status int, worker string, err error) {
-	me := NewUser(address)
-	me.cookie = cookie
-	defer me.HangUp()
-	if err := me.Connect(); err != nil {
+	u := NewUser(address)
+	u.cookie = cookie
+	defer u.HangUp()
+	if err := u.Connect(); err != nil {
 		return 0, "", err
 	}
-	me.Conn.SetDeadline(time.Now().Add(answerTime))
-	resp, _, _, err := me.get(path)
+	u.Conn.SetDeadline(time.Now().Add(responseTimeout))
+	resp, _, _, err := u.get(path)
 	if err != nil {
 		return 0, "", err
 	}

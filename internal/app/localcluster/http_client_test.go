@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// breaking is a server that reads a request and closes the connection without an answer.
-func breaking(t *testing.T) string {
+// startAbortingServer starts a server that reads a request and closes the connection without
+// responding.
+func startAbortingServer(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -42,13 +43,14 @@ func newWorker(t *testing.T, name string) *Worker {
 	return w
 }
 
-// A request whose connection breaks fails, unless the user may retry it elsewhere.
-func TestRetry(t *testing.T) {
+// A request whose connection breaks fails, unless the client is allowed to retry it at another
+// address.
+func TestBrokenConnectionFailsUnlessRetried(t *testing.T) {
 	w := newWorker(t, "w1")
-	targets := []string{breaking(t), w.Address.String()}
+	targets := []string{startAbortingServer(t), w.Address.String()}
 	for _, retry := range []bool{false, true} {
 		u := StartUsers(UsersConfig{Targets: targets, Users: 1, Rate: 1000, Path: "/shop/", Retry: retry, Session: true})
-		wait(t, "requests", func() error {
+		waitFor(t, "requests", func() error {
 			if u.SoFar() < 5 {
 				return io.ErrNoProgress
 			}
@@ -64,10 +66,10 @@ func TestRetry(t *testing.T) {
 	}
 }
 
-// A user who stays for a while keeps the session that long, and then begins a new one.
-func TestStay(t *testing.T) {
+// A client keeps its session for the time Stay, and then starts a new one.
+func TestSessionIsRenewedAfterStay(t *testing.T) {
 	w := newWorker(t, "w1")
-	me := &User{c: &UsersConfig{Targets: []string{w.Address.String()}, Session: true, Stay: time.Hour}}
+	me := &User{cfg: &UsersConfig{Targets: []string{w.Address.String()}, Session: true, Stay: time.Hour}}
 	defer me.HangUp()
 	var sessions []string
 	for range 3 {
@@ -84,7 +86,7 @@ func TestStay(t *testing.T) {
 	}
 }
 
-func TestWorkerPages(t *testing.T) {
+func TestWorkerServesDocumentedPaths(t *testing.T) {
 	w := newWorker(t, "w1")
 	me := NewUser(w.Address.String())
 	defer me.HangUp()

@@ -7,48 +7,48 @@ import (
 	"time"
 )
 
-// UsersConfig says what users ask for, and which trouble is no failure for them.
+// UsersConfig describes the requests that clients send and the errors that they tolerate.
 type UsersConfig struct {
-	Targets []string // traffic addresses; user k begins with target k modulo their number
+	Targets []string // traffic addresses; client k starts with target k modulo their number
 	Users   int      // default 20
-	Rate    float64  // requests per second, of all together; 0: each asks again at once
-	Path    string   // of every request, if Paths is nil
+	Rate    float64  // total requests per second; if 0, clients send without pause
+	Path    string   // the path of every request, if Paths is nil
 	Paths   func(user, n int) string
-	Session bool          // a user keeps the session that it was given
-	Stay    time.Duration // then it ends the session, and begins a new one; 0: it never does
-	Fresh   bool          // each request has a connection of its own
+	Session bool          // clients keep the session that they are given
+	Stay    time.Duration // if nonzero, clients start a new session after this time
+	Fresh   bool          // use a new connection for every request
 
-	// Move lets a user go to the next address when an answer said Connection: close
-	// or a connection is refused, as what stands in front of replicas does. A new
-	// connection that is reset before anything was answered counts as refused: the
-	// kernel does that to those it took and no process had accepted.
+	// Move makes a client switch to the next address after a response with Connection: close or a
+	// refused connection, as a front-end load balancer does. A new connection that is reset before
+	// any response counts as refused, because the kernel resets the connections in the backlog of a
+	// closed listener.
 	Move bool
 
-	// Retry lets a user send a request again, to the next address, when the connection broke
-	// before the whole answer was there, as browsers do with GET.
+	// Retry makes a client retry a request at the next address if the connection breaks before the
+	// response is complete, as browsers do for GET.
 	Retry bool
 
-	// Cut: an answer that began and was not finished is expected, and counted by itself.
+	// Cut tolerates truncated responses, which are counted in Seen.Cut.
 	Cut bool
 
-	// Down says whether the replica at target was dead at some time since. Then a broken
-	// connection is no failure; a wrong answer is one all the same. The user goes to the
-	// next address.
+	// Down reports whether the replica at target was down at any time after since. If so, a broken
+	// connection is not a failure, and the client moves to the next address. An error response is
+	// still a failure.
 	Down func(target string, since time.Time) bool
 }
 
-// Seen is what users saw.
+// Seen holds the statistics that clients collected.
 type Seen struct {
 	Requests int
-	Failures int            // requests that were not answered below 400
-	Failed   []string       // the first thousand of them, and why
-	Cut      int            // answers that began and were not finished
-	Reset    int            // new connections reset before an answer, with Move
-	Again    int            // sent again because a kept connection was closed without notice (RFC 9112, section 9.3.1)
-	Moves    int            // changes of the address
-	Died     int            // requests that ended with the process they were sent to, with Down
-	Workers  map[string]int // answers by worker
-	Switched int            // answers to a session by another worker than before
+	Failures int            // requests that did not get a status below 400
+	Failed   []string       // descriptions of the first thousand failures
+	Cut      int            // truncated responses
+	Reset    int            // with Move, new connections that were reset before a response
+	Again    int            // retries after a keep-alive connection closed without notice (RFC 9112, section 9.3.1)
+	Moves    int            // switches to another address
+	Died     int            // with Down, requests that were lost with their replica
+	Workers  map[string]int // number of responses by worker
+	Switched int            // responses from a worker other than the session's previous one
 	Slowest  time.Duration
 }
 
@@ -78,9 +78,9 @@ func (y *Seen) add(o *Seen) {
 	}
 }
 
-// Users are clients that send requests all the time.
+// Users is a load generator: a set of clients that send requests continuously.
 type Users struct {
-	c     UsersConfig
+	cfg   UsersConfig
 	begin time.Time
 	stop  chan struct{}
 	once  sync.Once
@@ -90,46 +90,46 @@ type Users struct {
 	sum Seen
 }
 
-// StartUsers sends requests until End.
+// StartUsers starts clients that send requests until End is called.
 func StartUsers(c UsersConfig) *Users {
 	if c.Users == 0 {
 		c.Users = 20
 	}
-	u := &Users{c: c, begin: time.Now(), stop: make(chan struct{}), sum: Seen{Workers: map[string]int{}}}
+	u := &Users{cfg: c, begin: time.Now(), stop: make(chan struct{}), sum: Seen{Workers: map[string]int{}}}
 	for k := range c.Users {
-		u.group.Go(func() { u.one(k) })
+		u.group.Go(func() { u.runClient(k) })
 	}
 	return u
 }
 
-// SoFar is the number of requests that have ended.
+// SoFar returns the number of completed requests.
 func (u *Users) SoFar() int {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return u.sum.Requests
 }
 
-// Failures is how many of them failed.
+// Failures returns the number of failed requests so far.
 func (u *Users) Failures() int {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return u.sum.Failures
 }
 
-// End waits for the answers to requests that were sent, and says what was seen.
+// End stops the clients, waits for the requests in flight, and returns the statistics.
 func (u *Users) End() *Seen {
 	u.once.Do(func() { close(u.stop) })
 	u.group.Wait()
 	return &u.sum
 }
 
-func (u *Users) one(k int) {
-	me := &User{c: &u.c, target: k % len(u.c.Targets)}
+func (u *Users) runClient(k int) {
+	me := &User{cfg: &u.cfg, target: k % len(u.cfg.Targets)}
 	defer me.HangUp()
 	for n := 0; ; n++ {
 		wait := time.Duration(0)
-		if u.c.Rate > 0 {
-			wait = time.Until(u.begin.Add(time.Duration(float64(n*u.c.Users+k) / u.c.Rate * float64(time.Second))))
+		if u.cfg.Rate > 0 {
+			wait = time.Until(u.begin.Add(time.Duration(float64(n*u.cfg.Users+k) / u.cfg.Rate * float64(time.Second))))
 		}
 		timer := time.NewTimer(wait)
 		select {
@@ -138,16 +138,16 @@ func (u *Users) one(k int) {
 			return
 		case <-timer.C:
 		}
-		path := u.c.Path
-		if u.c.Paths != nil {
-			path = u.c.Paths(k, n)
+		path := u.cfg.Path
+		if u.cfg.Paths != nil {
+			path = u.cfg.Paths(k, n)
 		}
 		began := time.Now()
 		got, err := me.Ask(path)
 		got.Requests, got.Slowest = 1, time.Since(began)
 		if err != nil {
 			got.Failures = 1
-			got.Failed = []string{fmt.Sprintf("%s %s after %s: %v", u.c.Targets[me.target], path, got.Slowest.Round(time.Millisecond), err)}
+			got.Failed = []string{fmt.Sprintf("%s %s after %s: %v", u.cfg.Targets[me.target], path, got.Slowest.Round(time.Millisecond), err)}
 		}
 		u.mu.Lock()
 		u.sum.add(got)

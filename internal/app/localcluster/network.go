@@ -8,23 +8,24 @@ import (
 	"time"
 )
 
-// Way is one direction between two who talk: replicas, workers and users, by name.
+// Way is one direction of a link between two named replicas, workers or clients.
 type Way struct {
 	From, To string
-	Raft     bool // both are replicas, and talk through their cluster ports
-	Gossip   bool // the same with their gossip ports
+	Raft     bool // the link is between two replicas' cluster ports
+	Gossip   bool // the link is between two replicas' gossip ports
 }
 
-// Trouble is what happens to the bytes on a way. The zero value is none.
+// Trouble is a fault that affects the data on a Way. The zero value is no fault.
 type Trouble struct {
-	Cut   bool          // they wait until the trouble is over, as lost packets are sent again; datagrams are lost
-	Delay time.Duration // they arrive so much later
-	Rate  int           // bytes a second on each connection; 0: no limit
-	Reset int           // the last so many of them are lost, and the connection is reset for both ends
+	Cut   bool          // stream data is held until the fault ends, as with TCP retransmission; datagrams are lost
+	Delay time.Duration // added latency
+	Rate  int           // bytes per second on each connection; 0 means unlimited
+	Reset int           // drop this many trailing bytes, then reset both ends of the connection
 }
 
-// Network carries what replicas say to each other, if it is in their Config, and the connections
-// that Wrap gets. It can make trouble on each way. It needs no rights.
+// Network is a user-space relay that can inject faults into each direction of a link. It carries
+// the traffic between replicas whose Config refers to it, and the connections passed to Wrap. It
+// needs no privileges.
 //
 //	n := localcluster.NewNetwork()
 //	defer n.Close()
@@ -32,23 +33,24 @@ type Trouble struct {
 //	n.Set(localcluster.CutOff("lb1"))
 //	n.Set(nil)
 type Network struct {
-	over  chan struct{} // closed by Close
-	group sync.WaitGroup
-	gates gates // before the ports of replicas
+	closed chan struct{} // closed by Close
+	group  sync.WaitGroup
+	gates  gates // relays in front of the replicas' ports
 
 	mu      sync.Mutex
-	trouble func(Way) Trouble // nil: none
+	trouble func(Way) Trouble // nil if there is no fault
 	changed chan struct{}     // closed by the next Set
 	open    map[net.Conn]struct{}
-	met     map[Way]int // how often bytes met trouble since Set
+	met     map[Way]int // how often a fault has affected data since the last Set
 }
 
-// NewNetwork returns a network without trouble.
+// NewNetwork returns a network without faults.
 func NewNetwork() *Network {
-	return &Network{over: make(chan struct{}), changed: make(chan struct{}), open: map[net.Conn]struct{}{}}
+	return &Network{closed: make(chan struct{}), changed: make(chan struct{}), open: map[net.Conn]struct{}{}}
 }
 
-// Set makes trouble from now on, and ends what was set before. nil is no trouble.
+// Set replaces the current faults with those that trouble returns for each Way. A nil function
+// heals the network.
 func (n *Network) Set(trouble func(Way) Trouble) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -57,21 +59,22 @@ func (n *Network) Set(trouble func(Way) Trouble) {
 	n.changed = make(chan struct{})
 }
 
-// CutOff is the trouble of a replica that no other one hears, and that hears none. Workers and users do.
+// CutOff returns a fault that partitions the named replica from all other replicas, but not from
+// workers and clients.
 func CutOff(name string) func(Way) Trouble {
 	return func(w Way) Trouble { return Trouble{Cut: (w.Raft || w.Gossip) && (w.From == name || w.To == name)} }
 }
 
-// Met says on which ways bytes met trouble since the last Set, and how often.
+// Met returns how often a fault has affected data on each Way since the last Set.
 func (n *Network) Met() map[Way]int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return maps.Clone(n.met)
 }
 
-// Close ends the network, and with it every connection that passes through it.
+// Close shuts the network down and closes every connection that passes through it.
 func (n *Network) Close() {
-	close(n.over)
+	close(n.closed)
 	n.mu.Lock()
 	for c := range n.open {
 		c.Close()
@@ -81,8 +84,9 @@ func (n *Network) Close() {
 	n.group.Wait()
 }
 
-// now is the trouble on a way, and a channel that is closed when that may have changed.
-func (n *Network) now(w Way) (t Trouble, changed <-chan struct{}) {
+// currentFault returns the fault on w, and a channel that is closed when the fault may have
+// changed.
+func (n *Network) currentFault(w Way) (t Trouble, changed <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.trouble != nil {
@@ -94,16 +98,16 @@ func (n *Network) now(w Way) (t Trouble, changed <-chan struct{}) {
 	return t, n.changed
 }
 
-// travel waits as long as so many bytes need on this way. It returns how many of them arrive. If
-// that is not all, the connection must be reset.
-func (n *Network) travel(w Way, size int) int {
+// awaitDelivery waits for as long as size bytes take to cross w, and returns how many of them
+// arrive. If some are lost, the caller must reset the connection.
+func (n *Network) awaitDelivery(w Way, size int) int {
 	for {
-		t, changed := n.now(w)
+		t, changed := n.currentFault(w)
 		if t.Rate > 0 {
 			t.Delay += time.Duration(size) * time.Second / time.Duration(t.Rate)
 		}
 		if t.Cut || t.Delay > 0 {
-			var due <-chan time.Time // never, while the way is cut
+			var due <-chan time.Time // never fires while the link is cut
 			if !t.Cut {
 				due = time.After(t.Delay)
 			}
@@ -111,7 +115,7 @@ func (n *Network) travel(w Way, size int) int {
 			case <-due:
 			case <-changed:
 				continue
-			case <-n.over:
+			case <-n.closed:
 				return 0
 			}
 		}
@@ -119,81 +123,81 @@ func (n *Network) travel(w Way, size int) int {
 	}
 }
 
-// keep has Close close c, until forget.
-func (n *Network) keep(c net.Conn) {
+// trackConn registers c to be closed by Close, until untrackConn is called.
+func (n *Network) trackConn(c net.Conn) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.open[c] = struct{}{}
 	select {
-	case <-n.over:
+	case <-n.closed:
 		c.Close()
 	default:
 	}
 }
 
-func (n *Network) forget(c net.Conn) {
+func (n *Network) untrackConn(c net.Conn) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.open, c)
 }
 
-// join carries bytes between two connections until both directions have ended. out is the way from
-// a to b.
-func (n *Network) join(a, b *net.TCPConn, out Way) {
+// relayConns copies data between two connections until both directions have ended. out is the
+// direction from a to b.
+func (n *Network) relayConns(a, b *net.TCPConn, out Way) {
 	back := out
 	back.From, back.To = out.To, out.From
 	ends := []*net.TCPConn{a, b}
 	for _, c := range ends {
-		n.keep(c)
-		defer n.forget(c)
+		n.trackConn(c)
+		defer n.untrackConn(c)
 		defer c.Close()
 	}
 	var both sync.WaitGroup
-	both.Go(func() { n.pump(b, a, out) })
-	both.Go(func() { n.pump(a, b, back) })
+	both.Go(func() { n.relayOneWay(b, a, out) })
+	both.Go(func() { n.relayOneWay(a, b, back) })
 	both.Wait()
 }
 
-// pump carries what src sends to dst, also its end.
-func (n *Network) pump(dst, src *net.TCPConn, w Way) {
+// relayOneWay copies data from src to dst, and propagates the end of the stream.
+func (n *Network) relayOneWay(dst, src *net.TCPConn, w Way) {
 	b := make([]byte, 16<<10)
 	for {
 		size, err := src.Read(b)
-		arrive := n.travel(w, size)
+		arrive := n.awaitDelivery(w, size)
 		_, failed := dst.Write(b[:arrive])
 		switch {
 		case err == io.EOF && arrive == size && failed == nil:
 			dst.CloseWrite()
 			return
 		case err != nil || arrive < size || failed != nil:
-			reset(src)
-			reset(dst)
+			resetConn(src)
+			resetConn(dst)
 			return
 		}
 	}
 }
 
-// reset closes a connection so that its other end sees an error.
-func reset(c *net.TCPConn) {
+// resetConn closes c with a TCP reset.
+func resetConn(c *net.TCPConn) {
 	c.SetLinger(0)
 	c.Close()
 }
 
-// Wrap returns a connection that stands for c. What self, who has it, and other say to each other goes
-// through the network. After an error c is closed.
+// Wrap returns a replacement for c whose traffic passes through the network. self is the name of
+// the local end, and other that of the remote end. If Wrap fails, it closes c.
 func (n *Network) Wrap(c *net.TCPConn, self, other string) (*net.TCPConn, error) {
-	mine, inner, err := pair()
+	mine, inner, err := connPair()
 	if err != nil {
 		c.Close()
 		return nil, err
 	}
-	inner.SetWriteBuffer(16 << 10) // who reads slowly must hold up who writes
-	n.group.Go(func() { n.join(inner, c, Way{From: self, To: other}) })
+	inner.SetWriteBuffer(16 << 10) // so that a slow reader exerts backpressure
+	n.group.Go(func() { n.relayConns(inner, c, Way{From: self, To: other}) })
 	return mine, nil
 }
 
-// pair returns the two ends of a connection.
-func pair() (a, b *net.TCPConn, err error) {
+// connPair returns the two ends of a loopback TCP connection.
+func connPair() (a, b *net.TCPConn, err error) {
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		return nil, nil, err
@@ -209,8 +213,8 @@ func pair() (a, b *net.TCPConn, err error) {
 	return a, b, nil
 }
 
-// Listen returns l, whose connections go through the network. Nobody knows who is at the other end: it
-// is "".
+// Listen wraps l so that accepted connections pass through the network. The remote end is unknown
+// and has the empty name.
 func (n *Network) Listen(l net.Listener, self string) net.Listener { return listener{l, n, self} }
 
 type listener struct {

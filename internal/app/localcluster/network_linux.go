@@ -9,12 +9,13 @@ import (
 	"time"
 )
 
-// BetweenReplicas says why a Network cannot carry what replicas say to each other. Linux can.
+// BetweenReplicas returns an error if a Network cannot carry the traffic between replicas on this
+// platform. On Linux it returns nil.
 func BetweenReplicas() error { return nil }
 
-// gates stand before the cluster ports and the gossip ports of replicas. A replica listens on
-// 127.0.0.1, but tells the others that it is at 127.0.0.2, 127.0.0.3 and so on. There its gate listens
-// on the same ports. Linux has all these addresses by itself.
+// gates are relays in front of the replicas' cluster and gossip ports. A replica listens on
+// 127.0.0.1, but advertises 127.0.0.2, 127.0.0.3 and so on, where its gate listens on the same
+// ports. On Linux these addresses need no configuration.
 type gates struct {
 	mu  sync.Mutex
 	all []*gate
@@ -41,10 +42,10 @@ func (g *gates) close() {
 	}
 }
 
-// stand puts a gate before the ports of r.
-func (n *Network) stand(r *Replica) error {
+// addGate starts a gate in front of the ports of r.
+func (n *Network) addGate(r *Replica) error {
 	r.host = fmt.Sprintf("127.0.0.%d", len(n.gates.list())+2)
-	at, err := net.ResolveUDPAddr("udp", r.reached(r.Gossip))
+	at, err := net.ResolveUDPAddr("udp", r.advertisedAddress(r.Gossip))
 	if err != nil {
 		return err
 	}
@@ -53,49 +54,49 @@ func (n *Network) stand(r *Replica) error {
 		return err
 	}
 	n.gates.mu.Lock()
-	n.gates.all = append(n.gates.all, x) // from now on Close closes it
+	n.gates.all = append(n.gates.all, x) // from here on, Close closes the gate
 	n.gates.mu.Unlock()
 	for _, inner := range []string{r.Cluster, r.Gossip} {
-		l, err := net.Listen("tcp", r.reached(inner))
+		l, err := net.Listen("tcp", r.advertisedAddress(inner))
 		if err != nil {
 			return err
 		}
 		x.tcp = append(x.tcp, l)
-		n.group.Go(func() { n.accept(l, inner, Way{To: r.Name, Raft: inner == r.Cluster, Gossip: inner == r.Gossip}) })
+		n.group.Go(func() { n.acceptLoop(l, inner, Way{To: r.Name, Raft: inner == r.Cluster, Gossip: inner == r.Gossip}) })
 	}
-	n.group.Go(func() { n.receive(x) })
+	n.group.Go(func() { n.relayDatagrams(x) })
 	return nil
 }
 
-// accept takes the connections of a gate, and leads them to the port behind it.
-func (n *Network) accept(l net.Listener, inner string, w Way) {
+// acceptLoop accepts a gate's connections and relays them to the address inner.
+func (n *Network) acceptLoop(l net.Listener, inner string, w Way) {
 	for {
 		outside, err := l.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
-		if err != nil { // too many open files, or the other end has gone
+		if err != nil { // too many open files, or the peer has disconnected
 			time.Sleep(10 * time.Millisecond)
 			continue
 		}
 		n.group.Go(func() {
-			n.keep(outside)
-			defer n.forget(outside)
+			n.trackConn(outside)
+			defer n.untrackConn(outside)
 			defer outside.Close()
 			w := w
-			w.From = n.gates.owner(outside)
-			n.travel(w, 0)
+			w.From = n.gates.peerReplica(outside)
+			n.awaitDelivery(w, 0)
 			inside, err := net.Dial("tcp", inner)
 			if err == nil {
-				n.join(outside.(*net.TCPConn), inside.(*net.TCPConn), w)
+				n.relayConns(outside.(*net.TCPConn), inside.(*net.TCPConn), w)
 			}
 		})
 	}
 }
 
-// receive takes the datagrams of a gate. A replica sees them come from the sender's gate, so that its
-// answer passes there.
-func (n *Network) receive(x *gate) {
+// relayDatagrams forwards a gate's datagrams. It sends them from the sender's gate, so that replies
+// also pass through a gate.
+func (n *Network) relayDatagrams(x *gate) {
 	b := make([]byte, 64<<10)
 	for {
 		size, from, err := x.udp.ReadFromUDPAddrPort(b)
@@ -107,7 +108,7 @@ func (n *Network) receive(x *gate) {
 		if err != nil || i < 0 {
 			continue
 		}
-		t, _ := n.now(Way{From: all[i].replica.Name, To: x.replica.Name, Gossip: true})
+		t, _ := n.currentFault(Way{From: all[i].replica.Name, To: x.replica.Name, Gossip: true})
 		if t.Cut {
 			continue
 		}

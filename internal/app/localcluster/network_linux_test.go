@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// What comes to a replica's ports passes its gate, which knows the ports apart.
-func TestGates(t *testing.T) {
+// Traffic to a replica passes through its gate, which distinguishes the cluster port from the
+// gossip port.
+func TestGateDistinguishesPorts(t *testing.T) {
 	n := NewNetwork()
 	defer n.Close()
 	c, err := New(Config{Dir: t.TempDir(), Replicas: 3, Network: n})
@@ -22,7 +23,7 @@ func TestGates(t *testing.T) {
 		}
 		defer l.Close()
 		n.Set(func(w Way) Trouble { return Trouble{Reset: map[bool]int{true: 2}[w == want]} })
-		out, err := net.Dial("tcp", r.reached(port))
+		out, err := net.Dial("tcp", r.advertisedAddress(port))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -32,7 +33,7 @@ func TestGates(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer in.Close()
-		if got, err := say(t, out, in, "hello"); got != "hel" || err == nil || err == io.EOF {
+		if got, err := transmit(t, out, in, "hello"); got != "hel" || err == nil || err == io.EOF {
 			t.Errorf("%v: got %q, %v, want 3 bytes and a reset", want, got, err)
 		}
 	}

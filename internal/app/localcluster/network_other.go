@@ -4,13 +4,13 @@ package localcluster
 
 import "errors"
 
-// BetweenReplicas says why a Network cannot carry what replicas say to each other. Then they reach
-// each other directly.
+// BetweenReplicas returns an error, because a Network cannot carry the traffic between replicas on
+// this platform. Replicas connect to each other directly.
 func BetweenReplicas() error { return errors.New("needs Linux") }
 
 type gates struct{}
 
 func (*gates) close() {}
 
-// stand puts nothing before the ports of r.
-func (n *Network) stand(*Replica) error { return nil }
+// addGate does nothing on this platform.
+func (n *Network) addGate(*Replica) error { return nil }

@@ -12,7 +12,7 @@ import (
 // connect returns the two ends of a connection between a and b through n.
 func connect(t *testing.T, n *Network) (a, b net.Conn) {
 	t.Helper()
-	own, b, err := pair()
+	own, b, err := connPair()
 	if err == nil {
 		a, err = n.Wrap(own, "a", "b")
 	}
@@ -23,8 +23,8 @@ func connect(t *testing.T, n *Network) (a, b net.Conn) {
 	return a, b
 }
 
-// say writes text to one end, and returns what arrives at the other one.
-func say(t *testing.T, from, to net.Conn, text string) (string, error) {
+// transmit writes text to one end and returns what arrives at the other.
+func transmit(t *testing.T, from, to net.Conn, text string) (string, error) {
 	t.Helper()
 	go io.WriteString(from, text)
 	got := make([]byte, len(text))
@@ -37,11 +37,11 @@ func TestNetworkCut(t *testing.T) {
 	defer n.Close()
 	a, b := connect(t, n)
 	n.Set(func(w Way) Trouble { return Trouble{Cut: w.From == "a"} })
-	if got, err := say(t, b, a, "hello"); got != "hello" || err != nil {
+	if got, err := transmit(t, b, a, "hello"); got != "hello" || err != nil {
 		t.Fatalf("the way that is not cut: %q, %v", got, err)
 	}
 	b.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
-	if got, err := say(t, a, b, "hello"); !errors.Is(err, io.ErrUnexpectedEOF) && !IsTimeout(err) || got != "" {
+	if got, err := transmit(t, a, b, "hello"); !errors.Is(err, io.ErrUnexpectedEOF) && !IsTimeout(err) || got != "" {
 		t.Fatalf("the way that is cut: %q, %v", got, err)
 	}
 	if met := n.Met(); met[Way{From: "a", To: "b"}] == 0 || len(met) != 1 {
@@ -63,7 +63,7 @@ func TestNetworkDelay(t *testing.T) {
 		n.Set(func(Way) Trouble { return trouble })
 		for _, ends := range [][2]net.Conn{{a, b}, {b, a}} {
 			began := time.Now()
-			if got, err := say(t, ends[0], ends[1], "hello"); got != "hello" || err != nil {
+			if got, err := transmit(t, ends[0], ends[1], "hello"); got != "hello" || err != nil {
 				t.Fatalf("%s: %q, %v", name, got, err)
 			}
 			if took := time.Since(began); took < 100*time.Millisecond {
@@ -79,7 +79,7 @@ func TestNetworkReset(t *testing.T) {
 		a, b := connect(t, n)
 		n.Set(func(w Way) Trouble { return Trouble{Reset: map[bool]int{true: 3}[w.From == from]} })
 		ends := map[string][]net.Conn{"a": {a, b}, "b": {b, a}}[from]
-		got, err := say(t, ends[0], ends[1], "hello!")
+		got, err := transmit(t, ends[0], ends[1], "hello!")
 		if got != "hel" || !errors.Is(err, syscall.ECONNRESET) {
 			t.Errorf("from %s: the reader got %q, %v, want 3 bytes and a reset", from, got, err)
 		}

@@ -10,30 +10,30 @@ import (
 
 var nextPort atomic.Int32
 
-// FreePort is a port of 127.0.0.1 that nobody uses, for TCP or for UDP: the wanted one, or, if
-// that is 0 or taken, another one. The other one is below those that the kernel gives to
-// outgoing connections, so that a program finds it free again when it restarts.
+// FreePort returns a port on 127.0.0.1 that is free for both TCP and UDP. That is wanted if it is
+// nonzero and free. Otherwise it is a port below the kernel's ephemeral range, so that it is still
+// free when a process restarts.
 func FreePort(wanted int) (int, error) {
-	if wanted != 0 && free(wanted) {
+	if wanted != 0 && isPortFree(wanted) {
 		return wanted, nil
 	}
 	const first, count = 12000, 18000
 	for range count {
 		port := first + (os.Getpid()*97+int(nextPort.Add(1)))%count
-		if free(port) {
+		if isPortFree(port) {
 			return port, nil
 		}
 	}
 	return 0, errors.New("no free port on 127.0.0.1")
 }
 
-// FreeAddress is 127.0.0.1 with FreePort.
+// FreeAddress returns an address on 127.0.0.1 with the port FreePort(wanted).
 func FreeAddress(wanted int) (string, error) {
 	port, err := FreePort(wanted)
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)), err
 }
 
-func free(port int) bool {
+func isPortFree(port int) bool {
 	addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
 	l, err := net.Listen("tcp", addr)
 	if err != nil {

@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// Stat is what Linux knows of one process: proc_pid_stat(5).
+// Stat holds selected fields of proc_pid_stat(5).
 type Stat struct {
 	PID, Parent int
-	CPU         time.Duration // in steps of 10 ms, with that of children that ended
+	CPU         time.Duration // with 10 ms resolution, including children that have exited
 }
 
 // ReadStat reads /proc/PID/stat.
@@ -23,7 +23,8 @@ func ReadStat(pid int) (Stat, error) {
 	if err != nil {
 		return Stat{}, err
 	}
-	// The command in brackets may hold anything, so fields count from the last bracket.
+	// The command name in parentheses can contain anything, so count the fields from the last
+	// parenthesis.
 	f := bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:])
 	if len(f) < 15 {
 		return Stat{}, fmt.Errorf("/proc/%d/stat: %q", pid, b)
@@ -40,7 +41,7 @@ func ReadStat(pid int) (Stat, error) {
 	return s, nil
 }
 
-// Tree is pid and all processes that descend from it.
+// Tree returns the Stat of pid and of all its descendants.
 func Tree(pid int) ([]Stat, error) {
 	root, err := ReadStat(pid)
 	if err != nil {
@@ -53,7 +54,7 @@ func Tree(pid int) ([]Stat, error) {
 	children := make(map[int][]Stat)
 	for _, name := range names {
 		n, _ := strconv.Atoi(filepath.Base(name))
-		if s, err := ReadStat(n); err == nil { // it may have ended
+		if s, err := ReadStat(n); err == nil { // the process may have exited
 			children[s.Parent] = append(children[s.Parent], s)
 		}
 	}
@@ -64,7 +65,8 @@ func Tree(pid int) ([]Stat, error) {
 	return all, nil
 }
 
-// ReadStatus reads lines of /proc/PID/status: sizes in bytes, or the first number.
+// ReadStatus returns the named values from /proc/PID/status. Sizes are converted to bytes. For
+// other lines it returns the first number.
 func ReadStatus(pid int, names ...string) ([]int64, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {

@@ -13,15 +13,15 @@ import (
 	"github.com/quorate/quorate/internal/base/childproc"
 )
 
-// Process is a program that was started here. It ends at the latest when this program ends.
+// Process is a child process. It does not outlive its parent.
 type Process struct {
 	cmd   *exec.Cmd
 	log   string
 	ended chan struct{}
 }
 
-// Start starts cmd. What it prints is appended to the file log. The process leads a group of
-// its own: when it has ended, what it started and left behind in that group is killed.
+// Start starts cmd in a new process group and appends its output to the file log. When the process
+// exits, any remaining members of the group are killed.
 func Start(cmd *exec.Cmd, log string) (*Process, error) {
 	out, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -39,19 +39,19 @@ func Start(cmd *exec.Cmd, log string) (*Process, error) {
 	go func() {
 		defer close(p.ended)
 		cmd.Wait()
-		// The number of a group is not given away while it has members.
+		// A process group ID is not reused while the group has members.
 		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 	}()
 	return p, nil
 }
 
-// PID is the process's number.
+// PID returns the process ID.
 func (p *Process) PID() int { return p.cmd.Process.Pid }
 
-// Ended is closed when the process has ended.
+// Ended returns a channel that is closed when the process has exited.
 func (p *Process) Ended() <-chan struct{} { return p.ended }
 
-// Running says whether the process has not ended yet.
+// Running reports whether the process has not exited yet.
 func (p *Process) Running() bool {
 	select {
 	case <-p.ended:
@@ -61,7 +61,7 @@ func (p *Process) Running() bool {
 	}
 }
 
-// State says how the process ended. It is nil before Ended.
+// State returns the exit status, or nil while the process is running.
 func (p *Process) State() *os.ProcessState {
 	if p.Running() {
 		return nil
@@ -69,10 +69,11 @@ func (p *Process) State() *os.ProcessState {
 	return p.cmd.ProcessState
 }
 
-// Signal sends a signal to the process alone.
+// Signal sends a signal to the process, but not to its group.
 func (p *Process) Signal(s os.Signal) error { return p.cmd.Process.Signal(s) }
 
-// Kill is kill -9. It returns when the process has ended, at once if it has before.
+// Kill sends SIGKILL and waits for the process to exit. It succeeds if the process has already
+// exited.
 func (p *Process) Kill() error {
 	if err := p.Signal(os.Kill); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("kill process %d: %w", p.PID(), err)
@@ -81,14 +82,14 @@ func (p *Process) Kill() error {
 	return nil
 }
 
-// Freeze stops the process where it is: its connections stay open, and nothing answers.
+// Freeze suspends the process with SIGSTOP. Its connections stay open, but it does not respond.
 func (p *Process) Freeze() error { return p.Signal(syscall.SIGSTOP) }
 
-// Thaw lets a frozen process go on.
+// Thaw resumes a frozen process.
 func (p *Process) Thaw() error { return p.Signal(syscall.SIGCONT) }
 
-// Stop asks the process to end, with SIGTERM, and kills it if it still runs after limit. An
-// error says that it had to be killed, or that its exit code is not 0.
+// Stop sends SIGTERM, and kills the process if it is still running after limit. It returns an error
+// if the process had to be killed or its exit code is not 0.
 func (p *Process) Stop(limit time.Duration) error {
 	if err := p.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("stop process %d: %w", p.PID(), err)
@@ -104,7 +105,7 @@ func (p *Process) Stop(limit time.Duration) error {
 	return nil
 }
 
-// Await is Wait, but gives up when the process ends.
+// Await is like Wait, but fails as soon as the process exits.
 func (p *Process) Await(ctx context.Context, what string, check func() error) error {
 	var ended error
 	err := Wait(ctx, what, func() error {
@@ -117,7 +118,7 @@ func (p *Process) Await(ctx context.Context, what string, check func() error) er
 	return errors.Join(ended, err)
 }
 
-// Said is the last lines that the process printed, at most so many.
+// Said returns up to the given number of lines from the end of the process's output.
 func (p *Process) Said(lines int) string { return lastLines(p.log, lines) }
 
 func lastLines(file string, n int) string {
@@ -129,8 +130,8 @@ func lastLines(file string, n int) string {
 	return string(bytes.Join(lines[max(0, len(lines)-n):], []byte("\n")))
 }
 
-// Wait asks check again and again until it returns nil. When ctx ends before, the error says
-// what check found last.
+// Wait polls check until it returns nil. If ctx is done first, the returned error wraps the last
+// error from check.
 func Wait(ctx context.Context, what string, check func() error) error {
 	began := time.Now()
 	var last error
@@ -139,7 +140,7 @@ func Wait(ctx context.Context, what string, check func() error) error {
 		if err == nil {
 			return nil
 		}
-		if last == nil || ctx.Err() == nil { // when ctx has ended, err may say only that
+		if last == nil || ctx.Err() == nil { // once ctx is done, err may report only that
 			last = err
 		}
 		select {

@@ -16,15 +16,15 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// shell starts a script, which must print ready.
-func shell(t *testing.T, script string) *Process {
+// startShell starts a shell script, which must print "ready".
+func startShell(t *testing.T, script string) *Process {
 	t.Helper()
 	p, err := Start(exec.Command("sh", "-c", script), filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { p.Kill() })
-	wait(t, "the script", func() error {
+	waitFor(t, "the script", func() error {
 		if said := p.Said(1); said != "ready" {
 			return errors.New(said)
 		}
@@ -33,7 +33,7 @@ func shell(t *testing.T, script string) *Process {
 	return p
 }
 
-func wait(t *testing.T, what string, check func() error) {
+func waitFor(t *testing.T, what string, check func() error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -42,13 +42,13 @@ func wait(t *testing.T, what string, check func() error) {
 	}
 }
 
-func TestStop(t *testing.T) {
+func TestStopReportsUncleanExit(t *testing.T) {
 	for _, x := range []struct{ script, problem string }{
 		{"trap 'exit 0' TERM; echo ready; while :; do sleep 0.01; done", ""},
 		{"trap 'exit 3' TERM; echo ready; while :; do sleep 0.01; done", "exit code 3"},
 		{"trap '' TERM; echo ready; while :; do sleep 0.01; done", "is still running 300ms after SIGTERM"},
 	} {
-		p := shell(t, x.script)
+		p := startShell(t, x.script)
 		if !p.Running() || p.State() != nil {
 			t.Errorf("running %t, %v", p.Running(), p.State())
 		}
@@ -66,9 +66,9 @@ func TestStop(t *testing.T) {
 	}
 }
 
-// A frozen process neither works nor ends, and goes on where it was.
-func TestFreeze(t *testing.T) {
-	p := shell(t, "trap 'exit 0' TERM; echo ready; while :; do sleep 0.01; done")
+// A frozen process makes no progress and does not exit until it is thawed.
+func TestFrozenProcessResumesAfterThaw(t *testing.T) {
+	p := startShell(t, "trap 'exit 0' TERM; echo ready; while :; do sleep 0.01; done")
 	if err := p.Freeze(); err != nil {
 		t.Fatal(err)
 	}
@@ -89,13 +89,13 @@ func TestFreeze(t *testing.T) {
 	}
 }
 
-func TestWaitSaysWhatWasFoundLast(t *testing.T) {
+func TestWaitReturnsLastCheckError(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	tries := 0
 	err := Wait(ctx, "three", func() error {
 		if tries++; tries == 2 {
 			cancel()
-			return ctx.Err() // as a question does that ctx cuts short
+			return ctx.Err() // like a query that ctx interrupts
 		}
 		return errors.New("it is one")
 	})
@@ -104,7 +104,7 @@ func TestWaitSaysWhatWasFoundLast(t *testing.T) {
 	}
 }
 
-func TestAwaitGivesUp(t *testing.T) {
+func TestAwaitFailsWhenProcessExits(t *testing.T) {
 	p, err := Start(exec.Command("sh", "-c", "echo it is broken; exit 1"), filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)
@@ -115,12 +115,12 @@ func TestAwaitGivesUp(t *testing.T) {
 	}
 }
 
-func TestFreeAddress(t *testing.T) {
+func TestFreeAddressAvoidsUsedPorts(t *testing.T) {
 	taken, err := FreeAddress(0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	u, err := net.ListenPacket("udp", taken) // gossip needs UDP, too
+	u, err := net.ListenPacket("udp", taken) // gossip also needs the UDP port
 	if err != nil {
 		t.Fatal(err)
 	}

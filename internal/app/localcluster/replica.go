@@ -18,20 +18,20 @@ import (
 	"github.com/quorate/quorate/internal/base/problem"
 )
 
-// Replica is one quorate process after the other, with the same files and addresses.
+// Replica is a restartable quorate process with fixed files and addresses.
 type Replica struct {
-	Name, Dir, File, Log, AccessLog       string // Dir is its data, File its configuration
-	Traffic, MCMP, Admin, Cluster, Gossip string // addresses
+	Name, Dir, File, Log, AccessLog       string // Dir is the data directory, and File the configuration file
+	Traffic, MCMP, Admin, Cluster, Gossip string // listen addresses
 
-	// Command, if set, changes the command of each start.
+	// Command, if set, can modify the command before each start.
 	Command func(*exec.Cmd)
 
 	cluster *Cluster
-	host    string // at which the other replicas reach it; "": that of its addresses
+	host    string // the advertised host; if empty, that of the listen addresses
 	process atomic.Pointer[Process]
 }
 
-// Start starts the replica. It does not wait until it is ready.
+// Start starts the replica without waiting until it is ready.
 func (r *Replica) Start() error {
 	args := []string{"serve", "--config", r.File}
 	for _, kv := range r.cluster.Set {
@@ -49,8 +49,8 @@ func (r *Replica) Start() error {
 	return nil
 }
 
-// reached is an address of the replica as the others know it.
-func (r *Replica) reached(address string) string {
+// advertisedAddress converts a listen address to the address that the other replicas use.
+func (r *Replica) advertisedAddress(address string) string {
 	if r.host == "" {
 		return address
 	}
@@ -58,43 +58,43 @@ func (r *Replica) reached(address string) string {
 	return net.JoinHostPort(r.host, port)
 }
 
-// Process is that of the last start, nil before the first one.
+// Process returns the most recently started process, or nil before the first start.
 func (r *Replica) Process() *Process { return r.process.Load() }
 
-// PID is the number of its process.
+// PID returns the ID of the replica's most recent process.
 func (r *Replica) PID() int { return r.Process().PID() }
 
-// Running says whether the replica was started and its process has not ended.
+// Running reports whether the replica has a running process.
 func (r *Replica) Running() bool {
 	p := r.Process()
 	return p != nil && p.Running()
 }
 
-// Kill is kill -9, and waits for the end.
-func (r *Replica) Kill() error { return r.end((*Process).Kill) }
+// Kill sends SIGKILL and waits for the process to exit.
+func (r *Replica) Kill() error { return r.stopWith((*Process).Kill) }
 
-// Stop ends the replica in order: it hands over leadership and lets its users finish.
+// Stop shuts the replica down gracefully: it transfers leadership and completes in-flight requests.
 func (r *Replica) Stop(limit time.Duration) error {
-	return r.end(func(p *Process) error { return p.Stop(limit) })
+	return r.stopWith(func(p *Process) error { return p.Stop(limit) })
 }
 
-func (r *Replica) end(how func(*Process) error) error {
+func (r *Replica) stopWith(how func(*Process) error) error {
 	p := r.Process()
 	if p == nil {
 		return fmt.Errorf("%s was never started", r.Name)
 	}
-	defer asker.CloseIdleConnections()
+	defer controlClient.CloseIdleConnections()
 	if err := how(p); err != nil {
 		return fmt.Errorf("%s: %w", r.Name, err)
 	}
 	return nil
 }
 
-// Said is the last lines of its log, at most so many.
+// Said returns up to the given number of lines from the end of the replica's log.
 func (r *Replica) Said(lines int) string { return lastLines(r.Log, lines) }
 
-// LogLines are the lines of its log with this message, from all its starts. The log must be
-// in JSON.
+// LogLines returns the log records with the given message, from all runs of the replica. The log
+// format must be JSON.
 func (r *Replica) LogLines(message string) (lines []map[string]any, err error) {
 	f, err := os.Open(r.Log)
 	if err != nil {
@@ -112,12 +112,12 @@ func (r *Replica) LogLines(message string) (lines []map[string]any, err error) {
 	return lines, scan.Err()
 }
 
-// Errors are the lines of its log, from all its starts, that tell of an error that a person
-// must act on, of a panic or of a data race.
+// Errors returns the log lines, from all runs of the replica, that report an error, a panic or a
+// data race.
 func (r *Replica) Errors() (lines []string, err error) {
 	text, err := os.ReadFile(r.Log)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, nil // it was never started
+		return nil, nil // the replica was never started
 	}
 	for line := range bytes.Lines(text) {
 		for _, bad := range []string{"DATA RACE", "panic: ", "fatal error: ", `"level":"ERROR"`, " level=ERROR "} {
@@ -130,14 +130,14 @@ func (r *Replica) Errors() (lines []string, err error) {
 	return lines, err
 }
 
-func (r *Replica) healthy(ctx context.Context) error {
+func (r *Replica) checkHealthy(ctx context.Context) error {
 	s, err := r.Status(ctx)
 	switch {
 	case err != nil:
 		return err
 	case !s.Replica.Ready:
 		return errors.New("not ready")
-	case s.Cluster.Leader == "" || slices.ContainsFunc(s.Problems, ofReplicas):
+	case s.Cluster.Leader == "" || slices.ContainsFunc(s.Problems, isClusterProblem):
 		return errors.New("not healthy: " + Problems(s.Problems))
 	case s.Cluster.Voters != s.Cluster.WantedVoters:
 		return fmt.Errorf("%d of %d voters", s.Cluster.Voters, s.Cluster.WantedVoters)
@@ -145,7 +145,8 @@ func (r *Replica) healthy(ctx context.Context) error {
 	return nil
 }
 
-// ofReplicas says whether a problem is one of the cluster itself. Workers may be down on purpose.
-func ofReplicas(p admin.Problem) bool {
+// isClusterProblem reports whether a problem concerns the cluster itself. Worker problems are
+// excluded, because workers may be down on purpose.
+func isClusterProblem(p admin.Problem) bool {
 	return problem.Hinders(p.Code)
 }

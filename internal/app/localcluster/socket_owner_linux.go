@@ -11,11 +11,11 @@ import (
 	"syscall"
 )
 
-// owner is the replica that has the other end of a connection, "" if none has it.
-func (g *gates) owner(c net.Conn) string {
-	inode, err := otherEnd(c.RemoteAddr().(*net.TCPAddr), c.LocalAddr().(*net.TCPAddr))
+// peerReplica returns the name of the replica that owns the other end of c, or "" if none does.
+func (g *gates) peerReplica(c net.Conn) string {
+	inode, err := socketInode(c.RemoteAddr().(*net.TCPAddr), c.LocalAddr().(*net.TCPAddr))
 	if err != nil {
-		return "" // it is closed already
+		return "" // the socket is already closed
 	}
 	socket := fmt.Sprintf("socket:[%d]", inode)
 	for _, x := range g.list() {
@@ -32,27 +32,28 @@ func (g *gates) owner(c net.Conn) string {
 	return ""
 }
 
-// question is how sock_diag(7) is asked for one socket: a head of netlink, and inet_diag_req_v2.
-type question struct {
+// sockDiagRequest is a sock_diag(7) request for one socket: a netlink header followed by
+// inet_diag_req_v2.
+type sockDiagRequest struct {
 	syscall.NlMsghdr
 	Family, Protocol, Extensions, _ uint8
 	States                          uint32
-	Port, PeerPort                  [2]byte // in the order of the network, like the addresses
+	Port, PeerPort                  [2]byte // in network byte order, like the addresses
 	Address, Peer                   [16]byte
 	Interface                       uint32
 	Cookie                          [2]uint32
 }
 
-// otherEnd asks the kernel for the inode of a TCP socket. /proc/net/tcp has it, too, but is read slowly
-// when there are thousands of connections.
-func otherEnd(local, remote *net.TCPAddr) (inode uint32, err error) {
+// socketInode queries the kernel for the inode of a TCP socket. /proc/net/tcp also lists it, but is
+// slow to read with thousands of connections.
+func socketInode(local, remote *net.TCPAddr) (inode uint32, err error) {
 	const (
 		inetDiag     = 4  // NETLINK_INET_DIAG
 		byFamily     = 20 // SOCK_DIAG_BY_FAMILY
 		inodeAt      = syscall.SizeofNlMsghdr + 68
 		answerLength = inodeAt + 4
 	)
-	q := question{Family: syscall.AF_INET, Protocol: syscall.IPPROTO_TCP, States: ^uint32(0), Cookie: [2]uint32{^uint32(0), ^uint32(0)}}
+	q := sockDiagRequest{Family: syscall.AF_INET, Protocol: syscall.IPPROTO_TCP, States: ^uint32(0), Cookie: [2]uint32{^uint32(0), ^uint32(0)}}
 	q.NlMsghdr = syscall.NlMsghdr{Len: uint32(binary.Size(q)), Type: byFamily, Flags: syscall.NLM_F_REQUEST}
 	binary.BigEndian.PutUint16(q.Port[:], uint16(local.Port))
 	binary.BigEndian.PutUint16(q.PeerPort[:], uint16(remote.Port))

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-func TestOtherEnd(t *testing.T) {
-	a, b, err := pair()
+func TestSocketInodeIdentifiesPeer(t *testing.T) {
+	a, b, err := connPair()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,11 +22,11 @@ func TestOtherEnd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := otherEnd(b.RemoteAddr().(*net.TCPAddr), b.LocalAddr().(*net.TCPAddr))
+	got, err := socketInode(b.RemoteAddr().(*net.TCPAddr), b.LocalAddr().(*net.TCPAddr))
 	if err != nil || uint64(got) != want.Ino {
 		t.Errorf("inode %d, %v, want %d", got, err, want.Ino)
 	}
-	if got, err := otherEnd(&net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}); err == nil {
+	if got, err := socketInode(&net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}); err == nil {
 		t.Errorf("a socket that does not exist has the inode %d", got)
 	}
 }

@@ -14,41 +14,43 @@ import (
 	"github.com/quorate/quorate/mcmp/client"
 )
 
-// WorkerConfig says what a worker serves, and to whom it registers.
+// WorkerConfig specifies what a worker serves and where it registers.
 type WorkerConfig struct {
-	Name      string // its JVMRoute
+	Name      string // the JVMRoute
 	Contexts  []string
 	Balancers []string      // MCMP addresses of the replicas
-	Listen    string        // default: a free port, on loopback if the first balancer is there
-	Period    time.Duration // between two STATUS messages; default 10 s
+	Listen    string        // by default a free port, on loopback if the first balancer is on loopback
+	Period    time.Duration // interval between STATUS messages; default 10 s
 	Timeout   time.Duration // for each connect, read and write of a message; default 20 s
-	Log       *slog.Logger  // default: none
+	Log       *slog.Logger  // by default, log output is discarded
 
-	Dial    func(ctx context.Context, network, address string) (net.Conn, error) // to the balancers; default net.Dialer
-	Network *Network                                                             // carries what replicas ask it, and its answers; default: nothing stands between them
-	Arrived func(*http.Request) (answered func())                                // called with each request, before and after the answer; default: none
+	Dial    func(ctx context.Context, network, address string) (net.Conn, error) // connects to the balancers; default net.Dialer
+	Network *Network                                                             // if set, carries the worker's HTTP traffic
+	// Arrived, if set, is called before each request is handled. The function that it returns is
+	// called afterwards.
+	Arrived func(*http.Request) (answered func())
 }
 
-// Worker is a web server that registers itself over MCMP, as Tomcat and WildFly do. What it
-// answers is in pages.go.
+// Worker is a web server that registers itself over MCMP, as Tomcat and WildFly do. See ServeHTTP
+// for its responses.
 type Worker struct {
 	WorkerConfig
-	Address *net.TCPAddr   // where it serves
-	MCMP    *client.Client // tells the balancers
-	Load    atomic.Int64   // told with each STATUS; 100 at first
-	Served  atomic.Int64   // requests so far
+	Address *net.TCPAddr   // the listen address
+	MCMP    *client.Client // sends messages to the balancers
+	Load    atomic.Int64   // the load factor sent with each STATUS; initially 100
+	Served  atomic.Int64   // number of requests so far
 
 	server *http.Server
-	pauser pauser
-	stop   context.CancelFunc // of Register
+	gate   freezeGate
+	stop   context.CancelFunc // stops the loop that Register started
 	group  sync.WaitGroup
 
 	mu       sync.Mutex
 	conns    map[net.Conn]bool
-	sessions map[string]int // visits by session id
+	sessions map[string]int // number of requests by session ID
 }
 
-// NewWorker starts a web server. No balancer knows it before Register, Run or Cycle.
+// NewWorker starts a web server. It does not register until Register, Run or Cycle is called.
 func NewWorker(c WorkerConfig) (*Worker, error) {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
@@ -74,24 +76,24 @@ func NewWorker(c WorkerConfig) (*Worker, error) {
 	if w.Dial == nil {
 		w.Dial = new(net.Dialer).DialContext
 	}
-	if w.MCMP, err = client.New(w.registration()); err != nil {
+	if w.MCMP, err = client.New(w.mcmpConfig()); err != nil {
 		l.Close()
 		return nil, err
 	}
 	w.server = &http.Server{
-		Handler: w, ConnState: w.track, ReadHeaderTimeout: 20 * time.Second,
+		Handler: w, ConnState: w.trackConn, ReadHeaderTimeout: 20 * time.Second,
 		ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelError),
 	}
-	w.group.Go(func() { w.server.Serve(frozenListener{l, &w.pauser}) })
+	w.group.Go(func() { w.server.Serve(frozenListener{l, &w.gate}) })
 	return w, nil
 }
 
-// registration is what the balancers are told.
-func (w *Worker) registration() client.Config {
+// mcmpConfig returns the configuration of the worker's MCMP client.
+func (w *Worker) mcmpConfig() client.Config {
 	host := w.Address.IP.String()
 	switch {
 	case w.Address.IP.IsUnspecified():
-		host = "" // the address that its first message leaves from
+		host = "" // use the source address of the first message
 	case strings.Contains(host, ":"):
 		host = "[" + host + "]"
 	}
@@ -106,7 +108,7 @@ func (w *Worker) registration() client.Config {
 			if err != nil {
 				return nil, err
 			}
-			return &frozenConn{conn, &w.pauser}, nil
+			return &frozenConn{conn, &w.gate}, nil
 		},
 	}
 	for _, b := range w.Balancers {
@@ -120,9 +122,9 @@ func (w *Worker) registration() client.Config {
 	return c
 }
 
-// isLocal says whether this machine reaches addr through loopback.
+// isLocal reports whether this host reaches addr through loopback.
 func isLocal(addr string) bool {
-	conn, err := net.Dial("udp", addr) // sends nothing
+	conn, err := net.Dial("udp", addr) // sends no packets
 	if err != nil {
 		return false
 	}
@@ -130,29 +132,30 @@ func isLocal(addr string) bool {
 	return conn.LocalAddr().(*net.UDPAddr).IP.IsLoopback()
 }
 
-// Register tells the balancers all the worker does, until Kill or Leave.
+// Register registers the worker and keeps reporting its status until Kill or Leave is called.
 func (w *Worker) Register() {
 	var ctx context.Context
 	ctx, w.stop = context.WithCancel(context.Background())
 	w.group.Go(func() { w.MCMP.Run(ctx) })
 }
 
-// Cycle is one status period of a worker that has not called Register.
+// Cycle runs one status period. It is for workers that have not called Register.
 func (w *Worker) Cycle(ctx context.Context) error { return w.MCMP.Cycle(ctx) }
 
-// Leave ends the worker as its administrator would: balancers send it no new requests, those
-// that run are finished, and then it is forgotten. An error says which balancer was not told.
+// Leave shuts the worker down gracefully: the balancers stop sending it new requests, in-flight
+// requests complete, and the worker is removed. An error identifies the balancers that could not be
+// notified.
 func (w *Worker) Leave(ctx context.Context) error {
 	err := w.MCMP.Shutdown(ctx)
 	if w.server.Shutdown(ctx) != nil {
 		w.server.Close()
 	}
-	w.end()
+	w.stopMCMP()
 	return err
 }
 
-// Kill ends the worker without a word, as the kernel ends a killed process: new connections
-// are refused and open ones are reset. A second call does nothing.
+// Kill stops the worker abruptly, like SIGKILL: new connections are refused and open ones are
+// reset. It is idempotent.
 func (w *Worker) Kill() {
 	w.mu.Lock()
 	for c := range w.conns {
@@ -163,11 +166,11 @@ func (w *Worker) Kill() {
 	if w.stop != nil {
 		w.stop()
 	}
-	w.Thaw() // a frozen one says nothing more, too
-	w.end()
+	w.Thaw() // only after closing, so that a frozen worker sends nothing more
+	w.stopMCMP()
 }
 
-func (w *Worker) end() {
+func (w *Worker) stopMCMP() {
 	if w.stop != nil {
 		w.stop()
 	}
@@ -175,14 +178,14 @@ func (w *Worker) end() {
 	w.MCMP.Close()
 }
 
-// Connections is the number of connections that are open to it.
+// Connections returns the number of open connections to the worker.
 func (w *Worker) Connections() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return len(w.conns)
 }
 
-func (w *Worker) track(c net.Conn, s http.ConnState) {
+func (w *Worker) trackConn(c net.Conn, s http.ConnState) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch s {
@@ -193,7 +196,7 @@ func (w *Worker) track(c net.Conn, s http.ConnState) {
 	}
 }
 
-// Run registers the worker and lets it serve until ctx ends; then it leaves.
+// Run registers the worker and serves until ctx is done, and then calls Leave.
 func (w *Worker) Run(ctx context.Context) {
 	w.Register()
 	<-ctx.Done()

@@ -5,13 +5,13 @@ import (
 	"sync"
 )
 
-// pauser holds up what passes through it while it is closed. It is open at first.
-type pauser struct {
+// freezeGate blocks the callers of awaitOpen while it is shut. The zero value is open.
+type freezeGate struct {
 	mu     sync.Mutex
-	closed chan struct{} // nil: open
+	closed chan struct{} // nil while the gate is open
 }
 
-func (p *pauser) shut() {
+func (p *freezeGate) shut() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed == nil {
@@ -19,7 +19,7 @@ func (p *pauser) shut() {
 	}
 }
 
-func (p *pauser) open() {
+func (p *freezeGate) open() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed != nil {
@@ -28,7 +28,7 @@ func (p *pauser) open() {
 	}
 }
 
-func (p *pauser) pass() {
+func (p *freezeGate) awaitOpen() {
 	p.mu.Lock()
 	closed := p.closed
 	p.mu.Unlock()
@@ -37,27 +37,27 @@ func (p *pauser) pass() {
 	}
 }
 
-// Freeze makes the worker do what a stopped process does: its connections stay open, the kernel
-// accepts new ones, and nothing is read, answered or told to the balancers.
-func (w *Worker) Freeze() { w.pauser.shut() }
+// Freeze makes the worker behave like a suspended process. Its connections stay open and the kernel
+// accepts new ones, but it does not read, respond or send MCMP messages.
+func (w *Worker) Freeze() { w.gate.shut() }
 
-// Thaw lets a frozen worker go on.
-func (w *Worker) Thaw() { w.pauser.open() }
+// Thaw resumes a frozen worker.
+func (w *Worker) Thaw() { w.gate.open() }
 
-// frozenConn is a connection of a worker that can be frozen.
+// frozenConn is a connection that blocks while its worker is frozen.
 type frozenConn struct {
 	net.Conn
-	pauser *pauser
+	gate *freezeGate
 }
 
 func (c *frozenConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	c.pauser.pass()
+	c.gate.awaitOpen()
 	return n, err
 }
 
 func (c *frozenConn) Write(b []byte) (int, error) {
-	c.pauser.pass()
+	c.gate.awaitOpen()
 	return c.Conn.Write(b)
 }
 
@@ -67,7 +67,7 @@ func (c *frozenConn) SetLinger(seconds int) error {
 
 type frozenListener struct {
 	net.Listener
-	pauser *pauser
+	gate *freezeGate
 }
 
 func (l frozenListener) Accept() (net.Conn, error) {
@@ -75,5 +75,5 @@ func (l frozenListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &frozenConn{conn, l.pauser}, nil
+	return &frozenConn{conn, l.gate}, nil
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestFrozenWorker(t *testing.T) {
+func TestFrozenWorkerDoesNotRespond(t *testing.T) {
 	w := newWorker(t, "w1")
 	me := NewUser(w.Address.String())
 	defer me.HangUp()
@@ -29,5 +29,5 @@ func TestFrozenWorker(t *testing.T) {
 		t.Errorf("after the thaw: %v", err)
 	}
 	w.Freeze()
-	w.Kill() // must not wait for a thaw
+	w.Kill() // must not block on a frozen worker
 }

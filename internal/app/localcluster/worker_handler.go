@@ -10,21 +10,21 @@ import (
 	"time"
 )
 
-// ServeHTTP answers below each context:
+// ServeHTTP serves these paths under each context:
 //
-//	/slow?for=2s    after that time, a minute at most
-//	/echo           with the number of bytes that it was sent
-//	/plain          with its name
-//	/big            with a megabyte
-//	anything else   with the visits of the session, which begins where there is none
+//	/slow?for=2s    responds after that time, at most a minute
+//	/echo           returns the size of the request body
+//	/plain          returns the worker's name
+//	/big            returns a megabyte
+//	anything else   returns the session's request count, starting a session if needed
 //
-// Every answer names the worker in X-Worker. The query can ask for trouble instead:
+// Every response has the worker's name in X-Worker. The query can request a fault instead:
 //
-//	?do=slow&for=200ms       as /slow, on any page
-//	?do=stream&for=1s        half of the answer at once, half later
-//	?do=status&code=500      this status
-//	?do=cut                  half of the answer, then the end of the connection
-//	?do=garbage              no HTTP at all
+//	?do=slow&for=200ms       like /slow, on any path
+//	?do=stream&for=1s        half of the response immediately, the rest later
+//	?do=status&code=500      the given status
+//	?do=cut                  half of the response, then the connection closes
+//	?do=garbage              a response that is not HTTP
 func (w *Worker) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	if r.RequestURI == "*" {
 		return
@@ -42,9 +42,9 @@ func (w *Worker) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	w.Served.Add(1)
 	switch page := r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:]; {
 	case r.URL.Query().Has("do"):
-		w.trouble(rw, r, app)
+		w.serveFault(rw, r, app)
 	case page == "slow":
-		if d := w.wait(r); r.Context().Err() == nil {
+		if d := w.sleepAsRequested(r); r.Context().Err() == nil {
 			fmt.Fprintf(rw, "%s took %s\n", w.Name, d)
 		}
 	case page == "echo":
@@ -64,12 +64,12 @@ func (w *Worker) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 			}
 		}
 	default:
-		w.visit(rw, r, app)
+		w.serveVisitCount(rw, r, app)
 	}
 }
 
-// wait takes the time that the query names, or until the client has gone.
-func (w *Worker) wait(r *http.Request) time.Duration {
+// sleepAsRequested waits for the duration in the query, or until the client disconnects.
+func (w *Worker) sleepAsRequested(r *http.Request) time.Duration {
 	d, err := time.ParseDuration(r.URL.Query().Get("for"))
 	if err != nil || d < 0 || d > time.Minute {
 		d = time.Second
@@ -81,22 +81,22 @@ func (w *Worker) wait(r *http.Request) time.Duration {
 	return d
 }
 
-func (w *Worker) trouble(rw http.ResponseWriter, r *http.Request, app string) {
+func (w *Worker) serveFault(rw http.ResponseWriter, r *http.Request, app string) {
 	text := fmt.Sprintf("%s %s\n", w.Name, r.URL.Path)
 	half := func() {
-		w.session(rw, r, app)
+		w.touchSession(rw, r, app)
 		rw.Header().Set("Content-Length", strconv.Itoa(2*len(text)))
 		io.WriteString(rw, text)
 		rw.(http.Flusher).Flush()
 	}
 	switch r.URL.Query().Get("do") {
 	case "slow":
-		if w.wait(r); r.Context().Err() == nil {
-			w.visit(rw, r, app)
+		if w.sleepAsRequested(r); r.Context().Err() == nil {
+			w.serveVisitCount(rw, r, app)
 		}
 	case "stream":
 		half()
-		if w.wait(r); r.Context().Err() == nil {
+		if w.sleepAsRequested(r); r.Context().Err() == nil {
 			io.WriteString(rw, text)
 		}
 	case "status":
@@ -121,17 +121,17 @@ func (w *Worker) trouble(rw http.ResponseWriter, r *http.Request, app string) {
 	}
 }
 
-// visit counts the visits of a session.
-func (w *Worker) visit(rw http.ResponseWriter, r *http.Request, app string) {
-	n := w.session(rw, r, app)
+// serveVisitCount responds with the number of requests in the session.
+func (w *Worker) serveVisitCount(rw http.ResponseWriter, r *http.Request, app string) {
+	n := w.touchSession(rw, r, app)
 	fmt.Fprintf(rw, "worker %s, context %s, visit %d of this session\n", w.Name, app, n)
 }
 
-// maxSessions bounds what clients without cookies can make it remember.
+// maxSessions limits the memory that clients without cookies can consume.
 const maxSessions = 10000
 
-// session finds or begins the session of a request, and says how often it has been there.
-func (w *Worker) session(rw http.ResponseWriter, r *http.Request, app string) (visits int) {
+// touchSession finds or starts the request's session, and returns its request count.
+func (w *Worker) touchSession(rw http.ResponseWriter, r *http.Request, app string) (visits int) {
 	id := ""
 	if c, err := r.Cookie("JSESSIONID"); err == nil {
 		id = c.Value
@@ -150,7 +150,7 @@ func (w *Worker) session(rw http.ResponseWriter, r *http.Request, app string) (v
 	return n + 1
 }
 
-// contextOf is the context that a path belongs to, "" for none.
+// contextOf returns the context that path belongs to, or "" if there is none.
 func (w *Worker) contextOf(path string) string {
 	best := ""
 	for _, c := range w.Contexts {

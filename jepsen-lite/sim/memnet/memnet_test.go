@@ -19,8 +19,8 @@ const (
 	service    = other + ":80"
 )
 
-// bubble runs f in virtual time, with a network of two processes.
-func bubble(t *testing.T, f func(t *testing.T, n *Network, client, server *Process)) {
+// runInBubble runs f in virtual time with a network of two processes.
+func runInBubble(t *testing.T, f func(t *testing.T, n *Network, client, server *Process)) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(delay)
 		f(t, n, n.Process(one), n.Process(other))
@@ -52,7 +52,7 @@ func send(t *testing.T, c net.Conn, text string) {
 	}
 }
 
-// receive reads text, and checks how long that takes.
+// receive reads the expected text and checks how long that takes.
 func receive(t *testing.T, c net.Conn, text string, after time.Duration) {
 	t.Helper()
 	began := time.Now()
@@ -65,8 +65,8 @@ func receive(t *testing.T, c net.Conn, text string, after time.Duration) {
 	}
 }
 
-// fails reads, and checks error and time.
-func fails(t *testing.T, c net.Conn, want error, after time.Duration) {
+// expectReadError checks that a read fails with want after the given time.
+func expectReadError(t *testing.T, c net.Conn, want error, after time.Duration) {
 	t.Helper()
 	began := time.Now()
 	if n, err := c.Read(make([]byte, 1)); !errors.Is(err, want) {
@@ -77,8 +77,8 @@ func fails(t *testing.T, c net.Conn, want error, after time.Duration) {
 	}
 }
 
-func TestStream(t *testing.T) {
-	bubble(t, func(t *testing.T, n *Network, client, server *Process) {
+func TestStreamDeliversInOrderAfterDelay(t *testing.T) {
+	runInBubble(t, func(t *testing.T, n *Network, client, server *Process) {
 		near, far := connect(t, client, server)
 		send(t, near, "hello")
 		receive(t, far, "he", delay)
@@ -86,40 +86,40 @@ func TestStream(t *testing.T) {
 		send(t, far, "bye")
 		far.Close()
 		receive(t, near, "bye", delay)
-		fails(t, near, io.EOF, 0)
+		expectReadError(t, near, io.EOF, 0)
 		if _, err := near.Write([]byte("x")); !errors.Is(err, syscall.EPIPE) {
 			t.Errorf("write to a closed stream: %v", err)
 		}
 		near.Close()
-		fails(t, near, net.ErrClosed, 0)
+		expectReadError(t, near, net.ErrClosed, 0)
 		if len(n.streams) != 0 {
 			t.Errorf("%d streams left", len(n.streams))
 		}
 	})
 }
 
-func TestDeadlines(t *testing.T) {
-	bubble(t, func(t *testing.T, _ *Network, client, server *Process) {
+func TestDeadlinesInterruptReadAndWrite(t *testing.T) {
+	runInBubble(t, func(t *testing.T, _ *Network, client, server *Process) {
 		near, _ := connect(t, client, server)
 		near.SetReadDeadline(time.Now().Add(time.Second))
-		fails(t, near, os.ErrDeadlineExceeded, time.Second)
+		expectReadError(t, near, os.ErrDeadlineExceeded, time.Second)
 		near.SetReadDeadline(time.Time{})
 		time.AfterFunc(time.Minute, func() { near.SetReadDeadline(time.Now()) })
-		fails(t, near, os.ErrDeadlineExceeded, time.Minute)
+		expectReadError(t, near, os.ErrDeadlineExceeded, time.Minute)
 
-		// Nobody reads, so the buffer fills up.
+		// The peer does not read, so the buffer fills up.
 		near.SetWriteDeadline(time.Now().Add(time.Second))
-		written, err := near.Write(make([]byte, buffer+1))
-		if written != buffer || !errors.Is(err, os.ErrDeadlineExceeded) {
+		written, err := near.Write(make([]byte, bufferSize+1))
+		if written != bufferSize || !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("wrote %d bytes, %v", written, err)
 		}
 	})
 }
 
 func TestWriteWaitsForReader(t *testing.T) {
-	bubble(t, func(t *testing.T, _ *Network, client, server *Process) {
+	runInBubble(t, func(t *testing.T, _ *Network, client, server *Process) {
 		near, far := connect(t, client, server)
-		text := strings.Repeat("0123456789", buffer/4)
+		text := strings.Repeat("0123456789", bufferSize/4)
 		go func() {
 			io.WriteString(near, text)
 			near.Close()
@@ -131,8 +131,8 @@ func TestWriteWaitsForReader(t *testing.T) {
 	})
 }
 
-func TestCut(t *testing.T) {
-	bubble(t, func(t *testing.T, n *Network, client, server *Process) {
+func TestCutHoldsDataUntilHeal(t *testing.T) {
+	runInBubble(t, func(t *testing.T, n *Network, client, server *Process) {
 		near, far := connect(t, client, server)
 		n.Cut(Link{From: one, To: other})
 		send(t, far, "one direction")
@@ -145,16 +145,17 @@ func TestCut(t *testing.T) {
 		send(t, near, "another port")
 		receive(t, far, "another port", delay)
 
-		// The host of the other end does not answer for long. The caller knows only when its packets pass again.
+		// After a long partition, the accepting end times out. The dialing end notices only when
+		// the link is healed.
 		n.Cut(Between(one, other, 80)...)
-		fails(t, far, syscall.ETIMEDOUT, keepAlive)
+		expectReadError(t, far, syscall.ETIMEDOUT, keepAlive)
 		n.Heal(Between(one, other, 80)...)
-		fails(t, near, syscall.ECONNRESET, delay)
+		expectReadError(t, near, syscall.ECONNRESET, delay)
 	})
 }
 
-func TestDial(t *testing.T) {
-	bubble(t, func(t *testing.T, n *Network, client, server *Process) {
+func TestDialNeedsListenerAndOpenLink(t *testing.T) {
+	runInBubble(t, func(t *testing.T, n *Network, client, server *Process) {
 		if _, err := client.Dial(t.Context(), service); !errors.Is(err, syscall.ECONNREFUSED) {
 			t.Errorf("nobody listens: %v", err)
 		}
@@ -165,7 +166,7 @@ func TestDial(t *testing.T) {
 		if _, err := server.Listen(service); !errors.Is(err, syscall.EADDRINUSE) {
 			t.Errorf("the address is in use: %v", err)
 		}
-		n.Cut(Link{From: other, To: one}) // the answer does not come
+		n.Cut(Link{From: other, To: one}) // the handshake reply is blocked
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, err := client.Dial(ctx, service); !errors.Is(err, context.DeadlineExceeded) {
@@ -178,12 +179,12 @@ func TestDial(t *testing.T) {
 			t.Errorf("healed after a second: connected after %s, %v", took, err)
 		}
 		l.Close()
-		fails(t, waiting, syscall.ECONNRESET, delay) // it was never accepted
+		expectReadError(t, waiting, syscall.ECONNRESET, delay) // the connection was never accepted
 	})
 }
 
-func TestLoopback(t *testing.T) {
-	bubble(t, func(t *testing.T, _ *Network, client, server *Process) {
+func TestLoopbackIsPerHost(t *testing.T) {
+	runInBubble(t, func(t *testing.T, _ *Network, client, server *Process) {
 		l, err := server.Listen("127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
@@ -197,24 +198,24 @@ func TestLoopback(t *testing.T) {
 	})
 }
 
-func TestKill(t *testing.T) {
-	bubble(t, func(t *testing.T, n *Network, client, server *Process) {
+func TestKillResetsConnections(t *testing.T) {
+	runInBubble(t, func(t *testing.T, n *Network, client, server *Process) {
 		near, far := connect(t, client, server)
 		server.Kill()
-		fails(t, near, syscall.ECONNRESET, delay)
-		fails(t, far, net.ErrClosed, 0)
+		expectReadError(t, near, syscall.ECONNRESET, delay)
+		expectReadError(t, far, net.ErrClosed, 0)
 		if _, err := server.Dial(t.Context(), one+":80"); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("a dead process connects: %v", err)
 		}
 		if _, err := server.Listen(service); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("a dead process listens: %v", err)
 		}
-		connect(t, client, n.Process(other)) // the next process at that host
+		connect(t, client, n.Process(other)) // a new process on the same host
 	})
 }
 
-func TestReset(t *testing.T) {
-	bubble(t, func(t *testing.T, n *Network, client, server *Process) {
+func TestResetAffectsOnlySelectedLinks(t *testing.T) {
+	runInBubble(t, func(t *testing.T, n *Network, client, server *Process) {
 		near, far := connect(t, client, server)
 		if k := n.Reset(Between(one, other, 81)...); k != 0 {
 			t.Errorf("%d streams of another port were reset", k)
@@ -222,13 +223,13 @@ func TestReset(t *testing.T) {
 		if k := n.Reset(Between(one, other, 0)...); k != 1 {
 			t.Errorf("%d streams were reset, want 1", k)
 		}
-		fails(t, near, syscall.ECONNRESET, delay)
-		fails(t, far, syscall.ECONNRESET, 0)
+		expectReadError(t, near, syscall.ECONNRESET, delay)
+		expectReadError(t, far, syscall.ECONNRESET, 0)
 	})
 }
 
-func TestPackets(t *testing.T) {
-	bubble(t, func(t *testing.T, n *Network, client, server *Process) {
+func TestPacketsAreDelayedOrLost(t *testing.T) {
+	runInBubble(t, func(t *testing.T, n *Network, client, server *Process) {
 		a, err := client.ListenPacket(one + ":0")
 		if err != nil {
 			t.Fatal(err)

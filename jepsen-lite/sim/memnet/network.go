@@ -1,8 +1,8 @@
-// Package memnet is a network in memory, for programs that run in a testing/synctest bubble. A real
-// socket would stop the bubble's clock.
+// Package memnet is an in-memory network for code that runs in a testing/synctest bubble, where a
+// real socket would stop the virtual clock.
 //
-//	Process.Listen, Dial      streams, as TCP: buffered, delayed, in order, reset when a process is killed
-//	Process.ListenPacket      packets, as UDP: lost while a link is cut
+//	Process.Listen, Dial      TCP-like streams: buffered, delayed, ordered, reset on Kill
+//	Process.ListenPacket      UDP-like packets, which are lost while a link is cut
 //	Network.Cut, Heal, Delay  change a Link, which is one direction between two hosts
 package memnet
 
@@ -14,47 +14,49 @@ import (
 // Link is one direction between two hosts.
 type Link struct {
 	From, To string // IP addresses
-	// Port is that of the service: where the stream was accepted, or where the packet goes. 0: all.
+	// Port is the listening port of a stream or the destination port of a packet. Zero matches all
+	// ports.
 	Port int
 }
 
-// Between returns both directions between two hosts, for the port of a service or 0 for all.
+// Between returns both directions between two hosts on the given port, or on all ports if port is
+// 0.
 func Between(a, b string, port int) []Link {
 	return []Link{{a, b, port}, {b, a, port}}
 }
 
 // Network connects the processes that Process returns.
 type Network struct {
-	usual time.Duration // delay of a link
+	defaultDelay time.Duration // applies to links that are not in delays
 
-	mu        sync.Mutex // guards everything in this package; never held while something waits
-	listeners map[string]*listener
-	mailboxes map[string]*mailbox
-	streams   map[*stream]struct{} // both ends of all open connections
-	cuts      map[Link]time.Time   // since when
-	delays    map[Link]time.Duration
-	changed   chan struct{} // closed at the next change of a link
-	lastPort  int           // given to a caller or to a listener that asked for any
+	mu          sync.Mutex // guards all state in this package; never held while blocking
+	listeners   map[string]*listener
+	packetConns map[string]*packetConn
+	streams     map[*stream]struct{} // both ends of all open connections
+	cuts        map[Link]time.Time   // when each link was cut
+	delays      map[Link]time.Duration
+	changed     chan struct{} // closed when a link changes
+	lastPort    int           // the most recently assigned ephemeral port
 }
 
-// New returns a network whose links have this delay.
+// New returns a network whose links have the given default delay.
 func New(delay time.Duration) *Network {
 	return &Network{
-		usual:     delay,
-		listeners: make(map[string]*listener),
-		mailboxes: make(map[string]*mailbox),
-		streams:   make(map[*stream]struct{}),
-		cuts:      make(map[Link]time.Time),
-		delays:    make(map[Link]time.Duration),
-		changed:   make(chan struct{}),
-		lastPort:  32768,
+		defaultDelay: delay,
+		listeners:    make(map[string]*listener),
+		packetConns:  make(map[string]*packetConn),
+		streams:      make(map[*stream]struct{}),
+		cuts:         make(map[Link]time.Time),
+		delays:       make(map[Link]time.Duration),
+		changed:      make(chan struct{}),
+		lastPort:     32768,
 	}
 }
 
-// Cut lets nothing through. Streams hold what is under way and deliver it after Heal, because TCP
-// sends it again. Packets are lost.
+// Cut blocks links. Streams keep their data in flight and deliver it after Heal, as TCP
+// retransmission would. Packets are lost.
 func (n *Network) Cut(links ...Link) {
-	n.change(func() {
+	n.changeLinks(func() {
 		for _, l := range links {
 			if _, cut := n.cuts[l]; !cut {
 				n.cuts[l] = time.Now()
@@ -63,18 +65,18 @@ func (n *Network) Cut(links ...Link) {
 	})
 }
 
-// Heal ends Cut of the same links.
+// Heal reverses a Cut of the same links.
 func (n *Network) Heal(links ...Link) {
-	n.change(func() {
+	n.changeLinks(func() {
 		for _, l := range links {
 			delete(n.cuts, l)
 		}
 	})
 }
 
-// Delay changes the delay of what is sent from now on. 0 brings back the usual one.
+// Delay sets the delay for data that is sent on the links from now on. Zero restores the default.
 func (n *Network) Delay(d time.Duration, links ...Link) {
-	n.change(func() {
+	n.changeLinks(func() {
 		for _, l := range links {
 			if n.delays[l] = d; d == 0 {
 				delete(n.delays, l)
@@ -83,16 +85,17 @@ func (n *Network) Delay(d time.Duration, links ...Link) {
 	})
 }
 
-// Reset breaks all streams that use one of the links, at both ends, and returns how many there were.
+// Reset resets both ends of every stream that uses one of the links, and returns the number of
+// streams.
 func (n *Network) Reset(links ...Link) int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	count := 0
 	for s := range n.streams {
 		for _, l := range links {
-			if !s.failed() && (l == s.link || l == Link{s.link.From, s.link.To, 0}) {
-				s.fail()
-				s.peer.fail()
+			if !s.isReset() && (l == s.link || l == Link{s.link.From, s.link.To, 0}) {
+				s.reset()
+				s.peer.reset()
 				count++
 			}
 		}
@@ -100,8 +103,8 @@ func (n *Network) Reset(links ...Link) int {
 	return count
 }
 
-// change changes links, and wakes everybody who waits for one.
-func (n *Network) change(f func()) {
+// changeLinks calls f with the lock held, and wakes all goroutines that wait for a link.
+func (n *Network) changeLinks(f func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	f()
@@ -112,20 +115,20 @@ func (n *Network) change(f func()) {
 	}
 }
 
-// cutSince returns since when a link of one port has been cut; zero: it is open.
+// cutSince returns when a link with a specific port was cut, or the zero time if it is open.
 func (n *Network) cutSince(l Link) time.Time {
 	one, all := n.cuts[l], n.cuts[Link{l.From, l.To, 0}]
 	return earlier(one, all)
 }
 
-func (n *Network) delay(l Link) time.Duration {
+func (n *Network) linkDelay(l Link) time.Duration {
 	if d, ok := n.delays[l]; ok {
 		return d
 	}
 	if d, ok := n.delays[Link{l.From, l.To, 0}]; ok {
 		return d
 	}
-	return n.usual
+	return n.defaultDelay
 }
 
 func (n *Network) nextPort() int {
@@ -141,11 +144,11 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// waitUntil waits for a broadcast, or until t unless that is zero. The caller holds n.mu.
+// waitUntil waits for a broadcast on wake, or until t unless t is zero. n.mu must be held.
 func (n *Network) waitUntil(wake *sync.Cond, t time.Time) {
 	if !t.IsZero() {
 		timer := time.AfterFunc(time.Until(t), func() {
-			n.mu.Lock() // so that it cannot come before Wait
+			n.mu.Lock() // so that the broadcast cannot precede Wait
 			defer n.mu.Unlock()
 			wake.Broadcast()
 		})

@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// mailboxSize is how many packets wait for their reader. More are lost.
-const mailboxSize = 1024
+// maxQueuedPackets is the capacity of a receive queue. Further packets are dropped.
+const maxQueuedPackets = 1024
 
-// mailbox sends and receives packets. It implements net.PacketConn.
-type mailbox struct {
+// packetConn implements net.PacketConn.
+type packetConn struct {
 	p       *Process
 	at      netip.AddrPort
 	wake    *sync.Cond
@@ -25,10 +25,10 @@ type mailbox struct {
 type packet struct {
 	data []byte
 	from netip.AddrPort
-	at   time.Time // when it arrives
+	at   time.Time // arrival time
 }
 
-func (m *mailbox) WriteTo(b []byte, to net.Addr) (int, error) {
+func (m *packetConn) WriteTo(b []byte, to net.Addr) (int, error) {
 	addr, err := netip.ParseAddrPort(to.String())
 	if err != nil {
 		return 0, fmt.Errorf("send packet: %w", err)
@@ -40,16 +40,16 @@ func (m *mailbox) WriteTo(b []byte, to net.Addr) (int, error) {
 		return 0, net.ErrClosed
 	}
 	link := Link{m.at.Addr().String(), addr.Addr().String(), int(addr.Port())}
-	other := n.mailboxes[addr.String()]
-	if other == nil || !n.cutSince(link).IsZero() || len(other.packets) >= mailboxSize {
-		return len(b), nil // lost
+	other := n.packetConns[addr.String()]
+	if other == nil || !n.cutSince(link).IsZero() || len(other.packets) >= maxQueuedPackets {
+		return len(b), nil // the packet is dropped
 	}
-	other.packets = append(other.packets, packet{append([]byte(nil), b...), m.at, time.Now().Add(n.delay(link))})
+	other.packets = append(other.packets, packet{append([]byte(nil), b...), m.at, time.Now().Add(n.linkDelay(link))})
 	other.wake.Broadcast()
 	return len(b), nil
 }
 
-func (m *mailbox) ReadFrom(b []byte) (int, net.Addr, error) {
+func (m *packetConn) ReadFrom(b []byte) (int, net.Addr, error) {
 	n := m.p.n
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -58,11 +58,11 @@ func (m *mailbox) ReadFrom(b []byte) (int, net.Addr, error) {
 		switch {
 		case m.closed:
 			return 0, nil, net.ErrClosed
-		case passed(m.readBy, now):
+		case deadlinePassed(m.readBy, now):
 			return 0, nil, os.ErrDeadlineExceeded
 		}
 		wake := m.readBy
-		for i, p := range m.packets { // a packet may overtake another that has a longer way
+		for i, p := range m.packets { // a packet can overtake one with a longer delay
 			if !p.at.After(now) {
 				m.packets = append(m.packets[:i], m.packets[i+1:]...)
 				return copy(b, p.data), net.UDPAddrFromAddrPort(p.from), nil
@@ -73,7 +73,7 @@ func (m *mailbox) ReadFrom(b []byte) (int, net.Addr, error) {
 	}
 }
 
-func (m *mailbox) Close() error {
+func (m *packetConn) Close() error {
 	m.p.n.mu.Lock()
 	defer m.p.n.mu.Unlock()
 	if m.closed {
@@ -83,18 +83,18 @@ func (m *mailbox) Close() error {
 	return nil
 }
 
-func (m *mailbox) close() {
+func (m *packetConn) close() {
 	m.closed = true
 	m.packets = nil
-	delete(m.p.n.mailboxes, m.at.String())
+	delete(m.p.n.packetConns, m.at.String())
 	m.wake.Broadcast()
 }
 
-func (m *mailbox) LocalAddr() net.Addr { return net.UDPAddrFromAddrPort(m.at) }
+func (m *packetConn) LocalAddr() net.Addr { return net.UDPAddrFromAddrPort(m.at) }
 
-func (m *mailbox) SetDeadline(t time.Time) error { return m.SetReadDeadline(t) }
+func (m *packetConn) SetDeadline(t time.Time) error { return m.SetReadDeadline(t) }
 
-func (m *mailbox) SetReadDeadline(t time.Time) error {
+func (m *packetConn) SetReadDeadline(t time.Time) error {
 	m.p.n.mu.Lock()
 	defer m.p.n.mu.Unlock()
 	m.readBy = t
@@ -102,5 +102,5 @@ func (m *mailbox) SetReadDeadline(t time.Time) error {
 	return nil
 }
 
-// SetWriteDeadline does nothing, because a write never waits.
-func (m *mailbox) SetWriteDeadline(time.Time) error { return nil }
+// SetWriteDeadline does nothing, because writes never block.
+func (m *packetConn) SetWriteDeadline(time.Time) error { return nil }

@@ -10,20 +10,20 @@ import (
 	"time"
 )
 
-// Process is what one process sees of the network. All its addresses are on one host.
+// Process is one process's view of the network. All its addresses are on one host.
 type Process struct {
 	n    *Network
 	host netip.Addr
-	dead bool // killed
+	dead bool // set by Kill
 }
 
-// Process returns the network for a new process at host, an IP address. Several may share a host.
+// Process returns a new process on host, which is an IP address. Processes can share a host.
 func (n *Network) Process(host string) *Process {
 	return &Process{n: n, host: netip.MustParseAddr(host)}
 }
 
-// Kill ends everything that the process has open, as the kernel does after SIGKILL: the other ends of
-// its streams are reset. What still runs of the process gets an error for everything it tries.
+// Kill closes all sockets of the process and resets the peers of its streams, as the kernel does
+// after SIGKILL. All further network calls by the process fail.
 func (p *Process) Kill() {
 	p.n.mu.Lock()
 	defer p.n.mu.Unlock()
@@ -33,20 +33,20 @@ func (p *Process) Kill() {
 			l.close()
 		}
 	}
-	for _, m := range p.n.mailboxes {
+	for _, m := range p.n.packetConns {
 		if m.p == p {
 			m.close()
 		}
 	}
 	for s := range p.n.streams {
 		if s.p == p {
-			s.peer.fail()
+			s.peer.reset()
 			s.close()
 		}
 	}
 }
 
-// Listen accepts streams at host:port. Port 0 takes a free one.
+// Listen listens for streams on host:port. Port 0 selects a free port.
 func (p *Process) Listen(addr string) (net.Listener, error) {
 	at, err := p.bind(addr)
 	if err != nil {
@@ -57,15 +57,15 @@ func (p *Process) Listen(addr string) (net.Listener, error) {
 	if p.dead {
 		return nil, net.ErrClosed
 	}
-	if p.n.listeners[p.place(at)] != nil {
+	if p.n.listeners[p.listenerKey(at)] != nil {
 		return nil, fmt.Errorf("listen %s: %w", at, syscall.EADDRINUSE)
 	}
 	l := &listener{p: p, at: at, wake: sync.NewCond(&p.n.mu)}
-	p.n.listeners[p.place(at)] = l
+	p.n.listeners[p.listenerKey(at)] = l
 	return l, nil
 }
 
-// ListenPacket sends and receives packets at host:port. Port 0 takes a free one.
+// ListenPacket returns a packet socket bound to host:port. Port 0 selects a free port.
 func (p *Process) ListenPacket(addr string) (net.PacketConn, error) {
 	at, err := p.bind(addr)
 	if err != nil {
@@ -76,23 +76,24 @@ func (p *Process) ListenPacket(addr string) (net.PacketConn, error) {
 	if p.dead {
 		return nil, net.ErrClosed
 	}
-	if p.n.mailboxes[at.String()] != nil {
+	if p.n.packetConns[at.String()] != nil {
 		return nil, fmt.Errorf("listen %s: %w", at, syscall.EADDRINUSE)
 	}
-	m := &mailbox{p: p, at: at, wake: sync.NewCond(&p.n.mu)}
-	p.n.mailboxes[at.String()] = m
+	m := &packetConn{p: p, at: at, wake: sync.NewCond(&p.n.mu)}
+	p.n.packetConns[at.String()] = m
 	return m, nil
 }
 
-// place is the key of an address for who is on this host: each host has loopback addresses of its own.
-func (p *Process) place(addr netip.AddrPort) string {
+// listenerKey returns the key of addr in Network.listeners. Loopback addresses are scoped to the
+// process's host.
+func (p *Process) listenerKey(addr netip.AddrPort) string {
 	if addr.Addr().IsLoopback() {
 		return p.host.String() + " " + addr.String()
 	}
 	return addr.String()
 }
 
-// bind returns the address to listen on, which must be on the process's host.
+// bind resolves a listen address, which must be on the process's host.
 func (p *Process) bind(addr string) (netip.AddrPort, error) {
 	at, err := netip.ParseAddrPort(addr)
 	if err != nil {
@@ -109,7 +110,7 @@ func (p *Process) bind(addr string) (netip.AddrPort, error) {
 	return at, nil
 }
 
-// Dial connects to host:port. It takes a round trip, and waits while a direction is cut.
+// Dial connects to host:port. It takes one round trip, and blocks while either direction is cut.
 func (p *Process) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
@@ -120,7 +121,7 @@ func (p *Process) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	for {
 		p.n.mu.Lock()
 		cut := !p.n.cutSince(there).IsZero() || !p.n.cutSince(back).IsZero()
-		roundTrip, changed := p.n.delay(there)+p.n.delay(back), p.n.changed
+		roundTrip, changed := p.n.linkDelay(there)+p.n.linkDelay(back), p.n.changed
 		p.n.mu.Unlock()
 		if !cut {
 			select {
@@ -141,7 +142,7 @@ func (p *Process) Dial(ctx context.Context, addr string) (net.Conn, error) {
 func (p *Process) connect(to netip.AddrPort, there Link) (net.Conn, error) {
 	p.n.mu.Lock()
 	defer p.n.mu.Unlock()
-	l := p.n.listeners[p.place(to)]
+	l := p.n.listeners[p.listenerKey(to)]
 	switch {
 	case p.dead:
 		return nil, net.ErrClosed
@@ -159,7 +160,7 @@ func (p *Process) connect(to netip.AddrPort, there Link) (net.Conn, error) {
 	return caller, nil
 }
 
-// listener accepts streams. It implements net.Listener.
+// listener implements net.Listener.
 type listener struct {
 	p       *Process
 	at      netip.AddrPort
@@ -196,9 +197,9 @@ func (l *listener) Close() error {
 
 func (l *listener) close() {
 	l.closed = true
-	delete(l.p.n.listeners, l.p.place(l.at))
+	delete(l.p.n.listeners, l.p.listenerKey(l.at))
 	for _, s := range l.waiting {
-		s.peer.fail()
+		s.peer.reset()
 		s.close()
 	}
 	l.wake.Broadcast()

@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	// buffer is how many bytes may be under way before a write waits.
-	buffer = 1 << 20
-	// keepAlive is how long the accepting end of a stream waits for the host of the other end. The
-	// cluster port sets this for its sockets.
+	// bufferSize is the number of bytes that can be in flight before a write blocks.
+	bufferSize = 1 << 20
+	// keepAlive is how long the accepting end of a stream tolerates a cut link. It matches the TCP
+	// keep-alive setting of the cluster port.
 	keepAlive = 10 * time.Second
 )
 
@@ -23,24 +23,24 @@ type stream struct {
 	p         *Process
 	at, other netip.AddrPort
 	peer      *stream
-	link      Link // on which data comes here
-	accepted  bool // by a listener
+	link      Link // the inbound link
+	accepted  bool // this end came from a listener
 
 	wake     *sync.Cond
-	inbox    []parcel
+	inbox    []segment
 	size     int       // bytes in inbox
-	readBy   time.Time // deadlines; zero: none
+	readBy   time.Time // read deadline, or zero
 	writeBy  time.Time
 	closed   bool
-	wroteEnd bool // by CloseWrite
-	timedOut bool // by keepAlive
+	wroteEnd bool // CloseWrite was called
+	timedOut bool // keepAlive expired
 }
 
-// parcel is data under way, or the end of the stream.
-type parcel struct {
+// segment is data in flight, or the end of the stream.
+type segment struct {
 	data []byte
-	end  error     // io.EOF, or a reset
-	at   time.Time // when it arrives
+	end  error     // io.EOF or ECONNRESET at the end of the stream
+	at   time.Time // arrival time
 }
 
 func newStream(p *Process, at, other netip.AddrPort, link Link) *stream {
@@ -53,11 +53,11 @@ func (s *stream) Read(b []byte) (int, error) {
 	defer n.mu.Unlock()
 	for {
 		now := time.Now()
-		until, err := s.usable(s.readBy, now)
+		until, err := s.checkOpen(s.readBy, now)
 		if err != nil || len(b) == 0 {
 			return 0, err
 		}
-		if p := s.next(); p != nil && !p.at.After(now) {
+		if p := s.nextSegment(); p != nil && !p.at.After(now) {
 			if p.end != nil {
 				return 0, p.end
 			}
@@ -66,7 +66,7 @@ func (s *stream) Read(b []byte) (int, error) {
 			if p.data = p.data[k:]; len(p.data) == 0 {
 				s.inbox = s.inbox[1:]
 			}
-			s.peer.wake.Broadcast() // there is room
+			s.peer.wake.Broadcast() // the writer has buffer space again
 			return k, nil
 		} else if p != nil {
 			until = earlier(until, p.at)
@@ -82,15 +82,15 @@ func (s *stream) Write(b []byte) (int, error) {
 	written := 0
 	for {
 		now := time.Now()
-		until, err := s.usable(s.writeBy, now)
-		if err == nil && (s.wroteEnd || s.unread(now)) {
+		until, err := s.checkOpen(s.writeBy, now)
+		if err == nil && (s.wroteEnd || s.peerGone(now)) {
 			err = syscall.EPIPE
 		}
 		if err != nil {
 			return written, err
 		}
-		if k := min(len(b), buffer-s.peer.size); k > 0 {
-			s.peer.take(parcel{data: append([]byte(nil), b[:k]...)})
+		if k := min(len(b), bufferSize-s.peer.size); k > 0 {
+			s.peer.enqueue(segment{data: append([]byte(nil), b[:k]...)})
 			written += k
 			b = b[k:]
 		}
@@ -101,12 +101,13 @@ func (s *stream) Write(b []byte) (int, error) {
 	}
 }
 
-// usable returns an error if nothing can be read or written, else when to look again.
-func (s *stream) usable(deadline, now time.Time) (until time.Time, err error) {
+// checkOpen returns an error if the stream is closed or has timed out. Otherwise it returns the
+// time at which to check again, or zero if there is none.
+func (s *stream) checkOpen(deadline, now time.Time) (until time.Time, err error) {
 	if cut := s.cutSince(); s.accepted && !cut.IsZero() && !s.closed && !s.timedOut {
 		until = cut.Add(keepAlive)
-		if s.timedOut = passed(until, now); s.timedOut {
-			s.peer.fail()
+		if s.timedOut = deadlinePassed(until, now); s.timedOut {
+			s.peer.reset()
 		}
 	}
 	switch {
@@ -114,18 +115,19 @@ func (s *stream) usable(deadline, now time.Time) (until time.Time, err error) {
 		return until, net.ErrClosed
 	case s.timedOut:
 		return until, syscall.ETIMEDOUT
-	case passed(deadline, now):
+	case deadlinePassed(deadline, now):
 		return until, os.ErrDeadlineExceeded
 	}
 	return earlier(until, deadline), nil
 }
 
-// take puts p into the inbox. It arrives after the delay of the link, and after what was sent before.
-func (s *stream) take(p parcel) {
-	if s.closed || s.failed() {
+// enqueue appends p to the inbox. It arrives after the link's delay, and never before earlier
+// segments.
+func (s *stream) enqueue(p segment) {
+	if s.closed || s.isReset() {
 		return
 	}
-	p.at = time.Now().Add(s.p.n.delay(s.link))
+	p.at = time.Now().Add(s.p.n.linkDelay(s.link))
 	if k := len(s.inbox); k > 0 && s.inbox[k-1].at.After(p.at) {
 		p.at = s.inbox[k-1].at
 	}
@@ -134,36 +136,36 @@ func (s *stream) take(p parcel) {
 	s.wake.Broadcast()
 }
 
-// fail sends a reset here. What is under way is lost.
-func (s *stream) fail() {
-	if !s.failed() {
+// reset delivers a connection reset to this end. Data in flight is lost.
+func (s *stream) reset() {
+	if !s.isReset() {
 		s.inbox, s.size = nil, 0
-		s.take(parcel{end: syscall.ECONNRESET})
+		s.enqueue(segment{end: syscall.ECONNRESET})
 	}
 }
 
-func (s *stream) failed() bool { return len(s.inbox) > 0 && s.inbox[0].end == syscall.ECONNRESET }
+func (s *stream) isReset() bool { return len(s.inbox) > 0 && s.inbox[0].end == syscall.ECONNRESET }
 
-// next returns what arrives next, nil if there is nothing or the link is cut.
-func (s *stream) next() *parcel {
+// nextSegment returns the next segment to arrive, or nil if there is none or the link is cut.
+func (s *stream) nextSegment() *segment {
 	if len(s.inbox) == 0 || !s.p.n.cutSince(s.link).IsZero() {
 		return nil
 	}
 	return &s.inbox[0]
 }
 
-// unread reports that this end knows that nobody reads what it writes.
-func (s *stream) unread(now time.Time) bool {
-	p := s.next()
+// peerGone reports whether this end has learned that the peer no longer reads.
+func (s *stream) peerGone(now time.Time) bool {
+	p := s.nextSegment()
 	return p != nil && p.end != nil && !p.at.After(now) && (p.end != io.EOF || s.peer.closed)
 }
 
-// cutSince returns since when a direction has been cut; zero: both are open.
+// cutSince returns the earliest time at which either direction was cut, or zero if both are open.
 func (s *stream) cutSince() time.Time {
 	return earlier(s.p.n.cutSince(s.link), s.p.n.cutSince(s.peer.link))
 }
 
-// Close ends both directions. The other end still reads what is under way.
+// Close closes both directions. The peer can still read the data in flight.
 func (s *stream) Close() error {
 	s.p.n.mu.Lock()
 	defer s.p.n.mu.Unlock()
@@ -171,13 +173,13 @@ func (s *stream) Close() error {
 		return net.ErrClosed
 	}
 	if !s.wroteEnd {
-		s.peer.take(parcel{end: io.EOF})
+		s.peer.enqueue(segment{end: io.EOF})
 	}
 	s.close()
 	return nil
 }
 
-// CloseWrite ends the direction to the other end.
+// CloseWrite closes the outbound direction.
 func (s *stream) CloseWrite() error {
 	s.p.n.mu.Lock()
 	defer s.p.n.mu.Unlock()
@@ -185,7 +187,7 @@ func (s *stream) CloseWrite() error {
 		return net.ErrClosed
 	}
 	s.wroteEnd = true
-	s.peer.take(parcel{end: io.EOF})
+	s.peer.enqueue(segment{end: io.EOF})
 	return nil
 }
 
@@ -221,5 +223,5 @@ func (s *stream) setDeadlines(set func()) error {
 	return nil
 }
 
-// passed reports that there is a deadline, and that it has passed.
-func passed(deadline, now time.Time) bool { return !deadline.IsZero() && !now.Before(deadline) }
+// deadlinePassed reports whether deadline is set and has passed.
+func deadlinePassed(deadline, now time.Time) bool { return !deadline.IsZero() && !now.Before(deadline) }

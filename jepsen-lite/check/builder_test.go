@@ -14,32 +14,32 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// story is a small run that a test writes by hand. Each step lasts 10 ms, a second after the one
-// before, so that nothing overlaps by accident.
-type story struct {
+// runBuilder builds a small run for a test. Each operation lasts 10 ms and starts a second after
+// the previous one, so that no operations overlap by accident.
+type runBuilder struct {
 	history []history.Operation
 	log     []archive.Record
 	state   *fsm.State
 	clock   time.Time
-	Run     // what the test changes at the end
+	Run     // the result, which a test can modify
 }
 
 const step = 10 * time.Millisecond
 
-// begun is a story in which w1, w2 and w3 serve /shop, registered through lb1.
-func begun() *story {
-	s := &story{state: fsm.New(), clock: time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)}
-	s.entry(fsm.Command{Origin: fsm.FromSystem, Op: fsm.OpForm, ClusterID: "c1"})
+// newRunBuilder returns a run in which w1, w2 and w3 serve /shop, registered through lb1.
+func newRunBuilder() *runBuilder {
+	s := &runBuilder{state: fsm.New(), clock: time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)}
+	s.addEntry(fsm.Command{Origin: fsm.FromSystem, Op: fsm.OpForm, ClusterID: "c1"})
 	for _, w := range []string{"w1", "w2", "w3"} {
-		s.say(w, "CONFIG", "lb1")
-		s.say(w, "ENABLE /shop", "lb1")
-		s.say(w, "STATUS 100", "lb1")
+		s.addMessage(w, "CONFIG", "lb1")
+		s.addMessage(w, "ENABLE /shop", "lb1")
+		s.addMessage(w, "STATUS 100", "lb1")
 	}
 	return s
 }
 
-// add notes an operation that happens now.
-func (s *story) add(o history.Operation) *history.Operation {
+// add adds an operation that happens now.
+func (s *runBuilder) add(o history.Operation) *history.Operation {
 	s.clock = s.clock.Add(time.Second)
 	o.Began, o.Ended = s.clock, s.clock.Add(step)
 	if o.Outcome == "" {
@@ -49,19 +49,19 @@ func (s *story) add(o history.Operation) *history.Operation {
 	return &s.history[len(s.history)-1]
 }
 
-// since notes an operation that began some seconds before now, and ends now.
-func (s *story) since(seconds int, o history.Operation) {
+// addSince adds an operation that started the given number of seconds ago and ends now.
+func (s *runBuilder) addSince(seconds int, o history.Operation) {
 	s.add(o).Began = s.clock.Add(-time.Duration(seconds) * time.Second)
 }
 
-// say is an acknowledged message, which is in the log.
-func (s *story) say(worker, what, via string) *history.Operation {
-	s.entry(command(worker, what))
+// addMessage adds an acknowledged message and its log entry.
+func (s *runBuilder) addMessage(worker, what, via string) *history.Operation {
+	s.addEntry(parseCommand(worker, what))
 	return s.add(history.Operation{Kind: history.Message, Who: worker, What: what, Via: via, Once: true})
 }
 
-// ask is a request that one worker answered.
-func (s *story) ask(user, what, via, session, worker string) *history.Operation {
+// addRequest adds a request that the given worker served.
+func (s *runBuilder) addRequest(user, what, via, session, worker string) *history.Operation {
 	id := fmt.Sprintf("%s-%d", user, len(s.history))
 	o := s.add(history.Operation{Kind: history.Request, Who: user, What: what, Via: via, Session: session, Worker: worker, ID: id})
 	at := *o
@@ -70,7 +70,7 @@ func (s *story) ask(user, what, via, session, worker string) *history.Operation 
 	return &s.history[len(s.history)-2]
 }
 
-func command(worker, what string) fsm.Command {
+func parseCommand(worker, what string) fsm.Command {
 	op, rest, _ := strings.Cut(what, " ")
 	c := fsm.Command{Origin: fsm.FromWorker, Route: fsm.JVMRoute(worker)}
 	for c.Op = fsm.OpConfig; c.Op.String() != op; c.Op++ {
@@ -92,7 +92,7 @@ func command(worker, what string) fsm.Command {
 	return c
 }
 
-func (s *story) entry(c fsm.Command) {
+func (s *runBuilder) addEntry(c fsm.Command) {
 	last := uint64(len(s.log))
 	e := fsm.Entry{Schema: 1, Time: s.clock.UnixMilli(), Commands: []fsm.Command{c}}
 	next, results, err := fsm.Apply(s.state, e)
@@ -103,8 +103,8 @@ func (s *story) entry(c fsm.Command) {
 	s.log = append(s.log, archive.Record{Index: last + 1, Previous: last, Entry: e, Results: results})
 }
 
-// end makes a run of what happened, with three replicas that have the whole log.
-func (s *story) end(t *testing.T) *Run {
+// finish returns the run, with three replicas that each have the whole log.
+func (s *runBuilder) finish(t *testing.T) *Run {
 	t.Helper()
 	s.add(history.Operation{Kind: history.End})
 	var records iter.Seq2[archive.Record, error] = func(yield func(archive.Record, error) bool) {
@@ -116,7 +116,7 @@ func (s *story) end(t *testing.T) *Run {
 	}
 	r := &Run{Operations: s.history, Common: len(s.log)}
 	var err error
-	if r.Log, r.Changes, err = replay(records, nil, vocabulary{}); err != nil {
+	if r.Log, r.Changes, err = replay(records, nil, interner{}); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"lb1", "lb2", "lb3"} {
@@ -133,38 +133,39 @@ func (s *story) end(t *testing.T) *Run {
 	return r
 }
 
-// tale is one case of a check: what happened, and what it finds. No finding: it held.
-type tale struct {
+// checkerCase is a test case for a checker: a history and the expected finding. An empty finding
+// means that the check must hold.
+type checkerCase struct {
 	name, finding string
-	happened      func(*story)
-	spoiled       func(*Run) // afterwards
+	build         func(*runBuilder)
+	corrupt       func(*Run) // modifies the finished run
 }
 
-func (x tale) try(t *testing.T, judge func(*facts) Verdict) {
+func (x checkerCase) run(t *testing.T, judge func(*analysis) Verdict) {
 	t.Helper()
 	t.Run(x.name, func(t *testing.T) {
-		s := begun()
-		if x.happened != nil {
-			x.happened(s)
+		s := newRunBuilder()
+		if x.build != nil {
+			x.build(s)
 		}
-		r := s.end(t)
-		if x.spoiled != nil {
-			x.spoiled(r)
+		r := s.finish(t)
+		if x.corrupt != nil {
+			x.corrupt(r)
 		}
 		want := Held
 		if x.finding != "" {
 			want = Violated
 		}
-		if v := judge(study(r)); v.Result != want || x.finding != "" && (len(v.Findings) != 1 || !strings.Contains(v.Findings[0], x.finding)) {
+		if v := judge(analyze(r)); v.Result != want || x.finding != "" && (len(v.Findings) != 1 || !strings.Contains(v.Findings[0], x.finding)) {
 			t.Errorf("%s after %s: %q\nwant %s %q", v.Result, v.Looked, v.Findings, want, x.finding)
 		}
 	})
 }
 
-// quietly is a story in which the check had nothing to look at.
-func quietly(t *testing.T, judge func(*facts) Verdict, want Result) {
+// expectOnEmptyRun verifies a checker's result for a run without operations.
+func expectOnEmptyRun(t *testing.T, judge func(*analysis) Verdict, want Result) {
 	t.Helper()
-	if v := judge(study(&Run{Operations: []history.Operation{{Kind: history.End}}})); v.Result != want {
+	if v := judge(analyze(&Run{Operations: []history.Operation{{Kind: history.End}}})); v.Result != want {
 		t.Errorf("nothing happened: %s, want %s", v.Result, want)
 	}
 }

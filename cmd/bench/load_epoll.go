@@ -14,50 +14,49 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// client is one connection of a raw load. It asks, waits for the whole answer, and
-// is then free to ask again.
+// client is one connection of an epollLoad. It has at most one request in flight.
 type client struct {
-	number  int // its place in raw.clients
-	fd      int // -1: not connected
-	request []byte
-	sent    int       // bytes of request that are written
-	due     time.Time // when it should have been sent; latency counts from here
-	busy    bool
-	writing bool // registered for writability too
-	answer  answer
-	echoed  int // websocket: bytes of the frame that came back
-	idle    bool
+	number   int // index in epollLoad.clients
+	fd       int // -1 if not connected
+	request  []byte
+	sent     int       // bytes of request written so far
+	due      time.Time // when the request was due; latency is measured from here
+	busy     bool
+	writing  bool // also registered for EPOLLOUT
+	response responseChecker
+	echoed   int // for WebSocket, bytes of the echoed frame received so far
+	idle     bool
 }
 
-// raw is one thread with one epoll set, so that no scheduler, timer or goroutine delays the
-// measured times.
-type raw struct {
+// epollLoad generates load from one thread with one epoll set, so that no goroutine scheduling or
+// runtime timers distort the measured latencies.
+type epollLoad struct {
 	*Job
 	to      unix.SockaddrInet4
 	epoll   int
-	clients []*client // the idle ones first
-	free    []*client // with a rate: those that can take the next request, oldest first
+	clients []*client // idle clients come first
+	free    []*client // at a fixed rate, the clients without a request in flight, oldest first
 	buffer  []byte
 	want    []byte
-	frame   []byte // websocket: what comes back
-	asking  bool   // false at the end: only the last answers are awaited
+	frame   []byte // for WebSocket, the expected echo
+	sending bool   // false at the end, while waiting for the last responses
 	binds   uint32
 
-	answered int
-	start    time.Time
-	sent     int // with a rate: requests that were due and sent since start
-	all      []int64
-	others   []int64
-	counting bool
+	responses int
+	start     time.Time
+	sent      int // at a fixed rate, the number of requests sent since start
+	all       []int64
+	others    []int64
+	counting  bool
 }
 
 func loadRaw(j *Job) (Result, error) {
 	runtime.LockOSThread()
-	// A wait must end in time, not up to 50 µs later.
+	// Disable timer slack, which would let waits end up to 50 µs late.
 	if err := unix.Prctl(unix.PR_SET_TIMERSLACK, 1, 0, 0, 0); err != nil {
 		return Result{}, fmt.Errorf("timer slack: %w", err)
 	}
-	l := &raw{Job: j, buffer: make([]byte, 256<<10), want: wantBody(j.Path)}
+	l := &epollLoad{Job: j, buffer: make([]byte, 256<<10), want: wantBody(j.Path)}
 	to, err := netip.ParseAddrPort(j.Address)
 	if err != nil {
 		return Result{}, err
@@ -76,24 +75,24 @@ func loadRaw(j *Job) (Result, error) {
 	}()
 	l.all = make([]int64, 0, int(float64(j.Rate)*j.Measure.Seconds()*1.1)+1)
 	l.others = make([]int64, 0, cap(l.all))
-	if err := l.open(); err != nil {
+	if err := l.connectAll(); err != nil {
 		return Result{}, err
 	}
 	return l.run()
 }
 
-// open connects all clients; those that will stay idle ask once.
-func (l *raw) open() error {
-	l.asking = true
+// connectAll connects all clients. Those that will stay idle send one request.
+func (l *epollLoad) connectAll() error {
+	l.sending = true
 	for i := range l.Idle {
 		c := &client{number: i, fd: -1, request: l.request(i), idle: true}
 		l.clients = append(l.clients, c)
-		if err := l.ask(c, time.Now()); err != nil {
+		if err := l.sendRequest(c, time.Now()); err != nil {
 			return err
 		}
-		// A few at a time, so that no backlog overflows.
-		for l.answered <= i-64 || i == l.Idle-1 && l.answered <= i {
-			if err := l.turn(time.Second, true); err != nil {
+		// Connect a few at a time, so that the listen backlog does not overflow.
+		for l.responses <= i-64 || i == l.Idle-1 && l.responses <= i {
+			if err := l.pollOnce(time.Second, true); err != nil {
 				return fmt.Errorf("idle connection %d: %w", i, err)
 			}
 		}
@@ -102,7 +101,7 @@ func (l *raw) open() error {
 		c := &client{number: l.Idle + i, fd: -1, request: l.request(i)}
 		l.clients = append(l.clients, c)
 		if l.Kind == "websocket" {
-			if err := l.upgrade(c, i); err != nil {
+			if err := l.upgradeWebSocket(c, i); err != nil {
 				return fmt.Errorf("upgrade: %w", err)
 			}
 		}
@@ -113,35 +112,35 @@ func (l *raw) open() error {
 	return nil
 }
 
-// run makes the load: first the warm-up, then what is measured, then the last answers.
-func (l *raw) run() (r Result, err error) {
+// run performs the warm-up and the measurement, and waits for the last responses.
+func (l *epollLoad) run() (r Result, err error) {
 	l.start = time.Now()
 	if l.Rate == 0 {
 		for _, c := range l.clients[l.Idle:] {
-			if err := l.ask(c, l.start); err != nil {
+			if err := l.sendRequest(c, l.start); err != nil {
 				return r, err
 			}
 		}
 	}
-	if err := l.until(l.start.Add(l.Warm)); err != nil {
+	if err := l.runUntil(l.start.Add(l.Warm)); err != nil {
 		return r, err
 	}
 	m, err := startMeter(l.PID)
 	if err != nil {
 		return r, err
 	}
-	before := l.answered
+	before := l.responses
 	l.counting = true
-	if err := l.until(m.start.Add(l.Measure)); err != nil {
+	if err := l.runUntil(m.start.Add(l.Measure)); err != nil {
 		return r, err
 	}
 	if err := m.stop(&r); err != nil {
 		return r, err
 	}
-	r.Requests = l.answered - before
+	r.Requests = l.responses - before
 	l.counting = false
-	l.asking = false
-	patience := l.patience()
+	l.sending = false
+	patience := l.drainTimeout()
 	for end := time.Now().Add(patience); ; {
 		left := 0
 		for _, c := range l.clients {
@@ -155,19 +154,19 @@ func (l *raw) run() (r Result, err error) {
 		if time.Now().After(end) {
 			return r, fmt.Errorf("%d of %d clients: no response for %s", left, l.Clients, patience)
 		}
-		if err := l.turn(100*time.Millisecond, false); err != nil {
+		if err := l.pollOnce(100*time.Millisecond, false); err != nil {
 			return r, err
 		}
 	}
-	r.Total = l.answered
+	r.Total = l.responses
 	r.All, r.Others = quantiles(l.all), quantiles(l.others)
 	if r.Requests == 0 {
-		return r, fmt.Errorf("no responses during the measurement (%d before it, %d after it)", before, l.answered-before)
+		return r, fmt.Errorf("no responses during the measurement (%d before it, %d after it)", before, l.responses-before)
 	}
 	return r, nil
 }
 
-func (l *raw) until(end time.Time) error {
+func (l *epollLoad) runUntil(end time.Time) error {
 	for {
 		now := time.Now()
 		if !now.Before(end) {
@@ -181,15 +180,15 @@ func (l *raw) until(end time.Time) error {
 			}
 			wait = min(wait, next)
 		}
-		if err := l.turn(wait, false); err != nil {
+		if err := l.pollOnce(wait, false); err != nil {
 			return err
 		}
 	}
 }
 
-// sendDue sends the requests that are due, as far as clients are free, and returns the time until
-// the next one.
-func (l *raw) sendDue(now time.Time) (time.Duration, error) {
+// sendDue sends the requests that are due while clients are free, and returns the time until the
+// next request is due.
+func (l *epollLoad) sendDue(now time.Time) (time.Duration, error) {
 	for len(l.free) > 0 {
 		due := l.start.Add(time.Duration(l.sent) * time.Second / time.Duration(l.Rate))
 		if due.After(now) {
@@ -198,16 +197,16 @@ func (l *raw) sendDue(now time.Time) (time.Duration, error) {
 		c := l.free[0]
 		l.free = l.free[1:]
 		l.sent++
-		if err := l.ask(c, due); err != nil {
+		if err := l.sendRequest(c, due); err != nil {
 			return 0, err
 		}
 	}
 	return time.Second, nil
 }
 
-// turn waits once for events, at most for wait, and handles them. With must it is an
-// error if none comes.
-func (l *raw) turn(wait time.Duration, must bool) error {
+// pollOnce waits up to wait for events and handles them. If must is set, it returns an error when
+// there are none.
+func (l *epollLoad) pollOnce(wait time.Duration, must bool) error {
 	var events [256]unix.EpollEvent
 	n, err := epollWait(l.epoll, events[:], wait)
 	if err != nil {
@@ -232,23 +231,23 @@ func (l *raw) turn(wait time.Duration, must bool) error {
 	return nil
 }
 
-// ask sends the request of c, on a new connection if it has none.
-func (l *raw) ask(c *client, due time.Time) error {
+// sendRequest sends the request of c, connecting first if necessary.
+func (l *epollLoad) sendRequest(c *client, due time.Time) error {
 	c.due, c.sent, c.busy = due, 0, true
-	c.answer.reset(l.want)
+	c.response.reset(l.want)
 	c.echoed = 0
 	if c.fd < 0 {
 		if err := l.connect(c); err != nil {
 			return err
 		}
 		if c.writing {
-			return nil // the request goes out when the connection is there
+			return nil // the request is sent once the connection is established
 		}
 	}
 	return l.write(c)
 }
 
-func (l *raw) connect(c *client) error {
+func (l *epollLoad) connect(c *client) error {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return fmt.Errorf("socket: %w", err)
@@ -257,11 +256,11 @@ func (l *raw) connect(c *client) error {
 		return fmt.Errorf("socket: %w", err)
 	}
 	if l.NewConn {
-		// Each source address has its own ports; a single one would run out of them.
+		// Use several source addresses, because a single one would run out of ports.
 		if err := unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1); err != nil {
 			return fmt.Errorf("socket: %w", err)
 		}
-		if err := unix.Bind(fd, &unix.SockaddrInet4{Addr: source(l.binds)}); err != nil {
+		if err := unix.Bind(fd, &unix.SockaddrInet4{Addr: sourceAddress(l.binds)}); err != nil {
 			return fmt.Errorf("bind: %w", err)
 		}
 		l.binds++
@@ -269,18 +268,18 @@ func (l *raw) connect(c *client) error {
 	c.fd = fd
 	switch err := unix.Connect(fd, &l.to); err {
 	case nil:
-		return l.watch(c, unix.EPOLL_CTL_ADD, false)
+		return l.setInterest(c, unix.EPOLL_CTL_ADD, false)
 	case unix.EINPROGRESS:
-		return l.watch(c, unix.EPOLL_CTL_ADD, true)
+		return l.setInterest(c, unix.EPOLL_CTL_ADD, true)
 	default:
 		return fmt.Errorf("connect %s: %w", l.Address, err)
 	}
 }
 
-// source is one of 200 loopback addresses.
-func source(n uint32) [4]byte { return [4]byte{127, 9, 9, byte(1 + n%200)} }
+// sourceAddress returns one of 200 loopback addresses.
+func sourceAddress(n uint32) [4]byte { return [4]byte{127, 9, 9, byte(1 + n%200)} }
 
-func (l *raw) watch(c *client, op int, writing bool) error {
+func (l *epollLoad) setInterest(c *client, op int, writing bool) error {
 	e := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLRDHUP, Fd: int32(c.number)}
 	if writing {
 		e.Events |= unix.EPOLLOUT
@@ -292,7 +291,7 @@ func (l *raw) watch(c *client, op int, writing bool) error {
 	return nil
 }
 
-func (l *raw) write(c *client) error {
+func (l *epollLoad) write(c *client) error {
 	for c.sent < len(c.request) {
 		n, errno := rawWrite(c.fd, c.request[c.sent:])
 		switch errno {
@@ -303,18 +302,18 @@ func (l *raw) write(c *client) error {
 			if c.writing {
 				return nil
 			}
-			return l.watch(c, unix.EPOLL_CTL_MOD, true)
+			return l.setInterest(c, unix.EPOLL_CTL_MOD, true)
 		default:
 			return fmt.Errorf("write: %w", errno)
 		}
 	}
 	if c.writing {
-		return l.watch(c, unix.EPOLL_CTL_MOD, false)
+		return l.setInterest(c, unix.EPOLL_CTL_MOD, false)
 	}
 	return nil
 }
 
-func (l *raw) read(c *client) error {
+func (l *epollLoad) read(c *client) error {
 	for {
 		n, errno := rawRead(c.fd, l.buffer)
 		switch {
@@ -323,19 +322,19 @@ func (l *raw) read(c *client) error {
 		case errno == unix.EAGAIN:
 			return nil
 		case errno != 0:
-			return fmt.Errorf("read after %d bytes of the body: %w", c.answer.got, errno)
+			return fmt.Errorf("read after %d bytes of the body: %w", c.response.got, errno)
 		case n == 0:
-			return l.ended(c)
+			return l.handleEOF(c)
 		}
 		if !c.busy {
-			return fmt.Errorf("unsolicited data: %q", cut(l.buffer[:n]))
+			return fmt.Errorf("unsolicited data: %q", truncate(l.buffer[:n]))
 		}
-		done, err := l.take(c, l.buffer[:n])
+		done, err := l.consume(c, l.buffer[:n])
 		if err != nil {
 			return err
 		}
-		if done && !c.answer.close && !l.NewConn {
-			return l.finish(c)
+		if done && !c.response.close && !l.NewConn {
+			return l.finishRequest(c)
 		}
 		if n < len(l.buffer) {
 			return nil
@@ -343,25 +342,26 @@ func (l *raw) read(c *client) error {
 	}
 }
 
-// take checks what came for c.
-func (l *raw) take(c *client, b []byte) (done bool, err error) {
+// consume checks data received on c, and reports whether the response is complete.
+func (l *epollLoad) consume(c *client, b []byte) (done bool, err error) {
 	if c.sent < len(c.request) {
-		return false, fmt.Errorf("response arrived before the request was sent: %q", cut(b))
+		return false, fmt.Errorf("response arrived before the request was sent: %q", truncate(b))
 	}
 	if l.Kind != "websocket" {
-		return c.answer.feed(b, l.Slow)
+		return c.response.feed(b, l.Slow)
 	}
 	if len(b) > len(l.frame)-c.echoed || !bytes.Equal(b, l.frame[c.echoed:c.echoed+len(b)]) {
-		return false, fmt.Errorf("wrong frame: %q", cut(b))
+		return false, fmt.Errorf("wrong frame: %q", truncate(b))
 	}
 	c.echoed += len(b)
 	return c.echoed == len(l.frame), nil
 }
 
-// ended: the proxy closed the connection, which it may once the answer is there.
-func (l *raw) ended(c *client) error {
-	if c.busy && (!c.answer.inBody || c.answer.got < len(l.want) || l.Kind == "websocket") {
-		return fmt.Errorf("closed after %d bytes of the body (response started: %t)", c.answer.got, c.answer.begun())
+// handleEOF handles a connection that the proxy closed, which is allowed only after a complete
+// response.
+func (l *epollLoad) handleEOF(c *client) error {
+	if c.busy && (!c.response.inBody || c.response.got < len(l.want) || l.Kind == "websocket") {
+		return fmt.Errorf("closed after %d bytes of the body (response started: %t)", c.response.got, c.response.hasStarted())
 	}
 	if !c.busy {
 		return errors.New("connection closed while idle")
@@ -370,23 +370,23 @@ func (l *raw) ended(c *client) error {
 		return err
 	}
 	c.fd = -1
-	return l.finish(c)
+	return l.finishRequest(c)
 }
 
-// finish: the answer of c is there and was right.
-func (l *raw) finish(c *client) error {
+// finishRequest handles a complete and correct response on c.
+func (l *epollLoad) finishRequest(c *client) error {
 	c.busy = false
-	l.answered++
+	l.responses++
 	switch {
-	case c.idle || !l.asking:
+	case c.idle || !l.sending:
 		return nil
 	case l.Rate == 0:
-		return l.ask(c, time.Time{})
+		return l.sendRequest(c, time.Time{})
 	}
 	if l.counting {
 		took := time.Since(c.due).Nanoseconds()
 		l.all = append(l.all, took)
-		if !c.answer.slow {
+		if !c.response.slow {
 			l.others = append(l.others, took)
 		}
 	}
@@ -408,7 +408,7 @@ func epollWait(fd int, events []unix.EpollEvent, wait time.Duration) (int, error
 	return int(n), nil
 }
 
-// These do not block: the sockets are non-blocking.
+// rawRead and rawWrite use raw system calls, which is safe because the sockets are non-blocking.
 func rawRead(fd int, b []byte) (int, unix.Errno) {
 	n, _, errno := unix.RawSyscall(unix.SYS_READ, uintptr(fd), uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)))
 	return int(n), errno
