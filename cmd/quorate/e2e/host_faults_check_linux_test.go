@@ -16,7 +16,7 @@ import (
 // Three hosts go through a series of faults: a power failure during a DNS outage, a disk that
 // becomes read-only, blocked log output, and a change of all addresses. Every replica keeps serving
 // clients, and the cluster recovers without an operator.
-func TestCheckMachinesInTrouble(t *testing.T) {
+func TestCheckMachinesRecoverFromFaults(t *testing.T) {
 	t.Parallel()
 	if !runInNamespaces(t) {
 		return

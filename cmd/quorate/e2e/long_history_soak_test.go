@@ -21,7 +21,7 @@ import (
 
 // Measures how long an archive of a million entries takes to open, and how quickly the state at any
 // index is reconstructed.
-func TestSoakArchive(t *testing.T) {
+func TestSoakArchiveOfMillionEntriesOpensQuickly(t *testing.T) {
 	const entries, workers = 1_000_000, 200
 	dir := t.TempDir()
 	c := archive.Config{Dir: filepath.Join(dir, "archive"), Replica: "lb1"}
@@ -99,7 +99,7 @@ func TestSoakArchive(t *testing.T) {
 
 // Measures the time from a restart to the first routed request, with 100,000 log entries, most of
 // them newer than the last snapshot.
-func TestSoakStart(t *testing.T) {
+func TestSoakStartWithLongLogIsFast(t *testing.T) {
 	const entries = 100_000
 	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{"mcmp.rate.per_source=0"}})
 	c.StartAll()

@@ -14,7 +14,7 @@ import (
 
 // Measures the memory of a replica with 100 workers of 20 contexts each, one minute after the last
 // STATUS message.
-func TestCheckMemory(t *testing.T) {
+func TestCheckMemoryWithHundredWorkers(t *testing.T) {
 	t.Parallel() // sleeps for a minute
 
 	const workers, contexts, limit = 100, 20, 60_000_000 / 1024 // KiB

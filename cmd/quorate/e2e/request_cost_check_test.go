@@ -7,11 +7,13 @@ import (
 	"time"
 )
 
-func TestCheckAllocations(t *testing.T) { testAllocations(t, 15_000, 150, 0.1) }
+func TestCheckAllocationsPerRequest(t *testing.T) { testAllocations(t, 15_000, 150, 0.1) }
 
 func TestCheckIdleConnections(t *testing.T) { testIdleMemory(t, 5000, 0) }
 
-func TestCheckBulk(t *testing.T) { testLargeBodies(t, 50, 50<<20, 10*time.Second) }
+func TestCheckBulkTransfersUseConstantMemory(t *testing.T) {
+	testLargeBodies(t, 50, 50<<20, 10*time.Second)
+}
 
 func TestCheckServerSentEvents(t *testing.T) {
 	testEventLatency(t, 500, 10, 5*time.Millisecond, 2*time.Second)

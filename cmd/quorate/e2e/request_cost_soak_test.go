@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-func TestSoakAllocations(t *testing.T) { testAllocations(t, 100_000, 150, 0.01) }
+func TestSoakAllocationsPerRequest(t *testing.T) { testAllocations(t, 100_000, 150, 0.01) }
 
 func TestSoakIdleConnections(t *testing.T) { testIdleMemory(t, 10_000, 150*time.Second) }
 
-func TestSoakBulk(t *testing.T) { testLargeBodies(t, 50, 1<<30, time.Minute) }
+func TestSoakBulkTransfersUseConstantMemory(t *testing.T) { testLargeBodies(t, 50, 1<<30, time.Minute) }
 
 func TestSoakServerSentEvents(t *testing.T) {
 	testEventLatency(t, 500, 20, 5*time.Millisecond, 10*time.Second)

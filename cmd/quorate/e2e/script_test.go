@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
-// TestScripts runs the command-line scripts in testdata/script. They can use these commands in
+// Runs the command-line scripts in testdata/script. They can use these commands in
 // addition to those of testscript:
 //
 //	code N COMMAND...         runs the command and expects exit code N

@@ -14,7 +14,7 @@ import (
 
 // Every replica reports the whole cluster's traffic of the last hour and each worker's number of
 // sessions. After a replica stops, the others mark its data as missing.
-func TestCheckTrafficOfTheHour(t *testing.T) {
+func TestCheckTrafficHistoryCoversAllReplicas(t *testing.T) {
 	t.Parallel()
 	c := e2ekit.StartCluster(t)
 	c.StartWorker("w1", "/shop")

@@ -27,7 +27,7 @@ type Fleet struct {
 // StartFleet starts the workers and registers them with c.
 func StartFleet(c *Cluster) *Fleet {
 	m := &Fleet{Cluster: c, serve: map[string][]int{}}
-	m.deploy()
+	m.registerAll()
 	return m
 }
 
@@ -46,8 +46,8 @@ func (m *Fleet) startupMessages(worker, port int) (messages [][2]string) {
 	return [][2]string{{"CONFIG", ConfigBody(name, port)}, {"ENABLE-APP", AppBody(name, strings.Join(paths, ","))}, {"STATUS", StatusBody(name, 100)}}
 }
 
-// deploy registers all workers, spread evenly over the replicas.
-func (m *Fleet) deploy() {
+// registerAll registers all workers, spread evenly over the replicas.
+func (m *Fleet) registerAll() {
 	ports := StartStubWorkers(m.T, 2*FleetPairs+FleetPairs/4)
 	ports, m.spare = ports[:2*FleetPairs], ports[2*FleetPairs:]
 	m.address = make([]string, len(ports))

@@ -109,7 +109,7 @@ func (o *RawWorker) acceptLoop() {
 			conn.Close()
 		} else {
 			o.conns[conn] = true
-			o.group.Go(func() { o.serve(conn) })
+			o.group.Go(func() { o.serveConn(conn) })
 		}
 		o.mu.Unlock()
 	}
@@ -125,7 +125,7 @@ type rawRequest struct {
 	length   int64 // body length, or -1 if chunked
 }
 
-func (o *RawWorker) serve(conn net.Conn) {
+func (o *RawWorker) serveConn(conn net.Conn) {
 	defer func() {
 		conn.Close()
 		o.mu.Lock()
@@ -133,7 +133,7 @@ func (o *RawWorker) serve(conn net.Conn) {
 		o.mu.Unlock()
 	}()
 	k := &rawRequest{conn: conn, in: bufio.NewReaderSize(conn, 64<<10)}
-	for k.readHeader() == nil && o.discardBody(k) == nil && o.respond(k) == nil {
+	for k.readHeader() == nil && o.discardBody(k) == nil && o.writeResponse(k) == nil {
 	}
 }
 
@@ -219,14 +219,14 @@ func (o *RawWorker) discardBytes(k *rawRequest, n int64) error {
 	return nil
 }
 
-func (o *RawWorker) respond(k *rawRequest) error {
+func (o *RawWorker) writeResponse(k *rawRequest) error {
 	switch k.action {
 	case "bytes":
 		return o.writeBytes(k)
 	case "chunks":
 		return o.writeChunks(k)
 	case "hold", "half":
-		return o.hold(k)
+		return o.holdResponse(k)
 	case "events":
 		return o.writeEvents(k)
 	}
@@ -264,9 +264,9 @@ func (o *RawWorker) writeChunks(k *rawRequest) error {
 	return err
 }
 
-// hold withholds the response, or its second half, until the requested time has passed or the
+// holdResponse withholds the response, or its second half, until the requested time has passed or the
 // connection is closed.
-func (o *RawWorker) hold(k *rawRequest) error {
+func (o *RawWorker) holdResponse(k *rawRequest) error {
 	wait, err := time.ParseDuration(k.argument)
 	if err != nil {
 		return err

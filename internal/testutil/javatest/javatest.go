@@ -103,8 +103,8 @@ func Start(t testing.TB, classes string, options []string, main string, args ...
 	}()
 	t.Cleanup(func() {
 		p.in.Close()
-		go p.drain()
-		if err := p.wait(); err != nil {
+		go p.discardOutput()
+		if err := p.waitExit(); err != nil {
 			t.Errorf("%s: %v", p.name, err)
 			p.Kill()
 		}
@@ -147,10 +147,10 @@ func (p *Program) Do(command string) {
 // a non-zero exit code.
 func (p *Program) Stop() error {
 	p.Do("stop")
-	return p.wait()
+	return p.waitExit()
 }
 
-func (p *Program) wait() error {
+func (p *Program) waitExit() error {
 	select {
 	case <-p.ended:
 	case <-time.After(timeout):
@@ -165,12 +165,12 @@ func (p *Program) wait() error {
 // Kill sends SIGKILL and waits for the program to exit.
 func (p *Program) Kill() {
 	p.cmd.Process.Kill()
-	go p.drain()
+	go p.discardOutput()
 	<-p.ended
 }
 
-// drain discards the remaining output, so that the program can exit.
-func (p *Program) drain() {
+// discardOutput discards the remaining output, so that the program can exit.
+func (p *Program) discardOutput() {
 	for range p.lines {
 	}
 }

@@ -66,8 +66,8 @@ func importViolation(pkg, imported string) string {
 	return "components do not import each other: add a function to the Config and supply it in internal/app/server"
 }
 
-// TestImports enforces the import rules of docs/architecture.md.
-func TestImports(t *testing.T) {
+// TestImportsFollowLayers enforces the import rules of docs/architecture.md.
+func TestImportsFollowLayers(t *testing.T) {
 	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, module+"...").CombinedOutput()
 	if err != nil {
 		t.Fatalf("go list: %v\n%s", err, out)

@@ -19,7 +19,7 @@ import (
 // Measures the cost of the console with 1,000 workers of 50 contexts each, and how quickly a page
 // detects that its replica has died. A busy host is slower, so only results far from those in
 // docs/performance.md fail.
-func TestSoakConsole(t *testing.T) {
+func TestSoakConsoleCostWithManyWorkers(t *testing.T) {
 	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"mcmp.rate.per_source=0", "log.level=warn",
 		// All workers share one process, which is slow on a busy host. That must not make them look
 		// unreachable.

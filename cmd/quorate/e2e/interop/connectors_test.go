@@ -29,7 +29,7 @@ import (
 // Runs one suite of requests through every connector of every Tomcat version. TestCheckWildFly runs
 // the same suite through WildFly's connectors. Each cell of the matrix is a worker with its own
 // context.
-func TestCheckConnectors(t *testing.T) {
+func TestCheckConnectorsPassRequestSuite(t *testing.T) {
 	t.Parallel() // mostly waits, and makes no timing measurements
 	dir := t.TempDir()
 	cert, _, err := testcert.New("localhost", "127.0.0.1").Write(dir, "cert")

@@ -32,7 +32,7 @@ import (
 // Debian does not package mod_proxy_cluster. Its directives are therefore removed from httpd's
 // copy, and each of its balancers gets a <Proxy balancer://NAME> section with the workers that
 // register with quorate over MCMP.
-func TestCheckHTTPDBeside(t *testing.T) {
+func TestCheckHTTPDMatchesMigratedConfig(t *testing.T) {
 	t.Parallel()
 	folders, err := os.ReadDir("testdata/httpd")
 	if err != nil {

@@ -29,7 +29,7 @@ import (
 // Builds the image and starts docker-compose.yml as a user would. If the Dockerfile's builder image
 // cannot be pulled, a substitute is built from the local Go installation. Everything is removed
 // afterwards.
-func TestCheckContainers(t *testing.T) {
+func TestCheckContainersFormCluster(t *testing.T) {
 	t.Parallel()
 	rows := e2ekit.Report{T: t}
 	defer rows.Print()

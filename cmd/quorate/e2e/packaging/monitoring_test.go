@@ -29,7 +29,7 @@ var emptyWhenHealthy = map[string]bool{"Active problems": true}
 var failureAlerts = []string{"QuorateReplicaDown", "QuorateNoReserve", "QuorateWorkerOut", "QuorateContextWithoutWorker"}
 
 // The alerts fire exactly when they should.
-func TestCheckAlerts(t *testing.T) {
+func TestCheckAlertsFireAsSpecified(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"check", "config", "prometheus.yaml"}, {"test", "rules", "alerts_test.yaml"}} {
 		cmd := exec.Command("promtool", args...)
@@ -42,7 +42,7 @@ func TestCheckAlerts(t *testing.T) {
 
 // A real Prometheus scrapes three replicas with the configuration in deploy/monitoring. Every alert
 // evaluates without error, and every dashboard query returns data.
-func TestCheckMonitoring(t *testing.T) {
+func TestCheckMonitoringWorksWithPrometheus(t *testing.T) {
 	t.Parallel()
 	c := e2ekit.StartCluster(t)
 	w1 := c.StartWorker("w1", "/shop", "/news")

@@ -25,7 +25,7 @@ const installedUnit = "/usr/lib/systemd/system/quorate.service"
 
 // Each package installs on a clean Debian, serves traffic when started as its unit specifies, and
 // uninstalls cleanly.
-func TestCheckPackages(t *testing.T) {
+func TestCheckPackagesInstallAndUninstall(t *testing.T) {
 	t.Parallel() // mostly single-threaded, and makes no timing measurements
 	rows := e2ekit.Report{T: t}
 	defer rows.Print()

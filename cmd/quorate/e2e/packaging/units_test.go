@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// systemd accepts every line of the unit files and gives the service a good security rating.
-func TestCheckUnits(t *testing.T) {
+// The unit files pass systemd-analyze verify, and the service gets a good security rating.
+func TestCheckUnitsPassSystemdAnalyze(t *testing.T) {
 	var files []string
 	for _, name := range []string{"quorate.service", "quorate.socket"} {
 		text, err := os.ReadFile(filepath.Join(e2ekit.Root, "deploy", name))
