@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// unhex reads bytes that are written in hex, with blanks between them.
+// unhex decodes hex digits, ignoring whitespace.
 func unhex(t testing.TB, s string) []byte {
 	t.Helper()
 	b, err := hex.DecodeString(strings.Join(strings.Fields(s), ""))
@@ -29,7 +29,7 @@ func sameBytes(t *testing.T, got, want []byte) {
 	}
 }
 
-// Packets byte for byte.
+// The encoded packets must match the test vectors byte for byte.
 func TestForwardVectors(t *testing.T) {
 	var f Forward
 	f.Begin(nil, &Start{Method: "GET", Path: "/shop/cart", RemoteAddr: "192.0.2.10", ServerName: "www.example.com", ServerPort: 443, TLS: true})
@@ -106,9 +106,8 @@ const vector = `4142003d0400c800033230300000
 	0003582d410000016200
 	4142000903000568656c6c6f00        4142000403000000        414200020501`
 
-// tell runs a stream through s, and says what came of it; step bytes more are there
-// each time.
-func tell(s *Stream, b []byte, step int) string {
+// describeEvents feeds b to s, step bytes at a time, and returns a log of the events.
+func describeEvents(s *Stream, b []byte, step int) string {
 	var log strings.Builder
 	for at, n := 0, 0; ; {
 		event, piece, k, took, err := s.Next(b[at:n])
@@ -148,10 +147,10 @@ func tell(s *Stream, b []byte, step int) string {
 func TestStreamVectors(t *testing.T) {
 	b := unhex(t, vector)
 	want := "head 200 \"Content-Type: text/plain\\r\\nSet-Cookie: JSESSIONID=abc.node1\\r\\nX-A: b\\r\\n\" <nil>\nhello\nflush\nend true\n"
-	for step := 1; step <= len(b); step++ { // however it is cut
+	for step := 1; step <= len(b); step++ { // every way of splitting the input
 		var s Stream
 		s.Reset(false)
-		if got := tell(&s, b, step); got != want {
+		if got := describeEvents(&s, b, step); got != want {
 			t.Fatalf("in steps of %d:\n%s", step, got)
 		}
 	}
@@ -170,7 +169,7 @@ func TestStreamVectors(t *testing.T) {
 		{"nothing in it", "41420000 41", errLength.Error() + "\n"},
 		{"data shorter than its packet", "414200080400c80000000000 4142000903000468656c6c6f00", "head 200 \"\" <nil>\n" + errLength.Error() + "\n"},
 		{"data longer than its packet", "414200080400c80000000000 4142000903000768656c6c6f00", "head 200 \"\" <nil>\n" + errLength.Error() + "\n"},
-		{"data before the head", "4142000903000568656c6c6f00", errNoHead.Error() + "\n"},
+		{"data before the head", "4142000903000568656c6c6f00", errBodyBeforeHeaders.Error() + "\n"},
 		{"more headers than there are", "414200080400c80000000009", "head 200 \"\" " + errLength.Error() + "\n"},
 		{"fewer headers than there are", "4142000f0400c80000000000 0003582d410000", "head 200 \"\" " + errLength.Error() + "\n"},
 		{"a string of FFFE", "4142000c0400c8000000 0001fffe5841", "head 200 \"\" " + errString.Error() + "\n"},
@@ -178,9 +177,9 @@ func TestStreamVectors(t *testing.T) {
 		{"an unknown code", "4142000d0400c80000000001a00c000000", "head 200 \"\" " + errCode.Error() + "\n"},
 		{"type 0B", "414200010b", errType.Error() + "\n"},
 		{"CPONG", "4142000109", errType.Error() + "\n"},
-		{"bytes behind the end", "414200080400c80000000000 414200020501 41", "head 200 \"\" <nil>\nend true\n" + errBehind.Error() + "\n"},
-		{"a second head", "414200080400c80000000000 414200080400c80000000000", "head 200 \"\" <nil>\n" + errHeads.Error() + "\n"},
-		{"the end before a head", "414200020501", errNothing.Error() + "\n"},
+		{"bytes behind the end", "414200080400c80000000000 414200020501 41", "head 200 \"\" <nil>\nend true\n" + errDataAfterEnd.Error() + "\n"},
+		{"a second head", "414200080400c80000000000 414200080400c80000000000", "head 200 \"\" <nil>\n" + errDuplicateHeaders.Error() + "\n"},
+		{"the end before a head", "414200020501", errEndWithoutHeaders.Error() + "\n"},
 		{"101", "414200080400650000000000", errStatus.Error() + "\n"},
 		{"status 99", "414200080400630000000000", errStatus.Error() + "\n"},
 		{"status 600", "414200080402580000000000", errStatus.Error() + "\n"},
@@ -192,7 +191,7 @@ func TestStreamVectors(t *testing.T) {
 			for _, step := range []int{1, 7, 1000} {
 				var s Stream
 				s.Reset(false)
-				got := tell(&s, unhex(t, c.hex), step)
+				got := describeEvents(&s, unhex(t, c.hex), step)
 				if got != c.want || s.Reusable() && strings.Contains(c.want, "ajp:") && c.name != "bytes behind the end" {
 					t.Errorf("in steps of %d:\n%swant\n%s", step, got, c.want)
 				}
@@ -201,8 +200,7 @@ func TestStreamVectors(t *testing.T) {
 	}
 }
 
-// Stream knows when a body packet is due.
-func TestBodyAccount(t *testing.T) {
+func TestStreamTracksExpectedBodyPackets(t *testing.T) {
 	ask := []byte(ajptest.Ask(10))
 	head, end := []byte(ajptest.Head(200)), []byte(ajptest.End)
 	next := func(s *Stream, b []byte) error {
@@ -221,7 +219,7 @@ func TestBodyAccount(t *testing.T) {
 	if !s.Owes() || s.Due() {
 		t.Error("the first packet is no answer")
 	}
-	if next(&s, ask) != errAsks {
+	if next(&s, ask) != errChunkRequestPending {
 		t.Error("it may not ask twice at once")
 	}
 	for range maxEmptyPackets - 1 {
@@ -231,7 +229,7 @@ func TestBodyAccount(t *testing.T) {
 		}
 	}
 	s.Sent(0)
-	if s.Owes() || next(&s, ask) != errAsksOn {
+	if s.Owes() || next(&s, ask) != errChunkRequestPastEnd {
 		t.Error("the worker cannot ask indefinitely after the end of the body")
 	}
 	for _, owed := range []bool{true, false} {
@@ -245,7 +243,8 @@ func TestBodyAccount(t *testing.T) {
 	}
 }
 
-// Every method comes back, every coded name is coded, and lengths are kept.
+// Every method round-trips, every header name that has a code is sent as that code, and lengths are
+// preserved.
 func TestForwardNames(t *testing.T) {
 	var f Forward
 	for _, m := range strings.Fields(`OPTIONS GET HEAD POST PUT DELETE TRACE PROPFIND PROPPATCH MKCOL COPY MOVE LOCK UNLOCK ACL REPORT
@@ -273,7 +272,7 @@ func TestForwardNames(t *testing.T) {
 	}
 }
 
-// What does not fit is refused whole; just what fits is sent.
+// A request that exactly fits the packet is sent, and a larger one is rejected entirely.
 func TestForwardSizes(t *testing.T) {
 	fill := func(value string) *Forward {
 		var f Forward
@@ -311,8 +310,8 @@ func TestForwardSizes(t *testing.T) {
 	}
 }
 
-// FuzzStream: whatever a worker sends, nothing panics, cutting it elsewhere says the
-// same, and only a whole exchange that ends well is reusable.
+// FuzzStream checks that no worker output causes a panic, that the events do not depend on how the
+// input is split, and that only a complete, valid response leaves the connection reusable.
 func FuzzStream(f *testing.F) {
 	f.Add(unhex(f, vector), uint8(1), true)
 	f.Add(unhex(f, "414200080401900000000000414200020500"), uint8(3), false)
@@ -321,7 +320,7 @@ func FuzzStream(f *testing.F) {
 		var whole, cut Stream
 		whole.Reset(due)
 		cut.Reset(due)
-		one, other := tell(&whole, b, len(b)+1), tell(&cut, b, int(step)+1)
+		one, other := describeEvents(&whole, b, len(b)+1), describeEvents(&cut, b, int(step)+1)
 		if strings.ReplaceAll(one, "\n", "") != strings.ReplaceAll(other, "\n", "") || whole.Reusable() != cut.Reusable() {
 			t.Fatalf("at once\n%sin steps of %d\n%s", one, int(step)+1, other)
 		}
@@ -331,8 +330,8 @@ func FuzzStream(f *testing.F) {
 	})
 }
 
-// FuzzForward: a strict reader that knows nothing of the writer reads back what was
-// written, or it was refused.
+// FuzzForward checks that a request is either rejected or parsed back unchanged by the independent
+// parser in ajptest.
 func FuzzForward(f *testing.F) {
 	f.Add("GET", "/a", "q=1", "X-A", "b", "s3cret", uint16(443), true, uint16(8192))
 	f.Add("PATCH", "/", "", "Cookie", strings.Repeat("c", 9000), "", uint16(80), false, uint16(0))
@@ -394,7 +393,7 @@ func BenchmarkForward(b *testing.B) {
 	}
 }
 
-func BenchmarkAnswer(b *testing.B) {
+func BenchmarkResponse(b *testing.B) {
 	in := []byte(ajptest.Head(200, "Content-Type", "text/html;charset=UTF-8", "Content-Length", "1024", "Set-Cookie", "JSESSIONID=0123456789ABCDEF.w1; Path=/app") +
 		ajptest.Body(strings.Repeat("x", 1024)) + ajptest.End)
 	head := make([]byte, 0, 4096)
@@ -418,9 +417,8 @@ func BenchmarkAnswer(b *testing.B) {
 	}
 }
 
-// Neither direction allocates.
-func TestAllocations(t *testing.T) {
-	for name, run := range map[string]func(*testing.B){"forward": BenchmarkForward, "answer": BenchmarkAnswer} {
+func TestEncodeAndDecodeDoNotAllocate(t *testing.T) {
+	for name, run := range map[string]func(*testing.B){"forward": BenchmarkForward, "answer": BenchmarkResponse} {
 		if r := testing.Benchmark(run); r.AllocsPerOp() != 0 {
 			t.Errorf("%s: %d allocations", name, r.AllocsPerOp())
 		}

@@ -1,7 +1,7 @@
 package ajp
 
-// Codes of the attributes in a FORWARD_REQUEST. These are all: a worker that does not know a code would
-// read the value as further codes.
+// Attribute codes of a FORWARD_REQUEST. Do not add others: a worker that does not know a code would
+// misread its value as further codes.
 const (
 	AttrRemoteUser  = 0x03
 	AttrAuthType    = 0x04
@@ -16,18 +16,18 @@ const (
 	attrEnd         = 0xff
 )
 
-// Names of request attributes. Tomcat answers 403 to
-// any other that its configuration does not allow. The names never come from a client.
+// Names of request attributes. Tomcat responds with 403 to any other name that its configuration
+// does not allow. The names never come from a client.
 const (
 	RemotePort  = "AJP_REMOTE_PORT"
 	LocalAddr   = "AJP_LOCAL_ADDR"
 	SSLProtocol = "AJP_SSL_PROTOCOL"
 )
 
-// stored means that the method is in an attribute.
-const stored = 0xff
+// methodStored is the method code which indicates that the method name is in an attribute.
+const methodStored = 0xff
 
-// methodCode is the code of a method, which must be in upper case.
+// methodCode returns the code of an upper-case method, or methodStored if it has none.
 func methodCode(m string) byte {
 	switch m {
 	case "OPTIONS":
@@ -85,10 +85,10 @@ func methodCode(m string) byte {
 	case "MKACTIVITY":
 		return 27
 	}
-	return stored
+	return methodStored
 }
 
-// headerCode is the low byte of the code for a header name, 0 if it has none.
+// headerCode returns the low byte of the code for a request header name, or 0 if it has none.
 func headerCode(name string) byte {
 	code, known := byte(0), ""
 	switch len(name) {
@@ -159,8 +159,8 @@ func isFold[T ~string | ~[]byte](s T, t string) bool {
 	return true
 }
 
-// answerNames are the header names that SEND_HEADERS has codes for, from A001 on.
-var answerNames = [...]string{
+// responseHeaderNames lists the header names that SEND_HEADERS encodes as 0xA001 and up.
+var responseHeaderNames = [...]string{
 	"Content-Type", "Content-Language", "Content-Length", "Date", "Last-Modified", "Location",
 	"Set-Cookie", "Set-Cookie2", "Servlet-Engine", "Status", "WWW-Authenticate",
 }

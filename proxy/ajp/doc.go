@@ -1,20 +1,20 @@
-// Package ajp is the balancer's side of AJP/1.3. It does no I/O: it appends packets to a buffer, and
-// parses what a worker has sent so far.
+// Package ajp implements the proxy's side of AJP13. It does no I/O: it appends packets to a buffer
+// and incrementally parses the worker's packets.
 //
-//	balancer                                   worker
+//	proxy                                      worker
 //	FORWARD_REQUEST ────────────────────────►
-//	first body packet, if a length was said ─►
-//	                  ◄──────────────────────── GET_BODY_CHUNK     as often as it likes
-//	body packet ────────────────────────────►                      one for each
+//	first body packet, if Content-Length > 0 ►
+//	                  ◄──────────────────────── GET_BODY_CHUNK     any number of times
+//	body packet ────────────────────────────►                      one per GET_BODY_CHUNK
 //	                  ◄──────────────────────── SEND_HEADERS
-//	                  ◄──────────────────────── SEND_BODY_CHUNK    0 bytes: flush
-//	                  ◄──────────────────────── END_RESPONSE       may it be used again?
+//	                  ◄──────────────────────── SEND_BODY_CHUNK    an empty chunk is a flush
+//	                  ◄──────────────────────── END_RESPONSE       with the reuse flag
 //	CPING ──────────────────────────────────►                      between requests only
 //	                  ◄──────────────────────── CPONG
 //
-// A body packet has no type, so a worker that does not expect one would read it as a request. [Stream]
-// keeps track of the body packets that the worker expects, and says whether the connection can carry another
-// request. After anything unexpected it cannot.
+// A body packet has no type byte, so a worker that does not expect one would parse
+// client-controlled data as a new request. [Stream] therefore tracks which body packets the worker
+// expects, and reports whether the connection can be reused. After anything unexpected it cannot.
 //
-// In steady state nothing here allocates.
+// In steady state the package does not allocate.
 package ajp

@@ -5,38 +5,38 @@ import (
 	"fmt"
 )
 
-// Errors of a worker. The connection cannot be used any more.
+// Protocol errors of a worker. The connection cannot be reused after any of them.
 var (
-	errMagic   = errors.New("ajp: invalid magic number in response packet")
-	errType    = errors.New("ajp: unknown packet type")
-	errLength  = errors.New("ajp: length field does not match the packet size")
-	errString  = errors.New("ajp: string does not fit in its packet")
-	errCode    = errors.New("ajp: unknown header code")
-	errName    = errors.New("ajp: malformed header name")
-	errValue   = errors.New("ajp: control character in a header")
-	errStatus  = errors.New("ajp: invalid response status")
-	errHeads   = errors.New("ajp: response headers sent twice")
-	errNoHead  = errors.New("ajp: response body before the response headers")
-	errNothing = errors.New("ajp: response ended without headers")
-	errBehind  = errors.New("ajp: unexpected data after the end of the response")
-	errAsks    = errors.New("ajp: the worker requested a body chunk before receiving the previous one")
-	errAsks0   = errors.New("ajp: the worker requested a body chunk of 0 bytes")
-	errAsksOn  = errors.New("ajp: the worker requested data past the end of the body")
+	errMagic               = errors.New("ajp: invalid magic number in response packet")
+	errType                = errors.New("ajp: unknown packet type")
+	errLength              = errors.New("ajp: length field does not match the packet size")
+	errString              = errors.New("ajp: string does not fit in its packet")
+	errCode                = errors.New("ajp: unknown header code")
+	errName                = errors.New("ajp: malformed header name")
+	errValue               = errors.New("ajp: control character in a header")
+	errStatus              = errors.New("ajp: invalid response status")
+	errDuplicateHeaders    = errors.New("ajp: response headers sent twice")
+	errBodyBeforeHeaders   = errors.New("ajp: response body before the response headers")
+	errEndWithoutHeaders   = errors.New("ajp: response ended without headers")
+	errDataAfterEnd        = errors.New("ajp: unexpected data after the end of the response")
+	errChunkRequestPending = errors.New("ajp: the worker requested a body chunk before receiving the previous one")
+	errEmptyChunkRequest   = errors.New("ajp: the worker requested a body chunk of 0 bytes")
+	errChunkRequestPastEnd = errors.New("ajp: the worker requested data past the end of the body")
 )
 
-// An Event is what a worker says.
+// An Event is the kind of result that Stream.Next returns.
 type Event uint8
 
 const (
-	More    Event = iota // nothing is complete: read on
-	Headers              // an interim or final head: status, and the payload for AppendFields
-	Data                 // bytes of the answer's body, as many as are there
-	Flush                // the client should get what came so far
-	Ask                  // the worker asks for more of the request's body
+	More    Event = iota // more input is needed
+	Headers              // SEND_HEADERS of an interim or final response
+	Data                 // response body data, possibly only part of a chunk
+	Flush                // the data so far should be flushed to the client
+	Ask                  // GET_BODY_CHUNK: the worker requests more of the request body
 	End
 )
 
-// types of packets from a worker
+// Types of the packets that a worker sends.
 const (
 	sendBody    = 3
 	sendHeaders = 4
@@ -44,59 +44,59 @@ const (
 	getBody     = 6
 )
 
-// maxEmptyPackets is how often a worker is told that the request body has ended. A worker can ask again when its
-// application reads again, but one that never stops asking is broken.
+// maxEmptyPackets limits how often the end of the request body is signalled. A worker can repeat
+// GET_BODY_CHUNK when its application reads again after EOF, but one that never stops is broken.
 const maxEmptyPackets = 16
 
-// A Stream follows one request and its answer on a connection.
+// A Stream tracks the state of one request and its response on a connection.
 type Stream struct {
-	headed  bool // a final head was there
-	ended   bool
-	reuse   bool
-	due     bool // the first body packet, for which the worker does not ask, was not sent yet
-	asked   bool // the worker has asked for a body packet, and it was not sent yet
-	empties int  // how many empty packets, which end the body, were sent
-	left    int  // missing bytes of the current SEND_BODY_CHUNK
-	tail    int  // bytes behind these, which are no data
+	gotHeaders     bool // the final response headers have been received
+	ended          bool
+	reuse          bool
+	due            bool // the first body packet, which is unsolicited, has not been sent yet
+	chunkRequested bool // a GET_BODY_CHUNK is outstanding
+	empties        int  // number of empty (end-of-body) packets sent
+	left           int  // data bytes remaining in the current SEND_BODY_CHUNK
+	tail           int  // terminator bytes that follow the data
 }
 
-// Reset makes s ready for a request. due: the request has a Content-Length that is not 0, so the
-// worker expects a body packet without asking for it.
+// Reset prepares s for a new request. due must be true if the request has a nonzero Content-Length,
+// in which case the worker expects the first body packet without requesting it.
 func (s *Stream) Reset(due bool) { *s = Stream{due: due} }
 
-// Owes says whether the worker expects a body packet.
-func (s *Stream) Owes() bool { return !s.ended && (s.due || s.asked) }
+// Owes reports whether the worker is waiting for a body packet.
+func (s *Stream) Owes() bool { return !s.ended && (s.due || s.chunkRequested) }
 
-// Due says whether that is the first one, for which the worker does not ask. It is never empty.
+// Due reports whether the unsolicited first body packet has yet to be sent. That packet is never
+// empty.
 func (s *Stream) Due() bool { return s.due }
 
-// Sent notes that a body packet with n bytes was sent.
+// Sent records that a body packet with n data bytes was sent.
 func (s *Stream) Sent(n int) {
 	if s.due {
 		s.due = false
 		return
 	}
-	s.asked = false
+	s.chunkRequested = false
 	if n == 0 {
 		s.empties++
 	}
 }
 
-// Refuses says whether the worker closes the connection after this answer.
+// Refuses reports whether the worker ended the response without the reuse flag.
 func (s *Stream) Refuses() bool { return s.ended && !s.reuse }
 
-// Reusable says whether the connection can carry another request. The caller has to check that no
-// bytes were read behind the answer.
-func (s *Stream) Reusable() bool { return s.ended && s.reuse && !s.due && !s.asked }
+// Reusable reports whether the connection can carry another request. The caller must also check
+// that no bytes were received after the response.
+func (s *Stream) Reusable() bool { return s.ended && s.reuse && !s.due && !s.chunkRequested }
 
-// Next returns the first event in b, which holds the bytes that were received and not taken yet.
+// Next parses the next event from b, which holds the received bytes not yet consumed. took is the
+// number of bytes consumed, and piece is a subslice of b. The other results depend on the event:
 //
-//	Headers   n: the status; piece: the payload behind the type
-//	Data      piece
-//	Ask       n: how many bytes at most
-//	More      read on; took may be more than 0
-//
-// piece is a part of b.
+//	Headers   n is the status code; piece is the payload for AppendFields
+//	Data      piece is the body data
+//	Ask       n is the maximum number of bytes to send
+//	More      read more input; took can still be positive
 func (s *Stream) Next(b []byte) (event Event, piece []byte, n, took int, err error) {
 	for {
 		if s.left > 0 {
@@ -116,7 +116,7 @@ func (s *Stream) Next(b []byte) (event Event, piece []byte, n, took int, err err
 		}
 		if s.ended {
 			if took < len(b) {
-				return More, nil, 0, took, errBehind
+				return More, nil, 0, took, errDataAfterEnd
 			}
 			return More, nil, 0, took, nil
 		}
@@ -124,37 +124,37 @@ func (s *Stream) Next(b []byte) (event Event, piece []byte, n, took int, err err
 		if len(p) > 0 && p[0] != 'A' || len(p) > 1 && p[1] != 'B' {
 			return More, nil, 0, took, errMagic
 		}
-		if len(p) < header+1 {
+		if len(p) < packetHeaderLen+1 {
 			return More, nil, 0, took, nil
 		}
 		size := int(p[2])<<8 | int(p[3])
 		if size == 0 {
 			return More, nil, 0, took, errLength
 		}
-		whole := len(p) >= header+size
+		whole := len(p) >= packetHeaderLen+size
 		switch p[4] {
 		case sendBody:
 			if size < 3 {
 				return More, nil, 0, took, errLength
 			}
-			if len(p) < header+3 {
+			if len(p) < packetHeaderLen+3 {
 				return More, nil, 0, took, nil
 			}
 			l := int(p[5])<<8 | int(p[6])
-			if size != l+4 && size != l+3 { // l+3: without the last byte; no worker is known to do that
+			if size != l+4 && size != l+3 { // l+3 omits the terminator, which no known worker does
 				return More, nil, 0, took, errLength
 			}
-			if !s.headed && l > 0 {
-				return More, nil, 0, took, errNoHead
+			if !s.gotHeaders && l > 0 {
+				return More, nil, 0, took, errBodyBeforeHeaders
 			}
-			took += header + 3
+			took += packetHeaderLen + 3
 			s.left, s.tail = l, size-l-3
 			if l == 0 {
 				if s.tail > 0 && took < len(b) {
 					s.tail = 0
 					took++
 				}
-				if s.headed {
+				if s.gotHeaders {
 					return Flush, nil, 0, took, nil
 				}
 			}
@@ -162,8 +162,8 @@ func (s *Stream) Next(b []byte) (event Event, piece []byte, n, took int, err err
 			if size < 3 {
 				return More, nil, 0, took, errLength
 			}
-			if s.headed {
-				return More, nil, 0, took, errHeads
+			if s.gotHeaders {
+				return More, nil, 0, took, errDuplicateHeaders
 			}
 			if !whole {
 				return More, nil, 0, took, nil
@@ -172,20 +172,20 @@ func (s *Stream) Next(b []byte) (event Event, piece []byte, n, took int, err err
 			if status < 100 || status > 599 || status == 101 {
 				return More, nil, 0, took, errStatus
 			}
-			s.headed = status >= 200
-			return Headers, p[header+1 : header+size], status, took + header + size, nil
+			s.gotHeaders = status >= 200
+			return Headers, p[packetHeaderLen+1 : packetHeaderLen+size], status, took + packetHeaderLen + size, nil
 		case endResponse:
 			if size != 2 {
 				return More, nil, 0, took, errLength
 			}
-			if !s.headed {
-				return More, nil, 0, took, errNothing
+			if !s.gotHeaders {
+				return More, nil, 0, took, errEndWithoutHeaders
 			}
 			if !whole {
 				return More, nil, 0, took, nil
 			}
 			s.ended, s.reuse = true, p[5] != 0
-			return End, nil, 0, took + header + size, nil
+			return End, nil, 0, took + packetHeaderLen + size, nil
 		case getBody:
 			if size != 3 {
 				return More, nil, 0, took, errLength
@@ -196,37 +196,38 @@ func (s *Stream) Next(b []byte) (event Event, piece []byte, n, took int, err err
 			n := int(p[5])<<8 | int(p[6])
 			switch {
 			case s.empties >= maxEmptyPackets:
-				return More, nil, 0, took, errAsksOn
-			case s.asked:
-				return More, nil, 0, took, errAsks
+				return More, nil, 0, took, errChunkRequestPastEnd
+			case s.chunkRequested:
+				return More, nil, 0, took, errChunkRequestPending
 			case n == 0:
-				return More, nil, 0, took, errAsks0
+				return More, nil, 0, took, errEmptyChunkRequest
 			}
-			s.asked = true
-			return Ask, nil, n, took + header + size, nil
+			s.chunkRequested = true
+			return Ask, nil, n, took + packetHeaderLen + size, nil
 		default:
 			return More, nil, 0, took, errType
 		}
 	}
 }
 
-// Need is how many bytes must be there to parse the packet at the beginning of b. 0: not known yet.
+// Need returns the number of bytes required to parse the packet at the start of b. It returns 0 if
+// that is not yet known, or if the packet is body data, which is parsed incrementally.
 func (s *Stream) Need(b []byte) int {
-	if s.left+s.tail > 0 || len(b) < header+1 || b[4] == sendBody {
+	if s.left+s.tail > 0 || len(b) < packetHeaderLen+1 || b[4] == sendBody {
 		return 0
 	}
-	return header + (int(b[2])<<8 | int(b[3]))
+	return packetHeaderLen + (int(b[2])<<8 | int(b[3]))
 }
 
-// AppendFields appends the headers in the payload of SEND_HEADERS as lines of HTTP/1.1.
-// Transfer-Encoding and Status are left out. A name or value that could be read as more than one
-// line is an error.
+// AppendFields appends the headers of a SEND_HEADERS payload as HTTP/1.1 field lines, omitting
+// Transfer-Encoding and Status. To prevent response splitting, it rejects invalid names and values
+// with control characters.
 func AppendFields(to, p []byte) ([]byte, error) {
 	if len(p) < 2 {
 		return to, errLength
 	}
-	p = p[2:] // the status
-	_, p, err := text(p)
+	p = p[2:] // skip the status code
+	_, p, err := cutString(p)
 	if err != nil {
 		return to, err
 	}
@@ -243,15 +244,15 @@ func AppendFields(to, p []byte) ([]byte, error) {
 		skip := false
 		if p[0] == 0xa0 {
 			code := int(p[1])
-			if code == 0 || code > len(answerNames) {
+			if code == 0 || code > len(responseHeaderNames) {
 				return to, errCode
 			}
-			to = append(to, answerNames[code-1]...)
+			to = append(to, responseHeaderNames[code-1]...)
 			skip = code == 0x0a
 			p = p[2:]
 		} else {
 			var name []byte
-			if name, p, err = text(p); err != nil {
+			if name, p, err = cutString(p); err != nil {
 				return to, err
 			}
 			if !isToken(name) {
@@ -261,7 +262,7 @@ func AppendFields(to, p []byte) ([]byte, error) {
 			to = append(to, name...)
 		}
 		var value []byte
-		if value, p, err = text(p); err != nil {
+		if value, p, err = cutString(p); err != nil {
 			return to, err
 		}
 		for _, c := range value {
@@ -282,8 +283,8 @@ func AppendFields(to, p []byte) ([]byte, error) {
 	return to, nil
 }
 
-// text cuts a string off p. A missing string is an empty one.
-func text(p []byte) (s, rest []byte, err error) {
+// cutString parses the AJP13 string at the start of p. The null string is returned as empty.
+func cutString(p []byte) (s, rest []byte, err error) {
 	if len(p) < 2 {
 		return nil, nil, errString
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// head is a request as a peer has sent it.
+// head is a parsed request together with its peer.
 type head struct {
 	req     http1.Request
 	buffer  []byte
@@ -29,8 +29,7 @@ func parse(t *testing.T, host string, sends []string, trusted bool) *head {
 	return h
 }
 
-// Only a trusted proxy can say who the client is, and workers hear it from quorate.
-func TestFind(t *testing.T) {
+func TestOnlyTrustedProxyCanSetOrigin(t *testing.T) {
 	text := func(o forwarded.Origin) string {
 		return fmt.Sprint(o.Address, " ", o.Port, " ", o.Scheme(), " ", o.Host, " ", o.AskedPort, " ", o.Agreed)
 	}
@@ -49,7 +48,7 @@ func TestFind(t *testing.T) {
 	}
 }
 
-// The lines for a worker of HTTP, behind two proxies and behind none.
+// The X-Forwarded-* headers for an HTTP worker are checked with and without trusted proxies.
 func TestAppendXForwarded(t *testing.T) {
 	for _, c := range []struct {
 		trusted bool
@@ -69,8 +68,7 @@ func TestAppendXForwarded(t *testing.T) {
 	}
 }
 
-// Finding out who the client is, and telling a worker, allocates nothing.
-func TestAllocations(t *testing.T) {
+func TestFindAndAppendDoNotAllocate(t *testing.T) {
 	for _, sends := range [][]string{
 		nil,
 		{"X-Forwarded-For: 203.0.113.7:52311, 127.0.0.2", "X-Forwarded-Proto: https, http"},

@@ -6,9 +6,9 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// AppendXForwarded tells a worker of HTTP who the client is and how it came, in lines of X-Forwarded,
-// and adds their number to lines. What trusted proxies have said before comes first. server is the name of
-// this one.
+// AppendXForwarded appends the X-Forwarded-* header lines for an HTTP worker, and returns lines
+// increased by their number. In X-Forwarded-For, the addresses reported by trusted proxies precede
+// the peer's. server is the name of this replica.
 func (o *Origin) AppendXForwarded(to []byte, server string, lines int) ([]byte, int) {
 	to = append(to, "X-Forwarded-For: "...)
 	to = o.AppendAddresses(to)
@@ -23,9 +23,9 @@ func (o *Origin) AppendXForwarded(to []byte, server string, lines int) ([]byte, 
 	return to, lines + 4
 }
 
-// AppendAddresses appends what X-Forwarded-For has for the worker before the address of the peer:
-// addresses without ports, since Tomcat and WildFly take each element for an address. What stands before
-// an element that is none, such as unknown, counts no more than in forwardedFor.
+// AppendAddresses appends the elements of X-Forwarded-For that precede the peer's address. Ports
+// are removed, because Tomcat and WildFly parse each element as a bare address. As in
+// parseXForwardedFor, everything to the left of a non-address such as "unknown" is discarded.
 func (o *Origin) AppendAddresses(to []byte) []byte {
 	if !o.peer.Trusted {
 		return to
@@ -36,7 +36,7 @@ func (o *Origin) AppendAddresses(to []byte) []byte {
 		if f.ID != http1.XForwardedFor {
 			continue
 		}
-		for rest, more := o.value(f), true; more; {
+		for rest, more := o.fieldValue(f), true; more; {
 			var item string
 			item, rest, more = strings.Cut(rest, ",")
 			item = strings.Trim(item, " \t")
@@ -47,14 +47,14 @@ func (o *Origin) AppendAddresses(to []byte) []byte {
 			}
 		}
 	}
-	if len(to) == before && o.Address != o.peer.Address { // Forwarded names it
+	if len(to) == before && o.Address != o.peer.Address { // the address came from Forwarded
 		to = append(append(to, o.Address...), ", "...)
 	}
 	return to
 }
 
-// ForwardedWrong says whether a trusted proxy has sent a Forwarded that does not agree with what is known of
-// the client. Applications believe that header before all others, so a worker has to get a new one.
+// ForwardedWrong reports whether a trusted proxy has sent a Forwarded header that contradicts the
+// origin. Applications prefer that header to all others, so it must be regenerated for the worker.
 func (o *Origin) ForwardedWrong() bool {
 	if o.peer.Trusted && !o.Agreed {
 		for i := range o.fields {
@@ -66,15 +66,16 @@ func (o *Origin) ForwardedWrong() bool {
 	return false
 }
 
-// AppendForwarded appends the line Forwarded. What a proxy in front has sent stays only if it agrees with
-// the other headers: it may lack the scheme, or come from the client.
+// AppendForwarded appends the Forwarded header line. A front-end proxy's value is preserved only if
+// it agrees with the other headers, because it may lack the scheme or have been forged by the
+// client.
 func (o *Origin) AppendForwarded(to []byte) []byte {
 	to = append(to, "Forwarded: "...)
 	switch {
 	case o.Agreed:
 		for i := range o.fields {
 			if f := &o.fields[i]; f.ID == http1.Forwarded && f.Value.Len() > 0 {
-				to = append(append(to, o.value(f)...), ", "...)
+				to = append(append(to, o.fieldValue(f)...), ", "...)
 			}
 		}
 	case o.Behind:
@@ -84,7 +85,7 @@ func (o *Origin) AppendForwarded(to []byte) []byte {
 		}
 		to = append(to, ", "...)
 	}
-	return append(appendHop(to, o.peer.Address, o.host, scheme(o.peer.Secure)), "\r\n"...)
+	return append(appendHop(to, o.peer.Address, o.host, schemeName(o.peer.Secure)), "\r\n"...)
 }
 
 func appendHop(to []byte, address, host, scheme string) []byte {

@@ -9,9 +9,9 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// Origin is who the client is, and how its request came to the first server that it met: to this
-// replica, or to a trusted proxy in front. All that tells of the client asks here. Its strings are
-// valid as long as the buffer of the request.
+// Origin describes the client and its request as received by the first server on the path, which is
+// this replica or a trusted front-end proxy. It is the single source of client information in the
+// proxy. Its strings are valid only as long as the request buffer.
 type Origin struct {
 	// Address is the client's address, or the address of the last trusted proxy if that proxy hides its client or
 	// reports it in a malformed header.
@@ -20,59 +20,60 @@ type Origin struct {
 	// or malformed: such a client must not gain the rights of the proxy.
 	Addr netip.Addr
 
-	Port      uint16 // of the client's connection; 0: not known
-	HTTPS     bool   // it came by https
-	Host      string // what it asked for, as in Host; "": it did not say
-	AskedPort string // the port that it asked for
-	Behind    bool   // a trusted proxy in front says so, and the connection is that proxy's
-	Agreed    bool   // the Forwarded of that proxy says the same
+	Port      uint16 // the client's source port; 0 if unknown
+	HTTPS     bool   // the client used HTTPS
+	Host      string // the Host header that the client sent; "" if none
+	AskedPort string // the port in the URL that the client requested
+	Behind    bool   // the peer is a trusted proxy that sent forwarding headers
+	Agreed    bool   // that proxy's Forwarded header is consistent with this Origin
 
-	told bool // see Tell
+	portFromRule bool // a rule has changed AskedPort; see Tell
 	request
 }
 
-// request is the head that a peer has sent.
+// request is the header section as received from the peer.
 type request struct {
 	peer    *Peer
 	trusted []netip.Prefix
 	fields  []http1.Field
-	buffer  []byte // fields point into it
-	host    string // the value of Host
+	buffer  []byte // the buffer to which fields refer
+	host    string // the Host header
 }
 
-func (r *request) value(f *http1.Field) string { return view(f.Value.Of(r.buffer)) }
+func (r *request) fieldValue(f *http1.Field) string { return view(f.Value.Of(r.buffer)) }
 
 // view is b as a string. The string must not outlive b.
 func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// Scheme is http or https.
-func (o *Origin) Scheme() string { return scheme(o.HTTPS) }
+// Scheme returns "http" or "https".
+func (o *Origin) Scheme() string { return schemeName(o.HTTPS) }
 
-func scheme(https bool) string {
+func schemeName(https bool) string {
 	if https {
 		return "https"
 	}
 	return "http"
 }
 
-// Direct says whether the client has connected to the port of this replica that it asked for. If not,
-// a proxy or a mapping of ports is in front.
+// Direct reports whether the client connected directly to this replica, on the port that it
+// requested. It is false behind a proxy or a port mapping.
 func (o *Origin) Direct() bool {
 	return !o.Behind && !o.peer.Named && portNumber(o.AskedPort) == o.peer.Local.Port()
 }
 
-// Find makes o the origin of a request that was parsed from buffer. Only a trusted peer is believed.
+// Find sets o to the origin of r, which was parsed from buffer. Forwarding headers are used only if
+// the peer is trusted.
 func (o *Origin) Find(r *http1.Request, buffer []byte, peer *Peer, trusted []netip.Prefix) {
 	host := view(r.Host.Of(buffer))
 	*o = Origin{Address: peer.Address, Addr: peer.Addr, Port: peer.Port, HTTPS: peer.Secure, Host: host,
 		request: request{peer, trusted, r.Fields, buffer, host}}
 	if peer.Trusted {
-		o.askFront()
+		o.applyProxyHeaders()
 	}
 	o.completePort()
 }
 
-// completePort notes the port that was asked for, if nobody has said one.
+// completePort derives AskedPort from the host or the scheme if no header has specified it.
 func (o *Origin) completePort() {
 	if o.AskedPort == "" {
 		o.AskedPort = portOf(o.Host)
@@ -81,22 +82,22 @@ func (o *Origin) completePort() {
 	if o.HTTPS {
 		usual, other = other, usual
 	}
-	// Of two proxies one may have told the scheme and the other one the port. No address begins with
-	// https and ends with :80.
+	// In a chain of proxies, the scheme and the port can come from different hops. Treat https on
+	// port 80, or http on port 443, as such a mismatch and use the default port.
 	if o.AskedPort == "" || o.Behind && o.AskedPort == other {
 		o.AskedPort = usual
 	}
 }
 
-// Tell makes o what a rule of the operator says in X-Forwarded-Proto, -Host and -Port, so that everything that
-// the worker is told agrees. "" says nothing.
+// Tell overrides o with the X-Forwarded-Proto, -Host and -Port values that a rule sets, so that all
+// headers sent to the worker are consistent. Empty arguments are ignored.
 func (o *Origin) Tell(scheme, host, port string) {
 	if scheme == "" && host == "" && port == "" {
 		return
 	}
 	before := *o
-	o.cameBy(scheme)
-	o.asksFor(host)
+	o.setScheme(scheme)
+	o.setHost(host)
 	if o.Host != before.Host {
 		o.AskedPort = ""
 	}
@@ -105,48 +106,48 @@ func (o *Origin) Tell(scheme, host, port string) {
 	}
 	o.Behind = o.Behind || o.HTTPS != before.HTTPS
 	o.completePort()
-	o.told = o.told || o.AskedPort != before.AskedPort
+	o.portFromRule = o.portFromRule || o.AskedPort != before.AskedPort
 	o.Agreed = o.Agreed && o.HTTPS == before.HTTPS && o.Host == before.Host
 }
 
-// ServerPort is the port that the client has reached, as AJP tells it: that of the connection, unless somebody in
-// front knows better.
+// ServerPort returns the server port for AJP. It is the connection's local port, unless a trusted
+// proxy or a rule specifies the port.
 func (o *Origin) ServerPort() int {
-	if o.Behind || o.told {
+	if o.Behind || o.portFromRule {
 		return int(portNumber(o.AskedPort))
 	}
 	return int(o.peer.Local.Port())
 }
 
-// askFront takes over what proxies in front say: in X-Forwarded-For, -Proto, -Host and -Port, else in
-// Forwarded. Clients can send both. Since most proxies write X-Forwarded-For, Forwarded names client
-// and host only if that is missing.
-func (o *Origin) askFront() {
+// applyProxyHeaders updates o from X-Forwarded-For, -Proto, -Host and -Port, falling back to
+// Forwarded. A client can forge whichever kind the proxy does not write. Most proxies write
+// X-Forwarded-For, so Forwarded supplies the client and the host only if that header is absent.
+func (o *Origin) applyProxyHeaders() {
 	direct := *o
-	h, wellFormed := o.forwarded()
-	o.asksFor(unquote(h.host))
-	known := o.cameBy(unquote(h.scheme))
-	f := *o // according to Forwarded
+	h, wellFormed := o.parseForwarded()
+	o.setHost(unquote(h.host))
+	known := o.setScheme(unquote(h.scheme))
+	f := *o // the origin according to Forwarded
 	*o = direct
-	hops := o.forwardedFor()
+	hops := o.parseXForwardedFor()
 	if hops == 0 {
 		*o = f
 	}
 	o.HTTPS = f.HTTPS
-	scheme, host, port := o.said(http1.XForwardedProto, hops), o.said(http1.XForwardedHost, hops), o.said(http1.XForwardedPort, hops)
-	o.asksFor(host)
+	scheme, host, port := o.firstHopValue(http1.XForwardedProto, hops), o.firstHopValue(http1.XForwardedHost, hops), o.firstHopValue(http1.XForwardedPort, hops)
+	o.setHost(host)
 	if portNumber(port) > 0 {
 		o.AskedPort = port
 	}
-	if !o.cameBy(scheme) && !known && o.AskedPort == "443" {
+	if !o.setScheme(scheme) && !known && o.AskedPort == "443" {
 		o.HTTPS = true
 	}
 	o.Behind = f.Behind || hops > 0 || scheme != "" || host != "" || port != ""
 	o.Agreed = f.Behind && wellFormed && f.Address == o.Address && f.HTTPS == o.HTTPS && f.Host == o.Host
 }
 
-// cameBy notes the scheme that a proxy says, and reports whether it is one.
-func (o *Origin) cameBy(scheme string) bool {
+// setScheme records the scheme that a proxy reports. It returns false if the scheme is unknown.
+func (o *Origin) setScheme(scheme string) bool {
 	switch {
 	case strings.EqualFold(scheme, "https"), strings.EqualFold(scheme, "wss"):
 		o.HTTPS = true
@@ -158,16 +159,16 @@ func (o *Origin) cameBy(scheme string) bool {
 	return true
 }
 
-// asksFor notes the host that a proxy says, if it is one.
-func (o *Origin) asksFor(host string) {
+// setHost records the host that a proxy reports, if it is valid.
+func (o *Origin) setHost(host string) {
 	if http1.ValidHost(host) {
 		o.Host = host
 	}
 }
 
-// client records the client that a trusted proxy reports, and returns whether text is an address. Some proxies add
-// the port, or write IPv4 addresses in IPv6 form.
-func (o *Origin) client(text string) (netip.Addr, bool) {
+// setClient records the client that a trusted proxy reports, and reports whether text is an
+// address. Some proxies add the port, or write IPv4 addresses in IPv6 form.
+func (o *Origin) setClient(text string) (netip.Addr, bool) {
 	address, port, a := splitAddress(text)
 	if o.Addr = a; a.IsValid() {
 		o.Address, o.Port = address, portNumber(port)
@@ -175,17 +176,17 @@ func (o *Origin) client(text string) (netip.Addr, bool) {
 	return a, a.IsValid()
 }
 
-// forwardedFor finds the client in X-Forwarded-For. It reads from the right, and skips trusted
-// addresses. An element that is no address ends the search. The result is how many proxies have
-// passed the request on since the client sent it; 0: the header is missing.
-func (o *Origin) forwardedFor() (hops int) {
-	list := o.list(http1.XForwardedFor)
+// parseXForwardedFor finds the client in X-Forwarded-For. It reads from right to left, skipping
+// trusted addresses, and stops at any element that is not an address. It returns the number of
+// proxies between the client and this replica, or 0 if the header is absent.
+func (o *Origin) parseXForwardedFor() (hops int) {
+	list := o.newListReader(http1.XForwardedFor)
 	for {
 		item, ok := list.previous()
 		if !ok {
 			return hops
 		}
-		a, ok := o.client(item)
+		a, ok := o.setClient(item)
 		if !ok {
 			return max(hops, 1)
 		}
@@ -196,10 +197,11 @@ func (o *Origin) forwardedFor() (hops int) {
 	}
 }
 
-// said returns what the proxy that the client has met says in a list to which each proxy adds an
-// element, or which one of them has replaced.
-func (r *request) said(id http1.Name, hops int) (value string) {
-	list := r.list(id)
+// firstHopValue returns the list element written by the proxy nearest to the client, which is hops
+// elements from the right. If the list is shorter because a proxy replaced it, it returns the
+// leftmost element.
+func (r *request) firstHopValue(id http1.Name, hops int) (value string) {
+	list := r.newListReader(id)
 	for range max(hops, 1) {
 		item, ok := list.previous()
 		if !ok {
@@ -210,12 +212,12 @@ func (r *request) said(id http1.Name, hops int) (value string) {
 	return value
 }
 
-// forwarded finds the client in Forwarded (RFC 7239) by the same rules as forwardedFor, and returns the element that
-// reports it. Nothing to the left of a malformed element is used. wellFormed describes the whole header, including
-// the elements that the client has sent.
-func (o *Origin) forwarded() (found hop, wellFormed bool) {
+// parseForwarded finds the client in Forwarded (RFC 7239) by the same rules as parseXForwardedFor,
+// and returns the element that reports it. Nothing to the left of a malformed element is used.
+// wellFormed describes the whole header, including the elements that the client has sent.
+func (o *Origin) parseForwarded() (found hop, wellFormed bool) {
 	searching := true
-	for list := o.list(http1.Forwarded); list.advance(); {
+	for list := o.newListReader(http1.Forwarded); list.advance(); {
 		first := !o.Behind
 		o.Behind = true
 		h, before, ok := cutLastElement(list.rest)
@@ -232,7 +234,7 @@ func (o *Origin) forwarded() (found hop, wellFormed bool) {
 		searching = false
 		isAddress := false
 		if h.client != "" {
-			_, isAddress = o.client(h.client)
+			_, isAddress = o.setClient(h.client)
 			searching = Trusts(o.trusted, o.Addr)
 		}
 		if first || isAddress {
@@ -274,7 +276,7 @@ func isNodePort(s string) bool {
 	return len(s) <= 5 && strings.Trim(s, "0123456789") == ""
 }
 
-// portNumber is 0 if s is no port.
+// portNumber parses a port. It returns 0 if s is invalid.
 func portNumber(s string) uint16 {
 	if s == "" {
 		return 0
@@ -286,7 +288,7 @@ func portNumber(s string) uint16 {
 	return uint16(n)
 }
 
-// portOf is the port in a Host, "" if it has none.
+// portOf returns the port of a Host value, or "" if it has none.
 func portOf(host string) string {
 	i := strings.LastIndexByte(host, ':')
 	if i < 0 || strings.IndexByte(host[i:], ']') >= 0 {
@@ -295,7 +297,7 @@ func portOf(host string) string {
 	return host[i+1:]
 }
 
-// HostOf is the value of Host without the port.
+// HostOf returns a Host value without its port.
 func HostOf(host string) string {
 	if port := portOf(host); port != "" {
 		return host[:len(host)-len(port)-1]

@@ -8,20 +8,20 @@ import (
 	"strings"
 )
 
-// Peer is the other end of a client's connection.
+// Peer describes the remote end of an inbound connection.
 type Peer struct {
 	Addr    netip.Addr
 	Address string // Addr as text
 	Port    uint16
-	Local   netip.AddrPort // the address that it connected to
-	Trusted bool           // it is a proxy whose headers are believed
-	Named   bool           // by a PROXY header; the connection is that of a proxy in front
-	Secure  bool           // it uses TLS, which may have ended in front
-	TLS     *TLS           // nil: TLS did not end here
-	Invalid error          // why the certificate that it has shown does not count; nil: it does, or there is none
+	Local   netip.AddrPort // the address to which the peer connected
+	Trusted bool           // the peer is a trusted proxy
+	Named   bool           // the addresses come from a PROXY protocol header
+	Secure  bool           // TLS is used, possibly terminated by a front-end proxy
+	TLS     *TLS           // nil unless this replica terminated TLS
+	Invalid error          // why the client certificate was rejected; nil if it is valid or absent
 }
 
-// Trusts says whether an address belongs to one of the networks whose headers are believed.
+// Trusts reports whether a is in one of the trusted proxy networks.
 func Trusts(proxies []netip.Prefix, a netip.Addr) bool {
 	for _, network := range proxies {
 		if network.Contains(a) {
@@ -31,16 +31,16 @@ func Trusts(proxies []netip.Prefix, a netip.Addr) bool {
 	return false
 }
 
-// TLS is what a worker is told of the client's TLS connection.
+// TLS holds the details of the client's TLS connection that are passed to the worker.
 type TLS struct {
 	Version, Cipher string
 	Bits            int
-	Certificate     string // the client's, PEM; "" if it has none
-	ServerName      string // that the client asked for, "" if it did not say
+	Certificate     string // the client certificate in PEM format; "" if none
+	ServerName      string // the SNI name; "" if none
 }
 
-// VerifyClient checks the certificate that a client has shown, for a listener that has only asked for it. If it is not
-// valid the connection is as one without.
+// VerifyClient verifies the client certificate on a listener that requests one without verifying it
+// during the handshake. If the certificate is invalid, the connection is treated as having none.
 func VerifyClient(s *tls.ConnectionState, authorities *x509.CertPool) (err error) {
 	if len(s.PeerCertificates) == 0 {
 		return nil
@@ -53,7 +53,8 @@ func VerifyClient(s *tls.ConnectionState, authorities *x509.CertPool) (err error
 	return err
 }
 
-// DescribeTLS is called once for each connection.
+// DescribeTLS extracts the details for the worker from a connection state. It is called once per
+// connection.
 func DescribeTLS(s *tls.ConnectionState) *TLS {
 	d := &TLS{Version: "TLSv1.2", Cipher: tls.CipherSuiteName(s.CipherSuite), Bits: 128, ServerName: s.ServerName}
 	if s.Version == tls.VersionTLS13 {
@@ -63,7 +64,7 @@ func DescribeTLS(s *tls.ConnectionState) *TLS {
 		d.Bits = 256
 	}
 	if len(s.VerifiedChains) > 0 {
-		// Only the client's own certificate: a chain would not fit a packet of AJP, 8 KiB.
+		// Only the leaf certificate is sent, because a chain would not fit in an 8 KiB AJP packet.
 		d.Certificate = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.PeerCertificates[0].Raw}))
 	}
 	return d

@@ -11,39 +11,40 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// slowAfter is how long a worker may take to answer a probe before it counts as slow.
+// slowAfter is the probe response time above which a worker is marked as slow.
 const slowAfter = 2 * time.Second
 
-// probing is a probe that runs. All that want one meanwhile share its result.
-type probing struct {
+// A probeRun is a probe in progress. Concurrent callers share its result.
+type probeRun struct {
 	began    time.Time
 	accepted atomic.Bool // the worker has accepted the connection
-	limit    int         // the lowest one of those who want the result, see judge; Worker.mu guards it
+	limit    int         // lowest failure threshold among the callers (see recordResult); guarded by Worker.mu
 	done     chan struct{}
-	err      error // nil also if the worker is only slow
+	err      error // nil if the worker is healthy or merely slow
 }
 
-// Check probes the worker by the probe of its type (CPING for ajp), and keeps the result: suspect or
-// not. If a probe runs already, Check shares its result. If ctx ends before the worker has answered, it
-// is enough that it accepts connections.
+// Check runs an active health check suited to the worker's type (CPING for AJP) and updates the
+// worker's suspect state. If a probe is already running, Check shares its result. If ctx expires
+// before the worker responds, an accepted connection counts as success.
 func (w *Worker) Check(ctx context.Context) error {
-	err := w.check(ctx, 1)
-	if err == nil { // perhaps only late, and gone before
+	err := w.runOrJoinProbe(ctx, 1)
+	if err == nil { // a slow response does not clear an earlier failure
 		_, err = w.Reachable()
 	}
 	return err
 }
 
-// check probes the worker, or waits for the probe that runs. The probe has its own time limit, and notes
-// its result: whoever waits for it may stop earlier. Then the worker is there if it has accepted the
-// connection. limit is that of judge.
-func (w *Worker) check(ctx context.Context, limit int) error {
+// runOrJoinProbe starts a probe, or joins the running one, and waits for its result. The probe has
+// its own timeout and records its result independently, so a caller can stop waiting earlier. In
+// that case the worker counts as reachable if it has accepted the connection. limit is passed to
+// recordResult.
+func (w *Worker) runOrJoinProbe(ctx context.Context, limit int) error {
 	w.mu.Lock()
 	run := w.probe
 	if run == nil {
-		run = &probing{began: time.Now(), limit: limit, done: make(chan struct{})}
+		run = &probeRun{began: time.Now(), limit: limit, done: make(chan struct{})}
 		w.probe = run
-		w.c.run(func() { w.conclude(run) })
+		w.checker.goProbe(func() { w.runProbe(run) })
 	}
 	run.limit = min(run.limit, limit)
 	w.mu.Unlock()
@@ -57,55 +58,55 @@ func (w *Worker) check(ctx context.Context, limit int) error {
 		if run.accepted.Load() {
 			return nil
 		}
-		w.judge(err, limit)
+		w.recordResult(err, limit)
 	}
 	return err
 }
 
-// conclude probes the worker, and notes the result.
-func (w *Worker) conclude(run *probing) {
+// runProbe probes the worker and records the result.
+func (w *Worker) runProbe(run *probeRun) {
 	defer close(run.done)
-	defer w.checked.Store(true) // after the result is noted
-	c, config := w.c, w.node.Record().Config
-	ctx, cancel := context.WithTimeout(c.life, c.probeTime(&config))
+	defer w.checked.Store(true) // only after the result has been recorded
+	c, config := w.checker, w.node.Record().Config
+	ctx, cancel := context.WithTimeout(c.ctx, c.probeTimeout(&config))
 	defer cancel()
 	early := time.AfterFunc(c.slowAfter, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if w.probe == run && run.accepted.Load() {
-			w.slow(true)
-			w.silent.CompareAndSwap(0, run.began.UnixNano())
+			w.setSlow(true)
+			w.silentSince.CompareAndSwap(0, run.began.UnixNano())
 		}
 	})
 	err := w.probeVirtualHost(ctx, &config, &run.accepted)
-	err = w.askOnce(ctx, &config, err)
+	err = w.detectLoopOnce(ctx, &config, err)
 	early.Stop()
 	w.mu.Lock()
 	w.probe = nil
 	limit := run.limit
 	w.mu.Unlock()
 
-	var late *lateError
+	var late *responseTimeoutError
 	if errors.As(err, &late) {
-		w.slow(true)
-		w.silent.CompareAndSwap(0, run.began.UnixNano())
-		silent := time.Since(time.Unix(0, w.silent.Load()))
+		w.setSlow(true)
+		w.silentSince.CompareAndSwap(0, run.began.UnixNano())
+		silent := time.Since(time.Unix(0, w.silentSince.Load()))
 		if silent < c.ResponseTimeout(&config) {
 			return
 		}
 	} else {
-		w.silent.Store(0)
-		w.slow(err == nil && time.Since(run.began) > c.slowAfter)
+		w.silentSince.Store(0)
+		w.setSlow(err == nil && time.Since(run.began) > c.slowAfter)
 	}
 	run.err = err
-	w.judge(err, limit)
+	w.recordResult(err, limit)
 }
 
 // probeVirtualHost probes the worker with the configured Host header, or else with a host that the worker
 // is registered to serve. Some workers have their health endpoint only on their default virtual host, so
 // if the worker rejects a host that was chosen automatically, the probe is repeated with its address.
 func (w *Worker) probeVirtualHost(ctx context.Context, config *fsm.NodeConfig, accepted *atomic.Bool) error {
-	c := w.c
+	c := w.checker
 	to := endpoint{config.Type, config.Host, config.Port, c.Host}
 	if c.Host != "" || !c.PreserveHost {
 		return c.probe(ctx, to, accepted)
@@ -122,26 +123,27 @@ func (w *Worker) probeVirtualHost(ctx context.Context, config *fsm.NodeConfig, a
 	return err
 }
 
-// askOnce asks each new address whether it is a replica, if the probe does not ask that, or was not
-// understood. err is the result of the probe.
-func (w *Worker) askOnce(ctx context.Context, c *fsm.NodeConfig, err error) error {
-	how, secure, address := w.c.Probe, c.Type == "https", Address(c.Host, c.Port)
+// detectLoopOnce checks, once per address, that the address does not belong to a replica of this
+// cluster. The extra request is needed if the probe type sends no HTTP request, or if the probe got
+// a 400. err is the probe's result, and the return value replaces it.
+func (w *Worker) detectLoopOnce(ctx context.Context, c *fsm.NodeConfig, err error) error {
+	how, secure, address := w.checker.Probe, c.Type == "https", Address(c.Host, c.Port)
 	switch {
-	case isAnswer(err, malformed):
+	case isResponseKind(err, malformed):
 		secure = true
 	case err != nil || how != "tcp" && how != "none" || c.Type == "ajp":
 		return err
 	}
-	if w.asked == address {
+	if w.loopCheckedAddress == address {
 		return nil
 	}
-	if err = w.c.askReplica(ctx, address, secure); err == nil {
-		w.asked = address
+	if err = w.checker.detectReplica(ctx, address, secure); err == nil {
+		w.loopCheckedAddress = address
 	}
 	return err
 }
 
-func (c *Checker) probeTime(config *fsm.NodeConfig) time.Duration {
+func (c *Checker) probeTimeout(config *fsm.NodeConfig) time.Duration {
 	if c.Timeout > 0 {
 		return c.Timeout
 	}
@@ -151,29 +153,31 @@ func (c *Checker) probeTime(config *fsm.NodeConfig) time.Duration {
 	return 10 * time.Second
 }
 
-// SlowDial probes the worker while a request still waits for a connection to it. A dial that times out is
-// no proof that the host has vanished, and a probe of such a host takes its whole time to fail. If the
-// probe began only after the dial, requests would be sent there until it ends. So it begins earlier, with
-// the time that the dial has left. It only connects, because a worker that is too busy to answer is not
-// gone. since is when the dial began.
+// SlowDial starts a probe while a request's dial, which started at since, is still pending.
+//
+// A dial timeout alone does not prove that the host is down, and probing such a host takes a full
+// timeout as well. If the probe started only after the dial had failed, requests would be routed to
+// the worker for that much longer. SlowDial therefore starts the probe early and gives it the
+// dial's remaining time. The probe only connects, because a worker that is too busy to respond is
+// still reachable.
 func (w *Worker) SlowDial(since time.Time) {
 	config := &w.node.Record().Config
-	limit := w.c.ConnectTimeout(config)
+	limit := w.checker.ConnectTimeout(config)
 	now := time.Now()
 	waited := now.Sub(since)
-	if waited < limit/3 || waited >= limit || w.node.Suspect() || w.c.Probe == "none" {
+	if waited < limit/3 || waited >= limit || w.node.Suspect() || w.checker.Probe == "none" {
 		return
 	}
 	if last := w.slowDialProbed.Load(); now.UnixNano()-last < int64(limit) || !w.slowDialProbed.CompareAndSwap(last, now.UnixNano()) {
-		return // another request has started one
+		return // another request has already started a probe
 	}
-	w.c.run(func() {
-		ctx, cancel := context.WithTimeout(w.c.life, limit-waited)
+	w.checker.goProbe(func() {
+		ctx, cancel := context.WithTimeout(w.checker.ctx, limit-waited)
 		defer cancel()
 		var d net.Dialer
 		c, err := d.DialContext(ctx, "tcp", Address(config.Host, config.Port))
 		if err != nil {
-			w.judge(err, 1)
+			w.recordResult(err, 1)
 			return
 		}
 		c.Close()

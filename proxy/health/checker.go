@@ -1,11 +1,13 @@
-// Package health finds out whether this replica can reach each worker. Each replica decides that for
-// itself.
+// Package health implements active and passive health checks. Each replica decides independently
+// whether it can reach a worker.
 //
-// Refused connections and failed probes make a worker suspect. A successful probe clears it. So does any
-// answer, unless the worker has answered its probe, and wrongly.
+// A refused connection or a failed probe marks a worker as suspect, and a successful probe clears
+// the mark. A response to a client request also clears it, unless the worker is suspect because of
+// an unhealthy response to a probe.
 //
-// A worker that accepts connections and is late to answer a probe is busy, not gone: it is slow. It is
-// suspect only if it has answered nothing for as long as a request may wait.
+// A worker that accepts connections but responds late to probes is marked as slow and stays in
+// service. It becomes suspect only after it has responded to nothing for the duration of the
+// response timeout.
 package health
 
 import (
@@ -21,46 +23,46 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Settings say how workers are probed.
+// Settings configure the active health checks.
 type Settings struct {
-	Probe    string        // auto, options, get, head, tcp or none; "": auto
-	Path     string        // for get and head; "" or "*": "/"
-	Host     string        // Host header and TLS server name; "": a host that the worker serves, else its address
+	Probe    string        // auto, options, get, head, tcp or none; default auto
+	Path     string        // path for get and head; "" and "*" mean "/"
+	Host     string        // Host header and TLS server name; default: a host that the worker serves, or its address
 	Interval time.Duration // default 5 s
-	Timeout  time.Duration // 0: the worker's ping
-	Fails    int           // failed probes in a row that make a worker suspect; default 1
+	Timeout  time.Duration // default: the worker's ping setting
+	Fails    int           // consecutive failures that make a worker suspect; default 1
 }
 
-// Config is what a Checker needs.
+// Config holds the settings and dependencies of a Checker.
 type Config struct {
 	Settings
-	ConnectTimeout  func(*fsm.NodeConfig) time.Duration // for a connection of a request
-	ResponseTimeout func(*fsm.NodeConfig) time.Duration // how long a worker may be silent
+	ConnectTimeout  func(*fsm.NodeConfig) time.Duration // dial timeout for client requests
+	ResponseTimeout func(*fsm.NodeConfig) time.Duration // how long a worker can be unresponsive
 	TLS             func(host string) *tls.Config
-	VirtualHostTLS  func(host, name string) *tls.Config // like TLS, for the virtual host name; nil: TLS is used
+	VirtualHostTLS  func(host, name string) *tls.Config // like TLS, for a virtual host name; if nil, TLS is used
 	PreserveHost    bool                                // requests carry the client's Host header, not the worker's address
-	Carries         func(typ string) bool               // requests are sent to workers of this type
-	Cluster         func() string                       // how this cluster calls itself in headers; "" while it has no name
-	Recovered       func()                              // called when a worker can be reached again
+	Carries         func(typ string) bool               // reports whether requests are routed to workers of this type
+	Cluster         func() string                       // the cluster's ID in loop detection headers; "" until it has one
+	Recovered       func()                              // called when a worker becomes reachable again
 	Log             *slog.Logger
 	Now             func() time.Time
 }
 
-// Checker checks the workers.
+// Checker runs the health checks of all workers.
 type Checker struct {
 	Config
-	life      context.Context // ends all probes
-	slowAfter time.Duration   // how long a worker may take to answer a probe before it counts as slow
+	ctx       context.Context // cancels all probes
+	slowAfter time.Duration   // response time above which a worker is marked as slow
 	loops     sync.WaitGroup
 
 	mu      sync.Mutex
 	watched map[*Worker]bool
 	started bool
 	probes  int           // number of running probes
-	idle    chan struct{} // closed when there are none; nil: nothing waits
+	idle    chan struct{} // closed when probes drops to 0; nil unless Wait is blocked
 }
 
-// New makes a Checker. It starts nothing. All probes end with life.
+// New returns a Checker that is not yet started. Cancelling life aborts all of its probes.
 func New(life context.Context, c Config) (*Checker, error) {
 	switch c.Probe {
 	case "", "auto", "options", "get", "head", "tcp", "none":
@@ -73,42 +75,42 @@ func New(life context.Context, c Config) (*Checker, error) {
 	if c.Fails <= 0 {
 		c.Fails = 1
 	}
-	return &Checker{Config: c, life: life, slowAfter: slowAfter, watched: map[*Worker]bool{}}, nil
+	return &Checker{Config: c, ctx: life, slowAfter: slowAfter, watched: map[*Worker]bool{}}, nil
 }
 
-// Start begins to probe the workers, now and then, until Stop.
+// Start starts the periodic probes of the watched workers.
 func (c *Checker) Start() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.started = true
 	for w := range c.watched {
-		w.start()
+		w.startProbing()
 	}
 }
 
-// Stop ends what Start has begun.
+// Stop stops the periodic probes and waits for their loops to exit.
 func (c *Checker) Stop() {
 	c.mu.Lock()
 	c.started = false
 	for w := range c.watched {
-		w.stop()
+		w.stopProbing()
 	}
 	c.mu.Unlock()
 	c.loops.Wait()
 }
 
-// run calls probe in a goroutine that Wait waits for.
-func (c *Checker) run(probe func()) {
+// goProbe runs probe in a goroutine that Wait tracks.
+func (c *Checker) goProbe(probe func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.probes++
 	go func() {
-		defer c.ended()
+		defer c.probeFinished()
 		probe()
 	}()
 }
 
-func (c *Checker) ended() {
+func (c *Checker) probeFinished() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.probes--; c.probes == 0 && c.idle != nil {
@@ -117,7 +119,7 @@ func (c *Checker) ended() {
 	}
 }
 
-// Wait returns when no probe runs.
+// Wait blocks until no probe is running.
 func (c *Checker) Wait() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -132,7 +134,7 @@ func (c *Checker) Wait() {
 	}
 }
 
-// NeedsTLS says whether an address answers no HTTP, but speaks TLS.
+// NeedsTLS reports whether an address fails a plain HTTP probe but responds to a TLS handshake.
 func (c *Checker) NeedsTLS(ctx context.Context, host string, port int) bool {
 	address := Address(host, port)
 	conn, err := dialProbe(ctx, address)
@@ -148,15 +150,15 @@ func (c *Checker) NeedsTLS(ctx context.Context, host string, port int) bool {
 		return false
 	}
 	defer conn.Close()
-	err = tls.Client(conn, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(ctx) // it sends nothing more
+	err = tls.Client(conn, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(ctx) // no data is sent after the handshake
 	_, refused := errors.AsType[tls.AlertError](err)
 	return err == nil || refused
 }
 
-// CheckAddress probes an address (ajp, http or https), and keeps nothing.
+// CheckAddress probes an address with the scheme ajp, http or https, without recording the result.
 func (c *Checker) CheckAddress(ctx context.Context, scheme, host string, port int) error {
 	err := c.probe(ctx, endpoint{scheme, host, port, c.Host}, new(atomic.Bool))
-	if isAnswer(err, malformed) {
+	if isResponseKind(err, malformed) {
 		return nil
 	}
 	return err

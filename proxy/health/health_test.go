@@ -23,18 +23,18 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience is how long a test waits for what must come, on a loaded machine.
-const patience = 20 * time.Second
+// testTimeout is long enough for any expected event on a loaded host.
+const testTimeout = 20 * time.Second
 
 func anyType(string) bool { return true }
 
-// newChecker makes a Checker that ends with the test.
+// newChecker returns a Checker that is shut down when the test ends.
 func newChecker(t *testing.T, s Settings) *Checker {
 	life, end := context.WithCancel(context.Background())
 	c, err := New(life, Config{
 		Settings:        s,
-		ConnectTimeout:  func(*fsm.NodeConfig) time.Duration { return patience },
-		ResponseTimeout: func(*fsm.NodeConfig) time.Duration { return patience },
+		ConnectTimeout:  func(*fsm.NodeConfig) time.Duration { return testTimeout },
+		ResponseTimeout: func(*fsm.NodeConfig) time.Duration { return testTimeout },
 		TLS:             func(string) *tls.Config { return &tls.Config{InsecureSkipVerify: true} },
 		Carries:         anyType,
 		Cluster:         func() string { return "" },
@@ -49,7 +49,7 @@ func newChecker(t *testing.T, s Settings) *Checker {
 	return c
 }
 
-// register returns what c knows of a worker at an address.
+// register returns the health state of a new worker at address.
 func register(t *testing.T, c *Checker, scheme, address string) *Worker {
 	t.Helper()
 	host, port := split(address)
@@ -92,20 +92,19 @@ func listen(t *testing.T, serve func(net.Conn)) string {
 
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	for end := time.Now().Add(patience); !ok(); time.Sleep(2 * time.Millisecond) {
+	for end := time.Now().Add(testTimeout); !ok(); time.Sleep(2 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("not within %s: %s", patience, what)
+			t.Fatalf("not within %s: %s", testTimeout, what)
 		}
 	}
 }
 
-// How a probe asks, and what it takes for life.
-func TestProbe(t *testing.T) {
+func TestProbeRequestAndVerdict(t *testing.T) {
 	for _, c := range []struct {
 		name, probe, path, scheme string
 		answer                    string
-		sent                      string // what the worker must get
-		problem                   string // "" alive
+		sent                      string // the request that the worker must receive
+		problem                   string // expected error text; "" if healthy
 	}{
 		{"options", "", "*", "http", "HTTP/1.1 405 No\r\n\r\n", "OPTIONS * HTTP/1.1\r\nHost: ADDR\r\nUser-Agent: quorate\r\nConnection: close\r\n\r\n", ""},
 		{"options, HTTP/1.0", "auto", "*", "http", "HTTP/1.0 500 No\r\n\r\n", "", ""},
@@ -129,7 +128,7 @@ func TestProbe(t *testing.T) {
 				io.WriteString(conn, c.answer)
 				got <- string(b[:n])
 			})
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 			defer cancel()
 			host, port := split(address)
 			err := newChecker(t, Settings{Probe: c.probe, Path: c.path}).CheckAddress(ctx, c.scheme, host, port)
@@ -146,7 +145,7 @@ func TestProbe(t *testing.T) {
 	}
 }
 
-// A port that answers no HTTP is asked for TLS. Some servers say 400 there, others close the connection.
+// A TLS port is detected whether it responds to plain HTTP with 400 or by closing the connection.
 func TestNeedsTLS(t *testing.T) {
 	c := newChecker(t, Settings{})
 	answer := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
@@ -170,12 +169,12 @@ func TestNeedsTLS(t *testing.T) {
 	}
 }
 
-// A worker that accepts connections, but answers no probe in time, is busy. If it answers nothing at all,
-// it is gone in the end.
-func TestSilent(t *testing.T) {
+// A worker that accepts connections but does not respond is slow at first, and becomes suspect
+// after the response timeout.
+func TestUnresponsiveWorkerBecomesSuspect(t *testing.T) {
 	for _, scheme := range []string{"http", "https", "ajp"} {
 		t.Run(scheme, func(t *testing.T) {
-			l, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts, and nobody answers
+			l, err := net.Listen("tcp", "127.0.0.1:0") // the kernel completes the handshake, but nothing responds
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -190,11 +189,11 @@ func TestSilent(t *testing.T) {
 			if !w.Checked() || w.SilentSince().IsZero() {
 				t.Errorf("after a probe: checked %t, silent since %v", w.Checked(), w.SilentSince())
 			}
-			w.silent.Store(time.Now().Add(-time.Minute).UnixNano())
+			w.silentSince.Store(time.Now().Add(-time.Minute).UnixNano())
 			if err := w.Check(t.Context()); err == nil || !w.node.Suspect() {
 				t.Errorf("silent for a minute: %v, suspect %t", err, w.node.Suspect())
 			}
-			w.silent.Store(0) // as if it had been restarted: it must answer before it gets users again
+			w.silentSince.Store(0) // simulates a restart: the worker must respond before it gets traffic again
 			if err := w.Check(t.Context()); err == nil || !w.node.Suspect() {
 				t.Errorf("still silent: %v, suspect %t", err, w.node.Suspect())
 			}
@@ -205,9 +204,9 @@ func TestSilent(t *testing.T) {
 	}
 }
 
-// Whoever asks for a probe may have less time than the probe. While it runs, the worker counts as slow;
-// afterwards, too, until one is answered in time.
-func TestSlow(t *testing.T) {
+// A caller can time out before the probe does. The worker is marked as slow from then until it
+// responds to a probe in time.
+func TestSlowWorkerStaysReachable(t *testing.T) {
 	answer := make(chan bool)
 	c := newChecker(t, Settings{})
 	c.slowAfter = 20 * time.Millisecond
@@ -235,8 +234,7 @@ func TestSlow(t *testing.T) {
 	}
 }
 
-// A worker is probed from Watch to Retire, while the Checker is started.
-func TestWatch(t *testing.T) {
+func TestWorkerIsProbedUntilRetired(t *testing.T) {
 	c := newChecker(t, Settings{Interval: time.Millisecond})
 	var probes atomic.Int64
 	w := register(t, c, "http", listen(t, func(net.Conn) { probes.Add(1) }))
@@ -255,7 +253,8 @@ func TestWatch(t *testing.T) {
 	c.loops.Wait()
 }
 
-// Many requests whose dial times out share one probe, and only its failure counts.
+// Requests whose dials time out share one probe, and the worker becomes suspect only if that probe
+// fails.
 func TestDialTimesOut(t *testing.T) {
 	c := newChecker(t, Settings{})
 	var probes atomic.Int64

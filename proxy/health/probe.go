@@ -20,62 +20,63 @@ import (
 	"github.com/quorate/quorate/proxy/forwarded"
 )
 
-// The packets CPING and CPONG of AJP13.
+// The AJP13 packets CPING and CPONG.
 var (
 	cping = []byte{0x12, 0x34, 0x00, 0x01, 0x0a}
 	cpong = []byte{0x41, 0x42, 0x00, 0x01, 0x09}
 )
 
-// AnswerError is the result of a probe that was answered, but not as a healthy worker does.
+// AnswerError reports that a probe got a response, but not that of a healthy worker.
 type AnswerError struct {
 	problem string
-	kind    answerKind
+	kind    responseKind
 }
 
-type answerKind uint8
+type responseKind uint8
 
 const (
-	unhealthy   answerKind = iota
-	clientError            // 4xx to GET or HEAD
-	foreign                // another protocol than the worker has registered
-	replica                // the address is that of a replica of this cluster
-	malformed              // 400 to OPTIONS *: the worker is alive, or the port speaks HTTPS
+	unhealthy     responseKind = iota
+	clientError                // 4xx in response to GET or HEAD
+	wrongProtocol              // not the protocol that the worker registered
+	replica                    // the address belongs to a replica of this cluster
+	malformed                  // 400 in response to OPTIONS *: either the worker is alive or the port expects TLS
 )
 
 func (e *AnswerError) Error() string { return e.problem }
 
-// isAnswer says whether an error is an AnswerError of a kind.
-func isAnswer(err error, kind answerKind) bool {
+// isResponseKind reports whether err is an AnswerError of the given kind.
+func isResponseKind(err error, kind responseKind) bool {
 	var e *AnswerError
 	return errors.As(err, &e) && e.kind == kind
 }
 
-// IsReplica says whether a probe has found a replica of this cluster in the place of a worker.
-func IsReplica(err error) bool { return isAnswer(err, replica) }
+// IsReplica reports whether a probe reached a replica of this cluster instead of a worker.
+func IsReplica(err error) bool { return isResponseKind(err, replica) }
 
-// lateError is the result of a probe of a worker that has accepted the connection, and did not answer
-// in time.
-type lateError struct{ error }
+// responseTimeoutError reports that the worker accepted a probe's connection but did not respond in
+// time.
+type responseTimeoutError struct{ error }
 
-func (e *lateError) Unwrap() error { return e.error }
+func (e *responseTimeoutError) Unwrap() error { return e.error }
 
 // handshakeError is the result of a probe whose TLS handshake failed.
 type handshakeError struct{ error }
 
 func (e *handshakeError) Unwrap() error { return e.error }
 
-// hostRejected reports whether a probe can have failed because of the host that it asked for.
+// hostRejected reports whether a probe may have failed because of the virtual host that it
+// requested.
 func hostRejected(err error) bool {
 	_, handshake := errors.AsType[*handshakeError](err)
-	_, late := errors.AsType[*lateError](err)
-	return handshake && !late || isAnswer(err, clientError)
+	_, late := errors.AsType[*responseTimeoutError](err)
+	return handshake && !late || isResponseKind(err, clientError)
 }
 
 // endpoint is the destination of a probe.
 type endpoint struct {
 	scheme, host string
 	port         int
-	virtualHost  string // the Host header; "": the address
+	virtualHost  string // the Host header; if empty, the address is used
 }
 
 func (c *Checker) tlsConfig(to endpoint) *tls.Config {
@@ -85,8 +86,8 @@ func (c *Checker) tlsConfig(to endpoint) *tls.Config {
 	return c.VirtualHostTLS(to.host, forwarded.HostOf(to.virtualHost))
 }
 
-// probe checks once whether a worker answers, on a connection of its own. It sets accepted as soon as
-// there is one.
+// probe performs one health check on a new connection. It sets accepted as soon as the connection
+// is established.
 func (c *Checker) probe(ctx context.Context, to endpoint, accepted *atomic.Bool) error {
 	how := c.Probe
 	if how == "none" {
@@ -118,10 +119,10 @@ func (c *Checker) probe(ctx context.Context, to endpoint, accepted *atomic.Bool)
 	case errors.Is(ctx.Err(), context.Canceled):
 		return ctx.Err()
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded):
-		return &lateError{err}
-	case isForeign(err):
+		return &responseTimeoutError{err}
+	case isWrongProtocol(err):
 		for _, secure := range []bool{false, true} {
-			if own := c.askReplica(ctx, address, secure); own != nil {
+			if own := c.detectReplica(ctx, address, secure); own != nil {
 				return own
 			}
 		}
@@ -129,15 +130,16 @@ func (c *Checker) probe(ctx context.Context, to endpoint, accepted *atomic.Bool)
 	return err
 }
 
-// isForeign says whether a probe has met something that is no such worker. That may be a replica.
-func isForeign(err error) bool {
+// isWrongProtocol reports whether err suggests that the address belongs to another kind of server,
+// possibly a replica.
+func isWrongProtocol(err error) bool {
 	var plain tls.RecordHeaderError
 	var stranger *certificateError
-	return isAnswer(err, foreign) || errors.Is(err, io.EOF) || errors.As(err, &plain) || errors.As(err, &stranger)
+	return isResponseKind(err, wrongProtocol) || errors.Is(err, io.EOF) || errors.As(err, &plain) || errors.As(err, &stranger)
 }
 
-// askReplica returns an error if the address is that of a replica of this cluster.
-func (c *Checker) askReplica(ctx context.Context, address string, secure bool) error {
+// detectReplica returns an error if the address belongs to a replica of this cluster.
+func (c *Checker) detectReplica(ctx context.Context, address string, secure bool) error {
 	if c.Cluster() == "" {
 		return nil
 	}
@@ -147,17 +149,17 @@ func (c *Checker) askReplica(ctx context.Context, address string, secure bool) e
 	}
 	defer conn.Close()
 	if secure {
-		conn = tls.Client(conn, &tls.Config{InsecureSkipVerify: true}) // it learns nothing but the question
+		conn = tls.Client(conn, &tls.Config{InsecureSkipVerify: true}) // only the loop detection request is disclosed
 	}
-	if err := c.probeHTTP(conn, "options", address, ""); isAnswer(err, replica) {
+	if err := c.probeHTTP(conn, "options", address, ""); isResponseKind(err, replica) {
 		return err
 	}
 	return nil
 }
 
-// dialProbe connects to an address. The end of ctx ends all reads and writes.
+// dialProbe connects to address. Cancelling ctx aborts the connection's reads and writes.
 func dialProbe(ctx context.Context, address string) (net.Conn, error) {
-	d := net.Dialer{KeepAlive: -1} // it ends before that would matter
+	d := net.Dialer{KeepAlive: -1} // too short-lived for TCP keep-alive
 	c, err := d.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
@@ -165,7 +167,7 @@ func dialProbe(ctx context.Context, address string) (net.Conn, error) {
 	return &probeConn{c, context.AfterFunc(ctx, func() { c.SetDeadline(time.Unix(1, 0)) })}, nil
 }
 
-// probeConn is a connection that ends with a context.
+// probeConn is a connection whose I/O is bound to a context.
 type probeConn struct {
 	net.Conn
 	stop func() bool
@@ -185,14 +187,15 @@ func probeAJP(c net.Conn) error {
 		return fmt.Errorf("CPING: no response: %w", err)
 	}
 	if string(got) != string(cpong) {
-		return &AnswerError{fmt.Sprintf("CPING: received % x, which is not AJP", got), foreign}
+		return &AnswerError{fmt.Sprintf("CPING: received % x, which is not AJP", got), wrongProtocol}
 	}
 	return nil
 }
 
-// probeHTTP sends one request. After OPTIONS * any status line means that the worker is alive. After
-// GET and HEAD it must be 2xx or 3xx. The caller decides about malformed. A replica of this cluster says
-// that it is no worker.
+// probeHTTP sends one request and evaluates the response. For OPTIONS *, any status means that the
+// worker is alive, except that 400 is returned as a malformed error for the caller to interpret.
+// For GET and HEAD the status must be 2xx or 3xx. A replica of this cluster identifies itself with
+// the loop detection response.
 func (c *Checker) probeHTTP(conn net.Conn, how, address, virtualHost string) error {
 	method, path := "OPTIONS", "*"
 	if how == "get" || how == "head" {
@@ -216,7 +219,7 @@ func (c *Checker) probeHTTP(conn net.Conn, how, address, virtualHost string) err
 	}
 	status := string(line)
 	if len(status) < 12 || !strings.HasPrefix(status, "HTTP/1.") || status[8] != ' ' {
-		return &AnswerError{fmt.Sprintf("%s %s: received %.20q, which is not HTTP", method, path, status), foreign}
+		return &AnswerError{fmt.Sprintf("%s %s: received %.20q, which is not HTTP", method, path, status), wrongProtocol}
 	}
 	if status[9:12] == strconv.Itoa(loopdetect.Status) {
 		head, _ := textproto.NewReader(r).ReadMIMEHeader()

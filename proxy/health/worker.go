@@ -12,87 +12,88 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// Worker is what this replica knows of one registration of a worker: whether it can be reached.
+// Worker holds this replica's health state for one worker registration.
 type Worker struct {
-	c    *Checker
-	node *route.Node
+	checker *Checker
+	node    *route.Node
 
 	connectFailures atomic.Uint64
-	retired         atomic.Bool  // no table has the node any more
-	wrong           atomic.Bool  // it is suspect because it answers probes wrongly
-	silent          atomic.Int64 // when the first probe began that had no answer, Unix ns; 0: it has answered something since
-	checked         atomic.Bool  // a probe has ended
-	doubted         atomic.Bool  // a probe runs that decides what a failed dial means
-	slowDialProbed  atomic.Int64 // when SlowDial last began a probe, Unix ns
+	retired         atomic.Bool  // the node is no longer in any routing table
+	badResponse     atomic.Bool  // suspect because of an unhealthy response to a probe
+	silentSince     atomic.Int64 // start of the first unanswered probe, in Unix ns; reset to 0 by any response
+	checked         atomic.Bool  // at least one probe has finished
+	confirmingDial  atomic.Bool  // a probe triggered by a failed dial is running
+	slowDialProbed  atomic.Int64 // when SlowDial last started a probe, in Unix ns
 
-	mu    sync.Mutex // guards what follows
-	probe *probing   // the one that runs now
-	asked string     // the address that is no replica's; only the probe that runs uses it
-	fails int        // failed probes in a row
-	err   error      // why it is suspect
-	since time.Time  // when it last became reachable or unreachable
+	mu                 sync.Mutex // guards the following fields
+	probe              *probeRun  // the running probe, if any
+	loopCheckedAddress string     // address known not to be a replica; used only by the running probe
+	fails              int        // consecutive failed probes
+	err                error      // why the worker is suspect
+	since              time.Time  // when the worker last became reachable or unreachable
 
-	cancel context.CancelFunc // ends the goroutine of start; nil: there is none. Checker.mu guards it
+	cancel context.CancelFunc // stops the probe loop; nil if it is not running; guarded by Checker.mu
 }
 
-// Worker returns what is to be known of a node. Nothing is, yet.
-func (c *Checker) Worker(n *route.Node) *Worker { return &Worker{c: c, node: n} }
+// Worker returns a new, empty health state for n.
+func (c *Checker) Worker(n *route.Node) *Worker { return &Worker{checker: c, node: n} }
 
-// Watch has the worker probed now and then, until Retire.
+// Watch enables periodic probes of the worker until Retire is called.
 func (w *Worker) Watch() {
-	w.c.mu.Lock()
-	defer w.c.mu.Unlock()
-	w.c.watched[w] = true
-	if w.c.started {
-		w.start()
+	w.checker.mu.Lock()
+	defer w.checker.mu.Unlock()
+	w.checker.watched[w] = true
+	if w.checker.started {
+		w.startProbing()
 	}
 }
 
-// Retire says that no table has the node any more.
+// Retire stops the periodic probes. Call it when the node is no longer in any routing table.
 func (w *Worker) Retire() {
 	w.retired.Store(true)
-	w.c.mu.Lock()
-	defer w.c.mu.Unlock()
-	delete(w.c.watched, w)
-	w.stop()
+	w.checker.mu.Lock()
+	defer w.checker.mu.Unlock()
+	delete(w.checker.watched, w)
+	w.stopProbing()
 }
 
-// start probes the worker until stop. Checker.mu is held.
-func (w *Worker) start() {
-	c := w.c
+// startProbing starts the worker's probe loop. Checker.mu must be held.
+func (w *Worker) startProbing() {
+	c := w.checker
 	if c.Probe == "none" {
 		return
 	}
-	ctx, cancel := context.WithCancel(c.life)
+	ctx, cancel := context.WithCancel(c.ctx)
 	w.cancel = cancel
 	c.loops.Go(func() {
-		for wait := time.Duration(rand.Int64N(int64(c.Interval))); syncutil.Sleep(ctx, wait) == nil; wait = jittered(c.Interval) {
+		for wait := time.Duration(rand.Int64N(int64(c.Interval))); syncutil.Sleep(ctx, wait) == nil; wait = withJitter(c.Interval) {
 			if !c.Carries(w.node.Record().Config.Type) {
-				continue // no requests are sent to it; STATUS checks it
+				continue // it gets no traffic, and each STATUS message checks it
 			}
-			w.check(ctx, c.Fails)
+			w.runOrJoinProbe(ctx, c.Fails)
 		}
 	})
 }
 
-// stop ends start. Checker.mu is held.
-func (w *Worker) stop() {
+// stopProbing stops the worker's probe loop. Checker.mu must be held.
+func (w *Worker) stopProbing() {
 	if w.cancel != nil {
 		w.cancel()
 		w.cancel = nil
 	}
 }
 
-// jittered is d ± 20 %.
-func jittered(d time.Duration) time.Duration {
+// withJitter returns d with a random variation of ±20%.
+func withJitter(d time.Duration) time.Duration {
 	return time.Duration(float64(d) * (0.8 + 0.4*rand.Float64()))
 }
 
-// judge notes the result of a probe, if it says whether the worker is there. limit is how many have to
-// fail in a row before the worker is suspect. That its address is a replica's needs no second proof.
-func (w *Worker) judge(err error, limit int) {
+// recordResult updates the worker's state with the result of a probe, ignoring errors caused by
+// this host. The worker becomes suspect after limit consecutive failures, or immediately if its
+// address belongs to a replica.
+func (w *Worker) recordResult(err error, limit int) {
 	if err == nil {
-		w.clear()
+		w.markReachable()
 		return
 	}
 	if ReasonOf(err) == Local {
@@ -100,7 +101,7 @@ func (w *Worker) judge(err error, limit int) {
 	}
 	w.mu.Lock()
 	w.fails++
-	enough := w.fails >= limit || isAnswer(err, replica)
+	enough := w.fails >= limit || isResponseKind(err, replica)
 	w.mu.Unlock()
 	if enough {
 		w.Suspect(err)
@@ -111,61 +112,62 @@ func (w *Worker) judge(err error, limit int) {
 func (w *Worker) Suspect(err error) {
 	w.mu.Lock()
 	w.err = err
-	changed := w.node.Doubt(sentence(err), isAnswer(err, replica))
+	changed := w.node.Doubt(describeFailure(err), isResponseKind(err, replica))
 	var wrong *AnswerError
-	w.wrong.Store(errors.As(err, &wrong))
+	w.badResponse.Store(errors.As(err, &wrong))
 	if changed {
-		w.since = w.c.Now()
+		w.since = w.checker.Now()
 	}
 	w.mu.Unlock()
 	if changed && !w.retired.Load() {
-		w.c.Log.Warn("worker unreachable", "worker", w.node.Route, "address", w.url(), "error", err.Error())
+		w.checker.Log.Warn("worker unreachable", "worker", w.node.Route, "address", w.url(), "error", err.Error())
 	}
 }
 
-// clear removes the mark of Suspect.
-func (w *Worker) clear() {
+// markReachable clears the suspect state.
+func (w *Worker) markReachable() {
 	w.mu.Lock()
 	w.fails, w.err = 0, nil
-	w.wrong.Store(false)
+	w.badResponse.Store(false)
 	changed := w.node.Trust()
-	now := w.c.Now()
+	now := w.checker.Now()
 	after := now.Sub(w.since)
 	if changed {
 		w.since = now
 	}
 	w.mu.Unlock()
 	if changed {
-		w.c.Recovered()
-		w.c.Log.Info("worker reachable", "worker", w.node.Route, "address", w.url(), "after", after.Round(time.Millisecond))
+		w.checker.Recovered()
+		w.checker.Log.Info("worker reachable", "worker", w.node.Route, "address", w.url(), "after", after.Round(time.Millisecond))
 	}
 }
 
-// slow notes whether the worker is late to answer probes.
-func (w *Worker) slow(on bool) {
+// setSlow records whether the worker responds late to probes, and logs any change.
+func (w *Worker) setSlow(on bool) {
 	if !w.node.SetSlow(on) || w.retired.Load() {
 		return
 	}
 	if on {
-		w.c.Log.Warn("worker slow to answer checks", "worker", w.node.Route, "address", w.url())
+		w.checker.Log.Warn("worker slow to answer checks", "worker", w.node.Route, "address", w.url())
 	} else {
-		w.c.Log.Info("worker answers checks in time", "worker", w.node.Route, "address", w.url())
+		w.checker.Log.Info("worker answers checks in time", "worker", w.node.Route, "address", w.url())
 	}
 }
 
 func (w *Worker) url() string { return w.node.Record().Config.URL() }
 
-// Answered notes that the worker has answered a request.
+// Answered records that the worker has responded to a client request, as a passive health check.
 func (w *Worker) Answered() {
-	if w.silent.Load() != 0 {
-		w.silent.Store(0)
+	if w.silentSince.Load() != 0 {
+		w.silentSince.Store(0)
 	}
-	if w.node.Suspect() && !w.wrong.Load() {
-		w.clear()
+	if w.node.Suspect() && !w.badResponse.Load() {
+		w.markReachable()
 	}
 }
 
-// DialFailed notes what a failed dial says about the worker.
+// DialFailed records a failed dial, as a passive health check. A refused connection makes the
+// worker suspect immediately. A timeout or a broken connection triggers a probe.
 func (w *Worker) DialFailed(why Reason, err error) {
 	switch why {
 	case Refused:
@@ -173,21 +175,21 @@ func (w *Worker) DialFailed(why Reason, err error) {
 		w.Suspect(err)
 	case Late, Broken:
 		w.connectFailures.Add(1)
-		if w.node.Suspect() || w.doubted.Swap(true) {
+		if w.node.Suspect() || w.confirmingDial.Swap(true) {
 			return
 		}
-		w.c.run(func() { // one probe, however many dials have failed
-			defer w.doubted.Store(false)
-			w.check(w.c.life, 1)
+		w.checker.goProbe(func() { // concurrent dial failures share one probe
+			defer w.confirmingDial.Store(false)
+			w.runOrJoinProbe(w.checker.ctx, 1)
 		})
 	}
 }
 
-// ConnectFailures counts the failed dials that were the worker's fault.
+// ConnectFailures returns the number of failed dials that were attributed to the worker.
 func (w *Worker) ConnectFailures() uint64 { return w.connectFailures.Load() }
 
-// Reachable says whether this replica can reach the worker, as far as it knows. If not, the error says
-// why.
+// Reachable reports whether this replica considers the worker reachable. If not, the error gives
+// the reason.
 func (w *Worker) Reachable() (bool, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -201,18 +203,21 @@ func (w *Worker) Reachable() (bool, error) {
 	return false, w.err
 }
 
-// Checked says whether Reachable has any proof yet. Ask it before Reachable.
-func (w *Worker) Checked() bool { return w.checked.Load() || w.c.Probe == "none" }
+// Checked reports whether a probe has finished or probes are disabled. Call it before Reachable, so
+// that the result of Reachable includes that probe.
+func (w *Worker) Checked() bool { return w.checked.Load() || w.checker.Probe == "none" }
 
-// SilentSince is when the first probe began that had no answer. Zero: the worker has answered something since.
+// SilentSince returns the start of the first unanswered probe, or the zero time if the worker has
+// responded since.
 func (w *Worker) SilentSince() time.Time {
-	if at := w.silent.Load(); at != 0 {
+	if at := w.silentSince.Load(); at != 0 {
 		return time.Unix(0, at)
 	}
 	return time.Time{}
 }
 
-// Since is when Reachable last changed. Zero: never since the worker was registered.
+// Since returns when Reachable last changed, or the zero time if it has not changed since
+// registration.
 func (w *Worker) Since() time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()

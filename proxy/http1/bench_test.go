@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// browserHead is what a browser sends: about 500 bytes.
+// browserHead is a typical browser request of about 500 bytes.
 var browserHead = strings.ReplaceAll(`GET /app/catalogue/items?page=2&sort=price HTTP/1.1
 Host: shop.example.com
 User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0
@@ -46,7 +46,8 @@ func BenchmarkRequest(b *testing.B) {
 	}
 }
 
-// A client that sends a long field byte by byte: one op is all of it.
+// BenchmarkSlowClient parses a long field that arrives byte by byte. One operation is the whole
+// request.
 func BenchmarkSlowClient(b *testing.B) {
 	head := []byte("GET / HTTP/1.1\r\nHost: a\r\nX: " + strings.Repeat("y", 30<<10) + "\r\n\r\n")
 	var r Request
@@ -74,7 +75,8 @@ func BenchmarkResponse(b *testing.B) {
 	}
 }
 
-// The worst that 32 KiB can hold: many names listed, many fields to compare.
+// BenchmarkListed parses the worst case for 32 KiB: Connection lists many names, and there are many
+// fields to compare them with.
 func BenchmarkListed(b *testing.B) {
 	head := "GET / HTTP/1.1\r\nHost: a\r\nConnection: " + strings.Repeat("b,", maxListed) + "\r\n" +
 		strings.Repeat("a:\r\n", 8000) + "\r\n"
@@ -134,14 +136,14 @@ func BenchmarkAppendHead(b *testing.B) {
 	}
 }
 
-// writeRequest writes r as it would be read again.
+// writeRequest serializes r so that parsing the output gives the same request.
 func writeRequest(out []byte, r *Request, b []byte) []byte {
 	out = append(out, r.Method.Of(b)...)
 	out = append(out, ' ')
 	target := r.Target.Of(b)
 	if r.authority.Len() > 0 {
 		out = append(out, "http"...)
-		if r.https(b) {
+		if r.hasHTTPSTarget(b) {
 			out = append(out, 's')
 		}
 		out = append(append(out, "://"...), r.Host.Of(b)...)

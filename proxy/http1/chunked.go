@@ -5,20 +5,20 @@ import "bytes"
 const (
 	maxChunk     = 1 << 62
 	maxDigits    = 16
-	maxExtension = 256 // bytes behind the semicolon
+	maxExtension = 256 // bytes after the semicolon
 )
 
-// Chunked decodes a chunked body (RFC 9112, section 7.1). It is ready after Reset.
+// Chunked decodes a chunked body (RFC 9112, section 7.1). Call Reset before the first use.
 type Chunked struct {
-	Trailers []byte  // the trailers, once Decode is done
-	Fields   []Field // the lines of Trailers
+	Trailers []byte  // the raw trailer section, complete once Decode reports done
+	Fields   []Field // the fields in Trailers
 
 	step      chunkStep
-	digits    int    // number of digits of the size so far
-	extension int    // length of the extension so far
-	left      uint64 // bytes of the chunk that are missing
-	overhead  int    // how many bytes of extensions and trailers may still come; -1: any number
-	lines     lines
+	digits    int    // digits of the chunk size read so far
+	extension int    // bytes of the chunk extension read so far
+	left      uint64 // bytes remaining in the current chunk
+	overhead  int    // bytes of extensions and trailers still allowed; -1 means unlimited
+	parser    headerParser
 }
 
 type chunkStep uint8
@@ -30,27 +30,27 @@ const (
 	chunkData
 	chunkDataCR
 	chunkDataLF
-	chunkLast // behind the chunk of size 0
+	chunkLast // after the chunk of size 0
 	chunkLastLF
 	chunkTrailers
 	chunkDone
 )
 
-// Reset makes c ready for a body. All its extensions and trailers together may have overhead bytes
-// (0: no limit).
+// Reset prepares c for a new body. overhead limits the total size in bytes of its chunk extensions
+// and trailers; 0 means no limit.
 func (c *Chunked) Reset(overhead int) {
 	if overhead == 0 {
 		overhead = -1
 	}
-	*c = Chunked{Trailers: c.Trailers[:0], Fields: emptied(c.Fields), overhead: overhead}
+	*c = Chunked{Trailers: c.Trailers[:0], Fields: resetFields(c.Fields), overhead: overhead}
 }
 
-// Decode decodes as much of src as it can. The bytes of the body are written behind dst, up to its
-// capacity. dst may be src[:0], because writing never overtakes reading. It returns how many bytes
-// it wrote and how many it took. done: the last chunk and the trailers were read; what follows in
-// src is not taken.
+// Decode decodes as much of src as it can and writes the body data to the spare capacity of dst.
+// dst may be src[:0], because the write position never overtakes the read position.
 //
-// Without done, took is less than len(src) only if dst is full.
+// It returns the number of bytes written and the number consumed. done reports that the last chunk
+// and the trailers have been read; any bytes after them are not consumed. Until then, took is less
+// than len(src) only if dst is full.
 func (c *Chunked) Decode(dst, src []byte) (wrote, took int, done bool, err *Error) {
 	room := dst[len(dst):cap(dst)]
 	i := 0
@@ -73,16 +73,16 @@ func (c *Chunked) Decode(dst, src []byte) (wrote, took int, done bool, err *Erro
 				c.step = chunkDataCR
 			}
 		case chunkTrailers:
-			n, err := c.trailers(src[i:])
+			n, err := c.decodeTrailerLine(src[i:])
 			i += n
 			if err != nil {
 				return wrote, i, false, err
 			}
 		default:
-			if err := c.take(src[i]); err != nil {
+			if err := c.decodeFramingByte(src[i]); err != nil {
 				return wrote, i, false, err
 			}
-			if c.step != chunkTrailers { // the byte belongs to it otherwise
+			if c.step != chunkTrailers { // otherwise the byte starts a trailer field
 				i++
 			}
 		}
@@ -90,7 +90,7 @@ func (c *Chunked) Decode(dst, src []byte) (wrote, took int, done bool, err *Erro
 	return wrote, i, c.step == chunkDone, nil
 }
 
-// Left is how many bytes of the current chunk are missing; 0 between two chunks.
+// Left returns the number of bytes remaining in the current chunk, or 0 between chunks.
 func (c *Chunked) Left() uint64 {
 	if c.step != chunkData {
 		return 0
@@ -98,11 +98,11 @@ func (c *Chunked) Left() uint64 {
 	return c.left
 }
 
-// take reads one byte outside of data and trailers.
-func (c *Chunked) take(b byte) *Error {
+// decodeFramingByte consumes one byte that is neither chunk data nor part of a trailer field.
+func (c *Chunked) decodeFramingByte(b byte) *Error {
 	switch c.step {
 	case chunkSize:
-		return c.size(b)
+		return c.decodeSizeByte(b)
 	case chunkExtension:
 		switch {
 		case b == '\r':
@@ -113,7 +113,7 @@ func (c *Chunked) take(b byte) *Error {
 			return errChunkLong
 		default:
 			c.extension++
-			return c.spend(1)
+			return c.chargeOverhead(1)
 		}
 	case chunkSizeLF:
 		if b != '\n' {
@@ -148,8 +148,9 @@ func (c *Chunked) take(b byte) *Error {
 	return nil
 }
 
-// size reads one byte of a size: 1 to 16 hex digits, up to 2^62.
-func (c *Chunked) size(b byte) *Error {
+// decodeSizeByte consumes one byte of a chunk size, which has 1 to 16 hex digits and is at most
+// 2^62.
+func (c *Chunked) decodeSizeByte(b byte) *Error {
 	switch {
 	case classes[b]&isHex != 0:
 		if c.digits == maxDigits {
@@ -170,14 +171,14 @@ func (c *Chunked) size(b byte) *Error {
 		c.step = chunkSizeLF
 	case b == ';':
 		c.step = chunkExtension
-		return c.spend(1)
+		return c.chargeOverhead(1)
 	default:
 		return errChunkSize
 	}
 	return nil
 }
 
-func (c *Chunked) spend(n int) *Error {
+func (c *Chunked) chargeOverhead(n int) *Error {
 	switch {
 	case c.overhead < 0:
 	case n > c.overhead:
@@ -188,8 +189,9 @@ func (c *Chunked) spend(n int) *Error {
 	return nil
 }
 
-// trailers reads the rest of one line of the trailers, as far as it is there.
-func (c *Chunked) trailers(src []byte) (int, *Error) {
+// decodeTrailerLine consumes src up to the end of the current trailer line and returns the number
+// of bytes consumed.
+func (c *Chunked) decodeTrailerLine(src []byte) (int, *Error) {
 	n := bytes.IndexByte(src, '\n') + 1
 	if n == 0 {
 		n = len(src)
@@ -199,7 +201,7 @@ func (c *Chunked) trailers(src []byte) (int, *Error) {
 		n = c.overhead
 	}
 	c.Trailers = append(c.Trailers, src[:n]...)
-	switch what, err := c.lines.next(c.Trailers, slot(&c.Fields)); {
+	switch what, err := c.parser.parseLine(c.Trailers, nextFieldSlot(&c.Fields)); {
 	case err != nil:
 		return n, err
 	case over:
@@ -209,12 +211,11 @@ func (c *Chunked) trailers(src []byte) (int, *Error) {
 	case what == blank:
 		c.step = chunkDone
 	}
-	return n, c.spend(n)
+	return n, c.chargeOverhead(n)
 }
 
-// TrailerAllowed reports whether the trailer f of the buffer b may be sent on. Trailers are not
-// that belong to framing, routing or authentication, or to one connection (RFC 9110, section
-// 6.5.1).
+// TrailerAllowed reports whether the trailer field f, parsed from b, can be forwarded. Fields that
+// affect framing, routing or authentication and hop-by-hop fields cannot (RFC 9110, section 6.5.1).
 func TrailerAllowed(f *Field, b []byte) bool { return trailerAllowed(f.Name.Of(b)) }
 
 // AppendTrailerNames appends the value of the Trailer header for a message that is forwarded with its trailers: the
@@ -228,7 +229,7 @@ func AppendTrailerNames(to []byte, fields []Field, b []byte) []byte {
 		}
 		for list := f.Value.Of(b); len(list) > 0; {
 			var name []byte
-			if name, list = element(list); !ValidFieldName(name) || !trailerAllowed(name) {
+			if name, list = cutListElement(list); !ValidFieldName(name) || !trailerAllowed(name) {
 				continue
 			}
 			if len(to) > start {
@@ -244,7 +245,7 @@ func trailerAllowed(name []byte) bool {
 	if NameOf(name) != Other || bytes.IndexByte(name, '_') >= 0 || len(name) > 3 && isFold(name[:3], "if-") {
 		return false
 	}
-	for _, never := range notBehind {
+	for _, never := range forbiddenTrailers {
 		if isFold(name, never) {
 			return false
 		}
@@ -252,8 +253,9 @@ func trailerAllowed(name []byte) bool {
 	return true
 }
 
-// notBehind lists further headers that cannot be trailers. They have no Name.
-var notBehind = [...]string{
+// forbiddenTrailers lists the fields that are not allowed as trailers, in addition to those that
+// have a Name constant.
+var forbiddenTrailers = [...]string{
 	"age", "authentication-info", "cache-control", "content-encoding", "content-location", "content-range",
 	"expires", "max-forwards", "pragma", "proxy-authenticate", "proxy-authentication-info", "proxy-status", "range",
 	"retry-after", "set-cookie2", "vary", "via", "warning", "www-authenticate",

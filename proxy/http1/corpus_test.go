@@ -12,30 +12,30 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// The files hold one message each block, on one line: ⏎ is CR LF, {x*9} nine
-// times x, the rest as in a Go string. Below it stands how it is read, or why it is
-// refused. Every message is also given in two parts cut at every byte, and byte by
-// byte, which must change nothing.
+// Each block of a corpus file holds one message on one line: ⏎ is CRLF, {x*9} is x repeated nine
+// times, and other escapes are those of a Go string. The expected output is the parsed message or
+// the reason for rejecting it. Every message is also parsed split in two at every offset, and byte
+// by byte, which must give the same result. The commands are:
 //
 //	request limits=line,header
 //	response head
 //	chunks overhead=n
-func TestCorpus(t *testing.T) {
+func TestCorpusParsesIdenticallyAtEverySplit(t *testing.T) {
 	datadriven.Walk(t, "testdata/corpus", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
-			b := message(d.Input)
+			b := unescapeMessage(d.Input)
 			switch d.Cmd {
 			case "request":
 				l := Limits{Line: 8 << 10, Header: 32 << 10}
 				d.MaybeScanArgs(t, "limits", &l.Line, &l.Header)
-				return cut(t, b, func() (any, func([]byte) (int, *Error)) {
+				return parseAtEverySplit(t, b, func() (any, func([]byte) (int, *Error)) {
 					r := new(Request)
 					return r, func(b []byte) (int, *Error) { return r.Parse(b, l) }
 				})
-			case "response": // whatever is wrong, the client is told 502
+			case "response": // every error results in a 502 for the client
 				l := Limits{Line: 8 << 10, Header: 64 << 10}
 				d.MaybeScanArgs(t, "limits", &l.Line, &l.Header)
-				answer := cut(t, b, func() (any, func([]byte) (int, *Error)) {
+				answer := parseAtEverySplit(t, b, func() (any, func([]byte) (int, *Error)) {
 					r := new(Response)
 					r.Reset()
 					r.Head = d.HasArg("head")
@@ -48,7 +48,7 @@ func TestCorpus(t *testing.T) {
 			case "chunks":
 				overhead := 32 << 10
 				d.MaybeScanArgs(t, "overhead", &overhead)
-				return chunks(t, b, overhead)
+				return describeChunkedBody(t, b, overhead)
 			}
 			d.Fatalf(t, "unknown command %s", d.Cmd)
 			return ""
@@ -58,8 +58,8 @@ func TestCorpus(t *testing.T) {
 
 var repeated = regexp.MustCompile(`\{(.+?)\*(\d+)\}`)
 
-// message is the text of a block as bytes.
-func message(text string) []byte {
+// unescapeMessage converts the text of a corpus block to bytes.
+func unescapeMessage(text string) []byte {
 	text = repeated.ReplaceAllStringFunc(text, func(s string) string {
 		m := repeated.FindStringSubmatch(s)
 		n, _ := strconv.Atoi(m[2])
@@ -73,12 +73,13 @@ func message(text string) []byte {
 	return []byte(s)
 }
 
-// marker is the next message on the connection. No byte of it belongs to the one
-// that is tested.
+// marker is a pipelined request that follows the message under test. The parser must not consume
+// any of it.
 const marker = "GET /marker HTTP/1.1\r\nHost: marker\r\n\r\n"
 
-// cut parses b whole, then in parts, and returns what was read of it.
-func cut(t *testing.T, b []byte, start func() (any, func([]byte) (int, *Error))) string {
+// parseAtEverySplit parses b in one piece and in several, checks that the results agree, and
+// returns their description.
+func parseAtEverySplit(t *testing.T, b []byte, start func() (any, func([]byte) (int, *Error))) string {
 	t.Helper()
 	read := func(b []byte, ends ...int) (string, int) {
 		m, parse := start()
@@ -88,7 +89,7 @@ func cut(t *testing.T, b []byte, start func() (any, func([]byte) (int, *Error)))
 			if n, err := parse(moved); err != nil {
 				return fmt.Sprintf("%d %s\n", err.Status, err.Reason), 0
 			} else if n > 0 {
-				return show(m, moved), n
+				return describeMessage(m, moved), n
 			}
 		}
 		return "more\n", 0
@@ -117,8 +118,8 @@ func cut(t *testing.T, b []byte, start func() (any, func([]byte) (int, *Error)))
 	return want
 }
 
-// show writes how a head was read: what it means, and each field.
-func show(m any, b []byte) string {
+// describeMessage formats a parsed message: its derived properties, then each field.
+func describeMessage(m any, b []byte) string {
 	var s strings.Builder
 	var fields []Field
 	flag := func(name string, set bool) {
@@ -191,7 +192,7 @@ func showFields(s *strings.Builder, fields []Field, b []byte) {
 	}
 }
 
-// decoded is what came of a chunked body.
+// decoded is the result of decoding a chunked body.
 type decoded struct {
 	body   string
 	took   int
@@ -200,8 +201,8 @@ type decoded struct {
 	fields string
 }
 
-// decode gives b in parts that end at the places given, and little room for what
-// comes out if room is not 0.
+// decode feeds b to the decoder in pieces that end at the given offsets. A nonzero room limits the
+// size of the output buffer.
 func decode(b []byte, overhead, room int, ends ...int) decoded {
 	var c Chunked
 	c.Reset(overhead)
@@ -224,7 +225,7 @@ func decode(b []byte, overhead, room int, ends ...int) decoded {
 				var s strings.Builder
 				showFields(&s, c.Fields, c.Trailers)
 				d.body, d.fields = string(body), s.String()
-				if err != nil { // how far is left open
+				if err != nil { // the count is unspecified after an error
 					d.took = 0
 				}
 				return d
@@ -239,7 +240,7 @@ func decode(b []byte, overhead, room int, ends ...int) decoded {
 	return d
 }
 
-func chunks(t *testing.T, b []byte, overhead int) string {
+func describeChunkedBody(t *testing.T, b []byte, overhead int) string {
 	t.Helper()
 	want := decode(b, overhead, 0, len(b))
 	same := func(how string, got decoded) {

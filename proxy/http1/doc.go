@@ -1,5 +1,6 @@
-// Package http1 parses and writes HTTP/1.1 messages in the buffers of its caller. It does no I/O, and
-// keeps only positions in a buffer. The traffic ports and the port for MCMP both read requests with it.
+// Package http1 parses and writes HTTP/1.1 messages in the caller's buffers. It does no I/O and
+// stores only buffer offsets. Both the traffic listeners and the MCMP listener use it to parse
+// requests.
 //
 //	client                                     worker
 //	  │ GET /app/x HTTP/1.1⏎                     ▲ GET /app/x HTTP/1.1⏎
@@ -15,20 +16,24 @@
 //	  │ Content-Length: 5⏎ ⏎ hello               │ Content-Length: 5⏎ ⏎ hello
 //	  └──── AppendField, StatusText ◄──── Response.Parse, Response.Body
 //
-// A message has exactly one meaning, or it is refused. An accepted one has one length, one Host that
-// agrees with the target, names that are tokens, and values without control characters (RFC 9110, section
-// 5; RFC 9112, sections 2 to 7). The caller writes a new head: neither side sees the Content-Length or
-// Transfer-Encoding of the other.
+// To prevent request smuggling, ambiguous messages are rejected. An accepted message has one body
+// length, one Host that matches the request target, field names that are tokens, and field values
+// without control characters (RFC 9110, section 5; RFC 9112, sections 2 to 7). The caller
+// regenerates the header section, so neither peer sees the other's Content-Length or
+// Transfer-Encoding.
 //
-// Nothing in a request is repaired, so that quorate and a worker cannot understand it in different ways.
-// Answers of odd workers are accepted if their meaning is certain: Content-Length beside
-// Transfer-Encoding, lines that all end in LF alone, an empty line first, a value that goes on in the next
-// line. After the first three the worker's connection is not used again.
+// Malformed requests are never repaired, because quorate and a worker could then interpret them
+// differently. Non-conforming responses are accepted if their meaning is certain: Content-Length
+// together with Transfer-Encoding, lines that all end in a bare LF, an empty line before the status
+// line, and obsolete line folding. In the first three cases the connection to the worker is not
+// reused.
 //
-// Parsing can stop after any byte, and continues when more bytes are there. The result does not depend on
-// where it stopped. A wrong byte is refused when it is seen, not when the head is complete. After an error
-// the connection cannot be used again, because the beginning of the next message is not known.
+// Parsing is incremental: it can stop after any byte and resume when more data has arrived, and the
+// result does not depend on how the input was split. An invalid byte is rejected immediately,
+// without waiting for the end of the header section. After an error the connection cannot be
+// reused, because the start of the next message is unknown.
 //
-// Only the array of fields and the buffer for trailers are allocated, and Reset keeps them. A request of
-// HTTP/2 is written by AppendHead and then read by Request.Parse, so the same rules hold for it.
+// Only the field slice and the trailer buffer are allocated, and Reset retains both. An HTTP/2
+// request is translated by AppendHead and then parsed by Request.Parse, so the same rules apply to
+// it.
 package http1

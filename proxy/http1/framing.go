@@ -5,38 +5,38 @@ import (
 	"math"
 )
 
-// framing is what the headers say about the length of the body.
+// framing collects the headers that determine the length of the message body.
 type framing struct {
-	length  int64
-	lengths bool // a Content-Length line
-	codings bool // a Transfer-Encoding line
-	chunked bool // it says "chunked", and nothing else does say anything
-	again   bool // a request has more than one such line
+	length         int64
+	hasLength      bool // a Content-Length line was seen
+	hasCoding      bool // a Transfer-Encoding line was seen
+	chunked        bool // chunked is the only transfer coding
+	repeatedCoding bool // a request has more than one Transfer-Encoding line
 }
 
-// contentLength reads one line. It must be a number up to 2^63-1. A second line is refused, also an
-// equal one (RFC 9112, section 6.3).
+// contentLength parses a request's Content-Length value, which must be a number up to 2^63-1. A
+// second line is rejected even if its value is the same (RFC 9112, section 6.3).
 func (f *framing) contentLength(v []byte) *Error {
-	if f.lengths {
+	if f.hasLength {
 		return errLengths
 	}
-	n, ok := decimal(v)
+	n, ok := parseDecimal(v)
 	if !ok {
 		return errLength
 	}
-	f.length, f.lengths = n, true
+	f.length, f.hasLength = n, true
 	return nil
 }
 
-// transferEncoding reads one line. judge decides at the end of the head what it means beside
-// Content-Length.
+// transferEncoding parses a request's Transfer-Encoding value. Conflicts with Content-Length are
+// detected by validateRequest at the end of the header section.
 func (f *framing) transferEncoding(v []byte) *Error {
 	if !validCoding(v) {
 		return errCoding
 	}
-	f.again = f.codings
-	f.chunked = !f.codings && isFold(v, "chunked")
-	f.codings = true
+	f.repeatedCoding = f.hasCoding
+	f.chunked = !f.hasCoding && isFold(v, "chunked")
+	f.hasCoding = true
 	return nil
 }
 
@@ -49,60 +49,62 @@ func validCoding(v []byte) bool {
 	return len(v) > 0
 }
 
-// answerLength is contentLength for an answer. An application and its server may both say the
-// length: the same number again, in another line or in a list, has one meaning.
-func (f *framing) answerLength(v []byte) *Error {
+// responseContentLength parses a response's Content-Length value. An application and its server may
+// both set the header, so a repetition of the same number, in another line or in a list, is
+// accepted.
+func (f *framing) responseContentLength(v []byte) *Error {
 	for more := true; more; {
 		var one []byte
 		more = bytes.IndexByte(v, ',') >= 0
-		one, v = element(v)
-		n, ok := decimal(one)
+		one, v = cutListElement(v)
+		n, ok := parseDecimal(one)
 		switch {
 		case !ok:
 			return errLength
-		case f.lengths && n != f.length:
+		case f.hasLength && n != f.length:
 			return errTwoLengths
 		}
-		f.length, f.lengths = n, true
+		f.length, f.hasLength = n, true
 	}
 	return nil
 }
 
-// answerCoding is transferEncoding for an answer. "chunked" may be said again, for the same reason:
-// nobody may encode a body in chunks twice (RFC 9112, section 6.1).
-func (f *framing) answerCoding(v []byte) *Error {
+// responseTransferEncoding parses a response's Transfer-Encoding value. An application and its
+// server may both set the header, so "chunked" can be repeated. That is unambiguous, because a
+// sender must not apply the coding twice (RFC 9112, section 6.1).
+func (f *framing) responseTransferEncoding(v []byte) *Error {
 	if !validCoding(v) {
 		return errCoding
 	}
 	for len(v) > 0 {
 		var one []byte
-		one, v = element(v)
-		f.chunked = (f.chunked || !f.codings) && isFold(one, "chunked")
-		f.codings = true
+		one, v = cutListElement(v)
+		f.chunked = (f.chunked || !f.hasCoding) && isFold(one, "chunked")
+		f.hasCoding = true
 	}
 	return nil
 }
 
-// judge refuses a length of a request that is ambiguous or not supported: Content-Length together with
+// validateRequest rejects ambiguous or unsupported request framing: Content-Length together with
 // Transfer-Encoding, codings other than chunked, and Transfer-Encoding in HTTP/1.0.
-func (f *framing) judge(minor uint8) *Error {
+func (f *framing) validateRequest(minor uint8) *Error {
 	switch {
-	case !f.codings:
+	case !f.hasCoding:
 		return nil
-	case f.lengths:
-		return errBoth
-	case f.again:
+	case f.hasLength:
+		return errLengthAndCoding
+	case f.repeatedCoding:
 		return errCodings
 	case !f.chunked:
-		return errCodingNot
+		return errCodingUnsupported
 	case minor == 0:
-		return errCodingOld
+		return errCodingInHTTP10
 	}
 	return nil
 }
 
-// decimal reads 1*DIGIT up to 2^63-1.
-func decimal(v []byte) (int64, bool) {
+// parseDecimal parses 1*DIGIT with a value of at most 2^63-1.
+func parseDecimal(v []byte) (int64, bool) {
 	var n int64
 	for _, c := range v {
 		c -= '0'
@@ -114,22 +116,22 @@ func decimal(v []byte) (int64, bool) {
 	return n, len(v) > 0
 }
 
-// options is what the Connection headers list.
-type options struct {
+// connectionOptions collects the options listed in the Connection headers.
+type connectionOptions struct {
 	close, keepAlive, upgrade bool
-	names                     int // number of all other names
+	names                     int // number of other options, which name hop-by-hop headers
 }
 
-// maxListed is how many names Connection may list. Each is looked for among the headers, so with
-// more of them a small head would cost many comparisons.
+// maxListed is the maximum number of header names that Connection can list. Each name is compared
+// with every field, so without a limit a small request could cost quadratic time.
 const maxListed = 16
 
-// connection reads one line. An element that is no token is ignored, since no header has such a
-// name.
-func (o *options) connection(v []byte) *Error {
+// parseLine parses one Connection value. An element that is not a token has no effect, because it
+// cannot match a field name.
+func (o *connectionOptions) parseLine(v []byte) *Error {
 	for len(v) > 0 {
 		var name []byte
-		name, v = element(v)
+		name, v = cutListElement(v)
 		switch {
 		case len(name) == 0:
 		case isFold(name, "close"):
@@ -147,8 +149,8 @@ func (o *options) connection(v []byte) *Error {
 	return nil
 }
 
-// mark sets Listed on the headers that the Connection headers name.
-func (o *options) mark(b []byte, fields []Field) {
+// markListedFields sets Listed on the fields that the Connection headers list.
+func (o *connectionOptions) markListedFields(b []byte, fields []Field) {
 	if o.names == 0 {
 		return
 	}
@@ -162,10 +164,10 @@ func (o *options) mark(b []byte, fields []Field) {
 func markListed(b []byte, fields []Field, list []byte) {
 	for len(list) > 0 {
 		var name []byte
-		name, list = element(list)
+		name, list = cutListElement(list)
 		for i := range fields {
 			f := &fields[i]
-			if f.Name.Len() == len(name) && sameFold(f.Name.Of(b), name) && f.ID.droppable() {
+			if f.Name.Len() == len(name) && sameFold(f.Name.Of(b), name) && f.ID.isDroppable() {
 				f.Listed = true
 			}
 		}

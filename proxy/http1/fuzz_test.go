@@ -19,8 +19,8 @@ import (
 	"testing"
 )
 
-// seeds gives a fuzz target what the corpus holds for a command.
-func seeds(f *testing.F, command string) {
+// addCorpusSeeds seeds a fuzz target with the corpus messages for a command.
+func addCorpusSeeds(f *testing.F, command string) {
 	block := regexp.MustCompile(`(?m)^` + command + `.*\n(.*)\n----`)
 	files, err := filepath.Glob("testdata/corpus/*")
 	if err != nil {
@@ -32,17 +32,17 @@ func seeds(f *testing.F, command string) {
 			f.Fatal(err)
 		}
 		for _, m := range block.FindAllSubmatch(text, -1) {
-			if b := message(string(m[1])); len(b) < 2000 {
+			if b := unescapeMessage(string(m[1])); len(b) < 2000 {
 				f.Add(b, uint16(len(b)/2))
 			}
 		}
 	}
 }
 
-// Three laws of request heads: where one is cut changes nothing; written
-// canonically it reads as the same; package net/http reads the same in it.
+// FuzzRequest checks three properties: the result does not depend on how the input is split, the
+// serialized request parses to the same result, and net/http agrees with it.
 func FuzzRequest(f *testing.F) {
-	seeds(f, "request")
+	addCorpusSeeds(f, "request")
 	f.Add([]byte(browserHead), uint16(100))
 	f.Fuzz(func(t *testing.T, b []byte, at uint16) {
 		l := Limits{Line: 200, Header: 1000}
@@ -59,21 +59,22 @@ func FuzzRequest(f *testing.F) {
 		if err != nil || n == 0 {
 			return
 		}
-		if a, b := show(r, whole), show(c, parts); a != b {
+		if a, b := describeMessage(r, whole), describeMessage(c, parts); a != b {
 			t.Fatalf("whole: %s, cut at %d: %s", a, at, b)
 		}
 		again, out := new(Request), writeRequest(nil, r, whole)
 		if k, err := again.Parse(out, Limits{}); err != nil || k != len(out) {
 			t.Fatalf("written as %q: %d, %v", out, k, err)
 		}
-		if a, b := show(r, whole), show(again, out); a != b {
+		if a, b := describeMessage(r, whole), describeMessage(again, out); a != b {
 			t.Fatalf("read %s, written and read again %s", a, b)
 		}
 		sameRequest(t, r, whole, b)
 	})
 }
 
-// sameRequest compares with net/http, which reads b, the head before it was reduced.
+// sameRequest compares r with what net/http parses from b, the request before its conversion to
+// origin-form.
 func sameRequest(t *testing.T, r *Request, whole, b []byte) {
 	t.Helper()
 	in := bufio.NewReader(bytes.NewReader(bytes.TrimPrefix(b, []byte("\r\n"))))
@@ -83,9 +84,9 @@ func sameRequest(t *testing.T, r *Request, whole, b []byte) {
 		trailer := slices.ContainsFunc(r.Fields, func(f Field) bool { return f.ID == Trailer })
 		target := string(r.Target.Of(whole))
 		if _, uerr := url.ParseRequestURI(target); errors.As(uerr, &escape) || trailer || uerr != nil {
-			return // escapes are judged with the path, Trailer is dropped
+			return // escapes are validated later with the path, and Trailer is dropped
 		}
-		t.Fatalf("read here, but not by net/http: %v\n%s", err, show(r, whole))
+		t.Fatalf("read here, but not by net/http: %v\n%s", err, describeMessage(r, whole))
 	}
 	target := string(r.Target.Of(whole))
 	if got := q.RequestURI; got != target && !strings.HasSuffix(got, strings.TrimPrefix(target, "/")) && target != "*" {
@@ -114,18 +115,18 @@ func sameFields(t *testing.T, fields []Field, b []byte, h http.Header) {
 	got := http.Header{}
 	for _, f := range fields {
 		switch k := textproto.CanonicalMIMEHeaderKey(string(f.Name.Of(b))); k {
-		case "Host", "Transfer-Encoding", "Trailer", "Content-Length", "Connection": // net/http keeps some elsewhere
+		case "Host", "Transfer-Encoding", "Trailer", "Content-Length", "Connection": // net/http moves some of these out of Header
 			h.Del(k)
-		case "Pragma", "Cache-Control": // to one it adds the other
+		case "Pragma", "Cache-Control": // net/http derives Cache-Control from Pragma
 			h.Del("Pragma")
 			h.Del("Cache-Control")
 		default:
-			got.Add(k, oneBlank(string(f.Value.Of(b))))
+			got.Add(k, collapseSpaces(string(f.Value.Of(b))))
 		}
 	}
 	for _, values := range h {
 		for i, v := range values {
-			values[i] = oneBlank(v)
+			values[i] = collapseSpaces(v)
 		}
 	}
 	if !reflect.DeepEqual(got, h) {
@@ -133,23 +134,24 @@ func sameFields(t *testing.T, fields []Field, b []byte, h http.Header) {
 	}
 }
 
-// oneBlank makes one blank of several: net/http does so where a value goes on in the next line.
-func oneBlank(s string) string { return strings.Trim(blanks.ReplaceAllString(s, " "), " ") }
+// collapseSpaces replaces each run of whitespace with one space, as net/http does when it unfolds a
+// value.
+func collapseSpaces(s string) string { return strings.Trim(blanks.ReplaceAllString(s, " "), " ") }
 
 var blanks = regexp.MustCompile(`[ \t]+`)
 
-// The same laws of answers.
+// FuzzResponse checks the properties of FuzzRequest for responses.
 func FuzzResponse(f *testing.F) {
-	seeds(f, "response")
+	addCorpusSeeds(f, "response")
 	f.Add([]byte(workerHead), uint16(100))
 	f.Fuzz(func(t *testing.T, b []byte, at uint16) {
 		for _, head := range []bool{false, true} {
-			response(t, b, int(at), head)
+			checkResponseProperties(t, b, int(at), head)
 		}
 	})
 }
 
-func response(t *testing.T, b []byte, at int, head bool) {
+func checkResponseProperties(t *testing.T, b []byte, at int, head bool) {
 	l := Limits{Line: 200, Header: 1000}
 	var r, c Response
 	r.Reset()
@@ -167,24 +169,25 @@ func response(t *testing.T, b []byte, at int, head bool) {
 	if err != nil || n == 0 {
 		return
 	}
-	if a, b := show(&r, whole), show(&c, parts); a != b {
+	if a, b := describeMessage(&r, whole), describeMessage(&c, parts); a != b {
 		t.Fatalf("whole: %s, cut at %d: %s", a, at, b)
 	}
 	method := "GET"
 	if head {
 		method = "HEAD"
 	}
-	// Package net/http knows no empty line before the status line.
+	// net/http does not accept an empty line before the status line.
 	in := bufio.NewReader(bytes.NewReader(bytes.TrimLeft(b, "\r\n")))
 	q, rerr := http.ReadResponse(in, &http.Request{Method: method})
 	kind, length := r.Body()
 	if rerr != nil {
-		// Where no body can be, its framing is judged by net/http alone; Trailer is dropped; of framing that
-		// is said again net/http accepts only a second line Content-Length.
-		if kind == NoBody || slices.ContainsFunc(r.Fields, func(f Field) bool { return f.ID == Trailer }) || saidAgain(&r, whole) {
+		// net/http is stricter in three ways: it validates the framing of bodyless responses, it
+		// validates Trailer, and the only repeated framing that it accepts is a second
+		// Content-Length line.
+		if kind == NoBody || slices.ContainsFunc(r.Fields, func(f Field) bool { return f.ID == Trailer }) || hasRepeatedFraming(&r, whole) {
 			return
 		}
-		t.Fatalf("read here, but not by net/http: %v\n%s", rerr, show(&r, whole))
+		t.Fatalf("read here, but not by net/http: %v\n%s", rerr, describeMessage(&r, whole))
 	}
 	defer q.Body.Close()
 	if q.StatusCode != r.Status || q.ProtoMajor != 1 || q.ProtoMinor != int(r.Minor) {
@@ -201,7 +204,7 @@ func response(t *testing.T, b []byte, at int, head bool) {
 		got = UntilClose
 	}
 	if r.Status == http.StatusSwitchingProtocols {
-		kind = got // net/http gives the tunnel as a body
+		kind = got // net/http exposes the tunnel as a body
 	}
 	if kind == ByChunks && r.Minor == 0 {
 		got = kind // net/http ignores Transfer-Encoding in HTTP/1.0
@@ -212,7 +215,7 @@ func response(t *testing.T, b []byte, at int, head bool) {
 	sameFields(t, r.Fields, whole, q.Header)
 }
 
-func saidAgain(r *Response, b []byte) bool {
+func hasRepeatedFraming(r *Response, b []byte) bool {
 	lines := 0
 	for _, f := range r.Fields {
 		if f.ID != ContentLength && f.ID != TransferEncoding {
@@ -225,13 +228,13 @@ func saidAgain(r *Response, b []byte) bool {
 	return false
 }
 
-// What is decoded net/http decodes to the same; where it is cut and how much room
-// there is changes nothing; encoded again it decodes to the same.
+// FuzzChunked checks that net/http decodes the same body, that the result depends neither on how
+// the input is split nor on the output buffer size, and that re-encoding the body round-trips.
 func FuzzChunked(f *testing.F) {
-	seeds(f, "chunks")
+	addCorpusSeeds(f, "chunks")
 	f.Fuzz(func(t *testing.T, b []byte, at uint16) {
 		if len(b) > 2000 {
-			return // nothing new, and a byte at a time takes long
+			return // longer inputs add no coverage and are slow to decode byte by byte
 		}
 		const overhead = 500
 		want := decode(b, overhead, 0, len(b))
@@ -262,7 +265,8 @@ func FuzzChunked(f *testing.F) {
 	})
 }
 
-// What is written for HTTP/2 is read back as the same, or was refused.
+// FuzzAppendHead checks that a translated HTTP/2 request is either rejected or parses back to the
+// same values.
 func FuzzAppendHead(f *testing.F) {
 	f.Add("GET", "/a?b", "a:80", "x", " y ")
 	f.Add("GET /x HTTP/1.1", "/ HTTP/1.1\r\nX: y", "a\r\n", "x:", "y\r\nz")
@@ -280,7 +284,7 @@ func FuzzAppendHead(f *testing.F) {
 		n, err := r.Parse(b, Limits{})
 		if err != nil {
 			switch err {
-			case errConnect, errAsterisk, errExpect: // right to read, wrong to ask
+			case errConnect, errAsterisk, errExpect: // well-formed but unsupported
 				return
 			}
 			t.Fatalf("%q: %v", b, err)
@@ -288,12 +292,12 @@ func FuzzAppendHead(f *testing.F) {
 		if n != len(b) || len(r.Fields) != 2 || r.Length != 0 || string(r.Method.Of(b)) != method ||
 			string(r.Target.Of(b)) != target || string(r.Host.Of(b)) != authority ||
 			string(r.Fields[1].Name.Of(b)) != name || string(r.Fields[1].Value.Of(b)) != strings.Trim(value, " \t") {
-			t.Fatalf("%q came back as %s", b, show(&r, b))
+			t.Fatalf("%q came back as %s", b, describeMessage(&r, b))
 		}
 	})
 }
 
-// An address in brackets is what netip takes for one, without a zone.
+// FuzzIPv6 checks that a bracketed address is valid exactly if netip accepts it and it has no zone.
 func FuzzIPv6(f *testing.F) {
 	for _, s := range []string{"::", "::1", "1::", "1:2:3:4:5:6:7:8", "::1.2.3.4", "1:2:3:4:5:6:1.2.3.4", ":::", "1:::2", "::1::", "1.2.3.4", "12345::", ":1", "1:", "::01.2.3.4", "1:2:3:4:5:6:7::", "::2:3:4:5:6:7:8:9"} {
 		f.Add(s)

@@ -1,6 +1,6 @@
 package http1
 
-// A Name is a header name that has a meaning for a proxy.
+// A Name identifies a header field that the proxy interprets.
 type Name uint8
 
 const (
@@ -12,12 +12,12 @@ const (
 	TransferEncoding
 	Expect
 
-	// Who logs in.
+	// Authentication.
 	Authorization
 	WWWAuthenticate
 	ProxyAuthenticate
 
-	// About one connection, never passed on.
+	// Hop-by-hop fields, which are never forwarded.
 	Connection
 	KeepAlive
 	ProxyConnection
@@ -27,27 +27,27 @@ const (
 	Upgrade
 	HTTP2Settings
 
-	Proxy // CGI would make HTTP_PROXY of it
+	Proxy // CGI would turn it into the variable HTTP_PROXY (httpoxy)
 
-	// Who the client is and what it asked for, if a trusted peer says so.
+	// Fields in which a trusted proxy describes the client and its original request.
 	Forwarded
 	XForwardedFor
 	XForwardedHost
 	XForwardedProto
 	XForwardedPort
 	XForwardedServer
-	XForwardedOther // X-Forwarded- and anything else
+	XForwardedOther // any other name with the prefix X-Forwarded-
 	XRealIP
 	XOriginalURL
 	XRewriteURL
 	XRequestID
 
-	// Read for decisions, or for the log.
+	// Fields used for routing or in the access log.
 	Cookie
 	UserAgent
 	Referer
 
-	// Of answers.
+	// Response fields.
 	Date
 	SetCookie
 	Location
@@ -58,14 +58,14 @@ const (
 	ClientCert
 )
 
-// NameOf returns the Name of s, in upper or lower case.
+// NameOf returns the Name of the field name s, ignoring case.
 func NameOf[T Text](s T) Name {
 	if len(s) == 0 {
 		return Other
 	}
 	c := lower[s[0]]
 	if c == 'x' {
-		return extension(s)
+		return nameOfXHeader(s)
 	}
 	n, known := Other, ""
 	switch len(s) {
@@ -151,8 +151,8 @@ func NameOf[T Text](s T) Name {
 	return n
 }
 
-// extension returns the Name of a name that begins with x.
-func extension[T Text](s T) Name {
+// nameOfXHeader is NameOf for a field name that starts with x.
+func nameOfXHeader[T Text](s T) Name {
 	const prefix = "x-forwarded-"
 	if len(s) >= len(prefix) && isFold(s[:len(prefix)], prefix) {
 		s = s[len(prefix):]
@@ -183,10 +183,10 @@ func extension[T Text](s T) Name {
 	return Other
 }
 
-// droppable reports whether a header is removed if Connection lists it. Headers are not that say
-// where a message ends, who asks, or on whose behalf. Otherwise a client could hide them from the
+// isDroppable reports whether a field is removed when Connection lists it. Fields that determine
+// the framing or identify the client are kept, because a client could otherwise hide them from the
 // worker by listing them.
-func (n Name) droppable() bool {
+func (n Name) isDroppable() bool {
 	switch n {
 	case Host, ContentLength, TransferEncoding, Cookie, SetCookie, Authorization,
 		Forwarded, XForwardedFor, XForwardedHost, XForwardedProto, XForwardedPort, XForwardedServer, XForwardedOther,

@@ -5,43 +5,44 @@ import (
 	"slices"
 )
 
-// Limits of a head, in bytes. 0: no limit.
+// Limits bounds the size of a header section, in bytes. Zero means no limit.
 type Limits struct {
-	Line   int // the first line, without its line end
-	Header int // the field lines and the blank line, with their line ends
+	Line   int // the request or status line, excluding its line ending
+	Header int // the field lines and the empty line, including line endings
 }
 
 // A Field is one header line.
 type Field struct {
-	Name, Value Span // the value without blanks around it
+	Name, Value Span // Value excludes surrounding whitespace
 	ID          Name
-	Underscore  bool // the name has a "_", which some workers take for "-"
-	Listed      bool // Connection lists the name, and so the header is removed
+	Underscore  bool // the name contains "_", which some workers treat as "-"
+	Listed      bool // Connection lists the name, so the field is not forwarded
 }
 
-// lines parses header lines, one after the other.
-type lines struct {
-	line  int   // where the line begins
-	at    int   // the first byte that was not looked at
-	colon int   // its position in the line; 0: the name has not ended
-	seen  class // all classes of the name so far
+// headerParser parses field lines incrementally.
+type headerParser struct {
+	line  int       // offset of the current line
+	at    int       // offset of the first byte not yet examined
+	colon int       // offset of the current line's colon; 0 while reading the name
+	seen  charClass // union of the classes of the name's bytes so far
 
-	answer bool // a value may go on in the next line
-	lf     bool // lines end in LF alone
+	allowObsFold bool // accept obsolete line folding (responses only)
+	bareLF       bool // lines end in LF instead of CRLF
 }
 
-type found uint8
+type lineKind uint8
 
 const (
-	incomplete found = iota // the line has not ended
+	incomplete lineKind = iota // more data is needed to finish the line
 	field
 	blank
 )
 
-func (s *lines) begin(at int) { s.line, s.at, s.colon, s.seen = at, at, 0, 0 }
+func (s *headerParser) startLine(at int) { s.line, s.at, s.colon, s.seen = at, at, 0, 0 }
 
-// next parses one line of b into f. b ends where the limit of the message is.
-func (s *lines) next(b []byte, f *Field) (found, *Error) {
+// parseLine parses the next line of b into f. The caller truncates b to the size limit of the
+// header section.
+func (s *headerParser) parseLine(b []byte, f *Field) (lineKind, *Error) {
 	i := s.at
 	if s.colon == 0 {
 		seen := s.seen
@@ -59,17 +60,17 @@ func (s *lines) next(b []byte, f *Field) (found, *Error) {
 			return incomplete, nil
 		}
 		if b[i] != ':' || i == s.line {
-			return s.unnamed(b, i)
+			return s.parseUnnamedLine(b, i)
 		}
 		s.colon = i
 		i++
 	}
-	i = control(b, i) // as text does, but a call for each line costs more
+	i = indexControl(b, i) // scanText, inlined to save a call per line
 	for i < len(b) && b[i] == '\t' {
-		i = control(b, i+1)
+		i = indexControl(b, i+1)
 	}
 	next := i + 2
-	if next >= len(b) || b[i] != '\r' || b[i+1] != '\n' || s.answer && (s.lf || isBlank(b[next])) {
+	if next >= len(b) || b[i] != '\r' || b[i+1] != '\n' || s.allowObsFold && (s.bareLF || isBlank(b[next])) {
 		var err *Error
 		if i, next, err = s.valueEnd(b, i); next == 0 {
 			s.at = i
@@ -83,26 +84,27 @@ func (s *lines) next(b []byte, f *Field) (found, *Error) {
 	for start < end && isBlank(b[end-1]) {
 		end--
 	}
-	f.Name = span(s.line, s.colon)
-	f.Value = span(start, end)
+	f.Name = newSpan(s.line, s.colon)
+	f.Value = newSpan(start, end)
 	f.ID = NameOf(b[s.line:s.colon])
 	f.Underscore = s.seen&underscore != 0
 	f.Listed = false
-	s.begin(next)
+	s.startLine(next)
 	return field, nil
 }
 
-// valueEnd finds the end of a value whose text ends at i. next is where the next line begins; 0: more
-// bytes are needed. In an answer a line that begins with a blank continues the value, and the line end
-// before it becomes blanks (RFC 9112, section 5.2).
-func (s *lines) valueEnd(b []byte, i int) (end, next int, err *Error) {
+// valueEnd finds the end of a field value whose text stops at i. next is the offset of the
+// following line, or 0 if more data is needed. In a response, a line that starts with whitespace
+// continues the value (obs-fold), and the line ending before it is overwritten with spaces (RFC
+// 9112, section 5.2).
+func (s *headerParser) valueEnd(b []byte, i int) (end, next int, err *Error) {
 	for {
 		n, err := s.lineEnd(b, i)
 		next := i + n
 		switch {
 		case n == 0:
 			return i, 0, err
-		case !s.answer:
+		case !s.allowObsFold:
 			return i, next, nil
 		case next == len(b):
 			return i, 0, nil
@@ -110,12 +112,13 @@ func (s *lines) valueEnd(b []byte, i int) (end, next int, err *Error) {
 			return i, next, nil
 		}
 		b[i], b[next-1] = ' ', ' '
-		i = text(b, next)
+		i = scanText(b, next)
 	}
 }
 
-// unnamed handles a line without a name: the empty line, or an error at byte i.
-func (s *lines) unnamed(b []byte, i int) (found, *Error) {
+// parseUnnamedLine handles a line without a valid field name. It is either the empty line that ends
+// the section, or malformed at offset i.
+func (s *headerParser) parseUnnamedLine(b []byte, i int) (lineKind, *Error) {
 	switch c := b[i]; {
 	case i > s.line && (c == '\r' || c == '\n'):
 		return incomplete, errNoColon
@@ -125,7 +128,7 @@ func (s *lines) unnamed(b []byte, i int) (found, *Error) {
 			s.at = i
 			return incomplete, err
 		}
-		s.begin(i + n)
+		s.startLine(i + n)
 		return blank, nil
 	case i == s.line && isBlank(c):
 		return incomplete, errFold
@@ -135,23 +138,24 @@ func (s *lines) unnamed(b []byte, i int) (found, *Error) {
 	return incomplete, errName
 }
 
-// text returns where the text that i is in ends: at the next control character that is no tab.
-func text(b []byte, i int) int {
-	i = control(b, i)
+// scanText returns the index of the first control character other than tab at or after i.
+func scanText(b []byte, i int) int {
+	i = indexControl(b, i)
 	for i < len(b) && b[i] == '\t' {
-		i = control(b, i+1)
+		i = indexControl(b, i+1)
 	}
 	return i
 }
 
-// lineEnd returns the length of the line end at i. 0 without an error: more bytes are needed.
-func (s *lines) lineEnd(b []byte, i int) (int, *Error) {
+// lineEnd returns the length of the line ending at i. It returns 0 and no error if more data is
+// needed.
+func (s *headerParser) lineEnd(b []byte, i int) (int, *Error) {
 	switch {
 	case i >= len(b):
 		return 0, nil
-	case b[i] == '\n' && s.lf:
+	case b[i] == '\n' && s.bareLF:
 		return 1, nil
-	case b[i] == '\n' || b[i] == '\r' && s.lf:
+	case b[i] == '\n' || b[i] == '\r' && s.bareLF:
 		return 0, errLineEnd
 	case b[i] != '\r':
 		return 0, errControl
@@ -163,27 +167,28 @@ func (s *lines) lineEnd(b []byte, i int) (int, *Error) {
 	return 2, nil
 }
 
-// window is the part of b that may be looked at: limit bytes from start on.
-func window(b []byte, start, limit int) []byte {
+// limitBuffer truncates b so that at most limit bytes follow start.
+func limitBuffer(b []byte, start, limit int) []byte {
 	if limit <= 0 || limit > math.MaxInt32 {
-		limit = math.MaxInt32 // a Span holds no more
+		limit = math.MaxInt32 // keeps offsets within the range of a Span
 	}
 	return b[:min(len(b), start+limit)]
 }
 
-// keptFields is the capacity that is kept for the next message. More is rare, and would stay with
-// every connection that once had it.
-const keptFields = 256
+// maxRetainedFields is the largest field slice that is retained for the next message. Larger ones
+// are rare, and would otherwise use memory for the lifetime of the connection.
+const maxRetainedFields = 256
 
-func emptied(f []Field) []Field {
-	if cap(f) > keptFields {
+func resetFields(f []Field) []Field {
+	if cap(f) > maxRetainedFields {
 		return nil
 	}
 	return f[:0]
 }
 
-// slot is the place behind the last field. A field is parsed right there, so it need not be copied.
-func slot(list *[]Field) *Field {
+// nextFieldSlot returns the spare element after the last field, growing the slice if necessary.
+// Parsing directly into it avoids a copy.
+func nextFieldSlot(list *[]Field) *Field {
 	n := len(*list)
 	if n == cap(*list) {
 		*list = slices.Grow(*list, max(32, n))

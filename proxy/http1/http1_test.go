@@ -7,7 +7,7 @@ import (
 	"unsafe"
 )
 
-// parse reads a whole head.
+// parse parses a complete, valid request header section.
 func parse(t *testing.T, head string) *Request {
 	t.Helper()
 	r := new(Request)
@@ -17,7 +17,7 @@ func parse(t *testing.T, head string) *Request {
 	return r
 }
 
-func TestStarted(t *testing.T) {
+func TestStartedIgnoresLeadingEmptyLine(t *testing.T) {
 	for _, c := range []struct {
 		read string
 		want bool
@@ -32,8 +32,9 @@ func TestStarted(t *testing.T) {
 	}
 }
 
-// A byte that no message can go on with is refused when it is the last that came.
-func TestRefusedWhenSeen(t *testing.T) {
+// Each input ends in the first byte that makes it invalid. The parser must reject it without
+// waiting for more data.
+func TestInvalidByteIsRejectedImmediately(t *testing.T) {
 	for _, head := range []string{
 		"\n", "\r\n\r", "\r\r", " ", "G@", "G\r", "GET  ", "GET /\x00", "GET /a b", "GET /\x7f", "GET /#", "GET /\\",
 		"GET / h", "GET / HTTP/x", "GET / HTTP/1.1 ", "GET / HTTP/1.1\n", "GET / HTTP/1.1\r ", "GET / HTTP/1.2\r\n",
@@ -63,8 +64,7 @@ func TestRefusedWhenSeen(t *testing.T) {
 	}
 }
 
-// After a head the same value reads the next one, and nothing of the first is left.
-func TestReset(t *testing.T) {
+func TestResetClearsPreviousMessage(t *testing.T) {
 	r := parse(t, "POST http://a/x HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\nConnection: close, upgrade\r\nUpgrade: x\r\nTE: trailers\r\nExpect: 100-continue\r\n\r\n")
 	if _, err := r.Parse(nil, Limits{}); err != nil {
 		t.Errorf("a second call after the end: %v", err)
@@ -74,7 +74,7 @@ func TestReset(t *testing.T) {
 	if n, err := r.Parse([]byte(head), Limits{}); n != len(head) || err != nil {
 		t.Fatal(n, err)
 	}
-	if got, want := show(r, []byte(head)), "GET / 1.0 host=\"\" none\n"; got != want {
+	if got, want := describeMessage(r, []byte(head)), "GET / 1.0 host=\"\" none\n"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 	var a Response
@@ -88,18 +88,17 @@ func TestReset(t *testing.T) {
 	if n, err := a.Parse([]byte(answer), Limits{}); n != len(answer) || err != nil {
 		t.Fatal(n, err)
 	}
-	if got, want := show(&a, []byte(answer)), "404 \"\" 1.0 until-close\n"; got != want {
+	if got, want := describeMessage(&a, []byte(answer)), "404 \"\" 1.0 until-close\n"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
 
-// An array of fields that grew beyond what is usual is let go.
-func TestResetLetsGo(t *testing.T) {
+func TestResetReleasesLargeFieldSlice(t *testing.T) {
 	r := parse(t, "GET / HTTP/1.1\r\nHost: a\r\n"+strings.Repeat("X: y\r\n", 5000)+"\r\n")
 	if len(r.Fields) != 5001 {
 		t.Fatalf("%d fields", len(r.Fields))
 	}
-	if r.Reset(); cap(r.Fields) > keptFields {
+	if r.Reset(); cap(r.Fields) > maxRetainedFields {
 		t.Errorf("%d fields kept", cap(r.Fields))
 	}
 	if size := unsafe.Sizeof(Field{}); size > 20 {
@@ -144,7 +143,7 @@ func TestNothingAllocated(t *testing.T) {
 	}
 }
 
-func TestNames(t *testing.T) {
+func TestNameOfRecognizesKnownHeaders(t *testing.T) {
 	names := map[string]Name{
 		"Host": Host, "Content-Length": ContentLength, "Transfer-Encoding": TransferEncoding, "Expect": Expect,
 		"Connection": Connection, "Keep-Alive": KeepAlive, "Proxy-Connection": ProxyConnection,
@@ -169,7 +168,8 @@ func TestNames(t *testing.T) {
 		if want == XForwardedOther {
 			continue
 		}
-		// One byte other, more or less: another name. CR for "-" must not do.
+		// Changing, adding or removing one byte gives a different name. In particular, CR must not
+		// match "-".
 		for i := range s {
 			for _, c := range []string{"", "\r", "_", "\x00", s[i:i+1] + s[i:i+1]} {
 				if other := s[:i] + c + s[i+1:]; other != s && NameOf(other) == want {
@@ -217,8 +217,7 @@ func TestTrailerAllowed(t *testing.T) {
 	}
 }
 
-// Decode says what it could not take, and goes on with it.
-func TestChunkedRoom(t *testing.T) {
+func TestChunkedDecodeResumesWhenDestinationIsFull(t *testing.T) {
 	var c Chunked
 	c.Reset(0)
 	src := []byte("5\r\nhello\r\n0\r\n\r\nmore")
@@ -239,7 +238,7 @@ func TestChunkedRoom(t *testing.T) {
 	}
 }
 
-func TestWrite(t *testing.T) {
+func TestAppendFunctionsFormatOutput(t *testing.T) {
 	b := AppendField(nil, "A", "b")
 	b = AppendField(b, []byte("C"), []byte("d"))
 	b = AppendChunkHead(b, 0x1a2b)
@@ -302,7 +301,7 @@ func TestAppendHeadField(t *testing.T) {
 	}
 }
 
-func TestValid(t *testing.T) {
+func TestValidatorsAcceptOnlyValidSyntax(t *testing.T) {
 	for s, want := range map[string]bool{"": false, "GET": true, "a b": false, "a\x00": false, "!~": true, "é": false} {
 		if ValidMethod(s) != want || ValidFieldName([]byte(s)) != want {
 			t.Errorf("token %q: not %t", s, want)

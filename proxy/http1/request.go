@@ -2,45 +2,45 @@ package http1
 
 import "bytes"
 
-// A Request is the head of a request: positions in the buffer given to Parse, and their meaning.
-// The zero value is ready.
+// A Request is a parsed request line and header section. Its spans refer to the buffer passed to
+// Parse. The zero value is ready to use.
 type Request struct {
 	Method    Span
 	Target    Span    // in origin-form, or "*"
-	Host      Span    // host of the target if it names one, else the value of Host; empty only in HTTP/1.0
-	Minor     uint8   // 0 or 1
-	Fields    []Field // every line in order, Host and framing included
-	Length    int64   // of the body; -1: chunked; 0: none
-	HasLength bool    // a Content-Length line was there
-	Expect    bool    // 100-continue; never in HTTP/1.0 (RFC 9110, section 10.1.1)
+	Host      Span    // from an absolute-form target, or else the Host header; empty only in HTTP/1.0
+	Minor     uint8   // minor HTTP version, 0 or 1
+	Fields    []Field // all fields in order, including Host and the framing headers
+	Length    int64   // body length; -1 if chunked, 0 if there is no body
+	HasLength bool    // Content-Length is present
+	Expect    bool    // Expect: 100-continue; never set for HTTP/1.0 (RFC 9110, section 10.1.1)
 
-	Close, KeepAlive bool // Connection lists it
-	Upgrade          Span // value of the one Upgrade line, if Connection lists upgrade and the version is 1.1
+	Close, KeepAlive bool // the option is listed in Connection
+	Upgrade          Span // the single Upgrade value, if Connection lists upgrade and the version is 1.1
 	UpgradeBad       bool // more than one Upgrade line
 	TrailersOK       bool // TE lists trailers
-	Login            bool // the user logs in for the whole connection: by NTLM or Negotiate
+	Login            bool // the request authenticates the connection, with NTLM or Negotiate
 
-	// Asterisk is set before Parse by a server of other methods than HTTP's: "*" may be the
-	// target of any method then, not of OPTIONS alone. Reset clears it.
+	// Asterisk allows the target "*" with any method, not only OPTIONS. A server for extension
+	// methods sets it before calling Parse. Reset clears it.
 	Asterisk bool
 
-	step      step
-	skipped   bool // the empty line that may precede a request line was there
-	upgraded  bool // an Upgrade line was there
-	hosted    bool // a Host line was there
-	lines     lines
-	fields    int  // where the field lines begin
-	authority Span // of a target in absolute-form
+	step      parseStep
+	skipped   bool // one empty line before the request line was skipped
+	upgraded  bool // an Upgrade line was seen
+	hasHost   bool // a Host line was seen
+	parser    headerParser
+	fields    int  // offset of the first field line
+	authority Span // set if the target is in absolute-form
 	framing   framing
-	options   options
+	options   connectionOptions
 	upgrade   Span
 }
 
-// step is what is read next.
-type step uint8
+// A parseStep identifies the part of the message that the parser expects next.
+type parseStep uint8
 
 const (
-	atStart step = iota
+	atStart parseStep = iota
 	atMethod
 	atTarget
 	atVersion
@@ -48,66 +48,66 @@ const (
 	atEnd
 )
 
-// Reset makes r ready for the next head, and keeps the array of fields.
-func (r *Request) Reset() { *r = Request{Fields: emptied(r.Fields)} }
+// Reset prepares r for the next request. It retains the capacity of Fields.
+func (r *Request) Reset() { *r = Request{Fields: resetFields(r.Fields)} }
 
-// Started reports whether a byte of the request was seen. The empty line that may precede it does
-// not count.
+// Started reports whether any byte of the request has been seen, ignoring an empty line before the
+// request line.
 func (r *Request) Started() bool { return r.step != atStart }
 
-// Parse parses the head as far as it is there, and returns its length when it is complete. b holds
-// all bytes since the exchange began. It may have grown or moved since the last call, but the bytes
-// seen then must be the same.
+// Parse parses as much of the request line and header section as b contains, and returns their
+// total length once they are complete. b holds all bytes received since the start of the request.
+// It may have grown or moved since the previous call, but the bytes already seen must be unchanged.
 //
-//	n > 0            complete
-//	n == 0, no error more is needed
-//	400              malformed, or ambiguous
-//	405, 417, 501, 505   CONNECT; Expect; Transfer-Encoding; version
-//	414, 431         over a limit
+//	n > 0                complete
+//	n == 0, no error     more data is needed
+//	400                  malformed or ambiguous
+//	405, 417, 501, 505   CONNECT; unsupported Expect, Transfer-Encoding or version
+//	414, 431             a limit was exceeded
 //
-// A target http://host/path is shortened in place to its path. An empty path becomes "/", or "*" for
-// OPTIONS without a query (RFC 9112, section 3.2.4).
+// An absolute-form target (http://host/path) is converted to origin-form in place. An empty path
+// becomes "/", or "*" for OPTIONS without a query (RFC 9112, section 3.2.4).
 func (r *Request) Parse(b []byte, l Limits) (n int, err *Error) {
 	if r.step == atEnd {
-		return r.lines.line, nil
+		return r.parser.line, nil
 	}
 	if r.step != atFields {
 		if err = r.requestLine(b, l.Line); err != nil || r.step != atFields {
 			return 0, err
 		}
 	}
-	w := window(b, r.fields, l.Header)
+	w := limitBuffer(b, r.fields, l.Header)
 	for {
-		f := slot(&r.Fields)
-		what, err := r.lines.next(w, f)
+		f := nextFieldSlot(&r.Fields)
+		what, err := r.parser.parseLine(w, f)
 		if err != nil {
 			return 0, err
 		}
 		switch what {
 		case incomplete:
 			if l.Header > 0 && len(w) == r.fields+l.Header {
-				return 0, errHeadLong
+				return 0, errHeadersTooLarge
 			}
 			return 0, nil
 		case blank:
-			if err := r.judge(b); err != nil {
+			if err := r.finishHeaders(b); err != nil {
 				return 0, err
 			}
 			r.step = atEnd
-			return r.lines.line, nil
+			return r.parser.line, nil
 		}
 		r.Fields = r.Fields[:len(r.Fields)+1]
 		if f.ID != Other && f.ID <= Upgrade {
-			if err := r.field(f, b); err != nil {
+			if err := r.interpretField(f, b); err != nil {
 				return 0, err
 			}
 		}
 	}
 }
 
-// requestLine reads method SP target SP version CRLF, as far as it is there.
+// requestLine parses as much of "method SP target SP version CRLF" as b contains.
 func (r *Request) requestLine(b []byte, limit int) *Error {
-	i := r.lines.at
+	i := r.parser.at
 	if r.step == atStart {
 		if i == len(b) {
 			return nil
@@ -116,13 +116,13 @@ func (r *Request) requestLine(b []byte, limit int) *Error {
 			if r.skipped {
 				return errEmptyLine
 			}
-			n, err := r.lines.lineEnd(b, i)
+			n, err := r.parser.lineEnd(b, i)
 			if n == 0 {
 				return err
 			}
 			r.skipped = true
 			i += n
-			r.lines.begin(i)
+			r.parser.startLine(i)
 			if i == len(b) {
 				return nil
 			}
@@ -132,13 +132,13 @@ func (r *Request) requestLine(b []byte, limit int) *Error {
 		}
 		r.step = atMethod
 	}
-	line := r.lines.line
+	line := r.parser.line
 	if limit > 0 {
 		limit += 2
 	}
-	w := window(b, line, limit)
-	i, err := r.words(w, i)
-	r.lines.at = i
+	w := limitBuffer(b, line, limit)
+	i, err := r.scanRequestLine(w, i)
+	r.parser.at = i
 	switch {
 	case err != nil && r.step > atMethod && string(r.Method.Of(b)) == "PROXY" && b[r.Target.Start] != '/':
 		return errProxied
@@ -146,19 +146,20 @@ func (r *Request) requestLine(b []byte, limit int) *Error {
 		return err
 	case r.step == atFields:
 		r.fields = i
-		r.lines.begin(i)
-		return r.target(b)
+		r.parser.startLine(i)
+		return r.checkTargetForm(b)
 	case limit > 0 && len(w) == line+limit:
 		return errLineLong
 	}
 	return nil
 }
 
-// handshake is the first byte of a TLS connection.
-const handshake = 0x16
+// tlsHandshakeRecord is the first byte of a TLS connection.
+const tlsHandshakeRecord = 0x16
 
-// words continues at i, and returns where it stopped: behind the line, or at the end of b.
-func (r *Request) words(b []byte, i int) (int, *Error) {
+// scanRequestLine resumes parsing the request line at i. It returns the offset at which it stopped:
+// after the line, or at the end of b.
+func (r *Request) scanRequestLine(b []byte, i int) (int, *Error) {
 	if r.step == atMethod {
 		for i < len(b) && classes[b[i]]&inToken != 0 {
 			i++
@@ -166,13 +167,13 @@ func (r *Request) words(b []byte, i int) (int, *Error) {
 		if i == len(b) {
 			return i, nil
 		}
-		if b[i] != ' ' || i == r.lines.line {
-			if b[i] == handshake && i == r.lines.line {
+		if b[i] != ' ' || i == r.parser.line {
+			if b[i] == tlsHandshakeRecord && i == r.parser.line {
 				return i, errTLS
 			}
 			return i, errMethod
 		}
-		r.Method = span(r.lines.line, i)
+		r.Method = newSpan(r.parser.line, i)
 		i++
 		r.Target = Span{uint32(i), uint32(i)}
 		r.step = atTarget
@@ -220,7 +221,7 @@ func (r *Request) words(b []byte, i int) (int, *Error) {
 			}
 			if k == len(version)-1 {
 				if b[start+5] != '1' || b[start+7] > '1' {
-					return i, errVersionNo
+					return i, errVersionUnsupported
 				}
 				r.Minor = b[start+7] - '0'
 				r.step = atFields
@@ -231,8 +232,9 @@ func (r *Request) words(b []byte, i int) (int, *Error) {
 	return i, nil
 }
 
-// target checks the form of the target. One with a host is compared with Host later.
-func (r *Request) target(b []byte) *Error {
+// checkTargetForm validates the form of the request target. The authority of an absolute-form
+// target is compared with Host later, in finishHeaders.
+func (r *Request) checkTargetForm(b []byte) *Error {
 	t, method := r.Target.Of(b), r.Method.Of(b)
 	switch {
 	case string(method) == "CONNECT":
@@ -262,28 +264,28 @@ func (r *Request) target(b []byte) *Error {
 		return errForm
 	}
 	start := int(r.Target.Start)
-	r.authority = span(start+authority, start+end)
+	r.authority = newSpan(start+authority, start+end)
 	return nil
 }
 
-// field reads one of the headers that decide about framing and connection.
-func (r *Request) field(f *Field, b []byte) *Error {
+// interpretField parses a header that affects framing or connection handling.
+func (r *Request) interpretField(f *Field, b []byte) *Error {
 	v := f.Value.Of(b)
 	switch f.ID {
 	case Host:
-		if r.hosted {
+		if r.hasHost {
 			return errTwoHosts
 		}
 		if !ValidHost(v) && (len(v) > 0 || r.Minor > 0) {
 			return errHost
 		}
-		r.Host, r.hosted = f.Value, true
+		r.Host, r.hasHost = f.Value, true
 	case ContentLength:
 		return r.framing.contentLength(v)
 	case TransferEncoding:
 		return r.framing.transferEncoding(v)
 	case Connection:
-		return r.options.connection(v)
+		return r.options.parseLine(v)
 	case Expect:
 		if !isFold(v, "100-continue") {
 			return errExpect
@@ -292,11 +294,11 @@ func (r *Request) field(f *Field, b []byte) *Error {
 	case TE:
 		for len(v) > 0 {
 			var coding []byte
-			coding, v = element(v)
+			coding, v = cutListElement(v)
 			r.TrailersOK = r.TrailersOK || isFold(coding, "trailers")
 		}
 	case Authorization:
-		r.Login = r.Login || logsIn(v)
+		r.Login = r.Login || hasConnectionAuthScheme(v)
 	case Upgrade:
 		r.UpgradeBad = r.upgraded
 		r.upgrade, r.upgraded = f.Value, true
@@ -304,21 +306,22 @@ func (r *Request) field(f *Field, b []byte) *Error {
 	return nil
 }
 
-// judge checks what depends on the whole head.
-func (r *Request) judge(b []byte) *Error {
-	if !r.hosted && r.Minor > 0 {
+// finishHeaders performs the checks that need the complete header section, and sets the fields
+// derived from it.
+func (r *Request) finishHeaders(b []byte) *Error {
+	if !r.hasHost && r.Minor > 0 {
 		return errNoHost
 	}
 	if r.authority.Len() > 0 {
-		if r.Host.Len() > 0 && !SameHost(r.authority.Of(b), r.Host.Of(b), r.https(b)) {
+		if r.Host.Len() > 0 && !SameHost(r.authority.Of(b), r.Host.Of(b), r.hasHTTPSTarget(b)) {
 			return errAuthority
 		}
-		r.reduce(b)
+		r.toOriginForm(b)
 	}
-	if err := r.framing.judge(r.Minor); err != nil {
+	if err := r.framing.validateRequest(r.Minor); err != nil {
 		return err
 	}
-	r.HasLength, r.Length = r.framing.lengths, r.framing.length
+	r.HasLength, r.Length = r.framing.hasLength, r.framing.length
 	if r.framing.chunked {
 		r.Length = -1
 	}
@@ -326,7 +329,7 @@ func (r *Request) judge(b []byte) *Error {
 	if r.upgraded && !r.UpgradeBad && r.options.upgrade && r.Minor > 0 {
 		r.Upgrade = r.upgrade
 	}
-	r.options.mark(b, r.Fields)
+	r.options.markListedFields(b, r.Fields)
 	return nil
 }
 
@@ -349,15 +352,16 @@ func withoutDefaultPort[T Text](host T, https bool) T {
 	return host
 }
 
-// https reports whether a target with a host begins with https://.
-func (r *Request) https(b []byte) bool { return b[r.authority.Start-4]|0x20 == 's' }
+// hasHTTPSTarget reports whether an absolute-form target starts with https://.
+func (r *Request) hasHTTPSTarget(b []byte) bool { return b[r.authority.Start-4]|0x20 == 's' }
 
-// reduce shortens http://host/path to its path, and takes the host from it (RFC 9112, section 3.2.2).
-func (r *Request) reduce(b []byte) {
+// toOriginForm shortens http://host/path to its path and sets Host from the authority (RFC 9112,
+// section 3.2.2).
+func (r *Request) toOriginForm(b []byte) {
 	a := r.authority
 	r.Target.Start = a.End
 	if r.Target.Len() == 0 || b[a.End] != '/' {
-		// The host moves over the slash before it, which makes room for the path.
+		// The path is empty. Shift the host left over the preceding slash to free one byte for it.
 		copy(b[a.Start-1:], a.Of(b))
 		a.Start--
 		a.End--

@@ -2,35 +2,35 @@ package http1
 
 import "strconv"
 
-// A Response is the head of an answer, also of an interim one: positions in the buffer given to
-// Parse, and their meaning. The zero value is ready after Reset.
+// A Response is the parsed status line and header section of a final or interim response. Its spans
+// refer to the buffer passed to Parse. Call Reset before the first use.
 type Response struct {
-	Head bool // set it before Parse: the request was HEAD, so there is no body
+	Head bool // set before Parse if the request was HEAD, so that no body is expected
 
 	Status    int  // 100 to 999
 	Reason    Span // may be empty
 	Minor     uint8
-	Fields    []Field // every line in order
-	Length    int64   // of the body as the head says; -1: chunked; -2: neither
-	HasLength bool    // Content-Length counts; then Length is its value
+	Fields    []Field // all fields in order
+	Length    int64   // declared body length; -1 if chunked, -2 if not declared
+	HasLength bool    // Content-Length applies, and Length is its value
 
-	Close            bool // the connection cannot be used again: Connection lists close, or the head is odd
-	KeepAlive        bool // Connection lists it
-	KeepAliveTimeout int  // seconds of Keep-Alive: timeout=N; -1: none
-	Upgrade          Span // value of Upgrade; empty: none, or lines that differ
+	Close            bool // not reusable: Connection lists close, or the response is non-conforming
+	KeepAlive        bool // Connection lists keep-alive
+	KeepAliveTimeout int  // N in Keep-Alive: timeout=N, in seconds; -1 if absent
+	Upgrade          Span // the Upgrade value; empty if absent or if several lines disagree
 	ConnUpgrade      bool // Connection lists upgrade
-	Login            bool // the worker wants a login for the whole connection, or goes on with one
+	Login            bool // the worker starts or continues NTLM or Negotiate authentication
 
-	step     step
-	skipped  bool // the empty line that may precede a status line was there
+	step     parseStep
+	skipped  bool // one empty line before the status line was skipped
 	upgraded bool
-	lines    lines
+	parser   headerParser
 	fields   int
 	framing  framing
-	options  options
+	options  connectionOptions
 }
 
-// Body says where a body ends.
+// Body identifies how the end of a response body is determined.
 type Body uint8
 
 const (
@@ -40,83 +40,86 @@ const (
 	UntilClose
 )
 
-// Reset makes r ready for the next head, and keeps the array of fields.
+// Reset prepares r for the next response. It retains the capacity of Fields.
 func (r *Response) Reset() {
-	*r = Response{Fields: emptied(r.Fields), KeepAliveTimeout: -1, Length: -2}
+	*r = Response{Fields: resetFields(r.Fields), KeepAliveTimeout: -1, Length: -2}
 }
 
-// Parse parses the head as far as it is there, as Request.Parse does. After any error the client
-// gets 502, and the connection cannot be used again. A value that goes on in the next line is made one
-// line in place, so b must keep what an earlier call has written.
+// Parse parses a response incrementally, like Request.Parse. After any error the client gets a 502
+// and the connection cannot be reused. Folded field values are unfolded in place, so b must
+// preserve the changes made by earlier calls.
 func (r *Response) Parse(b []byte, l Limits) (n int, err *Error) {
 	if r.step == atEnd {
-		return r.lines.line, nil
+		return r.parser.line, nil
 	}
 	if r.step != atFields {
 		if err = r.statusLine(b, l.Line); err != nil || r.step != atFields {
 			return 0, err
 		}
 	}
-	w := window(b, r.fields, l.Header)
+	w := limitBuffer(b, r.fields, l.Header)
 	for {
-		f := slot(&r.Fields)
-		what, err := r.lines.next(w, f)
+		f := nextFieldSlot(&r.Fields)
+		what, err := r.parser.parseLine(w, f)
 		if err != nil {
-			return 0, r.located(b, err)
+			return 0, r.withLocation(b, err)
 		}
 		switch what {
 		case incomplete:
 			if l.Header > 0 && len(w) == r.fields+l.Header {
-				return 0, errHeadLong
+				return 0, errHeadersTooLarge
 			}
 			return 0, nil
 		case blank:
-			if err := r.judge(b); err != nil {
+			if err := r.finishHeaders(b); err != nil {
 				return 0, err
 			}
 			r.step = atEnd
-			return r.lines.line, nil
+			return r.parser.line, nil
 		}
 		r.Fields = r.Fields[:len(r.Fields)+1]
 		if f.ID != Other && f.ID <= Upgrade {
-			if err := r.field(f, b); err != nil {
+			if err := r.interpretField(f, b); err != nil {
 				return 0, err
 			}
 		}
 	}
 }
 
-// located puts the name of the header before err, or its place if it has no proper name: somebody
-// has to find the application that sends it.
-func (r *Response) located(b []byte, err *Error) *Error {
+// withLocation prefixes err with the name of the offending header, or with its line number if it
+// has no valid name. This helps the operator find the application that sent it.
+func (r *Response) withLocation(b []byte, err *Error) *Error {
 	where := "header line " + strconv.Itoa(len(r.Fields)+1)
-	if end := r.lines.colon; end > 0 && end-r.lines.line <= 64 {
-		where = string(b[r.lines.line:end])
+	if end := r.parser.colon; end > 0 && end-r.parser.line <= 64 {
+		where = string(b[r.parser.line:end])
 	}
 	return &Error{err.Status, where + ": " + err.Reason}
 }
 
-// statusLine reads HTTP/1.x SP 3DIGIT [SP reason] CRLF, as far as it is there. An empty line may
-// precede it. The first line end says how all lines end: if a server writes CR LF, an LF alone comes
-// from a value that it should have refused, and what follows is no header.
+// statusLine parses as much of "HTTP/1.x SP 3DIGIT [SP reason] CRLF" as b contains. One empty line
+// may precede it.
+//
+// The first line ending sets the style for all lines. If a server writes CRLF, a later bare LF must
+// come from a field value that it failed to validate, and treating the text after it as a header
+// would allow response splitting.
 func (r *Response) statusLine(b []byte, limit int) *Error {
-	const form = "HTTP/1.0 000" // 0 stands for any digit
-	i := r.lines.at
+	const form = "HTTP/1.0 000" // each 0 matches any digit
+	i := r.parser.at
 	if i == 0 && len(b) > 0 && (b[0] == '\r' || b[0] == '\n') {
-		r.lines.lf = b[0] == '\n'
-		n, err := r.lines.lineEnd(b, 0)
+		r.parser.bareLF = b[0] == '\n'
+		n, err := r.parser.lineEnd(b, 0)
 		if n == 0 {
 			return err
 		}
 		r.skipped = true
-		r.lines.begin(n)
+		r.parser.startLine(n)
 		i = n
 	}
-	start := r.lines.line
+	start := r.parser.line
 	if limit > 0 {
 		limit += 2
 	}
-	w := window(b, start, limit)
+	w := limitBuffer(b, start, limit)
 	for ; i < len(w) && i-start < len(form); i++ {
 		if c := form[i-start]; w[i] != c && (c != '0' || classes[w[i]]&isDigit == 0) {
 			return errStatusLine
@@ -126,54 +129,55 @@ func (r *Response) statusLine(b []byte, limit int) *Error {
 		if i-start == len(form) && i < len(w) && w[i] != ' ' && w[i] != '\r' && w[i] != '\n' {
 			return errStatusLine
 		}
-		i = text(w, i)
+		i = scanText(w, i)
 		if i < len(w) && w[i] == '\n' && !r.skipped {
-			r.lines.lf = true
+			r.parser.bareLF = true
 		}
-		n, err := r.lines.lineEnd(w, i)
+		n, err := r.parser.lineEnd(w, i)
 		if err != nil {
 			return err
 		}
 		if n > 0 {
-			return r.status(w, i, i+n)
+			return r.decodeStatusLine(w, i, i+n)
 		}
 	}
-	r.lines.at = i
+	r.parser.at = i
 	if limit > 0 && len(w) == start+limit {
 		return errLineLong
 	}
 	return nil
 }
 
-// status reads the values out of a line that ends at end. The next one begins at next.
-func (r *Response) status(b []byte, end, next int) *Error {
-	line := b[r.lines.line:end]
+// decodeStatusLine extracts the version, status code and reason phrase from a status line that ends
+// at end. next is the offset of the following line.
+func (r *Response) decodeStatusLine(b []byte, end, next int) *Error {
+	line := b[r.parser.line:end]
 	r.Status = int(line[9]-'0')*100 + int(line[10]-'0')*10 + int(line[11]-'0')
 	if line[7] > '1' || r.Status < 100 {
 		return errStatusLine
 	}
 	r.Minor = line[7] - '0'
-	r.Reason = span(min(r.lines.line+13, end), end)
+	r.Reason = newSpan(min(r.parser.line+13, end), end)
 	r.fields = next
-	r.lines.answer = true
-	r.lines.begin(next)
+	r.parser.allowObsFold = true
+	r.parser.startLine(next)
 	r.step = atFields
 	return nil
 }
 
-func (r *Response) field(f *Field, b []byte) *Error {
+func (r *Response) interpretField(f *Field, b []byte) *Error {
 	v := f.Value.Of(b)
 	switch f.ID {
 	case ContentLength:
-		return r.framing.answerLength(v)
+		return r.framing.responseContentLength(v)
 	case TransferEncoding:
-		return r.framing.answerCoding(v)
+		return r.framing.responseTransferEncoding(v)
 	case Connection:
-		return r.options.connection(v)
+		return r.options.parseLine(v)
 	case KeepAlive:
-		r.keepAlive(v)
+		r.parseKeepAlive(v)
 	case WWWAuthenticate, ProxyAuthenticate:
-		r.Login = r.Login || logsIn(v)
+		r.Login = r.Login || hasConnectionAuthScheme(v)
 	case Upgrade:
 		if !r.upgraded {
 			r.Upgrade = f.Value
@@ -185,49 +189,54 @@ func (r *Response) field(f *Field, b []byte) *Error {
 	return nil
 }
 
-// keepAlive reads timeout=N out of a list.
-func (r *Response) keepAlive(v []byte) {
+// parseKeepAlive extracts timeout=N from a Keep-Alive value.
+func (r *Response) parseKeepAlive(v []byte) {
 	const name = "timeout="
 	for len(v) > 0 {
 		var e []byte
-		e, v = element(v)
+		e, v = cutListElement(v)
 		if len(e) < len(name) || !isFold(e[:len(name)], name) {
 			continue
 		}
-		if n, ok := decimal(e[len(name):]); ok {
+		if n, ok := parseDecimal(e[len(name):]); ok {
 			r.KeepAliveTimeout = int(min(n, 1<<30))
 		}
 	}
 }
 
-// judge checks what depends on the whole head. Beside Transfer-Encoding the length does not count, and
-// HTTP/1.0 knows no codings (RFC 9112, sections 6.1 and 6.3). Then the worker may be wrong about where
-// its answer ends, and so it may be if its lines are odd.
-func (r *Response) judge(b []byte) *Error {
+// finishHeaders performs the checks that need the complete header section, and sets the fields
+// derived from it.
+//
+// Transfer-Encoding overrides Content-Length, and does not exist in HTTP/1.0 (RFC 9112, sections
+// 6.1 and 6.3). If the worker sends either combination, or uses irregular line endings, it may
+// disagree with the proxy about where the response ends, so the connection is marked for closing.
+func (r *Response) finishHeaders(b []byte) *Error {
 	f := &r.framing
 	r.KeepAlive, r.ConnUpgrade = r.options.keepAlive, r.options.upgrade
-	r.Close = r.options.close || r.skipped || r.lines.lf || f.codings && !r.bare() && (f.lengths || r.Minor == 0)
-	r.options.mark(b, r.Fields)
+	r.Close = r.options.close || r.skipped || r.parser.bareLF || f.hasCoding && !r.isBodyless() && (f.hasLength || r.Minor == 0)
+	r.options.markListedFields(b, r.Fields)
 	switch {
 	case f.chunked:
 		r.Length = -1
-	case f.codings && !r.bare():
-		return errCodingNot
-	case f.lengths && !f.codings:
+	case f.hasCoding && !r.isBodyless():
+		return errCodingUnsupported
+	case f.hasLength && !f.hasCoding:
 		r.Length, r.HasLength = f.length, true
 	}
 	return nil
 }
 
-// bare says that there is no body, whatever the head says (RFC 9112, section 6.3).
-func (r *Response) bare() bool {
+// isBodyless reports whether the response has no body regardless of its headers (RFC 9112, section
+// 6.3).
+func (r *Response) isBodyless() bool {
 	return r.Head || r.Status < 200 || r.Status == 204 || r.Status == 304
 }
 
-// Body says how the body of a final answer ends, and its length if that is known beforehand.
+// Body returns how the body of a final response is delimited, and its length, or -1 if that is not
+// known in advance.
 func (r *Response) Body() (Body, int64) {
 	switch {
-	case r.bare():
+	case r.isBodyless():
 		return NoBody, 0
 	case r.Length == -1:
 		return ByChunks, -1

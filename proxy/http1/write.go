@@ -2,7 +2,7 @@ package http1
 
 import "strconv"
 
-// AppendField appends "name: value" and the line end. Both must be valid.
+// AppendField appends "name: value" and CRLF. The name and the value must be valid.
 func AppendField[N, V Text](b []byte, name N, value V) []byte {
 	b = append(b, name...)
 	b = append(b, ": "...)
@@ -13,16 +13,16 @@ func AppendField[N, V Text](b []byte, name N, value V) []byte {
 // AppendUint appends n in decimal.
 func AppendUint(b []byte, n uint64) []byte { return strconv.AppendUint(b, n, 10) }
 
-// AppendChunkHead appends what precedes n bytes of data: n in hex and the line end. CR LF follows
-// the data. The trailers follow the last chunk, whose size is 0.
+// AppendChunkHead appends the size line for a chunk of n bytes. The caller appends the data and
+// CRLF, or the trailer section if n is 0.
 func AppendChunkHead(b []byte, n int) []byte {
 	return append(strconv.AppendUint(b, uint64(n), 16), "\r\n"...)
 }
 
-// AppendHead begins a head of HTTP/1.1 from a request of HTTP/2: the request line and Host. The
-// caller adds the headers with AppendHeadField, then the length of the body, then the empty line.
-// Request.Parse reads the result, so the same rules hold for both versions. AppendHead refuses what
-// Parse would read as something else.
+// AppendHead starts the translation of an HTTP/2 request to HTTP/1.1 by appending the request line
+// and the Host header. The caller then appends the other headers with AppendHeadField, the framing
+// header and the empty line. The result is parsed by Request.Parse, so the same rules apply to both
+// versions. AppendHead rejects any input that Parse would interpret differently.
 func AppendHead(b []byte, method, target, authority string) ([]byte, *Error) {
 	switch {
 	case !ValidMethod(method):
@@ -39,11 +39,12 @@ func AppendHead(b []byte, method, target, authority string) ([]byte, *Error) {
 	return AppendField(b, "Host", authority), nil
 }
 
-// AppendHeadField appends a header of HTTP/2, without blanks around its value. It refuses those
-// that HTTP/2 does not allow (RFC 9113, section 8.2.2), and Host and Content-Length, which the
-// caller has compared with the pseudo-headers and the frames.
+// AppendHeadField appends an HTTP/2 field, trimming whitespace around its value. It rejects the
+// connection-specific fields that HTTP/2 prohibits (RFC 9113, section 8.2.2). It also rejects Host
+// and Content-Length, which the caller must check against the pseudo-headers and the DATA frames
+// instead.
 func AppendHeadField(b []byte, name, value string) ([]byte, *Error) {
-	value = trim(value)
+	value = trimOWS(value)
 	switch {
 	case !ValidFieldName(name):
 		return b, errName
@@ -61,8 +62,8 @@ func AppendHeadField(b []byte, name, value string) ([]byte, *Error) {
 	return AppendField(b, name, value), nil
 }
 
-// StatusText is the reason phrase of a status (RFC 9110, section 15, and the IANA registry); empty
-// if it has none.
+// StatusText returns the reason phrase for a status code (RFC 9110, section 15, and the IANA
+// registry), or "" if the code is unknown.
 func StatusText(status int) string {
 	switch status {
 	case 100:

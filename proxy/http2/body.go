@@ -5,17 +5,18 @@ import (
 	"time"
 )
 
-// body is what has come of a request's body and was not read.
-type body struct {
+// bodyBuffer holds the request body data that has been received but not yet read, and the stream's
+// receive window.
+type bodyBuffer struct {
 	b    []byte
 	from int
 
-	window int // how much the client may send before it is read
-	room   int // what is left of that
-	owed   int // bytes that were read, and for which the client has not got room again
+	window              int // full size of the receive window
+	available           int // bytes of the window that the client has not used
+	pendingWindowUpdate int // bytes read but not yet returned in a WINDOW_UPDATE
 }
 
-// smallBody is enough for most.
+// smallBody is the size of the smaller pooled buffer, which fits most request bodies.
 const smallBody = StreamWindow / 4
 
 var (
@@ -23,10 +24,10 @@ var (
 	largeBodies = sync.Pool{New: func() any { return new([StreamWindow]byte) }}
 )
 
-func (b *body) unread() int { return len(b.b) - b.from }
+func (b *bodyBuffer) unread() int { return len(b.b) - b.from }
 
-// put adds what has come.
-func (b *body) put(data []byte) {
+// write appends received data, switching to a larger buffer if necessary.
+func (b *bodyBuffer) write(data []byte) {
 	if len(data) == 0 {
 		return
 	}
@@ -39,33 +40,33 @@ func (b *body) put(data []byte) {
 				to = smallBodies.Get().(*[smallBody]byte)[:0]
 			case need <= StreamWindow:
 				to = largeBodies.Get().(*[StreamWindow]byte)[:0]
-			default: // a fast upload has come to a halt
+			default: // the window grew for a fast upload, and then the reader stalled
 				to = make([]byte, 0, b.window)
 			}
-			defer giveBody(b.b)
+			defer putBodyBuffer(b.b)
 		}
 		b.b, b.from = append(to, rest...), 0
 	}
 	b.b = append(b.b, data...)
 }
 
-func (b *body) take(to []byte) int {
+func (b *bodyBuffer) read(to []byte) int {
 	n := copy(to, b.b[b.from:])
 	b.from += n
 	if b.from == len(b.b) {
-		giveBody(b.b)
+		putBodyBuffer(b.b)
 		b.b, b.from = nil, 0
 	}
 	return n
 }
 
-// free drops the rest.
-func (b *body) free() {
-	giveBody(b.b)
+// free discards any unread data and releases the buffer.
+func (b *bodyBuffer) free() {
+	putBodyBuffer(b.b)
 	b.b, b.from = nil, 0
 }
 
-func giveBody(b []byte) {
+func putBodyBuffer(b []byte) {
 	switch cap(b) {
 	case smallBody:
 		smallBodies.Put((*[smallBody]byte)(b[:cap(b)]))
@@ -74,42 +75,44 @@ func giveBody(b []byte) {
 	}
 }
 
-// bell wakes the one goroutine that waits for it, or the next one that will.
-type bell struct {
-	rung  chan struct{}
+// A notifier wakes a single waiting goroutine. If none is waiting, the next wait returns
+// immediately.
+type notifier struct {
+	ch    chan struct{}
 	timer *time.Timer
 }
 
-func newBell() bell {
+func newNotifier() notifier {
 	t := time.NewTimer(time.Hour)
 	t.Stop()
-	return bell{make(chan struct{}, 1), t}
+	return notifier{make(chan struct{}, 1), t}
 }
 
-func (b *bell) ring() {
+func (b *notifier) notify() {
 	select {
-	case b.rung <- struct{}{}:
+	case b.ch <- struct{}{}:
 	default:
 	}
 }
 
-func (b *bell) quiet() {
+func (b *notifier) reset() {
 	select {
-	case <-b.rung:
+	case <-b.ch:
 	default:
 	}
 }
 
-// wait waits for a ring. false: until has passed before; zero: never.
-func (b *bell) wait(until time.Time) bool {
+// wait blocks until notify is called or the deadline passes, and reports whether it was notified. A
+// zero deadline means no limit.
+func (b *notifier) wait(until time.Time) bool {
 	if until.IsZero() {
-		<-b.rung
+		<-b.ch
 		return true
 	}
 	b.timer.Reset(time.Until(until))
 	defer b.timer.Stop()
 	select {
-	case <-b.rung:
+	case <-b.ch:
 		return true
 	case <-b.timer.C:
 		return false

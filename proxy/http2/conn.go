@@ -8,88 +8,93 @@ import (
 	"time"
 )
 
-// Preface is what a client sends first (RFC 9113, section 3.4).
+// Preface is the client connection preface (RFC 9113, section 3.4).
 const Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 
-// IsPreface says whether b is the preface, or its beginning.
+// IsPreface reports whether b starts with the connection preface or is a non-empty prefix of it.
 func IsPreface(b []byte) bool {
 	n := min(len(b), len(Preface))
 	return n > 0 && string(b[:n]) == Preface[:n]
 }
 
-// Config is what a Conn needs of its owner.
+// Config connects a Conn to the server that owns it.
 type Config struct {
-	io.Writer               // the connection. One goroutine at a time writes
-	Begin     func(*Stream) // has a request answered, and does not wait for that. The receiver calls Stream.Close at the end
-	Over      func()        // Done is true, no request is open, and all is written. Does not wait. It may be called again
+	io.Writer // the network connection; writes are never concurrent
+	// Begin starts serving a request and must not block. The handler calls Stream.Close when it has
+	// finished.
+	Begin func(*Stream)
+	// Over is called when Done is true, no stream is open and all output has been written. It must
+	// not block, and it may be called more than once.
+	Over func()
 
-	Streams     int  // most requests at the same time; 0: any number
-	HeaderBytes int  // most of a head; 0: 1 MB
-	WebSockets  bool // they are offered
+	Streams     int  // maximum number of concurrent streams; 0 means unlimited
+	HeaderBytes int  // maximum size of the request headers; 0 means 1 MiB
+	WebSockets  bool // advertise extended CONNECT (RFC 8441)
 }
 
-// Conn is a connection of a client.
+// Conn is the server side of an HTTP/2 connection.
 type Conn struct {
-	c    Config
-	calm sync.Cond // signals on mu that a stream has ended, or that there is room in output
+	cfg  Config
+	cond sync.Cond // uses mu; signalled when a stream ends or the output queue drains
 
-	// Only for the goroutine that calls Receive.
-	preface int // bytes of it that have come
-	greeted bool
-	fields  decoder
-	block   []byte    // a head that comes in several frames
-	blockOf frame     // the first of them; stream 0: none
-	since   time.Time // when the first of them came, or the client, if it has not greeted
-	partial frame     // data that comes slowly: a frame of which only the beginning was taken
-	missing int       // bytes of it that have not come
-	last    uint32    // the latest stream
-	final   uint32    // the latest one that is answered, once the client has been told
-	begun   []*Stream
+	// These fields are used only by the goroutine that calls Receive.
+	preface        int // bytes of the preface received so far
+	gotSettings    bool
+	decoder        decoder
+	block          []byte    // header block that awaits CONTINUATION frames
+	blockStart     frame     // HEADERS frame that started block; stream is 0 if there is none
+	since          time.Time // arrival time of blockStart, or of the connection until gotSettings
+	partial        frame     // header of a DATA frame that is being consumed in pieces
+	missing        int       // payload bytes of partial not yet received
+	lastStreamID   uint32    // highest stream ID that the client has opened
+	goAwayStreamID uint32    // last stream ID sent in the final GOAWAY
+	newStreams     []*Stream
 
-	mu      sync.Mutex
-	streams map[uint32]*Stream // until their exchange has ended
-	open    int                // those that count for SETTINGS_MAX_CONCURRENT_STREAMS
-	early   early
-	initial int // window of a new stream
-	window  int // what the client takes on all streams
-	owed    int // bytes that have come, and for which the client has not got room again
-	wide    int // by how much the windows of streams have grown
-	waiting []*Stream
-	turn    *Stream // it sends next
-	turns   int     // how many were given
-	output  *output
-	writing bool
-	broken  bool // nothing can be written any more
-	over    bool
-	resized bool // the client has made the table of HPACK smaller: see appendHead
-	leaving leaving
-	asked   time.Time // when leaving began
-	quiet   time.Time // when the last stream ended
-	sent    int       // bytes of data
-	spare   int       // how many frames may ask for nothing: see nuisance
-	spared  time.Time // when time gave the last of them
+	mu                  sync.Mutex
+	streams             map[uint32]*Stream // a stream stays here until its handler closes it
+	open                int                // streams that count towards SETTINGS_MAX_CONCURRENT_STREAMS
+	resetStreams        resetStreams
+	initialWindow       int // send window of a new stream
+	window              int // connection-level send window
+	pendingWindowUpdate int // bytes received but not yet returned in a WINDOW_UPDATE
+	windowGrowth        int // total growth of the streams' receive windows
+	waiting             []*Stream
+	turn                *Stream // the waiting stream chosen to send next
+	turns               int     // number of turns given so far
+	output              *output
+	writing             bool
+	broken              bool // a write has failed
+	closed              bool
+	tableShrunk         bool // the client has reduced its HPACK table size; see appendHeaderFrames
+	shutdown            shutdownState
+	shutdownStart       time.Time // when the first GOAWAY was queued
+	idleSince           time.Time // when the last stream ended
+	sent                int       // total DATA bytes sent
+	floodBudget         int       // unproductive frames still allowed; see chargeFloodBudget
+	floodRefilled       time.Time // when floodBudget was last refilled for elapsed time
 
 	updateCredit int       // bytes of sent data for which WINDOW_UPDATE frames are still expected
 	cancelsUntil time.Time // when the recent cancellations will have been paid off: see allowCancel
 }
 
-type leaving uint8
+type shutdownState uint8
 
 const (
-	warned leaving = iota + 1 // the client has been told to send no more requests; some may be on their way
-	told                      // it knows which ones will be answered
+	goAwayAnnounced shutdownState = iota + 1 // first GOAWAY sent; requests already in flight are still accepted
+	goAwayFinal                              // GOAWAY with the last stream ID sent; new streams are ignored
 )
 
-// warnedMost is how long a warned client may send requests. The answer to the ping takes one way there and back.
-const warnedMost = 5 * time.Second
+// maxShutdownGrace is how long new streams are accepted after the first GOAWAY if the client does
+// not acknowledge the PING. The acknowledgement normally takes one round trip.
+const maxShutdownGrace = 5 * time.Second
 
 const (
-	maxStream = 1<<31 - 1
-	maxWindow = 1<<31 - 1
-	window    = 65535 // at the beginning (RFC 9113, section 6.9.2)
+	maxStream     = 1<<31 - 1
+	maxWindow     = 1<<31 - 1
+	defaultWindow = 65535 // initial flow-control window (RFC 9113, section 6.9.2)
 )
 
-// Settings that are sent or read.
+// SETTINGS identifiers.
 const (
 	settingTableSize       = 1
 	settingEnablePush      = 2
@@ -98,19 +103,19 @@ const (
 	settingFrameSize       = 5
 	settingHeaderBytes     = 6
 	settingConnectProtocol = 8 // RFC 8441
-	settingNoPriorities    = 9 // those of RFC 7540
+	settingNoPriorities    = 9 // SETTINGS_NO_RFC7540_PRIORITIES
 )
 
-// New greets the client.
+// New returns a Conn and sends the server connection preface.
 func New(c Config) *Conn {
 	now := time.Now()
-	n := &Conn{c: c, since: now, quiet: now, spare: nuisances, spared: now, streams: map[uint32]*Stream{}, initial: window, window: window}
-	n.calm.L = &n.mu
-	n.fields.table.limit = tableSize
+	n := &Conn{cfg: c, since: now, idleSince: now, floodBudget: baseFloodBudget, floodRefilled: now, streams: map[uint32]*Stream{}, initialWindow: defaultWindow, window: defaultWindow}
+	n.cond.L = &n.mu
+	n.decoder.table.limit = tableSize
 	n.mu.Lock()
-	o := n.out()
+	o := n.outputBuffer()
 	from := len(o.b)
-	o.b = appendFrame(o.b, 0, kindSettings, 0, 0)
+	o.b = appendFrameHeader(o.b, 0, kindSettings, 0, 0)
 	set := func(id uint16, value int) {
 		o.b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16(o.b, id), uint32(value))
 	}
@@ -121,166 +126,178 @@ func New(c Config) *Conn {
 		set(settingStreams, c.Streams)
 	}
 	if c.HeaderBytes > 0 {
-		set(settingHeaderBytes, c.HeaderBytes+entryOverhead*100) // HTTP/2 counts more for each field
+		set(settingHeaderBytes, c.HeaderBytes+entryOverhead*100) // HTTP/2 adds an overhead to the size of each field
 	} else {
-		n.c.HeaderBytes = 1 << 20 // without a limit a client could take much memory by a few bytes of HPACK
+		n.cfg.HeaderBytes = 1 << 20 // without a limit, a small HPACK block could expand to fill the memory
 	}
 	if c.WebSockets {
 		set(settingConnectProtocol, 1)
 	}
-	o.b[from+2] = byte(len(o.b) - from - frameHead)
-	o.b = appendWindowUpdate(o.b, 0, ConnWindow-window)
+	o.b[from+2] = byte(len(o.b) - from - frameHeaderLen)
+	o.b = appendWindowUpdate(o.b, 0, ConnWindow-defaultWindow)
 	n.flush()
 	return n
 }
 
-// Idle says since when the client has had no request open. false: it has one, or its last answer is being written.
+// Idle reports whether the connection has no open stream and no write in progress, and since when
+// it has had no stream.
 func (c *Conn) Idle() (since time.Time, idle bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.quiet, len(c.streams) == 0 && !c.writing
+	return c.idleSince, len(c.streams) == 0 && !c.writing
 }
 
-// Slow says since when the client has been sending its greeting, or a head in several frames. Zero: it is not. Only
-// for the goroutine that calls Receive.
+// Slow returns the time since which the connection has been waiting for the client's preface or for
+// the rest of a header block. It returns the zero time if it is waiting for neither. Only the
+// goroutine that calls Receive may call it.
 func (c *Conn) Slow() (since time.Time) {
-	if !c.greeted || c.blockOf.stream != 0 {
+	if !c.gotSettings || c.blockStart.stream != 0 {
 		return c.since
 	}
 	return since
 }
 
-// Done says whether the client knows that no further request will be answered, or cannot be told.
+// Done reports whether the final GOAWAY has been queued or the connection is closed. In both cases
+// no new request will be served.
 func (c *Conn) Done() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.leaving == told || c.over
+	return c.shutdown == goAwayFinal || c.closed
 }
 
-// Leave asks the client to send its next requests on another connection. Those that are on their way are
-// answered: it has seen this when it answers the ping.
+// Leave starts a graceful shutdown (RFC 9113, section 6.8). It sends a GOAWAY with the maximum
+// stream ID, followed by a PING. Requests already in flight are still served. The PING
+// acknowledgement proves that the client has seen the GOAWAY, and triggers the final GOAWAY.
 func (c *Conn) Leave() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.leaving > 0 || c.over {
+	if c.shutdown > 0 || c.closed {
 		return
 	}
-	c.leaving, c.asked = warned, time.Now()
-	o := c.out()
+	c.shutdown, c.shutdownStart = goAwayAnnounced, time.Now()
+	o := c.outputBuffer()
 	o.b = appendGoAway(o.b, maxStream, NoError)
-	o.b = append(appendFrame(o.b, 8, kindPing, 0, 0), "quorate\n"...)
+	o.b = append(appendFrameHeader(o.b, 8, kindPing, 0, 0), "quorate\n"...)
 	c.flushLater()
 }
 
-// Stop tells the client that only those requests are answered that have come. Over follows after the last of them.
+// Stop sends the final GOAWAY immediately, so only requests already received are served.
+// Config.Over is called after the last of them.
 func (c *Conn) Stop() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.over {
+	if !c.closed {
 		c.goAway(NoError)
 		c.flushLater()
 	}
 }
 
-// goAway tells the client which requests are the last. c.mu is held.
+// goAway queues a GOAWAY with the ID of the last stream that will be served. c.mu must be held.
 func (c *Conn) goAway(why Code) {
-	if c.leaving == told && why == NoError {
+	if c.shutdown == goAwayFinal && why == NoError {
 		return
 	}
-	if c.leaving < told {
-		c.leaving, c.final = told, c.last // the client may never hear of a later one (RFC 9113, section 6.8)
+	if c.shutdown < goAwayFinal {
+		c.shutdown, c.goAwayStreamID = goAwayFinal, c.lastStreamID // a later GOAWAY must not increase the ID (RFC 9113, section 6.8)
 	}
-	o := c.out()
-	o.b = appendGoAway(o.b, c.final, why)
+	o := c.outputBuffer()
+	o.b = appendGoAway(o.b, c.goAwayStreamID, why)
 }
 
-// End ends all streams, because the connection is over, and waits until they are closed. false: the client cannot
-// be reached any more.
+// End aborts all streams and waits until their handlers have closed them. Call it when the
+// connection has ended. It returns false if a write has failed, which means that the client is
+// unreachable.
 func (c *Conn) End() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.end()
+	c.abortAll()
 	for len(c.streams) > 0 || c.writing {
-		c.calm.Wait()
+		c.cond.Wait()
 	}
 	return !c.broken
 }
 
-// end ends all streams. c.mu is held.
-func (c *Conn) end() {
-	c.over = true
+// abortAll marks the connection as closed and aborts all streams. c.mu must be held.
+func (c *Conn) abortAll() {
+	c.closed = true
 	for _, s := range c.streams {
-		c.abort(s)
+		c.abortStream(s)
 	}
 }
 
-// abort ends a stream that the client no longer wants, or cannot get. c.mu is held.
-func (c *Conn) abort(s *Stream) {
-	s.gone = true
+// abortStream marks a stream whose response is no longer wanted or cannot be delivered, and wakes
+// its reader and writer. c.mu must be held.
+func (c *Conn) abortStream(s *Stream) {
+	s.aborted = true
 	c.closeIfDone(s)
-	s.came.ring()
-	s.room.ring()
+	s.readable.notify()
+	s.writable.notify()
 }
 
-// closeIfDone no longer counts a stream that has ended for both sides. c.mu is held.
+// closeIfDone stops counting s as open once it is aborted or complete in both directions. c.mu must
+// be held.
 func (c *Conn) closeIfDone(s *Stream) {
-	if !s.closed && (s.gone || s.sent && s.whole) {
+	if !s.closed && (s.aborted || s.responseComplete && s.requestComplete) {
 		s.closed = true
 		c.open--
 	}
 }
 
-// reset tells the client that a stream is over. c.mu is held.
-func (c *Conn) reset(id uint32, why Code) {
-	o := c.out()
+// queueReset queues an RST_STREAM frame. c.mu must be held.
+func (c *Conn) queueReset(id uint32, why Code) {
+	o := c.outputBuffer()
 	o.b = appendReset(o.b, id, why)
 }
 
-// creditConn gives the client room again on the connection for n bytes that have come. c.mu is held.
+// creditConn returns n received bytes to the connection's receive window. It sends one
+// WINDOW_UPDATE per half window. c.mu must be held.
 func (c *Conn) creditConn(n int) {
-	if c.owed += n; c.owed >= ConnWindow/2 {
-		o := c.out()
-		o.b = appendWindowUpdate(o.b, 0, c.owed)
-		c.owed = 0
+	if c.pendingWindowUpdate += n; c.pendingWindowUpdate >= ConnWindow/2 {
+		o := c.outputBuffer()
+		o.b = appendWindowUpdate(o.b, 0, c.pendingWindowUpdate)
+		c.pendingWindowUpdate = 0
 	}
 }
 
-// creditStream gives the client room again on a stream for n bytes that were read. c.mu is held.
+// creditStream returns n consumed bytes to the stream's receive window. It sends one WINDOW_UPDATE
+// per half window, and doubles the window if the reader has caught up and maxWindowGrowth allows
+// it. c.mu must be held.
 func (c *Conn) creditStream(s *Stream, n int) {
-	if s.whole {
+	if s.requestComplete {
 		return
 	}
 	b := &s.body
-	if b.owed += n; b.owed < b.window/2 {
+	if b.pendingWindowUpdate += n; b.pendingWindowUpdate < b.window/2 {
 		return
 	}
-	more := b.owed
-	if b.unread() == 0 && c.wide+b.window <= wideMost {
+	more := b.pendingWindowUpdate
+	if b.unread() == 0 && c.windowGrowth+b.window <= maxWindowGrowth {
 		more += b.window
-		c.wide += b.window
+		c.windowGrowth += b.window
 		b.window *= 2
 	}
-	o := c.out()
+	o := c.outputBuffer()
 	o.b = appendWindowUpdate(o.b, s.id, more)
-	b.room += more
-	b.owed = 0
+	b.available += more
+	b.pendingWindowUpdate = 0
 }
 
-// early are the last streams that ended before the client had sent all. What still comes on them is no error.
-type early struct {
+// resetStreams is a ring of the most recent streams that the server closed before the request was
+// complete. Frames for them may still be in flight, and are not a protocol error.
+type resetStreams struct {
 	ids  []uint32
-	next int // the oldest, when there are mostEarly
+	next int // index of the oldest ID once the ring is full
 }
 
-const mostEarly = 256
+const maxResetStreams = 256
 
-func (e *early) add(id uint32) {
-	if len(e.ids) < mostEarly {
+func (e *resetStreams) add(id uint32) {
+	if len(e.ids) < maxResetStreams {
 		e.ids = append(e.ids, id)
 		return
 	}
 	e.ids[e.next] = id
-	e.next = (e.next + 1) % mostEarly
+	e.next = (e.next + 1) % maxResetStreams
 }
 
-func (e *early) has(id uint32) bool { return slices.Contains(e.ids, id) }
+func (e *resetStreams) has(id uint32) bool { return slices.Contains(e.ids, id) }

@@ -10,15 +10,17 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// FuzzConn sends all kinds of frames to streams that read and answer meanwhile. Nothing hangs: the bubble would say
-// so. All room is given back, and what waits to be written is bounded.
+// FuzzConn sends arbitrary frames while handlers read and respond concurrently. It checks that
+// nothing deadlocks (synctest would report it), that all flow-control credit is returned, and that
+// the output queue is bounded.
 //
-// A frame is written as kind, flags, stream, length, and the payload. DATA has zeros instead, 100 for each. HEADERS
-// with the flag 0x40 begin with a good request.
+// The input encodes each frame as type, flags, stream ID, length and payload. DATA frames carry 100
+// zeros per unit of length instead of a payload. A HEADERS frame with the flag 0x40 starts with a
+// valid request.
 func FuzzConn(f *testing.F) {
 	const (
 		end   = "\x05" // END_STREAM and END_HEADERS
-		open  = "\x44" // a good request, END_HEADERS
+		open  = "\x44" // a valid request, END_HEADERS
 		whole = "\x45"
 	)
 	f.Add([]byte("\x01" + whole + "\x01\x00" + "\x01" + whole + "\x03\x00" + "\x01" + whole + "\x05\x00" + "\x08\x00\x00\x04\x00\x7f\x00\x00"))
@@ -28,21 +30,21 @@ func FuzzConn(f *testing.F) {
 	f.Add([]byte("\x01\x40\x09\x00" + "\x09\x00\x09\x00" + "\x09\x04\x09\x05\x00\x01a\x01b" + "\x07\x00\x00\x08\x00\x00\x00\x00\x00\x00\x00\x00"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if len(b) > 2000 {
-			return // it would only take longer
+			return // longer inputs are slower and add no coverage
 		}
-		bubble(t, func(t *testing.T) { converse(t, b) })
+		runInBubble(t, func(t *testing.T) { runFuzzConn(t, b) })
 	})
 }
 
-func converse(t *testing.T, b []byte) {
+func runFuzzConn(t *testing.T, b []byte) {
 	var exchanges sync.WaitGroup
 	p := connect(t, Config{Streams: 5, HeaderBytes: 1000, WebSockets: true, Begin: func(s *Stream) {
-		exchanges.Go(func() { exchange(s) })
+		exchanges.Go(func() { serveFuzzStream(s) })
 	}})
 	if len(b)%2 == 1 {
 		p.slow = time.Second
 	}
-	slowly := len(b)%3 == 0 // frames come in pieces
+	slowly := len(b)%3 == 0 // deliver frames in pieces
 	good := []byte{0x83, 0x87, 0x84, 0x01, 1, 'a'}
 	for len(b) >= 4 && p.ended == nil {
 		kind, flags, stream, n := b[0], b[1], uint32(b[2]), int(b[3])
@@ -71,9 +73,9 @@ func converse(t *testing.T, b []byte) {
 		if kind%2 == 0 {
 			synctest.Wait()
 		}
-		p.balance()
+		p.checkAccounting()
 		p.Conn.mu.Lock()
-		if waits := p.queued(); waits > 2*outMost {
+		if waits := p.queuedBytes(); waits > 2*maxQueuedOutput {
 			t.Errorf("%d bytes wait to be written", waits)
 		}
 		p.Conn.mu.Unlock()
@@ -82,40 +84,40 @@ func converse(t *testing.T, b []byte) {
 	time.Sleep(10 * time.Second)
 	p.End()
 	exchanges.Wait()
-	p.balance()
-	p.each(func(http2.Frame) {})
+	p.checkAccounting()
+	p.forEachFrame(func(http2.Frame) {})
 }
 
-// exchange does one of the things that exchanges do, by the number of its stream.
-func exchange(s *Stream) {
+// serveFuzzStream is a handler whose behaviour depends on the stream ID.
+func serveFuzzStream(s *Stream) {
 	if s.Bad != nil {
 		reply(s, 10)
 		return
 	}
 	switch s.id / 2 % 6 {
-	case 0: // answers when it has read all
-		if _, err := swallow(s); err == ErrGone {
+	case 0: // responds after reading the whole body
+		if _, err := drainBody(s); err == ErrGone {
 			s.Close(Cancel)
 			return
 		}
 		reply(s, 100_000)
-	case 1: // answers at once
+	case 1: // responds immediately
 		reply(s, 100_000)
-	case 2: // answers while it reads
+	case 2: // responds while reading
 		answered := inBackground(func() error {
 			a, head := s.Head(nil, 200)
 			err := s.Send(a.End(head), make([]byte, 70_000), false, 5*time.Second)
 			s.Interrupt()
 			return err
 		})
-		swallow(s)
+		drainBody(s)
 		if answered() == nil {
 			s.Resume()
 			a, trailers := s.Fields(nil)
 			s.Send(a.End(AppendField(trailers, []byte("X-Sum"), []byte("1"))), nil, true, 0)
 		}
 		s.Close(NoError)
-	case 3: // sends back what comes
+	case 3: // echoes the body
 		b := make([]byte, 5000)
 		for {
 			n, err := s.Read(b, time.Now().Add(time.Minute))
@@ -126,7 +128,7 @@ func exchange(s *Stream) {
 		s.Close(InternalError)
 	case 4: // fails
 		s.Close(InternalError)
-	case 5: // takes long
+	case 5: // responds slowly
 		time.Sleep(3 * time.Second)
 		reply(s, 0)
 	}

@@ -8,29 +8,28 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// What clients do in good faith is never too much.
-func TestHabits(t *testing.T) {
+func TestWellBehavedClientsStayWithinFloodBudget(t *testing.T) {
 	for name, c := range map[string]struct {
 		times int
-		does  func(p *peer, id uint32)
+		does  func(p *testClient, id uint32)
 	}{
-		"PING every 10 s, for a day": {10_000, func(p *peer, _ uint32) {
+		"PING every 10 s, for a day": {10_000, func(p *testClient, _ uint32) {
 			time.Sleep(10 * time.Second)
 			p.frames.WritePing(false, [8]byte{})
 			p.send()
 		}},
-		// As clients in Go do: 4 KB are read, and there is room for them again.
-		"room for each 4 KB": {30, func(p *peer, id uint32) {
-			reply(p.ask(id, true), 1<<20)
+		// Go clients send a WINDOW_UPDATE after every 4 KiB that they read.
+		"room for each 4 KB": {30, func(p *testClient, id uint32) {
+			reply(p.openRequest(id, true), 1<<20)
 			for range 256 {
 				p.frames.WriteWindowUpdate(id, 4<<10)
 				p.frames.WriteWindowUpdate(0, 4<<10)
 			}
 			p.send()
 		}},
-		"room late, for 64 MB": {1, func(p *peer, id uint32) {
+		"room late, for 64 MB": {1, func(p *testClient, id uint32) {
 			for range 64 {
-				reply(p.ask(id, true), 1<<20)
+				reply(p.openRequest(id, true), 1<<20)
 				id += 2
 			}
 			for range 64 * 256 {
@@ -39,18 +38,18 @@ func TestHabits(t *testing.T) {
 			}
 			p.send()
 		}},
-		// A map that is moved: half of its pieces are no longer wanted when they come.
-		"cancels": {5_000, func(p *peer, id uint32) {
-			s := p.ask(id, true)
+		// A user pans a map, so half of the tile requests are cancelled.
+		"cancels": {5_000, func(p *testClient, id uint32) {
+			s := p.openRequest(id, true)
 			if id%4 == 1 {
 				p.cancel(id)
 			}
 			reply(s, 100)
-			p.room(0, 100)
+			p.grantWindow(0, 100)
 			time.Sleep(50 * time.Millisecond)
 		}},
-		"a window update for every 128 bytes": {10, func(p *peer, id uint32) {
-			reply(p.ask(id, true), 1<<20)
+		"a window update for every 128 bytes": {10, func(p *testClient, id uint32) {
+			reply(p.openRequest(id, true), 1<<20)
 			for range 1 << 20 / 128 {
 				p.frames.WriteWindowUpdate(id, 128)
 				p.frames.WriteWindowUpdate(0, 128)
@@ -58,12 +57,12 @@ func TestHabits(t *testing.T) {
 			p.send()
 		}},
 		// The tile server never responds in time, so no response ever earns the client any credit.
-		"cancels all of its 100 streams twice a second": {120, func(p *peer, id uint32) {
+		"cancels all of its 100 streams twice a second": {120, func(p *testClient, id uint32) {
 			first := (id-1)*100 + 1
 			p.begun = nil
 			for id := first; id < first+200; id += 2 {
-				p.ask(id, true)
-				p.room(id, 12<<20)
+				p.openRequest(id, true)
+				p.grantWindow(id, 12<<20)
 				p.frames.WritePriority(id, http2.PriorityParam{Weight: 10})
 			}
 			time.Sleep(time.Second / 2)
@@ -72,9 +71,9 @@ func TestHabits(t *testing.T) {
 				s.Close(NoError)
 			}
 		}},
-		// As gRPC does: small messages both ways, and a PING to measure the way.
-		"chat": {20, func(p *peer, id uint32) {
-			s := p.ask(id, false)
+		// gRPC sends small messages in both directions, and PINGs to measure the round-trip time.
+		"chat": {20, func(p *testClient, id uint32) {
+			s := p.openRequest(id, false)
 			b := make([]byte, 100)
 			for range 1000 {
 				p.data(id, false, 20)
@@ -87,15 +86,15 @@ func TestHabits(t *testing.T) {
 			}
 			reply(s, 0)
 		}},
-		// As Firefox did: streams that are only there for priorities.
-		"priorities": {1, func(p *peer, id uint32) {
+		// Firefox used to create idle streams only to build a priority tree.
+		"priorities": {1, func(p *testClient, id uint32) {
 			for i := uint32(1); i < 12; i += 2 {
 				p.frames.WritePriority(i, http2.PriorityParam{StreamDep: i - 1, Weight: 100})
 			}
 			p.send()
-			reply(p.ask(13, true), 100)
+			reply(p.openRequest(13, true), 100)
 		}},
-		"many requests before the settings have come": {1, func(p *peer, _ uint32) {
+		"many requests before the settings have come": {1, func(p *testClient, _ uint32) {
 			for id := uint32(1); id < 1000; id += 2 {
 				p.headers(id, true, get...)
 			}
@@ -106,9 +105,9 @@ func TestHabits(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			runInBubble(t, func(t *testing.T) {
 				p := connect(t, Config{Streams: 100}, streamWindow(1<<30))
-				p.room(0, 1<<30)
+				p.grantWindow(0, 1<<30)
 				for i := range c.times {
 					c.does(p, uint32(2*i+1))
 					if p.ended != nil {
@@ -118,14 +117,14 @@ func TestHabits(t *testing.T) {
 						p.got()
 					}
 				}
-				p.balance()
+				p.checkAccounting()
 			})
 		})
 	}
 }
 
-// Frames that ask for nothing end the connection when there are many of them, also after a long and useful life.
-func TestNuisances(t *testing.T) {
+// A flood of unproductive frames closes the connection, even after a long period of normal use.
+func TestFrameFloodClosesConnection(t *testing.T) {
 	get := []byte{0x82, 0x87, 0x84, 0x01, 1, 'a'}
 	for name, write := range map[string]func(fr *http2.Framer, id uint32){
 		"PING":              func(fr *http2.Framer, _ uint32) { fr.WritePing(false, [8]byte{}) },
@@ -157,14 +156,14 @@ func TestNuisances(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			runInBubble(t, func(t *testing.T) {
 				p := connect(t, Config{HeaderBytes: 16 << 10})
-				p.ask(1, false)
-				reply(p.ask(3, false), 5)
+				p.openRequest(1, false)
+				reply(p.openRequest(3, false), 5)
 				time.Sleep(24 * time.Hour)
 				p.got()
 				n := uint32(0)
-				for ; p.ended == nil && n < 5*nuisances; n++ {
+				for ; p.ended == nil && n < 5*baseFloodBudget; n++ {
 					write(p.frames, 2*n+1)
 					p.send()
 					for _, s := range p.begun[2:] {
@@ -172,11 +171,11 @@ func TestNuisances(t *testing.T) {
 					}
 					p.begun = p.begun[:2]
 				}
-				least := uint32(nuisances)
+				least := uint32(baseFloodBudget)
 				if name == "requests that are reset" {
-					least = cancelsPerSecond + least/nuisancesPerRequest
+					least = cancelsPerSecond + least/floodCostPerRequest
 				}
-				if p.ended != ErrFlood || n < least || n > 2*least+10 { // the day before was worth as many once more
+				if p.ended != ErrFlood || n < least || n > 2*least+10 { // the preceding day of traffic at most doubled the budget
 					t.Errorf("after %d: %v", n, p.ended)
 				}
 				p.begun[0].Close(NoError)
@@ -187,13 +186,13 @@ func TestNuisances(t *testing.T) {
 
 // A rapid reset attack that paces itself is still stopped, even if every request lives long enough to reach a worker.
 func TestPacedResetFlood(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{Streams: 100})
 		for id := uint32(1); p.ended == nil; id += 2 {
 			if id/2 > 2000 {
 				t.Fatal("the connection has survived 2000 cancellations at 1000 a second")
 			}
-			s := p.ask(id, true)
+			s := p.openRequest(id, true)
 			time.Sleep(time.Millisecond)
 			p.cancel(id)
 			s.Close(NoError)
@@ -204,17 +203,16 @@ func TestPacedResetFlood(t *testing.T) {
 	})
 }
 
-// Not even a client that has got much can make much work.
-func TestNuisancesAfterDownload(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+func TestFloodBudgetIsCappedAfterDownload(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{}, streamWindow(1<<30))
-		p.room(0, 1<<30)
+		p.grantWindow(0, 1<<30)
 		for id := uint32(1); id < 801; id += 2 {
-			reply(p.ask(id, true), 1<<18)
+			reply(p.openRequest(id, true), 1<<18)
 			p.got()
 		}
 		for i := 0; p.ended == nil; i++ {
-			if i > 2*nuisancesMost {
+			if i > 2*maxFloodBudget {
 				t.Fatalf("%d frames", i)
 			}
 			p.frames.WritePing(false, [8]byte{})

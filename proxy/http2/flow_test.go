@@ -12,69 +12,69 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// An answer goes as far as the window of its stream allows, which a setting may even make negative.
+// A response is limited by the stream's send window, which a SETTINGS frame can even make negative.
 func TestStreamWindow(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{}, streamWindow(0))
-		go reply(p.ask(1, true), 5)
+		go reply(p.openRequest(1, true), 5)
 		p.want("1 :status=200")
-		p.room(1, 1)
+		p.grantWindow(1, 1)
 		p.want("1 1 bytes")
 		p.frames.WriteSettings(streamWindow(3))
 		p.send()
 		p.want("settings ack", "1 3 bytes")
 		p.frames.WriteSettings(streamWindow(1)) // the window is -2
 		p.send()
-		p.room(1, 2)
+		p.grantWindow(1, 2)
 		p.want("settings ack")
-		p.room(1, 9)
+		p.grantWindow(1, 9)
 		p.want("1 1 bytes, end")
-		go reply(p.ask(3, true), 0) // needs no room
+		go reply(p.openRequest(3, true), 0) // an empty body needs no window
 		p.want("3 :status=200, end")
-		p.balance()
+		p.checkAccounting()
 	})
 }
 
-// All streams share the window of the connection. Heads need none.
+// All streams share the connection window. HEADERS frames are not subject to it.
 func TestConnectionWindow(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{}, streamWindow(1<<20))
-		go reply(p.ask(1, true), 70_000)
+		go reply(p.openRequest(1, true), 70_000)
 		p.want("1 :status=200", "1 65535 bytes")
-		go reply(p.ask(3, true), 5)
+		go reply(p.openRequest(3, true), 5)
 		p.want("3 :status=200")
-		p.room(0, 4464)
+		p.grantWindow(0, 4464)
 		p.want("1 4464 bytes")
-		p.room(0, 6)
+		p.grantWindow(0, 6)
 		p.want("3 5 bytes, end", "1 1 bytes, end")
-		p.balance()
+		p.checkAccounting()
 	})
 }
 
 func TestWindowsTooLarge(t *testing.T) {
 	for name, c := range map[string]struct {
-		does func(p *peer)
+		does func(p *testClient)
 		want string
-		all  bool // it ends the connection
+		all  bool // it is a connection error
 	}{
-		"stream":              {func(p *peer) { p.room(1, maxWindow) }, "1 reset FLOW_CONTROL_ERROR", false},
-		"stream, by nothing":  {func(p *peer) { p.room(1, 0) }, "1 reset PROTOCOL_ERROR", false},
-		"connection":          {func(p *peer) { p.room(0, maxWindow) }, "away after 1 FLOW_CONTROL_ERROR", true},
-		"connection, nothing": {func(p *peer) { p.room(0, 0) }, "away after 1 PROTOCOL_ERROR", true},
-		"stream, by a setting": {func(p *peer) {
-			p.frames.WriteWindowUpdate(1, maxWindow-window)
-			p.frames.WriteSettings(streamWindow(window + 1))
+		"stream":              {func(p *testClient) { p.grantWindow(1, maxWindow) }, "1 reset FLOW_CONTROL_ERROR", false},
+		"stream, by nothing":  {func(p *testClient) { p.grantWindow(1, 0) }, "1 reset PROTOCOL_ERROR", false},
+		"connection":          {func(p *testClient) { p.grantWindow(0, maxWindow) }, "away after 1 FLOW_CONTROL_ERROR", true},
+		"connection, nothing": {func(p *testClient) { p.grantWindow(0, 0) }, "away after 1 PROTOCOL_ERROR", true},
+		"stream, by a setting": {func(p *testClient) {
+			p.frames.WriteWindowUpdate(1, maxWindow-defaultWindow)
+			p.frames.WriteSettings(streamWindow(defaultWindow + 1))
 			p.send()
 		}, "away after 1 FLOW_CONTROL_ERROR", true},
-		"setting": {func(p *peer) {
+		"setting": {func(p *testClient) {
 			p.frames.WriteSettings(streamWindow(maxWindow + 1))
 			p.send()
 		}, "away after 1 FLOW_CONTROL_ERROR", true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			runInBubble(t, func(t *testing.T) {
 				p := connect(t, Config{})
-				s := p.ask(1, true)
+				s := p.openRequest(1, true)
 				c.does(p)
 				p.want(c.want)
 				if !s.Gone() || (p.ended != nil) != c.all {
@@ -87,14 +87,14 @@ func TestWindowsTooLarge(t *testing.T) {
 	}
 }
 
-// The client gets room for what was read, also for padding.
-func TestRoomForBodies(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+// The window is replenished for data that has been read, and for padding.
+func TestReadingBodyReplenishesWindow(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
-		s := p.ask(1, false)
+		s := p.openRequest(1, false)
 		read := make(chan int)
 		go func() {
-			size, err := swallow(s)
+			size, err := drainBody(s)
 			if err != io.EOF {
 				t.Error(err)
 			}
@@ -104,16 +104,16 @@ func TestRoomForBodies(t *testing.T) {
 			p.frames.WriteDataPadded(1, false, make([]byte, 3000), make([]byte, 255))
 			p.send()
 			synctest.Wait()
-			p.balance()
+			p.checkAccounting()
 		}
 		p.data(1, true, 0)
 		if n := <-read; n != 3_000_000 {
 			t.Errorf("read %d bytes", n)
 		}
 		reply(s, 0)
-		p.balance()
+		p.checkAccounting()
 		given := map[uint32]int{}
-		p.each(func(f http2.Frame) {
+		p.forEachFrame(func(f http2.Frame) {
 			if u, ok := f.(*http2.WindowUpdateFrame); ok {
 				given[u.StreamID] += int(u.Increment)
 			}
@@ -124,52 +124,51 @@ func TestRoomForBodies(t *testing.T) {
 	})
 }
 
-// Who sends more than there is room for loses the stream, or the connection.
+// A client that exceeds the receive window causes a flow-control error.
 func TestBodyOverWindow(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
-		s := p.ask(1, false)
+		s := p.openRequest(1, false)
 		p.data(1, false, StreamWindow)
 		p.want()
 		p.data(1, false, 1)
 		p.want("1 reset FLOW_CONTROL_ERROR")
-		p.data(1, false, 1000) // it was on its way
+		p.data(1, false, 1000) // already in flight
 		p.want()
-		if _, err := swallow(s); err != ErrGone {
+		if _, err := drainBody(s); err != ErrGone {
 			t.Error(err)
 		}
-		p.balance()
+		p.checkAccounting()
 		s.Close(NoError)
-		p.balance()
+		p.checkAccounting()
 
 	})
 }
 
-// Bodies that nobody reads leave room for others.
-func TestBodiesThatWait(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+func TestUnreadBodiesDoNotBlockOtherStreams(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
 		for id := uint32(1); id < 41; id += 2 {
-			p.ask(id, false)
+			p.openRequest(id, false)
 			p.data(id, false, StreamWindow)
 		}
 		p.want("0 +524288", "0 +524288")
-		p.balance()
+		p.checkAccounting()
 		for _, s := range p.begun {
 			s.Close(Cancel)
 		}
-		p.balance()
+		p.checkAccounting()
 	})
 }
 
-// A client that is far away may send more at a time, as long as the worker is faster. What comes while the worker
-// pauses is kept.
-func TestFarClient(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+// The window grows while the worker reads faster than the client sends. Data that arrives while the
+// worker pauses is buffered.
+func TestWindowGrowsForHighLatencyClient(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
 		const length = 20 << 20
 		pattern := func(at int) byte { return byte(at>>16 ^ at>>8 ^ at) }
-		s := p.ask(1, false)
+		s := p.openRequest(1, false)
 		read := inBackground(func() error {
 			b := make([]byte, 50_000)
 			for at := 0; ; {
@@ -202,8 +201,8 @@ func TestFarClient(t *testing.T) {
 				p.frames.WriteData(1, sent == length, b)
 				p.send()
 			}
-			time.Sleep(100 * time.Millisecond) // the way there and back
-			p.each(func(f http2.Frame) {
+			time.Sleep(100 * time.Millisecond) // one round trip
+			p.forEachFrame(func(f http2.Frame) {
 				if u, ok := f.(*http2.WindowUpdateFrame); ok {
 					room[u.StreamID] += int(u.Increment)
 				}
@@ -212,30 +211,30 @@ func TestFarClient(t *testing.T) {
 		if err := read(); err != io.EOF {
 			t.Error(err)
 		}
-		if took := time.Since(began); took > 24*time.Second { // 32 s with the first window; 5 to 15 s by the order of the goroutines
+		if took := time.Since(began); took > 24*time.Second { // 32 s without growth; 5 to 15 s with it, depending on scheduling
 			t.Errorf("it took %s", took)
 		}
-		if p.wide == 0 || p.wide > wideMost {
-			t.Errorf("the windows have grown by %d", p.wide)
+		if p.windowGrowth == 0 || p.windowGrowth > maxWindowGrowth {
+			t.Errorf("the windows have grown by %d", p.windowGrowth)
 		}
-		p.balance()
+		p.checkAccounting()
 		reply(s, 0)
-		if p.wide != 0 {
-			t.Errorf("%d are left", p.wide)
+		if p.windowGrowth != 0 {
+			t.Errorf("%d are left", p.windowGrowth)
 		}
 	})
 }
 
-// Uploads that are refused before they are whole cost no room. What was on its way is no offence, in frames of
-// any size.
-func TestRoomAfterEarlyAnswers(t *testing.T) {
+// Rejecting an incomplete upload does not leak connection window. In-flight DATA frames of any size
+// are not treated as a flood.
+func TestEarlyResponsesDoNotLeakWindow(t *testing.T) {
 	for name, size := range map[string]int{"large frames": maxFrame, "messages": 100} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			runInBubble(t, func(t *testing.T) {
 				p := connect(t, Config{}, streamWindow(1<<20))
 				for i := range 1000 {
 					id := uint32(2*i + 1)
-					s := p.ask(id, false)
+					s := p.openRequest(id, false)
 					p.data(id, false, 2*maxFrame)
 					if err := reply(s, 3); err != nil {
 						t.Fatalf("%d: %v", id, err)
@@ -245,10 +244,10 @@ func TestRoomAfterEarlyAnswers(t *testing.T) {
 					}
 					p.headers(id, true, "x-sum: 1")
 					p.send()
-					p.room(0, 3)
+					p.grantWindow(0, 3)
 				}
 				resets := 0
-				p.each(func(f http2.Frame) {
+				p.forEachFrame(func(f http2.Frame) {
 					if f, ok := f.(*http2.RSTStreamFrame); ok {
 						resets++
 						if f.ErrCode != http2.ErrCodeNo {
@@ -259,17 +258,16 @@ func TestRoomAfterEarlyAnswers(t *testing.T) {
 				if resets != 1000 || p.ended != nil {
 					t.Errorf("%d resets, ended: %v", resets, p.ended)
 				}
-				p.balance()
+				p.checkAccounting()
 			})
 		})
 	}
 }
 
-// A client that takes nothing cannot gain time by pings.
-func TestPatienceWithPings(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+func TestPingsDoNotExtendWriteTimeout(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{}, streamWindow(1<<30))
-		s := p.ask(1, true)
+		s := p.openRequest(1, true)
 		ended := inBackground(func() error {
 			defer s.Close(Cancel)
 			return s.Send(nil, make([]byte, 1<<20), true, 10*time.Second)
@@ -286,15 +284,14 @@ func TestPatienceWithPings(t *testing.T) {
 	})
 }
 
-// The time that a client has to take something is not over because others come first.
-func TestPatience(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+func TestWaitingForOtherStreamsDoesNotTimeOut(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{}, streamWindow(1<<30))
-		go reply(p.ask(1, true), window)
+		go reply(p.openRequest(1, true), defaultWindow)
 		p.got()
 		errs := make(chan error, 2)
 		for i, priority := range []string{"u=1", "u=7"} {
-			s := p.ask(uint32(2*i+3), true, "priority: "+priority)
+			s := p.openRequest(uint32(2*i+3), true, "priority: "+priority)
 			go func() {
 				a, head := s.Head(nil, 200)
 				errs <- s.Send(a.End(head), make([]byte, 1<<20), true, 10*time.Second)
@@ -304,7 +301,7 @@ func TestPatience(t *testing.T) {
 		}
 		p.got()
 		for range 6 {
-			p.room(0, 1000)
+			p.grantWindow(0, 1000)
 			time.Sleep(9 * time.Second)
 		}
 		p.want("3 6000 bytes")
@@ -317,6 +314,6 @@ func TestPatience(t *testing.T) {
 		if took := time.Since(began); took < 10*time.Second || took > 20*time.Second {
 			t.Errorf("the client took nothing for %s", took)
 		}
-		p.balance()
+		p.checkAccounting()
 	})
 }

@@ -2,11 +2,11 @@ package http2
 
 import "encoding/binary"
 
-// kind is the type of a frame.
-type kind uint8
+// A frameType is the type field of a frame header (RFC 9113, section 6).
+type frameType uint8
 
 const (
-	kindData kind = iota
+	kindData frameType = iota
 	kindHeaders
 	kindPriority
 	kindReset
@@ -16,7 +16,7 @@ const (
 	kindGoAway
 	kindWindowUpdate
 	kindContinuation
-	kindPriorityUpdate kind = 0x10 // RFC 9218, section 7.1
+	kindPriorityUpdate frameType = 0x10 // RFC 9218, section 7.1
 )
 
 const (
@@ -28,14 +28,15 @@ const (
 )
 
 const (
-	frameHead = 9
-	maxFrame  = 16 << 10 // no client may send a longer payload, and each accepts as much
+	frameHeaderLen = 9
+	maxFrame       = 16 << 10 // SETTINGS_MAX_FRAME_SIZE: the server's limit, and the minimum for any client
 
-	// MaxFrame is how long a frame can be. Receive needs a buffer of that size.
-	MaxFrame = frameHead + maxFrame
+	// MaxFrame is the maximum size of a frame, including its header. Receive needs a buffer of at
+	// least that size.
+	MaxFrame = frameHeaderLen + maxFrame
 )
 
-// A Code says why a stream or a connection ends (RFC 9113, section 7).
+// A Code is the error code of an RST_STREAM or GOAWAY frame (RFC 9113, section 7).
 type Code uint32
 
 const (
@@ -53,44 +54,46 @@ const (
 	EnhanceYourCalm
 )
 
-// frame is one that has come.
+// frame is a received frame. Its payload aliases the input buffer.
 type frame struct {
-	kind    kind
+	kind    frameType
 	flags   uint8
 	stream  uint32
 	payload []byte
 }
 
-// cut cuts the first frame off b. n is 0 until it is complete.
-func cut(b []byte) (f frame, n int, failed *fault) {
-	if len(b) < frameHead {
+// parseFrame parses the first frame in b and returns it with its length. n is 0 if the frame is
+// incomplete.
+func parseFrame(b []byte) (f frame, n int, failed *connError) {
+	if len(b) < frameHeaderLen {
 		return f, 0, nil
 	}
-	length := lengthOf(b)
+	length := payloadLength(b)
 	if length > maxFrame {
-		return f, 0, &fault{FrameSizeError, "frame exceeds SETTINGS_MAX_FRAME_SIZE"}
+		return f, 0, &connError{FrameSizeError, "frame exceeds SETTINGS_MAX_FRAME_SIZE"}
 	}
-	n = frameHead + length
+	n = frameHeaderLen + length
 	if len(b) < n {
 		return f, 0, nil
 	}
-	f = headOf(b)
-	f.payload = b[frameHead:n]
+	f = parseFrameHeader(b)
+	f.payload = b[frameHeaderLen:n]
 	return f, n, nil
 }
 
-func lengthOf(b []byte) int { return int(b[0])<<16 | int(b[1])<<8 | int(b[2]) }
+func payloadLength(b []byte) int { return int(b[0])<<16 | int(b[1])<<8 | int(b[2]) }
 
-func headOf(b []byte) frame {
-	return frame{kind: kind(b[3]), flags: b[4], stream: binary.BigEndian.Uint32(b[5:]) & maxStream}
+func parseFrameHeader(b []byte) frame {
+	return frame{kind: frameType(b[3]), flags: b[4], stream: binary.BigEndian.Uint32(b[5:]) & maxStream}
 }
 
-func (f *frame) has(flag uint8) bool { return f.flags&flag != 0 }
+func (f *frame) hasFlag(flag uint8) bool { return f.flags&flag != 0 }
 
-// content is the payload without its padding. false: there is more padding than payload.
-func (f *frame) content() ([]byte, bool) {
+// unpaddedPayload returns the payload without its padding. It returns false if the padding is
+// longer than the payload.
+func (f *frame) unpaddedPayload() ([]byte, bool) {
 	b := f.payload
-	if !f.has(flagPadded) {
+	if !f.hasFlag(flagPadded) {
 		return b, true
 	}
 	if len(b) == 0 || int(b[0]) >= len(b) {
@@ -99,27 +102,26 @@ func (f *frame) content() ([]byte, bool) {
 	return b[1 : len(b)-int(b[0])], true
 }
 
-// appendFrame appends the head of a frame.
-func appendFrame(to []byte, length int, k kind, flags uint8, stream uint32) []byte {
+func appendFrameHeader(to []byte, length int, k frameType, flags uint8, stream uint32) []byte {
 	to = append(to, byte(length>>16), byte(length>>8), byte(length), byte(k), flags)
 	return binary.BigEndian.AppendUint32(to, stream)
 }
 
 func appendReset(to []byte, stream uint32, why Code) []byte {
-	return binary.BigEndian.AppendUint32(appendFrame(to, 4, kindReset, 0, stream), uint32(why))
+	return binary.BigEndian.AppendUint32(appendFrameHeader(to, 4, kindReset, 0, stream), uint32(why))
 }
 
 func appendGoAway(to []byte, last uint32, why Code) []byte {
-	to = binary.BigEndian.AppendUint32(appendFrame(to, 8, kindGoAway, 0, 0), last)
+	to = binary.BigEndian.AppendUint32(appendFrameHeader(to, 8, kindGoAway, 0, 0), last)
 	return binary.BigEndian.AppendUint32(to, uint32(why))
 }
 
 func appendWindowUpdate(to []byte, stream uint32, more int) []byte {
-	return binary.BigEndian.AppendUint32(appendFrame(to, 4, kindWindowUpdate, 0, stream), uint32(more))
+	return binary.BigEndian.AppendUint32(appendFrameHeader(to, 4, kindWindowUpdate, 0, stream), uint32(more))
 }
 
-// AppendRefusal appends all that a server says that accepts no request on a connection: the client may send
-// them elsewhere.
+// AppendRefusal appends the SETTINGS and GOAWAY frames that refuse a connection. They declare that
+// no stream was processed, so the client can safely retry its requests elsewhere.
 func AppendRefusal(to []byte, why Code) []byte {
-	return appendGoAway(appendFrame(to, 0, kindSettings, 0, 0), 0, why)
+	return appendGoAway(appendFrameHeader(to, 0, kindSettings, 0, 0), 0, why)
 }

@@ -2,35 +2,39 @@ package http2
 
 import "golang.org/x/net/http2/hpack"
 
-// decoder reads the fields of a head. Package hpack has one that allocates each new text and keeps two maps
-// for each connection: BenchmarkDecoder compares them. Its Huffman coding is used here.
+// decoder decodes HPACK header blocks. It replaces hpack.Decoder, which allocates for each new
+// string and keeps two maps per connection (BenchmarkDecoder compares them). Only the Huffman
+// decoding of package hpack is used.
 type decoder struct {
-	table table
-	left  []byte // of the block
-	texts *texts // what was Huffman-coded, of the current field
-	begun bool   // a field was read, so the size of the table cannot change any more
-	bad   bool   // the block is malformed, and all later ones mean nothing
+	table   dynamicTable
+	left    []byte        // undecoded rest of the block
+	scratch *stringBuffer // holds the Huffman-decoded strings of the current field
+	begun   bool          // a field has been read, so a table size update is no longer allowed
+	bad     bool          // a block was malformed, so later blocks cannot be decoded either
 
-	name, value []byte // of the current field, until the next one is read
+	name, value []byte // the current field, valid until the next call of next
 }
 
-// texts collects texts. It is an io.Writer for package hpack.
-type texts struct{ b []byte }
+// stringBuffer is the io.Writer to which package hpack writes decoded strings.
+type stringBuffer struct{ b []byte }
 
-func (t *texts) Write(b []byte) (int, error) {
+func (t *stringBuffer) Write(b []byte) (int, error) {
 	t.b = append(t.b, b...)
 	return len(b), nil
 }
 
-// begin makes d ready for a block.
-func (d *decoder) begin(block []byte, t *texts) { d.left, d.texts, d.begun = block, t, false }
+// startBlock prepares d to decode block.
+func (d *decoder) startBlock(block []byte, t *stringBuffer) {
+	d.left, d.scratch, d.begun = block, t, false
+}
 
-// next reads a field. false: there is none, or the block is malformed.
+// next decodes the next field into d.name and d.value. It returns false at the end of the block, or
+// if the block is malformed.
 func (d *decoder) next() bool {
 	for len(d.left) > 0 && !d.bad {
 		first := d.left[0]
 		if first&0xe0 == 0x20 {
-			n, ok := d.number(5)
+			n, ok := d.readInt(5)
 			d.bad = !ok || d.begun || n > tableSize
 			if !d.bad {
 				d.table.resize(n)
@@ -38,67 +42,68 @@ func (d *decoder) next() bool {
 			continue
 		}
 		d.begun = true
-		d.texts.b = d.texts.b[:0]
+		d.scratch.b = d.scratch.b[:0]
 		var ok bool
 		switch {
 		case first&0x80 != 0:
 			var i int
-			if i, ok = d.number(7); ok {
-				d.name, d.value, ok = d.entry(i)
+			if i, ok = d.readInt(7); ok {
+				d.name, d.value, ok = d.lookupIndex(i)
 			}
 		case first&0x40 != 0:
-			if ok = d.literal(6); ok {
+			if ok = d.readLiteral(6); ok {
 				d.table.add(d.name, d.value)
 			}
 		default:
-			ok = d.literal(4)
+			ok = d.readLiteral(4)
 		}
 		if ok {
 			return true
 		}
 		d.bad = true
 	}
-	d.name, d.value, d.texts = nil, nil, nil
+	d.name, d.value, d.scratch = nil, nil, nil
 	return false
 }
 
-// literal reads a field whose value is written out, and perhaps its name, too.
-func (d *decoder) literal(prefix uint) (ok bool) {
-	i, ok := d.number(prefix)
+// readLiteral decodes a field with a literal value and a literal or indexed name (RFC 7541, section
+// 6.2).
+func (d *decoder) readLiteral(prefix uint) (ok bool) {
+	i, ok := d.readInt(prefix)
 	switch {
 	case !ok:
 		return false
 	case i == 0:
-		d.name, ok = d.text()
+		d.name, ok = d.readString()
 	default:
-		if d.name, _, ok = d.entry(i); i >= len(static) {
-			d.texts.Write(d.name) // the entry may be dropped for the new one
-			d.name = d.texts.b
+		if d.name, _, ok = d.lookupIndex(i); i >= len(staticTable) {
+			d.scratch.Write(d.name) // copy it, because adding the new entry may evict this one
+			d.name = d.scratch.b
 		}
 	}
 	if ok {
-		d.value, ok = d.text()
+		d.value, ok = d.readString()
 	}
 	return ok
 }
 
-func (d *decoder) entry(i int) (name, value []byte, ok bool) {
+func (d *decoder) lookupIndex(i int) (name, value []byte, ok bool) {
 	switch {
 	case i == 0:
 		return nil, nil, false
-	case i < len(static):
-		return static[i].name, static[i].value, true
+	case i < len(staticTable):
+		return staticTable[i].name, staticTable[i].value, true
 	}
-	return d.table.at(i - len(static))
+	return d.table.at(i - len(staticTable))
 }
 
-// text reads a string literal.
-func (d *decoder) text() ([]byte, bool) {
+// readString decodes a string literal (RFC 7541, section 5.2).
+func (d *decoder) readString() ([]byte, bool) {
 	if len(d.left) == 0 {
 		return nil, false
 	}
 	coded := d.left[0]&0x80 != 0
-	n, ok := d.number(7)
+	n, ok := d.readInt(7)
 	if !ok || n > len(d.left) {
 		return nil, false
 	}
@@ -107,16 +112,16 @@ func (d *decoder) text() ([]byte, bool) {
 	if !coded {
 		return b, true
 	}
-	from := len(d.texts.b)
-	if _, err := hpack.HuffmanDecode(d.texts, b); err != nil {
+	from := len(d.scratch.b)
+	if _, err := hpack.HuffmanDecode(d.scratch, b); err != nil {
 		return nil, false
 	}
-	return d.texts.b[from:], true
+	return d.scratch.b[from:], true
 }
 
-// number reads an integer whose first bits are in a byte with others (RFC 7541, section 5.1). Those of more
-// than four further bytes are refused.
-func (d *decoder) number(prefix uint) (int, bool) {
+// readInt decodes an integer with a prefix of the given number of bits (RFC 7541, section 5.1). It
+// rejects integers with more than four continuation bytes.
+func (d *decoder) readInt(prefix uint) (int, bool) {
 	most := 1<<prefix - 1
 	n := int(d.left[0]) & most
 	d.left = d.left[1:]
@@ -137,8 +142,9 @@ func (d *decoder) number(prefix uint) (int, bool) {
 	return 0, false
 }
 
-// appendNumber appends an integer behind the first bits of a byte.
-func appendNumber(to []byte, first byte, prefix uint, n int) []byte {
+// appendInt encodes n with a prefix of the given number of bits. first supplies the high bits of
+// the first byte.
+func appendInt(to []byte, first byte, prefix uint, n int) []byte {
 	most := 1<<prefix - 1
 	if n < most {
 		return append(to, first|byte(n))

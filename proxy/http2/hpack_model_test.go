@@ -12,22 +12,22 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// readBlock reads the fields of a block, as "name: value". false: it is malformed.
+// readBlock decodes a block into "name: value" strings. ok is false if the block is malformed.
 func readBlock(d *decoder, block []byte) (fields []string, ok bool) {
-	for d.begin(block, &texts{}); d.next(); {
+	for d.startBlock(block, &stringBuffer{}); d.next(); {
 		fields = append(fields, string(d.name)+": "+string(d.value))
 	}
 	return fields, !d.bad
 }
 
-// RFC 7541, appendix C.
-func TestExamples(t *testing.T) {
-	d := &decoder{table: table{limit: tableSize}}
+// The examples are from RFC 7541, appendix C.
+func TestDecoderMatchesRFCExamples(t *testing.T) {
+	d := &decoder{table: dynamicTable{limit: tableSize}}
 	for _, c := range []struct {
-		limit  int // of a new table; 0: the last one goes on
+		limit  int // size of a new table; 0 continues with the previous table
 		block  string
 		fields []string
-		size   int // of the table
+		size   int // expected table size
 	}{
 		{4096, "400a637573746f6d2d6b65790d637573746f6d2d686561646572", []string{"custom-key: custom-header"}, 55},
 		{4096, "040c2f73616d706c652f70617468", []string{":path: /sample/path"}, 0},
@@ -59,7 +59,7 @@ func TestExamples(t *testing.T) {
 				"content-encoding: gzip", "set-cookie: foo=ASDJKHQKBZXOQWEOPIUAXQWEOIU; max-age=3600; version=1"}, 215},
 	} {
 		if c.limit > 0 {
-			d = &decoder{table: table{limit: c.limit}}
+			d = &decoder{table: dynamicTable{limit: c.limit}}
 		}
 		block, err := hex.DecodeString(c.block)
 		if err != nil {
@@ -87,7 +87,7 @@ func TestMalformedBlocks(t *testing.T) {
 		"Huffman, wrong padding":       "\x01\x81\x00",
 		"Huffman, more than 7 bits on": "\x01\x82\x1f\xff",
 	} {
-		d := &decoder{table: table{limit: tableSize}}
+		d := &decoder{table: dynamicTable{limit: tableSize}}
 		if fields, ok := readBlock(d, []byte(block)); ok {
 			t.Errorf("%s: %q", name, fields)
 		}
@@ -95,16 +95,17 @@ func TestMalformedBlocks(t *testing.T) {
 			t.Errorf("%s, then a good block: %q", name, fields)
 		}
 	}
-	d := &decoder{table: table{limit: tableSize}}
-	if fields, ok := readBlock(d, []byte("\x20\x3f\xe1\x1f\x82")); !ok || len(fields) != 1 { // the table becomes empty, then 4096
+	d := &decoder{table: dynamicTable{limit: tableSize}}
+	if fields, ok := readBlock(d, []byte("\x20\x3f\xe1\x1f\x82")); !ok || len(fields) != 1 { // resize to 0, then to 4096
 		t.Errorf("two sizes: %q", fields)
 	}
 }
 
-// sameAsModel reads blocks of one connection here and with package hpack.
+// sameAsModel decodes the blocks of one connection with both decoder and hpack.Decoder, and
+// compares the results.
 func sameAsModel(t *testing.T, blocks [][]byte) {
 	t.Helper()
-	d := &decoder{table: table{limit: tableSize}}
+	d := &decoder{table: dynamicTable{limit: tableSize}}
 	var want []string
 	model := hpack.NewDecoder(tableSize, func(f hpack.HeaderField) { want = append(want, f.Name+": "+f.Value) })
 	for i, block := range blocks {
@@ -114,16 +115,16 @@ func sameAsModel(t *testing.T, blocks [][]byte) {
 			err = closed
 		}
 		var got []string
-		before := block // the field that is malformed, if one is
-		for d.begin(block, &texts{}); d.next(); before = d.left {
+		before := block // tracks the start of the field being decoded
+		for d.startBlock(block, &stringBuffer{}); d.next(); before = d.left {
 			got = append(got, string(d.name)+": "+string(d.value))
 		}
 		checkTable(t, &d.table)
 		if d.bad && (d.begun && before[0]&0xe0 == 0x20 || longNumber(before)) {
-			return // the model takes a new size between fields if the table is empty, and any number
+			return // package hpack allows a size update between fields if the table is empty, and longer integers
 		}
 		if err != nil && strings.Contains(err.Error(), "MUST occur at the beginning") {
-			return // the model takes one size for a table with entries. There may be two (RFC 7541, section 4.2)
+			return // package hpack allows only one size update on a non-empty table; RFC 7541, section 4.2, allows two
 		}
 		if d.bad != (err != nil) || !slices.Equal(got, want) {
 			t.Fatalf("block %d, %x:\ngot  %q, malformed: %v\nwant %q, %v", i, block, got, d.bad, want, err)
@@ -134,7 +135,7 @@ func sameAsModel(t *testing.T, blocks [][]byte) {
 	}
 }
 
-// longNumber says whether there may be a number of more than four further bytes.
+// longNumber reports whether b may contain an integer with more than four continuation bytes.
 func longNumber(b []byte) bool {
 	row := 0
 	for _, c := range b {
@@ -148,7 +149,7 @@ func longNumber(b []byte) bool {
 	return false
 }
 
-func checkTable(t *testing.T, d *table) {
+func checkTable(t *testing.T, d *dynamicTable) {
 	t.Helper()
 	size := 0
 	for i := range len(d.list) - d.first {
@@ -163,8 +164,9 @@ func checkTable(t *testing.T, d *table) {
 	}
 }
 
-// Long connections with fields of all sizes, as an encoder and as nobody would write them.
-func TestDecoderIsAsModel(t *testing.T) {
+// The test simulates long connections with fields of all sizes, both from a real encoder and with
+// arbitrary indexes.
+func TestDecoderMatchesReferenceDecoder(t *testing.T) {
 	for seed := range uint64(40) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		var out bytes.Buffer
@@ -181,16 +183,16 @@ func TestDecoderIsAsModel(t *testing.T) {
 			for range r.IntN(20) {
 				e.WriteField(hpack.HeaderField{Name: fmt.Sprint("n", r.IntN(50)), Value: text(), Sensitive: r.IntN(10) == 0})
 			}
-			if seed%2 == 1 { // any entry, and names of any entry
+			if seed%2 == 1 { // add random indexed fields and indexed names
 				b := out.Bytes()
 				for range r.IntN(5) {
-					b = appendNumber(b, 0x80, 7, 1+r.IntN(70))
-					b = appendNumber(b, 0x40, 6, r.IntN(70))
+					b = appendInt(b, 0x80, 7, 1+r.IntN(70))
+					b = appendInt(b, 0x40, 6, r.IntN(70))
 					if b[len(b)-1] == 0x40 {
 						b = append(b, 1, 'x')
 					}
 					value := text()
-					b = append(appendNumber(b, 0, 7, len(value)), value...)
+					b = append(appendInt(b, 0, 7, len(value)), value...)
 				}
 				out = *bytes.NewBuffer(b)
 			}
@@ -200,7 +202,7 @@ func TestDecoderIsAsModel(t *testing.T) {
 	}
 }
 
-// FuzzDecoder reads blocks that nobody has made on purpose. A byte before each says how long it is.
+// FuzzDecoder compares the two decoders on arbitrary blocks, each prefixed with a length byte.
 func FuzzDecoder(f *testing.F) {
 	f.Add([]byte("\x03\x82\x86\x84\x0b\x41\x03a.b\x40\x01c\x02de\x02\xbe\xbf"))
 	f.Add([]byte("\x05\x3f\x01\x40\x00\x00\x08\x20\x3f\xe1\x1f\x82\x50\x01a"))

@@ -1,81 +1,81 @@
 package http2
 
-// static is the static table of HPACK (RFC 7541, appendix A), from 1 on.
-var static = [...]struct{ name, value []byte }{
-	1:  field(":authority", ""),
-	2:  field(":method", "GET"),
-	3:  field(":method", "POST"),
-	4:  field(":path", "/"),
-	5:  field(":path", "/index.html"),
-	6:  field(":scheme", "http"),
-	7:  field(":scheme", "https"),
-	8:  field(":status", "200"),
-	9:  field(":status", "204"),
-	10: field(":status", "206"),
-	11: field(":status", "304"),
-	12: field(":status", "400"),
-	13: field(":status", "404"),
-	14: field(":status", "500"),
-	15: field("accept-charset", ""),
-	16: field("accept-encoding", "gzip, deflate"),
-	17: field("accept-language", ""),
-	18: field("accept-ranges", ""),
-	19: field("accept", ""),
-	20: field("access-control-allow-origin", ""),
-	21: field("age", ""),
-	22: field("allow", ""),
-	23: field("authorization", ""),
-	24: field("cache-control", ""),
-	25: field("content-disposition", ""),
-	26: field("content-encoding", ""),
-	27: field("content-language", ""),
-	28: field("content-length", ""),
-	29: field("content-location", ""),
-	30: field("content-range", ""),
-	31: field("content-type", ""),
-	32: field("cookie", ""),
-	33: field("date", ""),
-	34: field("etag", ""),
-	35: field("expect", ""),
-	36: field("expires", ""),
-	37: field("from", ""),
-	38: field("host", ""),
-	39: field("if-match", ""),
-	40: field("if-modified-since", ""),
-	41: field("if-none-match", ""),
-	42: field("if-range", ""),
-	43: field("if-unmodified-since", ""),
-	44: field("last-modified", ""),
-	45: field("link", ""),
-	46: field("location", ""),
-	47: field("max-forwards", ""),
-	48: field("proxy-authenticate", ""),
-	49: field("proxy-authorization", ""),
-	50: field("range", ""),
-	51: field("referer", ""),
-	52: field("refresh", ""),
-	53: field("retry-after", ""),
-	54: field("server", ""),
-	55: field("set-cookie", ""),
-	56: field("strict-transport-security", ""),
-	57: field("transfer-encoding", ""),
-	58: field("user-agent", ""),
-	59: field("vary", ""),
-	60: field("via", ""),
-	61: field("www-authenticate", ""),
+// staticTable is the HPACK static table (RFC 7541, appendix A). Indexes start at 1.
+var staticTable = [...]struct{ name, value []byte }{
+	1:  staticEntry(":authority", ""),
+	2:  staticEntry(":method", "GET"),
+	3:  staticEntry(":method", "POST"),
+	4:  staticEntry(":path", "/"),
+	5:  staticEntry(":path", "/index.html"),
+	6:  staticEntry(":scheme", "http"),
+	7:  staticEntry(":scheme", "https"),
+	8:  staticEntry(":status", "200"),
+	9:  staticEntry(":status", "204"),
+	10: staticEntry(":status", "206"),
+	11: staticEntry(":status", "304"),
+	12: staticEntry(":status", "400"),
+	13: staticEntry(":status", "404"),
+	14: staticEntry(":status", "500"),
+	15: staticEntry("accept-charset", ""),
+	16: staticEntry("accept-encoding", "gzip, deflate"),
+	17: staticEntry("accept-language", ""),
+	18: staticEntry("accept-ranges", ""),
+	19: staticEntry("accept", ""),
+	20: staticEntry("access-control-allow-origin", ""),
+	21: staticEntry("age", ""),
+	22: staticEntry("allow", ""),
+	23: staticEntry("authorization", ""),
+	24: staticEntry("cache-control", ""),
+	25: staticEntry("content-disposition", ""),
+	26: staticEntry("content-encoding", ""),
+	27: staticEntry("content-language", ""),
+	28: staticEntry("content-length", ""),
+	29: staticEntry("content-location", ""),
+	30: staticEntry("content-range", ""),
+	31: staticEntry("content-type", ""),
+	32: staticEntry("cookie", ""),
+	33: staticEntry("date", ""),
+	34: staticEntry("etag", ""),
+	35: staticEntry("expect", ""),
+	36: staticEntry("expires", ""),
+	37: staticEntry("from", ""),
+	38: staticEntry("host", ""),
+	39: staticEntry("if-match", ""),
+	40: staticEntry("if-modified-since", ""),
+	41: staticEntry("if-none-match", ""),
+	42: staticEntry("if-range", ""),
+	43: staticEntry("if-unmodified-since", ""),
+	44: staticEntry("last-modified", ""),
+	45: staticEntry("link", ""),
+	46: staticEntry("location", ""),
+	47: staticEntry("max-forwards", ""),
+	48: staticEntry("proxy-authenticate", ""),
+	49: staticEntry("proxy-authorization", ""),
+	50: staticEntry("range", ""),
+	51: staticEntry("referer", ""),
+	52: staticEntry("refresh", ""),
+	53: staticEntry("retry-after", ""),
+	54: staticEntry("server", ""),
+	55: staticEntry("set-cookie", ""),
+	56: staticEntry("strict-transport-security", ""),
+	57: staticEntry("transfer-encoding", ""),
+	58: staticEntry("user-agent", ""),
+	59: staticEntry("vary", ""),
+	60: staticEntry("via", ""),
+	61: staticEntry("www-authenticate", ""),
 }
 
-func field(name, value string) struct{ name, value []byte } {
+func staticEntry(name, value string) struct{ name, value []byte } {
 	return struct{ name, value []byte }{[]byte(name), []byte(value)}
 }
 
-// names are the places in static of the names that answers have.
-var names = index()
+// staticNameIndex maps a field name to its index in staticTable, for encoding responses.
+var staticNameIndex = buildStaticNameIndex()
 
-func index() map[string]byte {
-	m := make(map[string]byte, len(static))
-	for i := len(static) - 1; i > 14; i-- { // before that there are pseudo-headers
-		m[string(static[i].name)] = byte(i)
+func buildStaticNameIndex() map[string]byte {
+	m := make(map[string]byte, len(staticTable))
+	for i := len(staticTable) - 1; i > 14; i-- { // entries 1 to 14 are pseudo-headers
+		m[string(staticTable[i].name)] = byte(i)
 	}
 	return m
 }

@@ -1,25 +1,25 @@
 package http2
 
-// table is the dynamic table of HPACK (RFC 7541, section 2.3.2). The texts of its entries lie one behind the
-// other in one buffer, the oldest first.
-type table struct {
-	limit int // what the client has chosen; at most tableSize
+// dynamicTable is the HPACK dynamic table (RFC 7541, section 2.3.2). The names and values of its
+// entries are stored contiguously in one buffer, oldest first.
+type dynamicTable struct {
+	limit int // maximum size chosen by the client; at most tableSize
 	size  int
 	data  []byte
-	list  []entry // from first on
+	list  []entry // the live entries are list[first:]
 	first int
 }
 
-type entry struct{ at, name, value uint16 } // a place in data, and two lengths
+type entry struct{ at, name, value uint16 } // offset in data, and the lengths of name and value
 
 const (
-	tableSize     = 4096 // the default of SETTINGS_HEADER_TABLE_SIZE
-	entryOverhead = 32
-	tableLeast    = 512 // bytes of data that are allocated first
+	tableSize        = 4096 // the default of SETTINGS_HEADER_TABLE_SIZE
+	entryOverhead    = 32
+	minTableCapacity = 512 // smallest allocation for data, in bytes
 )
 
-// at returns an entry; 0 is the newest.
-func (t *table) at(i int) (name, value []byte, ok bool) {
+// at returns entry i, where 0 is the newest.
+func (t *dynamicTable) at(i int) (name, value []byte, ok bool) {
 	if i >= len(t.list)-t.first {
 		return nil, nil, false
 	}
@@ -28,13 +28,13 @@ func (t *table) at(i int) (name, value []byte, ok bool) {
 	return t.data[e.at:middle], t.data[middle : middle+e.value], true
 }
 
-// resize drops the oldest entries until the others need at most limit.
-func (t *table) resize(limit int) {
+// resize sets the maximum table size and evicts the oldest entries until the rest fit.
+func (t *dynamicTable) resize(limit int) {
 	t.limit = limit
-	t.shrink(limit)
+	t.evictTo(limit)
 }
 
-func (t *table) shrink(most int) {
+func (t *dynamicTable) evictTo(most int) {
 	for t.size > most && t.first < len(t.list) {
 		e := t.list[t.first]
 		t.size -= int(e.name) + int(e.value) + entryOverhead
@@ -45,11 +45,11 @@ func (t *table) shrink(most int) {
 	}
 }
 
-// add makes room and adds an entry. One that is larger than the table only empties it. The texts must not lie
-// in the table.
-func (t *table) add(name, value []byte) {
+// add inserts an entry, evicting old entries as necessary. An entry larger than the table only
+// empties it. name and value must not alias the table's buffer.
+func (t *dynamicTable) add(name, value []byte) {
 	text := len(name) + len(value)
-	t.shrink(t.limit - text - entryOverhead)
+	t.evictTo(t.limit - text - entryOverhead)
 	if text+entryOverhead > t.limit {
 		return
 	}
@@ -61,8 +61,9 @@ func (t *table) add(name, value []byte) {
 	t.size += text + entryOverhead
 }
 
-// compact moves the entries to the beginning of the buffer. If they need most of it, they get a larger one.
-func (t *table) compact(more int) {
+// compact moves the live entries to the start of the buffer. It allocates a larger buffer if they,
+// plus more bytes, would fill over three quarters of it.
+func (t *dynamicTable) compact(more int) {
 	live, from := t.data[:0], 0
 	if t.first < len(t.list) {
 		from = int(t.list[t.first].at)
@@ -70,7 +71,7 @@ func (t *table) compact(more int) {
 	}
 	to := t.data[:0]
 	if need := len(live) + more; 4*need > 3*cap(to) {
-		to = make([]byte, 0, max(tableLeast, 2*need))
+		to = make([]byte, 0, max(minTableCapacity, 2*need))
 	}
 	t.data = append(to, live...)
 	for i, e := range t.list[t.first:] {

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// What a browser sends for the second and later pages of a site.
-func browser(e *hpack.Encoder, path string) {
+// encodeBrowserRequest encodes the fields that a browser sends for subsequent pages of a site.
+func encodeBrowserRequest(e *hpack.Encoder, path string) {
 	for _, f := range [][2]string{
 		{":method", "GET"}, {":scheme", "https"}, {":authority", "shop.example.com"}, {":path", path},
 		{"user-agent", "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0"},
@@ -20,24 +20,24 @@ func browser(e *hpack.Encoder, path string) {
 	}
 }
 
-// BenchmarkDecoder reads requests for pages that differ, beside package hpack.
+// BenchmarkDecoder compares decoder with hpack.Decoder on requests for different pages.
 func BenchmarkDecoder(b *testing.B) {
 	var out bytes.Buffer
 	e := hpack.NewEncoder(&out)
 	blocks := make([][]byte, 200)
 	for i := range blocks {
 		out.Reset()
-		browser(e, "/shop/item?id="+string(rune('a'+i%26))+string(rune('a'+i/26)))
+		encodeBrowserRequest(e, "/shop/item?id="+string(rune('a'+i%26))+string(rune('a'+i/26)))
 		blocks[i] = bytes.Clone(out.Bytes())
 	}
 	b.Run("quorate", func(b *testing.B) {
 		b.ReportAllocs()
-		d, t := decoder{table: table{limit: tableSize}}, &texts{}
+		d, t := decoder{table: dynamicTable{limit: tableSize}}, &stringBuffer{}
 		for i := 0; b.Loop(); i++ {
 			if i%len(blocks) == 0 {
-				d = decoder{table: table{limit: tableSize}}
+				d = decoder{table: dynamicTable{limit: tableSize}}
 			}
-			for d.begin(blocks[i%len(blocks)], t); d.next(); {
+			for d.startBlock(blocks[i%len(blocks)], t); d.next(); {
 			}
 			if d.bad {
 				b.Fatal("malformed")

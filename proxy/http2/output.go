@@ -5,95 +5,97 @@ import (
 	"sync"
 )
 
-// outMost is how many bytes may wait to be written. Streams with more to send wait until there is room.
-const outMost = 64 << 10
+// maxQueuedOutput is the number of queued bytes at which streams must wait before they queue more.
+const maxQueuedOutput = 64 << 10
 
-// output are frames that are to be written. An idle connection has none.
+// output holds frames that are waiting to be written. It is pooled, so an idle connection has none.
 type output struct{ b []byte }
 
 var outputs = sync.Pool{New: func() any { return &output{make([]byte, 0, 4<<10)} }}
 
-// out is where frames are appended. c.mu is held.
-func (c *Conn) out() *output {
+// outputBuffer returns the buffer to which outgoing frames are appended. c.mu must be held.
+func (c *Conn) outputBuffer() *output {
 	if c.output == nil {
 		c.output = outputs.Get().(*output)
 	}
 	return c.output
 }
 
-// queued is how many bytes wait. c.mu is held.
-func (c *Conn) queued() int {
+// queuedBytes returns the number of bytes waiting to be written. c.mu must be held.
+func (c *Conn) queuedBytes() int {
 	if c.output == nil {
 		return 0
 	}
 	return len(c.output.b)
 }
 
-// flush writes what waits, unless somebody else is writing: he will take it along. c.mu is held, and released.
+// flush writes the queued frames. If another goroutine is already writing, flush leaves them to
+// that goroutine. c.mu must be held, and flush releases it.
 func (c *Conn) flush() {
 	defer c.mu.Unlock()
 	if c.writing {
 		return
 	}
-	if c.queued() > 0 && !c.broken {
+	if c.queuedBytes() > 0 && !c.broken {
 		c.writing = true
-		if len(c.streams) > 1 { // others may have something to send at this moment, and one write costs less than two
+		if len(c.streams) > 1 { // yield, so that other streams can add their frames to the same write
 			c.mu.Unlock()
 			runtime.Gosched()
 			c.mu.Lock()
 		}
-		c.write()
-		if c.queued() > 0 && !c.broken {
-			go c.writeOn() // what the others have to send is not for this stream to wait for
+		c.writeOnce()
+		if c.queuedBytes() > 0 && !c.broken {
+			go c.writeLoop() // the caller should not wait for other streams' frames
 			return
 		}
 	}
-	c.rest()
+	c.finishWriting()
 }
 
-// flushLater has somebody else write what waits. c.mu is held.
+// flushLater writes the queued frames in the background. c.mu must be held.
 func (c *Conn) flushLater() {
 	if !c.writing {
 		c.writing = true
-		go c.writeOn()
+		go c.writeLoop()
 	}
 }
 
-// writeOn writes until nothing waits.
-func (c *Conn) writeOn() {
+// writeLoop writes until the queue is empty or a write fails.
+func (c *Conn) writeLoop() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for c.queued() > 0 && !c.broken {
-		c.write()
+	for c.queuedBytes() > 0 && !c.broken {
+		c.writeOnce()
 	}
-	c.rest()
+	c.finishWriting()
 }
 
-// rest is called when nobody writes. The owner hears of the end only now, when the last answer is on its way. c.mu
-// is held.
-func (c *Conn) rest() {
+// finishWriting gives up the role of writer. Config.Over is called only from here, so the owner
+// never closes the connection before the last response has been written. c.mu must be held.
+func (c *Conn) finishWriting() {
 	c.writing = false
-	c.calm.Broadcast()
-	if len(c.streams) == 0 && (c.leaving == told || c.over) {
-		c.c.Over()
+	c.cond.Broadcast()
+	if len(c.streams) == 0 && (c.shutdown == goAwayFinal || c.closed) {
+		c.cfg.Over()
 	}
 }
 
-// write writes once. c.mu is held, but not meanwhile.
-func (c *Conn) write() {
+// writeOnce writes the queued frames in one call. c.mu must be held, and is released during the
+// write.
+func (c *Conn) writeOnce() {
 	o := c.output
 	c.output = nil
-	c.calm.Broadcast()
+	c.cond.Broadcast()
 	c.mu.Unlock()
-	_, err := c.c.Write(o.b)
-	if cap(o.b) <= 2*outMost {
+	_, err := c.cfg.Write(o.b)
+	if cap(o.b) <= 2*maxQueuedOutput {
 		o.b = o.b[:0]
 		outputs.Put(o)
 	}
 	c.mu.Lock()
 	if err != nil {
 		c.broken = true
-		c.end()
+		c.abortAll()
 	}
 	c.giveTurn()
 }

@@ -6,74 +6,80 @@ import (
 	"time"
 )
 
-// order is the place of a stream among others that want to send (RFC 9218).
-type order struct {
-	urgency  uint8 // 0 comes first, 7 last
-	oneByOne bool  // of several such streams the first one is sent to its end. A client that says nothing may be a proxy with many users, so its streams take turns
+// priority determines the order in which waiting streams send (RFC 9218).
+type priority struct {
+	urgency uint8 // 0 is the most urgent, 7 the least
+	// sequential is set for a non-incremental stream. Such streams are sent one after another, in
+	// order of stream ID. Streams without a priority signal are interleaved instead, because the
+	// client may be a proxy that multiplexes many clients.
+	sequential bool
 }
 
-var usual = order{urgency: 3}
+var defaultPriority = priority{urgency: 3}
 
-// read reads the value of a priority field. What is malformed is ignored.
-func (o *order) read(value []byte) {
-	*o = order{3, true}
+// parse sets o from the value of a Priority field, ignoring malformed parameters.
+func (o *priority) parse(value []byte) {
+	*o = priority{3, true}
 	for item := range bytes.SplitSeq(value, []byte(",")) {
 		item = bytes.TrimSpace(item)
 		switch {
 		case len(item) == 3 && item[0] == 'u' && item[1] == '=' && '0' <= item[2] && item[2] <= '7':
 			o.urgency = item[2] - '0'
 		case string(item) == "i", string(item) == "i=?1":
-			o.oneByOne = false
+			o.sequential = false
 		}
 	}
 }
 
-// before says whether s comes before t, which has waited for longer.
-func (s *Stream) before(t *Stream) bool {
-	a, b := s.order, t.order
-	return a.urgency < b.urgency || a.urgency == b.urgency && a.oneByOne && b.oneByOne && s.id < t.id
+// hasPriorityOver reports whether s should send before t, which has been waiting longer.
+func (s *Stream) hasPriorityOver(t *Stream) bool {
+	a, b := s.priority, t.priority
+	return a.urgency < b.urgency || a.urgency == b.urgency && a.sequential && b.sequential && s.id < t.id
 }
 
-// awaitTurn waits for a turn, or returns earlier. c.mu is held, but not meanwhile. hungry: s has nothing to send but data.
-// false: the client has taken nothing for so long.
+// awaitTurn waits until s is chosen to send, is aborted, or times out. hungry means that s has only
+// DATA to send, and so needs an open flow-control window. It returns false on a timeout, unless the
+// client was receiving other streams' data and s was not blocked by its own window. c.mu must be
+// held, and is released during the wait.
 func (c *Conn) awaitTurn(s *Stream, hungry bool, patience time.Duration) bool {
 	var until time.Time
 	if patience > 0 {
 		until = time.Now().Add(patience)
 	}
-	s.hungry = hungry
+	s.needsWindow = hungry
 	sent := c.sent
-	c.endTurn(s) // it could not use it
+	c.endTurn(s) // s could not use its turn
 	c.waiting = append(c.waiting, s)
 	c.giveTurn()
 	c.mu.Unlock()
-	rang := s.room.wait(until)
+	rang := s.writable.wait(until)
 	c.mu.Lock()
-	if i := slices.Index(c.waiting, s); i >= 0 { // not its turn: the stream has ended, or the time is over
+	if i := slices.Index(c.waiting, s); i >= 0 { // s was aborted or timed out
 		c.waiting = slices.Delete(c.waiting, i, i+1)
 	}
 	othersFirst := c.sent > sent && (!hungry || s.window > 0)
 	return rang || c.turn == s || othersFirst
 }
 
-// One turn in so many is for the stream that has waited for longest. Otherwise two long downloads would stop all that
-// comes after them in the order.
-const lastOf = 12
+// One turn in every fairTurnInterval goes to the stream that has waited longest. Otherwise two long
+// downloads could starve all streams of lower priority.
+const fairTurnInterval = 12
 
-// giveTurn gives the turn to one of the streams that wait, if one of them can send something. c.mu is held.
+// giveTurn chooses the next stream to send from the waiting streams that are not blocked by flow
+// control, and wakes it. c.mu must be held.
 func (c *Conn) giveTurn() {
-	if len(c.waiting) == 0 || c.turn != nil || c.queued() >= outMost {
+	if len(c.waiting) == 0 || c.turn != nil || c.queuedBytes() >= maxQueuedOutput {
 		return
 	}
 	best := -1
 	for i, s := range c.waiting {
-		if s.hungry && (s.window <= 0 || c.window <= 0) {
+		if s.needsWindow && (s.window <= 0 || c.window <= 0) {
 			continue
 		}
-		if best < 0 || s.before(c.waiting[best]) {
+		if best < 0 || s.hasPriorityOver(c.waiting[best]) {
 			best = i
 		}
-		if c.turns%lastOf == lastOf-1 {
+		if c.turns%fairTurnInterval == fairTurnInterval-1 {
 			break
 		}
 	}
@@ -81,11 +87,11 @@ func (c *Conn) giveTurn() {
 		c.turns++
 		c.turn = c.waiting[best]
 		c.waiting = slices.Delete(c.waiting, best, best+1)
-		c.turn.room.ring()
+		c.turn.writable.notify()
 	}
 }
 
-// endTurn ends the turn of s, if it has it. c.mu is held.
+// endTurn releases the turn if s has it. c.mu must be held.
 func (c *Conn) endTurn(s *Stream) {
 	if c.turn == s {
 		c.turn = nil

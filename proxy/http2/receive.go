@@ -7,37 +7,40 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// fault is an error of the connection. It ends it.
-type fault struct {
-	code Code
-	why  string
+// A connError is a connection error (RFC 9113, section 5.4.1). It closes the connection with a
+// GOAWAY.
+type connError struct {
+	code   Code
+	reason string
 }
 
 var (
-	errPreface  = &fault{ProtocolError, "invalid HTTP/2 connection preface"}
-	errStreamID = &fault{ProtocolError, "frame with an invalid stream ID"}
-	errBlock    = &fault{ProtocolError, "unexpected frame inside a header block"}
-	errPadding  = &fault{ProtocolError, "padding exceeds the frame payload"}
-	errSize     = &fault{FrameSizeError, "invalid frame size"}
-	errSetting  = &fault{ProtocolError, "invalid SETTINGS value"}
-	errWindow   = &fault{FlowControlError, "flow-control window exceeded"}
-	errEnded    = &fault{StreamClosed, "frame on a closed stream"}
-	errFields   = &fault{CompressionError, "malformed HPACK"}
+	errPreface  = &connError{ProtocolError, "invalid HTTP/2 connection preface"}
+	errStreamID = &connError{ProtocolError, "frame with an invalid stream ID"}
+	errBlock    = &connError{ProtocolError, "unexpected frame inside a header block"}
+	errPadding  = &connError{ProtocolError, "padding exceeds the frame payload"}
+	errSize     = &connError{FrameSizeError, "invalid frame size"}
+	errSetting  = &connError{ProtocolError, "invalid SETTINGS value"}
+	errWindow   = &connError{FlowControlError, "flow-control window exceeded"}
+	errEnded    = &connError{StreamClosed, "frame on a closed stream"}
+	errFields   = &connError{CompressionError, "malformed HPACK"}
 )
 
-// ErrFlood is what Receive returns when a client makes too much work.
-var ErrFlood = &fault{EnhanceYourCalm, "too many frames that carry no request"}
+// ErrFlood is returned by Receive when a client sends too many frames that make no progress on any
+// request.
+var ErrFlood = &connError{EnhanceYourCalm, "too many frames that carry no request"}
 
-// Receive handles what has come on the connection, and returns how much of b it has taken: all whole frames. An
-// error ends the connection. The client has been told why.
+// Receive processes all complete frames in b and returns the number of bytes consumed. An error
+// ends the connection; for a protocol error, Receive sends the GOAWAY itself.
 func (c *Conn) Receive(b []byte) (taken int, err error) { return c.receive(b, false) }
 
-// ReceiveSlow is Receive when a frame does not become whole for long. If it brings data, what there is of it is taken.
+// ReceiveSlow is like Receive, but also consumes the received part of an incomplete DATA frame.
+// Call it when a frame has been incomplete for a long time.
 func (c *Conn) ReceiveSlow(b []byte) (taken int, err error) { return c.receive(b, true) }
 
 func (c *Conn) receive(b []byte, slow bool) (taken int, err error) {
 	c.mu.Lock()
-	for !c.over {
+	for !c.closed {
 		if c.preface < len(Preface) {
 			n := min(len(Preface)-c.preface, len(b)-taken)
 			if n == 0 {
@@ -52,40 +55,41 @@ func (c *Conn) receive(b []byte, slow bool) (taken int, err error) {
 			c.preface += n
 			continue
 		}
-		f, n, failed := c.cut(b[taken:], slow)
+		f, n, failed := c.nextFrame(b[taken:], slow)
 		if failed == nil {
 			if n == 0 {
 				break
 			}
 			taken += n
-			failed = c.handle(&f)
+			failed = c.handleFrame(&f)
 		}
 		if failed != nil {
 			c.fail(failed)
 			err = failed
 		}
 	}
-	if err == nil && c.over {
+	if err == nil && c.closed {
 		err = ErrGone
 	}
-	c.begin()
+	c.dispatchNewStreams()
 	c.flush()
 	if err == nil {
-		c.restrain()
+		c.waitForBackpressure()
 	}
 	return taken, err
 }
 
-// cut cuts the next frame off b, or a part of one that comes slowly.
-func (c *Conn) cut(b []byte, slow bool) (f frame, n int, failed *fault) {
+// nextFrame parses the next frame in b. If slow is set, it returns an incomplete, unpadded DATA
+// frame in pieces, of which only the last has the frame's flags.
+func (c *Conn) nextFrame(b []byte, slow bool) (f frame, n int, failed *connError) {
 	if c.missing == 0 {
-		if f, n, failed = cut(b); n > 0 || !slow || failed != nil || len(b) <= frameHead {
+		if f, n, failed = parseFrame(b); n > 0 || !slow || failed != nil || len(b) <= frameHeaderLen {
 			return f, n, failed
 		}
-		if f = headOf(b); f.kind != kindData || f.has(flagPadded) {
+		if f = parseFrameHeader(b); f.kind != kindData || f.hasFlag(flagPadded) {
 			return f, 0, nil
 		}
-		c.partial, c.missing, n = f, lengthOf(b), frameHead
+		c.partial, c.missing, n = f, payloadLength(b), frameHeaderLen
 	}
 	f = c.partial
 	f.payload = b[n:min(len(b), n+c.missing)]
@@ -95,67 +99,68 @@ func (c *Conn) cut(b []byte, slow bool) (f frame, n int, failed *fault) {
 	return f, n + len(f.payload), nil
 }
 
-// begin begins the requests that have come. Those that the client has cancelled already cost nothing more. c.mu is
-// held, but not meanwhile.
-func (c *Conn) begin() {
-	if len(c.begun) == 0 {
+// dispatchNewStreams passes the newly received requests to Config.Begin. Requests that the client
+// has already cancelled are closed without being dispatched. c.mu must be held, and is released
+// during the calls.
+func (c *Conn) dispatchNewStreams() {
+	if len(c.newStreams) == 0 {
 		return
 	}
-	wanted := c.begun[:0]
-	for _, s := range c.begun {
-		if s.gone {
-			c.drop(s, NoError)
+	wanted := c.newStreams[:0]
+	for _, s := range c.newStreams {
+		if s.aborted {
+			c.closeStream(s, NoError)
 		} else {
 			wanted = append(wanted, s)
 		}
 	}
 	c.mu.Unlock()
 	for _, s := range wanted {
-		c.c.Begin(s)
+		c.cfg.Begin(s)
 	}
-	clear(c.begun)
-	c.begun = c.begun[:0]
+	clear(c.newStreams)
+	c.newStreams = c.newStreams[:0]
 	c.mu.Lock()
 }
 
-func (f *fault) Error() string { return f.why }
+func (f *connError) Error() string { return f.reason }
 
-// fail ends the connection because of an error. c.mu is held.
-func (c *Conn) fail(f *fault) {
+// fail queues a GOAWAY for a connection error and aborts all streams. c.mu must be held.
+func (c *Conn) fail(f *connError) {
 	c.goAway(f.code)
-	c.end()
+	c.abortAll()
 }
 
-// handle does what a frame asks for. c.mu is held.
-func (c *Conn) handle(f *frame) *fault {
-	if open := c.blockOf.stream; open != 0 && (f.kind != kindContinuation || f.stream != open) {
+// handleFrame dispatches a frame by its type. c.mu must be held.
+func (c *Conn) handleFrame(f *frame) *connError {
+	if open := c.blockStart.stream; open != 0 && (f.kind != kindContinuation || f.stream != open) {
 		return errBlock
 	}
-	if !c.greeted && f.kind != kindSettings {
+	if !c.gotSettings && f.kind != kindSettings {
 		return errPreface
 	}
 	switch f.kind {
 	case kindData:
-		return c.data(f)
+		return c.handleData(f)
 	case kindHeaders:
-		return c.headers(f)
+		return c.handleHeaders(f)
 	case kindContinuation:
-		return c.continuation(f)
+		return c.handleContinuation(f)
 	case kindReset:
-		return c.resetBy(f)
+		return c.handleReset(f)
 	case kindSettings:
-		return c.settings(f)
+		return c.handleSettings(f)
 	case kindPing:
-		return c.ping(f)
+		return c.handlePing(f)
 	case kindWindowUpdate:
-		return c.windowUpdate(f)
+		return c.handleWindowUpdate(f)
 	case kindPriority:
-		return c.priority(f)
+		return c.handlePriority(f)
 	case kindPriorityUpdate:
-		return c.priorityUpdate(f)
+		return c.handlePriorityUpdate(f)
 	case kindPushPromise:
 		return errStreamID
-	case kindGoAway: // the client opens no more streams, and a server does not open any
+	case kindGoAway: // only validated, because this server never opens streams
 		if f.stream != 0 {
 			return errStreamID
 		}
@@ -163,77 +168,82 @@ func (c *Conn) handle(f *frame) *fault {
 			return errSize
 		}
 	}
-	return c.nuisance()
+	return c.chargeFloodBudget()
 }
 
-func (c *Conn) data(f *frame) *fault {
-	if !c.opened(f.stream) {
+func (c *Conn) handleData(f *frame) *connError {
+	if !c.wasOpened(f.stream) {
 		return errStreamID
 	}
-	data, ok := f.content()
+	data, ok := f.unpaddedPayload()
 	if !ok {
 		return errPadding
 	}
-	size, end := len(f.payload), f.has(flagEndStream)
+	size, end := len(f.payload), f.hasFlag(flagEndStream)
 	c.creditConn(size)
 	s := c.streams[f.stream]
-	if s == nil || s.gone || s.whole {
-		return c.late(f.stream, s, len(data) > 0)
+	if s == nil || s.aborted || s.requestComplete {
+		return c.handleClosedStreamFrame(f.stream, s, len(data) > 0)
 	}
-	s.body.room -= size
+	s.body.available -= size
 	switch {
-	case s.body.room < 0:
-		return c.refuse(f.stream, s, FlowControlError)
+	case s.body.available < 0:
+		return c.failStream(f.stream, s, FlowControlError)
 	case s.left >= 0 && (int64(len(data)) > s.left || end && int64(len(data)) < s.left):
-		return c.refuse(f.stream, s, ProtocolError)
+		return c.failStream(f.stream, s, ProtocolError)
 	}
 	if s.left >= 0 {
 		s.left -= int64(len(data))
 	}
-	s.body.put(data)
-	s.whole = end
+	s.body.write(data)
+	s.requestComplete = end
 	c.closeIfDone(s)
 	c.creditStream(s, size-len(data))
-	s.came.ring()
+	s.readable.notify()
 	if len(data) == 0 && !end {
-		return c.nuisance()
+		return c.chargeFloodBudget()
 	}
-	c.useful(len(data))
+	c.creditFloodBudget(len(data))
 	return nil
 }
 
-// opened says whether the client has used a stream.
-func (c *Conn) opened(stream uint32) bool { return stream%2 == 1 && stream <= c.last }
+// wasOpened reports whether stream is a client stream that has left the idle state.
+func (c *Conn) wasOpened(stream uint32) bool { return stream%2 == 1 && stream <= c.lastStreamID }
 
-// late handles a frame for a stream that has ended. If quorate has ended it before the client did, the frame was on
-// its way. Otherwise the client is told. s is nil if its exchange has ended, too. data: there can be many, if they are
-// small. c.mu is held.
-func (c *Conn) late(id uint32, s *Stream, data bool) *fault {
-	switch onItsWay := s == nil && c.early.has(id) || s != nil && s.gone && !s.cancelled; {
+// handleClosedStreamFrame handles a frame for a stream that no longer accepts any. If the server
+// closed the stream first, the frame was already in flight and is ignored. Otherwise the stream is
+// reset with STREAM_CLOSED.
+//
+// s is nil if the handler has also finished. data reports that the frame carries body data. Such
+// in-flight frames are not charged to the flood budget, because one window can hold many small
+// ones. c.mu must be held.
+func (c *Conn) handleClosedStreamFrame(id uint32, s *Stream, data bool) *connError {
+	switch onItsWay := s == nil && c.resetStreams.has(id) || s != nil && s.aborted && !s.cancelled; {
 	case !onItsWay:
-		return c.refuse(id, s, StreamClosed)
+		return c.failStream(id, s, StreamClosed)
 	case data:
 		return nil
 	}
-	return c.nuisance()
+	return c.chargeFloodBudget()
 }
 
-// refuse ends a stream because of what the client has sent on it. s is nil if it had ended. A client that has its
-// requests reset makes as much work as one that resets them. c.mu is held.
-func (c *Conn) refuse(id uint32, s *Stream, why Code) *fault {
-	c.reset(id, why)
-	return c.giveUp(s)
+// failStream resets a stream because of a stream error. s is nil if the stream is already closed.
+// The reset is charged to the flood budget, because a client that provokes resets causes as much
+// work as one that sends them. c.mu must be held.
+func (c *Conn) failStream(id uint32, s *Stream, why Code) *connError {
+	c.queueReset(id, why)
+	return c.abortAndCharge(s)
 }
 
-func (c *Conn) headers(f *frame) *fault {
+func (c *Conn) handleHeaders(f *frame) *connError {
 	if f.stream%2 == 0 {
 		return errStreamID
 	}
-	b, ok := f.content()
+	b, ok := f.unpaddedPayload()
 	if !ok {
 		return errPadding
 	}
-	if f.has(flagPriority) {
+	if f.hasFlag(flagPriority) {
 		if len(b) < 5 {
 			return errSize
 		}
@@ -242,87 +252,90 @@ func (c *Conn) headers(f *frame) *fault {
 		}
 		b = b[5:]
 	}
-	if f.has(flagEndHeaders) {
-		return c.head(f, b)
+	if f.hasFlag(flagEndHeaders) {
+		return c.handleHeaderBlock(f, b)
 	}
-	c.blockOf, c.block, c.since = *f, append([]byte(nil), b...), time.Now()
-	c.blockOf.payload = nil
+	c.blockStart, c.block, c.since = *f, append([]byte(nil), b...), time.Now()
+	c.blockStart.payload = nil
 	return nil
 }
 
-// dependsOn is the stream in the fields of a priority of RFC 7540, which mean nothing else any more.
+// dependsOn returns the stream ID at the start of an RFC 7540 priority or of a PRIORITY_UPDATE
+// payload.
 func dependsOn(b []byte) uint32 { return binary.BigEndian.Uint32(b) & maxStream }
 
 // maxBlock bounds a header block that spans several frames. A block above Config.HeaderBytes fails only its own
 // request, but it must still be decoded to keep the HPACK table in step. A block above this size is a flood.
 const maxBlock = 1 << 20
 
-func (c *Conn) continuation(f *frame) *fault {
-	if c.blockOf.stream == 0 {
+func (c *Conn) handleContinuation(f *frame) *connError {
+	if c.blockStart.stream == 0 {
 		return errStreamID
 	}
 	c.block = append(c.block, f.payload...)
-	if len(c.block) > max(2*c.c.HeaderBytes, maxBlock) {
+	if len(c.block) > max(2*c.cfg.HeaderBytes, maxBlock) {
 		return ErrFlood
 	}
-	if !f.has(flagEndHeaders) {
-		return c.nuisance()
+	if !f.hasFlag(flagEndHeaders) {
+		return c.chargeFloodBudget()
 	}
-	first, block := c.blockOf, c.block
-	c.blockOf, c.block = frame{}, nil
-	return c.head(&first, block)
+	first, block := c.blockStart, c.block
+	c.blockStart, c.block = frame{}, nil
+	return c.handleHeaderBlock(&first, block)
 }
 
-// head reads a head, or trailers. Also those are read that nobody wants, because later ones may refer to them.
-func (c *Conn) head(f *frame, block []byte) *fault {
-	s, opens, end := c.streams[f.stream], f.stream > c.last, f.has(flagEndStream)
-	if !opens && s == nil && !c.early.has(f.stream) {
+// handleHeaderBlock decodes a complete block of request headers or trailers. Unwanted blocks are
+// also decoded, because they update the HPACK table that later blocks refer to.
+func (c *Conn) handleHeaderBlock(f *frame, block []byte) *connError {
+	s, opens, end := c.streams[f.stream], f.stream > c.lastStreamID, f.hasFlag(flagEndStream)
+	if !opens && s == nil && !c.resetStreams.has(f.stream) {
 		return errEnded
 	}
-	h := takeHead(c.c.HeaderBytes)
-	defer giveHead(h)
+	h := getHeaderBlock(c.cfg.HeaderBytes)
+	defer putHeaderBlock(h)
 	if opens {
-		c.last = f.stream
+		c.lastStreamID = f.stream
 		s = c.newStream(f.stream)
 	}
-	c.fields.begin(block, &h.texts)
+	c.decoder.startBlock(block, &h.scratch)
 	var bad *http1.Error
-	for c.fields.next() {
+	for c.decoder.next() {
 		if bad == nil {
-			bad = h.add(c.fields.name, c.fields.value)
-		} else if string(c.fields.name) == ":method" {
-			h.keep(method, c.fields.value) // the error response depends on it
+			bad = h.addField(c.decoder.name, c.decoder.value)
+		} else if string(c.decoder.name) == ":method" {
+			h.setSingle(method, c.decoder.value) // the error response depends on it
 		}
 	}
 	switch {
-	case c.fields.bad:
+	case c.decoder.bad:
 		return errFields
 	case opens:
 		s.Bad = bad
-		return c.request(s, h, end)
-	case s == nil || s.gone || s.whole:
-		return c.late(f.stream, s, false)
+		return c.openStream(s, h, end)
+	case s == nil || s.aborted || s.requestComplete:
+		return c.handleClosedStreamFrame(f.stream, s, false)
 	case !end || bad != nil && bad != errLong || h.pseudo || s.left > 0:
-		return c.refuse(f.stream, s, ProtocolError)
+		return c.failStream(f.stream, s, ProtocolError)
 	}
 	s.Trailers = h.appendTrailers(s.Trailers[:0], bad == nil)
-	s.whole = true
+	s.requestComplete = true
 	c.closeIfDone(s)
-	s.came.ring()
+	s.readable.notify()
 	return nil
 }
 
-// request begins a request, if it may.
-func (c *Conn) request(s *Stream, h *head, end bool) *fault {
-	if c.leaving == told {
-		return c.decline(s, end) // the client knows
+// openStream queues a new request for dispatch, unless the connection is shutting down or has
+// reached its stream limit.
+func (c *Conn) openStream(s *Stream, h *headerBlock, end bool) *connError {
+	if c.shutdown == goAwayFinal {
+		return c.discardStream(s, end) // the final GOAWAY already excludes this stream
 	}
-	if c.leaving == warned && time.Since(c.asked) > warnedMost {
-		c.goAway(NoError) // this is the last one
+	if c.shutdown == goAwayAnnounced && time.Since(c.shutdownStart) > maxShutdownGrace {
+		c.goAway(NoError) // this stream is the last one served
 	}
-	if most := c.c.Streams; most > 0 && c.open >= most {
-		c.reset(s.id, RefusedStream)
-		return c.decline(s, end)
+	if most := c.cfg.Streams; most > 0 && c.open >= most {
+		c.queueReset(s.id, RefusedStream)
+		return c.discardStream(s, end)
 	}
 	if s.Bad == nil {
 		s.Request, s.Bad = h.appendTo(s.Request, end)
@@ -330,28 +343,28 @@ func (c *Conn) request(s *Stream, h *head, end bool) *fault {
 	if s.Bad != nil {
 		s.Request = h.appendMethod(s.Request[:0])
 	}
-	s.order, s.whole = h.order, end
+	s.priority, s.requestComplete = h.priority, end
 	if h.length >= 0 && !end {
 		s.left = h.length
 	}
 	c.streams[s.id] = s
 	c.open++
-	c.begun = append(c.begun, s)
+	c.newStreams = append(c.newStreams, s)
 	return nil
 }
 
-// decline forgets a request that is not answered.
-func (c *Conn) decline(s *Stream, end bool) *fault {
+// discardStream frees a stream whose request will not be served.
+func (c *Conn) discardStream(s *Stream, end bool) *connError {
 	if !end {
-		c.early.add(s.id)
+		c.resetStreams.add(s.id)
 	}
 	s.free()
-	return c.nuisance()
+	return c.chargeFloodBudget()
 }
 
-func (c *Conn) resetBy(f *frame) *fault {
+func (c *Conn) handleReset(f *frame) *connError {
 	switch {
-	case !c.opened(f.stream):
+	case !c.wasOpened(f.stream):
 		return errStreamID
 	case len(f.payload) != 4:
 		return errSize
@@ -359,31 +372,31 @@ func (c *Conn) resetBy(f *frame) *fault {
 	s := c.streams[f.stream]
 	if s != nil {
 		s.cancelled = true
-		if !s.gone && !s.sent && c.allowCancel() {
-			c.abort(s)
+		if !s.aborted && !s.responseComplete && c.allowCancel() {
+			c.abortStream(s)
 			return nil
 		}
 	}
-	return c.giveUp(s)
+	return c.abortAndCharge(s)
 }
 
-func (c *Conn) settings(f *frame) *fault {
+func (c *Conn) handleSettings(f *frame) *connError {
 	b := f.payload
 	switch {
 	case f.stream != 0:
 		return errStreamID
-	case f.has(flagAck) && len(b) > 0, len(b)%6 != 0:
+	case f.hasFlag(flagAck) && len(b) > 0, len(b)%6 != 0:
 		return errSize
-	case f.has(flagAck):
-		return c.nuisance()
+	case f.hasFlag(flagAck):
+		return c.chargeFloodBudget()
 	}
-	c.greeted = true
-	initial := c.initial
+	c.gotSettings = true
+	initial := c.initialWindow
 	for ; len(b) > 0; b = b[6:] {
 		value := int(binary.BigEndian.Uint32(b[2:]))
 		switch binary.BigEndian.Uint16(b) {
 		case settingTableSize:
-			c.resized = c.resized || value < tableSize
+			c.tableShrunk = c.tableShrunk || value < tableSize
 		case settingEnablePush, settingConnectProtocol, settingNoPriorities:
 			if value > 1 {
 				return errSetting
@@ -399,47 +412,47 @@ func (c *Conn) settings(f *frame) *fault {
 			initial = value
 		}
 	}
-	if initial != c.initial {
+	if initial != c.initialWindow {
 		for _, s := range c.streams {
-			if s.window += initial - c.initial; s.window > maxWindow {
+			if s.window += initial - c.initialWindow; s.window > maxWindow {
 				return errWindow
 			}
 		}
-		c.initial = initial
+		c.initialWindow = initial
 		c.giveTurn()
 	}
-	o := c.out()
-	o.b = appendFrame(o.b, 0, kindSettings, flagAck, 0)
-	return c.nuisance()
+	o := c.outputBuffer()
+	o.b = appendFrameHeader(o.b, 0, kindSettings, flagAck, 0)
+	return c.chargeFloodBudget()
 }
 
-func (c *Conn) ping(f *frame) *fault {
+func (c *Conn) handlePing(f *frame) *connError {
 	switch {
 	case f.stream != 0:
 		return errStreamID
 	case len(f.payload) != 8:
 		return errSize
-	case f.has(flagAck) && string(f.payload[:len(probePrefix)]) == probePrefix:
+	case f.hasFlag(flagAck) && string(f.payload[:len(probePrefix)]) == probePrefix:
 		if s := c.streams[binary.BigEndian.Uint32(f.payload[len(probePrefix):])]; s != nil {
 			s.probes--
-			s.came.ring()
+			s.readable.notify()
 		}
-		return c.nuisance()
-	case f.has(flagAck):
-		if c.leaving == warned {
+		return c.chargeFloodBudget()
+	case f.hasFlag(flagAck):
+		if c.shutdown == goAwayAnnounced {
 			c.goAway(NoError)
 			if len(c.streams) == 0 {
-				c.over = true
+				c.closed = true
 			}
 		}
-		return c.nuisance()
+		return c.chargeFloodBudget()
 	}
-	o := c.out()
-	o.b = append(appendFrame(o.b, 8, kindPing, flagAck, 0), f.payload...)
-	return c.nuisance()
+	o := c.outputBuffer()
+	o.b = append(appendFrameHeader(o.b, 8, kindPing, flagAck, 0), f.payload...)
+	return c.chargeFloodBudget()
 }
 
-func (c *Conn) windowUpdate(f *frame) *fault {
+func (c *Conn) handleWindowUpdate(f *frame) *connError {
 	if len(f.payload) != 4 {
 		return errSize
 	}
@@ -454,16 +467,16 @@ func (c *Conn) windowUpdate(f *frame) *fault {
 		c.giveTurn()
 		return c.countWindowUpdate()
 	}
-	if !c.opened(f.stream) {
+	if !c.wasOpened(f.stream) {
 		return errStreamID
 	}
 	s := c.streams[f.stream]
 	switch {
 	case more == 0:
-		return c.refuse(f.stream, s, ProtocolError)
+		return c.failStream(f.stream, s, ProtocolError)
 	case s == nil:
 	case s.window+more > maxWindow:
-		return c.refuse(f.stream, s, FlowControlError)
+		return c.failStream(f.stream, s, FlowControlError)
 	default:
 		s.window += more
 		c.giveTurn()
@@ -471,8 +484,9 @@ func (c *Conn) windowUpdate(f *frame) *fault {
 	return c.countWindowUpdate()
 }
 
-// priority ignores the priorities of RFC 7540, but for what no client may say.
-func (c *Conn) priority(f *frame) *fault {
+// handlePriority validates a PRIORITY frame and otherwise ignores it, because RFC 7540 priorities
+// are deprecated.
+func (c *Conn) handlePriority(f *frame) *connError {
 	switch {
 	case f.stream == 0:
 		return errStreamID
@@ -481,10 +495,10 @@ func (c *Conn) priority(f *frame) *fault {
 	case dependsOn(f.payload) == f.stream:
 		return errStreamID
 	}
-	return c.nuisance()
+	return c.chargeFloodBudget()
 }
 
-func (c *Conn) priorityUpdate(f *frame) *fault {
+func (c *Conn) handlePriorityUpdate(f *frame) *connError {
 	switch {
 	case f.stream != 0:
 		return errStreamID
@@ -494,7 +508,7 @@ func (c *Conn) priorityUpdate(f *frame) *fault {
 		return errStreamID
 	}
 	if s := c.streams[dependsOn(f.payload)]; s != nil {
-		s.order.read(f.payload[4:])
+		s.priority.parse(f.payload[4:])
 	}
-	return c.nuisance()
+	return c.chargeFloodBudget()
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// What is wrong with a head. The request is answered, as one of HTTP/1.1 would be.
+// Errors for malformed requests. They result in an HTTP error response, as in HTTP/1.1, rather than
+// a stream reset.
 var (
 	errPseudo        = &http1.Error{Status: 400, Reason: "missing, duplicate, unknown or misplaced pseudo-header"}
 	errScheme        = &http1.Error{Status: 400, Reason: ":scheme is not a URI scheme"}
@@ -22,57 +23,57 @@ var (
 	errLong          = &http1.Error{Status: 431, Reason: "headers too large"}
 )
 
-// head collects the fields of a request. It becomes a head of HTTP/1.1.
-type head struct {
-	texts  texts
-	fields []byte // lines
-	cookie []byte // of all its fields, because HTTP/1.1 has one (RFC 9113, section 8.2.3)
-	kept   []byte // what single has places in
-	single [singles]span
-	length int64 // Content-Length; -1: none
-	most   int   // bytes of fields
-	order  order
+// headerBlock collects the decoded fields of a request for translation to HTTP/1.1.
+type headerBlock struct {
+	scratch  stringBuffer
+	fields   []byte // regular fields as HTTP/1.1 lines
+	cookie   []byte // all cookie fields, joined for HTTP/1.1 (RFC 9113, section 8.2.3)
+	kept     []byte // storage for the values in single
+	single   [singles]span
+	length   int64 // Content-Length; -1 if absent
+	maxBytes int   // size limit for the fields
+	priority priority
 
-	trailers bool // some are announced
-	pseudo   bool // there is a pseudo-header
-	regular  bool // there is another field
+	trailers bool // a Trailer field was seen
+	pseudo   bool // a pseudo-header was seen
+	regular  bool // a regular field was seen
 }
 
-// Fields that a request has once.
+// Indexes in headerBlock.single of the fields that can occur only once.
 const (
 	method = iota
 	scheme
 	authority
 	path
-	protocol // of RFC 8441
+	protocol // RFC 8441
 	host
 	singles
 )
 
 type span struct{ from, to int } // to is 0 if the field is missing
 
-var heads = sync.Pool{New: func() any { return new(head) }}
+var headerBlockPool = sync.Pool{New: func() any { return new(headerBlock) }}
 
-func takeHead(most int) *head {
-	h := heads.Get().(*head)
-	*h = head{texts: texts{h.texts.b[:0]}, fields: h.fields[:0], cookie: h.cookie[:0], kept: append(h.kept[:0], 0), length: -1, most: most, order: usual}
+func getHeaderBlock(most int) *headerBlock {
+	h := headerBlockPool.Get().(*headerBlock)
+	*h = headerBlock{scratch: stringBuffer{h.scratch.b[:0]}, fields: h.fields[:0], cookie: h.cookie[:0], kept: append(h.kept[:0], 0), length: -1, maxBytes: most, priority: defaultPriority}
 	return h
 }
 
-// giveHead puts h back, unless it has become large.
-func giveHead(h *head) {
-	if cap(h.fields)+cap(h.cookie)+cap(h.texts.b)+cap(h.kept) <= 32<<10 {
-		heads.Put(h)
+// putHeaderBlock returns h to the pool, unless its buffers have grown large.
+func putHeaderBlock(h *headerBlock) {
+	if cap(h.fields)+cap(h.cookie)+cap(h.scratch.b)+cap(h.kept) <= 32<<10 {
+		headerBlockPool.Put(h)
 	}
 }
 
 func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-func (h *head) has(i int) bool          { return h.single[i].to > 0 }
-func (h *head) value(i int) string      { return view(h.kept[h.single[i].from:h.single[i].to]) }
-func (h *head) is(i int, s string) bool { return h.has(i) && h.value(i) == s }
+func (h *headerBlock) has(i int) bool          { return h.single[i].to > 0 }
+func (h *headerBlock) value(i int) string      { return view(h.kept[h.single[i].from:h.single[i].to]) }
+func (h *headerBlock) is(i int, s string) bool { return h.has(i) && h.value(i) == s }
 
-func (h *head) keep(i int, value []byte) (first bool) {
+func (h *headerBlock) setSingle(i int, value []byte) (first bool) {
 	if h.has(i) {
 		return false
 	}
@@ -82,13 +83,13 @@ func (h *head) keep(i int, value []byte) (first bool) {
 	return true
 }
 
-// add takes a field.
-func (h *head) add(name, value []byte) *http1.Error {
+// addField validates and stores a decoded field.
+func (h *headerBlock) addField(name, value []byte) *http1.Error {
 	if len(name) > 0 && name[0] == ':' {
 		return h.addPseudo(name, value)
 	}
 	h.regular = true
-	if h.overLimit() { // each byte of the block can stand for 4 KB
+	if h.overLimit() { // check early: one byte of HPACK can expand to 4 KiB
 		return errLong
 	}
 	for _, c := range name {
@@ -98,10 +99,10 @@ func (h *head) add(name, value []byte) *http1.Error {
 	}
 	switch http1.NameOf(name) {
 	case http1.Host:
-		if len(value) > h.most {
+		if len(value) > h.maxBytes {
 			return errLong
 		}
-		if !h.keep(host, value) {
+		if !h.setSingle(host, value) {
 			return errHostDiffers
 		}
 		return nil
@@ -123,20 +124,20 @@ func (h *head) add(name, value []byte) *http1.Error {
 	case http1.Other:
 		switch string(name) {
 		case "priority":
-			h.order.read(value)
+			h.priority.parse(value)
 		case "sec-websocket-key":
 			if h.isWebSocket() {
 				return nil // it has no meaning in HTTP/2 (RFC 8441, section 5), and appendTo generates the worker's key
 			}
 		}
 	}
-	return h.line(name, value)
+	return h.appendLine(name, value)
 }
 
-func (h *head) overLimit() bool   { return len(h.fields)+len(h.cookie) > h.most }
-func (h *head) isWebSocket() bool { return strings.EqualFold(h.value(protocol), "websocket") }
+func (h *headerBlock) overLimit() bool   { return len(h.fields)+len(h.cookie) > h.maxBytes }
+func (h *headerBlock) isWebSocket() bool { return strings.EqualFold(h.value(protocol), "websocket") }
 
-func (h *head) addPseudo(name, value []byte) *http1.Error {
+func (h *headerBlock) addPseudo(name, value []byte) *http1.Error {
 	h.pseudo = true
 	i := singles
 	switch string(name) {
@@ -151,12 +152,12 @@ func (h *head) addPseudo(name, value []byte) *http1.Error {
 	case ":protocol":
 		i = protocol
 	}
-	switch long := len(value) > 2*max(h.most, maxFrame); {
+	switch long := len(value) > 2*max(h.maxBytes, maxFrame); {
 	case long && i == path:
 		return errLongPath
 	case long:
 		return errLong
-	case i == singles || h.regular || !h.keep(i, value):
+	case i == singles || h.regular || !h.setSingle(i, value):
 		return errPseudo
 	case i == scheme && !validScheme(value):
 		return errScheme
@@ -176,24 +177,25 @@ func validScheme(s []byte) bool {
 }
 
 // appendMethod appends the start of the request line of a request that is refused, if its method is known.
-func (h *head) appendMethod(to []byte) []byte {
-	if verb := h.value(method); len(verb) <= h.most && http1.ValidMethod(verb) {
+func (h *headerBlock) appendMethod(to []byte) []byte {
+	if verb := h.value(method); len(verb) <= h.maxBytes && http1.ValidMethod(verb) {
 		to = append(append(to, verb...), ' ')
 	}
 	return to
 }
 
-// line appends a field as HTTP/1.1 has it. Workers may know its name only as X-Name.
-func (h *head) line(name, value []byte) (bad *http1.Error) {
+// appendLine stores a field as an HTTP/1.1 line. It capitalizes the name (X-Name), because some
+// workers match names case-sensitively.
+func (h *headerBlock) appendLine(name, value []byte) (bad *http1.Error) {
 	at := len(h.fields)
 	if h.fields, bad = http1.AppendHeadField(h.fields, view(name), view(value)); bad != nil {
 		return bad
 	}
-	capitalise(h.fields[at : at+len(name)])
+	canonicalizeName(h.fields[at : at+len(name)])
 	return nil
 }
 
-func capitalise(name []byte) {
+func canonicalizeName(name []byte) {
 	first := true
 	for i, c := range name {
 		if first && 'a' <= c && c <= 'z' {
@@ -203,15 +205,16 @@ func capitalise(name []byte) {
 	}
 }
 
-// appendTo appends the head in HTTP/1.1. ends: no body follows.
-func (h *head) appendTo(to []byte, ends bool) ([]byte, *http1.Error) {
+// appendTo appends the request line and header section in HTTP/1.1 format. ends reports that the
+// request has no body.
+func (h *headerBlock) appendTo(to []byte, ends bool) ([]byte, *http1.Error) {
 	verb, target, where := h.value(method), h.value(path), h.value(authority)
 	connects := h.is(method, "CONNECT")
 	switch {
 	case h.overLimit():
 		return to, errLong
 	case connects && !h.has(protocol):
-		target = "/" // there is none (RFC 9113, section 8.5), and http1 refuses the method
+		target = "/" // CONNECT has no :path (RFC 9113, section 8.5); package http1 rejects the method
 	case !h.has(method), !h.has(scheme), !h.has(path), h.has(protocol) && !connects:
 		return to, errPseudo
 	case connects:
@@ -245,7 +248,7 @@ func (h *head) appendTo(to []byte, ends bool) ([]byte, *http1.Error) {
 		if h.isWebSocket() {
 			to = appendKey(to)
 		}
-	case !ends && (h.length < 0 || h.trailers): // only chunks can carry trailers
+	case !ends && (h.length < 0 || h.trailers): // only a chunked body can carry trailers
 		to = append(to, "Transfer-Encoding: chunked\r\n"...)
 	case h.length >= 0:
 		to = http1.AppendLength(to, h.length)
@@ -253,7 +256,8 @@ func (h *head) appendTo(to []byte, ends bool) ([]byte, *http1.Error) {
 	return append(to, "\r\n"...), nil
 }
 
-// appendKey appends what a WebSocket over HTTP/1.1 begins with, and one over HTTP/2 does not have.
+// appendKey appends a random Sec-WebSocket-Key, which the HTTP/1.1 handshake requires and the
+// HTTP/2 handshake omits.
 func appendKey(to []byte) []byte {
 	var key [16]byte
 	rand.Read(key[:])
@@ -262,10 +266,11 @@ func appendKey(to []byte) []byte {
 	return append(to, "\r\n"...)
 }
 
-// appendTrailers appends the trailers in the way in which HTTP/1.1 has them behind the last chunk. Those over the
-// limit have no end, unless whole.
-func (h *head) appendTrailers(to []byte, whole bool) []byte {
-	kept := min(len(h.fields), 2*h.most)
+// appendTrailers appends the last chunk and the trailer section in HTTP/1.1 format. If the trailers
+// were truncated or whole is false, it omits the final empty line, so that the chunked decoder does
+// not accept them as complete.
+func (h *headerBlock) appendTrailers(to []byte, whole bool) []byte {
+	kept := min(len(h.fields), 2*h.maxBytes)
 	to = append(append(to, "0\r\n"...), h.fields[:kept]...)
 	if whole && kept == len(h.fields) {
 		to = append(to, "\r\n"...)

@@ -11,14 +11,13 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// Heads become those of HTTP/1.1, or are refused.
-func TestRequest(t *testing.T) {
+func TestHeaderBlockIsTranslatedOrRejected(t *testing.T) {
 	line := func(s string) []string { return strings.Split(s, "|") }
 	upgrade := ":method: CONNECT|:protocol: websocket|:scheme: https|:authority: a|:path: /ws"
 	for _, c := range []struct {
-		fields string // separated by "|". Without pseudo-headers: those of a GET come before
+		fields string // separated by "|"; the pseudo-headers of a GET are added if there are none
 		body   bool
-		want   string // without the line ends and the last, empty line; or the reason of the refusal
+		want   string // the HTTP/1.1 lines, or the reason for the rejection
 	}{
 		{"", false, "GET / HTTP/1.1|Host: localhost"},
 		{"", true, "GET / HTTP/1.1|Host: localhost|Transfer-Encoding: chunked"},
@@ -78,13 +77,13 @@ func TestRequest(t *testing.T) {
 		{strings.Replace(upgrade, "websocket", "x", 1), true, "GET /ws HTTP/1.1|Host: a|Connection: Upgrade|Upgrade: x"},
 		{":method: CONNECT|:authority: a:443", true, "CONNECT / HTTP/1.1|Host: a:443|Transfer-Encoding: chunked"},
 	} {
-		bubble(t, func(t *testing.T) {
+		runInBubble(t, func(t *testing.T) {
 			p := connect(t, Config{})
 			var fields []string
 			if c.fields != "" {
 				fields = line(c.fields)
 			}
-			s := p.ask(1, !c.body, fields...)
+			s := p.openRequest(1, !c.body, fields...)
 			got := strings.ReplaceAll(strings.TrimSuffix(string(s.Request), "\r\n\r\n"), "\r\n", "|")
 			got = regexp.MustCompile(`Key: [0-9A-Za-z+/]{22}==`).ReplaceAllString(got, "Key: KEY")
 			switch {
@@ -94,7 +93,7 @@ func TestRequest(t *testing.T) {
 				t.Errorf("%q: %d %s, want %q", c.fields, s.Bad.Status, s.Bad.Reason, c.want)
 			}
 			s.Close(Cancel)
-			if s := p.ask(3, true); s.Bad != nil {
+			if s := p.openRequest(3, true); s.Bad != nil {
 				t.Errorf("after %q: %v", c.fields, s.Bad)
 			} else {
 				s.Close(Cancel)
@@ -103,11 +102,11 @@ func TestRequest(t *testing.T) {
 	}
 }
 
-func TestTrailers(t *testing.T) {
+func TestTrailersAreTranslatedOrRejected(t *testing.T) {
 	for _, c := range []struct {
 		fields []string
 		end    bool
-		want   string // "": the stream is refused
+		want   string // "" if the stream is reset
 	}{
 		{[]string{"x-sum: 7", "x-b: c"}, true, "0\r\nX-Sum: 7\r\nX-B: c\r\n\r\n"},
 		{nil, true, "0\r\n\r\n"},
@@ -115,13 +114,13 @@ func TestTrailers(t *testing.T) {
 		{[]string{":path: /"}, true, ""},
 		{[]string{"X-Sum: 7"}, true, ""},
 	} {
-		bubble(t, func(t *testing.T) {
+		runInBubble(t, func(t *testing.T) {
 			p := connect(t, Config{})
-			s := p.ask(1, false)
+			s := p.openRequest(1, false)
 			p.data(1, false, 5)
 			p.headers(1, c.end, c.fields...)
 			p.send()
-			size, err := swallow(s)
+			size, err := drainBody(s)
 			if c.want == "" {
 				if err != ErrGone {
 					t.Errorf("%q: %d, %v", c.fields, size, err)
@@ -135,38 +134,38 @@ func TestTrailers(t *testing.T) {
 	}
 }
 
-// The length that a client has announced is that of its frames.
+// Content-Length must match the total length of the DATA frames.
 func TestContentLength(t *testing.T) {
 	for _, c := range []struct {
 		frames []int
 		ok     bool
 	}{{[]int{10}, true}, {[]int{4, 6}, true}, {[]int{10, 0}, true}, {[]int{9}, false}, {[]int{11}, false}, {[]int{5, 6}, false}, {[]int{0}, false}} {
-		bubble(t, func(t *testing.T) {
+		runInBubble(t, func(t *testing.T) {
 			p := connect(t, Config{})
-			s := p.ask(1, false, "content-length: 10")
+			s := p.openRequest(1, false, "content-length: 10")
 			for i, n := range c.frames {
 				p.data(1, i == len(c.frames)-1, n)
 			}
-			if _, err := swallow(s); (err == io.EOF) != c.ok {
+			if _, err := drainBody(s); (err == io.EOF) != c.ok {
 				t.Errorf("%v: %v", c.frames, err)
 			}
 			if !c.ok {
 				p.want("1 reset PROTOCOL_ERROR")
 			}
 			s.Close(Cancel)
-			p.balance()
+			p.checkAccounting()
 		})
 	}
 }
 
-// A few bytes can stand for long fields. They cost no more memory than a head may have.
+// A small HPACK block can expand to huge headers. Memory use must stay within the header limit.
 func TestHeaderBombs(t *testing.T) {
 	for _, field := range []string{"cookie", "x-a"} {
 		for limit, most := range map[int]int{32 << 10: 100 << 10, 0: 3 << 20} {
 			t.Run(fmt.Sprint(field, limit), func(t *testing.T) {
-				bubble(t, func(t *testing.T) {
+				runInBubble(t, func(t *testing.T) {
 					p := connect(t, Config{HeaderBytes: limit})
-					p.ask(1, true, field+": "+strings.Repeat("a", 4000)).Close(Cancel)
+					p.openRequest(1, true, field+": "+strings.Repeat("a", 4000)).Close(Cancel)
 					block := append(p.encode(get...), strings.Repeat("\xbe", 16_000)...) // entry 62
 					p.frames.WriteHeaders(http2.HeadersFrameParam{StreamID: 3, BlockFragment: block, EndStream: true, EndHeaders: true})
 					p.send()
@@ -196,7 +195,7 @@ func TestOversizedHeaderBlock(t *testing.T) {
 		"path":        {[]string{":path: /" + long, ":method: HEAD", ":scheme: http", ":authority: a", "x-new: 1"}, 414},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			runInBubble(t, func(t *testing.T) {
 				p := connect(t, Config{HeaderBytes: 32 << 10})
 				p.frames.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, EndStream: true})
 				for piece := range slices.Chunk(p.encode(c.fields...), maxFrame) {
@@ -210,7 +209,7 @@ func TestOversizedHeaderBlock(t *testing.T) {
 				if s := p.begun[0]; s.Bad == nil || s.Bad.Status != c.status || string(s.Request) != "HEAD " {
 					t.Errorf("%v, %.20q", s.Bad, s.Request)
 				}
-				if s := p.ask(3, true, "x-new: 1"); s.Bad != nil || !strings.Contains(string(s.Request), "X-New: 1\r\n") {
+				if s := p.openRequest(3, true, "x-new: 1"); s.Bad != nil || !strings.Contains(string(s.Request), "X-New: 1\r\n") {
 					t.Errorf("the next request: %v, %q", s.Bad, s.Request)
 				}
 			})
@@ -220,7 +219,7 @@ func TestOversizedHeaderBlock(t *testing.T) {
 
 func TestMalformedControlFrames(t *testing.T) {
 	for name, c := range map[string]struct {
-		kind          kind
+		kind          frameType
 		payload, want string
 	}{
 		"GOAWAY of one byte":                {kindGoAway, "\x00", "FRAME_SIZE_ERROR"},
@@ -230,7 +229,7 @@ func TestMalformedControlFrames(t *testing.T) {
 		"NO_RFC7540_PRIORITIES of 2":        {kindSettings, "\x00\x09\x00\x00\x00\x02", "PROTOCOL_ERROR"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			runInBubble(t, func(t *testing.T) {
 				p := connect(t, Config{})
 				p.frames.WriteRawFrame(http2.FrameType(c.kind), 0, 0, []byte(c.payload))
 				p.send()
@@ -240,9 +239,8 @@ func TestMalformedControlFrames(t *testing.T) {
 	}
 }
 
-// A long head comes in several frames.
-func TestContinuation(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+func TestHeaderBlockSpansContinuationFrames(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{HeaderBytes: 32 << 10})
 		block := p.encode(append(get, "x-a: "+strings.Repeat("€", 10_000))...)
 		p.frames.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: block[:10], EndStream: true})

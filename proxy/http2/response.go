@@ -6,14 +6,15 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// An Answer writes the head of an answer, or its trailers, as frames. Send takes them. Fields are written
-// out: the client's dynamic table is not used, so heads can be made in any order. As in HAProxy and nginx.
+// An Answer encodes response headers or trailers as frames for Send. Fields are encoded as literals
+// and never added to the client's dynamic table, so header blocks can be built in any order.
+// HAProxy and nginx do the same.
 type Answer struct {
 	stream uint32
-	from   int // where the frame begins
+	from   int // offset of the HEADERS frame in the buffer
 }
 
-// Head begins the head of an answer.
+// Head starts the header block of a response with the given status.
 func (s *Stream) Head(to []byte, status int) (Answer, []byte) {
 	a, to := s.Fields(to)
 	switch status {
@@ -28,36 +29,36 @@ func (s *Stream) Head(to []byte, status int) (Answer, []byte) {
 	case 404:
 		return a, append(to, 0x8d)
 	}
-	to = append(to, 8, 3) // a value of three bytes for :status, the name of entry 8
+	to = append(to, 8, 3) // a 3-byte literal value for the name of static entry 8, :status
 	return a, strconv.AppendInt(to, int64(status), 10)
 }
 
-// Fields begins trailers.
+// Fields starts a header block without a status, for trailers.
 func (s *Stream) Fields(to []byte) (Answer, []byte) {
-	return Answer{s.id, len(to)}, appendFrame(to, 0, kindHeaders, flagEndHeaders, s.id)
+	return Answer{s.id, len(to)}, appendFrameHeader(to, 0, kindHeaders, flagEndHeaders, s.id)
 }
 
-// AppendField appends a field.
+// AppendField appends an HPACK literal field, converting the name to lower case.
 func AppendField(to, name, value []byte) []byte {
 	at := len(to)
-	to = appendNumber(append(to, 0), 0, 7, len(name))
+	to = appendInt(append(to, 0), 0, 7, len(name))
 	from := len(to)
 	to = append(to, name...)
-	lower(to[from:])
-	if i, ok := names[view(to[from:])]; ok {
+	lowerInPlace(to[from:])
+	if i, ok := staticNameIndex[view(to[from:])]; ok {
 		first := byte(0)
 		if i == setCookie {
-			first = 0x10 // no proxy may keep it in a table
+			first = 0x10 // never indexed (RFC 7541, section 6.2.3)
 		}
-		to = appendNumber(to[:at], first, 4, int(i))
+		to = appendInt(to[:at], first, 4, int(i))
 	}
-	to = appendNumber(to, 0, 7, len(value))
+	to = appendInt(to, 0, 7, len(value))
 	return append(to, value...)
 }
 
 const setCookie = 55
 
-func lower(name []byte) {
+func lowerInPlace(name []byte) {
 	for i, c := range name {
 		if 'A' <= c && c <= 'Z' {
 			name[i] += 'a' - 'A'
@@ -65,7 +66,8 @@ func lower(name []byte) {
 	}
 }
 
-// AppendFields appends the fields of an answer that pass, and says whether Date is among them.
+// AppendFields appends the response headers that are forwarded to the client, and reports whether
+// Date is among them.
 func AppendFields(to []byte, r *http1.Response, b []byte) (_ []byte, dated bool) {
 	for i := range r.Fields {
 		if f := &r.Fields[i]; http1.AnswerPasses(f) {
@@ -76,36 +78,38 @@ func AppendFields(to []byte, r *http1.Response, b []byte) (_ []byte, dated bool)
 	return to, dated
 }
 
-const maxHead = maxFrame - 1 // appendHead may need a byte
+const maxHeaderFragment = maxFrame - 1 // appendHeaderFrames may insert one byte
 
-// End completes the head. A long one needs several frames.
+// End completes the header block, splitting it into CONTINUATION frames if it is too large for one
+// frame.
 func (a Answer) End(to []byte) []byte {
-	length := len(to) - a.from - frameHead
-	if length <= maxHead {
-		appendFrame(to[:a.from], length, kindHeaders, flagEndHeaders, a.stream)
+	length := len(to) - a.from - frameHeaderLen
+	if length <= maxHeaderFragment {
+		appendFrameHeader(to[:a.from], length, kindHeaders, flagEndHeaders, a.stream)
 		return to
 	}
-	block := append([]byte(nil), to[a.from+frameHead:]...)
+	block := append([]byte(nil), to[a.from+frameHeaderLen:]...)
 	to = to[:a.from]
 	for k := kindHeaders; len(block) > 0; k = kindContinuation {
-		piece := block[:min(len(block), maxHead)]
+		piece := block[:min(len(block), maxHeaderFragment)]
 		block = block[len(piece):]
 		flags := uint8(0)
 		if len(block) == 0 {
 			flags = flagEndHeaders
 		}
-		to = append(appendFrame(to, len(piece), k, flags, a.stream), piece...)
+		to = append(appendFrameHeader(to, len(piece), k, flags, a.stream), piece...)
 	}
 	return to
 }
 
-// appendHead appends a head or trailers. If the client has made the table of HPACK smaller, the next ones begin with
-// its new size, although it is not used (RFC 7541, section 4.2).
-func (s *Stream) appendHead(to, head []byte) []byte {
-	if c := s.conn; c.resized && len(head) > 0 {
-		c.resized = false
-		to = append(appendFrame(to, lengthOf(head)+1, kindHeaders, head[4], s.id), 0x20)
-		head = head[frameHead:]
+// appendHeaderFrames appends encoded headers or trailers. After the client has reduced its HPACK
+// table size, the next block must start with a dynamic table size update (RFC 7541, section 4.2),
+// even though this encoder does not use the table.
+func (s *Stream) appendHeaderFrames(to, head []byte) []byte {
+	if c := s.conn; c.tableShrunk && len(head) > 0 {
+		c.tableShrunk = false
+		to = append(appendFrameHeader(to, payloadLength(head)+1, kindHeaders, head[4], s.id), 0x20)
+		head = head[frameHeaderLen:]
 	}
 	return append(to, head...)
 }

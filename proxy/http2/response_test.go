@@ -11,12 +11,12 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-func TestStatuses(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+func TestEveryStatusCodeIsEncoded(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
 		for status := 100; status < 1000; status++ {
 			id := uint32(2*status + 1)
-			s := p.ask(id, true)
+			s := p.openRequest(id, true)
 			a, head := s.Head(nil, status)
 			s.Send(a.End(head), nil, true, 0)
 			s.Close(NoError)
@@ -25,11 +25,10 @@ func TestStatuses(t *testing.T) {
 	})
 }
 
-// The names of all fields are small letters, wherever they come from.
-func TestFields(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+func TestResponseFieldNamesAreLowercased(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
-		s := p.ask(1, true)
+		s := p.openRequest(1, true)
 		a, out := s.Head(nil, 200)
 		b := []byte("HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nX-POWERED-By: a\r\nConnection: close, X-Hop\r\nX-Hop: 1\r\nSet-Cookie: a=b\r\nSet-Cookie: c=d\r\n" +
 			"Date: now\r\nEmpty:\r\nTransfer-Encoding: chunked\r\n\r\n")
@@ -49,7 +48,8 @@ func TestFields(t *testing.T) {
 	})
 }
 
-// No proxy may keep cookies in a table: others could find out by trying.
+// Intermediaries must not index cookies, because an attacker could then guess them by probing the
+// table.
 func TestSetCookieIsNeverIndexed(t *testing.T) {
 	d := hpack.NewDecoder(tableSize, func(f hpack.HeaderField) {
 		if f.Name != "set-cookie" || f.Value != "a" || !f.Sensitive {
@@ -61,13 +61,14 @@ func TestSetCookieIsNeverIndexed(t *testing.T) {
 	}
 }
 
-// A head that fits no frame goes on in others. The first one says whether the answer ends.
-func TestLongHeads(t *testing.T) {
+// A header block that exceeds one frame continues in CONTINUATION frames. END_STREAM is set on the
+// HEADERS frame.
+func TestLargeResponseHeadersUseContinuation(t *testing.T) {
 	for _, size := range []int{maxFrame - 100, maxFrame, maxFrame + 1, 5*maxFrame + 7} {
 		for _, end := range []bool{true, false} {
-			bubble(t, func(t *testing.T) {
+			runInBubble(t, func(t *testing.T) {
 				p := connect(t, Config{})
-				s := p.ask(1, true)
+				s := p.openRequest(1, true)
 				value := strings.Repeat("v", size-len("\x88\x00\x03x-a\x7f\x81\x7f"))
 				a, out := s.Head(nil, 200)
 				out = a.End(AppendField(out, []byte("x-a"), []byte(value)))
@@ -75,7 +76,7 @@ func TestLongHeads(t *testing.T) {
 					t.Fatal(err)
 				}
 				heads, ended := 0, false
-				p.each(func(f http2.Frame) {
+				p.forEachFrame(func(f http2.Frame) {
 					h := f.(*http2.MetaHeadersFrame)
 					heads++
 					ended = h.StreamEnded()
@@ -95,25 +96,26 @@ func TestLongHeads(t *testing.T) {
 func TestAppendRefusal(t *testing.T) {
 	fr := http2.NewFramer(nil, bytes.NewReader(AppendRefusal(nil, EnhanceYourCalm)))
 	for _, want := range []string{"settings", "away after 0 ENHANCE_YOUR_CALM"} {
-		if f, err := fr.ReadFrame(); err != nil || show(f) != want {
+		if f, err := fr.ReadFrame(); err != nil || describeFrame(f) != want {
 			t.Errorf("%v, %v", f, err)
 		}
 	}
 }
 
-// A client that has made its table smaller gets the new size before the next fields, also in a long head.
+// After the client reduces its table size, the next header block starts with a size update, even if
+// it spans several frames.
 func TestSmallerTable(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{}, http2.Setting{ID: http2.SettingHeaderTableSize, Val: 64})
 		p.frames.ReadMetaHeaders = nil
 		for i, size := range []int{5, maxFrame, 3 * maxFrame} {
 			p.frames.WriteSettings(http2.Setting{ID: http2.SettingHeaderTableSize, Val: 0}, http2.Setting{ID: http2.SettingHeaderTableSize, Val: 8192})
 			for again := range uint32(2) {
-				s := p.ask(uint32(4*i+1)+2*again, true)
+				s := p.openRequest(uint32(4*i+1)+2*again, true)
 				a, out := s.Head(nil, 200)
 				s.Send(a.End(AppendField(out, []byte("x-a"), make([]byte, size))), nil, true, 0)
 				s.Close(NoError)
-				p.each(func(f http2.Frame) {
+				p.forEachFrame(func(f http2.Frame) {
 					h, ok := f.(*http2.HeadersFrame)
 					if want := []byte{0x20, 0x88}[again]; ok && (h.HeaderBlockFragment()[0] != want || !h.StreamEnded()) {
 						t.Errorf("%d bytes, head %d begins with %x", size, again, h.HeaderBlockFragment()[0])

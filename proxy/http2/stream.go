@@ -11,60 +11,62 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// ErrGone: the client has ended the stream, or the connection is over.
+// ErrGone is returned when the stream has been reset or the connection is closed.
 var ErrGone = errors.New("the client closed the stream")
 
-// ErrInterrupted is what reads return between Interrupt and Resume.
+// ErrInterrupted is returned by reads between Interrupt and Resume.
 var ErrInterrupted = errors.New("interrupted")
 
-// StreamWindow is how much a client may send on a stream before it is read. While the worker is faster than the
-// client it becomes more, by up to wideMost for all streams of a connection: otherwise a far client could send only
-// 64 KB in the time that the way there and back takes. ConnWindow is how much may be on its way on all streams. There
-// is room again when it has come, so that uploads to a worker that does not read hold up no others.
+// StreamWindow is the initial receive window of a stream. It grows while the worker reads faster
+// than the client sends, by at most maxWindowGrowth over all streams of a connection. Otherwise a
+// distant client could upload only 64 KiB per round trip.
+//
+// ConnWindow is the receive window of the connection. It is replenished when data arrives rather
+// than when it is read, so an upload to a stalled worker does not block other streams.
 const (
-	StreamWindow = 64 << 10
-	ConnWindow   = 1 << 20
-	wideMost     = ConnWindow
+	StreamWindow    = 64 << 10
+	ConnWindow      = 1 << 20
+	maxWindowGrowth = ConnWindow
 )
 
-// A Stream is a request and its answer. One goroutine at a time may read its body, and one may send.
+// A Stream is one request and its response. One goroutine can read the body while another sends.
 type Stream struct {
 	Request  []byte       // the header section in HTTP/1.1; only the method and a space if Bad is set
-	Bad      *http1.Error // what is wrong with the head; nil: nothing
-	Trailers []byte       // the last chunk of HTTP/1.1, with the trailers. Valid once Read has returned io.EOF
+	Bad      *http1.Error // why the request is malformed; nil if it is valid
+	Trailers []byte       // last chunk and trailers in HTTP/1.1 format; valid once Read returns io.EOF
 
-	id    uint32
-	conn  *Conn
-	order order
-	came  bell // something to read
-	room  bell // the turn to send
+	id       uint32
+	conn     *Conn
+	priority priority
+	readable notifier // notified when Read may be able to return
+	writable notifier // notified when it is this stream's turn to send
 
 	// Guarded by conn.mu.
-	body      body
-	left      int64 // of Content-Length; -1: not known
-	window    int   // what the client takes
-	probes    int   // pings of Linger that the client has not acknowledged
-	hungry    bool  // it waits with data, not only with a head
-	whole     bool  // the client has sent all
-	sent      bool  // quorate has sent all
-	gone      bool  // nobody wants the answer
-	cancelled bool  // by the client
-	stopped   bool  // Interrupt
-	closed    bool  // it no longer counts for SETTINGS_MAX_CONCURRENT_STREAMS
+	body             bodyBuffer
+	left             int64 // bytes of Content-Length not yet received; -1 if unknown
+	window           int   // send window
+	probes           int   // PINGs sent by Linger and not yet acknowledged
+	needsWindow      bool  // waiting to send DATA, which is subject to flow control
+	requestComplete  bool  // END_STREAM was received
+	responseComplete bool  // END_STREAM was queued
+	aborted          bool  // the stream was reset or the connection is closed
+	cancelled        bool  // the client sent RST_STREAM
+	interrupted      bool  // between Interrupt and Resume
+	closed           bool  // no longer counts towards SETTINGS_MAX_CONCURRENT_STREAMS
 }
 
-var streams = sync.Pool{New: func() any { return &Stream{came: newBell(), room: newBell()} }}
+var streams = sync.Pool{New: func() any { return &Stream{readable: newNotifier(), writable: newNotifier()} }}
 
 func (c *Conn) newStream(id uint32) *Stream {
 	s := streams.Get().(*Stream)
-	*s = Stream{Request: s.Request[:0], Trailers: s.Trailers[:0], came: s.came, room: s.room, id: id, conn: c, window: c.initial, left: -1}
-	s.body.window, s.body.room = StreamWindow, StreamWindow
-	s.came.quiet()
-	s.room.quiet()
+	*s = Stream{Request: s.Request[:0], Trailers: s.Trailers[:0], readable: s.readable, writable: s.writable, id: id, conn: c, window: c.initialWindow, left: -1}
+	s.body.window, s.body.available = StreamWindow, StreamWindow
+	s.readable.reset()
+	s.writable.reset()
 	return s
 }
 
-// free puts s back. Nobody may use it any more.
+// free returns s to the pool. s must not be used afterwards.
 func (s *Stream) free() {
 	s.conn = nil
 	if cap(s.Request) <= 16<<10 && cap(s.Trailers) <= 16<<10 {
@@ -72,21 +74,21 @@ func (s *Stream) free() {
 	}
 }
 
-// Gone says whether the client has ended the stream, or the connection.
+// Gone reports whether the stream has been reset or the connection is closed.
 func (s *Stream) Gone() bool {
 	s.conn.mu.Lock()
 	defer s.conn.mu.Unlock()
-	return s.gone
+	return s.aborted
 }
 
-// Read returns bytes of the body. io.EOF follows the last. os.ErrDeadlineExceeded: none has come until then;
-// zero: no limit.
+// Read reads from the request body, and returns io.EOF at its end. It returns
+// os.ErrDeadlineExceeded if no data arrives before until. A zero until means no deadline.
 func (s *Stream) Read(to []byte, until time.Time) (int, error) {
-	if err := s.await(until); err != nil {
+	if err := s.awaitAndLock(until); err != nil {
 		return 0, err
 	}
 	c := s.conn
-	n := s.body.take(to)
+	n := s.body.read(to)
 	c.creditStream(s, n)
 	c.flush()
 	return n, nil
@@ -96,24 +98,25 @@ func (s *Stream) Read(to []byte, until time.Time) (int, error) {
 func (s *Stream) Buffered() (n int, complete bool) {
 	s.conn.mu.Lock()
 	defer s.conn.mu.Unlock()
-	return s.body.unread(), s.whole
+	return s.body.unread(), s.requestComplete
 }
 
-// Await waits until Read has something to return, or an error.
+// Await blocks until Read would return, without consuming data. It returns the error that Read
+// would return.
 func (s *Stream) Await(until time.Time) error {
-	err := s.await(until)
+	err := s.awaitAndLock(until)
 	if err == nil {
 		s.conn.mu.Unlock()
 	}
 	return err
 }
 
-// await is Await. If it returns no error, conn.mu is held.
-func (s *Stream) await(until time.Time) error {
+// awaitAndLock is like Await, but returns with conn.mu held if the error is nil.
+func (s *Stream) awaitAndLock(until time.Time) error {
 	c := s.conn
 	for {
 		c.mu.Lock()
-		stopped, gone, whole := s.stopped, s.gone, s.whole
+		stopped, gone, whole := s.interrupted, s.aborted, s.requestComplete
 		if !stopped && !gone && s.body.unread() > 0 {
 			return nil
 		}
@@ -125,28 +128,30 @@ func (s *Stream) await(until time.Time) error {
 			return ErrGone
 		case whole:
 			return io.EOF
-		case !s.came.wait(until):
+		case !s.readable.wait(until):
 			return os.ErrDeadlineExceeded
 		}
 	}
 }
 
-// Interrupt ends a running Read, and all later ones until Resume. Any goroutine may call it.
-func (s *Stream) Interrupt() { s.stop(true) }
+// Interrupt makes a pending Read, and all later ones until Resume, return ErrInterrupted. Any
+// goroutine can call it.
+func (s *Stream) Interrupt() { s.setInterrupted(true) }
 
-// Resume ends Interrupt.
-func (s *Stream) Resume() { s.stop(false) }
+// Resume undoes Interrupt.
+func (s *Stream) Resume() { s.setInterrupted(false) }
 
-func (s *Stream) stop(yes bool) {
+func (s *Stream) setInterrupted(yes bool) {
 	s.conn.mu.Lock()
 	defer s.conn.mu.Unlock()
-	s.stopped = yes
-	s.came.ring()
+	s.interrupted = yes
+	s.readable.notify()
 }
 
-// Send sends a head or trailers, which Answer has written, then data. end: this is all. It returns when the
-// data is written, or will be by somebody else. It fails with os.ErrDeadlineExceeded if the client takes nothing
-// for so long; 0: never.
+// Send sends head, which holds headers or trailers encoded by an Answer, followed by data. Either
+// can be empty. If end is set, the stream is ended. Send returns once everything has been written
+// or queued for another goroutine's write. It returns os.ErrDeadlineExceeded if the client accepts
+// no data for the duration of patience; 0 means no timeout.
 func (s *Stream) Send(head, data []byte, end bool, patience time.Duration) error {
 	c := s.conn
 	if end && len(head) > 0 && len(data) == 0 {
@@ -154,16 +159,16 @@ func (s *Stream) Send(head, data []byte, end bool, patience time.Duration) error
 	}
 	c.mu.Lock()
 	for {
-		if s.gone {
+		if s.aborted {
 			c.endTurn(s)
 			c.giveTurn()
 			c.mu.Unlock()
 			return ErrGone
 		}
-		n, may := c.grant(s, len(head), len(data))
+		n, may := c.sendAllowance(s, len(head), len(data))
 		if may {
-			out := c.out()
-			out.b = s.appendHead(out.b, head)
+			out := c.outputBuffer()
+			out.b = s.appendHeaderFrames(out.b, head)
 			ends := end && n == len(data)
 			if n > 0 || ends && len(head) == 0 {
 				out.b = s.appendData(out.b, data[:n], ends)
@@ -171,7 +176,7 @@ func (s *Stream) Send(head, data []byte, end bool, patience time.Duration) error
 			c.window -= n
 			s.window -= n
 			c.sent += n
-			if n == len(data) || n >= leastPiece {
+			if n == len(data) || n >= minCreditedWrite {
 				c.countSent(n)
 			}
 			c.endTurn(s)
@@ -181,7 +186,7 @@ func (s *Stream) Send(head, data []byte, end bool, patience time.Duration) error
 			}
 			continue
 		}
-		if c.queued() > 0 && !c.writing {
+		if c.queuedBytes() > 0 && !c.writing {
 			c.flush()
 			c.mu.Lock()
 			continue
@@ -192,7 +197,7 @@ func (s *Stream) Send(head, data []byte, end bool, patience time.Duration) error
 		}
 	}
 	if end {
-		s.sent = true
+		s.responseComplete = true
 		c.closeIfDone(s)
 	}
 	c.giveTurn()
@@ -200,21 +205,23 @@ func (s *Stream) Send(head, data []byte, end bool, patience time.Duration) error
 	return nil
 }
 
-// grant says how much of the data may go now, and whether anything may. c.mu is held.
-func (c *Conn) grant(s *Stream, head, data int) (n int, may bool) {
-	room := outMost - c.queued()
+// sendAllowance returns how many bytes of data s can queue now, and whether it can queue anything
+// at all. c.mu must be held.
+func (c *Conn) sendAllowance(s *Stream, head, data int) (n int, may bool) {
+	room := maxQueuedOutput - c.queuedBytes()
 	if room <= 0 || c.turn != s && (c.turn != nil || len(c.waiting) > 0) {
 		return 0, false
 	}
 	n = max(0, min(data, s.window, c.window, room))
 	if len(c.waiting) > 0 {
-		n = min(n, maxData) // then it is somebody else's turn
+		n = min(n, maxData) // one frame per turn
 	}
 	return n, n > 0 || head > 0 || data == 0
 }
 
-// maxData is how much data there is in a frame. Together with its head it fills a record of TLS.
-const maxData = maxFrame - frameHead
+// maxData is the maximum payload of an outgoing DATA frame. Together with the frame header it fills
+// one TLS record exactly.
+const maxData = maxFrame - frameHeaderLen
 
 func (s *Stream) appendData(to, data []byte, end bool) []byte {
 	for {
@@ -224,7 +231,7 @@ func (s *Stream) appendData(to, data []byte, end bool) []byte {
 		if end && len(data) == 0 {
 			flags = flagEndStream
 		}
-		to = append(appendFrame(to, len(piece), kindData, flags, s.id), piece...)
+		to = append(appendFrameHeader(to, len(piece), kindData, flags, s.id), piece...)
 		if len(data) == 0 {
 			return to
 		}
@@ -245,7 +252,7 @@ func (s *Stream) Linger(most, silence time.Duration) {
 	probed := false // a PING was sent, and no data has arrived since
 	for c, silent := s.conn, false; ; {
 		c.mu.Lock()
-		sending := s.sent && !s.whole && !s.gone
+		sending := s.responseComplete && !s.requestComplete && !s.aborted
 		switch {
 		case !sending:
 		case s.body.unread() > 0:
@@ -255,8 +262,8 @@ func (s *Stream) Linger(most, silence time.Duration) {
 		case silent && probed:
 			sending = false
 		case silent:
-			o := c.out()
-			o.b = binary.BigEndian.AppendUint32(append(appendFrame(o.b, 8, kindPing, 0, 0), probePrefix...), s.id)
+			o := c.outputBuffer()
+			o.b = binary.BigEndian.AppendUint32(append(appendFrameHeader(o.b, 8, kindPing, 0, 0), probePrefix...), s.id)
 			s.probes++
 			probed = true
 		}
@@ -269,41 +276,41 @@ func (s *Stream) Linger(most, silence time.Duration) {
 		if !awaitsAck {
 			until = now.Add(min(silence, end.Sub(now)))
 		}
-		if silent = !s.came.wait(until); silent && until.Equal(end) {
+		if silent = !s.readable.wait(until); silent && until.Equal(end) {
 			return
 		}
 	}
 }
 
-// Close ends the exchange. If the answer is not complete, or why is an error, the client is told. s must not be
-// used any more.
+// Close releases the stream. It sends RST_STREAM if the response is incomplete, if more of the
+// request body is expected, or if why is not NoError. s must not be used afterwards.
 func (s *Stream) Close(why Code) {
 	c := s.conn
 	c.mu.Lock()
-	c.drop(s, why)
+	c.closeStream(s, why)
 	c.flush()
 }
 
-// drop is Close. c.mu is held.
-func (c *Conn) drop(s *Stream, why Code) {
+// closeStream implements Close. c.mu must be held.
+func (c *Conn) closeStream(s *Stream, why Code) {
 	switch {
-	case s.gone:
-	case !s.sent && why == NoError:
-		c.reset(s.id, InternalError)
-	case !s.sent || !s.whole && s.left != 0 || why != NoError: // NO_ERROR: the rest of the body is not wanted (RFC 9113, section 8.1)
-		c.reset(s.id, why)
+	case s.aborted:
+	case !s.responseComplete && why == NoError:
+		c.queueReset(s.id, InternalError)
+	case !s.responseComplete || !s.requestComplete && s.left != 0 || why != NoError: // NO_ERROR stops the upload (RFC 9113, section 8.1)
+		c.queueReset(s.id, why)
 	}
-	if !s.whole && !s.cancelled {
-		c.early.add(s.id)
+	if !s.requestComplete && !s.cancelled {
+		c.resetStreams.add(s.id)
 	}
 	s.body.free()
-	c.wide -= s.body.window - StreamWindow
-	s.gone = true
+	c.windowGrowth -= s.body.window - StreamWindow
+	s.aborted = true
 	c.closeIfDone(s)
 	delete(c.streams, s.id)
 	if len(c.streams) == 0 {
-		c.quiet = time.Now()
+		c.idleSince = time.Now()
 	}
-	c.calm.Broadcast()
+	c.cond.Broadcast()
 	s.free()
 }

@@ -13,55 +13,55 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// A client may end a stream in every state. Others go on.
-func TestReset(t *testing.T) {
+// A reset affects only its own stream, whatever state that stream is in.
+func TestClientCanResetStreamInEveryState(t *testing.T) {
 	for name, c := range map[string]struct {
-		before func(p *peer) (ended func() error) // brings stream 1 into its state
-		want   error                              // what the exchange gets
+		before func(p *testClient) (ended func() error) // puts stream 1 into the state under test
+		want   error                                    // error that the handler gets
 		fatal  bool
 	}{
-		"never opened": {fatal: true, before: func(p *peer) func() error { return nil }},
-		"awaits the body": {want: ErrGone, before: func(p *peer) func() error {
-			s := p.ask(1, false)
+		"never opened": {fatal: true, before: func(p *testClient) func() error { return nil }},
+		"awaits the body": {want: ErrGone, before: func(p *testClient) func() error {
+			s := p.openRequest(1, false)
 			return inBackground(func() error {
 				defer s.Close(NoError)
-				_, err := swallow(s)
+				_, err := drainBody(s)
 				return err
 			})
 		}},
-		"has not read the body": {before: func(p *peer) func() error {
-			s := p.ask(1, false)
+		"has not read the body": {before: func(p *testClient) func() error {
+			s := p.openRequest(1, false)
 			p.data(1, false, StreamWindow)
 			return func() error { s.Close(NoError); return nil }
 		}},
-		"works at the answer": {want: ErrGone, before: func(p *peer) func() error {
-			s := p.ask(1, true)
+		"works at the answer": {want: ErrGone, before: func(p *testClient) func() error {
+			s := p.openRequest(1, true)
 			return func() error { return reply(s, 5) }
 		}},
-		"awaits room": {want: ErrGone, before: func(p *peer) func() error {
-			s := p.ask(1, true)
+		"awaits room": {want: ErrGone, before: func(p *testClient) func() error {
+			s := p.openRequest(1, true)
 			return inBackground(func() error { return reply(s, 1<<20) })
 		}},
-		"answered before the body has come": {before: func(p *peer) func() error {
-			if err := reply(p.ask(1, false), 5); err != nil {
+		"answered before the body has come": {before: func(p *testClient) func() error {
+			if err := reply(p.openRequest(1, false), 5); err != nil {
 				p.t.Error(err)
 			}
 			return nil
 		}},
-		"answered": {before: func(p *peer) func() error {
-			if err := reply(p.ask(1, true), 5); err != nil {
+		"answered": {before: func(p *testClient) func() error {
+			if err := reply(p.openRequest(1, true), 5); err != nil {
 				p.t.Error(err)
 			}
 			return nil
 		}},
-		"reset before": {want: ErrGone, before: func(p *peer) func() error {
-			s := p.ask(1, true)
+		"reset before": {want: ErrGone, before: func(p *testClient) func() error {
+			s := p.openRequest(1, true)
 			p.cancel(1)
 			return func() error { return reply(s, 5) }
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			runInBubble(t, func(t *testing.T) {
 				p := connect(t, Config{})
 				ended := c.before(p)
 				p.got()
@@ -75,31 +75,30 @@ func TestReset(t *testing.T) {
 						t.Error(err)
 					}
 				}
-				p.balance()
-				p.each(func(f http2.Frame) {
+				p.checkAccounting()
+				p.forEachFrame(func(f http2.Frame) {
 					if f, ok := f.(*http2.RSTStreamFrame); ok {
 						t.Errorf("%v answers a reset", f)
 					}
 				})
-				p.room(0, 1<<20)
-				go reply(p.ask(3, true), 5)
+				p.grantWindow(0, 1<<20)
+				go reply(p.openRequest(3, true), 5)
 				p.want("3 :status=200", "3 5 bytes, end")
 			})
 		})
 	}
 }
 
-// inBackground runs f on a goroutine of its own. What it returns waits for the result.
+// inBackground runs f in a new goroutine and returns a function that waits for its result.
 func inBackground(f func() error) (ended func() error) {
 	result := make(chan error, 1)
 	go func() { result <- f() }()
 	return func() error { return <-result }
 }
 
-// What an exchange leaves open the client learns.
-func TestClose(t *testing.T) {
+func TestCloseResetsIncompleteStream(t *testing.T) {
 	for name, c := range map[string]struct {
-		whole bool // the request
+		whole bool // the request is complete
 		does  func(s *Stream)
 		want  []string
 	}{
@@ -111,19 +110,19 @@ func TestClose(t *testing.T) {
 		"end comes later":         {true, func(s *Stream) { s.Send(nil, []byte("a"), false, 0); s.Send(nil, nil, true, 0); s.Close(NoError) }, []string{"1 1 bytes, end"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			runInBubble(t, func(t *testing.T) {
 				p := connect(t, Config{})
-				c.does(p.ask(1, c.whole))
+				c.does(p.openRequest(1, c.whole))
 				p.want(c.want...)
-				p.balance()
+				p.checkAccounting()
 			})
 		})
 	}
 }
 
 // acknowledgePings acknowledges the pings that have arrived, and discards all other frames.
-func (p *peer) acknowledgePings() {
-	p.each(func(f http2.Frame) {
+func (p *testClient) acknowledgePings() {
+	p.forEachFrame(func(f http2.Frame) {
 		if ping, ok := f.(*http2.PingFrame); ok {
 			p.frames.WritePing(true, ping.Data)
 		}
@@ -131,25 +130,26 @@ func (p *peer) acknowledgePings() {
 	p.send()
 }
 
-// A client that is still sending has time to read its answer, or to send the rest, before the stream is reset.
-func TestLinger(t *testing.T) {
+// A client that is still uploading gets time to read the response or finish the upload before the
+// stream is reset.
+func TestLingerDelaysResetDuringUpload(t *testing.T) {
 	for name, c := range map[string]struct {
-		does func(p *peer)
+		does func(p *testClient)
 		took time.Duration
 		want []string
 	}{
-		"pauses": {func(p *peer) {
+		"pauses": {func(p *testClient) {
 			time.Sleep(time.Second)
 			p.acknowledgePings()
 		}, 2 * time.Second, []string{"1 reset NO_ERROR"}},
-		"waits for its window for longer than the pause": {func(p *peer) {
+		"waits for its window for longer than the pause": {func(p *testClient) {
 			for i := range 3 {
 				time.Sleep(3 * time.Second / 2)
 				p.acknowledgePings()
 				p.data(1, i == 2, 60_000)
 			}
 		}, 9 * time.Second / 2, nil},
-		"acknowledges an earlier ping while it waits for its window": {func(p *peer) {
+		"acknowledges an earlier ping while it waits for its window": {func(p *testClient) {
 			time.Sleep(1100 * time.Millisecond)
 			p.got()
 			p.data(1, false, 60_000)
@@ -160,26 +160,26 @@ func TestLinger(t *testing.T) {
 			time.Sleep(1800 * time.Millisecond)
 			p.data(1, true, 60_000)
 		}, 4 * time.Second, nil},
-		"does not respond": {func(p *peer) {}, 5 * time.Second, []string{"ping wait\x00\x00\x00\x01", "1 reset NO_ERROR"}},
-		"goes on": {func(p *peer) {
+		"does not respond": {func(p *testClient) {}, 5 * time.Second, []string{"ping wait\x00\x00\x00\x01", "1 reset NO_ERROR"}},
+		"goes on": {func(p *testClient) {
 			for range 20 {
 				p.data(1, false, 20_000)
 				time.Sleep(time.Second / 2)
 			}
 		}, 5 * time.Second, []string{"1 reset NO_ERROR"}},
-		"sends the rest": {func(p *peer) {
+		"sends the rest": {func(p *testClient) {
 			for i := range 100 {
 				p.data(1, i == 99, 20_000)
 				synctest.Wait()
 			}
 		}, 0, nil},
-		"ends the stream": {func(p *peer) { p.cancel(1) }, 0, nil},
-		"is gone":         {func(p *peer) { go p.End() }, 0, nil},
+		"ends the stream": {func(p *testClient) { p.cancel(1) }, 0, nil},
+		"is gone":         {func(p *testClient) { go p.End() }, 0, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			runInBubble(t, func(t *testing.T) {
 				p := connect(t, Config{})
-				s := p.ask(1, false)
+				s := p.openRequest(1, false)
 				p.data(1, false, 50_000)
 				a, head := s.Head(nil, 403)
 				s.Send(a.End(head), nil, true, 0)
@@ -202,16 +202,16 @@ func TestLinger(t *testing.T) {
 				if !slices.Equal(got, c.want) {
 					t.Errorf("%q", got)
 				}
-				p.balance()
+				p.checkAccounting()
 			})
 		})
 	}
 }
 
-func TestRead(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+func TestReadReturnsBodyOrTimesOut(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
-		s := p.ask(1, false)
+		s := p.openRequest(1, false)
 		b := make([]byte, 4)
 		if n, err := s.Read(b, time.Now().Add(time.Second)); n != 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Error(n, err)
@@ -241,15 +241,15 @@ func TestRead(t *testing.T) {
 	})
 }
 
-// A connection ends in two steps: requests that are on their way are still answered.
-func TestLeave(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+// Shutdown sends two GOAWAY frames. Requests that arrive between them are still served.
+func TestGracefulShutdownServesInFlightRequests(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
-		first := p.ask(1, true)
+		first := p.openRequest(1, true)
 		p.Leave()
 		p.Leave()
 		p.want("away after 2147483647 NO_ERROR", "ping quorate")
-		second := p.ask(3, true)
+		second := p.openRequest(3, true)
 		if p.Done() {
 			t.Error("done too early")
 		}
@@ -273,9 +273,8 @@ func TestLeave(t *testing.T) {
 	})
 }
 
-// One that is idle ends with the answer to the ping.
-func TestLeaveIdle(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+func TestIdleConnectionClosesOnPingAck(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
 		p.Leave()
 		p.got()
@@ -292,19 +291,18 @@ func TestLeaveIdle(t *testing.T) {
 	})
 }
 
-// End ends all that a request can be doing, and waits for it.
-func TestEnd(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+func TestEndAbortsAndAwaitsAllStreams(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
 		p.slow = time.Minute
 		var errs []func() error
 		for id := uint32(1); id < 21; id += 2 {
-			s := p.ask(id, false)
+			s := p.openRequest(id, false)
 			errs = append(errs, inBackground(func() error {
 				if id%4 == 1 {
 					return reply(s, 1<<20)
 				}
-				_, err := swallow(s)
+				_, err := drainBody(s)
 				s.Close(NoError)
 				return err
 			}))
@@ -322,8 +320,8 @@ func TestEnd(t *testing.T) {
 	})
 }
 
-func TestPing(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+func TestPingIsAcknowledged(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
 		p.frames.WritePing(false, [8]byte([]byte("12345678")))
 		p.send()
@@ -331,8 +329,7 @@ func TestPing(t *testing.T) {
 	})
 }
 
-// Frames for streams that cannot have them.
-func TestWrongStreams(t *testing.T) {
+func TestFramesOnInvalidStreamsAreRejected(t *testing.T) {
 	for name, c := range map[string]struct {
 		write func(fr *http2.Framer)
 		want  []string
@@ -349,10 +346,10 @@ func TestWrongStreams(t *testing.T) {
 		"skipped, data":  {func(fr *http2.Framer) { fr.WriteData(3, false, nil) }, []string{"3 reset STREAM_CLOSED"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			runInBubble(t, func(t *testing.T) {
 				p := connect(t, Config{})
-				reply(p.ask(1, true), 0)
-				reply(p.ask(5, true), 0)
+				reply(p.openRequest(1, true), 0)
+				reply(p.openRequest(5, true), 0)
 				p.got()
 				c.write(p.frames)
 				p.send()
@@ -362,9 +359,10 @@ func TestWrongStreams(t *testing.T) {
 	}
 }
 
-// More requests than agreed are refused, so that the client can send them again. Their fields still count.
+// Streams above the limit get REFUSED_STREAM, so the client can retry them. Their fields still
+// update the HPACK table.
 func TestTooManyStreams(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{Streams: 2})
 		for id := uint32(1); id < 9; id += 2 {
 			p.headers(id, true, append(get, "x-a: b")...)
@@ -372,14 +370,14 @@ func TestTooManyStreams(t *testing.T) {
 		p.send()
 		p.want("5 reset REFUSED_STREAM", "7 reset REFUSED_STREAM")
 		reply(p.begun[0], 0)
-		if s := p.ask(9, true, "x-a: b"); s.Bad != nil {
+		if s := p.openRequest(9, true, "x-a: b"); s.Bad != nil {
 			t.Error(s.Bad)
 		}
 		p.cancel(9)
 		for _, s := range p.begun[1:] {
 			reply(s, 0)
 		}
-		p.ask(17, true).Close(NoError)
-		p.balance()
+		p.openRequest(17, true).Close(NoError)
+		p.checkAccounting()
 	})
 }

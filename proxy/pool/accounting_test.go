@@ -10,9 +10,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Whatever users, the worker and the clock do: a connection has one holder, there
-// are never more than MaxConnections, every Open returns, and nothing is lost.
-func TestAccounting(t *testing.T) {
+// For any interleaving of callers, worker and clock: a connection has one holder, there are never
+// more than MaxConnections, every Open returns, and no connection leaks.
+func TestRandomOperationsPreserveInvariants(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	rapid.Check(t, func(r *rapid.T) {
 		conf := Config{
@@ -52,7 +52,7 @@ func TestAccounting(t *testing.T) {
 		users.Wait()
 		close(stop)
 		watcher.Wait()
-		p.running.Wait() // dials that were overtaken
+		p.running.Wait() // dials whose waiter was served by another connection
 		if s := p.Stats(); s.Waiting != 0 || s.Dials != 0 || s.Open != s.Idle || conf.MaxIdle == 0 && s.Idle != 0 {
 			r.Errorf("when all is over: %+v", s)
 		}
@@ -65,7 +65,7 @@ func TestAccounting(t *testing.T) {
 	eventually(t, "connections closed", func() bool { return w.open() == 0 })
 }
 
-// holders notes who holds what.
+// holders tracks which connections are currently held.
 type holders struct {
 	of sync.Map // *Conn to *atomic.Bool
 }
@@ -89,7 +89,8 @@ func (h *holders) give(c *Conn) {
 	held.(*atomic.Bool).Store(false)
 }
 
-// run is one user. He holds one connection at most, so that nobody waits for ever.
+// run executes the script of one caller. A caller holds at most one connection, so that callers
+// cannot deadlock.
 func (h *holders) run(r *rapid.T, p *Pool, script []string) {
 	var mine, private *Conn
 	resume := func() {

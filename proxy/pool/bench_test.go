@@ -20,7 +20,6 @@ func benchmarkPool(b *testing.B, n int) *Pool {
 	return p
 }
 
-// One Get and one Put.
 func BenchmarkGetPut(b *testing.B) {
 	p := benchmarkPool(b, 64)
 	for b.Loop() {
@@ -48,10 +47,10 @@ func BenchmarkOpenDrop(b *testing.B) {
 	}
 }
 
-// One sweep over 64 connections, each looked at.
+// BenchmarkSweep measures one sweep that probes 64 idle connections.
 func BenchmarkSweep(b *testing.B) {
 	p := benchmarkPool(b, 64)
-	now := p.born
+	now := p.epoch
 	for b.Loop() {
 		p.Sweep(now)
 	}

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// newBlackHole listens on a port of 127.0.0.1 with the smallest backlog and takes
-// nothing from it, until connections are not answered any more.
+// newBlackHole returns a loopback address that drops connection attempts. It listens with the
+// smallest backlog and fills the accept queue.
 func newBlackHole(t *testing.T) (address string) {
 	t.Helper()
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
@@ -39,11 +39,11 @@ func newBlackHole(t *testing.T) (address string) {
 	return ""
 }
 
-// The first address takes no connection and refuses none: the second has time left.
+// If the first address drops connection attempts, enough time remains to try the second.
 func TestSilentAddress(t *testing.T) {
 	port := portOf(newBlackHole(t))
 	l, err := net.Listen("tcp", "127.0.0.2:"+port)
-	for tries := 0; err != nil && tries < 5; tries++ { // somebody else has the port there
+	for tries := 0; err != nil && tries < 5; tries++ { // the port is in use on the second address
 		port = portOf(newBlackHole(t))
 		l, err = net.Listen("tcp", "127.0.0.2:"+port)
 	}
@@ -51,7 +51,7 @@ func TestSilentAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := serveOn(t, l, nil)
-	n := &names{}
+	n := &fakeResolver{}
 	n.set(nil, "127.0.0.1", "127.0.0.2")
 	p := newPool(t, Config{Address: "worker:" + port, Lookup: n.lookup, ConnectTimeout: 2 * time.Second})
 	if c := open(t, p); remote(c) != w.address() {
@@ -59,7 +59,7 @@ func TestSilentAddress(t *testing.T) {
 	}
 }
 
-// A worker whose backlog is full looks like a host that is not there.
+// A worker with a full backlog times out like an unreachable host.
 func TestBlackHole(t *testing.T) {
 	address := newBlackHole(t)
 	p := newPool(t, Config{Address: address, ConnectTimeout: 50 * time.Millisecond})

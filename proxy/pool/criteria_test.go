@@ -9,7 +9,7 @@ func TestDetachFreesASlot(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address(), MaxIdle: -1, MaxConnections: 1, ConnectTimeout: time.Minute})
 	first := open(t, p)
-	waiting := opening(t, p, nil, nil)
+	waiting := openAsync(t, p, nil, nil)
 	p.Detach(first)
 	second, err := receive(t, waiting)
 	if err != nil {

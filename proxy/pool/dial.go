@@ -13,12 +13,12 @@ import (
 	"github.com/quorate/quorate/proxy/wire"
 )
 
-// DialError says that no connection was made, so nothing of a request was sent. Err comes from
-// package net or crypto/tls. The caller decides what it says about the worker, or about this
-// machine (EMFILE, EADDRNOTAVAIL, ENOBUFS).
+// DialError reports that no connection was established, so no part of the request was sent. Err
+// comes from package net or crypto/tls. The caller decides whether it indicates a fault of the
+// worker or of this host (EMFILE, EADDRNOTAVAIL, ENOBUFS).
 type DialError struct {
-	Address   string // of the worker, as configured
-	Handshake bool   // TCP was connected, but the TLS handshake failed
+	Address   string // the worker's configured address
+	Handshake bool   // the TCP connection succeeded, but the TLS handshake failed
 	Err       error
 }
 
@@ -31,14 +31,15 @@ func (e *DialError) Error() string {
 
 func (e *DialError) Unwrap() error { return e.Err }
 
-// dial makes one connection, for the first caller that is then waiting for this server name. It is counted
-// in queue.dials.
+// dial opens one connection and gives it to the first caller that is waiting for serverName when it
+// completes. The dial has already been counted in queue.dials.
 //
-// If the worker rejects the server name, or presents a certificate for it that fails verification, dial
-// retries with the default name. The worker then decides whether it serves the host on that connection.
+// If the worker rejects the server name, or presents a certificate for it that fails verification,
+// dial retries with the default name. The worker then decides whether it serves the host on that
+// connection.
 func (p *Pool) dial(serverName string) {
 	began := p.elapsed()
-	ctx, cancel := context.WithTimeout(p.life, p.c.ConnectTimeout)
+	ctx, cancel := context.WithTimeout(p.ctx, p.cfg.ConnectTimeout)
 	defer cancel()
 	c, err := p.connect(ctx, serverName)
 	if failed, ok := errors.AsType[*DialError](err); ok && failed.Handshake && serverName != "" && ctx.Err() == nil {
@@ -50,8 +51,8 @@ func (p *Pool) dial(serverName string) {
 	}
 	c.dialled, c.ServerName = began, serverName
 	p.mu.Lock()
-	p.queue.count(serverName, 0, -1)
-	kept := p.keep(c, p.elapsed())
+	p.queue.adjustCounts(serverName, 0, -1)
+	kept := p.recycle(c, p.elapsed())
 	p.dialForWaiters()
 	p.mu.Unlock()
 	if !kept {
@@ -59,26 +60,28 @@ func (p *Pool) dial(serverName string) {
 	}
 }
 
-// dialFailed gives the error to the oldest call for the server name, but only if fewer dials are left
-// than calls, and this dial began after the call. Otherwise another dial may still serve it.
+// dialFailed delivers err to the oldest waiter for serverName, provided that fewer dials than
+// waiters remain and that this dial started after the waiter arrived. Otherwise the waiter keeps
+// waiting, because another dial may still succeed.
 func (p *Pool) dialFailed(serverName string, began time.Duration, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.queue.count(serverName, 0, -1)
+	p.queue.adjustCounts(serverName, 0, -1)
 	p.open--
 	w := p.queue.first
 	for w != nil && w.want.ServerName != serverName {
 		w = w.next
 	}
 	if w != nil && p.queue.needsDial(w) && began >= w.began {
-		p.queue.answer(w, nil, err)
+		p.queue.deliver(w, nil, err)
 	}
 	p.dialForWaiters()
 }
 
-// connect dials and, for https, does the TLS handshake. Errors are *DialError.
+// connect dials the worker and performs the TLS handshake, if any. All errors are of type
+// *DialError.
 func (p *Pool) connect(ctx context.Context, serverName string) (*Conn, error) {
-	to, err := p.addresses(ctx)
+	to, err := p.resolveDestination(ctx)
 	if err != nil {
 		return nil, p.dialError(err)
 	}
@@ -86,39 +89,39 @@ func (p *Pool) connect(ctx context.Context, serverName string) (*Conn, error) {
 	if err != nil {
 		return nil, p.dialError(err)
 	}
-	w.SetWriteTimeout(p.c.WriteTimeout)
-	if conf := p.c.TLS; conf != nil {
+	w.SetWriteTimeout(p.cfg.WriteTimeout)
+	if conf := p.cfg.TLS; conf != nil {
 		if serverName != "" {
 			conf = conf.Clone()
 			conf.ServerName = serverName
 		}
 		t := tls.Client(w.NetConn(), conf)
-		// Before the handshake: the worker's tickets may come right behind it, and
-		// wire must see the records from the first on.
+		// Call Secure before the handshake: session tickets can follow it immediately, and package
+		// wire must track the record boundaries from the start.
 		w.Secure(t)
 		if err := t.HandshakeContext(ctx); err != nil {
 			w.Close()
-			return nil, &DialError{Address: p.c.Address, Handshake: true, Err: err}
+			return nil, &DialError{Address: p.cfg.Address, Handshake: true, Err: err}
 		}
 	}
-	return &Conn{Conn: w, pool: p, moves: to.moves, age: p.age(-1)}, nil
+	return &Conn{Conn: w, pool: p, generation: to.generation, maxIdleTime: p.idleLimit(-1)}, nil
 }
 
-func (p *Pool) dialError(err error) error { return &DialError{Address: p.c.Address, Err: err} }
+func (p *Pool) dialError(err error) error { return &DialError{Address: p.cfg.Address, Err: err} }
 
-// connectTCP tries the worker's addresses in turn, from the one that answered last. Each gets its
-// share of the time that is left.
+// connectTCP tries the worker's addresses in turn, starting with the one that last accepted a
+// connection. Each address gets an equal share of the remaining time.
 func (p *Pool) connectTCP(ctx context.Context, to destination) (*wire.Conn, error) {
 	var failed error
 	for i := range to.list {
 		n := (to.current + i) % len(to.list)
 		c, err := p.connectOne(ctx, netip.AddrPortFrom(to.list[n], to.port), len(to.list)-i)
 		if err == nil {
-			p.answered(to, n)
+			p.preferAddress(to, n)
 			return c, nil
 		}
-		// The first error is the one to tell, but for a protocol this machine does
-		// not have (`localhost` is often ::1 too): the worker has no part in that.
+		// Report the first error, unless it only means that this host lacks the address family
+		// (localhost often also resolves to ::1), which is not the worker's fault.
 		if failed == nil || errors.Is(failed, syscall.EADDRNOTAVAIL) {
 			failed = err
 		}
@@ -130,7 +133,7 @@ func (p *Pool) connectTCP(ctx context.Context, to destination) (*wire.Conn, erro
 	return nil, failed
 }
 
-// connectOne dials one address, for the n-th part of the time that ctx leaves.
+// connectOne dials one address, using at most 1/n of the time remaining in ctx.
 func (p *Pool) connectOne(ctx context.Context, to netip.AddrPort, n int) (*wire.Conn, error) {
 	if deadline, ok := ctx.Deadline(); ok && n > 1 {
 		var cancel context.CancelFunc

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-func TestRefused(t *testing.T) {
+func TestRefusedConnectionIsDialError(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	w.listener.Close()
 	p := newPool(t, Config{Address: w.address()})
@@ -36,7 +36,7 @@ func TestBadAddress(t *testing.T) {
 	}
 }
 
-// Our own trouble comes through as it is: it says nothing about the worker.
+// A local error is returned unchanged, so that the caller does not blame the worker for it.
 func TestNoDescriptorLeft(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address()})
@@ -57,10 +57,10 @@ func TestNoDescriptorLeft(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 	wantStats(t, p, Stats{})
-	ask(t, open(t, p), "1")
+	echoByte(t, open(t, p), "1")
 }
 
-// A worker that takes the connection and says nothing of TLS.
+// The worker accepts the connection but never responds to the TLS handshake.
 func TestHandshakeTakesTooLong(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -100,7 +100,7 @@ func TestVerifyConnectionIsTheCallers(t *testing.T) {
 	}
 }
 
-func TestTLS(t *testing.T) {
+func TestDialsWorkerOverTLS(t *testing.T) {
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 		t.Run(tls.VersionName(version), func(t *testing.T) {
 			server, client := certificate("worker.example")
@@ -114,17 +114,17 @@ func TestTLS(t *testing.T) {
 			if c.Before == 0 {
 				t.Error("the handshake is not in Before")
 			}
-			ask(t, c, "1")
+			echoByte(t, c, "1")
 			p.Put(c, -1)
 			if p.Get() != c {
 				t.Fatal("not kept")
 			}
-			ask(t, c, "2")
+			echoByte(t, c, "2")
 			other := open(t, p)
 			if !other.TLS().ConnectionState().DidResume {
 				t.Error("the second connection does not resume the session")
 			}
-			ask(t, other, "3")
+			echoByte(t, other, "3")
 			p.Drop(c, false)
 			p.Drop(other, true)
 			eventually(t, "connections closed", func() bool { return w.open() == 0 })
@@ -135,8 +135,8 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-// The tickets that a TLS 1.3 worker sends after the handshake are not an answer
-// nobody asked for: a connection that idled unused is good.
+// The session tickets that a TLS 1.3 worker sends after the handshake do not make an unused idle
+// connection stale.
 func TestTicketsAreNotUnexpectedBytes(t *testing.T) {
 	server, client := certificate("worker.example")
 	server.ClientAuth = tls.RequestClientCert // the tickets then follow the client's last message
@@ -144,16 +144,16 @@ func TestTicketsAreNotUnexpectedBytes(t *testing.T) {
 	p := newPool(t, Config{Address: w.address(), TLS: client, MaxIdle: -1})
 	c := open(t, p)
 	p.Put(c, -1)
-	eventually(t, "tickets arrived", func() bool { return queued(t, c) > 0 })
+	eventually(t, "tickets arrived", func() bool { return unreadBytes(t, c) > 0 })
 	p.Sweep(time.Now())
 	if p.Get() != c {
 		t.Fatal("closed for its tickets")
 	}
-	ask(t, c, "1")
+	echoByte(t, c, "1")
 }
 
-// queued is how many bytes the kernel holds for c.
-func queued(t *testing.T, c *Conn) (n int) {
+// unreadBytes returns the number of bytes in c's socket receive buffer.
+func unreadBytes(t *testing.T, c *Conn) (n int) {
 	t.Helper()
 	raw, err := c.TCP().SyscallConn()
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// worker sends back each byte it reads; after "c" it closes instead, after "x" it
-// sends one too many.
+// worker is an echo server. It closes the connection when it reads "c", and sends an extra byte
+// when it reads "x".
 type worker struct {
 	listener net.Listener
 	all      sync.WaitGroup
@@ -39,10 +39,10 @@ func newWorker(t testing.TB, address string, conf *tls.Config) *worker {
 	return serveOn(t, l, conf)
 }
 
-// newTwins makes two workers on one port of 127.0.0.1 and 127.0.0.2.
+// newTwins starts two workers on the same port of 127.0.0.1 and 127.0.0.2.
 func newTwins(t testing.TB) (one, two *worker) {
 	t.Helper()
-	for range 20 { // somebody else may have the port on the other address
+	for range 20 { // the port may be in use on the second address
 		a, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
@@ -71,7 +71,7 @@ func serveOn(t testing.TB, l net.Listener, conf *tls.Config) *worker {
 				return
 			}
 			if err != nil {
-				continue // no descriptor left, for a moment
+				continue // temporarily out of descriptors
 			}
 			w.all.Go(func() { w.serve(raw, conf) })
 		}
@@ -132,7 +132,7 @@ func (w *worker) open() int {
 	return len(w.conns)
 }
 
-// count is how many connections were made.
+// count returns the number of connections accepted so far.
 func (w *worker) count() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -143,7 +143,7 @@ func (w *worker) address() string { return w.listener.Addr().String() }
 
 func (w *worker) port() string { return portOf(w.address()) }
 
-// newPool makes a pool that is closed at the end, with nothing left of it.
+// newPool returns a pool that is shut down when the test ends.
 func newPool(t testing.TB, c Config) *Pool {
 	p := New(c)
 	t.Cleanup(func() {
@@ -162,8 +162,8 @@ func open(t testing.TB, p *Pool) *Conn {
 	return c
 }
 
-// ask exchanges one byte.
-func ask(t testing.TB, c *Conn, what string) {
+// echoByte sends one byte and checks that it is echoed.
+func echoByte(t testing.TB, c *Conn, what string) {
 	t.Helper()
 	c.SetDeadline(time.Now().Add(10 * time.Second))
 	defer c.SetDeadline(time.Time{})
@@ -188,16 +188,16 @@ func wantStats(t testing.TB, p *Pool, want Stats) {
 	eventually(t, fmt.Sprintf("%+v", want), func() bool { return p.Stats() == want })
 }
 
-// later lets the pool's clock run ahead.
-func (p *Pool) later(d time.Duration) { p.born = p.born.Add(-d) }
+// advanceClock moves the pool's clock forward by d.
+func (p *Pool) advanceClock(d time.Duration) { p.epoch = p.epoch.Add(-d) }
 
 type opened struct {
 	c   *Conn
 	err error
 }
 
-// opening calls Open in the background, and returns when it waits.
-func opening(t testing.TB, p *Pool, cancel <-chan struct{}, gone func() bool) <-chan opened {
+// openAsync calls Open in a goroutine and returns once that call is waiting.
+func openAsync(t testing.TB, p *Pool, cancel <-chan struct{}, gone func() bool) <-chan opened {
 	t.Helper()
 	before := p.Stats().Waiting
 	done := make(chan opened, 1)
@@ -220,21 +220,23 @@ func receive(t testing.TB, from <-chan opened) (*Conn, error) {
 	}
 }
 
-// gate is a name server that lets one question through at a time, and so holds
-// dials up: it is a Config.Lookup for a name never found before.
-type gate struct {
+// gatedResolver is a Config.Lookup that blocks each query until the test supplies a result. It
+// delays the dials for a name that has not been resolved yet.
+type gatedResolver struct {
 	asked   chan struct{}
-	answers chan answer
+	answers chan lookupResult
 }
 
-type answer struct {
+type lookupResult struct {
 	list []netip.Addr
 	err  error
 }
 
-func newGate() *gate { return &gate{make(chan struct{}, 1000), make(chan answer)} }
+func newGatedResolver() *gatedResolver {
+	return &gatedResolver{make(chan struct{}, 1000), make(chan lookupResult)}
+}
 
-func (g *gate) lookup(ctx context.Context, _ string) ([]netip.Addr, error) {
+func (g *gatedResolver) lookup(ctx context.Context, _ string) ([]netip.Addr, error) {
 	g.asked <- struct{}{}
 	select {
 	case a := <-g.answers:
@@ -249,13 +251,13 @@ var (
 	errNoName = &net.DNSError{Err: "no such host", Name: "worker", IsNotFound: true}
 )
 
-// certificate makes a server's TLS configuration and its client's, for a name.
+// certificate returns matching server and client TLS configurations for a name.
 func certificate(name string) (server, client *tls.Config) {
 	cert := testcert.New(name)
 	return &tls.Config{Certificates: []tls.Certificate{cert.TLS}}, &tls.Config{RootCAs: cert.Pool(), ServerName: name}
 }
 
-// isDialError says what kind of failure a dial was.
+// isDialError returns err as a *DialError, and fails the test if it is not one.
 func isDialError(t testing.TB, err error) *DialError {
 	t.Helper()
 	var d *DialError

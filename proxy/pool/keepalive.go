@@ -6,92 +6,101 @@ import (
 )
 
 const (
-	// moment is how soon a worker closes a connection if it does so because of an answer.
-	moment = 250 * time.Millisecond
-	// memory is the longest time for which a worker is not trusted after it has done so.
-	memory = time.Minute
+	// closeDelay is the time within which a worker closes a connection if it closes it because of a
+	// response rather than an idle timeout.
+	closeDelay = 250 * time.Millisecond
+	// maxDistrust caps the backoff during which a worker is distrusted after such a close.
+	maxDistrust = time.Minute
 )
 
-// habits is what the pool knows of a worker that may close connections without saying so: after each
-// answer, after some answers, or after some idle time. It trusts what it has seen, and first of all
-// nothing. It is guarded by the pool's lock.
-type habits struct {
-	answers int           // fewer answers than this do not make the worker close a connection
-	idle    time.Duration // a connection was idle for so long, and still open
-	closed  time.Duration // when an answer last made the worker close a connection
-	doubt   time.Duration // how long after that nothing raises answers
-	crossed time.Duration // when a request last crossed with the end of its connection
+// keepAliveModel estimates when a worker closes connections without notice: after every response,
+// after a number of responses, or after an idle period. It starts by assuming that no connection is
+// reusable and learns from observation. It is guarded by Pool.mu.
+type keepAliveModel struct {
+	safeResponses int           // connections with fewer responses than this stay open
+	safeIdle      time.Duration // longest idle time after which a connection was still open
+	lastClose     time.Duration // when the worker last closed a connection right after a response
+	distrust      time.Duration // how long after lastClose safeResponses cannot increase
+	lastRace      time.Duration // when a request last raced with the worker's close
 }
 
-func newHabits() habits { return habits{answers: 1, closed: -memory, crossed: -moment} }
-
-// keeps says whether the worker surely keeps a connection that has been idle for rested.
-func (h *habits) keeps(c *Conn, rested time.Duration) bool {
-	return c.Exchanges < h.answers && (c.told || rested < moment || rested+moment <= h.idle)
+func newKeepAliveModel() keepAliveModel {
+	return keepAliveModel{safeResponses: 1, lastClose: -maxDistrust, lastRace: -closeDelay}
 }
 
-// allow says whether a request may have a connection. One that may be sent again may also find out
-// whether the worker keeps it, unless that has just gone wrong.
-func (h *habits) allow(c *Conn, once bool, now time.Duration) bool {
-	return h.keeps(c, c.rested(now)) || !once && now-h.crossed >= moment
+// staysOpen reports whether the worker is known to keep c open after it has been idle for rested.
+func (h *keepAliveModel) staysOpen(c *Conn, rested time.Duration) bool {
+	return c.Exchanges < h.safeResponses && (c.timeoutAdvertised || rested < closeDelay || rested+closeDelay <= h.safeIdle)
 }
 
-// stayed is called when a connection was open although the worker had given so many answers on it.
-func (h *habits) stayed(answers int, now time.Duration) {
-	if answers >= h.answers && now-h.closed >= h.doubt {
-		h.answers = math.MaxInt
+// allowsReuse reports whether a request can use c. A request that must not be retried (once) needs
+// a connection that is known to stay open. A retryable request can use any connection, and thereby
+// tests the worker's behaviour, unless another request has just raced with a close.
+func (h *keepAliveModel) allowsReuse(c *Conn, once bool, now time.Duration) bool {
+	return h.staysOpen(c, c.idleFor(now)) || !once && now-h.lastRace >= closeDelay
+}
+
+// recordOpen records that a connection stayed open after the given number of responses. If that
+// contradicts the current limit and the distrust period is over, the limit is lifted.
+func (h *keepAliveModel) recordOpen(answers int, now time.Duration) {
+	if answers >= h.safeResponses && now-h.lastClose >= h.distrust {
+		h.safeResponses = math.MaxInt
 	}
 }
 
-// ended is called when the worker was found to have closed a connection that was idle. A restart ends
-// many at about the same time. If it happens again and again, the doubt lasts longer and longer.
-func (h *habits) ended(c *Conn, now time.Duration) {
-	if c.seen >= moment {
-		h.idle = min(h.idle, c.seen)
+// recordClose records that the worker has closed an idle connection. If the connection had outlived
+// closeDelay, the cause was an idle timeout. Otherwise it was the number of responses, and the
+// worker is distrusted with exponential backoff. Closes within closeDelay of each other count once,
+// because a restart closes many connections together.
+func (h *keepAliveModel) recordClose(c *Conn, now time.Duration) {
+	if c.verifiedIdle >= closeDelay {
+		h.safeIdle = min(h.safeIdle, c.verifiedIdle)
 		return
 	}
-	switch since := now - h.closed; {
-	case since >= memory:
-		h.doubt = moment
-	case since >= moment:
-		h.doubt = min(2*h.doubt, memory)
+	switch since := now - h.lastClose; {
+	case since >= maxDistrust:
+		h.distrust = closeDelay
+	case since >= closeDelay:
+		h.distrust = min(2*h.distrust, maxDistrust)
 	}
-	h.closed = now
-	h.answers = min(h.answers, max(1, c.Exchanges))
+	h.lastClose = now
+	h.safeResponses = min(h.safeResponses, max(1, c.Exchanges))
 }
 
-// Closed tells the pool that the worker has closed a connection that was idle before. crossed: a request
-// may have been lost with it.
+// Closed notifies the pool that the worker has closed a connection that had been idle. crossed
+// reports that a request raced with the close and may have been lost.
 func (p *Pool) Closed(c *Conn, crossed bool) {
 	now := p.elapsed()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.habits.ended(c, now)
+	p.keepAlive.recordClose(c, now)
 	if crossed {
-		p.habits.crossed = now
+		p.keepAlive.lastRace = now
 	}
 }
 
-// look says whether an idle connection is open, and learns from it. p.mu is held.
-func (p *Pool) look(c *Conn, now time.Duration) bool {
+// probeIdle reports whether an idle connection is still open, and updates the keep-alive model.
+// p.mu must be held.
+func (p *Pool) probeIdle(c *Conn, now time.Duration) bool {
 	if c.Stale() {
-		p.habits.ended(c, now)
+		p.keepAlive.recordClose(c, now)
 		return false
 	}
-	c.seen = c.rested(now)
-	p.habits.idle = max(p.habits.idle, c.seen)
-	if c.seen >= moment {
-		p.habits.stayed(c.Exchanges, now)
+	c.verifiedIdle = c.idleFor(now)
+	p.keepAlive.safeIdle = max(p.keepAlive.safeIdle, c.verifiedIdle)
+	if c.verifiedIdle >= closeDelay {
+		p.keepAlive.recordOpen(c.Exchanges, now)
 	}
 	return true
 }
 
-// lookAtOldest is called when a request may have none of the idle connections. They are to show soon
-// whether the worker keeps them, and closed ones must not pile up.
-func (p *Pool) lookAtOldest() {
+// probeOldestIdle checks the oldest idle connection and discards it if it is closed. It is called
+// when a request cannot use any idle connection, so that the model learns quickly and closed
+// connections do not accumulate.
+func (p *Pool) probeOldestIdle() {
 	p.mu.Lock()
 	var over *Conn
-	if len(p.idle) > 0 && !p.look(p.idle[0], p.elapsed()) {
+	if len(p.idle) > 0 && !p.probeIdle(p.idle[0], p.elapsed()) {
 		over = p.takeIdle(0)
 	}
 	p.mu.Unlock()

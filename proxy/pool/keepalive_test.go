@@ -5,13 +5,14 @@ import (
 	"time"
 )
 
-// keepsAll returns a pool that has seen its worker answer twice on the connection that is idle now.
-func keepsAll(t *testing.T) (*Pool, *worker) {
+// newTrustedPool returns a pool with one idle connection that has carried two requests, which
+// proves that the worker supports keep-alive.
+func newTrustedPool(t *testing.T) (*Pool, *worker) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address(), MaxIdle: -1})
 	c := open(t, p)
 	for range 2 {
-		ask(t, c, "1")
+		echoByte(t, c, "1")
 		p.Put(c, -1)
 		if p.GetFor(false) != c {
 			t.Fatal("another connection")
@@ -21,8 +22,8 @@ func keepsAll(t *testing.T) (*Pool, *worker) {
 	return p, w
 }
 
-// want compares what a request gets that must not be sent twice.
-func want(t *testing.T, p *Pool, c *Conn, why string) {
+// wantOnceConn checks that a non-retryable request gets the connection c.
+func wantOnceConn(t *testing.T, p *Pool, c *Conn, why string) {
 	t.Helper()
 	got := p.GetFor(true)
 	if got != c {
@@ -36,44 +37,43 @@ func want(t *testing.T, p *Pool, c *Conn, why string) {
 	}
 }
 
-// A request that must not be sent twice gets no connection until the worker has shown that it keeps
-// connections. Any other request may find that out.
-func TestFirstTrust(t *testing.T) {
+// A non-retryable request gets no pooled connection until the worker has been seen to keep one
+// open. Retryable requests can provide that evidence.
+func TestNonRetryableRequestNeedsProvenKeepAlive(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address(), MaxIdle: -1})
 	c := open(t, p)
-	ask(t, c, "1")
+	echoByte(t, c, "1")
 	p.Put(c, -1)
-	want(t, p, nil, "after one answer")
+	wantOnceConn(t, p, nil, "after one answer")
 	if got := p.Get(); got != c || !got.Doubtful {
 		t.Fatalf("a request that may be repeated got %p, want %p, which is doubtful", got, c)
 	}
-	ask(t, c, "2")
+	echoByte(t, c, "2")
 	p.Put(c, -1)
-	want(t, p, c, "after two answers")
+	wantOnceConn(t, p, c, "after two answers")
 }
 
-// Without other requests the worker shows it by a connection that stays open.
-func TestTrustByTime(t *testing.T) {
+func TestIdleOpenConnectionProvesKeepAlive(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address(), MaxIdle: -1})
 	first := open(t, p)
-	ask(t, first, "1")
+	echoByte(t, first, "1")
 	p.Put(first, -1)
-	p.later(moment)
+	p.advanceClock(closeDelay)
 	second, err := p.OpenFor(true, nil, nil)
 	if err != nil || second == first {
 		t.Fatalf("got %p, %v, want a new connection", second, err)
 	}
-	ask(t, second, "2")
+	echoByte(t, second, "2")
 	p.Put(second, -1)
-	want(t, p, second, "the other one was still open")
+	wantOnceConn(t, p, second, "the other one was still open")
 }
 
-// A worker closes connections behind the third answer. It is trusted until it does so the first time, and
-// then up to there.
-func TestClosesAfterAnswers(t *testing.T) {
-	p, _ := keepsAll(t)
+// The worker closes connections after the third response. After the first such close, connections
+// are trusted only below that count.
+func TestResponseLimitIsLearned(t *testing.T) {
+	p, _ := newTrustedPool(t)
 	c := p.GetFor(true)
 	c.Exchanges = 3
 	p.Drop(c, false)
@@ -81,122 +81,118 @@ func TestClosesAfterAnswers(t *testing.T) {
 	c = open(t, p)
 	p.Put(c, -1)
 	c.Exchanges = 2
-	want(t, p, c, "two answers")
+	wantOnceConn(t, p, c, "two answers")
 	c.Exchanges = 3
-	want(t, p, nil, "three answers")
+	wantOnceConn(t, p, nil, "three answers")
 	if p.Get() != nil {
 		t.Error("a request that may be repeated tries it at once")
 	}
-	p.later(moment)
+	p.advanceClock(closeDelay)
 	if p.Get() != c {
 		t.Error("a request that may be repeated does not try it again")
 	}
 }
 
-// The more often a worker closes connections, the longer it is not trusted.
-func TestDoubtLasts(t *testing.T) {
-	h := newHabits()
+func TestDistrustBacksOffExponentially(t *testing.T) {
+	h := newKeepAliveModel()
 	now := time.Duration(0)
-	for _, lasts := range []time.Duration{moment, 2 * moment, 4 * moment, 8 * moment} {
-		h.ended(&Conn{Exchanges: 1}, now)
-		h.ended(&Conn{Exchanges: 7}, now) // at the same time, as at a restart
-		h.stayed(1, now+lasts-1)
-		if h.answers != 1 {
+	for _, lasts := range []time.Duration{closeDelay, 2 * closeDelay, 4 * closeDelay, 8 * closeDelay} {
+		h.recordClose(&Conn{Exchanges: 1}, now)
+		h.recordClose(&Conn{Exchanges: 7}, now) // a simultaneous close, as in a restart
+		h.recordOpen(1, now+lasts-1)
+		if h.safeResponses != 1 {
 			t.Errorf("trusted before %s", lasts)
 		}
-		h.stayed(1, now+lasts)
-		if h.answers == 1 {
+		h.recordOpen(1, now+lasts)
+		if h.safeResponses == 1 {
 			t.Errorf("not trusted after %s", lasts)
 		}
 		now += lasts
 	}
-	now += memory
-	h.ended(&Conn{Exchanges: 1}, now)
-	if h.stayed(1, now+moment); h.answers == 1 {
+	now += maxDistrust
+	h.recordClose(&Conn{Exchanges: 1}, now)
+	if h.recordOpen(1, now+closeDelay); h.safeResponses == 1 {
 		t.Error("never forgotten")
 	}
 }
 
-// A worker may close a connection after some idle time without having said so. For a request that must not be
-// sent twice no connection comes near the longest time that one was seen open.
+// A worker can have an idle timeout that it does not advertise. A non-retryable request therefore
+// gets only connections that have been idle for clearly less than the longest idle time observed.
 func TestSilentIdleTimeout(t *testing.T) {
-	p, w := keepsAll(t)
+	p, w := newTrustedPool(t)
 	idle := p.idle[0]
 	for range 5 {
-		p.later(time.Second)
+		p.advanceClock(time.Second)
 		p.Sweep(time.Now())
 	}
-	want(t, p, nil, "five seconds")
-	c := open(t, p) // the one that was idle
+	wantOnceConn(t, p, nil, "five seconds")
+	c := open(t, p) // gets the idle connection
 	if c != idle {
 		t.Fatal("another connection")
 	}
 	p.Put(c, -1)
-	p.later(4 * time.Second)
-	want(t, p, c, "four seconds, five were seen")
-	p.later(2 * time.Second)
+	p.advanceClock(4 * time.Second)
+	wantOnceConn(t, p, c, "four seconds, five were seen")
+	p.advanceClock(2 * time.Second)
 	p.Sweep(time.Now())
 	w.end()
 	eventually(t, "closed", func() bool { p.Sweep(time.Now()); return p.Stats().Open == 0 })
-	if p.habits.idle > 3*time.Second {
-		t.Errorf("a connection was closed after two seconds, and %s are trusted", p.habits.idle)
+	if p.keepAlive.safeIdle > 3*time.Second {
+		t.Errorf("a connection was closed after two seconds, and %s are trusted", p.keepAlive.safeIdle)
 	}
 }
 
-// What the worker says about idle connections is believed.
-func TestToldIdleTimeout(t *testing.T) {
-	p, _ := keepsAll(t)
+func TestAdvertisedIdleTimeoutIsTrusted(t *testing.T) {
+	p, _ := newTrustedPool(t)
 	c := p.Get()
 	p.Put(c, 20)
-	p.later(17 * time.Second)
-	want(t, p, c, "three seconds before its end")
+	p.advanceClock(17 * time.Second)
+	wantOnceConn(t, p, c, "three seconds before its end")
 }
 
-// If all connections are open, one that nobody may have makes room.
-func TestRoomForOnce(t *testing.T) {
+func TestFullPoolEvictsForNonRetryableRequest(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address(), MaxIdle: -1, MaxConnections: 1})
 	c := open(t, p)
-	ask(t, c, "1")
+	echoByte(t, c, "1")
 	p.Put(c, -1)
 	for range 3 {
 		next, err := p.OpenFor(true, nil, nil)
 		if err != nil || next == c {
 			t.Fatalf("got %p, %v, want a new connection", next, err)
 		}
-		ask(t, next, "2")
+		echoByte(t, next, "2")
 		p.Put(next, -1)
 		c = next
 	}
 	wantStats(t, p, Stats{Open: 1, Idle: 1})
 }
 
-// A connection that comes back goes to the first one who waits and may have it.
-func TestWaitingForOnce(t *testing.T) {
+func TestReturnedConnectionSkipsIneligibleWaiter(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
-	g := newGate()
+	g := newGatedResolver()
 	p := newPool(t, Config{Address: "worker:" + w.port(), Lookup: g.lookup, MaxIdle: -1})
 	all := make(chan *Conn, 1)
 	go func() { c, _ := p.Open(nil, nil); all <- c }()
 	<-g.asked
-	g.answers <- answer{list: loopback}
+	g.answers <- lookupResult{list: loopback}
 	used := <-all
-	ask(t, used, "1")
+	echoByte(t, used, "1")
 
 	p.mu.Lock()
-	p.where.list = nil // further dials wait for the gate
+	p.resolver.list = nil // further dials block in the resolver
 	p.mu.Unlock()
 	once := make(chan opened, 1)
 	go func() { c, err := p.OpenFor(true, nil, nil); once <- opened{c, err} }()
 	eventually(t, "it waits", func() bool { return p.Stats().Waiting == 1 })
-	any := opening(t, p, nil, nil)
+	any := openAsync(t, p, nil, nil)
 	p.Put(used, -1)
 	if c, err := receive(t, any); c != used {
 		t.Errorf("got %p, %v, want the one that came back", c, err)
 	}
 	for range 2 {
 		<-g.asked
-		g.answers <- answer{list: loopback}
+		g.answers <- lookupResult{list: loopback}
 	}
 	if c, err := receive(t, once); err != nil || c == used {
 		t.Errorf("got %p, %v, want a new connection", c, err)

@@ -6,13 +6,14 @@ import (
 	"time"
 )
 
-// Resume hands out a private connection again, to the one client that may use it. False: the pool has
-// closed it meanwhile, because it was too old, the worker had closed it, or its place was needed.
+// Resume returns a pinned connection (see Conn.Private) to the client that owns it. It returns
+// false if the pool has closed the connection in the meantime because it expired, the worker closed
+// it, or its slot was needed.
 func (p *Pool) Resume(c *Conn) bool {
 	now := p.elapsed()
 	p.mu.Lock()
-	_, rests := p.private[c]
-	delete(p.private, c)
+	_, rests := p.pinned[c]
+	delete(p.pinned, c)
 	p.mu.Unlock()
 	if !rests {
 		return false
@@ -21,40 +22,42 @@ func (p *Pool) Resume(c *Conn) bool {
 		p.discard(c, false)
 		return false
 	}
-	c.Rested = c.rested(now)
+	c.Rested = c.idleFor(now)
 	c.handOut()
 	return true
 }
 
-// rest keeps a private connection until Resume. False: the connection is to be closed. p.mu is held.
-func (p *Pool) rest(c *Conn, now time.Duration) bool {
-	if !c.told { // to lose a login is worse than to find the connection closed
-		c.age = max(c.age, p.c.IdleTimeout)
+// parkPinned stores a pinned connection until Resume. It returns false if the caller must close the
+// connection instead. p.mu must be held.
+func (p *Pool) parkPinned(c *Conn, now time.Duration) bool {
+	if !c.timeoutAdvertised { // losing the authentication is worse than finding the connection closed
+		c.maxIdleTime = max(c.maxIdleTime, p.cfg.IdleTimeout)
 	}
-	if !p.usable(c) {
+	if !p.isReusable(c) {
 		return false
 	}
-	c.expires = now + c.age
-	if p.private == nil {
-		p.private = map[*Conn]struct{}{}
+	c.expires = now + c.maxIdleTime
+	if p.pinned == nil {
+		p.pinned = map[*Conn]struct{}{}
 	}
-	p.private[c] = struct{}{}
-	p.dialForWaiters() // they may need its place
+	p.pinned[c] = struct{}{}
+	p.dialForWaiters() // waiters may need its slot
 	return true
 }
 
-// makeRoom closes a connection that none of those who wait may have: the private one that has rested
-// longest, else the newest idle one. False: there is none. p.mu is held.
-func (p *Pool) makeRoom() bool {
+// evictOne frees a slot by closing a connection that no waiter can use: the pinned connection that
+// has been idle longest, or else the newest idle connection. It returns false if there is neither.
+// p.mu must be held.
+func (p *Pool) evictOne() bool {
 	var oldest *Conn
-	for c := range p.private {
-		if oldest == nil || c.expires-c.age < oldest.expires-oldest.age {
+	for c := range p.pinned {
+		if oldest == nil || c.expires-c.maxIdleTime < oldest.expires-oldest.maxIdleTime {
 			oldest = c
 		}
 	}
 	switch {
 	case oldest != nil:
-		delete(p.private, oldest)
+		delete(p.pinned, oldest)
 	case len(p.idle) > 0:
 		oldest = p.takeIdle(len(p.idle) - 1)
 	default:
@@ -66,17 +69,17 @@ func (p *Pool) makeRoom() bool {
 	return true
 }
 
-// sweepPrivate closes those that are too old or that the worker has closed.
-func (p *Pool) sweepPrivate(at time.Duration) {
+// sweepPinned closes the parked pinned connections that have expired or that the worker has closed.
+func (p *Pool) sweepPinned(at time.Duration) {
 	p.mu.Lock()
-	list := slices.Collect(maps.Keys(p.private))
+	list := slices.Collect(maps.Keys(p.pinned))
 	p.mu.Unlock()
 	for _, c := range list {
 		p.mu.Lock()
-		_, rests := p.private[c]
+		_, rests := p.pinned[c]
 		over := rests && (at >= c.expires || c.Stale())
 		if over {
-			delete(p.private, c)
+			delete(p.pinned, c)
 		}
 		p.mu.Unlock()
 		if over {
@@ -85,9 +88,10 @@ func (p *Pool) sweepPrivate(at time.Duration) {
 	}
 }
 
-// takeAll returns all connections that nobody uses. They are to be closed. p.mu is held.
+// takeAll removes and returns all idle and parked connections. The caller must close them. p.mu
+// must be held.
 func (p *Pool) takeAll() []*Conn {
-	all := slices.AppendSeq(p.idle, maps.Keys(p.private))
-	p.idle, p.unused, p.private = nil, 0, nil
+	all := slices.AppendSeq(p.idle, maps.Keys(p.pinned))
+	p.idle, p.unused, p.pinned = nil, 0, nil
 	return all
 }

@@ -1,18 +1,24 @@
-// Package pool keeps the connections to one worker, so that few requests have to wait for a new one.
+// Package pool implements the keep-alive connection pool for one worker.
 //
 //	Get ──► an idle connection ───────────────────┐
-//	 │ none                                       ├──► Put: idle again, or to the next that waits
-//	Open ─► a new connection, or the one that ────┘    Drop: closed
-//	        another exchange gives back first
+//	 │ none                                       ├──► Put: to the next waiter, or idle again
+//	Open ─► a new connection, or one that ────────┘    Drop: closed
+//	        another request returns first
 //
-// A private connection goes its own way: Put ──► at rest ──► Resume, by the same client.
+// A connection that is pinned to one client (Conn.Private) bypasses the idle list: Put parks it,
+// and that client retrieves it with Resume.
 //
-// Only one caller at a time has a connection. There are never more than MaxConnections, including dials
-// but excluding detached connections.
-// All that wait in Open get an answer, in the order of arrival. The pool does not check whether the worker has
-// closed a connection: [wire.Conn.WriteRead] does, right before it writes. But a request can cross with the
-// end of its connection, and then nobody knows whether the worker has read it. So a request that must not be
-// sent twice asks for a connection that the worker surely keeps: see habits.
+// The pool maintains these invariants:
+//
+//   - A connection has one holder at a time.
+//   - There are at most MaxConnections connections, including dials but excluding detached
+//     connections.
+//   - Every call of Open returns, and waiters are served in order of arrival.
+//
+// Get does not check whether the worker has closed a connection; [wire.Conn.WriteRead] does so
+// immediately before it writes. A request can still race with the worker's close, and it is then
+// unknown whether the worker has processed it. A request that must not be retried therefore
+// requires a connection that the worker is known to keep open; see keepAliveModel.
 package pool
 
 import (
@@ -30,81 +36,83 @@ import (
 	"github.com/quorate/quorate/proxy/wire"
 )
 
-// Config says where the worker is, and how to connect to it.
+// Config specifies the worker's address and how to connect to it.
 type Config struct {
 	Address string // host:port; the host is a name, an IPv4 or an IPv6 address
 
-	// TLS is for https workers; nil: plain. The caller sets ServerName and the verification.
-	// Without a ClientSessionCache the pool makes one. Criteria.ServerName overrides ServerName.
+	// TLS is the configuration for https workers, and nil for others. The caller sets ServerName
+	// and the verification options. If ClientSessionCache is nil, the pool creates one.
+	// Criteria.ServerName overrides ServerName.
 	TLS *tls.Config
 
-	MaxConnections int           // idle, in use and being made; 0: no limit
-	MaxIdle        int           // idle connections that stay after a burst; 0: none, negative: all
-	IdleTimeout    time.Duration // longest time that a connection is idle, whatever the worker says; 0: as the worker says
-	DefaultIdle    time.Duration // the same if the worker says nothing; default 15 s
+	MaxConnections int           // includes idle connections and dials; 0 means no limit
+	MaxIdle        int           // idle connections retained after a burst; negative means all
+	IdleTimeout    time.Duration // upper limit on the idle time; 0 follows the worker's Keep-Alive timeout
+	DefaultIdle    time.Duration // idle time if the worker advertises no timeout; default 15 s
 
-	ConnectTimeout time.Duration // for a dial with its handshake, and for the wait in Open; default 3 s
-	WriteTimeout   time.Duration // how long a write may make no progress; 0: for ever
-	UserTimeout    time.Duration // TCP_USER_TIMEOUT, which also ends a connection that the worker does not read; 0: none
-	MaxDials       int           // at the same time; default 32, because Tomcat's backlog is 100, and a lost SYN costs a second
+	ConnectTimeout time.Duration // limits a dial with its handshake, and the wait in Open; default 3 s
+	WriteTimeout   time.Duration // how long a write can make no progress; 0 means no limit
+	UserTimeout    time.Duration // TCP_USER_TIMEOUT, which also fires if the worker stops reading; 0 disables it
+	MaxDials       int           // concurrent dials; default 32, since Tomcat's backlog is 100 and a dropped SYN costs 1 s
 
-	DNSTTL time.Duration // between two look-ups of a name; default 1 min
-	// Lookup finds the addresses of a name; default: the system's resolver.
+	DNSTTL time.Duration // interval between DNS lookups; default 1 min
+	// Lookup resolves a host name. The default is the system resolver.
 	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
 
-	Sent, Received *atomic.Int64 // the pool adds the raw bytes to them; nil: they are not counted
+	Sent, Received *atomic.Int64 // optional counters to which the pool adds the raw bytes
 }
 
-// Pool holds the connections to one address of one worker. Its methods may be called from any
-// goroutine. Use New to make one.
+// Pool holds the connections to one worker address. It is safe for concurrent use. Create one with
+// New.
 type Pool struct {
-	c      Config
+	cfg    Config
 	dialer net.Dialer
-	born   time.Time          // times within the pool are durations since then, which take eight bytes
-	life   context.Context    // of dials and look-ups
-	end    context.CancelFunc // at Close
+	epoch  time.Time          // times in the pool are offsets from epoch, which need only eight bytes
+	ctx    context.Context    // parent context of dials and lookups
+	cancel context.CancelFunc // called by Close
 
-	waiters sync.Pool      // unused *waiter
-	running sync.WaitGroup // dials and look-ups
+	waiters sync.Pool      // recycles *waiter values
+	running sync.WaitGroup // dials and lookups in progress
 
-	mu     sync.Mutex
-	idle   []*Conn // the newest is last. Nothing waits in Open that may have one of them
-	unused int     // how many at the front of idle were not used since the last Sweep
-	open   int     // idle, at rest, in use, being closed, and being dialled
-	queue  queue   // all that wait in Open, and the dials for them
-	closed bool
-	where  where
-	habits habits
+	mu        sync.Mutex
+	idle      []*Conn   // oldest first; no waiter is eligible for any of them
+	unused    int       // number of leading entries of idle not used since the last Sweep
+	open      int       // connections that are idle, parked, in use, closing or being dialled
+	queue     waitQueue // blocked calls of Open, and their dials
+	closed    bool
+	resolver  resolver
+	keepAlive keepAliveModel
 
-	private map[*Conn]struct{} // those at rest; nil: none yet
+	pinned map[*Conn]struct{} // parked pinned connections; allocated on first use
 }
 
-// Conn is a connection to the worker. Its holder has it alone, until Put or Drop.
+// Conn is a connection to the worker. Its holder has exclusive use of it until Put or Drop.
 type Conn struct {
 	*wire.Conn
-	Reused    bool          // it was idle or has carried a request, so the worker may have closed it for its age
-	Exchanges int           // how many requests it has carried
-	Rested    time.Duration // how long it was idle; 0: it was not
-	Before    uint64        // Written() when it was handed out: what earlier requests have sent
-	Doubtful  bool          // it is not certain that the worker keeps it
+	Reused    bool          // has been idle or used before, so the worker may have closed it
+	Exchanges int           // number of completed requests
+	Rested    time.Duration // how long it was idle before it was handed out
+	Before    uint64        // Written() when it was handed out, the bytes of earlier requests
+	Doubtful  bool          // the worker is not known to keep it open
 
 	// ServerName is the Criteria.ServerName for which the connection was dialled.
 	ServerName string
 
-	// Private is set by a holder when a client has begun to log in on the connection itself. Then no
-	// other client may ever use it: Get and Open do not return it any more, only Resume does.
+	// Private pins the connection to one client. The holder sets it when the client starts
+	// connection-based authentication (NTLM or Negotiate), after which no other client may use the
+	// connection. Get and Open no longer return it; only Resume does.
 	Private bool
 
-	pool           *Pool
-	held           bool          // it is handed out
-	detached       bool          // it is not counted in Pool.open; see Detach
-	dialled        time.Duration // when its dial began, since the pool was born
-	moves          int           // value of where.moves when it was dialled
-	age            time.Duration // how long it may be idle, by the worker's last answer
-	told           bool          // the worker has said how long it keeps it
-	expires        time.Duration // when it is too old; since the pool was born
-	seen           time.Duration // how long it had been idle when Sweep last found it open
-	sent, received uint64        // what was added to Config.Sent and Received
+	pool              *Pool
+	held              bool          // currently handed out
+	detached          bool          // not counted in Pool.open; see Detach
+	dialled           time.Duration // when its dial started, relative to Pool.epoch
+	generation        int           // resolver.generation when it was dialled
+	maxIdleTime       time.Duration // derived from the worker's latest Keep-Alive header
+	timeoutAdvertised bool          // the worker has sent a Keep-Alive timeout
+	expires           time.Duration // end of the idle time, relative to Pool.epoch
+	verifiedIdle      time.Duration // how long it had been idle when probeIdle last found it open
+	sent, received    uint64        // bytes already added to Config.Sent and Config.Received
 }
 
 // Criteria specify which connections a request can use.
@@ -117,17 +125,18 @@ type Criteria struct {
 	ServerName string
 }
 
-// ErrFull: MaxConnections are in use, and none came back in time.
+// ErrFull is returned by Open if MaxConnections are in use and none is released in time.
 var ErrFull = errors.New("all connections to the worker are in use")
 
-// ErrClosed: the worker was removed, or has another address now.
+// ErrClosed is returned by Open after Close, which is called when the worker is removed or changes
+// its address.
 var ErrClosed = errors.New("pool closed: the worker was removed or its address changed")
 
-// ErrGone: the caller of Open does not want the connection any more. It is a context.Canceled.
+// ErrGone is returned by Open if the caller cancels the wait. It wraps context.Canceled.
 var ErrGone = fmt.Errorf("client disconnected while waiting for a connection: %w", context.Canceled)
 
-// New makes a pool without connections, and starts nothing. If Address is not host:port, every dial
-// fails.
+// New returns an empty pool. It starts no goroutines. If Address is not of the form host:port,
+// every dial fails.
 func New(c Config) *Pool {
 	c.DefaultIdle = orElse(c.DefaultIdle, 15*time.Second)
 	c.ConnectTimeout = orElse(c.ConnectTimeout, 3*time.Second)
@@ -136,16 +145,16 @@ func New(c Config) *Pool {
 		c.MaxDials = 32
 	}
 	if c.Lookup == nil {
-		c.Lookup = lookup
+		c.Lookup = systemLookup
 	}
 	if c.TLS != nil && c.TLS.ClientSessionCache == nil {
 		c.TLS = c.TLS.Clone()
 		c.TLS.ClientSessionCache = tls.NewLRUClientSessionCache(c.MaxDials)
 	}
-	p := &Pool{c: c, born: time.Now(), where: whereIs(c.Address), habits: newHabits()}
+	p := &Pool{cfg: c, epoch: time.Now(), resolver: newResolver(c.Address), keepAlive: newKeepAliveModel()}
 	p.dialer.Control = userTimeout(c.UserTimeout)
 	p.dialer.KeepAliveConfig = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3}
-	p.life, p.end = context.WithCancel(context.Background())
+	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.waiters.New = newWaiter
 	p.queue.byName = map[string]demand{}
 	return p
@@ -158,29 +167,29 @@ func orElse(d, other time.Duration) time.Duration {
 	return d
 }
 
-func (p *Pool) elapsed() time.Duration { return time.Since(p.born) }
+func (p *Pool) elapsed() time.Duration { return time.Since(p.epoch) }
 
-// Get returns the newest idle connection, or nil; then call Open. It closes connections that are
-// too old.
+// Get returns the most recently used idle connection, closing any expired ones that it encounters.
+// If there is none, it returns nil and the caller should call Open.
 func (p *Pool) Get() *Conn { return p.GetFor(false) }
 
-// GetFor is Get for a request that must not be sent twice, if once is true: it returns only a
-// connection that the worker surely keeps.
+// GetFor is like Get. If once is true, the request must not be retried, and GetFor returns only a
+// connection that the worker is known to keep open.
 func (p *Pool) GetFor(once bool) *Conn { return p.GetMatching(Criteria{Once: once}) }
 
-// GetMatching is Get for a connection that meets the criteria.
+// GetMatching is like Get, but returns only a connection that meets the criteria.
 func (p *Pool) GetMatching(want Criteria) *Conn {
 	now := p.elapsed()
 	for {
 		p.mu.Lock()
-		i := p.choose(want, now)
+		i := p.chooseIdle(want, now)
 		if i < 0 {
 			p.mu.Unlock()
 			return nil
 		}
 		c := p.takeIdle(i)
-		c.Rested = c.rested(now)
-		c.Doubtful = !p.habits.keeps(c, c.Rested)
+		c.Rested = c.idleFor(now)
+		c.Doubtful = !p.keepAlive.staysOpen(c, c.Rested)
 		p.mu.Unlock()
 		if now < c.expires {
 			c.handOut()
@@ -190,18 +199,18 @@ func (p *Pool) GetMatching(want Criteria) *Conn {
 	}
 }
 
-// choose returns the place in idle of the newest connection that a request may have, -1 if there is
-// none. p.mu is held.
-func (p *Pool) choose(want Criteria, now time.Duration) int {
+// chooseIdle returns the index of the newest idle connection that meets the criteria, or -1. p.mu
+// must be held.
+func (p *Pool) chooseIdle(want Criteria, now time.Duration) int {
 	for i := len(p.idle) - 1; i >= 0; i-- {
-		if c := p.idle[i]; c.ServerName == want.ServerName && p.habits.allow(c, want.Once, now) {
+		if c := p.idle[i]; c.ServerName == want.ServerName && p.keepAlive.allowsReuse(c, want.Once, now) {
 			return i
 		}
 	}
 	return -1
 }
 
-// takeIdle takes a connection out of idle. p.mu is held.
+// takeIdle removes and returns idle[i]. p.mu must be held.
 func (p *Pool) takeIdle(i int) *Conn {
 	c := p.idle[i]
 	p.idle = slices.Delete(p.idle, i, i+1)
@@ -211,41 +220,42 @@ func (p *Pool) takeIdle(i int) *Conn {
 	return c
 }
 
-// rested is how long a connection has been idle.
-func (c *Conn) rested(now time.Duration) time.Duration { return now - (c.expires - c.age) }
+// idleFor returns how long c has been idle.
+func (c *Conn) idleFor(now time.Duration) time.Duration { return now - (c.expires - c.maxIdleTime) }
 
-// OlderThan says whether the dial of c began before t. Such a connection was made for an
-// earlier request, and the worker may have ended or restarted since.
-func (c *Conn) OlderThan(t time.Time) bool { return c.pool.born.Add(c.dialled).Before(t) }
+// OlderThan reports whether the dial of c started before t. Such a connection was opened for an
+// earlier request, and the worker may have stopped or restarted since.
+func (c *Conn) OlderThan(t time.Time) bool { return c.pool.epoch.Add(c.dialled).Before(t) }
 
 func (c *Conn) handOut() {
 	c.held = true
 	c.Before = c.Written()
 }
 
-// Put gives a connection back after a request. Both sides must have sent everything, and the worker
-// must keep the connection open. keepAlive is the number of seconds in the answer's `Keep-Alive:
-// timeout`, -1 if it has none. Then the last such value holds, since Tomcat sends it only when
-// asked.
+// Put returns a connection to the pool. The request and the response must both be complete, and the
+// response must allow keep-alive. keepAlive is the timeout in seconds from the response's
+// Keep-Alive header, or -1 if there is none. In that case the previous value still applies, because
+// Tomcat sends the header only on request.
 //
-// The connection may be idle for two seconds less than that, and for half of it if it is less than
-// four seconds: the worker's clock began to run before the answer was here.
+// The connection can stay idle for two seconds less than the timeout, or for half of a timeout
+// under four seconds. The margin is needed because the worker's timer started before the response
+// arrived.
 func (p *Pool) Put(c *Conn, keepAlive int) {
-	c.release()
+	c.markReleased()
 	c.Account()
 	c.Reused = true
 	c.Exchanges++
 	if keepAlive >= 0 {
-		c.age, c.told = p.age(keepAlive), true
+		c.maxIdleTime, c.timeoutAdvertised = p.idleLimit(keepAlive), true
 	}
 	now := p.elapsed()
 	p.mu.Lock()
-	p.habits.stayed(c.Exchanges-1, now)
+	p.keepAlive.recordOpen(c.Exchanges-1, now)
 	if c.detached && !p.isFull() {
 		c.detached = false
 		p.open++
 	}
-	kept := !c.detached && (c.Private && p.rest(c, now) || !c.Private && p.keep(c, now))
+	kept := !c.detached && (c.Private && p.parkPinned(c, now) || !c.Private && p.recycle(c, now))
 	p.mu.Unlock()
 	if !kept {
 		p.discard(c, false)
@@ -265,71 +275,74 @@ func (p *Pool) Detach(c *Conn) {
 	p.dialForWaiters()
 }
 
-// release panics if the connection was given back before. Otherwise two requests would share it,
-// and one client would read the other's answer.
-func (c *Conn) release() {
+// markReleased marks c as no longer held, and panics if it was already released. A double release
+// would let two requests share the connection, so that one client could receive the other's
+// response.
+func (c *Conn) markReleased() {
 	if !c.held {
 		panic("pool: connection released twice")
 	}
 	c.held = false
 }
 
-// keep gives a connection to the caller of Open that has waited longest and may have it, or makes it
-// idle. False: the connection is to be closed. p.mu is held.
-func (p *Pool) keep(c *Conn, now time.Duration) bool {
-	if !p.usable(c) {
+// recycle gives c to the oldest eligible waiter, or adds it to the idle list. It returns false if
+// the caller must close the connection instead. p.mu must be held.
+func (p *Pool) recycle(c *Conn, now time.Duration) bool {
+	if !p.isReusable(c) {
 		return false
 	}
-	c.expires, c.seen = now+c.age, 0
+	c.expires, c.verifiedIdle = now+c.maxIdleTime, 0
 	for w := p.queue.first; w != nil; w = w.next {
 		switch {
 		case w.want.ServerName != c.ServerName:
 			if c.Exchanges > 0 && p.isFull() && p.queue.needsDial(w) {
 				return false // free the slot, or later requests for c's name could starve w
 			}
-		case p.habits.allow(c, w.want.Once, now):
-			c.Doubtful = !p.habits.keeps(c, 0)
-			p.queue.answer(w, c, nil)
+		case p.keepAlive.allowsReuse(c, w.want.Once, now):
+			c.Doubtful = !p.keepAlive.staysOpen(c, 0)
+			p.queue.deliver(w, c, nil)
 			return true
 		}
 	}
-	if p.c.MaxIdle == 0 {
+	if p.cfg.MaxIdle == 0 {
 		return false
 	}
 	c.Reused = true
 	p.idle = append(p.idle, c)
-	p.dialForWaiters() // they may need its place
+	p.dialForWaiters() // waiters may need its slot
 	return true
 }
 
-// usable says whether a connection may carry another request. p.mu is held.
-func (p *Pool) usable(c *Conn) bool { return !p.closed && c.moves == p.where.moves && c.age > 0 }
+// isReusable reports whether c can carry another request. p.mu must be held.
+func (p *Pool) isReusable(c *Conn) bool {
+	return !p.closed && c.generation == p.resolver.generation && c.maxIdleTime > 0
+}
 
-// age is how long a connection may be idle that the worker closes after keepAlive seconds; -1: the
-// worker did not say.
-func (p *Pool) age(keepAlive int) time.Duration {
-	d := p.c.DefaultIdle
+// idleLimit returns how long a connection can stay idle if the worker closes it after keepAlive
+// seconds. keepAlive is -1 if the worker has advertised no timeout.
+func (p *Pool) idleLimit(keepAlive int) time.Duration {
+	d := p.cfg.DefaultIdle
 	switch {
 	case keepAlive >= 4:
 		d = time.Duration(min(keepAlive, 1<<20)-2) * time.Second
 	case keepAlive >= 0:
 		d = time.Duration(keepAlive) * time.Second / 2
 	}
-	if p.c.IdleTimeout > 0 {
-		d = min(d, p.c.IdleTimeout)
+	if p.cfg.IdleTimeout > 0 {
+		d = min(d, p.cfg.IdleTimeout)
 	}
 	return d
 }
 
-// Drop closes a connection that cannot be used again. reset: with RST, which tells the worker that
-// nothing more is read.
+// Drop closes a connection that cannot be reused. If reset is true it sends RST, which signals to
+// the worker that the rest of the response will not be read.
 func (p *Pool) Drop(c *Conn, reset bool) {
-	c.release()
+	c.markReleased()
 	p.discard(c, reset)
 }
 
-// discard closes a connection that nothing holds. Only then another one may be dialled: the worker
-// must never see more than MaxConnections.
+// discard closes a connection that has no holder. It frees the slot only after closing, so that the
+// worker never sees more than MaxConnections.
 func (p *Pool) discard(c *Conn, reset bool) {
 	c.Account()
 	if reset {
@@ -346,43 +359,44 @@ func (p *Pool) discard(c *Conn, reset bool) {
 	p.mu.Unlock()
 }
 
-// Account adds the bytes since the last call to Config.Sent and Received. Put and Drop call it. The
-// holder may call it during a long request.
+// Account adds the bytes transferred since the previous call to Config.Sent and Config.Received.
+// Put and Drop call it, and the holder can also call it during a long request.
 func (c *Conn) Account() {
-	add(c.pool.c.Sent, &c.sent, c.Written())
-	add(c.pool.c.Received, &c.received, c.ReadBytes())
+	addDelta(c.pool.cfg.Sent, &c.sent, c.Written())
+	addDelta(c.pool.cfg.Received, &c.received, c.ReadBytes())
 }
 
-func add(to *atomic.Int64, before *uint64, now uint64) {
+func addDelta(to *atomic.Int64, before *uint64, now uint64) {
 	if to != nil && now != *before {
 		to.Add(int64(now - *before))
 		*before = now
 	}
 }
 
-// Sweep is called once a second. It closes idle connections that are too old, that the worker has
-// closed, or that are more than MaxIdle and were not needed since the last call. It also looks up
-// the worker's address when that is due.
+// Sweep must be called once a second. It closes idle connections that have expired, that the worker
+// has closed, or that exceed MaxIdle and have not been used since the previous call. It also starts
+// a DNS lookup when one is due.
 func (p *Pool) Sweep(now time.Time) {
-	at := now.Sub(p.born)
+	at := now.Sub(p.epoch)
 	p.lookupIfDue(at)
-	p.sweepPrivate(at)
+	p.sweepPinned(at)
 	p.mu.Lock()
 	surplus := 0
-	if p.c.MaxIdle >= 0 {
-		surplus = min(p.unused, len(p.idle)-p.c.MaxIdle)
+	if p.cfg.MaxIdle >= 0 {
+		surplus = min(p.unused, len(p.idle)-p.cfg.MaxIdle)
 	}
 	p.unused = len(p.idle)
 	p.mu.Unlock()
 	for i := 0; ; {
-		// One at a time: a look is a system call, and requests want the lock.
+		// Lock per connection: each probe is a system call, and requests are contending for the
+		// lock.
 		p.mu.Lock()
 		if i >= len(p.idle) {
 			p.mu.Unlock()
 			return
 		}
 		c := p.idle[i]
-		good := surplus <= 0 && at < c.expires && p.look(c, at)
+		good := surplus <= 0 && at < c.expires && p.probeIdle(c, at)
 		if !good {
 			p.takeIdle(i)
 		}
@@ -396,34 +410,34 @@ func (p *Pool) Sweep(now time.Time) {
 	}
 }
 
-// Close ends the pool. Idle connections are closed now, the others when they are given back. Dials
-// are cancelled. All that wait in Open, and all later calls, get ErrClosed.
+// Close shuts the pool down. It closes idle connections immediately and the others when they are
+// released, and it cancels all dials. Pending and later calls of Open return ErrClosed.
 func (p *Pool) Close() {
 	p.mu.Lock()
 	p.closed = true
 	idle := p.takeAll()
 	for p.queue.first != nil {
-		p.queue.answer(p.queue.first, nil, ErrClosed)
+		p.queue.deliver(p.queue.first, nil, ErrClosed)
 	}
 	p.mu.Unlock()
-	p.end()
+	p.cancel()
 	for _, c := range idle {
 		p.discard(c, false)
 	}
 }
 
-// Wait returns when all dials and look-ups have ended that Close has cancelled.
+// Wait blocks until all dials and lookups have finished. Call it after Close.
 func (p *Pool) Wait() { p.running.Wait() }
 
-// Stats is what a pool holds at one moment.
+// Stats is a snapshot of a pool's counters.
 type Stats struct {
 	Open    int // connections that count towards MaxConnections: idle, in use, and being dialled
 	Idle    int
-	Dials   int // running
-	Waiting int // calls of Open
+	Dials   int // dials in progress
+	Waiting int // blocked calls of Open
 }
 
-// Stats returns the numbers of this moment.
+// Stats returns the current counters.
 func (p *Pool) Stats() Stats {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -16,8 +16,8 @@ func TestNewestFirst(t *testing.T) {
 	if a.Reused || a.Exchanges != 0 || a.Before != 0 {
 		t.Errorf("a new connection: %+v", a)
 	}
-	ask(t, a, "1")
-	ask(t, b, "2")
+	echoByte(t, a, "1")
+	echoByte(t, b, "2")
 	p.Put(a, -1)
 	p.Put(b, -1)
 	for i, want := range []*Conn{b, a} {
@@ -28,7 +28,7 @@ func TestNewestFirst(t *testing.T) {
 		if !c.Reused || c.Exchanges != 1 || c.Before != 1 {
 			t.Errorf("Reused %t, Exchanges %d, Before %d, want true, 1, 1", c.Reused, c.Exchanges, c.Before)
 		}
-		ask(t, c, "3")
+		echoByte(t, c, "3")
 	}
 	wantStats(t, p, Stats{Open: 2})
 	p.Put(a, -1)
@@ -60,13 +60,13 @@ func TestGivingBackTwicePanics(t *testing.T) {
 	wantStats(t, p, Stats{Open: 1, Idle: 1})
 }
 
-func TestAge(t *testing.T) {
+func TestIdleLimitFollowsKeepAliveTimeout(t *testing.T) {
 	const never = -1
 	for _, test := range []struct {
 		name       string
 		limit      time.Duration
 		unknown    time.Duration
-		keepAlives []int // of the answers, in turn
+		keepAlives []int // Keep-Alive timeouts of successive responses
 		want       time.Duration
 	}{
 		{"the worker says nothing", 0, 0, []int{never}, 15 * time.Second},
@@ -93,13 +93,13 @@ func TestAge(t *testing.T) {
 				}
 			}
 			p.Put(c, never)
-			const margin = 400 * time.Millisecond // of a slow machine
-			p.later(test.want - margin)
+			const margin = 400 * time.Millisecond // allows for a slow host
+			p.advanceClock(test.want - margin)
 			if p.Get() != c {
 				t.Fatalf("too old before %v", test.want)
 			}
 			p.Put(c, never)
-			p.later(test.want)
+			p.advanceClock(test.want)
 			if p.Get() != nil {
 				t.Fatalf("not too old after %v", test.want)
 			}
@@ -116,21 +116,22 @@ func TestKeepAliveOfZeroIsNotKept(t *testing.T) {
 	wantStats(t, p, Stats{})
 }
 
-// The newest is too old by its own word, one below is not.
-func TestGetPassesOverTheOld(t *testing.T) {
+// The newest connection has expired because of its shorter Keep-Alive timeout, but an older one has
+// not.
+func TestGetSkipsExpiredConnection(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address(), MaxIdle: -1})
 	long, short := open(t, p), open(t, p)
 	p.Put(long, 60)
 	p.Put(short, 6)
-	p.later(10 * time.Second)
+	p.advanceClock(10 * time.Second)
 	if p.Get() != long {
 		t.Fatal("not the one that may idle for long")
 	}
 	wantStats(t, p, Stats{Open: 1})
 }
 
-func TestSweep(t *testing.T) {
+func TestSweepClosesExpiredAndSurplusConnections(t *testing.T) {
 	setup := func(t *testing.T, c Config, n int) (*Pool, []*Conn) {
 		w := newWorker(t, "127.0.0.1:0", nil)
 		c.Address = w.address()
@@ -138,7 +139,7 @@ func TestSweep(t *testing.T) {
 		conns := make([]*Conn, n)
 		for i := range conns {
 			conns[i] = open(t, p)
-			ask(t, conns[i], "1")
+			echoByte(t, conns[i], "1")
 		}
 		return p, conns
 	}
@@ -173,7 +174,7 @@ func TestSweep(t *testing.T) {
 	})
 	t.Run("unexpected bytes", func(t *testing.T) {
 		p, c := setup(t, Config{MaxIdle: -1}, 2)
-		ask(t, c[0], "x")
+		echoByte(t, c[0], "x")
 		p.Put(c[0], -1)
 		p.Put(c[1], -1)
 		eventually(t, "the talkative one found", func() bool {
@@ -190,8 +191,8 @@ func TestSweep(t *testing.T) {
 			p.Put(c, -1)
 		}
 		p.Sweep(time.Now())
-		wantStats(t, p, Stats{Open: 6, Idle: 6}) // a burst may come again
-		for range 3 {                            // three are in use now and then
+		wantStats(t, p, Stats{Open: 6, Idle: 6}) // retained in case the burst repeats
+		for range 3 {                            // keep using three of them
 			a, b, c := p.Get(), p.Get(), p.Get()
 			p.Put(c, -1)
 			p.Put(b, -1)
@@ -225,23 +226,23 @@ func TestBytesAreCounted(t *testing.T) {
 		}
 	}
 	c := open(t, p)
-	ask(t, c, "1")
+	echoByte(t, c, "1")
 	check(0, 0)
 	c.Account()
 	check(1, 1)
-	ask(t, c, "2")
+	echoByte(t, c, "2")
 	p.Put(c, -1)
 	check(2, 2)
 	c = p.Get()
 	if c.Before != 2 {
 		t.Errorf("Before is %d, want 2", c.Before)
 	}
-	ask(t, c, "3")
+	echoByte(t, c, "3")
 	p.Drop(c, true)
 	check(3, 3)
 }
 
-func TestClose(t *testing.T) {
+func TestCloseLetsActiveRequestsFinish(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address(), MaxIdle: -1, MaxConnections: 2})
 	idle, used := open(t, p), open(t, p)
@@ -249,7 +250,7 @@ func TestClose(t *testing.T) {
 	if p.Get() != idle {
 		t.Fatal("not kept")
 	}
-	waiting := opening(t, p, nil, nil)
+	waiting := openAsync(t, p, nil, nil)
 	p.Close()
 	if _, err := receive(t, waiting); err != ErrClosed {
 		t.Errorf("who waits gets %v", err)
@@ -257,7 +258,7 @@ func TestClose(t *testing.T) {
 	if _, err := p.Open(nil, nil); err != ErrClosed {
 		t.Errorf("who comes later gets %v", err)
 	}
-	ask(t, used, "1") // an exchange ends in peace
+	echoByte(t, used, "1") // a request in flight can finish
 	p.Put(used, -1)
 	p.Drop(idle, false)
 	p.Close()
@@ -266,9 +267,9 @@ func TestClose(t *testing.T) {
 }
 
 func TestCloseEndsDials(t *testing.T) {
-	g := newGate()
+	g := newGatedResolver()
 	p := newPool(t, Config{Address: "worker:1", Lookup: g.lookup, ConnectTimeout: time.Hour})
-	waiting := opening(t, p, nil, nil)
+	waiting := openAsync(t, p, nil, nil)
 	<-g.asked
 	p.Close()
 	p.Wait()

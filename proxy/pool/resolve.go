@@ -10,38 +10,38 @@ import (
 )
 
 const (
-	lookupTimeout = 10 * time.Second // no request waits for it
-	lookupOften   = time.Second      // right after the worker has registered, because name servers may be late
-	lookupAgain   = 5 * time.Second  // in doubt, because the worker may have moved
+	lookupTimeout       = 10 * time.Second // for background lookups, which block no request
+	minLookupInterval   = time.Second      // used right after registration, when DNS may lag behind
+	lookupRetryInterval = 5 * time.Second  // used after a failure, when the worker may have moved
 )
 
-// where holds the addresses of the worker. An address that is configured is never looked up. name,
-// port and err do not change. Everything else is guarded by the pool's lock, and list is replaced,
-// never changed.
-type where struct {
+// resolver caches the worker's IP addresses. An IP literal is never looked up. name, port and err
+// are immutable. The other fields are guarded by Pool.mu, and list is replaced rather than
+// modified.
+type resolver struct {
 	name string
 	port uint16
-	err  error // an error in the configured address: every dial fails
+	err  error // set if the configured address is invalid; every dial then fails
 
-	list    []netip.Addr  // the last successful answer; nil: none yet
-	current int           // index in list of the address to connect to, while it answers
-	moves   int           // how often a new answer did not contain current
-	since   time.Duration // when the worker has registered, as far as the pool knows
-	asked   time.Duration
-	asking  bool
-	doubt   bool // look up sooner
+	list          []netip.Addr  // result of the last successful lookup; nil before the first
+	current       int           // index in list of the preferred address
+	generation    int           // incremented when an address change invalidates existing connections
+	registeredAt  time.Duration // when the worker last registered, as far as the pool knows
+	lastLookup    time.Duration
+	lookupRunning bool
+	suspect       bool // the addresses may be outdated, so refresh them sooner
 }
 
-func whereIs(address string) where {
+func newResolver(address string) resolver {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
-		return where{err: err}
+		return resolver{err: err}
 	}
 	number, err := strconv.ParseUint(port, 10, 16)
 	if err != nil {
-		return where{err: &net.AddrError{Err: "invalid port", Addr: address}}
+		return resolver{err: &net.AddrError{Err: "invalid port", Addr: address}}
 	}
-	w := where{port: uint16(number)}
+	w := resolver{port: uint16(number)}
 	if literal, err := netip.ParseAddr(host); err == nil {
 		w.list = []netip.Addr{literal}
 	} else {
@@ -50,48 +50,48 @@ func whereIs(address string) where {
 	return w
 }
 
-// destination is where one dial connects to.
+// destination is a snapshot of the resolver for one dial.
 type destination struct {
-	list    []netip.Addr
-	current int
-	port    uint16
-	moves   int
+	list       []netip.Addr
+	current    int
+	port       uint16
+	generation int
 }
 
-func (w *where) destination() destination {
-	return destination{w.list, w.current, w.port, w.moves}
+func (w *resolver) destination() destination {
+	return destination{w.list, w.current, w.port, w.generation}
 }
 
-func lookup(ctx context.Context, host string) ([]netip.Addr, error) {
+func systemLookup(ctx context.Context, host string) ([]netip.Addr, error) {
 	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 }
 
-// addresses returns where to dial. It waits for a look-up only if the name was never found before.
-// net.Resolver makes one question of several at the same time.
-func (p *Pool) addresses(ctx context.Context) (destination, error) {
+// resolveDestination returns the addresses to dial. It blocks on a lookup only if the name has
+// never been resolved. net.Resolver deduplicates concurrent lookups.
+func (p *Pool) resolveDestination(ctx context.Context) (destination, error) {
 	p.mu.Lock()
-	to := p.where.destination()
+	to := p.resolver.destination()
 	p.mu.Unlock()
 	if to.list != nil {
 		return to, nil
 	}
-	if p.where.err != nil {
-		return destination{}, &net.OpError{Op: "dial", Net: "tcp", Err: p.where.err}
+	if p.resolver.err != nil {
+		return destination{}, &net.OpError{Op: "dial", Net: "tcp", Err: p.resolver.err}
 	}
-	list, err := p.ask(ctx)
+	list, err := p.queryDNS(ctx)
 	if err != nil {
 		p.Doubt()
 		return destination{}, &net.OpError{Op: "dial", Net: "tcp", Err: err}
 	}
-	p.learn(list)
+	p.updateAddresses(list)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.where.destination(), nil
+	return p.resolver.destination(), nil
 }
 
-func (p *Pool) ask(ctx context.Context) ([]netip.Addr, error) {
-	name := p.where.name
-	list, err := p.c.Lookup(ctx, name)
+func (p *Pool) queryDNS(ctx context.Context) ([]netip.Addr, error) {
+	name := p.resolver.name
+	list, err := p.cfg.Lookup(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -105,68 +105,69 @@ func (p *Pool) ask(ctx context.Context) ([]netip.Addr, error) {
 	return list, nil
 }
 
-// Registered looks the name up now: the worker has registered again, and may have another address.
+// Registered starts a DNS lookup immediately. Call it when the worker registers again, because its
+// address may have changed.
 func (p *Pool) Registered() {
 	at := p.elapsed()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.where.since = at
+	p.resolver.registeredAt = at
 	p.startLookup(at)
 }
 
-// Doubt has the name looked up soon: no address took a connection, or another worker may have this
-// one's address.
+// Doubt schedules an early DNS lookup. Call it when no address accepts connections, or when another
+// worker may have taken over this worker's address.
 func (p *Pool) Doubt() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.where.doubt = true
+	p.resolver.suspect = true
 }
 
-// lookupIfDue looks the name up again after DNSTTL, or sooner if there is doubt. It does so often
-// while the worker has registered a moment ago, and then less and less.
+// lookupIfDue starts a lookup every DNSTTL, or sooner if the addresses are suspect. Right after a
+// registration the interval is much shorter, and it grows gradually.
 func (p *Pool) lookupIfDue(at time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	w := &p.where
-	every := min(p.c.DNSTTL, max(lookupOften, (at-w.since)/4))
-	if w.doubt {
-		every = min(every, lookupAgain)
+	w := &p.resolver
+	every := min(p.cfg.DNSTTL, max(minLookupInterval, (at-w.registeredAt)/4))
+	if w.suspect {
+		every = min(every, lookupRetryInterval)
 	}
-	never := w.list == nil && !w.doubt
-	if never || at-w.asked >= every {
+	never := w.list == nil && !w.suspect
+	if never || at-w.lastLookup >= every {
 		p.startLookup(at)
 	}
 }
 
-// startLookup looks the name up in a goroutine, unless one does. p.mu is held.
+// startLookup starts a background lookup unless one is running. p.mu must be held.
 func (p *Pool) startLookup(at time.Duration) {
-	w := &p.where
-	if w.name == "" || w.asking || p.closed {
+	w := &p.resolver
+	if w.name == "" || w.lookupRunning || p.closed {
 		return
 	}
-	w.asking, w.asked = true, at
-	p.running.Go(p.lookup)
+	w.lookupRunning, w.lastLookup = true, at
+	p.running.Go(p.refreshAddresses)
 }
 
-func (p *Pool) lookup() {
-	ctx, cancel := context.WithTimeout(p.life, lookupTimeout)
+func (p *Pool) refreshAddresses() {
+	ctx, cancel := context.WithTimeout(p.ctx, lookupTimeout)
 	defer cancel()
-	list, err := p.ask(ctx)
+	list, err := p.queryDNS(ctx)
 	if err == nil {
-		p.learn(list)
+		p.updateAddresses(list)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.where.asking = false
-	p.where.doubt = err != nil
+	p.resolver.lookupRunning = false
+	p.resolver.suspect = err != nil
 }
 
-// learn handles an answer of the resolver. If the current address is in it, at any place, nothing
-// changes. Otherwise the worker has moved: idle connections are closed, and those in use are not
-// kept.
-func (p *Pool) learn(list []netip.Addr) {
+// updateAddresses stores the result of a lookup. If it still contains the preferred address,
+// existing connections are kept. Otherwise the worker has moved: idle connections are closed now,
+// and those in use when they are released.
+func (p *Pool) updateAddresses(list []netip.Addr) {
 	p.mu.Lock()
-	w := &p.where
+	w := &p.resolver
 	first := w.list == nil
 	current := 0
 	var gone []*Conn
@@ -174,7 +175,7 @@ func (p *Pool) learn(list []netip.Addr) {
 		current = slices.Index(list, w.list[w.current])
 		if current < 0 {
 			current = 0
-			w.moves++
+			w.generation++
 			gone = p.takeAll()
 		}
 	}
@@ -185,11 +186,11 @@ func (p *Pool) learn(list []netip.Addr) {
 	}
 }
 
-// Orphaned closes the idle connections, and keeps none of those in use: this machine has another address than
-// the one that they were made from.
+// Orphaned closes the idle connections and prevents the reuse of those in use. Call it when this
+// host has lost the local address from which they were dialled.
 func (p *Pool) Orphaned() {
 	p.mu.Lock()
-	p.where.moves++
+	p.resolver.generation++
 	gone := p.takeAll()
 	p.mu.Unlock()
 	for _, c := range gone {
@@ -197,14 +198,15 @@ func (p *Pool) Orphaned() {
 	}
 }
 
-// answered notes which address took a connection.
-func (p *Pool) answered(to destination, n int) {
+// preferAddress makes to.list[n], which has just accepted a connection, the first choice for later
+// dials.
+func (p *Pool) preferAddress(to destination, n int) {
 	if n == to.current {
 		return
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if i := slices.Index(p.where.list, to.list[n]); i >= 0 {
-		p.where.current = i
+	if i := slices.Index(p.resolver.list, to.list[n]); i >= 0 {
+		p.resolver.current = i
 	}
 }

@@ -11,22 +11,22 @@ import (
 	"time"
 )
 
-// names is a name server.
-type names struct {
+// fakeResolver returns preset lookup results and counts the queries.
+type fakeResolver struct {
 	mu    sync.Mutex
 	list  []netip.Addr
 	err   error
 	asked int
 }
 
-func (n *names) lookup(context.Context, string) ([]netip.Addr, error) {
+func (n *fakeResolver) lookup(context.Context, string) ([]netip.Addr, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.asked++
 	return n.list, n.err
 }
 
-func (n *names) set(err error, addresses ...string) {
+func (n *fakeResolver) set(err error, addresses ...string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.list, n.err = nil, err
@@ -35,16 +35,16 @@ func (n *names) set(err error, addresses ...string) {
 	}
 }
 
-func (n *names) count() int {
+func (n *fakeResolver) count() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.asked
 }
 
-// sweepAt calls Sweep at a time after the pool was made, and returns when the
-// look-up it started, if any, has ended.
+// sweepAt calls Sweep at the offset d from the pool's creation, and waits for any lookup that it
+// starts.
 func sweepAt(p *Pool, d time.Duration) {
-	p.Sweep(p.born.Add(d))
+	p.Sweep(p.epoch.Add(d))
 	p.Wait()
 }
 
@@ -52,23 +52,23 @@ func remote(c *Conn) string { return c.TCP().RemoteAddr().String() }
 
 func TestAddressesAreNotLookedUp(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
-	n := &names{}
+	n := &fakeResolver{}
 	p := newPool(t, Config{Address: w.address(), Lookup: n.lookup})
-	ask(t, open(t, p), "1")
+	echoByte(t, open(t, p), "1")
 	sweepAt(p, time.Hour)
 	if n.count() != 0 {
 		t.Errorf("asked %d times", n.count())
 	}
-	if p := newPool(t, Config{Address: "[::1]:80"}); p.where.name != "" {
-		t.Errorf("%q is taken for a name", p.where.name)
+	if p := newPool(t, Config{Address: "[::1]:80"}); p.resolver.name != "" {
+		t.Errorf("%q is taken for a name", p.resolver.name)
 	}
 }
 
-// Requests wait for the first look-up alone. Further ones are frequent at first, because name servers
-// may be late when a worker has just started.
+// Requests block only on the first lookup. Background lookups are frequent at first, because DNS
+// may lag behind a worker that has just started.
 func TestNamesAreLookedUpOffThePath(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
-	n := &names{}
+	n := &fakeResolver{}
 	n.set(nil, "::ffff:127.0.0.1")
 	p := newPool(t, Config{Address: "worker:" + w.port(), Lookup: n.lookup, MaxIdle: -1, DNSTTL: 30 * time.Second})
 	p.Drop(open(t, p), false)
@@ -88,7 +88,7 @@ func TestNamesAreLookedUpOffThePath(t *testing.T) {
 
 func TestFirstDialLooksUp(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
-	n := &names{}
+	n := &fakeResolver{}
 	p := newPool(t, Config{Address: "worker:" + w.port(), Lookup: n.lookup})
 	n.set(errNoName)
 	_, err := p.Open(nil, nil)
@@ -100,12 +100,12 @@ func TestFirstDialLooksUp(t *testing.T) {
 		t.Errorf("without an address: %v", err)
 	}
 	n.set(nil, "127.0.0.1")
-	ask(t, open(t, p), "1")
+	echoByte(t, open(t, p), "1")
 }
 
-func TestLastGoodAnswerIsKept(t *testing.T) {
+func TestFailedLookupKeepsAddresses(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
-	n := &names{}
+	n := &fakeResolver{}
 	n.set(nil, "127.0.0.1")
 	p := newPool(t, Config{Address: "worker:" + w.port(), Lookup: n.lookup, MaxIdle: -1})
 	idle := open(t, p)
@@ -115,17 +115,17 @@ func TestLastGoodAnswerIsKept(t *testing.T) {
 	if n.count() != 2 {
 		t.Fatalf("asked %d times, want 2", n.count())
 	}
-	ask(t, open(t, p), "1")
+	echoByte(t, open(t, p), "1")
 	sweepAt(p, 304*time.Second)
-	sweepAt(p, 305*time.Second) // sooner, in doubt
+	sweepAt(p, 305*time.Second) // a failed lookup is retried early
 	if n.count() != 3 {
 		t.Fatalf("asked %d times, want 3", n.count())
 	}
 }
 
-func TestOneAddressWhileItAnswers(t *testing.T) {
+func TestAddressIsKeptWhileReachable(t *testing.T) {
 	one, two := newTwins(t)
-	n := &names{}
+	n := &fakeResolver{}
 	n.set(nil, "127.0.0.1", "127.0.0.2")
 	p := newPool(t, Config{Address: "worker:" + one.port(), Lookup: n.lookup, MaxIdle: -1})
 	c := open(t, p)
@@ -148,7 +148,7 @@ func TestOneAddressWhileItAnswers(t *testing.T) {
 	if c := open(t, p); remote(c) != two.address() {
 		t.Errorf("connected to %s", remote(c))
 	}
-	if p.where.list[p.where.current].String() != "127.0.0.2" {
+	if p.resolver.list[p.resolver.current].String() != "127.0.0.2" {
 		t.Error("the address that answers is not noted")
 	}
 	two.listener.Close()
@@ -158,12 +158,12 @@ func TestOneAddressWhileItAnswers(t *testing.T) {
 	}
 }
 
-// A protocol that this machine does not have says nothing about the worker, even if
-// the resolver has it first.
+// The error for an address family that this host lacks is not reported, even if the resolver lists
+// that address first.
 func TestErrorOfTheUsableAddress(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	w.listener.Close()
-	n := &names{}
+	n := &fakeResolver{}
 	n.set(nil, "2001:db8::1", "127.0.0.1")
 	p := newPool(t, Config{Address: "worker:" + w.port(), Lookup: n.lookup})
 	p.dialer.Control = func(network, _ string, _ syscall.RawConn) error {
@@ -177,10 +177,10 @@ func TestErrorOfTheUsableAddress(t *testing.T) {
 	}
 }
 
-// The worker was started elsewhere, under the same name.
-func TestMoved(t *testing.T) {
+// The worker restarts at another address under the same name.
+func TestAddressChangeClosesConnections(t *testing.T) {
 	old, new := newTwins(t)
-	n := &names{}
+	n := &fakeResolver{}
 	n.set(nil, "127.0.0.1")
 	p := newPool(t, Config{Address: "worker:" + old.port(), Lookup: n.lookup, MaxIdle: -1})
 	used, idle := open(t, p), open(t, p)
@@ -188,7 +188,7 @@ func TestMoved(t *testing.T) {
 	n.set(nil, "127.0.0.2")
 	sweepAt(p, 61*time.Second)
 	wantStats(t, p, Stats{Open: 1})
-	ask(t, used, "1")
+	echoByte(t, used, "1")
 	p.Put(used, 100)
 	wantStats(t, p, Stats{})
 	if c := open(t, p); remote(c) != new.address() {
@@ -196,11 +196,11 @@ func TestMoved(t *testing.T) {
 	}
 }
 
-// Two workers were started again, and each has the other's address now. One has registered, so its
-// name is looked up at once, and that of the other soon.
+// Two workers restart with swapped addresses. The name of the one that registers is looked up
+// immediately, and the other name soon afterwards.
 func TestRegisteredElsewhere(t *testing.T) {
 	one, two := newTwins(t)
-	n := &names{}
+	n := &fakeResolver{}
 	n.set(nil, "127.0.0.1")
 	first := newPool(t, Config{Address: "first:" + one.port(), Lookup: n.lookup})
 	second := newPool(t, Config{Address: "second:" + one.port(), Lookup: n.lookup})
@@ -220,11 +220,10 @@ func TestRegisteredElsewhere(t *testing.T) {
 	}
 }
 
-// The name is asked for soon after a dial has failed: the worker may have moved.
-func TestFailedDialAsksSooner(t *testing.T) {
+func TestFailedDialTriggersEarlyLookup(t *testing.T) {
 	w, other := newTwins(t)
 	other.listener.Close()
-	n := &names{}
+	n := &fakeResolver{}
 	n.set(nil, "127.0.0.2")
 	p := newPool(t, Config{Address: "worker:" + w.port(), Lookup: n.lookup})
 	if _, err := p.Open(nil, nil); !errors.Is(err, syscall.ECONNREFUSED) {
@@ -232,11 +231,11 @@ func TestFailedDialAsksSooner(t *testing.T) {
 	}
 	n.set(nil, "127.0.0.1")
 	sweepAt(p, 6*time.Second)
-	ask(t, open(t, p), "1")
+	echoByte(t, open(t, p), "1")
 }
 
 func TestSystemsResolver(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: "localhost:" + w.port()})
-	ask(t, open(t, p), "1") // be localhost ::1 first or not
+	echoByte(t, open(t, p), "1") // works whether or not ::1 is listed first
 }

@@ -8,7 +8,8 @@ import (
 // tcpUserTimeout is TCP_USER_TIMEOUT of tcp(7), which package syscall lacks.
 const tcpUserTimeout = 18
 
-// userTimeout ends a connection whose data stay unacknowledged for d; nil for 0.
+// userTimeout returns a dialer control function that makes the kernel abort a connection whose data
+// remains unacknowledged for d. It returns nil if d is 0.
 func userTimeout(d time.Duration) func(network, address string, c syscall.RawConn) error {
 	if d <= 0 {
 		return nil

@@ -7,5 +7,5 @@ import (
 	"time"
 )
 
-// userTimeout is Linux's alone.
+// userTimeout returns nil, because TCP_USER_TIMEOUT is specific to Linux.
 func userTimeout(time.Duration) func(network, address string, c syscall.RawConn) error { return nil }

@@ -8,17 +8,18 @@ import (
 )
 
 const (
-	// look is how often Open calls gone while it waits.
-	look = 250 * time.Millisecond
-	// grace is how much longer than a dial Open waits, because the dial knows why it took so long.
-	grace = 50 * time.Millisecond
+	// gonePollInterval is how often Open calls gone while it waits.
+	gonePollInterval = 250 * time.Millisecond
+	// dialGrace is how much longer Open waits than a dial can take, so that the dial's more
+	// specific error is the one reported.
+	dialGrace = 50 * time.Millisecond
 )
 
-// waiter is a waiting call of Open. Everything but timer and result is guarded by the pool's lock.
+// A waiter is a blocked call of Open. All fields except timer and result are guarded by Pool.mu.
 type waiter struct {
 	began      time.Duration
 	want       Criteria
-	result     chan result // with a buffer of one, so sending never blocks
+	result     chan result // buffered, so that sending never blocks
 	timer      *time.Timer
 	queued     bool
 	prev, next *waiter
@@ -35,8 +36,8 @@ func newWaiter() any {
 	return &waiter{result: make(chan result, 1), timer: t}
 }
 
-// queue holds the waiting calls of Open, the oldest first.
-type queue struct {
+// waitQueue is a FIFO queue of the blocked calls of Open.
+type waitQueue struct {
 	first, last *waiter
 	length      int
 	dials       int               // running dials, for all server names
@@ -46,8 +47,8 @@ type queue struct {
 // demand counts the waiting calls and the running dials for one server name.
 type demand struct{ waiting, dials int }
 
-// count adds to the numbers of waiting calls and running dials for a server name.
-func (q *queue) count(name string, waiting, dials int) {
+// adjustCounts adds to the numbers of waiters and running dials for a server name.
+func (q *waitQueue) adjustCounts(name string, waiting, dials int) {
 	q.length += waiting
 	q.dials += dials
 	d := q.byName[name]
@@ -61,12 +62,12 @@ func (q *queue) count(name string, waiting, dials int) {
 }
 
 // needsDial reports whether fewer dials are running than calls are waiting for w's server name.
-func (q *queue) needsDial(w *waiter) bool {
+func (q *waitQueue) needsDial(w *waiter) bool {
 	d := q.byName[w.want.ServerName]
 	return d.dials < d.waiting
 }
 
-func (q *queue) push(w *waiter) {
+func (q *waitQueue) push(w *waiter) {
 	w.queued, w.prev, w.next = true, q.last, nil
 	if q.last != nil {
 		q.last.next = w
@@ -74,10 +75,10 @@ func (q *queue) push(w *waiter) {
 		q.first = w
 	}
 	q.last = w
-	q.count(w.want.ServerName, 1, 0)
+	q.adjustCounts(w.want.ServerName, 1, 0)
 }
 
-func (q *queue) remove(w *waiter) {
+func (q *waitQueue) remove(w *waiter) {
 	if w.prev != nil {
 		w.prev.next = w.next
 	} else {
@@ -89,35 +90,36 @@ func (q *queue) remove(w *waiter) {
 		q.last = w.prev
 	}
 	w.queued, w.prev, w.next = false, nil, nil
-	q.count(w.want.ServerName, -1, 0)
+	q.adjustCounts(w.want.ServerName, -1, 0)
 }
 
-// answer ends a wait. The result arrives even if Open is about to give up.
-func (q *queue) answer(w *waiter, c *Conn, err error) {
+// deliver dequeues w and sends it a result. The result is never lost, even if Open is about to time
+// out or be cancelled.
+func (q *waitQueue) deliver(w *waiter, c *Conn, err error) {
 	q.remove(w)
 	w.result <- result{c, err}
 }
 
-// Open returns an idle connection, or waits for one: a new one, or one that another request gives
-// back, whichever is first. Errors are
+// Open returns an idle connection, or else waits for a new connection or one that another request
+// releases, whichever comes first. The errors are:
 //
-//   - a [*DialError]: no connection was made within ConnectTimeout;
-//   - ErrFull: MaxConnections were in use for the whole ConnectTimeout;
-//   - ErrGone: cancel was closed, or gone returned true; it is called every 250 ms;
-//   - ErrClosed.
+//   - a [*DialError] if no connection was established within ConnectTimeout;
+//   - ErrFull if MaxConnections were in use for the whole ConnectTimeout;
+//   - ErrGone if cancel is closed or gone, which is polled every 250 ms, returns true;
+//   - ErrClosed if the pool is closed.
 //
-// cancel and gone may be nil. If another connection comes first, the dial goes on, and the next
-// call gets its connection.
+// cancel and gone can be nil. If a released connection arrives first, the dial continues and its
+// connection serves a later call.
 func (p *Pool) Open(cancel <-chan struct{}, gone func() bool) (*Conn, error) {
 	return p.OpenFor(false, cancel, gone)
 }
 
-// OpenFor is to Open as GetFor is to Get.
+// OpenFor is like Open, with once as in GetFor.
 func (p *Pool) OpenFor(once bool, cancel <-chan struct{}, gone func() bool) (*Conn, error) {
 	return p.OpenMatching(Criteria{Once: once}, cancel, gone)
 }
 
-// OpenMatching is Open for a connection that meets the criteria.
+// OpenMatching is like Open, but returns only a connection that meets the criteria.
 func (p *Pool) OpenMatching(want Criteria, cancel <-chan struct{}, gone func() bool) (*Conn, error) {
 	w := p.waiters.Get().(*waiter)
 	defer p.waiters.Put(w)
@@ -125,13 +127,13 @@ func (p *Pool) OpenMatching(want Criteria, cancel <-chan struct{}, gone func() b
 		if c := p.GetMatching(want); c != nil {
 			return c, nil
 		}
-		p.lookAtOldest()
+		p.probeOldestIdle()
 		p.mu.Lock()
 		if p.closed {
 			p.mu.Unlock()
 			return nil, ErrClosed
 		}
-		if p.choose(want, p.elapsed()) < 0 {
+		if p.chooseIdle(want, p.elapsed()) < 0 {
 			break
 		}
 		p.mu.Unlock() // a connection has just become idle
@@ -141,7 +143,7 @@ func (p *Pool) OpenMatching(want Criteria, cancel <-chan struct{}, gone func() b
 	p.dialForWaiters()
 	p.mu.Unlock()
 
-	c, err := p.await(w, cancel, gone)
+	c, err := p.awaitResult(w, cancel, gone)
 	if err != nil {
 		return nil, err
 	}
@@ -150,35 +152,35 @@ func (p *Pool) OpenMatching(want Criteria, cancel <-chan struct{}, gone func() b
 	return c, nil
 }
 
-// await returns the result for w. Then w is out of the queue, and its timer is stopped.
-func (p *Pool) await(w *waiter, cancel <-chan struct{}, gone func() bool) (*Conn, error) {
+// awaitResult waits for the result of w. On return, w is dequeued and its timer is stopped.
+func (p *Pool) awaitResult(w *waiter, cancel <-chan struct{}, gone func() bool) (*Conn, error) {
 	defer w.timer.Stop()
-	until := w.began + p.c.ConnectTimeout + grace
+	until := w.began + p.cfg.ConnectTimeout + dialGrace
 	for {
 		left := until - p.elapsed()
 		if gone != nil {
-			left = min(left, look)
+			left = min(left, gonePollInterval)
 		}
 		w.timer.Reset(left)
 		select {
 		case r := <-w.result:
 			return r.c, r.err
 		case <-cancel:
-			return nil, p.abandon(w)
+			return nil, p.abandonWait(w)
 		case <-w.timer.C:
 		}
 		if gone != nil && gone() {
-			return nil, p.abandon(w)
+			return nil, p.abandonWait(w)
 		}
 		if p.elapsed() >= until {
-			return p.tooLate(w)
+			return p.expireWait(w)
 		}
 	}
 }
 
-// abandon ends the wait of a caller that does not want a connection any more. If it has just got
-// one, the next caller gets that one.
-func (p *Pool) abandon(w *waiter) error {
+// abandonWait cancels w. If a connection has just been delivered to w, it is passed on to the next
+// waiter.
+func (p *Pool) abandonWait(w *waiter) error {
 	p.mu.Lock()
 	if w.queued {
 		p.queue.remove(w)
@@ -186,7 +188,7 @@ func (p *Pool) abandon(w *waiter) error {
 		return ErrGone
 	}
 	c := (<-w.result).c
-	kept := c == nil || p.keep(c, p.elapsed())
+	kept := c == nil || p.recycle(c, p.elapsed())
 	p.mu.Unlock()
 	if !kept {
 		p.discard(c, false)
@@ -194,12 +196,14 @@ func (p *Pool) abandon(w *waiter) error {
 	return ErrGone
 }
 
-// tooLate ends a wait whose time is over, unless its result has just come.
-func (p *Pool) tooLate(w *waiter) (*Conn, error) {
+// expireWait ends a wait that has timed out. If a result has just been delivered, it returns that
+// result instead of an error.
+func (p *Pool) expireWait(w *waiter) (*Conn, error) {
 	p.mu.Lock()
 	queued, full := w.queued, false
 	if queued {
-		// If there are as many dials as waiting calls up to this one, one of the dials was for it.
+		// A dial was running for this waiter if its position in the queue is within the number of
+		// dials.
 		place, dials := 1, p.queue.byName[w.want.ServerName].dials
 		for before := w.prev; before != nil && place <= dials; before = before.prev {
 			if before.want.ServerName == w.want.ServerName {
@@ -217,27 +221,27 @@ func (p *Pool) tooLate(w *waiter) (*Conn, error) {
 	case full:
 		return nil, ErrFull
 	}
-	// In the words of package net.
-	return nil, &DialError{Address: p.c.Address, Err: &net.OpError{Op: "dial", Net: "tcp " + p.c.Address, Err: os.ErrDeadlineExceeded}}
+	// Imitate the timeout error of package net.
+	return nil, &DialError{Address: p.cfg.Address, Err: &net.OpError{Op: "dial", Net: "tcp " + p.cfg.Address, Err: os.ErrDeadlineExceeded}}
 }
 
-// isFull says whether no further connection may be made. p.mu is held.
-func (p *Pool) isFull() bool { return p.c.MaxConnections > 0 && p.open >= p.c.MaxConnections }
+// isFull reports whether the pool has reached MaxConnections. p.mu must be held.
+func (p *Pool) isFull() bool { return p.cfg.MaxConnections > 0 && p.open >= p.cfg.MaxConnections }
 
-// dialForWaiters starts a dial for each waiting call of Open that has none, as far as the limits
-// allow. It is called when a call begins to wait, a dial ends, or a connection is closed. p.mu is
-// held.
+// dialForWaiters starts a dial for each waiter that lacks one, within the limits MaxDials and
+// MaxConnections. It is called when a waiter is added, a dial finishes or a slot may have become
+// available. p.mu must be held.
 func (p *Pool) dialForWaiters() {
-	for w := p.queue.first; w != nil && !p.closed && p.queue.dials < p.c.MaxDials; w = w.next {
+	for w := p.queue.first; w != nil && !p.closed && p.queue.dials < p.cfg.MaxDials; w = w.next {
 		if !p.queue.needsDial(w) {
 			continue
 		}
-		if p.isFull() && !p.makeRoom() {
+		if p.isFull() && !p.evictOne() {
 			return
 		}
 		name := w.want.ServerName
 		p.open++
-		p.queue.count(name, 0, 1)
+		p.queue.adjustCounts(name, 0, 1)
 		p.running.Go(func() { p.dial(name) })
 	}
 }

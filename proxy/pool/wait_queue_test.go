@@ -9,20 +9,20 @@ import (
 	"time"
 )
 
-// A dial takes long; a connection that comes back serves who waits for it. The dial
-// goes on, and serves the next one.
+// During a slow dial, a released connection serves the waiter. The dial continues and serves the
+// next caller.
 func TestFreedConnectionIsFirst(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
-	g := newGate()
+	g := newGatedResolver()
 	p := newPool(t, Config{Address: "worker:" + w.port(), Lookup: g.lookup, MaxIdle: -1})
-	first := opening(t, p, nil, nil)
-	g.answers <- answer{list: loopback}
+	first := openAsync(t, p, nil, nil)
+	g.answers <- lookupResult{list: loopback}
 	a, err := receive(t, first)
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.where.list = nil // the next dial asks again, and so waits at the gate
-	second := opening(t, p, nil, nil)
+	p.resolver.list = nil // the next dial needs a lookup, which blocks
+	second := openAsync(t, p, nil, nil)
 	wantStats(t, p, Stats{Open: 2, Dials: 1, Waiting: 1})
 	p.Put(a, -1)
 	c, err := receive(t, second)
@@ -30,16 +30,15 @@ func TestFreedConnectionIsFirst(t *testing.T) {
 		t.Fatalf("got %v, %v instead of the connection that came back", c, err)
 	}
 	wantStats(t, p, Stats{Open: 2, Dials: 1})
-	g.answers <- answer{list: loopback}
+	g.answers <- lookupResult{list: loopback}
 	wantStats(t, p, Stats{Open: 2, Idle: 1})
 	b := p.Get()
 	if !b.Reused || b.Exchanges != 0 {
 		t.Errorf("Reused %t, Exchanges %d of a connection that idled unused, want true, 0", b.Reused, b.Exchanges)
 	}
-	ask(t, b, "1")
+	echoByte(t, b, "1")
 }
 
-// The dial comes first.
 func TestOwnDialIsFirst(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address(), MaxIdle: -1})
@@ -50,56 +49,57 @@ func TestOwnDialIsFirst(t *testing.T) {
 	}
 }
 
-// A dial that nobody waits for serves the next one, who starts none of his own.
+// A dial whose waiter has left serves the next caller, which does not start another.
 func TestDialLeftBehindServesTheNext(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
-	g := newGate()
+	g := newGatedResolver()
 	p := newPool(t, Config{Address: "worker:" + w.port(), Lookup: g.lookup, MaxIdle: -1})
 	cancel := make(chan struct{})
-	first := opening(t, p, cancel, nil)
+	first := openAsync(t, p, cancel, nil)
 	close(cancel)
 	if _, err := receive(t, first); err != ErrGone || !errors.Is(err, context.Canceled) {
 		t.Fatalf("who leaves gets %v", err)
 	}
-	second := opening(t, p, nil, nil)
+	second := openAsync(t, p, nil, nil)
 	wantStats(t, p, Stats{Open: 1, Dials: 1, Waiting: 1})
-	g.answers <- answer{list: loopback}
+	g.answers <- lookupResult{list: loopback}
 	if _, err := receive(t, second); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// What went wrong before somebody came is not told to him: he gets his own dial.
-func TestOldFailureIsNotTold(t *testing.T) {
+// A caller does not get the error of a dial that started before it arrived. It gets a dial of its
+// own.
+func TestEarlierDialFailureIsNotReported(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
-	g := newGate()
+	g := newGatedResolver()
 	p := newPool(t, Config{Address: "worker:" + w.port(), Lookup: g.lookup, MaxIdle: -1})
 	cancel := make(chan struct{})
-	first := opening(t, p, cancel, nil)
+	first := openAsync(t, p, cancel, nil)
 	close(cancel)
 	receive(t, first)
-	second := opening(t, p, nil, nil)
-	g.answers <- answer{err: errNoName}
-	g.answers <- answer{list: loopback}
+	second := openAsync(t, p, nil, nil)
+	g.answers <- lookupResult{err: errNoName}
+	g.answers <- lookupResult{list: loopback}
 	if _, err := receive(t, second); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// Two dials, one waiter: one may fail.
+// With two dials and one waiter, the first failure is not reported.
 func TestFailureMattersOnlyToTheLastDial(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
-	g := newGate()
+	g := newGatedResolver()
 	p := newPool(t, Config{Address: "worker:" + w.port(), Lookup: g.lookup, MaxIdle: -1})
 	cancel := make(chan struct{})
-	second := opening(t, p, nil, nil)
-	third := opening(t, p, cancel, nil)
+	second := openAsync(t, p, nil, nil)
+	third := openAsync(t, p, cancel, nil)
 	close(cancel)
 	receive(t, third)
 	wantStats(t, p, Stats{Open: 2, Dials: 2, Waiting: 1})
-	g.answers <- answer{err: errNoName}
+	g.answers <- lookupResult{err: errNoName}
 	wantStats(t, p, Stats{Open: 1, Dials: 1, Waiting: 1})
-	g.answers <- answer{err: errNoName}
+	g.answers <- lookupResult{err: errNoName}
 	if _, err := receive(t, second); !errors.Is(err, errNoName) {
 		t.Fatalf("got %v", err)
 	}
@@ -113,11 +113,11 @@ func TestInOrderOfArrival(t *testing.T) {
 	var waiting []<-chan opened
 	cancel := make(chan struct{})
 	for range 5 {
-		waiting = append(waiting, opening(t, p, nil, nil))
+		waiting = append(waiting, openAsync(t, p, nil, nil))
 	}
-	leaving := opening(t, p, cancel, nil)
+	leaving := openAsync(t, p, cancel, nil)
 	for range 5 {
-		waiting = append(waiting, opening(t, p, nil, nil))
+		waiting = append(waiting, openAsync(t, p, nil, nil))
 	}
 	close(cancel)
 	receive(t, leaving)
@@ -125,7 +125,7 @@ func TestInOrderOfArrival(t *testing.T) {
 		if i%2 == 0 {
 			p.Put(c, -1)
 		} else {
-			p.Drop(c, true) // its place serves as well
+			p.Drop(c, true) // a freed slot also serves the next waiter
 		}
 		got, err := receive(t, next)
 		if err != nil {
@@ -139,7 +139,7 @@ func TestInOrderOfArrival(t *testing.T) {
 	}
 }
 
-func TestFull(t *testing.T) {
+func TestFullPoolReturnsErrFull(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address(), MaxIdle: -1, MaxConnections: 1, ConnectTimeout: 20 * time.Millisecond})
 	c := open(t, p)
@@ -163,7 +163,7 @@ func TestClientGone(t *testing.T) {
 	if err != ErrGone || asked.Load() != 2 {
 		t.Errorf("got %v after %d questions", err, asked.Load())
 	}
-	if took := time.Since(start); took < 2*look {
+	if took := time.Since(start); took < 2*gonePollInterval {
 		t.Errorf("asked twice within %v", took)
 	}
 	wantStats(t, p, Stats{Open: 1})
@@ -173,11 +173,11 @@ func TestClientGone(t *testing.T) {
 
 func TestNoMoreDialsThanAllowed(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
-	g := newGate()
+	g := newGatedResolver()
 	p := newPool(t, Config{Address: "worker:" + w.port(), Lookup: g.lookup, MaxIdle: -1, MaxDials: 3, ConnectTimeout: time.Minute})
 	var waiting []<-chan opened
 	for range 7 {
-		waiting = append(waiting, opening(t, p, nil, nil))
+		waiting = append(waiting, openAsync(t, p, nil, nil))
 	}
 	wantStats(t, p, Stats{Open: 3, Dials: 3, Waiting: 7})
 	for range 3 {
@@ -186,14 +186,14 @@ func TestNoMoreDialsThanAllowed(t *testing.T) {
 	if len(g.asked) != 0 {
 		t.Errorf("%d dials more than allowed", len(g.asked))
 	}
-	g.answers <- answer{err: errNoName}
+	g.answers <- lookupResult{err: errNoName}
 	if _, err := receive(t, waiting[0]); !errors.Is(err, errNoName) {
 		t.Errorf("the first got %v", err)
 	}
-	<-g.asked // in its place
+	<-g.asked // another dial replaces the failed one
 	wantStats(t, p, Stats{Open: 3, Dials: 3, Waiting: 6})
-	for range 3 { // dials; later ones know the name
-		g.answers <- answer{list: loopback}
+	for range 3 { // only the running dials need a lookup
+		g.answers <- lookupResult{list: loopback}
 	}
 	for _, next := range waiting[1:] {
 		if _, err := receive(t, next); err != nil {
@@ -203,15 +203,15 @@ func TestNoMoreDialsThanAllowed(t *testing.T) {
 	wantStats(t, p, Stats{Open: 6})
 }
 
-// More requests than dials meet a worker that answers nothing: nobody waits for
-// longer than a dial takes.
+// Even with more waiters than dials and an unresponsive worker, no caller waits longer than one
+// dial.
 func TestNobodyWaitsLongerThanADial(t *testing.T) {
-	g := newGate()
+	g := newGatedResolver()
 	p := newPool(t, Config{Address: "worker:1", Lookup: g.lookup, MaxDials: 1, ConnectTimeout: 200 * time.Millisecond})
 	start := time.Now()
 	var waiting []<-chan opened
 	for range 3 {
-		waiting = append(waiting, opening(t, p, nil, nil))
+		waiting = append(waiting, openAsync(t, p, nil, nil))
 	}
 	for i, next := range waiting {
 		_, err := receive(t, next)
@@ -229,8 +229,8 @@ func isTimeout(err error) bool {
 	return errors.As(err, &timeout) && timeout.Timeout() || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// Somebody who leaves, or whose time is over, may be answered at this very moment.
-func TestAnsweredAtTheLastMoment(t *testing.T) {
+// A result can be delivered just as the waiter is cancelled or times out.
+func TestResultRacesWithCancelOrTimeout(t *testing.T) {
 	answered := func(t *testing.T, maxIdle int, err error) (*Pool, *Conn, *waiter) {
 		w := newWorker(t, "127.0.0.1:0", nil)
 		p := newPool(t, Config{Address: w.address(), MaxIdle: maxIdle})
@@ -239,7 +239,7 @@ func TestAnsweredAtTheLastMoment(t *testing.T) {
 		p.mu.Lock()
 		p.queue.push(late)
 		if err != nil {
-			p.queue.answer(late, nil, err)
+			p.queue.deliver(late, nil, err)
 		}
 		p.mu.Unlock()
 		if err == nil {
@@ -249,7 +249,7 @@ func TestAnsweredAtTheLastMoment(t *testing.T) {
 	}
 	t.Run("leaves", func(t *testing.T) {
 		p, c, late := answered(t, -1, nil)
-		if err := p.abandon(late); err != ErrGone {
+		if err := p.abandonWait(late); err != ErrGone {
 			t.Errorf("got %v", err)
 		}
 		if p.Get() != c {
@@ -258,27 +258,27 @@ func TestAnsweredAtTheLastMoment(t *testing.T) {
 	})
 	t.Run("leaves, none may idle", func(t *testing.T) {
 		p, _, late := answered(t, 0, nil)
-		if err := p.abandon(late); err != ErrGone {
+		if err := p.abandonWait(late); err != ErrGone {
 			t.Errorf("got %v", err)
 		}
 		wantStats(t, p, Stats{})
 	})
 	t.Run("leaves with a failure", func(t *testing.T) {
 		p, _, late := answered(t, -1, errNoName)
-		if err := p.abandon(late); err != ErrGone {
+		if err := p.abandonWait(late); err != ErrGone {
 			t.Errorf("got %v", err)
 		}
 		wantStats(t, p, Stats{Open: 1})
 	})
 	t.Run("time is over", func(t *testing.T) {
 		p, c, late := answered(t, -1, nil)
-		if got, err := p.tooLate(late); got != c || err != nil {
+		if got, err := p.expireWait(late); got != c || err != nil {
 			t.Errorf("got %v, %v", got, err)
 		}
 	})
 	t.Run("time is over with a failure", func(t *testing.T) {
 		p, _, late := answered(t, -1, errNoName)
-		if got, err := p.tooLate(late); got != nil || err != errNoName {
+		if got, err := p.expireWait(late); got != nil || err != errNoName {
 			t.Errorf("got %v, %v", got, err)
 		}
 	})

@@ -1,5 +1,6 @@
-// Package rewrite changes the heads of requests and answers as shared.rules say: their headers, and the
-// addresses in answers to a request whose path a rule has changed. It does no I/O.
+// Package rewrite applies shared.rules to request and response headers. It sets, adds and removes
+// headers, and maps the URLs and cookie paths in a response back when a rule has rewritten the
+// request path. It does no I/O.
 package rewrite
 
 import (
@@ -10,24 +11,29 @@ import (
 	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
-// Header is what is done to the headers with one name.
+// Header describes the changes to all headers with one name.
 type Header struct {
 	Name  string
-	Drop  bool                // the lines that are there go
-	Lines []ruletemplate.Text // these values come
+	Drop  bool                // remove the existing lines
+	Lines []ruletemplate.Text // values to add
 }
 
-// Headers are the changes to one head. Each name is there once.
+// Headers lists the changes to one header section. Each name occurs at most once.
 type Headers []*Header
 
-// ForRequests reads request_headers of a rule. What may not be changed is left out: the configuration was
-// checked, but the log may be older than a check.
-func ForRequests(c *fsm.HeaderChanges) Headers { return read(c, ruletemplate.CheckRequestHeader) }
+// ForRequests compiles a rule's request_headers. It skips changes that are not allowed: the
+// configuration was validated, but the rule may have entered the Raft log before a check was
+// introduced.
+func ForRequests(c *fsm.HeaderChanges) Headers {
+	return compileChanges(c, ruletemplate.CheckRequestHeader)
+}
 
-// ForAnswers reads response_headers of a rule.
-func ForAnswers(c *fsm.HeaderChanges) Headers { return read(c, ruletemplate.CheckResponseHeader) }
+// ForAnswers compiles a rule's response_headers, like ForRequests.
+func ForAnswers(c *fsm.HeaderChanges) Headers {
+	return compileChanges(c, ruletemplate.CheckResponseHeader)
+}
 
-func read(c *fsm.HeaderChanges, check func(change, name string) error) (all Headers) {
+func compileChanges(c *fsm.HeaderChanges, check func(change, name string) error) (all Headers) {
 	change := func(how, name string, values ...fsm.Header) {
 		if check(how, name) != nil {
 			return
@@ -65,7 +71,8 @@ func (all Headers) find(name string) *Header {
 	return nil
 }
 
-// With adds the changes of a later rule: those to names that no earlier one has.
+// With merges in the changes of a later rule. For each header name, the earlier rule takes
+// precedence.
 func (all Headers) With(later Headers) Headers {
 	earlier := all
 	for _, h := range later {
@@ -76,38 +83,39 @@ func (all Headers) With(later Headers) Headers {
 	return all
 }
 
-// Drops says whether lines with this name go.
+// Drops reports whether headers with this name are removed.
 func (all Headers) Drops(name string) bool {
 	for _, h := range all {
-		if h.Drop && len(h.Name) == len(name) && alike(h.Name, name) {
+		if h.Drop && len(h.Name) == len(name) && sameHeaderName(h.Name, name) {
 			return true
 		}
 	}
 	return false
 }
 
-// drops is Drops for a whole line.
-func (all Headers) drops(line []byte) bool {
+// dropsLine is like Drops, for a complete header line.
+func (all Headers) dropsLine(line []byte) bool {
 	for _, h := range all {
-		if n := len(h.Name); h.Drop && len(line) > n && line[n] == ':' && alike(h.Name, view(line[:n])) {
+		if n := len(h.Name); h.Drop && len(line) > n && line[n] == ':' && sameHeaderName(h.Name, view(line[:n])) {
 			return true
 		}
 	}
 	return false
 }
 
-// alike compares names of equal length. An underscore is as good as a hyphen: for many applications Remote_User
-// is Remote-User, and who removes one does not want the other one of a client.
-func alike(a, b string) bool {
+// sameHeaderName compares two names of equal length, ignoring case and treating "_" as "-". Many
+// applications read Remote_User as Remote-User, so a client could otherwise use the former to
+// bypass a rule that removes the latter.
+func sameHeaderName(a, b string) bool {
 	for i := range len(a) {
-		if a[i] != b[i] && fold(a[i]) != fold(b[i]) {
+		if a[i] != b[i] && normalizeNameByte(a[i]) != normalizeNameByte(b[i]) {
 			return false
 		}
 	}
 	return true
 }
 
-func fold(c byte) byte {
+func normalizeNameByte(c byte) byte {
 	switch {
 	case 'A' <= c && c <= 'Z':
 		return c + 'a' - 'A'
@@ -117,7 +125,7 @@ func fold(c byte) byte {
 	return c
 }
 
-// Value is what a header is set to, "" if the rules do not set it.
+// Value returns the value to which the rules set a header, or "" if they do not set it.
 func (all Headers) Value(name string, v *ruletemplate.Values) string {
 	if h := all.find(name); h != nil && h.Drop && len(h.Lines) > 0 {
 		return h.Lines[0].String(v)
@@ -133,18 +141,19 @@ func (all Headers) FirstLine(name string, v *ruletemplate.Values) string {
 	return ""
 }
 
-// Request changes the header lines of a request, which begin at from in head and have no empty line behind them
-// yet. lines is their number.
+// Request applies the changes in place to the header lines in head[from:], which must not yet
+// include the final empty line. lines is the number of header lines. It returns the updated buffer
+// and count.
 func (all Headers) Request(head []byte, from, lines int, v *ruletemplate.Values) ([]byte, int) {
 	if len(all) == 0 {
 		return head, lines
 	}
-	to := from // what stays ends here
+	to := from // end of the retained lines
 	for next := from; next < len(head); {
 		line := head[next:]
 		line = line[:bytes.IndexByte(line, '\n')+1]
 		switch {
-		case all.drops(line):
+		case all.dropsLine(line):
 			lines--
 		case to == next:
 			to += len(line)

@@ -8,14 +8,15 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// Answer is what changes in the head of an answer.
+// Answer describes the changes to a response's headers.
 type Answer struct {
 	Headers Headers
 	Back    Back
 }
 
-// Head copies the head r, which was parsed from b, into the buffer to, and changes it there. What is new stands behind
-// the old text, so the places of all else in r stay as they are.
+// Head copies the header section that r was parsed from into to, applies the changes, and updates r
+// to refer to the returned buffer. New text is appended after the original, so the spans of
+// unchanged fields remain valid.
 func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletemplate.Values) []byte {
 	end := r.Reason.End
 	if n := len(r.Fields); n > 0 {
@@ -30,10 +31,10 @@ func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletemplate.Values) [
 			continue
 		case f.ID == http1.Location, f.ID == http1.Other && len(name) == len(contentLocation) && strings.EqualFold(name, contentLocation):
 			to = a.Back.appendURL(to, view(f.Value.Of(b)))
-			f.Value = span(start, len(to))
+			f.Value = newSpan(start, len(to))
 		case f.ID == http1.SetCookie && a.Back.Public != a.Back.Worker:
 			to = a.Back.appendCookie(to, view(f.Value.Of(b)))
-			f.Value = span(start, len(to))
+			f.Value = newSpan(start, len(to))
 		}
 		fields = append(fields, f)
 	}
@@ -43,14 +44,14 @@ func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletemplate.Values) [
 			to = append(to, h.Name...)
 			value := len(to)
 			to = text.Append(to, v)
-			fields = append(fields, http1.Field{ID: http1.NameOf(h.Name), Name: span(start, value), Value: span(value, len(to))})
+			fields = append(fields, http1.Field{ID: http1.NameOf(h.Name), Name: newSpan(start, value), Value: newSpan(value, len(to))})
 		}
 	}
 	r.Fields = fields
 	return to
 }
 
-func span(start, end int) http1.Span { return http1.Span{Start: uint32(start), End: uint32(end)} }
+func newSpan(start, end int) http1.Span { return http1.Span{Start: uint32(start), End: uint32(end)} }
 
 const contentLocation = "Content-Location"
 

@@ -11,8 +11,8 @@ import (
 
 var values = ruletemplate.Values{ClientIP: "192.0.2.7", Scheme: "https", Host: "shop.example", RequestID: "01A"}
 
-// changes reads lines such as "set X-A: b", "add X-A: b" and "remove X-A".
-func changes(lines ...string) *fsm.HeaderChanges {
+// parseChanges parses lines such as "set X-A: b", "add X-A: b" and "remove X-A".
+func parseChanges(lines ...string) *fsm.HeaderChanges {
 	c := new(fsm.HeaderChanges)
 	for _, line := range lines {
 		how, rest, _ := strings.Cut(line, " ")
@@ -29,7 +29,7 @@ func changes(lines ...string) *fsm.HeaderChanges {
 	return c
 }
 
-func TestRequest(t *testing.T) {
+func TestRequestHeadersAreRewritten(t *testing.T) {
 	const first = "GET / HTTP/1.1\r\n"
 	const head = "Host: a\r\nX-A: 1\r\nx-a: 2\r\nX_A: 3\r\nX-Aa: 4\r\nContent-Length: 5\r\n"
 	for _, c := range []struct {
@@ -43,12 +43,12 @@ func TestRequest(t *testing.T) {
 		{[][]string{{"remove X-A", "add X-A: b"}}, "Host: a\r\nX-Aa: 4\r\nContent-Length: 5\r\nX-A: b\r\n"},
 		{[][]string{{"set Host: b"}}, head[len("Host: a\r\n"):] + "Host: b\r\n"},
 		{[][]string{{"add X-B: 1"}, {"set x-b: 2", "remove X-Aa"}, {"set X-Aa: 3"}}, "Host: a\r\nX-A: 1\r\nx-a: 2\r\nX_A: 3\r\nContent-Length: 5\r\nX-B: 1\r\n"},
-		// What is no header, or belongs to quorate, has no effect.
+		// Changes to invalid or reserved headers have no effect.
 		{[][]string{{"remove Content-Length", "set Transfer-Encoding: chunked", "remove Host", "set X: a\r\nB: c", "set Y: $no", "add a b: c"}}, head},
 	} {
 		var all Headers
 		for _, r := range c.rules {
-			all = all.With(ForRequests(changes(r...)))
+			all = all.With(ForRequests(parseChanges(r...)))
 		}
 		b := []byte(first + head)
 		got, lines := all.Request(b, len(first), 6, &values)
@@ -58,8 +58,9 @@ func TestRequest(t *testing.T) {
 	}
 }
 
-// answer changes a head, and returns its first line and headers as a client gets them.
-func answer(t *testing.T, a *Answer, head string) string {
+// rewriteResponse applies a to a response and returns the status line and headers that the client
+// receives.
+func rewriteResponse(t *testing.T, a *Answer, head string) string {
 	t.Helper()
 	var r http1.Response
 	r.Reset()
@@ -78,7 +79,7 @@ func answer(t *testing.T, a *Answer, head string) string {
 	return got
 }
 
-func TestAnswerHeaders(t *testing.T) {
+func TestResponseHeadersAreRewritten(t *testing.T) {
 	const head = "Server: a\r\nDate: b\r\nSet-Cookie: c\r\nSet-Cookie: d; Path=/v2\r\n"
 	for _, c := range []struct {
 		rule []string
@@ -89,14 +90,14 @@ func TestAnswerHeaders(t *testing.T) {
 		{[]string{"set Set-Cookie: none", "set Strict-Transport-Security: max-age=1"}, "Server: a\r\nDate: b\r\nSet-Cookie: none\r\nStrict-Transport-Security: max-age=1\r\n"},
 		{[]string{"remove Connection", "set Content-Length: 7"}, head},
 	} {
-		if got := answer(t, &Answer{Headers: ForAnswers(changes(c.rule...))}, head+"Content-Length: 5\r\nConnection: X\r\nX: hop\r\n"); got != c.want {
+		if got := rewriteResponse(t, &Answer{Headers: ForAnswers(parseChanges(c.rule...))}, head+"Content-Length: 5\r\nConnection: X\r\nX: hop\r\n"); got != c.want {
 			t.Errorf("%q:\n%q, want\n%q", c.rule, got, c.want)
 		}
 	}
 }
 
-// The user asks https://shop.example/api, and the worker is asked for /v2, or for /.
-func TestBack(t *testing.T) {
+// The client requests https://shop.example/api, which is proxied to /v2 or to / on the worker.
+func TestURLsAndCookiePathsAreRewritten(t *testing.T) {
 	same := Back{Host: "shop.example", Sent: "shop.example", Scheme: "https", Asked: "shop.example", Session: "JSESSIONID"}
 	moved, stripped, below, other, front, own := same, same, same, same, same, same
 	moved.Public, moved.Worker = "/api", "/v2"
@@ -194,7 +195,7 @@ func TestBack(t *testing.T) {
 		{&front, "Location", "https://shop.example/v2", "https://shop.example/api"},
 		{&front, "Location", "http://inner:8080/v2", "http://inner:8080/api"},
 	} {
-		if got := answer(t, &Answer{Back: *c.back}, c.name+": "+c.line+"\r\n"); got != c.name+": "+c.want+"\r\n" {
+		if got := rewriteResponse(t, &Answer{Back: *c.back}, c.name+": "+c.line+"\r\n"); got != c.name+": "+c.want+"\r\n" {
 			t.Errorf("%+v: %s became %s, want %s", *c.back, c.line, got, c.want)
 		}
 	}
@@ -203,8 +204,8 @@ func TestBack(t *testing.T) {
 	}
 }
 
-func TestAllocations(t *testing.T) {
-	request, answers := ForRequests(changes("set X-A: $client_ip", "remove B")), ForAnswers(changes("set X-A: a $host", "remove Server"))
+func TestRewritingDoesNotAllocate(t *testing.T) {
+	request, answers := ForRequests(parseChanges("set X-A: $client_ip", "remove B")), ForAnswers(parseChanges("set X-A: a $host", "remove Server"))
 	a := &Answer{Headers: answers, Back: Back{Public: "/api", Worker: "/v2", Host: "a", Sent: "b", Scheme: "https", Asked: "a"}}
 	head := []byte("HTTP/1.1 200 OK\r\nServer: x\r\nLocation: http://b/v2\r\nSet-Cookie: a=b; Path=/v2\r\n\r\n")
 	out, to := make([]byte, 0, 1024), make([]byte, 0, 1024)

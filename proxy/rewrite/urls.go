@@ -25,7 +25,7 @@ func (b *Back) Needed() bool { return b.Public != b.Worker || b.Sent != b.Host |
 
 // appendURL appends a URL or an absolute path. Relative references and URLs of other sites are not changed.
 func (b *Back) appendURL(to []byte, url string) []byte {
-	at := authority(url)
+	at := authorityOffset(url)
 	if at == 0 {
 		if !strings.HasPrefix(url, "/") {
 			return append(to, url...)
@@ -144,7 +144,7 @@ func hasPrefixFold(s, prefix string) bool {
 }
 
 // authority returns where the host starts in http://host/path and //host/path, or 0 if the URL has no host.
-func authority(url string) int {
+func authorityOffset(url string) int {
 	for _, start := range []string{"http://", "https://", "//"} {
 		if len(url) > len(start) && hasPrefixFold(url, start) {
 			return len(start)

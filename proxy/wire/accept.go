@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// acceptFrom accepts by package net.
+// acceptFrom accepts a connection through package net.
 func acceptFrom(l net.Listener) (Socket, error) {
 	c, err := l.Accept()
 	if err != nil {

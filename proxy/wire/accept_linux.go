@@ -18,22 +18,23 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Acceptor accepts clients' connections. Package net would make five more system calls for each, three of which
-// also wake a thread of the runtime that watches them. See accepted.
+// Acceptor accepts client connections with accept4(2). Package net would make five more system
+// calls per connection, three of which also wake the runtime's monitor thread. See lazyConn.
 type Acceptor struct {
-	net.Listener          // accepts what is no TCP
-	file         *os.File // the listening socket; nil: it is no TCP
+	net.Listener          // used directly if it is not a TCP listener
+	file         *os.File // the listening socket; nil if it is not TCP
 	raw          syscall.RawConn
-	take         func(uintptr) bool
-	local        netip.AddrPort // not valid: the listener is for all addresses of this machine
+	acceptFunc   func(uintptr) bool
+	local        netip.AddrPort // invalid if the listener is bound to a wildcard address
 
-	found *accepted // by take
-	err   error     // of take
-	addr  unix.RawSockaddrAny
-	size  uint32
+	acceptedConn *lazyConn // result of acceptFunc
+	err          error     // error of acceptFunc
+	addr         unix.RawSockaddrAny
+	size         uint32
 }
 
-// NewAcceptor is for one goroutine. Close closes l, too.
+// NewAcceptor returns an Acceptor for l, for use by one goroutine. Closing the Acceptor also closes
+// l.
 func NewAcceptor(l net.Listener) (*Acceptor, error) {
 	tcp, ok := l.(*net.TCPListener)
 	if !ok {
@@ -44,53 +45,57 @@ func NewAcceptor(l net.Listener) (*Acceptor, error) {
 		return nil, fmt.Errorf("accept on %s: %w", l.Addr(), err)
 	}
 	a := &Acceptor{Listener: l, file: file}
-	if err = file.SetDeadline(time.Time{}); err == nil { // it fails if the poller could not take the listener
+	if err = file.SetDeadline(time.Time{}); err == nil { // fails if the poller could not register the listener
 		a.raw, err = file.SyscallConn()
 	}
 	if err == nil {
-		err = control(a.raw, inherited)
+		err = rawControl(a.raw, setInheritedOptions)
 	}
 	if err != nil {
 		file.Close()
 		return nil, fmt.Errorf("accept on %s: %w", l.Addr(), err)
 	}
-	a.take = a.accept4
+	a.acceptFunc = a.accept4
 	if here := tcp.Addr().(*net.TCPAddr).AddrPort(); !here.Addr().IsUnspecified() {
 		a.local = here
 	}
 	return a, nil
 }
 
-// inherited sets what all connections of a listener get from it. All but TCP_DEFER_ACCEPT package net sets for each
-// of its own connections.
-func inherited(listener int) error {
+// setInheritedOptions sets socket options on the listener, from which accepted connections inherit
+// them. Package net sets the same options, except TCP_DEFER_ACCEPT, on each connection separately.
+func setInheritedOptions(listener int) error {
 	set := func(option, value int) error { return unix.SetsockoptInt(listener, unix.IPPROTO_TCP, option, value) }
-	// Some kernels refuse these for multipath TCP. Connections work without them, too.
-	_ = set(unix.TCP_KEEPIDLE, 15) // seconds; without SetKeepAlive they do nothing
+	// Some kernels reject these options for multipath TCP. Connections also work without them.
+	_ = set(unix.TCP_KEEPIDLE, 15) // seconds; no effect until SetKeepAlive is called
 	_ = set(unix.TCP_KEEPINTVL, 15)
 	_ = set(unix.TCP_DEFER_ACCEPT, 1)
 	return set(unix.TCP_NODELAY, 1)
 }
 
-// Hurry is for a listener that will close soon. Until then the kernel keeps a connection to itself until its
-// client sends something, or for a second: so a request is there when its connection is accepted, and no goroutine
-// has to wait for it. New connections can be accepted at once afterwards. The result says whether the kernel may
-// still keep older ones, of clients that were silent.
+// Hurry disables TCP_DEFER_ACCEPT. Call it shortly before closing the listener.
+//
+// With that option, the kernel withholds a connection until the client sends data or a second has
+// passed. The request is therefore already readable when the connection is accepted, and no
+// goroutine has to wait for it. After Hurry, new connections can be accepted immediately. The
+// result reports whether the kernel may still be withholding older connections whose clients have
+// sent nothing.
 func (a *Acceptor) Hurry() (silent bool) {
 	if a.file == nil {
 		return false
 	}
-	_ = control(a.raw, func(fd int) error { return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_DEFER_ACCEPT, 0) })
+	_ = rawControl(a.raw, func(fd int) error { return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_DEFER_ACCEPT, 0) })
 	port := a.Addr().(*net.TCPAddr).Port
-	return halfOpen("/proc/self/net/tcp", port) || halfOpen("/proc/self/net/tcp6", port)
+	return hasHalfOpenConn("/proc/self/net/tcp", port) || hasHalfOpenConn("/proc/self/net/tcp6", port)
 }
 
-// halfOpen says whether a table of the kernel has a connection to a port that is not complete, see proc_net_tcp.rst
-// of the kernel's documentation. Those that it keeps for silent clients count as such.
-func halfOpen(table string, port int) bool {
+// hasHalfOpenConn reports whether a /proc/net/tcp table lists a connection to port in the state
+// SYN_RECV (see proc_net_tcp.rst in the kernel documentation). Connections withheld by
+// TCP_DEFER_ACCEPT are in that state.
+func hasHalfOpenConn(table string, port int) bool {
 	f, err := os.Open(table)
 	if err != nil {
-		return !errors.Is(err, fs.ErrNotExist) || !strings.HasSuffix(table, "6") // without IPv6 there is no table
+		return !errors.Is(err, fs.ErrNotExist) || !strings.HasSuffix(table, "6") // the tcp6 table is absent without IPv6
 	}
 	defer f.Close()
 	local := fmt.Sprintf(":%04X", port)
@@ -102,14 +107,14 @@ func halfOpen(table string, port int) bool {
 	return false
 }
 
-// AcceptTCP waits for a connection.
+// AcceptTCP waits for the next connection and returns it.
 func (a *Acceptor) AcceptTCP() (Socket, error) {
 	if a.file == nil {
 		return acceptFrom(a.Listener)
 	}
-	err := waited(a.raw.Read(a.take))
-	found, failed := a.found, a.err
-	a.found, a.err = nil, nil
+	err := toNetError(a.raw.Read(a.acceptFunc))
+	found, failed := a.acceptedConn, a.err
+	a.acceptedConn, a.err = nil, nil
 	switch {
 	case err != nil:
 		return nil, err
@@ -119,7 +124,7 @@ func (a *Acceptor) AcceptTCP() (Socket, error) {
 	return found, nil
 }
 
-// SetDeadline is for AcceptTCP.
+// SetDeadline sets the deadline for AcceptTCP.
 func (a *Acceptor) SetDeadline(t time.Time) error {
 	if a.file != nil {
 		return a.file.SetDeadline(t)
@@ -127,29 +132,31 @@ func (a *Acceptor) SetDeadline(t time.Time) error {
 	return setDeadline(a.Listener, t)
 }
 
-// Queued says, without waiting, whether a connection waits to be accepted.
-func (a *Acceptor) Queued() bool { return a.file != nil && queued(a.raw) }
+// Queued reports, without blocking, whether a connection is waiting in the accept queue.
+func (a *Acceptor) Queued() bool { return a.file != nil && hasQueuedConn(a.raw) }
 
-// Queued is that of an Acceptor, for a listener without one.
+// Queued is like Acceptor.Queued, for a listener that has no Acceptor.
 func Queued(l *net.TCPListener) bool {
 	raw, err := l.SyscallConn()
-	return err == nil && queued(raw)
+	return err == nil && hasQueuedConn(raw)
 }
 
-func queued(raw syscall.RawConn) (yes bool) {
-	err := raw.Control(func(fd uintptr) { yes = poll(fd, unix.POLLIN) })
+func hasQueuedConn(raw syscall.RawConn) (yes bool) {
+	err := raw.Control(func(fd uintptr) { yes = pollNow(fd, unix.POLLIN) })
 	return err == nil && yes
 }
 
-// Shorten leaves room for one connection that waits to be accepted. Meanwhile the kernel drops others
-// before they exist, and their clients try again after a second.
+// Shorten reduces the listen backlog to one connection. While the queue is full, the kernel drops
+// further SYNs, and their clients retransmit after a second instead of being reset when the
+// listener closes.
 func (a *Acceptor) Shorten() {
 	if a.file != nil {
-		_ = control(a.raw, func(fd int) error { return unix.Listen(fd, 0) }) // without it some more are reset
+		_ = rawControl(a.raw, func(fd int) error { return unix.Listen(fd, 0) }) // on failure, a few more clients are reset
 	}
 }
 
-// Abandoned says whether the listener that NewAcceptor got was closed, which does not wake AcceptTCP.
+// Abandoned reports whether the listener passed to NewAcceptor has been closed directly. That does
+// not unblock AcceptTCP, which uses a duplicate of the descriptor.
 func (a *Acceptor) Abandoned() bool {
 	if a.file == nil {
 		return false
@@ -158,7 +165,7 @@ func (a *Acceptor) Abandoned() bool {
 	return err != nil || raw.Control(func(uintptr) {}) != nil
 }
 
-// Close closes the listener, and wakes AcceptTCP.
+// Close closes the listener and unblocks AcceptTCP.
 func (a *Acceptor) Close() error {
 	err := a.Listener.Close()
 	if a.file != nil {
@@ -178,17 +185,17 @@ func (a *Acceptor) accept4(listener uintptr) bool {
 		a.err = e
 		return true
 	}
-	a.found = &accepted{fd: fd, remote: a.address(), local: a.local}
+	a.acceptedConn = &lazyConn{fd: fd, remote: a.decodeAddress(), local: a.local}
 	if !a.local.IsValid() {
 		a.size = unix.SizeofSockaddrAny
 		unix.RawSyscall(unix.SYS_GETSOCKNAME, fd, uintptr(unsafe.Pointer(&a.addr)), uintptr(unsafe.Pointer(&a.size)))
-		a.found.local = a.address()
+		a.acceptedConn.local = a.decodeAddress()
 	}
 	return true
 }
 
-// address is what the kernel has written into addr.
-func (a *Acceptor) address() netip.AddrPort {
+// decodeAddress converts the socket address that the kernel has written to a.addr.
+func (a *Acceptor) decodeAddress() netip.AddrPort {
 	if a.addr.Addr.Family == unix.AF_INET {
 		in := (*unix.RawSockaddrInet4)(unsafe.Pointer(&a.addr))
 		return netip.AddrPortFrom(netip.AddrFrom4(in.Addr), networkOrder(&in.Port))

@@ -43,11 +43,11 @@ func TestAcceptTCP(t *testing.T) {
 			} {
 				var got, want int
 				err := errors.Join(
-					control(must(c.SyscallConn()), func(fd int) (err error) {
+					rawControl(must(c.SyscallConn()), func(fd int) (err error) {
 						got, err = unix.GetsockoptInt(fd, unix.IPPROTO_TCP, option)
 						return err
 					}),
-					control(theirs, func(fd int) (err error) {
+					rawControl(theirs, func(fd int) (err error) {
 						want, err = unix.GetsockoptInt(fd, unix.IPPROTO_TCP, option)
 						return err
 					}))
@@ -59,8 +59,8 @@ func TestAcceptTCP(t *testing.T) {
 	}
 }
 
-// A connection is accepted when its client has sent something, and a silent one after a while. A listener that is to
-// close does not wait for them.
+// A connection is accepted as soon as its client sends data, and otherwise after a delay. Hurry
+// removes the delay.
 func TestSilentConnection(t *testing.T) {
 	q := must(NewAcceptor(must(net.Listen("tcp", "127.0.0.1:0"))))
 	defer q.Close()
@@ -94,7 +94,7 @@ func TestSilentConnection(t *testing.T) {
 	accept(speaks)
 }
 
-func TestAcceptorEnds(t *testing.T) {
+func TestAcceptStopsOnDeadlineAndClose(t *testing.T) {
 	q := must(NewAcceptor(must(net.Listen("tcp", "127.0.0.1:0"))))
 	if err := q.SetDeadline(time.Now().Add(time.Millisecond)); err != nil {
 		t.Fatal(err)
@@ -115,12 +115,12 @@ func TestAcceptorEnds(t *testing.T) {
 	}
 }
 
-// Whoever uses a connection while it is closed gets an error, or what it asked for, never another
-// connection's descriptor.
+// A call that races with Close either succeeds or fails, but never uses a descriptor that has been
+// reassigned to another connection.
 func TestCloseWhileUsed(t *testing.T) {
 	for range 200 {
-		c, p := client(t)
-		say(t, p, "x")
+		c, p := acceptedConn(t)
+		peerWrite(t, p, "x")
 		var wg sync.WaitGroup
 		wg.Go(func() { c.Read(make([]byte, 1)); c.Read(make([]byte, 1)) })
 		wg.Go(func() { c.Write([]byte("answer")) })

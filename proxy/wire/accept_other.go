@@ -7,29 +7,30 @@ import (
 	"time"
 )
 
-// Acceptor accepts clients' connections, by package net.
+// Acceptor accepts client connections through package net.
 type Acceptor struct{ net.Listener }
 
-// NewAcceptor is for one goroutine. Close closes l, too.
+// NewAcceptor returns an Acceptor for l, for use by one goroutine. Closing the Acceptor also closes
+// l.
 func NewAcceptor(l net.Listener) (*Acceptor, error) { return &Acceptor{l}, nil }
 
-// AcceptTCP waits for a connection.
+// AcceptTCP waits for the next connection and returns it.
 func (a *Acceptor) AcceptTCP() (Socket, error) { return acceptFrom(a.Listener) }
 
-// SetDeadline is for AcceptTCP.
+// SetDeadline sets the deadline for AcceptTCP.
 func (a *Acceptor) SetDeadline(t time.Time) error { return setDeadline(a.Listener, t) }
 
-// Queued knows of no poll.
+// Queued always returns false on this platform.
 func (a *Acceptor) Queued() bool { return false }
 
-// Queued knows of no poll.
+// Queued always returns false on this platform.
 func Queued(*net.TCPListener) bool { return false }
 
-// Shorten does nothing.
+// Shorten does nothing on this platform.
 func (a *Acceptor) Shorten() {}
 
-// Abandoned: a listener that is closed wakes AcceptTCP here.
+// Abandoned always returns false on this platform, where closing the listener unblocks AcceptTCP.
 func (a *Acceptor) Abandoned() bool { return false }
 
-// Hurry does nothing: no connection is kept back here.
+// Hurry does nothing on this platform, which does not defer accepts.
 func (a *Acceptor) Hurry() bool { return false }

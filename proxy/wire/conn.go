@@ -1,18 +1,19 @@
-// Package wire is a TCP connection for the data path, plain or with TLS. It sets deadlines rarely, holds no
-// buffer while the connection is idle, sees what the peer has done meanwhile, and counts all raw bytes. It
-// knows nothing of HTTP.
+// Package wire provides the TCP connections of the data path, with or without TLS. A Conn rarely
+// updates its deadlines, holds no buffer while idle, detects whether the peer has closed an idle
+// connection, and counts all raw bytes. The package is independent of HTTP.
 //
-// A request to a worker is one call, in which the goroutine waits once:
+// Sending a request to a worker is a single call, in which the goroutine blocks once:
 //
-//	WriteRead   look: FIN, RST, unexpected bytes ──► ErrStale, nothing was written
+//	WriteRead   check for FIN, RST or stray data ──► ErrStale, nothing was written
 //	            write the request
-//	            wait                             ──► os.ErrDeadlineExceeded, go on with Read
-//	            read the first bytes of the answer
+//	            wait                             ──► os.ErrDeadlineExceeded, continue with Read
+//	            read the start of the response
 //
-// All four steps are one read operation of the runtime's poller. With two operations the event of a peer that
-// closes in between would be lost, and the call would wait until the deadline.
+// All four steps run inside one read operation of the runtime's poller. The poller is
+// edge-triggered, so with two operations the event for a peer that closes between them would be
+// lost, and the call would block until its deadline.
 //
-// In steady state nothing here allocates, apart from crypto/tls itself.
+// In steady state the package does not allocate, apart from what crypto/tls allocates.
 package wire
 
 import (
@@ -28,14 +29,14 @@ import (
 	"time"
 )
 
-// ErrStale: the peer has closed the connection, or sent unexpected bytes. Nothing was written, so
-// any request may be sent on another connection.
+// ErrStale is returned by WriteRead if the peer has closed the connection or sent unexpected data.
+// Nothing was written, so even a non-idempotent request can be retried on another connection.
 var ErrStale = errors.New("the connection was closed or had unread data before the request was sent")
 
-// progress is how many bytes are written under one deadline, at most.
-const progress = 1 << 20
+// maxWriteChunk is the maximum number of bytes written under one deadline.
+const maxWriteChunk = 1 << 20
 
-// Socket is what a Conn needs of a TCP connection. A *net.TCPConn has it.
+// Socket is the part of a TCP connection that a Conn uses. *net.TCPConn implements it.
 type Socket interface {
 	net.Conn
 	io.ReaderFrom
@@ -45,56 +46,56 @@ type Socket interface {
 	SetKeepAlive(on bool) error
 }
 
-// Conn is a connection. One goroutine at a time may read, and one may write. Interrupt, Gone,
-// Close, Reset and the counters may be called from any goroutine. A result with bytes (n > 0) has
-// no error: an error comes with the next read.
+// Conn is a TCP or TLS connection. One goroutine can read while another writes. Interrupt, Gone,
+// Close, Reset and the byte counters are safe to call from any goroutine. A read never returns both
+// data and an error; the error is returned by the next read.
 type Conn struct {
 	tcp Socket
 	raw syscall.RawConn
-	tls *tls.Conn // nil: plain
+	tls *tls.Conn // nil without TLS
 
-	written, taken atomic.Uint64 // raw bytes
-	closing        atomic.Bool   // writes no longer wait
-	gone           atomic.Bool   // the result of the last poll
-	cut            atomic.Bool   // the raw stream has ended
+	written, bytesRead atomic.Uint64 // raw bytes
+	closing            atomic.Bool   // writes fail instead of blocking
+	gone               atomic.Bool   // the result of the last poll
+	sawEOF             atomic.Bool   // the TCP stream has reached EOF
 
-	interrupted bool // under mu
-	woken       bool // under mu: only reads are interrupted
-	records     records
-	mu          sync.Mutex        // guards the deadlines in the runtime's poller
-	readUntil   time.Time         // written under mu by the reading goroutine, which reads it without
-	writeUntil  time.Time         // under mu
-	patience    time.Duration     // how long a write may make no progress; 0: for ever
-	limited     *io.LimitedReader // used by Splice; made once
-	engine      engine
-	path        path
+	interrupted  bool // guarded by mu; reads and writes are interrupted
+	woken        bool // guarded by mu; only reads are interrupted
+	records      recordTracker
+	mu           sync.Mutex        // guards the deadlines in the runtime's poller
+	readUntil    time.Time         // written under mu by the reading goroutine, which reads it without the lock
+	writeUntil   time.Time         // guarded by mu
+	writeTimeout time.Duration     // how long a write can make no progress; 0 means no limit
+	limited      *io.LimitedReader // allocated once, for Splice
+	state        ioState
+	liveness     peerLiveness
 }
 
-// Buffers gives ReadIdle a buffer when it needs one.
+// Buffers lends a buffer to ReadIdle for as long as it needs one.
 type Buffers interface {
-	Take() []byte // called before a read that may find something; never empty
-	Give()        // called when there was nothing
+	Take() []byte // called before each read attempt; must not return an empty buffer
+	Give()        // called if the attempt found no data
 }
 
-// New makes a Conn of c. Only the Conn may use c from then on.
+// New returns a Conn that takes ownership of c.
 func New(c *net.TCPConn) (*Conn, error) { return Over(c) }
 
-// Over is New for any Socket.
+// Over is like New, for any Socket.
 func Over(c Socket) (*Conn, error) {
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return nil, fmt.Errorf("take over the connection with %s: %w", c.RemoteAddr(), err)
 	}
 	w := &Conn{tcp: c, raw: raw}
-	w.engine.bind(w)
+	w.state.bind(w)
 	return w, nil
 }
 
-// Orphaned says whether this machine no longer has the address that the connection was made from. Nothing can
-// pass any more then, and the kernel does not say so for a long time.
+// Orphaned reports whether the connection's local address has been removed from this host. Such a
+// connection cannot transfer data, but the kernel takes a long time to report an error.
 func (c *Conn) Orphaned() bool {
 	from := c.tcp.LocalAddr().(*net.TCPAddr)
-	try, err := net.ListenUDP("udp", &net.UDPAddr{IP: from.IP, Zone: from.Zone}) // sends nothing
+	try, err := net.ListenUDP("udp", &net.UDPAddr{IP: from.IP, Zone: from.Zone}) // only tests the bind; sends nothing
 	if err != nil {
 		return errors.Is(err, syscall.EADDRNOTAVAIL)
 	}
@@ -102,42 +103,43 @@ func (c *Conn) Orphaned() bool {
 	return false
 }
 
-// NetConn is the connection for tls.Client and tls.Server, which counts raw bytes.
+// NetConn returns the underlying byte-counting connection, for use with tls.Client and tls.Server.
 func (c *Conn) NetConn() net.Conn { return (*rawConn)(c) }
 
-// Finish lets the peer read what was written before CloseWrite: it reads and drops what still comes, until the
-// peer has closed, has sent bytes, or most has passed.
+// Finish gives the peer time to read what was written before CloseWrite. It discards incoming data
+// until the peer closes, the given number of bytes has arrived, or the duration most has passed.
 func (c *Conn) Finish(most time.Duration, bytes int64) {
 	if c.SetReadDeadline(time.Now().Add(most)) == nil {
-		_, _ = io.CopyN(io.Discard, c.tcp, bytes) // the connection is over either way
+		_, _ = io.CopyN(io.Discard, c.tcp, bytes) // the connection is closed next in any case
 	}
 }
 
-// Secure makes all reads and writes use t, which was made with NetConn. Call it before the
-// handshake, because the Conn must see every TLS record. Call ReadIdle, WriteRead and Stale only
-// after the handshake.
+// Secure routes all reads and writes through t, which must wrap NetConn. Call it before the
+// handshake, because the Conn must observe every TLS record. Call ReadIdle, WriteRead and Stale
+// only after the handshake.
 func (c *Conn) Secure(t *tls.Conn) { c.tls = t }
 
-// TLS is nil for a plain connection.
+// TLS returns the TLS connection, or nil if TLS is not used.
 func (c *Conn) TLS() *tls.Conn { return c.tls }
 
-// Socket is the connection below.
+// Socket returns the underlying socket.
 func (c *Conn) Socket() Socket { return c.tcp }
 
-// TCP is Socket, or nil if package net has not made it.
+// TCP returns the underlying socket, or nil if it is not a *net.TCPConn.
 func (c *Conn) TCP() *net.TCPConn {
 	tcp, _ := c.tcp.(*net.TCPConn)
 	return tcp
 }
 
-// Written returns how many raw bytes the kernel has taken, TLS included.
+// Written returns the number of raw bytes written to the socket, including TLS overhead.
 func (c *Conn) Written() uint64 { return c.written.Load() }
 
-// ReadBytes returns how many raw bytes were read, TLS included.
-func (c *Conn) ReadBytes() uint64 { return c.taken.Load() }
+// ReadBytes returns the number of raw bytes read from the socket, including TLS overhead.
+func (c *Conn) ReadBytes() uint64 { return c.bytesRead.Load() }
 
-// Read waits for bytes. io.EOF is an orderly end: FIN, and with TLS close_notify before it. Without
-// close_notify the error is io.ErrUnexpectedEOF. After os.ErrDeadlineExceeded reading may go on.
+// Read implements io.Reader. It returns io.EOF after a graceful close: a FIN, preceded by
+// close_notify if TLS is used. A FIN without close_notify gives io.ErrUnexpectedEOF. Reading can
+// continue after os.ErrDeadlineExceeded.
 func (c *Conn) Read(b []byte) (int, error) {
 	if c.tls == nil {
 		return (*rawConn)(c).Read(b)
@@ -149,33 +151,33 @@ func (c *Conn) readTLS(b []byte) (int, error) {
 	n, err := c.tls.Read(b)
 	switch {
 	case n > 0:
-		return n, nil // crypto/tls returns its error again next time
-	case err == io.EOF && c.cut.Load():
+		return n, nil // crypto/tls repeats any error on the next call
+	case err == io.EOF && c.sawEOF.Load():
 		return 0, io.ErrUnexpectedEOF
 	}
-	return 0, bare(err)
+	return 0, unwrapDeadline(err)
 }
 
-// Write writes all of b. It fails when it makes no progress for the time of SetWriteTimeout.
+// Write writes all of b. It fails if it makes no progress for the duration set by SetWriteTimeout.
 func (c *Conn) Write(b []byte) (int, error) {
 	if c.tls == nil {
 		return c.write(b)
 	}
 	n, err := c.tls.Write(b)
-	return n, bare(err)
+	return n, unwrapDeadline(err)
 }
 
-// CloseWrite ends the sending side: with close_notify and FIN.
+// CloseWrite shuts down the sending side. It sends close_notify if TLS is used, and then FIN.
 func (c *Conn) CloseWrite() error {
 	if c.tls != nil {
 		c.closing.Store(true)
-		_ = c.tls.CloseWrite() // if this fails, FIN follows all the same
+		_ = c.tls.CloseWrite() // FIN is sent even if this fails
 	}
 	return c.tcp.CloseWrite()
 }
 
-// Close closes the connection. With TLS it sends close_notify first, if the kernel takes that at
-// once.
+// Close closes the connection. With TLS it first sends close_notify, if that is possible without
+// blocking.
 func (c *Conn) Close() error {
 	c.closing.Store(true)
 	if c.tls != nil {
@@ -184,61 +186,65 @@ func (c *Conn) Close() error {
 	return c.tcp.Close()
 }
 
-// Reset closes the connection with RST. So the peer knows that it did not get everything.
+// Reset closes the connection with RST, so that the peer does not mistake a truncated message for a
+// complete one.
 func (c *Conn) Reset() error {
-	_ = c.tcp.SetLinger(0) // fails only where Close does
+	_ = c.tcp.SetLinger(0) // fails only if Close also fails
 	return c.tcp.Close()
 }
 
-// Linger ends the sending side, then reads and drops what still comes. It closes the connection
-// when the peer has closed, was silent for silence, or after most. A peer that is still sending
-// would otherwise be reset and could lose the answer (RFC 9112, section 9.6).
+// Linger performs a lingering close. It shuts down the sending side and discards incoming data
+// until the peer closes, is idle for silence, or the duration most has passed. Closing immediately
+// would reset a peer that is still sending, which could then lose the response (RFC 9112, section
+// 9.6).
 func (c *Conn) Linger(most, silence time.Duration) {
 	if c.CloseWrite() == nil {
-		c.drop(most, silence)
+		c.discardUntilQuiet(most, silence)
 	}
-	_ = c.Close() // the connection is over either way
+	_ = c.Close() // there is no way to handle an error here
 }
 
-func (c *Conn) drop(most, silence time.Duration) {
+func (c *Conn) discardUntilQuiet(most, silence time.Duration) {
 	now := time.Now()
 	end := now.Add(most)
 	for ; now.Before(end); now = time.Now() {
 		if err := c.SetReadDeadline(now.Add(min(silence, end.Sub(now)))); err != nil {
 			return
 		}
-		if err := c.discard(); err != nil {
+		if err := c.discardOnce(); err != nil {
 			return
 		}
 	}
 }
 
-// bare removes what package net wraps around os.ErrDeadlineExceeded.
-func bare(err error) error {
+// unwrapDeadline removes the wrapping that package net adds to os.ErrDeadlineExceeded, so that
+// callers can compare with ==.
+func unwrapDeadline(err error) error {
 	if err != nil && errors.Is(err, os.ErrDeadlineExceeded) {
 		return os.ErrDeadlineExceeded
 	}
 	return err
 }
 
-// rawConn is the connection below TLS.
+// rawConn is the view of a Conn below the TLS layer.
 type rawConn Conn
 
-// Read is also called by crypto/tls. After a temporary error crypto/tls can go on.
+// Read reads raw bytes and counts them. crypto/tls also calls it, and can resume after a temporary
+// error.
 func (r *rawConn) Read(b []byte) (int, error) {
 	c := (*Conn)(r)
-	n, err := c.receive(b)
+	n, err := c.readRaw(b)
 	if n > 0 {
-		c.taken.Add(uint64(n))
+		c.bytesRead.Add(uint64(n))
 		if c.tls != nil {
-			c.records.pass(b[:n])
+			c.records.observe(b[:n])
 		}
 		return n, nil
 	}
 	if err == io.EOF {
-		c.cut.Store(true)
+		c.sawEOF.Store(true)
 	}
-	return 0, bare(err)
+	return 0, unwrapDeadline(err)
 }
 
 func (r *rawConn) Write(b []byte) (int, error)        { return (*Conn)(r).write(b) }

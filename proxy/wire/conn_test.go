@@ -16,20 +16,20 @@ import (
 )
 
 func TestReadEnds(t *testing.T) {
-	both(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
-		say(t, p, "all")
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
+		peerWrite(t, p, "all")
 		p.Close()
-		read1(t, c, "all")
+		expectRead(t, c, "all")
 		for range 2 {
 			if n, err := c.Read(make([]byte, 9)); n != 0 || err != io.EOF {
 				t.Fatalf("got %d, %v, want EOF", n, err)
 			}
 		}
 	})
-	both(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
-		say(t, p, "cut")
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
+		peerWrite(t, p, "cut")
 		tcp.Close()
-		read1(t, c, "cut")
+		expectRead(t, c, "cut")
 		want := io.EOF
 		if c.TLS() != nil {
 			want = io.ErrUnexpectedEOF // FIN without close_notify
@@ -43,40 +43,40 @@ func TestReadEnds(t *testing.T) {
 }
 
 func TestCloseWrite(t *testing.T) {
-	both(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
 		if _, err := c.Write([]byte("bye")); err != nil {
 			t.Fatal(err)
 		}
 		if err := c.CloseWrite(); err != nil {
 			t.Fatal(err)
 		}
-		hear(t, p, "bye")
+		peerExpect(t, p, "bye")
 		if n, err := p.Read(make([]byte, 9)); n != 0 || err != io.EOF {
 			t.Fatal(n, err)
 		}
 		if n, err := tcp.Read(make([]byte, 9)); n != 0 || err != io.EOF {
 			t.Fatal("below TLS:", n, err)
 		}
-		say(t, p, "still here")
-		read1(t, c, "still here")
+		peerWrite(t, p, "still here")
+		expectRead(t, c, "still here")
 	})
 }
 
-// The peer of a Reset must not take what it got for all there is.
-func TestReset(t *testing.T) {
-	both(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
+func TestResetIsNotSeenAsEOF(t *testing.T) {
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
 		if err := c.Reset(); err != nil {
 			t.Fatal(err)
 		}
-		p.SetReadDeadline(time.Now().Add(soon))
+		p.SetReadDeadline(time.Now().Add(testTimeout))
 		if _, err := p.Read(make([]byte, 9)); !errors.Is(err, syscall.ECONNRESET) {
 			t.Fatal(err)
 		}
 	})
 }
 
-// jam fills both kernels' buffers, so that the next write blocks. TLS knows nothing of it.
-func jam(t *testing.T, c *Conn, tcp *net.TCPConn) {
+// fillSocketBuffers fills the send and receive buffers so that the next write blocks. It bypasses
+// TLS.
+func fillSocketBuffers(t *testing.T, c *Conn, tcp *net.TCPConn) {
 	t.Helper()
 	smallWrites(c, 16<<10)
 	tcp.SetReadBuffer(16 << 10)
@@ -88,7 +88,7 @@ func jam(t *testing.T, c *Conn, tcp *net.TCPConn) {
 		case err == nil:
 			full = 0
 		case err == os.ErrDeadlineExceeded && n < size:
-			size = 1 // the last gaps
+			size = 1 // fill the remaining space
 			full++
 		default:
 			t.Fatal(n, err)
@@ -100,32 +100,32 @@ func jam(t *testing.T, c *Conn, tcp *net.TCPConn) {
 }
 
 func TestWriteTimeout(t *testing.T) {
-	c, p := plain(t)
-	jam(t, c, p)
+	c, p := plainConn(t)
+	fillSocketBuffers(t, c, p)
 	written := c.Written()
 	if n, err := c.Write([]byte("more")); n != 0 || err != os.ErrDeadlineExceeded || c.Written() != written {
 		t.Fatal(n, err)
 	}
-	// What the peer makes room for is written: no deadline is left over.
+	// Once the peer reads, writing works again: no expired deadline is left behind.
 	var wg sync.WaitGroup
 	wg.Go(func() { io.CopyN(io.Discard, p, int64(written)) })
-	c.SetWriteTimeout(soon)
+	c.SetWriteTimeout(testTimeout)
 	if n, err := c.Write([]byte("more")); n != 4 || err != nil {
 		t.Fatal(n, err)
 	}
 	wg.Wait()
-	hear(t, p, "more")
+	peerExpect(t, p, "more")
 }
 
-// A slow reader is not a dead one: the time-out counts from the last progress.
+// The write timeout restarts on every progress, so a slow reader does not time out.
 func TestWriteTimeoutPerProgress(t *testing.T) {
-	both(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
 		smallWrites(c, 64<<10)
 		c.SetWriteTimeout(time.Hour)
 		var wg sync.WaitGroup
-		wg.Go(func() { c.Write(make([]byte, 64<<20)) }) // ends by Reset
+		wg.Go(func() { c.Write(make([]byte, 64<<20)) }) // ended by Reset
 		until(t, "a write that blocks", func() bool { return !writeUntil(c).IsZero() })
-		tcp.SetReadDeadline(time.Now().Add(soon))
+		tcp.SetReadDeadline(time.Now().Add(testTimeout))
 		b := make([]byte, 64<<10)
 		for range 3 {
 			before := writeUntil(c)
@@ -147,16 +147,16 @@ func writeUntil(c *Conn) time.Time {
 	return c.writeUntil
 }
 
-func TestArm(t *testing.T) {
-	c, p := plain(t)
+func TestArmKeepsDeadlineWithinRange(t *testing.T) {
+	c, p := plainConn(t)
 	now := time.Now()
-	c.SetReadDeadline(now.Add(soon))
+	c.SetReadDeadline(now.Add(testTimeout))
 	c.Arm(now, time.Second, time.Minute)
-	if left := c.readUntil.Sub(now); left != soon {
-		t.Fatalf("%v lies in the range and was set anew to %v", soon, left)
+	if left := c.readUntil.Sub(now); left != testTimeout {
+		t.Fatalf("%v lies in the range and was set anew to %v", testTimeout, left)
 	}
-	c.Arm(now, 2*soon, 3*soon)
-	if left := c.readUntil.Sub(now); left != 3*soon {
+	c.Arm(now, 2*testTimeout, 3*testTimeout)
+	if left := c.readUntil.Sub(now); left != 3*testTimeout {
 		t.Fatalf("too short, but left at %v", left)
 	}
 	c.Arm(now, time.Millisecond, 10*time.Millisecond)
@@ -166,14 +166,15 @@ func TestArm(t *testing.T) {
 	if n, err := c.Read(make([]byte, 9)); n != 0 || err != os.ErrDeadlineExceeded {
 		t.Fatal(n, err)
 	}
-	c.Arm(time.Now(), soon/2, soon)
-	say(t, p, "later")
-	read1(t, c, "later")
+	c.Arm(time.Now(), testTimeout/2, testTimeout)
+	peerWrite(t, p, "later")
+	expectRead(t, c, "later")
 }
 
-// A pump is joined: it ends, wherever it waits, and the connection is as it was before.
-func TestInterrupt(t *testing.T) {
-	both(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
+// Interrupt unblocks a reader wherever it is waiting, and Resume restores the connection's previous
+// state.
+func TestInterruptUnblocksReadsUntilResume(t *testing.T) {
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
 		until := c.readUntil
 		for range 3 {
 			got := make(chan error, 1)
@@ -188,8 +189,8 @@ func TestInterrupt(t *testing.T) {
 			if err := <-got; err != os.ErrDeadlineExceeded {
 				t.Fatal(err)
 			}
-			// Nothing but Resume lets it go on.
-			c.Arm(time.Now(), 2*soon, 3*soon)
+			// Setting a new deadline does not undo Interrupt.
+			c.Arm(time.Now(), 2*testTimeout, 3*testTimeout)
 			c.SetReadDeadline(time.Time{})
 			if _, err := c.Read(make([]byte, 9)); err != os.ErrDeadlineExceeded {
 				t.Fatal(err)
@@ -199,12 +200,12 @@ func TestInterrupt(t *testing.T) {
 			}
 			c.SetReadDeadline(until)
 			c.Resume()
-			say(t, p, "go on")
-			read1(t, c, "go on")
+			peerWrite(t, p, "go on")
+			expectRead(t, c, "go on")
 			if n, err := c.Write([]byte("so do I")); n != 7 || err != nil {
 				t.Fatal(n, err)
 			}
-			hear(t, p, "so do I")
+			peerExpect(t, p, "so do I")
 		}
 		c.SetReadDeadline(time.Now().Add(10 * time.Millisecond))
 		c.Interrupt()
@@ -216,9 +217,9 @@ func TestInterrupt(t *testing.T) {
 }
 
 func TestInterruptWrite(t *testing.T) {
-	c, p := plain(t)
-	jam(t, c, p)
-	c.SetWriteTimeout(soon)
+	c, p := plainConn(t)
+	fillSocketBuffers(t, c, p)
+	c.SetWriteTimeout(testTimeout)
 	for range 3 {
 		got := make(chan error, 1)
 		go func() {
@@ -233,11 +234,11 @@ func TestInterruptWrite(t *testing.T) {
 	}
 }
 
-// A connection whose peer reads nothing closes at once: close_notify is not waited for.
-func TestCloseJammed(t *testing.T) {
-	c, p := secure(t, tls.VersionTLS13)
-	jam(t, c, p.cork.TCPConn)
-	c.SetWriteTimeout(soon)
+// Close does not wait to send close_notify to a peer that has stopped reading.
+func TestCloseDoesNotBlockOnFullBuffers(t *testing.T) {
+	c, p := tlsConn(t, tls.VersionTLS13)
+	fillSocketBuffers(t, c, p.cork.TCPConn)
+	c.SetWriteTimeout(testTimeout)
 	begun := time.Now()
 	c.Close()
 	if took := time.Since(begun); took > 2*time.Second {
@@ -245,22 +246,22 @@ func TestCloseJammed(t *testing.T) {
 	}
 }
 
-// An uploader who gets an early answer can send on, and read the answer.
-func TestLinger(t *testing.T) {
-	both(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
-		say(t, p, "POST")
-		read1(t, c, "POST")
+// A client that gets an early response can continue its upload and still read the response.
+func TestLingerDeliversEarlyResponse(t *testing.T) {
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
+		peerWrite(t, p, "POST")
+		expectRead(t, c, "POST")
 		if _, err := c.Write([]byte("413")); err != nil {
 			t.Fatal(err)
 		}
 		var wg sync.WaitGroup
-		wg.Go(func() { c.Linger(soon, soon) })
+		wg.Go(func() { c.Linger(testTimeout, testTimeout) })
 		for range 200 {
 			if _, err := p.Write(make([]byte, 64<<10)); err != nil {
 				t.Fatal("the uploader's write:", err)
 			}
 		}
-		hear(t, p, "413")
+		peerExpect(t, p, "413")
 		if n, err := p.Read(make([]byte, 9)); n != 0 || err != io.EOF {
 			t.Fatal(n, err)
 		}
@@ -276,13 +277,13 @@ func TestLinger(t *testing.T) {
 }
 
 func TestLingerBounds(t *testing.T) {
-	c, _ := plain(t)
+	c, _ := plainConn(t)
 	begun := time.Now()
-	c.Linger(soon, 10*time.Millisecond)
-	if took := time.Since(begun); took > soon/2 {
+	c.Linger(testTimeout, 10*time.Millisecond)
+	if took := time.Since(begun); took > testTimeout/2 {
 		t.Fatalf("%v of silence", took)
 	}
-	c, p := plain(t)
+	c, p := plainConn(t)
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for {
@@ -292,16 +293,15 @@ func TestLingerBounds(t *testing.T) {
 		}
 	})
 	begun = time.Now()
-	c.Linger(50*time.Millisecond, soon)
-	if took := time.Since(begun); took > soon/2 {
+	c.Linger(50*time.Millisecond, testTimeout)
+	if took := time.Since(begun); took > testTimeout/2 {
 		t.Fatalf("%v of talk", took)
 	}
 	wg.Wait()
 }
 
-// Both ends of TLS agree on how many bytes there were.
-func TestCounts(t *testing.T) {
-	a, b := sockets(t)
+func TestByteCountsMatchOnBothEnds(t *testing.T) {
+	a, b := socketPair(t)
 	c, p := must(New(a)), must(New(b))
 	server := tls.Server(p.NetConn(), &tls.Config{Certificates: []tls.Certificate{certificate()}})
 	p.Secure(server)
@@ -332,9 +332,7 @@ func TestCounts(t *testing.T) {
 	c.Close()
 }
 
-// However the network cuts the stream, it is within a record when the plain reading says
-// so.
-func TestRecords(t *testing.T) {
+func TestRecordTrackerFindsBoundariesAtAnySplit(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var all []byte
 		ends := map[int]bool{0: true}
@@ -343,12 +341,12 @@ func TestRecords(t *testing.T) {
 			all = append(all, make([]byte, n)...)
 			ends[len(all)] = true
 		}
-		var r records
+		var r recordTracker
 		for at := 0; at < len(all); {
 			n := min(len(all)-at, rapid.IntRange(1, 50).Draw(t, "piece"))
-			r.pass(all[at : at+n])
-			if at += n; r.within() == ends[at] {
-				t.Fatalf("at %d of %d: within is %v", at, len(all), r.within())
+			r.observe(all[at : at+n])
+			if at += n; r.inRecord() == ends[at] {
+				t.Fatalf("at %d of %d: within is %v", at, len(all), r.inRecord())
 			}
 		}
 	})

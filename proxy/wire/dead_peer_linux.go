@@ -6,35 +6,36 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// path is what Lost has seen so far.
-type path struct {
-	checked uint64    // value of written when everything had been acknowledged
-	silent  time.Time // since when the peer's kernel answers nothing; zero: it answers
+// peerLiveness is the state that Lost keeps between calls.
+type peerLiveness struct {
+	checked     uint64    // value of Conn.written when all data was last acknowledged
+	silentSince time.Time // since when the peer has sent no ACK; zero if it is responsive
 }
 
-// tries is how often the kernel has to send something again, so that one lost packet is no sign.
-const tries = 2
+// minRetransmits is the number of unanswered retransmissions or probes after which a peer is
+// considered unresponsive. A single lost packet is not enough.
+const minRetransmits = 2
 
-// Lost reports whether the peer's host cannot be reached any more: for limit its kernel has answered
-// nothing of what was sent again and again. A peer that does not read is not lost, because its kernel
-// answers. TCP_USER_TIMEOUT does not know the difference.
+// Lost reports whether the peer's host is unreachable, meaning that it has not acknowledged any
+// retransmission for the duration limit. A peer that merely stops reading is not lost, because its
+// kernel still acknowledges window probes. TCP_USER_TIMEOUT cannot distinguish the two cases.
 //
-// Call it again and again while something is awaited, from one goroutine at a time. It costs next to
-// nothing if nothing was written since everything was acknowledged. A connection from an address that
-// this machine had before is lost at once.
+// Call Lost periodically while waiting for the peer, from one goroutine at a time. It makes no
+// system call if nothing has been written since all data was acknowledged. If the connection's
+// local address has been removed, Lost does not wait for limit.
 func (c *Conn) Lost(limit time.Duration) bool {
-	p, written := &c.path, c.written.Load()
-	if p.silent.IsZero() && p.checked == written {
+	p, written := &c.liveness, c.written.Load()
+	if p.silentSince.IsZero() && p.checked == written {
 		return false
 	}
 	var info *unix.TCPInfo
 	if err := c.raw.Control(func(fd uintptr) {
 		info, _ = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
 	}); err != nil || info == nil {
-		return false // closed, or the kernel does not say
+		return false // closed, or TCP_INFO is unavailable
 	}
-	if info.Retransmits+info.Probes < tries {
-		p.silent = time.Time{}
+	if info.Retransmits+info.Probes < minRetransmits {
+		p.silentSince = time.Time{}
 		if info.Unacked == 0 && info.Notsent_bytes == 0 {
 			p.checked = written
 		}
@@ -43,10 +44,10 @@ func (c *Conn) Lost(limit time.Duration) bool {
 	now := time.Now()
 	heard := now.Add(-time.Duration(info.Last_ack_recv) * time.Millisecond)
 	switch {
-	case p.silent.IsZero():
-		p.silent = now // not heard: the connection may have been idle before
-	case heard.After(p.silent):
-		p.silent = heard
+	case p.silentSince.IsZero():
+		p.silentSince = now // not the time of the last ACK, because the connection may have been idle
+	case heard.After(p.silentSince):
+		p.silentSince = heard
 	}
-	return now.Sub(p.silent) >= limit || c.Orphaned()
+	return now.Sub(p.silentSince) >= limit || c.Orphaned()
 }

@@ -7,12 +7,12 @@ import (
 	"github.com/quorate/quorate/proxy/wire/wiretest"
 )
 
-// A host that has vanished is lost after the limit, however long the connection was idle before.
-func TestLost(t *testing.T) {
+// A vanished host is reported only after the limit, however long the connection was idle before.
+func TestVanishedHostIsLost(t *testing.T) {
 	const limit = 300 * time.Millisecond
-	c, b := plain(t)
+	c, b := plainConn(t)
 	must(c.Write([]byte("x")))
-	until(t, "the first byte", func() bool { return !c.Lost(limit) && c.path.checked == 1 })
+	until(t, "the first byte", func() bool { return !c.Lost(limit) && c.liveness.checked == 1 })
 	time.Sleep(2 * limit)
 	wiretest.Vanish(t, b)
 	began := time.Now()
@@ -22,13 +22,12 @@ func TestLost(t *testing.T) {
 		t.Errorf("lost after %s", took)
 	}
 	wiretest.Return(t, b)
-	until(t, "the return", func() bool { return !c.Lost(limit) && c.path.checked == 2 })
+	until(t, "the return", func() bool { return !c.Lost(limit) && c.liveness.checked == 2 })
 }
 
-// A peer that does not read is there.
-func TestFullIsNotLost(t *testing.T) {
+func TestPeerThatDoesNotReadIsNotLost(t *testing.T) {
 	const limit = 300 * time.Millisecond
-	c, b := plain(t)
+	c, b := plainConn(t)
 	c.SetWriteTimeout(time.Millisecond)
 	for piece := make([]byte, 1<<20); ; {
 		if _, err := c.Write(piece); err != nil {

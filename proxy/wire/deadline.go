@@ -2,24 +2,25 @@ package wire
 
 import "time"
 
-// past is a deadline that is always over.
-var past = time.Unix(1, 0)
+// expiredDeadline is a time in the past. Setting it as a deadline unblocks pending I/O.
+var expiredDeadline = time.Unix(1, 0)
 
-// SetWriteTimeout sets how long a write may make no progress; 0: for ever. Only the writing
-// goroutine calls it.
-func (c *Conn) SetWriteTimeout(d time.Duration) { c.patience = d }
+// SetWriteTimeout sets how long a write can make no progress; 0 means no limit. Only the writing
+// goroutine may call it.
+func (c *Conn) SetWriteTimeout(d time.Duration) { c.writeTimeout = d }
 
-// Arm makes the next reads end with os.ErrDeadlineExceeded between least and most from now. If the
-// current deadline is in that range, it stays, which costs only a comparison. A new one is set to
-// most.
+// Arm ensures that the read deadline is between least and most from now. A deadline already in that
+// range is kept, which avoids the cost of updating the timer. Otherwise the deadline is set to now
+// plus most.
 func (c *Conn) Arm(now time.Time, least, most time.Duration) {
 	if left := c.readUntil.Sub(now); least <= left && left <= most {
 		return
 	}
-	_ = c.SetReadDeadline(now.Add(most)) // fails only when closed, which the read says
+	_ = c.SetReadDeadline(now.Add(most)) // fails only if closed, which the next read reports
 }
 
-// SetReadDeadline is called by the reading goroutine only. Zero: no deadline.
+// SetReadDeadline sets the read deadline; the zero time means none. Only the reading goroutine may
+// call it.
 func (c *Conn) SetReadDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -30,8 +31,8 @@ func (c *Conn) SetReadDeadline(t time.Time) error {
 	return c.tcp.SetReadDeadline(t)
 }
 
-// SetDeadline limits reads and writes together, for a handshake. Clear it afterwards with the zero
-// time: writes set their own deadlines, and only when they have to wait.
+// SetDeadline sets the read and write deadlines, for a handshake. Clear it afterwards with the zero
+// time, because later writes set a deadline of their own only when they block.
 func (c *Conn) SetDeadline(t time.Time) error {
 	if err := c.SetReadDeadline(t); err != nil {
 		return err
@@ -49,24 +50,24 @@ func (c *Conn) armWrite(t time.Time) error {
 	return c.tcp.SetWriteDeadline(t)
 }
 
-// Interrupt ends the running read and write, and all later ones, with os.ErrDeadlineExceeded, until
-// Resume. Any goroutine may call it to make another one return.
+// Interrupt makes pending reads and writes, and all later ones until Resume, fail with
+// os.ErrDeadlineExceeded. Any goroutine can call it to unblock another.
 func (c *Conn) Interrupt() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.interrupted = true
-	_ = c.tcp.SetDeadline(past) // fails only when closed, which ends everything, too
+	_ = c.tcp.SetDeadline(expiredDeadline) // fails only if closed, which also unblocks all I/O
 }
 
-// Wake is Interrupt for reads alone.
+// Wake is like Interrupt, but affects only reads.
 func (c *Conn) Wake() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.woken = true
-	_ = c.tcp.SetReadDeadline(past) // as above
+	_ = c.tcp.SetReadDeadline(expiredDeadline) // fails only if closed
 }
 
-// Resume ends Interrupt and Wake. The deadlines that were set last are valid again.
+// Resume undoes Interrupt and Wake, and restores the most recently set deadlines.
 func (c *Conn) Resume() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -74,6 +75,6 @@ func (c *Conn) Resume() {
 		return
 	}
 	c.interrupted, c.woken = false, false
-	_ = c.tcp.SetReadDeadline(c.readUntil) // as above
+	_ = c.tcp.SetReadDeadline(c.readUntil) // fails only if closed
 	_ = c.tcp.SetWriteDeadline(c.writeUntil)
 }

@@ -2,26 +2,25 @@ package wire
 
 import "syscall"
 
-// reserved is how many of the process's file descriptors clients do not get. They are kept for
-// operators, logs and other replicas. Of a small limit it is a sixteenth.
-const reserved = 32
+// reservedDescriptors is the number of file descriptors withheld from client traffic, for the admin
+// API, log files and other replicas. At most a sixteenth of the limit is reserved.
+const reservedDescriptors = 32
 
-// Files knows the process's limit of open files. It asks the kernel when a descriptor is higher
-// than all before, and after some connections, because the limit can be changed from outside. Only
-// one goroutine may use it.
+// Files caches the process's limit on open files. Because the limit can be changed externally, it
+// is read again periodically and whenever a descriptor is higher than all previous ones. Files is
+// not safe for concurrent use.
 type Files struct {
-	first   uint64 // the first descriptor that clients do not get
-	highest uint64 // the highest one so far
-	left    int    // for how many more connections the answer is used
+	firstReserved uint64 // lowest reserved descriptor
+	highest       uint64 // highest descriptor seen
+	left          int    // connections until the limit is read again
 }
 
-// judged is for how many connections one answer of the kernel is used.
-const judged = 100
+// limitRefreshInterval is the number of connections after which the limit is read again.
+const limitRefreshInterval = 100
 
-// Scarce says whether the connection got one of the last descriptors of the process. The kernel
-// gives the lowest free one, so all below are in use. A connection of a client, or to a worker for
-// one, is closed then. If accepting failed for want of descriptors, it would fail for operators,
-// too.
+// Scarce reports whether c uses one of the reserved file descriptors. The kernel allocates the
+// lowest free descriptor, so in that case all lower ones are in use. The caller then closes the
+// client or worker connection, because running out of descriptors would also lock out operators.
 func (f *Files) Scarce(c *Conn) bool {
 	var fd uint64
 	if err := c.raw.Control(func(d uintptr) { fd = uint64(d) }); err != nil {
@@ -32,9 +31,9 @@ func (f *Files) Scarce(c *Conn) bool {
 		if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
 			return false
 		}
-		f.first = limit.Cur - min(reserved, limit.Cur/16)
-		f.highest, f.left = max(f.highest, fd), judged
+		f.firstReserved = limit.Cur - min(reservedDescriptors, limit.Cur/16)
+		f.highest, f.left = max(f.highest, fd), limitRefreshInterval
 	}
 	f.left--
-	return fd >= f.first
+	return fd >= f.firstReserved
 }

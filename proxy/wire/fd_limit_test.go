@@ -5,16 +5,15 @@ import (
 	"testing"
 )
 
-// The last descriptors below the limit are scarce, the others are not.
-func TestScarce(t *testing.T) {
+func TestLastDescriptorsAreReserved(t *testing.T) {
 	var before syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &before); err != nil {
 		t.Fatal(err)
 	}
-	// From here on descriptors are those above the ones that are open.
+	// Fill any gaps, so that new descriptors are higher than all open ones.
 	var conns []*Conn
 	for range 40 {
-		c, _ := plain(t)
+		c, _ := plainConn(t)
 		conns = append(conns, c)
 	}
 	numbers := make([]uint64, len(conns))
@@ -26,7 +25,7 @@ func TestScarce(t *testing.T) {
 		most = max(most, numbers[i])
 	}
 	limit := before
-	limit.Cur = most + 1 // no further one
+	limit.Cur = most + 1 // leaves no free descriptor
 	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		t.Fatal(err)
 	}
@@ -49,8 +48,8 @@ func TestScarce(t *testing.T) {
 		t.Fatal(err)
 	}
 	last := conns[len(conns)-1]
-	for range judged {
-		files.Scarce(last) // at the latest after these it asks again
+	for range limitRefreshInterval {
+		files.Scarce(last) // enough calls to force a refresh of the limit
 	}
 	if files.Scarce(last) && before.Cur > 2*most {
 		t.Errorf("descriptor %d of %d is scarce", numbers[len(conns)-1], before.Cur)

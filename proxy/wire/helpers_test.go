@@ -16,13 +16,13 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// soon is longer than anything here takes on a slow machine.
-const soon = 20 * time.Second
+// testTimeout is longer than any operation in these tests takes on a slow host.
+const testTimeout = 20 * time.Second
 
 // until waits for what happens in the kernel, or in another goroutine.
 func until(t testing.TB, what string, ok func() bool) {
 	t.Helper()
-	for end := time.Now().Add(soon); !ok(); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(testTimeout); !ok(); time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("waited for %s in vain", what)
 		}
@@ -36,8 +36,8 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// sockets returns the two ends of a connection over loopback; a was dialled.
-func sockets(t testing.TB) (a, b *net.TCPConn) {
+// socketPair returns the two ends of a loopback connection; a is the dialled end.
+func socketPair(t testing.TB) (a, b *net.TCPConn) {
 	t.Helper()
 	l := must(net.Listen("tcp", "127.0.0.1:0"))
 	defer l.Close()
@@ -48,24 +48,24 @@ func connect(t testing.TB, l net.Listener) (a, b *net.TCPConn) {
 	a = must(net.Dial("tcp", l.Addr().String())).(*net.TCPConn)
 	b = must(l.Accept()).(*net.TCPConn)
 	t.Cleanup(func() {
-		a.SetLinger(0) // thousands in TIME_WAIT would slow down whoever looks for a port
+		a.SetLinger(0) // thousands of sockets in TIME_WAIT would slow down port allocation
 		a.Close()
 		b.Close()
 	})
 	return a, b
 }
 
-// plain returns a Conn that we dialled, armed for the length of a test, and its peer.
-func plain(t testing.TB) (*Conn, *net.TCPConn) {
+// plainConn returns a dialled Conn with a read deadline of testTimeout, and its peer.
+func plainConn(t testing.TB) (*Conn, *net.TCPConn) {
 	t.Helper()
-	a, b := sockets(t)
+	a, b := socketPair(t)
 	c := must(New(a))
-	c.Arm(time.Now(), 0, soon)
+	c.Arm(time.Now(), 0, testTimeout)
 	return c, b
 }
 
-// client returns a Conn that was accepted, armed for the length of a test, and its peer.
-func client(t testing.TB) (*Conn, *net.TCPConn) {
+// acceptedConn returns an accepted Conn with a read deadline of testTimeout, and its peer.
+func acceptedConn(t testing.TB) (*Conn, *net.TCPConn) {
 	t.Helper()
 	l := must(net.Listen("tcp", "127.0.0.1:0"))
 	queue := must(NewAcceptor(l))
@@ -79,12 +79,12 @@ func client(t testing.TB) (*Conn, *net.TCPConn) {
 		b.Close()
 	})
 	c := must(Over(b))
-	c.Arm(time.Now(), 0, soon)
+	c.Arm(time.Now(), 0, testTimeout)
 	return c, a
 }
 
-// a peer behind TLS. While it is corked what it sends is kept, so that a test decides how
-// much of it travels in one piece.
+// peer is the TLS peer of a Conn. While it is corked, its output is buffered, so that a test can
+// control how the records are split into segments.
 type peer struct {
 	*tls.Conn
 	cork *cork
@@ -106,7 +106,7 @@ func (c *cork) Write(b []byte) (int, error) {
 	return c.TCPConn.Write(b)
 }
 
-// hold returns what send wrote to the network, and did not travel.
+// hold runs send and returns the raw bytes that it wrote, without transmitting them.
 func (p *peer) hold(send func()) []byte {
 	set := func(on bool) {
 		p.cork.mu.Lock()
@@ -121,10 +121,10 @@ func (p *peer) hold(send func()) []byte {
 
 var certificate = sync.OnceValue(func() tls.Certificate { return testcert.New("worker").TLS })
 
-// secure is plain, with TLS in between and the handshake done.
-func secure(t testing.TB, version uint16) (*Conn, *peer) {
+// tlsConn is like plainConn, but also completes a TLS handshake.
+func tlsConn(t testing.TB, version uint16) (*Conn, *peer) {
 	t.Helper()
-	c, b := plain(t)
+	c, b := plainConn(t)
 	k := &cork{TCPConn: b}
 	p := &peer{Conn: tls.Server(k, &tls.Config{
 		Certificates: []tls.Certificate{certificate()}, MinVersion: version, MaxVersion: version,
@@ -142,31 +142,31 @@ func secure(t testing.TB, version uint16) (*Conn, *peer) {
 	return c, p
 }
 
-// stream is either kind of peer.
+// stream is a peer with or without TLS.
 type stream interface {
 	net.Conn
 	CloseWrite() error
 }
 
-// both runs a test over plain connections and over TLS.
-func both(t *testing.T, f func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn)) {
+// forEachTransport runs a test on dialled, accepted and TLS connections.
+func forEachTransport(t *testing.T, f func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn)) {
 	t.Run("plain", func(t *testing.T) {
-		c, p := plain(t)
+		c, p := plainConn(t)
 		f(t, c, p, p)
 	})
 	t.Run("accepted", func(t *testing.T) {
-		c, p := client(t)
+		c, p := acceptedConn(t)
 		f(t, c, p, p)
 	})
 	for name, version := range map[string]uint16{"TLS 1.2": tls.VersionTLS12, "TLS 1.3": tls.VersionTLS13} {
 		t.Run(name, func(t *testing.T) {
-			c, p := secure(t, version)
+			c, p := tlsConn(t, version)
 			f(t, c, p, p.cork.TCPConn)
 		})
 	}
 }
 
-// echo answers everything with itself until the stream ends, and allocates nothing.
+// echo echoes the peer's input until EOF, without allocating.
 func echo(t testing.TB, p net.Conn) {
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -184,18 +184,18 @@ func echo(t testing.TB, p net.Conn) {
 	t.Cleanup(func() { p.Close(); wg.Wait() })
 }
 
-// say writes b as the peer.
-func say(t testing.TB, p net.Conn, b string) {
+// peerWrite writes b on the peer's end.
+func peerWrite(t testing.TB, p net.Conn, b string) {
 	t.Helper()
 	if _, err := p.Write([]byte(b)); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// hear reads exactly what is expected, as the peer.
-func hear(t testing.TB, p net.Conn, want string) {
+// peerExpect reads len(want) bytes on the peer's end and checks that they equal want.
+func peerExpect(t testing.TB, p net.Conn, want string) {
 	t.Helper()
-	p.SetReadDeadline(time.Now().Add(soon))
+	p.SetReadDeadline(time.Now().Add(testTimeout))
 	b := make([]byte, len(want))
 	for n := 0; n < len(b); {
 		k, err := p.Read(b[n:])
@@ -208,8 +208,8 @@ func hear(t testing.TB, p net.Conn, want string) {
 	}
 }
 
-// read reads once, and must get what is expected.
-func read1(t testing.TB, c *Conn, want string) {
+// expectRead checks that a single read returns want.
+func expectRead(t testing.TB, c *Conn, want string) {
 	t.Helper()
 	b := make([]byte, 64)
 	n, err := c.Read(b)
@@ -218,7 +218,7 @@ func read1(t testing.TB, c *Conn, want string) {
 	}
 }
 
-// smallWrites limits what the kernel takes before the peer reads.
+// smallWrites limits the size of the socket's send buffer.
 func smallWrites(c *Conn, bytes int) {
 	c.raw.Control(func(fd uintptr) { syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_SNDBUF, bytes) })
 }

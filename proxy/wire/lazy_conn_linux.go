@@ -14,26 +14,28 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// accepted is a client's connection. The runtime's poller hears of it only when a goroutine has to wait for it.
-// Many clients send one request, which is there when they are accepted, and their kernel takes the answer at
-// once. For them nothing waits, and no thread of the runtime watches the calls.
-type accepted struct {
+// lazyConn is an accepted client connection that is registered with the runtime's poller only when
+// an operation would block. Many clients send a single request, which has already arrived when the
+// connection is accepted, and the response fits in the socket buffer. Such connections never need
+// the poller or wake the runtime's monitor thread.
+type lazyConn struct {
 	remote, local netip.AddrPort
 
-	mu         sync.Mutex
-	fd         uintptr
-	calls      int // that use fd without the poller now: it stays open for them
-	closed     bool
-	abrupt     bool     // Close sends RST
-	file       *os.File // nil: the poller does not know fd
-	polled     syscall.RawConn
-	watched    atomic.Bool // polled is there, and needs no lock
-	readUntil  time.Time
-	writeUntil time.Time
+	mu           sync.Mutex
+	fd           uintptr
+	calls        int // direct calls in progress; fd stays open until they finish
+	closed       bool
+	resetOnClose bool     // SO_LINGER is 0, so Close sends RST
+	file         *os.File // nil until fd is registered with the poller
+	polled       syscall.RawConn
+	watched      atomic.Bool // polled is set and can be read without mu
+	readUntil    time.Time
+	writeUntil   time.Time
 }
 
-// begin says whether a call may use fd without the poller. Then end follows.
-func (a *accepted) begin(deadline *time.Time) (bool, error) {
+// beginDirect reports whether the caller can use fd directly, bypassing the poller. If so, the
+// caller must call endDirect afterwards.
+func (a *lazyConn) beginDirect(deadline *time.Time) (bool, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.closed {
@@ -46,21 +48,23 @@ func (a *accepted) begin(deadline *time.Time) (bool, error) {
 	return true, nil
 }
 
-func (a *accepted) end() {
+func (a *lazyConn) endDirect() {
 	a.mu.Lock()
 	a.calls--
 	last := a.closed && a.calls == 0
 	a.mu.Unlock()
 	if last {
-		_ = a.release() // Close has returned
+		_ = a.closeFD() // Close has already returned, so the error cannot be reported
 	}
 }
 
-// release closes fd. a is closed, so nothing changes any more.
-func (a *accepted) release() error {
+// closeFD closes the descriptor. It needs no lock, because the fields no longer change once closed
+// is set.
+func (a *lazyConn) closeFD() error {
 	if a.file != nil {
-		if !a.abrupt {
-			// This is most of the work, and the runtime watches what package os does.
+		if !a.resetOnClose {
+			// Do the expensive part of closing in a raw system call. Package os would notify the
+			// scheduler.
 			unix.RawSyscall(unix.SYS_SHUTDOWN, a.fd, unix.SHUT_RDWR, 0)
 		}
 		return a.file.Close()
@@ -71,8 +75,9 @@ func (a *accepted) release() error {
 	return nil
 }
 
-// poll makes the poller watch fd.
-func (a *accepted) poll() (*os.File, error) {
+// registerWithPoller registers fd with the runtime's poller, if that has not been done yet, and
+// applies the stored deadlines.
+func (a *lazyConn) registerWithPoller() (*os.File, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.closed {
@@ -90,18 +95,18 @@ func (a *accepted) poll() (*os.File, error) {
 		err = a.file.SetWriteDeadline(a.writeUntil)
 	}
 	a.watched.Store(err == nil)
-	return a.file, err // os.ErrNoDeadline: the kernel does not watch any more descriptors
+	return a.file, err // os.ErrNoDeadline if the kernel's limit on epoll watches is reached
 }
 
 // Read implements io.Reader.
-func (a *accepted) Read(b []byte) (int, error) {
-	free, err := a.begin(&a.readUntil)
+func (a *lazyConn) Read(b []byte) (int, error) {
+	free, err := a.beginDirect(&a.readUntil)
 	if err != nil {
 		return 0, err
 	}
 	if free {
 		n, err := read(a.fd, b)
-		a.end()
+		a.endDirect()
 		switch {
 		case err == nil && n == 0 && len(b) > 0:
 			return 0, io.EOF
@@ -109,33 +114,34 @@ func (a *accepted) Read(b []byte) (int, error) {
 			return n, err
 		}
 	}
-	f, err := a.poll()
+	f, err := a.registerWithPoller()
 	if err != nil {
 		return 0, err
 	}
 	return f.Read(b)
 }
 
-// Write implements io.Writer. A Conn writes by SyscallConn.
-func (a *accepted) Write(b []byte) (int, error) {
-	f, err := a.poll()
+// Write implements io.Writer. Conn does not use it, and writes through SyscallConn instead.
+func (a *lazyConn) Write(b []byte) (int, error) {
+	f, err := a.registerWithPoller()
 	if err != nil {
 		return 0, err
 	}
 	return f.Write(b)
 }
 
-// ReadFrom implements io.ReaderFrom, by splice if r is a connection to a worker.
-func (a *accepted) ReadFrom(r io.Reader) (int64, error) {
-	f, err := a.poll()
+// ReadFrom implements io.ReaderFrom. It uses splice(2) if r is a worker connection.
+func (a *lazyConn) ReadFrom(r io.Reader) (int64, error) {
+	f, err := a.registerWithPoller()
 	if err != nil {
 		return 0, err
 	}
 	return f.ReadFrom(r)
 }
 
-// Close wakes all who wait.
-func (a *accepted) Close() error {
+// Close closes the connection and unblocks pending calls. If direct calls are in progress, the last
+// of them closes the descriptor, so that its number cannot be reused while they run.
+func (a *lazyConn) Close() error {
 	a.mu.Lock()
 	closed, calls := a.closed, a.calls
 	a.closed = true
@@ -144,45 +150,45 @@ func (a *accepted) Close() error {
 	case closed:
 		return net.ErrClosed
 	case calls == 0:
-		return a.release()
+		return a.closeFD()
 	case a.file != nil:
-		return a.file.SetDeadline(past) // one may wait inside a call that began without the poller
+		return a.file.SetDeadline(expiredDeadline) // a direct call may be blocked in a nested, polled call
 	}
 	return nil
 }
 
 // CloseWrite sends FIN.
-func (a *accepted) CloseWrite() error {
-	return a.set(func(fd int) error { return unix.Shutdown(fd, unix.SHUT_WR) })
+func (a *lazyConn) CloseWrite() error {
+	return a.controlFD(func(fd int) error { return unix.Shutdown(fd, unix.SHUT_WR) })
 }
 
-// SetLinger is that of net.TCPConn.
-func (a *accepted) SetLinger(seconds int) error {
+// SetLinger behaves like net.TCPConn.SetLinger.
+func (a *lazyConn) SetLinger(seconds int) error {
 	a.mu.Lock()
 	if !a.closed {
-		a.abrupt = seconds == 0
+		a.resetOnClose = seconds == 0
 	}
 	a.mu.Unlock()
 	l := unix.Linger{Linger: int32(max(0, seconds))}
 	if seconds >= 0 {
 		l.Onoff = 1
 	}
-	return a.set(func(fd int) error { return unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &l) })
+	return a.controlFD(func(fd int) error { return unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &l) })
 }
 
-// SetKeepAlive is that of net.TCPConn.
-func (a *accepted) SetKeepAlive(on bool) error {
+// SetKeepAlive behaves like net.TCPConn.SetKeepAlive.
+func (a *lazyConn) SetKeepAlive(on bool) error {
 	value := 0
 	if on {
 		value = 1
 	}
-	return a.set(func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, value) })
+	return a.controlFD(func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, value) })
 }
 
-func (a *accepted) set(do func(fd int) error) error { return control((*acceptedRaw)(a), do) }
+func (a *lazyConn) controlFD(do func(fd int) error) error { return rawControl((*lazyRawConn)(a), do) }
 
-// control is Control for a call that may fail.
-func control(c syscall.RawConn, do func(fd int) error) error {
+// rawControl is like c.Control, for a function that returns an error.
+func rawControl(c syscall.RawConn, do func(fd int) error) error {
 	var err error
 	if failed := c.Control(func(fd uintptr) { err = do(int(fd)) }); failed != nil {
 		return failed
@@ -190,10 +196,10 @@ func control(c syscall.RawConn, do func(fd int) error) error {
 	return err
 }
 
-func (a *accepted) LocalAddr() net.Addr  { return net.TCPAddrFromAddrPort(a.local) }
-func (a *accepted) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(a.remote) }
+func (a *lazyConn) LocalAddr() net.Addr  { return net.TCPAddrFromAddrPort(a.local) }
+func (a *lazyConn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(a.remote) }
 
-func (a *accepted) SetReadDeadline(t time.Time) error {
+func (a *lazyConn) SetReadDeadline(t time.Time) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.readUntil = t
@@ -206,7 +212,7 @@ func (a *accepted) SetReadDeadline(t time.Time) error {
 	return nil
 }
 
-func (a *accepted) SetWriteDeadline(t time.Time) error {
+func (a *lazyConn) SetWriteDeadline(t time.Time) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.writeUntil = t
@@ -219,72 +225,74 @@ func (a *accepted) SetWriteDeadline(t time.Time) error {
 	return nil
 }
 
-func (a *accepted) SetDeadline(t time.Time) error {
+func (a *lazyConn) SetDeadline(t time.Time) error {
 	if err := a.SetReadDeadline(t); err != nil {
 		return err
 	}
 	return a.SetWriteDeadline(t)
 }
 
-func (a *accepted) SyscallConn() (syscall.RawConn, error) { return (*acceptedRaw)(a), nil }
+func (a *lazyConn) SyscallConn() (syscall.RawConn, error) { return (*lazyRawConn)(a), nil }
 
-// acceptedRaw is the syscall.RawConn of accepted.
-type acceptedRaw accepted
+// lazyRawConn implements syscall.RawConn for a lazyConn.
+type lazyRawConn lazyConn
 
-func (r *acceptedRaw) Read(do func(uintptr) bool) error {
-	a := (*accepted)(r)
+func (r *lazyRawConn) Read(do func(uintptr) bool) error {
+	a := (*lazyConn)(r)
 	if !a.watched.Load() {
-		if done, err := a.at(&a.readUntil, do); done || err != nil {
+		if done, err := a.tryDirect(&a.readUntil, do); done || err != nil {
 			return err
 		}
 	}
-	return waited(a.polled.Read(do))
+	return toNetError(a.polled.Read(do))
 }
 
-func (r *acceptedRaw) Write(do func(uintptr) bool) error {
-	a := (*accepted)(r)
+func (r *lazyRawConn) Write(do func(uintptr) bool) error {
+	a := (*lazyConn)(r)
 	if !a.watched.Load() {
-		if done, err := a.at(&a.writeUntil, do); done || err != nil {
+		if done, err := a.tryDirect(&a.writeUntil, do); done || err != nil {
 			return err
 		}
 	}
-	return waited(a.polled.Write(do))
+	return toNetError(a.polled.Write(do))
 }
 
-// waited is what package net says when a wait fails: the deadline is over, or the connection was closed.
-func waited(err error) error {
+// toNetError converts the error of a poller wait to os.ErrDeadlineExceeded or net.ErrClosed, as
+// package net would report it.
+func toNetError(err error) error {
 	if err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-		return bare(err)
+		return unwrapDeadline(err)
 	}
 	return net.ErrClosed
 }
 
-// at does it at once if that is possible. Otherwise the poller knows fd then.
-func (a *accepted) at(deadline *time.Time, do func(uintptr) bool) (done bool, err error) {
-	free, err := a.begin(deadline)
+// tryDirect calls do without the poller, if possible, and reports whether it completed. If not, fd
+// is registered with the poller on return.
+func (a *lazyConn) tryDirect(deadline *time.Time, do func(uintptr) bool) (done bool, err error) {
+	free, err := a.beginDirect(deadline)
 	if err != nil {
 		return false, err
 	}
 	if free {
 		done = do(a.fd)
-		a.end()
+		a.endDirect()
 	}
 	if !done {
-		_, err = a.poll()
+		_, err = a.registerWithPoller()
 	}
 	return done, err
 }
 
-func (r *acceptedRaw) Control(do func(uintptr)) error {
-	a := (*accepted)(r)
-	free, err := a.begin(nil)
+func (r *lazyRawConn) Control(do func(uintptr)) error {
+	a := (*lazyConn)(r)
+	free, err := a.beginDirect(nil)
 	if err != nil {
 		return err
 	}
 	if !free {
-		return waited(a.polled.Control(do))
+		return toNetError(a.polled.Control(do))
 	}
-	defer a.end()
+	defer a.endDirect()
 	do(a.fd)
 	return nil
 }

@@ -7,53 +7,53 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// pipe moves bytes from a client's connection to a worker's inside the kernel. Package net does that only for
-// connections that it has accepted itself.
+// pipe splices data from a client connection to a worker connection inside the kernel. Package net
+// can splice only from its own connection types, which excludes lazyConn.
 type pipe struct {
-	ends   [2]int // to read, to write
-	most   int    // for fill
-	filled int    // bytes in it
-	err    error
+	ends    [2]int // read end, write end
+	maxFill int    // byte limit for the next fill
+	filled  int    // bytes currently in the pipe
+	err     error
 
-	fill, drain func(uintptr) bool // bound once, because a closure for each call would be allocated
+	fill, drain func(uintptr) bool // bound once, to avoid allocating a closure per call
 }
 
-// pipeSize is what a pipe takes at most. The kernel may allow less.
+// pipeSize is the requested pipe capacity. The kernel may grant less.
 const pipeSize = 1 << 20
 
-// pipes keeps pipes that are closed.
+// pipes pools pipe structs. Their descriptors are closed while they are in the pool.
 var pipes = sync.Pool{New: func() any {
 	p := new(pipe)
 	p.fill, p.drain = p.onRead, p.onWrite
 	return p
 }}
 
-// takePipe returns an open pipe, or nil if the process may have no more.
-func takePipe() *pipe {
+// openPipe returns an open pipe, or nil if none can be created.
+func openPipe() *pipe {
 	p := pipes.Get().(*pipe)
 	if unix.Pipe2(p.ends[:], unix.O_CLOEXEC|unix.O_NONBLOCK) != nil {
 		pipes.Put(p)
 		return nil
 	}
-	_, _ = unix.FcntlInt(uintptr(p.ends[0]), unix.F_SETPIPE_SZ, pipeSize) // a smaller one works, too
+	_, _ = unix.FcntlInt(uintptr(p.ends[0]), unix.F_SETPIPE_SZ, pipeSize) // a smaller pipe also works
 	return p
 }
 
-// give closes the pipe. Bytes in it are lost.
-func (p *pipe) give() {
-	_ = unix.Close(p.ends[0]) // nothing could be done about an error
+// close closes the pipe, discarding its contents, and returns p to the pool.
+func (p *pipe) close() {
+	_ = unix.Close(p.ends[0]) // there is no way to handle an error here
 	_ = unix.Close(p.ends[1])
 	p.filled, p.err = 0, nil
 	pipes.Put(p)
 }
 
-// onRead runs inside the poller's read operation of the client's connection. The pipe is empty.
+// onRead fills the empty pipe. It runs inside the poller's read operation on the client connection.
 func (p *pipe) onRead(fd uintptr) bool {
-	p.filled, p.err = splice(int(fd), p.ends[1], p.most)
+	p.filled, p.err = splice(int(fd), p.ends[1], p.maxFill)
 	return p.err != syscall.EAGAIN
 }
 
-// onWrite runs inside the poller's write operation of the worker's connection.
+// onWrite drains the pipe. It runs inside the poller's write operation on the worker connection.
 func (p *pipe) onWrite(fd uintptr) bool {
 	for p.filled > 0 {
 		n, err := splice(p.ends[0], int(fd), p.filled)
@@ -65,7 +65,7 @@ func (p *pipe) onWrite(fd uintptr) bool {
 	return true
 }
 
-// splice is splice(2), which never waits here.
+// splice calls splice(2) without blocking, and retries on EINTR.
 func splice(from, to, most int) (int, error) {
 	for {
 		n, err := unix.Splice(from, nil, to, nil, most, unix.SPLICE_F_MOVE|unix.SPLICE_F_NONBLOCK)
@@ -75,10 +75,10 @@ func splice(from, to, most int) (int, error) {
 	}
 }
 
-// move moves n bytes, or all until EOF if there are less.
+// move transfers n bytes, or fewer if from reaches EOF.
 func (p *pipe) move(to, from *Conn, n int64) (moved int64, err error) {
 	for moved < n {
-		p.most = int(min(n-moved, pipeSize))
+		p.maxFill = int(min(n-moved, pipeSize))
 		if err = from.raw.Read(p.fill); err == nil {
 			err = p.err
 		}

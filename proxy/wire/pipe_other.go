@@ -4,8 +4,8 @@ package wire
 
 type pipe struct{}
 
-func takePipe() *pipe { return nil }
+func openPipe() *pipe { return nil }
 
-func (*pipe) give() {}
+func (*pipe) close() {}
 
 func (*pipe) move(to, from *Conn, n int64) (int64, error) { return 0, nil }

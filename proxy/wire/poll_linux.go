@@ -7,117 +7,119 @@ import (
 	"time"
 )
 
-// engine is the state of the read and the write that may be running. The functions for the poller
-// are bound once, because a closure for each call would be allocated.
-type engine struct {
-	onRead, onWrite func(uintptr) bool
-	onLook, onPoll  func(uintptr)
+// ioState holds the arguments and results of the current read and write. The poller callbacks are
+// bound once and communicate through it, to avoid allocating a closure per call.
+type ioState struct {
+	onRead, onWrite     func(uintptr) bool
+	onIdleCheck, onPoll func(uintptr)
 
-	// Of the read.
-	in    []byte  // WriteRead: where the answer goes
-	idle  Buffers // ReadIdle
-	wrote int     // WriteRead
+	// State of the current read.
+	in    []byte  // WriteRead's buffer for the response
+	idle  Buffers // ReadIdle's source of buffers
+	wrote int     // bytes that WriteRead has written
 	n     int
 	err   error
 
-	// Of the write.
+	// State of the current write.
 	left     []byte
 	writeErr error
 
-	fd    int32   // while now is set
-	now   bool    // reads of the network do not wait, because they run inside onRead or onLook
-	what  task    // of onRead
-	quiet bool    // the result of onLook
-	one   [1]byte // a look on TLS needs room for a byte that should not come
-	armed bool    // a write has set a deadline
-	moved bool    // since then the kernel has taken bytes
+	fd          int32   // valid while nonBlocking is set
+	nonBlocking bool    // raw reads must not block, because they run inside onRead or onIdleCheck
+	op          readOp  // what onRead does next
+	quiet       bool    // result of onIdleCheck
+	one         [1]byte // buffer for the test read of isQuiet on a TLS connection
+	armed       bool    // the current write has set a deadline
+	moved       bool    // the write has made progress since that deadline was set
 }
 
-type task uint8
+type readOp uint8
 
 const (
-	waiting  task = iota // ReadIdle
-	peeking              // Wait
-	sending              // WriteRead before its write
-	reading              // WriteRead behind it
-	dropping             // Linger
+	opReadIdle     readOp = iota // ReadIdle
+	opPeek                       // Wait
+	opSendRequest                // WriteRead, before the write
+	opReadResponse               // WriteRead, after the write
+	opDiscard                    // Linger
 )
 
-func (e *engine) bind(c *Conn) {
+func (e *ioState) bind(c *Conn) {
 	e.onRead, e.onWrite = c.onRead, c.onWrite
-	e.onLook, e.onPoll = c.onLook, c.onPoll
+	e.onIdleCheck, e.onPoll = c.onIdleCheck, c.onPoll
 }
 
-// ReadIdle waits for bytes without holding a buffer. It takes one when there may be something to
-// read, and gives it back when there was nothing. The caller has the buffer only if n > 0.
+// ReadIdle waits for data without holding a buffer. It takes a buffer from b for each read attempt,
+// and returns the buffer if the attempt finds nothing. The caller owns the buffer only if n > 0.
 func (c *Conn) ReadIdle(b Buffers) (n int, err error) {
-	e := &c.engine
-	e.what, e.idle = waiting, b
+	e := &c.state
+	e.op, e.idle = opReadIdle, b
 	err = c.raw.Read(e.onRead)
 	n = e.n
 	if err == nil {
 		err = e.err
 	}
 	e.idle, e.n, e.err = nil, 0, nil
-	return n, bare(err)
+	return n, unwrapDeadline(err)
 }
 
-// Wait waits until there is something to read, or the end, and does not read it. It needs so little
-// stack that the smallest one is enough.
+// Wait blocks until data or EOF is available, without reading it. It is shallow enough to run on a
+// goroutine's minimum stack.
 func (c *Conn) Wait() error {
-	c.engine.what = peeking
-	return bare(c.raw.Read(c.engine.onRead))
+	c.state.op = opPeek
+	return unwrapDeadline(c.raw.Read(c.state.onRead))
 }
 
-// WriteRead looks at the connection, writes out, waits, and reads into in: a whole request to a
-// worker. If the read deadline is over, it fails before the look, so call Arm first.
+// WriteRead sends a request to a worker: it checks that the connection is not stale, writes out,
+// waits, and reads the start of the response into in. It fails before the check if the read
+// deadline has passed, so call Arm first. The errors are:
 //
-//	ErrStale                    the look found FIN, RST or bytes: nothing was written
-//	wrote < len(out), other     the write failed
-//	os.ErrDeadlineExceeded      wrote = len(out): go on with Read
-//	other                       the answer's first read failed; io.EOF: closed
+//	ErrStale                    FIN, RST or stray data was found; nothing was written
+//	other, wrote < len(out)     the write failed
+//	os.ErrDeadlineExceeded      with wrote == len(out), continue with Read
+//	other                       the first read failed; io.EOF if the peer closed
 func (c *Conn) WriteRead(out, in []byte) (wrote, n int, err error) {
-	e := &c.engine
-	e.what, e.left, e.in = sending, out, in
+	e := &c.state
+	e.op, e.left, e.in = opSendRequest, out, in
 	err = c.raw.Read(e.onRead)
 	wrote, n = e.wrote, e.n
 	if err == nil {
 		err = e.err
 	}
-	if e.what == sending {
-		e.left = nil // the deadline was over
+	if e.op == opSendRequest {
+		e.left = nil // the deadline had passed, so onRead never ran
 	}
 	e.in, e.wrote, e.n, e.err = nil, 0, 0, nil
-	return wrote, n, bare(err)
+	return wrote, n, unwrapDeadline(err)
 }
 
-// onRead runs inside the poller's read operation. false: wait for the next event and call it again.
+// onRead is the callback of the poller's read operation. It returns false to be called again after
+// the next event.
 func (c *Conn) onRead(fd uintptr) bool {
-	e := &c.engine
-	switch e.what {
-	case waiting:
+	e := &c.state
+	switch e.op {
+	case opReadIdle:
 		b := e.idle.Take()
-		e.n, e.err = c.try(fd, b)
+		e.n, e.err = c.tryRead(fd, b)
 		if e.n == 0 {
 			e.idle.Give()
 		}
-	case peeking:
-		return !quiet(fd)
-	case sending:
+	case opPeek:
+		return !hasNothingToRead(fd)
+	case opSendRequest:
 		out := e.left
-		e.left = nil // from here on it is the write's
-		if !c.look(fd) {
+		e.left = nil // from here on, the write path uses this field
+		if !c.isQuiet(fd) {
 			e.err = ErrStale
 			return true
 		}
-		e.wrote, e.err = c.send(fd, out)
-		e.what = reading
+		e.wrote, e.err = c.writeRequest(fd, out)
+		e.op = opReadResponse
 		return e.err != nil
-	case reading:
-		e.n, e.err = c.try(fd, e.in)
-	case dropping:
-		e.n, e.err = drop(fd, progress, 0)
-		c.taken.Add(uint64(e.n))
+	case opReadResponse:
+		e.n, e.err = c.tryRead(fd, e.in)
+	case opDiscard:
+		e.n, e.err = discardReceived(fd, maxWriteChunk, 0)
+		c.bytesRead.Add(uint64(e.n))
 	}
 	if e.err == syscall.EAGAIN {
 		e.err = nil
@@ -126,34 +128,36 @@ func (c *Conn) onRead(fd uintptr) bool {
 	return true
 }
 
-// try is Read, but returns EAGAIN instead of waiting.
-func (c *Conn) try(fd uintptr, b []byte) (int, error) {
+// tryRead is like Read, but returns EAGAIN instead of blocking.
+func (c *Conn) tryRead(fd uintptr, b []byte) (int, error) {
 	if c.tls == nil {
-		n, err := c.receiveNow(fd, b)
+		n, err := c.readRawNonBlocking(fd, b)
 		if n > 0 {
-			c.taken.Add(uint64(n))
+			c.bytesRead.Add(uint64(n))
 		}
 		return n, err
 	}
-	e := &c.engine
-	e.now, e.fd = true, int32(fd)
+	e := &c.state
+	e.nonBlocking, e.fd = true, int32(fd)
 	n, err := c.Read(b)
-	e.now = false
+	e.nonBlocking = false
 	return n, err
 }
 
-// look reports whether nothing has come, not even the end. With TLS it has to read: bytes that
-// crypto/tls has read ahead count, session tickets do not.
-func (c *Conn) look(fd uintptr) bool {
+// isQuiet reports whether neither data nor EOF has arrived. With TLS it must attempt a read rather
+// than peek at the socket, because data buffered inside crypto/tls makes the connection stale,
+// whereas session tickets do not.
+func (c *Conn) isQuiet(fd uintptr) bool {
 	if c.tls == nil {
-		return quiet(fd)
+		return hasNothingToRead(fd)
 	}
-	_, err := c.try(fd, c.engine.one[:])
-	return err == syscall.EAGAIN && !c.records.within()
+	_, err := c.tryRead(fd, c.state.one[:])
+	return err == syscall.EAGAIN && !c.records.inRecord()
 }
 
-// send writes b. The kernel nearly always takes it at once.
-func (c *Conn) send(fd uintptr, b []byte) (int, error) {
+// writeRequest writes b directly to fd, which nearly always succeeds in one call. It falls back to
+// a blocking write for any remainder.
+func (c *Conn) writeRequest(fd uintptr, b []byte) (int, error) {
 	if c.tls != nil {
 		return c.Write(b)
 	}
@@ -165,39 +169,39 @@ func (c *Conn) send(fd uintptr, b []byte) (int, error) {
 		return n, nil
 	}
 	if err != nil && err != syscall.EAGAIN {
-		return 0, c.failed("write to", err)
+		return 0, c.wrapError("write to", err)
 	}
 	more, err := c.write(b[n:])
 	return n + more, err
 }
 
-// receive reads from the network.
-func (c *Conn) receive(b []byte) (int, error) {
-	if !c.engine.now {
+// readRaw reads from the socket, below the TLS layer.
+func (c *Conn) readRaw(b []byte) (int, error) {
+	if !c.state.nonBlocking {
 		return c.tcp.Read(b)
 	}
-	return c.receiveNow(uintptr(c.engine.fd), b)
+	return c.readRawNonBlocking(uintptr(c.state.fd), b)
 }
 
-func (c *Conn) receiveNow(fd uintptr, b []byte) (int, error) {
+func (c *Conn) readRawNonBlocking(fd uintptr, b []byte) (int, error) {
 	n, err := read(fd, b)
 	switch {
 	case err == syscall.EAGAIN:
 		return 0, syscall.EAGAIN
 	case err != nil:
-		return 0, c.failed("read from", err)
+		return 0, c.wrapError("read from", err)
 	case n == 0 && len(b) > 0:
 		return 0, io.EOF
 	}
 	return n, nil
 }
 
-// write writes all of b to the network.
+// write writes all of b to the socket, below the TLS layer.
 func (c *Conn) write(b []byte) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
 	}
-	e := &c.engine
+	e := &c.state
 	e.left, e.writeErr = b, nil
 	err := c.raw.Write(e.onWrite)
 	if err == nil {
@@ -207,15 +211,15 @@ func (c *Conn) write(b []byte) (int, error) {
 	e.left, e.writeErr = nil, nil
 	if e.armed {
 		e.armed = false
-		_ = c.armWrite(time.Time{}) // fails only when closed
+		_ = c.armWrite(time.Time{}) // fails only if closed
 	}
-	return n, bare(err)
+	return n, unwrapDeadline(err)
 }
 
 func (c *Conn) onWrite(fd uintptr) bool {
-	e := &c.engine
+	e := &c.state
 	for len(e.left) > 0 {
-		n, err := write(fd, e.left[:min(len(e.left), progress)])
+		n, err := write(fd, e.left[:min(len(e.left), maxWriteChunk)])
 		if n > 0 {
 			c.written.Add(uint64(n))
 			e.left = e.left[n:]
@@ -223,58 +227,58 @@ func (c *Conn) onWrite(fd uintptr) bool {
 			continue
 		}
 		if err != syscall.EAGAIN {
-			e.writeErr = c.failed("write to", err)
+			e.writeErr = c.wrapError("write to", err)
 			return true
 		}
 		if c.closing.Load() {
 			e.writeErr = os.ErrDeadlineExceeded
 			return true
 		}
-		if c.patience > 0 && (e.moved || !e.armed) {
+		if c.writeTimeout > 0 && (e.moved || !e.armed) {
 			e.armed, e.moved = true, false
-			_ = c.armWrite(time.Now().Add(c.patience)) // fails only when closed
+			_ = c.armWrite(time.Now().Add(c.writeTimeout)) // fails only if closed
 		}
 		return false
 	}
 	return true
 }
 
-// Stale is the look alone, for a connection that nothing reads. True: it was closed, or there are
-// bytes in the kernel or inside crypto/tls. It needs no deadline.
+// Stale reports whether an idle connection has been closed or has unread data, in the kernel or
+// inside crypto/tls. No read may be in progress. It does not block and ignores the deadline.
 func (c *Conn) Stale() bool {
-	c.engine.quiet = false
-	err := c.raw.Control(c.engine.onLook)
-	return err != nil || !c.engine.quiet
+	c.state.quiet = false
+	err := c.raw.Control(c.state.onIdleCheck)
+	return err != nil || !c.state.quiet
 }
 
-func (c *Conn) onLook(fd uintptr) { c.engine.quiet = c.look(fd) }
+func (c *Conn) onIdleCheck(fd uintptr) { c.state.quiet = c.isQuiet(fd) }
 
-// Gone reports whether the peer has closed or reset the connection, even if there are bytes before
-// the end that were not read. It does not wait, and another goroutine may be reading.
+// Gone reports whether the peer has closed or reset the connection, even if unread data precedes
+// the FIN. It does not block, and can be called while another goroutine is reading.
 func (c *Conn) Gone() bool {
-	return c.raw.Control(c.engine.onPoll) != nil || c.gone.Load()
+	return c.raw.Control(c.state.onPoll) != nil || c.gone.Load()
 }
 
 func (c *Conn) onPoll(fd uintptr) { c.gone.Store(hungUp(fd)) }
 
-// Acked returns how many bytes the peer's kernel has acknowledged since the connection was opened
-// from here: tcpi_bytes_acked, which counts the SYN as one byte. false: the system does not say.
-// Call it before Close.
+// Acked returns the number of bytes that the peer's kernel has acknowledged on a dialled
+// connection. The value is tcpi_bytes_acked, which counts the SYN as one byte. ok is false if the
+// value is unavailable. Call Acked before Close.
 func (c *Conn) Acked() (acked uint64, ok bool) {
 	err := c.raw.Control(func(fd uintptr) { acked = bytesAcked(fd) })
 	return acked, err == nil && acked > 0
 }
 
-// broken reports whether the connection is closed in both directions.
-func (c *Conn) broken() (yes bool) {
-	err := c.raw.Control(func(fd uintptr) { yes = dead(fd) })
+// isFullyClosed reports whether the connection is closed in both directions.
+func (c *Conn) isFullyClosed() (yes bool) {
+	err := c.raw.Control(func(fd uintptr) { yes = isHungUpBothWays(fd) })
 	return err != nil || yes
 }
 
-// discard drops what the network brings next. io.EOF: nothing more will come.
-func (c *Conn) discard() error {
-	e := &c.engine
-	e.what = dropping
+// discardOnce waits for data and discards it. It returns io.EOF if the peer has closed.
+func (c *Conn) discardOnce() error {
+	e := &c.state
+	e.op = opDiscard
 	err := c.raw.Read(e.onRead)
 	n := e.n
 	if err == nil {
@@ -284,5 +288,5 @@ func (c *Conn) discard() error {
 	if err == nil && n == 0 {
 		return io.EOF
 	}
-	return bare(err)
+	return unwrapDeadline(err)
 }

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestExchange(t *testing.T) {
-	both(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
+func TestWriteReadRoundTrips(t *testing.T) {
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
 		echo(t, p)
 		in := make([]byte, 100)
 		for range 3 {
@@ -32,15 +32,14 @@ func TestExchange(t *testing.T) {
 	})
 }
 
-// What happened to an idle connection is seen before anything is written to it.
-func TestStale(t *testing.T) {
+func TestStaleConnectionIsDetectedBeforeWrite(t *testing.T) {
 	events := map[string]func(t *testing.T, p stream, tcp *net.TCPConn){
 		"FIN":        func(_ *testing.T, _ stream, tcp *net.TCPConn) { tcp.CloseWrite() },
 		"close":      func(_ *testing.T, p stream, _ *net.TCPConn) { p.Close() },
 		"RST":        func(_ *testing.T, _ stream, tcp *net.TCPConn) { tcp.SetLinger(0); tcp.Close() },
-		"bytes":      func(t *testing.T, p stream, _ *net.TCPConn) { say(t, p, "HTTP/1.1 200 OK\r\n") },
-		"one byte":   func(t *testing.T, p stream, _ *net.TCPConn) { say(t, p, "H") },
-		"bytes, FIN": func(t *testing.T, p stream, _ *net.TCPConn) { say(t, p, "HTTP/1.1 200 OK\r\n"); p.Close() },
+		"bytes":      func(t *testing.T, p stream, _ *net.TCPConn) { peerWrite(t, p, "HTTP/1.1 200 OK\r\n") },
+		"one byte":   func(t *testing.T, p stream, _ *net.TCPConn) { peerWrite(t, p, "H") },
+		"bytes, FIN": func(t *testing.T, p stream, _ *net.TCPConn) { peerWrite(t, p, "HTTP/1.1 200 OK\r\n"); p.Close() },
 	}
 	for name, event := range events {
 		for _, used := range []bool{false, true} {
@@ -48,18 +47,18 @@ func TestStale(t *testing.T) {
 				name += " behind an exchange"
 			}
 			t.Run(name, func(t *testing.T) {
-				both(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
+				forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
 					if used {
-						go func() { hearQuietly(p, 4); p.Write([]byte("pong")) }()
+						go func() { peerDiscard(p, 4); p.Write([]byte("pong")) }()
 						if _, n, err := c.WriteRead([]byte("ping"), make([]byte, 9)); n != 4 || err != nil {
 							t.Fatal(n, err)
 						}
 					} else if c.TLS() != nil {
-						c.Stale() // takes the session tickets
+						c.Stale() // consumes the session tickets
 					}
 					before := c.Written()
 					event(t, p, tcp)
-					until(t, "the event", func() bool { return pending(c) })
+					until(t, "the event", func() bool { return hasPendingInput(c) })
 					wrote, n, err := c.WriteRead([]byte("ping"), make([]byte, 9))
 					if wrote != 0 || n != 0 || err != ErrStale {
 						t.Fatalf("got %d, %d, %v, want ErrStale", wrote, n, err)
@@ -73,7 +72,7 @@ func TestStale(t *testing.T) {
 				})
 			})
 			t.Run("look, "+name, func(t *testing.T) {
-				both(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
+				forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
 					event(t, p, tcp)
 					until(t, "the event", c.Stale)
 				})
@@ -82,28 +81,28 @@ func TestStale(t *testing.T) {
 	}
 }
 
-func hearQuietly(p io.Reader, n int) { _, _ = io.ReadFull(p, make([]byte, n)) }
+func peerDiscard(p io.Reader, n int) { _, _ = io.ReadFull(p, make([]byte, n)) }
 
-// pending reports whether the kernel has bytes or an end for us.
-func pending(c *Conn) (yes bool) {
-	c.raw.Control(func(fd uintptr) { yes = !quiet(fd) })
+// hasPendingInput reports whether data or EOF is pending on c's socket.
+func hasPendingInput(c *Conn) (yes bool) {
+	c.raw.Control(func(fd uintptr) { yes = !hasNothingToRead(fd) })
 	return yes
 }
 
-// A record that came in one piece with the answer lies inside crypto/tls, where the
-// kernel knows nothing of it.
+// A stray record that arrives together with the response is buffered inside crypto/tls, where a
+// peek at the socket cannot find it.
 func TestStaleInsideTLS(t *testing.T) {
 	for name, cut := range map[string]int{"whole": 0, "all but a byte": 1, "half": 20, "a byte of its head": 30} {
 		for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 			t.Run(name+" "+tls.VersionName(version), func(t *testing.T) {
-				c, p := secure(t, version)
-				answer := p.hold(func() { say(t, p, "pong") })
-				planted := p.hold(func() { say(t, p, "HTTP/1.1 200 OK\r\n") })
+				c, p := tlsConn(t, version)
+				answer := p.hold(func() { peerWrite(t, p, "pong") })
+				planted := p.hold(func() { peerWrite(t, p, "HTTP/1.1 200 OK\r\n") })
 				if name == "a byte of its head" {
 					cut = len(planted) - 1
 				}
 				go func() {
-					hearQuietly(p, 4)
+					peerDiscard(p, 4)
 					p.cork.TCPConn.Write(append(answer, planted[:len(planted)-cut]...))
 				}()
 				if _, n, err := c.WriteRead([]byte("ping"), make([]byte, 9)); n != 4 || err != nil {
@@ -121,10 +120,10 @@ func TestStaleInsideTLS(t *testing.T) {
 	}
 }
 
-// A request that the socket's buffer does not hold goes out all the same, in one call.
+// A single WriteRead sends a request that is larger than the socket buffer.
 func TestWriteReadPartly(t *testing.T) {
-	both(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
-		c.SetWriteTimeout(soon)
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
+		c.SetWriteTimeout(testTimeout)
 		smallWrites(c, 32<<10)
 		tcp.SetReadBuffer(32 << 10)
 		out := bytes.Repeat([]byte("0123456789"), 300_000)
@@ -150,26 +149,26 @@ func TestWriteReadPartly(t *testing.T) {
 }
 
 func TestWriteReadDeadline(t *testing.T) {
-	both(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
 		c.Arm(time.Now(), 0, 20*time.Millisecond)
 		in := make([]byte, 9)
 		wrote, n, err := c.WriteRead([]byte("ping"), in)
 		if wrote != 4 || n != 0 || err != os.ErrDeadlineExceeded {
 			t.Fatalf("got %d, %d, %v", wrote, n, err)
 		}
-		for range 2 { // slices of one wait
+		for range 2 { // the wait can continue after each timeout
 			c.Arm(time.Now(), 10*time.Millisecond, 20*time.Millisecond)
 			if n, err = c.Read(in); n != 0 || err != os.ErrDeadlineExceeded {
 				t.Fatal(n, err)
 			}
 		}
-		hear(t, p, "ping")
-		say(t, p, "pong")
-		c.Arm(time.Now(), soon/2, soon)
-		read1(t, c, "pong")
+		peerExpect(t, p, "ping")
+		peerWrite(t, p, "pong")
+		c.Arm(time.Now(), testTimeout/2, testTimeout)
+		expectRead(t, c, "pong")
 
-		// A deadline that is over fails before the look.
-		c.SetReadDeadline(past)
+		// An expired deadline fails before the staleness check.
+		c.SetReadDeadline(expiredDeadline)
 		if wrote, _, err = c.WriteRead([]byte("ping"), in); wrote != 0 || err != os.ErrDeadlineExceeded {
 			t.Fatal(wrote, err)
 		}
@@ -177,15 +176,15 @@ func TestWriteReadDeadline(t *testing.T) {
 }
 
 func TestWriteReadEnds(t *testing.T) {
-	both(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
-		go func() { hearQuietly(p, 4); p.Close() }()
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
+		go func() { peerDiscard(p, 4); p.Close() }()
 		wrote, n, err := c.WriteRead([]byte("ping"), make([]byte, 9))
 		if wrote != 4 || n != 0 || err != io.EOF {
 			t.Fatalf("got %d, %d, %v, want EOF", wrote, n, err)
 		}
 	})
-	both(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
-		go func() { hearQuietly(p, 4); tcp.SetLinger(0); tcp.Close() }()
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
+		go func() { peerDiscard(p, 4); tcp.SetLinger(0); tcp.Close() }()
 		wrote, n, err := c.WriteRead([]byte("ping"), make([]byte, 9))
 		if wrote != 4 || n != 0 || !errors.Is(err, syscall.ECONNRESET) {
 			t.Fatalf("got %d, %d, %v, want a reset", wrote, n, err)
@@ -193,10 +192,10 @@ func TestWriteReadEnds(t *testing.T) {
 	})
 }
 
-// A peer that resets while a large request is on its way: the write fails.
+// The write fails if the peer resets the connection during a large request.
 func TestWriteReadWriteFails(t *testing.T) {
-	both(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
-		go func() { hearQuietly(tcp, 1000); tcp.SetLinger(0); tcp.Close() }()
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
+		go func() { peerDiscard(tcp, 1000); tcp.SetLinger(0); tcp.Close() }()
 		out := make([]byte, 64<<20)
 		wrote, n, err := c.WriteRead(out, make([]byte, 9))
 		if wrote >= len(out) || n != 0 || !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.EPIPE) {
@@ -205,18 +204,18 @@ func TestWriteReadWriteFails(t *testing.T) {
 	})
 }
 
-func TestGone(t *testing.T) {
-	both(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
-		say(t, p, "unread")
-		until(t, "the bytes", func() bool { return pending(c) })
+func TestGoneDetectsCloseAfterUnreadData(t *testing.T) {
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
+		peerWrite(t, p, "unread")
+		until(t, "the bytes", func() bool { return hasPendingInput(c) })
 		if c.Gone() {
 			t.Fatal("bytes are no end")
 		}
 		tcp.CloseWrite()
 		until(t, "FIN behind unread bytes", c.Gone)
-		read1(t, c, "unread")
+		expectRead(t, c, "unread")
 	})
-	c, p := plain(t)
+	c, p := plainConn(t)
 	var wg sync.WaitGroup
 	reading := make(chan struct{})
 	wg.Go(func() {
@@ -240,18 +239,18 @@ func TestGone(t *testing.T) {
 	}
 }
 
-// lender counts who has its buffer.
-type lender struct {
+// countingBuffers implements Buffers and counts the calls of Take and Give.
+type countingBuffers struct {
 	b           [64]byte
 	held, given atomic.Int32
 }
 
-func (l *lender) Take() []byte { l.held.Add(1); return l.b[:] }
-func (l *lender) Give()        { l.given.Add(1); l.held.Add(-1) }
+func (l *countingBuffers) Take() []byte { l.held.Add(1); return l.b[:] }
+func (l *countingBuffers) Give()        { l.given.Add(1); l.held.Add(-1) }
 
 func TestReadIdle(t *testing.T) {
-	both(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
-		var l lender
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
+		var l countingBuffers
 		got := make(chan error, 1)
 		var n int
 		wait := func() {
@@ -264,15 +263,15 @@ func TestReadIdle(t *testing.T) {
 			until(t, "the wait", func() bool { return l.given.Load() > given && l.held.Load() == 0 })
 		}
 		wait()
-		say(t, p, "GET")
+		peerWrite(t, p, "GET")
 		if err := <-got; err != nil || string(l.b[:n]) != "GET" || l.held.Load() != 1 {
 			t.Fatalf("got %q, %v, held %d", l.b[:n], err, l.held.Load())
 		}
 		l.Give()
 
-		// What is there is read without a wait.
-		say(t, p, "HEAD")
-		until(t, "bytes", func() bool { return pending(c) })
+		// Pending data is read without blocking.
+		peerWrite(t, p, "HEAD")
+		until(t, "bytes", func() bool { return hasPendingInput(c) })
 		if n, err := c.ReadIdle(&l); err != nil || string(l.b[:n]) != "HEAD" {
 			t.Fatalf("got %q, %v", l.b[:n], err)
 		}
@@ -298,12 +297,12 @@ func TestReadIdle(t *testing.T) {
 	})
 }
 
-// Wait takes nothing, sees what was there before and the end, and can be interrupted.
-func TestWait(t *testing.T) {
-	both(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
-		var l lender
-		say(t, p, "GET")
-		until(t, "bytes", func() bool { return pending(c) })
+// Wait consumes nothing, returns for pending data and for EOF, and can be interrupted.
+func TestWaitDoesNotConsumeData(t *testing.T) {
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
+		var l countingBuffers
+		peerWrite(t, p, "GET")
+		until(t, "bytes", func() bool { return hasPendingInput(c) })
 		before := c.ReadBytes()
 		if err := c.Wait(); err != nil || c.ReadBytes() != before {
 			t.Fatalf("%v, %d bytes read", err, c.ReadBytes()-before)
@@ -337,11 +336,11 @@ func TestWait(t *testing.T) {
 	})
 }
 
-// Half a record wakes the reader, which must not sit on a buffer until the rest comes.
+// A partial record wakes the reader, which must release its buffer while it waits for the rest.
 func TestReadIdlePartRecord(t *testing.T) {
-	c, p := secure(t, tls.VersionTLS13)
-	record := p.hold(func() { say(t, p, "GET / HTTP/1.1") })
-	var l lender
+	c, p := tlsConn(t, tls.VersionTLS13)
+	record := p.hold(func() { peerWrite(t, p, "GET / HTTP/1.1") })
+	var l countingBuffers
 	got := make(chan int, 1)
 	go func() {
 		n, err := c.ReadIdle(&l)
@@ -363,23 +362,24 @@ func TestReadIdlePartRecord(t *testing.T) {
 	}
 }
 
-// A record that crypto/tls has read ahead makes no edge: it must not be waited for.
+// A record that crypto/tls has already buffered triggers no poller event, so ReadIdle must not wait
+// for one.
 func TestReadIdleReadAhead(t *testing.T) {
-	c, p := secure(t, tls.VersionTLS13)
-	two := p.hold(func() { say(t, p, "one"); say(t, p, "two") })
+	c, p := tlsConn(t, tls.VersionTLS13)
+	two := p.hold(func() { peerWrite(t, p, "one"); peerWrite(t, p, "two") })
 	p.cork.TCPConn.Write(two)
-	read1(t, c, "one")
-	var l lender
+	expectRead(t, c, "one")
+	var l countingBuffers
 	if n, err := c.ReadIdle(&l); err != nil || string(l.b[:n]) != "two" {
 		t.Fatalf("got %q, %v", l.b[:n], err)
 	}
 }
 
-// The proof that a request may be sent again: the peer's kernel never had a byte of it.
-func TestAcked(t *testing.T) {
+// A request is safe to retry if the peer's kernel has not acknowledged any of its bytes.
+func TestAckedShowsWhetherRequestArrived(t *testing.T) {
 	used := func(t *testing.T) (*Conn, *net.TCPConn) {
-		c, p := plain(t)
-		go func() { hearQuietly(p, 4); p.Write([]byte("pong")) }()
+		c, p := plainConn(t)
+		go func() { peerDiscard(p, 4); p.Write([]byte("pong")) }()
 		if _, n, err := c.WriteRead([]byte("ping"), make([]byte, 9)); n != 4 || err != nil {
 			t.Fatal(n, err)
 		}
@@ -391,8 +391,8 @@ func TestAcked(t *testing.T) {
 		before := c.Written()
 		p.Close()
 		until(t, "FIN", c.Gone)
-		c.Write([]byte(request)) // as a request that crosses the FIN
-		until(t, "RST", c.broken)
+		c.Write([]byte(request)) // simulates a request that races with the FIN
+		until(t, "RST", c.isFullyClosed)
 		if n, err := c.Read(make([]byte, 9)); n != 0 || err != io.EOF {
 			t.Fatal(n, err, "want EOF, even behind the RST")
 		}
@@ -413,7 +413,7 @@ func TestAcked(t *testing.T) {
 	t.Run("had it, read it, closed", func(t *testing.T) {
 		c, p := used(t)
 		before := c.Written()
-		go func() { hearQuietly(p, len(request)); p.Close() }()
+		go func() { peerDiscard(p, len(request)); p.Close() }()
 		wrote, n, err := c.WriteRead([]byte(request), make([]byte, 9))
 		if wrote != len(request) || n != 0 || err != io.EOF {
 			t.Fatal(wrote, n, err)
@@ -422,8 +422,8 @@ func TestAcked(t *testing.T) {
 			t.Fatalf("acknowledged %d, %v, want %d", acked, ok, 1+before+uint64(len(request)))
 		}
 	})
-	// RST may come without an acknowledgement of what the kernel had: it proves nothing,
-	// and must not look like an end.
+	// An RST need not acknowledge the data that the kernel had received. It therefore proves
+	// nothing, and must not be reported as EOF.
 	t.Run("had it, closed with unread bytes", func(t *testing.T) {
 		c, p := used(t)
 		c.Write([]byte(request))
@@ -435,8 +435,7 @@ func TestAcked(t *testing.T) {
 	})
 }
 
-// What the kernel has accepted and nobody has taken is queued.
-func TestQueued(t *testing.T) {
+func TestQueuedReportsPendingConnection(t *testing.T) {
 	l := must(NewAcceptor(must(net.Listen("tcp", "127.0.0.1:0"))))
 	defer l.Close()
 	l.Hurry()

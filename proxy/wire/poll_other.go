@@ -4,14 +4,15 @@ package wire
 
 import "time"
 
-// Where the poller cannot be asked the way Linux can, the same calls work without the
-// looks: a stale connection shows in its write or read, and no proof is ever given.
+// ioState is empty on platforms other than Linux. The same methods work there without inspecting
+// the socket: a stale connection is detected only when a write or read fails, and Acked can never
+// prove that a request was not delivered.
 
-type engine struct{}
+type ioState struct{}
 
-func (*engine) bind(*Conn) {}
+func (*ioState) bind(*Conn) {}
 
-// ReadIdle waits for bytes. The caller has the buffer when, and only when, n > 0.
+// ReadIdle waits for data. The caller owns the buffer if and only if n > 0.
 func (c *Conn) ReadIdle(b Buffers) (int, error) {
 	n, err := c.Read(b.Take())
 	if n == 0 {
@@ -20,7 +21,7 @@ func (c *Conn) ReadIdle(b Buffers) (int, error) {
 	return n, err
 }
 
-// Wait leaves the waiting to ReadIdle.
+// Wait returns immediately on this platform, where ReadIdle does the waiting.
 func (c *Conn) Wait() error { return nil }
 
 // WriteRead writes out, waits, and reads into in.
@@ -31,39 +32,39 @@ func (c *Conn) WriteRead(out, in []byte) (wrote, n int, err error) {
 	return wrote, n, err
 }
 
-// Stale knows of no look.
+// Stale always returns false on this platform.
 func (c *Conn) Stale() bool { return false }
 
-// Gone knows of no poll.
+// Gone always returns false on this platform.
 func (c *Conn) Gone() bool { return false }
 
-// Acked: the system does not say.
+// Acked is not supported on this platform.
 func (c *Conn) Acked() (uint64, bool) { return 0, false }
 
-type path struct{}
+type peerLiveness struct{}
 
-// Lost: the system does not say.
+// Lost always returns false on this platform.
 func (c *Conn) Lost(time.Duration) bool { return false }
 
-func (c *Conn) broken() bool { return false }
+func (c *Conn) isFullyClosed() bool { return false }
 
-func (c *Conn) receive(b []byte) (int, error) { return c.tcp.Read(b) }
+func (c *Conn) readRaw(b []byte) (int, error) { return c.tcp.Read(b) }
 
 func (c *Conn) write(b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
-		if c.patience > 0 {
-			_ = c.armWrite(time.Now().Add(c.patience)) // fails only when closed
+		if c.writeTimeout > 0 {
+			_ = c.armWrite(time.Now().Add(c.writeTimeout)) // fails only if closed
 		}
 		var k int
-		k, err = c.tcp.Write(b[n:min(len(b), n+progress)])
+		k, err = c.tcp.Write(b[n:min(len(b), n+maxWriteChunk)])
 		n += k
 		c.written.Add(uint64(k))
 	}
-	return n, bare(err)
+	return n, unwrapDeadline(err)
 }
 
-func (c *Conn) discard() error {
+func (c *Conn) discardOnce() error {
 	n, err := c.tcp.Read(make([]byte, 4096))
-	c.taken.Add(uint64(n))
+	c.bytesRead.Add(uint64(n))
 	return err
 }

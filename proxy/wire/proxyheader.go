@@ -12,21 +12,22 @@ import (
 	proxyproto "github.com/pires/go-proxyproto"
 )
 
-// proxyBuffer holds every version 1 header (107 bytes) and what usually follows a version
-// 2 header: few bytes that are read too far.
+// proxyBuffer is the read buffer size. It fits any version 1 header (107 bytes) and a typical
+// version 2 header, yet limits how far reading can overshoot the header.
 const proxyBuffer = 256
 
-// A ProxyHeader is what a PROXY header says about a connection.
+// A ProxyHeader holds the connection details from a PROXY protocol header.
 type ProxyHeader struct {
-	// Client is the client's address, Server the one that it connected to. Both are not valid if the
-	// sender names no TCP client (LOCAL, UNKNOWN, UNSPEC, another family): the addresses of the socket hold.
+	// Client is the client's address, and Server is the address that it connected to. Both are
+	// invalid if the header describes no TCP client (LOCAL, UNKNOWN, UNSPEC or another family). The
+	// socket's own addresses apply in that case.
 	Client, Server netip.AddrPort
-	TLS            bool // the sender has ended the client's TLS
+	TLS            bool // the sender terminated the client's TLS
 }
 
-// ProxyHeader reads the PROXY protocol header, version 1 or 2, that the stream must begin with. rest
-// is what was read behind the header. The read deadline of c stays at the deadline. It is the caller's
-// to ask only peers who are trusted.
+// ProxyHeader reads the PROXY protocol header, version 1 or 2, with which the stream must start.
+// rest holds any bytes read past the header. The read deadline of c remains set to deadline. The
+// caller must ensure that the peer is trusted.
 func (c *Conn) ProxyHeader(deadline time.Time) (h ProxyHeader, rest []byte, err error) {
 	if err = c.SetReadDeadline(deadline); err == nil {
 		h, rest, err = readProxyHeader(c.NetConn())
@@ -37,43 +38,44 @@ func (c *Conn) ProxyHeader(deadline time.Time) (h ProxyHeader, rest []byte, err 
 	return h, rest, err
 }
 
-// ReadProxyHeader is ProxyHeader for callers that want the client's address alone. local: there is
-// none.
+// ReadProxyHeader is like Conn.ProxyHeader, but returns only the client's address. local reports
+// that the header has none.
 func ReadProxyHeader(c *Conn, deadline time.Time) (src netip.AddrPort, local bool, rest []byte, err error) {
 	h, rest, err := c.ProxyHeader(deadline)
 	return h.Client, err == nil && !h.Client.IsValid(), rest, err
 }
 
 func readProxyHeader(r io.Reader) (h ProxyHeader, rest []byte, err error) {
-	begin, err := proxyBegin(r)
+	begin, err := readProxyPrefix(r)
 	if err != nil {
 		return h, nil, err
 	}
 	b := bufio.NewReaderSize(io.MultiReader(bytes.NewReader(begin), r), proxyBuffer)
-	unknown := passUnknown(b, begin)
+	unknown := rewriteUnspecToLocal(b, begin)
 	read, err := proxyproto.Read(b)
 	if err != nil {
 		return h, nil, err
 	}
-	rest, _ = b.Peek(b.Buffered()) // what is there is no error
+	rest, _ = b.Peek(b.Buffered()) // peeking at buffered data cannot fail
 	if !unknown && !read.Command.IsProxy() {
 		return h, rest, nil
 	}
 	if client, server, ok := read.TCPAddrs(); ok {
-		h.Client, h.Server = unmapped(client), unmapped(server)
+		h.Client, h.Server = unmappedAddrPort(client), unmappedAddrPort(server)
 	}
-	extensions, _ := read.TLVs() // malformed ones say nothing
+	extensions, _ := read.TLVs() // malformed TLVs are ignored
 	for _, x := range extensions {
-		// The value begins with flags: 1 stands for TLS.
+		// The first byte holds flags; bit 0 is PP2_CLIENT_SSL.
 		h.TLS = h.TLS || x.Type == proxyproto.PP2_TYPE_SSL && len(x.Value) > 0 && x.Value[0]&1 != 0
 	}
 	return h, rest, nil
 }
 
-// passUnknown says whether a version 2 header forwards a client of an unknown family (PROXY, UNSPEC).
-// Package proxyproto refuses such a header, and reads one with LOCAL that is the same otherwise. So the
-// command is changed in the buffer that it will read from. begin is what has come.
-func passUnknown(b *bufio.Reader, begin []byte) bool {
+// rewriteUnspecToLocal reports whether b starts with a version 2 header for a client of unknown
+// address family (PROXY, UNSPEC). Package proxyproto rejects such a header but accepts the same one
+// with the LOCAL command, so the command is rewritten in b's buffer. begin holds the bytes received
+// so far.
+func rewriteUnspecToLocal(b *bufio.Reader, begin []byte) bool {
 	const command, family = 12, 13
 	if sign := min(len(begin), command); sign == 0 || !bytes.Equal(begin[:sign], proxyproto.SIGV2[:sign]) {
 		return false
@@ -87,14 +89,14 @@ func passUnknown(b *bufio.Reader, begin []byte) bool {
 	return true
 }
 
-func unmapped(a *net.TCPAddr) netip.AddrPort {
+func unmappedAddrPort(a *net.TCPAddr) netip.AddrPort {
 	at := a.AddrPort()
 	return netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
 }
 
-// proxyBegin reads until a version 1 header is whole, because its parser takes it in one
-// piece only, or it is clear that there is none.
-func proxyBegin(r io.Reader) ([]byte, error) {
+// readProxyPrefix reads until it has a complete version 1 header, or until the data cannot be one.
+// The version 1 parser needs the whole header in a single read.
+func readProxyPrefix(r io.Reader) ([]byte, error) {
 	b := make([]byte, 0, proxyBuffer)
 	for {
 		n, err := r.Read(b[len(b):cap(b)])

@@ -16,7 +16,7 @@ import (
 	proxyproto "github.com/pires/go-proxyproto"
 )
 
-// v2 writes a version 2 header.
+// v2 encodes a version 2 PROXY header.
 func v2(command, family byte, addresses []byte, tlvs []byte) string {
 	b := slices.Concat(proxyproto.SIGV2, []byte{command, family})
 	b = binary.BigEndian.AppendUint16(b, uint16(len(addresses)+len(tlvs)))
@@ -82,13 +82,13 @@ func TestProxyHeader(t *testing.T) {
 				name += " with more behind"
 			}
 			t.Run(name, func(t *testing.T) {
-				c, p := plain(t)
+				c, p := plainConn(t)
 				if test.want == bad {
 					behind = ""
 				}
-				say(t, p, test.sent+behind)
+				peerWrite(t, p, test.sent+behind)
 				p.CloseWrite()
-				src, isLocal, rest, err := ReadProxyHeader(c, time.Now().Add(soon))
+				src, isLocal, rest, err := ReadProxyHeader(c, time.Now().Add(testTimeout))
 				if (err != nil) != (test.want == bad) || isLocal != (test.want == local) {
 					t.Fatalf("got %v, local %v, %v", src, isLocal, err)
 				}
@@ -110,8 +110,7 @@ func TestProxyHeader(t *testing.T) {
 	}
 }
 
-// The header also says which address the client has connected to, and whether it used TLS.
-func TestProxyHeaderTells(t *testing.T) {
+func TestProxyHeaderReportsServerAddressAndTLS(t *testing.T) {
 	v4, from := addresses("192.0.2.7:4711", "198.51.100.1:443"), netip.MustParseAddrPort("192.0.2.7:4711")
 	ssl := func(flags byte) []byte {
 		return []byte{0x20, 0, 13, flags, 0, 0, 0, 0, 0x21, 0, 5, 'T', 'L', 'S', 'v', '1'}
@@ -125,42 +124,42 @@ func TestProxyHeaderTells(t *testing.T) {
 		v2(0x21, 0x11, v4, ssl(0)):                            at,
 		v2(0x21, 0x11, v4, ssl(1)):                            secure,
 		v2(0x21, 0x11, v4, slices.Concat(tlv(300), ssl(7))):   secure,
-		v2(0x21, 0x11, v4, slices.Concat(ssl(1), tlv(9)[:5])): at, // cut off
+		v2(0x21, 0x11, v4, slices.Concat(ssl(1), tlv(9)[:5])): at, // truncated
 		v2(0x21, 0x11, v4, []byte{0x20, 0, 0}):                at,
 		v2(0x20, 0x11, v4, ssl(1)):                            {},
 		v2(0x20, 0, nil, ssl(1)):                              {},
 		v2(0x21, 0, nil, ssl(1)):                              {TLS: true},
 		v2(0x21, 0x31, make([]byte, 216), ssl(1)):             {TLS: true},
 	} {
-		c, p := plain(t)
-		say(t, p, sent)
-		if h, rest, err := c.ProxyHeader(time.Now().Add(soon)); h != want || len(rest) > 0 || err != nil {
+		c, p := plainConn(t)
+		peerWrite(t, p, sent)
+		if h, rest, err := c.ProxyHeader(time.Now().Add(testTimeout)); h != want || len(rest) > 0 || err != nil {
 			t.Errorf("%q: %+v, %q, %v", sent, h, rest, err)
 		}
 	}
 }
 
-// A header that comes byte by byte is one all the same, until the deadline.
+// A header that arrives byte by byte is accepted, provided that it is complete by the deadline.
 func TestProxyHeaderSlow(t *testing.T) {
 	for _, header := range []string{
 		"PROXY TCP4 192.0.2.7 198.51.100.1 4711 80\r\n",
 		v2(0x21, 0x11, addresses("192.0.2.7:4711", "198.51.100.1:80"), tlv(9)),
 	} {
-		c, p := plain(t)
+		c, p := plainConn(t)
 		p.SetNoDelay(true)
 		go func() {
 			for i := range header {
 				p.Write([]byte(header[i : i+1]))
 			}
 		}()
-		src, _, rest, err := ReadProxyHeader(c, time.Now().Add(soon))
+		src, _, rest, err := ReadProxyHeader(c, time.Now().Add(testTimeout))
 		if src.String() != "192.0.2.7:4711" || len(rest) > 0 || err != nil {
 			t.Fatal(src, rest, err)
 		}
 	}
 	for _, cut := range []string{"", "PROXY TCP4 ", string(proxyproto.SIGV2)} {
-		c, p := plain(t)
-		say(t, p, cut)
+		c, p := plainConn(t)
+		peerWrite(t, p, cut)
 		_, _, _, err := ReadProxyHeader(c, time.Now().Add(20*time.Millisecond))
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Fatalf("%q: %v", cut, err)
@@ -168,8 +167,8 @@ func TestProxyHeaderSlow(t *testing.T) {
 	}
 }
 
-// However the network cuts what a stranger sends, the answer is the same, and nothing
-// behind the header is lost.
+// FuzzProxyHeader checks that the result does not depend on how the input is split, and that no
+// data after the header is lost.
 func FuzzProxyHeader(f *testing.F) {
 	f.Add([]byte("PROXY TCP4 192.0.2.7 198.51.100.1 4711 80\r\nGET"))
 	f.Add([]byte("PROXY UNKNOWN\r\nGET"))

@@ -11,27 +11,27 @@ import (
 	"time"
 )
 
-// maxSplices is how many may run at once. The pipes of one user share 64 MiB by default;
-// beyond that they shrink to 8 KiB, and moving costs more than copying.
+// maxSplices limits the number of concurrent splices. By default, all pipes of a Unix user share 64
+// MiB. Beyond that, new pipes shrink to 8 KiB, and splicing is slower than copying.
 const maxSplices = 32
 
-// spliceStep is the most that goes under one write deadline, in bytes. Larger steps are
-// not faster, and a client that reads slowly has to take a whole one in its time.
+// spliceStep is the maximum number of bytes moved under one write deadline. Larger steps are no
+// faster, and a slow client must accept a whole step within the write timeout.
 const spliceStep = 256 << 10
 
-// splices counts what runs in the process: the pipes are its, not a connection's.
+// splices counts the running splices. It is global because the pipe limit is not per connection.
 var splices atomic.Int32
 
-// Splice moves n bytes from c to dst inside the kernel; n < 0: until EOF. moved < n
-// without an error is EOF.
+// Splice moves n bytes from c to dst inside the kernel, or everything up to EOF if n is negative. A
+// short count without an error means EOF. The other outcomes are:
 //
-//	ok false                nothing was done: one is not plain, or maxSplices run. Copy.
-//	os.ErrDeadlineExceeded  the read deadline of c: go on when it is armed again
-//	fromDst                 the write failed or made no progress in its time-out; what was in
-//	                        the pipe is lost: close both
+//	ok is false             nothing was moved (TLS, or maxSplices reached); copy instead
+//	os.ErrDeadlineExceeded  the read deadline of c passed; call Arm and continue
+//	fromDst is true         the write failed or timed out and the pipe's contents are lost;
+//	                        close both connections
 //
-// c must be armed for reading: the write time-out of dst begins there. The caller sends
-// first what it has read itself.
+// c must have a read deadline, because the write timeout of dst is measured from it. The caller
+// must first write any data that it has already read from c.
 func (c *Conn) Splice(dst *Conn, n int64) (moved int64, ok, fromDst bool, err error) {
 	if runtime.GOOS != "linux" || c.tls != nil || dst.tls != nil {
 		return 0, false, false, nil
@@ -44,30 +44,30 @@ func (c *Conn) Splice(dst *Conn, n int64) (moved int64, ok, fromDst bool, err er
 	var p *pipe
 	worker, ok := c.tcp.(*net.TCPConn)
 	if !ok {
-		if p = takePipe(); p == nil {
+		if p = openPipe(); p == nil {
 			return 0, false, false, nil
 		}
-		defer p.give()
+		defer p.close()
 	}
 	if c.limited == nil {
 		c.limited = new(io.LimitedReader)
 	}
 	c.limited.R = worker
 	if _, dialled := dst.tcp.(*net.TCPConn); !dialled {
-		c.limited.R = (*source)(c)
+		c.limited.R = (*spliceSource)(c)
 	}
 	for err == nil && moved != n {
 		step := int64(spliceStep)
 		if n > 0 {
 			step = min(step, n-moved)
 		}
-		if dst.patience > 0 {
-			// A write begins before the read deadline, or never.
+		if dst.writeTimeout > 0 {
+			// Any write starts before the read deadline, so measure the timeout from there.
 			until := time.Now()
 			if c.readUntil.After(until) {
 				until = c.readUntil
 			}
-			_ = dst.armWrite(until.Add(dst.patience)) // fails only when closed, which the write says
+			_ = dst.armWrite(until.Add(dst.writeTimeout)) // fails only if closed, which the write reports
 		}
 		var k int64
 		if p != nil {
@@ -77,34 +77,35 @@ func (c *Conn) Splice(dst *Conn, n int64) (moved int64, ok, fromDst bool, err er
 			k, err = dst.tcp.ReadFrom(c.limited)
 		}
 		moved += k
-		c.taken.Add(uint64(k))
+		c.bytesRead.Add(uint64(k))
 		dst.written.Add(uint64(k))
 		if k < step {
 			break
 		}
 	}
 	if err != nil {
-		fromDst = blame(dst, err)
+		fromDst = isWriteSideError(dst, err)
 	}
-	if dst.patience > 0 {
-		_ = dst.armWrite(time.Time{}) // as above
+	if dst.writeTimeout > 0 {
+		_ = dst.armWrite(time.Time{}) // fails only if closed
 	}
-	return moved, true, fromDst, bare(err)
+	return moved, true, fromDst, unwrapDeadline(err)
 }
 
-// source is a connection from which package os splices. It asks for the RawConn each time, and package net
-// would allocate one.
-type source Conn
+// spliceSource is the reader from which package os splices. Package os calls SyscallConn for every
+// splice, and net.TCPConn would allocate a new RawConn each time.
+type spliceSource Conn
 
-func (s *source) Read(b []byte) (int, error)            { return s.tcp.Read(b) }
-func (s *source) SyscallConn() (syscall.RawConn, error) { return s.raw, nil }
+func (s *spliceSource) Read(b []byte) (int, error)            { return s.tcp.Read(b) }
+func (s *spliceSource) SyscallConn() (syscall.RawConn, error) { return s.raw, nil }
 
-// blame reports whether err, which does not say so itself, is of the writing side.
-func blame(dst *Conn, err error) bool {
+// isWriteSideError reports whether a splice error was caused by dst. The error itself does not
+// identify the side.
+func isWriteSideError(dst *Conn, err error) bool {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		dst.mu.Lock()
 		defer dst.mu.Unlock()
 		return dst.interrupted || !dst.writeUntil.IsZero() && !time.Now().Before(dst.writeUntil)
 	}
-	return errors.Is(err, syscall.EPIPE) || dst.broken()
+	return errors.Is(err, syscall.EPIPE) || dst.isFullyClosed()
 }

@@ -20,29 +20,30 @@ type relay struct {
 	from, to       *Conn
 }
 
-// newRelay carries an answer: from a worker to a client.
-func newRelay(t testing.TB) relay { return relayOf(t, plain, client) }
+// newRelay returns a relay that carries a response from a worker to a client.
+func newRelay(t testing.TB) relay { return relayOf(t, plainConn, acceptedConn) }
 
 func relayOf(t testing.TB, source, sink func(testing.TB) (*Conn, *net.TCPConn)) relay {
 	from, worker := source(t)
 	to, client := sink(t)
-	to.SetWriteTimeout(soon)
+	to.SetWriteTimeout(testTimeout)
 	return relay{worker: worker, client: client, from: from, to: to}
 }
 
-// bothWays runs a test for answers and for uploads, in which the worker's and the client's part are exchanged.
+// bothWays runs a test for responses, and again for uploads with the roles of worker and client
+// swapped.
 func bothWays(t *testing.T, f func(t *testing.T, newRelay func(testing.TB) relay)) {
 	t.Run("answer", func(t *testing.T) { f(t, newRelay) })
 	t.Run("upload", func(t *testing.T) {
-		f(t, func(t testing.TB) relay { return relayOf(t, client, plain) })
+		f(t, func(t testing.TB) relay { return relayOf(t, acceptedConn, plainConn) })
 	})
 }
 
-func TestSplice(t *testing.T) { bothWays(t, spliceWhole) }
+func TestSpliceMovesExactLength(t *testing.T) { bothWays(t, spliceWhole) }
 
 func spliceWhole(t *testing.T, newRelay func(testing.TB) relay) {
 	r := newRelay(t)
-	body := bytes.Repeat([]byte("0123456789"), 500_000) // several re-armed steps
+	body := bytes.Repeat([]byte("0123456789"), 500_000) // spans several steps of spliceStep
 	var wg sync.WaitGroup
 	wg.Go(func() { r.worker.Write(body); r.worker.Write([]byte("the next answer")) })
 	got := make(chan []byte, 1)
@@ -59,7 +60,7 @@ func spliceWhole(t *testing.T, newRelay func(testing.TB) relay) {
 	if !bytes.Equal(<-got, body) {
 		t.Fatal("something else arrived")
 	}
-	read1(t, r.from, "the next answer")
+	expectRead(t, r.from, "the next answer")
 	if r.from.ReadBytes() != uint64(len(body)+15) || r.to.Written() != uint64(len(body)) {
 		t.Fatalf("counted %d and %d", r.from.ReadBytes(), r.to.Written())
 	}
@@ -75,7 +76,7 @@ func spliceLeavesNoDeadline(t *testing.T, newRelay func(testing.TB) relay) {
 	r := newRelay(t)
 	r.to.SetWriteTimeout(time.Nanosecond)
 	r.worker.Write([]byte("move"))
-	until(t, "bytes", func() bool { return pending(r.from) })
+	until(t, "bytes", func() bool { return hasPendingInput(r.from) })
 	r.from.SetReadDeadline(time.Now().Add(300 * time.Millisecond))
 	if moved, _, _, err := r.from.Splice(r.to, 4); moved != 4 || err != nil {
 		t.Fatal(moved, err)
@@ -83,7 +84,7 @@ func spliceLeavesNoDeadline(t *testing.T, newRelay func(testing.TB) relay) {
 	if _, err := r.from.Read(make([]byte, 9)); err != os.ErrDeadlineExceeded {
 		t.Fatal(err)
 	}
-	// Now the write deadline would be over, too.
+	// A write deadline left behind by Splice would have expired by now.
 	if n, err := r.to.Write([]byte("and plainly")); n != 11 || err != nil {
 		t.Fatal(n, err)
 	}
@@ -100,11 +101,11 @@ func spliceEOF(t *testing.T, newRelay func(testing.TB) relay) {
 		if moved != 5 || !ok || fromDst || err != nil {
 			t.Fatal(moved, ok, fromDst, err)
 		}
-		hear(t, r.client, "short")
+		peerExpect(t, r.client, "short")
 	}
 }
 
-// A wait in slices loses nothing.
+// No data is lost when Splice is resumed after read timeouts.
 func TestSpliceSlices(t *testing.T) { bothWays(t, spliceSlices) }
 
 func spliceSlices(t *testing.T, newRelay func(testing.TB) relay) {
@@ -121,13 +122,13 @@ func spliceSlices(t *testing.T, newRelay func(testing.TB) relay) {
 		}
 		total += moved
 	}
-	for ; total < 8; total += 4 { // what came behind a deadline on a slow machine
-		r.from.Arm(time.Now(), soon, soon)
+	for ; total < 8; total += 4 { // on a slow host, some data arrives after the deadline
+		r.from.Arm(time.Now(), testTimeout, testTimeout)
 		if moved, _, _, err := r.from.Splice(r.to, 4); moved != 4 || err != nil {
 			t.Fatal(moved, err)
 		}
 	}
-	hear(t, r.client, "partpart")
+	peerExpect(t, r.client, "partpart")
 }
 
 func TestSpliceBreaks(t *testing.T) { bothWays(t, spliceBreaks) }
@@ -136,7 +137,7 @@ func spliceBreaks(t *testing.T, newRelay func(testing.TB) relay) {
 	t.Run("worker resets", func(t *testing.T) {
 		r := newRelay(t)
 		r.worker.Write([]byte("part"))
-		go func() { hearQuietly(r.client, 4); r.worker.SetLinger(0); r.worker.Close() }()
+		go func() { peerDiscard(r.client, 4); r.worker.SetLinger(0); r.worker.Close() }()
 		moved, ok, fromDst, err := r.from.Splice(r.to, 100)
 		if moved != 4 || !ok || fromDst || !errors.Is(err, syscall.ECONNRESET) {
 			t.Fatal(moved, ok, fromDst, err)
@@ -161,7 +162,7 @@ func spliceBreaks(t *testing.T, newRelay func(testing.TB) relay) {
 				}
 			}
 		})
-		go func() { hearQuietly(r.client, 1000); r.client.SetLinger(0); r.client.Close() }()
+		go func() { peerDiscard(r.client, 1000); r.client.SetLinger(0); r.client.Close() }()
 		_, ok, fromDst, err := r.from.Splice(r.to, -1)
 		if !ok || !fromDst || !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.EPIPE) {
 			t.Fatal(ok, fromDst, err)
@@ -218,8 +219,8 @@ func spliceBreaks(t *testing.T, newRelay func(testing.TB) relay) {
 	})
 }
 
-// A client that reads slowly gets all, though it may take longer than the write time-out;
-// and waiting for the worker takes nothing from the time of a write.
+// A slow client receives everything, even if the transfer takes longer than the write timeout. Time
+// spent waiting for the worker does not count towards that timeout.
 func TestSpliceRearms(t *testing.T) { bothWays(t, spliceRearms) }
 
 func spliceRearms(t *testing.T, newRelay func(testing.TB) relay) {
@@ -242,7 +243,7 @@ func spliceRearms(t *testing.T, newRelay func(testing.TB) relay) {
 	r.to.SetWriteTimeout(time.Hour)
 	wg.Go(func() { r.worker.Write(make([]byte, 64<<20)) })
 	wg.Go(func() { r.from.Splice(r.to, -1) })
-	r.client.SetReadDeadline(time.Now().Add(soon))
+	r.client.SetReadDeadline(time.Now().Add(testTimeout))
 	b := make([]byte, 64<<10)
 	for range 3 {
 		before := writeUntil(r.to)
@@ -280,7 +281,7 @@ func spliceLimit(t *testing.T, newRelay func(testing.TB) relay) {
 	if moved, ok, _, err := r.from.Splice(r.to, 4); moved != 0 || ok || err != nil {
 		t.Fatal("one too many ran")
 	}
-	read1(t, r.from, "copy")
+	expectRead(t, r.from, "copy")
 	for _, r := range relays {
 		r.from.Interrupt()
 	}
@@ -292,8 +293,8 @@ func spliceLimit(t *testing.T, newRelay func(testing.TB) relay) {
 }
 
 func TestSplicePlainOnly(t *testing.T) {
-	s, _ := secure(t, tls.VersionTLS13)
-	c, _ := plain(t)
+	s, _ := tlsConn(t, tls.VersionTLS13)
+	c, _ := plainConn(t)
 	for _, pair := range [][2]*Conn{{s, c}, {c, s}} {
 		if moved, ok, _, err := pair[0].Splice(pair[1], 4); moved != 0 || ok || err != nil {
 			t.Fatal(moved, ok, err)
@@ -301,12 +302,12 @@ func TestSplicePlainOnly(t *testing.T) {
 	}
 }
 
-// Readers, writers and those who only look meet on one connection, as an exchange with a
-// pump has them.
-func TestTogether(t *testing.T) {
-	both(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
+// One goroutine reads, one writes and one polls the connection, as happens during a full-duplex
+// request.
+func TestConcurrentReadWriteAndPoll(t *testing.T) {
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
 		echo(t, p)
-		c.SetWriteTimeout(soon)
+		c.SetWriteTimeout(testTimeout)
 		const total = 1 << 20
 		var wg sync.WaitGroup
 		var done atomic.Bool
@@ -321,7 +322,7 @@ func TestTogether(t *testing.T) {
 		wg.Go(func() {
 			b := make([]byte, 4096)
 			for got := 0; got < total; {
-				c.Arm(time.Now(), soon/2, soon)
+				c.Arm(time.Now(), testTimeout/2, testTimeout)
 				n, err := c.Read(b)
 				if err != nil {
 					t.Error(err)

@@ -1,6 +1,6 @@
-// Package ajptest is the worker's side of AJP/1.3 for tests: it takes apart what a
-// balancer sent, and is strict about it, and writes what a worker says. It knows nothing
-// of package ajp, so that neither can hide a mistake of the other.
+// Package ajptest implements the worker's side of AJP13 for tests. It strictly parses the proxy's
+// packets and encodes the worker's. It is independent of package ajp, so that a bug in one cannot
+// mask a bug in the other.
 package ajptest
 
 import (
@@ -18,17 +18,17 @@ type Line struct{ Name, Value string }
 // Request is a FORWARD_REQUEST.
 type Request struct {
 	Method, Protocol, URI, RemoteAddr string
-	RemoteHost                        *string // nil: null
+	RemoteHost                        *string // nil for a null string
 	ServerName                        string
 	ServerPort                        int
 	TLS                               bool
 	Headers                           []Line
-	Attributes                        map[byte]string // by code
-	KeySize                           int             // -1: not said
+	Attributes                        map[byte]string // by attribute code
+	KeySize                           int             // -1 if absent
 	Extra                             []Line          // request attributes
 }
 
-// Header returns a line's value; all of them joined by "|".
+// Header returns the values of the named header, joined by "|".
 func (r *Request) Header(name string) string {
 	var list []string
 	for _, h := range r.Headers {
@@ -39,7 +39,7 @@ func (r *Request) Header(name string) string {
 	return strings.Join(list, "|")
 }
 
-// Attribute returns the request attribute of a name, "" if there is none.
+// Attribute returns the value of the named request attribute, or "" if it is absent.
 func (r *Request) Attribute(name string) string {
 	for _, a := range r.Extra {
 		if a.Name == name {
@@ -56,7 +56,7 @@ var methods = []string{"", "OPTIONS", "GET", "HEAD", "POST", "PUT", "DELETE", "T
 var headers = []string{"", "Accept", "Accept-Charset", "Accept-Encoding", "Accept-Language", "Authorization", "Connection",
 	"Content-Type", "Content-Length", "Cookie", "Cookie2", "Host", "Pragma", "Referer", "User-Agent"}
 
-// ReadPacket reads one packet of a balancer, and returns its payload.
+// ReadPacket reads one packet from the proxy and returns its payload.
 func ReadPacket(r *bufio.Reader) ([]byte, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -84,10 +84,10 @@ func ReadBody(r *bufio.Reader) ([]byte, error) {
 	return p[2:], nil
 }
 
-// ErrPing: a packet that is CPING, not a request.
+// ErrPing is returned by ReadRequest if the packet is a CPING.
 var ErrPing = errors.New("CPING")
 
-// ReadRequest reads a FORWARD_REQUEST; ErrPing if it is none, but CPING.
+// ReadRequest reads a FORWARD_REQUEST. It returns ErrPing if it finds a CPING instead.
 func ReadRequest(r *bufio.Reader) (*Request, error) {
 	p, err := ReadPacket(r)
 	if err != nil {
@@ -99,51 +99,51 @@ func ReadRequest(r *bufio.Reader) (*Request, error) {
 	return Parse(p)
 }
 
-// Parse takes the payload of a FORWARD_REQUEST apart.
+// Parse parses the payload of a FORWARD_REQUEST.
 func Parse(p []byte) (*Request, error) {
-	c := &cutter{b: p}
-	if kind := c.byte(); kind != 2 {
+	c := &payloadReader{b: p}
+	if kind := c.readByte(); kind != 2 {
 		return nil, fmt.Errorf("packet of type %d", kind)
 	}
 	q := &Request{Attributes: map[byte]string{}, KeySize: -1}
-	method := c.byte()
-	q.Protocol, q.URI, q.RemoteAddr = c.text(), c.text(), c.text()
-	q.RemoteHost = c.optional()
-	q.ServerName, q.ServerPort = c.text(), c.int()
-	q.TLS = c.byte() != 0
-	for range c.int() {
+	method := c.readByte()
+	q.Protocol, q.URI, q.RemoteAddr = c.readString(), c.readString(), c.readString()
+	q.RemoteHost = c.readOptionalString()
+	q.ServerName, q.ServerPort = c.readString(), c.readInt()
+	q.TLS = c.readByte() != 0
+	for range c.readInt() {
 		if c.bad != nil {
 			break
 		}
 		name := ""
 		if len(c.b) >= 2 && c.b[0] == 0xa0 {
-			code := c.int() & 0xff
+			code := c.readInt() & 0xff
 			if code == 0 || code >= len(headers) {
 				return nil, fmt.Errorf("header code %d", code)
 			}
 			name = headers[code]
-		} else if name = c.text(); len(name) > 255 || name == "" {
+		} else if name = c.readString(); len(name) > 255 || name == "" {
 			return nil, fmt.Errorf("header name of %d bytes", len(name))
 		}
-		q.Headers = append(q.Headers, Line{name, c.text()})
+		q.Headers = append(q.Headers, Line{name, c.readString()})
 	}
 	for c.bad == nil {
-		code := c.byte()
+		code := c.readByte()
 		switch code {
 		case 0xff:
 			if len(c.b) > 0 {
 				return nil, fmt.Errorf("%d bytes behind the end", len(c.b))
 			}
-			return q, q.name(method)
+			return q, q.setMethod(method)
 		case 0x0a:
-			q.Extra = append(q.Extra, Line{c.text(), c.text()})
+			q.Extra = append(q.Extra, Line{c.readString(), c.readString()})
 		case 0x0b:
-			q.KeySize = c.int()
+			q.KeySize = c.readInt()
 		case 1, 2, 3, 4, 5, 6, 7, 8, 9, 0x0c, 0x0d:
 			if _, twice := q.Attributes[code]; twice {
 				return nil, fmt.Errorf("attribute %#x twice", code)
 			}
-			q.Attributes[code] = c.text()
+			q.Attributes[code] = c.readString()
 		default:
 			return nil, fmt.Errorf("attribute %#x", code)
 		}
@@ -151,7 +151,7 @@ func Parse(p []byte) (*Request, error) {
 	return nil, c.bad
 }
 
-func (q *Request) name(code byte) error {
+func (q *Request) setMethod(code byte) error {
 	if code == 0xff {
 		q.Method = q.Attributes[0x0d]
 	} else if code > 0 && int(code) < len(methods) {
@@ -163,13 +163,13 @@ func (q *Request) name(code byte) error {
 	return nil
 }
 
-// cutter cuts values off the front, until something is wrong.
-type cutter struct {
+// payloadReader reads AJP13 values from a payload. After the first error it returns zero values.
+type payloadReader struct {
 	b   []byte
 	bad error
 }
 
-func (c *cutter) take(n int) []byte {
+func (c *payloadReader) readBytes(n int) []byte {
 	if c.bad == nil && n > len(c.b) {
 		c.bad = io.ErrUnexpectedEOF
 	}
@@ -181,23 +181,23 @@ func (c *cutter) take(n int) []byte {
 	return b
 }
 
-func (c *cutter) byte() byte { return c.take(1)[0] }
-func (c *cutter) int() int   { return int(binary.BigEndian.Uint16(c.take(2))) }
+func (c *payloadReader) readByte() byte { return c.readBytes(1)[0] }
+func (c *payloadReader) readInt() int   { return int(binary.BigEndian.Uint16(c.readBytes(2))) }
 
-func (c *cutter) optional() *string {
-	n := c.int()
+func (c *payloadReader) readOptionalString() *string {
+	n := c.readInt()
 	if n == 0xffff {
 		return nil
 	}
-	s := string(c.take(n))
-	if c.byte() != 0 {
+	s := string(c.readBytes(n))
+	if c.readByte() != 0 {
 		c.bad = errors.New("a string without its last byte")
 	}
 	return &s
 }
 
-func (c *cutter) text() string {
-	s := c.optional()
+func (c *payloadReader) readString() string {
+	s := c.readOptionalString()
 	if s == nil {
 		c.bad = errors.New("null where a string must be")
 		return ""
@@ -205,28 +205,28 @@ func (c *cutter) text() string {
 	return *s
 }
 
-// What a worker says, as packets.
+// Encoded packets of a worker.
 const (
 	Pong = "AB\x00\x01\x09"
-	End  = "AB\x00\x02\x05\x01" // the connection may be used again
-	Over = "AB\x00\x02\x05\x00" // it may not
+	End  = "AB\x00\x02\x05\x01" // END_RESPONSE; the connection can be reused
+	Over = "AB\x00\x02\x05\x00" // END_RESPONSE; the connection cannot be reused
 )
 
-// Packet is a payload with its head.
-func Packet(payload string) string { return "AB" + number(len(payload)) + payload }
+// Packet prefixes payload with a worker's packet header.
+func Packet(payload string) string { return "AB" + encodeInt(len(payload)) + payload }
 
-func number(n int) string { return string([]byte{byte(n >> 8), byte(n)}) }
+func encodeInt(n int) string { return string([]byte{byte(n >> 8), byte(n)}) }
 
-// Text is a string as it is sent.
-func Text(s string) string { return number(len(s)) + s + "\x00" }
+// Text encodes s as an AJP13 string.
+func Text(s string) string { return encodeInt(len(s)) + s + "\x00" }
 
-// Head is SEND_HEADERS; the names and values of lines alternate.
+// Head returns a SEND_HEADERS packet. lines holds alternating header names and values.
 func Head(status int, lines ...string) string {
-	s := "\x04" + number(status) + Text(fmt.Sprint(status)) + number(len(lines)/2)
+	s := "\x04" + encodeInt(status) + Text(fmt.Sprint(status)) + encodeInt(len(lines)/2)
 	for i, v := range lines {
 		code := ""
 		if i%2 == 0 {
-			for c, name := range answerNames {
+			for c, name := range responseHeaderNames {
 				if name == v {
 					code = string([]byte{0xa0, byte(c + 1)})
 				}
@@ -240,11 +240,11 @@ func Head(status int, lines ...string) string {
 	return Packet(s)
 }
 
-var answerNames = []string{"Content-Type", "Content-Language", "Content-Length", "Date", "Last-Modified", "Location",
+var responseHeaderNames = []string{"Content-Type", "Content-Language", "Content-Length", "Date", "Last-Modified", "Location",
 	"Set-Cookie", "Set-Cookie2", "Servlet-Engine", "Status", "WWW-Authenticate"}
 
-// Body is SEND_BODY_CHUNK; of nothing it is a flush.
-func Body(data string) string { return Packet("\x03" + number(len(data)) + data + "\x00") }
+// Body returns a SEND_BODY_CHUNK packet. An empty chunk requests a flush.
+func Body(data string) string { return Packet("\x03" + encodeInt(len(data)) + data + "\x00") }
 
-// Ask is GET_BODY_CHUNK.
-func Ask(n int) string { return Packet("\x06" + number(n)) }
+// Ask returns a GET_BODY_CHUNK packet.
+func Ask(n int) string { return Packet("\x06" + encodeInt(n)) }

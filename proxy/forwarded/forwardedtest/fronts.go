@@ -1,4 +1,4 @@
-// Package forwardedtest says what proxies in front of quorate send, for tests.
+// Package forwardedtest provides test cases for the headers that front-end proxies send.
 package forwardedtest
 
 import (
@@ -8,14 +8,15 @@ import (
 	"github.com/quorate/quorate/proxy/forwarded"
 )
 
-// Front is a request that a proxy in front sends. The connection comes from 127.0.0.1.
+// Front is a request from a front-end proxy that connects from 127.0.0.1.
 type Front struct {
 	Name, Host string
 	Sends      []string
-	want       forwarded.Origin // Agreed: workers get the front's Forwarded as it is
+	want       forwarded.Origin // if Agreed, workers get the proxy's Forwarded header unchanged
 }
 
-// Want is who the client is. trusted: all of 127.0.0.0/8 is. Otherwise it is the front itself.
+// Want returns the expected origin. If trusted is true, 127.0.0.0/8 is trusted. Otherwise the proxy
+// itself is the client.
 func (f *Front) Want(trusted bool) forwarded.Origin {
 	if trusted {
 		return f.want
@@ -24,7 +25,7 @@ func (f *Front) Want(trusted bool) forwarded.Origin {
 	return forwarded.Origin{Address: "127.0.0.1", Host: f.Host, AskedPort: cmp.Or(port, "80")}
 }
 
-// Forwarded is how the value of Forwarded begins that a worker gets.
+// Forwarded returns the expected prefix of the Forwarded value that a worker receives.
 func (f *Front) Forwarded(trusted bool) string {
 	o := f.Want(trusted)
 	if o.Agreed {
@@ -40,7 +41,7 @@ func (f *Front) Forwarded(trusted bool) string {
 
 type origin = forwarded.Origin
 
-// Fronts are all kinds of them.
+// Fronts lists the test cases.
 var Fronts = []Front{
 	{"nothing", "shop.example", nil,
 		origin{Address: "127.0.0.1", Host: "shop.example", AskedPort: "80"}},

@@ -1,4 +1,4 @@
-// Package wiretest makes connections misbehave, for tests.
+// Package wiretest injects network faults into connections, for tests.
 package wiretest
 
 import (
@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Vanish makes the host of c look to its peer as if it were gone: the kernel drops all packets for c.
+// Vanish simulates the failure of c's host by making the kernel drop all packets addressed to c.
 func Vanish(t testing.TB, c net.Conn) {
 	t.Helper()
 	set(t, c, func(fd int) error {
@@ -17,7 +17,7 @@ func Vanish(t testing.TB, c net.Conn) {
 	})
 }
 
-// Return ends Vanish.
+// Return undoes Vanish.
 func Return(t testing.TB, c net.Conn) {
 	t.Helper()
 	set(t, c, func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_DETACH_FILTER, 0) })

@@ -11,36 +11,35 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// A stream that cannot use its turn any more passes it on, and gets another one later.
+// A stream that can no longer use its turn passes it on, and gets another turn later.
 func TestTurnIsPassedOn(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{}, streamWindow(0))
-		first := p.ask(1, true)
+		first := p.openRequest(1, true)
 		go reply(first, 5)
-		go reply(p.ask(3, true), 5)
+		go reply(p.openRequest(3, true), 5)
 		p.got()
 		p.Conn.mu.Lock()
 		first.window = 5
 		p.giveTurn()
-		first.window = 0 // the client changes a setting before the stream has run
+		first.window = 0 // simulates a SETTINGS change before the stream's goroutine has run
 		p.Conn.mu.Unlock()
 		p.want()
-		p.room(3, 5)
+		p.grantWindow(3, 5)
 		p.want("3 5 bytes, end")
-		p.room(1, 5)
+		p.grantWindow(1, 5)
 		p.want("1 5 bytes, end")
-		p.balance()
+		p.checkAccounting()
 	})
 }
 
-// Whatever the client wants first, the rest is not held up by it.
-func TestNobodyStarves(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+func TestLowPriorityStreamsDoNotStarve(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{}, streamWindow(1<<30))
-		p.room(0, 1<<30)
+		p.grantWindow(0, 1<<30)
 		var downloads atomic.Int32
 		for id := uint32(1); id < 5; id += 2 {
-			s := p.ask(id, true, "priority: u=0, i")
+			s := p.openRequest(id, true, "priority: u=0, i")
 			downloads.Add(1)
 			go func() {
 				defer downloads.Add(-1)
@@ -51,7 +50,7 @@ func TestNobodyStarves(t *testing.T) {
 			}()
 		}
 		last := inBackground(func() error {
-			s := p.ask(5, true, "priority: u=7")
+			s := p.openRequest(5, true, "priority: u=7")
 			s.Send(nil, make([]byte, 500<<10), true, 0)
 			defer s.Close(NoError)
 			if downloads.Load() < 2 {
@@ -63,21 +62,20 @@ func TestNobodyStarves(t *testing.T) {
 			t.Error(err)
 		}
 		synctest.Wait()
-		p.balance()
+		p.checkAccounting()
 	})
 }
 
-// The owner hears of the end when the last answer is written, not before.
-func TestOverAfterLastAnswer(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+func TestOverIsCalledAfterLastResponse(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
-		first, second := p.ask(1, true), p.ask(3, true)
+		first, second := p.openRequest(1, true), p.openRequest(3, true)
 		p.Stop()
 		p.want("away after 3 NO_ERROR")
 		p.slow = time.Second
 		go reply(first, 5)
 		synctest.Wait()
-		reply(second, 5) // the other one takes it along
+		reply(second, 5) // written by the goroutine that is already writing
 		time.Sleep(p.slow * 3 / 2)
 		if _, idle := p.Idle(); idle || p.over.Load() {
 			t.Error("over, while the last answer is being written")
@@ -90,15 +88,16 @@ func TestOverAfterLastAnswer(t *testing.T) {
 	})
 }
 
-// A client that does not answer the ping may not go on for ever. What it was told of its last request holds.
-func TestLastRequest(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+// A client that never acknowledges the PING cannot keep opening streams. The last stream ID in the
+// GOAWAY never increases.
+func TestShutdownProceedsWithoutPingAck(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
 		p.Leave()
 		p.got()
-		reply(p.ask(1, true), 0)
-		time.Sleep(2 * warnedMost)
-		reply(p.ask(3, true), 0)
+		reply(p.openRequest(1, true), 0)
+		time.Sleep(2 * maxShutdownGrace)
+		reply(p.openRequest(3, true), 0)
 		p.want("1 :status=200, end", "away after 3 NO_ERROR", "3 :status=200, end")
 		p.headers(5, true, get...)
 		p.send()
@@ -111,37 +110,37 @@ func TestLastRequest(t *testing.T) {
 	})
 }
 
-// Work that nobody wants ends the connection at some point, whoever says that.
-func TestWorkForNothing(t *testing.T) {
-	for name, write := range map[string]func(p *peer, id uint32){
-		"more data than said": func(p *peer, id uint32) {
+// Aborted requests eventually close the connection, whether the client or the server resets them.
+func TestProvokedResetsExhaustFloodBudget(t *testing.T) {
+	for name, write := range map[string]func(p *testClient, id uint32){
+		"more data than said": func(p *testClient, id uint32) {
 			p.headers(id, false, append(get, "content-length: 1")...)
 			p.frames.WriteData(id, false, []byte("two"))
 		},
-		"trailers without an end": func(p *peer, id uint32) {
+		"trailers without an end": func(p *testClient, id uint32) {
 			p.headers(id, false, get...)
 			p.headers(id, false, "a: b")
 		},
-		"room for nothing": func(p *peer, id uint32) {
+		"room for nothing": func(p *testClient, id uint32) {
 			p.headers(id, true, get...)
 			p.frames.WriteWindowUpdate(id, 0)
 		},
-		"data behind the end": func(p *peer, id uint32) {
+		"data behind the end": func(p *testClient, id uint32) {
 			p.headers(id, true, get...)
 			p.frames.WriteData(id, false, []byte("more"))
 		},
-		"room for one byte": func(p *peer, id uint32) {
+		"room for one byte": func(p *testClient, id uint32) {
 			if id == 1 {
-				go reply(p.ask(1, true), 100_000)
+				go reply(p.openRequest(1, true), 100_000)
 			}
 			p.frames.WriteWindowUpdate(1, 1)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			runInBubble(t, func(t *testing.T) {
 				p := connect(t, Config{Streams: 100}, streamWindow(0))
 				id := uint32(1)
-				for ; p.ended == nil && id < 10*nuisances; id += 2 {
+				for ; p.ended == nil && id < 10*baseFloodBudget; id += 2 {
 					write(p, id)
 					p.send()
 					synctest.Wait()
@@ -157,11 +156,11 @@ func TestWorkForNothing(t *testing.T) {
 	}
 }
 
-// A client that does not read what it asks for waits with its next frames.
-func TestReplies(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+// While a client does not read the replies to its frames, the server stops reading from it.
+func TestUnreadControlRepliesApplyBackpressure(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
-		p.spare = 1_000_000 // it has been useful for long
+		p.floodBudget = 1_000_000 // as if earned by a long download
 		p.slow = time.Second
 		p.Leave()
 		for range 100 {
@@ -170,14 +169,14 @@ func TestReplies(t *testing.T) {
 			}
 			p.send()
 			p.Conn.mu.Lock()
-			if waits := p.queued(); waits > 4*outMost {
+			if waits := p.queuedBytes(); waits > 4*maxQueuedOutput {
 				t.Fatalf("%d bytes wait", waits)
 			}
 			p.Conn.mu.Unlock()
 		}
 		p.End()
 		n := 0
-		p.each(func(f http2.Frame) {
+		p.forEachFrame(func(f http2.Frame) {
 			if ping, ok := f.(*http2.PingFrame); ok && ping.IsAck() {
 				n++
 			}
@@ -188,10 +187,10 @@ func TestReplies(t *testing.T) {
 	})
 }
 
-// Requests that are cancelled at once are not begun. The exchanges of others end a moment later. Until then there is
-// no room for more, and none is refused.
-func TestCancelled(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+// Requests that are cancelled immediately never reach a handler. For those cancelled later, the
+// server stops reading until enough handlers have finished, rather than refusing new streams.
+func TestCancelledRequestsAreNotDispatched(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{Streams: 4})
 		for id := uint32(1); id < 101; id += 2 {
 			p.headers(id, true, get...)
@@ -204,7 +203,7 @@ func TestCancelled(t *testing.T) {
 		began := time.Now()
 		for first := uint32(101); first < 117; first += 8 {
 			for id := first; id < first+8; id += 2 {
-				s := p.ask(id, true)
+				s := p.openRequest(id, true)
 				go func() {
 					time.Sleep(time.Second)
 					s.Close(NoError)
@@ -219,18 +218,19 @@ func TestCancelled(t *testing.T) {
 			t.Errorf("the client waits for %s", took)
 		}
 		for id := uint32(117); id < 125; id += 2 {
-			p.ask(id, true)
+			p.openRequest(id, true)
 		}
 		p.want()
-		p.balance()
+		p.checkAccounting()
 	})
 }
 
-// A frame of data that comes slowly is read as it comes, and what follows it, too.
+// The data of a slowly arriving DATA frame is delivered as it arrives, and the following frames are
+// parsed correctly.
 func TestSlowFrame(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
-		s := p.ask(1, false, ":method: POST", ":scheme: https", ":authority: localhost", ":path: /", "content-length: 10")
+		s := p.openRequest(1, false, ":method: POST", ":scheme: https", ":authority: localhost", ":path: /", "content-length: 10")
 		p.frames.WriteData(1, true, []byte("0123456789"))
 		p.frames.WritePing(false, [8]byte([]byte("12345678")))
 		all := append([]byte(nil), p.out.Bytes()...)
@@ -249,25 +249,24 @@ func TestSlowFrame(t *testing.T) {
 				t.Fatalf("read %q %v, want %q", b[:n], err, want)
 			}
 		}
-		take(p.Receive, frameHead+3, 0)
-		take(p.ReceiveSlow, frameHead, 0)
-		take(p.ReceiveSlow, frameHead+3, frameHead+3)
+		take(p.Receive, frameHeaderLen+3, 0)
+		take(p.ReceiveSlow, frameHeaderLen, 0)
+		take(p.ReceiveSlow, frameHeaderLen+3, frameHeaderLen+3)
 		read("012", nil)
 		take(p.Receive, 1, 1)
 		read("3", nil)
-		take(p.Receive, len(all)-1, len(all)-1-frameHead-7)
+		take(p.Receive, len(all)-1, len(all)-1-frameHeaderLen-7)
 		read("456789", nil)
 		read("", io.EOF)
 		take(p.ReceiveSlow, len(all)-1, 0)
 		take(p.Receive, len(all), len(all))
 		p.want("ping ack 12345678")
-		p.balance()
+		p.checkAccounting()
 	})
 }
 
-// The owner can see that a head does not end.
-func TestSlowHead(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+func TestSlowReportsUnfinishedHeaderBlock(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
 		if !p.Slow().IsZero() {
 			t.Error("slow from the beginning")
@@ -290,19 +289,18 @@ func TestSlowHead(t *testing.T) {
 	})
 }
 
-// Of many settings in a frame the last one counts.
-func TestManyWindows(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+func TestLastInitialWindowSettingWins(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
-		s := p.ask(1, true)
+		s := p.openRequest(1, true)
 		var all []byte
 		for i := range 2000 {
 			all = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16(all, settingWindow), uint32(i))
 		}
 		p.frames.WriteRawFrame(http2.FrameSettings, 0, 0, all)
 		p.send()
-		if s.window != 1999 || p.initial != 1999 {
-			t.Errorf("windows of %d and %d", s.window, p.initial)
+		if s.window != 1999 || p.initialWindow != 1999 {
+			t.Errorf("windows of %d and %d", s.window, p.initialWindow)
 		}
 	})
 }

@@ -1,13 +1,14 @@
 package http1
 
-// Copier copies headers that stay as they are. Those side by side are copied together. Call Add for each
-// header, then End.
-type Copier struct{ from, until int } // places in the buffer; until 0: none
+// Copier copies unmodified header fields, merging adjacent fields into a single copy. Call Add for
+// each field, then End.
+type Copier struct{ from, until int } // pending range of the buffer; until is 0 if none
 
-// Add appends a header of b now, or later together with the next ones.
+// Add appends the field f of b to to. It may defer the copy in order to merge it with the following
+// fields.
 func (c *Copier) Add(to, b []byte, f *Field) []byte {
 	plain := f.Value.Start == f.Name.End+2 && f.Value.Len() > 0
-	if !plain || int(f.Name.Start) != c.until+2 || b[c.until] != '\r' { // a blank and LF of a worker are two bytes, too
+	if !plain || int(f.Name.Start) != c.until+2 || b[c.until] != '\r' { // a worker's space and bare LF are also two bytes
 		to = c.End(to, b)
 	}
 	if !plain {
@@ -20,7 +21,7 @@ func (c *Copier) Add(to, b []byte, f *Field) []byte {
 	return to
 }
 
-// End appends what is left.
+// End appends the fields that Add has deferred.
 func (c *Copier) End(to, b []byte) []byte {
 	if c.until > 0 {
 		to = append(append(to, b[c.from:c.until]...), "\r\n"...)
@@ -29,14 +30,14 @@ func (c *Copier) End(to, b []byte) []byte {
 	return to
 }
 
-// AppendLength appends Content-Length.
+// AppendLength appends a Content-Length header line.
 func AppendLength(to []byte, n int64) []byte {
 	to = append(to, "Content-Length: "...)
 	to = AppendUint(to, uint64(n))
 	return append(to, "\r\n"...)
 }
 
-// AppendStatusLine appends the first line of an answer, with the worker's reason phrase.
+// AppendStatusLine appends the status line of a response, with the worker's reason phrase.
 func AppendStatusLine(to []byte, r *Response, b []byte) []byte {
 	to = append(to, "HTTP/1.1 "...)
 	to = AppendUint(to, uint64(r.Status))
@@ -45,8 +46,8 @@ func AppendStatusLine(to []byte, r *Response, b []byte) []byte {
 	return append(to, "\r\n"...)
 }
 
-// AppendAnswerFields appends the headers of an answer that pass, and says whether Date is among
-// them.
+// AppendAnswerFields appends the response headers that are forwarded to the client, and reports
+// whether Date is among them.
 func AppendAnswerFields(to []byte, r *Response, b []byte) (_ []byte, dated bool) {
 	var c Copier
 	for i := range r.Fields {
@@ -59,7 +60,8 @@ func AppendAnswerFields(to []byte, r *Response, b []byte) (_ []byte, dated bool)
 	return to, dated
 }
 
-// AnswerPasses says whether a worker's header is sent to the client.
+// AnswerPasses reports whether a response header is forwarded to the client. Hop-by-hop and framing
+// headers are not.
 func AnswerPasses(f *Field) bool {
 	switch f.ID {
 	case Connection, KeepAlive, ProxyConnection, TE, TransferEncoding, ContentLength, Upgrade, HTTP2Settings, Trailer:

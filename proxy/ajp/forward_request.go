@@ -6,77 +6,79 @@ import (
 	"strconv"
 )
 
-// Sizes of packets, with their header of four bytes.
+// Packet sizes in bytes, including the four-byte packet header.
 const (
 	MinPacket = 8 << 10
 	MaxPacket = 64 << 10
 
-	header  = 4
-	payload = 0xffff // the largest value of a length field
-	// BodyHead is how many bytes of a body packet precede its data.
-	BodyHead = header + 2
+	packetHeaderLen = 4
+	maxPayload      = 0xffff // the largest value of a length field
+	// BodyHead is the number of bytes that precede the data in a body packet.
+	BodyHead = packetHeaderLen + 2
 )
 
-// Ping is CPING, which asks whether the worker is alive. Pong is CPONG, the only right answer.
+// Ping is the CPING packet, which tests whether the worker is alive. Pong is CPONG, the only valid
+// reply.
 const (
 	Ping = "\x12\x34\x00\x01\x0a"
 	Pong = "\x41\x42\x00\x01\x09"
 )
 
-// ErrName: a header name is too long. Undertow would take its length for a code.
+// ErrName reports a header name that is too long. Undertow would misread its length as a header
+// code.
 var ErrName = errors.New("header name longer than 255 bytes")
 
-// SizeError is a request that does not fit a packet. Nothing of it may be written.
+// SizeError reports a request that does not fit in one packet. No part of it may be sent.
 type SizeError struct {
-	Size, Limit int  // in bytes, with the header of the packet
-	Target      bool // path and query alone are too long
+	Size, Limit int  // in bytes, including the packet header
+	Target      bool // the path and query alone are too long
 }
 
 func (e *SizeError) Error() string {
 	return fmt.Sprintf("the request needs %d bytes in AJP, but the maximum packet size is %d", e.Size, e.Limit)
 }
 
-// A Start is what precedes the headers of a request.
+// A Start holds the fields of a FORWARD_REQUEST that precede the headers.
 type Start struct {
 	Method     string
-	Old        bool   // the client speaks HTTP/1.0
-	Path       string // raw, without query; from "/" on, or "*"
-	RemoteAddr string // numeric, no brackets, no zone
-	ServerName string // the host in Host, without the port
+	Old        bool   // the client uses HTTP/1.0
+	Path       string // undecoded and without the query; starts with "/" or is "*"
+	RemoteAddr string // IP address without brackets or zone
+	ServerName string // the Host header without its port
 	ServerPort int    // the port that the client has connected to
 	TLS        bool
 }
 
-// Forward writes a FORWARD_REQUEST: call Begin, Header for each header, then the attributes, then
-// End. End returns the first error.
+// Forward encodes a FORWARD_REQUEST. Call Begin, then Header for each header, then the attribute
+// methods, and finally End, which returns the first error.
 type Forward struct {
 	b       []byte
-	start   int // the position of the packet in b
-	count   int // the position of the number of headers
+	start   int // offset of the packet in b
+	count   int // offset of the header count in b
 	headers int
-	target  int    // bytes of path and query
+	target  int    // combined length of the path and the query
 	method  string // sent in an attribute; "" if the method has a code
-	closed  bool   // the number of headers is written
+	closed  bool   // the header count has been written
 	err     error
 }
 
-// Begin starts the packet behind b.
+// Begin starts a packet at the end of b.
 func (f *Forward) Begin(b []byte, s *Start) {
 	code := methodCode(s.Method)
 	*f = Forward{start: len(b), target: len(s.Path)}
-	if code == stored {
+	if code == methodStored {
 		f.method = s.Method
 	}
 	f.b = append(b, 0x12, 0x34, 0, 0, 2, code)
 	if s.Old {
-		f.text("HTTP/1.0")
+		f.appendString("HTTP/1.0")
 	} else {
-		f.text("HTTP/1.1")
+		f.appendString("HTTP/1.1")
 	}
-	f.text(s.Path)
-	f.text(s.RemoteAddr)
-	f.b = append(f.b, 0xff, 0xff) // the client's name is not known
-	f.text(s.ServerName)
+	f.appendString(s.Path)
+	f.appendString(s.RemoteAddr)
+	f.b = append(f.b, 0xff, 0xff) // remote_host is the null string
+	f.appendString(s.ServerName)
 	f.b = append(f.b, byte(s.ServerPort>>8), byte(s.ServerPort), 0)
 	if s.TLS {
 		f.b[len(f.b)-1] = 1
@@ -85,16 +87,16 @@ func (f *Forward) Begin(b []byte, s *Start) {
 	f.b = append(f.b, 0, 0)
 }
 
-func (f *Forward) text(s string) {
+func (f *Forward) appendString(s string) {
 	f.b = append(f.b, byte(len(s)>>8), byte(len(s)))
 	f.b = append(f.b, s...)
 	f.b = append(f.b, 0)
-	if len(s) > payload-1 && f.err == nil { // FFFF means that there is no string
+	if len(s) > maxPayload-1 && f.err == nil { // the length 0xFFFF denotes the null string
 		f.err = &SizeError{Size: len(s)}
 	}
 }
 
-// Header appends a header. Name and value must be valid in HTTP.
+// Header appends a header. The name and the value must be valid in HTTP.
 func (f *Forward) Header(name, value string) {
 	f.headers++
 	if code := headerCode(name); code != 0 {
@@ -110,19 +112,19 @@ func (f *Forward) Header(name, value string) {
 	f.b = append(f.b, byte(len(value)>>8), byte(len(value)))
 	f.b = append(f.b, value...)
 	f.b = append(f.b, 0)
-	if len(value) > payload-1 && f.err == nil {
+	if len(value) > maxPayload-1 && f.err == nil {
 		f.err = &SizeError{Size: len(value)}
 	}
 }
 
-// Chunked says that a body follows whose length is not known.
+// Chunked appends a Transfer-Encoding header, for a body of unknown length.
 func (f *Forward) Chunked() {
 	f.headers++
-	f.text("Transfer-Encoding")
-	f.text("chunked")
+	f.appendString("Transfer-Encoding")
+	f.appendString("chunked")
 }
 
-// Length says how long the body is.
+// Length appends a Content-Length header.
 func (f *Forward) Length(n int64) {
 	f.headers++
 	f.b = append(f.b, 0xa0, 0x08, 0, 0)
@@ -132,25 +134,25 @@ func (f *Forward) Length(n int64) {
 	f.b = append(f.b, 0)
 }
 
-// Headers is the number of headers so far.
+// Headers returns the number of headers appended so far.
 func (f *Forward) Headers() int { return f.headers }
 
-// endHeaders writes the number of headers. Attributes follow.
+// endHeaders writes the header count. Only attributes can follow.
 func (f *Forward) endHeaders() {
 	if !f.closed {
 		f.closed = true
 		f.b[f.count], f.b[f.count+1] = byte(f.headers>>8), byte(f.headers)
-		if f.headers > payload && f.err == nil {
+		if f.headers > maxPayload && f.err == nil {
 			f.err = &SizeError{Size: f.headers}
 		}
 	}
 }
 
-// Attribute appends the attribute with one of the Attr codes, each at most once.
+// Attribute appends the attribute with the given Attr code. Each code can be used once.
 func (f *Forward) Attribute(code byte, value string) {
 	f.endHeaders()
 	f.b = append(f.b, code)
-	f.text(value)
+	f.appendString(value)
 	if code == AttrQuery {
 		f.target += len(value)
 	}
@@ -162,19 +164,19 @@ func (f *Forward) KeySize(bits int) {
 	f.b = append(f.b, attrKeySize, byte(bits>>8), byte(bits))
 }
 
-// RequestAttribute appends an attribute with one of the names above.
+// RequestAttribute appends a named request attribute. name is RemotePort, LocalAddr or SSLProtocol.
 func (f *Forward) RequestAttribute(name, value string) {
 	f.endHeaders()
 	f.b = append(f.b, attrRequest)
-	f.text(name)
-	f.text(value)
+	f.appendString(name)
+	f.appendString(value)
 }
 
-// RequestNumber is RequestAttribute with a number.
+// RequestNumber is like RequestAttribute, for an integer value.
 func (f *Forward) RequestNumber(name string, n int) {
 	f.endHeaders()
 	f.b = append(f.b, attrRequest)
-	f.text(name)
+	f.appendString(name)
 	f.b = append(f.b, 0, 0)
 	at := len(f.b)
 	f.b = strconv.AppendInt(f.b, int64(n), 10)
@@ -182,8 +184,8 @@ func (f *Forward) RequestNumber(name string, n int) {
 	f.b = append(f.b, 0)
 }
 
-// End returns the buffer with the whole packet. A packet of more than limit bytes (MinPacket to
-// MaxPacket) is a [*SizeError]. The buffer is returned in any case.
+// End completes the packet and returns the buffer, even on error. If the packet exceeds limit,
+// which is between MinPacket and MaxPacket, the error is a [*SizeError].
 func (f *Forward) End(limit int) ([]byte, error) {
 	f.endHeaders()
 	if f.method != "" {
@@ -195,18 +197,19 @@ func (f *Forward) End(limit int) ([]byte, error) {
 	if f.err == ErrName {
 		return b, f.err
 	}
-	if size > min(limit, header+payload) || f.err != nil {
-		// The rest of a request, without path and query, nearly always takes less than this.
+	if size > min(limit, packetHeaderLen+maxPayload) || f.err != nil {
+		// Apart from the path and the query, a minimal request nearly always fits in this many
+		// bytes.
 		const rest = 512
 		return b, &SizeError{Size: size, Limit: limit, Target: f.target > limit-rest}
 	}
-	n := size - header
+	n := size - packetHeaderLen
 	b[f.start+2], b[f.start+3] = byte(n>>8), byte(n)
 	return b, nil
 }
 
-// PutBody makes a body packet of the n bytes in buf behind BodyHead, and returns it. A packet of 0
-// bytes ends the body, and is only sent if the worker asks for more.
+// PutBody writes a packet header in front of the n data bytes at buf[BodyHead:] and returns the
+// packet. An empty packet marks the end of the body, and is sent only in reply to GET_BODY_CHUNK.
 func PutBody(buf []byte, n int) []byte {
 	l := n + 2
 	buf[0], buf[1], buf[2], buf[3], buf[4], buf[5] = 0x12, 0x34, byte(l>>8), byte(l), byte(n>>8), byte(n)

@@ -1,24 +1,24 @@
 package http1
 
 // ValidMethod reports whether s is a token.
-func ValidMethod[T Text](s T) bool { return all(s, inToken) }
+func ValidMethod[T Text](s T) bool { return allInClass(s, inToken) }
 
 // ValidFieldName reports whether s is a token.
-func ValidFieldName[T Text](s T) bool { return all(s, inToken) }
+func ValidFieldName[T Text](s T) bool { return allInClass(s, inToken) }
 
-// ValidFieldValue reports whether s can be the value of a header: no control character except HTAB,
-// and no blank at its ends (RFC 9110, section 5.5).
+// ValidFieldValue reports whether s is a valid field value: it has no control characters except
+// HTAB, and no leading or trailing whitespace (RFC 9110, section 5.5).
 func ValidFieldValue[T Text](s T) bool {
 	for i := range len(s) {
 		if c := s[i]; c < 0x20 && c != '\t' || c == 0x7f {
 			return false
 		}
 	}
-	return len(trim(s)) == len(s)
+	return len(trimOWS(s)) == len(s)
 }
 
-// ValidTarget reports whether s is "*" or a path with an optional query: the bytes 21 to FF without
-// "#" and 7F, and no "\" in the path.
+// ValidTarget reports whether s is "*" or a path with an optional query. The bytes 0x21 to 0xFF are
+// allowed, except for "#", 0x7F, and "\" in the path.
 func ValidTarget[T Text](s T) bool {
 	if len(s) == 0 || s[0] != '/' {
 		return len(s) == 1 && s[0] == '*'
@@ -33,8 +33,8 @@ func ValidTarget[T Text](s T) bool {
 	return true
 }
 
-// ValidHost reports whether s is one host, with or without a port of 1 to 65535: a name, an IPv4
-// address, or an IPv6 address in brackets. A user name, a list and "%" are refused.
+// ValidHost reports whether s is a single host (a name, an IPv4 address or a bracketed IPv6
+// address) with an optional port from 1 to 65535. Userinfo, lists and "%" are rejected.
 func ValidHost[T Text](s T) bool {
 	i := 0
 	if len(s) > 0 && s[0] == '[' {
@@ -67,12 +67,12 @@ func validPort[T Text](s T) bool {
 	return 1 <= n && n <= 65535
 }
 
-// validIPv6: eight groups of 1 to 4 hex digits. One "::" may stand for some of them, and an IPv4
-// address for the last two (RFC 3986, section 3.2.2).
+// validIPv6 reports whether s consists of eight groups of 1 to 4 hex digits. One "::" can replace
+// some of the groups, and an IPv4 address the last two (RFC 3986, section 3.2.2).
 func validIPv6[T Text](s T) bool {
 	groups, short := 0, false
 	for i := 0; i < len(s); {
-		if s[i] == ':' { // at the start only as "::", later after each group
+		if s[i] == ':' { // a single colon is valid only between two groups
 			if i+1 < len(s) && s[i+1] == ':' {
 				if short {
 					return false

@@ -16,27 +16,29 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// bubble runs a test with a clock of its own, which moves on when all goroutines wait.
-func bubble(t *testing.T, test func(t *testing.T)) {
+// runInBubble runs a test in a synctest bubble, whose fake clock advances when all goroutines are
+// blocked.
+func runInBubble(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
 	makes := streams.New
-	fresh := func() { streams = sync.Pool{New: makes} } // no stream may leave the bubble
+	fresh := func() { streams = sync.Pool{New: makes} } // pooled streams must not cross the bubble's boundary
 	fresh()
 	defer fresh()
 	synctest.Test(t, test)
 }
 
-// peer is a client without a socket. What it sends has been handled when send returns.
-type peer struct {
+// testClient is a client that calls a Conn directly, without a socket. When send returns, the Conn
+// has processed the frames.
+type testClient struct {
 	*Conn
 	t      testing.TB
 	frames *http2.Framer // writes to out, reads from in
 	out    bytes.Buffer
 	fields *hpack.Encoder
 	block  bytes.Buffer
-	left   []byte    // of a frame
-	begun  []*Stream // requests
-	ended  error     // of Receive
+	left   []byte    // incomplete frame that Receive has not consumed
+	begun  []*Stream // streams passed to Config.Begin
+	ended  error     // first error returned by Receive
 
 	over atomic.Bool // Config.Over was called
 	mu   sync.Mutex
@@ -44,10 +46,10 @@ type peer struct {
 	slow time.Duration // how long each write takes
 }
 
-// connect begins a connection, with these settings of the client.
-func connect(t testing.TB, conf Config, settings ...http2.Setting) *peer {
+// connect opens a connection with the given client settings.
+func connect(t testing.TB, conf Config, settings ...http2.Setting) *testClient {
 	t.Helper()
-	p := &peer{t: t}
+	p := &testClient{t: t}
 	p.frames = http2.NewFramer(&p.out, &p.in)
 	p.frames.AllowIllegalWrites = true
 	p.frames.ReadMetaHeaders = hpack.NewDecoder(tableSize, nil)
@@ -61,12 +63,12 @@ func connect(t testing.TB, conf Config, settings ...http2.Setting) *peer {
 	p.out.WriteString(Preface)
 	p.frames.WriteSettings(settings...)
 	p.send()
-	p.want("settings", fmt.Sprintf("0 +%d", ConnWindow-window), "settings ack")
+	p.want("settings", fmt.Sprintf("0 +%d", ConnWindow-defaultWindow), "settings ack")
 	return p
 }
 
-// Write takes what Conn writes.
-func (p *peer) Write(b []byte) (int, error) {
+// Write collects the output of the Conn.
+func (p *testClient) Write(b []byte) (int, error) {
 	if p.slow > 0 {
 		time.Sleep(p.slow)
 	}
@@ -75,8 +77,8 @@ func (p *peer) Write(b []byte) (int, error) {
 	return p.in.Write(b)
 }
 
-// send sends what frames has written.
-func (p *peer) send() {
+// send passes the frames written to p.frames to the Conn.
+func (p *testClient) send() {
 	p.left = append(p.left, p.out.Bytes()...)
 	p.out.Reset()
 	n, err := p.Receive(p.left)
@@ -88,8 +90,8 @@ func (p *peer) send() {
 
 var get = []string{":method: GET", ":scheme: https", ":authority: localhost", ":path: /"}
 
-// encode makes a block of "name: value" lines.
-func (p *peer) encode(lines ...string) []byte {
+// encode encodes "name: value" lines as a header block.
+func (p *testClient) encode(lines ...string) []byte {
 	p.block.Reset()
 	for _, line := range lines {
 		at := strings.Index(line[1:], ":") + 1
@@ -98,12 +100,13 @@ func (p *peer) encode(lines ...string) []byte {
 	return p.block.Bytes()
 }
 
-func (p *peer) headers(id uint32, end bool, lines ...string) {
+func (p *testClient) headers(id uint32, end bool, lines ...string) {
 	p.frames.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: p.encode(lines...), EndStream: end, EndHeaders: true})
 }
 
-// ask opens a stream for a GET with further fields, or for another request if they begin with pseudo-headers.
-func (p *peer) ask(id uint32, end bool, lines ...string) *Stream {
+// openRequest opens a stream for a GET with the given extra fields. If the fields start with a
+// pseudo-header, they replace the GET.
+func (p *testClient) openRequest(id uint32, end bool, lines ...string) *Stream {
 	p.t.Helper()
 	if len(lines) == 0 || lines[0][0] != ':' {
 		lines = slices.Concat(get, lines)
@@ -117,7 +120,7 @@ func (p *peer) ask(id uint32, end bool, lines ...string) *Stream {
 	return p.begun[n]
 }
 
-func (p *peer) data(id uint32, end bool, size int) {
+func (p *testClient) data(id uint32, end bool, size int) {
 	for ; size > maxFrame; size -= maxFrame {
 		p.frames.WriteData(id, false, make([]byte, maxFrame))
 	}
@@ -125,23 +128,23 @@ func (p *peer) data(id uint32, end bool, size int) {
 	p.send()
 }
 
-func (p *peer) room(id uint32, more int) {
+func (p *testClient) grantWindow(id uint32, more int) {
 	p.frames.WriteWindowUpdate(id, uint32(more))
 	p.send()
 }
 
-func (p *peer) cancel(id uint32) {
+func (p *testClient) cancel(id uint32) {
 	p.frames.WriteRSTStream(id, http2.ErrCodeCancel)
 	p.send()
 }
 
-// streamWindow is the setting for the window of each stream.
+// streamWindow returns a SETTINGS_INITIAL_WINDOW_SIZE setting.
 func streamWindow(size int) http2.Setting {
 	return http2.Setting{ID: http2.SettingInitialWindowSize, Val: uint32(size)}
 }
 
-// each looks at the frames that have come since the last look.
-func (p *peer) each(look func(f http2.Frame)) {
+// forEachFrame calls look for each frame received since the previous call.
+func (p *testClient) forEachFrame(look func(f http2.Frame)) {
 	p.t.Helper()
 	synctest.Wait()
 	p.mu.Lock()
@@ -161,10 +164,11 @@ func (p *peer) each(look func(f http2.Frame)) {
 	}
 }
 
-// got returns what has come since the last look. Frames of data that follow each other on a stream are one line.
-func (p *peer) got() (lines []string) {
+// got describes the frames received since the previous call, one per line. Consecutive DATA frames
+// of a stream are merged.
+func (p *testClient) got() (lines []string) {
 	p.t.Helper()
-	var stream uint32 // of the data that makes the next line
+	var stream uint32 // stream of the DATA frames being merged
 	size := 0
 	flush := func(end string) {
 		if size > 0 || end != "" {
@@ -172,13 +176,13 @@ func (p *peer) got() (lines []string) {
 			size = 0
 		}
 	}
-	p.each(func(f http2.Frame) {
+	p.forEachFrame(func(f http2.Frame) {
 		data, ok := f.(*http2.DataFrame)
 		if !ok || data.StreamID != stream {
 			flush("")
 		}
 		if !ok {
-			lines = append(lines, show(f))
+			lines = append(lines, describeFrame(f))
 			return
 		}
 		stream = data.StreamID
@@ -191,7 +195,7 @@ func (p *peer) got() (lines []string) {
 	return lines
 }
 
-func show(f http2.Frame) string {
+func describeFrame(f http2.Frame) string {
 	id := f.Header().StreamID
 	switch f := f.(type) {
 	case *http2.MetaHeadersFrame:
@@ -224,15 +228,16 @@ func acknowledges(yes bool) string {
 	return ""
 }
 
-func (p *peer) want(lines ...string) {
+func (p *testClient) want(lines ...string) {
 	p.t.Helper()
 	if got := p.got(); !slices.Equal(got, lines) {
 		p.t.Fatalf("got  %q\nwant %q", got, lines)
 	}
 }
 
-// balance finds out whether the client has got, or will get, all the room again that its data took.
-func (p *peer) balance() {
+// checkAccounting checks that all window consumed by the client's data has been or will be
+// returned.
+func (p *testClient) checkAccounting() {
 	p.t.Helper()
 	c := p.Conn
 	c.mu.Lock()
@@ -243,12 +248,12 @@ func (p *peer) balance() {
 		if !s.closed {
 			open++
 		}
-		if !s.gone && !s.whole && s.body.room+s.body.owed+n != s.body.window {
-			p.t.Errorf("stream %d: room %d + owed %d + unread %d", id, s.body.room, s.body.owed, n)
+		if !s.aborted && !s.requestComplete && s.body.available+s.body.pendingWindowUpdate+n != s.body.window {
+			p.t.Errorf("stream %d: room %d + owed %d + unread %d", id, s.body.available, s.body.pendingWindowUpdate, n)
 		}
 	}
-	if c.owed >= ConnWindow/2 {
-		p.t.Errorf("%d bytes have come, and there is no room again", c.owed)
+	if c.pendingWindowUpdate >= ConnWindow/2 {
+		p.t.Errorf("%d bytes have come, and there is no room again", c.pendingWindowUpdate)
 	}
 	if open != c.open {
 		p.t.Errorf("%d streams are open, and %d are counted", open, c.open)
@@ -258,7 +263,7 @@ func (p *peer) balance() {
 	}
 }
 
-// reply answers a request and ends it.
+// reply sends a response of the given size and closes the stream.
 func reply(s *Stream, size int) error {
 	a, head := s.Head(nil, 200)
 	err := s.Send(a.End(head), make([]byte, size), true, 0)
@@ -266,8 +271,8 @@ func reply(s *Stream, size int) error {
 	return err
 }
 
-// swallow reads a body to its end, and returns how long it was.
-func swallow(s *Stream) (size int, err error) {
+// drainBody reads the request body to its end and returns its length.
+func drainBody(s *Stream) (size int, err error) {
 	b := make([]byte, 10_000)
 	for {
 		n, err := s.Read(b, time.Time{})

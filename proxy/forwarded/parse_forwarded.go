@@ -25,14 +25,14 @@ func cutLastElement(s string) (h hop, before string, ok bool) {
 			return h, s, true
 		}
 		var name, value string
-		if s, name, value, ok = cutLastPair(s); !ok || !h.set(name, value) {
+		if s, name, value, ok = cutLastPair(s); !ok || !h.setParameter(name, value) {
 			return hop{}, "", false
 		}
 	}
 }
 
-// set records a parameter. It reports false if the parameter is repeated.
-func (h *hop) set(name, value string) bool {
+// setParameter records a parameter. It returns false if the parameter is repeated.
+func (h *hop) setParameter(name, value string) bool {
 	var parameter *string
 	switch {
 	case strings.EqualFold(name, "for"):

@@ -6,18 +6,20 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// elements reads the lists of all headers with one name from the right.
-type elements struct {
+// listReader iterates from right to left over the list elements of all headers with one name.
+type listReader struct {
 	r    *request
 	id   http1.Name
-	line int    // the header that is being read
-	rest string // of its value
+	line int    // index of the current header
+	rest string // unread part of its value
 }
 
-func (r *request) list(id http1.Name) elements { return elements{r: r, id: id, line: len(r.fields)} }
+func (r *request) newListReader(id http1.Name) listReader {
+	return listReader{r: r, id: id, line: len(r.fields)}
+}
 
 // advance skips empty elements (RFC 9110, section 5.6.1.2) and reports whether another element is left.
-func (e *elements) advance() bool {
+func (e *listReader) advance() bool {
 	for {
 		if e.rest = strings.TrimRight(e.rest, " \t,"); e.rest != "" {
 			return true
@@ -26,13 +28,13 @@ func (e *elements) advance() bool {
 			return false
 		}
 		if f := &e.r.fields[e.line]; f.ID == e.id {
-			e.rest = e.r.value(f)
+			e.rest = e.r.fieldValue(f)
 		}
 	}
 }
 
 // previous returns the next element to the left in an X-Forwarded header. These headers have no quoting.
-func (e *elements) previous() (item string, ok bool) {
+func (e *listReader) previous() (item string, ok bool) {
 	if !e.advance() {
 		return "", false
 	}

@@ -11,17 +11,17 @@ import (
 	"syscall"
 )
 
-// Reason is why a connection to a worker was not made.
+// Reason classifies a failed dial.
 type Reason uint8
 
 const (
-	Refused Reason = iota // refused, or no route to the host: nothing listens there
-	Late                  // no answer in time
-	Broken                // something answers, but not the worker: a TLS error, a reset
-	Local                 // trouble of this machine, which says nothing about the worker
+	Refused Reason = iota // connection refused, no route to the host, or unknown name
+	Late                  // timed out
+	Broken                // the connection failed in another way, such as a TLS error or a reset
+	Local                 // a problem of this host, which does not reflect on the worker
 )
 
-// ReasonOf says what the error of a dial means.
+// ReasonOf classifies a dial error.
 func ReasonOf(err error) Reason {
 	var number syscall.Errno
 	var timeout net.Error
@@ -41,19 +41,19 @@ func ReasonOf(err error) Reason {
 	case errors.As(err, &dns) && dns.IsNotFound:
 		return Refused
 	case errors.As(err, &dns):
-		return Late // trouble of the name server: a probe decides
+		return Late // a DNS server problem; a probe decides
 	case errors.As(err, &timeout) && timeout.Timeout():
 		return Late
 	}
 	return Broken
 }
 
-// Address is where a worker listens, as package net takes it.
+// Address joins a worker's host and port in the format of package net.
 func Address(host string, port int) string {
 	return net.JoinHostPort(strings.Trim(host, "[]"), strconv.Itoa(port))
 }
 
-// certificateError is a worker's certificate that is not trusted, with advice.
+// certificateError reports an untrusted worker certificate, with advice for the operator.
 type certificateError struct {
 	advice string
 	err    error
@@ -62,7 +62,8 @@ type certificateError struct {
 func (e *certificateError) Error() string { return "certificate not trusted: " + e.advice }
 func (e *certificateError) Unwrap() error { return e.err }
 
-// ExplainTLS says which setting to change if a certificate is not trusted.
+// ExplainTLS wraps a certificate verification error with the setting to change. Other errors are
+// returned unchanged.
 func ExplainTLS(err error) error {
 	var authority x509.UnknownAuthorityError
 	var name x509.HostnameError
@@ -78,8 +79,8 @@ func ExplainTLS(err error) error {
 	return err
 }
 
-// sentence says in short what the error of Worker.Reachable means.
-func sentence(err error) string {
+// describeFailure returns a short, human-readable form of an error from Worker.Reachable.
+func describeFailure(err error) string {
 	var wrong *AnswerError
 	if errors.As(err, &wrong) {
 		return wrong.Error()
@@ -87,7 +88,8 @@ func sentence(err error) string {
 	return "this replica cannot connect (" + Cause(err) + ")"
 }
 
-// Cause shortens the error of a connection or a probe: 10.0.1.25:8080: connection refused.
+// Cause returns a short form of a dial or probe error, such as "10.0.1.25:8080: connection
+// refused".
 func Cause(err error) string {
 	address, cause := causeOf(err)
 	if address == "" {

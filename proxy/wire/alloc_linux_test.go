@@ -10,18 +10,18 @@ import (
 	"unsafe"
 )
 
-// free fails when f allocates, in whatever goroutine.
-func free(t *testing.T, f func()) {
+// assertNoAllocs fails the test if running f allocates in any goroutine.
+func assertNoAllocs(t *testing.T, f func()) {
 	t.Helper()
 	for range 10 {
-		f() // what is made once
+		f() // warm up one-time allocations
 	}
 	if n := testing.AllocsPerRun(200, f); n >= 0.1 {
 		t.Errorf("%.2f allocations", n)
 	}
 }
 
-func TestAllocations(t *testing.T) {
+func TestDataPathDoesNotAllocate(t *testing.T) {
 	tests := map[string]func(c *Conn) func(){
 		"WriteRead": func(c *Conn) func() {
 			out, in := make([]byte, 1024), make([]byte, 4096)
@@ -41,7 +41,7 @@ func TestAllocations(t *testing.T) {
 			}
 		},
 		"Write, ReadIdle": func(c *Conn) func() {
-			l := new(lender)
+			l := new(countingBuffers)
 			return func() {
 				c.Write(l.b[:])
 				if n, err := c.ReadIdle(l); n != len(l.b) || err != nil {
@@ -54,10 +54,10 @@ func TestAllocations(t *testing.T) {
 			now := time.Now()
 			return func() {
 				now = now.Add(time.Second)
-				c.Arm(now, soon, soon)
+				c.Arm(now, testTimeout, testTimeout)
 			}
 		},
-		"Arm": func(c *Conn) func() { return func() { c.Arm(time.Now(), 0, 2*soon) } },
+		"Arm": func(c *Conn) func() { return func() { c.Arm(time.Now(), 0, 2*testTimeout) } },
 		"Stale": func(c *Conn) func() {
 			return func() {
 				if c.Stale() {
@@ -76,21 +76,21 @@ func TestAllocations(t *testing.T) {
 	}
 	for name, f := range tests {
 		t.Run(name, func(t *testing.T) {
-			c, p := plain(t)
+			c, p := plainConn(t)
 			echo(t, p)
-			free(t, f(c))
+			assertNoAllocs(t, f(c))
 		})
 		t.Run(name+", accepted", func(t *testing.T) {
-			c, p := client(t)
+			c, p := acceptedConn(t)
 			echo(t, p)
-			free(t, f(c))
+			assertNoAllocs(t, f(c))
 		})
 	}
 	t.Run("Splice", func(t *testing.T) {
 		r := newRelay(t)
 		const size = 100 << 10
 		body, in := make([]byte, size), make([]byte, size)
-		free(t, func() {
+		assertNoAllocs(t, func() {
 			if _, err := r.worker.Write(body); err != nil {
 				t.Error(err)
 			}
@@ -108,10 +108,10 @@ func TestAllocations(t *testing.T) {
 			}
 		})
 	})
-	// A write that blocks is armed and disarmed.
+	// A blocking write sets and clears a deadline, which must not allocate either.
 	t.Run("Write that blocks", func(t *testing.T) {
-		c, p := plain(t)
-		c.SetWriteTimeout(soon)
+		c, p := plainConn(t)
+		c.SetWriteTimeout(testTimeout)
 		smallWrites(c, 256<<10)
 		var wg sync.WaitGroup
 		wg.Go(func() {
@@ -136,8 +136,8 @@ func TestAllocations(t *testing.T) {
 	})
 }
 
-// What a connection costs that waits for its next request: the Conn, and the stack of the
-// goroutine that waits in it. The descriptor of package net is not counted.
+// TestIdleMemory measures the memory of an idle keep-alive connection: the Conn and the stack of
+// its waiting goroutine. It excludes the descriptor of package net.
 func TestIdleMemory(t *testing.T) {
 	const pairs = 1000
 	var mine, theirs []*net.TCPConn
@@ -160,7 +160,7 @@ func TestIdleMemory(t *testing.T) {
 		conns = append(conns, must(New(c)))
 	}
 	own, _ := measure()
-	l := make([]lender, pairs)
+	l := make([]countingBuffers, pairs)
 	var wg sync.WaitGroup
 	for i, c := range conns {
 		wg.Go(func() {
@@ -174,9 +174,9 @@ func TestIdleMemory(t *testing.T) {
 			}
 		})
 	}
-	for _, p := range theirs { // none is as it began
-		say(t, p, "ping")
-		hear(t, p, "ping")
+	for _, p := range theirs { // use each connection once
+		peerWrite(t, p, "ping")
+		peerExpect(t, p, "ping")
 	}
 	for i := range l {
 		until(t, "the wait", func() bool { return l[i].held.Load() == 0 && l[i].given.Load() > 1 })
@@ -190,7 +190,7 @@ func TestIdleMemory(t *testing.T) {
 	perWait := (waiting - own) / pairs
 	perStack := int(stacks-stack) / pairs
 	t.Logf("Conn %d bytes (struct %d), waiting heap %d (of it the test's lender %d), stack %d",
-		perConn, unsafe.Sizeof(Conn{}), perWait, unsafe.Sizeof(lender{}), perStack)
+		perConn, unsafe.Sizeof(Conn{}), perWait, unsafe.Sizeof(countingBuffers{}), perStack)
 	if perConn > 700 || perStack > 5000 {
 		t.Errorf("an idle connection costs %d bytes and a stack of %d", perConn, perStack)
 	}
@@ -200,18 +200,18 @@ func TestIdleMemory(t *testing.T) {
 func BenchmarkExchange(b *testing.B) {
 	out, in := make([]byte, 1024), make([]byte, 16<<10)
 	b.Run("plain", func(b *testing.B) {
-		c, p := plain(b)
+		c, p := plainConn(b)
 		echo(b, p)
 		b.ReportAllocs()
 		for b.Loop() {
-			c.Arm(time.Now(), 0, 2*soon)
+			c.Arm(time.Now(), 0, 2*testTimeout)
 			if _, n, err := c.WriteRead(out, in); n != len(out) || err != nil {
 				b.Fatal(n, err)
 			}
 		}
 	})
 	b.Run("net.Conn without a look", func(b *testing.B) {
-		c, p := sockets(b)
+		c, p := socketPair(b)
 		echo(b, p)
 		b.ReportAllocs()
 		for b.Loop() {
@@ -222,7 +222,7 @@ func BenchmarkExchange(b *testing.B) {
 		}
 	})
 	b.Run("TLS", func(b *testing.B) {
-		c, p := secure(b, tls.VersionTLS13)
+		c, p := tlsConn(b, tls.VersionTLS13)
 		echo(b, p)
 		b.ReportAllocs()
 		for b.Loop() {
@@ -232,7 +232,7 @@ func BenchmarkExchange(b *testing.B) {
 		}
 	})
 	b.Run("tls.Conn without a look", func(b *testing.B) {
-		c, p := secure(b, tls.VersionTLS13)
+		c, p := tlsConn(b, tls.VersionTLS13)
 		echo(b, p)
 		b.ReportAllocs()
 		for b.Loop() {
@@ -245,9 +245,9 @@ func BenchmarkExchange(b *testing.B) {
 }
 
 func BenchmarkReadIdle(b *testing.B) {
-	c, p := plain(b)
+	c, p := plainConn(b)
 	echo(b, p)
-	l := new(lender)
+	l := new(countingBuffers)
 	b.ReportAllocs()
 	for b.Loop() {
 		c.Write(l.b[:])
@@ -262,9 +262,9 @@ func BenchmarkLooks(b *testing.B) {
 	for _, kind := range []string{"plain", "TLS"} {
 		var c *Conn
 		if kind == "TLS" {
-			c, _ = secure(b, tls.VersionTLS13)
+			c, _ = tlsConn(b, tls.VersionTLS13)
 		} else {
-			c, _ = plain(b)
+			c, _ = plainConn(b)
 		}
 		b.Run("Stale "+kind, func(b *testing.B) {
 			b.ReportAllocs()
@@ -283,19 +283,19 @@ func BenchmarkLooks(b *testing.B) {
 			}
 		})
 	}
-	c, _ := plain(b)
+	c, _ := plainConn(b)
 	now := time.Now()
 	b.Run("Arm in range", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			c.Arm(now, 0, 2*soon)
+			c.Arm(now, 0, 2*testTimeout)
 		}
 	})
 	b.Run("Arm anew", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
 			now = now.Add(time.Second)
-			c.Arm(now, soon, soon)
+			c.Arm(now, testTimeout, testTimeout)
 		}
 	})
 }

@@ -5,41 +5,41 @@ import (
 	"math/bits"
 )
 
-// A Span is a part of the buffer that was parsed. It stays valid when all the bytes move to another
-// buffer.
+// A Span is a range of offsets in the parsed buffer. It stays valid when the buffer's contents are
+// copied to another buffer.
 type Span struct{ Start, End uint32 }
 
 // Of returns the bytes of s in b.
 func (s Span) Of(b []byte) []byte { return b[s.Start:s.End] }
 
-// Len is the number of bytes.
+// Len returns the length of s in bytes.
 func (s Span) Len() int { return int(s.End - s.Start) }
 
-func span(start, end int) Span { return Span{uint32(start), uint32(end)} }
+func newSpan(start, end int) Span { return Span{uint32(start), uint32(end)} }
 
-// Text is what the validators accept.
+// Text is the constraint for functions that accept either a string or a byte slice.
 type Text interface{ ~string | ~[]byte }
 
-// A class says where a byte may be used.
-type class uint8
+// A charClass is a bit set of the grammar elements in which a byte is allowed.
+type charClass uint8
 
 const (
-	inToken  class = 1 << iota // RFC 9110, section 5.6.2
-	inTarget                   // 21-FF without '#' and 7F: old clients send UTF-8 as it is
-	inHost                     // reg-name without "%" and ",": a list of hosts is refused
+	inToken  charClass = 1 << iota // RFC 9110, section 5.6.2
+	inTarget                       // 0x21-0xFF except '#' and 0x7F, because old clients send raw UTF-8
+	inHost                         // reg-name without "%" and ",", so that a list of hosts is rejected
 	isDigit
 	isHex
 	underscore
 	backslash
 )
 
-// classes and lower are tables. They are made once and never changed.
+// classes maps each byte to its character classes. It is read-only after initialization.
 var (
-	classes = classify()
+	classes = buildClassTable()
 	lower   = fold()
 )
 
-func classify() (t [256]class) {
+func buildClassTable() (t [256]charClass) {
 	for c := range 256 {
 		letter := 'a' <= c|0x20 && c|0x20 <= 'z'
 		digit := '0' <= c && c <= '9'
@@ -103,8 +103,8 @@ func sameFold[T Text](a, b T) bool {
 	return true
 }
 
-// all reports whether all bytes of s are of class c, and s is not empty.
-func all[T Text](s T, c class) bool {
+// allInClass reports whether s is non-empty and all of its bytes are in class c.
+func allInClass[T Text](s T, c charClass) bool {
 	for i := range len(s) {
 		if classes[s[i]]&c == 0 {
 			return false
@@ -118,12 +118,14 @@ const (
 	highs = 0x8080808080808080
 )
 
-// control returns the position of the first control character (00-1F, 7F) of b from i on, or
-// len(b). It reads eight bytes at a time, because values are most of a head.
-func control(b []byte, i int) int {
+// indexControl returns the index of the first control character (0x00-0x1F, 0x7F) in b at or after
+// i, or len(b) if there is none. It tests eight bytes at a time, because field values make up most
+// of a header section.
+func indexControl(b []byte, i int) int {
 	for ; i+8 <= len(b); i += 8 {
 		x := binary.LittleEndian.Uint64(b[i:])
-		// A subtraction borrows only upwards, so the lowest bit that is set is right.
+		// A borrow propagates only to higher bytes, so the lowest set bit is never a false
+		// positive.
 		del := x ^ 0x7f*ones
 		if hit := ((x-0x20*ones)&^x | (del-ones)&^del) & highs; hit != 0 {
 			return i + bits.TrailingZeros64(hit)>>3
@@ -139,8 +141,8 @@ func control(b []byte, i int) int {
 
 func isBlank(c byte) bool { return c == ' ' || c == '\t' }
 
-// trim removes blanks and tabs at both ends.
-func trim[T Text](s T) T {
+// trimOWS removes optional whitespace (spaces and tabs) from both ends of s.
+func trimOWS[T Text](s T) T {
 	for len(s) > 0 && isBlank(s[0]) {
 		s = s[1:]
 	}
@@ -150,12 +152,13 @@ func trim[T Text](s T) T {
 	return s
 }
 
-// element cuts the first element off a comma-separated list.
-func element(list []byte) (first, rest []byte) {
+// cutListElement returns the trimmed first element of a comma-separated list, and the rest of the
+// list.
+func cutListElement(list []byte) (first, rest []byte) {
 	for i, c := range list {
 		if c == ',' {
-			return trim(list[:i]), list[i+1:]
+			return trimOWS(list[:i]), list[i+1:]
 		}
 	}
-	return trim(list), nil
+	return trimOWS(list), nil
 }
