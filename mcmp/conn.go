@@ -22,47 +22,48 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// conn is one connection of a worker. Only its own goroutine uses it, except for waiting.
+// conn is one connection from a worker. All fields except waiting are used only by its own
+// goroutine.
 type conn struct {
 	net.Conn
-	s       *Server
-	l       Listener
-	r       reader
-	source  netip.Addr
-	waiting bool // guarded by s.mu: no byte of the next request has come
-	first   bool // no request was read yet
+	server   *Server
+	listener Listener
+	r        requestReader
+	source   netip.Addr
+	waiting  bool // idle between requests; guarded by server.mu
+	first    bool // no request has been served yet
 }
 
 func newConn(s *Server, l Listener, nc net.Conn) *conn {
-	c := &conn{Conn: nc, s: s, l: l, first: true}
+	c := &conn{Conn: nc, server: s, listener: l, first: true}
 	if a, err := netip.ParseAddrPort(nc.RemoteAddr().String()); err == nil {
 		c.source = a.Addr().Unmap().WithZone("")
 	}
 	return c
 }
 
-// serve answers the messages of a connection, one after the other.
+// serve handles the connection's requests sequentially.
 func (c *conn) serve(ctx context.Context) {
-	deny := c.denied()
-	if c.l.TLS != nil {
-		t := tls.Server(c.Conn, c.l.TLS)
+	deny := c.checkSourceAddress()
+	if c.listener.TLS != nil {
+		t := tls.Server(c.Conn, c.listener.TLS)
 		c.Conn = t
 		t.SetDeadline(time.Now().Add(readTimeout))
 		if err := t.Handshake(); err != nil {
-			c.s.refuse(ctx, c.source, "", "", "handshake", explainTLS(err))
+			c.server.logRefusal(ctx, c.source, "", "", "handshake", explainTLS(err))
 			return
 		}
 		t.SetDeadline(time.Time{})
 		if deny == "" {
-			deny = c.stranger(t.ConnectionState().PeerCertificates)
+			deny = c.checkClientName(t.ConnectionState().PeerCertificates)
 		}
 	}
 	c.r.from = c.Conn
-	for c.exchange(ctx, deny) {
+	for c.serveRequest(ctx, deny) {
 	}
 }
 
-// explainTLS says what to do if one side speaks TLS and the other one plain text.
+// explainTLS adds advice to an error that indicates that only one side is using TLS.
 func explainTLS(err error) error {
 	if h, ok := errors.AsType[*http1.Error](err); ok && h.IsTLS() {
 		return fmt.Errorf("%w: set tls in mcmp.listeners, or disable TLS on the worker", err)
@@ -73,9 +74,9 @@ func explainTLS(err error) error {
 	return err
 }
 
-// denied says why the source may not send messages. "": it may.
-func (c *conn) denied() string {
-	allowed := c.l.Allowed
+// checkSourceAddress returns the reason why the source address is denied, or "" if it is allowed.
+func (c *conn) checkSourceAddress() string {
+	allowed := c.listener.Allowed
 	if len(allowed) == 0 {
 		local, err := netip.ParseAddrPort(c.LocalAddr().String())
 		if err != nil || !local.Addr().Unmap().IsLoopback() || c.source.IsLoopback() {
@@ -88,10 +89,11 @@ func (c *conn) denied() string {
 	return c.source.String() + " is not in mcmp.allowed_cidrs"
 }
 
-// stranger says that a client's certificate has none of the required names. The TLS configuration
-// decides whether there must be a certificate.
-func (c *conn) stranger(chain []*x509.Certificate) string {
-	if len(c.l.ClientNames) == 0 || len(chain) == 0 {
+// checkClientName returns the reason for denying a client certificate that has none of the required
+// names, or "" if it is acceptable. Whether a certificate is required at all is up to the TLS
+// configuration.
+func (c *conn) checkClientName(chain []*x509.Certificate) string {
+	if len(c.listener.ClientNames) == 0 || len(chain) == 0 {
 		return ""
 	}
 	names := append([]string{chain[0].Subject.CommonName}, chain[0].DNSNames...)
@@ -99,75 +101,76 @@ func (c *conn) stranger(chain []*x509.Certificate) string {
 		names = append(names, ip.String())
 	}
 	if slices.ContainsFunc(names, func(n string) bool {
-		return slices.ContainsFunc(c.l.ClientNames, func(want string) bool { return strings.EqualFold(n, want) })
+		return slices.ContainsFunc(c.listener.ClientNames, func(want string) bool { return strings.EqualFold(n, want) })
 	}) {
 		return ""
 	}
 	return "the client certificate matches none of this listener's client_names (mcmp.listeners)"
 }
 
-// exchange reads one request and answers it. It returns whether another may follow.
-func (c *conn) exchange(ctx context.Context, deny string) bool {
-	if !c.wait(deny) {
+// serveRequest reads one request and replies to it. It reports whether the connection can be
+// reused. If deny is not empty, the request is rejected with that reason.
+func (c *conn) serveRequest(ctx context.Context, deny string) bool {
+	if !c.awaitRequest(deny) {
 		return false
 	}
-	req, err := c.r.head(c.begun)
+	req, err := c.r.readHeader(c.startRequestDeadline)
 	if err != nil {
-		return c.reject(ctx, "", err)
+		return c.rejectAndClose(ctx, "", err)
 	}
-	if c.s.c.Cluster != nil && loopdetect.IsOwn(req.check, c.s.c.Cluster()) { // a worker has registered this address
-		rep := reply{status: loopdetect.Status, replica: c.s.c.Name, body: []byte(loopdetect.Text("mcmp", c.s.c.Name)), close: true}
-		c.send(rep, req.method == "HEAD")
+	if c.server.cfg.Cluster != nil && loopdetect.IsOwn(req.check, c.server.cfg.Cluster()) { // a worker was registered with this listener's address
+		rep := reply{status: loopdetect.Status, replica: c.server.cfg.Name, body: []byte(loopdetect.Text("mcmp", c.server.cfg.Name)), close: true}
+		c.writeReply(rep, req.method == "HEAD")
 		return false
 	}
-	if deny == "" && !c.s.admits(req.path) {
+	if deny == "" && !c.server.hasValidToken(req.path) {
 		deny = "the path does not start with a token from mcmp.tokens_file"
 	}
 	if deny != "" {
-		return c.reject(ctx, req.method, &http1.Error{Status: http.StatusForbidden, Reason: deny})
+		return c.rejectAndClose(ctx, req.method, &http1.Error{Status: http.StatusForbidden, Reason: deny})
 	}
 	if req.length < 0 || req.length > longMessage {
-		c.s.long <- struct{}{}
-		defer func() { <-c.s.long }()
+		c.server.largeMessages <- struct{}{}
+		defer func() { <-c.server.largeMessages }()
 	}
-	if err := c.r.body(req, c.s.c.MaxMessage); err != nil {
-		return c.reject(ctx, req.method, err)
+	if err := c.r.readBody(req, c.server.cfg.MaxMessage); err != nil {
+		return c.rejectAndClose(ctx, req.method, err)
 	}
 	req.first = c.first
-	rep := c.answer(ctx, req)
-	// The Java client counts characters where it should count bytes. So after an answer that is not
-	// ASCII the connection must end.
-	rep.close = rep.close || req.close || ctx.Err() != nil || rep.foreign || !isASCII(rep.body)
-	rep.stays = req.keepAlive
-	if err := c.send(rep, req.method == "HEAD"); err != nil || rep.close {
+	rep := c.buildReply(ctx, req)
+	// The Java client interprets Content-Length as a number of characters rather than bytes. After
+	// a non-ASCII body, close the connection so that it does not wait for more.
+	rep.close = rep.close || req.close || ctx.Err() != nil || rep.nonASCII || !isASCII(rep.body)
+	rep.keepAlive = req.keepAlive
+	if err := c.writeReply(rep, req.method == "HEAD"); err != nil || rep.close {
 		return false
 	}
 	c.first = false
 	return true
 }
 
-// answer makes the answer to a complete request.
-func (c *conn) answer(ctx context.Context, req *request) (rep reply) {
-	method := canonical(req.method)
+// buildReply returns the reply to a complete request. It converts a panic to a GENERAL error.
+func (c *conn) buildReply(ctx context.Context, req *request) (rep reply) {
+	method := canonicalMethod(req.method)
 	if method == "" {
-		c.s.refuse(ctx, c.source, "", req.method, "405", errors.New("not an MCMP method"))
-		return reply{status: http.StatusMethodNotAllowed, body: c.signpost(req.method)}
+		c.server.logRefusal(ctx, c.source, "", req.method, "405", errors.New("not an MCMP method"))
+		return reply{status: http.StatusMethodNotAllowed, body: c.managerPageHint(req.method)}
 	}
 	if req.path == "*" {
 		return reply{status: http.StatusBadRequest}
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			c.s.log.ErrorContext(ctx, "message panicked", "source", c.source.String(), "command", method, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+			c.server.log.ErrorContext(ctx, "message panicked", "source", c.source.String(), "command", method, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
 			rep = refusalReply(newError(typeGeneral, "Internal error"))
 			rep.close = true
 		}
 	}()
-	return c.s.message(context.WithoutCancel(ctx), c.source, method, req)
+	return c.server.handleMessage(context.WithoutCancel(ctx), c.source, method, req)
 }
 
-// admits says whether the first segment of the path is a token, if one is required.
-func (s *Server) admits(path string) bool {
+// hasValidToken reports whether the first path segment is a valid token, or no token is required.
+func (s *Server) hasValidToken(path string) bool {
 	tokens := *s.tokens.Load()
 	if len(tokens) == 0 {
 		return true
@@ -176,64 +179,67 @@ func (s *Server) admits(path string) bool {
 	return tokens[sha256.Sum256([]byte(segment))]
 }
 
-// wait sets the deadline for the first byte of the next request. False: no further request is read.
-func (c *conn) wait(deny string) bool {
-	c.s.mu.Lock()
-	defer c.s.mu.Unlock()
-	d := c.s.c.IdleTimeout
+// awaitRequest sets the deadline for the first byte of the next request. It returns false if the
+// server is shutting down and no further request should be read.
+func (c *conn) awaitRequest(deny string) bool {
+	c.server.mu.Lock()
+	defer c.server.mu.Unlock()
+	d := c.server.cfg.IdleTimeout
 	switch {
-	case c.s.stop && !c.first:
-		return len(c.r.buf) > 0 // it was sent before the client could get the answer that says close
-	case c.s.stop: // the connection was in the accept queue, so its first message is on the way
+	case c.server.stop && !c.first:
+		return len(c.r.buf) > 0 // serve a request that was pipelined before the client saw Connection: close
+	case c.server.stop: // the connection was in the accept queue, so its first message is in flight
 		d = time.Second
 	case deny != "":
 		d = readTimeout
 	}
-	c.waiting = !c.s.stop
+	c.waiting = !c.server.stop
 	c.SetReadDeadline(time.Now().Add(d))
 	return true
 }
 
-// begun sets the deadline for the rest of a request.
-func (c *conn) begun() {
-	c.s.mu.Lock()
-	defer c.s.mu.Unlock()
+// startRequestDeadline marks the connection as active and sets the deadline for the rest of the
+// request.
+func (c *conn) startRequestDeadline() {
+	c.server.mu.Lock()
+	defer c.server.mu.Unlock()
 	c.waiting = false
 	c.SetReadDeadline(time.Now().Add(readTimeout))
 }
 
-// reject ends the connection because of err. If there is a request to answer, it is answered first.
-func (c *conn) reject(ctx context.Context, method string, err error) bool {
+// rejectAndClose sends the error response for err, if one applies. It always returns false, so that
+// the caller closes the connection.
+func (c *conn) rejectAndClose(ctx context.Context, method string, err error) bool {
 	var h *http1.Error
 	rep := reply{close: true}
 	switch {
 	case errors.As(err, &h):
 		rep.status = h.Status
 		rep.body = []byte(h.Reason + "\n")
-		c.s.refuse(ctx, c.source, "", method, strconv.Itoa(h.Status), explainTLS(err))
+		c.server.logRefusal(ctx, c.source, "", method, strconv.Itoa(h.Status), explainTLS(err))
 	case errors.Is(err, errTooLong):
-		e := mem("The message is longer than mcmp.max_message_bytes (%d)", c.s.c.MaxMessage)
+		e := memError("The message is longer than mcmp.max_message_bytes (%d)", c.server.cfg.MaxMessage)
 		rep = refusalReply(e)
 		rep.close = true
-		c.s.refuse(ctx, c.source, "", method, e.Type, e)
+		c.server.logRefusal(ctx, c.source, "", method, e.Type, e)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		rep.status = http.StatusRequestTimeout
-		c.s.refuse(ctx, c.source, "", method, "408", err)
-	default: // the client has gone, or was idle
+		c.server.logRefusal(ctx, c.source, "", method, "408", err)
+	default: // the client disconnected or was idle
 		return false
 	}
-	if c.send(rep, method == "HEAD") == nil {
-		c.linger()
+	if c.writeReply(rep, method == "HEAD") == nil {
+		c.lingerBeforeClose()
 	}
 	return false
 }
 
-// linger lets the answer reach a client that is still sending. If the connection were closed with
-// unread bytes, it would be reset (RFC 9112, section 9.6).
-func (c *conn) linger() {
+// lingerBeforeClose discards input for a while so that the response reaches a client that is still
+// sending. Closing with unread data would reset the connection (RFC 9112, section 9.6).
+func (c *conn) lingerBeforeClose() {
 	select {
-	case c.s.lingering <- struct{}{}:
-		defer func() { <-c.s.lingering }()
+	case c.server.lingering <- struct{}{}:
+		defer func() { <-c.server.lingering }()
 	default:
 		return
 	}
@@ -256,66 +262,66 @@ func earliest(a, b time.Time) time.Time {
 	return b
 }
 
-// send writes a reply, in one piece unless it is long.
-func (c *conn) send(rep reply, headOnly bool) error {
+// writeReply sends a reply, in a single write unless its body is streamed.
+func (c *conn) writeReply(rep reply, headOnly bool) error {
 	c.SetWriteDeadline(time.Now().Add(readTimeout))
 	if headOnly {
-		rep.body, rep.long = nil, nil
+		rep.body, rep.stream = nil, nil
 	}
-	if rep.long == nil {
-		_, err := c.Write(append(rep.head(time.Now(), len(rep.body)), rep.body...))
+	if rep.stream == nil {
+		_, err := c.Write(append(rep.encodeHeader(time.Now(), len(rep.body)), rep.body...))
 		return err
 	}
-	w := bufio.NewWriterSize(c, keptBody)
-	w.Write(rep.head(time.Now(), rep.length))
-	rep.long(w)
-	return w.Flush() // or the first error
+	w := bufio.NewWriterSize(c, maxBufferedBody)
+	w.Write(rep.encodeHeader(time.Now(), rep.length))
+	rep.stream(w)
+	return w.Flush() // also returns the first error of the earlier writes
 }
 
-// reply is an answer before it is written.
+// reply is a response that has not been serialized yet.
 type reply struct {
-	status  int    // 0: 200
-	xml     bool   // text/xml
-	replica string // the name of this replica, in an answer to a check by another one
-	body    []byte // sent as it is
-	long    text   // sent in place of the body
-	length  int    // of long, in bytes
-	foreign bool   // long is not ASCII
-	err     *Error // Version, Type, Mess
-	stale   bool   // no quorum has confirmed the state: Age is sent
-	age     time.Duration
-	close   bool
-	stays   bool // an HTTP/1.0 client is told that the connection stays open
+	status    int        // 0 means 200
+	xml       bool       // the content type is text/xml
+	replica   string     // this replica's name, in the response to a loop detection request
+	body      []byte     // the buffered body
+	stream    bodyWriter // if set, writes the body instead of body
+	length    int        // length of stream's output in bytes
+	nonASCII  bool       // stream's output contains non-ASCII bytes
+	err       *Error     // sent in the Version, Type and Mess headers
+	stale     bool       // the state was not confirmed by a quorum, so Age is sent
+	age       time.Duration
+	close     bool
+	keepAlive bool // send Connection: keep-alive, for an HTTP/1.0 client
 }
 
-// refusalReply is the answer 500 for an error.
+// refusalReply returns the 500 response for an MCMP error.
 func refusalReply(e *Error) reply {
 	return reply{status: http.StatusInternalServerError, err: e, body: []byte(e.Mess + "\n")}
 }
 
-// head is all that comes before a body of a length. The Java client needs a blank behind the status code,
-// and cannot read 1xx.
-func (r reply) head(now time.Time, length int) []byte {
+// encodeHeader returns the status line and headers for a body of the given length. The Java client
+// requires a space after the status code and cannot handle 1xx responses.
+func (r reply) encodeHeader(now time.Time, length int) []byte {
 	if r.status == 0 {
 		r.status = http.StatusOK
 	}
 	b := make([]byte, 0, 256+len(r.body))
 	b = fmt.Appendf(b, "HTTP/1.1 %d %s\r\nDate: %s\r\n", r.status, http.StatusText(r.status), now.UTC().Format(http.TimeFormat))
 	if r.err != nil {
-		b = fmt.Appendf(b, "Version: %s\r\nType: %s\r\nMess: %s\r\n", protocol, r.err.Type, r.err.Mess)
+		b = fmt.Appendf(b, "Version: %s\r\nType: %s\r\nMess: %s\r\n", protocolVersion, r.err.Type, r.err.Mess)
 	}
 	if r.replica != "" {
 		b = fmt.Appendf(b, "%s: mcmp %s\r\n", loopdetect.Replica, r.replica)
 	}
 	if r.status == http.StatusMethodNotAllowed {
-		b = append(b, "Allow: "+allow+"\r\n"...)
+		b = append(b, "Allow: "+allowedMethods+"\r\n"...)
 	}
 	if r.stale {
 		b = fmt.Appendf(b, "Age: %d\r\n", int64(r.age.Seconds()))
 	}
 	if r.close {
 		b = append(b, "Connection: close\r\n"...)
-	} else if r.stays {
+	} else if r.keepAlive {
 		b = append(b, "Connection: keep-alive\r\n"...)
 	}
 	return fmt.Appendf(b, "Content-Type: %s\r\nContent-Length: %d\r\n\r\n", r.contentType(), length)

@@ -14,9 +14,8 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// TestRequestHeadsOfClients reads the request heads that package http1 is tested with as
-// messages of a worker. All have the same outcome here, but for a target "*", which MCMP
-// answers itself.
+// TestRequestHeadsOfClients parses the request corpus of package http1 as MCMP requests. The
+// outcomes must be the same, except for the target "*", which this package handles itself.
 func TestRequestHeadsOfClients(t *testing.T) {
 	repeated := regexp.MustCompile(`\{(.+?)\*(\d+)\}`)
 	heads := 0
@@ -44,8 +43,8 @@ func TestRequestHeadsOfClients(t *testing.T) {
 			for _, from := range []io.Reader{strings.NewReader(raw), iotest.OneByteReader(strings.NewReader(raw))} {
 				heads++
 				got := ""
-				r := reader{from: from}
-				switch req, err := r.head(func() {}); err := err.(type) {
+				r := requestReader{from: from}
+				switch req, err := r.readHeader(func() {}); err := err.(type) {
 				case nil:
 					got = req.method + " " + req.path
 				case *http1.Error:

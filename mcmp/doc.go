@@ -1,21 +1,27 @@
-// Package mcmp is the balancer's side of the Mod-Cluster Management Protocol. It has the listener that workers
-// register with, and reads and answers their messages.
+// Package mcmp implements the load balancer's side of the Mod-Cluster Management Protocol. It
+// provides the listener with which workers register, and parses and replies to their messages.
 //
 //	worker                                    replica
 //	  │ INFO /                                  │
-//	  │ ───────────────────────────────────────►│ one state, read index
+//	  │ ───────────────────────────────────────►│ linearizable read of the state
 //	  │◄─────────────────────────────────────── │ Node:, Vhost:, Context: lines
 //	  │ CONFIG /      JVMRoute=w1&Host=…        │
 //	  │ ENABLE-APP /  JVMRoute=w1&Alias=…       │ parse ► fsm.Command ► Propose
 //	  │ ───────────────────────────────────────►│          (committed and applied here)
 //	  │◄─────────────────────────────────────── │ 200, empty
-//	  │ STATUS /      JVMRoute=w1&Load=94       │ probe the worker while it commits
+//	  │ STATUS /      JVMRoute=w1&Load=94       │ health check, concurrently with the commit
 //	  │ ───────────────────────────────────────►│
 //	  │◄─────────────────────────────────────── │ State=OK | NOTOK
 //
-// A message that is invalid in one part has no effect at all. Type SYNTAX silences a worker for ever, so it is
-// used only for messages that can never become valid. No message can make INFO unreadable for other workers.
-// The package does not change the state: it calls Propose, and fsm.Apply decides.
+// The package maintains these invariants:
 //
-// docs/protocol.md describes each message and each error. Requests are read by package proxy/http1.
+//   - A message with any invalid field has no effect at all.
+//   - The error type SYNTAX is used only for messages that can never become valid, because it makes
+//     the worker stop sending until an operator resets it.
+//   - No message can make the INFO reply unparsable for other workers.
+//   - The package never modifies the state itself. It calls Propose, and fsm.Apply decides the
+//     outcome.
+//
+// docs/protocol.md describes each message and each error. Requests are parsed by package
+// proxy/http1.
 package mcmp

@@ -8,18 +8,18 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// dump answers DUMP: the tables in the format of mod_proxy_cluster.
-func (s *Server) dump(ctx context.Context, asXML bool) reply {
-	st, rep := s.read(ctx)
+// handleDump replies to DUMP with the tables in the format of mod_proxy_cluster.
+func (s *Server) handleDump(ctx context.Context, asXML bool) reply {
+	st, rep := s.readState(ctx)
 	if rep.xml = asXML; asXML {
-		rep.tell(func(w io.Writer) { dumpXML(w, st) })
+		rep.setBody(func(w io.Writer) { dumpXML(w, st) })
 	} else {
-		rep.tell(func(w io.Writer) { dumpText(w, st) })
+		rep.setBody(func(w io.Writer) { dumpText(w, st) })
 	}
 	return rep
 }
 
-func bit(b bool) int {
+func boolToInt(b bool) int {
 	if b {
 		return 1
 	}
@@ -29,15 +29,15 @@ func bit(b bool) int {
 func dumpText(w io.Writer, st *fsm.State) {
 	for i, l := range st.Balancers() {
 		fmt.Fprintf(w, "balancer: [%d] Name: %s Sticky: %d [%s]/[%s] remove: %d force: %d Timeout: %d maxAttempts: %d\n",
-			i, l.Name, bit(l.Sticky), l.Cookie, l.PathParam, bit(l.StickyDrop), bit(l.StickyForce), l.WaitWorker, l.MaxAttempts)
+			i, l.Name, boolToInt(l.Sticky), l.Cookie, l.PathParam, boolToInt(l.StickyDrop), boolToInt(l.StickyForce), l.WaitWorker, l.MaxAttempts)
 	}
-	nodes := listed(st)
+	nodes := liveNodes(st)
 	for _, n := range nodes {
 		c := &n.Config
 		fmt.Fprintf(w, "node: [%d:%d],Balancer: %s,JVMRoute: %s,LBGroup: [%s],Host: %s,Port: %d,Type: %s,"+
 			"flushpackets: %d,flushwait: %d,ping: %d,smax: %d,ttl: %d,timeout: %d\n",
 			n.Number, n.Number, c.Balancer, n.Route, c.Domain, c.Host, c.Port, c.Type,
-			c.FlushPackets, c.FlushWait, seconds(c.Ping), c.Smax, seconds(c.TTL), seconds(c.Timeout))
+			c.FlushPackets, c.FlushWait, toSeconds(c.Ping), c.Smax, toSeconds(c.TTL), toSeconds(c.Timeout))
 	}
 	eachAlias(nodes, func(row int, n *fsm.Node, v *fsm.VHost, alias string) {
 		fmt.Fprintf(w, "host: %d [%s] vhost: %d node: %d\n", row, alias, v.ID, n.Number)
@@ -52,37 +52,36 @@ func dumpXML(w io.Writer, st *fsm.State) {
 	for i, l := range st.Balancers() {
 		fmt.Fprintf(w, `<Balancer id="%d" name="%s"><StickySession><Enabled>%d</Enabled><Cookie>%s</Cookie><Path>%s</Path>`+
 			`<Remove>%d</Remove><Force>%d</Force></StickySession><Timeout>%d</Timeout><MaxAttempts>%d</MaxAttempts></Balancer>`,
-			i, escape(l.Name), bit(l.Sticky), escape(l.Cookie), escape(l.PathParam),
-			bit(l.StickyDrop), bit(l.StickyForce), l.WaitWorker, l.MaxAttempts)
+			i, escapeXML(l.Name), boolToInt(l.Sticky), escapeXML(l.Cookie), escapeXML(l.PathParam),
+			boolToInt(l.StickyDrop), boolToInt(l.StickyForce), l.WaitWorker, l.MaxAttempts)
 	}
 	io.WriteString(w, "</Balancers><Nodes>")
-	nodes := listed(st)
+	nodes := liveNodes(st)
 	for _, n := range nodes {
 		c := &n.Config
 		fmt.Fprintf(w, `<Node id="%d"><Balancer>%s</Balancer><JVMRoute>%s</JVMRoute><LBGroup>%s</LBGroup>`+
 			`<Host>%s</Host><Port>%d</Port><Type>%s</Type><FlushPackets>%d</FlushPackets><FlushWait>%d</FlushWait>`+
 			`<Ping>%d</Ping><Smax>%d</Smax><Ttl>%d</Ttl><Timeout>%d</Timeout></Node>`,
-			n.Number, escape(c.Balancer), escape(string(n.Route)), escape(c.Domain),
-			escape(c.Host), c.Port, escape(c.Type), c.FlushPackets, c.FlushWait,
-			seconds(c.Ping), c.Smax, seconds(c.TTL), seconds(c.Timeout))
+			n.Number, escapeXML(c.Balancer), escapeXML(string(n.Route)), escapeXML(c.Domain),
+			escapeXML(c.Host), c.Port, escapeXML(c.Type), c.FlushPackets, c.FlushWait,
+			toSeconds(c.Ping), c.Smax, toSeconds(c.TTL), toSeconds(c.Timeout))
 	}
 	io.WriteString(w, "</Nodes><Hosts>")
 	eachAlias(nodes, func(row int, n *fsm.Node, v *fsm.VHost, alias string) {
-		fmt.Fprintf(w, `<Host id="%d" alias="%s"><Vhost>%d</Vhost><Node>%d</Node></Host>`, row, escape(alias), v.ID, n.Number)
+		fmt.Fprintf(w, `<Host id="%d" alias="%s"><Vhost>%d</Vhost><Node>%d</Node></Host>`, row, escapeXML(alias), v.ID, n.Number)
 	})
 	io.WriteString(w, "</Hosts><Contexts>")
 	eachContext(nodes, func(row int, n *fsm.Node, v *fsm.VHost, c *fsm.Context) {
 		fmt.Fprintf(w, `<Context id="%d" path="%s"><Vhost>%d</Vhost><Node>%d</Node><Status id="%d">%s</Status></Context>`,
-			row, escape(string(c.Path)), v.ID, n.Number, c.Status, c.Status)
+			row, escapeXML(string(c.Path)), v.ID, n.Number, c.Status, c.Status)
 	})
 	io.WriteString(w, "</Contexts></Dump>")
 }
 
-// version answers VERSION.
-func (s *Server) version(asXML bool) reply {
+func (s *Server) handleVersion(asXML bool) reply {
 	if asXML {
-		return reply{xml: true, body: []byte(xmlHeader + "<version><release>quorate/" + escape(s.c.Version) +
-			"</release><protocol>" + protocol + "</protocol></version>\n")}
+		return reply{xml: true, body: []byte(xmlHeader + "<version><release>quorate/" + escapeXML(s.cfg.Version) +
+			"</release><protocol>" + protocolVersion + "</protocol></version>\n")}
 	}
-	return reply{body: []byte("release: quorate/" + s.c.Version + ", protocol: " + protocol + "\n")}
+	return reply{body: []byte("release: quorate/" + s.cfg.Version + ", protocol: " + protocolVersion + "\n")}
 }

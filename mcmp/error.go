@@ -7,71 +7,74 @@ import (
 	"strings"
 )
 
-// The values of the Type header. After exactly SYNTAX the Java client sends nothing more until an operator
-// resets it. After any other value it sends INFO one period later, and registers again.
+// Values of the Type header. After SYNTAX, the Java client stops sending until an operator resets
+// it. After any other value, it sends INFO one period later and registers again.
 const (
 	typeSyntax  = "SYNTAX"
 	typeMem     = "MEM"
 	typeGeneral = "GENERAL"
 )
 
-// ErrNoLeader is returned by Propose if no leader was known for 3 s, or if the leader cannot be reached. A
-// longer wait would only delay the worker's messages to the other replicas.
+// ErrNoLeader is returned by Propose if no leader has been known for 3 s or the leader is
+// unreachable. Waiting longer would only delay the worker's messages to the other replicas.
 var ErrNoLeader = errors.New("no leader")
 
-// Error is an error of the protocol. Mess begins with the Type and a colon: "SYNTAX: Alias without Context".
+// Error is an MCMP error. Mess starts with the Type and a colon, as in "SYNTAX: Alias without
+// Context".
 type Error struct {
 	Type string // SYNTAX, MEM or GENERAL
 	Mess string
 
-	// For people, not for the worker. All are "" if the error is not about one field.
-	Field, Value string // what is wrong in the message
-	Holder       string // the worker that has the name or address: app-1 is at http://10.0.0.3:8080
+	// These details are for operators and are not sent to the worker. They are empty unless the
+	// error concerns a single field.
+	Field, Value string // the offending field and its value
+	Holder       string // the conflicting worker, as in "app-1 is at http://10.0.0.3:8080"
 
 	reason string // Mess without the Type
 }
 
 func (e *Error) Error() string { return e.Mess }
 
-// newError formats an error. The arguments can contain a worker's text, and Mess is sent as a header value.
+// newError formats an Error. It replaces control characters, because the arguments can contain text
+// from a worker and Mess is sent as a header value.
 func newError(kind, format string, args ...any) *Error {
-	reason := clean(fmt.Sprintf(format, args...))
+	reason := replaceControlChars(fmt.Sprintf(format, args...))
 	return &Error{Type: kind, Mess: kind + ": " + reason, reason: reason}
 }
 
-func syntax(format string, args ...any) *Error { return newError(typeSyntax, format, args...) }
-func mem(format string, args ...any) *Error    { return newError(typeMem, format, args...) }
+func syntaxError(format string, args ...any) *Error { return newError(typeSyntax, format, args...) }
+func memError(format string, args ...any) *Error    { return newError(typeMem, format, args...) }
 
-func unreadable(format string, args ...any) *Error {
-	return syntax("The message cannot be parsed: "+format, args...)
+func parseError(format string, args ...any) *Error {
+	return syntaxError("The message cannot be parsed: "+format, args...)
 }
 
-func tooBig(field string) *Error   { return syntax("%s field too big", field) }
-func badValue(field string) *Error { return syntax("%s field has bad value", field) }
+func tooBig(field string) *Error   { return syntaxError("%s field too big", field) }
+func badValue(field string) *Error { return syntaxError("%s field has bad value", field) }
 
 func unknownNode(route string) *Error {
-	return mem(`Can't read node with "%s" JVMRoute`, route)
+	return memError(`Can't read node with "%s" JVMRoute`, route)
 }
 
-// refusal turns any error into an answer for the worker. Only this function chooses the Type. An error that
-// may pass is MEM, so that the worker tries again.
-func refusal(err error) *Error {
+// toProtocolError converts any error to an MCMP error. Errors that may be temporary get the type
+// MEM, so that the worker retries.
+func toProtocolError(err error) *Error {
 	var e *Error
 	switch {
 	case errors.As(err, &e):
 		return e
 	case errors.Is(err, ErrNoLeader):
-		return mem("No leader")
+		return memError("No leader")
 	case errors.Is(err, context.DeadlineExceeded):
-		return mem("No agreement within the reply budget")
+		return memError("No agreement within the reply budget")
 	case errors.Is(err, context.Canceled):
-		return mem("This replica is stopping")
+		return memError("This replica is stopping")
 	}
-	return mem("%s", err)
+	return memError("%s", err)
 }
 
-// clean replaces control characters, so that s can be the value of a header.
-func clean(s string) string {
+// replaceControlChars replaces control characters with spaces, so that s is a valid header value.
+func replaceControlChars(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r < 0x20 || r == 0x7f {
 			return ' '

@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Format writes the body that Parse reads back as m: the inverse of Parse. The
-// target is "/*" if m.Command.Whole, else "/".
+// Format is the inverse of Parse: it returns a body that parses to m. The request target is "/*" if
+// m.Command.Whole is set, and "/" otherwise.
 func Format(m Message) []byte {
 	var w writer
 	switch m.Method {
@@ -36,10 +36,10 @@ func Format(m Message) []byte {
 	return []byte(w.String())
 }
 
-// writer collects pairs, form-encoded as the Java client does it.
+// writer builds a body that is form-encoded as by the Java client.
 type writer struct{ strings.Builder }
 
-// add writes a pair; an empty value is left out, as it cannot be said in CONFIG.
+// add appends a field. Empty values are omitted, because CONFIG cannot express them.
 func (w *writer) add(name, value string) {
 	if value == "" {
 		return

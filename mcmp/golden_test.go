@@ -25,14 +25,13 @@ import (
 
 var rewriteGolden = flag.Bool("rewrite-golden", false, "write testdata/golden anew")
 
-// TestGolden sends every recorded worker's bytes to a listener. The answers are
-// the golden files; one whose status or Type differs from what was recorded must
-// be explained by a line of testdata/differences.txt, and every line there must
-// explain something.
-func TestGolden(t *testing.T) {
+// The test sends the bytes of every recorded worker to a listener and compares the replies with the
+// golden files. A reply whose status or Type differs from the recording must be explained by a line
+// of testdata/differences.txt, and every line of that file must be used.
+func TestRecordedTracesMatchGoldenFiles(t *testing.T) {
 	rules := readDifferences(t)
 	files, err := filepath.Glob("testdata/traces/*.txt")
-	shared, err2 := filepath.Glob("client/trace/testdata/*.txt") // the client is tried with them, too
+	shared, err2 := filepath.Glob("client/trace/testdata/*.txt") // shared with the tests of package client
 	if err := errors.Join(err, err2); err != nil || len(files) == 0 || len(shared) == 0 {
 		t.Fatalf("no traces: %v", err)
 	}
@@ -80,27 +79,27 @@ func firstDifference(want, got string) string {
 	return ""
 }
 
-// player sends the requests of one trace and writes down the answers.
+// player sends the requests of one trace and records the replies.
 type player struct {
 	t     *testing.T
 	rules []*difference
 	out   bytes.Buffer
-	rigs  map[string]*stage      // by peer: B1, B2
-	links map[string]*workerConn // by peer and connection
+	rigs  map[string]*tracedServer // by peer: B1, B2
+	links map[string]*workerConn   // by peer and connection
 
 	asked, differing int
-	before           map[string][]string // last body of a method, to show only what changed
+	before           map[string][]string // previous body for each request, to print only the changes
 }
 
-// stage is one balancer of the trace: a rig that behaves as the recording implies.
-type stage struct {
-	*rig
+// tracedServer is a test server that imitates the conditions of one load balancer in a trace.
+type tracedServer struct {
+	*testServer
 	period time.Duration
-	at     time.Duration                  // of the current request
-	heard  map[fsm.JVMRoute]time.Duration // last STATUS
-	down   map[fsm.JVMRoute]bool          // last check failed
-	ok     bool                           // checks succeed now
-	inUse  int                            // requests in flight now
+	at     time.Duration                  // time of the current request
+	heard  map[fsm.JVMRoute]time.Duration // time of the last STATUS
+	down   map[fsm.JVMRoute]bool          // the last health check failed
+	ok     bool                           // health checks currently succeed
+	inUse  int                            // current number of requests in flight
 }
 
 func play(t *testing.T, file string, rules []*difference) *player {
@@ -113,7 +112,7 @@ func play(t *testing.T, file string, rules []*difference) *player {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &player{t: t, rules: rules, rigs: map[string]*stage{}, links: map[string]*workerConn{}, before: map[string][]string{}}
+	p := &player{t: t, rules: rules, rigs: map[string]*tracedServer{}, links: map[string]*workerConn{}, before: map[string][]string{}}
 	fmt.Fprintf(&p.out, "# %s\n", tr.Header["title"])
 	period := defaultPeriod
 	if n, err := strconv.Atoi(strings.SplitN(tr.Header["period"], " ", 2)[0]); err == nil {
@@ -128,7 +127,7 @@ func play(t *testing.T, file string, rules []*difference) *player {
 		case e.Kind == trace.Sent && strings.HasPrefix(e.Peer, "B"):
 			s := p.rigs[e.Peer]
 			if s == nil {
-				s = newStage(t, period)
+				s = newTracedServer(t, period)
 				p.rigs[e.Peer] = s
 			}
 			p.exchange(s, exchanges[next])
@@ -141,7 +140,8 @@ func play(t *testing.T, file string, rules []*difference) *player {
 	return p
 }
 
-// note copies a note; a balancer that lost its tables loses them here too.
+// note copies a note to the output. If the recorded load balancer lost its tables, it also resets
+// the server's state.
 func (p *player) note(e trace.Event) {
 	fmt.Fprintf(&p.out, "\n# %s\n", e.Text)
 	if strings.Contains(e.Text, "empty tables") && strings.HasPrefix(e.Text, "balancer") || strings.Contains(e.Text, "balancer: quick restart") {
@@ -152,9 +152,9 @@ func (p *player) note(e trace.Event) {
 	}
 }
 
-func newStage(t *testing.T, period time.Duration) *stage {
-	s := &stage{period: period, heard: map[fsm.JVMRoute]time.Duration{}, down: map[fsm.JVMRoute]bool{}}
-	s.rig = newRig(t, func(r *rig, c *Config) {
+func newTracedServer(t *testing.T, period time.Duration) *tracedServer {
+	s := &tracedServer{period: period, heard: map[fsm.JVMRoute]time.Duration{}, down: map[fsm.JVMRoute]bool{}}
+	s.testServer = newTestServer(t, func(r *testServer, c *Config) {
 		c.Rate = -1
 		r.check = func(_ context.Context, route fsm.JVMRoute) error {
 			s.down[route] = !s.ok
@@ -174,9 +174,9 @@ func newStage(t *testing.T, period time.Duration) *stage {
 
 var requests = regexp.MustCompile(`Requests=(\d+)`)
 
-// exchange sends one block of the worker, which may hold several requests.
-func (p *player) exchange(s *stage, e trace.Exchange) {
-	recorded := answers(e.Answer)
+// exchange sends one block of the worker's data, which can hold several requests.
+func (p *player) exchange(s *tracedServer, e trace.Exchange) {
+	recorded := parseRecordedReplies(e.Answer)
 	s.at = e.At
 	s.tick(e.At)
 	s.ok = !bytes.Contains(e.Answer, []byte("State=NOTOK"))
@@ -185,7 +185,7 @@ func (p *player) exchange(s *stage, e trace.Exchange) {
 		s.inUse, _ = strconv.Atoi(string(m[1]))
 	}
 	l := p.link(s, e)
-	l.say(string(e.Request))
+	l.writeRaw(string(e.Request))
 	rest := bufio.NewReader(bytes.NewReader(e.Request))
 	for i := 0; ; i++ {
 		req, err := http.ReadRequest(rest)
@@ -194,12 +194,12 @@ func (p *player) exchange(s *stage, e trace.Exchange) {
 		}
 		body, _ := io.ReadAll(req.Body)
 		p.asked++
-		got := l.hear(req.Method)
+		got := l.readReply(req.Method)
 		if got.close {
 			delete(p.links, key(e))
 			l.Close()
 		}
-		was := answer{}
+		was := testReply{}
 		if i < len(recorded) {
 			was = recorded[i]
 		}
@@ -212,9 +212,9 @@ func (p *player) exchange(s *stage, e trace.Exchange) {
 
 func key(e trace.Exchange) string { return fmt.Sprintf("%s/%d", e.Peer, e.Conn) }
 
-// link is the recorded connection, or a new one if ours was closed, by an answer
-// or by a peer whose recorded connection had been closed before.
-func (p *player) link(s *stage, e trace.Exchange) *workerConn {
+// link returns the connection for an exchange. It dials a new one if there is none, for example
+// because the server has closed it.
+func (p *player) link(s *tracedServer, e trace.Exchange) *workerConn {
 	l := p.links[key(e)]
 	if l == nil {
 		l = s.dial(p.t)
@@ -223,11 +223,11 @@ func (p *player) link(s *stage, e trace.Exchange) *workerConn {
 	return l
 }
 
-// answers reads what a balancer said to one block, without interim answers.
-func answers(raw []byte) (list []answer) {
+// parseRecordedReplies parses a load balancer's replies to one block, skipping interim responses.
+func parseRecordedReplies(raw []byte) (list []testReply) {
 	r := bufio.NewReader(bytes.NewReader(raw))
 	for {
-		a, err := readAnswer(r, "")
+		a, err := readTestReply(r, "")
 		if err != nil {
 			return list
 		}
@@ -239,11 +239,11 @@ func answers(raw []byte) (list []answer) {
 
 var (
 	generation = regexp.MustCompile(`id=-?\d+`)
-	shown      = 8 // lines of a body that are shown whole
+	shown      = 8 // bodies up to this many lines are printed in full
 )
 
-// write adds a request and its answer to the golden file.
-func (p *player) write(s *stage, e trace.Exchange, req *http.Request, body string, was, got answer) {
+// write adds a request and its reply to the golden output.
+func (p *player) write(s *tracedServer, e trace.Exchange, req *http.Request, body string, was, got testReply) {
 	line := req.Method + " " + req.RequestURI
 	if body != "" {
 		line += " " + shorten(body)
@@ -258,7 +258,7 @@ func (p *player) write(s *stage, e trace.Exchange, req *http.Request, body strin
 	p.wellFormed(s, e, req, got)
 }
 
-// shorten cuts runs of one letter, so that a line stays readable.
+// shorten abbreviates runs of one character to keep lines readable.
 func shorten(s string) string {
 	var b strings.Builder
 	for i := 0; i < len(s); {
@@ -276,8 +276,8 @@ func shorten(s string) string {
 	return b.String()
 }
 
-// body shows a body; of a long one only what is new since the same question was
-// asked before.
+// body prints a reply body. For a long body it prints only the lines that are new since the
+// previous identical request.
 func (p *player) body(question, body string) {
 	if body == "" {
 		return
@@ -295,13 +295,13 @@ func (p *player) body(question, body string) {
 	}
 }
 
-// wellFormed checks what holds of every answer.
-func (p *player) wellFormed(s *stage, e trace.Exchange, req *http.Request, got answer) {
+// wellFormed checks the properties that every reply must have.
+func (p *player) wellFormed(s *tracedServer, e trace.Exchange, req *http.Request, got testReply) {
 	h := got.header
 	switch {
 	case h.Get("Content-Length") == "" || h.Get("Transfer-Encoding") != "":
 		p.t.Errorf("+%v %s: not framed by Content-Length: %v", e.At, req.Method, h)
-	case got.status == 500 && (h.Get("Version") != protocol || !strings.HasPrefix(h.Get("Mess"), got.kind()+": ") || got.body != h.Get("Mess")+"\n"):
+	case got.status == 500 && (h.Get("Version") != protocolVersion || !strings.HasPrefix(h.Get("Mess"), got.kind()+": ") || got.body != h.Get("Mess")+"\n"):
 		p.t.Errorf("+%v %s: %v %q", e.At, req.Method, h, got.body)
 	case !isASCII(got.body) && !got.close:
 		p.t.Errorf("+%v %s: a body that is not ASCII must end the connection", e.At, req.Method)
@@ -316,14 +316,14 @@ func (p *player) wellFormed(s *stage, e trace.Exchange, req *http.Request, got a
 // difference is one line of testdata/differences.txt.
 type difference struct {
 	line      string
-	method    string // "*": any
-	was, ours string // status and Type, "none" without an answer
+	method    string // "*" matches any method
+	was, ours string // status and Type, or "none" if there was no reply
 	body      *regexp.Regexp
 	why       string
 	used      int
 }
 
-// readDifferences reads lines "METHOD WAS -> OURS /BODY/ why".
+// readDifferences parses lines of the form "METHOD WAS -> OURS /BODY/ reason".
 func readDifferences(t *testing.T) []*difference {
 	text, err := os.ReadFile("testdata/differences.txt")
 	if err != nil {
@@ -345,16 +345,17 @@ func readDifferences(t *testing.T) []*difference {
 	return rules
 }
 
-// outcome is what must not differ without a reason: status and Type.
-func (a answer) outcome() string {
+// outcome returns the status and Type, which must match the recording unless a difference is
+// listed.
+func (a testReply) outcome() string {
 	if a.status == 0 {
 		return "none"
 	}
 	return strings.TrimSpace(fmt.Sprintf("%d %s", a.status, a.kind()))
 }
 
-// explain is the comment of an answer that differs from the recorded one.
-func (p *player) explain(req *http.Request, body string, was, got answer) string {
+// explain returns the annotation for a reply that differs from the recording.
+func (p *player) explain(req *http.Request, body string, was, got testReply) string {
 	if was.outcome() == got.outcome() {
 		return ""
 	}

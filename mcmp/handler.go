@@ -14,66 +14,68 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// message answers one message within the reply budget.
-func (s *Server) message(ctx context.Context, source netip.Addr, method string, req *request) reply {
+// handleMessage handles one message within the reply budget, and records it in the metrics and the
+// log.
+func (s *Server) handleMessage(ctx context.Context, source netip.Addr, method string, req *request) reply {
 	start := time.Now()
-	ctx, cancel := context.WithDeadline(ctx, start.Add(s.c.ReplyBudget))
+	ctx, cancel := context.WithDeadline(ctx, start.Add(s.cfg.ReplyBudget))
 	defer cancel()
 
-	rep, err := s.act(ctx, source, method, req)
+	rep, err := s.dispatch(ctx, source, method, req)
 	kind := ""
 	if err != nil {
-		e := refusal(err)
+		e := toProtocolError(err)
 		kind, rep = e.Type, refusalReply(e)
-		s.refuseMessage(ctx, source, method, req.body, err)
+		s.recordRefusal(ctx, source, method, req.body, err)
 	}
 	took := time.Since(start)
-	s.metrics.count(method, kind, took)
+	s.metrics.observe(method, kind, took)
 	if s.log.Enabled(ctx, slog.LevelDebug) {
 		s.log.DebugContext(ctx, "message handled", "source", source.String(), "command", method, "type", kind, "took", took)
 	}
 	return rep
 }
 
-func (s *Server) act(ctx context.Context, source netip.Addr, method string, req *request) (reply, error) {
+func (s *Server) dispatch(ctx context.Context, source netip.Addr, method string, req *request) (reply, error) {
 	if err := s.rate.wait(ctx, source); err != nil {
 		return reply{}, fmt.Errorf("%w (mcmp.rate)", newError(typeGeneral, "Too many messages from %s", source))
 	}
-	m, err := Parse(method, req.whole(), req.body)
+	m, err := Parse(method, req.isWildcard(), req.body)
 	if err != nil {
 		return reply{}, err
 	}
 	rand.Read(m.Command.ID[:])
 	m.Command.Origin = fsm.FromWorker
-	m.Command.Replica = s.c.Name
+	m.Command.Replica = s.cfg.Name
 	m.Command.Source = source.String()
 	if m.Command.Op == fsm.OpConfig {
-		m.Command.Config.Host = reachable(m.Command.Config.Host, source)
+		m.Command.Config.Host = resolveWildcardHost(m.Command.Config.Host, source)
 	}
 
 	xml := strings.Contains(req.accept, "text/xml")
 	switch m.Method {
 	case methodInfo:
 		worker := ""
-		if req.worker && req.first && !xml { // later on a connection it is a question of the worker's management
+		if req.worker && req.first && !xml { // a later INFO on the connection is a management query, which needs all nodes
 			worker = m.Command.Source
 		}
-		return s.info(ctx, xml, worker), nil
+		return s.handleInfo(ctx, xml, worker), nil
 	case methodDump:
-		return s.dump(ctx, xml), nil
+		return s.handleDump(ctx, xml), nil
 	case methodVersion:
-		return s.version(xml), nil
+		return s.handleVersion(xml), nil
 	case methodPing:
-		return s.ping(ctx, m.Ping)
+		return s.handlePing(ctx, m.Ping)
 	case methodStatus:
-		return s.status(ctx, m)
+		return s.handleStatus(ctx, m)
 	}
-	return s.change(ctx, m.Command, req.worker)
+	return s.handleChange(ctx, m.Command, req.worker)
 }
 
-// reachable is the host to send requests to. A worker that listens at all its addresses may call that
-// 0.0.0.0, which would be this machine. The address that its message came from is one of them.
-func reachable(host string, source netip.Addr) string {
+// resolveWildcardHost returns the host to which requests for a worker are sent. A worker that
+// listens on all interfaces may register 0.0.0.0, which would refer to this host. In that case the
+// message's source address is used instead.
+func resolveWildcardHost(host string, source netip.Addr) string {
 	switch a, err := netip.ParseAddr(strings.Trim(host, "[]")); {
 	case err != nil || !a.Unmap().IsUnspecified():
 		return host
@@ -83,57 +85,59 @@ func reachable(host string, source netip.Addr) string {
 	return source.String()
 }
 
-// change commits CONFIG and *-APP. worker: it comes from mod_cluster's client, which has asked INFO before.
-func (s *Server) change(ctx context.Context, c fsm.Command, worker bool) (reply, error) {
+// handleChange commits a CONFIG or *-APP command. worker reports that the sender is the mod_cluster
+// client, which sends INFO before it registers.
+func (s *Server) handleChange(ctx context.Context, c fsm.Command, worker bool) (reply, error) {
 	if c.Op == fsm.OpConfig {
-		s.heard.claim(c, time.Now())
-		if n := live(s.c.State(), c.Route); worker && n != nil && s.homes.missed(c.Source, n) {
+		s.lastSeen.recordClaim(c, time.Now())
+		if n := liveNode(s.cfg.State(), c.Route); worker && n != nil && s.infoFilter.wasOmitted(c.Source, n) {
 			return reply{}, newError(typeGeneral, "INFO did not have this worker, ask again")
 		}
-		c.Gone = s.gone(c)
+		c.Gone = s.replaceableNodes(c)
 	}
 	if err := s.commit(ctx, c); err == nil {
-		s.c.Agreed(c.Route)
-	} else if err = s.alone(c, err); err != nil {
-		return reply{}, s.held(c, err)
+		s.cfg.Agreed(c.Route)
+	} else if err = s.applyWithoutLeader(c, err); err != nil {
+		return reply{}, s.annotateConflict(c, err)
 	}
 	switch {
 	case c.Op == fsm.OpConfig:
-		s.registered(ctx, c)
+		s.recordRegistration(ctx, c)
 	case c.Op == fsm.OpStop && !c.Whole:
-		return s.stopped(ctx, c), nil
+		return s.stopAppReply(ctx, c), nil
 	}
 	return reply{}, nil
 }
 
-// commit returns nil when c is applied on this replica. It returns an *Error if the state does not
-// allow the command now.
+// commit proposes c and returns nil once it has been applied on this replica. It returns an *Error
+// if the state machine rejects the command.
 func (s *Server) commit(ctx context.Context, c fsm.Command) error {
-	res, err := s.c.Propose(ctx, c)
+	res, err := s.cfg.Propose(ctx, c)
 	if err == nil && res.Code != fsm.OK {
-		return mem("%s", res.Mess)
+		return memError("%s", res.Mess)
 	}
 	return err
 }
 
-// alone handles a command that could not be committed. DISABLE-APP, STOP-APP and REMOVE-APP take
-// traffic away, which needs no agreement: this replica does it at once in its own table. nil: the
-// worker gets 200 all the same, because its CONFIG would change nothing.
-func (s *Server) alone(c fsm.Command, err error) error {
+// applyWithoutLeader handles a command whose commit failed with err. DISABLE-APP, STOP-APP and
+// REMOVE-APP only take traffic away, which is safe without consensus, so this replica applies them
+// to its own routing table immediately. The error is still returned, so that the worker retries.
+// The result is nil only for a CONFIG that would change nothing.
+func (s *Server) applyWithoutLeader(c fsm.Command, err error) error {
 	var refused *Error
 	if errors.As(err, &refused) && !errors.Is(err, ErrNoLeader) {
 		return err
 	}
-	st := s.c.State()
+	st := s.cfg.State()
 	switch c.Op {
 	case fsm.OpDisable, fsm.OpStop, fsm.OpRemove:
-		if live(st, c.Route) != nil {
-			s.c.Override(c)
+		if liveNode(st, c.Route) != nil {
+			s.cfg.Override(c)
 		}
 	case fsm.OpConfig:
-		if errors.Is(err, ErrNoLeader) && repeats(st, c) {
+		if errors.Is(err, ErrNoLeader) && isRepeatedConfig(st, c) {
 			if c.Config.Named() {
-				s.c.Override(c) // the name may have another address
+				s.cfg.Override(c) // the host name may now resolve to another address
 			}
 			return nil
 		}
@@ -141,30 +145,31 @@ func (s *Server) alone(c fsm.Command, err error) error {
 	return err
 }
 
-// repeats says that a CONFIG changes nothing but the time at which the worker has registered.
-func repeats(st *fsm.State, c fsm.Command) bool {
+// isRepeatedConfig reports whether a CONFIG changes nothing except the worker's registration time.
+func isRepeatedConfig(st *fsm.State, c fsm.Command) bool {
 	next, res := fsm.Preview(st, c)
 	if res.Code != fsm.OK || !res.Changed {
 		return res.Code == fsm.OK
 	}
-	n := live(st, c.Route)
+	n := liveNode(st, c.Route)
 	return n != nil && len(c.Contexts) == 0 && len(res.Balancers) == 0 && n.Config == next.Node(c.Route).Config
 }
 
-// gone lists the nodes that c may replace because they are gone. A fixed one never is.
-func (s *Server) gone(c fsm.Command) []fsm.JVMRoute {
+// replaceableNodes returns the conflicting nodes that c can replace because their workers have
+// moved or are gone. Static workers are never replaced.
+func (s *Server) replaceableNodes(c fsm.Command) []fsm.JVMRoute {
 	var gone []fsm.JVMRoute
-	for _, n := range rivals(s.c.State(), c) {
-		if !n.Config.Fixed && (s.heard.left(n, time.Now()) || s.c.Gone(n.Route)) {
+	for _, n := range conflictingNodes(s.cfg.State(), c) {
+		if !n.Config.Fixed && (s.lastSeen.hasMoved(n, time.Now()) || s.cfg.Gone(n.Route)) {
 			gone = append(gone, n.Route)
 		}
 	}
 	return gone
 }
 
-// rivals lists the nodes that c cannot live beside: its own route at another address, and another route
-// at its address.
-func rivals(st *fsm.State, c fsm.Command) (list []*fsm.Node) {
+// conflictingNodes returns the registered nodes that conflict with the CONFIG command c: the same
+// JVMRoute at another address or with another type, or another JVMRoute at the same address.
+func conflictingNodes(st *fsm.State, c fsm.Command) (list []*fsm.Node) {
 	wanted := addressOf(c.Config)
 	for _, n := range st.Nodes() {
 		address := addressOf(&n.Config) == wanted
@@ -177,28 +182,29 @@ func rivals(st *fsm.State, c fsm.Command) (list []*fsm.Node) {
 	return list
 }
 
-// registered notes that the worker has sent a CONFIG, and warns if the message came from another
-// address than the worker's.
-func (s *Server) registered(ctx context.Context, c fsm.Command) {
-	s.heard.note(c.Route, false, time.Now())
-	s.refusals.accepted(c.Source, string(c.Route))
-	if itself, known := fromItself(c); itself || !known {
+// recordRegistration records an accepted CONFIG. It logs a warning if the registered address
+// differs from the message's source address.
+func (s *Server) recordRegistration(ctx context.Context, c fsm.Command) {
+	s.lastSeen.recordMessage(c.Route, false, time.Now())
+	s.refusals.forgetWorker(c.Source, string(c.Route))
+	if itself, known := isFromWorkerAddress(c); itself || !known {
 		return
 	}
-	if s.strange.first(string(c.Route) + " " + c.Config.URL()) {
+	if s.addressMismatchLog.shouldLog(string(c.Route) + " " + c.Config.URL()) {
 		s.log.WarnContext(ctx, "worker address is not its source", "worker", string(c.Route), "address", c.Config.URL(), "source", c.Source)
 	}
 }
 
-// fromItself says whether a CONFIG came from the address that it has for the worker. For a host name
-// that is not known.
-func fromItself(c fsm.Command) (itself, known bool) {
+// isFromWorkerAddress reports whether a CONFIG was sent from the address that it registers. known
+// is false if it registers a host name.
+func isFromWorkerAddress(c fsm.Command) (itself, known bool) {
 	host, err := netip.ParseAddr(strings.Trim(c.Config.Host, "[]"))
 	return err == nil && host.Unmap().String() == c.Source, err == nil
 }
 
-// stopped answers STOP-APP of one context with the number of requests in flight.
-func (s *Server) stopped(ctx context.Context, c fsm.Command) reply {
+// stopAppReply returns the reply to STOP-APP for one context, which includes the number of requests
+// in flight.
+func (s *Server) stopAppReply(ctx context.Context, c fsm.Command) reply {
 	paths := make([]string, len(c.Contexts))
 	for i, p := range c.Contexts {
 		paths[i] = string(p)
@@ -221,27 +227,27 @@ func replyValue(s string) string {
 	return string(b)
 }
 
-// How long the replicas are asked for the requests in flight, and how long the answer waits for the
-// last of them.
+// The timeout for querying the replicas for their in-flight requests, and how long and how often
+// the reply to STOP-APP polls for the last request to finish.
 const (
-	askTime  = 300 * time.Millisecond
-	holdTime = 250 * time.Millisecond
-	holdStep = 20 * time.Millisecond
+	inFlightQueryTimeout = 300 * time.Millisecond
+	maxDrainWait         = 250 * time.Millisecond
+	drainPollInterval    = 20 * time.Millisecond
 )
 
-// inFlight counts requests, and waits a moment for the last one to end. The worker repeats STOP-APP
-// right when its last request ends. If it got a 1 that is out of date, it would wait for its whole
-// stop time-out.
+// inFlight returns the number of in-flight requests for a context, waiting briefly for it to reach
+// zero. The worker repeats STOP-APP as soon as its last request finishes, possibly before the proxy
+// has noticed. If it then got a stale count of 1, it would wait for its entire stop timeout.
 func (s *Server) inFlight(ctx context.Context, r fsm.JVMRoute, p fsm.Path) int {
-	ask, cancel := context.WithTimeout(ctx, askTime)
-	n := s.c.InFlight(ask, r, p)
+	ask, cancel := context.WithTimeout(ctx, inFlightQueryTimeout)
+	n := s.cfg.InFlight(ask, r, p)
 	cancel()
 	if n == 0 {
 		return 0
 	}
-	hold, cancel := context.WithTimeout(ctx, holdTime)
+	hold, cancel := context.WithTimeout(ctx, maxDrainWait)
 	defer cancel()
-	step := time.NewTicker(holdStep)
+	step := time.NewTicker(drainPollInterval)
 	defer step.Stop()
 	for {
 		select {
@@ -249,7 +255,7 @@ func (s *Server) inFlight(ctx context.Context, r fsm.JVMRoute, p fsm.Path) int {
 			return n
 		case <-step.C:
 		}
-		if now := s.c.InFlight(hold, r, p); hold.Err() == nil {
+		if now := s.cfg.InFlight(hold, r, p); hold.Err() == nil {
 			n = now
 		}
 		if n == 0 {
@@ -258,28 +264,28 @@ func (s *Server) inFlight(ctx context.Context, r fsm.JVMRoute, p fsm.Path) int {
 	}
 }
 
-// live returns a node that is registered and not removed.
-func live(st *fsm.State, r fsm.JVMRoute) *fsm.Node {
+// liveNode returns the node with route r, or nil if it is unknown or has been removed.
+func liveNode(st *fsm.State, r fsm.JVMRoute) *fsm.Node {
 	if n := st.Node(r); n != nil && n.Removed == 0 {
 		return n
 	}
 	return nil
 }
 
-// read returns a state that contains everything that was acknowledged. If there is no quorum, it
-// returns the local state; then r says so, and how old it is.
-func (s *Server) read(ctx context.Context) (st *fsm.State, r reply) {
-	ctx, cancel := context.WithTimeout(ctx, s.c.ReplyBudget*9/10)
+// readState returns a state that includes every acknowledged change. Without a quorum it returns
+// the local state instead, and r is marked as stale and carries the state's age.
+func (s *Server) readState(ctx context.Context) (st *fsm.State, r reply) {
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.ReplyBudget*9/10)
 	defer cancel()
-	st, age, err := s.c.Read(ctx)
+	st, age, err := s.cfg.Read(ctx)
 	if st == nil {
-		st = s.c.State()
+		st = s.cfg.State()
 	}
 	return st, reply{stale: err != nil || age > 0, age: age}
 }
 
-// state makes the answers STATUS-RSP and PING-RSP.
-func (s *Server) state(kind string, r fsm.JVMRoute, ok bool) reply {
+// stateReply builds a STATUS-RSP or PING-RSP reply.
+func (s *Server) stateReply(kind string, r fsm.JVMRoute, ok bool) reply {
 	b := append([]byte("Type="), kind...)
 	if r != "" {
 		b = append(b, "&JVMRoute="+replyValue(string(r))...)
@@ -289,6 +295,6 @@ func (s *Server) state(kind string, r fsm.JVMRoute, ok bool) reply {
 		b = append(b, "NOT"...)
 	}
 	b = append(b, "OK&id="...)
-	b = strconv.AppendInt(b, s.c.StartTime.Unix(), 10)
+	b = strconv.AppendInt(b, s.cfg.StartTime.Unix(), 10)
 	return reply{body: append(b, '\n')}
 }

@@ -15,22 +15,22 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// register brings a worker up with one context and a load.
-func (r *rig) register(t testing.TB, route string, port int) {
+// register registers a worker with one context and a load factor.
+func (r *testServer) register(t testing.TB, route string, port int) {
 	t.Helper()
 	for _, m := range [][3]string{
 		{"CONFIG", "/", fmt.Sprintf("JVMRoute=%s&Host=127.0.0.1&Port=%d&Type=http", route, port)},
 		{"ENABLE-APP", "/", "JVMRoute=" + route + "&Alias=default-host%2Clocalhost&Context=%2Fshop"},
 		{"STATUS", "/", "JVMRoute=" + route + "&Load=50"},
 	} {
-		if a := r.ask(t, m[0], m[1], m[2]); a.status != 200 {
+		if a := r.roundTrip(t, m[0], m[1], m[2]); a.status != 200 {
 			t.Fatalf("%s: %s", m[0], a)
 		}
 	}
 }
 
-// since lists what was proposed from the n-th command on.
-func (r *rig) since(n int) (ops []string) {
+// proposedSince returns the operations proposed since the n-th command.
+func (r *testServer) proposedSince(n int) (ops []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range r.proposed[n:] {
@@ -39,15 +39,14 @@ func (r *rig) since(n int) (ops []string) {
 	return ops
 }
 
-func (r *rig) count() int {
+func (r *testServer) count() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.proposed)
 }
 
-// TestCommand: what a command carries beside the message.
-func TestCommand(t *testing.T) {
-	r := newRig(t, nil)
+func TestCommandCarriesIDAndOrigin(t *testing.T) {
+	r := newTestServer(t, nil)
 	r.register(t, "w1", 8080)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -60,15 +59,15 @@ func TestCommand(t *testing.T) {
 	}
 }
 
-// TestInfo: text and XML, the age of a state without a quorum.
-func TestInfo(t *testing.T) {
-	r := newRig(t, func(_ *rig, c *Config) {
+// INFO also reports the age of a state that no quorum has confirmed.
+func TestInfoReportsStateAsTextAndXML(t *testing.T) {
+	r := newTestServer(t, func(_ *testServer, c *Config) {
 		c.Counters = func(fsm.JVMRoute) Counters { return Counters{12, 4096, 512, 1} }
 	})
-	r.ask(t, "CONFIG", "/", "JVMRoute=node1&Host=10.0.0.11&Port=8009&Domain=blue&flushpackets=auto&Timeout=7")
-	r.ask(t, "ENABLE-APP", "/", "JVMRoute=node1&Alias=default-host,LocalHost&Context=/shop,/a%26b")
-	r.ask(t, "STOP-APP", "/", "JVMRoute=node1&Alias=default-host&Context=/a%26b")
-	r.ask(t, "STATUS", "/", "JVMRoute=node1&Load=87")
+	r.roundTrip(t, "CONFIG", "/", "JVMRoute=node1&Host=10.0.0.11&Port=8009&Domain=blue&flushpackets=auto&Timeout=7")
+	r.roundTrip(t, "ENABLE-APP", "/", "JVMRoute=node1&Alias=default-host,LocalHost&Context=/shop,/a%26b")
+	r.roundTrip(t, "STOP-APP", "/", "JVMRoute=node1&Alias=default-host&Context=/a%26b")
+	r.roundTrip(t, "STATUS", "/", "JVMRoute=node1&Load=87")
 	for _, c := range []struct{ method, accept, want string }{
 		{"INFO", "", "Node: [0],Name: node1,Balancer: mycluster,LBGroup: blue,Host: 10.0.0.11,Port: 8009,Type: ajp,Flushpackets: Auto,Flushwait: 10,Ping: 10,Smax: -1,Ttl: 60,Elected: 12,Read: 4096,Transfered: 512,Connected: 1,Load: 87\n" +
 			"Vhost: [0:1:0], Alias: default-host\nVhost: [0:1:1], Alias: LocalHost\n" +
@@ -89,8 +88,8 @@ func TestInfo(t *testing.T) {
 		{"VERSION", "text/xml", "<?xml version=\"1.0\" standalone=\"yes\" ?>\n<version><release>quorate/1.2.3</release><protocol>0.2.1</protocol></version>\n"},
 	} {
 		l := r.dial(t)
-		l.say(c.method + " / HTTP/1.1\r\nHost: h\r\nAccept: " + c.accept + "\r\n\r\n")
-		a := l.hear(c.method)
+		l.writeRaw(c.method + " / HTTP/1.1\r\nHost: h\r\nAccept: " + c.accept + "\r\n\r\n")
+		a := l.readReply(c.method)
 		l.Close()
 		kind := "text/plain"
 		if strings.Contains(c.accept, "xml") {
@@ -103,18 +102,17 @@ func TestInfo(t *testing.T) {
 	r.mu.Lock()
 	r.stale = 3500 * time.Millisecond
 	r.mu.Unlock()
-	if a := r.ask(t, "INFO", "/", ""); a.status != 200 || a.header.Get("Age") != "3" || a.body == "" {
+	if a := r.roundTrip(t, "INFO", "/", ""); a.status != 200 || a.header.Get("Age") != "3" || a.body == "" {
 		t.Errorf("without a quorum: %s, Age %q", a, a.header.Get("Age"))
 	}
 }
 
-// TestStatus: what is committed, what is checked, what is answered.
-func TestStatus(t *testing.T) {
+func TestStatusCommitsLoadAndChecksWorker(t *testing.T) {
 	checks, down := atomic.Int32{}, atomic.Bool{}
-	r := newRig(t, func(r *rig, _ *Config) {
+	r := newTestServer(t, func(r *testServer, _ *Config) {
 		r.check = func(ctx context.Context, _ fsm.JVMRoute) error {
 			checks.Add(1)
-			if d, ok := ctx.Deadline(); !ok || time.Until(d) > checkTime {
+			if d, ok := ctx.Deadline(); !ok || time.Until(d) > maxCheckTime {
 				return errors.New("no deadline")
 			}
 			if down.Load() {
@@ -131,13 +129,13 @@ func TestStatus(t *testing.T) {
 		body  string
 		down  bool
 		state string
-		ops   []string // proposed
+		ops   []string // expected proposals
 		check int32
-		load  int // afterwards
+		load  int // expected load factor afterwards
 	}{
-		{"JVMRoute=w1&Load=50", false, "OK", []string{"STATUS"}, 1, 50}, // whether that is news is for Propose to see
+		{"JVMRoute=w1&Load=50", false, "OK", []string{"STATUS"}, 1, 50}, // proposed even if unchanged; Propose decides whether to log it
 		{"JVMRoute=w1&Load=60", false, "OK", []string{"STATUS"}, 1, 60},
-		{"JVMRoute=w1&Load=70", true, "NOTOK", []string{"STATUS"}, 1, 70}, // the load counts all the same
+		{"JVMRoute=w1&Load=70", true, "NOTOK", []string{"STATUS"}, 1, 70}, // the load factor applies despite the failed check
 		{"JVMRoute=w1&Load=70", true, "NOTOK", []string{"STATUS"}, 1, 70},
 		{"JVMRoute=w1&Load=-1", true, "OK", []string{"STATUS"}, 0, -1},
 		{"JVMRoute=w1", true, "NOTOK", nil, 1, -1},
@@ -147,47 +145,46 @@ func TestStatus(t *testing.T) {
 		n := r.count()
 		checks.Store(0)
 		down.Store(c.down)
-		a := r.ask(t, "STATUS", "/", c.body)
-		if a.status != 200 || a.body != reply(c.state) || !slices.Equal(r.since(n), c.ops) || checks.Load() != c.check || r.State().Node("w1").Load != c.load {
-			t.Errorf("%s: %s %q, proposed %v, %d checks, load %d; want %+v", c.body, a, a.body, r.since(n), checks.Load(), r.State().Node("w1").Load, c)
+		a := r.roundTrip(t, "STATUS", "/", c.body)
+		if a.status != 200 || a.body != reply(c.state) || !slices.Equal(r.proposedSince(n), c.ops) || checks.Load() != c.check || r.State().Node("w1").Load != c.load {
+			t.Errorf("%s: %s %q, proposed %v, %d checks, load %d; want %+v", c.body, a, a.body, r.proposedSince(n), checks.Load(), r.State().Node("w1").Load, c)
 		}
 	}
 }
 
-// TestResync: a worker that took an old INFO for the truth is told MEM once, by a
-// STATUS with or without a load.
-func TestResync(t *testing.T) {
+// A worker that has acted on an outdated INFO reply gets one MEM error, in reply to a STATUS with
+// or without a load factor.
+func TestStatusRequestsResyncOnce(t *testing.T) {
 	for _, body := range []string{"JVMRoute=w1&Load=50", "JVMRoute=w1"} {
-		r := newRig(t, nil)
+		r := newTestServer(t, nil)
 		r.register(t, "w1", 8080)
-		r.ask(t, "REMOVE-APP", "/*", "JVMRoute=w1")
-		r.ask(t, "CONFIG", "/", "JVMRoute=w1&Host=127.0.0.1&Port=8080&Type=http")
-		if a := r.ask(t, "STATUS", "/", body); a.kind() != typeMem {
+		r.roundTrip(t, "REMOVE-APP", "/*", "JVMRoute=w1")
+		r.roundTrip(t, "CONFIG", "/", "JVMRoute=w1&Host=127.0.0.1&Port=8080&Type=http")
+		if a := r.roundTrip(t, "STATUS", "/", body); a.kind() != typeMem {
 			t.Errorf("%s, first: %s", body, a)
 		}
-		if a := r.ask(t, "STATUS", "/", body); a.status != 200 {
+		if a := r.roundTrip(t, "STATUS", "/", body); a.status != 200 {
 			t.Errorf("%s, second: %s", body, a)
 		}
 	}
 }
 
-// TestSlowCheck: a check takes no longer than the node's ping.
+// A health check takes no longer than the node's ping setting.
 func TestSlowCheck(t *testing.T) {
-	r := newRig(t, func(r *rig, _ *Config) {
+	r := newTestServer(t, func(r *testServer, _ *Config) {
 		r.check = func(ctx context.Context, _ fsm.JVMRoute) error {
 			<-ctx.Done()
 			return ctx.Err()
 		}
 	})
-	r.ask(t, "CONFIG", "/", "JVMRoute=w1&Port=1&ping=50ms")
-	if a := r.ask(t, "STATUS", "/", "JVMRoute=w1&Load=5"); a.status != 200 || !strings.Contains(a.body, "State=NOTOK") {
+	r.roundTrip(t, "CONFIG", "/", "JVMRoute=w1&Port=1&ping=50ms")
+	if a := r.roundTrip(t, "STATUS", "/", "JVMRoute=w1&Load=5"); a.status != 200 || !strings.Contains(a.body, "State=NOTOK") {
 		t.Errorf("%s %q", a, a.body)
 	}
 }
 
-// TestPing: this replica, a node, an address.
-func TestPing(t *testing.T) {
-	r := newRig(t, nil)
+func TestPingChecksReplicaNodeOrAddress(t *testing.T) {
+	r := newTestServer(t, nil)
 	r.register(t, "w1", 8080)
 	r.register(t, "w2", 1)
 	for body, want := range map[string]string{
@@ -199,23 +196,23 @@ func TestPing(t *testing.T) {
 		"Scheme=http&Host=127.0.0.1&Port=8080":  "&State=OK",
 		"Scheme=wss&Host=127.0.0.1&Port=8080":   "&State=OK",
 		"Scheme=http&Host=127.0.0.1&Port=1":     "&State=NOTOK",
-		"Scheme=http&Host=127.0.0.1&Port=22":    "&State=NOTOK", // nobody's: not asked
+		"Scheme=http&Host=127.0.0.1&Port=22":    "&State=NOTOK", // not registered, so not probed
 		"Scheme=https&Host=10.0.0.9&Port=50000": "&State=NOTOK",
 	} {
-		if a := r.ask(t, "PING", "/", body); a.body != fmt.Sprintf("Type=PING-RSP%s&id=%d\n", want, started.Unix()) {
+		if a := r.roundTrip(t, "PING", "/", body); a.body != fmt.Sprintf("Type=PING-RSP%s&id=%d\n", want, started.Unix()) {
 			t.Errorf("%s: %s %q", body, a, a.body)
 		}
 	}
-	if a := r.ask(t, "PING", "/", "JVMRoute=nope"); a.String() != `500 MEM: Can't read node with "nope" JVMRoute` {
+	if a := r.roundTrip(t, "PING", "/", "JVMRoute=nope"); a.String() != `500 MEM: Can't read node with "nope" JVMRoute` {
 		t.Error(a)
 	}
 }
 
-// TestStopRequests: STOP-APP of a context says how many requests are in flight,
-// that of a node nothing.
+// The reply to STOP-APP for a context includes the number of requests in flight. The reply for a
+// whole node is empty.
 func TestStopRequests(t *testing.T) {
 	inUse := atomic.Int32{}
-	r := newRig(t, func(r *rig, _ *Config) {
+	r := newTestServer(t, func(r *testServer, _ *Config) {
 		r.inUse = func(route fsm.JVMRoute, p fsm.Path) int {
 			if route != "w1" || p != "/shop" {
 				return 99
@@ -226,30 +223,30 @@ func TestStopRequests(t *testing.T) {
 	r.register(t, "w1", 8080)
 	for _, n := range []int32{0, 3} {
 		inUse.Store(n)
-		a := r.ask(t, "STOP-APP", "/", "JVMRoute=w1&Alias=default-host%2Clocalhost&Context=%2Fshop,/other")
+		a := r.roundTrip(t, "STOP-APP", "/", "JVMRoute=w1&Alias=default-host%2Clocalhost&Context=%2Fshop,/other")
 		if want := fmt.Sprintf("Type=STOP-APP-RSP&JvmRoute=w1&Alias=default-host,localhost&Context=/shop,/other&Requests=%d\n", n); a.body != want {
 			t.Errorf("%d in flight: %s %q", n, a, a.body)
 		}
 	}
-	if a := r.ask(t, "STOP-APP", "/*", "JVMRoute=w1"); a.status != 200 || a.body != "" {
+	if a := r.roundTrip(t, "STOP-APP", "/*", "JVMRoute=w1"); a.status != 200 || a.body != "" {
 		t.Errorf("whole node: %s %q", a, a.body)
 	}
 }
 
-// TestHold: above 0 the answer waits up to 250 ms for the last request to end.
-func TestHold(t *testing.T) {
+// While requests are in flight, the reply is delayed by up to 250 ms.
+func TestStopAppWaitsForLastRequest(t *testing.T) {
 	for _, c := range []struct {
-		ends  time.Duration // of the last request
+		ends  time.Duration // when the last request finishes
 		takes time.Duration
 		want  int
 	}{
 		{0, 0, 0},
-		{30 * time.Millisecond, 2 * holdStep, 0},
-		{time.Second, holdTime, 1},
+		{30 * time.Millisecond, 2 * drainPollInterval, 0},
+		{time.Second, maxDrainWait, 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			begin := time.Now()
-			s := &Server{c: Config{InFlight: func(context.Context, fsm.JVMRoute, fsm.Path) int {
+			s := &Server{cfg: Config{InFlight: func(context.Context, fsm.JVMRoute, fsm.Path) int {
 				if time.Since(begin) >= c.ends {
 					return 0
 				}
@@ -262,33 +259,35 @@ func TestHold(t *testing.T) {
 	}
 }
 
-// TestConflict: a route at another address, an address with another route; who is
-// gone gives way.
-func TestConflict(t *testing.T) {
+// A route at another address, or an address with another route, is accepted only if the registered
+// worker is gone.
+func TestConflictingConfigReplacesOnlyGoneWorker(t *testing.T) {
 	gone := ""
-	r := newRig(t, func(r *rig, _ *Config) { r.gone = func(route fsm.JVMRoute) bool { return string(route) == gone } })
+	r := newTestServer(t, func(r *testServer, _ *Config) {
+		r.gone = func(route fsm.JVMRoute) bool { return string(route) == gone }
+	})
 	r.register(t, "w1", 8080)
 	moved, taken := "JVMRoute=w1&Host=127.0.0.1&Port=8081&Type=http", "JVMRoute=w2&Host=127.0.0.1&Port=8081&Type=http"
-	if a := r.ask(t, "CONFIG", "/", moved); a.String() != `500 MEM: Node with "w1" JVMRoute already exists` {
+	if a := r.roundTrip(t, "CONFIG", "/", moved); a.String() != `500 MEM: Node with "w1" JVMRoute already exists` {
 		t.Error(a)
 	}
 	gone = "w1"
-	if a := r.ask(t, "CONFIG", "/", moved); a.status != 200 || len(r.State().Node("w1").VHosts) != 1 {
+	if a := r.roundTrip(t, "CONFIG", "/", moved); a.status != 200 || len(r.State().Node("w1").VHosts) != 1 {
 		t.Errorf("%s, %+v", a, r.State().Node("w1"))
 	}
 	gone = ""
-	if a := r.ask(t, "CONFIG", "/", taken); a.String() != "500 MEM: Another for the same worker already exist" {
+	if a := r.roundTrip(t, "CONFIG", "/", taken); a.String() != "500 MEM: Another for the same worker already exist" {
 		t.Error(a)
 	}
 	gone = "w1"
-	if a := r.ask(t, "CONFIG", "/", taken); a.status != 200 || live(r.State(), "w1") != nil || live(r.State(), "w2") == nil {
+	if a := r.roundTrip(t, "CONFIG", "/", taken); a.status != 200 || liveNode(r.State(), "w1") != nil || liveNode(r.State(), "w2") == nil {
 		t.Error(a)
 	}
 }
 
-// TestNoLeader: what can be answered without one.
+// TestNoLeader checks which messages succeed without a leader.
 func TestNoLeader(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	r.register(t, "w1", 8080)
 	r.propose = func(context.Context, fsm.Command) (fsm.Result, error) {
 		return fsm.Result{}, fmt.Errorf("propose: %w", ErrNoLeader)
@@ -317,7 +316,7 @@ func TestNoLeader(t *testing.T) {
 		r.mu.Lock()
 		r.overrides = nil
 		r.mu.Unlock()
-		a := r.ask(t, c.method, c.target, c.body)
+		a := r.roundTrip(t, c.method, c.target, c.body)
 		r.mu.Lock()
 		override := ""
 		for _, o := range r.overrides {
@@ -330,22 +329,22 @@ func TestNoLeader(t *testing.T) {
 	}
 }
 
-// TestOverrideEnds: what this replica did alone ends when the cluster agrees again,
-// also on messages that change nothing and make no entry.
+// A local override ends when the cluster commits a message from the worker again, even one that
+// changes nothing and produces no log entry.
 func TestOverrideEnds(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	r.register(t, "w1", 8080)
 	r.mu.Lock()
 	before := r.agreed
 	r.mu.Unlock()
 	alone := func(context.Context, fsm.Command) (fsm.Result, error) { return fsm.Result{}, ErrNoLeader }
 	r.propose = alone
-	r.ask(t, "STATUS", "/", "JVMRoute=w1&Load=7")
-	r.ask(t, "STOP-APP", "/*", "JVMRoute=w1")
+	r.roundTrip(t, "STATUS", "/", "JVMRoute=w1&Load=7")
+	r.roundTrip(t, "STOP-APP", "/*", "JVMRoute=w1")
 	r.propose = nil
-	r.ask(t, "STATUS", "/", "JVMRoute=w1&Load=50") // as the state says: no entry
-	r.ask(t, "STATUS", "/", "JVMRoute=w1&Load=50")
-	r.ask(t, "CONFIG", "/", "JVMRoute=w1&Host=127.0.0.1&Port=8080&Type=http")
+	r.roundTrip(t, "STATUS", "/", "JVMRoute=w1&Load=50") // matches the state, so no log entry
+	r.roundTrip(t, "STATUS", "/", "JVMRoute=w1&Load=50")
+	r.roundTrip(t, "CONFIG", "/", "JVMRoute=w1&Host=127.0.0.1&Port=8080&Type=http")
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var got []string
@@ -357,8 +356,8 @@ func TestOverrideEnds(t *testing.T) {
 	}
 }
 
-// TestRefusal: one error, one answer; never SYNTAX for what is not the message's fault.
-func TestRefusal(t *testing.T) {
+// SYNTAX is never used for an error that is not the message's fault.
+func TestErrorsMapToProtocolTypes(t *testing.T) {
 	for _, c := range []struct {
 		err  error
 		want string
@@ -369,31 +368,29 @@ func TestRefusal(t *testing.T) {
 		{errors.New("disk full\r\non lb2"), "MEM: disk full  on lb2"},
 		{badValue("Port"), "SYNTAX: Port field has bad value"},
 	} {
-		if e := refusal(c.err); e.Mess != c.want || !strings.HasPrefix(e.Mess, e.Type+": ") {
+		if e := toProtocolError(c.err); e.Mess != c.want || !strings.HasPrefix(e.Mess, e.Type+": ") {
 			t.Errorf("%v: %+v, want %s", c.err, e, c.want)
 		}
 	}
 }
 
-// TestBudget: an answer comes within the reply budget, however long the commit takes.
-func TestBudget(t *testing.T) {
-	r := newRig(t, func(r *rig, c *Config) {
+func TestReplyArrivesWithinBudget(t *testing.T) {
+	r := newTestServer(t, func(r *testServer, c *Config) {
 		c.ReplyBudget = 100 * time.Millisecond
 		r.propose = func(ctx context.Context, _ fsm.Command) (fsm.Result, error) {
 			<-ctx.Done()
 			return fsm.Result{}, ctx.Err()
 		}
 	})
-	if a := r.ask(t, "CONFIG", "/", "JVMRoute=w1"); a.String() != "500 MEM: No agreement within the reply budget" {
+	if a := r.roundTrip(t, "CONFIG", "/", "JVMRoute=w1"); a.String() != "500 MEM: No agreement within the reply budget" {
 		t.Error(a)
 	}
 }
 
-// TestAnyAddress: a worker that says that it listens everywhere is asked where its message came from.
-func TestAnyAddress(t *testing.T) {
-	r := newRig(t, nil)
+func TestWildcardHostUsesSourceAddress(t *testing.T) {
+	r := newTestServer(t, nil)
 	for _, host := range []string{"0.0.0.0", "::", "[::ffff:0.0.0.0]"} {
-		if a := r.ask(t, "CONFIG", "/", "JVMRoute=w1&Port=8080&Host="+host); a.status != 200 {
+		if a := r.roundTrip(t, "CONFIG", "/", "JVMRoute=w1&Port=8080&Host="+host); a.status != 200 {
 			t.Fatal(host, a)
 		}
 		if got := r.State().Node("w1").Config.Host; got != "127.0.0.1" {
@@ -401,34 +398,32 @@ func TestAnyAddress(t *testing.T) {
 		}
 	}
 	for host, source := range map[string]string{"[2001:db8::1]": "2001:db8::1", "[fe80::1]": "fe80::1%eth0", "10.0.0.1": "10.0.0.1"} {
-		if got := reachable("0.0.0.0", netip.MustParseAddr(source)); got != host {
+		if got := resolveWildcardHost("0.0.0.0", netip.MustParseAddr(source)); got != host {
 			t.Errorf("from %s: the worker is at %s, want %s", source, got, host)
 		}
 	}
 }
 
-// TestPanic: a bug met by one message is that message's alone.
-func TestPanic(t *testing.T) {
-	r := newRig(t, func(r *rig, _ *Config) {
+func TestPanicAffectsOnlyOneMessage(t *testing.T) {
+	r := newTestServer(t, func(r *testServer, _ *Config) {
 		r.propose = func(context.Context, fsm.Command) (fsm.Result, error) { panic("bug") }
 	})
-	if a := r.ask(t, "CONFIG", "/", "JVMRoute=w1"); a.String() != "500 GENERAL: Internal error" || !a.close {
+	if a := r.roundTrip(t, "CONFIG", "/", "JVMRoute=w1"); a.String() != "500 GENERAL: Internal error" || !a.close {
 		t.Error(a)
 	}
-	if a := r.ask(t, "INFO", "/", ""); a.status != 200 || r.logs.count("message panicked") != 1 {
+	if a := r.roundTrip(t, "INFO", "/", ""); a.status != 200 || r.logs.count("message panicked") != 1 {
 		t.Error(a)
 	}
 }
 
-// TestLogs: each warning once, not once a message.
-func TestLogs(t *testing.T) {
-	r := newRig(t, nil)
+func TestWarningsAreLoggedOnce(t *testing.T) {
+	r := newTestServer(t, nil)
 	for range 3 {
-		r.ask(t, "CONFIG", "/", "JVMRoute=w1&Host=10.1.2.3&Port=8080")
-		r.ask(t, "CONFIG", "/", "JVMRoute=w2&Host=127.0.0.1&Port=8081")
-		r.ask(t, "CONFIG", "/", "JVMRoute=w3&Host=some.name&Port=8082")
-		r.ask(t, "CONFIG", "/", "x")
-		r.ask(t, "STATUS", "/", "JVMRoute=nope&Load=1")
+		r.roundTrip(t, "CONFIG", "/", "JVMRoute=w1&Host=10.1.2.3&Port=8080")
+		r.roundTrip(t, "CONFIG", "/", "JVMRoute=w2&Host=127.0.0.1&Port=8081")
+		r.roundTrip(t, "CONFIG", "/", "JVMRoute=w3&Host=some.name&Port=8082")
+		r.roundTrip(t, "CONFIG", "/", "x")
+		r.roundTrip(t, "STATUS", "/", "JVMRoute=nope&Load=1")
 	}
 	for text, want := range map[string]int{
 		`msg="worker address is not its source"`:                                1,
@@ -443,34 +438,33 @@ func TestLogs(t *testing.T) {
 	}
 }
 
-// TestAnotherType: the same address with another type is another worker too.
-func TestAnotherType(t *testing.T) {
+func TestSameAddressWithOtherTypeConflicts(t *testing.T) {
 	gone := false
-	r := newRig(t, func(r *rig, _ *Config) { r.gone = func(fsm.JVMRoute) bool { return gone } })
+	r := newTestServer(t, func(r *testServer, _ *Config) { r.gone = func(fsm.JVMRoute) bool { return gone } })
 	r.register(t, "w1", 8080)
 	const moved = "JVMRoute=w1&Host=127.0.0.1&Port=8080&Type=https"
-	if a := r.ask(t, "CONFIG", "/", moved); a.String() != `500 MEM: Node with "w1" JVMRoute already exists` {
+	if a := r.roundTrip(t, "CONFIG", "/", moved); a.String() != `500 MEM: Node with "w1" JVMRoute already exists` {
 		t.Errorf("while it is there: %s", a)
 	}
 	gone = true
-	if a := r.ask(t, "CONFIG", "/", moved); a.status != 200 || r.State().Node("w1").Config.Type != "https" {
+	if a := r.roundTrip(t, "CONFIG", "/", moved); a.status != 200 || r.State().Node("w1").Config.Type != "https" {
 		t.Errorf("when it is gone: %s", a)
 	}
 }
 
-// TestStatusOfANewWorker: a worker may register elsewhere and then send its STATUS
-// here, where its CONFIG is applied with that STATUS alone.
+// A worker can register through another replica and send its first STATUS to this one, which
+// applies the CONFIG only while it commits that STATUS.
 func TestStatusOfANewWorker(t *testing.T) {
-	r := newRig(t, func(r *rig, _ *Config) {
+	r := newTestServer(t, func(r *testServer, _ *Config) {
 		r.check = func(context.Context, fsm.JVMRoute) error { return errors.New("refused") }
 	})
-	config := defaults()
+	config := defaultNodeConfig()
 	config.Balancer, config.Type = "mycluster", "http"
 	r.propose = func(_ context.Context, c fsm.Command) (fsm.Result, error) {
 		r.apply(fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: c.Route, Config: &config})
 		return r.apply(c)
 	}
-	if a := r.ask(t, "STATUS", "/", "JVMRoute=w1&Load=5"); a.status != 200 || !strings.Contains(a.body, "State=NOTOK") {
+	if a := r.roundTrip(t, "STATUS", "/", "JVMRoute=w1&Load=5"); a.status != 200 || !strings.Contains(a.body, "State=NOTOK") {
 		t.Errorf("it is checked all the same: %s %q", a, a.body)
 	}
 }

@@ -21,9 +21,9 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// rig is a replica without a cluster: Propose applies at once, and what the
-// cluster and the proxy would say is set by the test.
-type rig struct {
+// testServer is a Server without a cluster. Propose applies commands immediately, and the test
+// supplies the results that would come from the cluster and the proxy.
+type testServer struct {
 	server *Server
 	addr   string
 	logs   *logs
@@ -35,19 +35,19 @@ type rig struct {
 	overrides []fsm.Command
 	agreed    int
 
-	propose func(context.Context, fsm.Command) (fsm.Result, error) // nil: apply
-	check   func(context.Context, fsm.JVMRoute) error              // nil: all workers are there
-	inUse   func(fsm.JVMRoute, fsm.Path) int                       // nil: none
-	gone    func(fsm.JVMRoute) bool                                // nil: none
-	stale   time.Duration                                          // above 0: no quorum
+	propose func(context.Context, fsm.Command) (fsm.Result, error) // if nil, commands are applied
+	check   func(context.Context, fsm.JVMRoute) error              // if nil, all workers are healthy
+	inUse   func(fsm.JVMRoute, fsm.Path) int                       // if nil, no requests are in flight
+	gone    func(fsm.JVMRoute) bool                                // if nil, no worker is gone
+	stale   time.Duration                                          // if positive, there is no quorum and this is the state's age
 }
 
 var started = time.Unix(1_800_000_000, 0)
 
-// newRig starts a replica on loopback; change may alter its configuration.
-func newRig(t testing.TB, change func(*rig, *Config)) *rig {
+// newTestServer starts a server on loopback. If change is not nil, it can modify the configuration.
+func newTestServer(t testing.TB, change func(*testServer, *Config)) *testServer {
 	t.Helper()
-	r := &rig{state: newState(t), clock: started.UnixMilli(), logs: &logs{}}
+	r := &testServer{state: newState(t), clock: started.UnixMilli(), logs: &logs{}}
 	c := Config{
 		Listeners: []Listener{{Listener: listen(t)}},
 		Name:      "lb1", Version: "1.2.3", StartTime: started,
@@ -110,7 +110,7 @@ func newRig(t testing.TB, change func(*rig, *Config)) *rig {
 	return r
 }
 
-// newState is that of a cluster whose replicas are all up to date.
+// newState returns an empty state at the current schema version.
 func newState(t testing.TB) *fsm.State {
 	t.Helper()
 	settings := fsm.DefaultSettings()
@@ -131,21 +131,21 @@ func listen(t testing.TB) net.Listener {
 	return l
 }
 
-func (r *rig) State() *fsm.State {
+func (r *testServer) State() *fsm.State {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.state
 }
 
-func (r *rig) doPropose(ctx context.Context, c fsm.Command) (fsm.Result, error) {
+func (r *testServer) doPropose(ctx context.Context, c fsm.Command) (fsm.Result, error) {
 	if f := r.propose; f != nil {
 		return f(ctx, c)
 	}
 	return r.apply(c)
 }
 
-// apply is what a cluster of one does with a command.
-func (r *rig) apply(c fsm.Command) (fsm.Result, error) {
+// apply applies a command as a single-replica cluster would.
+func (r *testServer) apply(c fsm.Command) (fsm.Result, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.proposed = append(r.proposed, c)
@@ -157,8 +157,8 @@ func (r *rig) apply(c fsm.Command) (fsm.Result, error) {
 	return results[0], nil
 }
 
-// tick lets leader time pass to t, as the leader's ticks would.
-func (r *rig) tick(t time.Duration) {
+// tick advances the leader's clock to t, as the leader's tick entries would.
+func (r *testServer) tick(t time.Duration) {
 	r.mu.Lock()
 	r.clock = started.UnixMilli() + t.Milliseconds()
 	due := r.state.Due()
@@ -169,12 +169,12 @@ func (r *rig) tick(t time.Duration) {
 	}
 }
 
-// ask sends one message on a new connection and returns the answer.
-func (r *rig) ask(t testing.TB, method, target, body string) answer {
+// roundTrip sends one message on a new connection and returns the reply.
+func (r *testServer) roundTrip(t testing.TB, method, target, body string) testReply {
 	t.Helper()
 	c := r.dial(t)
 	defer c.Close()
-	return c.ask(method, target, body)
+	return c.roundTrip(method, target, body)
 }
 
 // workerConn is a worker's connection.
@@ -184,7 +184,7 @@ type workerConn struct {
 	r *bufio.Reader
 }
 
-func (r *rig) dial(t testing.TB) *workerConn {
+func (r *testServer) dial(t testing.TB) *workerConn {
 	t.Helper()
 	c, err := net.Dial("tcp", r.addr)
 	if err != nil {
@@ -194,66 +194,66 @@ func (r *rig) dial(t testing.TB) *workerConn {
 	return &workerConn{Conn: c, t: t, r: bufio.NewReader(c)}
 }
 
-func (c *workerConn) ask(method, target, body string) answer {
+func (c *workerConn) roundTrip(method, target, body string) testReply {
 	c.t.Helper()
-	c.say(fmt.Sprintf("%s %s HTTP/1.1\r\nHost: 127.0.0.1:6666\r\nContent-Length: %d\r\nUser-Agent: ClusterListener/1.0\r\nConnection: Keep-Alive\r\n\r\n%s",
+	c.writeRaw(fmt.Sprintf("%s %s HTTP/1.1\r\nHost: 127.0.0.1:6666\r\nContent-Length: %d\r\nUser-Agent: ClusterListener/1.0\r\nConnection: Keep-Alive\r\n\r\n%s",
 		method, target, len(body), body))
-	return c.hear(method)
+	return c.readReply(method)
 }
 
-func (c *workerConn) say(raw string) {
+func (c *workerConn) writeRaw(raw string) {
 	c.t.Helper()
 	if _, err := io.WriteString(c, raw); err != nil {
 		c.t.Fatalf("send %.60q: %v", raw, err)
 	}
 }
 
-// hear reads one answer; method is that of the request.
-func (c *workerConn) hear(method string) answer {
+// readReply reads the reply to a request with the given method.
+func (c *workerConn) readReply(method string) testReply {
 	c.t.Helper()
-	a, err := readAnswer(c.r, method)
+	a, err := readTestReply(c.r, method)
 	if err != nil {
 		c.t.Fatalf("answer to %s: %v", method, err)
 	}
 	return a
 }
 
-// closed says that the balancer ended the connection without another byte.
+// closed reports whether the server has closed the connection without sending more data.
 func (c *workerConn) closed() bool {
 	_, err := c.r.ReadByte()
 	return errors.Is(err, io.EOF)
 }
 
-// answer is a reply as a worker sees it.
-type answer struct {
+// testReply is a reply as received by a worker.
+type testReply struct {
 	status int
 	header http.Header
 	body   string
 	close  bool
 }
 
-// kind is the Type of an answer, "" if it has none.
-func (a answer) kind() string { return a.header.Get("Type") }
+// kind returns the Type header, or "" if there is none.
+func (a testReply) kind() string { return a.header.Get("Type") }
 
-// String is the status, and what an error says.
-func (a answer) String() string {
+// String returns the status code, followed by the error message if there is one.
+func (a testReply) String() string {
 	if m := a.header.Get("Mess"); m != "" {
 		return fmt.Sprintf("%d %s", a.status, m)
 	}
 	return fmt.Sprint(a.status)
 }
 
-func readAnswer(r *bufio.Reader, method string) (answer, error) {
+func readTestReply(r *bufio.Reader, method string) (testReply, error) {
 	resp, err := http.ReadResponse(r, &http.Request{Method: method})
 	if err != nil {
-		return answer{}, err
+		return testReply{}, err
 	}
 	body, err := io.ReadAll(resp.Body)
 	resp.Body.Close()
-	return answer{resp.StatusCode, resp.Header, string(body), resp.Close}, err
+	return testReply{resp.StatusCode, resp.Header, string(body), resp.Close}, err
 }
 
-// logs keeps what was logged.
+// logs is a log buffer that is safe for concurrent use.
 type logs struct {
 	mu sync.Mutex
 	b  bytes.Buffer

@@ -17,25 +17,25 @@ import (
 
 var rewriteHostile = flag.Bool("rewrite-hostile", false, "write testdata/hostile.txt anew")
 
-// The limits of TestHostile.
+// The limits that are configured for the hostile registrations.
 const (
 	hostileWorkers  = 20
 	hostileAliases  = 5
 	hostileContexts = 10
 )
 
-// TestHostile sends the registrations of testdata/hostile.txt to a listener. None
-// may make INFO unreadable, exceed a limit or touch another worker.
-func TestHostile(t *testing.T) {
-	r := newRig(t, func(_ *rig, c *Config) { c.Rate, c.MaxMessage = -1, 64<<10 })
+// The test sends the registrations in testdata/hostile.txt to a listener. None of them may make
+// INFO unparsable, exceed a limit or affect another worker.
+func TestHostileRegistrationsAreContained(t *testing.T) {
+	r := newTestServer(t, func(_ *testServer, c *Config) { c.Rate, c.MaxMessage = -1, 64<<10 })
 	settings := fsm.DefaultSettings()
 	settings.MaxWorkers, settings.MaxAliases, settings.MaxContexts = hostileWorkers, hostileAliases, hostileContexts
 	if res, err := r.apply(fsm.Command{Origin: fsm.FromSystem, Op: fsm.OpForm, ClusterID: "c", Settings: &settings}); err != nil || res.Code != fsm.OK {
 		t.Fatal(res, err)
 	}
-	r.ask(t, "CONFIG", "/", "JVMRoute=good&Host=10.0.0.1&Port=8009&Type=http")
-	r.ask(t, "ENABLE-APP", "/", "JVMRoute=good&Alias=localhost&Context=/shop")
-	r.ask(t, "STATUS", "/", "JVMRoute=good&Load=50")
+	r.roundTrip(t, "CONFIG", "/", "JVMRoute=good&Host=10.0.0.1&Port=8009&Type=http")
+	r.roundTrip(t, "ENABLE-APP", "/", "JVMRoute=good&Alias=localhost&Context=/shop")
+	r.roundTrip(t, "STATUS", "/", "JVMRoute=good&Load=50")
 
 	text, err := os.ReadFile("testdata/hostile.txt")
 	if err != nil {
@@ -54,7 +54,7 @@ func TestHostile(t *testing.T) {
 			continue
 		}
 		parts := strings.SplitN(line, " ", 3)
-		got := r.hostile(t, expand(parts[0]), expand(parts[1]), expand(parts[2]))
+		got := r.sendHostile(t, expand(parts[0]), expand(parts[1]), expand(parts[2]))
 		sent++
 		fmt.Fprintf(&out, "  %s\n", got)
 		if i+1 < len(lines) && strings.HasPrefix(lines[i+1], "  ") {
@@ -64,7 +64,7 @@ func TestHostile(t *testing.T) {
 		} else if !*rewriteHostile {
 			t.Errorf("%.80s: no answer in the file", line)
 		}
-		r.intact(t, line)
+		r.checkInvariants(t, line)
 		if t.Failed() {
 			return
 		}
@@ -80,21 +80,21 @@ func TestHostile(t *testing.T) {
 	t.Logf("%d hostile registrations in %d families", sent, families)
 }
 
-// hostile sends one registration and gives the answer, long texts cut.
-func (r *rig) hostile(t *testing.T, method, target, body string) string {
+// sendHostile sends one registration and returns the reply, truncated if it is long.
+func (r *testServer) sendHostile(t *testing.T, method, target, body string) string {
 	c := r.dial(t)
 	defer c.Close()
-	a := fmt.Sprintf("%.120s", c.ask(method, target, body))
+	a := fmt.Sprintf("%.120s", c.roundTrip(method, target, body))
 	if !isASCII(a) {
 		a = strconv.QuoteToASCII(a)
 	}
 	return a
 }
 
-// intact checks what must hold after every registration.
-func (r *rig) intact(t *testing.T, line string) {
+// checkInvariants checks the properties that must hold after every registration.
+func (r *testServer) checkInvariants(t *testing.T, line string) {
 	t.Helper()
-	a := r.ask(t, "INFO", "/", "")
+	a := r.roundTrip(t, "INFO", "/", "")
 	info, err := client.ParseInfo(a.body)
 	if err != nil {
 		t.Fatalf("%.80s: INFO: %v", line, err)
@@ -104,8 +104,8 @@ func (r *rig) intact(t *testing.T, line string) {
 		t.Errorf("%.80s: good has become %+v", line, good)
 	}
 	st := r.State()
-	if len(info.Nodes) != len(listed(st)) || len(info.Nodes) > hostileWorkers {
-		t.Errorf("%.80s: INFO shows %d workers, the state has %d", line, len(info.Nodes), len(listed(st)))
+	if len(info.Nodes) != len(liveNodes(st)) || len(info.Nodes) > hostileWorkers {
+		t.Errorf("%.80s: INFO shows %d workers, the state has %d", line, len(info.Nodes), len(liveNodes(st)))
 	}
 	for _, n := range info.Nodes {
 		aliases, contexts := 0, 0
@@ -116,11 +116,11 @@ func (r *rig) intact(t *testing.T, line string) {
 		if aliases > hostileAliases || contexts > hostileContexts {
 			t.Errorf("%.80s: %q has %d aliases, %d contexts", line, n.Name, aliases, contexts)
 		}
-		if live(st, fsm.JVMRoute(n.Name)) == nil {
+		if liveNode(st, fsm.JVMRoute(n.Name)) == nil {
 			t.Errorf("%.80s: INFO shows %q, which is not registered", line, n.Name)
 		}
 	}
-	for _, x := range [][]byte{infoXML(told(st), r.server.c.Counters).bytes(), text(func(w io.Writer) { dumpXML(w, st) }).bytes()} {
+	for _, x := range [][]byte{infoXML(infoNodes(st), r.server.cfg.Counters).bytes(), bodyWriter(func(w io.Writer) { dumpXML(w, st) }).bytes()} {
 		for d := xml.NewDecoder(strings.NewReader(string(x))); ; {
 			if _, err := d.Token(); errors.Is(err, io.EOF) {
 				break

@@ -12,37 +12,39 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// protocol is the version of MCMP.
-const protocol = "0.2.1"
+// protocolVersion is the MCMP version that the server reports.
+const protocolVersion = "0.2.1"
 
 const xmlHeader = "<?xml version=\"1.0\" standalone=\"yes\" ?>\n"
 
-// info answers INFO. The whole answer comes from one state. worker is the address of a worker that asks for itself; "":
-// somebody wants to know all.
-func (s *Server) info(ctx context.Context, asXML bool, worker string) reply {
-	st, rep := s.read(ctx)
-	nodes := told(st)
+// handleInfo builds the INFO reply from a single snapshot of the state. If worker is not empty, it
+// is the source address of a registering worker, and the reply is filtered for that worker (see
+// infoFilter).
+func (s *Server) handleInfo(ctx context.Context, asXML bool, worker string) reply {
+	st, rep := s.readState(ctx)
+	nodes := infoNodes(st)
 	if worker != "" {
-		nodes = s.homes.at(worker, nodes)
+		nodes = s.infoFilter.nodesAt(worker, nodes)
 	}
 	if rep.xml = asXML; asXML {
-		rep.tell(infoXML(nodes, s.c.Counters))
+		rep.setBody(infoXML(nodes, s.cfg.Counters))
 	} else {
-		rep.tell(infoText(nodes, s.c.Counters))
+		rep.setBody(infoText(nodes, s.cfg.Counters))
 	}
 	return rep
 }
 
-// listed are the nodes in INFO and DUMP.
-func listed(st *fsm.State) []*fsm.Node {
+// liveNodes returns the nodes that have not been removed.
+func liveNodes(st *fsm.State) []*fsm.Node {
 	return slices.DeleteFunc(st.Nodes(), func(n *fsm.Node) bool { return n.Removed != 0 })
 }
 
-// told are the nodes in INFO. A worker that reads there other aliases than its own removes itself
-// and begins anew, each time. So a virtual host is left out if some of its aliases are over a limit:
-// then the worker only enables its applications again.
-func told(st *fsm.State) []*fsm.Node {
-	nodes := listed(st)
+// infoNodes returns the nodes as INFO lists them. It omits virtual hosts that are incomplete
+// because they exceed a limit. A worker that finds aliases other than its own in INFO removes
+// itself and registers again, every time. If the virtual host is absent, the worker only enables
+// its contexts again.
+func infoNodes(st *fsm.State) []*fsm.Node {
+	nodes := liveNodes(st)
 	partial := func(v fsm.VHost) bool { return v.Partial }
 	for i, n := range nodes {
 		if slices.ContainsFunc(n.VHosts, partial) {
@@ -54,12 +56,12 @@ func told(st *fsm.State) []*fsm.Node {
 	return nodes
 }
 
-// seconds is the unit of Ping, Ttl and Timeout.
-func seconds(ms int64) int64 { return ms / second }
+// toSeconds converts milliseconds to seconds, the unit of Ping, Ttl and Timeout in replies.
+func toSeconds(ms int64) int64 { return ms / millisPerSecond }
 
-// infoText prints Node lines, then a Vhost line for each alias, then Context lines. The last number
-// in brackets is the position in its section.
-func infoText(nodes []*fsm.Node, counters func(fsm.JVMRoute) Counters) text {
+// infoText returns a writer for the text form of INFO: the Node lines, a Vhost line for each alias,
+// and then the Context lines. The last number in brackets is the row's index in its section.
+func infoText(nodes []*fsm.Node, counters func(fsm.JVMRoute) Counters) bodyWriter {
 	counted := countersOf(nodes, counters)
 	return func(w io.Writer) { writeInfo(w, nodes, counted) }
 }
@@ -71,33 +73,34 @@ func writeInfo(w io.Writer, nodes []*fsm.Node, counted []Counters) {
 			"Flushpackets: %s,Flushwait: %d,Ping: %d,Smax: %d,Ttl: %d,"+
 			"Elected: %d,Read: %d,Transfered: %d,Connected: %d,Load: %d\n",
 			n.Number, n.Route, c.Balancer, c.Domain, c.Host, c.Port, c.Type,
-			flushWords[c.FlushPackets], c.FlushWait, seconds(c.Ping), c.Smax, seconds(c.TTL),
+			flushWords[c.FlushPackets], c.FlushWait, toSeconds(c.Ping), c.Smax, toSeconds(c.TTL),
 			k.Elected, k.Read, k.Transferred, k.Connected, n.Load)
 	}
-	// Most lines are these, and package fmt takes long for each.
+	// These lines are the majority, so they avoid the overhead of package fmt.
 	var b []byte
 	eachAlias(nodes, func(row int, n *fsm.Node, v *fsm.VHost, alias string) {
-		b = appendPlace(append(b[:0], "Vhost: "...), n, v, row)
+		b = appendRowID(append(b[:0], "Vhost: "...), n, v, row)
 		b = append(append(b, ", Alias: "...), alias...)
 		w.Write(append(b, '\n'))
 	})
 	eachContext(nodes, func(row int, n *fsm.Node, v *fsm.VHost, c *fsm.Context) {
-		b = appendPlace(append(b[:0], "Context: "...), n, v, row)
+		b = appendRowID(append(b[:0], "Context: "...), n, v, row)
 		b = append(append(b, ", Context: "...), c.Path...)
 		b = append(append(b, ", Status: "...), c.Status.String()...)
 		w.Write(append(b, '\n'))
 	})
 }
 
-// appendPlace appends [NODE:VHOST:ROW].
-func appendPlace(b []byte, n *fsm.Node, v *fsm.VHost, row int) []byte {
+// appendRowID appends [NODE:VHOST:ROW].
+func appendRowID(b []byte, n *fsm.Node, v *fsm.VHost, row int) []byte {
 	b = strconv.AppendInt(append(b, '['), n.Number, 10)
 	b = strconv.AppendInt(append(b, ':'), int64(v.ID), 10)
 	b = strconv.AppendInt(append(b, ':'), int64(row), 10)
 	return append(b, ']')
 }
 
-// countersOf are the counters of nodes as they are now.
+// countersOf returns a snapshot of the nodes' counters, so that a bodyWriter's output is
+// repeatable.
 func countersOf(nodes []*fsm.Node, counters func(fsm.JVMRoute) Counters) []Counters {
 	list := make([]Counters, len(nodes))
 	for i, n := range nodes {
@@ -106,8 +109,9 @@ func countersOf(nodes []*fsm.Node, counters func(fsm.JVMRoute) Counters) []Count
 	return list
 }
 
-// infoXML prints the same as XML, on one line behind the declaration.
-func infoXML(nodes []*fsm.Node, counters func(fsm.JVMRoute) Counters) text {
+// infoXML returns a writer for the XML form of INFO, which is a single line after the XML
+// declaration.
+func infoXML(nodes []*fsm.Node, counters func(fsm.JVMRoute) Counters) bodyWriter {
 	counted := countersOf(nodes, counters)
 	return func(w io.Writer) { writeInfoXML(w, nodes, counted) }
 }
@@ -120,19 +124,19 @@ func writeInfoXML(w io.Writer, nodes []*fsm.Node, counted []Counters) {
 			`<Host>%s</Host><Port>%d</Port><Type>%s</Type>`+
 			`<Flushpackets>%s</Flushpackets><Flushwait>%d</Flushwait><Ping>%d</Ping><Smax>%d</Smax><Ttl>%d</Ttl>`+
 			`<Elected>%d</Elected><Read>%d</Read><Transfered>%d</Transfered><Connected>%d</Connected><Load>%d</Load></Node>`,
-			n.Number, escape(string(n.Route)), escape(c.Balancer), escape(c.Domain),
-			escape(c.Host), c.Port, escape(c.Type),
-			flushWords[c.FlushPackets], c.FlushWait, seconds(c.Ping), c.Smax, seconds(c.TTL),
+			n.Number, escapeXML(string(n.Route)), escapeXML(c.Balancer), escapeXML(c.Domain),
+			escapeXML(c.Host), c.Port, escapeXML(c.Type),
+			flushWords[c.FlushPackets], c.FlushWait, toSeconds(c.Ping), c.Smax, toSeconds(c.TTL),
 			k.Elected, k.Read, k.Transferred, k.Connected, n.Load)
 	}
 	io.WriteString(w, "</Nodes><Vhosts>")
 	eachAlias(nodes, func(_ int, n *fsm.Node, v *fsm.VHost, alias string) {
-		fmt.Fprintf(w, `<Vhost id="%d" alias="%s"><Node id="%d"/></Vhost>`, v.ID, escape(alias), n.Number)
+		fmt.Fprintf(w, `<Vhost id="%d" alias="%s"><Node id="%d"/></Vhost>`, v.ID, escapeXML(alias), n.Number)
 	})
 	io.WriteString(w, "</Vhosts><Contexts>")
 	eachContext(nodes, func(row int, n *fsm.Node, v *fsm.VHost, c *fsm.Context) {
 		fmt.Fprintf(w, `<Context id="%d"><Status id="%d">%s</Status><Context>%s</Context><Node id="%d"/><Vhost id="%d"/></Context>`,
-			row, c.Status, c.Status, escape(string(c.Path)), n.Number, v.ID)
+			row, c.Status, c.Status, escapeXML(string(c.Path)), n.Number, v.ID)
 	})
 	io.WriteString(w, "</Contexts></Info>")
 }
@@ -163,8 +167,8 @@ func eachContext(nodes []*fsm.Node, visit func(row int, n *fsm.Node, v *fsm.VHos
 	}
 }
 
-// escape escapes s for XML, in text and in attributes.
-func escape(s string) string {
+// escapeXML escapes s for use in XML text and attributes.
+func escapeXML(s string) string {
 	var b bytes.Buffer
 	xml.EscapeText(&b, []byte(s))
 	return b.String()

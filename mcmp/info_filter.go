@@ -8,27 +8,31 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// workerAgent is how mod_cluster's client calls itself in User-Agent.
+// workerAgent is the User-Agent prefix of the mod_cluster client.
 const workerAgent = "ClusterListener/"
 
-// homes finds out which worker asks INFO. After an outage all workers ask at once, and with thousands of them the whole
-// list has megabytes. A worker looks there only for itself, but does not say who it is. So it gets the workers
-// at its address. If its CONFIG then shows that it is another one, it is refused once, and the worker asks again.
-type homes struct {
+// infoFilter reduces an INFO reply to the nodes at the sender's address. After an outage all
+// workers send INFO at the same time, and with thousands of workers the full reply is megabytes
+// long. A worker needs only its own entry, but does not identify itself in the request.
+//
+// The guess can be wrong. If the following CONFIG is from a worker that was omitted, it is rejected
+// once and the address is learned, so the worker finds itself in its next INFO.
+type infoFilter struct {
 	mu      sync.Mutex
-	learned map[fsm.JVMRoute]string // guarded by mu: addresses that a refused CONFIG has shown
-	partial map[string]bool         // guarded by mu: addresses whose last answer did not have all workers
+	learned map[fsm.JVMRoute]string // source addresses learned from rejected CONFIGs; guarded by mu
+	partial map[string]bool         // addresses whose last INFO reply was filtered; guarded by mu
 }
 
-func newHomes() *homes {
-	return &homes{learned: map[fsm.JVMRoute]string{}, partial: map[string]bool{}}
+func newInfoFilter() *infoFilter {
+	return &infoFilter{learned: map[fsm.JVMRoute]string{}, partial: map[string]bool{}}
 }
 
-// at returns those of nodes that are at an address. If there is none, all may be: a worker may have moved.
-func (h *homes) at(source string, nodes []*fsm.Node) []*fsm.Node {
+// nodesAt returns the nodes associated with source. If there are none it returns all nodes, because
+// a worker may have moved to that address.
+func (h *infoFilter) nodesAt(source string, nodes []*fsm.Node) []*fsm.Node {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	there := slices.DeleteFunc(slices.Clone(nodes), func(n *fsm.Node) bool { return !h.speaksFrom(source, n) })
+	there := slices.DeleteFunc(slices.Clone(nodes), func(n *fsm.Node) bool { return !h.sendsFrom(source, n) })
 	if len(there) == 0 || len(there) == len(nodes) {
 		delete(h.partial, source)
 		return nodes
@@ -37,16 +41,17 @@ func (h *homes) at(source string, nodes []*fsm.Node) []*fsm.Node {
 	return there
 }
 
-// speaksFrom says whether a worker is known to speak from an address. mu is held.
-func (h *homes) speaksFrom(source string, n *fsm.Node) bool {
+// sendsFrom reports whether n's worker is known to send messages from source. h.mu must be held.
+func (h *infoFilter) sendsFrom(source string, n *fsm.Node) bool {
 	return n.Source == source || strings.Trim(n.Config.Host, "[]") == source || h.learned[n.Route] == source
 }
 
-// missed says whether the last answer to an address did not have a worker that speaks from there. The next one will.
-func (h *homes) missed(source string, n *fsm.Node) bool {
+// wasOmitted reports whether the last INFO reply to source omitted n. If so, it associates n with
+// source, so that the next reply includes it.
+func (h *infoFilter) wasOmitted(source string, n *fsm.Node) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.partial[source] || h.speaksFrom(source, n) {
+	if !h.partial[source] || h.sendsFrom(source, n) {
 		return false
 	}
 	h.learned[n.Route] = source

@@ -9,14 +9,14 @@ import (
 	"github.com/quorate/quorate/mcmp/client"
 )
 
-// FuzzInfo: whatever messages came, the strict reader finds in INFO exactly what
-// the state holds. Each line of the input is a message: a digit for the method,
-// "*" for a whole node, the body.
+// FuzzInfo checks that after any sequence of messages, the Java client's parser finds exactly the
+// state's contents in INFO. Each input line is a message: a digit for the method, an optional "*"
+// for the whole node, and the body.
 func FuzzInfo(f *testing.F) {
 	f.Add("0JVMRoute=w1\n1JVMRoute=w1&Alias=a,B&Context=/,/x\n5JVMRoute=w1&Load=5\n3JVMRoute=w1&Alias=b&Context=/x")
 	f.Add("0JVMRoute=w1&Alias=x: y&Context=/[0:1:2]\n0JVMRoute=]&Host=[::1]\n4*JVMRoute=w1\n0JVMRoute=w1")
 	f.Add("0JVMRoute=a&Port=1\n0JVMRoute=b&Port=2\n1JVMRoute=b&Alias=+&Context=+\n1JVMRoute=a&Alias=:&Context=:\n2*JVMRoute=a")
-	f.Add("0JVMRoute=w1\n1JVMRoute=w1&Alias=a&Context=/x,/a\tb") // one context is refused: INFO leaves its virtual host out
+	f.Add("0JVMRoute=w1\n1JVMRoute=w1&Alias=a&Context=/x,/a\tb") // one context is rejected, so INFO omits its virtual host
 	f.Fuzz(func(t *testing.T, script string) {
 		st := newState(t)
 		for i, line := range strings.Split(script, "\n") {
@@ -33,12 +33,12 @@ func FuzzInfo(f *testing.F) {
 				t.Fatal(err)
 			}
 		}
-		text := string(infoText(told(st), func(fsm.JVMRoute) Counters { return Counters{1, 2, 3, 4} }).bytes())
+		text := string(infoText(infoNodes(st), func(fsm.JVMRoute) Counters { return Counters{1, 2, 3, 4} }).bytes())
 		info, err := client.ParseInfo(text)
 		if err != nil {
 			t.Fatalf("%v in\n%s", err, text)
 		}
-		nodes := told(st)
+		nodes := infoNodes(st)
 		if len(info.Nodes) != len(nodes) {
 			t.Fatalf("%d nodes shown, %d held:\n%s", len(info.Nodes), len(nodes), text)
 		}
@@ -48,7 +48,8 @@ func FuzzInfo(f *testing.F) {
 	})
 }
 
-// sameNode compares a node of INFO with the state's. The reader trims values.
+// sameNode compares a node in INFO with the node in the state, allowing for the parser's trimming
+// of values.
 func sameNode(t *testing.T, shown client.InfoNode, held *fsm.Node, text string) {
 	same := func(a, b string) bool { return strings.Trim(a, " ") == strings.Trim(b, " ") }
 	ok := shown.Name == string(held.Route) && shown.ID == strconv.FormatInt(held.Number, 10) &&
@@ -57,7 +58,7 @@ func sameNode(t *testing.T, shown client.InfoNode, held *fsm.Node, text string) 
 	for i := 0; ok && i < len(held.VHosts); i++ {
 		s, h := shown.VHosts[i], held.VHosts[i]
 		ok = s.ID == strconv.Itoa(h.ID) && len(s.Aliases) <= len(h.Aliases) && len(s.Contexts) <= len(h.Contexts)
-		trimmed := len(s.Aliases) < len(h.Aliases) || len(s.Contexts) < len(h.Contexts) // two became one
+		trimmed := len(s.Aliases) < len(h.Aliases) || len(s.Contexts) < len(h.Contexts) // trimming has merged two names
 		for j := 0; ok && !trimmed && j < len(h.Aliases); j++ {
 			ok = same(s.Aliases[j], h.Aliases[j])
 		}

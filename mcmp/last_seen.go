@@ -10,53 +10,53 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Heard says when a replica last got a STATUS or CONFIG of a worker. The replicas tell it each other; it is
-// never in the log.
+// Heard records when a replica last received a STATUS or CONFIG from a worker. Replicas exchange
+// these values directly; they are never written to the Raft log.
 type Heard struct {
 	Ago    time.Duration
-	Period time.Duration // between two STATUS of the worker, estimated; 10 s until a second one has come
+	Period time.Duration // estimated STATUS interval; 10 s until two have been received
 }
 
-// Silent says that the worker has sent nothing for 1.5 of its periods. Then another worker may take
-// over its route or its address.
+// Silent reports whether the worker has sent nothing for 1.5 times its period. Another worker can
+// then take over its route or address.
 func (h Heard) Silent() bool { return h.Ago > h.Period*3/2 }
 
-// defaultPeriod is the default of Tomcat and WildFly.
+// defaultPeriod is the default STATUS interval of Tomcat and WildFly.
 const defaultPeriod = 10 * time.Second
 
-// heard keeps the time of the last STATUS of each registered worker, and where workers said that
-// they are.
-type heard struct {
-	start time.Time // of this replica
+// lastSeenTracker records the time of each registered worker's last message, and the addresses that
+// workers have claimed in CONFIG.
+type lastSeenTracker struct {
+	start time.Time // when this replica started
 
 	mu     sync.Mutex
-	routes map[fsm.JVMRoute]signs // guarded by mu
-	claims map[fsm.JVMRoute]claim // guarded by mu; also of workers that are not registered
+	routes map[fsm.JVMRoute]statusTimes  // guarded by mu
+	claims map[fsm.JVMRoute]addressClaim // guarded by mu; includes workers that are not registered
 }
 
-type signs struct {
-	last   time.Time     // STATUS, or the CONFIG that registered it
-	status time.Time     // last STATUS; zero before the first
-	period time.Duration // 0: no interval seen
+type statusTimes struct {
+	last   time.Time     // the last STATUS or accepted CONFIG
+	status time.Time     // the last STATUS; zero before the first
+	period time.Duration // moving average of the STATUS interval; 0 if unknown
 }
 
-// claim is the address that a worker had in its last CONFIG. It holds until its next STATUS, and for
-// some tries of a worker that is refused.
-type claim struct {
+// An addressClaim is the address in a worker's latest CONFIG. It lasts until the worker's next
+// STATUS, or for claimTTL, which covers several retries of a rejected worker.
+type addressClaim struct {
 	address string
-	itself  bool // the message came from this address
+	itself  bool // the message was sent from this address
 	at      time.Time
 }
 
-const claimFor = 3 * defaultPeriod
+const claimTTL = 3 * defaultPeriod
 
-func newHeard(start time.Time) *heard {
-	return &heard{start: start, routes: map[fsm.JVMRoute]signs{}, claims: map[fsm.JVMRoute]claim{}}
+func newLastSeenTracker(start time.Time) *lastSeenTracker {
+	return &lastSeenTracker{start: start, routes: map[fsm.JVMRoute]statusTimes{}, claims: map[fsm.JVMRoute]addressClaim{}}
 }
 
-// note records a message of a worker. A worker may send a message twice because the answer was
-// late. That says nothing about the period.
-func (h *heard) note(r fsm.JVMRoute, status bool, now time.Time) {
+// recordMessage records a STATUS or CONFIG from a worker. A worker repeats a message if the reply
+// is late, so very short intervals are excluded from the estimate of its period.
+func (h *lastSeenTracker) recordMessage(r fsm.JVMRoute, status bool, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s := h.routes[r]
@@ -76,25 +76,25 @@ func (h *heard) note(r fsm.JVMRoute, status bool, now time.Time) {
 	h.routes[r] = s
 }
 
-// claim notes where a worker says that it is.
-func (h *heard) claim(c fsm.Command, now time.Time) {
-	itself, _ := fromItself(c)
+// recordClaim records the address that a CONFIG claims.
+func (h *lastSeenTracker) recordClaim(c fsm.Command, now time.Time) {
+	itself, _ := isFromWorkerAddress(c)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.claims[c.Route] = claim{addressOf(c.Config), itself, now}
+	h.claims[c.Route] = addressClaim{addressOf(c.Config), itself, now}
 }
 
-// left says that a worker is not at its address any more: it has asked for another one, and another
-// worker speaks from this one. So workers that have exchanged their addresses need not wait until
-// they count as silent. A second worker of the same name does not get so far, since the first one
-// keeps its address.
-func (h *heard) left(n *fsm.Node, now time.Time) bool {
+// hasMoved reports whether n's worker has left its registered address: it has claimed another
+// address, and a different worker has claimed the old one and is sending from it. This lets workers
+// that have swapped addresses register without waiting to become silent. A duplicate JVMRoute
+// cannot displace the original this way, because no other worker claims the original's address.
+func (h *lastSeenTracker) hasMoved(n *fsm.Node, now time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	here, elsewhere, taken := addressOf(&n.Config), false, false
 	for r, c := range h.claims {
 		switch {
-		case now.Sub(c.at) > claimFor:
+		case now.Sub(c.at) > claimTTL:
 		case r == n.Route:
 			elsewhere = c.address != here
 		case c.address == here && c.itself:
@@ -104,25 +104,26 @@ func (h *heard) left(n *fsm.Node, now time.Time) bool {
 	return elsewhere && taken
 }
 
-// addressOf is host:port, to compare.
+// addressOf returns a node's host:port, normalized for comparison.
 func addressOf(c *fsm.NodeConfig) string {
 	return strings.ToLower(c.Host) + ":" + strconv.Itoa(c.Port)
 }
 
-// all returns what is known of the routes for which keep returns true, and forgets all others.
-func (h *heard) all(keep func(fsm.JVMRoute) bool, now time.Time) map[fsm.JVMRoute]Heard {
+// pruneAndList deletes expired claims and the routes for which keep returns false, and returns the
+// remaining routes.
+func (h *lastSeenTracker) pruneAndList(keep func(fsm.JVMRoute) bool, now time.Time) map[fsm.JVMRoute]Heard {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	maps.DeleteFunc(h.routes, func(r fsm.JVMRoute, _ signs) bool { return !keep(r) })
-	maps.DeleteFunc(h.claims, func(_ fsm.JVMRoute, c claim) bool { return now.Sub(c.at) > claimFor })
+	maps.DeleteFunc(h.routes, func(r fsm.JVMRoute, _ statusTimes) bool { return !keep(r) })
+	maps.DeleteFunc(h.claims, func(_ fsm.JVMRoute, c addressClaim) bool { return now.Sub(c.at) > claimTTL })
 	all := make(map[fsm.JVMRoute]Heard, len(h.routes))
 	for r, s := range h.routes {
-		all[r] = s.heard(now)
+		all[r] = s.toHeard(now)
 	}
 	return all
 }
 
-func (s signs) heard(now time.Time) Heard {
+func (s statusTimes) toHeard(now time.Time) Heard {
 	h := Heard{Ago: now.Sub(s.last), Period: s.period}
 	if h.Period == 0 {
 		h.Period = defaultPeriod
@@ -130,24 +131,25 @@ func (s signs) heard(now time.Time) Heard {
 	return h
 }
 
-// of returns what is known of one route. If this replica never got a message of it, the time counts
-// from the replica's start: a replica that has just started cannot say that a worker is silent.
-func (h *heard) of(r fsm.JVMRoute, now time.Time) Heard {
+// forRoute returns when the route was last seen. For a route that was never seen it measures from
+// this replica's start, so that a newly started replica does not consider any worker silent.
+func (h *lastSeenTracker) forRoute(r fsm.JVMRoute, now time.Time) Heard {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s, ok := h.routes[r]
 	if !ok {
 		s.last = h.start
 	}
-	return s.heard(now)
+	return s.toHeard(now)
 }
 
-// Heard returns when this replica last got a STATUS of each registered worker.
+// Heard returns when this replica last received a message from each registered worker.
 func (s *Server) Heard() map[fsm.JVMRoute]Heard {
-	st := s.c.State()
-	return s.heard.all(func(r fsm.JVMRoute) bool { return live(st, r) != nil }, time.Now())
+	st := s.cfg.State()
+	return s.lastSeen.pruneAndList(func(r fsm.JVMRoute) bool { return liveNode(st, r) != nil }, time.Now())
 }
 
-// Silent says that this replica has got no STATUS of the route for 1.5 of its periods. A worker is
-// gone if all replicas say so, or if none can reach it.
-func (s *Server) Silent(r fsm.JVMRoute) bool { return s.heard.of(r, time.Now()).Silent() }
+// Silent reports whether this replica has received no STATUS from the route for 1.5 times its
+// period. A worker is considered gone if it is silent on all replicas, or if no replica can reach
+// it.
+func (s *Server) Silent(r fsm.JVMRoute) bool { return s.lastSeen.forRoute(r, time.Now()).Silent() }

@@ -8,61 +8,59 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// TestHeard: how long a worker has been silent, in its own periods.
-func TestHeard(t *testing.T) {
+func TestSilenceIsMeasuredInStatusPeriods(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHeard(time.Now())
-		wait := func(d time.Duration) { time.Sleep(d) } // of the bubble's clock
-		silent := func(r fsm.JVMRoute) bool { return h.of(r, time.Now()).Silent() }
+		h := newLastSeenTracker(time.Now())
+		wait := func(d time.Duration) { time.Sleep(d) } // uses synctest's fake clock
+		silent := func(r fsm.JVMRoute) bool { return h.forRoute(r, time.Now()).Silent() }
 		if wait(14 * time.Second); silent("never") {
 			t.Error("a replica that has just come up calls a worker silent")
 		}
 		if wait(2 * time.Second); !silent("never") {
 			t.Error("a worker never heard of is not silent after 1.5 default periods")
 		}
-		h.note("w1", false, time.Now()) // registered
+		h.recordMessage("w1", false, time.Now()) // registered
 		if silent("w1") {
 			t.Error("just registered, and silent")
 		}
 		for range 5 {
-			h.note("w1", true, time.Now())
+			h.recordMessage("w1", true, time.Now())
 			wait(time.Millisecond)
-			h.note("w1", true, time.Now()) // a copy says nothing of the period
+			h.recordMessage("w1", true, time.Now()) // a duplicate does not affect the period
 			wait(2 * time.Second)
 		}
-		if got := h.of("w1", time.Now()); got.Period < 1900*time.Millisecond || got.Period > 2100*time.Millisecond || got.Silent() {
+		if got := h.forRoute("w1", time.Now()); got.Period < 1900*time.Millisecond || got.Period > 2100*time.Millisecond || got.Silent() {
 			t.Errorf("a period of 2 s is taken for %+v", got)
 		}
 		if wait(1100 * time.Millisecond); !silent("w1") {
 			t.Error("not silent after 1.5 periods")
 		}
-		h.note("gone", true, time.Now())
-		all := h.all(func(r fsm.JVMRoute) bool { return r == "w1" }, time.Now())
+		h.recordMessage("gone", true, time.Now())
+		all := h.pruneAndList(func(r fsm.JVMRoute) bool { return r == "w1" }, time.Now())
 		if len(all) != 1 || len(h.routes) != 1 {
 			t.Errorf("%v", all)
 		}
 	})
 }
 
-// TestHeardRoutes: only registered workers are remembered.
-func TestHeardRoutes(t *testing.T) {
-	r := newRig(t, nil)
+func TestOnlyRegisteredWorkersAreTracked(t *testing.T) {
+	r := newTestServer(t, nil)
 	r.register(t, "w1", 8080)
 	r.register(t, "w2", 8081)
-	r.ask(t, "STATUS", "/", "JVMRoute=nope&Load=1")
+	r.roundTrip(t, "STATUS", "/", "JVMRoute=nope&Load=1")
 	if h := r.server.Heard(); len(h) != 2 || h["w1"].Silent() {
 		t.Errorf("%v", h)
 	}
-	r.ask(t, "REMOVE-APP", "/*", "JVMRoute=w1")
+	r.roundTrip(t, "REMOVE-APP", "/*", "JVMRoute=w1")
 	if h := r.server.Heard(); len(h) != 1 || h["w2"].Period != defaultPeriod {
 		t.Errorf("%v", h)
 	}
 }
 
-// TestExchangedAddresses: two workers were started again, each at the other's address. Both addresses
-// answer, and neither worker has been silent for long.
+// Two workers restart with swapped addresses. Both addresses are reachable, and neither worker has
+// been silent for long.
 func TestExchangedAddresses(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	r.register(t, "w1", 8081)
 	r.register(t, "w2", 8082)
 	for _, step := range []struct{ body, want string }{
@@ -70,18 +68,18 @@ func TestExchangedAddresses(t *testing.T) {
 		{"JVMRoute=w2&Host=127.0.0.1&Port=8081&Type=http", "200"},
 		{"JVMRoute=w1&Host=127.0.0.1&Port=8082&Type=http", "200"},
 	} {
-		if a := r.ask(t, "CONFIG", "/", step.body); a.String() != step.want {
+		if a := r.roundTrip(t, "CONFIG", "/", step.body); a.String() != step.want {
 			t.Errorf("%s: %s, want %s", step.body, a, step.want)
 		}
 	}
 	for route, port := range map[fsm.JVMRoute]int{"w1": 8082, "w2": 8081} {
-		if n := live(r.State(), route); n == nil || n.Config.Port != port {
+		if n := liveNode(r.State(), route); n == nil || n.Config.Port != port {
 			t.Errorf("%s: %+v", route, n)
 		}
 	}
 }
 
-// TestAddressIsKept: others cannot take the address or the name of a worker that lives.
+// Other workers cannot take over the address or the route of a live worker.
 func TestAddressIsKept(t *testing.T) {
 	for name, others := range map[string][]string{
 		"two of one name":           {"JVMRoute=w1&Host=127.0.0.1&Port=8083&Type=http", "JVMRoute=w1&Host=127.0.0.1&Port=8084&Type=http"},
@@ -91,18 +89,18 @@ func TestAddressIsKept(t *testing.T) {
 		"the same, the other order": {"JVMRoute=far&Host=127.0.0.1&Port=8083&Type=http", "JVMRoute=w2&Host=10.0.0.4&Port=80&Type=http"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t, nil)
+			r := newTestServer(t, nil)
 			r.register(t, "w1", 8081)
-			r.ask(t, "CONFIG", "/", "JVMRoute=far&Host=10.0.0.4&Port=80&Type=http")
+			r.roundTrip(t, "CONFIG", "/", "JVMRoute=far&Host=10.0.0.4&Port=80&Type=http")
 			for _, body := range others {
 				if body == "" {
-					r.ask(t, "STATUS", "/", "JVMRoute=w1&Load=50")
-				} else if a := r.ask(t, "CONFIG", "/", body); a.kind() != "MEM" {
+					r.roundTrip(t, "STATUS", "/", "JVMRoute=w1&Load=50")
+				} else if a := r.roundTrip(t, "CONFIG", "/", body); a.kind() != "MEM" {
 					t.Errorf("%s: %s", body, a)
 				}
 			}
 			for route, url := range map[fsm.JVMRoute]string{"w1": "http://127.0.0.1:8081", "far": "http://10.0.0.4:80"} {
-				if n := live(r.State(), route); n == nil || n.Config.URL() != url {
+				if n := liveNode(r.State(), route); n == nil || n.Config.URL() != url {
 					t.Errorf("%s is %+v", route, n)
 				}
 			}

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/mcmp/client"
 )
 
-// names makes n names: t0.example, t1.example, …
+// names returns n names, formatting the numbers 0 to n-1 with form.
 func names(n int, form string) (list []string) {
 	for i := range n {
 		list = append(list, fmt.Sprintf(form, i))
@@ -18,14 +18,14 @@ func names(n int, form string) (list []string) {
 	return list
 }
 
-// limited starts a listener whose workers may have a few aliases and contexts.
-func limited(t *testing.T, aliases, contexts int) *rig {
-	r := newRig(t, func(_ *rig, c *Config) { c.Rate = -1 })
+// newLimitedServer starts a server with the given limits on aliases and contexts.
+func newLimitedServer(t *testing.T, aliases, contexts int) *testServer {
+	r := newTestServer(t, func(_ *testServer, c *Config) { c.Rate = -1 })
 	r.limit(t, aliases, contexts)
 	return r
 }
 
-func (r *rig) limit(t *testing.T, aliases, contexts int) {
+func (r *testServer) limit(t *testing.T, aliases, contexts int) {
 	settings := fsm.DefaultSettings()
 	settings.MaxAliases, settings.MaxContexts = aliases, contexts
 	if res, err := r.apply(fsm.Command{Origin: fsm.FromOperator, Op: fsm.OpSettings, Settings: &settings}); err != nil || res.Code != fsm.OK {
@@ -33,8 +33,8 @@ func (r *rig) limit(t *testing.T, aliases, contexts int) {
 	}
 }
 
-// javaWorker is a worker with the rules of the Java client.
-func javaWorker(t *testing.T, r *rig, hosts ...client.Host) *client.Client {
+// javaWorker returns a worker that behaves like the Java client.
+func javaWorker(t *testing.T, r *testServer, hosts ...client.Host) *client.Client {
 	w, err := client.New(client.Config{
 		Proxies: []client.Proxy{{Address: r.addr}},
 		Node:    client.Node{Route: "w1", Host: "10.0.0.1", Port: 8080},
@@ -55,8 +55,8 @@ func host(names []string, paths ...string) client.Host {
 	return h
 }
 
-// served lists the contexts of w1 that are enabled.
-func (r *rig) served() (paths []string) {
+// enabledContexts returns the paths of w1's enabled contexts.
+func (r *testServer) enabledContexts() (paths []string) {
 	for _, v := range r.State().Node("w1").VHosts {
 		for _, c := range v.Contexts {
 			if c.Status == fsm.Enabled {
@@ -67,20 +67,20 @@ func (r *rig) served() (paths []string) {
 	return paths
 }
 
-// A worker that has more than the limits allow registers, sends its load, and never removes itself,
-// however often it loses the connection.
-func TestWorkerOverItsLimitsStaysCalm(t *testing.T) {
-	r := limited(t, 100, 3)
+// A worker that exceeds the limits registers, reports its load factor and never removes itself,
+// however often it reconnects.
+func TestWorkerOverLimitsStaysRegistered(t *testing.T) {
+	r := newLimitedServer(t, 100, 3)
 	w := javaWorker(t, r, host(names(101, "t%d.example"), "/a", "/b"), host([]string{"other"}, "/c", "/d"))
 	for round := range 5 {
-		w.Refresh() // the period begins with INFO, as after a lost connection
+		w.Refresh() // the period starts with INFO, as after a lost connection
 		if err := w.Cycle(t.Context()); err != nil {
 			t.Fatalf("round %d: %v", round, err)
 		}
 	}
 	n := r.State().Node("w1")
-	if n.Load != 100 || len(n.Missing) == 0 || !slices.Equal(r.served(), []string{"/a", "/b"}) {
-		t.Errorf("load %d, serves %q, missing %v", n.Load, r.served(), n.Missing)
+	if n.Load != 100 || len(n.Missing) == 0 || !slices.Equal(r.enabledContexts(), []string{"/a", "/b"}) {
+		t.Errorf("load %d, serves %q, missing %v", n.Load, r.enabledContexts(), n.Missing)
 	}
 	for _, c := range r.proposed {
 		if c.Op == fsm.OpRemove {
@@ -98,14 +98,13 @@ func TestWorkerOverItsLimitsStaysCalm(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if n := r.State().Node("w1"); len(n.Missing) > 0 || !slices.Equal(r.served(), []string{"/a", "/b", "/c", "/d"}) {
-		t.Errorf("with room: serves %q, missing %v", r.served(), n.Missing)
+	if n := r.State().Node("w1"); len(n.Missing) > 0 || !slices.Equal(r.enabledContexts(), []string{"/a", "/b", "/c", "/d"}) {
+		t.Errorf("with room: serves %q, missing %v", r.enabledContexts(), n.Missing)
 	}
 }
 
-// Whatever a Tomcat or WildFly can deploy registers with the default limits.
-func TestWhateverCanBeDeployed(t *testing.T) {
-	r := newRig(t, func(_ *rig, c *Config) { c.Rate = -1 })
+func TestDefaultLimitsAcceptAnyDeployment(t *testing.T) {
+	r := newTestServer(t, func(_ *testServer, c *Config) { c.Rate = -1 })
 	minus := -1
 	long := strings.Repeat("x", 250)
 	paths := []string{"/" + long, "/bob's", `/a"b<c>`, `/back\slash`, "/caf\u00e9", "/with blank"}
@@ -141,16 +140,15 @@ func TestWhateverCanBeDeployed(t *testing.T) {
 	}
 }
 
-// A JVM that sends Latin-1 gets the same names as one that sends UTF-8.
-func TestLatin1(t *testing.T) {
-	r := newRig(t, nil)
-	r.ask(t, "CONFIG", "/", "JVMRoute=caf%E9&Host=10.0.0.1&Port=1&Balancer=caf%E9")
-	r.ask(t, "ENABLE-APP", "/", "JVMRoute=caf%E9&Alias=localhost&Context=%2Fcaf%E9")
+func TestLatin1NamesEqualUTF8Names(t *testing.T) {
+	r := newTestServer(t, nil)
+	r.roundTrip(t, "CONFIG", "/", "JVMRoute=caf%E9&Host=10.0.0.1&Port=1&Balancer=caf%E9")
+	r.roundTrip(t, "ENABLE-APP", "/", "JVMRoute=caf%E9&Alias=localhost&Context=%2Fcaf%E9")
 	n := r.State().Node("caf\u00e9")
 	if n == nil || n.Config.Balancer != "caf\u00e9" || n.Context("localhost", "/caf\u00e9") == nil {
 		t.Fatalf("%+v", n)
 	}
-	if got := r.ask(t, "REMOVE-APP", "/*", "JVMRoute=caf%C3%A9"); got.status != 200 || r.State().Node("caf\u00e9").Removed == 0 {
+	if got := r.roundTrip(t, "REMOVE-APP", "/*", "JVMRoute=caf%C3%A9"); got.status != 200 || r.State().Node("caf\u00e9").Removed == 0 {
 		t.Errorf("not removed: %v", got)
 	}
 }

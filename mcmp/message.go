@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// The methods. They are accepted in upper and lower case.
+// The MCMP methods. They are matched case-insensitively.
 const (
 	methodConfig  = "CONFIG"
 	methodEnable  = "ENABLE-APP"
@@ -23,10 +23,10 @@ const (
 	methodVersion = "VERSION"
 )
 
-// allow is the Allow header of a 405.
-const allow = "CONFIG, ENABLE-APP, DISABLE-APP, STOP-APP, REMOVE-APP, STATUS, PING, INFO, DUMP, VERSION"
+// allowedMethods is the Allow header of a 405 response.
+const allowedMethods = "CONFIG, ENABLE-APP, DISABLE-APP, STOP-APP, REMOVE-APP, STATUS, PING, INFO, DUMP, VERSION"
 
-// ops are the methods that are commands.
+// ops maps the methods that change the state to their operations.
 var ops = map[string]fsm.Op{
 	methodConfig:  fsm.OpConfig,
 	methodEnable:  fsm.OpEnable,
@@ -36,8 +36,8 @@ var ops = map[string]fsm.Op{
 	methodStatus:  fsm.OpStatus,
 }
 
-// canonical returns the method as the protocol writes it, "" if it is none.
-func canonical(method string) string {
+// canonicalMethod returns method in upper case, or "" if it is not an MCMP method.
+func canonicalMethod(method string) string {
 	m := strings.ToUpper(method)
 	switch m {
 	case methodPing, methodInfo, methodDump, methodVersion:
@@ -49,22 +49,21 @@ func canonical(method string) string {
 	return ""
 }
 
-// Longest values, in bytes, of fields for which package fsm has no limit.
+// Maximum lengths in bytes of the fields that package fsm does not limit.
 const (
 	maxPort = 6
 	maxType = 15
 )
 
-// Message is a request whose body has been read and found valid.
+// Message is a parsed and validated MCMP message.
 type Message struct {
-	Method  string      // as the protocol writes it
-	Command fsm.Command // CONFIG, *-APP, STATUS: only what the message says; id, origin and source are the listener's
-	NoLoad  bool        // STATUS without Load: a check, no command
-	Ping    Ping        // PING
+	Method  string      // in upper case
+	Command fsm.Command // for CONFIG, *-APP and STATUS; the listener adds the ID, origin and source
+	NoLoad  bool        // a STATUS without Load, which only requests a health check
+	Ping    Ping        // for PING
 }
 
-// Ping is what a PING asks to be checked: this replica when it is empty, a node,
-// or an address.
+// Ping is the target of a PING: a node, an address, or this replica if it is the zero value.
 type Ping struct {
 	Route  fsm.JVMRoute
 	Scheme string // lower case
@@ -72,11 +71,11 @@ type Ping struct {
 	Port   int
 }
 
-// Parse reads the body of a message. whole says that the target ended in "/*".
-// Every error is an *Error of Type SYNTAX. The body of INFO, DUMP and VERSION is
+// Parse parses and validates the body of a message. whole reports that the request target ended in
+// "/*". All errors are of type *Error, with the Type SYNTAX. The body of INFO, DUMP and VERSION is
 // ignored.
 func Parse(method string, whole bool, body []byte) (Message, error) {
-	m := Message{Method: canonical(method)}
+	m := Message{Method: canonicalMethod(method)}
 	var err error
 	switch m.Method {
 	case methodInfo, methodDump, methodVersion:
@@ -91,7 +90,7 @@ func Parse(method string, whole bool, body []byte) (Message, error) {
 		m.Command, err = parseApp(body, whole)
 		m.Command.Op = ops[m.Method]
 	default:
-		err = syntax("Command is not supported")
+		err = syntaxError("Command is not supported")
 	}
 	if err != nil {
 		return Message{}, err
@@ -99,20 +98,19 @@ func Parse(method string, whole bool, body []byte) (Message, error) {
 	return m, nil
 }
 
-// pair is one name and value of a body, decoded.
+// pair is one decoded field of a message body.
 type pair struct {
 	name  string // as received
-	key   string // in lower case: names are matched in any case
+	key   string // name in lower case, for case-insensitive matching
 	value string
 }
 
-// pairs splits a body at "&", each piece at its first "=". With strict (CONFIG)
-// a piece without name-value form or without value is an error; else empty
-// pieces are skipped.
-func pairs(body []byte, strict bool) ([]pair, error) {
+// parsePairs decodes a form-encoded body. If strict is set, as for CONFIG, a field without a value
+// is an error. Otherwise empty fields are skipped.
+func parsePairs(body []byte, strict bool) ([]pair, error) {
 	if len(body) == 0 {
 		if strict {
-			return nil, unreadable("empty body")
+			return nil, parseError("empty body")
 		}
 		return nil, nil
 	}
@@ -120,33 +118,33 @@ func pairs(body []byte, strict bool) ([]pair, error) {
 	for i, piece := range bytes.Split(body, []byte("&")) {
 		name, value, found := bytes.Cut(piece, []byte("="))
 		if strict && (!found || len(value) == 0) {
-			return nil, unreadable("pair %d has no value", i+1)
+			return nil, parseError("pair %d has no value", i+1)
 		}
 		if len(piece) == 0 {
 			continue
 		}
-		p := pair{name: decode(name), value: decode(value)}
+		p := pair{name: decodeFormValue(name), value: decodeFormValue(value)}
 		p.key = fsm.Lower(p.name)
 		checked := p.name
-		if !tolerant(p.key) {
+		if !allowsForbiddenChars(p.key) {
 			checked += p.value
 		}
-		if at := strings.IndexFunc(checked, forbidden); at >= 0 {
-			return nil, p.in(unreadable("pair %d contains byte %02X", i+1, checked[at]))
+		if at := strings.IndexFunc(checked, isForbiddenChar); at >= 0 {
+			return nil, p.annotateError(parseError("pair %d contains byte %02X", i+1, checked[at]))
 		}
 		list = append(list, p)
 	}
 	return list, nil
 }
 
-// tolerant fields may have forbidden characters. One application with such a name must not take out
-// the worker.
-func tolerant(key string) bool {
+// allowsForbiddenChars reports whether the parser accepts forbidden characters in a field. A SYNTAX
+// error would take the whole worker out of service because of one oddly named application.
+func allowsForbiddenChars(key string) bool {
 	return key == "alias" || key == "context" || key == "balancer" || key == "domain"
 }
 
-// forbidden characters would break INFO, XML or a header line for others.
-func forbidden(r rune) bool {
+// isForbiddenChar reports whether r could corrupt INFO, XML or a header line for other workers.
+func isForbiddenChar(r rune) bool {
 	switch r {
 	case '<', '>', '"', '\'', '\\':
 		return true
@@ -154,9 +152,9 @@ func forbidden(r rune) bool {
 	return r < 0x20 || r >= 0x7f && r < 0xa0
 }
 
-// decode undoes the form encoding: "+" is a blank, %XX a byte; a "%" without two
-// hex digits stays. What is not UTF-8 then is Latin-1, which a JVM with that character set sends.
-func decode(b []byte) string {
+// decodeFormValue decodes "+" and %XX, and leaves a "%" without two hex digits unchanged. A result
+// that is not valid UTF-8 is interpreted as Latin-1, which JVMs with that default charset send.
+func decodeFormValue(b []byte) string {
 	if b = unescape(b); utf8.Valid(b) {
 		return string(b)
 	}
@@ -198,19 +196,21 @@ func unhex(c byte) int {
 	return -1
 }
 
-// scalar checks a field that is not a list: a comma in it would break INFO.
-func scalar(label, value string, limit int) error {
+// checkScalar validates a field that is not a list. It must not contain a comma, which would
+// corrupt INFO.
+func checkScalar(label, value string, limit int) error {
 	if len(value) > limit {
 		return tooBig(label)
 	}
 	return noComma(label, value)
 }
 
-// group makes the name of a balancer or a domain. No client sends such a name, so a character that it
-// must not have is replaced, and one that is too long is cut.
-func group(value string, limit int) string {
+// sanitizeGroupName returns a valid balancer or domain name by replacing forbidden characters and
+// truncating to limit. That is safe because these names never have to match anything in a client
+// request.
+func sanitizeGroupName(value string, limit int) string {
 	value = strings.Map(func(r rune) rune {
-		if r == ',' || forbidden(r) {
+		if r == ',' || isForbiddenChar(r) {
 			return '_'
 		}
 		return r
@@ -231,13 +231,13 @@ func noComma(label, value string) error {
 // cookieName checks the name of the session cookie or path parameter.
 func cookieName(label, value string) error {
 	if len(value) > fsm.MaxCookie {
-		return syntax("A field is too big")
+		return syntaxError("A field is too big")
 	}
-	return scalar(label, value, fsm.MaxCookie)
+	return checkScalar(label, value, fsm.MaxCookie)
 }
 
-// list splits a list field and appends its elements to what came before.
-func list(value string, before []string) []string {
+// appendListElements appends the non-empty elements of a comma-separated value to before.
+func appendListElements(value string, before []string) []string {
 	for e := range strings.SplitSeq(value, ",") {
 		if e != "" {
 			before = append(before, e)
@@ -246,7 +246,7 @@ func list(value string, before []string) []string {
 	return before
 }
 
-// targets are the Alias and Context fields of a message, both of them lists.
+// targets collects the list fields Alias and Context of a message.
 type targets struct {
 	aliases, contexts     []string
 	hasAlias, hasContexts bool
@@ -256,22 +256,23 @@ func (t *targets) add(p pair) {
 	switch p.key {
 	case "alias":
 		t.hasAlias = true
-		t.aliases = list(p.value, t.aliases)
+		t.aliases = appendListElements(p.value, t.aliases)
 	case "context":
 		t.hasContexts = true
-		t.contexts = list(p.value, t.contexts)
+		t.contexts = appendListElements(p.value, t.contexts)
 	}
 }
 
-// into writes them to c; needed says that a message without both is wrong.
-func (t *targets) into(c *fsm.Command, needed bool) error {
+// applyTo validates the aliases and contexts and stores them in c. If needed is true, a message
+// that has neither is an error.
+func (t *targets) applyTo(c *fsm.Command, needed bool) error {
 	switch {
 	case !t.hasAlias && !t.hasContexts && needed:
-		return syntax("No Context and Alias in APP command")
+		return syntaxError("No Context and Alias in APP command")
 	case !t.hasAlias && t.hasContexts:
-		return syntax("Context without Alias")
+		return syntaxError("Context without Alias")
 	case t.hasAlias && !t.hasContexts:
-		return syntax("Alias without Context")
+		return syntaxError("Alias without Context")
 	case t.hasAlias && len(t.aliases) == 0:
 		return badValue("Alias")
 	case t.hasContexts && len(t.contexts) == 0:
@@ -284,20 +285,20 @@ func (t *targets) into(c *fsm.Command, needed bool) error {
 	return nil
 }
 
-// route checks a JVMRoute. The Java client trims what it reads in INFO: with a
-// blank around it a route would pass there for another worker's.
-func route(value string) (fsm.JVMRoute, error) {
-	err := scalar("JVMRoute", value, fsm.MaxRoute)
+// parseRoute validates a JVMRoute. Surrounding spaces are rejected because the Java client trims
+// the values in INFO, and would confuse the route with another worker's.
+func parseRoute(value string) (fsm.JVMRoute, error) {
+	err := checkScalar("JVMRoute", value, fsm.MaxRoute)
 	if err == nil && strings.Trim(value, " ") != value {
 		err = badValue("JVMRoute")
 	}
 	return fsm.JVMRoute(value), err
 }
 
-func noRoute() error { return syntax("JVMRoute can't be empty") }
+func noRoute() error { return syntaxError("JVMRoute can't be empty") }
 
 func parseApp(body []byte, whole bool) (fsm.Command, error) {
-	ps, err := pairs(body, false)
+	ps, err := parsePairs(body, false)
 	if err != nil {
 		return fsm.Command{}, err
 	}
@@ -305,28 +306,28 @@ func parseApp(body []byte, whole bool) (fsm.Command, error) {
 	var t targets
 	for _, p := range ps {
 		if p.value == "" {
-			continue // as if it were not there
+			continue // treated as absent
 		}
 		if p.key == "jvmroute" {
-			c.Route, err = route(p.value)
+			c.Route, err = parseRoute(p.value)
 		} else if !whole {
 			t.add(p)
 		}
 		if err != nil {
-			return fsm.Command{}, p.in(err)
+			return fsm.Command{}, p.annotateError(err)
 		}
 	}
 	if c.Route == "" {
 		return fsm.Command{}, noRoute()
 	}
-	if err := t.into(&c, !whole); err != nil {
+	if err := t.applyTo(&c, !whole); err != nil {
 		return fsm.Command{}, err
 	}
 	return c, nil
 }
 
 func parseStatus(body []byte) (c fsm.Command, noLoad bool, err error) {
-	ps, err := pairs(body, false)
+	ps, err := parsePairs(body, false)
 	if err != nil {
 		return c, false, err
 	}
@@ -339,7 +340,7 @@ func parseStatus(body []byte) (c fsm.Command, noLoad bool, err error) {
 		switch p.key {
 		case "jvmroute":
 			if p.value != "" {
-				c.Route, err = route(p.value)
+				c.Route, err = parseRoute(p.value)
 			}
 		case "load":
 			c.Load, err = parseLoad(p.value)
@@ -348,7 +349,7 @@ func parseStatus(body []byte) (c fsm.Command, noLoad bool, err error) {
 			err = invalidField(p.name)
 		}
 		if err != nil {
-			return fsm.Command{}, false, p.in(err)
+			return fsm.Command{}, false, p.annotateError(err)
 		}
 	}
 	if c.Route == "" {
@@ -357,7 +358,7 @@ func parseStatus(body []byte) (c fsm.Command, noLoad bool, err error) {
 	return c, noLoad, nil
 }
 
-// parseLoad reads -1 … 100; leading digits count.
+// parseLoad parses a load factor from -1 to 100. Any text after the leading digits is ignored.
 func parseLoad(s string) (int, error) {
 	n, ok := leadingInt(s)
 	if !ok || n < -1 || n > 100 || strings.Contains(s, ",") {
@@ -366,16 +367,16 @@ func parseLoad(s string) (int, error) {
 	return n, nil
 }
 
-// invalidField names a field STATUS and PING do not have.
+// invalidField returns the error for an unknown field in STATUS or PING.
 func invalidField(name string) error {
 	if len(name) > 64 {
 		name = name[:64]
 	}
-	return syntax(`Invalid field "%s" in message`, name)
+	return syntaxError(`Invalid field "%s" in message`, name)
 }
 
 func parsePing(body []byte) (Ping, error) {
-	ps, err := pairs(body, false)
+	ps, err := parsePairs(body, false)
 	if err != nil {
 		return Ping{}, err
 	}
@@ -386,9 +387,9 @@ func parsePing(body []byte) (Ping, error) {
 		}
 		switch p.key {
 		case "jvmroute":
-			q.Route, err = route(p.value)
+			q.Route, err = parseRoute(p.value)
 		case "scheme":
-			q.Scheme, err = fsm.Lower(p.value), scalar("Scheme", p.value, maxType)
+			q.Scheme, err = fsm.Lower(p.value), checkScalar("Scheme", p.value, maxType)
 		case "host":
 			q.Host, err = parseHost(p.value)
 		case "port":
@@ -397,7 +398,7 @@ func parsePing(body []byte) (Ping, error) {
 			err = invalidField(p.name)
 		}
 		if err != nil {
-			return Ping{}, p.in(err)
+			return Ping{}, p.annotateError(err)
 		}
 	}
 	if q.Route != "" {
@@ -407,17 +408,17 @@ func parsePing(body []byte) (Ping, error) {
 	case q == Ping{}:
 		return q, nil
 	case q.Scheme == "" || q.Host == "" || q.Port == 0:
-		return Ping{}, syntax("Mandatory field(s) missing in message")
+		return Ping{}, syntaxError("Mandatory field(s) missing in message")
 	}
 	switch q.Scheme {
 	case "ajp", "http", "https", "ws", "wss":
 		return q, nil
 	}
-	return Ping{}, syntax("Unsupported scheme")
+	return Ping{}, syntaxError("Unsupported scheme")
 }
 
-// leadingInt reads an optional sign and the digits after it; false without a
-// digit. What does not fit 32 bits becomes the nearest that does.
+// leadingInt parses an optional sign and the digits after it, clamping the result to 32 bits. It
+// returns false if there is no digit.
 func leadingInt(s string) (int, bool) {
 	n := 0
 	if n < len(s) && (s[0] == '-' || s[0] == '+') {

@@ -9,9 +9,9 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// TestParse reads testdata/parse.txt: a message, and what it means. The first
-// line names the method and, if it is "/*", the target.
-func TestParse(t *testing.T) {
+// Each case in testdata/parse.txt lists message bodies and their parsed form. The first line gives
+// the method, and the argument "whole" if the target is "/*".
+func TestParseMatchesDataFile(t *testing.T) {
 	datadriven.RunTest(t, "testdata/parse.txt", func(t *testing.T, d *datadriven.TestData) string {
 		var out strings.Builder
 		for line := range strings.SplitSeq(d.Input, "\n") {
@@ -20,17 +20,17 @@ func TestParse(t *testing.T) {
 				fmt.Fprintln(&out, err)
 				continue
 			}
-			fmt.Fprintln(&out, meaning(m))
+			fmt.Fprintln(&out, describeMessage(m))
 		}
 		return out.String()
 	})
 }
 
-// meaning is the canonical form of a message, without what CONFIG means by default.
-func meaning(m Message) string {
+// describeMessage returns the canonical form of a message, omitting CONFIG's default values.
+func describeMessage(m Message) string {
 	text := string(Format(m))
 	if m.Method == methodConfig {
-		n := defaults()
+		n := defaultNodeConfig()
 		plain := map[string]bool{}
 		var w writer
 		w.config(&n)
@@ -57,7 +57,7 @@ func meaning(m Message) string {
 	return text
 }
 
-// expand replaces {x*N} by N times x, and a lone "(empty)" by nothing.
+// expand replaces {x*N} with N repetitions of x, and a lone "(empty)" with the empty string.
 func expand(s string) string {
 	if s == "(empty)" {
 		return ""
@@ -78,7 +78,7 @@ func expand(s string) string {
 	}
 }
 
-// FuzzParse: what Parse accepts, Format writes so that Parse reads the same.
+// FuzzParse checks that every message that Parse accepts round-trips through Format.
 func FuzzParse(f *testing.F) {
 	for _, body := range []string{
 		"JVMRoute=w1", "JVMRoute=w1&Alias=localhost%2Cother&Context=%2F,/app", "JVMRoute=w1&Load=94", "JVMRoute=w1&Load=1.5",

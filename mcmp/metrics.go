@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// metrics are those whose names begin with quorate_mcmp_.
+// metrics holds the quorate_mcmp_* metrics.
 type metrics struct {
 	messages *prometheus.CounterVec
 	duration *prometheus.HistogramVec
@@ -27,8 +27,8 @@ func newMetrics() *metrics {
 	}
 }
 
-// count records an answer; kind is its Type, "" for a 200.
-func (m *metrics) count(command, kind string, took time.Duration) {
+// observe records a handled message. kind is the error Type, or "" for success.
+func (m *metrics) observe(command, kind string, took time.Duration) {
 	result := strings.ToLower(kind)
 	if kind == "" {
 		result = "ok"
@@ -37,7 +37,7 @@ func (m *metrics) count(command, kind string, took time.Duration) {
 	m.duration.WithLabelValues(command).Observe(took.Seconds())
 }
 
-// Collectors are the metrics of the Server, to be registered.
+// Collectors returns the Server's metrics, for registration with Prometheus.
 func (s *Server) Collectors() []prometheus.Collector {
 	return []prometheus.Collector{s.metrics.messages, s.metrics.duration}
 }

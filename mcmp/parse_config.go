@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// defaults are the values of fields that CONFIG leaves out.
-func defaults() fsm.NodeConfig {
+// defaultNodeConfig returns the values for the fields that a CONFIG omits.
+func defaultNodeConfig() fsm.NodeConfig {
 	return fsm.NodeConfig{
 		Type: "ajp", Host: "localhost", Port: 8009,
 		Ping: 10_000, TTL: 60_000, Smax: -1, FlushWait: 10,
@@ -20,42 +20,42 @@ func defaults() fsm.NodeConfig {
 }
 
 func parseConfig(body []byte) (fsm.Command, error) {
-	ps, err := pairs(body, true)
+	ps, err := parsePairs(body, true)
 	if err != nil {
 		return fsm.Command{}, err
 	}
-	n := defaults()
+	n := defaultNodeConfig()
 	c := fsm.Command{Op: fsm.OpConfig, Config: &n}
 	var t targets
 	for _, p := range ps {
 		switch p.key {
 		case "jvmroute":
-			c.Route, err = route(p.value)
+			c.Route, err = parseRoute(p.value)
 		case "alias", "context":
 			t.add(p)
 		default:
-			err = set(&n, p)
+			err = setConfigField(&n, p)
 		}
 		if err != nil {
-			return fsm.Command{}, p.in(err)
+			return fsm.Command{}, p.annotateError(err)
 		}
 	}
 	if c.Route == "" {
 		return fsm.Command{}, noRoute()
 	}
-	if err := t.into(&c, false); err != nil {
+	if err := t.applyTo(&c, false); err != nil {
 		return fsm.Command{}, err
 	}
 	return c, nil
 }
 
-// set writes one field of CONFIG into n. Unknown names are ignored.
-func set(n *fsm.NodeConfig, p pair) (err error) {
+// setConfigField stores one CONFIG field in n. Unknown fields are ignored.
+func setConfigField(n *fsm.NodeConfig, p pair) (err error) {
 	switch p.key {
 	case "balancer":
-		n.Balancer = group(fsm.Lower(p.value), fsm.MaxBalancer)
+		n.Balancer = sanitizeGroupName(fsm.Lower(p.value), fsm.MaxBalancer)
 	case "domain":
-		n.Domain = group(p.value, fsm.MaxDomain)
+		n.Domain = sanitizeGroupName(p.value, fsm.MaxDomain)
 	case "host":
 		n.Host, err = parseHost(p.value)
 	case "port":
@@ -63,11 +63,11 @@ func set(n *fsm.NodeConfig, p pair) (err error) {
 	case "type":
 		n.Type, err = parseType(p.value)
 	case "ping":
-		n.Ping, err = parseTime("Ping", p.value, second, n.Ping)
+		n.Ping, err = parseTime("Ping", p.value, millisPerSecond, n.Ping)
 	case "timeout":
-		n.Timeout, err = parseTime("Timeout", p.value, second, n.Timeout)
+		n.Timeout, err = parseTime("Timeout", p.value, millisPerSecond, n.Timeout)
 	case "ttl":
-		n.TTL, err = parseTime("TTL", p.value, second, n.TTL)
+		n.TTL, err = parseTime("TTL", p.value, millisPerSecond, n.TTL)
 	case "flushwait":
 		n.FlushWait, err = parseTime("Flushwait", p.value, 1, n.FlushWait)
 	case "smax":
@@ -92,10 +92,10 @@ func set(n *fsm.NodeConfig, p pair) (err error) {
 	return err
 }
 
-// parseHost accepts a name or an address, and puts an IPv6 address in brackets. A zone is removed,
-// because it means nothing on this machine.
+// parseHost validates a host name or IP address. An IPv6 address is put in brackets, and its zone
+// is removed because it has no meaning on this host.
 func parseHost(s string) (string, error) {
-	if err := scalar("Host", s, fsm.MaxHost); err != nil {
+	if err := checkScalar("Host", s, fsm.MaxHost); err != nil {
 		return "", err
 	}
 	if strings.ContainsAny(s, "[:") {
@@ -118,7 +118,7 @@ func parseHost(s string) (string, error) {
 }
 
 func parsePort(s string) (int, error) {
-	if err := scalar("Port", s, maxPort); err != nil {
+	if err := checkScalar("Port", s, maxPort); err != nil {
 		return 0, err
 	}
 	p, err := strconv.ParseUint(s, 10, 16)
@@ -129,7 +129,7 @@ func parsePort(s string) (int, error) {
 }
 
 func parseType(s string) (string, error) {
-	if err := scalar("Type", s, maxType); err != nil {
+	if err := checkScalar("Type", s, maxType); err != nil {
 		return "", err
 	}
 	switch s {
@@ -139,11 +139,12 @@ func parseType(s string) (string, error) {
 	return "", badValue("Type")
 }
 
-const second = 1000 // ms
+const millisPerSecond = 1000
 
-// parseTime reads digits and an optional unit: s, h, ms, mi, or a longer word that begins so, in
-// upper or lower case. Without a unit the number counts in unit, which is in ms. The result is in
-// ms and fits a time.Duration. A negative number means the default, as in the worker's own settings.
+// parseTime parses a duration and returns it in milliseconds, within the range of a time.Duration.
+// The digits can be followed by a case-insensitive suffix that starts with s, h, ms or mi. Without
+// a suffix, the number is multiplied by unit. A negative number selects otherwise, as in the
+// worker's own settings.
 func parseTime(label, s string, unit, otherwise int64) (int64, error) {
 	if n, ok := leadingInt(s); ok && n < 0 {
 		return otherwise, nil
@@ -152,18 +153,18 @@ func parseTime(label, s string, unit, otherwise int64) (int64, error) {
 	switch suffix := fsm.Lower(s)[len(digits):]; {
 	case suffix == "":
 	case suffix[0] == 's':
-		unit = second
+		unit = millisPerSecond
 	case suffix[0] == 'h':
-		unit = 3600 * second
+		unit = 3600 * millisPerSecond
 	case strings.HasPrefix(suffix, "ms"):
 		unit = 1
 	case strings.HasPrefix(suffix, "mi"):
-		unit = 60 * second
+		unit = 60 * millisPerSecond
 	default:
 		return 0, badValue(label)
 	}
 	n, err := strconv.ParseUint(digits, 10, 63)
-	const most = 1 << 41 // ms: 69 years
+	const most = 1 << 41 // ms, about 69 years
 	if err != nil || n > uint64(most/unit) {
 		return 0, badValue(label)
 	}
@@ -187,7 +188,7 @@ const (
 	flushAuto
 )
 
-// flushWords are their names in INFO.
+// flushWords holds the names of the FlushPackets values in INFO.
 var flushWords = [...]string{flushOff: "Off", flushOn: "On", flushAuto: "Auto"}
 
 func parseFlush(s string) int {
@@ -200,7 +201,7 @@ func parseFlush(s string) int {
 	return flushOff
 }
 
-// atoi works as in C: only the leading digits count, and without any the result is 0.
+// atoi behaves like C's atoi: it parses the leading digits, and returns 0 if there are none.
 func atoi(s string) int {
 	n, _ := leadingInt(s)
 	return n

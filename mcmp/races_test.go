@@ -9,10 +9,10 @@ import (
 	"github.com/quorate/quorate/mcmp/client"
 )
 
-// INFO shows a worker with its applications. Before its CONFIG comes, it is removed. It enables only
-// what INFO did not show, so it must be told that the others are missing.
+// A worker is removed between its INFO and its CONFIG. It enables only the contexts that INFO did
+// not list, so the server must make it resend the others.
 func TestRemovedWhileItRegisters(t *testing.T) {
-	taken := defaults()
+	taken := defaultNodeConfig()
 	taken.Type, taken.Host, taken.Port = "http", "10.0.0.1", 8080
 	for name, remove := range map[string]fsm.Command{
 		"by another worker at its address": {Op: fsm.OpConfig, Route: "w2", Config: &taken, Gone: []fsm.JVMRoute{"w1"}},
@@ -20,7 +20,7 @@ func TestRemovedWhileItRegisters(t *testing.T) {
 		"because it was unreachable":       {Op: fsm.OpExpire, Route: "w1"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t, nil)
+			r := newTestServer(t, nil)
 			if err := javaWorker(t, r, host([]string{"localhost"}, "/a", "/b")).Cycle(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -49,7 +49,7 @@ func TestRemovedWhileItRegisters(t *testing.T) {
 			if err := restarted.Cycle(t.Context()); err != nil {
 				t.Error(err)
 			}
-			if got := r.served(); !slices.Equal(got, []string{"/a", "/b", "/new"}) {
+			if got := r.enabledContexts(); !slices.Equal(got, []string{"/a", "/b", "/new"}) {
 				t.Errorf("it serves %q", got)
 			}
 		})

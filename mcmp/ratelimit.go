@@ -9,12 +9,12 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// maxSources is how many sources are remembered, at most.
+// maxSources limits the number of entries in a sourceLimiter or logThrottle.
 const maxSources = 8192
 
-// limiter slows down sources that send too many messages (mcmp.rate): a message waits for its turn.
-// If more than maxSources are busy at the same time, the further ones share one rate.
-type limiter struct {
+// sourceLimiter enforces mcmp.rate for each source address by delaying messages. If more than
+// maxSources are active, the additional sources share one token bucket.
+type sourceLimiter struct {
 	rate  rate.Limit
 	burst int
 
@@ -23,28 +23,28 @@ type limiter struct {
 	others  *rate.Limiter
 }
 
-func newLimiter(perSecond float64, burst int) *limiter {
+func newSourceLimiter(perSecond float64, burst int) *sourceLimiter {
 	r := rate.Limit(perSecond)
 	if perSecond < 0 {
 		r = rate.Inf
 	}
-	return &limiter{rate: r, burst: burst, sources: map[netip.Addr]*rate.Limiter{}, others: rate.NewLimiter(r, burst)}
+	return &sourceLimiter{rate: r, burst: burst, sources: map[netip.Addr]*rate.Limiter{}, others: rate.NewLimiter(r, burst)}
 }
 
-// wait returns when a message of source may go on. It returns an error at once if that is after
-// ctx's deadline.
-func (l *limiter) wait(ctx context.Context, source netip.Addr) error {
-	return l.of(source).Wait(ctx)
+// wait blocks until a message from source is allowed. It returns an error immediately if that would
+// be after ctx's deadline.
+func (l *sourceLimiter) wait(ctx context.Context, source netip.Addr) error {
+	return l.forSource(source).Wait(ctx)
 }
 
-func (l *limiter) of(source netip.Addr) *rate.Limiter {
+func (l *sourceLimiter) forSource(source netip.Addr) *rate.Limiter {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if r := l.sources[source]; r != nil {
 		return r
 	}
 	if len(l.sources) >= maxSources {
-		for a, r := range l.sources { // a full bucket remembers nothing
+		for a, r := range l.sources { // a full bucket is equivalent to a new one
 			if r.Tokens() >= float64(l.burst) {
 				delete(l.sources, a)
 			}
@@ -58,18 +58,20 @@ func (l *limiter) of(source netip.Addr) *rate.Limiter {
 	return r
 }
 
-// once says whether a key comes for the first time, or for the first time in a period; 0 means for
-// ever. When it is full, the answer for an unknown key is no.
-type once struct {
+// A logThrottle allows one log message per key and period, or only one ever if the period is 0.
+// When it is full, it suppresses the messages for new keys.
+type logThrottle struct {
 	period time.Duration
 
 	mu   sync.Mutex
 	seen map[string]time.Time // guarded by mu
 }
 
-func newOnce(period time.Duration) *once { return &once{period: period, seen: map[string]time.Time{}} }
+func newLogThrottle(period time.Duration) *logThrottle {
+	return &logThrottle{period: period, seen: map[string]time.Time{}}
+}
 
-func (o *once) first(key string) bool {
+func (o *logThrottle) shouldLog(key string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := time.Now()

@@ -16,21 +16,21 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Refused is a worker that a replica has refused lately, so that the worker or one of its applications may
-// be out of service. All texts are fit for people.
+// Refused describes a worker whose message a replica has recently rejected, so that the worker or
+// one of its contexts may be out of service. All strings are sanitized for display.
 type Refused struct {
-	Worker string // its JVMRoute, "" without one
+	Worker string // its JVMRoute, or "" if the message had none
 	Source string
-	Why    string // Port field has bad value (Port=0)
+	Why    string // for example "Port field has bad value (Port=0)"
 	At     time.Time
 }
 
 const (
-	refusedFor = 10 * time.Minute
-	maxRefused = 100 // workers that are remembered
+	refusalTTL = 10 * time.Minute
+	maxRefused = 100 // maximum number of workers tracked
 )
 
-// refusals remembers the workers that were refused, until they are accepted or refusedFor is over.
+// refusals tracks rejected workers until they are accepted or refusalTTL expires.
 type refusals struct {
 	mu   sync.Mutex
 	last map[refusalKey]Refused // guarded by mu
@@ -52,30 +52,31 @@ func (rs *refusals) add(r Refused) {
 	rs.last[key] = r
 }
 
-// accepted forgets a worker whose CONFIG was accepted. If something else of it is still wrong, it is refused
-// again at once.
-func (rs *refusals) accepted(source, worker string) {
+// forgetWorker removes a worker whose CONFIG was accepted. If another of its messages is still
+// invalid, that message adds it again right away.
+func (rs *refusals) forgetWorker(source, worker string) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	delete(rs.last, refusalKey{source, printable(worker)})
+	delete(rs.last, refusalKey{source, toPrintable(worker)})
 }
 
-// Refused lists the workers that this replica has refused in the last 10 minutes and not accepted since, the
-// last one first.
+// Refused returns the workers that this replica has rejected in the last 10 minutes and not
+// accepted since, most recent first.
 func (s *Server) Refused() []Refused {
 	s.refusals.mu.Lock()
 	defer s.refusals.mu.Unlock()
-	maps.DeleteFunc(s.refusals.last, func(_ refusalKey, r Refused) bool { return time.Since(r.At) >= refusedFor })
+	maps.DeleteFunc(s.refusals.last, func(_ refusalKey, r Refused) bool { return time.Since(r.At) >= refusalTTL })
 	return slices.SortedFunc(maps.Values(s.refusals.last), func(a, b Refused) int {
 		return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.Worker, b.Worker))
 	})
 }
 
-// refuseMessage logs that a complete message was refused. It remembers the worker if the message is to blame.
-// That a worker is not known is the usual reason to send a CONFIG.
-func (s *Server) refuseMessage(ctx context.Context, source netip.Addr, method string, body []byte, err error) {
-	e, worker := refusal(err), routeIn(body)
-	s.refuse(ctx, source, worker, method, e.Type, err)
+// recordRefusal logs a rejected message, and adds the worker to the list of refused workers if the
+// message itself was at fault. A MEM error for a message other than CONFIG is not listed, because
+// it is the normal prompt for an unknown worker to register.
+func (s *Server) recordRefusal(ctx context.Context, source netip.Addr, method string, body []byte, err error) {
+	e, worker := toProtocolError(err), routeIn(body)
+	s.logRefusal(ctx, source, worker, method, e.Type, err)
 	_, command := ops[method]
 	if e.Type == typeGeneral || !command || !errors.As(err, new(*Error)) || e.Type == typeMem && method != methodConfig {
 		return
@@ -88,15 +89,16 @@ func (s *Server) refuseMessage(ctx context.Context, source netip.Addr, method st
 	if what != "" {
 		why += " (" + what + ")"
 	}
-	s.refusals.add(Refused{Worker: printable(worker), Source: source.String(), Why: short(why, worker), At: time.Now()})
+	s.refusals.add(Refused{Worker: toPrintable(worker), Source: source.String(), Why: sanitizeWorkerName(why, worker), At: time.Now()})
 }
 
-// refuse logs that a message was refused, at most once a minute for each source, worker, type and field.
-func (s *Server) refuse(ctx context.Context, source netip.Addr, worker, command, kind string, err error) {
-	args := []any{"source", source.String(), "command", command, "type", kind, "error", short(err.Error(), worker)}
+// logRefusal logs a rejected message, at most once a minute for each combination of source, worker,
+// type and field.
+func (s *Server) logRefusal(ctx context.Context, source netip.Addr, worker, command, kind string, err error) {
+	args := []any{"source", source.String(), "command", command, "type", kind, "error", sanitizeWorkerName(err.Error(), worker)}
 	key := source.String() + " " + kind + " " + worker
 	if worker != "" {
-		args = append(args, "worker", printable(worker))
+		args = append(args, "worker", toPrintable(worker))
 	}
 	if e, ok := errors.AsType[*Error](err); ok && e.Field != "" {
 		args = append(args, "field", e.Field, "value", e.Value)
@@ -105,24 +107,24 @@ func (s *Server) refuse(ctx context.Context, source netip.Addr, worker, command,
 			args = append(args, "holder", e.Holder)
 		}
 	}
-	if s.refused.first(key) {
+	if s.refusalLog.shouldLog(key) {
 		s.log.WarnContext(ctx, "message refused", args...)
 	}
 }
 
-// routeIn returns the JVMRoute in a body that may be unreadable, "" if it has none.
+// routeIn extracts the JVMRoute from a possibly malformed body. It returns "" if there is none.
 func routeIn(body []byte) string {
 	for piece := range bytes.SplitSeq(body, []byte("&")) {
-		if name, value, _ := bytes.Cut(piece, []byte("=")); strings.EqualFold(decode(name), "jvmroute") {
-			return decode(value)
+		if name, value, _ := bytes.Cut(piece, []byte("=")); strings.EqualFold(decodeFormValue(name), "jvmroute") {
+			return decodeFormValue(value)
 		}
 	}
 	return ""
 }
 
-// printable makes a value of a message fit for a log and a terminal: control characters are escaped, and a
-// long value is cut.
-func printable(value string) string {
+// toPrintable makes a value safe for logs and terminals by escaping control characters and
+// truncating it.
+func toPrintable(value string) string {
 	const most = 60
 	quoted := strconv.Quote(value[:min(len(value), 4*most)])
 	runes := []rune(quoted[1 : len(quoted)-1])
@@ -132,37 +134,38 @@ func printable(value string) string {
 	return string(runes[:most-1]) + "…"
 }
 
-// short makes a text fit for people that may have the name of a worker in it.
-func short(text, worker string) string {
+// sanitizeWorkerName replaces each occurrence of worker in text with its printable form.
+func sanitizeWorkerName(text, worker string) string {
 	if worker == "" {
 		return text
 	}
-	return strings.ReplaceAll(text, worker, printable(worker))
+	return strings.ReplaceAll(text, worker, toPrintable(worker))
 }
 
-// in adds to an error which field of a message is wrong.
-func (p pair) in(err error) error {
+// annotateError records p as the offending field in err.
+func (p pair) annotateError(err error) error {
 	if e, ok := errors.AsType[*Error](err); ok {
-		e.Field, e.Value = printable(p.name), printable(p.value)
+		e.Field, e.Value = toPrintable(p.name), toPrintable(p.value)
 	}
 	return err
 }
 
-// held adds to the refusal of a CONFIG by the state which worker has its name or its address.
-func (s *Server) held(c fsm.Command, err error) error {
+// annotateConflict adds to the error of a rejected CONFIG which worker already has the route or the
+// address.
+func (s *Server) annotateConflict(c fsm.Command, err error) error {
 	e, ok := errors.AsType[*Error](err)
 	if !ok || e.Type != typeMem || c.Op != fsm.OpConfig {
 		return err
 	}
-	for _, n := range rivals(s.c.State(), c) {
+	for _, n := range conflictingNodes(s.cfg.State(), c) {
 		if slices.Contains(c.Gone, n.Route) {
 			continue
 		}
-		e.Field, e.Value = "Host", printable(addressOf(c.Config))
-		e.Holder = printable(string(n.Route)) + " is at " + printable(n.Config.URL())
+		e.Field, e.Value = "Host", toPrintable(addressOf(c.Config))
+		e.Holder = toPrintable(string(n.Route)) + " is at " + toPrintable(n.Config.URL())
 		if n.Route == c.Route {
-			e.Field, e.Value = "JVMRoute", printable(string(c.Route))
-			break // the state looks at the name first
+			e.Field, e.Value = "JVMRoute", toPrintable(string(c.Route))
+			break // the state machine reports a route conflict first
 		}
 	}
 	return err

@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// A worker that is refused is named with what is wrong, in the log and in Refused, until it is accepted.
+// A rejected worker appears with the reason in the log, and in Refused until it is accepted.
 func TestRefusedWorkers(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	r.register(t, "app-1", 8080)
 	r.register(t, "app-3", 8083)
 	long := strings.Repeat("x", 2000)
@@ -21,14 +21,14 @@ func TestRefusedWorkers(t *testing.T) {
 			`Node with "app-3" JVMRoute already exists (app-3 is at http://127.0.0.1:8083)`},
 		{"JVMRoute=app-4&Type=HTTP", `worker=app-4 field=Type value=HTTP`, "Type field has bad value (Type=HTTP)"},
 		{"Port=0&JVMRoute=app-5", `worker=app-5 field=Port value=0`, "Port field has bad value (Port=0)"},
-		{"JVMRoute=app-5&Type=HTTP", `worker=app-5 field=Type value=HTTP`, "Type field has bad value (Type=HTTP)"}, // the next mistake
+		{"JVMRoute=app-5&Type=HTTP", `worker=app-5 field=Type value=HTTP`, "Type field has bad value (Type=HTTP)"}, // a second error from the same worker
 		{"JVMRoute=app-6&Host=a%1B%5B2Jb", `worker=app-6 field=Host value=a\x1b[2Jb`, `The message cannot be parsed: pair 2 contains byte 1B (Host=a\x1b[2Jb)`},
 		{"JVMRoute=app-7&Host=" + long, `worker=app-7 field=Host value=` + long[:59] + "…", "Host field too big (Host=" + long[:59] + "…)"},
 		{"JVMRoute=" + long, `worker=` + long[:59] + "… field=JVMRoute value=" + long[:59] + "…", "JVMRoute field too big (JVMRoute=" + long[:59] + "…)"},
 		{"Port=8080", `error="SYNTAX: JVMRoute can't be empty"`, "JVMRoute can't be empty"},
 	} {
 		for range 2 {
-			if a := r.ask(t, "CONFIG", "/", c.body); a.status != 500 {
+			if a := r.roundTrip(t, "CONFIG", "/", c.body); a.status != 500 {
 				t.Errorf("%.60s: %s", c.body, a)
 			}
 		}
@@ -45,21 +45,21 @@ func TestRefusedWorkers(t *testing.T) {
 
 	full := &Error{Type: typeGeneral, Mess: "GENERAL: The disk of this replica is full"}
 	taken := fsm.Command{Op: fsm.OpConfig, Route: "app-2", Config: &fsm.NodeConfig{Type: "http", Host: "127.0.0.1", Port: 8080}}
-	if r.server.held(taken, full); full.Holder != "" {
+	if r.server.annotateConflict(taken, full); full.Holder != "" {
 		t.Errorf("%s is to blame for a full disk", full.Holder)
 	}
 
 	r.register(t, "app-5", 8085)
-	r.ask(t, "STATUS", "/", "JVMRoute=nobody&Load=1") // the usual question of a worker that has to register
+	r.roundTrip(t, "STATUS", "/", "JVMRoute=nobody&Load=1") // a normal error for a worker that has yet to register
 	if n, all := len(r.server.Refused()), fmt.Sprint(r.server.Refused()); n != 7 || strings.Contains(all, "app-5") || strings.Contains(all, "nobody") {
 		t.Errorf("after app-5 was accepted: %s", all)
 	}
-	r.ask(t, "ENABLE-APP", "/", "JVMRoute=app-5&Context=/shop")
+	r.roundTrip(t, "ENABLE-APP", "/", "JVMRoute=app-5&Context=/shop")
 	if got := r.server.Refused()[0]; got.Worker != "app-5" || got.Why != "Context without Alias" {
 		t.Errorf("%+v", got)
 	}
 	for i := range 2 * maxRefused {
-		r.ask(t, "CONFIG", "/", fmt.Sprintf("JVMRoute=many%d&Port=0", i))
+		r.roundTrip(t, "CONFIG", "/", fmt.Sprintf("JVMRoute=many%d&Port=0", i))
 	}
 	if all := r.server.Refused(); len(all) != maxRefused || all[0].Worker != fmt.Sprintf("many%d", 2*maxRefused-1) {
 		t.Errorf("%d workers, the last one is %s", len(all), all[0].Worker)

@@ -5,48 +5,49 @@ import (
 	"io"
 )
 
-// text writes the text of an answer. Each time it is the same.
-type text func(io.Writer)
+// A bodyWriter writes a reply body. It must write the same bytes on every call, because a large
+// body is written twice: once to measure it and once to send it.
+type bodyWriter func(io.Writer)
 
-// bytes is the text as a whole.
-func (t text) bytes() []byte {
+// bytes returns the whole body.
+func (t bodyWriter) bytes() []byte {
 	var b bytes.Buffer
 	t(&b)
 	return b.Bytes()
 }
 
-// keptBody is how long a body may be, in bytes, to be kept until it is sent.
-const keptBody = 64 << 10
+// maxBufferedBody is the size in bytes above which a body is streamed instead of buffered.
+const maxBufferedBody = 64 << 10
 
-// tell makes t the body of a reply.
+// setBody makes t the body of the reply.
 //
-// Thousands of workers have megabytes of INFO, and many may ask at once. So a long text is only measured
-// here, and written again when the reply is sent.
-func (r *reply) tell(t text) {
-	var m meter
+// With thousands of workers, INFO is megabytes long, and many of them can request it concurrently.
+// A large body is therefore only measured here, and generated again when the reply is sent.
+func (r *reply) setBody(t bodyWriter) {
+	var m bodyMeter
 	t(&m)
-	r.length, r.foreign = m.length, m.foreign
-	if m.length <= keptBody {
-		r.body = m.begin
+	r.length, r.nonASCII = m.length, m.nonASCII
+	if m.length <= maxBufferedBody {
+		r.body = m.buffered
 	} else {
-		r.long = t
+		r.stream = t
 	}
 }
 
-// meter counts bytes, and keeps the first ones.
-type meter struct {
-	length  int
-	foreign bool // some are not ASCII
-	begin   []byte
+// bodyMeter measures a body, and buffers it unless it exceeds maxBufferedBody.
+type bodyMeter struct {
+	length   int
+	nonASCII bool
+	buffered []byte
 }
 
-func (m *meter) Write(b []byte) (int, error) {
+func (m *bodyMeter) Write(b []byte) (int, error) {
 	m.length += len(b)
-	m.foreign = m.foreign || !isASCII(b)
-	if m.length <= keptBody {
-		m.begin = append(m.begin, b...)
+	m.nonASCII = m.nonASCII || !isASCII(b)
+	if m.length <= maxBufferedBody {
+		m.buffered = append(m.buffered, b...)
 	} else {
-		m.begin = nil
+		m.buffered = nil
 	}
 	return len(b), nil
 }

@@ -8,12 +8,12 @@ import (
 
 // A worker's text cannot add a line or a field to a reply.
 func TestRepliesEncodeTextOfWorkers(t *testing.T) {
-	r := newRig(t, nil)
+	r := newTestServer(t, nil)
 	const route = "w1&State=OK"
 	r.register(t, url.QueryEscape(route), 8080)
 	from := "JVMRoute=" + url.QueryEscape(route)
 	for _, text := range []string{"/a\nb&Requests=9", "/a\r\nb", "/a\u2028b", "/100%+x"} {
-		a := r.ask(t, "STOP-APP", "/", from+"&Alias="+url.QueryEscape(text)+"&Context="+url.QueryEscape(text))
+		a := r.roundTrip(t, "STOP-APP", "/", from+"&Alias="+url.QueryEscape(text)+"&Context="+url.QueryEscape(text))
 		line := strings.TrimSuffix(a.body, "\n")
 		fields, err := url.ParseQuery(line)
 		if err != nil || strings.ContainsAny(line, "\r\n\u2028") || len(fields) != 5 || len(fields["Requests"]) != 1 ||
@@ -22,11 +22,11 @@ func TestRepliesEncodeTextOfWorkers(t *testing.T) {
 		}
 	}
 	for method, body := range map[string]string{"STATUS": from + "&Load=50", "PING": from} {
-		if a := r.ask(t, method, "/", body); strings.Count(a.body, "&State=") != 1 {
+		if a := r.roundTrip(t, method, "/", body); strings.Count(a.body, "&State=") != 1 {
 			t.Errorf("%s: %q", method, a.body)
 		}
 	}
-	if e := syntax(`Invalid field "%s" in message`, "a\r\nType: MEM"); strings.ContainsAny(e.Mess, "\r\n") {
+	if e := syntaxError(`Invalid field "%s" in message`, "a\r\nType: MEM"); strings.ContainsAny(e.Mess, "\r\n") {
 		t.Errorf("the Mess header has a line break: %q", e.Mess)
 	}
 }

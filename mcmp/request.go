@@ -10,53 +10,53 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// Limits of a request head; what exceeds them is 414 or 431.
+// Limits on the request line and headers. Exceeding them results in 414 or 431.
 const (
 	maxLine    = 8 << 10
-	maxHead    = 32 << 10 // all header lines, and all chunk extensions and trailers
+	maxHead    = 32 << 10 // for all header lines, and separately for chunk extensions and trailers
 	maxHeaders = 100
 )
 
-// bufferSize is enough for nearly all messages.
+// bufferSize is the initial size of the read buffer, which fits nearly all messages.
 const bufferSize = 4 << 10
 
-// request is one MCMP request. It is read by the same rules as a request of a client
-// (package http1): one that two parsers could understand in different ways is refused, never
-// repaired. The heads that real workers send are far from the limits of these rules.
+// request is one MCMP request. It is parsed by package http1 under the same rules as client
+// traffic, so an ambiguous request is rejected rather than repaired. The requests of real workers
+// are well within these rules.
 type request struct {
 	method    string
-	path      string // up to the first "?", in origin form, or "*"
-	accept    string // all values of Accept
-	check     string // that of loop.Check
-	close     bool   // the client closes, or has not asked an HTTP/1.0 connection to stay
-	keepAlive bool   // HTTP/1.0 that asked to stay
-	worker    bool   // it comes from mod_cluster's client
-	first     bool   // of its connection
-	length    int64  // of the body; -1: chunked
+	path      string // origin-form target without the query, or "*"
+	accept    string // all Accept values, joined
+	check     string // value of the loopdetect.Check header
+	close     bool   // Connection: close, or HTTP/1.0 without keep-alive
+	keepAlive bool   // HTTP/1.0 with Connection: keep-alive
+	worker    bool   // sent by the mod_cluster client
+	first     bool   // the first request on its connection
+	length    int64  // body length; -1 if chunked
 	body      []byte
 }
 
-// whole says that the target ends in "/*": the message is for a whole node.
-func (r *request) whole() bool { return strings.HasSuffix(r.path, "/*") }
+// isWildcard reports whether the target ends in "/*", which applies the message to the whole node.
+func (r *request) isWildcard() bool { return strings.HasSuffix(r.path, "/*") }
 
-// errNoRequest: the connection ended, or its time was over, before a request began.
+// errNoRequest reports that the connection closed or timed out before a request started.
 var errNoRequest = errors.New("no request")
 
-// errTooLong: the body exceeds max_message_bytes.
+// errTooLong reports that the body exceeds mcmp.max_message_bytes.
 var errTooLong = errors.New("message too long")
 
-// errFields is of a head with too many lines.
+// errFields reports that a request has more than maxHeaders fields.
 var errFields = &http1.Error{Status: 431, Reason: "too many headers"}
 
-// reader takes requests off a connection, one after the other. An *http1.Error is the status
-// to refuse a request with; the connection cannot go on after any error.
-type reader struct {
+// requestReader reads successive requests from a connection. An *http1.Error carries the status
+// with which to reject the request. The connection cannot be reused after any error.
+type requestReader struct {
 	from io.Reader
-	buf  []byte // what was read and not taken
+	buf  []byte // bytes read but not yet consumed
 }
 
-// more reads at least one byte.
-func (r *reader) more() error {
+// fill reads at least one more byte into the buffer.
+func (r *requestReader) fill() error {
 	if len(r.buf) == cap(r.buf) {
 		r.buf = slices.Grow(r.buf, bufferSize)
 	}
@@ -65,14 +65,15 @@ func (r *reader) more() error {
 	switch {
 	case n > 0:
 		return nil
-	case errors.Is(err, io.EOF): // not the orderly end between two requests
+	case errors.Is(err, io.EOF): // EOF between requests is handled by readHeader
 		return io.ErrUnexpectedEOF
 	}
 	return err
 }
 
-// take drops n bytes. A connection that waits for its next request keeps no large buffer.
-func (r *reader) take(n int) {
+// consume removes n bytes from the buffer. It releases a large buffer once it is empty, so that
+// idle connections stay small.
+func (r *requestReader) consume(n int) {
 	if n == len(r.buf) && cap(r.buf) > bufferSize {
 		r.buf = nil
 		return
@@ -80,13 +81,13 @@ func (r *reader) take(n int) {
 	r.buf = append(r.buf[:0], r.buf[n:]...)
 }
 
-// head reads a request up to its body. started is called when its first byte is there.
-func (r *reader) head(started func()) (*request, error) {
-	if len(r.buf) == 0 && r.more() != nil {
+// readHeader reads a request up to its body. It calls started when the first byte has arrived.
+func (r *requestReader) readHeader(started func()) (*request, error) {
+	if len(r.buf) == 0 && r.fill() != nil {
 		return nil, errNoRequest
 	}
 	started()
-	h := http1.Request{Asterisk: true} // 400 follows, but the connection goes on
+	h := http1.Request{Asterisk: true} // buildReply rejects "*" with 400 but keeps the connection open
 	for {
 		n, bad := h.Parse(r.buf, http1.Limits{Line: maxLine, Header: maxHead})
 		switch {
@@ -96,16 +97,16 @@ func (r *reader) head(started func()) (*request, error) {
 			return nil, errFields
 		case n > 0:
 			req := requestOf(&h, r.buf)
-			r.take(n)
+			r.consume(n)
 			return req, nil
 		}
-		if err := r.more(); err != nil {
+		if err := r.fill(); err != nil {
 			return nil, err
 		}
 	}
 }
 
-// requestOf copies what matters from a head that was parsed in b.
+// requestOf copies the relevant fields of h, which was parsed from b.
 func requestOf(h *http1.Request, b []byte) *request {
 	old := h.Minor == 0
 	req := &request{
@@ -128,31 +129,31 @@ func requestOf(h *http1.Request, b []byte) *request {
 	return req
 }
 
-// body reads the body of a request. More than limit bytes are errTooLong.
-func (r *reader) body(req *request, limit int64) error {
+// readBody reads the request body. It returns errTooLong if the body exceeds limit bytes.
+func (r *requestReader) readBody(req *request, limit int64) error {
 	if req.length < 0 {
-		return r.chunks(req, limit)
+		return r.readChunkedBody(req, limit)
 	}
 	if req.length > limit {
 		return errTooLong
 	}
 	for int64(len(r.buf)) < req.length {
-		if err := r.more(); err != nil {
+		if err := r.fill(); err != nil {
 			return err
 		}
 	}
 	req.body = slices.Clone(r.buf[:req.length])
-	r.take(int(req.length))
+	r.consume(int(req.length))
 	return nil
 }
 
-func (r *reader) chunks(req *request, limit int64) error {
+func (r *requestReader) readChunkedBody(req *request, limit int64) error {
 	var chunks http1.Chunked
-	chunks.Reset(maxHead) // trailers mean nothing to MCMP
+	chunks.Reset(maxHead) // trailers are parsed but ignored
 	for {
 		wrote, took, done, bad := chunks.Decode(r.buf[:0], r.buf)
 		req.body = append(req.body, r.buf[:wrote]...)
-		r.take(took)
+		r.consume(took)
 		switch {
 		case uint64(len(req.body))+chunks.Left() > uint64(limit):
 			return errTooLong
@@ -161,7 +162,7 @@ func (r *reader) chunks(req *request, limit int64) error {
 		case done:
 			return nil
 		}
-		if err := r.more(); err != nil {
+		if err := r.fill(); err != nil {
 			return err
 		}
 	}

@@ -13,29 +13,30 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// read reads one request from raw, as a connection does, and says what is left.
-func read(raw string, limit int64) (*request, string, error) {
+// parseRawRequest reads one request from raw as a connection would, and also returns the unread
+// input.
+func parseRawRequest(raw string, limit int64) (*request, string, error) {
 	from := strings.NewReader(raw)
-	r := reader{from: from}
-	req, err := r.head(func() {})
+	r := requestReader{from: from}
+	req, err := r.readHeader(func() {})
 	if err == nil {
-		err = r.body(req, limit)
+		err = r.readBody(req, limit)
 	}
 	rest, _ := io.ReadAll(from)
 	return req, string(r.buf) + string(rest), err
 }
 
-// head is a request line and a header that is complete but for the lines given.
-func head(lines ...string) string {
+// statusRequest returns the request line and headers of a STATUS, with the given extra header
+// lines.
+func statusRequest(lines ...string) string {
 	return strings.Join(append([]string{"STATUS / HTTP/1.1", "Host: h:6666"}, lines...), "\r\n") + "\r\n\r\n"
 }
 
-// TestRequest: what the reader accepts, and with which status it refuses the rest.
-func TestRequest(t *testing.T) {
+func TestRequestReaderAcceptsOrRejects(t *testing.T) {
 	long := strings.Repeat("a", 9000)
 	for _, c := range []struct {
 		raw  string
-		want string // status, or "method path body" and what is left
+		want string // the error status, or "method path body" and the unread input
 	}{
 		// request line
 		{"INFO / HTTP/1.1\r\nHost: h\r\n\r\n", "INFO / "},
@@ -70,28 +71,28 @@ func TestRequest(t *testing.T) {
 		{"INFO / HTTP/1.1\r\nHost: h\r\n\n", "400"},
 		{"INFO / HTTP/1.1\r\nHost: h\r\r\n\r\n", "400"},
 		{"INFO / HTTP/1.1\r\nHost: h\r\nX: a\rb\r\n\r\n", "400"},
-		{head("X: a\x00b"), "400"},
-		{head("X: a\x01b"), "400"},
-		{head("X: a\x7fb"), "400"},
-		{head("X: a\tb"), "STATUS / "},
-		{head("X: a\xe9b"), "STATUS / "},
-		{head("X:"), "STATUS / "},
+		{statusRequest("X: a\x00b"), "400"},
+		{statusRequest("X: a\x01b"), "400"},
+		{statusRequest("X: a\x7fb"), "400"},
+		{statusRequest("X: a\tb"), "STATUS / "},
+		{statusRequest("X: a\xe9b"), "STATUS / "},
+		{statusRequest("X:"), "STATUS / "},
 		// header lines
-		{head("X: a", " folded"), "400"},
-		{head("X: a", "\tfolded"), "400"},
-		{head("X : a"), "400"},
-		{head(": a"), "400"},
-		{head("X"), "400"},
-		{head("X(: a"), "400"},
-		{head("Content_Length: 5"), "STATUS / "},
-		{head("X: " + strings.Repeat("a", 33000)), "431"},
-		{head(strings.Split(strings.Repeat("X: a\n", 98)+"X: a", "\n")...), "STATUS / "},
-		{head(strings.Split(strings.Repeat("X: a\n", 99)+"X: a", "\n")...), "431"},
+		{statusRequest("X: a", " folded"), "400"},
+		{statusRequest("X: a", "\tfolded"), "400"},
+		{statusRequest("X : a"), "400"},
+		{statusRequest(": a"), "400"},
+		{statusRequest("X"), "400"},
+		{statusRequest("X(: a"), "400"},
+		{statusRequest("Content_Length: 5"), "STATUS / "},
+		{statusRequest("X: " + strings.Repeat("a", 33000)), "431"},
+		{statusRequest(strings.Split(strings.Repeat("X: a\n", 98)+"X: a", "\n")...), "STATUS / "},
+		{statusRequest(strings.Split(strings.Repeat("X: a\n", 99)+"X: a", "\n")...), "431"},
 		// Host
 		{"INFO / HTTP/1.1\r\n\r\n", "400"},
 		{"INFO / HTTP/1.0\r\n\r\n", "INFO / "},
 		{"INFO / HTTP/1.1\r\nHost:\r\n\r\n", "400"},
-		{head("Host: h:6666"), "400"},
+		{statusRequest("Host: h:6666"), "400"},
 		{"INFO / HTTP/1.1\r\nHost: a,b\r\n\r\n", "400"},
 		{"INFO / HTTP/1.1\r\nHost: u@h\r\n\r\n", "400"},
 		{"INFO / HTTP/1.1\r\nHost: h:0\r\n\r\n", "400"},
@@ -105,57 +106,57 @@ func TestRequest(t *testing.T) {
 		{"INFO / HTTP/1.1\r\nHost: [::1\r\n\r\n", "400"},
 		{"INFO / HTTP/1.1\r\nHost: ::1\r\n\r\n", "400"},
 		// Expect
-		{head("Expect: 100-Continue", "Content-Length: 1") + "a", "STATUS / a"},
-		{head("Expect: other"), "417"},
+		{statusRequest("Expect: 100-Continue", "Content-Length: 1") + "a", "STATUS / a"},
+		{statusRequest("Expect: other"), "417"},
 		// framing
-		{head("Content-Length: 3") + "abcd", "STATUS / abc|d"},
-		{head("Content-Length: 0003") + "abc", "STATUS / abc"},
-		{head("Content-Length: 0") + "x", "STATUS / |x"},
-		{head("Content-Length: 3") + "ab", "unexpected EOF"},
-		{head("Content-Length: +3") + "abc", "400"},
-		{head("Content-Length: -3") + "abc", "400"},
-		{head("Content-Length: 0x3") + "abc", "400"},
-		{head("Content-Length:") + "abc", "400"},
-		{head("Content-Length: 3 ") + "abc", "STATUS / abc"},
-		{head("Content-Length: 3,3") + "abc", "400"},
-		{head("Content-Length: 3", "Content-Length: 3") + "abc", "400"},
-		{head("Content-Length: 9223372036854775807"), "message too long"},
-		{head("Content-Length: 9223372036854775808"), "400"},
-		{head("Content-Length: 101"), "message too long"},
-		{head("Transfer-Encoding: chunked", "Content-Length: 3") + "0\r\n\r\n", "400"},
-		{head("Content-Length: 3", "Transfer-Encoding: x") + "abc", "400"},
-		{head("Transfer-Encoding: chunked", "Transfer-Encoding: chunked") + "0\r\n\r\n", "501"},
-		{head("Transfer-Encoding: Chunked") + "3\r\nabc\r\n0\r\n\r\nrest", "STATUS / abc|rest"},
-		{head("Transfer-Encoding: chunked, chunked"), "501"},
-		{head("Transfer-Encoding: gzip, chunked"), "501"},
-		{head("Transfer-Encoding: xchunked"), "501"},
-		{head("Transfer-Encoding: \"chunked\""), "501"},
-		{head("Transfer-Encoding:"), "400"},
-		{head("Transfer-Encoding: chunk\xe9d"), "400"},
+		{statusRequest("Content-Length: 3") + "abcd", "STATUS / abc|d"},
+		{statusRequest("Content-Length: 0003") + "abc", "STATUS / abc"},
+		{statusRequest("Content-Length: 0") + "x", "STATUS / |x"},
+		{statusRequest("Content-Length: 3") + "ab", "unexpected EOF"},
+		{statusRequest("Content-Length: +3") + "abc", "400"},
+		{statusRequest("Content-Length: -3") + "abc", "400"},
+		{statusRequest("Content-Length: 0x3") + "abc", "400"},
+		{statusRequest("Content-Length:") + "abc", "400"},
+		{statusRequest("Content-Length: 3 ") + "abc", "STATUS / abc"},
+		{statusRequest("Content-Length: 3,3") + "abc", "400"},
+		{statusRequest("Content-Length: 3", "Content-Length: 3") + "abc", "400"},
+		{statusRequest("Content-Length: 9223372036854775807"), "message too long"},
+		{statusRequest("Content-Length: 9223372036854775808"), "400"},
+		{statusRequest("Content-Length: 101"), "message too long"},
+		{statusRequest("Transfer-Encoding: chunked", "Content-Length: 3") + "0\r\n\r\n", "400"},
+		{statusRequest("Content-Length: 3", "Transfer-Encoding: x") + "abc", "400"},
+		{statusRequest("Transfer-Encoding: chunked", "Transfer-Encoding: chunked") + "0\r\n\r\n", "501"},
+		{statusRequest("Transfer-Encoding: Chunked") + "3\r\nabc\r\n0\r\n\r\nrest", "STATUS / abc|rest"},
+		{statusRequest("Transfer-Encoding: chunked, chunked"), "501"},
+		{statusRequest("Transfer-Encoding: gzip, chunked"), "501"},
+		{statusRequest("Transfer-Encoding: xchunked"), "501"},
+		{statusRequest("Transfer-Encoding: \"chunked\""), "501"},
+		{statusRequest("Transfer-Encoding:"), "400"},
+		{statusRequest("Transfer-Encoding: chunk\xe9d"), "400"},
 		{"STATUS / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", "400"},
 		// chunks
-		{head("Transfer-Encoding: chunked") + "1\r\na\r\n2;x=y\r\nbc\r\n000\r\nTrailer: t\r\n\r\n", "STATUS / abc"},
-		{head("Transfer-Encoding: chunked") + "A\r\n0123456789\r\n0\r\n\r\n", "STATUS / 0123456789"},
-		{head("Transfer-Encoding: chunked") + "3\nabc\r\n0\r\n\r\n", "400"},
-		{head("Transfer-Encoding: chunked") + "3\r\nabc\n0\r\n\r\n", "400"},
-		{head("Transfer-Encoding: chunked") + "3\r\nabcd\r\n0\r\n\r\n", "400"},
-		{head("Transfer-Encoding: chunked") + "3 \r\nabc\r\n0\r\n\r\n", "400"},
-		{head("Transfer-Encoding: chunked") + "0x3\r\nabc\r\n0\r\n\r\n", "400"},
-		{head("Transfer-Encoding: chunked") + "-1\r\n", "400"},
-		{head("Transfer-Encoding: chunked") + "\r\nabc\r\n", "400"},
-		{head("Transfer-Encoding: chunked") + "00000000000000001\r\na\r\n", "400"},
-		{head("Transfer-Encoding: chunked") + "FFFFFFFFFFFFFFFF\r\n", "400"},
-		{head("Transfer-Encoding: chunked") + "4000000000000000\r\n", "message too long"},
-		{head("Transfer-Encoding: chunked") + "40\r\n" + strings.Repeat("a", 64) + "\r\n40\r\n", "message too long"},
-		{head("Transfer-Encoding: chunked") + "1;" + strings.Repeat("x", 256) + "\r\na\r\n0\r\n\r\n", "STATUS / a"},
-		{head("Transfer-Encoding: chunked") + "1;" + strings.Repeat("x", 257) + "\r\na\r\n0\r\n\r\n", "400"},
-		{head("Transfer-Encoding: chunked") + "1;\x01\r\na\r\n0\r\n\r\n", "400"},
-		{head("Transfer-Encoding: chunked") + "0\r\n folded: x\r\n\r\n", "400"},
-		{head("Transfer-Encoding: chunked") + "3\r\nab", "unexpected EOF"},
+		{statusRequest("Transfer-Encoding: chunked") + "1\r\na\r\n2;x=y\r\nbc\r\n000\r\nTrailer: t\r\n\r\n", "STATUS / abc"},
+		{statusRequest("Transfer-Encoding: chunked") + "A\r\n0123456789\r\n0\r\n\r\n", "STATUS / 0123456789"},
+		{statusRequest("Transfer-Encoding: chunked") + "3\nabc\r\n0\r\n\r\n", "400"},
+		{statusRequest("Transfer-Encoding: chunked") + "3\r\nabc\n0\r\n\r\n", "400"},
+		{statusRequest("Transfer-Encoding: chunked") + "3\r\nabcd\r\n0\r\n\r\n", "400"},
+		{statusRequest("Transfer-Encoding: chunked") + "3 \r\nabc\r\n0\r\n\r\n", "400"},
+		{statusRequest("Transfer-Encoding: chunked") + "0x3\r\nabc\r\n0\r\n\r\n", "400"},
+		{statusRequest("Transfer-Encoding: chunked") + "-1\r\n", "400"},
+		{statusRequest("Transfer-Encoding: chunked") + "\r\nabc\r\n", "400"},
+		{statusRequest("Transfer-Encoding: chunked") + "00000000000000001\r\na\r\n", "400"},
+		{statusRequest("Transfer-Encoding: chunked") + "FFFFFFFFFFFFFFFF\r\n", "400"},
+		{statusRequest("Transfer-Encoding: chunked") + "4000000000000000\r\n", "message too long"},
+		{statusRequest("Transfer-Encoding: chunked") + "40\r\n" + strings.Repeat("a", 64) + "\r\n40\r\n", "message too long"},
+		{statusRequest("Transfer-Encoding: chunked") + "1;" + strings.Repeat("x", 256) + "\r\na\r\n0\r\n\r\n", "STATUS / a"},
+		{statusRequest("Transfer-Encoding: chunked") + "1;" + strings.Repeat("x", 257) + "\r\na\r\n0\r\n\r\n", "400"},
+		{statusRequest("Transfer-Encoding: chunked") + "1;\x01\r\na\r\n0\r\n\r\n", "400"},
+		{statusRequest("Transfer-Encoding: chunked") + "0\r\n folded: x\r\n\r\n", "400"},
+		{statusRequest("Transfer-Encoding: chunked") + "3\r\nab", "unexpected EOF"},
 		{"", "no request"},
 		{"INFO", "unexpected EOF"},
 	} {
-		req, rest, err := read(c.raw, 100)
+		req, rest, err := parseRawRequest(c.raw, 100)
 		got := ""
 		var h *http1.Error
 		switch {
@@ -175,36 +176,36 @@ func TestRequest(t *testing.T) {
 	}
 }
 
-// TestConnectionHeader: who closes.
+// The HTTP version and the Connection header determine whether the connection stays open.
 func TestConnectionHeader(t *testing.T) {
 	for _, c := range []struct {
 		raw         string
 		close, keep bool
 	}{
-		{head("Connection: Keep-Alive"), false, false},
-		{head(), false, false},
-		{head("Connection: close"), true, false},
-		{head("Connection: x , CLOSE"), true, false},
-		{head("Connection: x", "Connection: close"), true, false},
+		{statusRequest("Connection: Keep-Alive"), false, false},
+		{statusRequest(), false, false},
+		{statusRequest("Connection: close"), true, false},
+		{statusRequest("Connection: x , CLOSE"), true, false},
+		{statusRequest("Connection: x", "Connection: close"), true, false},
 		{"INFO / HTTP/1.0\r\n\r\n", true, false},
 		{"INFO / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n", false, true},
 	} {
-		req, _, err := read(c.raw, 100)
+		req, _, err := parseRawRequest(c.raw, 100)
 		if err != nil || req.close != c.close || req.keepAlive != c.keep {
 			t.Errorf("%q: %+v, %v", c.raw, req, err)
 		}
 	}
 }
 
-// FuzzRequest: the reader never panics, and what both it and net/http accept they
-// understand alike: method, target, body, what is left for the next request.
+// FuzzRequest checks that the reader never panics, and that it agrees with net/http on the method,
+// target, body and unread input of any request that both accept.
 func FuzzRequest(f *testing.F) {
-	f.Add([]byte(head("Content-Length: 3") + "abcINFO / HTTP/1.1\r\nHost: h\r\n\r\n"))
-	f.Add([]byte(head("Transfer-Encoding: chunked") + "1\r\na\r\n2;x=y\r\nbc\r\n0\r\nTrailer: t\r\n\r\nrest"))
+	f.Add([]byte(statusRequest("Content-Length: 3") + "abcINFO / HTTP/1.1\r\nHost: h\r\n\r\n"))
+	f.Add([]byte(statusRequest("Transfer-Encoding: chunked") + "1\r\na\r\n2;x=y\r\nbc\r\n0\r\nTrailer: t\r\n\r\nrest"))
 	f.Add([]byte("\r\nconfig http://h/x/* HTTP/1.1\r\nhost:h\r\nConnection: x, close\r\n\r\n"))
 	f.Add([]byte("INFO / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		req, rest, err := read(string(raw), 1<<16)
+		req, rest, err := parseRawRequest(string(raw), 1<<16)
 		if err != nil {
 			return
 		}

@@ -14,10 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// TestConnection: one connection carries many messages, also after an error; a
-// request to close is honoured; framing errors end it.
-func TestConnection(t *testing.T) {
-	r := newRig(t, nil)
+func TestConnectionPersistsUntilCloseOrFramingError(t *testing.T) {
+	r := newTestServer(t, nil)
 	c := r.dial(t)
 	for _, m := range []struct{ method, target, body, want string }{
 		{"INFO", "/", "", "200"},
@@ -30,57 +28,57 @@ func TestConnection(t *testing.T) {
 		{"STOP-APP", "/*", "JVMRoute=w1", "200"},
 		{"INFO", "/", "", "200"},
 	} {
-		a := c.ask(m.method, m.target, m.body)
+		a := c.roundTrip(m.method, m.target, m.body)
 		if a.String() != m.want || a.close {
 			t.Fatalf("%s: %s, close %v, want %s", m.method, a, a.close, m.want)
 		}
-		if a.status == 405 && a.header.Get("Allow") != allow {
+		if a.status == 405 && a.header.Get("Allow") != allowedMethods {
 			t.Errorf("405 with Allow %q", a.header.Get("Allow"))
 		}
 		if a.header.Get("Date") == "" || a.header.Get("Content-Length") != fmt.Sprint(len(a.body)) && m.method != "HEAD" {
 			t.Errorf("%s: header %v", m.method, a.header)
 		}
 	}
-	// two at once, the second closes
-	c.say("PING / HTTP/1.1\r\nHost: h\r\n\r\nVERSION / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
-	if a := c.hear("PING"); a.body != fmt.Sprintf("Type=PING-RSP&State=OK&id=%d\n", started.Unix()) {
+	// Two pipelined requests, the second with Connection: close.
+	c.writeRaw("PING / HTTP/1.1\r\nHost: h\r\n\r\nVERSION / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
+	if a := c.readReply("PING"); a.body != fmt.Sprintf("Type=PING-RSP&State=OK&id=%d\n", started.Unix()) {
 		t.Errorf("PING: %q", a.body)
 	}
-	if a := c.hear("VERSION"); a.body != "release: quorate/1.2.3, protocol: 0.2.1\n" || !a.close || !c.closed() {
+	if a := c.readReply("VERSION"); a.body != "release: quorate/1.2.3, protocol: 0.2.1\n" || !a.close || !c.closed() {
 		t.Errorf("VERSION: %q, close %v", a.body, a.close)
 	}
 	c.Close()
 
 	for _, x := range []struct{ raw, want string }{
 		{"INFO / HTTP/1.1\nHost: h\r\n\r\n", "400"},
-		{head("Content-Length: 3", "Transfer-Encoding: chunked") + "0\r\n\r\n", "400"},
-		{head("Transfer-Encoding: gzip"), "501"},
+		{statusRequest("Content-Length: 3", "Transfer-Encoding: chunked") + "0\r\n\r\n", "400"},
+		{statusRequest("Transfer-Encoding: gzip"), "501"},
 		{"INFO / HTTP/3.0\r\nHost: h\r\n\r\n", "505"},
-		{head("Content-Length: 1048577") + "x", "500 MEM: The message is longer than mcmp.max_message_bytes (1048576)"},
+		{statusRequest("Content-Length: 1048577") + "x", "500 MEM: The message is longer than mcmp.max_message_bytes (1048576)"},
 		{"INFO / HTTP/1.0\r\n\r\n", "200"},
 	} {
 		c := r.dial(t)
-		c.say(x.raw)
-		if a := c.hear("INFO"); a.String() != x.want || !a.close {
+		c.writeRaw(x.raw)
+		if a := c.readReply("INFO"); a.String() != x.want || !a.close {
 			t.Errorf("%q: %s, close %v", x.raw, a, a.close)
 		}
 		c.Close()
 	}
-	// HTTP/1.0 stays if it asks to, and is told so
+	// HTTP/1.0 keep-alive is honoured and confirmed in the response.
 	c = r.dial(t)
 	defer c.Close()
 	for range 2 {
-		c.say("INFO / HTTP/1.0\r\nConnection: Keep-Alive\r\n\r\n")
-		if a := c.hear("INFO"); a.status != 200 || a.header.Get("Connection") != "keep-alive" {
+		c.writeRaw("INFO / HTTP/1.0\r\nConnection: Keep-Alive\r\n\r\n")
+		if a := c.readReply("INFO"); a.status != 200 || a.header.Get("Connection") != "keep-alive" {
 			t.Errorf("HTTP/1.0: %v", a.header)
 		}
 	}
 }
 
-// TestWholeUpload: an answer reaches a worker that is still sending a body which
-// nobody wants; closing at once would reset its connection.
-func TestWholeUpload(t *testing.T) {
-	r := newRig(t, nil)
+// The error reply reaches a worker that is still sending a rejected body. Closing immediately would
+// reset its connection.
+func TestErrorReachesWorkerDuringUpload(t *testing.T) {
+	r := newTestServer(t, nil)
 	c := r.dial(t)
 	defer c.Close()
 	body := strings.Repeat("x", 8<<20)
@@ -90,7 +88,7 @@ func TestWholeUpload(t *testing.T) {
 		c.Conn.(*net.TCPConn).CloseWrite()
 		sent <- err
 	}()
-	if a := c.hear("CONFIG"); a.kind() != typeMem || !a.close {
+	if a := c.readReply("CONFIG"); a.kind() != typeMem || !a.close {
 		t.Errorf("answer %s", a)
 	}
 	if err := <-sent; err != nil {
@@ -98,20 +96,20 @@ func TestWholeUpload(t *testing.T) {
 	}
 }
 
-// TestNonASCII: the Java client counts characters, so such a body ends with the connection.
+// The Java client counts characters instead of bytes, so the connection is closed after a non-ASCII
+// body.
 func TestNonASCII(t *testing.T) {
-	r := newRig(t, nil)
-	r.ask(t, "CONFIG", "/", "JVMRoute=w%C3%A9&Domain=d")
+	r := newTestServer(t, nil)
+	r.roundTrip(t, "CONFIG", "/", "JVMRoute=w%C3%A9&Domain=d")
 	c := r.dial(t)
 	defer c.Close()
-	if a := c.ask("INFO", "/", ""); !strings.Contains(a.body, "Name: wé,") || !a.close || !c.closed() {
+	if a := c.roundTrip("INFO", "/", ""); !strings.Contains(a.body, "Name: wé,") || !a.close || !c.closed() {
 		t.Errorf("INFO %q, close %v", a.body, a.close)
 	}
 }
 
-// TestIdle: a connection without a message is closed without a word.
-func TestIdle(t *testing.T) {
-	r := newRig(t, func(_ *rig, c *Config) { c.IdleTimeout = 50 * time.Millisecond })
+func TestIdleConnectionIsClosed(t *testing.T) {
+	r := newTestServer(t, func(_ *testServer, c *Config) { c.IdleTimeout = 50 * time.Millisecond })
 	c := r.dial(t)
 	defer c.Close()
 	if !c.closed() {
@@ -119,23 +117,22 @@ func TestIdle(t *testing.T) {
 	}
 }
 
-// TestAccess: networks, tokens.
-func TestAccess(t *testing.T) {
-	nets := newRig(t, func(_ *rig, c *Config) {
+func TestNetworksAndTokensRestrictAccess(t *testing.T) {
+	nets := newTestServer(t, func(_ *testServer, c *Config) {
 		c.Listeners[0].Allowed = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 	})
 	c := nets.dial(t)
 	defer c.Close()
-	if a := c.ask("CONFIG", "/", "JVMRoute=w1"); a.status != 403 || a.kind() != "" || !a.close || !c.closed() {
+	if a := c.roundTrip("CONFIG", "/", "JVMRoute=w1"); a.status != 403 || a.kind() != "" || !a.close || !c.closed() {
 		t.Errorf("from a network that is not allowed: %s", a)
 	}
 
-	tokens := newRig(t, func(_ *rig, c *Config) { c.Tokens = []string{"s3cret", "other"} })
+	tokens := newTestServer(t, func(_ *testServer, c *Config) { c.Tokens = []string{"s3cret", "other"} })
 	for target, want := range map[string]int{
 		"/": 403, "/*": 403, "/wrong/": 403, "/s3cre/*": 403, "/s3cretx": 403, "//s3cret/": 403, "/x/s3cret/": 403,
 		"/s3cret": 200, "/s3cret/": 200, "/s3cret/*": 200, "/other/*": 200, "http://127.0.0.1:6666/s3cret/": 200,
 	} {
-		if a := tokens.ask(t, "INFO", target, ""); a.status != want || a.kind() != "" {
+		if a := tokens.roundTrip(t, "INFO", target, ""); a.status != want || a.kind() != "" {
 			t.Errorf("%s: %s, want %d", target, a, want)
 		}
 	}
@@ -147,9 +144,9 @@ func TestAccess(t *testing.T) {
 	}
 }
 
-// TestSetTokens: a running server takes others, and none is not among them.
+// The tokens of a running server can be replaced, but not with an empty list.
 func TestSetTokens(t *testing.T) {
-	r := newRig(t, func(_ *rig, c *Config) { c.Tokens = []string{"old", "both"} })
+	r := newTestServer(t, func(_ *testServer, c *Config) { c.Tokens = []string{"old", "both"} })
 	if err := r.server.SetTokens(nil); err == nil {
 		t.Error("tokens ended while running")
 	}
@@ -157,19 +154,18 @@ func TestSetTokens(t *testing.T) {
 		t.Fatal(err)
 	}
 	for target, want := range map[string]int{"/old/": 403, "/both/": 200, "/new/": 200, "/": 403} {
-		if a := r.ask(t, "INFO", target, ""); a.status != want {
+		if a := r.roundTrip(t, "INFO", target, ""); a.status != want {
 			t.Errorf("%s: %s, want %d", target, a, want)
 		}
 	}
-	if err := newRig(t, nil).server.SetTokens([]string{"new"}); err == nil {
+	if err := newTestServer(t, nil).server.SetTokens([]string{"new"}); err == nil {
 		t.Error("tokens begun while running")
 	}
 }
 
-// TestGuarded: a listener that anybody could register with is refused.
-func TestGuarded(t *testing.T) {
-	r := newRig(t, nil)
-	l := elsewhere{}
+func TestUnprotectedListenerIsRefused(t *testing.T) {
+	r := newTestServer(t, nil)
+	l := nonLoopbackListener{}
 	for _, x := range []struct {
 		tokens  []string
 		allowed []netip.Prefix
@@ -179,7 +175,7 @@ func TestGuarded(t *testing.T) {
 		{[]string{"t"}, nil, true},
 		{nil, []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}, true},
 	} {
-		c := r.server.c
+		c := r.server.cfg
 		c.Tokens, c.Listeners = x.tokens, []Listener{{Listener: l, Allowed: x.allowed}}
 		if _, err := New(c); (err == nil) != x.ok {
 			t.Errorf("%+v: %v", x, err)
@@ -190,19 +186,22 @@ func TestGuarded(t *testing.T) {
 	}
 }
 
-// elsewhere is a listener on an address of the network.
-type elsewhere struct{ net.Listener }
+// nonLoopbackListener reports a non-loopback address.
+type nonLoopbackListener struct{ net.Listener }
 
-func (elsewhere) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 6666} }
+func (nonLoopbackListener) Addr() net.Addr {
+	return &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 6666}
+}
 
-// TestRate: over its rate a source waits; GENERAL only beyond the reply budget.
-func TestRate(t *testing.T) {
-	r := newRig(t, func(_ *rig, c *Config) { c.Rate, c.Burst = 20, 2 })
+// A source above its rate is delayed. It gets a GENERAL error only if the delay would exceed the
+// reply budget.
+func TestRateLimitDelaysThenRejects(t *testing.T) {
+	r := newTestServer(t, func(_ *testServer, c *Config) { c.Rate, c.Burst = 20, 2 })
 	c := r.dial(t)
 	defer c.Close()
 	begin := time.Now()
-	for range 5 { // 2 at once, 3 at 20 per second
-		if a := c.ask("VERSION", "/", ""); a.status != 200 {
+	for range 5 { // a burst of 2, then 3 at 20 per second
+		if a := c.roundTrip("VERSION", "/", ""); a.status != 200 {
 			t.Fatal(a)
 		}
 	}
@@ -210,19 +209,19 @@ func TestRate(t *testing.T) {
 		t.Errorf("5 messages took %v: nobody waited", d)
 	}
 
-	slow := newRig(t, func(_ *rig, c *Config) { c.Rate, c.Burst, c.ReplyBudget = 0.1, 1, time.Second })
-	slow.ask(t, "VERSION", "/", "")
-	if a := slow.ask(t, "INFO", "/", ""); a.String() != "500 GENERAL: Too many messages from 127.0.0.1" {
+	slow := newTestServer(t, func(_ *testServer, c *Config) { c.Rate, c.Burst, c.ReplyBudget = 0.1, 1, time.Second })
+	slow.roundTrip(t, "VERSION", "/", "")
+	if a := slow.roundTrip(t, "INFO", "/", ""); a.String() != "500 GENERAL: Too many messages from 127.0.0.1" {
 		t.Error(a)
 	}
 }
 
-// TestStop: a message that is being answered gets its answer, with close; who
-// waits is closed; new ones find nobody.
-func TestStop(t *testing.T) {
-	var r *rig
+// During shutdown, a message in progress gets its reply with Connection: close, idle connections
+// are closed, and new connections are refused.
+func TestShutdownFinishesPendingReplies(t *testing.T) {
+	var r *testServer
 	entered, release := make(chan bool), make(chan bool)
-	s, addr := stoppable(t, func(rr *rig, c *Config) {
+	s, addr := newStoppableServer(t, func(rr *testServer, c *Config) {
 		r = rr
 		r.check = nil
 		c.CheckAddress = func(context.Context, string, string, int) error {
@@ -235,10 +234,10 @@ func TestStop(t *testing.T) {
 	idle, busy := r.dial(t), r.dial(t)
 	defer idle.Close()
 	defer busy.Close()
-	idle.ask("VERSION", "/", "")
-	done := make(chan answer, 1)
-	busy.say("PING / HTTP/1.1\r\nHost: h\r\nContent-Length: 26\r\n\r\nHost=h&Port=80&Scheme=ajp&")
-	go func() { done <- busy.hear("PING") }()
+	idle.roundTrip("VERSION", "/", "")
+	done := make(chan testReply, 1)
+	busy.writeRaw("PING / HTTP/1.1\r\nHost: h\r\nContent-Length: 26\r\n\r\nHost=h&Port=80&Scheme=ajp&")
+	go func() { done <- busy.readReply("PING") }()
 	<-entered
 	s.cancel()
 	if !idle.closed() {
@@ -267,12 +266,12 @@ type stopping struct {
 	done   chan error
 }
 
-// stoppable starts a rig whose end the test decides.
-func stoppable(t *testing.T, change func(*rig, *Config)) (stopping, string) {
+// newStoppableServer starts a server that the test shuts down itself.
+func newStoppableServer(t *testing.T, change func(*testServer, *Config)) (stopping, string) {
 	t.Helper()
 	l := listen(t)
-	r := newRig(t, func(r *rig, c *Config) { change(r, c) })
-	c := r.server.c
+	r := newTestServer(t, func(r *testServer, c *Config) { change(r, c) })
+	c := r.server.cfg
 	c.Listeners = []Listener{{Listener: l}}
 	s, err := New(c)
 	if err != nil {
@@ -284,13 +283,13 @@ func stoppable(t *testing.T, change func(*rig, *Config)) (stopping, string) {
 	return stopping{cancel, done}, l.Addr().String()
 }
 
-// TestTooManyConnections: beyond the limit a connection is closed at once.
+// A connection above the limit is closed immediately.
 func TestTooManyConnections(t *testing.T) {
-	r := newRig(t, func(_ *rig, c *Config) { c.MaxConnections = 2 })
+	r := newTestServer(t, func(_ *testServer, c *Config) { c.MaxConnections = 2 })
 	a, b := r.dial(t), r.dial(t)
 	defer a.Close()
-	a.ask("VERSION", "/", "")
-	b.ask("VERSION", "/", "")
+	a.roundTrip("VERSION", "/", "")
+	b.roundTrip("VERSION", "/", "")
 	c := r.dial(t)
 	defer c.Close()
 	if _, err := c.r.ReadByte(); err == nil {
@@ -301,18 +300,17 @@ func TestTooManyConnections(t *testing.T) {
 		d := r.dial(t)
 		defer d.Close()
 		io.WriteString(d, "VERSION / HTTP/1.1\r\nHost: h\r\n\r\n")
-		answer, err := readAnswer(d.r, "VERSION")
+		answer, err := readTestReply(d.r, "VERSION")
 		return err == nil && answer.status == 200
 	})
 }
 
-// TestMetrics: one count per message, by command and result.
-func TestMetrics(t *testing.T) {
-	r := newRig(t, nil)
-	r.ask(t, "info", "/", "")
-	r.ask(t, "STATUS", "/", "JVMRoute=w1&Load=5")
-	r.ask(t, "STATUS", "/", "JVMRoute=w1&Load=x")
-	r.ask(t, "FOO", "/", "")
+func TestMetricsCountEachMessage(t *testing.T) {
+	r := newTestServer(t, nil)
+	r.roundTrip(t, "info", "/", "")
+	r.roundTrip(t, "STATUS", "/", "JVMRoute=w1&Load=5")
+	r.roundTrip(t, "STATUS", "/", "JVMRoute=w1&Load=x")
+	r.roundTrip(t, "FOO", "/", "")
 	reg := prometheus.NewPedanticRegistry()
 	for _, c := range r.server.Collectors() {
 		reg.MustRegister(c)

@@ -9,22 +9,22 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// checkTime is the longest check of a worker, even where its ping is longer.
-const checkTime = 2 * time.Second
+// maxCheckTime limits a health check, even if the worker's ping setting is longer.
+const maxCheckTime = 2 * time.Second
 
-// status commits the load, and probes the worker at the same time. The load counts, whatever the
-// probe says.
-func (s *Server) status(ctx context.Context, m Message) (reply, error) {
+// handleStatus commits the load factor and concurrently runs a health check. The load factor is
+// applied regardless of the result of the check.
+func (s *Server) handleStatus(ctx context.Context, m Message) (reply, error) {
 	c := m.Command
-	n := live(s.c.State(), c.Route)
-	if n == nil && m.NoLoad { // it may have been registered at another replica a moment ago
-		st, _ := s.read(ctx)
-		if n = live(st, c.Route); n == nil {
+	n := liveNode(s.cfg.State(), c.Route)
+	if n == nil && m.NoLoad { // the worker may have just registered through another replica
+		st, _ := s.readState(ctx)
+		if n = liveNode(st, c.Route); n == nil {
 			return reply{}, unknownNode(string(c.Route))
 		}
 	}
 	if n != nil {
-		s.heard.note(c.Route, true, time.Now())
+		s.lastSeen.recordMessage(c.Route, true, time.Now())
 	}
 	wanted := m.NoLoad || c.Load >= 0
 	check := s.startCheck(ctx, n, wanted)
@@ -33,88 +33,88 @@ func (s *Server) status(ctx context.Context, m Message) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if n == nil { // this replica has learnt of the worker since
-		s.heard.note(c.Route, true, time.Now())
-		ok = <-s.startCheck(ctx, live(s.c.State(), c.Route), wanted)
+	if n == nil { // the commit has caught this replica up with the worker's registration
+		s.lastSeen.recordMessage(c.Route, true, time.Now())
+		ok = <-s.startCheck(ctx, liveNode(s.cfg.State(), c.Route), wanted)
 	}
-	return s.state("STATUS-RSP", c.Route, ok), nil
+	return s.stateReply("STATUS-RSP", c.Route, ok), nil
 }
 
-// commitLoad commits the load of a STATUS. Without a leader the load counts on this replica only. n
-// is the node, nil if this replica does not know it.
+// commitLoad commits the load factor of a STATUS. Without a leader, the load factor is applied on
+// this replica only. n is nil if this replica does not know the node.
 func (s *Server) commitLoad(ctx context.Context, n *fsm.Node, m Message) error {
 	c := m.Command
 	if m.NoLoad {
 		if !n.Resync {
 			return nil
 		}
-		c.Load = n.Load // changes nothing but the flag
+		c.Load = n.Load // the command then changes only the Resync flag
 	}
 	err := s.commit(ctx, c)
-	_, overridden := s.loads.Load(c.Route)
+	_, overridden := s.loadOverrides.Load(c.Route)
 	switch {
 	case errors.Is(err, ErrNoLeader) && n != nil:
 		if !m.NoLoad {
-			s.c.Override(c)
-			s.loads.Store(c.Route, true)
+			s.cfg.Override(c)
+			s.loadOverrides.Store(c.Route, true)
 		}
 		return nil
 	case err == nil && overridden:
-		s.c.Override(c) // the state's load counts again, also if the command has made no entry
-		s.loads.Delete(c.Route)
+		s.cfg.Override(c) // replace the stale override, even if the command produced no log entry
+		s.loadOverrides.Delete(c.Route)
 	}
 	return err
 }
 
-// startCheck probes the worker of n in a goroutine, and sends one result. It sends true if there is
-// nothing to probe.
+// startCheck runs a health check of n in the background and returns a channel for the result. The
+// result is true if n is nil or no check is wanted.
 func (s *Server) startCheck(ctx context.Context, n *fsm.Node, wanted bool) <-chan bool {
 	done := make(chan bool, 1)
 	if n == nil || !wanted {
 		done <- true
 		return done
 	}
-	go func() { done <- s.check(ctx, n) }()
+	go func() { done <- s.checkWorker(ctx, n) }()
 	return done
 }
 
-func (s *Server) check(ctx context.Context, n *fsm.Node) bool {
-	d := checkTime
+func (s *Server) checkWorker(ctx context.Context, n *fsm.Node) bool {
+	d := maxCheckTime
 	if ping := time.Duration(n.Config.Ping) * time.Millisecond; ping > 0 {
 		d = min(d, ping)
 	}
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
-	return s.c.Check(ctx, n.Route) == nil
+	return s.cfg.Check(ctx, n.Route) == nil
 }
 
-// ping answers PING for this replica, a node, or an address.
-func (s *Server) ping(ctx context.Context, p Ping) (reply, error) {
+// handlePing replies to a PING for this replica, a node or an address.
+func (s *Server) handlePing(ctx context.Context, p Ping) (reply, error) {
 	if p == (Ping{}) {
-		return s.state("PING-RSP", "", true), nil
+		return s.stateReply("PING-RSP", "", true), nil
 	}
-	st, _ := s.read(ctx)
+	st, _ := s.readState(ctx)
 	if p.Route != "" {
-		n := live(st, p.Route)
+		n := liveNode(st, p.Route)
 		if n == nil {
 			return reply{}, unknownNode(string(p.Route))
 		}
-		return s.state("PING-RSP", p.Route, s.check(ctx, n)), nil
+		return s.stateReply("PING-RSP", p.Route, s.checkWorker(ctx, n)), nil
 	}
 	scheme := p.Scheme
-	if scheme != "ajp" { // only the address of a registered worker is probed: this is no port scanner
+	if scheme != "ajp" { // probe only registered addresses, so that PING cannot be used for HTTP port scans
 		n := httpNode(st, p.Host, p.Port)
 		if n == nil {
-			return s.state("PING-RSP", "", false), nil
+			return s.stateReply("PING-RSP", "", false), nil
 		}
 		scheme = n.Config.Type
 	}
-	ctx, cancel := context.WithTimeout(ctx, checkTime)
+	ctx, cancel := context.WithTimeout(ctx, maxCheckTime)
 	defer cancel()
-	return s.state("PING-RSP", "", s.c.CheckAddress(ctx, scheme, p.Host, p.Port) == nil), nil
+	return s.stateReply("PING-RSP", "", s.cfg.CheckAddress(ctx, scheme, p.Host, p.Port) == nil), nil
 }
 
-// httpNode finds a node of type http or https by its address.
+// httpNode returns the http or https node with the given address, or nil.
 func httpNode(st *fsm.State, host string, port int) *fsm.Node {
 	for _, n := range st.Nodes() {
 		if n.Removed == 0 && n.Config.Type != "ajp" && n.Config.Port == port && strings.EqualFold(n.Config.Host, host) {

@@ -10,8 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
-// TestTLS: client certificates none, requested and required, and their names.
-func TestTLS(t *testing.T) {
+func TestClientCertificatesAndNamesAreChecked(t *testing.T) {
 	ca := testcert.New("ca")
 	server, worker, stranger := ca.Issue("127.0.0.1"), ca.Issue("worker1"), ca.Issue("stranger")
 	forged := testcert.New("ca2").Issue("worker1")
@@ -22,7 +21,7 @@ func TestTLS(t *testing.T) {
 		names  []string
 		nets   []netip.Prefix
 		cert   *testcert.Certificate
-		status int // 0: no connection
+		status int // 0 if the connection must fail
 	}{
 		{what: "none", auth: tls.NoClientCert, status: 200},
 		{what: "requested, none given", auth: tls.VerifyClientCertIfGiven, names: []string{"worker1"}, status: 200},
@@ -34,7 +33,7 @@ func TestTLS(t *testing.T) {
 		{what: "required, wrong name", auth: tls.RequireAndVerifyClientCert, names: []string{"worker1"}, cert: &stranger, status: 403},
 		{what: "right name, wrong network", auth: tls.RequireAndVerifyClientCert, names: []string{"worker1"}, nets: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}, cert: &worker, status: 403},
 	} {
-		r := newRig(t, func(_ *rig, cfg *Config) {
+		r := newTestServer(t, func(_ *testServer, cfg *Config) {
 			l := &cfg.Listeners[0]
 			l.TLS = &tls.Config{Certificates: []tls.Certificate{server.TLS}, ClientCAs: ca.Pool(), ClientAuth: c.auth, MinVersion: tls.VersionTLS12}
 			l.ClientNames, l.Allowed = c.names, c.nets
@@ -49,8 +48,8 @@ func TestTLS(t *testing.T) {
 		}
 		nc.SetDeadline(time.Now().Add(20 * time.Second))
 		l := &workerConn{Conn: nc, t: t, r: bufio.NewReader(nc)}
-		l.say("VERSION / HTTP/1.1\r\nHost: 127.0.0.1:6666\r\n\r\n")
-		a, err := readAnswer(l.r, "VERSION")
+		l.writeRaw("VERSION / HTTP/1.1\r\nHost: 127.0.0.1:6666\r\n\r\n")
+		a, err := readTestReply(l.r, "VERSION")
 		if (err == nil) != (c.status != 0) || a.status != c.status {
 			t.Errorf("%s: %v, %v", c.what, a, err)
 		}
@@ -58,33 +57,33 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-// TestTLSPlain: what speaks no TLS is dropped, and held no longer than a request.
+// A client that does not use TLS is disconnected within the request timeout.
 func TestTLSPlain(t *testing.T) {
 	ca := testcert.New("lb")
-	r := newRig(t, func(_ *rig, c *Config) {
+	r := newTestServer(t, func(_ *testServer, c *Config) {
 		c.Listeners[0].TLS = &tls.Config{Certificates: []tls.Certificate{ca.TLS}}
 	})
 	c := r.dial(t)
 	defer c.Close()
-	c.say("INFO / HTTP/1.1\r\nHost: h\r\n\r\n")
-	if _, err := readAnswer(c.r, "INFO"); err == nil {
+	c.writeRaw("INFO / HTTP/1.1\r\nHost: h\r\n\r\n")
+	if _, err := readTestReply(c.r, "INFO"); err == nil {
 		t.Error("answered in clear")
 	}
 	eventually(t, "the failed handshake is logged", func() bool { return r.logs.count("type=handshake") == 1 })
 }
 
-// TestTLSMismatch: the log says what to change if one side speaks TLS and the other one does not.
+// If only one side uses TLS, the log explains which setting to change.
 func TestTLSMismatch(t *testing.T) {
 	ca := testcert.New("lb")
-	secure := newRig(t, func(_ *rig, c *Config) {
+	secure := newTestServer(t, func(_ *testServer, c *Config) {
 		c.Listeners[0].TLS = &tls.Config{Certificates: []tls.Certificate{ca.TLS}}
 	})
 	c := secure.dial(t)
 	defer c.Close()
-	c.say("CONFIG / HTTP/1.1\r\nHost: h\r\n\r\n")
+	c.writeRaw("CONFIG / HTTP/1.1\r\nHost: h\r\n\r\n")
 	eventually(t, "plain HTTP is explained", func() bool { return secure.logs.count("enable TLS on the worker") == 1 })
 
-	plain := newRig(t, nil)
+	plain := newTestServer(t, nil)
 	if nc, err := tls.Dial("tcp", plain.addr, &tls.Config{InsecureSkipVerify: true}); err == nil {
 		nc.Close()
 		t.Error("a plain port speaks TLS")

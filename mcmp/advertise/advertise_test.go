@@ -21,8 +21,7 @@ const (
 	vectorServer = "0f0e0d0c-0b0a-4908-8706-050403020100"
 )
 
-// Digests with and without a key.
-func TestDigest(t *testing.T) {
+func TestDigestMatchesVectors(t *testing.T) {
 	for _, v := range []struct {
 		key      string
 		given    bool
@@ -55,8 +54,7 @@ X-Manager-Host: lb1.example.com
 
 `, "\n", "\r\n")
 
-// A packet byte for byte, written and parsed.
-func TestExample(t *testing.T) {
+func TestPacketRoundTripsExactly(t *testing.T) {
 	p := Packet{Status: 200, Date: vectorDate, Sequence: 42, Server: vectorServer, Address: "10.0.0.5:6666",
 		URL: "/" + vectorServer, Protocol: "http", Host: "lb1.example.com"}
 	got := string(p.Append(nil, Salt(nil, false)))
@@ -69,12 +67,11 @@ func TestExample(t *testing.T) {
 	}
 }
 
-// What the Java client's listener does with each datagram.
-func TestFinder(t *testing.T) {
+func TestFinderFollowsJavaClientRules(t *testing.T) {
 	with := func(old, new string) string { return strings.Replace(example, old, new, 1) }
 	for name, c := range map[string]struct {
 		datagrams []string
-		want      []string // an address, "" or the beginning of an error after !
+		want      []string // an address, "", or "!" and the prefix of an error
 	}{
 		"twice":              {[]string{example, example}, []string{"10.0.0.5:6666", ""}},
 		"undertow":           {[]string{strings.TrimSuffix(example, "\r\n")}, []string{"10.0.0.5:6666"}},
@@ -112,7 +109,7 @@ func FuzzParse(f *testing.F) {
 		}
 		again, _, err := Parse(p.Append(nil, Salt(nil, false)))
 		if len(p.Append(nil, [16]byte{})) > MaxPacket {
-			return // cut
+			return // truncated
 		}
 		if p.Address == "" {
 			p.URL, p.Protocol, p.Host = "", "", ""
@@ -123,7 +120,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-func TestNew(t *testing.T) {
+func TestNewValidatesConfig(t *testing.T) {
 	good := Config{Group: netip.MustParseAddrPort("224.0.1.105:23364"), Address: "10.0.0.5:6666", Interval: time.Second}
 	for name, c := range map[string]struct {
 		change func(*Config)
@@ -149,17 +146,16 @@ func TestNew(t *testing.T) {
 	}
 }
 
-// A zone means nothing to others.
-func TestZone(t *testing.T) {
+func TestIPv6ZoneIsNotAdvertised(t *testing.T) {
 	s, err := New(Config{Group: netip.MustParseAddrPort("[ff05::1:5]:23364"), Address: "[fe80::1%eth0]:6666", Interval: time.Second})
 	if err != nil || s.packet.Address != "[fe80::1]:6666" {
 		t.Errorf("%v, %v", s, err)
 	}
 }
 
-// heardOn runs s, and returns what a worker on loopback hears of it to its end. Each
-// test has a group of its own.
-func heardOn(t *testing.T, group string, key string, s *Sender) (packets []Packet) {
+// receivePackets runs s and returns the packets that a worker on loopback receives until s stops.
+// Each test uses its own multicast group.
+func receivePackets(t *testing.T, group string, key string, s *Sender) (packets []Packet) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
@@ -189,21 +185,21 @@ func heardOn(t *testing.T, group string, key string, s *Sender) (packets []Packe
 	stop()
 	wg.Wait()
 	if err != nil {
-		t.Fatalf("%s: %v; %d sent, %d failed: %s", group, err, s.Sent(), s.Failed(), s.paths[0].trouble)
+		t.Fatalf("%s: %v; %d sent, %d failed: %s", group, err, s.Sent(), s.Failed(), s.interfaces[0].lastError)
 	}
 	return packets
 }
 
-// Over loopback: at once and each interval, 403 and 410 at the end; with a key and
-// without. (IPv6 has no multicast route there: cmd/quorate's check has another network.)
-func TestLoopback(t *testing.T) {
+// The sender advertises immediately and at every interval, and ends with 403 and 410. IPv6 has no
+// multicast route on loopback, so the end-to-end checks cover it on another network.
+func TestSenderAnnouncesUntilShutdown(t *testing.T) {
 	for _, c := range []struct{ group, key string }{{"239.255.77.1:23364", ""}, {"239.255.77.2:23364", "s3cret"}} {
 		s, err := New(Config{Group: netip.MustParseAddrPort(c.group), TTL: 1, Interval: 20 * time.Millisecond, Interfaces: []string{"lo"},
 			Address: "127.0.0.1:6666", Protocol: "http", Host: "lb1", Key: []byte(c.key), Keyed: c.key != ""})
 		if err != nil {
 			t.Fatal(err)
 		}
-		packets := heardOn(t, c.group, c.key, s)
+		packets := receivePackets(t, c.group, c.key, s)
 		n := len(packets)
 		for i, p := range packets {
 			want := 200
@@ -220,12 +216,11 @@ func TestLoopback(t *testing.T) {
 	}
 }
 
-// What the network refuses is told once and tried again, less and less often; what works
-// again is told, too.
-func TestTrouble(t *testing.T) {
+// A send error is logged once and retried with backoff. Recovery is also logged.
+func TestSendFailureBacksOffAndIsLoggedOnce(t *testing.T) {
 	for name, broken := range map[string]Config{
 		"no interface":   {Interfaces: []string{"gone0"}},
-		"cannot be sent": {Interfaces: []string{"lo"}, Host: strings.Repeat("x", 1<<16)}, // more than a datagram holds
+		"cannot be sent": {Interfaces: []string{"lo"}, Host: strings.Repeat("x", 1<<16)}, // exceeds the datagram size
 	} {
 		t.Run(name, func(t *testing.T) {
 			var log strings.Builder
@@ -236,7 +231,7 @@ func TestTrouble(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer s.close()
+			defer s.closeSockets()
 			var tried []int
 			for i := range 24 { // every 10 s
 				before := s.Failed()
@@ -252,7 +247,7 @@ func TestTrouble(t *testing.T) {
 			if n := s.Failed(); n != uint64(len(tried)) {
 				t.Errorf("%d tries: who never told its address must not tell that it goes", n)
 			}
-			s.paths[0].name, s.packet.Host = "lo", "lb1"
+			s.interfaces[0].name, s.packet.Host = "lo", "lb1"
 			for s.Sent() == 0 && s.packet.Sequence < 40 {
 				s.announce(200)
 			}
@@ -264,7 +259,7 @@ func TestTrouble(t *testing.T) {
 	}
 }
 
-// Another key counts from the next packet on.
+// A new key applies from the next packet.
 func TestSetKey(t *testing.T) {
 	s, err := New(Config{Group: netip.MustParseAddrPort("239.255.77.4:23364"), Address: "127.0.0.1:6666", Interval: time.Second, Key: []byte("old"), Keyed: true})
 	if err != nil {

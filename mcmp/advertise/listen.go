@@ -10,13 +10,13 @@ import (
 	"golang.org/x/net/ipv4"
 )
 
-// Listen joins a group on an interface ("": the system's choice) and reads datagrams
-// until ctx ends or heard says that it has enough.
+// Listen joins a multicast group on the named interface, or on the system's default if name is
+// empty. It passes each datagram to heard until heard returns true or ctx is done.
 func Listen(ctx context.Context, group netip.AddrPort, name string, heard func(datagram []byte) (enough bool)) error {
 	return listen(ctx, group, name, func() {}, heard)
 }
 
-// listen calls joined as soon as it hears.
+// listen implements Listen, and calls joined once it has joined the group.
 func listen(ctx context.Context, group netip.AddrPort, name string, joined func(), heard func(datagram []byte) (enough bool)) error {
 	var in *net.Interface
 	if name != "" {
@@ -34,8 +34,8 @@ func listen(ctx context.Context, group netip.AddrPort, name string, joined func(
 		return err
 	}
 	defer c.Close()
-	if network == "udp4" { // package net switches it off, for others on this machine, too
-		_ = ipv4.NewPacketConn(c).SetMulticastLoopback(true) // of no matter for what is received
+	if network == "udp4" { // package net disables loopback, which also affects other processes on this host
+		_ = ipv4.NewPacketConn(c).SetMulticastLoopback(true) // receiving works even if this fails
 	}
 	stop := context.AfterFunc(ctx, func() { c.SetReadDeadline(time.Unix(1, 0)) })
 	defer stop()

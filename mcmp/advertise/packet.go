@@ -1,8 +1,9 @@
-// Package advertise announces by UDP multicast where workers can register, and reads such announcements. There
-// are no answers: a worker that hears of a replica for the first time adds its address to its list of proxies.
+// Package advertise implements mod_cluster's UDP multicast advertisements, through which workers
+// discover where to register. The protocol is one-way: when a worker first receives a replica's
+// advertisement, it adds that address to its list of proxies.
 //
-//	Sender    one socket per interface ──► group:port, at once, then each interval
-//	Finder    the rules by which the Java client takes an address from a datagram
+//	Sender    sends to group:port on each interface, immediately and then periodically
+//	Finder    extracts addresses from datagrams by the rules of the Java client
 package advertise
 
 import (
@@ -14,23 +15,23 @@ import (
 	"strings"
 )
 
-// MaxPacket is how much of a datagram the Java client reads, in bytes.
+// MaxPacket is the number of bytes of a datagram that the Java client reads.
 const MaxPacket = 512
 
-// Packet is one announcement. Without an Address it only tells a status.
+// Packet is one advertisement. A packet without an Address only reports a status.
 type Packet struct {
-	Status   int    // 200; 403 while the replica stops; 410 at the end
-	Date     string // as sent, since the digest covers it
+	Status   int    // 200 normally, 403 during shutdown, 410 in the final packet
+	Date     string // kept verbatim, because the digest covers it
 	Sequence uint64
-	Server   string // a UUID; new after each start and with each address
-	Address  string // host:port of MCMP
+	Server   string // a UUID, unique to each start and each address
+	Address  string // host:port of the MCMP listener
 	URL      string
-	Protocol string // http, https
+	Protocol string // http or https
 	Host     string
 }
 
-// Salt is the MD5 of the key, or 16 zero bytes if there is no key. An empty key is not the same as
-// none.
+// Salt returns the MD5 hash of the key, or 16 zero bytes if no key is given. An empty key differs
+// from no key.
 func Salt(key []byte, given bool) (salt [16]byte) {
 	if given {
 		salt = md5.Sum(key)
@@ -38,7 +39,8 @@ func Salt(key []byte, given bool) (salt [16]byte) {
 	return salt
 }
 
-// CheckKey refuses a key that is not printable ASCII, because the Java client replaces such bytes.
+// CheckKey returns an error unless key is printable ASCII, because the Java client replaces other
+// bytes.
 func CheckKey(key []byte) error {
 	for _, c := range key {
 		if c < 0x20 || c > 0x7e {
@@ -48,7 +50,7 @@ func CheckKey(key []byte) error {
 	return nil
 }
 
-// Digest is the MD5 of salt, date, sequence and server.
+// Digest returns the hex MD5 hash of the salt, date, sequence number and server ID.
 func (p Packet) Digest(salt [16]byte) string {
 	sum := md5.Sum(fmt.Appendf(nil, "%s%s%d%s", salt[:], p.Date, p.Sequence, p.Server))
 	return hex.EncodeToString(sum[:])
@@ -56,8 +58,9 @@ func (p Packet) Digest(salt [16]byte) string {
 
 var reasons = map[int]string{200: "OK", 403: "Forbidden", 410: "Gone"}
 
-// Append writes the packet. The Java client reads only the fields behind Server. A packet with
-// Server but without Date, Sequence or Digest would end its listener.
+// Append encodes the packet. The field order matters, because the Java client reads only the
+// X-Manager fields that follow Server. A packet with Server but without Date, Sequence or Digest
+// would crash its listener.
 func (p Packet) Append(b []byte, salt [16]byte) []byte {
 	b = fmt.Appendf(b, "HTTP/1.0 %d %s\r\nDate: %s\r\nSequence: %d\r\nDigest: %s\r\nServer: %s\r\n",
 		p.Status, reasons[p.Status], p.Date, p.Sequence, p.Digest(salt), p.Server)
@@ -74,8 +77,8 @@ var (
 	errUnsigned = errors.New("Server header without Date, Sequence or Digest, which would crash the Java client's listener")
 )
 
-// Parse reads a datagram as the Java client does. It returns the packet and the digest in it. A
-// datagram that no balancer would send is an error.
+// Parse parses a datagram as the Java client does, and returns the packet and the digest that it
+// carries. It returns an error for a datagram that no load balancer would send.
 func Parse(b []byte) (p Packet, digest string, err error) {
 	text := string(b[:min(len(b), MaxPacket)])
 	if !strings.HasPrefix(text, "HTTP/1.") {
@@ -131,15 +134,16 @@ func Parse(b []byte) (p Packet, digest string, err error) {
 	return p, digest, nil
 }
 
-// Finder takes addresses from datagrams by the rules of the Java client. A packet counts if its
-// digest is right, and only the first one of each server gives an address. Only one goroutine may
-// use a Finder.
+// Finder extracts addresses from datagrams by the rules of the Java client: the digest must match,
+// and only the first packet of each server yields an address. A Finder is not safe for concurrent
+// use.
 type Finder struct {
 	salt [16]byte
 	seen map[string]bool
 }
 
-// NewFinder makes a Finder with the balancers' key. given: there is one.
+// NewFinder returns a Finder for the load balancers' security key. given is false if there is no
+// key.
 func NewFinder(key []byte, given bool) *Finder {
 	return &Finder{salt: Salt(key, given), seen: map[string]bool{}}
 }
@@ -149,8 +153,8 @@ var (
 	errDigest   = errors.New("digest mismatch: the security keys may differ")
 )
 
-// Hear returns the address that a datagram adds to a worker's list. "": none, because the server is
-// known or the packet has no address. An error says why the datagram does not count.
+// Hear returns the address that a datagram adds to a worker's proxy list, or "" if the server is
+// already known or the packet has no address. It returns an error if the datagram is invalid.
 func (f *Finder) Hear(b []byte) (address string, err error) {
 	p, digest, err := Parse(b)
 	if err != nil {

@@ -19,37 +19,37 @@ import (
 // Config holds the settings of a Sender.
 type Config struct {
 	Group      netip.AddrPort // multicast address
-	TTL        int            // hops
+	TTL        int            // maximum number of hops
 	Interval   time.Duration
-	Interfaces []string // names; none: the interface with Address, else the system decides
+	Interfaces []string // default: the interface that has Address, or else the system's choice
 	Address    string   // host:port of the MCMP listener, as workers reach it
-	Protocol   string   // http, https
+	Protocol   string   // http or https
 	Host       string   // name of this host
 	Key        []byte
-	Keyed      bool // there is a Key
+	Keyed      bool // Key is set, even if it is empty
 	Log        *slog.Logger
 }
 
-// Sender announces one MCMP listener.
+// Sender advertises one MCMP listener.
 type Sender struct {
-	c      Config
-	salt   atomic.Pointer[[16]byte]
-	packet Packet // only Run uses it, and paths
-	paths  []*path
-	sent   atomic.Uint64
-	failed atomic.Uint64
+	cfg        Config
+	salt       atomic.Pointer[[16]byte]
+	packet     Packet // packet and interfaces are used only by Run
+	interfaces []*outInterface
+	sent       atomic.Uint64
+	failed     atomic.Uint64
 }
 
-// path is a network interface to send through.
-type path struct {
-	name    string // "": the system decides
-	conn    net.PacketConn
-	trouble string // the last error that was logged; "" while it works
-	pause   int    // how many announcements to skip after the next failure
-	skip    int    // how many announcements are still skipped
+// outInterface is a network interface on which advertisements are sent.
+type outInterface struct {
+	name      string // "" lets the system choose
+	conn      net.PacketConn
+	lastError string // the last error logged; "" while sending succeeds
+	backoff   int    // advertisements to skip after the next failure
+	skip      int    // advertisements still to be skipped
 }
 
-// New makes a Sender. Run opens the sockets. An error says what cannot be announced.
+// New validates c and returns a Sender. The sockets are opened by Run.
 func New(c Config) (*Sender, error) {
 	host, port, err := net.SplitHostPort(c.Address)
 	if err != nil || port == "" || port == "0" {
@@ -75,28 +75,28 @@ func New(c Config) (*Sender, error) {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
-	s := &Sender{c: c}
+	s := &Sender{cfg: c}
 	s.SetKey(c.Key, c.Keyed)
 	id := uuid.NewString()
 	s.packet = Packet{Server: id, Address: net.JoinHostPort(host, port), URL: "/" + id, Protocol: c.Protocol, Host: c.Host}
 	names := c.Interfaces
 	if len(names) == 0 {
-		names = []string{holder(ip)}
+		names = []string{interfaceWithAddress(ip)}
 	}
 	for _, n := range names {
-		s.paths = append(s.paths, &path{name: n})
+		s.interfaces = append(s.interfaces, &outInterface{name: n})
 	}
 	return s, nil
 }
 
-// SetKey replaces the key from the next announcement on. The key must have passed CheckKey.
+// SetKey replaces the key for subsequent advertisements. The key must have passed CheckKey.
 func (s *Sender) SetKey(key []byte, given bool) {
 	salt := Salt(key, given)
 	s.salt.Store(&salt)
 }
 
-// holder is the interface with this address, "" if there is none.
-func holder(ip netip.Addr) string {
+// interfaceWithAddress returns the name of the interface that has ip, or "" if there is none.
+func interfaceWithAddress(ip netip.Addr) string {
 	all, err := net.Interfaces()
 	if err != nil {
 		return ""
@@ -115,17 +115,17 @@ func holder(ip netip.Addr) string {
 	return ""
 }
 
-// Sent and Failed count datagrams.
+// Sent and Failed return the numbers of datagrams that were sent and that could not be sent.
 func (s *Sender) Sent() uint64   { return s.sent.Load() }
 func (s *Sender) Failed() uint64 { return s.failed.Load() }
 
-// Run sends an announcement at once and then at each interval, until ctx ends. Then it announces
-// that the listener stops, and that it is gone. A network error does not end Run: it is logged when
-// it changes, and the next announcement is the next try. After many failures it tries less often.
+// Run sends an advertisement immediately and then at every interval, until ctx is done. It then
+// advertises that the listener is stopping (403) and gone (410). A network error does not end Run:
+// it is logged whenever it changes, and sending is retried with exponential backoff.
 func (s *Sender) Run(ctx context.Context) error {
-	defer s.close()
-	s.c.Log.Info("advertising", "address", s.packet.Address, "group", s.c.Group, "interval", s.c.Interval, "server", s.packet.Server)
-	tick := time.NewTicker(s.c.Interval)
+	defer s.closeSockets()
+	s.cfg.Log.Info("advertising", "address", s.packet.Address, "group", s.cfg.Group, "interval", s.cfg.Interval, "server", s.packet.Server)
+	tick := time.NewTicker(s.cfg.Interval)
 	defer tick.Stop()
 	for {
 		s.announce(http.StatusOK)
@@ -139,9 +139,8 @@ func (s *Sender) Run(ctx context.Context) error {
 	}
 }
 
-// rarest is the longest time between two tries on an interface that fails, unless the interval is
-// longer.
-const rarest = time.Minute
+// maxRetryInterval caps the backoff on a failing interface, unless Config.Interval is longer.
+const maxRetryInterval = time.Minute
 
 // announce sends one packet through every interface.
 func (s *Sender) announce(status int) {
@@ -150,12 +149,12 @@ func (s *Sender) announce(status int) {
 	p.Sequence = s.packet.Sequence
 	p.Status, p.Date = status, time.Now().UTC().Format(http.TimeFormat)
 	if status != http.StatusOK {
-		p.Address = "" // a worker that does not know this replica must not register with it now
+		p.Address = "" // keeps new workers from registering with a replica that is stopping
 	}
 	b := p.Append(nil, *s.salt.Load())
-	for _, way := range s.paths {
-		if status != http.StatusOK && way.trouble != "" {
-			continue // workers there may not know the address
+	for _, way := range s.interfaces {
+		if status != http.StatusOK && way.lastError != "" {
+			continue // workers on this interface may never have learned the address
 		}
 		if way.skip > 0 {
 			way.skip--
@@ -167,39 +166,40 @@ func (s *Sender) announce(status int) {
 			s.failed.Add(1)
 			text = err.Error()
 			way.close()
-			way.skip = way.pause
-			way.pause = min(2*way.pause+1, max(0, int(rarest/s.c.Interval)-1))
+			way.skip = way.backoff
+			way.backoff = min(2*way.backoff+1, max(0, int(maxRetryInterval/s.cfg.Interval)-1))
 		} else {
 			s.sent.Add(1)
-			way.pause = 0
+			way.backoff = 0
 		}
 		switch {
-		case text == way.trouble:
+		case text == way.lastError:
 		case text != "":
-			s.c.Log.Warn("advertising failed", "interface", way.name, "group", s.c.Group, "error", err)
+			s.cfg.Log.Warn("advertising failed", "interface", way.name, "group", s.cfg.Group, "error", err)
 		default:
-			s.c.Log.Info("advertising resumed", "interface", way.name, "group", s.c.Group)
+			s.cfg.Log.Info("advertising resumed", "interface", way.name, "group", s.cfg.Group)
 		}
-		way.trouble = text
+		way.lastError = text
 	}
 }
 
-func (s *Sender) send(way *path, b []byte) error {
+func (s *Sender) send(way *outInterface, b []byte) error {
 	if way.conn == nil {
-		if err := s.open(way); err != nil {
+		if err := s.openSocket(way); err != nil {
 			return err
 		}
 	}
-	_, err := way.conn.WriteTo(b, net.UDPAddrFromAddrPort(s.c.Group))
+	_, err := way.conn.WriteTo(b, net.UDPAddrFromAddrPort(s.cfg.Group))
 	var op *net.OpError
 	if errors.As(err, &op) {
-		return op.Err // without the local port, which is a new one each time
+		return op.Err // omit the local port, which changes with every attempt
 	}
 	return err
 }
 
-// open makes the socket of an interface, which may be new.
-func (s *Sender) open(way *path) error {
+// openSocket opens the socket for an interface. The interface is looked up each time, because it
+// may have appeared only recently.
+func (s *Sender) openSocket(way *outInterface) error {
 	var in *net.Interface
 	if way.name != "" {
 		var err error
@@ -208,7 +208,7 @@ func (s *Sender) open(way *path) error {
 		}
 	}
 	network := "udp4"
-	if s.c.Group.Addr().Is6() {
+	if s.cfg.Group.Addr().Is6() {
 		network = "udp6"
 	}
 	c, err := net.ListenPacket(network, ":0")
@@ -217,13 +217,13 @@ func (s *Sender) open(way *path) error {
 	}
 	if network == "udp4" {
 		p := ipv4.NewPacketConn(c)
-		err = errors.Join(p.SetMulticastTTL(s.c.TTL), p.SetMulticastLoopback(true))
+		err = errors.Join(p.SetMulticastTTL(s.cfg.TTL), p.SetMulticastLoopback(true))
 		if in != nil {
 			err = errors.Join(err, p.SetMulticastInterface(in))
 		}
 	} else {
 		p := ipv6.NewPacketConn(c)
-		err = errors.Join(p.SetMulticastHopLimit(s.c.TTL), p.SetMulticastLoopback(true))
+		err = errors.Join(p.SetMulticastHopLimit(s.cfg.TTL), p.SetMulticastLoopback(true))
 		if in != nil {
 			err = errors.Join(err, p.SetMulticastInterface(in))
 		}
@@ -236,15 +236,15 @@ func (s *Sender) open(way *path) error {
 	return nil
 }
 
-func (p *path) close() {
+func (p *outInterface) close() {
 	if p.conn != nil {
 		p.conn.Close()
 		p.conn = nil
 	}
 }
 
-func (s *Sender) close() {
-	for _, p := range s.paths {
+func (s *Sender) closeSockets() {
+	for _, p := range s.interfaces {
 		p.close()
 	}
 }

@@ -1,27 +1,27 @@
-// Package client is the worker's side of MCMP. It sends what the mod_cluster Java client in Tomcat and WildFly
-// sends, byte for byte and in the same order, and it reacts to every answer in the same way. The demo uses it,
-// and tests check balancers with it. It has the flaws of the Java client, too: an answer that silences a real
-// worker silences this one.
+// Package client implements the worker's side of MCMP. It sends the same bytes in the same order as
+// the mod_cluster Java client in Tomcat and WildFly, and reacts to every reply in the same way. The
+// demo uses it, and tests use it to exercise load balancers. It deliberately reproduces the Java
+// client's flaws: a reply that makes a real worker stop sending has the same effect here.
 //
-// One period after a balancer was unreachable, and one without news:
+// The first status period after a load balancer was unreachable, followed by a normal period:
 //
-//	INFO /          ERROR: ask what the balancer knows; 200 makes it OK
-//	CONFIG /        the reset sequence: register again and correct the difference
-//	ENABLE-APP /    once per context that INFO did not show enabled
+//	INFO /          in state ERROR: fetch the balancer's tables; a 200 changes the state to OK
+//	CONFIG /        the reset sequence: register again and correct any differences
+//	ENABLE-APP /    once for each context that INFO did not list as enabled
 //	STATUS /        JVMRoute=w1&Load=100
 //
-//	STATUS /        OK
+//	STATUS /        in state OK
 //
-// For each balancer a Client is in one of three states:
+// A Client is in one of three states for each load balancer:
 //
 //	        200 to INFO                     Type: SYNTAX
 //	ERROR ───────────────► OK ───────────────────────────────► DOWN
 //	  ▲ ▲                   │                                    │
-//	  │ └───────────────────┘ other answer, or I/O failed twice  │
-//	  └────────────── Reset, or INFO answered otherwise ─────────┘
+//	  │ └───────────────────┘ other error, or I/O failed twice   │
+//	  └─────────── Reset, or another error reply to INFO ────────┘
 //
-// In ERROR and DOWN all messages except INFO are dropped. The reset sequence of a later period replaces them.
-// DOWN lasts until an operator calls Reset or Info.
+// In ERROR and DOWN, all messages except INFO are dropped, and the reset sequence of a later period
+// makes up for them. DOWN lasts until an operator calls Reset or Info.
 package client
 
 import (
@@ -37,58 +37,58 @@ import (
 	"time"
 )
 
-// ErrStopped is returned after Shutdown by all methods that send.
+// ErrStopped is returned by all methods that send messages once Shutdown has completed.
 var ErrStopped = errors.New("worker is stopped")
 
-// errInfo: an INFO answer could not be parsed. It ends the period for all balancers.
+// errInfo reports a malformed INFO reply, which aborts the status period for all load balancers.
 var errInfo = errors.New("malformed INFO response")
 
-// Config is what a Client needs. The zero value of an optional field means its default.
+// Config configures a Client. Optional fields use their default if they are zero.
 type Config struct {
-	Proxies []Proxy // balancers, in the order in which they get a message; at least one
+	Proxies []Proxy // load balancers, in the order in which they get each message; at least one
 	Node    Node
-	Hosts   []Host // what is deployed at the start
+	Hosts   []Host // the initially deployed hosts and contexts
 
-	// Load is called once in each period, under the Client's lock: -1 unavailable, 0 standby, 1
-	// busy ... 100 idle. Default: always 100.
+	// Load returns the load factor: -1 for unavailable, 0 for standby, and from 1 (busy) to 100
+	// (idle). It is called once per status period, with the Client's lock held. The default always
+	// returns 100.
 	Load func() int
 
-	StatusPeriod  time.Duration // between two periods of Run; default 10 s
-	SocketTimeout time.Duration // to connect, and for each read and write; default 20 s
-	StopTimeout   time.Duration // how long the requests of a context may take to end; default 10 s, negative: no limit
+	StatusPeriod  time.Duration // interval of Run; default 10 s
+	SocketTimeout time.Duration // for connecting and for each read and write; default 20 s
+	StopTimeout   time.Duration // time allowed for a context to drain; default 10 s, negative for no limit
 
-	// RegisterDisabled announces started contexts by DISABLE-APP instead of ENABLE-APP
-	// until Enable is called (autoEnableContexts=false).
+	// RegisterDisabled announces started contexts with DISABLE-APP instead of ENABLE-APP until
+	// Enable is called. It corresponds to autoEnableContexts=false.
 	RegisterDisabled bool
 
 	Dial func(ctx context.Context, network, address string) (net.Conn, error) // default net.Dialer
 	Log  *slog.Logger                                                         // default: discard
 }
 
-// Proxy is one balancer.
+// Proxy identifies one load balancer.
 type Proxy struct {
-	Address string      // host:port of its MCMP listener; port 8000 if it has none
-	Prefix  string      // path before the "/" of every target, such as a token; may be empty
-	TLS     *tls.Config // nil: plain TCP. ServerName defaults to the host of Address
+	Address string      // host:port of its MCMP listener; the default port is 8000
+	Prefix  string      // optional path prefix for every request, such as a token
+	TLS     *tls.Config // nil for plain TCP; ServerName defaults to the host of Address
 }
 
 // Host is one virtual host of the worker.
 type Host struct {
-	Name     string   // sent first in every Alias list; case is kept
-	Aliases  []string // further names
+	Name     string   // sent first in every Alias list, with its case preserved
+	Aliases  []string // additional names
 	Contexts []Context
 }
 
-// Context is one application.
+// Context is one web application.
 type Context struct {
 	Path    string // "/shop"; "/" or "" is the root
-	Stopped bool   // known, not running
+	Stopped bool   // deployed but not running
 }
 
-func (h Host) names() []string { return append([]string{h.Name}, h.Aliases...) }
+func (h Host) allNames() []string { return append([]string{h.Name}, h.Aliases...) }
 
-// Client is one worker. Its methods may be called at any time from any goroutine. It sends one
-// message at a time.
+// Client represents one worker. It is safe for concurrent use, and sends one message at a time.
 type Client struct {
 	route            string
 	load             func() int
@@ -96,18 +96,18 @@ type Client struct {
 	stopTimeout      time.Duration
 	log              *slog.Logger
 	proxies          []*proxy
-	turn             chan struct{} // holds a token while a goroutine sends, or changes what follows
+	sem              chan struct{} // lock that serializes messages and guards the next four fields; see acquire
 	node             Node
 	hosts            []Host
 	registerDisabled bool
-	over             bool
+	shutDown         bool
 
-	stopped  chan struct{} // closed by Shutdown
-	waiting  sync.Mutex
-	finished map[string]chan struct{} // by context path: closed when a request has ended; guarded by waiting
+	stopped    chan struct{} // closed by Shutdown
+	finishedMu sync.Mutex
+	finished   map[string]chan struct{} // by context path; closed when a request finishes; guarded by finishedMu
 }
 
-// New checks c. It sends nothing.
+// New validates c and returns a Client. It sends no messages.
 func New(c Config) (*Client, error) {
 	if c.Node.Route == "" {
 		return nil, errors.New("worker without a route")
@@ -127,7 +127,7 @@ func New(c Config) (*Client, error) {
 		period:           orDefault(c.StatusPeriod, 10*time.Second),
 		stopTimeout:      orDefault(c.StopTimeout, 10*time.Second),
 		log:              c.Log,
-		turn:             make(chan struct{}, 1),
+		sem:              make(chan struct{}, 1),
 		node:             c.Node,
 		registerDisabled: c.RegisterDisabled,
 		stopped:          make(chan struct{}),
@@ -179,14 +179,15 @@ func rootPath(path string) string {
 	return path
 }
 
-// Run calls Cycle at once and then once in each period, until ctx ends or Shutdown was called. At
-// the end it closes the connections, but it does not remove the worker: Shutdown does.
+// Run calls Cycle immediately and then once per status period, until ctx is done or Shutdown is
+// called. On return it closes the connections but leaves the worker registered; use Shutdown to
+// unregister it.
 func (c *Client) Run(ctx context.Context) error {
 	defer c.Close()
 	tick := time.NewTicker(c.period)
 	defer tick.Stop()
 	for {
-		// Cycle's other errors are in the log already, once per outage.
+		// Cycle logs its other errors itself, once per outage.
 		if err := c.Cycle(ctx); errors.Is(err, errInfo) {
 			c.log.WarnContext(ctx, "malformed INFO response", "error", err)
 		}
@@ -200,21 +201,21 @@ func (c *Client) Run(ctx context.Context) error {
 	}
 }
 
-// Cycle is one status period: INFO and the reset sequence for each balancer in ERROR, then STATUS
-// to all in OK. The errors are those of the single messages. The states have changed already, so
-// nothing else needs to be done about them. An INFO answer that cannot be parsed ends the period
-// for all balancers, as the exception in Java does.
+// Cycle runs one status period. It sends INFO and the reset sequence to each load balancer in state
+// ERROR, and then STATUS to all in state OK. It returns the joined errors of the individual
+// messages. The states have already been updated, so the caller need not act on them. A malformed
+// INFO reply aborts the period for all load balancers, as the exception does in the Java client.
 func (c *Client) Cycle(ctx context.Context) error {
-	if err := c.take(ctx); err != nil {
+	if err := c.acquire(ctx); err != nil {
 		return err
 	}
 	defer c.release()
 	var errs []error
 	for _, p := range c.proxies {
-		if p.current() != Error {
+		if p.currentState() != Error {
 			continue
 		}
-		p.hangUp()
+		p.closeConn()
 		a := c.send(ctx, p, request{command: cmdInfo})
 		if a.Err != nil {
 			errs = append(errs, a.Err)
@@ -229,7 +230,7 @@ func (c *Client) Cycle(ctx context.Context) error {
 				return err
 			}
 		}
-		// After an error the rest is dropped, for the balancer is no longer OK.
+		// After an error the load balancer is no longer OK, so send drops the remaining messages.
 		for _, r := range resetSequence(c.node, c.hosts, info, c.registerDisabled) {
 			errs = append(errs, c.send(ctx, p, r).Err)
 		}
@@ -240,24 +241,25 @@ func (c *Client) Cycle(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// Close closes the connections when the current message is answered. A later message opens them
-// again.
+// Close waits for the current message to complete and closes the connections. A later message
+// reopens them.
 func (c *Client) Close() {
-	c.turn <- struct{}{}
+	c.sem <- struct{}{}
 	defer c.release()
 	for _, p := range c.proxies {
-		p.hangUp()
+		p.closeConn()
 	}
 }
 
-// take waits for the right to send and to change the Client. Call release afterwards.
-func (c *Client) take(ctx context.Context) error {
+// acquire takes the lock that is needed to send messages and modify the Client. If it returns nil,
+// the caller must call release.
+func (c *Client) acquire(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	select {
-	case c.turn <- struct{}{}:
-		if c.over {
+	case c.sem <- struct{}{}:
+		if c.shutDown {
 			c.release()
 			return ErrStopped
 		}
@@ -267,25 +269,25 @@ func (c *Client) take(ctx context.Context) error {
 	}
 }
 
-func (c *Client) release() { <-c.turn }
+func (c *Client) release() { <-c.sem }
 
-// Answer is what one balancer answered to one message.
+// Answer is one load balancer's reply to one message.
 type Answer struct {
-	Proxy string // its address
-	Sent  bool   // false: dropped, because the balancer's state is not OK
+	Proxy string // address of the load balancer
+	Sent  bool   // false if the message was dropped because the state is not OK
 	Body  string
-	Err   error // a *ReplyError, or why the connection failed
+	Err   error // a *ReplyError or a connection error
 }
 
-// OK tells whether a PING was answered State=OK.
-func (a Answer) OK() bool { return pair(a.Body, "State") == "OK" }
+// OK reports whether the reply to a PING contains State=OK.
+func (a Answer) OK() bool { return replyField(a.Body, "State") == "OK" }
 
-// ReplyError is an answer other than 200.
+// ReplyError is a reply with a status other than 200.
 type ReplyError struct {
-	Proxy   string // the balancer's address
+	Proxy   string // address of the load balancer
 	Message string // such as "STATUS / JVMRoute=w1&Load=100"
-	Status  int    // 500 also if the head could not be understood
-	Type    string // SYNTAX, MEM, GENERAL or whatever the header says
+	Status  int    // 500 if the status line or headers were malformed
+	Type    string // the Type header, usually SYNTAX, MEM or GENERAL
 	Mess    string
 }
 
@@ -293,7 +295,7 @@ func (e *ReplyError) Error() string {
 	return fmt.Sprintf("%s to %s: returned %d %s %q", e.Message, e.Proxy, e.Status, e.Type, e.Mess)
 }
 
-// broadcast sends a message to each balancer in turn. Call take before.
+// broadcast sends a message to each load balancer in turn. The caller must hold the lock.
 func (c *Client) broadcast(ctx context.Context, r request) []Answer {
 	answers := make([]Answer, len(c.proxies))
 	for i, p := range c.proxies {
@@ -302,10 +304,11 @@ func (c *Client) broadcast(ctx context.Context, r request) []Answer {
 	return answers
 }
 
-// send sends one message to one balancer, and changes its state by the answer. Call take before.
+// send sends a message to one load balancer and updates its state according to the reply. The
+// caller must hold the lock.
 func (c *Client) send(ctx context.Context, p *proxy, r request) Answer {
 	a := Answer{Proxy: p.address}
-	before := p.current()
+	before := p.currentState()
 	if before != OK && r.command != cmdInfo {
 		return a
 	}
@@ -313,48 +316,48 @@ func (c *Client) send(ctx context.Context, p *proxy, r request) Answer {
 		return a
 	}
 	a.Sent = true
-	rep, err := p.exchange(ctx, r)
+	rep, err := p.roundTrip(ctx, r)
 	log := c.log.With("balancer", p.address, "message", r.String())
 	switch {
 	case err != nil:
 		a.Err = fmt.Errorf("%s to %s: %w", r, p.address, err)
-		p.become(Error)
+		p.setState(Error)
 		if ctx.Err() != nil {
-			break // the connection was closed here, but the message may be lost
+			break // cancelled locally, so not an outage, but the message may be lost
 		}
-		if before == OK || !p.complained {
+		if before == OK || !p.outageLogged {
 			log.WarnContext(ctx, "load balancer unreachable", "error", err)
 		}
-		p.complained = true
+		p.outageLogged = true
 	case rep.status == 200:
 		a.Body = rep.body
-		p.become(OK)
+		p.setState(OK)
 		if before != OK {
 			log.InfoContext(ctx, "load balancer reachable")
 		}
-		p.complained = false
+		p.outageLogged = false
 	default:
 		a.Err = &ReplyError{p.address, r.String(), rep.status, rep.kind, rep.mess}
 		log = log.With("status", rep.status, "type", rep.kind, "mess", rep.mess)
 		if rep.kind == "SYNTAX" {
-			p.become(Down)
+			p.setState(Down)
 			log.ErrorContext(ctx, "no longer retrying the load balancer")
 			break
 		}
-		p.become(Error)
-		if before == OK || !p.complained {
+		p.setState(Error)
+		if before == OK || !p.outageLogged {
 			log.WarnContext(ctx, "message refused")
 		}
-		p.complained = true
+		p.outageLogged = true
 	}
 	if err != nil || rep.close || rep.status != 200 {
-		p.hangUp()
+		p.closeConn()
 	}
 	return a
 }
 
-// failures joins the errors of one message.
-func failures(answers []Answer) error {
+// joinErrors joins the errors in the replies to one message.
+func joinErrors(answers []Answer) error {
 	var errs []error
 	for _, a := range answers {
 		errs = append(errs, a.Err)
@@ -362,8 +365,8 @@ func failures(answers []Answer) error {
 	return errors.Join(errs...)
 }
 
-// pair finds name=value in an answer such as Type=PING-RSP&State=OK&id=1.
-func pair(body, name string) string {
+// replyField returns the named value from a reply body such as Type=PING-RSP&State=OK&id=1.
+func replyField(body, name string) string {
 	for p := range strings.SplitSeq(javaTrim(body), "&") {
 		if words := strings.Split(p, "="); len(words) == 2 && words[0] == name {
 			return words[1]

@@ -19,8 +19,9 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
-// A balancer on a real socket. answer gets each request as "STATUS / JVMRoute=..."
-// and returns the bytes to send; "" closes the connection instead, thenClose behind them.
+// balancer is a fake load balancer on a real socket. Its handler gets each request as "STATUS /
+// JVMRoute=..." and returns the bytes to send. An empty result closes the connection, and the
+// suffix thenClose closes it after sending.
 type balancer struct {
 	address string
 	mu      sync.Mutex
@@ -101,7 +102,7 @@ func startBalancer(t *testing.T, secure *tls.Config, answer func(request string)
 	return b
 }
 
-// take returns and forgets the requests so far.
+// take returns the requests received so far and clears the list.
 func (b *balancer) take() []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -160,7 +161,7 @@ func TestRegisterAndDeploy(t *testing.T) {
 	if err := w.Deploy(ctx, "localhost", "/early"); err != nil {
 		t.Fatal(err)
 	}
-	b.expect(t) // ERROR: nothing is sent
+	b.expect(t) // nothing is sent in state ERROR
 	w.expectStates(t, Error)
 	if err := w.Cycle(ctx); err != nil {
 		t.Fatal(err)
@@ -192,11 +193,11 @@ func TestRegisterDisabled(t *testing.T) {
 	w.Deploy(t.Context(), "", "/x")
 	b.expect(t, "DISABLE-APP / JVMRoute=w1&Alias=localhost&Context=%2Fx")
 	w.Enable(t.Context())
-	w.Deploy(t.Context(), "", "/y") // enabled from now on
+	w.Deploy(t.Context(), "", "/y") // Enable has cleared RegisterDisabled
 	b.expect(t, "ENABLE-APP /* JVMRoute=w1", "ENABLE-APP / JVMRoute=w1&Alias=localhost&Context=%2Fy")
 }
 
-func TestErrorsAreTold(t *testing.T) {
+func TestErrorRepliesAreReturned(t *testing.T) {
 	var syntax atomic.Bool
 	b := startBalancer(t, nil, func(request string) string {
 		switch {
@@ -232,7 +233,7 @@ func TestErrorsAreTold(t *testing.T) {
 	b.expect(t)
 }
 
-// An unreadable INFO ends the period for the balancers behind it too.
+// A malformed INFO reply also aborts the period for the remaining load balancers.
 func TestBadInfoEndsThePeriod(t *testing.T) {
 	bad := startBalancer(t, nil, func(request string) string {
 		if request == "INFO /" {
@@ -255,9 +256,9 @@ func TestBadInfoEndsThePeriod(t *testing.T) {
 	good.expect(t, "INFO /", configW1, enableW1, statusW1)
 }
 
-// A lost first line is asked for once more; a reply that breaks off later is not.
-func TestRetry(t *testing.T) {
-	drop := make(chan string, 4) // next replies to STATUS
+// A message is retried once if no first line arrives, but not if the reply is truncated later.
+func TestOnlyUnansweredMessageIsRetried(t *testing.T) {
+	drop := make(chan string, 4) // the next replies to STATUS
 	b := startBalancer(t, nil, func(request string) string {
 		if !strings.HasPrefix(request, "STATUS") {
 			return okReply
@@ -297,8 +298,8 @@ func TestRetry(t *testing.T) {
 	w.expectStates(t, Error)
 }
 
-// A silent balancer costs two time-outs, then it is in ERROR; States does not wait.
-func TestSilence(t *testing.T) {
+// After two timeouts the load balancer is in state ERROR. States does not block in the meantime.
+func TestUnresponsiveBalancerTimesOutTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()
 		w := newWorker(t, func(c *Config) {
@@ -332,8 +333,7 @@ func TestSilence(t *testing.T) {
 	})
 }
 
-// The end of a context ends an exchange at once and is not followed by a second try.
-func TestCancelled(t *testing.T) {
+func TestCancelledMessageIsNotRetried(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	release := make(chan struct{})
 	b := startBalancer(t, nil, func(string) string {
@@ -396,8 +396,8 @@ func waitFor(t *testing.T, condition func() bool) {
 	}
 }
 
-// A stop waits for the requests of its context; one that ends while STOP-APP is under
-// way is not missed.
+// StopContext waits for the context's requests, and does not miss one that finishes while STOP-APP
+// is in flight.
 func TestStopWaitsForRequests(t *testing.T) {
 	left := make(chan string, 3)
 	left <- "2"
@@ -425,8 +425,8 @@ func TestStopWaitsForRequests(t *testing.T) {
 	b.expect(t, strings.Replace(enableW1, "ENABLE", "DISABLE", 1), stop, stop, stop)
 }
 
-// Everything at once, from many goroutines: each message is whole, and at the end the
-// balancer was told what the worker is.
+// Under concurrent use, messages are never interleaved, and the load balancer ends up with the
+// worker's final state.
 func TestConcurrentUse(t *testing.T) {
 	apps := make(map[string]bool)
 	var mu sync.Mutex
@@ -445,7 +445,7 @@ func TestConcurrentUse(t *testing.T) {
 	w := newWorker(t, func(c *Config) {
 		c.StatusPeriod = time.Millisecond
 		c.Hosts[0].Contexts = nil
-		c.Node.Host = "" // learned while others send
+		c.Node.Host = "" // detected while other goroutines are sending
 	}, b)
 	ctx, cancel := context.WithCancel(t.Context())
 	var run, users sync.WaitGroup
@@ -488,7 +488,7 @@ func TestConcurrentUse(t *testing.T) {
 	}
 }
 
-func TestTLS(t *testing.T) {
+func TestRegistersOverTLS(t *testing.T) {
 	cert := testcert.New("127.0.0.1")
 	b := startBalancer(t, &tls.Config{Certificates: []tls.Certificate{cert.TLS}}, allOK)
 	w := newWorker(t, func(c *Config) {

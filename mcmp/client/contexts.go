@@ -9,23 +9,24 @@ import (
 	"time"
 )
 
-// What happens in the worker's container. In all of them host is the Name of a Host,
-// or "" for the first one, and path that of the context. A balancer that is not OK is
-// not told, which is no error: the reset sequence tells it later.
+// The methods in this file correspond to lifecycle events in the worker's container. In all of
+// them, host is the Name of a Host, or "" for the first one, and path is the context path. Load
+// balancers that are not in state OK are skipped without an error, because the reset sequence
+// updates them later.
 
-// Deploy makes a context known, if it is not, and started: ENABLE-APP (DISABLE-APP
-// with RegisterDisabled). The error joins what the balancers refused.
+// Deploy adds a context if necessary, marks it as started and sends ENABLE-APP, or DISABLE-APP if
+// RegisterDisabled is set. It returns the joined errors of the load balancers.
 func (c *Client) Deploy(ctx context.Context, host, path string) error {
-	if err := c.take(ctx); err != nil {
+	if err := c.acquire(ctx); err != nil {
 		return err
 	}
 	defer c.release()
-	h, err := c.host(host)
+	h, err := c.findHost(host)
 	if err != nil {
 		return err
 	}
 	path = rootPath(path)
-	if known := h.context(path); known != nil {
+	if known := h.findContext(path); known != nil {
 		known.Stopped = false
 	} else {
 		h.Contexts = append(h.Contexts, Context{Path: path})
@@ -34,24 +35,24 @@ func (c *Client) Deploy(ctx context.Context, host, path string) error {
 	if c.registerDisabled {
 		announce = cmdDisable
 	}
-	return failures(c.broadcast(ctx, appMessage(announce, c.route, h.names(), path)))
+	return joinErrors(c.broadcast(ctx, appMessage(announce, c.route, h.allNames(), path)))
 }
 
-// StopContext takes a context out of service and keeps it known: DISABLE-APP, then
-// STOP-APP, repeated each time a request of it has ended (RequestFinished), until the
-// balancers count none or StopTimeout is over. left is what they counted last.
+// StopContext takes a context out of service without undeploying it. It sends DISABLE-APP and
+// STOP-APP, and repeats STOP-APP after each RequestFinished until the load balancers report no
+// requests in flight or StopTimeout expires. left is the last count that they reported.
 func (c *Client) StopContext(ctx context.Context, host, path string) (left int, err error) {
 	path = rootPath(path)
-	// Before the first message: a reset sequence in between must not enable it again.
+	// Mark the context first, so that a concurrent reset sequence does not enable it again.
 	names, _, err := c.markStopped(ctx, host, path)
 	if err != nil {
 		return 0, err
 	}
-	return c.drain(ctx, names, path)
+	return c.drainContext(ctx, names, path)
 }
 
-// Undeploy does StopContext, unless the context is stopped already, then REMOVE-APP.
-// The context is forgotten whatever the balancers answer.
+// Undeploy stops the context like StopContext, unless it is already stopped, and then sends
+// REMOVE-APP. The context is removed locally whatever the load balancers reply.
 func (c *Client) Undeploy(ctx context.Context, host, path string) error {
 	path = rootPath(path)
 	names, running, err := c.markStopped(ctx, host, path)
@@ -60,24 +61,23 @@ func (c *Client) Undeploy(ctx context.Context, host, path string) error {
 	}
 	var stopErr error
 	if running {
-		_, stopErr = c.drain(ctx, names, path)
+		_, stopErr = c.drainContext(ctx, names, path)
 	}
-	if err := c.take(ctx); err != nil {
+	if err := c.acquire(ctx); err != nil {
 		return errors.Join(stopErr, err)
 	}
 	defer c.release()
-	if h, err := c.host(names[0]); err == nil {
+	if h, err := c.findHost(names[0]); err == nil {
 		h.Contexts = slices.DeleteFunc(h.Contexts, func(x Context) bool { return x.Path == path })
 	}
-	return errors.Join(stopErr, failures(c.broadcast(ctx, appMessage(cmdRemove, c.route, names, path))))
+	return errors.Join(stopErr, joinErrors(c.broadcast(ctx, appMessage(cmdRemove, c.route, names, path))))
 }
 
-// Shutdown is the worker's orderly end: Undeploy of every context in turn, REMOVE-APP
-// for the whole node, connections closed. Afterwards Run returns and all else is
-// refused with ErrStopped. If ctx ends early the node is not removed and the Client
-// goes on.
+// Shutdown shuts the worker down gracefully. It undeploys each context in turn, sends REMOVE-APP
+// for the whole node and closes the connections. Run then returns, and other methods fail with
+// ErrStopped. If ctx is done first, the node is not removed and the Client remains usable.
 func (c *Client) Shutdown(ctx context.Context) error {
-	if err := c.take(ctx); err != nil {
+	if err := c.acquire(ctx); err != nil {
 		return err
 	}
 	hosts := slices.Clone(c.hosts)
@@ -91,24 +91,24 @@ func (c *Client) Shutdown(ctx context.Context) error {
 			errs = append(errs, c.Undeploy(ctx, h.Name, x.Path))
 		}
 	}
-	if err := c.take(ctx); err != nil {
+	if err := c.acquire(ctx); err != nil {
 		return errors.Join(append(errs, err)...)
 	}
 	defer c.release()
-	errs = append(errs, failures(c.broadcast(ctx, wholeMessage(cmdRemove, c.route))))
+	errs = append(errs, joinErrors(c.broadcast(ctx, wholeMessage(cmdRemove, c.route))))
 	for _, p := range c.proxies {
-		p.hangUp()
+		p.closeConn()
 	}
-	c.over = true
+	c.shutDown = true
 	close(c.stopped)
 	return errors.Join(errs...)
 }
 
-// RequestFinished wakes a StopContext that waits for requests of path. Call it
-// after each request of the context; without a waiting stop it costs a map lookup.
+// RequestFinished wakes a StopContext that is waiting for the requests of path. Call it after each
+// request to the context. If no stop is in progress, it costs only a map lookup.
 func (c *Client) RequestFinished(path string) {
-	c.waiting.Lock()
-	defer c.waiting.Unlock()
+	c.finishedMu.Lock()
+	defer c.finishedMu.Unlock()
 	path = rootPath(path)
 	if ended, ok := c.finished[path]; ok {
 		close(ended)
@@ -116,8 +116,8 @@ func (c *Client) RequestFinished(path string) {
 	}
 }
 
-// drain disables and stops one context and waits for its requests.
-func (c *Client) drain(ctx context.Context, names []string, path string) (left int, err error) {
+// drainContext disables and stops one context and waits for its requests to finish.
+func (c *Client) drainContext(ctx context.Context, names []string, path string) (left int, err error) {
 	start := time.Now()
 	var over <-chan time.Time
 	if c.stopTimeout > 0 {
@@ -125,15 +125,15 @@ func (c *Client) drain(ctx context.Context, names []string, path string) (left i
 		defer timer.Stop()
 		over = timer.C
 	}
-	// A balancer that refuses this is no longer OK; the others are asked to stop all the same.
-	_, disableErr := c.tell(ctx, appMessage(cmdDisable, c.route, names, path))
+	// A load balancer that rejects this leaves state OK. The others still get STOP-APP.
+	_, disableErr := c.sendToAll(ctx, appMessage(cmdDisable, c.route, names, path))
 	for {
-		// Listen before asking: a request that ends meanwhile must not be missed.
+		// Subscribe before sending, so that a request that finishes in between is not missed.
 		ended := c.nextFinished(path)
-		answers, err := c.tell(ctx, appMessage(cmdStop, c.route, names, path))
+		answers, err := c.sendToAll(ctx, appMessage(cmdStop, c.route, names, path))
 		left = 0
 		for _, a := range answers {
-			n, _ := strconv.Atoi(pair(a.Body, "Requests")) // unreadable counts as none
+			n, _ := strconv.Atoi(replyField(a.Body, "Requests")) // a malformed count is treated as 0
 			left += n
 		}
 		if left <= 0 || c.stopTimeout > 0 && time.Since(start) >= c.stopTimeout {
@@ -141,7 +141,7 @@ func (c *Client) drain(ctx context.Context, names []string, path string) (left i
 		}
 		select {
 		case <-ended:
-		case <-over: // ask a last time
+		case <-over: // send STOP-APP one last time
 		case <-ctx.Done():
 			return left, errors.Join(disableErr, ctx.Err())
 		}
@@ -149,8 +149,8 @@ func (c *Client) drain(ctx context.Context, names []string, path string) (left i
 }
 
 func (c *Client) nextFinished(path string) <-chan struct{} {
-	c.waiting.Lock()
-	defer c.waiting.Unlock()
+	c.finishedMu.Lock()
+	defer c.finishedMu.Unlock()
 	ended, ok := c.finished[path]
 	if !ok {
 		ended = make(chan struct{})
@@ -159,36 +159,38 @@ func (c *Client) nextFinished(path string) <-chan struct{} {
 	return ended
 }
 
-// markStopped notes that a context no longer runs; running tells whether it did.
+// markStopped marks a context as stopped. It returns the host's names and whether the context was
+// running.
 func (c *Client) markStopped(ctx context.Context, host, path string) (names []string, running bool, err error) {
-	if err := c.take(ctx); err != nil {
+	if err := c.acquire(ctx); err != nil {
 		return nil, false, err
 	}
 	defer c.release()
-	h, err := c.host(host)
+	h, err := c.findHost(host)
 	if err != nil {
 		return nil, false, err
 	}
-	x := h.context(path)
+	x := h.findContext(path)
 	if x == nil {
 		return nil, false, fmt.Errorf("worker %s, host %s: no context %s", c.route, h.Name, path)
 	}
 	running, x.Stopped = !x.Stopped, true
-	return h.names(), running, nil
+	return h.allNames(), running, nil
 }
 
-// tell takes the turn for one message to every balancer.
-func (c *Client) tell(ctx context.Context, r request) ([]Answer, error) {
-	if err := c.take(ctx); err != nil {
+// sendToAll acquires the lock and sends one message to every load balancer.
+func (c *Client) sendToAll(ctx context.Context, r request) ([]Answer, error) {
+	if err := c.acquire(ctx); err != nil {
 		return nil, err
 	}
 	defer c.release()
 	answers := c.broadcast(ctx, r)
-	return answers, failures(answers)
+	return answers, joinErrors(answers)
 }
 
-// host finds a host by name, "" is the first. Only with the turn.
-func (c *Client) host(name string) (*Host, error) {
+// findHost returns the host with the given name, or the first host if name is empty. The caller
+// must hold the lock.
+func (c *Client) findHost(name string) (*Host, error) {
 	for i := range c.hosts {
 		if name == "" || c.hosts[i].Name == name {
 			return &c.hosts[i], nil
@@ -197,7 +199,7 @@ func (c *Client) host(name string) (*Host, error) {
 	return nil, fmt.Errorf("worker %s: no host %q", c.route, name)
 }
 
-func (h *Host) context(path string) *Context {
+func (h *Host) findContext(path string) *Context {
 	for i := range h.Contexts {
 		if h.Contexts[i].Path == path {
 			return &h.Contexts[i]

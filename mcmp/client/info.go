@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Status is a context's state as INFO prints it.
+// Status is the state of a context in an INFO reply.
 type Status string
 
 const (
@@ -15,12 +15,12 @@ const (
 	Stopped  Status = "STOPPED"
 )
 
-// Info is an INFO answer, in its order.
+// Info is a parsed INFO reply. It preserves the order of the lines.
 type Info struct {
 	Nodes []InfoNode
 }
 
-// InfoNode is one node of an INFO answer.
+// InfoNode is one node of an INFO reply.
 type InfoNode struct {
 	ID     string
 	Name   string // the JVMRoute
@@ -28,25 +28,25 @@ type InfoNode struct {
 	VHosts []InfoVHost
 }
 
-// InfoField is one "Key: value" of a Node line other than the first Name.
+// InfoField is one "Key: value" entry of a Node line, other than the first Name.
 type InfoField struct {
 	Key, Value string
 }
 
-// InfoVHost is one virtual host: names that share contexts.
+// InfoVHost is a virtual host: a set of aliases that share contexts.
 type InfoVHost struct {
 	ID       string
-	Aliases  []string // each once
+	Aliases  []string // without duplicates
 	Contexts []InfoContext
 }
 
-// InfoContext is one context; a path occurs once in a vhost.
+// InfoContext is one context. Paths are unique within a virtual host.
 type InfoContext struct {
 	Path   string
 	Status Status
 }
 
-// Node finds a node by route, the last if there are several.
+// Node returns the node with the given route, or the last such node if there are several.
 func (i Info) Node(route string) (InfoNode, bool) {
 	for _, n := range slices.Backward(i.Nodes) {
 		if n.Name == route {
@@ -56,7 +56,7 @@ func (i Info) Node(route string) (InfoNode, bool) {
 	return InfoNode{}, false
 }
 
-// Field is the value of a field such as Host, Port or Load, "" if the line has none.
+// Field returns the value of a field such as Host, Port or Load, or "" if it is absent.
 func (n InfoNode) Field(key string) string {
 	for _, f := range n.Fields {
 		if f.Key == key {
@@ -66,17 +66,18 @@ func (n InfoNode) Field(key string) string {
 	return ""
 }
 
-// Status of a context, "" if no vhost with that alias has it.
+// Status returns the state of a context in the first virtual host with the given alias, or "" if it
+// is not found.
 func (n InfoNode) Status(alias, path string) Status {
 	for _, v := range n.VHosts {
 		if slices.Contains(v.Aliases, alias) {
-			return v.status(path)
+			return v.contextStatus(path)
 		}
 	}
 	return ""
 }
 
-func (v InfoVHost) status(path string) Status {
+func (v InfoVHost) contextStatus(path string) Status {
 	for _, c := range v.Contexts {
 		if c.Path == path {
 			return c.Status
@@ -85,7 +86,7 @@ func (v InfoVHost) status(path string) Status {
 	return ""
 }
 
-// String is the text of the answer. The rows are numbered in each section.
+// String formats i as the body of an INFO reply. Rows are numbered separately in each section.
 func (i Info) String() string {
 	var nodes, vhosts, contexts strings.Builder
 	vrow, crow := 0, 0
@@ -109,9 +110,9 @@ func (i Info) String() string {
 	return nodes.String() + vhosts.String() + contexts.String()
 }
 
-// ParseInfo parses an INFO answer as strictly as the Java client, which drops the whole answer at
-// the first error. With a balancer whose answer fails here a worker never registers. The error
-// names the line. Unknown lines are skipped.
+// ParseInfo parses an INFO reply as strictly as the Java client, which discards the whole reply at
+// the first error. A real worker can therefore never register with a load balancer whose reply
+// fails here. Unknown lines are skipped, and an error quotes the offending line.
 func ParseInfo(text string) (Info, error) {
 	var info Info
 	for _, line := range strings.FieldsFunc(text, func(r rune) bool { return r == '\r' || r == '\n' }) {
@@ -147,7 +148,7 @@ func (i *Info) addNode(line string) error {
 		switch {
 		case !ok && !named:
 			return fmt.Errorf("no colon in %q", entry)
-		case !ok: // not looked at behind the name
+		case !ok: // the Java client ignores entries after Name
 		case key == "Name" && !named:
 			n.Name, named = value, true
 		default:
@@ -157,7 +158,7 @@ func (i *Info) addNode(line string) error {
 	if !named {
 		return fmt.Errorf("no Name")
 	}
-	// A second line with the same id starts that node anew.
+	// A second line with the same ID replaces the node.
 	if old := slices.IndexFunc(i.Nodes, func(o InfoNode) bool { return o.ID == n.ID }); old >= 0 {
 		i.Nodes[old] = n
 	} else {
@@ -167,7 +168,7 @@ func (i *Info) addNode(line string) error {
 }
 
 func (i *Info) addAlias(line string) error {
-	node, id, fields, err := i.row(line)
+	node, id, fields, err := i.parseRow(line)
 	if err != nil {
 		return err
 	}
@@ -175,7 +176,7 @@ func (i *Info) addAlias(line string) error {
 	if !ok {
 		return fmt.Errorf("no Alias")
 	}
-	v := node.vhost(id)
+	v := node.findVHost(id)
 	if v == nil {
 		node.VHosts = append(node.VHosts, InfoVHost{ID: id})
 		v = &node.VHosts[len(node.VHosts)-1]
@@ -187,7 +188,7 @@ func (i *Info) addAlias(line string) error {
 }
 
 func (i *Info) addContext(line string) error {
-	node, id, fields, err := i.row(line)
+	node, id, fields, err := i.parseRow(line)
 	if err != nil {
 		return err
 	}
@@ -199,7 +200,7 @@ func (i *Info) addContext(line string) error {
 	if status != Enabled && status != Disabled && status != Stopped {
 		return fmt.Errorf("status %q", status)
 	}
-	v := node.vhost(id)
+	v := node.findVHost(id)
 	if v == nil {
 		return fmt.Errorf("no Vhost line for vhost %q of node %q", id, node.ID)
 	}
@@ -213,9 +214,9 @@ func (i *Info) addContext(line string) error {
 	return nil
 }
 
-// row takes a Vhost or Context line apart: its node, its vhost id and its fields, of
-// which the first of a name counts.
-func (i *Info) row(line string) (*InfoNode, string, map[string]string, error) {
+// parseRow parses a Vhost or Context line into its node, its virtual host ID and its fields. If a
+// field is repeated, the first value is used.
+func (i *Info) parseRow(line string) (*InfoNode, string, map[string]string, error) {
 	entries := javaSplit(line, ",")
 	ids, err := infoIDs(entries[0])
 	if err != nil {
@@ -241,7 +242,7 @@ func (i *Info) row(line string) (*InfoNode, string, map[string]string, error) {
 	return &i.Nodes[at], ids[1], fields, nil
 }
 
-func (n *InfoNode) vhost(id string) *InfoVHost {
+func (n *InfoNode) findVHost(id string) *InfoVHost {
 	for k := range n.VHosts {
 		if n.VHosts[k].ID == id {
 			return &n.VHosts[k]
@@ -250,8 +251,8 @@ func (n *InfoNode) vhost(id string) *InfoVHost {
 	return nil
 }
 
-// infoIDs parses what is between the first "[" and the first "]". One or two characters are one id.
-// A longer text is split at colons.
+// infoIDs parses the IDs between the first "[" and the first "]". As in the Java client, up to two
+// characters are a single ID, and longer text is split at colons.
 func infoIDs(entry string) ([]string, error) {
 	open, end := strings.IndexByte(entry, '['), strings.IndexByte(entry, ']')
 	if open < 0 || end < open {
@@ -269,7 +270,7 @@ func infoEntry(entry string) (key, value string, ok bool) {
 	return javaTrim(key), javaTrim(value), ok
 }
 
-// javaSplit is Java's String.split: empty parts at the end are dropped.
+// javaSplit behaves like Java's String.split, which drops trailing empty strings.
 func javaSplit(s, sep string) []string {
 	parts := strings.Split(s, sep)
 	for len(parts) > 0 && parts[len(parts)-1] == "" {

@@ -10,16 +10,16 @@ import (
 	"time"
 )
 
-// State is where the Client stands with one balancer.
+// State is the state of the Client's relationship with one load balancer.
 type State string
 
 const (
 	OK    State = "OK"    // every message is sent
-	Error State = "ERROR" // nothing but INFO, once a period; the state at the start
-	Down  State = "DOWN"  // nothing until Reset or Info
+	Error State = "ERROR" // the initial state; only INFO is sent, once per period
+	Down  State = "DOWN"  // nothing is sent until Reset or Info is called
 )
 
-// proxy is one balancer and the connection to it.
+// proxy holds the state of one load balancer and the connection to it.
 type proxy struct {
 	address string // host:port, also the Host header
 	prefix  string
@@ -28,13 +28,13 @@ type proxy struct {
 	dial    func(ctx context.Context, network, address string) (net.Conn, error)
 
 	mu    sync.Mutex
-	state State // guarded by mu, so that States need not wait for a silent balancer
+	state State // guarded by mu, so that States does not block on an unresponsive load balancer
 
-	// Only with the Client's turn:
-	conn       net.Conn // nil: not connected
-	replies    *replyReader
-	local      net.Addr // of the last connection
-	complained bool     // the outage is in the log
+	// The following fields are guarded by the Client's lock.
+	conn         net.Conn // nil if not connected
+	replies      *replyReader
+	local        net.Addr // local address of the latest connection
+	outageLogged bool     // the current outage has been logged
 }
 
 func newProxy(p Proxy, timeout time.Duration, dial func(context.Context, string, string) (net.Conn, error)) (*proxy, error) {
@@ -61,20 +61,20 @@ func newProxy(p Proxy, timeout time.Duration, dial func(context.Context, string,
 	return q, nil
 }
 
-func (p *proxy) current() State {
+func (p *proxy) currentState() State {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.state
 }
 
-func (p *proxy) become(s State) {
+func (p *proxy) setState(s State) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.state = s
 }
 
-// move changes the state only if it is from.
-func (p *proxy) move(from, to State) {
+// compareAndSetState changes the state to to if it is currently from.
+func (p *proxy) compareAndSetState(from, to State) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.state == from {
@@ -82,16 +82,15 @@ func (p *proxy) move(from, to State) {
 	}
 }
 
-// exchange sends r and reads the answer. If no first line comes back, because the
-// connection had been closed, the balancer was silent or nobody listened, it tries
-// once more at once on a new connection. An answer that breaks off later is not asked
-// for again.
-func (p *proxy) exchange(ctx context.Context, r request) (reply, error) {
+// roundTrip sends r and reads the reply. If no first line arrives (the connection was closed, timed
+// out or was refused), it retries once, immediately, on a new connection. It does not retry a reply
+// that is truncated later.
+func (p *proxy) roundTrip(ctx context.Context, r request) (reply, error) {
 	message := r.encode(p.address, p.prefix)
-	rep, begun, err := p.try(ctx, message)
+	rep, begun, err := p.attempt(ctx, message)
 	if err != nil && !begun && ctx.Err() == nil {
-		p.hangUp()
-		rep, _, err = p.try(ctx, message)
+		p.closeConn()
+		rep, _, err = p.attempt(ctx, message)
 	}
 	if err != nil && ctx.Err() != nil {
 		err = ctx.Err()
@@ -99,8 +98,8 @@ func (p *proxy) exchange(ctx context.Context, r request) (reply, error) {
 	return rep, err
 }
 
-// try is one attempt; begun tells whether a first line was read.
-func (p *proxy) try(ctx context.Context, message []byte) (rep reply, begun bool, err error) {
+// attempt sends the message once. begun reports whether the first line of a reply was read.
+func (p *proxy) attempt(ctx context.Context, message []byte) (rep reply, begun bool, err error) {
 	if p.conn == nil {
 		if err := p.connect(ctx); err != nil {
 			return rep, false, err
@@ -111,11 +110,11 @@ func (p *proxy) try(ctx context.Context, message []byte) (rep reply, begun bool,
 	if _, err := conn.Write(message); err != nil {
 		return rep, false, err
 	}
-	line, err := p.replies.line()
+	line, err := p.replies.readLine()
 	if err != nil {
-		return rep, false, unexpected(err)
+		return rep, false, unexpectedEOF(err)
 	}
-	rep, err = p.replies.rest(line)
+	rep, err = p.replies.readAfterFirstLine(line)
 	return rep, true, err
 }
 
@@ -139,14 +138,14 @@ func (p *proxy) connect(ctx context.Context) error {
 	return nil
 }
 
-func (p *proxy) hangUp() {
+func (p *proxy) closeConn() {
 	if p.conn != nil {
 		p.conn.Close()
 		p.conn, p.replies = nil, nil
 	}
 }
 
-// localHost is the worker's own address as the way to this balancer shows it.
+// localHost returns the local IP address of the connection to this load balancer.
 func (p *proxy) localHost() (string, error) {
 	address, ok := p.local.(*net.TCPAddr)
 	if !ok {
@@ -155,8 +154,8 @@ func (p *proxy) localHost() (string, error) {
 	return address.IP.String(), nil
 }
 
-// timedConn bounds each single read and write, as Java's socket time-out does: an
-// answer that trickles may take longer as a whole.
+// timedConn applies a timeout to each read and write, like Java's socket timeout. A reply that
+// trickles in can take longer in total.
 type timedConn struct {
 	net.Conn
 	timeout time.Duration

@@ -10,37 +10,38 @@ import (
 	"unicode/utf8"
 )
 
-// Bounds the Java client lacks; without them a mad balancer could fill the memory.
+// These limits, which the Java client lacks, keep a faulty load balancer from exhausting the
+// memory.
 const (
-	maxLine = 64 << 10
-	maxHead = 1 << 20
-	maxBody = 64 << 20
+	maxLine        = 64 << 10
+	maxHeaderBytes = 1 << 20
+	maxBody        = 64 << 20
 )
 
 var errTooLong = errors.New("response too long")
 
-// reply is what a balancer answered.
+// reply is a parsed reply from a load balancer.
 type reply struct {
-	status int    // 500 if the head could not be understood
-	kind   string // header Type, compared with its case
-	mess   string // header Mess
-	close  bool   // the balancer ends the connection after this
+	status int    // 500 if the status line or headers were malformed
+	kind   string // the Type header, which is compared case-sensitively
+	mess   string // the Mess header
+	close  bool   // Connection: close
 	body   string
 }
 
-// replyReader reads answers as the Java client does. That is not quite HTTP, but a balancer must
-// work with this reader.
+// replyReader parses replies as the Java client does. That parser deviates from HTTP, but a load
+// balancer must be compatible with it.
 type replyReader struct {
 	r      *bufio.Reader
-	skipLF bool // the last line ended with CR, so a LF right after belongs to it
+	skipLF bool // the last line ended with CR, so a following LF is part of that line ending
 }
 
 func newReplyReader(r io.Reader) *replyReader {
 	return &replyReader{r: bufio.NewReader(r)}
 }
 
-// line ends at LF, CR or CRLF, or at the end of the stream if it is not empty.
-func (rr *replyReader) line() (string, error) {
+// readLine reads a line that ends in LF, CR or CRLF. A non-empty line can also end at EOF.
+func (rr *replyReader) readLine() (string, error) {
 	var b strings.Builder
 	for b.Len() <= maxLine {
 		c, err := rr.r.ReadByte()
@@ -63,22 +64,22 @@ func (rr *replyReader) line() (string, error) {
 	return "", errTooLong
 }
 
-// rest reads the remainder of a reply whose first line is given. An error means that
-// the connection failed; a head that cannot be understood is status 500 instead.
-func (rr *replyReader) rest(line string) (reply, error) {
+// readAfterFirstLine reads the rest of a reply whose first line is given. An error means that the
+// connection failed. A malformed status line or header gives status 500 instead of an error.
+func (rr *replyReader) readAfterFirstLine(line string) (reply, error) {
 	broken := reply{status: 500}
-	// What an earlier answer left behind is skipped as long as it has no blank.
+	// Skip lines without a space, which may be left over from an earlier reply.
 	for total := 0; !strings.Contains(line, " "); {
 		var err error
-		if line, err = rr.line(); err != nil {
-			return broken, fmt.Errorf("status line: %w", unexpected(err))
+		if line, err = rr.readLine(); err != nil {
+			return broken, fmt.Errorf("status line: %w", unexpectedEOF(err))
 		}
-		if total += len(line) + 1; total > maxHead {
+		if total += len(line) + 1; total > maxHeaderBytes {
 			return broken, fmt.Errorf("status line: %w", errTooLong)
 		}
 	}
 	words := strings.SplitN(line, " ", 3)
-	if len(words) < 3 { // no second blank
+	if len(words) < 3 { // no second space
 		return broken, nil
 	}
 	status, err := strconv.Atoi(words[1])
@@ -89,14 +90,14 @@ func (rr *replyReader) rest(line string) (reply, error) {
 	out := reply{status: status}
 	length, chunked := 0, false
 	for total := 0; ; {
-		line, err := rr.line()
+		line, err := rr.readLine()
 		if err != nil {
-			return broken, fmt.Errorf("headers: %w", unexpected(err))
+			return broken, fmt.Errorf("headers: %w", unexpectedEOF(err))
 		}
 		if line == "" {
 			break
 		}
-		if total += len(line); total > maxHead {
+		if total += len(line); total > maxHeaderBytes {
 			return broken, fmt.Errorf("headers: %w", errTooLong)
 		}
 		name, value, ok := strings.Cut(line, ":")
@@ -120,25 +121,25 @@ func (rr *replyReader) rest(line string) (reply, error) {
 		}
 	}
 	if status != 200 {
-		return out, nil // its body is left unread, the connection is dropped
+		return out, nil // the body is left unread, and the caller closes the connection
 	}
 	switch {
 	case out.close:
-		out.body, err = rr.toEnd()
+		out.body, err = rr.readToEOF()
 	case length > 0:
-		out.body, err = rr.chars(length)
+		out.body, err = rr.readChars(length)
 	case chunked:
-		out.body, err = rr.chunks()
+		out.body, err = rr.readChunks()
 	}
 	if err != nil {
-		return out, fmt.Errorf("body: %w", unexpected(err))
+		return out, fmt.Errorf("body: %w", unexpectedEOF(err))
 	}
 	return out, nil
 }
 
-// chars reads n characters, not bytes: a body that is not ASCII is waited for in vain.
-// The end of the stream ends it early without an error.
-func (rr *replyReader) chars(n int) (string, error) {
+// readChars reads n UTF-16 code units rather than n bytes, as the Java client does. For a non-ASCII
+// body it therefore waits for data that never arrives. EOF ends the read early without an error.
+func (rr *replyReader) readChars(n int) (string, error) {
 	var b strings.Builder
 	for n > 0 {
 		c, size, err := rr.r.ReadRune()
@@ -153,7 +154,7 @@ func (rr *replyReader) chars(n int) (string, error) {
 		if skip {
 			continue
 		}
-		if n--; c > 0xffff { // two of Java's characters
+		if n--; c > 0xffff { // a surrogate pair in Java
 			n--
 		}
 		if c == utf8.RuneError && size == 1 {
@@ -168,15 +169,15 @@ func (rr *replyReader) chars(n int) (string, error) {
 	return b.String(), nil
 }
 
-func (rr *replyReader) toEnd() (string, error) {
-	return rr.chars(maxBody + 1)
+func (rr *replyReader) readToEOF() (string, error) {
+	return rr.readChars(maxBody + 1)
 }
 
-// chunks reads a chunked body: bare hex sizes, no extensions, no trailers.
-func (rr *replyReader) chunks() (string, error) {
+// readChunks reads a chunked body. It supports neither chunk extensions nor trailers.
+func (rr *replyReader) readChunks() (string, error) {
 	var b strings.Builder
 	for {
-		line, err := rr.line()
+		line, err := rr.readLine()
 		if err != nil {
 			return "", err
 		}
@@ -185,7 +186,7 @@ func (rr *replyReader) chunks() (string, error) {
 			return "", fmt.Errorf("chunk size %q", line)
 		}
 		if size > 0 {
-			piece, err := rr.chars(int(size))
+			piece, err := rr.readChars(int(size))
 			if err != nil {
 				return "", err
 			}
@@ -194,7 +195,7 @@ func (rr *replyReader) chunks() (string, error) {
 		if b.Len() > maxBody {
 			return "", errTooLong
 		}
-		if _, err := rr.line(); err != nil { // the line end after a chunk, or after the last one
+		if _, err := rr.readLine(); err != nil { // the line ending after the chunk, including the last chunk
 			return "", err
 		}
 		if size == 0 {
@@ -203,15 +204,15 @@ func (rr *replyReader) chunks() (string, error) {
 	}
 }
 
-// unexpected: a stream that ends inside a reply is a failure, not an end.
-func unexpected(err error) error {
+// unexpectedEOF converts io.EOF to io.ErrUnexpectedEOF, for a stream that ends inside a reply.
+func unexpectedEOF(err error) error {
 	if err == io.EOF {
 		return io.ErrUnexpectedEOF
 	}
 	return err
 }
 
-// javaTrim is Java's String.trim.
+// javaTrim behaves like Java's String.trim.
 func javaTrim(s string) string {
 	return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' })
 }

@@ -9,18 +9,18 @@ import (
 	"testing/iotest"
 )
 
-// readReply reads one reply and says what it left.
+// readReply parses one reply and also returns the unread input.
 func readReply(text string) (rep reply, left string, err error) {
 	rr := newReplyReader(strings.NewReader(text))
-	line, err := rr.line()
+	line, err := rr.readLine()
 	if err == nil {
-		rep, err = rr.rest(line)
+		rep, err = rr.readAfterFirstLine(line)
 	}
 	rest, _ := io.ReadAll(rr.r)
 	return rep, string(rest), err
 }
 
-func TestReply(t *testing.T) {
+func TestRepliesAreParsedLikeJavaClient(t *testing.T) {
 	const ok = "HTTP/1.1 200 OK\r\n"
 	for _, test := range []struct {
 		name, text string
@@ -48,7 +48,7 @@ func TestReply(t *testing.T) {
 		{"characters, not bytes", ok + "Content-Length: 2\r\n\r\nééx", reply{status: 200, body: "éé"}, "x"},
 		{"two characters in Java", ok + "Content-Length: 2\r\n\r\n\U0001F600x", reply{status: 200, body: "\U0001F600"}, "x"},
 	} {
-		// Where the head ends in CR LF and no body is read, the LF is still to come.
+		// If the headers end in CRLF and no body is read, the final LF remains unread.
 		rep, left, err := readReply(test.text)
 		if err != nil || rep != test.want || strings.TrimPrefix(left, "\n") != strings.TrimPrefix(test.left, "\n") {
 			t.Errorf("%s: got %+v, %v, left %q\nwant %+v, left %q", test.name, rep, err, left, test.want, test.left)
@@ -69,8 +69,8 @@ func TestReplyBroken(t *testing.T) {
 		"huge size":         chunked + "ffffffffff\r\n",
 		"no last line":      chunked + "0\r\n",
 		"endless line":      strings.Repeat("a", maxLine+1),
-		"endless rubbish":   strings.Repeat(strings.Repeat("a", maxLine/2)+"\n", 2*maxHead/maxLine+1),
-		"endless headers":   "HTTP/1.1 200 OK\r\n" + strings.Repeat("a:"+strings.Repeat("b", maxLine/2)+"\n", 2*maxHead/maxLine+1),
+		"endless rubbish":   strings.Repeat(strings.Repeat("a", maxLine/2)+"\n", 2*maxHeaderBytes/maxLine+1),
+		"endless headers":   "HTTP/1.1 200 OK\r\n" + strings.Repeat("a:"+strings.Repeat("b", maxLine/2)+"\n", 2*maxHeaderBytes/maxLine+1),
 	} {
 		if rep, _, err := readReply(text); err == nil {
 			t.Errorf("%s: accepted as %+v", name, rep)
@@ -78,20 +78,20 @@ func TestReplyBroken(t *testing.T) {
 	}
 }
 
-// counting says how many bytes were taken from r.
-type counting struct {
+// countingReader counts the bytes read from r.
+type countingReader struct {
 	r io.Reader
 	n int
 }
 
-func (c *counting) Read(b []byte) (int, error) {
+func (c *countingReader) Read(b []byte) (int, error) {
 	n, err := c.r.Read(b)
 	c.n += n
 	return n, err
 }
 
-// A reply depends on its own bytes alone: nothing behind it is waited for, so a
-// balancer that has sent a whole reply never sees the worker time out.
+// FuzzReply checks that parsing never needs bytes beyond the end of a reply, so a worker cannot
+// time out after receiving a complete one.
 func FuzzReply(f *testing.F) {
 	f.Add("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nabcHTTP/1.1 200 OK\r\n")
 	f.Add("x\nHTTP/1.1 200 \nTransfer-Encoding: chunked\n\n3\r\nabc\r\n0\r\n\r\nmore")
@@ -99,14 +99,14 @@ func FuzzReply(f *testing.F) {
 	f.Add("HTTP/1.1 500 No\r\nType: SYNTAX\r\nMess: a: b\r\n\r\n<html>")
 	f.Add("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n\xff\xc3")
 	f.Fuzz(func(t *testing.T, text string) {
-		// One byte per read: what is counted is what the reader could not do without.
-		in := &counting{r: iotest.OneByteReader(strings.NewReader(text))}
+		// Read one byte at a time, so that only the bytes that the parser needs are counted.
+		in := &countingReader{r: iotest.OneByteReader(strings.NewReader(text))}
 		rr := &replyReader{r: bufio.NewReader(in)}
-		line, err := rr.line()
+		line, err := rr.readLine()
 		if err != nil {
 			return
 		}
-		rep, err := rr.rest(line)
+		rep, err := rr.readAfterFirstLine(line)
 		again, _, againErr := readReply(text[:in.n])
 		if (err == nil) != (againErr == nil) || rep != again {
 			t.Fatalf("%q was read as %+v, %v; its first %d bytes as %+v, %v", text, rep, err, in.n, again, againErr)

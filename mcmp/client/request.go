@@ -8,21 +8,21 @@ import (
 	"strings"
 )
 
-// Node is the content of CONFIG. Only values are sent that differ from the balancer's defaults. A
-// nil number is not sent.
+// Node holds the fields of a CONFIG message. Only values that differ from the load balancer's
+// defaults are sent, and nil numbers are omitted.
 type Node struct {
-	Route  string // JVMRoute, part of session ids; required
-	Host   string // where the balancer sends requests to; empty: the local address of the first MCMP connection
+	Route  string // the JVMRoute, which appears in session IDs; required
+	Host   string // the worker's host; default: the local address of the first MCMP connection
 	Port   int    // required
 	Type   string // ajp, http or https; default http
 	Domain string // load-balancing group
 
-	// Per balancer: the last CONFIG of any node in it wins.
+	// Balancer is the name of the worker group that the node joins.
 	Balancer string
-	// These settings belong to the balancer: those of its last CONFIG count, whichever node has
-	// sent it.
+	// The following settings apply to the whole group. The latest CONFIG from any of its nodes
+	// takes precedence.
 	WithoutSticky bool   // StickySession=No
-	StickyForce   bool   // false sends StickySessionForce=No: another worker may answer instead of 503
+	StickyForce   bool   // false sends StickySessionForce=No, which allows failover instead of a 503
 	StickyRemove  bool   // StickySessionRemove=Yes
 	Cookie        string // session cookie; default JSESSIONID
 	PathParameter string // session path parameter; default jsessionid
@@ -52,10 +52,10 @@ const (
 	cmdVersion command = "VERSION"
 )
 
-// request is one message. It can be sent to several balancers.
+// request is one MCMP message. It can be sent to several load balancers.
 type request struct {
 	command command
-	whole   bool // the target ends in "*": the message is for the whole node
+	whole   bool // the target ends in "*", so the message applies to the whole node
 	route   string
 	fields  map[string]string
 }
@@ -68,8 +68,8 @@ func (r request) String() string {
 	return strings.TrimSpace(string(r.command) + " " + target + " " + r.body())
 }
 
-// body puts JVMRoute first, and the others in byte order of their names, like the sorted map in
-// Java.
+// body encodes the fields with JVMRoute first and the rest sorted by name, like the Java client's
+// sorted map.
 func (r request) body() string {
 	names := make([]string, 0, len(r.fields))
 	for name := range r.fields {
@@ -92,8 +92,8 @@ func (r request) body() string {
 	return b.String()
 }
 
-// encode writes the message with exactly the headers of the Java client, in its order. There is no
-// Content-Type and no Accept.
+// encode serializes the message with exactly the Java client's headers, in the same order. There is
+// no Content-Type or Accept header.
 func (r request) encode(host, prefix string) []byte {
 	target := prefix + "/"
 	if r.whole {
@@ -110,8 +110,8 @@ func (r request) encode(host, prefix string) []byte {
 	return []byte(b.String())
 }
 
-// formEncode works like Java's URLEncoder: letters, digits and ".-*_" stay, a blank becomes "+".
-// Go's url.QueryEscape differs in "*" and "~".
+// formEncode behaves like Java's URLEncoder: letters, digits and ".-*_" are kept, and a space
+// becomes "+". url.QueryEscape treats "*" and "~" differently.
 func formEncode(s string) string {
 	var b strings.Builder
 	for i := 0; i < len(s); i++ {
@@ -129,8 +129,8 @@ func formEncode(s string) string {
 	return b.String()
 }
 
-// config is the CONFIG message of n.
-func (n Node) config() request {
+// configMessage returns the CONFIG message for n.
+func (n Node) configMessage() request {
 	f := map[string]string{
 		"Host": sentHost(n.Host),
 		"Port": strconv.Itoa(n.Port),
@@ -164,7 +164,8 @@ func (n Node) config() request {
 	return request{command: cmdConfig, route: n.Route, fields: f}
 }
 
-// sentHost is the host as it is sent: in lower case, an IPv6 address in brackets and without zone.
+// sentHost normalizes a host for CONFIG: it is lower-cased, and an IPv6 address is bracketed and
+// loses its zone.
 func sentHost(host string) string {
 	bare := strings.Trim(host, "[]")
 	if address, _, _ := strings.Cut(bare, "%"); strings.Contains(address, ":") && net.ParseIP(address) != nil {
@@ -177,12 +178,12 @@ func statusMessage(route string, load int) request {
 	return request{command: cmdStatus, route: route, fields: map[string]string{"Load": strconv.Itoa(load)}}
 }
 
-// wholeMessage is a message for the whole node.
+// wholeMessage returns a message that applies to the whole node.
 func wholeMessage(c command, route string) request {
 	return request{command: c, whole: true, route: route}
 }
 
-// appMessage is a message for one context. The aliases are one list, in their order.
+// appMessage returns a message for one context. The aliases are joined in the given order.
 func appMessage(c command, route string, aliases []string, path string) request {
 	return request{command: c, route: route, fields: map[string]string{
 		"Alias":   strings.Join(aliases, ","),

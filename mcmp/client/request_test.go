@@ -40,13 +40,13 @@ func TestConfigMessage(t *testing.T) {
 		{"zero is a number", Node{Route: "r", Host: "h", Port: 1, Type: "http", StickyForce: true, Smax: new(0)},
 			"JVMRoute=r&Host=h&Port=1&Type=http&smax=0"},
 	} {
-		if got := test.node.config().body(); got != test.want {
+		if got := test.node.configMessage().body(); got != test.want {
 			t.Errorf("%s:\n got %s\nwant %s", test.name, got, test.want)
 		}
 	}
 }
 
-func TestWire(t *testing.T) {
+func TestRequestEncodingMatchesJavaClient(t *testing.T) {
 	for _, test := range []struct {
 		proxy Proxy
 		r     request

@@ -1,12 +1,12 @@
-// Package trace reads recorded MCMP conversations ("#! mcmp-trace 1"). It is for
-// tests: it refuses a file that is damaged rather than guess what was recorded.
+// Package trace parses recorded MCMP conversations ("#! mcmp-trace 1") for tests. It rejects a
+// damaged file rather than guessing its contents.
 //
 //	#! mcmp-trace 1
 //	# title: first registration
 //	+0.000 B1/1 open
-//	+0.002 B1/1 > 4                 four bytes from the worker's side
+//	+0.002 B1/1 > 4                 four bytes from the worker
 //	|ab\r\n
-//	+0.003 B1/1 < 2 until +0.005    two from the balancer's; the last came at 0.005
+//	+0.003 B1/1 < 2 until +0.005    two bytes from the balancer, the last at 0.005
 //	|ok
 //	+1.000 note worker killed
 //	+1.100 B1/1 close worker
@@ -27,45 +27,45 @@ const magic = "#! mcmp-trace 1"
 // Trace is one recording.
 type Trace struct {
 	Header map[string]string // title, worker, balancer, period, shows
-	Events []Event           // in the order of the file, which is that of time
+	Events []Event           // in file order, which is chronological
 }
 
-// Kind says what an Event is.
+// Kind is the type of an Event.
 type Kind string
 
 const (
-	Note    Kind = "note"    // something outside the connections: Text
-	Open    Kind = "open"    // the worker's side opened a connection
-	Refused Kind = "refused" // nobody listened
-	Sent    Kind = ">"       // Data went from the worker's side to the balancer's
-	Got     Kind = "<"       // Data went the other way
-	Close   Kind = "close"   // Who ended its direction (FIN)
-	Reset   Kind = "reset"   // Who's side failed (RST, or a write into a closed connection)
+	Note    Kind = "note"    // an external event, described by Text
+	Open    Kind = "open"    // the worker opened a connection
+	Refused Kind = "refused" // the connection was refused
+	Sent    Kind = ">"       // the worker sent Data to the balancer
+	Got     Kind = "<"       // the balancer sent Data to the worker
+	Close   Kind = "close"   // the side in Who sent FIN
+	Reset   Kind = "reset"   // the side in Who sent RST or wrote to a closed connection
 )
 
-// Event is one thing that happened.
+// Event is one entry of a recording.
 type Event struct {
-	At    time.Duration // since the first event
-	Until time.Duration // Sent and Got: when the last byte came; At if the file does not say
+	At    time.Duration // time since the first event
+	Until time.Duration // for Sent and Got, the time of the last byte; defaults to At
 	Kind  Kind
-	Peer  string // B1, B2, F1: a balancer's MCMP listener; D1: its ordinary one; W1: a worker's connector
-	Conn  int    // number of the connection with Peer, from 1
-	Who   string // Close and Reset: worker or balancer
-	Text  string // Note
-	Data  []byte // Sent and Got
+	Peer  string // an MCMP listener (B1, B2, F1), a traffic listener (D1) or a worker's connector (W1)
+	Conn  int    // number of the connection to Peer, starting at 1
+	Who   string // for Close and Reset: "worker" or "balancer"
+	Text  string // for Note
+	Data  []byte // for Sent and Got
 }
 
-// Exchange is one block from the opening side and what came back before its next block.
+// Exchange is one block of data from the side that opened the connection, and everything received
+// before its next block.
 type Exchange struct {
 	At      time.Duration
 	Peer    string
 	Conn    int
 	Request []byte
-	Answer  []byte // nil: not answered
+	Answer  []byte // nil if there was no reply
 }
 
-// Exchanges lists what was asked of the peers whose name starts with prefix ("" is
-// all), in order of the requests.
+// Exchanges returns the exchanges with the peers whose name starts with prefix, in request order.
 func (t *Trace) Exchanges(prefix string) []Exchange {
 	type key struct {
 		peer string
@@ -88,10 +88,10 @@ func (t *Trace) Exchanges(prefix string) []Exchange {
 	return list
 }
 
-// Parse reads a whole recording. An error names the line.
+// Parse reads a complete recording. Errors include the line number.
 func Parse(r io.Reader) (*Trace, error) {
 	t := &Trace{Header: make(map[string]string)}
-	want := 0 // payload bytes the current event still lacks
+	want := 0 // payload bytes still expected for the current event
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, 1<<20)
 	n := 0
@@ -105,13 +105,13 @@ func Parse(r io.Reader) (*Trace, error) {
 				err = fmt.Errorf("want %q", magic)
 			}
 		case strings.HasPrefix(line, "|"):
-			want, err = t.payload(line[1:], want)
+			want, err = t.parsePayload(line[1:], want)
 		case want > 0:
 			err = fmt.Errorf("%d bytes of payload missing before this line", want)
 		case strings.HasPrefix(line, "#"):
-			err = t.header(line)
+			err = t.parseHeader(line)
 		default:
-			want, err = t.event(line)
+			want, err = t.parseEvent(line)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("mcmp-trace line %d: %w", n, err)
@@ -129,7 +129,7 @@ func Parse(r io.Reader) (*Trace, error) {
 	return t, nil
 }
 
-func (t *Trace) header(line string) error {
+func (t *Trace) parseHeader(line string) error {
 	key, value, ok := strings.Cut(strings.TrimPrefix(line, "# "), ": ")
 	if !ok || len(t.Events) > 0 {
 		return fmt.Errorf("want a header before the events, got %q", line)
@@ -138,8 +138,9 @@ func (t *Trace) header(line string) error {
 	return nil
 }
 
-// payload adds one escaped piece to the last event and says how much it still lacks.
-func (t *Trace) payload(piece string, want int) (int, error) {
+// parsePayload appends one escaped line to the last event and returns the number of bytes still
+// expected.
+func (t *Trace) parsePayload(piece string, want int) (int, error) {
 	data, err := unescape(piece)
 	if err != nil {
 		return 0, err
@@ -152,10 +153,10 @@ func (t *Trace) payload(piece string, want int) (int, error) {
 	return want - len(data), nil
 }
 
-// event reads one "+SECONDS ..." line and says how much payload follows.
-func (t *Trace) event(line string) (int, error) {
+// parseEvent parses a "+SECONDS ..." line and returns the length of the payload that follows.
+func (t *Trace) parseEvent(line string) (int, error) {
 	seconds, rest, _ := strings.Cut(line, " ")
-	at, err := offset(seconds)
+	at, err := parseOffset(seconds)
 	if err != nil {
 		return 0, err
 	}
@@ -185,7 +186,7 @@ func (t *Trace) event(line string) (int, error) {
 			return 0, fmt.Errorf("want a number of bytes, got %q", words[0])
 		}
 		if len(words) == 3 {
-			if e.Until, err = offset(words[2]); err != nil {
+			if e.Until, err = parseOffset(words[2]); err != nil {
 				return 0, err
 			}
 		}
@@ -196,7 +197,7 @@ func (t *Trace) event(line string) (int, error) {
 	return size, nil
 }
 
-func offset(word string) (time.Duration, error) {
+func parseOffset(word string) (time.Duration, error) {
 	digits, ok := strings.CutPrefix(word, "+")
 	d, err := time.ParseDuration(digits + "s")
 	if !ok || err != nil || d < 0 {
@@ -205,7 +206,7 @@ func offset(word string) (time.Duration, error) {
 	return d, nil
 }
 
-// unescape turns \r \n \t \\ and \xNN into bytes.
+// unescape decodes the escapes \r, \n, \t, \\ and \xNN.
 func unescape(s string) ([]byte, error) {
 	var b bytes.Buffer
 	for i := 0; i < len(s); i++ {

@@ -23,7 +23,7 @@ const small = `#! mcmp-trace 1
 +1.700 D1/12 refused
 `
 
-func TestParse(t *testing.T) {
+func TestParseReadsHeaderAndEvents(t *testing.T) {
 	tr, err := Parse(strings.NewReader(small))
 	if err != nil {
 		t.Fatal(err)
@@ -76,8 +76,8 @@ func TestParseRefuses(t *testing.T) {
 	}
 }
 
-// Every recording the client replays must itself be readable and hold requests.
-func TestRecordings(t *testing.T) {
+// Every recording that the client replays must parse and contain requests.
+func TestAllRecordingsParse(t *testing.T) {
 	files, err := filepath.Glob("../testdata/traces/*.txt")
 	shared, err2 := filepath.Glob("testdata/*.txt")
 	if err := errors.Join(err, err2); err != nil || len(files) == 0 || len(shared) == 0 {

@@ -17,24 +17,24 @@ import (
 	"github.com/quorate/quorate/mcmp/client/trace"
 )
 
-// A standIn plays the balancers of one recording: it expects the recorded requests in
-// the recorded order, on the recorded connections, and answers what was answered.
-type standIn struct {
+// fakeBalancers simulates the load balancers of one recording. It expects the recorded requests in
+// the recorded order and on the recorded connections, and sends the recorded replies.
+type fakeBalancers struct {
 	t       *testing.T
-	steps   []step // what the worker is expected to do, and notes
+	steps   []step // the worker's expected actions, and notes
 	scripts map[string][]script
 
 	mu    sync.Mutex
-	seen  []string // what the worker did
+	seen  []string // the worker's actual actions
 	conns map[string]int
 }
 
-// step is one thing the recorded worker did, or a note.
+// step is one action of the recorded worker, or a note.
 type step struct {
 	at      time.Duration
 	note    string
-	what    string // as in standIn.seen
-	request string // that of an open is the first on its connection, "" if none followed
+	what    string // in the format of fakeBalancers.seen
+	request string // for an open, the connection's first request, or "" if there was none
 }
 
 // script is one recorded connection.
@@ -46,7 +46,7 @@ type script struct {
 type turn struct {
 	request string
 	answer  []byte
-	fin     bool // the balancer ended the connection before another request came
+	fin     bool // the load balancer closed the connection before the next request
 }
 
 func readTrace(t *testing.T, file string) *trace.Trace {
@@ -62,10 +62,10 @@ func readTrace(t *testing.T, file string) *trace.Trace {
 	return tr
 }
 
-// newStandIn takes the events up to until (0: all) that concern the worker under test:
-// not those of other programs, which lack its User-Agent, and not ordinary traffic.
-func newStandIn(t *testing.T, tr *trace.Trace, until time.Duration) *standIn {
-	s := &standIn{t: t, scripts: make(map[string][]script), conns: make(map[string]int)}
+// newFakeBalancers uses the events up to until, or all events if until is 0. It ignores client
+// traffic and the requests of other programs, which have a different User-Agent.
+func newFakeBalancers(t *testing.T, tr *trace.Trace, until time.Duration) *fakeBalancers {
+	s := &fakeBalancers{t: t, scripts: make(map[string][]script), conns: make(map[string]int)}
 	type key struct {
 		peer string
 		conn int
@@ -76,9 +76,9 @@ func newStandIn(t *testing.T, tr *trace.Trace, until time.Duration) *standIn {
 			foreign[key{e.Peer, e.Conn}] = true
 		}
 	}
-	number := make(map[key]int) // foreign connections leave no gap
+	number := make(map[key]int) // renumbers the connections without the ignored ones
 	opened := make(map[key]int) // index of the open step
-	ended := make(map[key]bool) // by the worker
+	ended := make(map[key]bool) // closed by the worker
 	for _, e := range tr.Events {
 		if until > 0 && e.At > until {
 			break
@@ -122,20 +122,20 @@ func newStandIn(t *testing.T, tr *trace.Trace, until time.Duration) *standIn {
 	return s
 }
 
-func (s *standIn) saw(what string) {
+func (s *fakeBalancers) saw(what string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.seen = append(s.seen, what)
 }
 
-func (s *standIn) count() int {
+func (s *fakeBalancers) count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.seen)
 }
 
-// dial is the worker's way to the recorded balancers: port 6666 is B1 or F1, 6667 is B2.
-func (s *standIn) dial(_ context.Context, _, address string) (net.Conn, error) {
+// dial connects the worker to a fake load balancer: B1 or F1 for port 6666, and B2 for port 6667.
+func (s *fakeBalancers) dial(_ context.Context, _, address string) (net.Conn, error) {
 	peer := "B2"
 	if strings.HasSuffix(address, ":6666") {
 		peer = "B1"
@@ -162,8 +162,8 @@ func (s *standIn) dial(_ context.Context, _, address string) (net.Conn, error) {
 	}}, nil
 }
 
-// serve answers as recorded, until a request is not the recorded one: the comparison
-// at the end of the replay tells which.
+// serve sends the recorded replies until a request differs from the recording. The comparison at
+// the end of the replay reports the difference.
 func serve(sc script, c *halfPipe) {
 	defer c.Close()
 	r := bufio.NewReader(c)
@@ -202,8 +202,8 @@ func readRequest(r *bufio.Reader) (string, error) {
 	return b.String(), err
 }
 
-// halfPipe is one end of a connection in memory whose directions end separately, as
-// those of TCP do. It works inside a synctest bubble.
+// halfPipe is one end of an in-memory connection that supports half-close, like TCP. It works
+// inside a synctest bubble.
 type halfPipe struct {
 	net.Conn          // written to
 	in       net.Conn // read from
@@ -219,14 +219,14 @@ func (p *halfPipe) Read(b []byte) (int, error) { return p.in.Read(b) }
 func (p *halfPipe) CloseWrite() error          { return p.Conn.Close() }
 func (p *halfPipe) Close() error               { p.in.Close(); return p.Conn.Close() }
 
-// SetReadDeadline succeeds, as TCP's does, when the other side has closed: Read tells.
+// SetReadDeadline succeeds even if the peer has closed, as it does for TCP.
 func (p *halfPipe) SetReadDeadline(t time.Time) error {
 	p.in.SetReadDeadline(t)
 	return nil
 }
 
-// recordedConn notes each write of the worker before the balancer can see it. The Client
-// writes a request at once, so a write is a request.
+// recordedConn records each write before the load balancer can see it. The Client sends each
+// request in a single write.
 type recordedConn struct {
 	net.Conn
 	saw func(message []byte)

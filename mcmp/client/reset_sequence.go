@@ -5,25 +5,25 @@ import (
 	"slices"
 )
 
-// resetSequence lists the messages that register the worker again with a balancer, as the Java
-// class ResetRequestSource does. info is what the balancer has answered to INFO.
+// resetSequence returns the messages that re-register the worker with a load balancer, as the Java
+// class ResetRequestSource does. info is the load balancer's INFO reply.
 //
-// It has the flaw of the Java client: if the aliases differ, the whole node is removed, but the
-// contexts that INFO showed as enabled are not enabled again.
+// It reproduces a flaw of the Java client: if the aliases differ, the whole node is removed, but
+// the contexts that INFO listed as enabled are not enabled again.
 func resetSequence(node Node, hosts []Host, info Info, registerDisabled bool) []request {
 	announce := cmdEnable
 	if registerDisabled {
 		announce = cmdDisable
 	}
-	messages := []request{node.config()}
+	messages := []request{node.configMessage()}
 	inFront := func(r request) { messages = slices.Insert(messages, 0, r) }
 	known, _ := info.Node(node.Route)
 	for _, h := range hosts {
-		var reported InfoVHost // none: no aliases, no contexts
+		var reported InfoVHost // stays empty if INFO does not list the host
 		for _, v := range known.VHosts {
 			if slices.Contains(v.Aliases, h.Name) {
 				reported = v
-				if !sameNames(v.Aliases, h.names()) {
+				if !sameNames(v.Aliases, h.allNames()) {
 					inFront(wholeMessage(cmdRemove, node.Route))
 				}
 				break
@@ -35,12 +35,12 @@ func resetSequence(node Node, hosts []Host, info Info, registerDisabled bool) []
 		}
 		for _, c := range h.Contexts {
 			delete(obsolete, c.Path)
-			status := reported.status(c.Path)
+			status := reported.contextStatus(c.Path)
 			switch {
 			case !c.Stopped && status != Enabled:
-				messages = append(messages, appMessage(announce, node.Route, h.names(), c.Path))
+				messages = append(messages, appMessage(announce, node.Route, h.allNames(), c.Path))
 			case c.Stopped && (status == Enabled || status == ""):
-				messages = append(messages, appMessage(cmdStop, node.Route, h.names(), c.Path))
+				messages = append(messages, appMessage(cmdStop, node.Route, h.allNames(), c.Path))
 			}
 		}
 		switch {
@@ -56,7 +56,7 @@ func resetSequence(node Node, hosts []Host, info Info, registerDisabled bool) []
 	return messages
 }
 
-// sameNames compares as sets, with case.
+// sameNames reports whether a and b contain the same set of names, case-sensitively.
 func sameNames(a, b []string) bool {
 	for _, name := range a {
 		if !slices.Contains(b, name) {

@@ -7,11 +7,11 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// Commands of the data file:
+// The data file has these commands:
 //
-//	worker [disabled]   what runs from now on. Input lines: NAME[,ALIAS...] PATH...
-//	                    "!" before a path: known, but stopped. disabled: RegisterDisabled
-//	reset               the messages that follow this INFO answer, without CONFIG's fields
+//	worker [disabled]   sets the worker's hosts, one per input line: NAME[,ALIAS...] PATH...
+//	                    "!" marks a path as stopped; disabled sets RegisterDisabled
+//	reset               prints the messages for the given INFO reply, without CONFIG's fields
 func TestResetSequence(t *testing.T) {
 	var hosts []Host
 	disabled := false

@@ -9,10 +9,10 @@ import (
 	"github.com/quorate/quorate/internal/base/loopdetect"
 )
 
-// A replica that checks this port as if it were a worker learns what it is, also without a token. Other
-// clusters and people do not.
+// A replica that probes this port as if it were a worker gets the loop detection response, even
+// without a token. Other clusters and other clients do not.
 func TestCheckByReplica(t *testing.T) {
-	r := newRig(t, func(_ *rig, c *Config) {
+	r := newTestServer(t, func(_ *testServer, c *Config) {
 		c.Cluster = func() string { return "one" }
 		c.Tokens = []string{"secret"}
 	})
@@ -40,9 +40,8 @@ func TestCheckByReplica(t *testing.T) {
 	}
 }
 
-// People who look for the manager page here, as in httpd, learn where it is.
-func TestSignpost(t *testing.T) {
-	r := newRig(t, func(_ *rig, c *Config) {
+func TestBrowserIsPointedToManagerPage(t *testing.T) {
+	r := newTestServer(t, func(_ *testServer, c *Config) {
 		c.Manager = func(host string) string { return "http://" + host + ":7302/page" }
 	})
 	a, err := http.Get("http://" + r.addr + "/mod_cluster_manager")

@@ -1,0 +1,62 @@
+package mcmp
+
+import (
+	"context"
+	"io"
+	"net"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// Shown is an INFO or DUMP reply for use outside MCMP.
+type Shown struct {
+	Type  string // content type
+	Body  []byte
+	Stale bool // not confirmed by a quorum
+	Age   time.Duration
+	// Write streams a large body. It is set instead of Body; see Server.Answer.
+	Write func(io.Writer)
+}
+
+// Show returns the current reply to method, which is INFO or DUMP, with the whole body in memory.
+// It takes at most the reply budget.
+func (s *Server) Show(ctx context.Context, method string, asXML bool) Shown {
+	shown := s.Answer(ctx, method, asXML)
+	if shown.Write != nil {
+		shown.Body, shown.Write = bodyWriter(shown.Write).bytes(), nil
+	}
+	return shown
+}
+
+// Answer is like Show, but returns a large body as Shown.Write instead of buffering it. The page
+// /mod_cluster_manager uses it.
+func (s *Server) Answer(ctx context.Context, method string, asXML bool) Shown {
+	rep := reply{}
+	if method == methodDump {
+		rep = s.handleDump(ctx, asXML)
+	} else {
+		rep = s.handleInfo(ctx, asXML, "")
+	}
+	return Shown{Type: rep.contentType(), Body: rep.body, Stale: rep.stale, Age: rep.age, Write: rep.stream}
+}
+
+// managerPageHint returns a response body that points a browser to the manager page, or nil. With
+// httpd, that page is on the MCMP port, so operators look for it here.
+func (c *conn) managerPageHint(method string) []byte {
+	if c.server.cfg.Manager == nil || method != "GET" && method != "HEAD" {
+		return nil
+	}
+	host, _, _ := net.SplitHostPort(c.LocalAddr().String())
+	at := c.server.cfg.Manager(host)
+	if at == "" {
+		return nil
+	}
+	return []byte("This port accepts MCMP messages from workers. The manager page is at " + at + "\n")
+}
+
+// Info returns the text INFO reply for a state. The counters are 0, because they belong to a
+// replica rather than to the state.
+func Info(st *fsm.State) []byte {
+	return infoText(infoNodes(st), func(fsm.JVMRoute) Counters { return Counters{} }).bytes()
+}
