@@ -13,16 +13,16 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// Found is the entry that made a condition true.
+// Found identifies the log entry that made a condition true.
 type Found struct {
 	Index uint64       `json:"index"`
 	Time  time.Time    `json:"time"`
-	Event *admin.Event `json:"event"` // null: the condition was true from the beginning on
-	Steps int          `json:"steps"` // number of states looked at
-	// Until is a later index at which the condition was false; 0 if none was seen. So the
-	// condition may have been true before Index, too.
+	Event *admin.Event `json:"event"` // null if the condition was true from the start
+	Steps int          `json:"steps"` // number of states evaluated
+	// Until is a later index at which the condition was false again, or 0 if none was seen. If it
+	// is set, the condition is not monotonic and may also have been true before Index.
 	Until uint64 `json:"until"`
-	// Missing are entries that the history lacks. The search began behind them.
+	// Missing is a gap in the history. The search started after it.
 	Missing *archive.Gap `json:"missing,omitempty"`
 }
 
@@ -43,13 +43,13 @@ func (t *Found) String() string {
 	return line
 }
 
-// Bisect looks for the entry, from index first to last, that made a condition true.
+// Bisect finds the entry between the indexes first and last that made a condition true.
 //
-// In a long history it tries nine states first, at equal distances. If the condition is true in one of
-// them, Bisect halves the distance to the state before. Else it applies all entries one by one, because
-// the condition may have been true for a short time only.
+// In a long history it first samples nine evenly spaced states. If the condition is true in one of
+// them, it runs a binary search between that sample and the previous one. Otherwise it replays
+// every entry, because the condition may have been true only briefly.
 //
-// If entries are missing, it begins behind the last gap.
+// If entries are missing, the search starts after the last gap.
 func Bisect(ctx context.Context, a *archive.Reader, holds Condition, first, last uint64) (*Found, error) {
 	begin, gap := a.BehindGap(first, last)
 	b := bisection{a: a, holds: holds, from: begin, to: last}
@@ -64,15 +64,16 @@ func Bisect(ctx context.Context, a *archive.Reader, holds Condition, first, last
 	return found, nil
 }
 
-// bisection is one search.
+// bisection is the state of one search.
 type bisection struct {
 	a        *archive.Reader
 	holds    Condition
 	from, to uint64
-	steps    int // states looked at
+	steps    int // number of states evaluated
 }
 
-// readAtOnce is how many entries are read one by one without another search. To make a single state may take as long.
+// linearScanLimit is the number of entries up to which a linear scan is used, because
+// reconstructing a single state can take just as long.
 const readAtOnce = 1 << 14
 
 func (b *bisection) run(ctx context.Context) (*Found, error) {
@@ -126,7 +127,7 @@ func (b *bisection) look(ctx context.Context, index uint64) (bool, error) {
 	return b.holds.Holds(s)
 }
 
-// scan applies the entries one by one until the condition is true.
+// scan replays the entries in order until the condition is true.
 func (b *bisection) scan(ctx context.Context) (*Found, error) {
 	s, _, err := b.a.StateAt(b.from)
 	if err != nil {
@@ -161,7 +162,7 @@ func (b *bisection) scan(ctx context.Context) (*Found, error) {
 	return nil, fmt.Errorf("never true from %d to %d", b.from, b.to)
 }
 
-// turnAt finds the command that made the condition true at an index.
+// findCause finds the command in the entry at index that made the condition true.
 func (b *bisection) turnAt(index uint64, already bool) (*Found, error) {
 	s, rec, err := b.a.StateAt(index)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// workersOneByOne is a history in which so many workers register, each with a context.
+// archiveWithWorkers returns an archive in which n workers register, each with one context.
 func workersOneByOne(t testing.TB, n int) *archive.Reader {
 	t.Helper()
 	p := historytest.New(t)
@@ -29,8 +29,8 @@ func workersOneByOne(t testing.TB, n int) *archive.Reader {
 	return a
 }
 
-// A search that reads every entry costs about eight times as much for eight times the workers. What it allocates tells, on a
-// busy machine, too.
+// The cost of a full scan is linear in the number of workers. The test measures allocations, which
+// do not depend on the load of the host.
 func TestBisectGrowsInALine(t *testing.T) {
 	cost := func(workers int) float64 {
 		a := workersOneByOne(t, workers)
@@ -47,13 +47,13 @@ func TestBisectGrowsInALine(t *testing.T) {
 		}
 		return float64(after.TotalAlloc - before.TotalAlloc)
 	}
-	cost(10) // makes the pools
+	cost(10) // warm up the pools
 	if few, many := cost(500), cost(4000); many > 12*few {
 		t.Errorf("%.1f MB for 500 workers, %.1f MB for 4000", few/1e6, many/1e6)
 	}
 }
 
-// The search finds the command within an entry, and sees what comes and goes.
+// Bisect identifies the command within an entry, and finds conditions that are true only briefly.
 func TestBisectFollowsTheState(t *testing.T) {
 	p := historytest.New(t)
 	p.Add(2, "20:00:00", historytest.Config("w1", "", "ajp://10.0.1.21:8009"), historytest.Enable("w1", "/a"), historytest.Load("w1", 50))

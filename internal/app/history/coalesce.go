@@ -10,35 +10,37 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// together is how far apart two events may be that are told as one.
+// coalesceWindow is the longest interval between two events that are reported as one.
 const together = time.Minute
 
-// atOnce is how far apart replicas notice that several workers are gone, if that has one cause.
+// sameOutageWindow is the interval within which a replica notices all workers that one outage has
+// made unreachable.
 const atOnce = 10 * time.Second
 
-// deed is what is told as one: events that differ only in their application, or only in their worker.
+// eventGroup is a set of events that are reported as one, because they differ only in their
+// application or only in their worker.
 type deed struct {
 	last     *admin.Event // the newest event
 	began    time.Time
 	events   int
 	what     string
-	more     string       // "" if the events differ in it
-	who, by  string       // who is "" for workers until all of them are known
-	from     string       // where the workers' messages came from, if that is one address
-	load     statusDetail // if what is anotherLoad
+	more     string       // detail; empty if it differs between the events
+	who, by  string       // for worker events, who is empty until the group is complete
+	from     string       // source address, if all events have the same one
+	load     statusDetail // set if what is loadFactorChange
 	turn     int
 	workers  []string
 	contexts []string
 }
 
-// sameDeed is what deeds that are told as one have in common.
+// groupKey holds the attributes that events must share to be grouped.
 type sameDeed struct {
 	what, more, who, worker, contexts string
 	turn                              int
 }
 
-// turns count for each worker how often its applications have come and gone since. What it did before such a turn is told
-// apart from what it did after it: the order counts.
+// phaseCounter counts how often each worker has switched between starting and stopping
+// applications. Events from different phases are never grouped, because their order matters.
 type turns map[string]struct {
 	goes bool
 	n    int
@@ -60,8 +62,9 @@ func (t turns) at(e *admin.Event) int {
 	return last.n
 }
 
-// Tell puts events into words. They come in any number, the newest first, and so do the answers. What one worker did
-// with many applications is one answer, and so is what many workers did with the same ones.
+// Tell converts events to human-readable descriptions. Both the input and the result are ordered
+// newest first. It coalesces the events of one worker for many applications, and then the events of
+// many workers for the same applications.
 func Tell(events []admin.Event) []admin.Happening {
 	var each, all gathering
 	t := turns{}
@@ -98,8 +101,9 @@ func Tell(events []admin.Event) []admin.Happening {
 	return list
 }
 
-// exactly begins the key of a deed. What workers say of themselves may differ in the details, such as their addresses.
-// What operators do may not, because they give reasons.
+// baseKey returns the part of the key that does not depend on workers or contexts. Worker events
+// can differ in their details, such as addresses. Operator events cannot, because the detail holds
+// the reason.
 func (d *deed) exactly() sameDeed {
 	key := sameDeed{what: d.what, who: d.who, turn: d.turn}
 	if d.by == "operator" {
@@ -108,10 +112,11 @@ func (d *deed) exactly() sameDeed {
 	return key
 }
 
-// gathering joins deeds with the same key. Those of operators must follow each other: the order of a drain and a release
-// counts. What is about no worker stays alone.
+// grouper merges groups that have the same key. Operator events are merged only if they are
+// consecutive, because the order of a drain and a release matters. Events without a worker are
+// never merged.
 type gathering struct {
-	list []*deed // the newest first
+	list []*deed // newest first
 	open map[sameDeed]*deed
 }
 
@@ -120,7 +125,8 @@ func (g *gathering) add(key sameDeed, d *deed) {
 		g.open = map[sameDeed]*deed{}
 	}
 	if o := g.open[key]; o != nil && o.workers != nil && d.workers != nil && o.began.Sub(d.last.Time) <= together {
-		another := key.worker == "" && d.last.Position < 0 && o.last.Time.Sub(d.last.Time) > atOnce // a worker that has been back since then
+		// An observation from an earlier outage is not merged with those of other workers.
+		another := key.worker == "" && d.last.Position < 0 && o.last.Time.Sub(d.last.Time) > atOnce
 		if !another && (d.by != "operator" || o == g.list[len(g.list)-1]) {
 			o.join(d)
 			return
@@ -130,10 +136,11 @@ func (g *gathering) add(key sameDeed, d *deed) {
 	g.open[key] = d
 }
 
-// join adds an earlier deed.
+// merge adds the earlier group o to d.
 func (d *deed) join(o *deed) {
 	switch {
-	case d.what == anotherLoad && slices.Equal(d.workers, o.workers): // from the first to the last load
+	// Report the change from the first load factor to the last.
+	case d.what == anotherLoad && slices.Equal(d.workers, o.workers):
 		d.load.from = o.load.from
 		_, d.more = loadInWords(d.load)
 	case d.more != o.more:
@@ -151,13 +158,13 @@ func (d *deed) join(o *deed) {
 	d.began, d.events = o.began, d.events+o.events
 }
 
-// inOrder sorts names, and leaves each of them once.
+// sortUnique sorts names and removes duplicates.
 func inOrder(names []string) []string {
 	slices.SortFunc(names, func(a, b string) int { return cmp.Or(textfmt.Natural(a, b), cmp.Compare(a, b)) })
 	return slices.Compact(names)
 }
 
-// few is how many names a Happening has.
+// maxNames is the number of workers, and of contexts, that a Happening lists.
 const few = 5
 
 func (d *deed) told() admin.Happening {
@@ -166,7 +173,8 @@ func (d *deed) told() admin.Happening {
 		switch {
 		case len(d.workers) < 2:
 			d.who = author(d.last)
-		case d.from != "": // somebody may have sent them for the workers
+		// Show the address, because a third party may have sent the messages for the workers.
+		case d.from != "":
 			d.who = "the workers (" + d.from + ")"
 		default:
 			d.who = "the workers"
@@ -185,7 +193,7 @@ func (d *deed) told() admin.Happening {
 	return h
 }
 
-// MomentOf is when an event happened: an index, or a time for what is not in the log.
+// MomentOf returns the index of an event, or its time if the event is not in the Raft log.
 func MomentOf(e *admin.Event) Moment {
 	if e.Position < 0 {
 		return Moment{Time: e.Time}

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// ConditionHelp describes the language of conditions in short; docs/replay.md has all of it.
+// ConditionHelp summarizes the condition language. docs/replay.md has the full reference.
 const ConditionHelp = `A condition compares numbers and strings with == != < > <= >= and combines
 the comparisons with && || !. These values are available:
 
@@ -25,7 +25,7 @@ the comparisons with && || !. These values are available:
                              .contexts
   context("w1", "/shop")     .enabled .disabled .stopped .exists .hold`
 
-// conditionWorld has the names that a condition can use. The tags are the names.
+// conditionEnv is the environment in which a condition is evaluated. The tags define the names.
 type conditionWorld struct {
 	Workers  int                                      `expr:"workers"`
 	Contexts int                                      `expr:"contexts"`
@@ -35,20 +35,20 @@ type conditionWorld struct {
 	Context  func(worker, path string) conditionState `expr:"context"`
 }
 
-// conditionWorker is the answer to worker("NAME"). If there is no such worker, its load is
-// NaN: every comparison with < > <= >= or == is false.
+// conditionWorker is the result of worker("NAME"). If the worker does not exist, its load is NaN,
+// so every comparison with <, >, <=, >= or == is false.
 type conditionWorker struct {
 	Exists   bool    `expr:"exists"`
 	Load     float64 `expr:"load"`
-	Hold     string  `expr:"hold"` // drain, hold, ""
+	Hold     string  `expr:"hold"` // drain, hold or empty
 	Address  string  `expr:"address"`
 	Balancer string  `expr:"balancer"`
 	Domain   string  `expr:"domain"`
 	Contexts int     `expr:"contexts"`
 }
 
-// conditionState is the answer to context("WORKER", "/PATH"): its effective status, which
-// combines what the worker says with what an operator wants.
+// conditionContext is the result of context("WORKER", "/PATH"). It holds the effective status,
+// which combines the worker's status with the operator's holds.
 type conditionState struct {
 	Exists   bool   `expr:"exists"`
 	Enabled  bool   `expr:"enabled"`
@@ -57,11 +57,11 @@ type conditionState struct {
 	Hold     string `expr:"hold"`
 }
 
-// Condition says whether something is true of a state.
+// Condition is a compiled predicate on a state.
 type Condition struct{ program *vm.Program }
 
-// ParseCondition compiles a condition. An unknown name or a wrong type is an error here, not
-// when the condition is used.
+// ParseCondition compiles a condition. Unknown names and type errors are reported here instead of
+// during evaluation.
 func ParseCondition(text string) (Condition, error) {
 	program, err := expr.Compile(text, expr.Env(conditionWorld{}), expr.AsBool(), expr.DisableBuiltin("now"))
 	if err != nil {
@@ -70,7 +70,7 @@ func ParseCondition(text string) (Condition, error) {
 	return Condition{program}, nil
 }
 
-// Holds looks at one state.
+// Holds reports whether the condition is true in state s.
 func (c Condition) Holds(s *fsm.State) (bool, error) { return c.in(newCensus(s)) }
 
 func (c Condition) in(n *census) (bool, error) {
@@ -81,13 +81,13 @@ func (c Condition) in(n *census) (bool, error) {
 	return out.(bool), nil
 }
 
-// census counts what is in a state. It follows from one state to the next at the cost of what has changed, so a
-// condition can be tried after each entry of a long history.
+// stateCounts holds the totals of a state. It is updated incrementally, which makes it cheap to
+// evaluate a condition after every entry of a long history.
 type census struct {
 	state                    *fsm.State
-	nodes                    map[fsm.JVMRoute]*fsm.Node // that are counted
+	nodes                    map[fsm.JVMRoute]*fsm.Node // the nodes included in the totals
 	workers, contexts, holds int
-	usable                   map[string]int // workers that take new sessions, by each path that was asked for
+	usable                   map[string]int // workers that accept new sessions, for each path queried so far
 }
 
 func newCensus(s *fsm.State) *census {
@@ -98,7 +98,7 @@ func newCensus(s *fsm.State) *census {
 	return c
 }
 
-// next goes on with the state after an entry. The results name the workers that have changed.
+// applyEntry applies an entry and recounts the workers that it changed.
 func (c *census) next(replay *fsm.Replay, e fsm.Entry) error {
 	s, results, err := replay.Next(e)
 	if err != nil {
@@ -113,7 +113,7 @@ func (c *census) next(replay *fsm.Replay, e fsm.Entry) error {
 	return nil
 }
 
-// see counts a worker as it is now; nil if it is gone.
+// updateWorker recounts the worker r. n is nil if the worker was removed.
 func (c *census) see(r fsm.JVMRoute, n *fsm.Node) {
 	c.count(c.nodes[r], -1)
 	c.count(n, +1)
@@ -200,8 +200,8 @@ func contextIn(s *fsm.State, worker, path string) conditionState {
 		Hold: c.Hold.Mode.String()}
 }
 
-// explainCondition puts an error of package expr, which has three lines, into one line. For an
-// unknown name it suggests the nearest known one.
+// explainCondition condenses the three-line errors of package expr to one line. For an unknown name
+// it suggests the closest known one.
 func explainCondition(err error) error {
 	var at *file.Error
 	if !errors.As(err, &at) {

@@ -15,7 +15,7 @@ func TestConditions(t *testing.T) {
 	for text, want := range map[string]bool{
 		`worker("w1").load < 20 && context("w1","/shop").enabled`:                         true,
 		`worker("w2").load == -1`:                                                         true,
-		`worker("w9").load < 20`:                                                          false, // who is not there has no load
+		`worker("w9").load < 20`:                                                          false, // an unknown worker has no load factor
 		`worker("w9").load >= 20`:                                                         false,
 		`worker("w9").exists`:                                                             false,
 		`context("w9","/shop").enabled || context("w1","/x").exists`:                      false,

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// verbs say what an operation did to a worker, a replica or an application.
+// verbs maps each operation to the phrase that describes it.
 var verbs = map[string]string{
 	"CONFIG": "registered", "ENABLE": "enabled", "DISABLE": "disabled", "STOP": "stopped", "REMOVE": "removed",
 	"DRAIN": "set to drain", "HOLD": "put on hold", "RELEASE": "released", "DROP": "removed",
@@ -19,7 +19,8 @@ var verbs = map[string]string{
 	"START": "started", "LEADER": "became leader", "TRANSFER": "received leadership", "LOST": "became unreachable", "BACK": "became reachable",
 }
 
-// inWords says what an event did, and more about it: "registered", "ajp://10.0.1.21:8009".
+// describeEvent returns a phrase and a detail for an event, such as "registered" and
+// "ajp://10.0.1.21:8009".
 func inWords(e *admin.Event) (what, more string) {
 	what, more = verbs[e.Op], cmp.Or(e.Brief, e.Detail)
 	if e.Refused {
@@ -34,7 +35,7 @@ func inWords(e *admin.Event) (what, more string) {
 		if e.Context == "" {
 			what += " all applications"
 		}
-		more = "" // host names
+		more = "" // omit the host names
 	case "REMOVE":
 		if e.Context == "" {
 			what = "left"
@@ -55,13 +56,13 @@ func inWords(e *admin.Event) (what, more string) {
 	case "MEMBER":
 		return more, ""
 	}
-	if what == "" { // of a newer version
+	if what == "" { // an operation from a newer version
 		what = strings.ToLower(e.Op)
 	}
 	return what, more
 }
 
-// loadInWords is inWords for STATUS.
+// describeStatus is describeEvent for a STATUS event.
 func loadInWords(d statusDetail) (what, more string) {
 	switch {
 	case d.changed && d.to < 0:
@@ -78,10 +79,10 @@ func loadInWords(d statusDetail) (what, more string) {
 
 const anotherLoad = "load factor"
 
-// ways are those by which operators ask for changes: the first part of a source.
+// operatorChannels maps the source prefixes of operator commands to their display names.
 var ways = map[string]string{"cli": "command line", "api": "API", "console": "console", "manager": "manager page"}
 
-// kindOf says who did it: operator, worker or quorate.
+// authorKind returns the kind of author of an event: operator, worker or quorate.
 func kindOf(e *admin.Event) string {
 	way, _, _ := strings.Cut(e.Source, ":")
 	switch {
@@ -93,7 +94,7 @@ func kindOf(e *admin.Event) string {
 	return "worker"
 }
 
-// author says in words who did it: "ops (command line)".
+// describeAuthor returns the author of an event, such as "ops (command line)".
 func author(e *admin.Event) string {
 	way, name, _ := strings.Cut(e.Source, ":")
 	switch kind := kindOf(e); {

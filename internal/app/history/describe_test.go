@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/app/history/historytest"
 )
 
-// line is a Happening as people read it.
+// formatHappening formats a Happening as one line.
 func line(h admin.Happening) string {
 	list := func(names []string, more int) string {
 		if more > 0 {
@@ -65,7 +65,8 @@ func TestTell(t *testing.T) {
 	}
 }
 
-// What belongs together is one line: a worker with all its applications, and many workers with the same ones.
+// Related events become one line: one worker with all its applications, or many workers with the
+// same applications.
 func TestTellTogether(t *testing.T) {
 	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	index := uint64(0)
@@ -114,7 +115,7 @@ func TestTellTogether(t *testing.T) {
 	}
 }
 
-// What a worker did before a restart is no part of what it did afterwards, also if that was a moment ago.
+// A worker's events before and after a restart are not grouped, however close together they are.
 func TestTellInTurns(t *testing.T) {
 	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	var events []admin.Event
@@ -143,7 +144,8 @@ func TestTellInTurns(t *testing.T) {
 	}
 }
 
-// A worker that is lost again and again is one line. It does not take those along that were lost with it the first time.
+// Repeated outages of one worker become one line, which excludes the workers that shared only the
+// first outage.
 func TestTellLost(t *testing.T) {
 	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	var events []admin.Event
@@ -178,7 +180,7 @@ func TestWanted(t *testing.T) {
 		{}:                              "DRAIN STOP EXPIRE HOLD STOP REMOVE LOST",
 		{About: "app-1"}:                "DRAIN STOP",
 		{About: "/shop"}:                "DRAIN STOP",
-		{About: " api "}:                "EXPIRE HOLD STOP REMOVE", // app-3 had it, as an event shows
+		{About: " api "}:                "EXPIRE HOLD STOP REMOVE", // an event shows that app-3 had /api
 		{About: "lb2"}:                  "LOST",
 		{About: "nobody"}:               "",
 		{By: "operator"}:                "DRAIN HOLD",
@@ -209,7 +211,7 @@ func TestRoutine(t *testing.T) {
 	}
 }
 
-// Each change between two states names the event that made it.
+// Each difference between two states is attributed to the event that caused it.
 func TestMadeBy(t *testing.T) {
 	p := historytest.New(t)
 	p.Add(2, "20:00:00", historytest.Config("app-1", "", "ajp://10.0.1.21:8009"), historytest.Enable("app-1", "/shop", "/api"), historytest.Load("app-1", 90))
@@ -243,7 +245,7 @@ func TestMadeBy(t *testing.T) {
 			"changed app-1  load factor 90 -> 80":   "STATUS",
 			`changed app-1  drain "update"`:         "DRAIN",
 			"changed app-1 /api enabled -> stopped": "STOP",
-			"changed app-1 /shop hold":              "DRAIN HOLD", // the last one counts
+			"changed app-1 /shop hold":              "DRAIN HOLD", // the latest event is the cause
 			"removed app-2":                         "DROP",
 			"added app-3  ajp://10.0.1.23:8009":     "CONFIG",
 		}[what]

@@ -13,16 +13,16 @@ import (
 
 // Change is one difference between two states.
 type Change struct {
-	Change  string `json:"change"` // added, removed, changed
-	Route   string `json:"route"`  // "" for a setting, and for an application on all workers
+	Change  string `json:"change"` // added, removed or changed
+	Route   string `json:"route"`  // empty for a setting or an application on all workers
 	Context string `json:"context"`
 	Detail  string `json:"detail"`
 
-	ops  []string // operations that can make it
+	ops  []string // operations that can cause the change
 	load bool     // see IsLoad
 }
 
-// The operations by which things change.
+// The operations that can cause each kind of change.
 var (
 	bySettings    = []string{"SETTINGS", "FORM", "SCHEMA"}
 	byIntent      = []string{"DRAIN", "HOLD", "RELEASE"}
@@ -32,16 +32,17 @@ var (
 	byApplication = []string{"ENABLE", "DISABLE", "STOP", "REMOVE", "CONFIG"}
 )
 
-// IsLoad says that a worker in service only has another load.
+// IsLoad reports whether the change is only a new load factor of a worker in service.
 func (c *Change) IsLoad() bool { return c.load }
 
-// MadeBy says whether an event made the change. Of several the last one counts.
+// MadeBy reports whether e could have caused the change. If several events match, the latest one is
+// the cause.
 func (c *Change) MadeBy(e *admin.Event) bool {
 	return slices.Contains(c.ops, e.Op) && e.Route == c.Route && (e.Context == c.Context || e.Context == "")
 }
 
-// Changes lists the differences between two states: first the settings, then what operators want of all
-// workers, then worker by worker in natural order.
+// Changes lists the differences between two states: first the settings, then the holds on all
+// workers, then each worker in natural sort order.
 func Changes(a, b *fsm.State) []Change {
 	list := []Change{}
 	for _, d := range a.Settings().Differences(b.Settings()) {
@@ -71,7 +72,7 @@ func Changes(a, b *fsm.State) []Change {
 	return list
 }
 
-// applicationChanges lists what operators want of applications on all workers.
+// applicationChanges lists the changes to drains and holds that apply to all workers.
 func applicationChanges(a, b []fsm.AppHold) (list []Change) {
 	find := func(in []fsm.AppHold, h fsm.AppHold) fsm.Hold {
 		for _, x := range in {
@@ -101,7 +102,7 @@ func applicationChanges(a, b []fsm.AppHold) (list []Change) {
 	return list
 }
 
-// nodeChanges lists what differs between two states of a worker.
+// nodeChanges lists the differences between two versions of a worker.
 func nodeChanges(a, b *fsm.Node) (list []Change) {
 	note := func(differs bool, ops []string, format string, args ...any) {
 		if differs {
@@ -110,7 +111,7 @@ func nodeChanges(a, b *fsm.Node) (list []Change) {
 	}
 	note(a.Number != b.Number, byWorker, "re-registered")
 	note(a.Config.URL() != b.Config.URL(), byWorker, "%s -> %s", a.Config.URL(), b.Config.URL())
-	names := slices.DeleteFunc(a.Config.Differences(&b.Config), func(name string) bool { return name == "Host" }) // URL has it
+	names := slices.DeleteFunc(a.Config.Differences(&b.Config), func(name string) bool { return name == "Host" }) // already part of the URL
 	note(len(names) > 0, byWorker, "%s changed", strings.Join(names, ", "))
 	note(a.Load != b.Load, byLoad, "load factor %d -> %d", a.Load, b.Load)
 	if a.Load != b.Load {
@@ -132,7 +133,7 @@ func holdWords(h fsm.Hold) string {
 	return fmt.Sprintf("%s %q", h.Mode, h.Reason)
 }
 
-// place identifies a context of a worker. The first alias identifies the virtual host.
+// contextKey identifies a context of a worker. The first alias identifies the virtual host.
 type place struct {
 	path  fsm.Path
 	alias string

@@ -11,15 +11,14 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// Gap is the OP of an event that stands for missing entries.
+// Gap is the Op of an event that represents missing entries.
 const Gap = "GAP"
 
-// Events lists what an entry of the log did: one event for each thing that its commands
-// changed, and one for each command that was refused. `replay log`, `events` and GET
-// /api/v1/events all print these.
+// Events returns the events of a log entry: one for each change and one for each rejected command.
+// They are the output of `replay log`, `events` and GET /api/v1/events.
 //
-// last is the index of the entry before it that the caller has shown, 0 if there is none. If
-// entries between the two are missing, a GAP comes first.
+// last is the index of the previous entry that the caller has shown, or 0 if there is none. If
+// entries between the two are missing, the list starts with a Gap event.
 func Events(r *archive.Record, last uint64) []admin.Event {
 	entry := admin.Event{Index: r.Index, Term: r.Term, Time: time.UnixMilli(r.Entry.Time).UTC(), Hash: r.Hash.String()}
 	var list []admin.Event
@@ -36,13 +35,13 @@ func Events(r *archive.Record, last uint64) []admin.Event {
 	}
 	for i := range r.Results {
 		e := entry
-		var c fsm.Command // an entry without commands has one result all the same
+		var c fsm.Command // an entry without commands still has one result
 		if i < len(r.Entry.Commands) {
 			c = r.Entry.Commands[i]
 		}
 		for _, v := range r.Results[i].Events {
 			e.Replica, e.Source = c.Replica, c.Source
-			if v.Op == "FORGET" || v.Op == "CLOCK" { // time did it, not the command
+			if v.Op == "FORGET" || v.Op == "CLOCK" { // caused by the passage of time, not by the command
 				e.Replica, e.Source = "", "system"
 			}
 			e.Peer, e.Brief = "", ""
@@ -50,7 +49,7 @@ func Events(r *archive.Record, last uint64) []admin.Event {
 			case v.Op == "FORM":
 				e.Brief = textfmt.ShortID(c.ClusterID)
 			case v.Op == "BAR":
-				e.Peer = c.Reason // since the leader writes the name there
+				e.Peer = c.Reason // the leader stores the replica's name in Reason
 			case v.Op == "SETTINGS" && c.Reason != "":
 				v.Detail += " (" + strconv.Quote(c.Reason) + ")"
 			}

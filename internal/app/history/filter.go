@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Routine says whether an event is one of those that happen all the time and explain nothing: a worker in service has
-// another load, or a worker that was removed is forgotten.
+// Routine reports whether an event is frequent and uninformative: a load factor change of a worker
+// in service, or the cleanup of a removed worker.
 func Routine(op, detail string) bool {
 	if op != "STATUS" {
 		return op == "FORGET"
@@ -17,16 +17,16 @@ func Routine(op, detail string) bool {
 	return decodeStatus(detail).routine()
 }
 
-// Notable says the opposite of Routine about an event of an entry.
+// Notable reports whether an event is not Routine.
 func Notable(e fsm.Event) bool { return !Routine(e.Op, e.Detail) }
 
-// Wanted are the events that somebody asks for. The zero one are all.
+// Wanted is an event filter. The zero value matches all events.
 type Wanted struct {
-	About string // worker, replica, or path of an application
-	By    string // operator, worker, quorate
+	About string // worker, replica or context path
+	By    string // operator, worker or quorate
 }
 
-// WantedBy reads a question. People may leave out the slash of an application.
+// WantedBy returns the filter for a query. The leading slash of a context path is optional.
 func WantedBy(q admin.HistoryQuery, s *fsm.State) Wanted {
 	w := Wanted{About: strings.TrimSpace(q.About), By: q.By}
 	if w.About == "" || w.About[0] == '/' || s.Node(fsm.JVMRoute(w.About)) != nil {
@@ -39,8 +39,8 @@ func WantedBy(q admin.HistoryQuery, s *fsm.State) Wanted {
 	return w
 }
 
-// Of returns the wanted ones of some events. To an application belongs also what happened to a worker that has it
-// in a state, or in one of the events.
+// Of returns the events that match the filter. A filter for an application also matches the
+// worker-level events of every worker that has the application in s or in one of the events.
 func (w Wanted) Of(events []admin.Event, s *fsm.State) []admin.Event {
 	if w == (Wanted{}) {
 		return events
@@ -70,7 +70,7 @@ func (w Wanted) Of(events []admin.Event, s *fsm.State) []admin.Event {
 	return list
 }
 
-// offers says whether a worker has an application, or had it when it was removed.
+// hasApplication reports whether a worker has an application, or had it when it was removed.
 func offers(n *fsm.Node, path fsm.Path) bool {
 	return n.Context("", path) != nil || slices.ContainsFunc(n.Linger, func(l fsm.Linger) bool { return l.Path == path })
 }

@@ -10,17 +10,18 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// Moment is a place in the history: an index of the log, or a time.
+// Moment is a point in the history, given as a log index or a time.
 type Moment struct {
 	Index uint64
-	Time  time.Time // zero: Index counts
+	Time  time.Time // if zero, Index applies
 }
 
-// MomentHelp says in the help of a command how to write a moment.
+// MomentHelp describes the syntax of a Moment for help texts.
 const MomentHelp = "an index (812) or a time: now, 10m, 14:05 (UTC), 2026-11-24T14:05+01:00"
 
-// ParseMoment reads 812, now, 10m (ago), 14:05, 14:05:30, 2026-11-24, "2026-11-24 14:05" and RFC 3339. A time
-// without a zone is in UTC. A time of day that is still to come today means yesterday's.
+// ParseMoment parses an index (812), "now", an age (10m), a time of day (14:05, 14:05:30), a date
+// (2026-11-24), a date and time (2026-11-24 14:05), or RFC 3339. A time without a zone is in UTC. A
+// time of day later than now refers to yesterday.
 func ParseMoment(text string, now time.Time) (Moment, error) {
 	if index, err := strconv.ParseUint(text, 10, 64); err == nil {
 		return Moment{Index: index}, nil
@@ -68,7 +69,7 @@ func InZone(text string, now time.Time, zone *time.Location) (string, bool) {
 	return text + local.Format("-07:00"), offset != 0
 }
 
-// parseAgo reads a duration before now: 10m, 1h30m, 7d. It may have a minus sign.
+// parseAgo parses an age such as 10m, 1h30m or 7d. A leading minus sign is ignored.
 func parseAgo(text string) (time.Duration, bool) {
 	text = strings.TrimPrefix(text, "-")
 	if text == "" || text[0] != '.' && (text[0] < '0' || text[0] > '9') {
@@ -81,7 +82,7 @@ func parseAgo(text string) (time.Duration, bool) {
 	return d, err == nil && d >= 0
 }
 
-// String is read back by ParseMoment as the same moment, at any time.
+// String formats m in an absolute form that ParseMoment accepts.
 func (m Moment) String() string {
 	if m.Time.IsZero() {
 		return strconv.FormatUint(m.Index, 10)
@@ -89,8 +90,8 @@ func (m Moment) String() string {
 	return m.Time.UTC().Format(time.RFC3339Nano)
 }
 
-// end is the last instant of a time. A time in whole seconds includes all of that second, because
-// entries are printed with whole seconds.
+// lastInstant returns the last instant that m covers. A time in whole seconds covers that entire
+// second, because entries are displayed with one-second precision.
 func (m Moment) end() time.Time {
 	if m.Time.Nanosecond() == 0 {
 		return m.Time.Add(time.Second - time.Millisecond)
@@ -98,7 +99,7 @@ func (m Moment) end() time.Time {
 	return m.Time
 }
 
-// Instant is the time that is meant: for an index that of its state.
+// Instant returns the time that m refers to. For an index, that is the time of the state s.
 func (m Moment) Instant(s *fsm.State) time.Time {
 	if m.Time.IsZero() {
 		return time.UnixMilli(s.Time())
@@ -114,7 +115,7 @@ func (m Moment) Before(other Moment) bool {
 	return m.end().Before(other.Time)
 }
 
-// LastIn returns the index of the last entry at the moment or before it.
+// LastIn returns the index of the last entry at or before m.
 func (m Moment) LastIn(r *archive.Reader) (uint64, error) {
 	if !m.Time.IsZero() {
 		return r.IndexAt(m.end())
@@ -125,22 +126,22 @@ func (m Moment) LastIn(r *archive.Reader) (uint64, error) {
 	return m.Index, nil
 }
 
-// FirstIn returns the index of the first entry at the moment or after it; 0 if all entries are
-// later.
+// FirstIn returns the index of the first entry at or after m, or 0 if no entry is earlier than m.
 func (m Moment) FirstIn(r *archive.Reader) (uint64, error) {
 	if m.Time.IsZero() {
 		return m.Index, nil
 	}
 	for _, c := range r.Info() {
 		if !c.From.Before(m.Time) {
-			return 0, nil // all of it
+			return 0, nil
 		}
 	}
 	before, err := r.IndexAt(m.Time.Add(-time.Millisecond))
 	return before + 1, err
 }
 
-// Doubts says where the dates of the history may be wrong, if that matters for a moment. An index is never in doubt.
+// Doubts returns warnings about unreliable timestamps in the history that affect m. An index never
+// has warnings.
 func (m Moment) Doubts(r *archive.Reader) (list []string, err error) {
 	if m.Time.IsZero() {
 		return nil, nil

@@ -54,7 +54,7 @@ func TestMomentBefore(t *testing.T) {
 	}{
 		{"7", "8", true}, {"8", "8", false}, {"9", "8", false},
 		{"14:05", "14:06", true}, {"14:05", "14:05", false}, {"14:06", "14:05", false},
-		{"2026-11-24T14:05:00Z", "2026-11-24T14:05:00.5Z", false}, // the whole second
+		{"2026-11-24T14:05:00Z", "2026-11-24T14:05:00.5Z", false}, // a whole-second time covers the entire second
 		{"7", "14:05", false}, {"14:05", "7", false},
 	} {
 		a, errA := ParseMoment(c.a, now)
@@ -65,7 +65,8 @@ func TestMomentBefore(t *testing.T) {
 	}
 }
 
-// A time at which the clock was wrong is in doubt, and so is one that a wrong date names. An index is not.
+// A time gets a warning if the clock was wrong at that time, or if misdated entries carry it. An
+// index never does.
 func TestDoubts(t *testing.T) {
 	p := historytest.New(t)
 	for i, clock := range []string{"12:00:00", "14:00:10", "14:00:11", "12:01:00", "12:02:00"} {

@@ -1,10 +1,9 @@
-// Package history answers questions about the past of a cluster: what was applied, what the
-// state was at a moment, what changed between two moments, when a condition became true, and
-// where a request would have gone.
+// Package history queries the past of a cluster: which entries were applied, the state at a point
+// in time, the differences between two states, when a condition became true, and how a request
+// would have been routed.
 //
-// Every answer is a function of the archive, of one state or of two states. So the commands
-// that read files and the replica that answers over HTTP give the same answers. Nothing here
-// writes to the archive.
+// Every result depends only on the archive or on the given states, so the commands that read
+// archive files and the admin API return the same results. The package never writes to the archive.
 package history
 
 import (
@@ -15,7 +14,7 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// StateAt returns the state at a moment, and the last entry applied to it.
+// StateAt returns the state at m and the last entry applied to it.
 func StateAt(a *archive.Reader, m Moment) (*fsm.State, archive.Record, error) {
 	index, err := m.LastIn(a)
 	if err != nil {
@@ -24,7 +23,7 @@ func StateAt(a *archive.Reader, m Moment) (*fsm.State, archive.Record, error) {
 	return a.StateAt(index)
 }
 
-// TimeOf prints the time of a state: that of its last entry, by the leader's clock.
+// TimeOf formats the time of a state, which is the leader's timestamp on its last entry.
 func TimeOf(s *fsm.State) string {
 	if s.Time() == 0 {
 		return "before the first entry"
@@ -32,7 +31,7 @@ func TimeOf(s *fsm.State) string {
 	return time.UnixMilli(s.Time()).UTC().Format("2006-01-02T15:04:05Z")
 }
 
-// LastIndex is the index of the newest entry in the archive.
+// LastIndex returns the index of the newest entry in the archive.
 func LastIndex(r *archive.Reader) (last uint64) {
 	for _, c := range r.Info() {
 		last = max(last, c.Last)
@@ -40,7 +39,7 @@ func LastIndex(r *archive.Reader) (last uint64) {
 	return last
 }
 
-// FirstIndex is the index of the oldest entry in the archive.
+// FirstIndex returns the index of the oldest entry in the archive.
 func FirstIndex(r *archive.Reader) uint64 {
 	first := uint64(math.MaxUint64)
 	for _, c := range r.Info() {

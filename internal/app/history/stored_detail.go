@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// The archive stores the detail of an event as one string, in a format that released versions have fixed. Two kinds of
-// detail hold values that the command does not have. This file decodes them strictly; a detail in any other format
-// yields no values.
+// The archive stores the detail of an event as one string, in a format that must stay compatible
+// with released versions. STATUS and CONFIG details hold values that are not in the command. This
+// file decodes them strictly; a detail in any other format yields no values.
 
 // statusDetail is the decoded detail of a STATUS event.
 type statusDetail struct {
@@ -34,11 +34,11 @@ func decodeStatus(detail string) (d statusDetail) {
 	return d
 }
 
-// routine reports whether a worker in service only changed its load factor.
+// isRoutine reports whether a worker in service only changed its load factor.
 func (d statusDetail) routine() bool { return d.changed && d.from > 0 && d.to > 0 && !d.redeploy }
 
 // decodeConfig returns the fields that a CONFIG event changed, or "" for a registration.
 func decodeConfig(detail string) (changed string) {
-	_, changed, _ = strings.Cut(detail, ": ") // the worker's URL before it has no space
+	_, changed, _ = strings.Cut(detail, ": ") // the preceding URL contains no space
 	return changed
 }

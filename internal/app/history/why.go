@@ -17,10 +17,11 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// NotKnown is what the log says of workers that were lost.
+// NotKnown is the note for a point in time at which worker reachability was not recorded.
 const NotKnown = "the history does not record which workers were reachable at that time"
 
-// ExplainPast is Explain for a table of the past, at the moment that was asked for. reached says for people which workers could be reached then.
+// ExplainPast is like Explain for a historical routing table. reached is a human-readable statement
+// of which workers were reachable at that time.
 func ExplainPast(t *route.Table, index uint64, at time.Time, q admin.WhyRequest, settings *proxy.Config, reached string) admin.Why {
 	why := Explain(t, index, at, q, settings, func(*route.Candidate) {})
 	if last := len(why.Steps) - 1; why.Steps[last-1].Step == "worker" {
@@ -29,14 +30,15 @@ func ExplainPast(t *route.Table, index uint64, at time.Time, q admin.WhyRequest,
 	return why
 }
 
-// Explain says where a routing table sends a request, step by step, and what the client gets.
-// index is that of the table's state, and now the moment it is asked for. correct gives each worker the
-// state by what others know of it.
+// Explain describes step by step how a routing table routes a request, and the resulting response.
+// index is the index of the table's state, and now is the time at which the request is evaluated.
+// correct is called for each candidate worker and can update its status with what other replicas
+// report.
 func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, settings *proxy.Config, correct func(*route.Candidate)) admin.Why {
 	why := admin.Why{Index: index, At: TimeOf(t.State())}
 	why.Steps = []admin.Step{{Step: "at", Detail: fmt.Sprintf("%d, %s", index, why.At)}}
 	target, headers, cookies := requestOf(&q)
-	path, _ := route.ParsePath(target, settings.Path) // Inspect reports a path that is refused
+	path, _ := route.ParsePath(target, settings.Path) // Inspect reports an invalid path
 	facts := route.NewFacts(q.Host, path, cookies)
 	facts.Method, facts.HTTPS, facts.Port, facts.Certificate = cmp.Or(q.Method, http.MethodGet), q.Scheme != "http", PortOf(&q), q.Certificate
 	if facts.Client = q.Client; !facts.Client.IsValid() {
@@ -84,8 +86,8 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	return why
 }
 
-// requestOf returns the target, all header lines except Host, and the Cookie values of a question. An Upgrade header
-// gets the Connection header that it requires.
+// requestOf returns the request target, all header lines except Host, and the Cookie values of q.
+// It adds the Connection header that an Upgrade header requires.
 func requestOf(q *admin.WhyRequest) (target string, headers, cookies []string) {
 	headers = slices.Clone(q.Headers)
 	for _, value := range q.Cookies {
@@ -102,7 +104,8 @@ func requestOf(q *admin.WhyRequest) (target string, headers, cookies []string) {
 	return cmp.Or(q.Path, "/"), headers, parsed.Values("Cookie")
 }
 
-// PortOf is the port that a request comes to: as q says, else as its Host says, else the usual one for its scheme.
+// PortOf returns the port on which a request arrives: q.Port, else the port in q.Host, else the
+// default port of the scheme.
 func PortOf(q *admin.WhyRequest) int {
 	if q.Port != 0 {
 		return q.Port
@@ -118,9 +121,8 @@ func PortOf(q *admin.WhyRequest) int {
 	return 443
 }
 
-// TableAt builds the routing table of a moment, and returns the index of its state. The
-// archive does not say which workers a replica reached then, nor how often it had chosen each
-// of them.
+// TableAt builds the routing table at m and returns the index of its state. The table has no
+// reachability or round-robin state, because the archive does not record them.
 func TableAt(r *archive.Reader, m Moment) (*route.Table, uint64, error) {
 	state, last, err := StateAt(r, m)
 	if err != nil {

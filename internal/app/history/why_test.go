@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// The last line says what the user gets, also if the only worker does not answer.
+// The last step describes the response, even if the only worker is unresponsive.
 func TestWhyOfWorkersInTrouble(t *testing.T) {
 	state, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Time: 1000, Commands: []fsm.Command{
 		{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: &fsm.NodeConfig{Balancer: "mycluster", Type: "http", Host: "10.0.1.21", Port: 8080, MaxAttempts: 1}},
@@ -45,7 +45,8 @@ func TestWhyOfWorkersInTrouble(t *testing.T) {
 	}
 }
 
-// Rules ask for more than host and path. What a question does not say is what a user on this machine would do.
+// Rules can match on more than host and path. Omitted attributes default to an HTTPS request from
+// loopback.
 func TestWhyOfRules(t *testing.T) {
 	yes, s := true, fsm.DefaultSettings()
 	s.Rules = []fsm.Rule{
@@ -65,7 +66,7 @@ func TestWhyOfRules(t *testing.T) {
 		want int
 	}{
 		{admin.WhyRequest{Path: "/admin"}, 403},
-		{admin.WhyRequest{Path: "/admin", Client: netip.MustParseAddr("10.1.2.3")}, 404}, // no worker
+		{admin.WhyRequest{Path: "/admin", Client: netip.MustParseAddr("10.1.2.3")}, 404}, // allowed, but there is no worker
 		{admin.WhyRequest{Path: "/secret"}, 403},
 		{admin.WhyRequest{Path: "/secret", Certificate: true}, 404},
 		{admin.WhyRequest{Path: "/safe"}, 404},

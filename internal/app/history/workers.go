@@ -10,32 +10,33 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// WorkersIn lists the workers of a state as GET /api/v1/workers did at a moment; the zero one is that of the state. What only the
-// replicas knew is missing: which workers they reached, and their counters.
+// WorkersIn lists the workers of a state in the format of GET /api/v1/workers, evaluated at m. The
+// zero Moment means the time of the state. Reachability and counters are omitted, because they are
+// not replicated.
 func WorkersIn(s *fsm.State, index uint64, m Moment) admin.Workers {
 	return WorkersOf(proxy.TableOf(s), index, m.Instant(s))
 }
 
-// WorkersOf is WorkersIn for the routing table of a state, which may know what replicas have seen. at is the
-// moment that was asked for: the state may be older.
+// WorkersOf is like WorkersIn, but takes a routing table, which can include reachability. at is the
+// requested time, which can be later than the state.
 func WorkersOf(table *route.Table, index uint64, at time.Time) admin.Workers {
 	s := table.State()
 	out := admin.Workers{Index: index, Workers: []admin.Worker{}, Applications: ApplicationsOf(s)}
 	for _, n := range liveNodes(s) {
 		w := WorkerOf(table, n, at)
-		w.Why = table.Standing(n.Route, at.UnixMilli()).Reason // the archive has no requests in flight
+		w.Why = table.Standing(n.Route, at.UnixMilli()).Reason // the archive does not record in-flight requests
 		out.Workers = append(out.Workers, w)
 	}
 	return out
 }
 
-// WorkerOf describes a worker by a routing table: its status now, and the counters of the
-// replica that has the table.
+// WorkerOf describes a worker using the status and the local counters in a routing table.
 func WorkerOf(table *route.Table, n *fsm.Node, now time.Time) admin.Worker {
 	return WorkerWith(table, n, ContextsOf(n), now)
 }
 
-// WorkerWith is WorkerOf for a worker whose ContextsOf are known. It does not change them.
+// WorkerWith is like WorkerOf, but takes the precomputed result of ContextsOf, which it does not
+// modify.
 func WorkerWith(table *route.Table, n *fsm.Node, contexts []admin.Context, now time.Time) admin.Worker {
 	w := admin.Worker{
 		Route:        string(n.Route),
@@ -75,7 +76,7 @@ func WorkerWith(table *route.Table, n *fsm.Node, contexts []admin.Context, now t
 	return w
 }
 
-// ContextsOf lists the applications of a worker, without their requests in flight.
+// ContextsOf lists the applications of a worker, without in-flight request counts.
 func ContextsOf(n *fsm.Node) []admin.Context {
 	many := 0
 	for i := range n.VHosts {
@@ -99,7 +100,7 @@ func ContextsOf(n *fsm.Node) []admin.Context {
 	return list
 }
 
-// MissingOf lists what limits keep out, by limit.
+// MissingOf lists a worker's rejected applications and aliases, grouped by the limit they exceed.
 func MissingOf(n *fsm.Node) (list []admin.Missing) {
 	for _, m := range n.Missing {
 		i := slices.IndexFunc(list, func(x admin.Missing) bool { return x.Limit == m.Limit.String() })
@@ -112,7 +113,7 @@ func MissingOf(n *fsm.Node) (list []admin.Missing) {
 	return list
 }
 
-// HoldOf describes an operator's drain or hold; nil if there is none.
+// HoldOf converts a drain or hold to its API form. It returns nil if there is none.
 func HoldOf(h fsm.Hold) *admin.Hold {
 	if h.Mode == fsm.HoldNone {
 		return nil
@@ -128,7 +129,7 @@ func ApplicationsOf(s *fsm.State) (list []admin.Intent) {
 	return list
 }
 
-// liveNodes lists the workers of a state that are not removed.
+// liveNodes returns the workers that have not been removed.
 func liveNodes(s *fsm.State) (live []*fsm.Node) {
 	for _, n := range s.Nodes() {
 		if n.Removed == 0 {
@@ -138,7 +139,7 @@ func liveNodes(s *fsm.State) (live []*fsm.Node) {
 	return live
 }
 
-// liveNode finds a worker that is not removed; nil if there is none.
+// liveNode returns the named worker, or nil if it does not exist or has been removed.
 func liveNode(s *fsm.State, route string) *fsm.Node {
 	if n := s.Node(fsm.JVMRoute(route)); n != nil && n.Removed == 0 {
 		return n

@@ -9,7 +9,6 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// A worker with thousands of aliases and contexts does not have all aliases in each context.
 func TestManyAliases(t *testing.T) {
 	enable := fsm.Command{Op: fsm.OpEnable, Route: "app-1", Contexts: []fsm.Path{"/shop"}}
 	for i := range 250 {

@@ -1,5 +1,5 @@
-// Package hostenv is what the machine gives to a server: addresses to listen on, sockets and messages of systemd,
-// open files.
+// Package hostenv provides access to the host environment of a server: listeners, systemd socket
+// activation and notifications, and the open file limit.
 package hostenv
 
 import (
@@ -15,8 +15,9 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// Listen opens an address of the configuration. key is its key there. The address may be a virtual IP
-// that another machine has now: the listener serves as soon as it comes here.
+// Listen opens a TCP listener on address. key is the configuration key of the address. The address
+// can be a virtual IP that currently belongs to another host; the listener starts to receive
+// connections when the address moves here.
 func Listen(address, key string, log *slog.Logger) (net.Listener, error) {
 	l, err := Bind(address, key, nil)
 	if !errors.Is(err, syscall.EADDRNOTAVAIL) {
@@ -29,13 +30,13 @@ func Listen(address, key string, log *slog.Logger) (net.Listener, error) {
 	return nil, err
 }
 
-// Bind is Listen for an address that this machine has, or for any that control allows.
+// Bind is like Listen, but fails if the address is not assigned to this host, unless control allows
+// it.
 func Bind(address, key string, control func(network, address string, c syscall.RawConn) error) (net.Listener, error) {
 	c := net.ListenConfig{Control: control}
 	if strings.HasPrefix(key, "traffic.") {
-		// The proxy's own timeouts close idle connections. Without keep-alive each connection
-		// saves four system calls. splice(2) and TCP_INFO work with TCP only, not with
-		// multipath TCP.
+		// The proxy's own timeouts close idle connections, and disabling TCP keep-alive saves four
+		// system calls per connection. splice(2) and TCP_INFO do not work with multipath TCP.
 		c.KeepAlive = -1
 		c.SetMultipathTCP(false)
 	}
@@ -52,8 +53,8 @@ func Bind(address, key string, control func(network, address string, c syscall.R
 	return l, nil
 }
 
-// ExplainListen adds to the error of a listener the key of its address, and what to do if the
-// port is taken.
+// ExplainListen adds the configuration key to a listen error, and a hint if the port is in use or
+// privileged.
 func ExplainListen(err error, key, address string) error {
 	var op *net.OpError
 	if !errors.As(err, &op) || op.Op != "listen" {

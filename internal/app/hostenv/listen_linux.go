@@ -4,7 +4,7 @@ import "syscall"
 
 const ipv6FreeBind = 78 // IPV6_FREEBIND; package syscall lacks it
 
-// freeBind allows a socket an address that this machine does not have yet.
+// freeBind lets a socket bind to an address that is not yet assigned to this host.
 func freeBind(network, _ string, c syscall.RawConn) error {
 	level, option := syscall.IPPROTO_IP, syscall.IP_FREEBIND
 	if network == "tcp6" {

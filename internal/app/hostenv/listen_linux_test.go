@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// A virtual IP that another machine has now does not keep this one from starting.
+// A listener can be opened on a virtual IP that currently belongs to another host.
 func TestListenBeforeTheAddressIsHere(t *testing.T) {
 	addresses := []string{"192.0.2.100:0"}
 	if l, err := net.Listen("tcp6", "[::1]:0"); err == nil {
@@ -18,7 +18,7 @@ func TestListenBeforeTheAddressIsHere(t *testing.T) {
 	}
 	for _, address := range addresses {
 		if l, err := Bind(address, "traffic.listeners[0]", nil); err == nil {
-			l.Close() // net.ipv4.ip_nonlocal_bind allows it without quorate's help
+			l.Close() // net.ipv4.ip_nonlocal_bind is set, so there is nothing to test
 			continue
 		} else if !errors.Is(err, syscall.EADDRNOTAVAIL) {
 			t.Fatalf("%s: %v", address, err)

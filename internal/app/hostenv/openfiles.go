@@ -7,22 +7,22 @@ import (
 	"syscall"
 )
 
-// reservedFiles is the number of open files kept for all but users: Raft, gossip, workers'
-// messages, operators and logs.
+// reservedFiles is the number of file descriptors reserved for everything except client traffic:
+// Raft, gossip, MCMP, the admin port and logs.
 const reservedFiles = 1000
 
-// FilesFor is how many open files a number of client connections needs. Each may have a
-// connection to a worker, too.
+// FilesFor returns the number of file descriptors needed for the given number of client
+// connections, each of which can also have a worker connection.
 func FilesFor(connections int) uint64 { return 2*uint64(connections) + reservedFiles }
 
-// ConnectionsFor is how many client connections are possible with a limit of open files. Of a
-// small limit a quarter is reserved.
+// ConnectionsFor returns the number of client connections that an open file limit allows. At most a
+// quarter of the limit is reserved.
 func ConnectionsFor(files uint64) int {
 	return int(min(math.MaxInt32, max(1, (files-min(reservedFiles, files/4))/2)))
 }
 
-// OpenFiles is the limit of open files of this process. Package os has raised the soft limit
-// to the hard one at the start, and gives child processes the old one.
+// OpenFiles returns the open file limit of this process. The Go runtime raises the soft limit to
+// the hard limit at startup, and restores it for child processes.
 func OpenFiles() (uint64, error) {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
@@ -31,9 +31,9 @@ func OpenFiles() (uint64, error) {
 	return uint64(limit.Cur), nil
 }
 
-// Connections is how many client connections are accepted: traffic.limits.connections, or fewer
-// if the limit of open files is too low for them. Further clients get 503. Without this they
-// would wait in the accept queue, since accepting them needs a file, too.
+// Connections returns the effective client connection limit: traffic.limits.connections, or less if
+// the open file limit is too low. Further clients get a 503 response. Without this limit they would
+// wait in the accept queue, because accepting a connection also needs a file descriptor.
 func Connections(configured int, log *slog.Logger) int {
 	files, err := OpenFiles()
 	if err != nil {

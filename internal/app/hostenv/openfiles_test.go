@@ -4,8 +4,7 @@ import (
 	"testing"
 )
 
-// 20000 connections need 41000 open files. With any limit there are enough files for the
-// connections that it allows.
+// For every open file limit, ConnectionsFor allows only as many connections as fit within it.
 func TestConnectionsForFiles(t *testing.T) {
 	if n := FilesFor(20000); n != 41000 {
 		t.Errorf("20000 connections need %d", n)

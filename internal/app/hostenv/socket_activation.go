@@ -11,25 +11,25 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// Sockets are listening sockets that this process got at its start, by socket activation
-// (sd_listen_fds(3)). The service manager keeps them open, so a client that connects while no
-// process runs is served by the next one.
+// Sockets are the listeners inherited through socket activation (sd_listen_fds(3)). The service
+// manager keeps them open, so a client that connects during a restart is served by the next
+// process.
 type Sockets []socket
 
 type socket struct {
 	net.Listener
-	name string // of its unit, or FileDescriptorName=
+	name string // unit name or FileDescriptorName=
 }
 
-// InheritedSockets takes the sockets over, and removes their variables from the environment,
-// which child processes inherit.
+// InheritedSockets takes ownership of the inherited sockets. It unsets their environment variables
+// so that child processes do not see them.
 func InheritedSockets() (Sockets, error) {
 	pid, count, names := os.Getenv("LISTEN_PID"), os.Getenv("LISTEN_FDS"), strings.Split(os.Getenv("LISTEN_FDNAMES"), ":")
 	for _, name := range []string{"LISTEN_PID", "LISTEN_FDS", "LISTEN_FDNAMES"} {
 		os.Unsetenv(name)
 	}
 	if pid != strconv.Itoa(os.Getpid()) {
-		return nil, nil // none, or meant for the parent process
+		return nil, nil // no sockets, or they are meant for the parent process
 	}
 	n, err := strconv.Atoi(count)
 	if err != nil {
@@ -43,7 +43,7 @@ func InheritedSockets() (Sockets, error) {
 			s.name = names[i]
 		}
 		file := os.NewFile(uintptr(first+i), s.name)
-		s.Listener, err = net.FileListener(file) // a copy
+		s.Listener, err = net.FileListener(file) // duplicates the descriptor
 		file.Close()
 		if err != nil {
 			return nil, fmt.Errorf("socket %s: %w", s.name, err)
@@ -53,12 +53,11 @@ func InheritedSockets() (Sockets, error) {
 	return all, nil
 }
 
-// Take returns the socket that listens on an address of the configuration, and removes it from
-// the list; nil if there is none.
+// Take removes and returns the socket that listens on address, or returns nil if there is none.
 func (all *Sockets) Take(address string) net.Listener {
 	want, err := net.ResolveTCPAddr("tcp", address)
 	if err != nil {
-		return nil // listen reports the error
+		return nil // Listen reports the error
 	}
 	for i, s := range *all {
 		if a, ok := s.Addr().(*net.TCPAddr); ok && a.Port == want.Port && (a.IP.Equal(want.IP) || everyAddress(a.IP) && everyAddress(want.IP)) {
@@ -71,7 +70,8 @@ func (all *Sockets) Take(address string) net.Listener {
 
 func everyAddress(ip net.IP) bool { return ip == nil || ip.IsUnspecified() }
 
-// Unused is an error if a socket is left. Clients would connect to it and never get an answer.
+// Unused returns an error if a socket has not been taken, because its clients would never get a
+// response.
 func (all Sockets) Unused() error {
 	if len(all) == 0 {
 		return nil

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// A socket belongs to the listener with its address. 0.0.0.0 and :: are the same.
+// Take matches sockets by address, and treats 0.0.0.0 and :: as equal.
 func TestSocketsTake(t *testing.T) {
 	var all Sockets
 	listen := func(address string) string {
@@ -28,7 +28,7 @@ func TestSocketsTake(t *testing.T) {
 		{"127.0.0.1:0", false},
 		{"nonsense", false},
 		{"127.0.0.1:" + one, true},
-		{"127.0.0.1:" + one, false}, // once
+		{"127.0.0.1:" + one, false}, // already taken
 		{"0.0.0.0:" + every, true},
 	} {
 		if l := all.Take(x.address); (l != nil) != x.want {

@@ -14,17 +14,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Supervisor is the service manager that started this process and listens to its state:
-// systemd, by sd_notify(3). All methods of a nil Supervisor do nothing.
+// Supervisor reports the state of this process to systemd through sd_notify(3). The methods of a
+// nil Supervisor do nothing.
 type Supervisor struct {
 	conn     *net.UnixConn
-	watchdog bool        // it restarts this process if it hears no WATCHDOG=1 for some time
-	deaf     atomic.Bool // the last message did not reach it
+	watchdog bool        // systemd restarts the process unless it receives WATCHDOG=1 regularly
+	deaf     atomic.Bool // the last notification failed
 	log      *slog.Logger
 }
 
-// OpenSupervisor connects to the socket that the environment names. It removes the variables,
-// because child processes must not write there. If it fails, the replica runs all the same.
+// OpenSupervisor connects to NOTIFY_SOCKET and unsets the related environment variables so that
+// child processes cannot use the socket. It returns nil if there is no socket or the connection
+// fails; the replica runs either way.
 func OpenSupervisor(log *slog.Logger) *Supervisor {
 	socket, pid := os.Getenv("NOTIFY_SOCKET"), os.Getenv("WATCHDOG_PID")
 	v := &Supervisor{log: log, watchdog: os.Getenv("WATCHDOG_USEC") != "" && (pid == "" || pid == strconv.Itoa(os.Getpid()))}
@@ -35,15 +36,15 @@ func OpenSupervisor(log *slog.Logger) *Supervisor {
 		return nil
 	}
 	var err error
-	if v.conn, err = net.DialUnix("unixgram", nil, &net.UnixAddr{Name: socket, Net: "unixgram"}); err != nil { // "@": abstract
+	if v.conn, err = net.DialUnix("unixgram", nil, &net.UnixAddr{Name: socket, Net: "unixgram"}); err != nil { // a leading "@" denotes an abstract socket
 		log.Warn("cannot connect to the service manager", "notify_socket", socket, "error", err)
 		return nil
 	}
 	return v
 }
 
-// Tell sends assignments such as READY=1. A service manager can be busy while the machine
-// starts, so Tell waits up to 5 s.
+// Tell sends assignments such as READY=1. It waits up to five seconds, because the service manager
+// can be busy during boot.
 func (v *Supervisor) Tell(assignments ...string) {
 	if v == nil {
 		return
@@ -55,8 +56,8 @@ func (v *Supervisor) Tell(assignments ...string) {
 	}
 }
 
-// Alive returns the func that tells the watchdog that this process works. The proxy calls it.
-// Nil: there is no watchdog.
+// Alive returns the function that the proxy calls to reset the watchdog, or nil if the watchdog is
+// disabled.
 func (v *Supervisor) Alive() func() {
 	if v == nil || !v.watchdog {
 		return nil
@@ -64,7 +65,7 @@ func (v *Supervisor) Alive() func() {
 	return func() { v.Tell("WATCHDOG=1") }
 }
 
-// Reloading says that a reload begins. The caller calls over at its end.
+// Reloading reports the start of a reload. The caller must call over when the reload is complete.
 func (v *Supervisor) Reloading() (over func()) {
 	var now unix.Timespec
 	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // fails only for an unknown clock
@@ -72,13 +73,13 @@ func (v *Supervisor) Reloading() (over func()) {
 	return func() { v.Tell("READY=1") }
 }
 
-// Stopping says that an orderly stop begins, and how long it may take. That counts instead of
-// the unit's TimeoutStopSec.
+// Stopping reports the start of a graceful shutdown and its maximum duration, which overrides the
+// unit's TimeoutStopSec.
 func (v *Supervisor) Stopping(limit time.Duration) {
 	v.Tell("STOPPING=1", fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", limit.Microseconds()))
 }
 
-// Follow shows what status returns in `systemctl status`, until ctx ends.
+// Follow publishes the result of status to `systemctl status` until ctx is canceled.
 func (v *Supervisor) Follow(ctx context.Context, status func() string) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()

@@ -1,4 +1,4 @@
-// Package logging is the log of a replica itself, not that of its requests.
+// Package logging implements the process log of a replica, as opposed to the access log.
 package logging
 
 import (
@@ -14,21 +14,21 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// patience is how long a line of the log may delay the one who logs it, once, before lines
-// wait in a buffer. The disk, or whoever reads the log, may hang.
+// maxWriteDelay is how long a blocked output can delay a caller. After one such delay, lines are
+// buffered instead. The disk or the log reader can hang at any time.
 const patience = 10 * time.Millisecond
 
-// Log is the replica's own log. A reload changes its level, and SIGUSR1 opens its file again.
+// Log is the process log. A reload changes its level, and SIGUSR1 reopens its file.
 type Log struct {
 	*slog.Logger
 	level *slog.LevelVar
 	out   *logwriter.Writer
-	to    func(io.Writer) *slog.Logger // makes a logger that writes lines like Logger's
+	to    func(io.Writer) *slog.Logger // creates a logger with the same format and level
 	end   func()
 }
 
-// Open opens what section `log` of the configuration says. Close must be called, or the last
-// lines may be lost.
+// Open opens the log as specified in the log section of the configuration. The caller must call
+// Close, or the last lines may be lost.
 func Open(c *config.Config, stdout, stderr io.Writer) (*Log, error) {
 	l := &Log{level: new(slog.LevelVar)}
 	if err := l.SetLevel(c.Log.Level); err != nil {
@@ -66,13 +66,13 @@ func Open(c *config.Config, stdout, stderr io.Writer) (*Log, error) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		_ = l.out.Run(ctx) // there is no log to tell of it
+		_ = l.out.Run(ctx) // the error cannot be logged anywhere
 	}()
 	l.end = func() { cancel(); <-ended }
 	return l, nil
 }
 
-// SetLevel takes debug, info, warn or error.
+// SetLevel sets the level to debug, info, warn or error.
 func (l *Log) SetLevel(name string) error {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(name)); err != nil {
@@ -82,34 +82,35 @@ func (l *Log) SetLevel(name string) error {
 	return nil
 }
 
-// Reopen opens the file again under its name, after a log rotation has renamed the old one.
+// Reopen reopens the log file after log rotation has renamed it.
 func (l *Log) Reopen() error { return l.out.Reopen() }
 
-// Flush writes what still waits, in this time at most.
+// Flush writes the buffered lines, waiting no longer than timeout.
 func (l *Log) Flush(most time.Duration) { l.out.Flush(most) }
 
-// Dropped is how many lines were not written.
+// Dropped returns the number of lines that were dropped.
 func (l *Log) Dropped() uint64 { return l.out.Dropped() }
 
-// Close writes what still waits and closes the file, if there is one. An output that hangs holds
-// it up for 5 s at most.
+// Close writes the buffered lines and closes the file, if any. It waits at most five seconds for a
+// blocked output.
 func (l *Log) Close() { l.end() }
 
-// Sheet collects lines that belong together, because to write one costs more than to make it. One goroutine uses it.
+// Sheet batches related log lines, because writing a line costs more than formatting it. It is not
+// safe for concurrent use.
 type Sheet struct {
 	*slog.Logger
 	lines []byte
 	out   io.Writer
 }
 
-// Sheet makes an empty one.
+// Sheet returns an empty Sheet that writes to l.
 func (l *Log) Sheet() *Sheet {
 	s := &Sheet{out: l.out}
 	s.Logger = l.to(s)
 	return s
 }
 
-// Write takes a line of the Logger.
+// Write buffers a line from the Sheet's Logger.
 func (s *Sheet) Write(line []byte) (int, error) {
 	const most = 64 << 10
 	if len(s.lines)+len(line) > most {
@@ -119,7 +120,7 @@ func (s *Sheet) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// Flush writes all lines at once.
+// Flush writes all buffered lines in a single write.
 func (s *Sheet) Flush() {
 	if len(s.lines) > 0 {
 		_, _ = s.out.Write(s.lines) // a logwriter.Writer never fails
@@ -127,8 +128,8 @@ func (s *Sheet) Flush() {
 	}
 }
 
-// inSeconds prints durations as numbers of seconds, as all JSON of quorate does. It makes a text of the level, which
-// package slog would marshal like any unknown type.
+// replaceJSONAttr formats durations as seconds, like all other JSON in quorate. It also converts
+// the level to a string, which slog would otherwise marshal as an unknown type.
 func inSeconds(_ []string, a slog.Attr) slog.Attr {
 	switch a.Value.Kind() {
 	case slog.KindDuration:

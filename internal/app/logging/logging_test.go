@@ -24,7 +24,7 @@ func loaded(t *testing.T, set ...string) *config.Config {
 	return c
 }
 
-// open is a replica's log that goes to w.
+// openLog opens a process log that writes to w.
 func open(t *testing.T, conf *config.Config, w io.Writer) *Log {
 	t.Helper()
 	l, err := Open(conf, io.Discard, w)
@@ -35,7 +35,7 @@ func open(t *testing.T, conf *config.Config, w io.Writer) *Log {
 	return l
 }
 
-// stuck is an output whose writes wait until it is closed.
+// blockedWriter blocks all writes until its channel is closed.
 type stuck struct {
 	goOn chan struct{}
 	got  bytes.Buffer
@@ -46,8 +46,8 @@ func (s *stuck) Write(b []byte) (int, error) {
 	return s.got.Write(b)
 }
 
-// While the output hangs, lines wait, and then they are dropped. Whoever logs waits for a moment,
-// once. Later a line says how many are missing, where they are missing.
+// While the output is blocked, lines are buffered and then dropped, and the caller is delayed only
+// once. The number of dropped lines is logged at the position of the gap.
 func TestLogGoesOnWhileOutputHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &stuck{goOn: make(chan struct{})}
@@ -90,7 +90,7 @@ func TestLogGoesOnWhileOutputHangs(t *testing.T) {
 	})
 }
 
-// An output that hangs does not keep the process from its end.
+// A blocked output does not prevent the process from exiting.
 func TestLogEndsWhileOutputHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &stuck{goOn: make(chan struct{})}
@@ -105,7 +105,7 @@ func TestLogEndsWhileOutputHangs(t *testing.T) {
 	})
 }
 
-// After a rotation lines go to the new file, and the old one keeps its own.
+// After rotation, new lines go to the new file and the old file is unchanged.
 func TestLogFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "quorate.log")
 	l := open(t, loaded(t, "log.output="+file, "log.level=warn"), nil)
@@ -134,12 +134,12 @@ func TestLogFile(t *testing.T) {
 	}
 }
 
-// What a sheet collects is written as a whole, in order, and obeys a change of the level.
+// A Sheet writes all its lines in order and follows changes of the log level.
 func TestLogSheet(t *testing.T) {
 	var out bytes.Buffer
 	l := open(t, loaded(t, "replica.name=lb1", "log.format=json"), &out)
 	s := l.Sheet()
-	const lines = 1000 // more than it holds
+	const lines = 1000 // more than fit in the buffer
 	for n := range lines {
 		s.Info("event", "n", n, "took", 1500*time.Millisecond)
 	}
@@ -148,7 +148,7 @@ func TestLogSheet(t *testing.T) {
 	}
 	s.Info("below the level")
 	s.Flush()
-	s.Flush() // nothing is left
+	s.Flush() // writes nothing
 	l.Close()
 	n := 0
 	for text := range strings.Lines(out.String()) {

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/internal/app/hostenv"
 )
 
-// openAdmin opens the listener for operators. By default it answers only this machine. If it asks
-// for tokens or client certificates, it answers every address.
+// openAdmin opens the admin port. By default it accepts only loopback clients. If tokens or client
+// certificates are required, it accepts clients from any address.
 func (s *Server) openAdmin() error {
 	a := s.conf.Admin
 	o := operator{replica: s.replica, name: s.conf.Replica.Name, standalone: s.conf.Standalone(), started: s.start, read: s.cluster.Read, living: s.workers.living,
@@ -49,7 +49,7 @@ func (s *Server) openAdmin() error {
 		Log:     s.log,
 	}
 	if a.AllowedCIDRs.Given {
-		ac.Allowed = append(ac.Allowed, loopback...) // `quorate status` beside the replica always works
+		ac.Allowed = append(ac.Allowed, loopback...) // a local `quorate status` must always work
 	} else if a.TokensFile != "" || a.TLS.ClientAuth == "require" {
 		ac.Allowed = everywhere
 	}
@@ -75,13 +75,13 @@ func (s *Server) openAdmin() error {
 	return nil
 }
 
-// manager is what httpd's manager page needs; nil if the page is off.
+// managerConfig returns the configuration of the manager page, or nil if the page is disabled.
 func (s *Server) manager() *admin.Manager {
 	c := s.conf.Admin.Manager
 	if !c.Enabled {
 		return nil
 	}
-	members := lately(s.replica.Members) // each call asks all parts of the replica
+	members := lately(s.replica.Members) // Members is expensive
 	return &admin.Manager{
 		CheckNonce: c.CheckNonce,
 		AllowCmd:   c.AllowCmd,
@@ -99,8 +99,8 @@ func (s *Server) manager() *admin.Manager {
 	}
 }
 
-// managerURL is where the manager page is; "" if it is off. host is that of this machine, if the admin
-// port is open on all of its addresses.
+// managerURL returns the URL of the manager page, or "" if it is disabled. host is used if the
+// admin port listens on a wildcard address.
 func (s *Server) managerURL(host string) string {
 	if !s.conf.Admin.Manager.Enabled {
 		return ""
@@ -108,7 +108,8 @@ func (s *Server) managerURL(host string) string {
 	return adminURL(s.conf, s.admin.Addr().String(), host, admin.ManagerPath)
 }
 
-// ConsoleURL is where a browser on this machine finds the console of a replica that listens at address; "" if it is off.
+// ConsoleURL returns the console URL for a local browser, given the address of the admin port. It
+// returns "" if the console is disabled.
 func ConsoleURL(conf *config.Config, address string) string {
 	if !conf.Admin.Console {
 		return ""
@@ -116,7 +117,7 @@ func ConsoleURL(conf *config.Config, address string) string {
 	return adminURL(conf, address, "127.0.0.1", "/")
 }
 
-// adminURL is the URL of a page. host counts if the admin port is open on all addresses.
+// adminURL returns the URL of a path on the admin port. host replaces a wildcard address.
 func adminURL(conf *config.Config, address, host, path string) string {
 	own, port, _ := net.SplitHostPort(address)
 	if ip, _ := netip.ParseAddr(own); !ip.IsUnspecified() {

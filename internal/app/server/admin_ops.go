@@ -23,21 +23,21 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// operator does what people ask for on the admin port: drain workers, change shared settings,
-// back up and restore the state, remove replicas and choose the leader.
+// operator carries out the changes requested on the admin port: drains, shared settings, backup and
+// restore, replica removal and leadership transfer.
 type operator struct {
 	replica    *raftnode.Replica
-	name       string // of this replica
+	name       string // name of this replica
 	standalone bool
 	started    time.Time
 	read       func(context.Context) (*fsm.State, time.Duration, error)
-	living     func() func(fsm.JVMRoute) bool // which workers some replica reaches now
+	living     func() func(fsm.JVMRoute) bool // returns a test for whether any replica reaches a worker
 	proxy      *proxy.Proxy
-	written    func() *config.Config // the configuration as last read
+	written    func() *config.Config // the most recently loaded configuration
 	moved      *atomic.Pointer[raftnode.Moved]
 }
 
-// changes are the functions for workers, settings and the whole state.
+// operations returns the callbacks for workers, settings, backup and restore.
 func (o operator) changes() admin.Operations {
 	return admin.Operations{
 		Replica: o.name,
@@ -57,11 +57,11 @@ func (o operator) changes() admin.Operations {
 	}
 }
 
-// membership are the functions for the replicas of the cluster.
+// membership returns the callbacks for replica removal and leadership transfer.
 func (o operator) membership() admin.Membership {
 	return admin.Membership{
 		Remove: func(ctx context.Context, who string) (admin.Removed, error) {
-			ctx, cancel := context.WithTimeout(ctx, 8*time.Second) // a leader hands over first
+			ctx, cancel := context.WithTimeout(ctx, 8*time.Second) // a leader must transfer leadership first
 			defer cancel()
 			by, _ := admin.Asked(ctx)
 			left, err := o.replica.Remove(raftnode.AskedBy(ctx, by), who)
@@ -71,7 +71,7 @@ func (o operator) membership() admin.Membership {
 			ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 			defer cancel()
 			now, err := o.replica.Transfer(ctx, who)
-			if err == nil && now.Took > 0 { // else it led already
+			if err == nil && now.Took > 0 { // otherwise it already was the leader
 				by, reason := admin.Asked(ctx)
 				o.moved.Store(&raftnode.Moved{Leader: now.Name, Term: now.Term, By: by, Reason: reason})
 			}
@@ -80,7 +80,7 @@ func (o operator) membership() admin.Membership {
 	}
 }
 
-// plain says in an operator's words why a change was not made. Other errors stay as they are.
+// explainProposeError rewords Raft errors for operators. Other errors are returned unchanged.
 func plain(err error) error {
 	switch {
 	case errors.Is(err, raftnode.ErrUnknown):
@@ -99,7 +99,7 @@ func plain(err error) error {
 	return err
 }
 
-// notMade is an error in other words.
+// rewordedError wraps an error and replaces its message.
 type notMade struct {
 	text string
 	error
@@ -108,8 +108,8 @@ type notMade struct {
 func (e notMade) Error() string { return e.text }
 func (e notMade) Unwrap() error { return e.error }
 
-// refusedBy turns a refusal of package raftnode into one of package admin. Other errors are put
-// in plain words.
+// convertRefusal converts a raftnode.Refusal to an admin.Refused. Other errors go through
+// explainProposeError.
 func refusedBy(err error) error {
 	if no, ok := errors.AsType[*raftnode.Refusal](err); ok {
 		return &admin.Refused{Detail: no.Why, Hint: no.Help, Unknown: no.Unknown}
@@ -117,11 +117,11 @@ func refusedBy(err error) error {
 	return plain(err)
 }
 
-// confirmTime is how long an answer waits for the replicas that have not applied a change.
+// confirmTimeout is how long a response waits for the other replicas to apply a change.
 const confirmTime = 2 * time.Second
 
-// hear asks all replicas how they are until that is enough. A replica applies a change some milliseconds after the
-// first one, so those that answer get a moment.
+// pollPeers queries all replicas repeatedly until enough returns true or confirmTimeout expires.
+// Replicas apply a change a few milliseconds apart, so one query is often too early.
 func (o operator) hear(ctx context.Context, enough func([]raftnode.Member) bool) {
 	ctx, cancel := context.WithTimeout(ctx, confirmTime)
 	defer cancel()
@@ -135,7 +135,8 @@ func (o operator) hear(ctx context.Context, enough func([]raftnode.Member) bool)
 	}
 }
 
-// unconfirmed names the replicas that have not applied an entry, as far as is known.
+// awaitApplied waits briefly for all replicas to apply the entry at index, and returns the names of
+// those that have not confirmed it.
 func (o operator) unconfirmed(ctx context.Context, index uint64) (names []string) {
 	o.hear(ctx, func(members []raftnode.Member) (enough bool) {
 		names, enough = behind(members, index)
@@ -144,7 +145,8 @@ func (o operator) unconfirmed(ctx context.Context, index uint64) (names []string
 	return names
 }
 
-// behind names the members that have not applied an entry. silent: none of them answers.
+// laggingMembers returns the names of the members that are not known to have applied the entry at
+// index. silent reports whether all of them are unreachable.
 func behind(members []raftnode.Member, index uint64) (names []string, silent bool) {
 	names, silent = []string{}, true
 	for _, m := range members {
@@ -156,7 +158,7 @@ func behind(members []raftnode.Member, index uint64) (names []string, silent boo
 	return names, silent
 }
 
-// drained asks all replicas what they still send to a worker, or to one of its contexts.
+// drainStatus queries all replicas for their remaining traffic to a worker or one of its contexts.
 func (o operator) drained(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (d admin.Drain) {
 	now := o.replica.State()
 	var hold *admin.Hold
@@ -181,12 +183,12 @@ func (o operator) drained(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (d ad
 	return d
 }
 
-// addDraining adds what the members report about a worker. index is that of a state with the change
-// that they should have applied.
+// addDraining adds the members' reports about a worker to d. index is a log index that the members
+// must have applied to have seen the change. running is the uptime of this replica.
 //
-// A member that does not answer may have sent requests to the worker until it was last heard.
-// Since then it may be dead or cut off, so it does not delay the end of the drain for longer
-// than --idle. running is how long this replica has run.
+// An unreachable member may have sent requests to the worker until its last contact. It is treated
+// as idle since then, so a crashed or partitioned replica delays the drain by at most the idle
+// time.
 func addDraining(d *admin.Drain, members []raftnode.Member, index uint64, running time.Duration) {
 	drains := func(m raftnode.Member) int {
 		return slices.IndexFunc(m.Report.Draining, func(x raftnode.Draining) bool {
@@ -211,7 +213,8 @@ func addDraining(d *admin.Drain, members []raftnode.Member, index uint64, runnin
 			d.Unconfirmed = append(d.Unconfirmed, m.Name)
 		}
 		if at < 0 {
-			idle = 0 // it has not applied the command yet, and may still send new sessions
+			// The member has not applied the command yet and may still send new sessions.
+			idle = 0
 			continue
 		}
 		x := m.Report.Draining[at]
@@ -221,9 +224,9 @@ func addDraining(d *admin.Drain, members []raftnode.Member, index uint64, runnin
 	d.Idle = idle.Seconds()
 }
 
-// settle returns the settings now with the keys changed that section `shared` of a
-// configuration has, and the list of changes. The number of voters changes only if the section
-// has a number, and never in a cluster of one.
+// mergeSettings applies the shared section of a configuration to the current settings, and returns
+// the new settings and the changes. The number of voters changes only if the section specifies a
+// number, and never on a standalone replica.
 func (o operator) settle(section []byte, now *fsm.Settings) (*fsm.Settings, []admin.SettingChange, error) {
 	conf, err := config.LoadSent("body", section)
 	if err != nil {
@@ -259,14 +262,14 @@ func (o operator) settle(section []byte, now *fsm.Settings) (*fsm.Settings, []ad
 	return next, changes, nil
 }
 
-// backup returns a function that writes the state, and how old the state may be: 0 if a quorum
-// has confirmed it.
+// backup returns a function that writes the state, and an upper bound on the state's age, which is
+// 0 if a quorum has confirmed it.
 func (o operator) backup(ctx context.Context) (func(io.Writer) error, time.Duration, error) {
-	_, age, err := o.read(ctx) // from here on the local state has every change that was acknowledged
+	_, age, err := o.read(ctx) // afterwards the local state includes every acknowledged change
 	return o.replica.State().Write, age, err
 }
 
-// restore changes the state to that of a backup by ordinary commands, in one entry if they fit
+// restore replaces the state with a backup by proposing ordinary commands, in one entry if they fit
 // (docs/decisions/0043-restore.md).
 func (o operator) restore(ctx context.Context, backup io.Reader, by, source string, dry bool) (admin.Restored, error) {
 	old, err := raftnode.ReadApplied(backup)
@@ -298,7 +301,7 @@ func (o operator) restore(ctx context.Context, backup io.Reader, by, source stri
 	return out, nil
 }
 
-// restoreLines describes the commands of a restore, one line for each thing that changes.
+// describeRestore describes the commands of a restore, one line per change.
 func restoreLines(now *fsm.State, cmds []fsm.Command) (lines []string) {
 	dropped := map[fsm.JVMRoute]bool{}
 	for _, c := range cmds {

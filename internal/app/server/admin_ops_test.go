@@ -10,7 +10,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// A change is confirmed by the replicas that have applied it. Only for those that answer it is worth to wait.
+// A change is confirmed by the replicas that have applied it, and only reachable ones are waited
+// for.
 func TestBehind(t *testing.T) {
 	at := func(name string, index uint64) raftnode.Member {
 		return raftnode.Member{Name: name, Reachable: index > 0, Report: raftnode.Report{AppliedIndex: index}}
@@ -30,7 +31,7 @@ func TestBehind(t *testing.T) {
 	}
 }
 
-// The list of workers says when one that drains can be stopped, by all replicas.
+// The worker list shows when a draining worker can be stopped, based on all replicas.
 func TestStillUsed(t *testing.T) {
 	says := func(name string, requests int, idle time.Duration) raftnode.Member {
 		return raftnode.Member{Name: name, Self: name == "lb1", Reachable: true, Report: raftnode.Report{Draining: []raftnode.Draining{
@@ -61,7 +62,7 @@ func TestDrainedOnAllReplicas(t *testing.T) {
 			{Route: "w1", Requests: requests, Idle: idle.Milliseconds()},
 		}}}
 	}
-	stuck := says("lb2", 0, time.Hour) // it drains the worker, and has not heard that it shall hold it
+	stuck := says("lb2", 0, time.Hour) // it has applied the drain but not the later hold
 	stuck.Report.AppliedIndex = 8
 	silent := func(last time.Duration) raftnode.Member { return raftnode.Member{Name: "lb3", LastContact: last} }
 	for what, c := range map[string]struct {
@@ -69,7 +70,7 @@ func TestDrainedOnAllReplicas(t *testing.T) {
 		inFlight int
 		idle     time.Duration
 		over     bool
-		missing  string // have not confirmed it
+		missing  string // replicas that have not confirmed the change
 	}{
 		"all are done":                    {[]raftnode.Member{says("lb1", 0, time.Hour), says("lb2", 0, time.Minute)}, 0, time.Minute, true, ""},
 		"another works on it":             {[]raftnode.Member{says("lb1", 0, time.Hour), says("lb2", 2, time.Hour)}, 2, time.Hour, false, ""},

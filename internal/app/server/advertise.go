@@ -9,8 +9,7 @@ import (
 	"github.com/quorate/quorate/mcmp/advertise"
 )
 
-// openAdvertise prepares the announcement of the first listener for workers, if the
-// configuration wants it.
+// openAdvertise prepares the advertisement of the first MCMP listener, if it is enabled.
 func (s *Server) openAdvertise() error {
 	a := s.conf.MCMP.Advertise
 	if !a.Enabled {
@@ -45,8 +44,8 @@ func (s *Server) openAdvertise() error {
 	return nil
 }
 
-// announced is the address that workers are told. given is from the configuration, and may
-// lack the port or be empty; open is the address of the listener.
+// advertisedAddress returns the address to advertise to workers. given is the configured address,
+// which can be empty or lack a port, and open is the listener's address.
 func announced(given, open string) string {
 	if given == "" {
 		return open

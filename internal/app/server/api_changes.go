@@ -9,7 +9,8 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// changes answers GET /api/v1/changes: what differs between two moments, and who made it so.
+// handleChanges implements GET /api/v1/changes: the differences between two points in time and
+// their causes.
 func (s *Server) changes(from, to string, loads bool) (admin.Changes, error) {
 	a, err := s.then("from", from)
 	if _, wrong := errors.AsType[admin.InvalidRequestError](err); err != nil && !wrong {
@@ -49,14 +50,15 @@ func (s *Server) changes(from, to string, loads bool) (admin.Changes, error) {
 	return out, nil
 }
 
-// firstMoment is that of the first entry. why says why no earlier one can be looked at.
+// earliestState returns the state at the first archived entry, as a fallback for a time before the
+// history. If there is no history, it returns the error why.
 func (s *Server) firstMoment(why error) (*then, error) {
 	first := uint64(0)
 	_ = s.library.read(func(r *archive.Reader) error {
 		first = history.FirstIndex(r)
 		return nil
 	})
-	if first == 0 { // there is no history at all
+	if first == 0 { // no history
 		return nil, why
 	}
 	t, err := s.then("from", history.Moment{Index: first}.String())
@@ -67,9 +69,10 @@ func (s *Server) firstMoment(why error) (*then, error) {
 	return t, err
 }
 
-// causesIn returns a function that finds the last event that made a change. The events come with the newest first.
+// causeFinder returns a function that finds the latest event that caused a change. events must be
+// ordered newest first.
 func causesIn(events []admin.Event) func(*history.Change) *admin.Happening {
-	by := map[string][]int{} // places in events, by worker
+	by := map[string][]int{} // indexes into events, by worker
 	for i := range events {
 		by[events[i].Route] = append(by[events[i].Route], i)
 	}
@@ -88,8 +91,8 @@ func causesIn(events []admin.Event) func(*history.Change) *admin.Happening {
 	}
 }
 
-// between returns what the entries after one index and up to another did, the newest first, without what is routine.
-// whole: nothing is left out.
+// Between returns the non-routine events of the entries in the index range (after, to], newest
+// first. whole reports whether the list is complete.
 func (s *Server) between(after, to uint64) (events []admin.Event, whole bool) {
 	news := s.chronicle.read()
 	if after >= news.after {

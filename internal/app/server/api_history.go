@@ -15,26 +15,28 @@ import (
 )
 
 const (
-	usualHappenings = 100  // that an answer has if nobody asks for another number
-	mostLoads       = 2000 // events of entries in memory that an answer is made of if loads are wanted, too
+	usualHappenings = 100  // number of results if the query has no limit
+	mostLoads       = 2000 // in-memory events to examine if the query includes load factor changes
 )
 
-// answers are those about the past that were given since something happened. All who look at a page ask the same.
+// historyCache caches the results of History, because every open console page sends the same query.
+// A new event invalidates it.
 type answers struct {
 	mu    sync.Mutex
 	when  occasion
 	given map[admin.HistoryQuery]admin.History
 }
 
-// occasion changes when something happens.
+// cacheVersion identifies the set of events from which a cached result was built.
 type occasion struct {
-	news   int    // how much the chronicle has
-	after  uint64 // where it begins
-	sights int    // how much this replica has seen
-	to     uint64 // the last entry, if loads count
+	news   int    // number of cached events
+	after  uint64 // index at which the cached events start
+	sights int    // number of local observations
+	to     uint64 // last index; set only if the query includes load factor changes
 }
 
-// happened answers GET /api/v1/history.
+// History returns the events that match q, in the format of GET /api/v1/history. current is the
+// replica's latest applied state.
 func (s *Server) happened(q admin.HistoryQuery) (admin.History, error) {
 	until, err := s.then("until", q.Until)
 	if err != nil {
@@ -63,8 +65,8 @@ func (s *Server) happened(q admin.HistoryQuery) (admin.History, error) {
 	return past, nil
 }
 
-// begin returns the time at which the answer begins, zero if none is given. It writes the moment into the question so that
-// it does not move.
+// resolveSince returns the start time of a query, or the zero time if it has none. It replaces a
+// relative q.Since with an absolute one, so that q can be used as a cache key.
 func (s *Server) begin(q *admin.HistoryQuery) (time.Time, error) {
 	if q.Since == "" {
 		return time.Time{}, nil
@@ -101,20 +103,20 @@ func (a *answers) put(when occasion, q admin.HistoryQuery, past admin.History) {
 	a.given[q] = past
 }
 
-// search collects what somebody asks for.
+// historyQuery is the state of one History call.
 type search struct {
 	s      *Server
 	q      admin.HistoryQuery
 	now    bool
 	until  *then
-	since  time.Time // zero: as far back as needed
+	since  time.Time // zero means no lower bound
 	wanted history.Wanted
 
-	// What was found, with what is not wanted.
-	events []admin.Event // the newest first
-	after  uint64        // all entries after this index were looked at
-	began  time.Time     // time of that index, about
-	whole  bool          // the history has nothing before that
+	// The events collected so far, before filtering.
+	events []admin.Event // newest first
+	after  uint64        // all entries after this index have been read
+	began  time.Time     // approximate time of that index
+	whole  bool          // the start of the history has been reached
 }
 
 func (x *search) run(news *recent) admin.History {
@@ -123,7 +125,8 @@ func (x *search) run(news *recent) admin.History {
 	} else {
 		x.fromNews(news)
 	}
-	if !x.now { // for a page that is open it would cost too much, each second
+	// Live pages repeat their query every second, which is too often to read the archive.
+	if !x.now {
 		x.fromArchive()
 	}
 	seen, _ := x.s.entries.sightsFrom(0)
@@ -137,7 +140,7 @@ func (x *search) run(news *recent) admin.History {
 
 	all := x.tell(x.wanted.Of(x.withSights(seen, from), x.until.state))
 	for i, h := range all {
-		if i >= x.q.Limit && h.At != all[i-1].At { // what one entry did stays together
+		if i >= x.q.Limit && h.At != all[i-1].At { // never split the events of one entry
 			out.Earlier, out.Since = h.At, h.Time
 			break
 		}
@@ -152,7 +155,7 @@ func (x *search) run(news *recent) admin.History {
 	return out
 }
 
-// fromNews takes what the chronicle has.
+// collectRecent collects events from the event cache.
 func (x *search) fromNews(news *recent) {
 	x.after, x.began = x.until.Index, x.until.at
 	if n := news.until(x.until.Index); x.until.Index >= news.after {
@@ -162,7 +165,7 @@ func (x *search) fromNews(news *recent) {
 	}
 }
 
-// fromMemory takes the last entries with all that they did.
+// collectBuffered collects all events, including routine ones, from the in-memory entries.
 func (x *search) fromMemory() {
 	x.after, x.began = x.until.Index, x.until.at
 	_, base, _ := x.s.entries.after(math.MaxUint64)
@@ -175,7 +178,7 @@ func (x *search) fromMemory() {
 	}
 }
 
-// fromArchive goes on back until there is enough.
+// collectArchived reads the archive backwards until there are enough events.
 func (x *search) fromArchive() {
 	if x.whole || x.enough() {
 		return
@@ -205,12 +208,13 @@ func (x *search) fromArchive() {
 	}
 }
 
-// enough says whether the answer is complete.
+// hasEnough reports whether the collected events are sufficient for the result.
 func (x *search) enough() bool {
 	return !x.since.IsZero() && !x.began.After(x.since) || len(history.Tell(x.wanted.Of(x.events, x.until.state))) > x.q.Limit
 }
 
-// withSights adds what this replica has seen, and takes away what was before a time.
+// mergeObservations merges the local observations into the collected events, and drops everything
+// before from.
 func (x *search) withSights(seen []admin.Event, from time.Time) []admin.Event {
 	list := make([]admin.Event, 0, len(x.events)+len(seen))
 	add := func(e admin.Event) {
@@ -218,7 +222,7 @@ func (x *search) withSights(seen []admin.Event, from time.Time) []admin.Event {
 			list = append(list, e)
 		}
 	}
-	at := len(seen) - 1 // both are in order
+	at := len(seen) - 1 // both lists are sorted
 	for _, e := range x.events {
 		for ; at >= 0 && seen[at].Index >= e.Index; at-- {
 			add(seen[at])
@@ -231,7 +235,8 @@ func (x *search) withSights(seen []admin.Event, from time.Time) []admin.Event {
 	return list
 }
 
-// tell puts events into words, as many as are needed. Thousands may be told as one.
+// coalesce groups just enough events to fill the result. The number needed is not known in advance,
+// because thousands of events can form one group.
 func (x *search) tell(events []admin.Event) []admin.Happening {
 	for n := 20 * x.q.Limit; ; n *= 4 {
 		all := history.Tell(events[:min(n, len(events))])
@@ -241,7 +246,8 @@ func (x *search) tell(events []admin.Event) []admin.Happening {
 	}
 }
 
-// newestFirst orders events. A sight has the index of the state then, so it was after that entry.
+// newestFirst orders events from newest to oldest. An observation carries the index of the state at
+// that time, so it is newer than the entry with the same index.
 func newestFirst(a, b admin.Event) int {
 	if c := cmp.Compare(b.Index, a.Index); c != 0 || a.Position >= 0 && b.Position >= 0 {
 		return c
@@ -252,10 +258,10 @@ func newestFirst(a, b admin.Event) int {
 	return cmp.Compare(a.Position, b.Position)
 }
 
-// next returns the first moment after the one that was asked for at which something wanted happened. If that is not
-// found in the next part of the history, it returns the end of that part.
+// nextMoment returns the first point in time after the queried one that has a matching event. It
+// searches a limited part of the archive, and returns the end of that part if it finds nothing.
 func (x *search) next(news *recent, seen []admin.Event) string {
-	var later []admin.Event // the oldest first
+	var later []admin.Event // oldest first
 	far := ""
 	if x.until.Index >= news.after {
 		later = slices.Clone(news.events[news.until(x.until.Index):])

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// historian is a server that has only a history: entries up to 6 are in the archive, 8 is in memory, too.
+// newTestLog returns a Log with the entries up to 6 in the archive, and entry 8 also in memory.
 func historian(t *testing.T) (*Server, *fsm.State) {
 	w := historytest.New(t)
 	w.Add(2, "20:00:00", historytest.Config("w1", "", "http://10.0.0.1:80"), historytest.Enable("w1", "/a"))
@@ -45,7 +45,7 @@ func historian(t *testing.T) (*Server, *fsm.State) {
 	return s, w.State
 }
 
-// ask answers a question at a moment: an index, or 0 for now.
+// runQuery runs a history query at the given index and time of day.
 func ask(s *Server, state *fsm.State, index uint64, at string, q admin.HistoryQuery) admin.History {
 	until := &then{Moment: admin.Moment{Index: index}, state: state}
 	until.at, _ = time.Parse(time.DateTime, "2026-11-24 "+at)
@@ -94,7 +94,7 @@ func TestHappened(t *testing.T) {
 	}
 }
 
-// From each answer one comes to the earlier ones, and from each moment to the next thing that happened. Nothing is left out.
+// Following Earlier and Next visits every event, in both directions.
 func TestEarlierAndNext(t *testing.T) {
 	s, state := historian(t)
 	whole := ask(s, state, 8, "21:00:00", admin.HistoryQuery{})
@@ -149,16 +149,16 @@ func TestEarlierAndNext(t *testing.T) {
 			steps = append(steps, h.At)
 		}
 	}
-	if !slices.Equal(on, steps[:len(steps)-1]) { // all but the first one, 2
+	if !slices.Equal(on, steps[:len(steps)-1]) { // all except the first, index 2
 		t.Errorf("on: %v\nwant %v", on, steps)
 	}
 }
 
-// The chronicle reads what is new, and keeps what readers have.
+// The cache picks up new entries without modifying the snapshots that readers hold.
 func TestChronicle(t *testing.T) {
 	s, _ := historian(t)
 	before := s.chronicle.read()
-	if !before.whole || before.to != 8 || len(before.events) != 5 { // without the load of entry 4
+	if !before.whole || before.to != 8 || len(before.events) != 5 { // excludes the load factor change in entry 4
 		t.Errorf("%d events up to %d, whole %t", len(before.events), before.to, before.whole)
 	}
 	kept := slices.Clone(before.events)
@@ -178,7 +178,7 @@ func TestChronicle(t *testing.T) {
 	}
 }
 
-// A span ends when what was lost is back, or when a worker is removed.
+// An unreachable span ends when the worker or replica recovers, or when the worker is removed.
 func TestSpans(t *testing.T) {
 	at := func(minute int) time.Time { return time.Date(2026, 11, 24, 21, minute, 0, 0, time.UTC) }
 	seen := []admin.Event{
@@ -208,10 +208,10 @@ func TestSpans(t *testing.T) {
 	}
 }
 
-// When more has happened than there is room for, nobody reads what was before, again and again.
+// A full cache stops reading older events from the archive.
 func TestChronicleIsFull(t *testing.T) {
 	s, _ := historian(t)
-	const each = 900 // entries stay whole, so there is some room left
+	const each = 900 // whole entries are evicted, so some capacity stays free
 	for i := range mostNews/each + 10 {
 		events := make([]fsm.Event, each)
 		for k := range events {
@@ -224,7 +224,8 @@ func TestChronicleIsFull(t *testing.T) {
 	}
 }
 
-// BenchmarkHappened asks after a thousand workers have registered with fifty applications each, and were lost.
+// BenchmarkHistory queries a log in which 1,000 workers with 50 applications each have registered
+// and become unreachable.
 func BenchmarkHappened(b *testing.B) {
 	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	s := &Server{log: slog.New(slog.DiscardHandler)}

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// sharedNow answers GET /api/v1/settings. at is a moment, "" is now.
+// handleSettings implements GET /api/v1/settings. at is an index or a time; empty means now.
 func (s *Server) sharedNow(at string) (admin.SharedKeys, error) {
 	if at != "" {
 		t, err := s.then("at", at)
@@ -37,7 +37,7 @@ func (s *Server) sharedNow(at string) (admin.SharedKeys, error) {
 	return out, nil
 }
 
-// keysOf describes the shared keys of a state. It shows no secrets.
+// describeSettings describes the shared settings of a state, with secrets masked.
 func keysOf(state *fsm.State) []admin.SharedKey {
 	settings := state.Settings()
 	hidden := settings.Redacted()
@@ -46,13 +46,13 @@ func keysOf(state *fsm.State) []admin.SharedKey {
 	var list []admin.SharedKey
 	for _, k := range shared.Keys() {
 		list = append(list, admin.SharedKey{Key: k.Name, Value: k.Value, Default: k.Default, Takes: k.Takes, Words: k.Words, Meaning: k.Doc,
-			List: k.List, Secrets: hidden != settings && k.Name == "shared.rules"}) // only rules can have some
+			List: k.List, Secrets: hidden != settings && k.Name == "shared.rules"}) // only rules can contain secrets
 	}
 	return list
 }
 
-// shownKeys remembers the last answer of keysOf: people look at it once a second, and the text of thousands of rules
-// takes long.
+// settingsCache caches the last result of describeSettings. The console requests it every second,
+// and formatting thousands of rules is slow.
 type shownKeys struct {
 	sync.Mutex
 	settings *fsm.Settings
@@ -60,7 +60,7 @@ type shownKeys struct {
 	list     []admin.SharedKey
 }
 
-// keys returns a list that the caller may change.
+// get returns a copy of the settings list for state, which the caller may modify.
 func (k *shownKeys) keys(state *fsm.State) []admin.SharedKey {
 	var workers strings.Builder
 	for _, w := range byName(fixedWorkers(state, state.Settings().DefaultBalancer)) {

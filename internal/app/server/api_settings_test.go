@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Who looks at the shared keys sees the rules and the fixed workers as a file has them, and no secret.
+// Rules and static workers are listed in configuration file form, with secrets masked.
 func TestSharedKeysOfAState(t *testing.T) {
 	settings := fsm.DefaultSettings()
 	settings.Rules = []fsm.Rule{{PathPrefix: "/api", RequestHeaders: fsm.HeaderChanges{Set: []fsm.Header{{Name: "Authorization", Value: "hunter2"}}}}}
@@ -28,7 +28,7 @@ func TestSharedKeysOfAState(t *testing.T) {
 		}
 	}
 	var shown shownKeys
-	for range 2 { // the second answer is the first one again
+	for range 2 { // the second result comes from the cache
 		keys := map[string]admin.SharedKey{}
 		for _, k := range shown.keys(state) {
 			keys[k.Key] = k

@@ -13,9 +13,10 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// openHour returns what answers GET /api/v1/traffic. Many pages may ask once a second, so the others are asked every
-// 5 s only. Requests in flight are as new as their last reports. The answer does not end with the context of one who
-// asks: others wait for the same one.
+// newTrafficHandler returns the function that implements GET /api/v1/traffic. Many pages can poll
+// it every second, so peers are queried only every five seconds. In-flight counts come from the
+// latest peer reports. The function ignores its context, because concurrent callers share one
+// query.
 func (s *Server) openHour() func(context.Context) admin.TrafficHistory {
 	counted := every(5*time.Second, func() admin.TrafficHistory {
 		own, answers := s.proxy.Hour(), s.replica.Traffic(context.Background())
@@ -29,10 +30,10 @@ func (s *Server) openHour() func(context.Context) admin.TrafficHistory {
 	return func(context.Context) admin.TrafficHistory { return all() }
 }
 
-// together makes one answer of what this replica, which has this name, and the other members have counted.
+// mergeTraffic combines the traffic report of this replica, called name, with those of its peers.
 func together(now time.Time, name string, own hour.Report, members []raftnode.Member, answers map[string]json.RawMessage) admin.TrafficHistory {
 	h := admin.TrafficHistory{Step: int(hour.Every / time.Second), End: now.UTC().Truncate(hour.Every), Workers: map[string]admin.WorkerHour{}}
-	if !slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self }) { // it belongs to no cluster yet
+	if !slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self }) { // not a cluster member yet
 		members = append(members, raftnode.Member{Name: name, Self: true})
 	}
 	var reports []*hour.Report
@@ -67,7 +68,8 @@ func rates(reports ...*hour.Report) (list []admin.Rate) {
 	return list
 }
 
-// withInFlight adds the requests in flight that the members have reported, this replica among them.
+// withInFlight returns a copy of workers with the in-flight requests that all members have
+// reported.
 func withInFlight(workers map[string]admin.WorkerHour, members []raftnode.Member) map[string]admin.WorkerHour {
 	inFlight := map[fsm.JVMRoute]map[string]int64{}
 	for _, m := range members {
@@ -81,7 +83,7 @@ func withInFlight(workers map[string]admin.WorkerHour, members []raftnode.Member
 			inFlight[f.Route][m.Name] += int64(f.Requests)
 		}
 	}
-	workers = maps.Clone(workers) // others have the same map
+	workers = maps.Clone(workers) // the original is cached and shared
 	for route, by := range inFlight {
 		w := workers[string(route)]
 		w.InFlight = by

@@ -10,7 +10,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// counted is what a replica tells that had so many requests of so many sessions for app-1, each of this duration.
+// trafficReport returns a replica's report with the given number of requests to app-1, each with
+// the duration took.
 func counted(requests int, took time.Duration) hour.Report {
 	now := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	t := hour.New(1, now)
@@ -21,7 +22,8 @@ func counted(requests int, took time.Duration) hour.Report {
 	return t.Report(now.Add(hour.Every), hour.Every)
 }
 
-// The traffic of all replicas is one answer. One that does not tell its own is named, and is in no sum.
+// The traffic of all replicas is merged. A replica without a report is listed as silent and
+// excluded from the totals.
 func TestHourOfAll(t *testing.T) {
 	own := counted(150, time.Millisecond)
 	other, err := json.Marshal(counted(30, time.Second))
@@ -34,8 +36,8 @@ func TestHourOfAll(t *testing.T) {
 	members := []raftnode.Member{
 		{ID: "1", Name: "lb1", Self: true, Reachable: true, Report: busy(2)},
 		{ID: "2", Name: "lb2", Reachable: true, Report: busy(4)},
-		{ID: "3", Name: "lb3", Reachable: true},  // of an older version
-		{ID: "4", Name: "lb4", Report: busy(99)}, // has stopped
+		{ID: "3", Name: "lb3", Reachable: true},  // an older version
+		{ID: "4", Name: "lb4", Report: busy(99)}, // stopped
 	}
 	now := time.Date(2026, 11, 24, 21, 12, 7, 0, time.UTC)
 	h := together(now, "lb1", own, members, map[string]json.RawMessage{"2": other})
@@ -60,7 +62,8 @@ func TestHourOfAll(t *testing.T) {
 	}
 }
 
-// A replica shows its own traffic before it belongs to a cluster, and a worker's first request while it is under way.
+// A replica shows its own traffic before it joins a cluster, and shows a worker's first request
+// while it is in flight.
 func TestHourAlone(t *testing.T) {
 	h := together(time.Now(), "lb1", counted(15, time.Millisecond), nil, nil)
 	if len(h.Replicas) != 1 || h.Replicas[0].Name != "lb1" || h.Replicas[0].Silent {

@@ -15,15 +15,15 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// past is how requests were routed at an earlier moment.
+// historicalRouting is the routing table at an earlier point in time.
 type past struct {
 	*then
 	table   *route.Table
-	reached string // which workers this replica reached then, for people
+	reached string // human-readable statement of which workers were reachable
 }
 
-// pastAt builds the routing table of a moment. The log does not have which workers were lost then, so it
-// takes that from what this replica has seen.
+// routingAt builds the routing table at a point in time. Reachability is not in the Raft log, so it
+// comes from this replica's observations.
 func (s *Server) pastAt(moment string) (*past, error) {
 	t, err := s.then("at", moment)
 	if err != nil {
@@ -36,12 +36,13 @@ func (s *Server) pastAt(moment string) (*past, error) {
 	return p, nil
 }
 
-// doubt marks the workers of a table that a replica had lost, and returns a sentence that names them.
+// markUnreachable marks the workers in lost as suspect in the table, and returns a sentence that
+// lists them.
 func doubt(t *route.Table, replica string, lost map[string]admin.Event) string {
 	var names []string
 	for _, n := range t.Nodes() {
 		e, ok := lost[n.Route]
-		if !ok || e.Time.UnixMilli() < n.Record().Since { // it has registered again since then
+		if !ok || e.Time.UnixMilli() < n.Record().Since { // the worker has re-registered since
 			continue
 		}
 		n.Doubt(strings.Join(textfmt.NonEmpty(replica+" could not reach it", e.Detail), ": "), false)
@@ -54,7 +55,7 @@ func doubt(t *route.Table, replica string, lost map[string]admin.Event) string {
 	return fmt.Sprintf("%s could not reach %s at that time", replica, textfmt.Some(names, 3))
 }
 
-// why answers GET /api/v1/why. Without a moment it asks the routing table in use.
+// handleWhy implements GET /api/v1/why. Unless q.At is set, it uses the live routing table.
 func (s *Server) why(q admin.WhyRequest) (admin.Why, error) {
 	settings := s.proxy.Settings()
 	q.Port = s.listenerPort(&q)
@@ -72,8 +73,8 @@ func (s *Server) why(q admin.WhyRequest) (admin.Why, error) {
 	return why, nil
 }
 
-// listenerPort is the port of this replica that a request reaches. If no listener has the one that it asks for, a port
-// mapping is in front of the first one for its scheme.
+// listenerPort returns the listener port on which a request arrives. If no listener has the
+// requested port, it assumes a port mapping to the first listener for the request's scheme.
 func (s *Server) listenerPort(q *admin.WhyRequest) int {
 	asked, fits := history.PortOf(q), 0
 	for i, address := range s.addresses.Traffic {
@@ -87,7 +88,7 @@ func (s *Server) listenerPort(q *admin.WhyRequest) int {
 	return cmp.Or(fits, asked)
 }
 
-// workersAt answers GET /api/v1/workers for an earlier moment.
+// workersAt implements GET /api/v1/workers for an earlier point in time.
 func (s *Server) workersAt(moment string) (admin.Workers, error) {
 	p, err := s.pastAt(moment)
 	if err != nil {

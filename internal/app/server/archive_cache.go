@@ -12,24 +12,24 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// library reads the archive of this replica for questions about the past. It keeps the archive open, because to look
-// through the files of a week takes long.
+// archiveCache provides read access to this replica's archive. It keeps the archive open, because
+// scanning a week of files is slow.
 type library struct {
-	dir string // data directory, with the archive
+	dir string // data directory that contains the archive
 
-	mu     sync.Mutex // one question at a time
+	mu     sync.Mutex // serializes queries
 	reader *archive.Reader
-	states []archived // that were asked for lately: the parts of a page ask for the same ones
+	states []archived // recently used states; one page requests the same state several times
 	forget *time.Timer
 }
 
-// archived is the state at an index.
+// archivedState is a state reconstructed from the archive.
 type archived struct {
-	asked, index uint64 // index is that of the last entry then
+	asked, index uint64 // the requested index, and that of the last entry up to it
 	state        *fsm.State
 }
 
-// read calls a function with the archive as it is now.
+// withReader calls do with an up-to-date reader of the archive.
 func (l *library) read(do func(*archive.Reader) error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -46,17 +46,17 @@ func (l *library) read(do func(*archive.Reader) error) error {
 	return do(l.reader)
 }
 
-// stateAt returns the state at a moment, and where the dates of the history are in doubt then.
+// stateAt returns the state at m, and warnings about unreliable timestamps near m.
 func (l *library) stateAt(m history.Moment) (found archived, doubts []string, err error) {
 	err = l.read(func(r *archive.Reader) error {
 		index, err := m.LastIn(r)
 		if err != nil {
 			return err
 		}
-		doubts, _ = m.Doubts(r) // the state itself is there
+		doubts, _ = m.Doubts(r) // the state is usable without the warnings
 		if i := slices.IndexFunc(l.states, func(s archived) bool { return s.asked == index }); i >= 0 {
 			found = l.states[i]
-			l.states = append(slices.Delete(l.states, i, i+1), found) // the last one is kept for longest
+			l.states = append(slices.Delete(l.states, i, i+1), found) // mark as most recently used
 			return nil
 		}
 		state, last, err := r.StateAt(index)
@@ -70,8 +70,8 @@ func (l *library) stateAt(m history.Moment) (found archived, doubts []string, er
 	return found, doubts, err
 }
 
-// keep remembers a state for a minute. Two are compared, and while somebody moves through the past, the timeline has a
-// third one. The caller holds mu.
+// cacheState caches a state for a minute. The cache holds three states: two for a comparison and
+// one for the timeline. l.mu must be held.
 func (l *library) keep(s archived) {
 	const most = 3
 	l.states = append(l.states[max(0, len(l.states)-most+1):], s)
@@ -85,9 +85,9 @@ func (l *library) keep(s archived) {
 	})
 }
 
-// missing names the entries between two indexes that the archive lacks.
+// describeGaps describes the gaps of the archive in the index range (after, to].
 func (l *library) missing(after, to uint64) (notes []string) {
-	_ = l.read(func(r *archive.Reader) error { // without an archive nothing is looked for in it
+	_ = l.read(func(r *archive.Reader) error { // a missing archive has no gaps to report
 		for _, i := range r.Info() {
 			for _, g := range i.Gaps {
 				if g.To > after && g.From <= to {
@@ -100,15 +100,15 @@ func (l *library) missing(after, to uint64) (notes []string) {
 	return notes
 }
 
-// then is the state at an earlier moment.
+// HistoricalState is the state at a point in time.
 type then struct {
 	admin.Moment
 	state  *fsm.State
-	at     time.Time // the last instant that is meant
-	doubts []string  // about the dates of the history
+	at     time.Time // the last instant that the moment covers
+	doubts []string  // warnings about unreliable timestamps or unreadable history
 }
 
-// momentAt says what a moment is.
+// resolveMoment converts an index or a time, which can be relative, to an absolute Moment.
 func (s *Server) momentAt(moment string) (admin.Moment, error) {
 	t, err := s.then("at", moment)
 	if err != nil {
@@ -117,7 +117,8 @@ func (s *Server) momentAt(moment string) (admin.Moment, error) {
 	return t.Moment, nil
 }
 
-// then returns the state at a moment. field is the parameter that has it; "" is now.
+// StateAt returns the state at moment, which is an index, a time, or empty for now. current is the
+// replica's latest applied state. field names the query parameter in errors.
 func (s *Server) then(field, moment string) (*then, error) {
 	last := s.replica.State()
 	if moment == "" {
@@ -130,12 +131,12 @@ func (s *Server) then(field, moment string) (*then, error) {
 	}
 	t := &then{Moment: admin.Moment{At: m.String(), Index: last.Index, Time: m.Time.UTC()}, state: last.State}
 	switch {
-	case m.Time.After(time.Now().Add(time.Minute)) && m.Time.UnixMilli() > last.State.Time(): // clocks differ a little
+	case m.Time.After(time.Now().Add(time.Minute)) && m.Time.UnixMilli() > last.State.Time(): // allow for clock skew
 		return nil, admin.InvalidRequestError{Field: field, Err: fmt.Errorf("%s is in the future", m)}
 	case m.Index > last.Index:
 		return nil, admin.InvalidRequestError{Field: field, Err: fmt.Errorf("index %d does not exist yet: the latest index is %d", m.Index, last.Index)}
 	case m.Time.IsZero() && m.Index == last.Index, !m.Time.IsZero() && m.Instant(last.State).UnixMilli() >= last.State.Time():
-		// perhaps the archive does not have it yet
+		// Use the current state, which may not be archived yet.
 	default:
 		found, doubts, err := s.library.stateAt(m)
 		if err != nil {

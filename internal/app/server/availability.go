@@ -13,40 +13,40 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// standing is how all replicas together see a worker.
+// workerStatus is the status of a worker as seen by all replicas together.
 type standing struct {
 	node   *fsm.Node
 	status string
-	usable bool // some replica sends new users to it
+	usable bool // at least one replica sends new sessions to it
 	why    string
-	since  time.Time // when it got its status
+	since  time.Time // when the status last changed
 }
 
-// place is an application where users find it.
+// appLocation identifies an application as clients address it.
 type place struct {
 	balancer, alias string
 	path            fsm.Path
 }
 
-// offer is an application of a worker.
+// appOffer is an application that a worker has enabled.
 type offer struct {
 	worker  *standing
 	context *fsm.Context
-	places  []place // one for each alias, at least one
+	places  []place // one per alias; never empty
 }
 
-// serves says whether new users get to an application of a worker.
+// acceptsNewSessions reports whether the worker's context c receives new sessions.
 func (w *standing) serves(c *fsm.Context) bool {
 	return w.usable && w.node.Effective(c) == fsm.EffEnabled
 }
 
-// offers lists those of the applications that workers offer to new users which are wanted. Without byAlias, aliases do
-// not count.
+// collectOffers lists the applications that workers have enabled and for which wanted returns true.
+// Aliases are ignored unless byAlias is set.
 func offers(workers []standing, byAlias bool, wanted func(*standing, *fsm.Context) bool) (list []offer) {
 	for i := range workers {
 		w := &workers[i]
 		if w.status == route.StatusNew {
-			continue // it has not said its load yet
+			continue // it has not reported a load factor yet
 		}
 		for _, v := range w.node.VHosts {
 			aliases := v.Aliases
@@ -55,7 +55,8 @@ func offers(workers []standing, byAlias bool, wanted func(*standing, *fsm.Contex
 			}
 			for k := range v.Contexts {
 				c := &v.Contexts[k]
-				if c.Status != fsm.Enabled || c.Hold.All || !wanted(w, c) { // who holds it everywhere knows that nobody gets there
+				// An application that is held on all workers is unavailable on purpose.
+				if c.Status != fsm.Enabled || c.Hold.All || !wanted(w, c) {
 					continue
 				}
 				o := offer{worker: w, context: c}
@@ -69,8 +70,9 @@ func offers(workers []standing, byAlias bool, wanted func(*standing, *fsm.Contex
 	return list
 }
 
-// unserved makes a problem of the applications that workers offer, and to which no new user gets. It is asked once a
-// second. Mostly each worker serves what it offers, so it looks at the others only for what one does not serve.
+// availabilityProblems reports the applications that workers have enabled but that cannot receive
+// new sessions. It runs every second. Usually every worker is available, so it starts from the
+// unavailable contexts and looks for alternatives only for those.
 func unserved(workers []standing, byAlias bool) []admin.Problem {
 	all := offers(workers, byAlias, func(w *standing, c *fsm.Context) bool { return !w.serves(c) })
 	if len(all) == 0 {
@@ -92,11 +94,11 @@ func unserved(workers []standing, byAlias bool) []admin.Problem {
 	if len(all) == 0 {
 		return nil
 	}
-	dead := map[place]bool{} // by the first alias
+	dead := map[place]bool{} // keyed by the first alias
 	for _, o := range all {
 		dead[o.places[0]] = true
 	}
-	sites := map[fsm.Path]int{} // at how many places a path is
+	sites := map[fsm.Path]int{} // number of locations per path
 	for at := range served {
 		sites[at.path]++
 	}
@@ -118,11 +120,11 @@ func unserved(workers []standing, byAlias bool) []admin.Problem {
 		}
 	}
 
-	states := map[string]bool{} // "app-1 held"
+	states := map[string]bool{} // for example "app-1 held"
 	for _, o := range all {
 		w, c := o.worker, o.context
 		status, since := w.status, w.since
-		if w.usable { // the application alone is out of service
+		if w.usable { // only the application is drained or held
 			status, since = route.StatusHeld, time.UnixMilli(c.Hold.Since)
 			if c.Hold.Mode == fsm.HoldDrain {
 				status = route.StatusDraining

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// An application has a problem if workers offer it and no new user gets to it.
+// An application is a problem if workers have enabled it but none accepts new sessions for it.
 func TestUnserved(t *testing.T) {
 	site := func(alias string, contexts ...fsm.Context) fsm.VHost {
 		return fsm.VHost{Aliases: []string{alias}, Contexts: contexts}

@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// bundle writes a support bundle as a gzipped tar archive. It does not read key, token or secret
-// files, and it masks the secrets in rules as the archive does.
+// writeBundle writes a support bundle as a gzipped tar archive. It does not read key, token or
+// secret files, and it masks the secrets in rules as the archive does.
 func (s *Server) bundle(ctx context.Context, w io.Writer) error {
 	zipped := gzip.NewWriter(w)
 	t := tar.NewWriter(zipped)
@@ -46,7 +46,7 @@ func (s *Server) bundle(ctx context.Context, w io.Writer) error {
 	} {
 		var b bytes.Buffer
 		if err := file.write(&b); err != nil {
-			fmt.Fprintf(&b, "\n%v\n", err) // the other files may say why
+			fmt.Fprintf(&b, "\n%v\n", err) // continue: the other files may explain the error
 		}
 		if err := t.WriteHeader(&tar.Header{Name: s.conf.Replica.Name + "/" + file.name, Mode: 0o600, Size: int64(b.Len()), ModTime: time.Now()}); err != nil {
 			return err

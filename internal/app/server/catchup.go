@@ -10,21 +10,22 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// aloneAfter is for how long a replica that comes back asks a leader what it has missed, before it may count
-// as ready without that. An election takes about a second.
+// catchUpTimeout is how long a restarted replica tries to catch up with a leader before it can
+// become ready without one. An election takes about a second.
 const aloneAfter = 3 * time.Second
 
-// learning holds the routing table back until this replica has what its cluster had decided when it
-// came. Meanwhile the log of what it missed goes by, with addresses and applications of long ago. Users
-// are served by what it knew when it stopped, and by nobody after a start with an empty disk.
+// catchUpState freezes the routing table until this replica has applied everything that was
+// committed before it started. The missed entries pass through outdated addresses and applications,
+// which must not be used for routing. Until then the replica routes with the state it had at
+// shutdown, or not at all if its data directory is empty.
 type learning struct {
-	done chan struct{} // closed when the table follows the log
+	done chan struct{} // closed once the routing table follows the log
 
-	mu     sync.Mutex // held while the table changes
-	routed uint64     // index of the state that the table was made of
+	mu     sync.Mutex // held while the table is updated
+	routed uint64     // index of the state from which the table was built
 }
 
-// over says whether the table follows the log.
+// isDone reports whether the routing table follows the log.
 func (l *learning) over() bool {
 	select {
 	case <-l.done:
@@ -34,9 +35,10 @@ func (l *learning) over() bool {
 	}
 }
 
-// learn returns when ctx ends.
+// runCatchUp waits for the initial catch-up and then unfreezes the routing table. It catches up
+// again after every process pause, until ctx is canceled.
 func (s *Server) learn(ctx context.Context) error {
-	began := time.Now() // to open a large state takes long
+	began := time.Now() // not s.start, because loading a large state is slow
 	err := s.catchUp(ctx, func() bool {
 		return s.knows.Load() && time.Since(began) > aloneAfter && nobodyKnowsMore(s.replica.Status().LeaderName, s.replica.State().Index, s.replica.Members())
 	})
@@ -52,7 +54,7 @@ func (s *Server) learn(ctx context.Context) error {
 	for syncutil.Sleep(ctx, 50*time.Millisecond) == nil {
 		if n := s.replica.Pauses(); n != int(s.overslept.Load()) {
 			if err := s.catchUp(ctx, func() bool {
-				s.replica.Ask(ctx) // what the others said before the pause is old
+				s.replica.Ask(ctx) // peer reports from before the pause are stale
 				return !overtaken(s.replica.State().Index, s.replica.Members())
 			}); err != nil {
 				return err
@@ -63,7 +65,8 @@ func (s *Server) learn(ctx context.Context) error {
 	return nil
 }
 
-// catchUp returns when this replica has what its cluster had decided before the call, or need not wait for that.
+// awaitCatchUp blocks until this replica has applied everything committed before the call, or until
+// enough returns true.
 func (s *Server) catchUp(ctx context.Context, enough func() bool) error {
 	for !s.conf.Standalone() {
 		ask, cancel := context.WithTimeout(ctx, time.Second)
@@ -79,15 +82,16 @@ func (s *Server) catchUp(ctx context.Context, enough func() bool) error {
 	return nil
 }
 
-// nobodyKnowsMore says whether users gain nothing if this replica waits for what its cluster has decided:
-// there is no leader that could tell, or no other replica serves them by a newer state. It may hear the leader
-// and still get no answer, because a firewall lets connections pass in one direction only.
+// canSkipCatchUp reports whether waiting for the leader would not benefit clients, because there is
+// no leader or no other replica serves traffic with a newer state. The second case matters with a
+// one-way firewall, where this replica hears from the leader but its own requests fail.
 func nobodyKnowsMore(leader string, index uint64, members []raftnode.Member) bool {
 	return leader == "" || !overtaken(index, members)
 }
 
-// route makes the routing table anew, unless it is that of the same state: what workers have said without a
-// leader then goes on to count here. learning.mu is held.
+// rebuildTable rebuilds the routing table for a state. If the state is unchanged, it keeps the
+// table, which preserves the worker messages that were applied locally without a leader.
+// s.catchUp.mu must be held.
 func (s *Server) route(a raftnode.Applied) {
 	if s.proxy.Table().State().Hash() == a.State.Hash() {
 		s.proxy.Apply(a.Index, a.State, nil)
@@ -97,8 +101,8 @@ func (s *Server) route(a raftnode.Applied) {
 	s.learning.routed = a.Index
 }
 
-// follow takes the routing table to the state after an entry, or to a state that replaces all if there are
-// no results.
+// updateTable advances the routing table to the state after an entry. If results is nil, the state
+// was replaced by a snapshot and the table is rebuilt.
 func (s *Server) follow(a raftnode.Applied, results []fsm.Result) {
 	l := &s.learning
 	l.mu.Lock()
@@ -113,7 +117,8 @@ func (s *Server) follow(a raftnode.Applied, results []fsm.Result) {
 	}
 }
 
-// propose commits a worker's command. It returns when this replica routes by it, or when ctx ends.
+// propose commits a worker's command. It returns once this replica routes accordingly, or when ctx
+// is canceled.
 func (s *Server) propose(ctx context.Context, c fsm.Command) (fsm.Result, error) {
 	res, err := s.cluster.Propose(ctx, c)
 	if err == nil {

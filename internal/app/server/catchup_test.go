@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// A replica that comes back must not wait for ever for an answer of the leader.
+// A restarted replica must not wait indefinitely for the leader.
 func TestNobodyKnowsMore(t *testing.T) {
 	m := raftnode.Member{Reachable: true, Report: raftnode.Report{Ready: true, AppliedIndex: 9, Addresses: raftnode.Addresses{Traffic: []string{"10.0.0.12:8080"}}}}
 	silent := m
@@ -28,8 +28,8 @@ func TestNobodyKnowsMore(t *testing.T) {
 	}
 }
 
-// A replica has just come back, and there is no leader. A worker stops its application, which counts here
-// at once. It still counts when the replica stops waiting for a leader.
+// A restarted replica without a leader applies a worker's STOP-APP locally. The stop must stay in
+// effect when the replica gives up waiting for a leader.
 func TestStopWhileLearning(t *testing.T) {
 	p, err := proxy.New(proxy.Config{})
 	if err != nil {

@@ -17,47 +17,46 @@ import (
 	"github.com/quorate/quorate/internal/base/textfile"
 )
 
-// certificates has the TLS of all listeners: the certificates that they show, and the
-// authorities that sign clients' certificates. Each handshake takes the listener's current
-// TLS, so nothing else has to know of a change:
+// certificates manages the TLS material of all listeners: server certificates and client CAs. Each
+// handshake fetches the listener's current configuration, so a reload involves no other component:
 //
-//	files ──look──► pairs, authorities ──build──► listener ◄──GetConfigForClient── handshake
+//	files ──reload──► key pairs, CAs ──rebuild──► listener ◄──GetConfigForClient── handshake
 //
-// If a file cannot be used, the old contents stay in use. Once the replica runs, only one
-// goroutine calls look and change.
+// If a file is invalid, its previous contents stay in use. Once the replica is running, only one
+// goroutine calls reload and setFiles.
 type certificates struct {
 	log         *slog.Logger
 	pairs       map[config.Certificate]*pair
 	authorities map[string]*authority
-	listeners   map[string]*listenerTLS // by their key in the configuration
+	listeners   map[string]*listenerTLS // by configuration key
 
-	fixed    map[string]time.Time                 // ends of the certificates that are not a listener's, by file
-	notAfter atomic.Pointer[map[string]time.Time] // ends of all certificates in use, by file
+	fixed    map[string]time.Time                 // expiry of non-listener certificates, by file
+	notAfter atomic.Pointer[map[string]time.Time] // expiry of all certificates in use, by file
 }
 
-// pair is a certificate chain and its key.
+// keyPair is a certificate chain and its private key.
 type pair struct {
 	watched
 	cert tls.Certificate
 }
 
-// authority is a file with the authorities that sign clients' certificates.
+// caBundle is a file with the CAs that sign client certificates.
 type authority struct {
 	watched
 	pool *x509.CertPool
 }
 
-// tlsFiles are the files of one listener. A client that names no host, or one without a
-// certificate here, gets the first pair.
+// tlsFiles lists the files of one listener. The first pair is the default for clients that send no
+// server name or an unknown one.
 type tlsFiles struct {
 	pairs    []config.Certificate
-	clientCA string // "" = none
+	clientCA string // optional
 }
 
-// listenerTLS is the TLS of one listener.
+// listenerTLS is the TLS configuration of one listener.
 type listenerTLS struct {
 	files   tlsFiles
-	base    *tls.Config // all but the contents of the files
+	base    *tls.Config // settings that do not come from files
 	current atomic.Pointer[tls.Config]
 }
 
@@ -71,10 +70,10 @@ func newCertificates(log *slog.Logger) *certificates {
 	}
 }
 
-// listen makes the TLS of a listener. key is that of its section tls in the configuration, and
-// base has the settings that never change. The returned config has the keys of session
-// tickets, so sessions survive a change of the files. crypto/tls does not resume a session if
-// the client's certificate is no longer accepted.
+// addListener returns the TLS configuration for a listener. key is the configuration key of its tls
+// section, and base holds the settings that never change. The returned configuration owns the
+// session ticket keys, so sessions survive a reload. crypto/tls does not resume a session whose
+// client certificate is no longer trusted.
 func (c *certificates) listen(key string, files tlsFiles, base *tls.Config) (*tls.Config, error) {
 	if err := c.add(files); err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
@@ -87,14 +86,14 @@ func (c *certificates) listen(key string, files tlsFiles, base *tls.Config) (*tl
 	return out, nil
 }
 
-// listenerTLS makes the TLS of a listener. key is that of its section tls in the configuration.
+// listenerTLS returns the TLS configuration for the listener whose tls section has the given key.
 func (s *Server) listenerTLS(key, clientAuth, minVersion string, verify func(tls.ConnectionState) error, protocols ...string) (*tls.Config, error) {
 	if slices.Contains(protocols, "http/1.1") { // crypto/tls rejects a client that offers only unlisted protocols
 		protocols = append(slices.Clip(protocols), "http/1.0")
 	}
 	base := &tls.Config{MinVersion: tlsVersion(minVersion), NextProtos: protocols, VerifyConnection: verify}
 	switch clientAuth {
-	case "ask": // whoever reads the certificate checks it, see clientCAs
+	case "ask": // the proxy verifies the certificate when it is used; see clientCAs
 		base.ClientAuth = tls.RequestClientCert
 	case "request":
 		base.ClientAuth = tls.VerifyClientCertIfGiven
@@ -104,13 +103,13 @@ func (s *Server) listenerTLS(key, clientAuth, minVersion string, verify func(tls
 	return s.certificates.listen(key, filesOf(s.conf)[key], base)
 }
 
-// clientCAs returns a function that returns the authorities of clients at a listener, as last read.
+// clientCAs returns a function that returns a listener's current client CAs.
 func (c *certificates) clientCAs(key string) func() *x509.CertPool {
 	l := c.listeners[key]
 	return func() *x509.CertPool { return l.current.Load().ClientCAs }
 }
 
-// keep remembers when a certificate ends that does not belong to a listener.
+// trackExpiry records the expiry of a certificate that does not belong to a listener.
 func (c *certificates) keep(k config.Certificate) error {
 	cert, err := textfile.Pair(k.CertFile, k.KeyFile)
 	if err != nil {
@@ -121,7 +120,7 @@ func (c *certificates) keep(k config.Certificate) error {
 	return nil
 }
 
-// change gives other files to listeners. After an error all listeners keep theirs.
+// setFiles switches listeners to other files. On error, no listener is changed.
 func (c *certificates) change(files map[string]tlsFiles) error {
 	for key, f := range files {
 		if c.listeners[key] == nil {
@@ -140,7 +139,7 @@ func (c *certificates) change(files map[string]tlsFiles) error {
 	return nil
 }
 
-// add reads the files that are new.
+// loadNew loads the files that are not loaded yet.
 func (c *certificates) add(files tlsFiles) error {
 	for _, k := range files.pairs {
 		if c.pairs[k] != nil {
@@ -164,8 +163,8 @@ func (c *certificates) add(files tlsFiles) error {
 	return nil
 }
 
-// look reads the files again that have changed. With settle it waits until they were the same
-// at two looks in a row: a renewal writes the certificate and its key one after the other.
+// reload reloads the files that have changed. If settle is set, it waits until they are unchanged
+// in two consecutive calls, because a renewal writes the certificate and its key separately.
 func (c *certificates) look(settle bool) {
 	some := false
 	tell := func(file string, news bool, err error, more ...any) {
@@ -194,8 +193,8 @@ func (c *certificates) look(settle bool) {
 	}
 }
 
-// build gives each listener its TLS from the files as last read, and forgets files that no
-// listener uses any more.
+// rebuild regenerates the configuration of every listener from the loaded files, and drops the
+// files that are no longer used.
 func (c *certificates) build() {
 	usedPairs, usedAuthorities := map[config.Certificate]bool{}, map[string]bool{}
 	for _, l := range c.listeners {
@@ -220,7 +219,7 @@ func (c *certificates) build() {
 	c.notAfter.Store(&notAfter)
 }
 
-// load reads the pair. news says that it is another certificate than before.
+// load reads the key pair and reports whether the certificate has changed.
 func (p *pair) load() (news bool, err error) {
 	cert, err := textfile.Pair(p.files[0], p.files[1])
 	if err != nil {
@@ -241,18 +240,19 @@ func (a *authority) load() (news bool, err error) {
 	return news, nil
 }
 
-// watched are files that belong together.
+// watchedFiles detects changes to a set of related files.
 type watched struct {
 	files      []string
-	used, seen []os.FileInfo // when last read; when last looked at. nil: not there
+	used, seen []os.FileInfo // at the last load and the last check; nil elements are missing files
 }
 
-// changed says whether the files have changed since they were last read. The caller must then
-// read them. With settle it is true only if they are as they were at the look before.
+// hasChanged reports whether the files have changed since they were last loaded, in which case the
+// caller must load them. If settle is set, it also requires that they have not changed since the
+// previous call.
 func (w *watched) changed(settle bool) bool {
 	now := make([]os.FileInfo, len(w.files))
 	for i, f := range w.files {
-		now[i], _ = os.Stat(f) // nil if it is not there; reading it reports the error
+		now[i], _ = os.Stat(f) // nil if missing; loading reports the error
 	}
 	before := w.seen
 	w.seen = now
@@ -270,11 +270,11 @@ func sameFile(a, b os.FileInfo) bool {
 	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
 }
 
-// endSoon is how long before its end a certificate is a problem. Automatic renewal happens
-// earlier.
+// expiryWarning is how long before its expiry a certificate is reported as a problem. Automatic
+// renewal happens earlier than that.
 const endSoon = 14 * 24 * time.Hour
 
-// ending has the certificates that end soon, by file.
+// expiringSoon returns the expiry times that are less than expiryWarning away, by file.
 func (c *certificates) ending(now time.Time) map[string]time.Time {
 	soon := map[string]time.Time{}
 	for file, end := range c.ends() {
@@ -285,7 +285,7 @@ func (c *certificates) ending(now time.Time) map[string]time.Time {
 	return soon
 }
 
-// ends is when each certificate in use ends, by file.
+// expiryTimes returns the expiry time of every certificate in use, by file.
 func (c *certificates) ends() map[string]time.Time {
 	if all := c.notAfter.Load(); all != nil {
 		return *all
@@ -297,7 +297,7 @@ var expiryDesc = prometheus.NewDesc("quorate_certificate_expiry_timestamp_second
 
 func (*certificates) Describe(ch chan<- *prometheus.Desc) { ch <- expiryDesc }
 
-// Collect may be called at any time.
+// Collect implements prometheus.Collector. It is safe for concurrent use.
 func (c *certificates) Collect(ch chan<- prometheus.Metric) {
 	for file, end := range c.ends() {
 		ch <- prometheus.MustNewConstMetric(expiryDesc, prometheus.GaugeValue, float64(end.Unix()), file)

@@ -18,10 +18,10 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
-// patience is how long tests wait for what has no limit of its own. A busy machine is slow.
+// testTimeout is generous, because tests must pass on a busy host.
 const patience = 60 * time.Second
 
-// certFolder is certificates in a folder, and a TLS server that shows them.
+// certFixture is a directory of certificates and a TLS server that presents them.
 type certFolder struct {
 	t   *testing.T
 	dir string
@@ -34,7 +34,7 @@ func newCertFolder(t *testing.T) *certFolder {
 	return &certFolder{t: t, dir: t.TempDir(), log: log, certificates: newCertificates(slog.New(slog.NewTextHandler(log, nil)))}
 }
 
-// write makes a new certificate in the folder.
+// writeCert generates a certificate in the directory.
 func (s *certFolder) write(file string, names ...string) config.Certificate {
 	s.t.Helper()
 	certFile, keyFile, err := testcert.New(names...).Write(s.dir, file)
@@ -54,7 +54,7 @@ func (s *certFolder) put(file, text string) {
 	}
 }
 
-// serve answers handshakes with the TLS of a listener.
+// serve accepts TLS connections with a listener's configuration and returns the address.
 func (s *certFolder) serve(files tlsFiles, base *tls.Config) (address string) {
 	s.t.Helper()
 	conf, err := s.listen("traffic.listeners[0].tls", files, base)
@@ -75,14 +75,15 @@ func (s *certFolder) serve(files tlsFiles, base *tls.Config) (address string) {
 				return
 			}
 			c.SetDeadline(time.Now().Add(patience))
-			c.Write([]byte{'.'}) // the handshake; a client of TLS 1.3 learns of a refusal by reading
+			c.Write([]byte{'.'}) // runs the handshake; a TLS 1.3 client sees a rejection only when it reads
 			c.Close()
 		}
 	}()
 	return l.Addr().String()
 }
 
-// ask connects, and returns the server's certificate and whether the session was resumed.
+// connect performs a handshake, and returns the server's certificate and whether the session was
+// resumed.
 func (s *certFolder) ask(address string, c *tls.Config) (leaf *x509.Certificate, resumed bool, err error) {
 	c.InsecureSkipVerify = true
 	conn, err := tls.Dial("tcp", address, c)
@@ -141,7 +142,7 @@ func TestCertificateReloaded(t *testing.T) {
 	s.look(true)
 	s.wantLog("certificate reloaded", 0)
 	s.write("a", "a.example")
-	s.look(true) // it may still be being written
+	s.look(true) // the file may still be incomplete
 	s.wantLog("certificate reloaded", 0)
 	s.look(true)
 	s.wantLog("certificate reloaded", 1)
@@ -152,7 +153,7 @@ func TestCertificateReloaded(t *testing.T) {
 	s.wantLog("certificate reloaded", 1)
 
 	s.write("a", "a.example")
-	s.look(false) // SIGHUP: at once
+	s.look(false) // SIGHUP reloads immediately
 	s.wantLog("certificate reloaded", 2)
 	s.wantShown(address, "a.example", k)
 
@@ -179,7 +180,7 @@ func TestCertificateKept(t *testing.T) {
 	stranger := string(testcert.New("a.example").CertPEM())
 	for i, broken := range []string{"no certificate", "", stranger} {
 		s.put(k.CertFile, broken)
-		s.write("b", "b.example") // the others are reloaded all the same
+		s.write("b", "b.example") // other certificates are still reloaded
 		for range 3 {
 			s.look(true)
 		}
@@ -201,7 +202,7 @@ func TestCertificateKept(t *testing.T) {
 	s.wantShown(address, "a.example", k)
 }
 
-// Sessions are resumed after a certificate was renewed, in both versions of TLS.
+// Sessions are resumed after a certificate renewal, with TLS 1.2 and 1.3.
 func TestCertificateReloadKeepsSessions(t *testing.T) {
 	s := newCertFolder(t)
 	k := s.write("a", "a.example")
@@ -220,7 +221,7 @@ func TestCertificateReloadKeepsSessions(t *testing.T) {
 	s.wantLog("certificate reloaded", 6)
 }
 
-// A client whose certificate the new authorities did not sign is refused, also with an old session.
+// A client certificate that the new CAs did not sign is rejected, even when resuming a session.
 func TestClientAuthoritiesReloaded(t *testing.T) {
 	s := newCertFolder(t)
 	k, old, young := s.write("a", "a.example"), s.write("old", "old client"), s.write("young", "young client")
@@ -267,8 +268,8 @@ func TestClientAuthoritiesReloaded(t *testing.T) {
 	try(youngs, true)
 }
 
-// SIGHUP can name other files. Files that are no longer used are forgotten. If one cannot be read,
-// nothing changes.
+// A reload can switch to other files and drops the unused ones. If a file is unreadable, nothing
+// changes.
 func TestCertificateFilesChanged(t *testing.T) {
 	s := newCertFolder(t)
 	a, b := s.write("a", "a.example"), s.write("b", "b.example")
@@ -309,7 +310,7 @@ func TestCertificateExpiry(t *testing.T) {
 	}
 }
 
-// expiries is the metric, by file.
+// expiryMetrics returns the values of the expiry metric, by file.
 func (s *certFolder) expiries() map[string]float64 {
 	s.t.Helper()
 	registry := prometheus.NewPedanticRegistry()

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/internal/app/statusline"
 )
 
-// console has the pages for people; nil if they are off. Many pages may be open, and each asks once a
-// second, so they share answers.
+// consolePages returns the handlers of the web console, or nil if it is disabled. Every open page
+// polls once per second, so the expensive callbacks are cached.
 func (s *Server) console(o operator) map[string]http.Handler {
 	if !s.conf.Admin.Console {
 		return nil
@@ -53,11 +53,11 @@ func (s *Server) console(o operator) map[string]http.Handler {
 	}).Pages()
 }
 
-// registering is what the page for a first visit says about the ports for workers.
+// registrationInfo describes the MCMP listeners for the console's onboarding instructions.
 func (s *Server) registering() console.Registering {
 	host := s.conf.Cluster.AdvertiseAddress
 	if host == "" {
-		host, _ = gossip.AdvertiseHost("0.0.0.0:0", "", nil) // it can only fail with seeds
+		host, _ = gossip.AdvertiseHost("0.0.0.0:0", "", nil) // cannot fail without seeds
 	}
 	listeners := s.conf.MCMP.Listeners
 	return console.Registering{Host: host, TLS: len(listeners) > 0 && listeners[0].TLS != nil, Token: s.conf.MCMP.TokensFile != ""}

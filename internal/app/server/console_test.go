@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/config"
 )
 
-// admin.console: false leaves no page and no file of the console.
+// With admin.console set to false, no console page or asset is served.
 func TestNoConsole(t *testing.T) {
 	s := &Server{conf: &config.Config{}}
 	if pages := s.console(operator{}); pages != nil {

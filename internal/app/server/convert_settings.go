@@ -16,7 +16,7 @@ var (
 	everywhere = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 )
 
-// settingsOf converts section `shared` of the configuration to the settings in the log.
+// settingsOf converts the shared section of the configuration to the replicated settings.
 func settingsOf(h config.Shared, voters int) *fsm.Settings {
 	s := &fsm.Settings{
 		Voters:            voters,
@@ -56,7 +56,7 @@ func settingsOf(h config.Shared, voters int) *fsm.Settings {
 	return s
 }
 
-// sharedOf is the inverse of settingsOf. With it the settings in the log can be compared and
+// sharedOf is the inverse of settingsOf. It allows the replicated settings to be compared and
 // printed key by key.
 func sharedOf(s *fsm.Settings) config.Shared {
 	h := config.Shared{
@@ -115,7 +115,7 @@ func tlsVersion(v string) uint16 {
 	return tls.VersionTLS12
 }
 
-// PathOptions is traffic.path.
+// PathOptions converts traffic.path to the router's options.
 func PathOptions(c *config.Config) route.PathOptions {
 	p := c.Traffic.Path
 	return route.PathOptions{
@@ -125,8 +125,8 @@ func PathOptions(c *config.Config) route.PathOptions {
 	}
 }
 
-// settingsDifferences compares settings as a file has them. It shows no secrets: not everybody who may see the status
-// or try a change may know them.
+// settingsDifferences compares settings in their configuration file form. It masks secrets, because
+// the status and dry runs are available to roles that may not read them.
 func settingsDifferences(a, b *fsm.Settings) []config.Difference {
 	all := config.Differences(sharedOf(a), sharedOf(b))
 	x, y := a.Redacted(), b.Redacted()
@@ -135,7 +135,7 @@ func settingsDifferences(a, b *fsm.Settings) []config.Difference {
 	}
 	shown := config.Differences(sharedOf(x), sharedOf(y))
 	for i := range all {
-		all[i].A, all[i].B = "a secret", "another secret" // if all else is equal
+		all[i].A, all[i].B = "a secret", "another secret" // used if only a secret differs
 		for _, d := range shown {
 			if d.Key == all[i].Key {
 				all[i] = d

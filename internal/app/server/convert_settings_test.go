@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// The status and a dry run show which rules differ, but no secret in them.
+// The status and dry runs show which rules differ without revealing their secrets.
 func TestDifferencesWithoutSecrets(t *testing.T) {
 	with := func(status int, password string) *fsm.Settings {
 		s := fsm.DefaultSettings()
@@ -36,7 +36,7 @@ func TestDifferencesWithoutSecrets(t *testing.T) {
 	}
 }
 
-// What the log of a new cluster would refuse is an error of the configuration, with its line.
+// Settings that a new cluster would reject are reported as configuration errors with a line number.
 func TestCheckShared(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "q.yaml")
 	for name, x := range map[string]struct{ text, want string }{

@@ -8,20 +8,22 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// deployed counts what workers have deployed. With thousands of contexts that takes long, the status is asked for once
-// a second, and mostly nothing was deployed since.
+// deployCounts caches the numbers of contexts and applications. Counting thousands of contexts is
+// slow, the status is requested every second, and deployments are rare.
 type deployed struct {
 	by                     []deployment
-	contexts, applications int // an application that several workers have counts once
+	contexts, applications int // applications counts each distinct application once
 }
 
-// deployment is what one worker has. State is never changed, so after a change there is another first vhost.
+// deploymentKey identifies the set of contexts on one worker. States are immutable, so any change
+// yields a different pointer to the first virtual host.
 type deployment struct {
 	balancer string
 	first    *fsm.VHost
 }
 
-// countDeployed counts again if something has changed since last, which may be nil.
+// countDeployed returns last if nothing has changed since it was computed, and recounts otherwise.
+// last can be nil.
 func countDeployed(nodes []*route.Node, last *deployed) *deployed {
 	d := &deployed{}
 	for _, n := range nodes {

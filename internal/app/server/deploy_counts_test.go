@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/proxy"
 )
 
-// Contexts are counted again when one was deployed, and not when a worker only has another load.
+// Contexts are recounted after a deployment, but not after a load factor change.
 func TestCountDeployed(t *testing.T) {
 	p, err := proxy.New(proxy.Config{})
 	if err != nil {

@@ -10,13 +10,13 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// onDivergence is called by raftnode, which must not wait. untilEnd receives it.
+// onDivergence is called by raftnode and must not block. waitForStop receives the value.
 func (s *Server) onDivergence(o raftnode.Divergence) { s.diverged <- o }
 
-// endRegistrations stops the listeners for workers, because this replica's state is not the
-// one that the majority has, and writes a bundle. Users are served on. The replica does not
-// restart by itself: it would have the same state again, and only an operator can decide what
-// to keep.
+// stopRegistrations closes the MCMP listeners and writes a support bundle, because this replica's
+// state differs from the majority's. The replica keeps serving traffic. It does not restart
+// automatically, because it would load the same state again and only an operator can decide what to
+// keep.
 func (s *Server) endRegistrations(running *tasks, o raftnode.Divergence) {
 	if s.adverts != nil {
 		running.stop("advertise")

@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// If a replica's state is not the one of the majority, it takes no more registrations, still serves
-// its users, and writes a bundle.
+// A replica whose state differs from the majority's stops accepting registrations, keeps serving
+// traffic and writes a support bundle.
 func TestDivergenceEndsRegistrations(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -74,7 +74,8 @@ func TestDivergenceEndsRegistrations(t *testing.T) {
 	}
 }
 
-// filesIn names the files in a gzipped tar, nil unless it is whole.
+// bundleFileNames lists the files in a gzipped tar archive, or returns nil if the archive is
+// incomplete.
 func filesIn(file string) (names []string) {
 	f, err := os.Open(file)
 	if err != nil {

@@ -20,12 +20,12 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// DoctorTime is the longest time that `quorate doctor` takes. The slowest check waits for one
-// announcement to workers, which are 10 s apart by default.
+// DoctorTime is the maximum duration of `quorate doctor`. The slowest check waits for an
+// advertisement, which is sent every 10 seconds by default.
 const DoctorTime = 30 * time.Second
 
-// doctor examines this replica from within: as its user, with its limits, from its place in
-// the network.
+// runDoctor runs the checks inside the replica, so that they use its user account, resource limits
+// and network position.
 func (s *Server) doctor(ctx context.Context) []admin.Finding {
 	ctx, cancel := context.WithTimeout(ctx, DoctorTime-2*time.Second)
 	defer cancel()
@@ -48,7 +48,7 @@ func (s *Server) doctor(ctx context.Context) []admin.Finding {
 	return x.findings
 }
 
-// examination collects findings. Its checks may run at the same time.
+// doctorReport collects findings. Its checks can run concurrently.
 type examination struct {
 	mu       sync.Mutex
 	findings []admin.Finding
@@ -64,7 +64,7 @@ func (x *examination) add(result, what, format string, args []any) {
 	x.findings = append(x.findings, admin.Finding{Result: result, What: what, Detail: fmt.Sprintf(format, args...)})
 }
 
-// together runs checks at the same time, and keeps their findings in the order of the checks.
+// runConcurrently runs the checks concurrently and appends their findings in argument order.
 func (x *examination) together(checks ...func(*examination)) {
 	each := make([]examination, len(checks))
 	var wg sync.WaitGroup
@@ -77,7 +77,7 @@ func (x *examination) together(checks ...func(*examination)) {
 	}
 }
 
-// traffic connects to this replica's own listeners, as users do.
+// checkListeners connects to this replica's traffic listeners.
 func (x *examination) traffic(addresses []string) {
 	for _, address := range addresses {
 		if err := reach(context.Background(), "tcp", address); err != nil {
@@ -88,8 +88,8 @@ func (x *examination) traffic(addresses []string) {
 	}
 }
 
-// cluster repeats the problems that `quorate status` shows, with what to do about them.
-// replicas looks for itself which replicas cannot be reached, and expiry at this replica's certificates.
+// checkCluster reports the problems from `quorate status` with their remedies. It skips unreachable
+// replicas and this replica's certificates, which checkReplicas and checkExpiry cover.
 func (x *examination) cluster(status admin.Status) {
 	k := status.Cluster
 	found := k.ID == ""
@@ -117,8 +117,8 @@ func (x *examination) cluster(status admin.Status) {
 	}
 }
 
-// replicas tries every other member on the cluster port, and on the gossip port by TCP and by
-// UDP. g is nil without a cluster. led says whether a replica leads.
+// checkReplicas checks every other member's cluster port, and its gossip port over TCP and UDP. g
+// is nil on a standalone replica. led reports whether the cluster has a leader.
 func (x *examination) replicas(ctx context.Context, members []raftnode.Member, g *gossip.Gossip, led bool) {
 	if g == nil {
 		return
@@ -144,8 +144,9 @@ func (x *examination) replicas(ctx context.Context, members []raftnode.Member, g
 	x.together(checks...)
 }
 
-// join names the entries of cluster.join that lead nowhere: after a start they must show the way to the
-// others. While the cluster is not formed, the check of the cluster names them. g is nil without a cluster.
+// checkJoin warns about unresponsive addresses in cluster.join, which the replica needs to find its
+// peers after a restart. Before the cluster is formed, checkCluster reports them instead. g is nil
+// on a standalone replica.
 func (x *examination) join(formed bool, g *gossip.Gossip, members []raftnode.Member) {
 	if g == nil || !formed {
 		return
@@ -155,14 +156,15 @@ func (x *examination) join(formed bool, g *gossip.Gossip, members []raftnode.Mem
 	}
 }
 
-// stillSilent leaves out the seeds at which a member has answered since they were tried: it has only just come back.
+// unresponsiveSeeds removes the seeds that belong to a reachable member, which must have restarted
+// since the last join attempt.
 func stillSilent(seeds []gossip.SilentSeed, members []raftnode.Member) []gossip.SilentSeed {
 	return slices.DeleteFunc(seeds, func(seed gossip.SilentSeed) bool {
 		return slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Reachable && m.Report.Addresses.Gossip == seed.Addr })
 	})
 }
 
-// workers says which workers the replica with a name cannot reach, and which are slow.
+// checkWorkers reports the workers that are slow or unreachable from the named replica.
 func (x *examination) workers(all []admin.Worker, replica string) {
 	reached := 0
 	for _, w := range all {
@@ -180,15 +182,15 @@ func (x *examination) workers(all []admin.Worker, replica string) {
 	}
 }
 
-// room warns if no further worker can register.
+// checkWorkerLimit warns if the worker limit has been reached.
 func (x *examination) room(workers, limit int) {
 	if limit > 0 && workers >= limit {
 		x.warn("workers", "shared.limits.workers (%d) has been reached: no more workers can register", limit)
 	}
 }
 
-// advertising waits until this replica is announced to workers once, and hears that as a
-// worker does. mcmp are the addresses of the listeners for workers.
+// checkAdvertising listens like a worker until it receives this replica's advertisement. mcmp holds
+// the addresses of the MCMP listeners.
 func (x *examination) advertising(ctx context.Context, conf *config.Config, mcmp []string) {
 	a := conf.MCMP.Advertise
 	if !a.Enabled {

@@ -20,8 +20,8 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// ExamineHost checks what a replica with this configuration would find on this machine, while
-// none runs.
+// ExamineHost checks whether this host is ready for a replica with the given configuration. It is
+// used when no replica is running.
 func ExamineHost(ctx context.Context, conf *config.Config) []admin.Finding {
 	x := &examination{}
 	x.together(
@@ -35,13 +35,12 @@ func ExamineHost(ctx context.Context, conf *config.Config) []admin.Finding {
 	return x.findings
 }
 
-// directory checks that data can be written, how much room there is, and how long a write
-// takes until it is durable. Each registration waits for such a write. The time is the median
-// of nine writes of 4 KiB.
+// checkDataDir checks that the directory is writable, and measures its free space and fsync
+// latency. Every registration waits for an fsync. The latency is the median of nine 4 KiB writes.
 func (x *examination) directory(dir string) {
 	const what = "data directory"
 	for _, err := os.Stat(dir); os.IsNotExist(err) && dir != filepath.Dir(dir); _, err = os.Stat(dir) {
-		dir = filepath.Dir(dir) // a replica makes the missing folders
+		dir = filepath.Dir(dir) // the replica creates missing directories
 	}
 	f, err := os.CreateTemp(dir, "doctor-*")
 	if err != nil {
@@ -78,7 +77,8 @@ func (x *examination) directory(dir string) {
 	}
 }
 
-// openFiles compares the limit of open files with what so many client connections need.
+// checkOpenFiles checks that the open file limit suffices for the given number of client
+// connections.
 func (x *examination) openFiles(connections int) {
 	const what = "open files"
 	limit, err := hostenv.OpenFiles()
@@ -92,8 +92,8 @@ func (x *examination) openFiles(connections int) {
 	}
 }
 
-// configuration repeats the warnings from reading the configuration, for example about secrets
-// that other users can read.
+// checkConfiguration reports the warnings from loading the configuration, such as secret files that
+// other users can read.
 func (x *examination) configuration(conf *config.Config) {
 	for _, w := range conf.Warnings {
 		x.warn("configuration", "%s", w)
@@ -103,7 +103,8 @@ func (x *examination) configuration(conf *config.Config) {
 	}
 }
 
-// expiry says when certificates end. ends has their files. soon notes those that end within two weeks.
+// checkExpiry reports the expiry of the certificates in ends, which is keyed by file. It calls soon
+// for those that expire within expiryWarning.
 func (x *examination) expiry(ends map[string]time.Time, soon func(what, format string, args ...any)) {
 	advice := problem.Of(problem.CertificateExpires).Advice(true)
 	for _, file := range slices.Sorted(maps.Keys(ends)) {
@@ -118,7 +119,7 @@ func (x *examination) expiry(ends map[string]time.Time, soon func(what, format s
 	}
 }
 
-// certificateFiles reads the certificates of all listeners.
+// checkCertificateFiles loads the certificates of all listeners.
 func (x *examination) certificateFiles(conf *config.Config) {
 	c := newCertificates(nil)
 	for key, files := range filesOf(conf) {
@@ -135,7 +136,7 @@ func (x *examination) certificateFiles(conf *config.Config) {
 	x.expiry(ends, x.warn)
 }
 
-// ports checks that every address of the configuration is free.
+// checkPorts checks that every configured listen address is free.
 func (x *examination) ports(conf *config.Config) {
 	addresses := map[string]string{"admin.address": conf.Admin.Address}
 	for i, l := range conf.Traffic.Listeners {
@@ -162,7 +163,7 @@ func (x *examination) ports(conf *config.Config) {
 	}
 }
 
-// seeds tries the addresses of cluster.join as a replica would.
+// checkSeeds contacts the addresses in cluster.join as a replica would.
 func (x *examination) seeds(ctx context.Context, conf *config.Config) {
 	if conf.Standalone() || len(conf.Cluster.Join) == 0 {
 		return
@@ -181,10 +182,10 @@ func (x *examination) seeds(ctx context.Context, conf *config.Config) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		_ = g.Run(ctx) // an error shows in the pings below
+		_ = g.Run(ctx) // a failure shows up in the pings below
 	}()
 	defer func() { cancel(); <-ended }()
-	for len(g.Members()) == 0 { // gossip lists itself as soon as it runs
+	for len(g.Members()) == 0 { // gossip lists the local member once it is running
 		select {
 		case <-ended:
 			x.fail("gossip", "failed to start on %s", conf.Cluster.GossipAddress)
@@ -199,12 +200,12 @@ func (x *examination) seeds(ctx context.Context, conf *config.Config) {
 	x.together(checks...)
 }
 
-// gossip tries one address by TCP and by UDP, because firewalls often let through only one of
-// them. silent names the replica if it does not answer on the cluster port either.
+// checkGossip contacts an address over both TCP and UDP, because firewalls often allow only one of
+// them. silent is the replica's name if its cluster port is unresponsive too.
 func (x *examination) gossip(ctx context.Context, g *gossip.Gossip, address, silent string) {
 	tcp := reach(ctx, "tcp", address)
 	var udp error
-	for range 3 { // a packet may be lost
+	for range 3 { // packets can be lost
 		if _, udp = g.Ping(address); udp == nil || ctx.Err() != nil {
 			break
 		}
@@ -213,7 +214,7 @@ func (x *examination) gossip(ctx context.Context, g *gossip.Gossip, address, sil
 	switch {
 	case tcp == nil && udp == nil:
 		x.ok("udp "+address, "reachable over UDP and TCP")
-	case tcp == nil && silent != "": // the system accepts connections for a process that hangs
+	case tcp == nil && silent != "": // the kernel accepts connections even for a hung process
 		x.fail("gossip "+address, "%s accepts connections but does not respond: restart it. If that does not help, check that both replicas have the same cluster secret", silent)
 	case tcp == nil:
 		x.fail("udp "+address, "no response over UDP, but TCP works: allow UDP port %s in the firewall, and check that both replicas have the same cluster secret", port)
@@ -224,7 +225,7 @@ func (x *examination) gossip(ctx context.Context, g *gossip.Gossip, address, sil
 	}
 }
 
-// reach connects and hangs up.
+// tryConnect opens a connection and closes it again.
 func reach(ctx context.Context, network, address string) error {
 	conn, err := (&net.Dialer{Timeout: 3 * time.Second}).DialContext(ctx, network, address)
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// A certificate of this replica that ends soon is one finding, and so is that of another one.
+// Each expiring certificate yields exactly one finding, whether it belongs to this replica or to a
+// peer.
 func TestDoctorNamesACertificateOnce(t *testing.T) {
 	var x examination
 	x.expiry(map[string]time.Time{"own.pem": time.Now().Add(50 * time.Hour)}, x.fail)
@@ -31,7 +32,7 @@ func TestDoctorNamesACertificateOnce(t *testing.T) {
 	}
 }
 
-// An operator whose change was refused by a full disk is told what to do.
+// The error for a change that failed because of a full disk includes the next step.
 func TestRefusedByAFullDisk(t *testing.T) {
 	err := plain(fmt.Errorf("propose HOLD w1: %w: %w", raftnode.ErrUnwritable, syscall.ENOSPC))
 	if !strings.Contains(err.Error(), "cannot write to its disk: no space left on device. Run `quorate status`") {
@@ -39,7 +40,7 @@ func TestRefusedByAFullDisk(t *testing.T) {
 	}
 }
 
-// A replica that has only just come back answers, though the last try to join it failed.
+// A seed is not reported if its replica has become reachable since the last join attempt.
 func TestStillSilent(t *testing.T) {
 	seeds := []gossip.SilentSeed{{Addr: "10.0.0.2:7301"}, {Addr: "10.0.0.3:7301"}}
 	members := []raftnode.Member{

@@ -18,29 +18,29 @@ import (
 )
 
 const (
-	// commandsInMemory is how many commands entries keeps, about. One with many names counts more.
+	// maxBufferedCommands is the approximate capacity of an entryBuffer; see recordWeight.
 	commandsInMemory = 10_000
 
-	// heartbeat is the longest silence on a stream of events. Without it a proxy between would
-	// close the connection.
+	// heartbeat is the longest idle period on an event stream. It keeps intermediate proxies from
+	// closing the connection.
 	heartbeat = 15 * time.Second
 )
 
-// entries are those of the log, for clients that follow the history. The last ones are in
-// memory, all before in the archive.
+// entryBuffer holds the latest log entries and the local observations for event streams. Older
+// entries are read from the archive.
 type entries struct {
-	dir string // data directory, with the archive
+	dir string // data directory that contains the archive
 	log *slog.Logger
 
 	mu       sync.Mutex
-	base     uint64           // records has every entry after this index
-	records  []archive.Record // never changed in place, because readers keep slices of it
-	commands int              // weight of the commands in records
-	more     chan struct{}    // closed by the next change; nil before the first reset
+	base     uint64           // records holds every entry after this index
+	records  []archive.Record // never modified in place, because readers keep subslices
+	commands int              // total weight of records
+	more     chan struct{}    // closed on the next change; nil until the first change
 	sights   sights
 }
 
-// add takes the entry after the last one.
+// add appends the next entry and evicts the oldest ones if the buffer is full.
 func (e *entries) add(rec archive.Record) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -53,7 +53,8 @@ func (e *entries) add(rec archive.Record) {
 	e.changed()
 }
 
-// weight is the number of commands of a record. Each further ten aliases or contexts count as one.
+// recordWeight estimates the size of a record as its number of commands, plus one for every ten
+// aliases or contexts.
 func weight(r *archive.Record) (n int) {
 	for i := range r.Entry.Commands {
 		c := &r.Entry.Commands[i]
@@ -62,7 +63,7 @@ func weight(r *archive.Record) (n int) {
 	return n
 }
 
-// reset begins anew after the state was replaced as a whole. index is that of the new state.
+// reset empties the buffer after the state was replaced by a snapshot at index.
 func (e *entries) reset(index uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -70,7 +71,7 @@ func (e *entries) reset(index uint64) {
 	e.changed()
 }
 
-// see takes what this replica has seen, and the log does not have.
+// addObservations records events that this replica observed and that are not in the Raft log.
 func (e *entries) see(news []admin.Event) {
 	if len(news) == 0 {
 		return
@@ -81,34 +82,36 @@ func (e *entries) see(news []admin.Event) {
 	e.changed()
 }
 
-// sightsFrom returns the sights from a number on, and the number after the last one.
+// observationsFrom returns the observations starting at a sequence number, and the next sequence
+// number.
 func (e *entries) sightsFrom(number int) ([]admin.Event, int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.sights.from(number)
 }
 
-// lostAt returns the workers that this replica did not reach at a moment, if it knows.
+// unreachableAt returns the workers that were unreachable at t, if that is known.
 func (e *entries) lostAt(t time.Time) (lost map[string]admin.Event, known bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.sights.lostAt(t)
 }
 
-// replicasAt returns who led at a moment, and the replicas that did not answer this one, if it knows.
+// replicasAt returns the leader and the unreachable replicas at t, if they are known.
 func (e *entries) replicasAt(t time.Time) (leader admin.Event, silent map[string]admin.Event, known bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.sights.replicasAt(t)
 }
 
-// firstSight is the number of the first sight for a client that has all entries up to last.
+// firstObservation returns the sequence number of the first observation to send to a client that
+// has all entries up to last.
 func (e *entries) firstSight(since admin.Since, last uint64) int {
 	all, end := e.sightsFrom(0)
 	if since.Moment == "" && since.ID == "" {
 		return end
 	}
-	m, _ := history.ParseMoment(since.Moment, time.Now()) // start has read it
+	m, _ := history.ParseMoment(since.Moment, time.Now()) // streamStart has validated it
 	i := slices.IndexFunc(all, func(v admin.Event) bool { return v.Index >= last && !v.Time.Before(m.Time) })
 	if i < 0 {
 		return end
@@ -130,8 +133,9 @@ func (e *entries) last() uint64 {
 	return e.records[len(e.records)-1].Index
 }
 
-// after returns the entries after an index if memory has all of them. Else the archive has
-// those up to base. more is closed by the next change.
+// recordsAfter returns the entries after index if they are all in memory. Otherwise it returns
+// none, and the caller must read the entries up to base from the archive. more is closed on the
+// next change.
 func (e *entries) after(index uint64) (records []archive.Record, base uint64, more <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -142,8 +146,8 @@ func (e *entries) after(index uint64) (records []archive.Record, base uint64, mo
 	return e.records[from:], e.base, e.more
 }
 
-// archived reads entries from the archive. Entries that cannot be read are left out; the
-// client sees a GAP there.
+// readArchived iterates over archived entries. It skips unreadable entries, which the client sees
+// as a GAP event.
 func (e *entries) archived(from, to uint64) iter.Seq[archive.Record] {
 	return func(yield func(archive.Record) bool) {
 		r, err := archive.OpenReader(e.dir)
@@ -163,20 +167,19 @@ func (e *entries) archived(from, to uint64) iter.Seq[archive.Record] {
 	}
 }
 
-// events answers GET /api/v1/events. newest is the index of the state now. An event without an
-// Op means that nothing more has happened for now.
+// stream implements Log.Stream.
 func (e *entries) events(ctx context.Context, since admin.Since, newest uint64) (iter.Seq[admin.Event], error) {
 	last, position, err := e.start(since, newest)
 	if err != nil {
 		return nil, err
 	}
 	return func(yield func(admin.Event) bool) {
-		shown := last // index of the last entry that the client has
+		shown := last // index of the last entry sent to the client
 		sight := e.firstSight(since, last)
-		// tell shows what was seen before an entry.
+		// tell sends the observations that precede the entry at index next.
 		tell := func(next uint64) bool {
 			news, end := e.sightsFrom(sight)
-			sight = end - len(news) // some may be forgotten
+			sight = end - len(news) // some may have been evicted
 			for _, v := range news {
 				if !since.Seen || v.Index >= next {
 					break
@@ -231,8 +234,8 @@ func (e *entries) events(ctx context.Context, since admin.Since, newest uint64) 
 	}, nil
 }
 
-// start returns the index of the last entry that the client has as a whole, and how many
-// events of the next entry it has.
+// streamStart returns the index of the last entry that the client has received completely, and the
+// number of events it has received of the next entry.
 func (e *entries) start(since admin.Since, newest uint64) (index uint64, events int, err error) {
 	if since.ID != "" {
 		if _, err := fmt.Sscanf(since.ID, "%d.%d", &index, &events); err != nil || index == 0 {

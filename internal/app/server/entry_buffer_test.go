@@ -15,12 +15,12 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// A client gets every event once, whether the entry is in the archive or in memory.
+// A client receives every event exactly once, whether the entry is in the archive or in memory.
 func TestEventsFromArchiveAndMemory(t *testing.T) {
 	w := historytest.New(t)
 	w.Add(2, "20:00:00", historytest.Config("w1", "", "http://10.0.0.1:80"), historytest.Enable("w1", "/a"))
 	w.Add(3, "20:00:01", historytest.Load("w1", 90))
-	late := w.Add(5, "20:00:02", historytest.Load("w1", -1)) // in memory, too
+	late := w.Add(5, "20:00:02", historytest.Load("w1", -1)) // in both the archive and memory
 	e := entries{dir: w.Close(), log: slog.New(slog.DiscardHandler)}
 	e.reset(3)
 	e.add(late)
@@ -66,8 +66,8 @@ func TestEventsFromArchiveAndMemory(t *testing.T) {
 	}
 }
 
-// A client that follows gets an event without an Op when it has everything, and then what is
-// applied.
+// A following client receives an empty event once it has caught up, and then the newly applied
+// events.
 func TestEventsFollow(t *testing.T) {
 	e := entries{dir: t.TempDir(), log: slog.New(slog.DiscardHandler)}
 	e.reset(7)
@@ -92,7 +92,7 @@ func TestEventsFollow(t *testing.T) {
 	}
 }
 
-// Memory has the last entries only, and always the newest one.
+// The buffer evicts old entries but always keeps the newest one.
 func TestEntriesInMemory(t *testing.T) {
 	var e entries
 	e.reset(1)

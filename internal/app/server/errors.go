@@ -1,7 +1,7 @@
 package server
 
-// ConfigError says that the configuration, or a file that it names, is wrong. The program ends
-// with exit code 2, after which systemd does not start it again.
+// ConfigError reports an invalid configuration, or an invalid file that it refers to. It results in
+// exit code 2, after which systemd does not restart the service.
 type ConfigError struct{ Err error }
 
 func (e ConfigError) Error() string { return e.Err.Error() }

@@ -15,37 +15,38 @@ import (
 )
 
 const (
-	// mostNews is how many events the chronicle keeps, about. They take 5 MB at most.
+	// maxCachedEvents is the approximate capacity of an eventCache, which amounts to at most 5 MB.
 	mostNews = 10_000
 
-	// A piece of the archive has 16,384 commands at most, and takes some milliseconds. The chronicle reads a few of
-	// them each time that somebody asks, until it has mostPieces: about a million commands.
+	// A piece of the archive holds up to 16,384 commands and takes a few milliseconds to read. The
+	// cache reads piecesPerRead of them on each query, up to a total of maxPieces (about a million
+	// commands).
 	piecesAtOnce = 8
 	mostPieces   = 64
 )
 
-// chronicle has in memory what happened lately, without what is routine. It is read each second for every page that is
-// open, so it reads only what is new, and only if somebody asks.
+// eventCache holds the recent non-routine events in memory. Every open console page reads it once
+// per second, so it is updated incrementally and only on demand.
 type chronicle struct {
 	entries *entries
 	library *library
 	log     *slog.Logger
 
 	mu     sync.Mutex
-	pieces int // of the archive that were read
+	pieces int // number of archive pieces read so far
 	recent
 }
 
-// recent is what happened in the last part of the history.
+// recentEvents is a snapshot of the eventCache.
 type recent struct {
-	events []admin.Event // the oldest first; never changed in place, because readers keep it
-	after  uint64        // events has what happened in all entries after this index
-	since  time.Time     // time of that index, about
-	to     uint64        // the last entry that was looked at
-	whole  bool          // the history has nothing before that
+	events []admin.Event // oldest first; never modified in place, because readers keep it
+	after  uint64        // events covers all entries after this index
+	since  time.Time     // approximate time of that index
+	to     uint64        // index of the last entry examined
+	whole  bool          // events reaches back to the start of the history
 }
 
-// read returns what happened lately.
+// snapshot updates the cache and returns its contents.
 func (c *chronicle) read() recent {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -59,7 +60,7 @@ func (c *chronicle) read() recent {
 	return c.recent
 }
 
-// begin takes what entries have in memory.
+// initialize positions the empty cache at the start of the entry buffer.
 func (c *chronicle) begin() {
 	_, base, _ := c.entries.after(math.MaxUint64)
 	c.after, c.to, c.since = base, base, time.Now()
@@ -68,7 +69,7 @@ func (c *chronicle) begin() {
 	}
 }
 
-// catchUp adds what was applied since the last time.
+// catchUp adds the events of the entries applied since the last call.
 func (c *chronicle) catchUp() {
 	records, base, _ := c.entries.after(c.to)
 	if c.to < base {
@@ -94,17 +95,17 @@ func (c *chronicle) catchUp() {
 	}
 	if over := len(c.events) - mostNews; over > mostNews/4 {
 		for over < len(c.events) && c.events[over].Index == c.events[over-1].Index {
-			over++ // entries stay whole
+			over++ // evict only whole entries
 		}
 		last := c.events[over-1]
 		c.events, c.after, c.since, c.whole = slices.Clone(c.events[over:]), last.Index, last.Time, false
-		c.pieces = mostPieces // what was before has no room
+		c.pieces = mostPieces // the cache is full, so stop reading backwards
 	}
 }
 
-// readBack adds what happened before, as far as the archive has it.
+// readBack prepends older events from the archive.
 func (c *chronicle) readBack() {
-	var before []admin.Event // the newest first
+	var before []admin.Event // newest first
 	c.whole = true
 	err := c.library.read(func(r *archive.Reader) error {
 		read := 0
@@ -129,21 +130,21 @@ func (c *chronicle) readBack() {
 	c.events = append(before, c.events...)
 }
 
-// notable lists what an entry did, without what is routine.
+// notableEvents returns the non-routine events of an entry.
 func notable(r *archive.Record) []admin.Event {
 	return slices.DeleteFunc(everything(r), func(e admin.Event) bool { return history.Routine(e.Op, e.Detail) })
 }
 
-// everything lists what an entry did.
+// allEvents returns all events of an entry.
 func everything(r *archive.Record) []admin.Event {
 	events := history.Events(r, 0)
 	for i := range events {
-		events[i].Hash = "" // nobody asks for it, and it takes memory
+		events[i].Hash = "" // unused here; saves memory
 	}
 	return events
 }
 
-// backward lists what some entries did, the newest first.
+// reversedEvents returns the events of the records, newest first.
 func backward(records []archive.Record, of func(*archive.Record) []admin.Event) (list []admin.Event) {
 	for i := len(records) - 1; i >= 0; i-- {
 		events := of(&records[i])
@@ -153,7 +154,7 @@ func backward(records []archive.Record, of func(*archive.Record) []admin.Event) 
 	return list
 }
 
-// until returns how many of the events are not after an entry.
+// countUpTo returns the number of events at or before index.
 func (l *recent) until(index uint64) int {
 	return sort.Search(len(l.events), func(i int) bool { return l.events[i].Index > index })
 }

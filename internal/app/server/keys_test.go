@@ -12,11 +12,11 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// The tests here go through all keys of the configuration by reflection, so that a new key
-// cannot be forgotten in one of the places that know it.
+// These tests visit every configuration key by reflection, so that a new key cannot be missed in
+// any of the places that handle it.
 
-// visitKeys calls visit for each key below v that has a value. Sections that may be absent are
-// made, and a list of sections without an item gets one.
+// visitKeys calls visit for each leaf key under v. It allocates optional sections, and adds an item
+// to empty lists of sections.
 func visitKeys(v reflect.Value, path string, visit func(path string, tag reflect.StructTag, v reflect.Value)) {
 	for _, f := range reflect.VisibleFields(v.Type()) {
 		key := f.Tag.Get("key")
@@ -52,7 +52,7 @@ func isSection(t reflect.Type) bool {
 	return !auto
 }
 
-// alter gives v another value, one that its tag allows.
+// changeValue sets v to a different value that its tag allows.
 func alter(t *testing.T, v reflect.Value, tag reflect.StructTag) {
 	t.Helper()
 	switch v.Kind() {
@@ -81,7 +81,7 @@ func alter(t *testing.T, v reflect.Value, tag reflect.StructTag) {
 			name = "503"
 		}
 		v.SetMapIndex(reflect.ValueOf(name), reflect.ValueOf("y"))
-	case reflect.Struct: // auto
+	case reflect.Struct: // config.Auto
 		v.FieldByName("Given").SetBool(true)
 		alter(t, v.FieldByName("Value"), tag)
 	default:
@@ -89,9 +89,9 @@ func alter(t *testing.T, v reflect.Value, tag reflect.StructTag) {
 	}
 }
 
-// The tag reload says what SIGHUP takes over, and docs/configuration.md says it after the tag.
+// The reload tag, from which docs/configuration.md is generated, must match what SIGHUP reloads.
 func TestReloadTags(t *testing.T) {
-	// full has a value for each file, as none is given or taken away by SIGHUP.
+	// full sets every file key, because SIGHUP can replace a file but cannot add or remove one.
 	full := func(change string) *config.Config {
 		c := &config.Config{}
 		visitKeys(reflect.ValueOf(c).Elem(), "", func(path string, tag reflect.StructTag, v reflect.Value) {
@@ -124,7 +124,7 @@ func TestReloadTags(t *testing.T) {
 	}
 }
 
-// Each shared key gets into the log and out of it, under the same name in both.
+// Every shared key round-trips through the replicated settings under the same name.
 func TestSharedKeysInTheLog(t *testing.T) {
 	base := func(change string) config.Shared {
 		c, err := config.Load(config.Source{Set: []string{"shared.rules[0].action=redirect", "shared.rules[0].to=/x"}})
@@ -137,14 +137,14 @@ func TestSharedKeysInTheLog(t *testing.T) {
 				alter(t, v, tag)
 			}
 		})
-		c.Shared.Workers = nil // they are no settings: see TestFixedWorkersInTheLog
+		c.Shared.Workers = nil // not a setting; see TestStaticWorkerKeysRoundTrip
 		return c.Shared
 	}
 	was, keys := base(""), 0
 	old := settingsOf(was, was.Voters.Value)
 	visitKeys(reflect.ValueOf(&was).Elem(), "shared", func(path string, tag reflect.StructTag, _ reflect.Value) {
 		if tag.Get("into") != "" || strings.HasPrefix(path, "shared.workers") {
-			return // another key has its value, or it is no setting
+			return // stored under another key, or not a setting
 		}
 		keys++
 		is := base(path)
@@ -162,7 +162,7 @@ func TestSharedKeysInTheLog(t *testing.T) {
 	}
 }
 
-// A cluster that is formed without a file has the defaults of one.
+// The defaults of the replicated settings equal the configuration defaults.
 func TestDefaultsOfTheLog(t *testing.T) {
 	c, err := config.Load(config.Source{})
 	if err != nil {

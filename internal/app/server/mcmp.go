@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/mcmp"
 )
 
-// openMCMP opens the listeners for workers.
+// openMCMP opens the MCMP listeners.
 func (s *Server) openMCMP() error {
 	m := s.conf.MCMP
 	mc := mcmp.Config{

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/base/problem"
 )
 
-// registerMetrics collects the metrics of all parts. docs/metrics.md lists them.
+// registerMetrics registers the metrics of all components. docs/metrics.md lists them.
 func (s *Server) registerMetrics() {
 	build := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name:        "quorate_build_info",
@@ -39,7 +39,7 @@ func oneIf(b bool) float64 {
 	return 0
 }
 
-// workerGauges count workers, contexts and holds by status.
+// workerGauges exports the numbers of workers, contexts and holds.
 type workerGauges struct{ workers workers }
 
 var (
@@ -78,7 +78,7 @@ func (g workerGauges) Collect(ch chan<- prometheus.Metric) {
 	ch <- prometheus.MustNewConstMetric(holdsDesc, prometheus.GaugeValue, float64(holds+len(list.Applications)))
 }
 
-// problemGauges count the problems that `quorate status` shows, by code. Codes without any are 0.
+// problemGauges exports the number of problems for every problem code, including those with none.
 type problemGauges struct{ s *Server }
 
 var problemsDesc = prometheus.NewDesc("quorate_problems", "Problems reported by quorate status across all replicas, by code.", []string{"code"}, nil)

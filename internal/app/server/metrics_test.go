@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/config"
 )
 
-// metricNames are those that a replica can have, without go_ and process_.
+// metricNames returns all metrics that a replica can export, except go_* and process_*.
 func metricNames(t *testing.T) map[string]bool {
 	t.Helper()
 	conf, err := config.Load(config.Source{Set: []string{"replica.name=lb1", "replica.data_dir=" + t.TempDir(),
@@ -42,7 +42,7 @@ func metricNames(t *testing.T) map[string]bool {
 	return names
 }
 
-// namedIn are the metrics that a file names, by a pattern with one group.
+// metricsInFile returns the metric names that the pattern's capture group matches in a file.
 func namedIn(t *testing.T, file, pattern string) map[string]bool {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -56,7 +56,7 @@ func namedIn(t *testing.T, file, pattern string) map[string]bool {
 	return names
 }
 
-// docs/metrics.md names each metric of a replica, and no other.
+// docs/metrics.md must list exactly the metrics that a replica exports.
 func TestMetricsAreOnTheirPage(t *testing.T) {
 	registered, told := metricNames(t), namedIn(t, "../../../docs/metrics.md", "`(quorate_[a-z_]+)`")
 	for name := range registered {
@@ -71,7 +71,7 @@ func TestMetricsAreOnTheirPage(t *testing.T) {
 	}
 }
 
-// Alerts and dashboard ask for metrics that a replica has. Otherwise they would stay silent for ever.
+// Alerts and the dashboard must use existing metrics, or they would silently show nothing.
 func TestMetricsOfMonitoring(t *testing.T) {
 	registered := metricNames(t)
 	for _, file := range []string{"alerts.yaml", "alerts_test.yaml", "dashboard.json"} {

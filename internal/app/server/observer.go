@@ -14,37 +14,37 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// Which workers and replicas answer, and who leads, is not in the log: each replica finds it out for itself.
-// People ask for it all the same, so each replica remembers what has changed lately. `quorate events` shows
-// that between the entries of the log.
+// Reachability and leadership are not in the Raft log; each replica determines them locally.
+// Operators still need their history, so each replica records the changes it observes. `quorate
+// events` interleaves these observations with the log entries.
 
-// view is what this replica sees at one moment.
+// View is a replica's local view of the cluster at one point in time.
 type view struct {
 	at      time.Time
-	start   time.Time // of this process
+	start   time.Time // start of this process
 	version string
-	index   uint64 // of the state
-	leader  string // name, "" without one
+	index   uint64 // index of the applied state
+	leader  string // name of the leader; empty if there is none
 	term    uint64
-	since   time.Time // it leads; zero: not known
+	since   time.Time // when the leader was elected; zero if unknown
 	members []raftnode.Member
-	lost    []fsm.JVMRoute            // workers that it does not reach
-	why     func(fsm.JVMRoute) string // it does not reach a worker
-	there   func(fsm.JVMRoute) bool   // the worker is registered
+	lost    []fsm.JVMRoute            // workers that are unreachable from this replica
+	why     func(fsm.JVMRoute) string // returns why a worker is unreachable
+	there   func(fsm.JVMRoute) bool   // reports whether a worker is registered
 }
 
-// observer tells what has changed from one view to the next.
+// observer turns the differences between consecutive views into events.
 type observer struct {
-	name    string // of this replica
-	seen    bool   // there was a view before
+	name    string // name of this replica
+	seen    bool   // at least one view has been processed
 	leader  string
 	term    uint64
-	moved   uint64                     // the last term for which an operator has made a replica the leader
-	workers map[fsm.JVMRoute]time.Time // that were lost, and when
-	peers   map[string]peer            // the other members, by id
+	moved   uint64                     // term of the last leadership transfer by an operator
+	workers map[fsm.JVMRoute]time.Time // unreachable workers, and since when
+	peers   map[string]peer            // the other members, by ID
 }
 
-// What a MEMBER event says.
+// Details of MEMBER events.
 const (
 	memberJoined = "joined"
 	memberVotes  = "votes"
@@ -53,10 +53,11 @@ const (
 type peer struct {
 	name  string
 	voter bool
-	lost  time.Time // zero: it answers
+	lost  time.Time // zero while the peer is reachable
 }
 
-// look returns what is new in a view. The first one only says that this replica has started, and who leads.
+// observe returns events for the changes since the previous view. For the first view it reports the
+// start of this replica and the current leader.
 func (o *observer) look(v *view) (news []admin.Event) {
 	tell := func(e admin.Event) {
 		e.Index, e.Time, e.Replica, e.Position = v.index, v.at.UTC(), o.name, -1
@@ -85,7 +86,8 @@ func (o *observer) look(v *view) (news []admin.Event) {
 	return news
 }
 
-// lookAtOrders tells who has moved the leadership. The replica that was asked knows it, and reports it to the others.
+// observeTransfers reports leadership transfers by operators. The replica that received the request
+// includes it in its peer reports.
 func (o *observer) lookAtOrders(v *view, tell func(admin.Event)) {
 	for i := range v.members {
 		x := v.members[i].Report.Moved
@@ -93,7 +95,7 @@ func (o *observer) lookAtOrders(v *view, tell func(admin.Event)) {
 			continue
 		}
 		if o.moved = x.Term; !o.seen {
-			continue // it was before this replica has started
+			continue // it happened before this replica started
 		}
 		reason := ""
 		if x.Reason != "" {
@@ -118,7 +120,8 @@ func (o *observer) lookAtWorkers(v *view, tell func(admin.Event)) {
 		lost[r] = since
 	}
 	for _, r := range slices.Sorted(maps.Keys(o.workers)) {
-		if _, still := lost[r]; !still && v.there(r) { // else the log says why it is gone
+		// A removed worker needs no event, because the Raft log records its removal.
+		if _, still := lost[r]; !still && v.there(r) {
 			after := "after "
 			if o.workers[r].Sub(v.start) < justStarted {
 				after = "after at least "
@@ -157,15 +160,16 @@ func (o *observer) lookAtPeers(v *view, tell func(admin.Event)) {
 		}
 		peers[m.ID] = is
 	}
-	o.peers = peers // the log says who was removed
+	o.peers = peers // removals are in the Raft log
 }
 
-// watch is called each second with what the other replicas have told.
+// recordObservations passes this replica's current view to the event log. It is called every
+// second.
 func (s *Server) watch(members []raftnode.Member) {
 	now := s.replica.Status()
 	state := s.replica.State().State
 	if now.AppliedIndex == 0 {
-		return // there is no cluster yet
+		return // no cluster yet
 	}
 	s.entries.see(s.observer.look(&view{
 		at: time.Now(), start: s.start, version: s.options.Version, index: now.AppliedIndex, leader: now.LeaderName, term: now.Term, since: now.LeaderSince, members: members,
@@ -184,16 +188,16 @@ func (s *Server) watch(members []raftnode.Member) {
 	}))
 }
 
-// mostSights is how many a replica remembers at least.
+// minObservations is the number of observations that are always retained.
 const mostSights = 1000
 
-// sights are what a replica has seen, in the order of time. Each has a number, from 0.
+// observationLog holds observations in chronological order. Their sequence numbers start at 0.
 type sights struct {
 	list      []admin.Event
-	forgotten int                    // how many there were before list
-	lost      map[string]admin.Event // workers that were lost when list begins
-	silent    map[string]admin.Event // replicas that did not answer then
-	leader    admin.Event            // the last LEADER before it
+	forgotten int                    // number of observations evicted from list
+	lost      map[string]admin.Event // workers that were unreachable at the start of list
+	silent    map[string]admin.Event // replicas that were unreachable at the start of list
+	leader    admin.Event            // the last evicted LEADER event
 }
 
 func (s *sights) add(news []admin.Event) {
@@ -201,12 +205,12 @@ func (s *sights) add(news []admin.Event) {
 	if over := len(s.list) - mostSights; over > mostSights {
 		s.lost, s.silent = lostAfter(s.lost, s.list[:over], routeOf), lostAfter(s.silent, s.list[:over], peerOf)
 		s.leader = leaderAfter(s.leader, s.list[:over])
-		s.list = slices.Clone(s.list[over:]) // readers keep slices of the old one
+		s.list = slices.Clone(s.list[over:]) // readers keep subslices of the old list
 		s.forgotten += over
 	}
 }
 
-// upTo returns those up to a moment. It does not know a time before the replica has started.
+// upTo returns the observations up to t. known is false if t is before the oldest observation.
 func (s *sights) upTo(t time.Time) (list []admin.Event, known bool) {
 	if len(s.list) == 0 || t.Before(s.list[0].Time) {
 		return nil, false
@@ -218,7 +222,7 @@ func (s *sights) upTo(t time.Time) (list []admin.Event, known bool) {
 	return s.list[:later], true
 }
 
-// lostAt returns the workers that were lost at a moment, by name, with the event, if that is known.
+// unreachableAt returns the LOST event of each worker that was unreachable at t, by name.
 func (s *sights) lostAt(t time.Time) (lost map[string]admin.Event, known bool) {
 	list, known := s.upTo(t)
 	if !known {
@@ -227,7 +231,8 @@ func (s *sights) lostAt(t time.Time) (lost map[string]admin.Event, known bool) {
 	return lostAfter(s.lost, list, routeOf), true
 }
 
-// replicasAt returns the last event about a leader at a moment, and the replicas that did not answer, by name.
+// replicasAt returns the last LEADER event up to t, and the LOST event of each replica that was
+// unreachable at t, by name.
 func (s *sights) replicasAt(t time.Time) (leader admin.Event, silent map[string]admin.Event, known bool) {
 	list, known := s.upTo(t)
 	if !known {
@@ -239,7 +244,8 @@ func (s *sights) replicasAt(t time.Time) (leader admin.Event, silent map[string]
 func routeOf(e *admin.Event) string { return e.Route }
 func peerOf(e *admin.Event) string  { return e.Peer }
 
-// lostAfter returns which workers or replicas are lost after some events. before has those that were lost already.
+// unreachableAfter applies LOST and BACK events to before, a set of unreachable workers or
+// replicas, and returns the resulting set.
 func lostAfter(before map[string]admin.Event, events []admin.Event, nameOf func(*admin.Event) string) map[string]admin.Event {
 	lost := map[string]admin.Event{}
 	maps.Copy(lost, before)
@@ -256,7 +262,7 @@ func lostAfter(before map[string]admin.Event, events []admin.Event, nameOf func(
 	return lost
 }
 
-// leaderAfter returns the last event about a leader.
+// leaderAfter returns the last LEADER event in events, or before if there is none.
 func leaderAfter(before admin.Event, events []admin.Event) admin.Event {
 	for _, e := range slices.Backward(events) {
 		if e.Op == "LEADER" {
@@ -266,7 +272,7 @@ func leaderAfter(before admin.Event, events []admin.Event) admin.Event {
 	return before
 }
 
-// from returns those from a number on, and the number after the last one.
+// startingAt returns the observations starting at a sequence number, and the next sequence number.
 func (s *sights) from(number int) ([]admin.Event, int) {
 	return s.list[max(0, number-s.forgotten):], s.forgotten + len(s.list)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// What people see of the events: op, worker or replica, detail.
+// formatEvents formats the operation, subject and detail of each event.
 func words(events []admin.Event) string {
 	var list []string
 	for _, e := range events {
@@ -50,7 +50,7 @@ func TestObserver(t *testing.T) {
 			"LEADER  none: election in progress or quorum lost; LOST lb2 connection refused; MEMBER lb3 votes"},
 		{"lb3", 5, []raftnode.Member{lb1, member("lb2", false, false), member("lb3", true, true)}, "gone",
 			"LEADER lb3 is the leader, term 5; LOST gone timeout; BACK w1 after 4m; MEMBER lb2 is no longer a voter"},
-		{"lb3", 5, []raftnode.Member{moved(lb1, 5), member("lb2", false, true)}, "", `TRANSFER lb3 "update"; BACK lb2 after 2m`}, // the log has how gone and lb3 were removed
+		{"lb3", 5, []raftnode.Member{moved(lb1, 5), member("lb2", false, true)}, "", `TRANSFER lb3 "update"; BACK lb2 after 2m`}, // removals are in the Raft log and yield no event
 	} {
 		clock = clock.Add(time.Minute)
 		var lost []fsm.JVMRoute
@@ -71,7 +71,7 @@ func TestObserver(t *testing.T) {
 	}
 }
 
-// What a replica loses just after its start may have been lost before: it does not say when.
+// An outage noticed just after startup may have begun earlier, and the event says so.
 func TestObserverAfterRestart(t *testing.T) {
 	o := observer{name: "lb1"}
 	start := time.Date(2026, 11, 24, 21, 10, 0, 0, time.UTC)
@@ -89,7 +89,7 @@ func TestObserverAfterRestart(t *testing.T) {
 	}
 }
 
-// Readers go on where they were, also after the first sights are forgotten.
+// Readers resume at the right position after old observations are evicted.
 func TestSightsAreForgotten(t *testing.T) {
 	var s sights
 	next := 0
@@ -108,7 +108,8 @@ func TestSightsAreForgotten(t *testing.T) {
 	}
 }
 
-// What a replica has seen tells which workers were lost at a moment, also after the first sights are forgotten.
+// The unreachable workers at any time can be reconstructed, even after old observations are
+// evicted.
 func TestLostAt(t *testing.T) {
 	start := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	at := func(minute int) time.Time { return start.Add(time.Duration(minute) * time.Minute) }
@@ -138,7 +139,8 @@ func TestLostAt(t *testing.T) {
 	check(7, "w2")
 }
 
-// A worker that a replica had lost is doubtful in the table of that moment, unless it has registered since.
+// A worker that was unreachable is suspect in the historical table, unless it has re-registered
+// since.
 func TestDoubt(t *testing.T) {
 	worker := func(route string) fsm.Command {
 		return fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: fsm.JVMRoute(route),
@@ -158,7 +160,8 @@ func TestDoubt(t *testing.T) {
 	}
 }
 
-// What a replica has seen also tells who led and which replicas answered, after the first sights are forgotten, too.
+// The leader and the unreachable replicas at any time can be reconstructed, even after old
+// observations are evicted.
 func TestReplicasAt(t *testing.T) {
 	start := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	at := func(minute int) time.Time { return start.Add(time.Duration(minute) * time.Minute) }
@@ -185,7 +188,7 @@ func TestReplicasAt(t *testing.T) {
 	}
 	check(7, "lb3: lb1")
 
-	// A replica that joined later is not there, and one that votes since then did not.
+	// A replica that joined later is absent, and one that was promoted later is not a voter.
 	members := []raftnode.Member{{Name: "lb1", Voter: true}, {Name: "lb4", Voter: true}, {Name: "lb5"}}
 	seen := []admin.Event{{Op: "MEMBER", Peer: "lb4", Detail: memberJoined, Time: at(1)}, {Op: "MEMBER", Peer: "lb4", Detail: memberVotes, Time: at(3)},
 		{Op: "MEMBER", Peer: "lb5", Detail: memberJoined, Time: at(4)}}

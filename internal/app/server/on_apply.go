@@ -11,19 +11,18 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// applied gives the effect of an entry to the routing table, to those who follow the history,
-// and to the log for people.
+// onApply propagates an applied entry to the routing table, the event log and the process log.
 //
-// raftnode calls it in the order of the log, and before it answers the worker that sent the
-// command. So this replica routes to a worker before that worker gets its 200.
+// raftnode calls it in log order, before the worker that sent the command gets its reply. This
+// replica therefore routes to a worker by the time the worker receives its 200.
 func (s *Server) applied(a raftnode.Applied, e fsm.Entry, results []fsm.Result) {
-	if s.proxy == nil { // not open yet: openTraffic calls reset
+	if s.proxy == nil { // not open yet; openTraffic builds the first table
 		return
 	}
 	s.follow(a, results)
 	s.entries.add(archive.Record{Index: a.Index, Term: a.Term, Entry: e, Results: results, Hash: a.State.Hash()})
 	defer s.eventLog.Flush()
-	for i := range e.Commands { // an entry without commands has one result all the same
+	for i := range e.Commands { // not results: an entry without commands still has one result
 		for _, v := range results[i].Events {
 			logEvent(s.eventLog.Logger, a, &e.Commands[i], v)
 		}
@@ -31,7 +30,7 @@ func (s *Server) applied(a raftnode.Applied, e fsm.Entry, results []fsm.Result) 
 	s.noteChange(a.Index, e, results)
 }
 
-// noteChange keeps the last event of an entry.
+// recordLastChange stores the last event of an entry for the status.
 func (s *Server) noteChange(index uint64, e fsm.Entry, results []fsm.Result) {
 	for i := len(e.Commands) - 1; i >= 0; i-- {
 		if events := results[i].Events; len(events) > 0 {
@@ -50,7 +49,7 @@ func (s *Server) noteChange(index uint64, e fsm.Entry, results []fsm.Result) {
 	}
 }
 
-// reset replaces the routing table after the state was replaced as a whole, by a snapshot.
+// onReset rebuilds the routing table after the state was replaced by a snapshot.
 func (s *Server) reset(a raftnode.Applied) {
 	if s.proxy != nil {
 		s.follow(a, nil)
@@ -62,8 +61,7 @@ var contextMessages = map[string]string{
 	"ENABLE": "context enabled", "DISABLE": "context disabled", "STOP": "context stopped", "REMOVE": "context removed",
 }
 
-// logEvent writes one line for an event that people want to know of. docs/logging.md lists the
-// messages and their keys.
+// logEvent writes an event to the process log. docs/logging.md lists the messages and their keys.
 func logEvent(log *slog.Logger, a raftnode.Applied, c *fsm.Command, v fsm.Event) {
 	worker := func(more ...any) []any {
 		return append([]any{"worker", string(v.Route), "source", c.Source, "via", c.Replica, "index", a.Index}, more...)
@@ -83,7 +81,8 @@ func logEvent(log *slog.Logger, a raftnode.Applied, c *fsm.Command, v fsm.Event)
 			message, args = "worker removed", worker()
 			break
 		}
-		// Thousands come at once when workers register, so this way allocates nothing.
+		// Registrations produce thousands of these events in a burst, so this path does not
+		// allocate.
 		log.LogAttrs(context.Background(), slog.LevelInfo, contextMessages[v.Op],
 			slog.String("worker", string(v.Route)), slog.String("context", string(v.Context)), slog.String("aliases", v.Detail), slog.Uint64("index", a.Index))
 		return
@@ -106,7 +105,7 @@ func logEvent(log *slog.Logger, a raftnode.Applied, c *fsm.Command, v fsm.Event)
 		if c.Reason != "" {
 			args = append(args, "reason", c.Reason)
 		}
-	case "SCHEMA": // an older program cannot read the log from here on
+	case "SCHEMA": // older binaries cannot read the log from here on
 		message, args = "log version raised", []any{"what", v.Detail, "index", a.Index}
 	default:
 		log.Debug("state changed", "op", v.Op, "worker", string(v.Route), "what", v.Detail, "index", a.Index)

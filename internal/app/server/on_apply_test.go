@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// The log says which shared keys an operator has changed, down to the rule.
+// The process log shows which shared keys an operator changed, down to the individual rule.
 func TestSettingsAreLogged(t *testing.T) {
 	settings := func(status int) *fsm.Settings {
 		s := fsm.DefaultSettings()

@@ -12,10 +12,10 @@ import (
 	"github.com/quorate/quorate/config"
 )
 
-// A replica that is told to stop ends although its disk does not let it start.
+// A replica exits on request even if a hung disk blocks its startup.
 func TestStopWhileOpening(t *testing.T) {
 	dir := t.TempDir()
-	hangs := filepath.Join(dir, "replica.json") // whoever reads a pipe waits for a writer
+	hangs := filepath.Join(dir, "replica.json") // reading a FIFO blocks until a writer opens it
 	if err := syscall.Mkfifo(hangs, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -27,7 +27,7 @@ func TestStopWhileOpening(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- New(Options{Config: conf, Logs: testLogs(t, conf, io.Discard)}).Run(ctx) }()
-	writer, err := os.OpenFile(hangs, os.O_WRONLY, 0) // it waits for the reader
+	writer, err := os.OpenFile(hangs, os.O_WRONLY, 0) // blocks until the replica opens the FIFO
 	if err != nil {
 		t.Fatal(err)
 	}

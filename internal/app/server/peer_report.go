@@ -8,13 +8,13 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// Some facts never enter the log: each replica has its own, and tells the others once a
-// second. See "Replicated and local state" in docs/architecture.md.
+// Some state is local to each replica and never enters the Raft log. Replicas exchange it in
+// reports once per second. See "Replicated and local state" in docs/architecture.md.
 
-// report is what this replica tells the others. It is called only while the replica runs, when
-// every part is open.
+// peerReport returns this replica's report for its peers. It is called only while the replica is
+// running, so all components are open.
 func (s *Server) report() raftnode.Report {
-	unchecked := s.proxy.Unchecked() // before Unreachable: a check may end between the two
+	unchecked := s.proxy.Unchecked() // read before Unreachable, because a check can complete in between
 	unreachable := s.proxy.Unreachable()
 	r := raftnode.Report{
 		Ready:        len(s.notReady()) == 0,
@@ -45,7 +45,7 @@ func (s *Server) report() raftnode.Report {
 	return r
 }
 
-// hints are the other replicas that gossip shows.
+// gossipHints returns the other replicas known through gossip.
 func (s *Server) hints() []raftnode.Hint {
 	if s.gossip == nil {
 		return nil

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/proxy/accesslog"
 )
 
-// openAccessLog opens the access log. A replica without listeners for users has no requests to
-// log.
+// openAccessLog opens the access log, unless it is disabled or the replica has no traffic
+// listeners.
 func (s *Server) openAccessLog() error {
 	c := s.conf.AccessLog
 	if !c.Enabled || len(s.conf.Traffic.Listeners) == 0 {
@@ -25,7 +25,7 @@ func (s *Server) openAccessLog() error {
 	return err
 }
 
-// openTraffic opens the listeners for users, and builds the first routing table.
+// openTraffic opens the traffic listeners and builds the first routing table.
 func (s *Server) openTraffic() error {
 	t, u := s.conf.Traffic, s.conf.Upstream
 	pc := proxy.Config{
@@ -65,7 +65,9 @@ func (s *Server) openTraffic() error {
 		Log:              s.log,
 	}
 	if m := pc.Upstream.MaxIdle; m != nil && *m == 0 {
-		*m = -1 // in the file 0 means no limit; for the proxy, as in a worker's smax, it means that none is kept
+		// In the configuration, 0 means no limit. In the proxy, as in a worker's smax, 0 means no
+		// idle connections.
+		*m = -1
 	}
 	var err error
 	if pc.Upstream.TLS, err = upstreamTLS(u.TLS); err != nil {
@@ -126,7 +128,7 @@ func (s *Server) openTraffic() error {
 	return nil
 }
 
-// tuning has the settings that SIGHUP changes in the running proxy.
+// proxyTuning returns the proxy settings that a reload can change.
 func tuning(t config.Traffic, log *slog.Logger) proxy.Tuning {
 	return proxy.Tuning{
 		TrustedProxies: t.TrustedProxies,
@@ -150,11 +152,12 @@ func closeAll(ls []proxy.Listener) {
 	}
 }
 
-// clientNamed refuses clients whose certificate has none of the names.
+// verifyClientNames returns a function that rejects client certificates that match none of the
+// names.
 func clientNamed(names []string) func(tls.ConnectionState) error {
 	return func(c tls.ConnectionState) error {
 		if len(c.PeerCertificates) == 0 {
-			return nil // client_auth decides whether a client needs one
+			return nil // client_auth decides whether a certificate is required
 		}
 		for _, n := range names {
 			if c.PeerCertificates[0].Subject.CommonName == n || c.PeerCertificates[0].VerifyHostname(n) == nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// notReady lists the reasons why this replica should get no traffic; none if it is ready.
+// notReady returns the reasons why this replica should not receive traffic, or nil if it is ready.
 func (s *Server) notReady() []string {
 	var reasons []string
 	if s.stopping.Load() {
@@ -43,8 +43,8 @@ func (s *Server) isLastReplica() bool {
 	})
 }
 
-// compare looks each second whether users should go to other replicas. It begins when this one has what its
-// cluster had decided, and ends with ctx.
+// watchReadiness checks every second whether other replicas are better placed to serve traffic. It
+// starts after the initial catch-up and runs until ctx is canceled.
 func (s *Server) compare(ctx context.Context) error {
 	select {
 	case <-s.learning.done:
@@ -62,12 +62,13 @@ func (s *Server) compare(ctx context.Context) error {
 	return nil
 }
 
-// cutOffAfter is for how long a replica may reach no worker while others do, before users should go to them.
-// If all workers have died, the replicas notice that within some seconds of each other.
+// cutOffAfter is how long a replica must be cut off from all workers before it reports not ready.
+// The delay covers the case that all workers have failed, which replicas notice a few seconds
+// apart.
 const cutOffAfter = 10 * time.Second
 
-// cutOff says whether this replica reaches none of the workers while another one that serves users reaches
-// some. If none does, this one is as good as any.
+// isCutOff reports whether this replica reaches no worker while another replica that serves traffic
+// reaches at least one. If there is no such replica, moving traffic would not help.
 func cutOff(unreachable, workers int, members []raftnode.Member) bool {
 	return workers > 0 && unreachable >= workers && slices.ContainsFunc(members, func(m raftnode.Member) bool {
 		r := &m.Report
@@ -75,7 +76,7 @@ func cutOff(unreachable, workers int, members []raftnode.Member) bool {
 	})
 }
 
-// lookCutOff notes whether users should go to other replicas, because this one reaches no worker.
+// setCutOff records whether this replica is cut off from all workers, and logs transitions.
 func (s *Server) lookCutOff(off bool) {
 	switch was := s.cutOff.Swap(off); {
 	case off && !was:
@@ -85,7 +86,7 @@ func (s *Server) lookCutOff(off bool) {
 	}
 }
 
-// lookBehind notes whether users should go to other replicas, because this one cannot follow the log.
+// setBehind records whether this replica lags behind the others, and logs transitions.
 func (s *Server) lookBehind(behind bool) {
 	switch was := s.behind.Swap(behind); {
 	case behind && !was:
@@ -95,8 +96,8 @@ func (s *Server) lookBehind(behind bool) {
 	}
 }
 
-// overtaken says whether another replica serves users by a newer state than that of index. If none
-// does, this one is as good as any.
+// peerHasNewerState reports whether another replica serves traffic with a state newer than index.
+// If none does, moving traffic would not help.
 func overtaken(index uint64, members []raftnode.Member) bool {
 	return slices.ContainsFunc(members, func(m raftnode.Member) bool {
 		r := &m.Report

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// A replica that cannot follow the log leaves users to those that can. If there is none, it serves them.
+// A lagging replica gives up its traffic only if another replica serves with a newer state.
 func TestOvertaken(t *testing.T) {
 	other := func(change func(*raftnode.Member)) []raftnode.Member {
 		m := raftnode.Member{Name: "lb2", Reachable: true, Report: raftnode.Report{Ready: true, AppliedIndex: 9, Addresses: raftnode.Addresses{Traffic: []string{"10.0.0.12:8080"}}}}
@@ -37,8 +37,8 @@ func TestCutOff(t *testing.T) {
 	for _, c := range []struct {
 		name                 string
 		unreachable, workers int
-		others               []fsm.JVMRoute // that the other replica does not reach
-		ready                bool           // the other one is
+		others               []fsm.JVMRoute // workers that the other replica cannot reach
+		ready                bool           // the other replica is ready
 		want                 bool
 	}{
 		{"there are no workers", 0, 0, nil, true, false},

@@ -13,14 +13,14 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// surveyTime is how long Survey looks for the other members before it calls them lost.
+// surveyTime is how long Survey searches for the other members before it considers them lost.
 const surveyTime = 5 * time.Second
 
-// Survivor is a replica that serves nobody and can be made a cluster of its own: `quorate
-// recover`.
+// Survivor is a replica that `quorate recover` opens in order to form a new cluster from its state.
+// It serves no traffic.
 type Survivor struct{ s *Server }
 
-// OpenSurvivor opens the data directory and the cluster's ports. Close must be called.
+// OpenSurvivor opens the data directory and the cluster ports. The caller must call Close.
 func OpenSurvivor(o Options) (*Survivor, error) {
 	v := &Survivor{New(o)}
 	if err := v.s.openReplica(); err != nil {
@@ -29,15 +29,15 @@ func OpenSurvivor(o Options) (*Survivor, error) {
 	return v, nil
 }
 
-// Close gives all files of the data directory to the owner of the directory: an operator
-// recovers as root, but the service runs as a user of its own.
+// Close closes the replica and assigns all files in the data directory to the directory's owner.
+// Operators run recovery as root, but the service runs as its own user.
 func (v *Survivor) Close() error {
 	v.s.close()
 	return keepOwner(v.s.conf.Replica.DataDir)
 }
 
-// Survey looks for the other members, where gossip shows them and where they were last. It
-// fails if one answers. waiting is called again and again with the time that is left.
+// Survey searches for the other members through gossip and at their last known addresses. It fails
+// if any of them responds. waiting is called periodically with the remaining time.
 func (v *Survivor) Survey(ctx context.Context, waiting func(left time.Duration)) (raftnode.Survivor, error) {
 	ctx, cancel := context.WithTimeout(ctx, surveyTime)
 	defer cancel()
@@ -58,8 +58,8 @@ func (v *Survivor) Survey(ctx context.Context, waiting func(left time.Duration))
 	return v.s.replica.Survey(ctx)
 }
 
-// Recover makes this replica the only member of a new cluster, which has its state, and
-// returns the cluster's id.
+// Recover forms a new cluster with this replica's state and with this replica as the only member.
+// It returns the new cluster ID.
 func (v *Survivor) Recover() (string, error) { return v.s.replica.Recover() }
 
 func keepOwner(dir string) error {

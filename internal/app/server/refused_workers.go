@@ -10,10 +10,10 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// maxRefused is how many refused workers `quorate status` names.
+// maxRefused is the number of rejected workers that `quorate status` lists.
 const maxRefused = 10
 
-// refused lists the workers that this replica has refused lately, for the others.
+// recentRefusals lists the workers that this replica has recently rejected, for its peer report.
 func (s *Server) refused() (list []raftnode.Refused) {
 	for _, r := range s.mcmp.Refused() {
 		if len(list) < maxRefused {
@@ -23,7 +23,7 @@ func (s *Server) refused() (list []raftnode.Refused) {
 	return list
 }
 
-// refusals makes a problem of each worker that a replica has refused.
+// refusalProblems returns a problem for each worker that any replica has rejected.
 func refusals(members []raftnode.Member, now time.Time) (problems []raftnode.Problem) {
 	for _, r := range refusedWorkers(members, now) {
 		problems = append(problems, raftnode.Problem{Code: problem.WorkerRefused, Since: r.Since,
@@ -32,8 +32,8 @@ func refusals(members []raftnode.Member, now time.Time) (problems []raftnode.Pro
 	return problems
 }
 
-// refusedWorkers lists the workers that a replica has refused. Most workers send the same to all replicas, so a worker is
-// named once.
+// refusedWorkers lists the workers that any replica has rejected. Workers usually send the same
+// messages to all replicas, so duplicates are removed.
 func refusedWorkers(members []raftnode.Member, now time.Time) (list []admin.RefusedWorker) {
 	var all []raftnode.Refused
 	for _, m := range members {

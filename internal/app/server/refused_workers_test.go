@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// A worker that several replicas have refused is named once, with the last reason.
+// A worker that several replicas have rejected is listed once, with the latest reason.
 func TestRefusals(t *testing.T) {
 	now := time.Now()
 	says := func(name string, age time.Duration, list ...raftnode.Refused) raftnode.Member {

@@ -13,30 +13,30 @@ import (
 	"github.com/quorate/quorate/config"
 )
 
-// lookEvery is the time between two looks at the files of certificates.
+// certCheckInterval is how often certificate files are checked for changes.
 const lookEvery = time.Second
 
-// reloader applies changes of the configuration and of its files while the replica runs:
+// reloader applies changes to the configuration and related files at run time:
 //
-//	SIGHUP       certificates, tokens, the cluster's secret, the key of advertising, log level, timeouts, limits,
-//	             trusted proxies
-//	SIGUSR1      opens log files again under their names
-//	by itself    certificates whose files have changed
+//	SIGHUP         certificates, tokens, cluster secret, advertise key, log level, timeouts,
+//	               limits, trusted proxies
+//	SIGUSR1        reopens the log files
+//	automatically  certificates whose files have changed
 //
-// The log names all other keys that have changed. They have no effect until a restart.
-// docs/configuration.md marks the keys that SIGHUP changes.
+// Changes to other keys are logged and take effect at the next restart. docs/configuration.md marks
+// the keys that SIGHUP reloads.
 type reloader struct {
 	s         *Server
 	load      func() (*config.Config, error)
 	hup, usr1 chan os.Signal
 
-	// Only Run uses these.
-	running *config.Config    // the values in use, key by key
-	held    map[string]string // digests of the files in use, by key
+	// The following fields are used only by Run.
+	running *config.Config    // the configuration in effect
+	held    map[string]string // digests of the files in effect, by key
 }
 
-// newReloader catches the signals from now on, so that they do not end the process. Run acts
-// on them.
+// newReloader installs the signal handlers immediately, so that the signals cannot terminate the
+// process before Run starts.
 func newReloader(s *Server, load func() (*config.Config, error)) *reloader {
 	r := &reloader{
 		s: s, load: load,
@@ -48,13 +48,13 @@ func newReloader(s *Server, load func() (*config.Config, error)) *reloader {
 	return r
 }
 
-// close gives the signals back.
+// close removes the signal handlers.
 func (r *reloader) close() {
 	signal.Stop(r.hup)
 	signal.Stop(r.usr1)
 }
 
-// Run reloads until ctx ends.
+// Run handles reloads until ctx is canceled.
 func (r *reloader) Run(ctx context.Context) error {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
@@ -72,7 +72,7 @@ func (r *reloader) Run(ctx context.Context) error {
 	}
 }
 
-// reload is called at SIGHUP.
+// reload handles SIGHUP.
 func (r *reloader) reload() {
 	defer r.s.supervisor.Reloading()()
 	changed, restart, err := r.takeOver()
@@ -84,8 +84,8 @@ func (r *reloader) reload() {
 	r.s.warnOfShared()
 }
 
-// takeOver applies the keys that can change now, and returns them, and those that need a
-// restart. It reads everything before it changes anything.
+// applyConfig loads the configuration and applies the reloadable keys. It returns the keys that
+// were changed and those that require a restart. It reads all files before it changes anything.
 func (r *reloader) takeOver() (changed, restart []string, err error) {
 	conf, err := r.load()
 	if err != nil {
@@ -138,7 +138,7 @@ func (r *reloader) takeOver() (changed, restart []string, err error) {
 	return changed, restart, nil
 }
 
-// with adds a key to a list, unless the list has it.
+// appendUnique appends key unless keys already contains it.
 func with(keys []string, key string) []string {
 	if slices.Contains(keys, key) {
 		return keys
@@ -146,12 +146,11 @@ func with(keys []string, key string) []string {
 	return append(keys, key)
 }
 
-// inForce is the configuration running with those values from conf that can change without a
-// restart.
+// mergeReloadable returns a copy of running with the reloadable values taken from conf.
 //
-// Keys that decide who may connect at all, such as client_auth or whether tokens are needed,
-// are not among them. Else a reload could remove one protection while the one that replaces it
-// needs a restart.
+// Keys that control who may connect, such as client_auth or whether tokens are required, are not
+// reloadable. Otherwise a reload could remove one protection while its replacement still awaits a
+// restart.
 func inForce(running, conf *config.Config) *config.Config {
 	next := *running
 	next.Log.Level = conf.Log.Level
@@ -197,14 +196,14 @@ func inForce(running, conf *config.Config) *config.Config {
 	return &next
 }
 
-// rename replaces the name of a file by another, if both are given.
+// replaceFileName sets *file to by if neither is empty.
 func rename(file *string, by string) {
 	if *file != "" && by != "" {
 		*file = by
 	}
 }
 
-// reopen is called at SIGUSR1.
+// reopenLogs handles SIGUSR1.
 func (r *reloader) reopen() {
 	err := r.s.options.Logs.Reopen()
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// filesOf lists the TLS files of all listeners, by the key of the listener's section tls.
+// listenerFiles returns the TLS files of all listeners, by the key of each listener's tls section.
 func filesOf(c *config.Config) map[string]tlsFiles {
 	files := map[string]tlsFiles{}
 	for i, l := range c.Traffic.Listeners {
@@ -34,15 +34,15 @@ func listenerKey(section string, i int) string {
 	return section + ".listeners[" + strconv.Itoa(i) + "]"
 }
 
-// Keys of files whose contents are compared at a reload. The certificates of listeners are not
-// here: type certificates looks after them.
+// Keys of the files whose contents a reload compares. Listener certificates are handled by the
+// certificates type instead.
 var (
 	tokenKeys = []string{"cluster.secret_file", "cluster.tls.cert_file", "cluster.tls.key_file", "cluster.tls.ca_file",
 		"mcmp.tokens_file", "mcmp.advertise.security_key_file", "admin.tokens_file"}
 	restartKeys = []string{"upstream.ajp.secret_file", "upstream.tls.ca_file", "upstream.tls.cert_file", "upstream.tls.key_file"}
 )
 
-// digests are the SHA-256 sums of the files of tokenKeys and restartKeys, by key.
+// fileDigests returns the SHA-256 digests of the files of credentialKeys and restartKeys, by key.
 func digests(c *config.Config) map[string]string {
 	all := map[string]string{}
 	for key, file := range map[string]string{
@@ -61,7 +61,7 @@ func digests(c *config.Config) map[string]string {
 		if file == "" {
 			continue
 		}
-		text, err := os.ReadFile(file) // an unreadable file was reported when the configuration was read
+		text, err := os.ReadFile(file) // loading the configuration has reported any error
 		if err == nil {
 			all[key] = fmt.Sprintf("%x", sha256.Sum256(text))
 		}
@@ -69,20 +69,19 @@ func digests(c *config.Config) map[string]string {
 	return all
 }
 
-// tokens are the contents of the files of tokenKeys.
+// credentials holds the contents of the files of credentialKeys.
 type tokens struct {
 	taken map[string]bool // keys whose files were read
 	mcmp  []string
-	key   []byte // for advertising
+	key   []byte // advertise security key
 	admin []admin.Token
 
 	secrets []raftnode.Secret
-	cluster *raftnode.Credentials // of cluster.tls
-	pair    config.Certificate    // its files
+	cluster *raftnode.Credentials // from cluster.tls
+	pair    config.Certificate    // the files of cluster.tls
 }
 
-// readTokens reads the files that have the same name in next and conf: those that a reload can
-// change.
+// readCredentials reads the reloadable files, which are those with the same name in next and conf.
 func readTokens(next, conf *config.Config) (t tokens, err error) {
 	t.taken = map[string]bool{}
 	if file := conf.Cluster.SecretFile; file != "" && file == next.Cluster.SecretFile {
@@ -121,7 +120,7 @@ func readTokens(next, conf *config.Config) (t tokens, err error) {
 	return t, nil
 }
 
-// give makes the running parts use the tokens.
+// applyTo passes the credentials to the running components.
 func (t *tokens) give(s *Server) error {
 	if t.secrets != nil {
 		if err := s.replica.UseSecrets(t.secrets); err != nil {

@@ -11,8 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/app/logging"
 )
 
-// inCertFolder changes to a folder with the certificates a, b and c, and two
-// files of tokens.
+// chdirToCertDir changes to a directory with the certificates a, b and c and two token files.
 func inCertFolder(t *testing.T) {
 	s := newCertFolder(t)
 	t.Chdir(s.dir)
@@ -43,7 +42,7 @@ func testLogs(t *testing.T, conf *config.Config, w io.Writer) *logging.Log {
 	return l
 }
 
-// Which keys a running replica changes at a reload, and which need a restart.
+// Changed keys are split into those that a reload applies and those that require a restart.
 func TestInForce(t *testing.T) {
 	inCertFolder(t)
 	tls := func(listener, pair string, more ...string) []string {
@@ -96,7 +95,7 @@ func TestInForce(t *testing.T) {
 	}
 }
 
-// A file with other contents counts as a change of its key.
+// New file contents count as a change of the key that refers to the file.
 func TestDigests(t *testing.T) {
 	inCertFolder(t)
 	c := loaded(t, "admin.tokens_file=tokens", "mcmp.tokens_file=more", "upstream.tls.ca_file=a.pem")

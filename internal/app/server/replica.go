@@ -13,7 +13,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// openReplica opens the data directory and the cluster port, and gossip if there is a cluster.
+// openReplica opens the data directory and, unless the replica is standalone, the cluster and
+// gossip ports.
 func (s *Server) openReplica() error {
 	c := s.conf
 	rc := raftnode.Config{
@@ -70,7 +71,7 @@ func (s *Server) openReplica() error {
 	} else if err != nil {
 		return hostenv.ExplainListen(err, "cluster.address", c.Cluster.Address)
 	}
-	if s.replica.ClusterID() == "" { // it may form one, by this configuration
+	if s.replica.ClusterID() == "" { // it may bootstrap a cluster from this configuration
 		if err := CheckShared(c); err != nil {
 			return ConfigError{Err: err}
 		}

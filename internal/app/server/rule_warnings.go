@@ -9,11 +9,12 @@ import (
 	"github.com/quorate/quorate/proxy"
 )
 
-// mostDoubts is how many doubts of one kind are told.
+// maxWarnings is the number of warnings of each kind that are reported.
 const mostDoubts = 3
 
-// doubts says what the rules of a cluster do after some commands, with its workers, that hardly anybody means: only
-// the cluster knows which workers there are.
+// ruleWarnings returns warnings about probably unintended effects of the rules after the commands
+// have been applied. They depend on the registered workers, so the configuration check cannot find
+// them.
 func doubts(s *fsm.State, commands []fsm.Command) (list []string) {
 	for _, c := range commands {
 		c.Origin = fsm.FromOperator

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Only the cluster knows what its rules leave open, and which balancers there are.
+// Warnings report restrictions that another host name bypasses, and balancers without workers.
 func TestDoubts(t *testing.T) {
 	s := applied(t, newestState(t),
 		fsm.Command{Op: fsm.OpConfig, Route: "app-1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}},
@@ -38,7 +38,7 @@ func TestDoubts(t *testing.T) {
 	}
 }
 
-// A program that has written a key in the wrong place must not think that it is done.
+// A misplaced or misspelled key is an error, so that an API client does not assume it was applied.
 func TestSettleRefusesSlips(t *testing.T) {
 	for body, ok := range map[string]bool{
 		`{"rules": []}`:                              false,
@@ -49,7 +49,7 @@ func TestSettleRefusesSlips(t *testing.T) {
 		`{"shared": {"voters": 3}, "shard": {}}`:     false,
 		`{"shared": {"voters": 3}, "dry_run": true}`: false,
 		`{"shared": {"voters": 3}, "log": {"level": "info"}}`: true,
-		"shared: {voters: 3}\nshard: {}\n":                    true, // the command line of the first release sends the whole file
+		"shared: {voters: 3}\nshard: {}\n":                    true, // the first release's command line sends the whole file
 	} {
 		if _, _, err := (operator{}).settle([]byte(body), fsm.New().Settings()); (err == nil) != ok {
 			t.Errorf("%s: %v", body, err)

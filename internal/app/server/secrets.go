@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// CheckFiles reads the files with secrets and tokens that a configuration names, as the replica does.
-// The error has a line for each that is wrong, with its place in the configuration.
+// CheckFiles reads the secret and token files of a configuration in the same way as a replica. The
+// error has one line for each invalid file, with its position in the configuration.
 func CheckFiles(c *config.Config) error {
 	wrong := map[string]string{}
 	check := func(err error) {
@@ -37,12 +37,13 @@ func CheckFiles(c *config.Config) error {
 	return c.Refused(wrong)
 }
 
-// fileError says what is wrong in a file that a key names.
+// fileError reports an invalid file that a configuration key refers to.
 type fileError struct{ key, file, reason string }
 
 func (e fileError) Error() string { return e.key + ": " + e.file + ": " + e.reason }
 
-// readFor reads the file that a key names. Without a name there is nothing to read.
+// readKeyFile reads the file that a configuration key refers to. It returns the zero value if file
+// is empty.
 func readFor[T any](key, file string, read func(file string) (T, error)) (T, error) {
 	var none T
 	if file == "" {
@@ -53,7 +54,7 @@ func readFor[T any](key, file string, read func(file string) (T, error)) (T, err
 		return got, nil
 	}
 	reason := err.Error()
-	if e, ok := errors.AsType[*textfile.ContentError](err); ok { // fileError has the name of the file
+	if e, ok := errors.AsType[*textfile.ContentError](err); ok { // fileError adds the file name itself
 		if reason = e.Err.Error(); e.Line > 0 {
 			reason = fmt.Sprintf("line %d: %v", e.Line, e.Err)
 		}
@@ -63,15 +64,15 @@ func readFor[T any](key, file string, read func(file string) (T, error)) (T, err
 	return none, ConfigError{Err: fileError{key, file, reason}}
 }
 
-// secretsOf reads cluster.secret_file; nil without one.
+// clusterSecrets reads cluster.secret_file. It returns nil if the key is not set.
 func secretsOf(c *config.Config) ([]raftnode.Secret, error) {
 	return readFor("cluster.secret_file", c.Cluster.SecretFile, func(file string) ([]raftnode.Secret, error) {
-		secrets, _, err := raftnode.ReadSecretFile(file) // config has warned of its mode
+		secrets, _, err := raftnode.ReadSecretFile(file) // package config has warned about the file mode
 		return secrets, err
 	})
 }
 
-// mcmpTokens reads mcmp.tokens_file, which has a token in each line.
+// mcmpTokens reads mcmp.tokens_file, which holds one token per line.
 func mcmpTokens(c *config.Config) ([]string, error) {
 	return readFor("mcmp.tokens_file", c.MCMP.TokensFile, func(file string) ([]string, error) {
 		text, err := textfile.Text(file)
@@ -94,11 +95,11 @@ func adminTokens(c *config.Config) ([]admin.Token, error) {
 	return readFor("admin.tokens_file", c.Admin.TokensFile, admin.ReadTokens)
 }
 
-// advertiseKey reads mcmp.advertise.security_key_file; nil without a file.
+// advertiseKey reads mcmp.advertise.security_key_file. It returns nil if the key is not set.
 func advertiseKey(c *config.Config) ([]byte, error) {
 	return readFor("mcmp.advertise.security_key_file", c.MCMP.Advertise.SecurityKeyFile, func(file string) ([]byte, error) {
 		key, err := textfile.Text(file)
-		key = bytes.TrimRight(key, "\r\n") // blanks are part of it, as in httpd
+		key = bytes.TrimRight(key, "\r\n") // spaces are significant, as in httpd
 		if err == nil {
 			err = advertise.CheckKey(key)
 		}
@@ -106,12 +107,12 @@ func advertiseKey(c *config.Config) ([]byte, error) {
 	})
 }
 
-// ajpSecret reads upstream.ajp.secret_file; "" without one.
+// ajpSecret reads upstream.ajp.secret_file. It returns "" if the key is not set.
 func ajpSecret(c *config.Config) (string, error) {
 	return readFor("upstream.ajp.secret_file", c.Upstream.AJP.SecretFile, oneLine)
 }
 
-// oneLine reads a file with one secret.
+// readSecretLine reads a file that holds a single secret on one line.
 func oneLine(file string) (string, error) {
 	text, err := textfile.Text(file)
 	if err != nil {

@@ -1,9 +1,9 @@
-// Package server is one replica: it opens the proxy, the listener for workers, the admin port
-// and the member of the Raft cluster, connects them, reloads them, and stops them in order.
+// Package server assembles one replica. It opens the proxy, the MCMP listeners, the admin port and
+// the Raft node, connects them, reloads them and shuts them down gracefully.
 //
-// The packages that it opens do not know each other. What one needs of another is a func in
-// its Config, and this package hands it over. An orderly stop cuts off no request that ends
-// within replica.drain_timeout.
+// These components do not import each other. Each declares its dependencies as callbacks in its
+// Config, and this package supplies them. A graceful shutdown does not interrupt any request that
+// completes within replica.drain_timeout.
 package server
 
 import (
@@ -34,64 +34,65 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// Options are what a replica needs from the command line.
+// Options holds what the command line provides to a replica.
 type Options struct {
 	Config     *config.Config
-	ConfigFile string                         // where Config was read from
-	Reload     func() (*config.Config, error) // reads the configuration again, at SIGHUP
+	ConfigFile string                         // path from which Config was loaded
+	Reload     func() (*config.Config, error) // reloads the configuration on SIGHUP
 	Logs       *logging.Log
 
 	Version, Revision string
-	WriteVersion      func(io.Writer) error // the text of `quorate version`, for bundles
+	WriteVersion      func(io.Writer) error // writes the output of `quorate version` for support bundles
 
-	// CheckLog looks for damage in a log file. It does so in another process, because bbolt
-	// can end the process that opens a damaged file.
+	// CheckLog checks a Raft log file for corruption. It runs in a subprocess, because bbolt can
+	// crash the process that opens a corrupt file.
 	CheckLog func(path string, thorough bool) error
 
-	// Ready is called once all listeners accept. Nil: a line in the log says so.
+	// Ready is called once all listeners accept connections. If it is nil, a line is logged
+	// instead.
 	Ready func(listening admin.Addresses, workers int)
 }
 
-// Server is one replica: its parts, and what each of them needs to know of the others.
+// Server is one replica: its components and the state they share.
 type Server struct {
 	options     Options
-	conf        *config.Config                // as at the start
-	written     atomic.Pointer[config.Config] // as last read
+	conf        *config.Config                // as loaded at startup
+	written     atomic.Pointer[config.Config] // as most recently loaded
 	compared    atomic.Pointer[compared]
 	workerDrift workerDrift
 	deployed    atomic.Pointer[deployed]
 	shown       shownKeys
 	log         *slog.Logger
-	eventLog    *logging.Sheet // lines of the log about the entry that is applied
+	eventLog    *logging.Sheet // batches the process log lines of one applied entry
 	start       time.Time
 
 	replica *raftnode.Replica
-	cluster wiring.Cluster // replica, for those who register workers
-	gossip  *gossip.Gossip // nil without a cluster
+	cluster wiring.Cluster // adapts replica for MCMP
+	gossip  *gossip.Gossip // nil on a standalone replica
 	proxy   *proxy.Proxy
 	mcmp    *mcmp.Server
 	admin   *admin.Server
-	access  *accesslog.Log    // nil: no access log
-	adverts *advertise.Sender // nil: no advertising
+	access  *accesslog.Log    // nil if the access log is disabled
+	adverts *advertise.Sender // nil if advertising is disabled
 
 	certificates *certificates
-	supervisor   *hostenv.Supervisor // nil: none listens
+	supervisor   *hostenv.Supervisor // nil without a service manager
 
-	addresses  admin.Addresses // where this replica listens, without those of the cluster, see listens
+	addresses  admin.Addresses // excludes the cluster addresses; see listenAddresses
 	registry   *prometheus.Registry
-	accepting  atomic.Bool // all listeners accept
-	stopping   atomic.Bool // an orderly stop has begun
-	knows      atomic.Bool // this replica knows what is deployed, perhaps not the newest
+	accepting  atomic.Bool // all listeners accept connections
+	stopping   atomic.Bool // a graceful shutdown has started
+	knows      atomic.Bool // the replica has a state to route with, though possibly a stale one
 	polls      readinessPolls
 	learning   learning
-	overslept  atomic.Int64             // pauses of this process after which it has caught up
-	behind     atomic.Bool              // this replica cannot follow the log, and others can
-	cutOff     atomic.Bool              // this replica reaches no worker, and others do
-	diverged   chan raftnode.Divergence // holds one
+	overslept  atomic.Int64             // number of process pauses after which it has caught up
+	behind     atomic.Bool              // this replica lags behind the log while others keep up
+	cutOff     atomic.Bool              // this replica reaches no worker while others do
+	diverged   chan raftnode.Divergence // buffered, capacity 1
 	lastChange atomic.Pointer[admin.Change]
-	moved      atomic.Pointer[raftnode.Moved] // how operators moved the leadership last, through this replica
+	moved      atomic.Pointer[raftnode.Moved] // the last leadership transfer requested through this replica
 	workers    workers
-	hour       func(context.Context) admin.TrafficHistory // traffic of the last hour, see openHour
+	hour       func(context.Context) admin.TrafficHistory // see newTrafficHandler
 	entries    entries
 	library    library
 	chronicle  chronicle
@@ -99,7 +100,7 @@ type Server struct {
 	observer   observer
 }
 
-// New prepares a replica. Run opens it.
+// New returns a Server. It opens nothing until Run is called.
 func New(o Options) *Server {
 	s := &Server{options: o, conf: o.Config, log: o.Logs.Logger, eventLog: o.Logs.Sheet(), start: time.Now(), registry: prometheus.NewRegistry(),
 		entries:      entries{dir: o.Config.Replica.DataDir, log: o.Logs.Logger},
@@ -112,18 +113,18 @@ func New(o Options) *Server {
 	return s
 }
 
-// Run opens everything, runs everything, and stops it in order once ctx has ended. A further
-// SIGINT or SIGTERM then ends the process at once.
+// Run opens and runs all components, and shuts down gracefully when ctx is canceled. A further
+// SIGINT or SIGTERM during the shutdown terminates the process immediately.
 func (s *Server) Run(ctx context.Context) error {
 	reload := newReloader(s, s.options.Reload)
 	defer reload.close()
-	// net/http's Transport reports answers without a request to the standard logger only.
+	// net/http's Transport reports unsolicited responses only to the standard logger.
 	stdlog.SetFlags(0)
 	stdlog.SetOutput(slog.NewLogLogger(s.log.Handler(), slog.LevelDebug).Writer())
-	// If the program that reads the output ends, a write fails. That must not end the replica.
+	// A write to a closed pipe, as when the log reader exits, must not terminate the replica.
 	signal.Ignore(syscall.SIGPIPE)
-	// A crash must end in SIGABRT. Go's own exit code for it, 2, means a wrong configuration
-	// here, after which a service manager does not start the replica again.
+	// A crash must end with SIGABRT. Go's default exit code for a panic, 2, means an invalid
+	// configuration here, and a service manager would not restart the replica.
 	debug.SetTraceback("crash")
 	s.log.Info("starting", "version", s.options.Version, "config", s.options.ConfigFile)
 	s.supervisor = hostenv.OpenSupervisor(s.log)
@@ -132,7 +133,7 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 
 	running := newTasks()
-	accessLog := newTasks() // ends after all others, which write to it
+	accessLog := newTasks() // stopped last, because the other tasks write to it
 	if s.access != nil {
 		accessLog.run("access log", s.access.Run)
 	}
@@ -159,7 +160,7 @@ func (s *Server) Run(ctx context.Context) error {
 	failed := s.untilEnd(ctx, running)
 	began := time.Now()
 	defer endAtNextSignal(s.options.Logs, began)()
-	s.stopping.Store(true) // not ready, from now on
+	s.stopping.Store(true) // readiness checks fail from now on
 	readyDelay := s.readyDelay()
 	s.supervisor.Stopping(s.shutdownTimeout(readyDelay))
 	if failed != nil {
@@ -179,8 +180,8 @@ func (s *Server) Run(ctx context.Context) error {
 	return failed
 }
 
-// openBefore opens everything. If ctx ends meanwhile it does not wait for a disk that hangs: the process
-// must end then.
+// openOrAbort opens all components. If ctx is canceled in the meantime, it waits only briefly, so
+// that a hung disk cannot keep the process from exiting.
 func (s *Server) openBefore(ctx context.Context) error {
 	opened := make(chan error, 1)
 	go func() {
@@ -203,8 +204,8 @@ func (s *Server) openBefore(ctx context.Context) error {
 	}
 }
 
-// open takes every address and opens every file. Nothing is answered yet. The proxy has a
-// routing table before its listeners accept.
+// open binds all addresses and opens all files, but does not serve yet. The proxy has a routing
+// table before its listeners accept connections.
 func (s *Server) open() error {
 	for _, open := range []func() error{s.openReplica, s.openAccessLog, s.openTraffic, s.openMCMP, s.openAdvertise, s.openAdmin} {
 		if err := open(); err != nil {
@@ -214,7 +215,7 @@ func (s *Server) open() error {
 	return nil
 }
 
-// close gives back what open has taken, if the replica does not run.
+// close releases the resources of a replica that was opened but not run.
 func (s *Server) close() {
 	if s.admin != nil {
 		s.admin.Close()
@@ -227,7 +228,8 @@ func (s *Server) close() {
 	}
 }
 
-// listens returns where this replica listens. What the other replicas are told may change.
+// listenAddresses returns the addresses of this replica. The advertised cluster addresses can
+// change at run time.
 func (s *Server) listens() admin.Addresses {
 	all := s.addresses
 	if s.gossip != nil {
@@ -236,7 +238,7 @@ func (s *Server) listens() admin.Addresses {
 	return all
 }
 
-// tellReady says where this replica listens.
+// announceReady reports that the replica is ready, with its listen addresses.
 func (s *Server) tellReady() {
 	if s.options.Ready != nil {
 		s.options.Ready(s.listens(), len(s.replica.State().State.Nodes()))
@@ -246,7 +248,8 @@ func (s *Server) tellReady() {
 		"cluster", s.listens().Cluster, "gossip", s.listens().Gossip, "took", time.Since(s.start).Round(time.Millisecond))
 }
 
-// untilEnd returns nil at the first signal, or the reason why a task has ended by itself.
+// waitForStop returns nil when ctx is canceled, or the error of the first task that exits
+// unexpectedly.
 func (s *Server) untilEnd(ctx context.Context, running *tasks) error {
 	for {
 		select {
@@ -260,18 +263,17 @@ func (s *Server) untilEnd(ctx context.Context, running *tasks) error {
 	}
 }
 
-// stop ends the service in an order that costs no user a request and no worker a registration.
+// shutDownGracefully stops the components in an order that loses no request and no registration.
 func (s *Server) stop(running *tasks, reason error, readyDelay time.Duration) {
 	s.log.Info("stopping", "reason", reason, "in_flight", s.proxy.Stats().InFlight, "ready_delay", readyDelay.Round(time.Millisecond))
 	ctx, cancel := context.WithTimeout(context.Background(), s.shutdownTimeout(readyDelay))
 	defer cancel()
 
-	// Workers remember the addresses that were advertised, so no further one may hear of this
-	// replica.
+	// Workers remember advertised addresses, so stop advertising first.
 	if s.adverts != nil {
 		running.stop("advertise")
 	}
-	// Load balancers in front of this replica need time to see that it is not ready.
+	// Front-end load balancers need time to notice that the replica is not ready.
 	syncutil.Sleep(ctx, readyDelay)
 	handOver, done := context.WithTimeout(ctx, 5*time.Second)
 	if err := s.replica.HandOver(handOver); err != nil {
@@ -289,13 +291,13 @@ func (s *Server) stop(running *tasks, reason error, readyDelay time.Duration) {
 	}
 }
 
-// shutdownTimeout is how long a graceful shutdown can take.
+// shutdownTimeout returns the maximum duration of a graceful shutdown.
 func (s *Server) shutdownTimeout(readyDelay time.Duration) time.Duration {
 	return readyDelay + s.conf.Replica.DrainTimeout + 10*time.Second
 }
 
-// endAtNextSignal ends the process at the next signal, however far the orderly stop has come,
-// until cancel is called.
+// exitOnNextSignal makes the next SIGINT or SIGTERM terminate the process immediately, until cancel
+// is called.
 func endAtNextSignal(log *logging.Log, began time.Time) (cancel func()) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)

@@ -13,7 +13,7 @@ import (
 // The checks in this file run before a change is proposed, so that its author learns which limit it exceeds.
 // fsm.Apply enforces most of the limits too, but its messages are replicated state and can never change.
 
-// CheckShared reports what a new cluster would refuse in section `shared`.
+// CheckShared returns an error if a new cluster would reject the shared section.
 func CheckShared(c *config.Config) error {
 	if err := cmp.Or(CheckRules(c), checkWorkerLimits(c, c.Shared.Limits)); err != nil {
 		return err
@@ -29,7 +29,8 @@ func CheckShared(c *config.Config) error {
 	return nil
 }
 
-// CheckRules reports the first of shared.rules that every cluster would refuse, whatever its state.
+// CheckRules returns an error for the first of shared.rules that any cluster would reject,
+// regardless of its state.
 func CheckRules(c *config.Config) error {
 	state := emptyNewestState()
 	refusal := func(rules int) string {

@@ -18,14 +18,14 @@ import (
 	"github.com/quorate/quorate/proxy/health"
 )
 
-// A fixed worker does not speak MCMP: an operator registers it, by `quorate workers add` or by shared.workers. In the
-// log it is CONFIG, ENABLE-APP and STATUS, in one entry.
+// A static worker does not use MCMP. An operator registers it with `quorate workers add` or in
+// shared.workers. In the Raft log it is one entry with CONFIG, ENABLE-APP and STATUS commands.
 
 // everyHost is the alias of a worker that serves all hosts.
 const everyHost = "*"
 
-// registration returns the commands that make a fixed worker what w says. was is its present record, nil if there is
-// none.
+// registrationCommands returns the commands that register or update the static worker w. was is its
+// current record, or nil if it is new.
 func registration(w config.Worker, was *fsm.Node) []fsm.Command {
 	w = w.Canonical("")
 	scheme, host, port := w.Address()
@@ -60,12 +60,12 @@ func registration(w config.Worker, was *fsm.Node) []fsm.Command {
 		fsm.Command{Op: fsm.OpStatus, Route: route, Load: w.Load})
 }
 
-// fixedWorkers returns the fixed workers of a state as a file would have them, by name.
+// staticWorkers returns the static workers of a state in their configuration form, by name.
 func fixedWorkers(s *fsm.State, defaultBalancer string) map[string]config.Worker {
 	return staticWorkersOf(s.Nodes(), defaultBalancer)
 }
 
-// staticWorkersOf is fixedWorkers for a selection of nodes.
+// staticWorkersOf is like staticWorkers for a subset of the nodes.
 func staticWorkersOf(nodes []*fsm.Node, defaultBalancer string) map[string]config.Worker {
 	all := map[string]config.Worker{}
 	for _, n := range nodes {
@@ -88,7 +88,7 @@ func staticWorkersOf(nodes []*fsm.Node, defaultBalancer string) map[string]confi
 	return all
 }
 
-// byName lists fixed workers so that two lists can be compared.
+// sortedWorkers returns the workers sorted by name, so that two lists can be compared.
 func byName(all map[string]config.Worker) (list []config.Worker) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		list = append(list, all[name])
@@ -96,7 +96,8 @@ func byName(all map[string]config.Worker) (list []config.Worker) {
 	return list
 }
 
-// writtenWorkers are those of a configuration in the same form. The default balancer is that of the cluster.
+// configuredWorkers returns configured workers in the same form as staticWorkers. defaultBalancer
+// must be the cluster's default balancer.
 func writtenWorkers(list []config.Worker, defaultBalancer string) map[string]config.Worker {
 	all := map[string]config.Worker{}
 	for _, w := range list {
@@ -105,12 +106,12 @@ func writtenWorkers(list []config.Worker, defaultBalancer string) map[string]con
 	return all
 }
 
-// sameFixed compares two workers in their canonical form.
+// sameWorker reports whether two workers in canonical form are equal.
 func sameFixed(a, b config.Worker) bool { return a.String() == b.String() }
 
-// arrange returns the commands that make the fixed workers of a state those of shared.workers in the text of a
-// configuration, and what they change. Without the key that is nothing. next are the settings that the cluster
-// gets.
+// planStaticWorkers returns the commands that make the static workers in the state match
+// shared.workers in the configuration text, and the resulting changes. It returns nothing if the
+// key is absent. next holds the settings that are applied in the same change.
 func (o operator) arrange(text []byte, now *fsm.State, next *fsm.Settings) (cmds []fsm.Command, changes []admin.SettingChange, err error) {
 	conf, err := config.LoadSent("body", text)
 	if err != nil || !conf.Given("shared.workers") {
@@ -147,7 +148,8 @@ func (o operator) arrange(text []byte, now *fsm.State, next *fsm.Settings) (cmds
 	return cmds, changes, nil
 }
 
-// add registers one fixed worker, or changes it. item is an item of shared.workers.
+// addStaticWorker registers or updates the static worker described by item, an element of
+// shared.workers.
 func (o operator) add(ctx context.Context, item []byte, replace bool, by, source string) (admin.Added, error) {
 	w, err := config.LoadWorker(item)
 	if err != nil {
@@ -162,7 +164,7 @@ func (o operator) add(ctx context.Context, item []byte, replace bool, by, source
 	out := admin.Added{Route: w.Name, URL: w.URL, Contexts: w.Contexts, FileDiffers: fileDiffers(o.written(), w, balancer), Also: []string{}}
 	all := staticWorkersOf(relatedNodes(now, w), balancer)
 	is, known := all[w.Name]
-	var cookie *config.Worker // has another one in the same balancer
+	var cookie *config.Worker // a worker in the same balancer that uses a different cookie
 	for _, other := range byName(all) {
 		if other.Name == w.Name {
 			continue
@@ -206,13 +208,15 @@ func relatedNodes(s *fsm.State, w config.Worker) []*fsm.Node {
 	})
 }
 
-// fileDiffers says whether a configuration has shared.workers, but not this one.
+// fileDiffers reports whether a configuration sets shared.workers but omits w or defines it
+// differently.
 func fileDiffers(c *config.Config, w config.Worker, defaultBalancer string) bool {
 	i := slices.IndexFunc(c.Shared.Workers, func(in config.Worker) bool { return in.Name == w.Name })
 	return c.Given("shared.workers") && (i < 0 || !sameFixed(c.Shared.Workers[i].Canonical(defaultBalancer), w))
 }
 
-// wrongKey names the first key of a body that is wrong.
+// invalidKeyError converts a configuration error to an InvalidRequestError for its first invalid
+// key.
 func wrongKey(err error) error {
 	bad := admin.InvalidRequestError{Err: err}
 	if all, ok := errors.AsType[config.Errors](err); ok {
@@ -223,7 +227,8 @@ func wrongKey(err error) error {
 	return bad
 }
 
-// free says why a fixed worker cannot have its name and address.
+// checkConflicts returns an error if the name or address of w belongs to an MCMP worker, or if the
+// address belongs to a replica.
 func (o operator) free(ctx context.Context, now *fsm.State, w config.Worker) error {
 	scheme, host, port := w.Address()
 	for _, n := range now.Nodes() {
@@ -246,18 +251,18 @@ func (o operator) free(ctx context.Context, now *fsm.State, w config.Worker) err
 	return nil
 }
 
-// trouble says why this replica cannot reach a worker, "" if it can.
+// probeWorker returns why this replica cannot reach a worker, or "" if it can.
 func (o operator) trouble(ctx context.Context, r fsm.JVMRoute) string {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	_ = o.proxy.Check(ctx, r) // Reachable has the result
+	_ = o.proxy.Check(ctx, r) // Reachable returns the result
 	if ok, err := o.proxy.Reachable(r); !ok && err != nil {
 		return o.name + " cannot reach it: " + health.Cause(err)
 	}
 	return ""
 }
 
-// needsTLS says whether the URL of a worker says http, and the worker speaks TLS.
+// needsTLS reports whether a worker expects TLS although its URL has the scheme http.
 func (o operator) needsTLS(ctx context.Context, w config.Worker) bool {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
@@ -265,7 +270,8 @@ func (o operator) needsTLS(ctx context.Context, w config.Worker) bool {
 	return scheme == "http" && o.proxy.NeedsTLS(ctx, host, port)
 }
 
-// raised waits a moment for the newest schema version: a new cluster gets it within a second.
+// awaitNewestSchema waits briefly for the newest schema version, which a new cluster adopts within
+// a second.
 func (o operator) raised(ctx context.Context, now *fsm.State) *fsm.State {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
@@ -283,7 +289,8 @@ func dependsOnSchema(refusal error, now *fsm.State, cmds []fsm.Command) bool {
 	return later == nil || later.Error() != refusal.Error()
 }
 
-// refusedOf says which of some commands the state refuses, and why; nil: none.
+// firstRefusal returns an error for the first command that the state would reject, or nil if it
+// would accept all.
 func refusedOf(s *fsm.State, cmds []fsm.Command) error {
 	for _, c := range cmds {
 		next, res := fsm.Preview(s, c)
@@ -295,7 +302,8 @@ func refusedOf(s *fsm.State, cmds []fsm.Command) error {
 	return nil
 }
 
-// together writes an operator's commands as one entry. If one of them would be refused, none is written.
+// proposeAtomically proposes an operator's commands as one entry. If any of them would be rejected,
+// none is proposed.
 func (o operator) together(ctx context.Context, now *fsm.State, cmds []fsm.Command, by, source string, dry bool) (uint64, error) {
 	for i := range cmds {
 		c := &cmds[i]
@@ -315,7 +323,7 @@ func (o operator) together(ctx context.Context, now *fsm.State, cmds []fsm.Comma
 	if err != nil {
 		return 0, plain(err)
 	}
-	for _, c := range cmds { // another change may have come first
+	for _, c := range cmds { // a concurrent change may have been committed first
 		if n := o.replica.State().State.Node(c.Route); c.Op == fsm.OpConfig && (n == nil || n.Config.URL() != c.Config.URL() || !n.Config.Fixed) {
 			return 0, &admin.Refused{Detail: string(c.Route) + " was modified concurrently by another operation"}
 		}
@@ -323,7 +331,8 @@ func (o operator) together(ctx context.Context, now *fsm.State, cmds []fsm.Comma
 	return index, nil
 }
 
-// firstWorkers returns the commands that register the workers of a configuration when the cluster is formed.
+// bootstrapWorkerCommands returns the commands that register the configured static workers when the
+// cluster is formed.
 func firstWorkers(c *config.Config) (cmds []fsm.Command) {
 	for _, w := range c.Shared.Workers {
 		for _, cmd := range registration(w, nil) {

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// newestState is that of a new cluster whose replicas all have this version.
+// newestState returns the state of a new cluster with the newest schema version.
 func newestState(t *testing.T) *fsm.State {
 	return applied(t, fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
 }
@@ -32,7 +32,7 @@ func applied(t *testing.T, s *fsm.State, cmds ...fsm.Command) *fsm.State {
 	return s
 }
 
-// Each key of shared.workers gets into the log and out of it. A change of one key changes that alone.
+// Every key of shared.workers round-trips through the state, and changing one key affects no other.
 func TestFixedWorkersInTheLog(t *testing.T) {
 	const base = "name: api-1, url: http://Backend:9000/, contexts: [/b/, /a], hosts: [Shop.example]"
 	load := func(items ...string) []byte {
@@ -95,8 +95,8 @@ func TestFixedWorkersInTheLog(t *testing.T) {
 	}
 }
 
-// A list touches no worker that has registered by itself, and without the key no fixed one either. What goes makes
-// room for what comes.
+// shared.workers never affects MCMP workers, and omitting the key leaves static workers unchanged.
+// Removals come before additions, to free capacity.
 func TestArrangeWorkers(t *testing.T) {
 	o := operator{}
 	s := applied(t, newestState(t), fsm.Command{Op: fsm.OpConfig, Route: "app-1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}})
@@ -135,7 +135,7 @@ func TestArrangeWorkers(t *testing.T) {
 	}
 }
 
-// What a new cluster registers is what the file says.
+// A new cluster registers the workers in the configuration file.
 func TestFirstWorkers(t *testing.T) {
 	conf, err := config.Load(config.Source{Set: []string{"shared.workers[0].name=a", "shared.workers[0].url=https://10.0.0.2"}})
 	if err != nil {
@@ -148,7 +148,7 @@ func TestFirstWorkers(t *testing.T) {
 	}
 }
 
-// Who adds a worker beside a file with a list is told, because that list would remove it again.
+// Adding a worker that shared.workers omits is flagged, because applying the file would remove it.
 func TestFileDiffers(t *testing.T) {
 	for text, want := range map[string]bool{
 		"{}":                    false,

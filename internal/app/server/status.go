@@ -18,23 +18,23 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// status answers GET /api/v1/status.
+// handleStatus implements GET /api/v1/status.
 func (s *Server) status() admin.Status {
-	// The others' last reports may be a second old. Much is applied in a second, so ask for
-	// new ones.
+	// Peer reports can be a second old, and many entries can be applied in a second, so request
+	// fresh ones.
 	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
 	s.replica.Ask(ctx)
 	cancel()
 	return s.known()
 }
 
-// headline is the first line of `quorate status`.
+// statusLine returns the first line of `quorate status`.
 func (s *Server) headline() string {
 	now := s.known()
-	return textfmt.Plain(statusline.Of(&now, time.Now(), false)) // systemctl prints it
+	return textfmt.Plain(statusline.Of(&now, time.Now(), false)) // no colours, because systemctl prints it
 }
 
-// known is the status by the last reports of the others.
+// currentStatus returns the status based on the latest peer reports, without querying the peers.
 func (s *Server) known() admin.Status {
 	k := s.replica.Status()
 	out := admin.Status{
@@ -110,7 +110,7 @@ func (s *Server) known() admin.Status {
 	return out
 }
 
-// count adds up workers.
+// sumWorkers adds the workers to sums.
 func count(workers []standing, sums *admin.WorkerSums) {
 	for _, at := range workers {
 		if slices.Contains(troubled, at.status) {
@@ -124,7 +124,8 @@ func count(workers []standing, sums *admin.WorkerSums) {
 	slices.SortFunc(sums.Trouble, func(a, b admin.WorkerTrouble) int { return textfmt.Natural(a.Route, b.Route) })
 }
 
-// unwritable counts the voters that answer, but store nothing: they are no help to a quorum.
+// countUnwritableVoters returns the number of reachable voters that cannot write to disk, and
+// therefore do not contribute to a quorum.
 func unwritable(s *admin.Status) (voters int) {
 	for _, r := range s.Replicas {
 		if r.Voter && r.Reachable && slices.ContainsFunc(s.Problems, func(p admin.Problem) bool {
@@ -136,15 +137,15 @@ func unwritable(s *admin.Status) (voters int) {
 	return voters
 }
 
-// warnOfShared names in the log the shared keys of this replica's file that have no effect. People may have changed the
-// file and reloaded or restarted the replica, as they do with other keys.
+// warnIgnoredSharedKeys logs the shared keys in this replica's configuration file that have no
+// effect. Operators may expect a reload or restart to apply them, as it does for other keys.
 func (s *Server) warnOfShared() {
 	if keys := s.sharedKeys(); len(keys) > 0 {
 		s.log.Warn("shared keys of the file have no effect", "keys", slices.Sorted(maps.Keys(keys)), "do", "quorate config apply FILE")
 	}
 }
 
-// troubled are the statuses of workers that `quorate status` names.
+// unhealthyStatuses are the worker statuses that `quorate status` lists individually.
 var troubled = []string{route.StatusSlow, route.StatusSuspect, statusUnreachable}
 
 func (s *Server) forming(w *raftnode.Waiting) *admin.Forming {
@@ -180,7 +181,7 @@ func memberOf(m raftnode.Member, self admin.Self) admin.Replica {
 		r.LastContact = 0
 	}
 	if m.LastContact < 0 {
-		r.LastContact = -1 // none since the answering replica started
+		r.LastContact = -1 // no contact since this replica started
 	}
 	if r.Addresses.Cluster == "" {
 		r.Addresses.Cluster = m.Address
@@ -188,16 +189,17 @@ func memberOf(m raftnode.Member, self admin.Self) admin.Replica {
 	return r
 }
 
-// compared are the answers of sharedKeys for two sets of settings.
+// settingsDrift caches the result of differentSettings for one configuration and one version of the
+// replicated settings.
 type compared struct {
 	conf *config.Config
 	log  *fsm.Settings
 	keys map[string]string
 }
 
-// sharedKeys has each `shared` key to which this replica's configuration gives another value
-// than the log has. The text beside the key has both values. It is asked once a second, and thousands of rules
-// take long, so it remembers the last answer.
+// sharedKeyDrift returns the shared keys whose value in this replica's configuration differs from
+// the cluster's, each with a description of both values. It is called every second and comparing
+// thousands of rules is slow, so the comparisons are cached.
 func (s *Server) sharedKeys() map[string]string {
 	if s.replica.ClusterID() == "" {
 		return nil
@@ -219,7 +221,7 @@ func (s *Server) differentSettings(conf *config.Config, log *fsm.Settings) map[s
 	keys := map[string]string{}
 	for _, d := range settingsDifferences(own, log) {
 		if d.Key == "shared.voters" && !conf.Shared.Voters.Given {
-			continue // auto means the number that the cluster was formed with
+			continue // auto means the number with which the cluster was formed
 		}
 		if conf.Given(d.Key) {
 			keys[d.Key] = inFileAndLog(d)
@@ -234,7 +236,7 @@ func inFileAndLog(d config.Difference) string {
 	return fmt.Sprintf("%s in its file, %s in the cluster", here, there)
 }
 
-// differences makes a problem of each key that sharedKeys has on any replica.
+// driftProblems returns a problem for each shared key that differs on any replica.
 func (s *Server) differences(members []raftnode.Member) []raftnode.Problem {
 	var problems []raftnode.Problem
 	for _, m := range members {
@@ -249,7 +251,7 @@ func (s *Server) differences(members []raftnode.Member) []raftnode.Problem {
 	return problems
 }
 
-// overLimits makes a problem of what limits keep out of the first workers that have such.
+// overLimitProblems returns a problem for each limit that a worker exceeds, up to a fixed maximum.
 func overLimits(st *fsm.State) (problems []raftnode.Problem) {
 	const most = 10
 	for _, n := range st.Nodes() {
@@ -263,7 +265,8 @@ func overLimits(st *fsm.State) (problems []raftnode.Problem) {
 	return problems
 }
 
-// expiries makes a problem of each certificate, on any replica, that ends soon or has ended.
+// expiryProblems returns a problem for each certificate on any replica that has expired or expires
+// soon.
 func expiries(members []raftnode.Member, now time.Time) []raftnode.Problem {
 	var problems []raftnode.Problem
 	for _, m := range members {
@@ -279,8 +282,9 @@ func expiries(members []raftnode.Member, now time.Time) []raftnode.Problem {
 	return problems
 }
 
-// membership lists the problems of the cluster, and replicas of other clusters that gossip shows. One
-// that was removed is no member any more: what it sees of the others is no problem of theirs.
+// membershipProblems returns the problems of the Raft cluster, and one for each replica of another
+// cluster that appears in gossip. A removed replica reports only its removal, because its view of
+// the others is no longer meaningful.
 func (s *Server) membership() []raftnode.Problem {
 	if s.replica.IsRemoved() {
 		return []raftnode.Problem{{Code: problem.Removed, Replica: s.conf.Replica.Name, Detail: "was removed from the cluster"}}

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// statusAt answers GET /api/v1/status for an earlier moment. The log says what was registered then. Who led, and which
-// replicas and workers answered, is what this replica has seen.
+// statusAt implements GET /api/v1/status for an earlier point in time. The registrations come from
+// the Raft log; leadership and reachability come from this replica's observations.
 func (s *Server) statusAt(moment string) (admin.Status, error) {
 	p, err := s.pastAt(moment)
 	if err != nil {
@@ -43,7 +43,7 @@ func (s *Server) statusAt(moment string) (admin.Status, error) {
 	return out, nil
 }
 
-// standingsAt is how one replica saw the workers at a moment.
+// workerStatusesAt returns the status of each worker as this replica saw it at that time.
 func standingsAt(p *past) (list []standing) {
 	for _, n := range p.table.Nodes() {
 		as := p.table.Standing(fsm.JVMRoute(n.Route), p.at.UnixMilli())
@@ -53,8 +53,8 @@ func standingsAt(p *past) (list []standing) {
 	return list
 }
 
-// membersAt takes back what has changed in the list of replicas since a moment, by what this replica has seen. Those that
-// were removed since then are missing.
+// membersAt reconstructs the members at an earlier time by reverting the membership changes
+// observed since. Members that have been removed since then are missing.
 func membersAt(now []raftnode.Member, seen []admin.Event, at time.Time) []raftnode.Member {
 	list := slices.Clone(now)
 	for _, e := range slices.Backward(seen) {
@@ -72,7 +72,7 @@ func membersAt(now []raftnode.Member, seen []admin.Event, at time.Time) []raftno
 	return list
 }
 
-// replicasThen writes into a status who led and who answered.
+// fillHistoricalReplicas fills in the leader and the replicas of a historical status.
 func replicasThen(out *admin.Status, members []raftnode.Member, leader admin.Event, silent map[string]admin.Event) {
 	k := &out.Cluster
 	k.Leader, k.Term = leader.Peer, leader.Term

@@ -6,7 +6,8 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// A voter that cannot write is no help to a quorum. One that does not answer is not counted twice.
+// A voter that cannot write does not count towards quorum. An unreachable voter is not subtracted
+// twice.
 func TestUnwritable(t *testing.T) {
 	s := admin.Status{
 		Replicas: []admin.Replica{{Name: "lb1", Voter: true, Reachable: true}, {Name: "lb2", Voter: true, Reachable: true},

@@ -7,19 +7,19 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// Stopping is what follows if one more replica is stopped. The worst comes first.
+// Stopping is the impact of stopping a replica. Lower values are more severe.
 type Stopping int
 
 const (
-	Unforeseen   Stopping = iota // no replica leads
-	NoReplica                    // there is no other one
-	NoOtherReady                 // no other one is ready for users
-	NoQuorum                     // the others are no majority
-	FewerWorkers                 // some of the others do not reach all workers
+	Unforeseen   Stopping = iota // there is no leader, so the impact is unknown
+	NoReplica                    // there is no other replica
+	NoOtherReady                 // no other replica is ready to serve traffic
+	NoQuorum                     // the remaining replicas would not form a quorum
+	FewerWorkers                 // some remaining replicas cannot reach every worker
 	Harmless
 )
 
-// StoppingOf says what follows if a replica that runs is stopped now.
+// StoppingOf returns the impact of stopping the running replica r now.
 func StoppingOf(s *admin.Status, r *admin.Replica) Stopping {
 	othersReady := slices.ContainsFunc(s.Replicas, func(o admin.Replica) bool {
 		return o.ID != r.ID && o.Ready && len(o.Addresses.Traffic) > 0
@@ -39,10 +39,10 @@ func StoppingOf(s *admin.Status, r *admin.Replica) Stopping {
 	return Harmless
 }
 
-// Harmful says that users or workers would notice.
+// Harmful reports whether clients or workers would be affected.
 func (x Stopping) Harmful() bool { return x < FewerWorkers }
 
-// String is what users and workers would notice; "" if nobody knows.
+// String describes the impact, or returns "" if it is unknown.
 func (x Stopping) String() string {
 	return [...]string{
 		NoReplica:    "there is no other replica, so all traffic would fail",

@@ -8,12 +8,12 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// tasks are goroutines that run until they are stopped. Each has a name and a context of its
-// own, because the order of stopping matters.
+// taskGroup runs goroutines until they are stopped. Each task has its own name and context, because
+// the shutdown order matters.
 type tasks struct {
 	group  errgroup.Group
 	cancel map[string]context.CancelFunc
-	failed chan error // the first one that ended before it was stopped
+	failed chan error // receives the error of the first task that exits unexpectedly
 }
 
 func newTasks() *tasks {
@@ -41,7 +41,7 @@ func (t *tasks) run(name string, run func(context.Context) error) {
 	})
 }
 
-// stop does not wait for the task's end.
+// stop cancels a task without waiting for it to exit.
 func (t *tasks) stop(name string) { t.cancel[name]() }
 
 func (t *tasks) stopAll() {
@@ -50,5 +50,5 @@ func (t *tasks) stopAll() {
 	}
 }
 
-// wait returns when all tasks have ended, with the first error.
+// wait blocks until all tasks have exited and returns the first error.
 func (t *tasks) wait() error { return t.group.Wait() }

@@ -7,7 +7,8 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// leadersIn returns who led in a time, by what this replica has seen. seen begins with its start.
+// leaderSpans returns the leadership periods between from and to. seen holds this replica's
+// observations, oldest first.
 func leadersIn(seen []admin.Event, from, to time.Time) []admin.Span {
 	list := []admin.Span{}
 	for _, v := range seen {
@@ -22,13 +23,14 @@ func leadersIn(seen []admin.Event, from, to time.Time) []admin.Span {
 	return within(list, from, to)
 }
 
-// lostIn returns the workers and replicas that this replica did not reach in a time. news are events of the log: they say
-// when a worker that does not come back was removed.
+// unreachableSpans returns the periods between from and to in which workers and replicas were
+// unreachable from this replica. news holds events from the Raft log, which end the period of a
+// worker that was removed without recovering.
 func lostIn(seen, news []admin.Event, from, to time.Time) []admin.Span {
 	list := []admin.Span{}
-	open := map[string]int{} // places in list, by name
+	open := map[string]int{} // index in list, by name
 	for _, v := range seen {
-		name := v.Route + v.Peer // one of them is empty
+		name := v.Route + v.Peer // only one of them is set
 		switch v.Op {
 		case "LOST":
 			open[name] = len(list)
@@ -55,10 +57,10 @@ func lostIn(seen, news []admin.Event, from, to time.Time) []admin.Span {
 	return within(list, from, to)
 }
 
-// gone are the operations after which a worker that was lost is not missed any more.
+// outageEndingOps are the operations that end a worker's unreachable period.
 var gone = []string{"REMOVE", "DROP", "EXPIRE", "EVICT", "CONFIG"}
 
-// within returns the spans that touch a time.
+// overlappingSpans returns the spans that overlap the period between from and to.
 func within(list []admin.Span, from, to time.Time) []admin.Span {
 	return slices.DeleteFunc(list, func(s admin.Span) bool { return s.From.After(to) || s.To != nil && s.To.Before(from) })
 }

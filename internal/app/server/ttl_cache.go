@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// lately returns read with an answer that may be a second old. It is for those who ask thousands of times in
-// a row.
+// cachePerSecond wraps read so that its result is cached for one second. The returned function is
+// safe for concurrent use.
 func lately[T any](read func() T) func() T { return every(time.Second, read) }
 
-// every is lately with another age.
+// cacheFor is like cachePerSecond, with the given maximum age.
 func every[T any](age time.Duration, read func() T) func() T {
 	var mu sync.Mutex
 	var last T

@@ -8,12 +8,11 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// justStarted is how long after its start a replica may need to find out that a worker does not answer. What it
-// lost in that time may have been lost before.
 const justStarted = 15 * time.Second
 
-// lostFor says for how long a worker cannot be reached: the longest time that any replica knows. atLeast: it may
-// be longer, because that replica had just started. 0: no replica knows.
+// unreachableFor returns the longest time for which any replica has been unable to reach a worker,
+// or 0 if none reports it. atLeast is set if the outage may be longer, because that replica noticed
+// it just after starting.
 func lostFor(r fsm.JVMRoute, members []raftnode.Member) (longest time.Duration, atLeast bool) {
 	for _, m := range members {
 		ms, lost := m.Report.LostFor[r]
@@ -27,7 +26,8 @@ func lostFor(r fsm.JVMRoute, members []raftnode.Member) (longest time.Duration, 
 	return longest, atLeast
 }
 
-// lasts is lostFor in a sentence: " for 3m12s". "": no replica knows.
+// describeOutage formats the result of unreachableFor as a phrase such as " for 3m12s". It returns
+// "" if the duration is unknown.
 func lasts(r fsm.JVMRoute, members []raftnode.Member) string {
 	longest, atLeast := lostFor(r, members)
 	switch {

@@ -8,7 +8,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// A replica that has restarted knows only since when it runs. The longest time that any replica knows counts.
+// A restarted replica knows outages only since its start. The longest duration from any replica is
+// used.
 func TestLasts(t *testing.T) {
 	started := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	member := func(running, lost time.Duration) raftnode.Member {

@@ -16,7 +16,7 @@ type workerDrift struct {
 	mu     sync.Mutex
 	conf   *config.Config
 	state  *fsm.State
-	static []*fsm.Node // of state
+	static []*fsm.Node // the static workers in state
 	result []config.Difference
 }
 

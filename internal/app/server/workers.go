@@ -20,27 +20,26 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// workers describes the workers as all replicas see them together. Each replica knows by
-// itself only which workers it reaches and what it sends to them; the others tell that in
-// their reports.
+// workerView describes the workers from the perspective of the whole cluster. A replica knows only
+// its own reachability and traffic, and learns the rest from peer reports.
 type workers struct {
 	replica  *raftnode.Replica
 	proxy    *proxy.Proxy
 	contexts *atomic.Pointer[contexts]
 }
 
-// contexts are those of all workers, as list has shown them last. There can be thousands, an open page asks once a
-// second, and mostly nothing was deployed since.
+// contextCache holds the context lists from the last call of list. There can be thousands of
+// contexts, open pages poll every second, and deployments are rare.
 type contexts map[offered][]admin.Context
 
-// offered is what the contexts of a worker depend on. State is never changed, so after a change there is another
-// first vhost.
+// contextCacheKey identifies the inputs of a worker's context list. States are immutable, so any
+// change yields a different pointer to the first virtual host.
 type offered struct {
 	first *fsm.VHost
 	hold  fsm.HoldMode
 }
 
-// of returns the contexts of a worker, and notes them in next.
+// contextsOf returns the contexts of a worker and also stores them in next.
 func (c contexts) of(n *fsm.Node, next contexts) []admin.Context {
 	if len(n.VHosts) == 0 {
 		return []admin.Context{}
@@ -54,12 +53,12 @@ func (c contexts) of(n *fsm.Node, next contexts) []admin.Context {
 	return list
 }
 
-// list answers GET /api/v1/workers.
+// list implements GET /api/v1/workers.
 func (w workers) list() admin.Workers {
 	return w.of(w.replica.State(), w.replica.Members(), time.Now())
 }
 
-// of is list for a state, and for what the members have reported.
+// listFor is like list, with the given state and peer reports.
 func (w workers) of(a raftnode.Applied, members []raftnode.Member, now time.Time) admin.Workers {
 	table := w.proxy.Table()
 	out := admin.Workers{Index: a.Index, Workers: []admin.Worker{}, Away: away(a.State), Refused: refusedWorkers(members, now), Applications: history.ApplicationsOf(a.State),
@@ -75,7 +74,7 @@ func (w workers) of(a raftnode.Applied, members []raftnode.Member, now time.Time
 			continue
 		}
 		if routed := table.Node(string(n.Route)); routed != nil {
-			n = routed.Record() // without a leader it can be newer than the log's
+			n = routed.Record() // can be newer than the state while there is no leader
 		}
 		x := history.WorkerWith(table, n, last.of(n, next), now)
 		x.Reachable = w.reachable(n.Route, members)
@@ -84,13 +83,13 @@ func (w workers) of(a raftnode.Applied, members []raftnode.Member, now time.Time
 			x.Why = table.Standing(n.Route, now.UnixMilli()).Reason
 		}
 		x.Status, x.Why = w.agreed(n, members, x.Reachable, own, x.Why)
-		x.Usable = x.Usable && x.Status == own // else some replica cannot reach it
+		x.Usable = x.Usable && x.Status == own // otherwise some replica cannot reach it
 		out.Workers = append(out.Workers, x)
 	}
 	return out
 }
 
-// away lists what operators want of workers that are not registered now.
+// awayIntents lists the drains and holds of workers that are not currently registered.
 func away(s *fsm.State) []admin.Away {
 	return slices.DeleteFunc(intents(s), func(i admin.Intent) bool {
 		n := s.Node(fsm.JVMRoute(i.Route))
@@ -98,7 +97,7 @@ func away(s *fsm.State) []admin.Away {
 	})
 }
 
-// intents lists all that operators want of workers.
+// workerIntents lists the drains and holds of individual workers and their contexts.
 func intents(s *fsm.State) (list []admin.Intent) {
 	for _, i := range s.Intents() {
 		if h := history.HoldOf(i.Hold); h != nil {
@@ -113,10 +112,10 @@ func intents(s *fsm.State) (list []admin.Intent) {
 	return list
 }
 
-// living returns a function that says whether some replica reaches a worker now.
+// reachabilityTest returns a function that reports whether any replica can reach a worker.
 func (w workers) living() func(fsm.JVMRoute) bool {
 	members := w.replica.Members()
-	answers := map[fsm.JVMRoute]bool{} // a restore asks several times, and needs one answer
+	answers := map[fsm.JVMRoute]bool{} // a restore asks repeatedly and needs a consistent result
 	return func(r fsm.JVMRoute) bool {
 		lives, asked := answers[r]
 		if !asked {
@@ -129,10 +128,10 @@ func (w workers) living() func(fsm.JVMRoute) bool {
 	}
 }
 
-// seen describes a worker for httpd's manager page.
+// managerInfo returns the runtime information about a worker for the manager page.
 func (w workers) seen(n *fsm.Node, members []raftnode.Member) admin.Seen {
 	if routed := w.proxy.Table().Node(string(n.Route)); routed != nil {
-		n = routed.Record() // without a leader it can be newer than the log's
+		n = routed.Record() // can be newer than the state while there is no leader
 	}
 	status, why := w.status(n, members)
 	here, _ := w.proxy.Reachable(n.Route)
@@ -149,13 +148,13 @@ func (w workers) seen(n *fsm.Node, members []raftnode.Member) admin.Seen {
 	}
 }
 
-// status is that of a worker by all replicas, and the reason.
+// statusAndReason returns the cluster-wide status of a worker and the reason for it.
 func (w workers) status(n *fsm.Node, members []raftnode.Member) (status, why string) {
 	s := w.standing(n, members)
 	return s.status, s.why
 }
 
-// standing is how all replicas together see a worker.
+// clusterStatus returns the status of a worker as seen by all replicas together.
 func (w workers) standing(n *fsm.Node, members []raftnode.Member) standing {
 	here := w.proxy.Table().Standing(n.Route, time.Now().UnixMilli())
 	status, why := w.agreed(n, members, w.reachable(n.Route, members), here.Status, here.Reason)
@@ -172,7 +171,8 @@ func (w workers) standing(n *fsm.Node, members []raftnode.Member) standing {
 	return s
 }
 
-// correct returns a function that gives a worker in an explanation the state by all replicas, the same as in list.
+// candidateUpdater returns a function that sets a candidate in a routing explanation to its
+// cluster-wide status, as shown by list.
 func (w workers) correct() func(*route.Candidate) {
 	members, table := w.replica.Members(), w.proxy.Table()
 	return func(c *route.Candidate) {
@@ -182,8 +182,8 @@ func (w workers) correct() func(*route.Candidate) {
 	}
 }
 
-// reachable says for each replica, by name, whether it reaches a worker. A replica that does
-// not answer is missing.
+// reachableByReplica reports for each replica, by name, whether it can reach a worker. Unresponsive
+// replicas are omitted.
 func (w workers) reachable(r fsm.JVMRoute, members []raftnode.Member) map[string]bool {
 	by := map[string]bool{}
 	var unchecked []string
@@ -204,8 +204,8 @@ func (w workers) reachable(r fsm.JVMRoute, members []raftnode.Member) map[string
 	return proven(by, unchecked)
 }
 
-// proven takes away the replicas that have only just started, and so have not checked the worker yet, if
-// others cannot reach it.
+// dropUnchecked removes the replicas that have not checked the worker yet, if any other replica
+// cannot reach it. A replica that has just started assumes that all workers are reachable.
 func proven(reachable map[string]bool, unchecked []string) map[string]bool {
 	if slices.Contains(slices.Collect(maps.Values(reachable)), false) {
 		maps.DeleteFunc(reachable, func(name string, yes bool) bool { return yes && slices.Contains(unchecked, name) })
@@ -213,11 +213,11 @@ func proven(reachable map[string]bool, unchecked []string) map[string]bool {
 	return reachable
 }
 
-// statusUnreachable is that of a worker that no replica can reach.
+// statusUnreachable is the status of a worker that no replica can reach.
 const statusUnreachable = "unreachable"
 
-// agreed takes the status and Reason of a worker by this replica's routing table, and returns its status
-// by all replicas.
+// mergeStatus combines a worker's local status and reason with the reachability that all replicas
+// report.
 func (w workers) agreed(n *fsm.Node, members []raftnode.Member, reachable map[string]bool, status, why string) (string, string) {
 	if since := w.proxy.SilentSince(n.Route); status == route.StatusSlow && !since.IsZero() {
 		why = fmt.Sprintf("accepts connections, but has not responded for %s; it keeps its sessions, and new sessions prefer other workers", textfmt.Duration(time.Since(since)))
@@ -230,14 +230,14 @@ func (w workers) agreed(n *fsm.Node, members []raftnode.Member, reachable map[st
 			no = append(no, name)
 		}
 	}
-	if n.Hold.Mode != fsm.HoldNone && (status == route.StatusDraining || status == route.StatusHeld) { // the whole worker, not one context
+	if n.Hold.Mode != fsm.HoldNone && (status == route.StatusDraining || status == route.StatusHeld) { // the entire worker, not one context
 		why += "; " + stillUsed(n, members)
 	}
 	switch {
 	case len(no) == 0 || status == "new" || status == "down":
 		return status, why
 	case status == route.StatusHeld:
-		if len(yes) == 0 { // it may be dead, too
+		if len(yes) == 0 { // a held worker can also be down
 			why += ", and no replica can connect" + lasts(n.Route, members)
 		}
 		return status, why
@@ -262,7 +262,7 @@ func (w workers) agreed(n *fsm.Node, members []raftnode.Member, reachable map[st
 	return route.StatusSuspect, fmt.Sprintf("%s cannot connect%s, %s can", strings.Join(no, ", "), lasts(n.Route, members), strings.Join(yes, ", "))
 }
 
-// stillUsed says how far a worker is that operators drain or hold, by all replicas.
+// describeDrain describes the remaining traffic from all replicas to a drained or held worker.
 func stillUsed(n *fsm.Node, members []raftnode.Member) string {
 	d := admin.Drain{Route: string(n.Route)}
 	addDraining(&d, members, 0, 0)
@@ -276,7 +276,7 @@ func stillUsed(n *fsm.Node, members []raftnode.Member) string {
 	return quiet
 }
 
-// hostOf cuts the port off an address, if there is one.
+// hostOf strips the port, if any, from an address.
 func hostOf(source string) string {
 	if host, _, err := net.SplitHostPort(source); err == nil {
 		return host
@@ -284,8 +284,8 @@ func hostOf(source string) string {
 	return source
 }
 
-// sameHost says whether a worker registered from the address that it gave. It is true if that
-// cannot be told without DNS.
+// sameHost reports whether a worker registered from the address that it declared. It returns true
+// if the comparison would need DNS.
 func sameHost(source, host string) bool {
 	given := net.ParseIP(strings.Trim(host, "[]"))
 	from := net.ParseIP(hostOf(source))

@@ -12,7 +12,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// A replica that has not checked a worker yet does not contradict those that cannot reach it.
+// A replica that has not checked a worker yet does not contradict the replicas that cannot reach
+// it.
 func TestProven(t *testing.T) {
 	for _, c := range []struct {
 		reachable map[string]bool
@@ -30,7 +31,7 @@ func TestProven(t *testing.T) {
 	}
 }
 
-// An open page of the console asks for this list once a second.
+// An open console page requests this list once per second.
 func BenchmarkWorkers(b *testing.B) {
 	const many, each = 1000, 50
 	commands := []fsm.Command{}

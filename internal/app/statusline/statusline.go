@@ -1,5 +1,5 @@
-// Package statusline says in a sentence how a cluster is: the first line of `quorate status`, of the console, and what
-// systemd shows.
+// Package statusline summarizes the state of a cluster in one line, for `quorate status`, the
+// console and systemd.
 package statusline
 
 import (
@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// WhyNotFormed says what a replica waits for that belongs to no cluster, one reason a line.
+// WhyNotFormed lists the reasons why a replica has not joined a cluster yet, one per line.
 func WhyNotFormed(f *admin.Forming) (lines []string) {
 	if f == nil {
 		return nil
@@ -24,7 +24,8 @@ func WhyNotFormed(f *admin.Forming) (lines []string) {
 	return append(lines, textfmt.NonEmpty(f.Why)...)
 }
 
-// causes are the problems of a replica that are named first if all voters answer.
+// causes holds the messages for replica problems that explain a degraded cluster whose voters are
+// all reachable.
 var causes = map[string]string{
 	problem.StateDiffers:  "the state of %s differs from the other replicas",
 	problem.DiskFull:      "the disk of %s is full",
@@ -34,8 +35,8 @@ var causes = map[string]string{
 	problem.ConfigDiffers: "shared settings differ in %s's file",
 }
 
-// Of is the first line of `quorate status`: whether the cluster works, how many voters
-// may fail, and who leads. Without now it does not say for how long, and so stays the same while nothing happens.
+// Of returns the first line of `quorate status`: the cluster's health, failure tolerance and
+// leader. If now is zero, durations are omitted, so the line changes only when the state does.
 func Of(s *admin.Status, now time.Time, c textfmt.Colour) string {
 	state, rest := Parts(s, now)
 	paint := c.Red
@@ -57,7 +58,7 @@ const (
 	removed    = "Removed"
 )
 
-// Parts returns the state of the cluster, and the rest of the headline.
+// Parts returns the state of the cluster and the remainder of the status line.
 func Parts(s *admin.Status, now time.Time) (state, rest string) {
 	k := s.Cluster
 	leader := fmt.Sprintf(" Leader %s (term %d).", k.Leader, k.Term)

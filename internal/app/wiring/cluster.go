@@ -1,5 +1,5 @@
-// Package wiring connects packages that do not know each other, in the same way for a server and for a
-// simulation.
+// Package wiring provides the adapters between components that do not import each other. The server
+// and the simulator share them.
 package wiring
 
 import (
@@ -16,16 +16,17 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// Cluster is a replica as package mcmp wants it.
+// Cluster adapts a Raft replica to the callbacks that package mcmp needs.
 type Cluster struct{ *raftnode.Replica }
 
-// Propose commits a worker's command, and returns the errors that package mcmp knows.
+// Propose commits a worker's command and translates errors to those of package mcmp.
 func (c Cluster) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, error) {
 	res, _, err := c.Replica.Propose(ctx, cmd)
 	if errors.Is(err, raftnode.ErrNoLeader) {
 		return res, mcmp.ErrNoLeader
 	}
-	if errors.Is(err, raftnode.ErrUnwritable) { // like a replica that is cut off, it learns nothing new
+	// A replica that cannot write its log falls behind, just like a partitioned one.
+	if errors.Is(err, raftnode.ErrUnwritable) {
 		mess := "GENERAL: The log of this replica cannot be written"
 		if errors.Is(err, syscall.ENOSPC) {
 			mess = "GENERAL: The disk of this replica is full"
@@ -35,26 +36,26 @@ func (c Cluster) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, erro
 	return res, err
 }
 
-// State returns the state by which the replica routes.
+// State returns the local state, which the replica uses for routing.
 func (c Cluster) State() *fsm.State { return c.Replica.State().State }
 
-// Read returns the newest state. Without a quorum it returns the replica's own, and how old that
-// may be.
+// Read returns the latest state. Without a quorum it returns the local state and an upper bound on
+// its age.
 func (c Cluster) Read(ctx context.Context) (*fsm.State, time.Duration, error) {
 	state, err := c.Replica.Read(ctx)
 	if err == nil {
 		return state, 0, nil
 	}
-	age := time.Second // a leader is known, but did not answer in time
+	age := time.Second // a leader is known but did not respond in time
 	if lost := c.Status().LostSince; !lost.IsZero() {
 		age = max(age, time.Since(lost))
 	}
 	return c.State(), age, nil
 }
 
-// InFlight counts the requests to a context of a worker, on all replicas; own counts those of this
-// one. It does not wait for a replica that does not answer within 300 ms, until that one has answered
-// again.
+// InFlight returns the number of in-flight requests to a worker's context on all replicas. own
+// returns the local count. A replica that does not respond within 300 ms is not waited for again
+// until it has responded.
 func (c Cluster) InFlight(ctx context.Context, r fsm.JVMRoute, p fsm.Path, own func(fsm.JVMRoute, fsm.Path) int) int {
 	ctx, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 	defer cancel()
@@ -67,8 +68,9 @@ func (c Cluster) InFlight(ctx context.Context, r fsm.JVMRoute, p fsm.Path, own f
 	return sum
 }
 
-// inFlight adds up what the other replicas reported. One that may live, but has not answered a
-// question of that age, counts as one request at least: a worker that hears 0 ends its application.
+// peerInFlight sums the counts that the other replicas have reported. A reachable replica whose
+// report predates the query counts as at least one request, because a worker that receives 0 stops
+// its application.
 func inFlight(members []raftnode.Member, r fsm.JVMRoute, p fsm.Path, asked time.Duration) (sum int) {
 	for _, m := range members {
 		if m.Self {
@@ -88,9 +90,9 @@ func inFlight(members []raftnode.Member, r fsm.JVMRoute, p fsm.Path, asked time.
 	return sum
 }
 
-// Gone says whether another worker may take the name or address of this one: no replica has had a
-// STATUS from it for 1.5 of its periods, or no replica reaches it. Replicas that do not answer do not
-// count. silent and reached say what this replica knows by itself.
+// Gone reports whether another worker may take over the name or address of worker r. That is the
+// case if no replica has received a STATUS from r for 1.5 status intervals, or if no replica can
+// reach r. Unresponsive replicas are ignored. silent and reached provide this replica's own view.
 func (c Cluster) Gone(r fsm.JVMRoute, silent, reached func(fsm.JVMRoute) bool) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 	defer cancel()
@@ -114,7 +116,7 @@ func (c Cluster) Gone(r fsm.JVMRoute, silent, reached func(fsm.JVMRoute) bool) b
 	return isSilent || !isReached
 }
 
-// Heard is what the other replicas are told of the workers that a listener has heard.
+// Heard converts the times at which workers last sent a message to the form used in peer reports.
 func Heard(all map[fsm.JVMRoute]mcmp.Heard) []raftnode.Heard {
 	var list []raftnode.Heard
 	for route, h := range all {

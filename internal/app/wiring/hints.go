@@ -5,7 +5,7 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// Hints returns the replicas that gossip shows, without the one that has the id self.
+// Hints returns the replicas known through gossip, except the one with the ID self.
 func Hints(members []gossip.Member, self string) []raftnode.Hint {
 	var hints []raftnode.Hint
 	for _, m := range members {

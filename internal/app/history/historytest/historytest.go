@@ -1,4 +1,4 @@
-// Package historytest writes small archives for tests of what reads them.
+// Package historytest writes small archives for use in tests.
 package historytest
 
 import (
@@ -15,12 +15,12 @@ import (
 type Writer struct {
 	t     testing.TB
 	dir   string
-	State *fsm.State // after the last entry
+	State *fsm.State // state after the last entry
 	last  uint64
 	to    *archive.Writer
 }
 
-// New begins an archive in a temporary folder, as the replica lb1 would.
+// New starts an archive for the replica lb1 in a temporary directory.
 func New(t testing.TB) *Writer {
 	t.Helper()
 	p := &Writer{t: t, dir: t.TempDir(), State: fsm.New()}
@@ -28,7 +28,8 @@ func New(t testing.TB) *Writer {
 	return p
 }
 
-// Add applies commands as the entry with an index, at a time of day (21:04:12) of 2026-11-24.
+// Add applies the commands as the entry at index. clock is a time of day on 2026-11-24, such as
+// 21:04:12.
 func (p *Writer) Add(index uint64, clock string, commands ...fsm.Command) archive.Record {
 	p.t.Helper()
 	before := p.State
@@ -37,7 +38,7 @@ func (p *Writer) Add(index uint64, clock string, commands ...fsm.Command) archiv
 	return r
 }
 
-// Lose is Add for an entry that is then missing in the archive.
+// Lose is like Add, but leaves the entry out of the archive.
 func (p *Writer) Lose(index uint64, clock string, commands ...fsm.Command) {
 	p.t.Helper()
 	p.apply(index, clock, commands)
@@ -59,7 +60,7 @@ func (p *Writer) apply(index uint64, clock string, commands []fsm.Command) archi
 	return r
 }
 
-// Close writes what is left and returns the folder of the archive.
+// Close flushes the archive and returns its directory.
 func (p *Writer) Close() string {
 	p.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -70,7 +71,7 @@ func (p *Writer) Close() string {
 	return p.dir
 }
 
-// Config registers a worker at a URL (ajp://10.0.1.21:8009).
+// Config returns a CONFIG command for a worker at a URL such as ajp://10.0.1.21:8009.
 func Config(route, domain, url string) fsm.Command {
 	typ, address, _ := strings.Cut(url, "://")
 	host, port, _ := strings.Cut(address, ":")
@@ -83,18 +84,18 @@ func Config(route, domain, url string) fsm.Command {
 		Sticky: true, Cookie: "JSESSIONID", PathParam: "jsessionid", MaxAttempts: 1}}
 }
 
-// Enable enables contexts of a worker.
+// Enable returns an ENABLE-APP command for contexts of a worker.
 func Enable(route string, paths ...fsm.Path) fsm.Command {
 	return fsm.Command{Origin: fsm.FromWorker, Replica: "lb1", Source: "10.0.1.23", Op: fsm.OpEnable, Route: fsm.JVMRoute(route), Aliases: []string{"localhost"}, Contexts: paths}
 }
 
-// Load is a worker's STATUS message.
+// Load returns a STATUS command that reports a load factor.
 func Load(route string, load int) fsm.Command {
 	return fsm.Command{Origin: fsm.FromWorker, Replica: "lb3", Source: "10.0.1.24", Op: fsm.OpStatus, Route: fsm.JVMRoute(route), Load: load}
 }
 
-// Sample writes nine entries that the golden files show: four workers register, one is
-// drained, one expires, one fails. It returns the folder of the archive.
+// Sample writes the nine entries on which the golden files are based: workers register, one is
+// drained, one expires and one fails. It returns the directory of the archive.
 func Sample(t testing.TB) string {
 	p := New(t)
 	p.Add(8390, "20:59:58", Config("app-1", "blue", "ajp://10.0.1.21:8009"), Enable("app-1", "/", "/shop"), Load("app-1", 97))
