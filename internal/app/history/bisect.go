@@ -74,17 +74,17 @@ type bisection struct {
 
 // linearScanLimit is the number of entries up to which a linear scan is used, because
 // reconstructing a single state can take just as long.
-const readAtOnce = 1 << 14
+const linearScanLimit = 1 << 14
 
 func (b *bisection) run(ctx context.Context) (*Found, error) {
-	if b.to-b.from <= readAtOnce {
+	if b.to-b.from <= linearScanLimit {
 		return b.scan(ctx)
 	}
 	const parts = 8
 	var no, yes, until uint64
 	for i := range uint64(parts + 1) {
 		at := b.from + (b.to-b.from)*i/parts
-		ok, err := b.look(ctx, at)
+		ok, err := b.holdsAt(ctx, at)
 		switch {
 		case err != nil:
 			return nil, err
@@ -101,7 +101,7 @@ func (b *bisection) run(ctx context.Context) (*Found, error) {
 	}
 	for no != 0 && yes-no > 1 {
 		middle := no + (yes-no)/2
-		ok, err := b.look(ctx, middle)
+		ok, err := b.holdsAt(ctx, middle)
 		if err != nil {
 			return nil, err
 		}
@@ -111,14 +111,14 @@ func (b *bisection) run(ctx context.Context) (*Found, error) {
 			no = middle
 		}
 	}
-	t, err := b.turnAt(yes, no == 0)
+	t, err := b.findCause(yes, no == 0)
 	if err == nil {
 		t.Until = until
 	}
 	return t, err
 }
 
-func (b *bisection) look(ctx context.Context, index uint64) (bool, error) {
+func (b *bisection) holdsAt(ctx context.Context, index uint64) (bool, error) {
 	s, _, err := b.a.StateAt(index)
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return false, err
@@ -133,37 +133,37 @@ func (b *bisection) scan(ctx context.Context) (*Found, error) {
 	if err != nil {
 		return nil, err
 	}
-	seen, replay := newCensus(s), fsm.NewReplay(s)
+	seen, replay := newStateCounts(s), fsm.NewReplay(s)
 	b.steps++
-	if ok, err := b.holds.in(seen); err != nil {
+	if ok, err := b.holds.evaluate(seen); err != nil {
 		return nil, err
 	} else if ok {
-		return b.turnAt(b.from, true)
+		return b.findCause(b.from, true)
 	}
 	for rec, err := range b.a.Records(b.from+1, b.to) {
 		if err == nil {
 			err = ctx.Err()
 		}
 		if err == nil {
-			err = seen.next(replay, rec.Entry)
+			err = seen.applyEntry(replay, rec.Entry)
 		}
 		if err != nil {
 			return nil, err
 		}
 		b.steps++
-		ok, err := b.holds.in(seen)
+		ok, err := b.holds.evaluate(seen)
 		if err != nil {
 			return nil, err
 		}
 		if ok {
-			return b.turnAt(rec.Index, false)
+			return b.findCause(rec.Index, false)
 		}
 	}
 	return nil, fmt.Errorf("never true from %d to %d", b.from, b.to)
 }
 
 // findCause finds the command in the entry at index that made the condition true.
-func (b *bisection) turnAt(index uint64, already bool) (*Found, error) {
+func (b *bisection) findCause(index uint64, already bool) (*Found, error) {
 	s, rec, err := b.a.StateAt(index)
 	if err != nil {
 		return nil, err
@@ -177,14 +177,14 @@ func (b *bisection) turnAt(index uint64, already bool) (*Found, error) {
 		return nil, err
 	}
 	all := Events(&rec, 0)
-	seen, replay := newCensus(before), fsm.NewReplay(before)
+	seen, replay := newStateCounts(before), fsm.NewReplay(before)
 	for i := range rec.Entry.Commands {
 		one := rec.Entry
 		one.Commands = one.Commands[i : i+1]
-		if err := seen.next(replay, one); err != nil {
+		if err := seen.applyEntry(replay, one); err != nil {
 			return nil, err
 		}
-		if ok, err := b.holds.in(seen); err != nil {
+		if ok, err := b.holds.evaluate(seen); err != nil {
 			return nil, err
 		} else if ok {
 			part := rec

@@ -12,7 +12,7 @@ import (
 )
 
 // archiveWithWorkers returns an archive in which n workers register, each with one context.
-func workersOneByOne(t testing.TB, n int) *archive.Reader {
+func archiveWithWorkers(t testing.TB, n int) *archive.Reader {
 	t.Helper()
 	p := historytest.New(t)
 	unlimited := fsm.DefaultSettings()
@@ -31,9 +31,9 @@ func workersOneByOne(t testing.TB, n int) *archive.Reader {
 
 // The cost of a full scan is linear in the number of workers. The test measures allocations, which
 // do not depend on the load of the host.
-func TestBisectGrowsInALine(t *testing.T) {
+func TestBisectCostIsLinear(t *testing.T) {
 	cost := func(workers int) float64 {
-		a := workersOneByOne(t, workers)
+		a := archiveWithWorkers(t, workers)
 		never, err := ParseCondition(`workers < 0 || contexts < 0 || holds > 0 || usable("/a1") > 1`)
 		if err != nil {
 			t.Fatal(err)
@@ -54,7 +54,7 @@ func TestBisectGrowsInALine(t *testing.T) {
 }
 
 // Bisect identifies the command within an entry, and finds conditions that are true only briefly.
-func TestBisectFollowsTheState(t *testing.T) {
+func TestBisectFindsTheCausingCommand(t *testing.T) {
 	p := historytest.New(t)
 	p.Add(2, "20:00:00", historytest.Config("w1", "", "ajp://10.0.1.21:8009"), historytest.Enable("w1", "/a"), historytest.Load("w1", 50))
 	p.Add(3, "20:00:01", historytest.Config("w2", "", "ajp://10.0.1.22:8009"), historytest.Enable("w2", "/a"), historytest.Load("w2", 50), historytest.Load("w1", 40))

@@ -11,15 +11,15 @@ import (
 )
 
 // coalesceWindow is the longest interval between two events that are reported as one.
-const together = time.Minute
+const coalesceWindow = time.Minute
 
 // sameOutageWindow is the interval within which a replica notices all workers that one outage has
 // made unreachable.
-const atOnce = 10 * time.Second
+const sameOutageWindow = 10 * time.Second
 
 // eventGroup is a set of events that are reported as one, because they differ only in their
 // application or only in their worker.
-type deed struct {
+type eventGroup struct {
 	last     *admin.Event // the newest event
 	began    time.Time
 	events   int
@@ -28,25 +28,25 @@ type deed struct {
 	who, by  string       // for worker events, who is empty until the group is complete
 	from     string       // source address, if all events have the same one
 	load     statusDetail // set if what is loadFactorChange
-	turn     int
+	phase    int
 	workers  []string
 	contexts []string
 }
 
 // groupKey holds the attributes that events must share to be grouped.
-type sameDeed struct {
+type groupKey struct {
 	what, more, who, worker, contexts string
-	turn                              int
+	phase                             int
 }
 
 // phaseCounter counts how often each worker has switched between starting and stopping
 // applications. Events from different phases are never grouped, because their order matters.
-type turns map[string]struct {
+type phaseCounter map[string]struct {
 	goes bool
 	n    int
 }
 
-func (t turns) at(e *admin.Event) int {
+func (t phaseCounter) phaseOf(e *admin.Event) int {
 	switch e.Op {
 	case "CONFIG", "ENABLE", "DISABLE", "STOP", "REMOVE":
 	default:
@@ -66,15 +66,15 @@ func (t turns) at(e *admin.Event) int {
 // newest first. It coalesces the events of one worker for many applications, and then the events of
 // many workers for the same applications.
 func Tell(events []admin.Event) []admin.Happening {
-	var each, all gathering
-	t := turns{}
+	var each, all grouper
+	t := phaseCounter{}
 	for i := range events {
 		e := &events[i]
-		d := deed{last: e, began: e.Time, events: 1, by: kindOf(e), from: e.Source, turn: t.at(e)}
+		d := eventGroup{last: e, began: e.Time, events: 1, by: authorKind(e), from: e.Source, phase: t.phaseOf(e)}
 		if d.by != "worker" {
-			d.who = author(e)
+			d.who = describeAuthor(e)
 		}
-		if d.what, d.more = inWords(e); d.what == anotherLoad {
+		if d.what, d.more = describeEvent(e); d.what == loadFactorChange {
 			d.load = decodeStatus(e.Detail)
 		}
 		if e.Route != "" {
@@ -83,20 +83,20 @@ func Tell(events []admin.Event) []admin.Happening {
 		if e.Context != "" {
 			d.contexts = []string{e.Context}
 		}
-		key := d.exactly()
+		key := d.baseKey()
 		key.worker = e.Route
 		each.add(key, &d)
 	}
 	for _, d := range each.list {
 		slices.Sort(d.contexts)
 		d.contexts = slices.Compact(d.contexts)
-		key := d.exactly()
+		key := d.baseKey()
 		key.contexts = strings.Join(d.contexts, ",")
 		all.add(key, d)
 	}
 	list := make([]admin.Happening, 0, len(all.list))
 	for _, d := range all.list {
-		list = append(list, d.told())
+		list = append(list, d.toHappening())
 	}
 	return list
 }
@@ -104,8 +104,8 @@ func Tell(events []admin.Event) []admin.Happening {
 // baseKey returns the part of the key that does not depend on workers or contexts. Worker events
 // can differ in their details, such as addresses. Operator events cannot, because the detail holds
 // the reason.
-func (d *deed) exactly() sameDeed {
-	key := sameDeed{what: d.what, who: d.who, turn: d.turn}
+func (d *eventGroup) baseKey() groupKey {
+	key := groupKey{what: d.what, who: d.who, phase: d.phase}
 	if d.by == "operator" {
 		key.more = d.more
 	}
@@ -115,20 +115,20 @@ func (d *deed) exactly() sameDeed {
 // grouper merges groups that have the same key. Operator events are merged only if they are
 // consecutive, because the order of a drain and a release matters. Events without a worker are
 // never merged.
-type gathering struct {
-	list []*deed // newest first
-	open map[sameDeed]*deed
+type grouper struct {
+	list []*eventGroup // newest first
+	open map[groupKey]*eventGroup
 }
 
-func (g *gathering) add(key sameDeed, d *deed) {
+func (g *grouper) add(key groupKey, d *eventGroup) {
 	if g.open == nil {
-		g.open = map[sameDeed]*deed{}
+		g.open = map[groupKey]*eventGroup{}
 	}
-	if o := g.open[key]; o != nil && o.workers != nil && d.workers != nil && o.began.Sub(d.last.Time) <= together {
+	if o := g.open[key]; o != nil && o.workers != nil && d.workers != nil && o.began.Sub(d.last.Time) <= coalesceWindow {
 		// An observation from an earlier outage is not merged with those of other workers.
-		another := key.worker == "" && d.last.Position < 0 && o.last.Time.Sub(d.last.Time) > atOnce
+		another := key.worker == "" && d.last.Position < 0 && o.last.Time.Sub(d.last.Time) > sameOutageWindow
 		if !another && (d.by != "operator" || o == g.list[len(g.list)-1]) {
-			o.join(d)
+			o.merge(d)
 			return
 		}
 	}
@@ -137,12 +137,12 @@ func (g *gathering) add(key sameDeed, d *deed) {
 }
 
 // merge adds the earlier group o to d.
-func (d *deed) join(o *deed) {
+func (d *eventGroup) merge(o *eventGroup) {
 	switch {
 	// Report the change from the first load factor to the last.
-	case d.what == anotherLoad && slices.Equal(d.workers, o.workers):
+	case d.what == loadFactorChange && slices.Equal(d.workers, o.workers):
 		d.load.from = o.load.from
-		_, d.more = loadInWords(d.load)
+		_, d.more = describeStatus(d.load)
 	case d.more != o.more:
 		d.more = ""
 	}
@@ -159,20 +159,20 @@ func (d *deed) join(o *deed) {
 }
 
 // sortUnique sorts names and removes duplicates.
-func inOrder(names []string) []string {
+func sortUnique(names []string) []string {
 	slices.SortFunc(names, func(a, b string) int { return cmp.Or(textfmt.Natural(a, b), cmp.Compare(a, b)) })
 	return slices.Compact(names)
 }
 
 // maxNames is the number of workers, and of contexts, that a Happening lists.
-const few = 5
+const maxNames = 5
 
-func (d *deed) told() admin.Happening {
-	d.workers, d.contexts = inOrder(d.workers), inOrder(d.contexts)
+func (d *eventGroup) toHappening() admin.Happening {
+	d.workers, d.contexts = sortUnique(d.workers), sortUnique(d.contexts)
 	if d.who == "" {
 		switch {
 		case len(d.workers) < 2:
-			d.who = author(d.last)
+			d.who = describeAuthor(d.last)
 		// Show the address, because a third party may have sent the messages for the workers.
 		case d.from != "":
 			d.who = "the workers (" + d.from + ")"
@@ -184,8 +184,8 @@ func (d *deed) told() admin.Happening {
 		At: MomentOf(d.last).String(), Index: d.last.Index, Time: d.last.Time, Began: d.began, Events: d.events,
 		Op: d.last.Op, Workers: []string{}, Peer: d.last.Peer, What: d.what, Contexts: []string{}, Detail: d.more, Who: d.who, By: d.by,
 	}
-	h.Workers = append(h.Workers, d.workers[:min(few, len(d.workers))]...)
-	h.Contexts = append(h.Contexts, d.contexts[:min(few, len(d.contexts))]...)
+	h.Workers = append(h.Workers, d.workers[:min(maxNames, len(d.workers))]...)
+	h.Contexts = append(h.Contexts, d.contexts[:min(maxNames, len(d.contexts))]...)
 	h.MoreWorkers, h.MoreContexts = len(d.workers)-len(h.Workers), len(d.contexts)-len(h.Contexts)
 	if d.last.Op == "START" {
 		h.Peer = d.last.Replica

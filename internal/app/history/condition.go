@@ -26,13 +26,13 @@ the comparisons with && || !. These values are available:
   context("w1", "/shop")     .enabled .disabled .stopped .exists .hold`
 
 // conditionEnv is the environment in which a condition is evaluated. The tags define the names.
-type conditionWorld struct {
-	Workers  int                                      `expr:"workers"`
-	Contexts int                                      `expr:"contexts"`
-	Holds    int                                      `expr:"holds"`
-	Usable   func(path string) int                    `expr:"usable"`
-	Worker   func(name string) conditionWorker        `expr:"worker"`
-	Context  func(worker, path string) conditionState `expr:"context"`
+type conditionEnv struct {
+	Workers  int                                        `expr:"workers"`
+	Contexts int                                        `expr:"contexts"`
+	Holds    int                                        `expr:"holds"`
+	Usable   func(path string) int                      `expr:"usable"`
+	Worker   func(name string) conditionWorker          `expr:"worker"`
+	Context  func(worker, path string) conditionContext `expr:"context"`
 }
 
 // conditionWorker is the result of worker("NAME"). If the worker does not exist, its load is NaN,
@@ -49,7 +49,7 @@ type conditionWorker struct {
 
 // conditionContext is the result of context("WORKER", "/PATH"). It holds the effective status,
 // which combines the worker's status with the operator's holds.
-type conditionState struct {
+type conditionContext struct {
 	Exists   bool   `expr:"exists"`
 	Enabled  bool   `expr:"enabled"`
 	Disabled bool   `expr:"disabled"`
@@ -63,7 +63,7 @@ type Condition struct{ program *vm.Program }
 // ParseCondition compiles a condition. Unknown names and type errors are reported here instead of
 // during evaluation.
 func ParseCondition(text string) (Condition, error) {
-	program, err := expr.Compile(text, expr.Env(conditionWorld{}), expr.AsBool(), expr.DisableBuiltin("now"))
+	program, err := expr.Compile(text, expr.Env(conditionEnv{}), expr.AsBool(), expr.DisableBuiltin("now"))
 	if err != nil {
 		return Condition{}, explainCondition(err)
 	}
@@ -71,10 +71,10 @@ func ParseCondition(text string) (Condition, error) {
 }
 
 // Holds reports whether the condition is true in state s.
-func (c Condition) Holds(s *fsm.State) (bool, error) { return c.in(newCensus(s)) }
+func (c Condition) Holds(s *fsm.State) (bool, error) { return c.evaluate(newStateCounts(s)) }
 
-func (c Condition) in(n *census) (bool, error) {
-	out, err := expr.Run(c.program, n.world())
+func (c Condition) evaluate(n *stateCounts) (bool, error) {
+	out, err := expr.Run(c.program, n.buildEnv())
 	if err != nil {
 		return false, explainCondition(err)
 	}
@@ -83,23 +83,23 @@ func (c Condition) in(n *census) (bool, error) {
 
 // stateCounts holds the totals of a state. It is updated incrementally, which makes it cheap to
 // evaluate a condition after every entry of a long history.
-type census struct {
+type stateCounts struct {
 	state                    *fsm.State
 	nodes                    map[fsm.JVMRoute]*fsm.Node // the nodes included in the totals
 	workers, contexts, holds int
 	usable                   map[string]int // workers that accept new sessions, for each path queried so far
 }
 
-func newCensus(s *fsm.State) *census {
-	c := &census{state: s, nodes: map[fsm.JVMRoute]*fsm.Node{}, usable: map[string]int{}}
+func newStateCounts(s *fsm.State) *stateCounts {
+	c := &stateCounts{state: s, nodes: map[fsm.JVMRoute]*fsm.Node{}, usable: map[string]int{}}
 	for _, n := range liveNodes(s) {
-		c.see(n.Route, n)
+		c.updateWorker(n.Route, n)
 	}
 	return c
 }
 
 // applyEntry applies an entry and recounts the workers that it changed.
-func (c *census) next(replay *fsm.Replay, e fsm.Entry) error {
+func (c *stateCounts) applyEntry(replay *fsm.Replay, e fsm.Entry) error {
 	s, results, err := replay.Next(e)
 	if err != nil {
 		return err
@@ -107,57 +107,57 @@ func (c *census) next(replay *fsm.Replay, e fsm.Entry) error {
 	c.state = s
 	for i := range results {
 		for _, r := range results[i].Nodes {
-			c.see(r, liveNode(s, string(r)))
+			c.updateWorker(r, liveNode(s, string(r)))
 		}
 	}
 	return nil
 }
 
 // updateWorker recounts the worker r. n is nil if the worker was removed.
-func (c *census) see(r fsm.JVMRoute, n *fsm.Node) {
-	c.count(c.nodes[r], -1)
-	c.count(n, +1)
+func (c *stateCounts) updateWorker(r fsm.JVMRoute, n *fsm.Node) {
+	c.addNode(c.nodes[r], -1)
+	c.addNode(n, +1)
 	if c.nodes[r] = n; n == nil {
 		delete(c.nodes, r)
 	}
 }
 
-func (c *census) count(n *fsm.Node, by int) {
+func (c *stateCounts) addNode(n *fsm.Node, by int) {
 	if n == nil {
 		return
 	}
 	c.workers += by
-	c.holds += by * held(n.Hold)
+	c.holds += by * countIfHeld(n.Hold)
 	for i := range n.VHosts {
 		c.contexts += by * len(n.VHosts[i].Contexts)
 		for k := range n.VHosts[i].Contexts {
-			c.holds += by * held(n.VHosts[i].Contexts[k].Hold)
+			c.holds += by * countIfHeld(n.VHosts[i].Contexts[k].Hold)
 		}
 	}
 	for path := range c.usable {
-		c.usable[path] += by * usable(n, path)
+		c.usable[path] += by * countIfUsable(n, path)
 	}
 }
 
-func usable(n *fsm.Node, path string) int {
+func countIfUsable(n *fsm.Node, path string) int {
 	if c := n.Context("", fsm.Path(path)); c != nil && n.Load >= 0 && n.Effective(c) == fsm.EffEnabled {
 		return 1
 	}
 	return 0
 }
 
-func (c *census) world() conditionWorld {
-	return conditionWorld{
+func (c *stateCounts) buildEnv() conditionEnv {
+	return conditionEnv{
 		Workers:  c.workers,
 		Contexts: c.contexts,
 		Holds:    c.holds,
 		Worker:   func(name string) conditionWorker { return workerIn(c.state, name) },
-		Context:  func(worker, path string) conditionState { return contextIn(c.state, worker, path) },
+		Context:  func(worker, path string) conditionContext { return contextIn(c.state, worker, path) },
 		Usable: func(path string) int {
 			count, known := c.usable[path]
 			if !known {
 				for _, n := range c.nodes {
-					count += usable(n, path)
+					count += countIfUsable(n, path)
 				}
 				c.usable[path] = count
 			}
@@ -166,7 +166,7 @@ func (c *census) world() conditionWorld {
 	}
 }
 
-func held(h fsm.Hold) int {
+func countIfHeld(h fsm.Hold) int {
 	if h.Mode == fsm.HoldNone {
 		return 0
 	}
@@ -186,17 +186,17 @@ func workerIn(s *fsm.State, name string) conditionWorker {
 	return w
 }
 
-func contextIn(s *fsm.State, worker, path string) conditionState {
+func contextIn(s *fsm.State, worker, path string) conditionContext {
 	n := liveNode(s, worker)
 	if n == nil {
-		return conditionState{}
+		return conditionContext{}
 	}
 	c := n.Context("", fsm.Path(path))
 	if c == nil {
-		return conditionState{}
+		return conditionContext{}
 	}
 	e := n.Effective(c)
-	return conditionState{Exists: true, Enabled: e == fsm.EffEnabled, Disabled: e == fsm.EffDisabled, Stopped: e == fsm.EffStopped,
+	return conditionContext{Exists: true, Enabled: e == fsm.EffEnabled, Disabled: e == fsm.EffDisabled, Stopped: e == fsm.EffStopped,
 		Hold: c.Hold.Mode.String()}
 }
 
@@ -209,9 +209,9 @@ func explainCondition(err error) error {
 	}
 	text, wrong, known := at.Message, "", []string(nil)
 	if name, ok := strings.CutPrefix(text, "unknown name "); ok {
-		wrong, known = name, tagsOf(reflect.TypeFor[conditionWorld]())
+		wrong, known = name, tagsOf(reflect.TypeFor[conditionEnv]())
 	}
-	for of, t := range map[string]reflect.Type{"worker": reflect.TypeFor[conditionWorker](), "context": reflect.TypeFor[conditionState]()} {
+	for of, t := range map[string]reflect.Type{"worker": reflect.TypeFor[conditionWorker](), "context": reflect.TypeFor[conditionContext]()} {
 		if name, ok := strings.CutPrefix(text, "type "+t.String()+" has no field "); ok {
 			text, wrong, known = "a "+of+" has no field "+name, name, tagsOf(t)
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/internal/app/history/historytest"
 )
 
-func TestConditions(t *testing.T) {
+func TestConditionsEvaluateOnState(t *testing.T) {
 	p := historytest.New(t)
 	p.Add(2, "20:00:00", historytest.Config("w1", "blue", "ajp://10.0.1.21:8009"), historytest.Enable("w1", "/shop", "/api"), historytest.Load("w1", 10))
 	p.Add(3, "20:00:01", historytest.Config("w2", "", "ajp://10.0.1.22:8009"), historytest.Enable("w2", "/shop"))

@@ -21,7 +21,7 @@ var verbs = map[string]string{
 
 // describeEvent returns a phrase and a detail for an event, such as "registered" and
 // "ajp://10.0.1.21:8009".
-func inWords(e *admin.Event) (what, more string) {
+func describeEvent(e *admin.Event) (what, more string) {
 	what, more = verbs[e.Op], cmp.Or(e.Brief, e.Detail)
 	if e.Refused {
 		return e.Op + " refused", more
@@ -42,7 +42,7 @@ func inWords(e *admin.Event) (what, more string) {
 		}
 		more = ""
 	case "STATUS":
-		return loadInWords(decodeStatus(e.Detail))
+		return describeStatus(decodeStatus(e.Detail))
 	case "DRAIN", "HOLD", "RELEASE":
 		if e.Alias != "" {
 			more = strings.Join(textfmt.NonEmpty("only "+e.Alias, more), ": ")
@@ -63,7 +63,7 @@ func inWords(e *admin.Event) (what, more string) {
 }
 
 // describeStatus is describeEvent for a STATUS event.
-func loadInWords(d statusDetail) (what, more string) {
+func describeStatus(d statusDetail) (what, more string) {
 	switch {
 	case d.changed && d.to < 0:
 		return "went out of service", ""
@@ -74,19 +74,19 @@ func loadInWords(d statusDetail) (what, more string) {
 	case d.redeploy:
 		return "was asked to re-register its applications", ""
 	}
-	return anotherLoad, fmt.Sprintf("%d -> %d", d.from, d.to)
+	return loadFactorChange, fmt.Sprintf("%d -> %d", d.from, d.to)
 }
 
-const anotherLoad = "load factor"
+const loadFactorChange = "load factor"
 
 // operatorChannels maps the source prefixes of operator commands to their display names.
-var ways = map[string]string{"cli": "command line", "api": "API", "console": "console", "manager": "manager page"}
+var operatorChannels = map[string]string{"cli": "command line", "api": "API", "console": "console", "manager": "manager page"}
 
 // authorKind returns the kind of author of an event: operator, worker or quorate.
-func kindOf(e *admin.Event) string {
+func authorKind(e *admin.Event) string {
 	way, _, _ := strings.Cut(e.Source, ":")
 	switch {
-	case ways[way] != "":
+	case operatorChannels[way] != "":
 		return "operator"
 	case e.Position < 0 || e.Source == "" || e.Source == "system" || e.Source == "shared.workers":
 		return "quorate"
@@ -95,11 +95,11 @@ func kindOf(e *admin.Event) string {
 }
 
 // describeAuthor returns the author of an event, such as "ops (command line)".
-func author(e *admin.Event) string {
+func describeAuthor(e *admin.Event) string {
 	way, name, _ := strings.Cut(e.Source, ":")
-	switch kind := kindOf(e); {
+	switch kind := authorKind(e); {
 	case kind == "operator":
-		return name + " (" + ways[way] + ")"
+		return name + " (" + operatorChannels[way] + ")"
 	case e.Position < 0:
 		return "seen by " + e.Replica
 	case kind == "worker":

@@ -13,7 +13,7 @@ import (
 )
 
 // formatHappening formats a Happening as one line.
-func line(h admin.Happening) string {
+func formatHappening(h admin.Happening) string {
 	list := func(names []string, more int) string {
 		if more > 0 {
 			names = append(slices.Clone(names), fmt.Sprintf("+%d", more))
@@ -28,7 +28,7 @@ func line(h admin.Happening) string {
 	return fmt.Sprintf("%s (%s, %d)", s, h.Who, h.Events)
 }
 
-func TestTell(t *testing.T) {
+func TestTellDescribesEvents(t *testing.T) {
 	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	for _, x := range []struct {
 		e    admin.Event
@@ -59,15 +59,15 @@ func TestTell(t *testing.T) {
 	} {
 		x.e.Time = clock
 		got := Tell([]admin.Event{x.e})
-		if len(got) != 1 || line(got[0]) != x.want {
-			t.Errorf("%s %s: %s, want %s", x.e.Op, x.e.Detail, line(got[0]), x.want)
+		if len(got) != 1 || formatHappening(got[0]) != x.want {
+			t.Errorf("%s %s: %s, want %s", x.e.Op, x.e.Detail, formatHappening(got[0]), x.want)
 		}
 	}
 }
 
 // Related events become one line: one worker with all its applications, or many workers with the
 // same applications.
-func TestTellTogether(t *testing.T) {
+func TestTellCoalescesRelatedEvents(t *testing.T) {
 	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	index := uint64(0)
 	var events []admin.Event
@@ -96,7 +96,7 @@ func TestTellTogether(t *testing.T) {
 
 	var got []string
 	for _, h := range Tell(events) {
-		got = append(got, line(h))
+		got = append(got, formatHappening(h))
 	}
 	want := []string{
 		`lb2 became unreachable: timeout (quorate, 1)`,
@@ -116,7 +116,7 @@ func TestTellTogether(t *testing.T) {
 }
 
 // A worker's events before and after a restart are not grouped, however close together they are.
-func TestTellInTurns(t *testing.T) {
+func TestTellSeparatesRestarts(t *testing.T) {
 	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	var events []admin.Event
 	for i, what := range strings.Fields("app-2:ENABLE:/api app-2:ENABLE:/shop app-2:STOP:/api app-2:REMOVE:/api app-2:STOP:/shop app-2:REMOVE:/shop app-2:REMOVE: " +
@@ -127,7 +127,7 @@ func TestTellInTurns(t *testing.T) {
 	}
 	var got []string
 	for _, h := range Tell(events) {
-		got = append(got, line(h))
+		got = append(got, formatHappening(h))
 	}
 	want := []string{
 		"app-1,app-2 enabled /api (the workers (10.0.0.9), 2)",
@@ -146,7 +146,7 @@ func TestTellInTurns(t *testing.T) {
 
 // Repeated outages of one worker become one line, which excludes the workers that shared only the
 // first outage.
-func TestTellLost(t *testing.T) {
+func TestTellSeparatesOutages(t *testing.T) {
 	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	var events []admin.Event
 	for _, x := range []struct {
@@ -158,7 +158,7 @@ func TestTellLost(t *testing.T) {
 	}
 	var got []string
 	for _, h := range Tell(events) {
-		got = append(got, line(h))
+		got = append(got, formatHappening(h))
 	}
 	want := []string{"app-1 became unreachable (seen by lb1, 2)", "app-1,app-2,app-3 became reachable (seen by lb1, 3)", "app-2,app-3 became unreachable (seen by lb1, 2)"}
 	if !slices.Equal(got, want) {
@@ -166,7 +166,7 @@ func TestTellLost(t *testing.T) {
 	}
 }
 
-func TestWanted(t *testing.T) {
+func TestWantedFiltersEvents(t *testing.T) {
 	p := historytest.New(t)
 	p.Add(2, "20:00:00", historytest.Config("app-1", "", "ajp://10.0.1.21:8009"), historytest.Enable("app-1", "/shop"))
 	p.Add(3, "20:00:01", historytest.Config("app-2", "", "ajp://10.0.1.22:8009"), historytest.Enable("app-2", "/api"))
@@ -197,7 +197,7 @@ func TestWanted(t *testing.T) {
 	}
 }
 
-func TestRoutine(t *testing.T) {
+func TestLoadChangesInServiceAreRoutine(t *testing.T) {
 	for detail, want := range map[string]bool{
 		"load 94 -> 80": true, "load 1 -> 100": true, "load 94 -> -1": false, "load -1 -> 94": false, "load 0 -> 50": false,
 		"load 94 -> 80, told to deploy again": false, "told to deploy again": false, "refused: no such worker": false,
@@ -212,7 +212,7 @@ func TestRoutine(t *testing.T) {
 }
 
 // Each difference between two states is attributed to the event that caused it.
-func TestMadeBy(t *testing.T) {
+func TestMadeByFindsTheCause(t *testing.T) {
 	p := historytest.New(t)
 	p.Add(2, "20:00:00", historytest.Config("app-1", "", "ajp://10.0.1.21:8009"), historytest.Enable("app-1", "/shop", "/api"), historytest.Load("app-1", 90))
 	p.Add(3, "20:00:01", historytest.Config("app-2", "", "ajp://10.0.1.22:8009"))

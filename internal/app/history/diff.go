@@ -83,7 +83,7 @@ func applicationChanges(a, b []fsm.AppHold) (list []Change) {
 		return fsm.Hold{}
 	}
 	note := func(h fsm.AppHold, now fsm.Hold) {
-		detail := holdWords(now)
+		detail := describeHold(now)
 		if h.Alias != "" {
 			detail = "on " + h.Alias + " " + detail
 		}
@@ -117,13 +117,13 @@ func nodeChanges(a, b *fsm.Node) (list []Change) {
 	if a.Load != b.Load {
 		list[len(list)-1].load = a.Load > 0 && b.Load > 0
 	}
-	note(!sameHold(a.Hold, b.Hold), byIntent, "%s", holdWords(b.Hold))
+	note(!sameHold(a.Hold, b.Hold), byIntent, "%s", describeHold(b.Hold))
 	return append(list, contextChanges(a, b)...)
 }
 
 func sameHold(a, b fsm.Hold) bool { return a.Mode == b.Mode && a.Reason == b.Reason }
 
-func holdWords(h fsm.Hold) string {
+func describeHold(h fsm.Hold) string {
 	if h.Mode == fsm.HoldNone {
 		return "released"
 	}
@@ -134,14 +134,14 @@ func holdWords(h fsm.Hold) string {
 }
 
 // contextKey identifies a context of a worker. The first alias identifies the virtual host.
-type place struct {
+type contextKey struct {
 	path  fsm.Path
 	alias string
 }
 
 func contextChanges(a, b *fsm.Node) (list []Change) {
 	was, is := contextsOf(a), contextsOf(b)
-	places := make([]place, 0, len(is))
+	places := make([]contextKey, 0, len(is))
 	for p := range is {
 		places = append(places, p)
 	}
@@ -150,8 +150,8 @@ func contextChanges(a, b *fsm.Node) (list []Change) {
 			places = append(places, p)
 		}
 	}
-	slices.SortFunc(places, func(a, b place) int { return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.alias, b.alias)) })
-	add := func(kind string, p place, detail string, ops []string) {
+	slices.SortFunc(places, func(a, b contextKey) int { return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.alias, b.alias)) })
+	add := func(kind string, p contextKey, detail string, ops []string) {
 		if len(b.VHosts) > 1 {
 			detail = strings.TrimSpace("on " + p.alias + " " + detail)
 		}
@@ -170,17 +170,17 @@ func contextChanges(a, b *fsm.Node) (list []Change) {
 			add("changed", p, strings.ToLower(x.Status.String()+" -> "+y.Status.String()), byApplication)
 		}
 		if !sameHold(x.Hold, y.Hold) && !x.Hold.All && !y.Hold.All {
-			add("changed", p, holdWords(y.Hold), byIntent)
+			add("changed", p, describeHold(y.Hold), byIntent)
 		}
 	}
 	return list
 }
 
-func contextsOf(n *fsm.Node) map[place]fsm.Context {
-	all := map[place]fsm.Context{}
+func contextsOf(n *fsm.Node) map[contextKey]fsm.Context {
+	all := map[contextKey]fsm.Context{}
 	for _, v := range n.VHosts {
 		for _, c := range v.Contexts {
-			all[place{c.Path, strings.Join(v.Aliases[:min(1, len(v.Aliases))], "")}] = c
+			all[contextKey{c.Path, strings.Join(v.Aliases[:min(1, len(v.Aliases))], "")}] = c
 		}
 	}
 	return all

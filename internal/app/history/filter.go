@@ -14,7 +14,7 @@ func Routine(op, detail string) bool {
 	if op != "STATUS" {
 		return op == "FORGET"
 	}
-	return decodeStatus(detail).routine()
+	return decodeStatus(detail).isRoutine()
 }
 
 // Notable reports whether an event is not Routine.
@@ -33,7 +33,7 @@ func WantedBy(q admin.HistoryQuery, s *fsm.State) Wanted {
 		return w
 	}
 	path := fsm.Path("/" + w.About)
-	if slices.ContainsFunc(s.Nodes(), func(n *fsm.Node) bool { return offers(n, path) }) {
+	if slices.ContainsFunc(s.Nodes(), func(n *fsm.Node) bool { return hasApplication(n, path) }) {
 		w.About = string(path)
 	}
 	return w
@@ -52,7 +52,7 @@ func (w Wanted) Of(events []admin.Event, s *fsm.State) []admin.Event {
 	case w.About[0] == '/':
 		has := map[string]bool{}
 		for _, n := range s.Nodes() {
-			has[string(n.Route)] = offers(n, fsm.Path(w.About))
+			has[string(n.Route)] = hasApplication(n, fsm.Path(w.About))
 		}
 		for i := range events {
 			if e := &events[i]; e.Context == w.About && e.Route != "" {
@@ -63,7 +63,7 @@ func (w Wanted) Of(events []admin.Event, s *fsm.State) []admin.Event {
 	}
 	var list []admin.Event
 	for i := range events {
-		if e := &events[i]; about(e) && (w.By == "" || kindOf(e) == w.By) {
+		if e := &events[i]; about(e) && (w.By == "" || authorKind(e) == w.By) {
 			list = append(list, *e)
 		}
 	}
@@ -71,6 +71,6 @@ func (w Wanted) Of(events []admin.Event, s *fsm.State) []admin.Event {
 }
 
 // hasApplication reports whether a worker has an application, or had it when it was removed.
-func offers(n *fsm.Node, path fsm.Path) bool {
+func hasApplication(n *fsm.Node, path fsm.Path) bool {
 	return n.Context("", path) != nil || slices.ContainsFunc(n.Linger, func(l fsm.Linger) bool { return l.Path == path })
 }

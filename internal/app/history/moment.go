@@ -92,7 +92,7 @@ func (m Moment) String() string {
 
 // lastInstant returns the last instant that m covers. A time in whole seconds covers that entire
 // second, because entries are displayed with one-second precision.
-func (m Moment) end() time.Time {
+func (m Moment) lastInstant() time.Time {
 	if m.Time.Nanosecond() == 0 {
 		return m.Time.Add(time.Second - time.Millisecond)
 	}
@@ -104,7 +104,7 @@ func (m Moment) Instant(s *fsm.State) time.Time {
 	if m.Time.IsZero() {
 		return time.UnixMilli(s.Time())
 	}
-	return m.end()
+	return m.lastInstant()
 }
 
 // Before reports whether m ends before other begins. An index is neither before a time nor after it.
@@ -112,13 +112,13 @@ func (m Moment) Before(other Moment) bool {
 	if m.Time.IsZero() || other.Time.IsZero() {
 		return m.Time.IsZero() && other.Time.IsZero() && m.Index < other.Index
 	}
-	return m.end().Before(other.Time)
+	return m.lastInstant().Before(other.Time)
 }
 
 // LastIn returns the index of the last entry at or before m.
 func (m Moment) LastIn(r *archive.Reader) (uint64, error) {
 	if !m.Time.IsZero() {
-		return r.IndexAt(m.end())
+		return r.IndexAt(m.lastInstant())
 	}
 	if last := LastIndex(r); m.Index > last {
 		return 0, fmt.Errorf("index %d: the history ends at %d", m.Index, last)
@@ -148,7 +148,7 @@ func (m Moment) Doubts(r *archive.Reader) (list []string, err error) {
 	}
 	wrong, err := r.Misdated()
 	for _, w := range wrong {
-		if !m.Time.Before(w.After) && m.Time.Before(w.Before) || !m.end().Before(w.First) && !m.Time.After(w.Last) {
+		if !m.Time.Before(w.After) && m.Time.Before(w.Before) || !m.lastInstant().Before(w.First) && !m.Time.After(w.Last) {
 			list = append(list, w.String())
 		}
 	}

@@ -67,7 +67,7 @@ func TestMomentBefore(t *testing.T) {
 
 // A time gets a warning if the clock was wrong at that time, or if misdated entries carry it. An
 // index never does.
-func TestDoubts(t *testing.T) {
+func TestMisdatedTimesHaveWarnings(t *testing.T) {
 	p := historytest.New(t)
 	for i, clock := range []string{"12:00:00", "14:00:10", "14:00:11", "12:01:00", "12:02:00"} {
 		p.Add(uint64(i+2), clock, historytest.Config("w1", "", fmt.Sprintf("ajp://10.0.1.21:%d", 8000+i)))

@@ -35,7 +35,7 @@ func decodeStatus(detail string) (d statusDetail) {
 }
 
 // isRoutine reports whether a worker in service only changed its load factor.
-func (d statusDetail) routine() bool { return d.changed && d.from > 0 && d.to > 0 && !d.redeploy }
+func (d statusDetail) isRoutine() bool { return d.changed && d.from > 0 && d.to > 0 && !d.redeploy }
 
 // decodeConfig returns the fields that a CONFIG event changed, or "" for a registration.
 func decodeConfig(detail string) (changed string) {

@@ -13,7 +13,7 @@ import (
 )
 
 // The last step describes the response, even if the only worker is unresponsive.
-func TestWhyOfWorkersInTrouble(t *testing.T) {
+func TestExplainReportsUnhealthyWorker(t *testing.T) {
 	state, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Time: 1000, Commands: []fsm.Command{
 		{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: &fsm.NodeConfig{Balancer: "mycluster", Type: "http", Host: "10.0.1.21", Port: 8080, MaxAttempts: 1}},
 		{Op: fsm.OpEnable, Origin: fsm.FromWorker, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}},
@@ -47,7 +47,7 @@ func TestWhyOfWorkersInTrouble(t *testing.T) {
 
 // Rules can match on more than host and path. Omitted attributes default to an HTTPS request from
 // loopback.
-func TestWhyOfRules(t *testing.T) {
+func TestExplainAppliesRules(t *testing.T) {
 	yes, s := true, fsm.DefaultSettings()
 	s.Rules = []fsm.Rule{
 		{PathPrefix: "/admin", AllowClients: []string{"10.0.0.0/8"}},

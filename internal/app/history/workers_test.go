@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-func TestManyAliases(t *testing.T) {
+func TestAliasesAreTruncated(t *testing.T) {
 	enable := fsm.Command{Op: fsm.OpEnable, Route: "app-1", Contexts: []fsm.Path{"/shop"}}
 	for i := range 250 {
 		enable.Aliases = append(enable.Aliases, fmt.Sprintf("h%d", i))

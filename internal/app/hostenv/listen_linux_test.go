@@ -10,7 +10,7 @@ import (
 )
 
 // A listener can be opened on a virtual IP that currently belongs to another host.
-func TestListenBeforeTheAddressIsHere(t *testing.T) {
+func TestListenOnUnassignedAddress(t *testing.T) {
 	addresses := []string{"192.0.2.100:0"}
 	if l, err := net.Listen("tcp6", "[::1]:0"); err == nil {
 		l.Close()

@@ -60,7 +60,7 @@ func (all *Sockets) Take(address string) net.Listener {
 		return nil // Listen reports the error
 	}
 	for i, s := range *all {
-		if a, ok := s.Addr().(*net.TCPAddr); ok && a.Port == want.Port && (a.IP.Equal(want.IP) || everyAddress(a.IP) && everyAddress(want.IP)) {
+		if a, ok := s.Addr().(*net.TCPAddr); ok && a.Port == want.Port && (a.IP.Equal(want.IP) || isWildcard(a.IP) && isWildcard(want.IP)) {
 			*all = slices.Delete(*all, i, i+1)
 			return s.Listener
 		}
@@ -68,7 +68,7 @@ func (all *Sockets) Take(address string) net.Listener {
 	return nil
 }
 
-func everyAddress(ip net.IP) bool { return ip == nil || ip.IsUnspecified() }
+func isWildcard(ip net.IP) bool { return ip == nil || ip.IsUnspecified() }
 
 // Unused returns an error if a socket has not been taken, because its clients would never get a
 // response.

@@ -19,7 +19,7 @@ import (
 type Supervisor struct {
 	conn     *net.UnixConn
 	watchdog bool        // systemd restarts the process unless it receives WATCHDOG=1 regularly
-	deaf     atomic.Bool // the last notification failed
+	failing  atomic.Bool // the last notification failed
 	log      *slog.Logger
 }
 
@@ -51,7 +51,7 @@ func (v *Supervisor) Tell(assignments ...string) {
 	}
 	v.conn.SetWriteDeadline(time.Now().Add(5 * time.Second))
 	_, err := v.conn.Write([]byte(strings.Join(assignments, "\n")))
-	if was := v.deaf.Swap(err != nil); err != nil && !was {
+	if was := v.failing.Swap(err != nil); err != nil && !was {
 		v.log.Warn("cannot notify the service manager", "what", assignments[0], "error", err)
 	}
 }

@@ -16,15 +16,15 @@ import (
 
 // maxWriteDelay is how long a blocked output can delay a caller. After one such delay, lines are
 // buffered instead. The disk or the log reader can hang at any time.
-const patience = 10 * time.Millisecond
+const maxWriteDelay = 10 * time.Millisecond
 
 // Log is the process log. A reload changes its level, and SIGUSR1 reopens its file.
 type Log struct {
 	*slog.Logger
-	level *slog.LevelVar
-	out   *logwriter.Writer
-	to    func(io.Writer) *slog.Logger // creates a logger with the same format and level
-	end   func()
+	level     *slog.LevelVar
+	out       *logwriter.Writer
+	newLogger func(io.Writer) *slog.Logger // creates a logger with the same format and level
+	stop      func()
 }
 
 // Open opens the log as specified in the log section of the configuration. The caller must call
@@ -34,7 +34,7 @@ func Open(c *config.Config, stdout, stderr io.Writer) (*Log, error) {
 	if err := l.SetLevel(c.Log.Level); err != nil {
 		return nil, err
 	}
-	to := logwriter.Config{Name: "log", Output: c.Log.Output, Patience: patience}
+	to := logwriter.Config{Name: "log", Output: c.Log.Output, Patience: maxWriteDelay}
 	switch c.Log.Output {
 	case "stderr":
 		to.Writer = stderr
@@ -42,25 +42,25 @@ func Open(c *config.Config, stdout, stderr io.Writer) (*Log, error) {
 		to.Writer = stdout
 	}
 	asText := c.Log.Format == "text" || c.Log.Format == "auto" && textfmt.IsTerminal(to.Writer)
-	l.to = func(w io.Writer) *slog.Logger {
+	l.newLogger = func(w io.Writer) *slog.Logger {
 		var h slog.Handler
 		if asText {
 			h = slog.NewTextHandler(w, &slog.HandlerOptions{Level: l.level})
 		} else {
-			h = slog.NewJSONHandler(w, &slog.HandlerOptions{Level: l.level, ReplaceAttr: inSeconds})
+			h = slog.NewJSONHandler(w, &slog.HandlerOptions{Level: l.level, ReplaceAttr: replaceJSONAttr})
 		}
 		return slog.New(h).With("replica", c.Replica.Name)
 	}
 	to.Dropped = func(lines, total uint64) []byte {
 		var b bytes.Buffer
-		l.to(&b).Warn("log lines dropped", "lines", lines, "total", total)
+		l.newLogger(&b).Warn("log lines dropped", "lines", lines, "total", total)
 		return b.Bytes()
 	}
 	var err error
 	if l.out, err = logwriter.Open(to); err != nil {
 		return nil, fmt.Errorf("log.output: %w", err)
 	}
-	l.Logger = l.to(l.out)
+	l.Logger = l.newLogger(l.out)
 
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
@@ -68,7 +68,7 @@ func Open(c *config.Config, stdout, stderr io.Writer) (*Log, error) {
 		defer close(ended)
 		_ = l.out.Run(ctx) // the error cannot be logged anywhere
 	}()
-	l.end = func() { cancel(); <-ended }
+	l.stop = func() { cancel(); <-ended }
 	return l, nil
 }
 
@@ -86,14 +86,14 @@ func (l *Log) SetLevel(name string) error {
 func (l *Log) Reopen() error { return l.out.Reopen() }
 
 // Flush writes the buffered lines, waiting no longer than timeout.
-func (l *Log) Flush(most time.Duration) { l.out.Flush(most) }
+func (l *Log) Flush(timeout time.Duration) { l.out.Flush(timeout) }
 
 // Dropped returns the number of lines that were dropped.
 func (l *Log) Dropped() uint64 { return l.out.Dropped() }
 
 // Close writes the buffered lines and closes the file, if any. It waits at most five seconds for a
 // blocked output.
-func (l *Log) Close() { l.end() }
+func (l *Log) Close() { l.stop() }
 
 // Sheet batches related log lines, because writing a line costs more than formatting it. It is not
 // safe for concurrent use.
@@ -106,14 +106,14 @@ type Sheet struct {
 // Sheet returns an empty Sheet that writes to l.
 func (l *Log) Sheet() *Sheet {
 	s := &Sheet{out: l.out}
-	s.Logger = l.to(s)
+	s.Logger = l.newLogger(s)
 	return s
 }
 
 // Write buffers a line from the Sheet's Logger.
 func (s *Sheet) Write(line []byte) (int, error) {
-	const most = 64 << 10
-	if len(s.lines)+len(line) > most {
+	const maxBytes = 64 << 10
+	if len(s.lines)+len(line) > maxBytes {
 		s.Flush()
 	}
 	s.lines = append(s.lines, line...)
@@ -130,7 +130,7 @@ func (s *Sheet) Flush() {
 
 // replaceJSONAttr formats durations as seconds, like all other JSON in quorate. It also converts
 // the level to a string, which slog would otherwise marshal as an unknown type.
-func inSeconds(_ []string, a slog.Attr) slog.Attr {
+func replaceJSONAttr(_ []string, a slog.Attr) slog.Attr {
 	switch a.Value.Kind() {
 	case slog.KindDuration:
 		a.Value = slog.Float64Value(a.Value.Duration().Seconds())

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/config"
 )
 
-func loaded(t *testing.T, set ...string) *config.Config {
+func loadConfig(t *testing.T, set ...string) *config.Config {
 	t.Helper()
 	c, err := config.Load(config.Source{Set: set})
 	if err != nil {
@@ -25,7 +25,7 @@ func loaded(t *testing.T, set ...string) *config.Config {
 }
 
 // openLog opens a process log that writes to w.
-func open(t *testing.T, conf *config.Config, w io.Writer) *Log {
+func openLog(t *testing.T, conf *config.Config, w io.Writer) *Log {
 	t.Helper()
 	l, err := Open(conf, io.Discard, w)
 	if err != nil {
@@ -36,31 +36,31 @@ func open(t *testing.T, conf *config.Config, w io.Writer) *Log {
 }
 
 // blockedWriter blocks all writes until its channel is closed.
-type stuck struct {
-	goOn chan struct{}
-	got  bytes.Buffer
+type blockedWriter struct {
+	unblock chan struct{}
+	got     bytes.Buffer
 }
 
-func (s *stuck) Write(b []byte) (int, error) {
-	<-s.goOn
+func (s *blockedWriter) Write(b []byte) (int, error) {
+	<-s.unblock
 	return s.got.Write(b)
 }
 
 // While the output is blocked, lines are buffered and then dropped, and the caller is delayed only
 // once. The number of dropped lines is logged at the position of the gap.
-func TestLogGoesOnWhileOutputHangs(t *testing.T) {
+func TestBlockedOutputDoesNotBlockCallers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		out := &stuck{goOn: make(chan struct{})}
-		l := open(t, loaded(t, "replica.name=lb1"), out)
+		out := &blockedWriter{unblock: make(chan struct{})}
+		l := openLog(t, loadConfig(t, "replica.name=lb1"), out)
 		const lines, size = 1000, 10_000
 		began := time.Now()
 		for n := range lines {
 			l.Info("event", "n", n, "text", strings.Repeat("x", size))
 		}
-		if took := time.Since(began); took > patience {
+		if took := time.Since(began); took > maxWriteDelay {
 			t.Errorf("%d lines took %s", lines, took)
 		}
-		close(out.goOn)
+		close(out.unblock)
 		l.Flush(time.Second)
 		l.Info("event", "n", lines)
 		l.Close()
@@ -91,24 +91,24 @@ func TestLogGoesOnWhileOutputHangs(t *testing.T) {
 }
 
 // A blocked output does not prevent the process from exiting.
-func TestLogEndsWhileOutputHangs(t *testing.T) {
+func TestBlockedOutputDoesNotBlockClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		out := &stuck{goOn: make(chan struct{})}
-		l := open(t, loaded(t), out)
+		out := &blockedWriter{unblock: make(chan struct{})}
+		l := openLog(t, loadConfig(t), out)
 		l.Error("the reason")
 		began := time.Now()
 		l.Close()
 		if took := time.Since(began); took > 5*time.Second {
 			t.Errorf("it took %s", took)
 		}
-		close(out.goOn)
+		close(out.unblock)
 	})
 }
 
 // After rotation, new lines go to the new file and the old file is unchanged.
-func TestLogFile(t *testing.T) {
+func TestReopenFollowsRotation(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "quorate.log")
-	l := open(t, loaded(t, "log.output="+file, "log.level=warn"), nil)
+	l := openLog(t, loadConfig(t, "log.output="+file, "log.level=warn"), nil)
 	l.Warn("before")
 	l.Flush(time.Minute)
 	if err := os.Rename(file, file+".1"); err != nil {
@@ -129,15 +129,15 @@ func TestLogFile(t *testing.T) {
 			t.Errorf("%s: %s %v", name, text, err)
 		}
 	}
-	if _, err := Open(loaded(t, "log.output="+file+"/x"), nil, nil); err == nil || !strings.HasPrefix(err.Error(), "log.output: open "+file) {
+	if _, err := Open(loadConfig(t, "log.output="+file+"/x"), nil, nil); err == nil || !strings.HasPrefix(err.Error(), "log.output: open "+file) {
 		t.Errorf("a folder that is a file: %v", err)
 	}
 }
 
 // A Sheet writes all its lines in order and follows changes of the log level.
-func TestLogSheet(t *testing.T) {
+func TestSheetWritesLinesInOrder(t *testing.T) {
 	var out bytes.Buffer
-	l := open(t, loaded(t, "replica.name=lb1", "log.format=json"), &out)
+	l := openLog(t, loadConfig(t, "replica.name=lb1", "log.format=json"), &out)
 	s := l.Sheet()
 	const lines = 1000 // more than fit in the buffer
 	for n := range lines {

@@ -16,36 +16,36 @@ import (
 // openAdmin opens the admin port. By default it accepts only loopback clients. If tokens or client
 // certificates are required, it accepts clients from any address.
 func (s *Server) openAdmin() error {
-	a := s.conf.Admin
-	o := operator{replica: s.replica, name: s.conf.Replica.Name, standalone: s.conf.Standalone(), started: s.start, read: s.cluster.Read, living: s.workers.living,
-		proxy: s.proxy, written: s.written.Load, moved: &s.moved}
-	s.hour = s.openHour()
+	a := s.cfg.Admin
+	o := operator{replica: s.replica, name: s.cfg.Replica.Name, standalone: s.cfg.Standalone(), started: s.start, read: s.cluster.Read, reachabilityTest: s.workers.reachabilityTest,
+		proxy: s.proxy, latestCfg: s.latestCfg.Load, lastTransfer: &s.lastTransfer}
+	s.trafficHistory = s.newTrafficHandler()
 	ac := admin.Config{
 		Address:     a.Address,
-		Name:        s.conf.Replica.Name,
+		Name:        s.cfg.Replica.Name,
 		Cluster:     s.replica.ClusterID,
 		Allowed:     a.AllowedCIDRs.Or(loopback),
 		NotReady:    s.notReady,
 		ReadyPolled: s.readinessPolled,
-		Status:      s.status,
+		Status:      s.handleStatus,
 		Workers:     s.workers.list,
-		Traffic:     s.hour,
+		Traffic:     s.trafficHistory,
 		WorkersAt:   s.workersAt,
 		StatusAt:    s.statusAt,
-		History:     s.happened,
-		Changes:     s.changes,
-		Settings:    s.sharedNow,
-		Why:         s.why,
+		History:     s.handleHistory,
+		Changes:     s.handleChanges,
+		Settings:    s.handleSettings,
+		Why:         s.handleWhy,
 		Events: func(ctx context.Context, since admin.Since) (iter.Seq[admin.Event], error) {
-			return s.entries.events(ctx, since, s.replica.State().Index)
+			return s.entries.stream(ctx, since, s.replica.State().Index)
 		},
 		Form:    s.replica.Init,
-		Doctor:  s.doctor,
-		Bundle:  s.bundle,
+		Doctor:  s.runDoctor,
+		Bundle:  s.writeBundle,
 		Members: o.membership(),
-		Operate: o.changes(),
-		Manager: s.manager(),
-		Console: s.console(o),
+		Operate: o.operations(),
+		Manager: s.managerConfig(),
+		Console: s.consolePages(o),
 		Log:     s.log,
 	}
 	if a.AllowedCIDRs.Given {
@@ -55,7 +55,7 @@ func (s *Server) openAdmin() error {
 	}
 	var err error
 	if a.TokensFile != "" {
-		if ac.Tokens, err = adminTokens(s.conf); err != nil {
+		if ac.Tokens, err = adminTokens(s.cfg); err != nil {
 			return err
 		}
 	}
@@ -64,7 +64,7 @@ func (s *Server) openAdmin() error {
 			return err
 		}
 	}
-	if s.conf.Metrics.Enabled {
+	if s.cfg.Metrics.Enabled {
 		s.registerMetrics()
 		ac.Metrics = s.registry
 	}
@@ -76,22 +76,22 @@ func (s *Server) openAdmin() error {
 }
 
 // managerConfig returns the configuration of the manager page, or nil if the page is disabled.
-func (s *Server) manager() *admin.Manager {
-	c := s.conf.Admin.Manager
+func (s *Server) managerConfig() *admin.Manager {
+	c := s.cfg.Admin.Manager
 	if !c.Enabled {
 		return nil
 	}
-	members := lately(s.replica.Members) // Members is expensive
+	members := cachePerSecond(s.replica.Members) // Members is expensive
 	return &admin.Manager{
 		CheckNonce: c.CheckNonce,
 		AllowCmd:   c.AllowCmd,
-		Replica:    s.conf.Replica.Name,
+		Replica:    s.cfg.Replica.Name,
 		Version:    s.options.Version,
 		Read:       s.cluster.Read,
 		Show: func(ctx context.Context, what string, asXML bool) admin.Shown {
 			return admin.Shown(s.mcmp.Answer(ctx, what, asXML))
 		},
-		Seen: func(n *fsm.Node) admin.Seen { return s.workers.seen(n, members()) },
+		Seen: func(n *fsm.Node) admin.Seen { return s.workers.managerInfo(n, members()) },
 		Requests: func(r fsm.JVMRoute, vhost int, p fsm.Path) int64 {
 			return s.proxy.Table().InFlightAt(r, vhost, p)
 		},
@@ -102,10 +102,10 @@ func (s *Server) manager() *admin.Manager {
 // managerURL returns the URL of the manager page, or "" if it is disabled. host is used if the
 // admin port listens on a wildcard address.
 func (s *Server) managerURL(host string) string {
-	if !s.conf.Admin.Manager.Enabled {
+	if !s.cfg.Admin.Manager.Enabled {
 		return ""
 	}
-	return adminURL(s.conf, s.admin.Addr().String(), host, admin.ManagerPath)
+	return adminURL(s.cfg, s.admin.Addr().String(), host, admin.ManagerPath)
 }
 
 // ConsoleURL returns the console URL for a local browser, given the address of the admin port. It

@@ -26,34 +26,34 @@ import (
 // operator carries out the changes requested on the admin port: drains, shared settings, backup and
 // restore, replica removal and leadership transfer.
 type operator struct {
-	replica    *raftnode.Replica
-	name       string // name of this replica
-	standalone bool
-	started    time.Time
-	read       func(context.Context) (*fsm.State, time.Duration, error)
-	living     func() func(fsm.JVMRoute) bool // returns a test for whether any replica reaches a worker
-	proxy      *proxy.Proxy
-	written    func() *config.Config // the most recently loaded configuration
-	moved      *atomic.Pointer[raftnode.Moved]
+	replica          *raftnode.Replica
+	name             string // name of this replica
+	standalone       bool
+	started          time.Time
+	read             func(context.Context) (*fsm.State, time.Duration, error)
+	reachabilityTest func() func(fsm.JVMRoute) bool // returns a test for whether any replica reaches a worker
+	proxy            *proxy.Proxy
+	latestCfg        func() *config.Config // the most recently loaded configuration
+	lastTransfer     *atomic.Pointer[raftnode.Moved]
 }
 
 // operations returns the callbacks for workers, settings, backup and restore.
-func (o operator) changes() admin.Operations {
+func (o operator) operations() admin.Operations {
 	return admin.Operations{
 		Replica: o.name,
 		Read:    o.read,
 		Propose: func(ctx context.Context, c fsm.Command) (fsm.Result, uint64, error) {
 			res, index, err := o.replica.Propose(ctx, c)
-			return res, index, plain(err)
+			return res, index, explainProposeError(err)
 		},
-		Drained:     o.drained,
-		Unconfirmed: o.unconfirmed,
-		Settle:      o.settle,
-		Unmet:       func(s *fsm.Settings) []string { return o.written().Unmet(sharedOf(s).Rules) },
-		Doubts:      doubts,
+		Drained:     o.drainStatus,
+		Unconfirmed: o.awaitApplied,
+		Settle:      o.mergeSettings,
+		Unmet:       func(s *fsm.Settings) []string { return o.latestCfg().Unmet(sharedOf(s).Rules) },
+		Doubts:      ruleWarnings,
 		Backup:      o.backup,
 		Restore:     o.restore,
-		Fixed:       admin.Fixed{Add: o.add, Arrange: o.arrange, Together: o.together},
+		Fixed:       admin.Fixed{Add: o.addStaticWorker, Arrange: o.planStaticWorkers, Together: o.proposeAtomically},
 	}
 }
 
@@ -65,7 +65,7 @@ func (o operator) membership() admin.Membership {
 			defer cancel()
 			by, _ := admin.Asked(ctx)
 			left, err := o.replica.Remove(raftnode.AskedBy(ctx, by), who)
-			return admin.Removed{ID: left.ID, Name: left.Name, Voters: left.Voters, WantedVoters: left.Wanted, FailureTolerance: left.Tolerance}, refusedBy(err)
+			return admin.Removed{ID: left.ID, Name: left.Name, Voters: left.Voters, WantedVoters: left.Wanted, FailureTolerance: left.Tolerance}, convertRefusal(err)
 		},
 		Transfer: func(ctx context.Context, who string) (admin.TransferResult, error) {
 			ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
@@ -73,57 +73,57 @@ func (o operator) membership() admin.Membership {
 			now, err := o.replica.Transfer(ctx, who)
 			if err == nil && now.Took > 0 { // otherwise it already was the leader
 				by, reason := admin.Asked(ctx)
-				o.moved.Store(&raftnode.Moved{Leader: now.Name, Term: now.Term, By: by, Reason: reason})
+				o.lastTransfer.Store(&raftnode.Moved{Leader: now.Name, Term: now.Term, By: by, Reason: reason})
 			}
-			return admin.TransferResult{ID: now.ID, Name: now.Name, Term: now.Term, Took: now.Took.Seconds()}, refusedBy(err)
+			return admin.TransferResult{ID: now.ID, Name: now.Name, Term: now.Term, Took: now.Took.Seconds()}, convertRefusal(err)
 		},
 	}
 }
 
 // explainProposeError rewords Raft errors for operators. Other errors are returned unchanged.
-func plain(err error) error {
+func explainProposeError(err error) error {
 	switch {
 	case errors.Is(err, raftnode.ErrUnknown):
-		return notMade{"the change was not confirmed in time, so it may or may not have been applied. Run `quorate status` for details", err}
+		return rewordedError{"the change was not confirmed in time, so it may or may not have been applied. Run `quorate status` for details", err}
 	case errors.Is(err, raftnode.ErrNoLeader):
-		return notMade{"the cluster has no leader, so changes are not possible. Run `quorate status` for details", err}
+		return rewordedError{"the cluster has no leader, so changes are not possible. Run `quorate status` for details", err}
 	case errors.Is(err, raftnode.ErrExpired):
-		return notMade{"the leader did not respond in time, and nothing was changed. Run `quorate status` for details", err}
+		return rewordedError{"the leader did not respond in time, and nothing was changed. Run `quorate status` for details", err}
 	case errors.Is(err, raftnode.ErrUnwritable):
 		why := "disk error"
 		if no, ok := errors.AsType[syscall.Errno](err); ok {
 			why = no.Error()
 		}
-		return notMade{"nothing was changed because this replica cannot write to its disk: " + why + ". Run `quorate status` to see the affected directory and how to fix it", err}
+		return rewordedError{"nothing was changed because this replica cannot write to its disk: " + why + ". Run `quorate status` to see the affected directory and how to fix it", err}
 	}
 	return err
 }
 
 // rewordedError wraps an error and replaces its message.
-type notMade struct {
+type rewordedError struct {
 	text string
 	error
 }
 
-func (e notMade) Error() string { return e.text }
-func (e notMade) Unwrap() error { return e.error }
+func (e rewordedError) Error() string { return e.text }
+func (e rewordedError) Unwrap() error { return e.error }
 
 // convertRefusal converts a raftnode.Refusal to an admin.Refused. Other errors go through
 // explainProposeError.
-func refusedBy(err error) error {
+func convertRefusal(err error) error {
 	if no, ok := errors.AsType[*raftnode.Refusal](err); ok {
 		return &admin.Refused{Detail: no.Why, Hint: no.Help, Unknown: no.Unknown}
 	}
-	return plain(err)
+	return explainProposeError(err)
 }
 
 // confirmTimeout is how long a response waits for the other replicas to apply a change.
-const confirmTime = 2 * time.Second
+const confirmTimeout = 2 * time.Second
 
 // pollPeers queries all replicas repeatedly until enough returns true or confirmTimeout expires.
 // Replicas apply a change a few milliseconds apart, so one query is often too early.
-func (o operator) hear(ctx context.Context, enough func([]raftnode.Member) bool) {
-	ctx, cancel := context.WithTimeout(ctx, confirmTime)
+func (o operator) pollPeers(ctx context.Context, enough func([]raftnode.Member) bool) {
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	for {
 		ask, done := context.WithTimeout(ctx, 300*time.Millisecond)
@@ -137,9 +137,9 @@ func (o operator) hear(ctx context.Context, enough func([]raftnode.Member) bool)
 
 // awaitApplied waits briefly for all replicas to apply the entry at index, and returns the names of
 // those that have not confirmed it.
-func (o operator) unconfirmed(ctx context.Context, index uint64) (names []string) {
-	o.hear(ctx, func(members []raftnode.Member) (enough bool) {
-		names, enough = behind(members, index)
+func (o operator) awaitApplied(ctx context.Context, index uint64) (names []string) {
+	o.pollPeers(ctx, func(members []raftnode.Member) (enough bool) {
+		names, enough = laggingMembers(members, index)
 		return enough
 	})
 	return names
@@ -147,7 +147,7 @@ func (o operator) unconfirmed(ctx context.Context, index uint64) (names []string
 
 // laggingMembers returns the names of the members that are not known to have applied the entry at
 // index. silent reports whether all of them are unreachable.
-func behind(members []raftnode.Member, index uint64) (names []string, silent bool) {
+func laggingMembers(members []raftnode.Member, index uint64) (names []string, silent bool) {
 	names, silent = []string{}, true
 	for _, m := range members {
 		if !m.Reachable || m.Report.AppliedIndex < index {
@@ -159,7 +159,7 @@ func behind(members []raftnode.Member, index uint64) (names []string, silent boo
 }
 
 // drainStatus queries all replicas for their remaining traffic to a worker or one of its contexts.
-func (o operator) drained(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (d admin.Drain) {
+func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (d admin.Drain) {
 	now := o.replica.State()
 	var hold *admin.Hold
 	if i := now.State.Intent(r); i != nil {
@@ -175,7 +175,7 @@ func (o operator) drained(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (d ad
 			hold = history.HoldOf(h.Hold)
 		}
 	}
-	o.hear(ctx, func(members []raftnode.Member) bool {
+	o.pollPeers(ctx, func(members []raftnode.Member) bool {
 		d = admin.Drain{Route: string(r), Context: string(p), Hold: hold, Silent: []string{}, Unconfirmed: []string{}}
 		addDraining(&d, members, now.Index, time.Since(o.started))
 		return len(d.Unconfirmed) == len(d.Silent)
@@ -227,18 +227,18 @@ func addDraining(d *admin.Drain, members []raftnode.Member, index uint64, runnin
 // mergeSettings applies the shared section of a configuration to the current settings, and returns
 // the new settings and the changes. The number of voters changes only if the section specifies a
 // number, and never on a standalone replica.
-func (o operator) settle(section []byte, now *fsm.Settings) (*fsm.Settings, []admin.SettingChange, error) {
+func (o operator) mergeSettings(section []byte, now *fsm.Settings) (*fsm.Settings, []admin.SettingChange, error) {
 	conf, err := config.LoadSent("body", section)
 	if err != nil {
 		if all, ok := errors.AsType[config.Errors](err); ok && len(all.List) > 1 {
 			return nil, nil, admin.InvalidRequestError{Field: all.List[0].Key, Err: err}
 		}
-		return nil, nil, wrongKey(err)
+		return nil, nil, invalidKeyError(err)
 	}
 	// The other sections have no effect. Errors in them still matter if a key is misplaced or misspelled, and in JSON,
 	// where a field such as dry_run must not be ignored.
 	if wrong := config.WrongBeside("body", section); len(wrong) > 0 {
-		err := wrongKey(config.Errors{List: wrong})
+		err := invalidKeyError(config.Errors{List: wrong})
 		if !conf.Given("shared") {
 			return nil, nil, admin.InvalidRequestError{Field: wrong[0].Key, Err: fmt.Errorf("the shared section is missing, and %w", err)}
 		}
@@ -247,7 +247,7 @@ func (o operator) settle(section []byte, now *fsm.Settings) (*fsm.Settings, []ad
 		}
 	}
 	if err := CheckRules(conf); err != nil {
-		return nil, nil, wrongKey(err)
+		return nil, nil, invalidKeyError(err)
 	}
 	held := sharedOf(now)
 	want := conf.Over(held)
@@ -280,11 +280,11 @@ func (o operator) restore(ctx context.Context, backup io.Reader, by, source stri
 	if err != nil {
 		return admin.Restored{}, err
 	}
-	if now.Schema() < 3 && len(fixedWorkers(old.State, "")) > 0 {
+	if now.Schema() < 3 && len(staticWorkers(old.State, "")) > 0 {
 		return admin.Restored{}, admin.InvalidRequestError{Err: errors.New("the backup contains static workers, which require this version of quorate on all replicas: complete the upgrade first")}
 	}
-	cmds := now.TowardBeside(old.State, o.living())
-	out := admin.Restored{Changes: restoreLines(now, cmds)}
+	cmds := now.TowardBeside(old.State, o.reachabilityTest())
+	out := admin.Restored{Changes: describeRestore(now, cmds)}
 	if dry || len(cmds) == 0 {
 		return out, nil
 	}
@@ -295,14 +295,14 @@ func (o operator) restore(ctx context.Context, backup io.Reader, by, source stri
 	}
 	for _, entry := range fsm.Parts(cmds) {
 		if out.Index, err = o.replica.ProposeAll(ctx, entry); err != nil {
-			return out, plain(err)
+			return out, explainProposeError(err)
 		}
 	}
 	return out, nil
 }
 
 // describeRestore describes the commands of a restore, one line per change.
-func restoreLines(now *fsm.State, cmds []fsm.Command) (lines []string) {
+func describeRestore(now *fsm.State, cmds []fsm.Command) (lines []string) {
 	dropped := map[fsm.JVMRoute]bool{}
 	for _, c := range cmds {
 		dropped[c.Route] = dropped[c.Route] || c.Op == fsm.OpDrop

@@ -12,7 +12,7 @@ import (
 
 // A change is confirmed by the replicas that have applied it, and only reachable ones are waited
 // for.
-func TestBehind(t *testing.T) {
+func TestLaggingMembersAreUnconfirmed(t *testing.T) {
 	at := func(name string, index uint64) raftnode.Member {
 		return raftnode.Member{Name: name, Reachable: index > 0, Report: raftnode.Report{AppliedIndex: index}}
 	}
@@ -25,14 +25,14 @@ func TestBehind(t *testing.T) {
 		{[]raftnode.Member{at("lb1", 9), at("lb2", 0)}, "lb2", true},
 		{[]raftnode.Member{at("lb1", 9), at("lb2", 8), at("lb3", 0)}, "lb2 lb3", false},
 	} {
-		if names, silent := behind(c.members, 9); strings.Join(names, " ") != c.names || silent != c.silent {
+		if names, silent := laggingMembers(c.members, 9); strings.Join(names, " ") != c.names || silent != c.silent {
 			t.Errorf("%+v: %q, %t", c.members, names, silent)
 		}
 	}
 }
 
 // The worker list shows when a draining worker can be stopped, based on all replicas.
-func TestStillUsed(t *testing.T) {
+func TestDescribeDrainCoversAllReplicas(t *testing.T) {
 	says := func(name string, requests int, idle time.Duration) raftnode.Member {
 		return raftnode.Member{Name: name, Self: name == "lb1", Reachable: true, Report: raftnode.Report{Draining: []raftnode.Draining{
 			{Route: "w1", Requests: requests, Idle: idle.Milliseconds()}}}}
@@ -49,7 +49,7 @@ func TestStillUsed(t *testing.T) {
 		{fsm.HoldAll, []raftnode.Member{says("lb1", 0, time.Second), says("lb2", 3, 0)}, "3 requests in flight"},
 		{fsm.HoldAll, []raftnode.Member{says("lb1", 0, time.Second)}, "0 requests in flight"},
 	} {
-		if got := stillUsed(&fsm.Node{Route: "w1", Hold: fsm.Hold{Mode: c.mode}}, c.members); got != c.want {
+		if got := describeDrain(&fsm.Node{Route: "w1", Hold: fsm.Hold{Mode: c.mode}}, c.members); got != c.want {
 			t.Errorf("%s, want %s", got, c.want)
 		}
 	}

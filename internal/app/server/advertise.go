@@ -11,7 +11,7 @@ import (
 
 // openAdvertise prepares the advertisement of the first MCMP listener, if it is enabled.
 func (s *Server) openAdvertise() error {
-	a := s.conf.MCMP.Advertise
+	a := s.cfg.MCMP.Advertise
 	if !a.Enabled {
 		return nil
 	}
@@ -20,16 +20,16 @@ func (s *Server) openAdvertise() error {
 		TTL:        a.TTL,
 		Interval:   a.Interval,
 		Interfaces: a.Interfaces,
-		Address:    announced(a.Address, s.addresses.MCMP[0]),
+		Address:    advertisedAddress(a.Address, s.addresses.MCMP[0]),
 		Protocol:   "http",
-		Host:       s.conf.Replica.Name,
+		Host:       s.cfg.Replica.Name,
 		Log:        s.log,
 	}
-	if s.conf.MCMP.Listeners[0].TLS != nil {
+	if s.cfg.MCMP.Listeners[0].TLS != nil {
 		c.Protocol = "https"
 	}
 	var err error
-	if c.Key, err = advertiseKey(s.conf); err != nil {
+	if c.Key, err = advertiseKey(s.cfg); err != nil {
 		return err
 	}
 	c.Keyed = a.SecurityKeyFile != ""
@@ -46,7 +46,7 @@ func (s *Server) openAdvertise() error {
 
 // advertisedAddress returns the address to advertise to workers. given is the configured address,
 // which can be empty or lack a port, and open is the listener's address.
-func announced(given, open string) string {
+func advertisedAddress(given, open string) string {
 	if given == "" {
 		return open
 	}

@@ -11,23 +11,23 @@ import (
 
 // handleChanges implements GET /api/v1/changes: the differences between two points in time and
 // their causes.
-func (s *Server) changes(from, to string, loads bool) (admin.Changes, error) {
-	a, err := s.then("from", from)
+func (s *Server) handleChanges(from, to string, loads bool) (admin.Changes, error) {
+	a, err := s.stateAt("from", from)
 	if _, wrong := errors.AsType[admin.InvalidRequestError](err); err != nil && !wrong {
-		a, err = s.firstMoment(err)
+		a, err = s.earliestState(err)
 	}
 	if err != nil {
 		return admin.Changes{}, err
 	}
-	b, err := s.then("to", to)
+	b, err := s.stateAt("to", to)
 	if err != nil {
 		return admin.Changes{}, err
 	}
 	if a.Index > b.Index {
 		a, b = b, a
 	}
-	out := admin.Changes{From: a.Moment, To: b.Moment, Changes: []admin.Difference{}, Notes: append(a.doubts, b.doubts...)}
-	changes := history.Changes(a.state, b.state)
+	out := admin.Changes{From: a.Moment, To: b.Moment, Changes: []admin.Difference{}, Notes: append(a.Warnings, b.Warnings...)}
+	changes := history.Changes(a.State, b.State)
 	if !loads {
 		changes = slices.DeleteFunc(changes, func(c history.Change) bool {
 			if c.IsLoad() {
@@ -43,7 +43,7 @@ func (s *Server) changes(from, to string, loads bool) (admin.Changes, error) {
 	if !whole {
 		out.Notes = append(out.Notes, "there are too many events between these points in time to show the author of every change")
 	}
-	causes := causesIn(events)
+	causes := causeFinder(events)
 	for _, c := range changes {
 		out.Changes = append(out.Changes, admin.Difference{Change: c.Change, Route: c.Route, Context: c.Context, Detail: c.Detail, Cause: causes(&c)})
 	}
@@ -52,26 +52,26 @@ func (s *Server) changes(from, to string, loads bool) (admin.Changes, error) {
 
 // earliestState returns the state at the first archived entry, as a fallback for a time before the
 // history. If there is no history, it returns the error why.
-func (s *Server) firstMoment(why error) (*then, error) {
+func (s *Server) earliestState(why error) (*HistoricalState, error) {
 	first := uint64(0)
-	_ = s.library.read(func(r *archive.Reader) error {
+	_ = s.archive.withReader(func(r *archive.Reader) error {
 		first = history.FirstIndex(r)
 		return nil
 	})
 	if first == 0 { // no history
 		return nil, why
 	}
-	t, err := s.then("from", history.Moment{Index: first}.String())
+	t, err := s.stateAt("from", history.Moment{Index: first}.String())
 	if err == nil {
 		t.At = history.Moment{Time: t.Time}.String()
-		t.doubts = append(t.doubts, "no earlier history is available")
+		t.Warnings = append(t.Warnings, "no earlier history is available")
 	}
 	return t, err
 }
 
 // causeFinder returns a function that finds the latest event that caused a change. events must be
 // ordered newest first.
-func causesIn(events []admin.Event) func(*history.Change) *admin.Happening {
+func causeFinder(events []admin.Event) func(*history.Change) *admin.Happening {
 	by := map[string][]int{} // indexes into events, by worker
 	for i := range events {
 		by[events[i].Route] = append(by[events[i].Route], i)
@@ -94,20 +94,20 @@ func causesIn(events []admin.Event) func(*history.Change) *admin.Happening {
 // Between returns the non-routine events of the entries in the index range (after, to], newest
 // first. whole reports whether the list is complete.
 func (s *Server) between(after, to uint64) (events []admin.Event, whole bool) {
-	news := s.chronicle.read()
+	news := s.eventCache.snapshot()
 	if after >= news.after {
-		events = slices.Clone(news.events[news.until(after):news.until(to)])
+		events = slices.Clone(news.events[news.countUpTo(after):news.countUpTo(to)])
 		slices.Reverse(events)
 		return events, true
 	}
-	err := s.library.read(func(r *archive.Reader) error {
+	err := s.archive.withReader(func(r *archive.Reader) error {
 		read := 0
 		for p, damaged := range r.SearchBack(to, history.Notable) {
-			events = append(events, backward(p.Records, notable)...)
+			events = append(events, reversedEvents(p.Records, notableEvents)...)
 			if whole = damaged == nil && p.After <= after; whole {
 				break
 			}
-			if read++; read == mostPieces || len(events) > mostNews {
+			if read++; read == maxPieces || len(events) > maxCachedEvents {
 				break
 			}
 		}

@@ -15,51 +15,51 @@ import (
 )
 
 const (
-	usualHappenings = 100  // number of results if the query has no limit
-	mostLoads       = 2000 // in-memory events to examine if the query includes load factor changes
+	defaultHistoryLimit = 100  // number of results if the query has no limit
+	maxLoadEvents       = 2000 // in-memory events to examine if the query includes load factor changes
 )
 
 // historyCache caches the results of History, because every open console page sends the same query.
 // A new event invalidates it.
-type answers struct {
-	mu    sync.Mutex
-	when  occasion
-	given map[admin.HistoryQuery]admin.History
+type historyCache struct {
+	mu      sync.Mutex
+	version cacheVersion
+	results map[admin.HistoryQuery]admin.History
 }
 
 // cacheVersion identifies the set of events from which a cached result was built.
-type occasion struct {
-	news   int    // number of cached events
-	after  uint64 // index at which the cached events start
-	sights int    // number of local observations
-	to     uint64 // last index; set only if the query includes load factor changes
+type cacheVersion struct {
+	events       int    // number of cached events
+	after        uint64 // index at which the cached events start
+	observations int    // number of local observations
+	to           uint64 // last index; set only if the query includes load factor changes
 }
 
 // History returns the events that match q, in the format of GET /api/v1/history. current is the
 // replica's latest applied state.
-func (s *Server) happened(q admin.HistoryQuery) (admin.History, error) {
-	until, err := s.then("until", q.Until)
+func (s *Server) handleHistory(q admin.HistoryQuery) (admin.History, error) {
+	until, err := s.stateAt("until", q.Until)
 	if err != nil {
 		return admin.History{}, err
 	}
 	now := q.Until == ""
-	q.Until, q.Limit = until.At, cmp.Or(q.Limit, usualHappenings)
-	since, err := s.begin(&q)
+	q.Until, q.Limit = until.At, cmp.Or(q.Limit, defaultHistoryLimit)
+	since, err := s.resolveSince(&q)
 	if err != nil {
 		return admin.History{}, err
 	}
-	news := s.chronicle.read()
-	_, sights := s.entries.sightsFrom(0)
-	when := occasion{news: len(news.events), after: news.after, sights: sights}
+	news := s.eventCache.snapshot()
+	_, sights := s.entries.observationsFrom(0)
+	when := cacheVersion{events: len(news.events), after: news.after, observations: sights}
 	if q.Loads {
 		when.to = news.to
 	}
 
-	past, known := s.answers.get(when, q)
+	past, known := s.historyCache.get(when, q)
 	if !known {
-		x := search{s: s, q: q, now: now, until: until, since: since, wanted: history.WantedBy(q, until.state)}
+		x := historyQuery{s: s, q: q, now: now, until: until, since: since, wanted: history.WantedBy(q, until.State)}
 		past = x.run(&news)
-		s.answers.put(when, q, past)
+		s.historyCache.put(when, q, past)
 	}
 	past.Until = until.Moment
 	return past, nil
@@ -67,7 +67,7 @@ func (s *Server) happened(q admin.HistoryQuery) (admin.History, error) {
 
 // resolveSince returns the start time of a query, or the zero time if it has none. It replaces a
 // relative q.Since with an absolute one, so that q can be used as a cache key.
-func (s *Server) begin(q *admin.HistoryQuery) (time.Time, error) {
+func (s *Server) resolveSince(q *admin.HistoryQuery) (time.Time, error) {
 	if q.Since == "" {
 		return time.Time{}, nil
 	}
@@ -79,36 +79,36 @@ func (s *Server) begin(q *admin.HistoryQuery) (time.Time, error) {
 	if !m.Time.IsZero() {
 		return m.Time, nil
 	}
-	t, err := s.then("since", q.Since)
+	t, err := s.stateAt("since", q.Since)
 	if err != nil {
 		return time.Time{}, err
 	}
 	return t.Time, nil
 }
 
-func (a *answers) get(when occasion, q admin.HistoryQuery) (past admin.History, known bool) {
+func (a *historyCache) get(when cacheVersion, q admin.HistoryQuery) (past admin.History, known bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	past, known = a.given[q]
-	return past, known && a.when == when
+	past, known = a.results[q]
+	return past, known && a.version == when
 }
 
-func (a *answers) put(when occasion, q admin.HistoryQuery, past admin.History) {
-	const most = 16
+func (a *historyCache) put(when cacheVersion, q admin.HistoryQuery, past admin.History) {
+	const limit = 16
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.when != when || len(a.given) >= most {
-		a.when, a.given = when, map[admin.HistoryQuery]admin.History{}
+	if a.version != when || len(a.results) >= limit {
+		a.version, a.results = when, map[admin.HistoryQuery]admin.History{}
 	}
-	a.given[q] = past
+	a.results[q] = past
 }
 
 // historyQuery is the state of one History call.
-type search struct {
+type historyQuery struct {
 	s      *Server
 	q      admin.HistoryQuery
 	now    bool
-	until  *then
+	until  *HistoricalState
 	since  time.Time // zero means no lower bound
 	wanted history.Wanted
 
@@ -119,26 +119,26 @@ type search struct {
 	whole  bool          // the start of the history has been reached
 }
 
-func (x *search) run(news *recent) admin.History {
+func (x *historyQuery) run(news *recentEvents) admin.History {
 	if x.q.Loads {
-		x.fromMemory()
+		x.collectBuffered()
 	} else {
-		x.fromNews(news)
+		x.collectRecent(news)
 	}
 	// Live pages repeat their query every second, which is too often to read the archive.
 	if !x.now {
-		x.fromArchive()
+		x.collectArchived()
 	}
-	seen, _ := x.s.entries.sightsFrom(0)
+	seen, _ := x.s.entries.observationsFrom(0)
 	from := x.since
 	if x.began.After(from) && !x.whole {
 		from = x.began
 	}
-	out := admin.History{Events: []admin.Happening{}, Since: x.began.UTC(), Leaders: leadersIn(seen, from, x.until.at),
-		Lost: lostIn(seen, news.events, from, x.until.at), Notes: append([]string{}, x.until.doubts...)}
-	out.Notes = append(out.Notes, x.s.library.missing(x.after, x.until.Index)...)
+	out := admin.History{Events: []admin.Happening{}, Since: x.began.UTC(), Leaders: leaderSpans(seen, from, x.until.Instant),
+		Lost: unreachableSpans(seen, news.events, from, x.until.Instant), Notes: append([]string{}, x.until.Warnings...)}
+	out.Notes = append(out.Notes, x.s.archive.describeGaps(x.after, x.until.Index)...)
 
-	all := x.tell(x.wanted.Of(x.withSights(seen, from), x.until.state))
+	all := x.coalesce(x.wanted.Of(x.mergeObservations(seen, from), x.until.State))
 	for i, h := range all {
 		if i >= x.q.Limit && h.At != all[i-1].At { // never split the events of one entry
 			out.Earlier, out.Since = h.At, h.Time
@@ -150,15 +150,15 @@ func (x *search) run(news *recent) admin.History {
 		out.Earlier = history.Moment{Index: x.after}.String()
 	}
 	if !x.now {
-		out.Next = x.next(news, seen)
+		out.Next = x.nextMoment(news, seen)
 	}
 	return out
 }
 
 // collectRecent collects events from the event cache.
-func (x *search) fromNews(news *recent) {
-	x.after, x.began = x.until.Index, x.until.at
-	if n := news.until(x.until.Index); x.until.Index >= news.after {
+func (x *historyQuery) collectRecent(news *recentEvents) {
+	x.after, x.began = x.until.Index, x.until.Instant
+	if n := news.countUpTo(x.until.Index); x.until.Index >= news.after {
 		x.events = slices.Clone(news.events[:n])
 		slices.Reverse(x.events)
 		x.after, x.began, x.whole = news.after, news.since, news.whole
@@ -166,37 +166,37 @@ func (x *search) fromNews(news *recent) {
 }
 
 // collectBuffered collects all events, including routine ones, from the in-memory entries.
-func (x *search) fromMemory() {
-	x.after, x.began = x.until.Index, x.until.at
-	_, base, _ := x.s.entries.after(math.MaxUint64)
-	records, _, _ := x.s.entries.after(base)
-	for i := len(records) - 1; i >= 0 && len(x.events) < mostLoads; i-- {
+func (x *historyQuery) collectBuffered() {
+	x.after, x.began = x.until.Index, x.until.Instant
+	_, base, _ := x.s.entries.recordsAfter(math.MaxUint64)
+	records, _, _ := x.s.entries.recordsAfter(base)
+	for i := len(records) - 1; i >= 0 && len(x.events) < maxLoadEvents; i-- {
 		if r := &records[i]; r.Index <= x.until.Index {
-			x.events = append(x.events, backward(records[i:i+1], everything)...)
+			x.events = append(x.events, reversedEvents(records[i:i+1], allEvents)...)
 			x.after, x.began = r.Previous, time.UnixMilli(r.Entry.Time)
 		}
 	}
 }
 
 // collectArchived reads the archive backwards until there are enough events.
-func (x *search) fromArchive() {
-	if x.whole || x.enough() {
+func (x *historyQuery) collectArchived() {
+	if x.whole || x.hasEnough() {
 		return
 	}
-	wanted, of := history.Notable, notable
+	wanted, of := history.Notable, notableEvents
 	if x.q.Loads {
-		wanted, of = func(fsm.Event) bool { return true }, everything
+		wanted, of = func(fsm.Event) bool { return true }, allEvents
 	}
-	err := x.s.library.read(func(r *archive.Reader) error {
+	err := x.s.archive.withReader(func(r *archive.Reader) error {
 		x.whole = true
 		read := 0
 		for p, damaged := range r.SearchBack(x.after, wanted) {
 			if damaged != nil {
-				x.until.doubts = append(x.until.doubts, damaged.Error())
+				x.until.Warnings = append(x.until.Warnings, damaged.Error())
 			}
-			x.events = append(x.events, backward(p.Records, of)...)
+			x.events = append(x.events, reversedEvents(p.Records, of)...)
 			x.after, x.began = p.After, p.Since
-			if read++; read == mostPieces || len(x.events) > mostNews || x.enough() {
+			if read++; read == maxPieces || len(x.events) > maxCachedEvents || x.hasEnough() {
 				x.whole = p.After == 0
 				break
 			}
@@ -204,21 +204,21 @@ func (x *search) fromArchive() {
 		return nil
 	})
 	if err != nil && !errors.Is(err, archive.ErrNone) {
-		x.until.doubts = append(x.until.doubts, err.Error())
+		x.until.Warnings = append(x.until.Warnings, err.Error())
 	}
 }
 
 // hasEnough reports whether the collected events are sufficient for the result.
-func (x *search) enough() bool {
-	return !x.since.IsZero() && !x.began.After(x.since) || len(history.Tell(x.wanted.Of(x.events, x.until.state))) > x.q.Limit
+func (x *historyQuery) hasEnough() bool {
+	return !x.since.IsZero() && !x.began.After(x.since) || len(history.Tell(x.wanted.Of(x.events, x.until.State))) > x.q.Limit
 }
 
 // mergeObservations merges the local observations into the collected events, and drops everything
 // before from.
-func (x *search) withSights(seen []admin.Event, from time.Time) []admin.Event {
+func (x *historyQuery) mergeObservations(seen []admin.Event, from time.Time) []admin.Event {
 	list := make([]admin.Event, 0, len(x.events)+len(seen))
 	add := func(e admin.Event) {
-		if !e.Time.Before(from) && (e.Position >= 0 || !e.Time.After(x.until.at)) {
+		if !e.Time.Before(from) && (e.Position >= 0 || !e.Time.After(x.until.Instant)) {
 			list = append(list, e)
 		}
 	}
@@ -237,7 +237,7 @@ func (x *search) withSights(seen []admin.Event, from time.Time) []admin.Event {
 
 // coalesce groups just enough events to fill the result. The number needed is not known in advance,
 // because thousands of events can form one group.
-func (x *search) tell(events []admin.Event) []admin.Happening {
+func (x *historyQuery) coalesce(events []admin.Event) []admin.Happening {
 	for n := 20 * x.q.Limit; ; n *= 4 {
 		all := history.Tell(events[:min(n, len(events))])
 		if n >= len(events) || len(all) > 2*x.q.Limit {
@@ -260,17 +260,17 @@ func newestFirst(a, b admin.Event) int {
 
 // nextMoment returns the first point in time after the queried one that has a matching event. It
 // searches a limited part of the archive, and returns the end of that part if it finds nothing.
-func (x *search) next(news *recent, seen []admin.Event) string {
+func (x *historyQuery) nextMoment(news *recentEvents, seen []admin.Event) string {
 	var later []admin.Event // oldest first
 	far := ""
 	if x.until.Index >= news.after {
-		later = slices.Clone(news.events[news.until(x.until.Index):])
+		later = slices.Clone(news.events[news.countUpTo(x.until.Index):])
 	} else {
 		const ahead = 1 << 16
-		_ = x.s.library.read(func(r *archive.Reader) error {
+		_ = x.s.archive.withReader(func(r *archive.Reader) error {
 			for rec, err := range r.Search(x.until.Index+1, x.until.Index+ahead, history.Notable) {
 				if err == nil {
-					later = append(later, notable(&rec)...)
+					later = append(later, notableEvents(&rec)...)
 				}
 			}
 			return nil
@@ -278,12 +278,12 @@ func (x *search) next(news *recent, seen []admin.Event) string {
 		far = history.Moment{Index: min(x.until.Index+ahead, news.to)}.String()
 	}
 	for _, v := range seen {
-		if v.Time.After(x.until.at) {
+		if v.Time.After(x.until.Instant) {
 			later = append(later, v)
 		}
 	}
 	slices.SortStableFunc(later, func(a, b admin.Event) int { return newestFirst(b, a) })
-	if wanted := x.wanted.Of(later, x.until.state); len(wanted) > 0 {
+	if wanted := x.wanted.Of(later, x.until.State); len(wanted) > 0 {
 		return history.MomentOf(&wanted[0]).String()
 	}
 	return far

@@ -16,7 +16,7 @@ import (
 )
 
 // newTestLog returns a Log with the entries up to 6 in the archive, and entry 8 also in memory.
-func historian(t *testing.T) (*Server, *fsm.State) {
+func newTestLog(t *testing.T) (*Server, *fsm.State) {
 	w := historytest.New(t)
 	w.Add(2, "20:00:00", historytest.Config("w1", "", "http://10.0.0.1:80"), historytest.Enable("w1", "/a"))
 	w.Add(3, "20:00:10", historytest.Load("w1", 90))
@@ -24,8 +24,8 @@ func historian(t *testing.T) (*Server, *fsm.State) {
 	w.Add(6, "20:20:00", fsm.Command{Origin: fsm.FromOperator, Source: "cli:ops", Op: fsm.OpDrain, Route: "w1"})
 	late := w.Add(8, "20:30:00", historytest.Load("w1", -1))
 	s := &Server{log: slog.New(slog.DiscardHandler)}
-	s.library.dir = w.Close()
-	s.entries = entries{dir: s.library.dir, log: s.log}
+	s.archive.dir = w.Close()
+	s.entries = entryBuffer{dir: s.archive.dir, log: s.log}
 	s.entries.reset(6)
 	s.entries.add(late)
 	at := func(clock string) time.Time {
@@ -35,25 +35,25 @@ func historian(t *testing.T) (*Server, *fsm.State) {
 		}
 		return at
 	}
-	s.entries.see([]admin.Event{
+	s.entries.addObservations([]admin.Event{
 		{Index: 6, Position: -1, Replica: "lb1", Op: "LEADER", Peer: "lb1", Detail: "leads, term 4", Term: 4, Time: at("20:21:00")},
 		{Index: 6, Position: -1, Replica: "lb1", Op: "LOST", Route: "w1", Detail: "timeout", Time: at("20:22:00")},
 		{Index: 6, Position: -1, Replica: "lb1", Op: "BACK", Route: "w1", Detail: "after 1m", Time: at("20:23:00")},
 		{Index: 8, Position: -1, Replica: "lb1", Op: "LEADER", Peer: "lb2", Detail: "leads, term 5", Term: 5, Time: at("20:31:00")},
 	})
-	s.chronicle = chronicle{entries: &s.entries, library: &s.library, log: s.log}
+	s.eventCache = eventCache{entries: &s.entries, archive: &s.archive, log: s.log}
 	return s, w.State
 }
 
 // runQuery runs a history query at the given index and time of day.
-func ask(s *Server, state *fsm.State, index uint64, at string, q admin.HistoryQuery) admin.History {
-	until := &then{Moment: admin.Moment{Index: index}, state: state}
-	until.at, _ = time.Parse(time.DateTime, "2026-11-24 "+at)
+func runQuery(s *Server, state *fsm.State, index uint64, at string, q admin.HistoryQuery) admin.History {
+	until := &HistoricalState{Moment: admin.Moment{Index: index}, State: state}
+	until.Instant, _ = time.Parse(time.DateTime, "2026-11-24 "+at)
 	if q.Limit == 0 {
-		q.Limit = usualHappenings
+		q.Limit = defaultHistoryLimit
 	}
-	news := s.chronicle.read()
-	x := search{s: s, q: q, now: q.Until == "", until: until, wanted: history.WantedBy(q, state)}
+	news := s.eventCache.snapshot()
+	x := historyQuery{s: s, q: q, now: q.Until == "", until: until, wanted: history.WantedBy(q, state)}
 	if q.Since != "" {
 		m, _ := history.ParseMoment(q.Since, time.Now())
 		x.since = m.Time
@@ -61,7 +61,7 @@ func ask(s *Server, state *fsm.State, index uint64, at string, q admin.HistoryQu
 	return x.run(&news)
 }
 
-func told(p admin.History) string {
+func formatHistory(p admin.History) string {
 	var list []string
 	for _, h := range p.Events {
 		list = append(list, strings.TrimSpace(fmt.Sprintf("%s %s%s", h.Op, strings.Join(h.Workers, ","), h.Peer)))
@@ -69,8 +69,8 @@ func told(p admin.History) string {
 	return strings.Join(list, "; ")
 }
 
-func TestHappened(t *testing.T) {
-	s, state := historian(t)
+func TestHistoryReturnsMatchingEvents(t *testing.T) {
+	s, state := newTestLog(t)
 	for _, x := range []struct {
 		name  string
 		index uint64
@@ -88,16 +88,16 @@ func TestHappened(t *testing.T) {
 		{"then with loads", 6, "20:20:00", admin.HistoryQuery{Until: "6", Loads: true}, "DRAIN w1; STATUS w1; STATUS w1; ENABLE w1; CONFIG w1"},
 		{"the first ones", 3, "20:00:10", admin.HistoryQuery{Until: "3"}, "STATUS w1; ENABLE w1; CONFIG w1"},
 	} {
-		if got := told(ask(s, state, x.index, x.at, x.q)); got != x.want {
+		if got := formatHistory(runQuery(s, state, x.index, x.at, x.q)); got != x.want {
 			t.Errorf("%s: %s\nwant %s", x.name, got, x.want)
 		}
 	}
 }
 
 // Following Earlier and Next visits every event, in both directions.
-func TestEarlierAndNext(t *testing.T) {
-	s, state := historian(t)
-	whole := ask(s, state, 8, "21:00:00", admin.HistoryQuery{})
+func TestHistoryPaginationMissesNothing(t *testing.T) {
+	s, state := newTestLog(t)
+	whole := runQuery(s, state, 8, "21:00:00", admin.HistoryQuery{})
 	if whole.Earlier != "" || whole.Next != "" {
 		t.Errorf("all: earlier %q, next %q", whole.Earlier, whole.Next)
 	}
@@ -115,7 +115,7 @@ func TestEarlierAndNext(t *testing.T) {
 	q := admin.HistoryQuery{Limit: 2}
 	index, at := uint64(8), "21:00:00"
 	for range 20 {
-		p := ask(s, state, index, at, q)
+		p := runQuery(s, state, index, at, q)
 		for _, h := range p.Events {
 			if name := h.At + " " + h.Op; !slices.Contains(back, name) {
 				back = append(back, name)
@@ -140,7 +140,7 @@ func TestEarlierAndNext(t *testing.T) {
 	for next := "3"; next != ""; {
 		m := moments[next]
 		on = append(on, next)
-		next = ask(s, state, m.index, m.at, admin.HistoryQuery{Until: next}).Next
+		next = runQuery(s, state, m.index, m.at, admin.HistoryQuery{Until: next}).Next
 	}
 	slices.Reverse(on)
 	var steps []string
@@ -155,9 +155,9 @@ func TestEarlierAndNext(t *testing.T) {
 }
 
 // The cache picks up new entries without modifying the snapshots that readers hold.
-func TestChronicle(t *testing.T) {
-	s, _ := historian(t)
-	before := s.chronicle.read()
+func TestEventCacheUpdatesIncrementally(t *testing.T) {
+	s, _ := newTestLog(t)
+	before := s.eventCache.snapshot()
 	if !before.whole || before.to != 8 || len(before.events) != 5 { // excludes the load factor change in entry 4
 		t.Errorf("%d events up to %d, whole %t", len(before.events), before.to, before.whole)
 	}
@@ -166,20 +166,20 @@ func TestChronicle(t *testing.T) {
 	for i := range 3 {
 		rec := w.Add(uint64(9+i), "20:40:00", historytest.Config(fmt.Sprintf("w%d", i), "", fmt.Sprintf("http://10.0.0.%d:80", i+1)), historytest.Load("w2", 50+i))
 		s.entries.add(rec)
-		if now := s.chronicle.read(); now.to != rec.Index || len(now.events) < len(before.events)+i+1 {
+		if now := s.eventCache.snapshot(); now.to != rec.Index || len(now.events) < len(before.events)+i+1 {
 			t.Errorf("entry %d: %d events up to %d", rec.Index, len(now.events), now.to)
 		}
 	}
 	if !slices.Equal(before.events, kept) {
 		t.Error("a reader's events have changed")
 	}
-	if n := before.until(3); n != 3 || before.events[n].Index != 6 {
+	if n := before.countUpTo(3); n != 3 || before.events[n].Index != 6 {
 		t.Errorf("%d events until entry 3", n)
 	}
 }
 
 // An unreachable span ends when the worker or replica recovers, or when the worker is removed.
-func TestSpans(t *testing.T) {
+func TestSpansEndOnRecoveryOrRemoval(t *testing.T) {
 	at := func(minute int) time.Time { return time.Date(2026, 11, 24, 21, minute, 0, 0, time.UTC) }
 	seen := []admin.Event{
 		{Op: "LEADER", Peer: "lb1", Time: at(0)}, {Op: "LOST", Route: "w1", Time: at(1)}, {Op: "LOST", Route: "w2", Time: at(2)},
@@ -197,42 +197,42 @@ func TestSpans(t *testing.T) {
 		}
 		return strings.Join(out, ", ")
 	}
-	if got := show(leadersIn(seen, at(0), at(9))); got != "lb1 00-04,  04-05, lb2 05-…" {
+	if got := show(leaderSpans(seen, at(0), at(9))); got != "lb1 00-04,  04-05, lb2 05-…" {
 		t.Error("leaders:", got)
 	}
-	if got := show(lostIn(seen, news, at(0), at(9))); got != "w1 01-06, w2 02-07, lb3 03-…" {
+	if got := show(unreachableSpans(seen, news, at(0), at(9))); got != "w1 01-06, w2 02-07, lb3 03-…" {
 		t.Error("lost:", got)
 	}
-	if got := show(lostIn(seen, news, at(8), at(9))); got != "lb3 03-…" {
+	if got := show(unreachableSpans(seen, news, at(8), at(9))); got != "lb3 03-…" {
 		t.Error("lost lately:", got)
 	}
 }
 
 // A full cache stops reading older events from the archive.
-func TestChronicleIsFull(t *testing.T) {
-	s, _ := historian(t)
+func TestFullEventCacheStopsReadingBack(t *testing.T) {
+	s, _ := newTestLog(t)
 	const each = 900 // whole entries are evicted, so some capacity stays free
-	for i := range mostNews/each + 10 {
+	for i := range maxCachedEvents/each + 10 {
 		events := make([]fsm.Event, each)
 		for k := range events {
 			events[k] = fsm.Event{Op: "ENABLE", Route: "w1", Context: fsm.Path(fmt.Sprintf("/%d", k))}
 		}
 		s.entries.add(archive.Record{Index: uint64(9 + i), Results: []fsm.Result{{Events: events}}})
 	}
-	if news := s.chronicle.read(); news.whole || len(news.events) > mostNews || len(news.events) < mostNews-each {
-		t.Errorf("%d events are kept, want about %d; all that ever happened: %t", len(news.events), mostNews, news.whole)
+	if news := s.eventCache.snapshot(); news.whole || len(news.events) > maxCachedEvents || len(news.events) < maxCachedEvents-each {
+		t.Errorf("%d events are kept, want about %d; all that ever happened: %t", len(news.events), maxCachedEvents, news.whole)
 	}
 }
 
 // BenchmarkHistory queries a log in which 1,000 workers with 50 applications each have registered
 // and become unreachable.
-func BenchmarkHappened(b *testing.B) {
+func BenchmarkHistory(b *testing.B) {
 	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	s := &Server{log: slog.New(slog.DiscardHandler)}
 	var seen []admin.Event
-	s.library.dir = b.TempDir()
-	s.chronicle = chronicle{entries: &s.entries, library: &s.library, log: s.log, recent: recent{since: clock, whole: true}}
-	news := &s.chronicle.events
+	s.archive.dir = b.TempDir()
+	s.eventCache = eventCache{entries: &s.entries, archive: &s.archive, log: s.log, recentEvents: recentEvents{since: clock, whole: true}}
+	news := &s.eventCache.events
 	for w := range 1000 {
 		name, address := fmt.Sprintf("app-%d", w), fmt.Sprintf("10.0.%d.%d", w/200, w%200+1)
 		for c := range 51 {
@@ -245,15 +245,15 @@ func BenchmarkHappened(b *testing.B) {
 		}
 		seen = append(seen, admin.Event{Index: 60_000, Position: -1, Replica: "lb1", Op: "LOST", Route: name, Detail: "timeout", Time: clock.Add(time.Hour)})
 	}
-	s.entries.see(seen)
-	*news = (*news)[len(*news)-mostNews:]
-	s.chronicle.to = 60_000
-	until := &then{Moment: admin.Moment{Index: 60_000}, state: fsm.New(), at: clock.Add(2 * time.Hour)}
+	s.entries.addObservations(seen)
+	*news = (*news)[len(*news)-maxCachedEvents:]
+	s.eventCache.to = 60_000
+	until := &HistoricalState{Moment: admin.Moment{Index: 60_000}, State: fsm.New(), Instant: clock.Add(2 * time.Hour)}
 	for b.Loop() {
-		recent := s.chronicle.read()
-		x := search{s: s, q: admin.HistoryQuery{Limit: 50}, now: true, until: until}
+		recent := s.eventCache.snapshot()
+		x := historyQuery{s: s, q: admin.HistoryQuery{Limit: 50}, now: true, until: until}
 		if p := x.run(&recent); len(p.Events) > 5 {
-			b.Fatal(told(p))
+			b.Fatal(formatHistory(p))
 		}
 	}
 }

@@ -10,20 +10,20 @@ import (
 )
 
 // handleSettings implements GET /api/v1/settings. at is an index or a time; empty means now.
-func (s *Server) sharedNow(at string) (admin.SharedKeys, error) {
+func (s *Server) handleSettings(at string) (admin.SharedKeys, error) {
 	if at != "" {
-		t, err := s.then("at", at)
+		t, err := s.stateAt("at", at)
 		if err != nil {
 			return admin.SharedKeys{}, err
 		}
-		return admin.SharedKeys{Index: t.Index, Keys: keysOf(t.state)}, nil
+		return admin.SharedKeys{Index: t.Index, Keys: describeSettings(t.State)}, nil
 	}
 	now := s.replica.State()
-	out := admin.SharedKeys{Index: now.Index, Keys: s.shown.keys(now.State)}
+	out := admin.SharedKeys{Index: now.Index, Keys: s.settingsCache.get(now.State)}
 	for _, m := range s.replica.Members() {
 		differ := m.Report.Shared
 		if m.Self {
-			differ = s.sharedKeys()
+			differ = s.sharedKeyDrift()
 		}
 		for i := range out.Keys {
 			if what, ok := differ[out.Keys[i].Key]; ok {
@@ -38,11 +38,11 @@ func (s *Server) sharedNow(at string) (admin.SharedKeys, error) {
 }
 
 // describeSettings describes the shared settings of a state, with secrets masked.
-func keysOf(state *fsm.State) []admin.SharedKey {
+func describeSettings(state *fsm.State) []admin.SharedKey {
 	settings := state.Settings()
 	hidden := settings.Redacted()
 	shared := sharedOf(hidden)
-	shared.Workers = byName(fixedWorkers(state, settings.DefaultBalancer))
+	shared.Workers = sortedWorkers(staticWorkers(state, settings.DefaultBalancer))
 	var list []admin.SharedKey
 	for _, k := range shared.Keys() {
 		list = append(list, admin.SharedKey{Key: k.Name, Value: k.Value, Default: k.Default, Takes: k.Takes, Words: k.Words, Meaning: k.Doc,
@@ -53,7 +53,7 @@ func keysOf(state *fsm.State) []admin.SharedKey {
 
 // settingsCache caches the last result of describeSettings. The console requests it every second,
 // and formatting thousands of rules is slow.
-type shownKeys struct {
+type settingsCache struct {
 	sync.Mutex
 	settings *fsm.Settings
 	workers  string
@@ -61,15 +61,15 @@ type shownKeys struct {
 }
 
 // get returns a copy of the settings list for state, which the caller may modify.
-func (k *shownKeys) keys(state *fsm.State) []admin.SharedKey {
+func (k *settingsCache) get(state *fsm.State) []admin.SharedKey {
 	var workers strings.Builder
-	for _, w := range byName(fixedWorkers(state, state.Settings().DefaultBalancer)) {
+	for _, w := range sortedWorkers(staticWorkers(state, state.Settings().DefaultBalancer)) {
 		workers.WriteString(w.String())
 	}
 	k.Lock()
 	defer k.Unlock()
 	if k.settings != state.Settings() || k.workers != workers.String() {
-		k.settings, k.workers, k.list = state.Settings(), workers.String(), keysOf(state)
+		k.settings, k.workers, k.list = state.Settings(), workers.String(), describeSettings(state)
 	}
 	return slices.Clone(k.list)
 }

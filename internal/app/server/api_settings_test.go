@@ -10,11 +10,11 @@ import (
 )
 
 // Rules and static workers are listed in configuration file form, with secrets masked.
-func TestSharedKeysOfAState(t *testing.T) {
+func TestSettingsListMasksSecrets(t *testing.T) {
 	settings := fsm.DefaultSettings()
 	settings.Rules = []fsm.Rule{{PathPrefix: "/api", RequestHeaders: fsm.HeaderChanges{Set: []fsm.Header{{Name: "Authorization", Value: "hunter2"}}}}}
 	commands := []fsm.Command{{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion}, {Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &settings}}
-	for _, c := range registration(config.Worker{Name: "api-1", URL: "http://10.0.0.5:9000", Contexts: []string{"/api"}, Load: 100}, nil) {
+	for _, c := range registrationCommands(config.Worker{Name: "api-1", URL: "http://10.0.0.5:9000", Contexts: []string{"/api"}, Load: 100}, nil) {
 		c.Origin = fsm.FromOperator
 		commands = append(commands, c)
 	}
@@ -27,10 +27,10 @@ func TestSharedKeysOfAState(t *testing.T) {
 			t.Fatalf("%s: %s", commands[i].Op, r.Mess)
 		}
 	}
-	var shown shownKeys
+	var shown settingsCache
 	for range 2 { // the second result comes from the cache
 		keys := map[string]admin.SharedKey{}
-		for _, k := range shown.keys(state) {
+		for _, k := range shown.get(state) {
 			keys[k.Key] = k
 		}
 		if k := keys["shared.rules"]; !k.Secrets || !k.List || strings.Contains(k.Value, "hunter") || !strings.HasPrefix(k.Value, "- {path_prefix: /api, ") {

@@ -17,12 +17,12 @@ import (
 // it every second, so peers are queried only every five seconds. In-flight counts come from the
 // latest peer reports. The function ignores its context, because concurrent callers share one
 // query.
-func (s *Server) openHour() func(context.Context) admin.TrafficHistory {
-	counted := every(5*time.Second, func() admin.TrafficHistory {
+func (s *Server) newTrafficHandler() func(context.Context) admin.TrafficHistory {
+	counted := cacheFor(5*time.Second, func() admin.TrafficHistory {
 		own, answers := s.proxy.Hour(), s.replica.Traffic(context.Background())
-		return together(time.Now(), s.conf.Replica.Name, own, s.replica.Members(), answers)
+		return mergeTraffic(time.Now(), s.cfg.Replica.Name, own, s.replica.Members(), answers)
 	})
-	all := lately(func() admin.TrafficHistory {
+	all := cachePerSecond(func() admin.TrafficHistory {
 		h := counted()
 		h.Workers = withInFlight(h.Workers, s.replica.Members())
 		return h
@@ -31,7 +31,7 @@ func (s *Server) openHour() func(context.Context) admin.TrafficHistory {
 }
 
 // mergeTraffic combines the traffic report of this replica, called name, with those of its peers.
-func together(now time.Time, name string, own hour.Report, members []raftnode.Member, answers map[string]json.RawMessage) admin.TrafficHistory {
+func mergeTraffic(now time.Time, name string, own hour.Report, members []raftnode.Member, answers map[string]json.RawMessage) admin.TrafficHistory {
 	h := admin.TrafficHistory{Step: int(hour.Every / time.Second), End: now.UTC().Truncate(hour.Every), Workers: map[string]admin.WorkerHour{}}
 	if !slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self }) { // not a cluster member yet
 		members = append(members, raftnode.Member{Name: name, Self: true})
@@ -48,20 +48,20 @@ func together(now time.Time, name string, own hour.Report, members []raftnode.Me
 			}
 		}
 		reports = append(reports, told)
-		h.Replicas = append(h.Replicas, admin.ReplicaHour{Name: m.Name, Rates: rates(told)})
+		h.Replicas = append(h.Replicas, admin.ReplicaHour{Name: m.Name, Rates: mergeRates(told)})
 		for route, c := range told.Workers {
 			c.Add(workers[route])
 			workers[route] = c
 		}
 	}
-	h.All = rates(reports...)
+	h.All = mergeRates(reports...)
 	for route, c := range workers {
 		h.Workers[route] = admin.WorkerHour{Requests: c.Requests, Errors: c.Errors, Sessions: c.Sessions.Count(), InFlight: map[string]int64{}}
 	}
 	return h
 }
 
-func rates(reports ...*hour.Report) (list []admin.Rate) {
+func mergeRates(reports ...*hour.Report) (list []admin.Rate) {
 	for _, r := range hour.Rates(reports...) {
 		list = append(list, admin.Rate(r))
 	}

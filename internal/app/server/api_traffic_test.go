@@ -12,7 +12,7 @@ import (
 
 // trafficReport returns a replica's report with the given number of requests to app-1, each with
 // the duration took.
-func counted(requests int, took time.Duration) hour.Report {
+func trafficReport(requests int, took time.Duration) hour.Report {
 	now := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	t := hour.New(1, now)
 	for i := range requests {
@@ -24,9 +24,9 @@ func counted(requests int, took time.Duration) hour.Report {
 
 // The traffic of all replicas is merged. A replica without a report is listed as silent and
 // excluded from the totals.
-func TestHourOfAll(t *testing.T) {
-	own := counted(150, time.Millisecond)
-	other, err := json.Marshal(counted(30, time.Second))
+func TestTrafficOfReplicasIsMerged(t *testing.T) {
+	own := trafficReport(150, time.Millisecond)
+	other, err := json.Marshal(trafficReport(30, time.Second))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +40,7 @@ func TestHourOfAll(t *testing.T) {
 		{ID: "4", Name: "lb4", Report: busy(99)}, // stopped
 	}
 	now := time.Date(2026, 11, 24, 21, 12, 7, 0, time.UTC)
-	h := together(now, "lb1", own, members, map[string]json.RawMessage{"2": other})
+	h := mergeTraffic(now, "lb1", own, members, map[string]json.RawMessage{"2": other})
 	if h.Step != 15 || !h.End.Equal(now.Add(-7*time.Second)) || len(h.All) != 240 || len(h.Replicas) != 4 {
 		t.Errorf("step %d, end %s, %d steps, %d replicas", h.Step, h.End, len(h.All), len(h.Replicas))
 	}
@@ -64,8 +64,8 @@ func TestHourOfAll(t *testing.T) {
 
 // A replica shows its own traffic before it joins a cluster, and shows a worker's first request
 // while it is in flight.
-func TestHourAlone(t *testing.T) {
-	h := together(time.Now(), "lb1", counted(15, time.Millisecond), nil, nil)
+func TestTrafficIsShownWithoutCluster(t *testing.T) {
+	h := mergeTraffic(time.Now(), "lb1", trafficReport(15, time.Millisecond), nil, nil)
 	if len(h.Replicas) != 1 || h.Replicas[0].Name != "lb1" || h.Replicas[0].Silent {
 		t.Errorf("%+v", h.Replicas)
 	}

@@ -16,29 +16,29 @@ import (
 )
 
 // historicalRouting is the routing table at an earlier point in time.
-type past struct {
-	*then
+type historicalRouting struct {
+	*HistoricalState
 	table   *route.Table
 	reached string // human-readable statement of which workers were reachable
 }
 
 // routingAt builds the routing table at a point in time. Reachability is not in the Raft log, so it
 // comes from this replica's observations.
-func (s *Server) pastAt(moment string) (*past, error) {
-	t, err := s.then("at", moment)
+func (s *Server) routingAt(moment string) (*historicalRouting, error) {
+	t, err := s.stateAt("at", moment)
 	if err != nil {
 		return nil, err
 	}
-	p := &past{then: t, table: proxy.TableOf(t.state), reached: history.NotKnown}
-	if lost, known := s.entries.lostAt(p.at); known {
-		p.reached = doubt(p.table, s.conf.Replica.Name, lost)
+	p := &historicalRouting{HistoricalState: t, table: proxy.TableOf(t.State), reached: history.NotKnown}
+	if lost, known := s.entries.unreachableAt(p.Instant); known {
+		p.reached = markUnreachable(p.table, s.cfg.Replica.Name, lost)
 	}
 	return p, nil
 }
 
 // markUnreachable marks the workers in lost as suspect in the table, and returns a sentence that
 // lists them.
-func doubt(t *route.Table, replica string, lost map[string]admin.Event) string {
+func markUnreachable(t *route.Table, replica string, lost map[string]admin.Event) string {
 	var names []string
 	for _, n := range t.Nodes() {
 		e, ok := lost[n.Route]
@@ -56,18 +56,18 @@ func doubt(t *route.Table, replica string, lost map[string]admin.Event) string {
 }
 
 // handleWhy implements GET /api/v1/why. Unless q.At is set, it uses the live routing table.
-func (s *Server) why(q admin.WhyRequest) (admin.Why, error) {
+func (s *Server) handleWhy(q admin.WhyRequest) (admin.Why, error) {
 	settings := s.proxy.Settings()
 	q.Port = s.listenerPort(&q)
 	if q.At == "" {
-		return history.Explain(s.proxy.Table(), s.replica.State().Index, time.Now(), q, settings, s.workers.correct()), nil
+		return history.Explain(s.proxy.Table(), s.replica.State().Index, time.Now(), q, settings, s.workers.candidateUpdater()), nil
 	}
-	p, err := s.pastAt(q.At)
+	p, err := s.routingAt(q.At)
 	if err != nil {
 		return admin.Why{}, err
 	}
-	why := history.ExplainPast(p.table, p.Index, p.at, q, settings, p.reached)
-	for _, d := range p.doubts {
+	why := history.ExplainPast(p.table, p.Index, p.Instant, q, settings, p.reached)
+	for _, d := range p.Warnings {
 		why.Steps = slices.Insert(why.Steps, 1, admin.Step{Step: "dates", Detail: d})
 	}
 	return why, nil
@@ -81,7 +81,7 @@ func (s *Server) listenerPort(q *admin.WhyRequest) int {
 		a, err := netip.ParseAddrPort(address)
 		if port := int(a.Port()); port == asked {
 			return asked
-		} else if err == nil && fits == 0 && (q.Scheme == "" || (s.conf.Traffic.Listeners[i].TLS != nil) == (q.Scheme == "https")) {
+		} else if err == nil && fits == 0 && (q.Scheme == "" || (s.cfg.Traffic.Listeners[i].TLS != nil) == (q.Scheme == "https")) {
 			fits = port
 		}
 	}
@@ -90,12 +90,12 @@ func (s *Server) listenerPort(q *admin.WhyRequest) int {
 
 // workersAt implements GET /api/v1/workers for an earlier point in time.
 func (s *Server) workersAt(moment string) (admin.Workers, error) {
-	p, err := s.pastAt(moment)
+	p, err := s.routingAt(moment)
 	if err != nil {
 		return admin.Workers{}, err
 	}
-	list := history.WorkersOf(p.table, p.Index, p.at)
-	list.At, list.Away = history.TimeOf(p.state), away(p.state)
-	list.Notes = append(p.doubts, p.reached)
+	list := history.WorkersOf(p.table, p.Index, p.Instant)
+	list.At, list.Away = history.TimeOf(p.State), awayIntents(p.State)
+	list.Notes = append(p.Warnings, p.reached)
 	return list, nil
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // workerStatus is the status of a worker as seen by all replicas together.
-type standing struct {
+type workerStatus struct {
 	node   *fsm.Node
 	status string
 	usable bool // at least one replica sends new sessions to it
@@ -23,26 +23,26 @@ type standing struct {
 }
 
 // appLocation identifies an application as clients address it.
-type place struct {
+type appLocation struct {
 	balancer, alias string
 	path            fsm.Path
 }
 
 // appOffer is an application that a worker has enabled.
-type offer struct {
-	worker  *standing
-	context *fsm.Context
-	places  []place // one per alias; never empty
+type appOffer struct {
+	worker    *workerStatus
+	context   *fsm.Context
+	locations []appLocation // one per alias; never empty
 }
 
 // acceptsNewSessions reports whether the worker's context c receives new sessions.
-func (w *standing) serves(c *fsm.Context) bool {
+func (w *workerStatus) acceptsNewSessions(c *fsm.Context) bool {
 	return w.usable && w.node.Effective(c) == fsm.EffEnabled
 }
 
 // collectOffers lists the applications that workers have enabled and for which wanted returns true.
 // Aliases are ignored unless byAlias is set.
-func offers(workers []standing, byAlias bool, wanted func(*standing, *fsm.Context) bool) (list []offer) {
+func collectOffers(workers []workerStatus, byAlias bool, wanted func(*workerStatus, *fsm.Context) bool) (list []appOffer) {
 	for i := range workers {
 		w := &workers[i]
 		if w.status == route.StatusNew {
@@ -59,9 +59,9 @@ func offers(workers []standing, byAlias bool, wanted func(*standing, *fsm.Contex
 				if c.Status != fsm.Enabled || c.Hold.All || !wanted(w, c) {
 					continue
 				}
-				o := offer{worker: w, context: c}
+				o := appOffer{worker: w, context: c}
 				for _, alias := range aliases {
-					o.places = append(o.places, place{w.node.Config.Balancer, alias, c.Path})
+					o.locations = append(o.locations, appLocation{w.node.Config.Balancer, alias, c.Path})
 				}
 				list = append(list, o)
 			}
@@ -73,8 +73,8 @@ func offers(workers []standing, byAlias bool, wanted func(*standing, *fsm.Contex
 // availabilityProblems reports the applications that workers have enabled but that cannot receive
 // new sessions. It runs every second. Usually every worker is available, so it starts from the
 // unavailable contexts and looks for alternatives only for those.
-func unserved(workers []standing, byAlias bool) []admin.Problem {
-	all := offers(workers, byAlias, func(w *standing, c *fsm.Context) bool { return !w.serves(c) })
+func availabilityProblems(workers []workerStatus, byAlias bool) []admin.Problem {
+	all := collectOffers(workers, byAlias, func(w *workerStatus, c *fsm.Context) bool { return !w.acceptsNewSessions(c) })
 	if len(all) == 0 {
 		return nil
 	}
@@ -82,21 +82,21 @@ func unserved(workers []standing, byAlias bool) []admin.Problem {
 	for _, o := range all {
 		paths[o.context.Path] = true
 	}
-	served := map[place]bool{}
-	for _, o := range offers(workers, byAlias, func(w *standing, c *fsm.Context) bool { return paths[c.Path] && w.serves(c) }) {
-		for _, at := range o.places {
+	served := map[appLocation]bool{}
+	for _, o := range collectOffers(workers, byAlias, func(w *workerStatus, c *fsm.Context) bool { return paths[c.Path] && w.acceptsNewSessions(c) }) {
+		for _, at := range o.locations {
 			served[at] = true
 		}
 	}
-	all = slices.DeleteFunc(all, func(o offer) bool {
-		return slices.ContainsFunc(o.places, func(at place) bool { return served[at] })
+	all = slices.DeleteFunc(all, func(o appOffer) bool {
+		return slices.ContainsFunc(o.locations, func(at appLocation) bool { return served[at] })
 	})
 	if len(all) == 0 {
 		return nil
 	}
-	dead := map[place]bool{} // keyed by the first alias
+	dead := map[appLocation]bool{} // keyed by the first alias
 	for _, o := range all {
-		dead[o.places[0]] = true
+		dead[o.locations[0]] = true
 	}
 	sites := map[fsm.Path]int{} // number of locations per path
 	for at := range served {
@@ -107,7 +107,7 @@ func unserved(workers []standing, byAlias bool) []admin.Problem {
 	}
 	p := admin.Problem{Code: problem.NoUsableWorker}
 	var names []string
-	for _, at := range slices.SortedFunc(maps.Keys(dead), func(a, b place) int {
+	for _, at := range slices.SortedFunc(maps.Keys(dead), func(a, b appLocation) int {
 		return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.alias, b.alias), cmp.Compare(a.balancer, b.balancer))
 	}) {
 		name := string(at.path)

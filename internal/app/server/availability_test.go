@@ -9,7 +9,7 @@ import (
 )
 
 // An application is a problem if workers have enabled it but none accepts new sessions for it.
-func TestUnserved(t *testing.T) {
+func TestUnavailableApplicationIsAProblem(t *testing.T) {
 	site := func(alias string, contexts ...fsm.Context) fsm.VHost {
 		return fsm.VHost{Aliases: []string{alias}, Contexts: contexts}
 	}
@@ -19,30 +19,30 @@ func TestUnserved(t *testing.T) {
 	held.Hold = fsm.Hold{Mode: fsm.HoldAll, Since: 5000}
 	closed := held
 	closed.Hold.All = true
-	worker := func(name, status string, usable bool, sites ...fsm.VHost) standing {
-		return standing{node: &fsm.Node{Route: fsm.JVMRoute(name), VHosts: sites}, status: status, usable: usable, since: time.UnixMilli(3000)}
+	worker := func(name, status string, usable bool, sites ...fsm.VHost) workerStatus {
+		return workerStatus{node: &fsm.Node{Route: fsm.JVMRoute(name), VHosts: sites}, status: status, usable: usable, since: time.UnixMilli(3000)}
 	}
 	for what, c := range map[string]struct {
-		workers []standing
+		workers []workerStatus
 		want    string
 		since   int64
 	}{
 		"nothing is deployed": {nil, "", 0},
-		"one of two serves":   {[]standing{worker("w1", "down", false, site("a", on("/shop"))), worker("w2", "standby", true, site("a", on("/shop")))}, "", 0},
-		"none serves": {[]standing{worker("w1", "down", false, site("a", on("/shop"), on("/api"))), worker("w2", "unreachable", false, site("a", on("/shop")))},
+		"one of two serves":   {[]workerStatus{worker("w1", "down", false, site("a", on("/shop"))), worker("w2", "standby", true, site("a", on("/shop")))}, "", 0},
+		"none serves": {[]workerStatus{worker("w1", "down", false, site("a", on("/shop"), on("/api"))), worker("w2", "unreachable", false, site("a", on("/shop")))},
 			"no available worker for /api, /shop: w1 down, w2 unreachable", 3000},
-		"the workers have disabled it": {[]standing{worker("w1", "up", true, site("a", off))}, "", 0},
-		"the only one that offers it":  {[]standing{worker("w1", "up", true, site("a", off)), worker("w2", "held", false, site("a", on("/shop")))}, "no available worker for /shop: w2 held", 3000},
-		"the application is held":      {[]standing{worker("w1", "up", true, site("a", held, on("/")))}, "no available worker for /shop: w1 held", 5000},
-		"maintenance":                  {[]standing{worker("w1", "up", true, site("a", closed, on("/")))}, "", 0},
-		"another site serves the path": {[]standing{worker("w1", "up", true, site("a", on("/"))), worker("w2", "down", false, site("b", on("/")))}, "no available worker for / on b: w2 down", 3000},
-		"another order of the aliases": {[]standing{worker("w1", "down", false, fsm.VHost{Aliases: []string{"a", "b"}, Contexts: []fsm.Context{on("/")}}),
+		"the workers have disabled it": {[]workerStatus{worker("w1", "up", true, site("a", off))}, "", 0},
+		"the only one that offers it":  {[]workerStatus{worker("w1", "up", true, site("a", off)), worker("w2", "held", false, site("a", on("/shop")))}, "no available worker for /shop: w2 held", 3000},
+		"the application is held":      {[]workerStatus{worker("w1", "up", true, site("a", held, on("/")))}, "no available worker for /shop: w1 held", 5000},
+		"maintenance":                  {[]workerStatus{worker("w1", "up", true, site("a", closed, on("/")))}, "", 0},
+		"another site serves the path": {[]workerStatus{worker("w1", "up", true, site("a", on("/"))), worker("w2", "down", false, site("b", on("/")))}, "no available worker for / on b: w2 down", 3000},
+		"another order of the aliases": {[]workerStatus{worker("w1", "down", false, fsm.VHost{Aliases: []string{"a", "b"}, Contexts: []fsm.Context{on("/")}}),
 			worker("w2", "up", true, fsm.VHost{Aliases: []string{"b", "a"}, Contexts: []fsm.Context{on("/")}})}, "", 0},
-		"a worker that begins": {[]standing{worker("w1", "new", false, site("a", on("/shop")))}, "", 0},
-		"many": {[]standing{worker("w1", "down", false, site("a", on("/a"), on("/b"), on("/c"), on("/d"), on("/e")))},
+		"a worker that begins": {[]workerStatus{worker("w1", "new", false, site("a", on("/shop")))}, "", 0},
+		"many": {[]workerStatus{worker("w1", "down", false, site("a", on("/a"), on("/b"), on("/c"), on("/d"), on("/e")))},
 			"no available worker for /a, /b, /c and 2 more: w1 down", 3000},
 	} {
-		got := unserved(c.workers, true)
+		got := availabilityProblems(c.workers, true)
 		if c.want == "" {
 			if got != nil {
 				t.Errorf("%s: %+v", what, got)
@@ -55,8 +55,8 @@ func TestUnserved(t *testing.T) {
 			t.Errorf("%s: the first application is %s on %s", what, got[0].Context, got[0].Alias)
 		}
 	}
-	other := []standing{worker("w1", "down", false, site("a", on("/"))), worker("w2", "up", true, site("b", on("/")))}
-	if got := unserved(other, false); got != nil {
+	other := []workerStatus{worker("w1", "down", false, site("a", on("/"))), worker("w2", "up", true, site("b", on("/")))}
+	if got := availabilityProblems(other, false); got != nil {
 		t.Errorf("aliases do not count: %+v", got)
 	}
 }

@@ -19,7 +19,7 @@ import (
 
 // writeBundle writes a support bundle as a gzipped tar archive. It does not read key, token or
 // secret files, and it masks the secrets in rules as the archive does.
-func (s *Server) bundle(ctx context.Context, w io.Writer) error {
+func (s *Server) writeBundle(ctx context.Context, w io.Writer) error {
 	zipped := gzip.NewWriter(w)
 	t := tar.NewWriter(zipped)
 	asJSON := func(v func() any) func(io.Writer) error {
@@ -35,9 +35,9 @@ func (s *Server) bundle(ctx context.Context, w io.Writer) error {
 	}{
 		{"version.txt", s.options.WriteVersion},
 		{"config.yaml", s.writeConfigWithoutRules},
-		{"status.json", asJSON(func() any { return s.status() })},
+		{"status.json", asJSON(func() any { return s.handleStatus() })},
 		{"workers.json", asJSON(func() any { return s.workers.list() })},
-		{"doctor.json", asJSON(func() any { return admin.Findings{Findings: s.doctor(ctx)} })},
+		{"doctor.json", asJSON(func() any { return admin.Findings{Findings: s.runDoctor(ctx)} })},
 		{"hashes.json", asJSON(func() any { return s.replica.Hashes() })},
 		{"state.snapshot", s.replica.State().State.Redacted().WriteSnapshot},
 		{"metrics.txt", s.writeMetrics},
@@ -48,7 +48,7 @@ func (s *Server) bundle(ctx context.Context, w io.Writer) error {
 		if err := file.write(&b); err != nil {
 			fmt.Fprintf(&b, "\n%v\n", err) // continue: the other files may explain the error
 		}
-		if err := t.WriteHeader(&tar.Header{Name: s.conf.Replica.Name + "/" + file.name, Mode: 0o600, Size: int64(b.Len()), ModTime: time.Now()}); err != nil {
+		if err := t.WriteHeader(&tar.Header{Name: s.cfg.Replica.Name + "/" + file.name, Mode: 0o600, Size: int64(b.Len()), ModTime: time.Now()}); err != nil {
 			return err
 		}
 		if _, err := t.Write(b.Bytes()); err != nil {
@@ -64,7 +64,7 @@ func (s *Server) bundle(ctx context.Context, w io.Writer) error {
 // writeConfigWithoutRules writes the effective configuration without shared.rules, which can contain
 // secrets. The rules that are in effect are part of the state.
 func (s *Server) writeConfigWithoutRules(w io.Writer) error {
-	cfg := *s.written.Load()
+	cfg := *s.latestCfg.Load()
 	cfg.Shared.Rules = nil
 	fmt.Fprintln(w, "# shared.rules is omitted. state.snapshot has the rules in effect, with secrets masked.")
 	return cfg.Effective(w)
@@ -82,7 +82,7 @@ func (s *Server) writeMetrics(w io.Writer) error {
 
 // listFiles lists the files of the data directory with their sizes.
 func (s *Server) listFiles(w io.Writer) error {
-	return filepath.WalkDir(s.conf.Replica.DataDir, func(path string, d fs.DirEntry, err error) error {
+	return filepath.WalkDir(s.cfg.Replica.DataDir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}

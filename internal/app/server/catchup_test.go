@@ -9,7 +9,7 @@ import (
 )
 
 // A restarted replica must not wait indefinitely for the leader.
-func TestNobodyKnowsMore(t *testing.T) {
+func TestCatchUpIsSkippedWhenUseless(t *testing.T) {
 	m := raftnode.Member{Reachable: true, Report: raftnode.Report{Ready: true, AppliedIndex: 9, Addresses: raftnode.Addresses{Traffic: []string{"10.0.0.12:8080"}}}}
 	silent := m
 	silent.Reachable = false
@@ -22,7 +22,7 @@ func TestNobodyKnowsMore(t *testing.T) {
 		{"there is no leader", "", m, true},
 		{"no other replica can be asked", "lb2", silent, true},
 	} {
-		if got := nobodyKnowsMore(c.leader, 8, []raftnode.Member{{Self: true}, c.other}); got != c.want {
+		if got := canSkipCatchUp(c.leader, 8, []raftnode.Member{{Self: true}, c.other}); got != c.want {
 			t.Errorf("%s: %v", c.name, got)
 		}
 	}
@@ -30,7 +30,7 @@ func TestNobodyKnowsMore(t *testing.T) {
 
 // A restarted replica without a leader applies a worker's STOP-APP locally. The stop must stay in
 // effect when the replica gives up waiting for a leader.
-func TestStopWhileLearning(t *testing.T) {
+func TestLocalStopSurvivesCatchUp(t *testing.T) {
 	p, err := proxy.New(proxy.Config{})
 	if err != nil {
 		t.Fatal(err)
@@ -45,12 +45,12 @@ func TestStopWhileLearning(t *testing.T) {
 	}
 	s := &Server{proxy: p}
 	status := func() fsm.Status { return p.Table().Node("w1").Record().Context("localhost", "/shop").Status }
-	s.route(raftnode.Applied{Index: 3, State: state})
+	s.rebuildTable(raftnode.Applied{Index: 3, State: state})
 	if got := status(); got != fsm.Enabled {
 		t.Fatalf("it begins as %s", got)
 	}
 	p.Override(fsm.Command{Op: fsm.OpStop, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}})
-	s.route(raftnode.Applied{Index: 3, State: state})
+	s.rebuildTable(raftnode.Applied{Index: 3, State: state})
 	if got := status(); got != fsm.Stopped {
 		t.Errorf("it is %s, want %s", got, fsm.Stopped)
 	}

@@ -37,12 +37,12 @@ func handshakeInMemory(tb testing.TB, server, client *tls.Config) tls.Connection
 }
 
 func TestExactCertificateBeforeWildcard(t *testing.T) {
-	s := newCertFolder(t)
-	wild, exact, later := s.write("wild", "*.shop.example"), s.write("exact", "Pay.shop.example"), s.write("later", "pay.shop.example")
+	s := newCertFixture(t)
+	wild, exact, later := s.writeCert("wild", "*.shop.example"), s.writeCert("exact", "Pay.shop.example"), s.writeCert("later", "pay.shop.example")
 	address := s.serve(tlsFiles{pairs: []config.Certificate{wild, exact, later}}, &tls.Config{})
-	s.wantShown(address, "pay.shop.example", exact)
-	s.wantShown(address, "PAY.shop.example", exact)
-	s.wantShown(address, "www.shop.example", wild)
+	s.wantPresented(address, "pay.shop.example", exact)
+	s.wantPresented(address, "PAY.shop.example", exact)
+	s.wantPresented(address, "www.shop.example", wild)
 }
 
 func TestCertificateByKeyType(t *testing.T) {
@@ -90,7 +90,7 @@ func manyCertificates(tb testing.TB, n int) (*certificates, *tls.Config) {
 		files.pairs = append(files.pairs, config.Certificate{CertFile: cert, KeyFile: key})
 	}
 	c := newCertificates(slog.New(slog.DiscardHandler))
-	server, err := c.listen("traffic.listeners[0].tls", files, &tls.Config{SessionTicketsDisabled: true})
+	server, err := c.addListener("traffic.listeners[0].tls", files, &tls.Config{SessionTicketsDisabled: true})
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -113,10 +113,10 @@ func TestCertificateLookupDoesNotScan(t *testing.T) {
 }
 
 func TestALPNOffersHTTP10(t *testing.T) {
-	s := newCertFolder(t)
-	pair := s.write("admin", "localhost")
+	s := newCertFixture(t)
+	pair := s.writeCert("admin", "localhost")
 	conf := &config.Config{Admin: config.Admin{TLS: config.AdminTLS{CertFile: pair.CertFile, KeyFile: pair.KeyFile}}}
-	server, err := (&Server{conf: conf, certificates: s.certificates}).listenerTLS("admin.tls", "none", "1.2", nil, "h2", "http/1.1")
+	server, err := (&Server{cfg: conf, certificates: s.certificates}).listenerTLS("admin.tls", "none", "1.2", nil, "h2", "http/1.1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +140,7 @@ func BenchmarkTwoThousandCertificates(b *testing.B) {
 	b.Run("file-watch", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			c.look(true)
+			c.reload(true)
 		}
 	})
 }

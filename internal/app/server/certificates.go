@@ -25,24 +25,24 @@ import (
 // If a file is invalid, its previous contents stay in use. Once the replica is running, only one
 // goroutine calls reload and setFiles.
 type certificates struct {
-	log         *slog.Logger
-	pairs       map[config.Certificate]*pair
-	authorities map[string]*authority
-	listeners   map[string]*listenerTLS // by configuration key
+	log       *slog.Logger
+	pairs     map[config.Certificate]*keyPair
+	caBundles map[string]*caBundle
+	listeners map[string]*listenerTLS // by configuration key
 
-	fixed    map[string]time.Time                 // expiry of non-listener certificates, by file
-	notAfter atomic.Pointer[map[string]time.Time] // expiry of all certificates in use, by file
+	otherExpiry map[string]time.Time                 // expiry of non-listener certificates, by file
+	notAfter    atomic.Pointer[map[string]time.Time] // expiry of all certificates in use, by file
 }
 
 // keyPair is a certificate chain and its private key.
-type pair struct {
-	watched
+type keyPair struct {
+	watchedFiles
 	cert tls.Certificate
 }
 
 // caBundle is a file with the CAs that sign client certificates.
-type authority struct {
-	watched
+type caBundle struct {
+	watchedFiles
 	pool *x509.CertPool
 }
 
@@ -63,10 +63,10 @@ type listenerTLS struct {
 func newCertificates(log *slog.Logger) *certificates {
 	return &certificates{
 		log:         log,
-		pairs:       map[config.Certificate]*pair{},
-		authorities: map[string]*authority{},
+		pairs:       map[config.Certificate]*keyPair{},
+		caBundles:   map[string]*caBundle{},
 		listeners:   map[string]*listenerTLS{},
-		fixed:       map[string]time.Time{},
+		otherExpiry: map[string]time.Time{},
 	}
 }
 
@@ -74,13 +74,13 @@ func newCertificates(log *slog.Logger) *certificates {
 // section, and base holds the settings that never change. The returned configuration owns the
 // session ticket keys, so sessions survive a reload. crypto/tls does not resume a session whose
 // client certificate is no longer trusted.
-func (c *certificates) listen(key string, files tlsFiles, base *tls.Config) (*tls.Config, error) {
-	if err := c.add(files); err != nil {
+func (c *certificates) addListener(key string, files tlsFiles, base *tls.Config) (*tls.Config, error) {
+	if err := c.loadNew(files); err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
 	}
 	l := &listenerTLS{files: files, base: base}
 	c.listeners[key] = l
-	c.build()
+	c.rebuild()
 	out := base.Clone()
 	out.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return l.current.Load(), nil }
 	return out, nil
@@ -100,7 +100,7 @@ func (s *Server) listenerTLS(key, clientAuth, minVersion string, verify func(tls
 	case "require":
 		base.ClientAuth = tls.RequireAndVerifyClientCert
 	}
-	return s.certificates.listen(key, filesOf(s.conf)[key], base)
+	return s.certificates.addListener(key, listenerFiles(s.cfg)[key], base)
 }
 
 // clientCAs returns a function that returns a listener's current client CAs.
@@ -110,23 +110,23 @@ func (c *certificates) clientCAs(key string) func() *x509.CertPool {
 }
 
 // trackExpiry records the expiry of a certificate that does not belong to a listener.
-func (c *certificates) keep(k config.Certificate) error {
+func (c *certificates) trackExpiry(k config.Certificate) error {
 	cert, err := textfile.Pair(k.CertFile, k.KeyFile)
 	if err != nil {
 		return err
 	}
-	c.fixed[k.CertFile] = cert.Leaf.NotAfter
-	c.build()
+	c.otherExpiry[k.CertFile] = cert.Leaf.NotAfter
+	c.rebuild()
 	return nil
 }
 
 // setFiles switches listeners to other files. On error, no listener is changed.
-func (c *certificates) change(files map[string]tlsFiles) error {
+func (c *certificates) setFiles(files map[string]tlsFiles) error {
 	for key, f := range files {
 		if c.listeners[key] == nil {
 			continue
 		}
-		if err := c.add(f); err != nil {
+		if err := c.loadNew(f); err != nil {
 			return fmt.Errorf("%s: %w", key, err)
 		}
 	}
@@ -135,37 +135,37 @@ func (c *certificates) change(files map[string]tlsFiles) error {
 			l.files = f
 		}
 	}
-	c.build()
+	c.rebuild()
 	return nil
 }
 
 // loadNew loads the files that are not loaded yet.
-func (c *certificates) add(files tlsFiles) error {
+func (c *certificates) loadNew(files tlsFiles) error {
 	for _, k := range files.pairs {
 		if c.pairs[k] != nil {
 			continue
 		}
-		p := &pair{watched: watched{files: []string{k.CertFile, k.KeyFile}}}
-		p.changed(false)
+		p := &keyPair{watchedFiles: watchedFiles{files: []string{k.CertFile, k.KeyFile}}}
+		p.hasChanged(false)
 		if _, err := p.load(); err != nil {
 			return err
 		}
 		c.pairs[k] = p
 	}
-	if file := files.clientCA; file != "" && c.authorities[file] == nil {
-		a := &authority{watched: watched{files: []string{file}}}
-		a.changed(false)
+	if file := files.clientCA; file != "" && c.caBundles[file] == nil {
+		a := &caBundle{watchedFiles: watchedFiles{files: []string{file}}}
+		a.hasChanged(false)
 		if _, err := a.load(); err != nil {
 			return err
 		}
-		c.authorities[file] = a
+		c.caBundles[file] = a
 	}
 	return nil
 }
 
 // reload reloads the files that have changed. If settle is set, it waits until they are unchanged
 // in two consecutive calls, because a renewal writes the certificate and its key separately.
-func (c *certificates) look(settle bool) {
+func (c *certificates) reload(settle bool) {
 	some := false
 	tell := func(file string, news bool, err error, more ...any) {
 		switch {
@@ -177,25 +177,25 @@ func (c *certificates) look(settle bool) {
 		}
 	}
 	for _, p := range c.pairs {
-		if p.changed(settle) {
+		if p.hasChanged(settle) {
 			news, err := p.load()
 			tell(p.files[0], news, err, "not_after", p.cert.Leaf.NotAfter.UTC())
 		}
 	}
-	for _, a := range c.authorities {
-		if a.changed(settle) {
+	for _, a := range c.caBundles {
+		if a.hasChanged(settle) {
 			news, err := a.load()
 			tell(a.files[0], news, err)
 		}
 	}
 	if some {
-		c.build()
+		c.rebuild()
 	}
 }
 
 // rebuild regenerates the configuration of every listener from the loaded files, and drops the
 // files that are no longer used.
-func (c *certificates) build() {
+func (c *certificates) rebuild() {
 	usedPairs, usedAuthorities := map[config.Certificate]bool{}, map[string]bool{}
 	for _, l := range c.listeners {
 		t, index := l.base.Clone(), certificateIndex{}
@@ -205,14 +205,14 @@ func (c *certificates) build() {
 			usedPairs[k] = true
 		}
 		if file := l.files.clientCA; file != "" {
-			t.ClientCAs = c.authorities[file].pool
+			t.ClientCAs = c.caBundles[file].pool
 			usedAuthorities[file] = true
 		}
 		l.current.Store(t)
 	}
-	maps.DeleteFunc(c.pairs, func(k config.Certificate, _ *pair) bool { return !usedPairs[k] })
-	maps.DeleteFunc(c.authorities, func(file string, _ *authority) bool { return !usedAuthorities[file] })
-	notAfter := maps.Clone(c.fixed)
+	maps.DeleteFunc(c.pairs, func(k config.Certificate, _ *keyPair) bool { return !usedPairs[k] })
+	maps.DeleteFunc(c.caBundles, func(file string, _ *caBundle) bool { return !usedAuthorities[file] })
+	notAfter := maps.Clone(c.otherExpiry)
 	for k, p := range c.pairs {
 		notAfter[k.CertFile] = p.cert.Leaf.NotAfter
 	}
@@ -220,7 +220,7 @@ func (c *certificates) build() {
 }
 
 // load reads the key pair and reports whether the certificate has changed.
-func (p *pair) load() (news bool, err error) {
+func (p *keyPair) load() (news bool, err error) {
 	cert, err := textfile.Pair(p.files[0], p.files[1])
 	if err != nil {
 		return false, err
@@ -230,7 +230,7 @@ func (p *pair) load() (news bool, err error) {
 	return news, nil
 }
 
-func (a *authority) load() (news bool, err error) {
+func (a *caBundle) load() (news bool, err error) {
 	pool, err := textfile.Pool(a.files[0])
 	if err != nil {
 		return false, err
@@ -241,7 +241,7 @@ func (a *authority) load() (news bool, err error) {
 }
 
 // watchedFiles detects changes to a set of related files.
-type watched struct {
+type watchedFiles struct {
 	files      []string
 	used, seen []os.FileInfo // at the last load and the last check; nil elements are missing files
 }
@@ -249,7 +249,7 @@ type watched struct {
 // hasChanged reports whether the files have changed since they were last loaded, in which case the
 // caller must load them. If settle is set, it also requires that they have not changed since the
 // previous call.
-func (w *watched) changed(settle bool) bool {
+func (w *watchedFiles) hasChanged(settle bool) bool {
 	now := make([]os.FileInfo, len(w.files))
 	for i, f := range w.files {
 		now[i], _ = os.Stat(f) // nil if missing; loading reports the error
@@ -272,13 +272,13 @@ func sameFile(a, b os.FileInfo) bool {
 
 // expiryWarning is how long before its expiry a certificate is reported as a problem. Automatic
 // renewal happens earlier than that.
-const endSoon = 14 * 24 * time.Hour
+const expiryWarning = 14 * 24 * time.Hour
 
 // expiringSoon returns the expiry times that are less than expiryWarning away, by file.
-func (c *certificates) ending(now time.Time) map[string]time.Time {
+func (c *certificates) expiringSoon(now time.Time) map[string]time.Time {
 	soon := map[string]time.Time{}
-	for file, end := range c.ends() {
-		if end.Sub(now) < endSoon {
+	for file, end := range c.expiryTimes() {
+		if end.Sub(now) < expiryWarning {
 			soon[file] = end
 		}
 	}
@@ -286,7 +286,7 @@ func (c *certificates) ending(now time.Time) map[string]time.Time {
 }
 
 // expiryTimes returns the expiry time of every certificate in use, by file.
-func (c *certificates) ends() map[string]time.Time {
+func (c *certificates) expiryTimes() map[string]time.Time {
 	if all := c.notAfter.Load(); all != nil {
 		return *all
 	}
@@ -299,7 +299,7 @@ func (*certificates) Describe(ch chan<- *prometheus.Desc) { ch <- expiryDesc }
 
 // Collect implements prometheus.Collector. It is safe for concurrent use.
 func (c *certificates) Collect(ch chan<- prometheus.Metric) {
-	for file, end := range c.ends() {
+	for file, end := range c.expiryTimes() {
 		ch <- prometheus.MustNewConstMetric(expiryDesc, prometheus.GaugeValue, float64(end.Unix()), file)
 	}
 }

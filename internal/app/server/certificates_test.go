@@ -19,23 +19,23 @@ import (
 )
 
 // testTimeout is generous, because tests must pass on a busy host.
-const patience = 60 * time.Second
+const testTimeout = 60 * time.Second
 
 // certFixture is a directory of certificates and a TLS server that presents them.
-type certFolder struct {
+type certFixture struct {
 	t   *testing.T
 	dir string
 	log *bytes.Buffer
 	*certificates
 }
 
-func newCertFolder(t *testing.T) *certFolder {
+func newCertFixture(t *testing.T) *certFixture {
 	log := &bytes.Buffer{}
-	return &certFolder{t: t, dir: t.TempDir(), log: log, certificates: newCertificates(slog.New(slog.NewTextHandler(log, nil)))}
+	return &certFixture{t: t, dir: t.TempDir(), log: log, certificates: newCertificates(slog.New(slog.NewTextHandler(log, nil)))}
 }
 
 // writeCert generates a certificate in the directory.
-func (s *certFolder) write(file string, names ...string) config.Certificate {
+func (s *certFixture) writeCert(file string, names ...string) config.Certificate {
 	s.t.Helper()
 	certFile, keyFile, err := testcert.New(names...).Write(s.dir, file)
 	if err != nil {
@@ -44,7 +44,7 @@ func (s *certFolder) write(file string, names ...string) config.Certificate {
 	return config.Certificate{CertFile: certFile, KeyFile: keyFile}
 }
 
-func (s *certFolder) put(file, text string) {
+func (s *certFixture) replaceFile(file, text string) {
 	s.t.Helper()
 	if err := os.WriteFile(file+".new", []byte(text), 0o600); err != nil {
 		s.t.Fatal(err)
@@ -55,9 +55,9 @@ func (s *certFolder) put(file, text string) {
 }
 
 // serve accepts TLS connections with a listener's configuration and returns the address.
-func (s *certFolder) serve(files tlsFiles, base *tls.Config) (address string) {
+func (s *certFixture) serve(files tlsFiles, base *tls.Config) (address string) {
 	s.t.Helper()
-	conf, err := s.listen("traffic.listeners[0].tls", files, base)
+	conf, err := s.addListener("traffic.listeners[0].tls", files, base)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func (s *certFolder) serve(files tlsFiles, base *tls.Config) (address string) {
 			if err != nil {
 				return
 			}
-			c.SetDeadline(time.Now().Add(patience))
+			c.SetDeadline(time.Now().Add(testTimeout))
 			c.Write([]byte{'.'}) // runs the handshake; a TLS 1.3 client sees a rejection only when it reads
 			c.Close()
 		}
@@ -84,14 +84,14 @@ func (s *certFolder) serve(files tlsFiles, base *tls.Config) (address string) {
 
 // connect performs a handshake, and returns the server's certificate and whether the session was
 // resumed.
-func (s *certFolder) ask(address string, c *tls.Config) (leaf *x509.Certificate, resumed bool, err error) {
+func (s *certFixture) connect(address string, c *tls.Config) (leaf *x509.Certificate, resumed bool, err error) {
 	c.InsecureSkipVerify = true
 	conn, err := tls.Dial("tcp", address, c)
 	if err != nil {
 		return nil, false, err
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(patience))
+	conn.SetDeadline(time.Now().Add(testTimeout))
 	if _, err := io.ReadFull(conn, make([]byte, 1)); err != nil {
 		return nil, false, err
 	}
@@ -99,14 +99,14 @@ func (s *certFolder) ask(address string, c *tls.Config) (leaf *x509.Certificate,
 	return state.PeerCertificates[0], state.DidResume, nil
 }
 
-func (s *certFolder) wantShown(address, name string, k config.Certificate) {
+func (s *certFixture) wantPresented(address, name string, k config.Certificate) {
 	s.t.Helper()
 	text, err := os.ReadFile(k.CertFile)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	want, _ := pem.Decode(text)
-	leaf, _, err := s.ask(address, &tls.Config{ServerName: name})
+	leaf, _, err := s.connect(address, &tls.Config{ServerName: name})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -115,7 +115,7 @@ func (s *certFolder) wantShown(address, name string, k config.Certificate) {
 	}
 }
 
-func (s *certFolder) wantLog(text string, n int) {
+func (s *certFixture) wantLog(text string, n int) {
 	s.t.Helper()
 	if got := strings.Count(s.log.String(), text); got != n {
 		s.t.Errorf("%q is %d times in the log, want %d:\n%s", text, got, n, s.log)
@@ -123,115 +123,115 @@ func (s *certFolder) wantLog(text string, n int) {
 }
 
 func TestCertificateBySNI(t *testing.T) {
-	s := newCertFolder(t)
-	first, wild := s.write("first", "first.example"), s.write("wild", "*.wild.example", "other.example")
+	s := newCertFixture(t)
+	first, wild := s.writeCert("first", "first.example"), s.writeCert("wild", "*.wild.example", "other.example")
 	address := s.serve(tlsFiles{pairs: []config.Certificate{first, wild}}, &tls.Config{})
 	for name, want := range map[string]config.Certificate{
 		"first.example": first, "a.wild.example": wild, "OTHER.example": wild,
 		"wild.example": first, "unknown": first, "": first,
 	} {
-		s.wantShown(address, name, want)
+		s.wantPresented(address, name, want)
 	}
 }
 
 func TestCertificateReloaded(t *testing.T) {
-	s := newCertFolder(t)
-	k, other := s.write("a", "a.example"), s.write("b", "b.example")
+	s := newCertFixture(t)
+	k, other := s.writeCert("a", "a.example"), s.writeCert("b", "b.example")
 	address := s.serve(tlsFiles{pairs: []config.Certificate{k, other}}, &tls.Config{})
 
-	s.look(true)
+	s.reload(true)
 	s.wantLog("certificate reloaded", 0)
-	s.write("a", "a.example")
-	s.look(true) // the file may still be incomplete
+	s.writeCert("a", "a.example")
+	s.reload(true) // the file may still be incomplete
 	s.wantLog("certificate reloaded", 0)
-	s.look(true)
+	s.reload(true)
 	s.wantLog("certificate reloaded", 1)
 	s.wantLog("file="+k.CertFile+" not_after=", 1)
-	s.wantShown(address, "a.example", k)
-	s.wantShown(address, "b.example", other)
-	s.look(true)
+	s.wantPresented(address, "a.example", k)
+	s.wantPresented(address, "b.example", other)
+	s.reload(true)
 	s.wantLog("certificate reloaded", 1)
 
-	s.write("a", "a.example")
-	s.look(false) // SIGHUP reloads immediately
+	s.writeCert("a", "a.example")
+	s.reload(false) // SIGHUP reloads immediately
 	s.wantLog("certificate reloaded", 2)
-	s.wantShown(address, "a.example", k)
+	s.wantPresented(address, "a.example", k)
 
 	// The same certificate in a new file is not reported.
 	text, err := os.ReadFile(k.CertFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.put(k.CertFile, string(text))
-	s.look(false)
+	s.replaceFile(k.CertFile, string(text))
+	s.reload(false)
 	s.wantLog("certificate reloaded", 2)
 }
 
-func TestCertificateKept(t *testing.T) {
-	s := newCertFolder(t)
-	k, other := s.write("a", "a.example"), s.write("b", "b.example")
+func TestInvalidFileKeepsOldCertificate(t *testing.T) {
+	s := newCertFixture(t)
+	k, other := s.writeCert("a", "a.example"), s.writeCert("b", "b.example")
 	address := s.serve(tlsFiles{pairs: []config.Certificate{k, other}}, &tls.Config{})
 	good, err := os.ReadFile(k.CertFile)
 	if err != nil {
 		t.Fatal(err)
 	}
 	kept := config.Certificate{CertFile: filepath.Join(s.dir, "kept.pem")}
-	s.put(kept.CertFile, string(good))
+	s.replaceFile(kept.CertFile, string(good))
 	stranger := string(testcert.New("a.example").CertPEM())
 	for i, broken := range []string{"no certificate", "", stranger} {
-		s.put(k.CertFile, broken)
-		s.write("b", "b.example") // other certificates are still reloaded
+		s.replaceFile(k.CertFile, broken)
+		s.writeCert("b", "b.example") // other certificates are still reloaded
 		for range 3 {
-			s.look(true)
+			s.reload(true)
 		}
 		s.wantLog("level=ERROR msg=\"certificate not reloaded\" file="+k.CertFile, i+1)
 		s.wantLog("certificate reloaded", i+1)
-		s.wantShown(address, "a.example", kept)
-		s.wantShown(address, "b.example", other)
+		s.wantPresented(address, "a.example", kept)
+		s.wantPresented(address, "b.example", other)
 	}
 	if err := os.Remove(k.CertFile); err != nil {
 		t.Fatal(err)
 	}
 	for range 3 {
-		s.look(true)
+		s.reload(true)
 	}
 	s.wantLog("certificate not reloaded", 4)
-	s.wantShown(address, "a.example", kept)
-	s.write("a", "a.example")
-	s.look(false)
-	s.wantShown(address, "a.example", k)
+	s.wantPresented(address, "a.example", kept)
+	s.writeCert("a", "a.example")
+	s.reload(false)
+	s.wantPresented(address, "a.example", k)
 }
 
 // Sessions are resumed after a certificate renewal, with TLS 1.2 and 1.3.
 func TestCertificateReloadKeepsSessions(t *testing.T) {
-	s := newCertFolder(t)
-	k := s.write("a", "a.example")
+	s := newCertFixture(t)
+	k := s.writeCert("a", "a.example")
 	address := s.serve(tlsFiles{pairs: []config.Certificate{k}}, &tls.Config{MinVersion: tls.VersionTLS12})
 	for _, v := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 		client := &tls.Config{ServerName: "a.example", MaxVersion: v, ClientSessionCache: tls.NewLRUClientSessionCache(1)}
 		for i := range 3 {
-			_, resumed, err := s.ask(address, client)
+			_, resumed, err := s.connect(address, client)
 			if err != nil || resumed != (i > 0) {
 				t.Errorf("TLS %x, connection %d: resumed %v, %v", v, i, resumed, err)
 			}
-			s.write("a", "a.example")
-			s.look(false)
+			s.writeCert("a", "a.example")
+			s.reload(false)
 		}
 	}
 	s.wantLog("certificate reloaded", 6)
 }
 
 // A client certificate that the new CAs did not sign is rejected, even when resuming a session.
-func TestClientAuthoritiesReloaded(t *testing.T) {
-	s := newCertFolder(t)
-	k, old, young := s.write("a", "a.example"), s.write("old", "old client"), s.write("young", "young client")
+func TestClientCAsAreReloaded(t *testing.T) {
+	s := newCertFixture(t)
+	k, old, young := s.writeCert("a", "a.example"), s.writeCert("old", "old client"), s.writeCert("young", "young client")
 	ca := filepath.Join(s.dir, "ca.pem")
 	vouchFor := func(k config.Certificate) {
 		text, err := os.ReadFile(k.CertFile)
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.put(ca, string(text))
+		s.replaceFile(ca, string(text))
 	}
 	client := func(k config.Certificate, version uint16) *tls.Config {
 		cert, err := tls.LoadX509KeyPair(k.CertFile, k.KeyFile)
@@ -249,7 +249,7 @@ func TestClientAuthoritiesReloaded(t *testing.T) {
 	try := func(clients []*tls.Config, in bool) {
 		t.Helper()
 		for _, c := range clients {
-			if _, _, err := s.ask(address, c); (err == nil) != in {
+			if _, _, err := s.connect(address, c); (err == nil) != in {
 				t.Errorf("TLS %x: %v, want in: %v", c.MaxVersion, err, in)
 			}
 		}
@@ -257,12 +257,12 @@ func TestClientAuthoritiesReloaded(t *testing.T) {
 	try(olds, true)
 	try(youngs, false)
 	for _, c := range olds {
-		if _, resumed, err := s.ask(address, c); err != nil || !resumed {
+		if _, resumed, err := s.connect(address, c); err != nil || !resumed {
 			t.Errorf("TLS %x: resumed %v, %v", c.MaxVersion, resumed, err)
 		}
 	}
 	vouchFor(young)
-	s.look(false)
+	s.reload(false)
 	s.wantLog("msg=\"certificate reloaded\" file="+ca, 1)
 	try(olds, false)
 	try(youngs, true)
@@ -271,34 +271,34 @@ func TestClientAuthoritiesReloaded(t *testing.T) {
 // A reload can switch to other files and drops the unused ones. If a file is unreadable, nothing
 // changes.
 func TestCertificateFilesChanged(t *testing.T) {
-	s := newCertFolder(t)
-	a, b := s.write("a", "a.example"), s.write("b", "b.example")
+	s := newCertFixture(t)
+	a, b := s.writeCert("a", "a.example"), s.writeCert("b", "b.example")
 	address := s.serve(tlsFiles{pairs: []config.Certificate{a}}, &tls.Config{})
-	s.wantShown(address, "b.example", a)
+	s.wantPresented(address, "b.example", a)
 	const key = "traffic.listeners[0].tls"
 	missing := config.Certificate{CertFile: filepath.Join(s.dir, "missing.pem"), KeyFile: b.KeyFile}
-	err := s.change(map[string]tlsFiles{key: {pairs: []config.Certificate{b, missing}}})
+	err := s.setFiles(map[string]tlsFiles{key: {pairs: []config.Certificate{b, missing}}})
 	if err == nil || !strings.Contains(err.Error(), "missing.pem") || !strings.Contains(err.Error(), key) {
 		t.Errorf("missing file: %v", err)
 	}
-	s.wantShown(address, "b.example", a)
-	if err := s.change(map[string]tlsFiles{key: {pairs: []config.Certificate{b}}, "traffic.listeners[1].tls": {}}); err != nil {
+	s.wantPresented(address, "b.example", a)
+	if err := s.setFiles(map[string]tlsFiles{key: {pairs: []config.Certificate{b}}, "traffic.listeners[1].tls": {}}); err != nil {
 		t.Fatal(err)
 	}
-	s.wantShown(address, "a.example", b)
-	if got := s.expiries(); len(got) != 1 || got[b.CertFile] == 0 {
+	s.wantPresented(address, "a.example", b)
+	if got := s.expiryMetrics(); len(got) != 1 || got[b.CertFile] == 0 {
 		t.Errorf("expiry of %v, want %s alone", got, b.CertFile)
 	}
 }
 
 func TestCertificateExpiry(t *testing.T) {
-	s := newCertFolder(t)
-	a, fixed := s.write("a", "a.example"), s.write("fixed", "fixed")
-	if err := s.keep(fixed); err != nil {
+	s := newCertFixture(t)
+	a, fixed := s.writeCert("a", "a.example"), s.writeCert("fixed", "fixed")
+	if err := s.trackExpiry(fixed); err != nil {
 		t.Fatal(err)
 	}
 	s.serve(tlsFiles{pairs: []config.Certificate{a}}, &tls.Config{})
-	got := s.expiries()
+	got := s.expiryMetrics()
 	for _, k := range []config.Certificate{a, fixed} {
 		cert, err := tls.LoadX509KeyPair(k.CertFile, k.KeyFile)
 		if err != nil {
@@ -311,7 +311,7 @@ func TestCertificateExpiry(t *testing.T) {
 }
 
 // expiryMetrics returns the values of the expiry metric, by file.
-func (s *certFolder) expiries() map[string]float64 {
+func (s *certFixture) expiryMetrics() map[string]float64 {
 	s.t.Helper()
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(s.certificates)

@@ -15,16 +15,16 @@ import (
 
 // consolePages returns the handlers of the web console, or nil if it is disabled. Every open page
 // polls once per second, so the expensive callbacks are cached.
-func (s *Server) console(o operator) map[string]http.Handler {
-	if !s.conf.Admin.Console {
+func (s *Server) consolePages(o operator) map[string]http.Handler {
+	if !s.cfg.Admin.Console {
 		return nil
 	}
 	manager := ""
-	if s.conf.Admin.Manager.Enabled {
+	if s.cfg.Admin.Manager.Enabled {
 		manager = admin.ManagerPath
 	}
 	return console.New(console.Config{
-		Replica:       s.conf.Replica.Name,
+		Replica:       s.cfg.Replica.Name,
 		Version:       s.options.Version,
 		Manager:       manager,
 		Log:           s.log,
@@ -33,32 +33,32 @@ func (s *Server) console(o operator) map[string]http.Handler {
 			then := StoppingOf(k, r)
 			return !then.Harmful(), then.String()
 		},
-		Registering: s.registering,
-		Status:      lately(s.known),
-		Workers:     lately(s.workers.list),
-		Traffic:     s.hour,
+		Registering: s.registrationInfo,
+		Status:      cachePerSecond(s.currentStatus),
+		Workers:     cachePerSecond(s.workers.list),
+		Traffic:     s.trafficHistory,
 		WorkersAt:   s.workersAt,
 		StatusAt:    s.statusAt,
-		History:     s.happened,
-		Changes:     s.changes,
-		Moment:      s.momentAt,
-		Why:         s.why,
-		Settings:    s.sharedNow,
+		History:     s.handleHistory,
+		Changes:     s.handleChanges,
+		Moment:      s.resolveMoment,
+		Why:         s.handleWhy,
+		Settings:    s.handleSettings,
 		Drained: func(ctx context.Context, route, path string) admin.Drain {
-			return o.drained(ctx, fsm.JVMRoute(route), fsm.Path(path))
+			return o.drainStatus(ctx, fsm.JVMRoute(route), fsm.Path(path))
 		},
 		Events: func(ctx context.Context, since admin.Since) (iter.Seq[admin.Event], error) {
-			return s.entries.events(ctx, since, s.replica.State().Index)
+			return s.entries.stream(ctx, since, s.replica.State().Index)
 		},
 	}).Pages()
 }
 
 // registrationInfo describes the MCMP listeners for the console's onboarding instructions.
-func (s *Server) registering() console.Registering {
-	host := s.conf.Cluster.AdvertiseAddress
+func (s *Server) registrationInfo() console.Registering {
+	host := s.cfg.Cluster.AdvertiseAddress
 	if host == "" {
 		host, _ = gossip.AdvertiseHost("0.0.0.0:0", "", nil) // cannot fail without seeds
 	}
-	listeners := s.conf.MCMP.Listeners
-	return console.Registering{Host: host, TLS: len(listeners) > 0 && listeners[0].TLS != nil, Token: s.conf.MCMP.TokensFile != ""}
+	listeners := s.cfg.MCMP.Listeners
+	return console.Registering{Host: host, TLS: len(listeners) > 0 && listeners[0].TLS != nil, Token: s.cfg.MCMP.TokensFile != ""}
 }

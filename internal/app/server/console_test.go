@@ -7,9 +7,9 @@ import (
 )
 
 // With admin.console set to false, no console page or asset is served.
-func TestNoConsole(t *testing.T) {
-	s := &Server{conf: &config.Config{}}
-	if pages := s.console(operator{}); pages != nil {
+func TestDisabledConsoleHasNoPages(t *testing.T) {
+	s := &Server{cfg: &config.Config{}}
+	if pages := s.consolePages(operator{}); pages != nil {
 		t.Errorf("%d pages", len(pages))
 	}
 }

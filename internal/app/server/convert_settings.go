@@ -30,17 +30,17 @@ func settingsOf(h config.Shared, voters int) *fsm.Settings {
 		Recalculation:     h.RecalculationInterval.Milliseconds(),
 		RemoveDelay:       h.RemoveDelay.Milliseconds(),
 		Deterministic:     h.Failover == "deterministic",
-		MaxAttempts:       given(h.MaxAttempts),
+		MaxAttempts:       autoToPtr(h.MaxAttempts),
 		Affinity: fsm.Affinity{
 			Mode:      h.Affinity.Mode,
 			Delimiter: h.Affinity.Delimiter,
 			Cookie:    h.Affinity.Cookie.Or(""),
 			PathParam: h.Affinity.PathParameter.Or(""),
-			Sticky:    given(h.Affinity.Sticky),
-			Force:     given(h.Affinity.Force),
-			Drop:      given(h.Affinity.Remove),
+			Sticky:    autoToPtr(h.Affinity.Sticky),
+			Force:     autoToPtr(h.Affinity.Force),
+			Drop:      autoToPtr(h.Affinity.Remove),
 			SameSite:  h.Affinity.SameSite.Or(""),
-			Secure:    given(h.Affinity.Secure),
+			Secure:    autoToPtr(h.Affinity.Secure),
 		},
 	}
 	if h.UseAlias.Given {
@@ -69,17 +69,17 @@ func sharedOf(s *fsm.Settings) config.Shared {
 		RecalculationInterval: time.Duration(s.Recalculation) * time.Millisecond,
 		RemoveDelay:           time.Duration(s.RemoveDelay) * time.Millisecond,
 		Failover:              "load_balanced",
-		MaxAttempts:           auto(s.MaxAttempts),
+		MaxAttempts:           ptrToAuto(s.MaxAttempts),
 		Affinity: config.Affinity{
 			Mode:          s.Affinity.Mode,
 			Delimiter:     s.Affinity.Delimiter,
 			Cookie:        config.Auto[string]{Given: s.Affinity.Cookie != "", Value: s.Affinity.Cookie},
 			PathParameter: config.Auto[string]{Given: s.Affinity.PathParam != "", Value: s.Affinity.PathParam},
-			Sticky:        auto(s.Affinity.Sticky),
-			Force:         auto(s.Affinity.Force),
-			Remove:        auto(s.Affinity.Drop),
+			Sticky:        ptrToAuto(s.Affinity.Sticky),
+			Force:         ptrToAuto(s.Affinity.Force),
+			Remove:        ptrToAuto(s.Affinity.Drop),
 			SameSite:      config.Auto[string]{Given: s.Affinity.SameSite != "", Value: s.Affinity.SameSite},
-			Secure:        auto(s.Affinity.Secure),
+			Secure:        ptrToAuto(s.Affinity.Secure),
 		},
 	}
 	if s.Deterministic {
@@ -94,14 +94,14 @@ func sharedOf(s *fsm.Settings) config.Shared {
 	return h
 }
 
-func auto[T any](p *T) config.Auto[T] {
+func ptrToAuto[T any](p *T) config.Auto[T] {
 	if p == nil {
 		return config.Auto[T]{}
 	}
 	return config.Auto[T]{Given: true, Value: *p}
 }
 
-func given[T any](a config.Auto[T]) *T {
+func autoToPtr[T any](a config.Auto[T]) *T {
 	if !a.Given {
 		return nil
 	}

@@ -10,38 +10,38 @@ import (
 
 // deployCounts caches the numbers of contexts and applications. Counting thousands of contexts is
 // slow, the status is requested every second, and deployments are rare.
-type deployed struct {
-	by                     []deployment
+type deployCounts struct {
+	keys                   []deploymentKey
 	contexts, applications int // applications counts each distinct application once
 }
 
 // deploymentKey identifies the set of contexts on one worker. States are immutable, so any change
 // yields a different pointer to the first virtual host.
-type deployment struct {
+type deploymentKey struct {
 	balancer string
 	first    *fsm.VHost
 }
 
 // countDeployed returns last if nothing has changed since it was computed, and recounts otherwise.
 // last can be nil.
-func countDeployed(nodes []*route.Node, last *deployed) *deployed {
-	d := &deployed{}
+func countDeployed(nodes []*route.Node, last *deployCounts) *deployCounts {
+	d := &deployCounts{}
 	for _, n := range nodes {
 		if r := n.Record(); len(r.VHosts) > 0 {
-			d.by = append(d.by, deployment{r.Config.Balancer, &r.VHosts[0]})
+			d.keys = append(d.keys, deploymentKey{r.Config.Balancer, &r.VHosts[0]})
 		}
 	}
-	if last != nil && slices.Equal(d.by, last.by) {
+	if last != nil && slices.Equal(d.keys, last.keys) {
 		return last
 	}
-	applications := map[place]bool{}
+	applications := map[appLocation]bool{}
 	for _, n := range nodes {
 		r := n.Record()
 		for _, v := range r.VHosts {
 			d.contexts += len(v.Contexts)
 			aliases := strings.Join(v.Aliases, " ")
 			for _, c := range v.Contexts {
-				applications[place{r.Config.Balancer, aliases, c.Path}] = true
+				applications[appLocation{r.Config.Balancer, aliases, c.Path}] = true
 			}
 		}
 	}

@@ -25,7 +25,7 @@ func TestCountDeployed(t *testing.T) {
 		state = next
 		p.Reset(index, state)
 	}
-	var last *deployed
+	var last *deployCounts
 	for _, route := range []fsm.JVMRoute{"app-1", "app-2"} {
 		apply(fsm.Command{Op: fsm.OpConfig, Route: route, Config: &fsm.NodeConfig{Balancer: "b", Type: "http", Host: string(route), Port: 8080}})
 		apply(fsm.Command{Op: fsm.OpEnable, Route: route, Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop", "/api"}})

@@ -17,14 +17,14 @@ func (s *Server) onDivergence(o raftnode.Divergence) { s.diverged <- o }
 // state differs from the majority's. The replica keeps serving traffic. It does not restart
 // automatically, because it would load the same state again and only an operator can decide what to
 // keep.
-func (s *Server) endRegistrations(running *tasks, o raftnode.Divergence) {
+func (s *Server) stopRegistrations(running *taskGroup, o raftnode.Divergence) {
 	if s.adverts != nil {
 		running.stop("advertise")
 	}
 	running.stop("mcmp")
-	file := filepath.Join(s.conf.Replica.DataDir, fmt.Sprintf("state-differs-%d.tar.gz", o.Index))
+	file := filepath.Join(s.cfg.Replica.DataDir, fmt.Sprintf("state-differs-%d.tar.gz", o.Index))
 	written := make(chan error, 1)
-	go func() { written <- s.bundleTo(file) }()
+	go func() { written <- s.writeBundleFile(file) }()
 	var err error
 	select {
 	case err = <-written:
@@ -39,7 +39,7 @@ func (s *Server) endRegistrations(running *tasks, o raftnode.Divergence) {
 		"majority", o.Majority, "bundle", file, "advice", "stop this replica, save its data directory for analysis, and restart it with an empty one")
 }
 
-func (s *Server) bundleTo(file string) error {
+func (s *Server) writeBundleFile(file string) error {
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -47,7 +47,7 @@ func (s *Server) bundleTo(file string) error {
 	defer f.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), DoctorTime)
 	defer cancel()
-	if err := s.bundle(ctx, f); err != nil {
+	if err := s.writeBundle(ctx, f); err != nil {
 		return err
 	}
 	return f.Close()

@@ -20,7 +20,7 @@ import (
 
 // A replica whose state differs from the majority's stops accepting registrations, keeps serving
 // traffic and writes a support bundle.
-func TestDivergenceEndsRegistrations(t *testing.T) {
+func TestDivergenceStopsRegistrations(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	conf, err := config.Load(config.Source{Set: []string{"replica.name=lb1", "replica.data_dir=" + dir,
@@ -54,11 +54,11 @@ func TestDivergenceEndsRegistrations(t *testing.T) {
 		}
 		return err != nil
 	})
-	if err := reach(ctx, "tcp", s.addresses.Traffic[0]); err != nil {
+	if err := tryConnect(ctx, "tcp", s.addresses.Traffic[0]); err != nil {
 		t.Errorf("users are not served: %v", err)
 	}
 	var names []string
-	await("a whole bundle", func() bool { names = filesIn(file); return len(names) == 10 })
+	await("a whole bundle", func() bool { names = bundleFileNames(file); return len(names) == 10 })
 	for _, name := range []string{"lb1/status.json", "lb1/hashes.json", "lb1/state.snapshot", "lb1/metrics.txt"} {
 		if !slices.Contains(names, name) {
 			t.Errorf("no %s among %v", name, names)
@@ -76,7 +76,7 @@ func TestDivergenceEndsRegistrations(t *testing.T) {
 
 // bundleFileNames lists the files in a gzipped tar archive, or returns nil if the archive is
 // incomplete.
-func filesIn(file string) (names []string) {
+func bundleFileNames(file string) (names []string) {
 	f, err := os.Open(file)
 	if err != nil {
 		return nil

@@ -26,47 +26,49 @@ const DoctorTime = 30 * time.Second
 
 // runDoctor runs the checks inside the replica, so that they use its user account, resource limits
 // and network position.
-func (s *Server) doctor(ctx context.Context) []admin.Finding {
+func (s *Server) runDoctor(ctx context.Context) []admin.Finding {
 	ctx, cancel := context.WithTimeout(ctx, DoctorTime-2*time.Second)
 	defer cancel()
-	x := &examination{}
-	x.together(
-		func(x *examination) { x.directory(s.conf.Replica.DataDir) },
-		func(x *examination) { x.openFiles(s.conf.Traffic.Limits.Connections) },
-		func(x *examination) { x.configuration(s.conf) },
-		func(x *examination) { x.expiry(s.certificates.ends(), x.fail) },
-		func(x *examination) { x.traffic(s.addresses.Traffic) },
-		func(x *examination) { x.cluster(s.status()) },
-		func(x *examination) { x.replicas(ctx, s.replica.Members(), s.gossip, s.status().Cluster.Leader != "") },
-		func(x *examination) { x.join(s.replica.ClusterID() != "", s.gossip, s.replica.Members()) },
-		func(x *examination) { x.workers(s.workers.list().Workers, s.conf.Replica.Name) },
-		func(x *examination) {
-			x.room(len(s.workers.list().Workers), s.replica.State().State.Settings().MaxWorkers)
+	x := &doctorReport{}
+	x.runConcurrently(
+		func(x *doctorReport) { x.checkDataDir(s.cfg.Replica.DataDir) },
+		func(x *doctorReport) { x.checkOpenFiles(s.cfg.Traffic.Limits.Connections) },
+		func(x *doctorReport) { x.checkConfiguration(s.cfg) },
+		func(x *doctorReport) { x.checkExpiry(s.certificates.expiryTimes(), x.fail) },
+		func(x *doctorReport) { x.checkListeners(s.addresses.Traffic) },
+		func(x *doctorReport) { x.checkCluster(s.handleStatus()) },
+		func(x *doctorReport) {
+			x.checkReplicas(ctx, s.replica.Members(), s.gossip, s.handleStatus().Cluster.Leader != "")
 		},
-		func(x *examination) { x.advertising(ctx, s.conf, s.addresses.MCMP) },
+		func(x *doctorReport) { x.checkJoin(s.replica.ClusterID() != "", s.gossip, s.replica.Members()) },
+		func(x *doctorReport) { x.checkWorkers(s.workers.list().Workers, s.cfg.Replica.Name) },
+		func(x *doctorReport) {
+			x.checkWorkerLimit(len(s.workers.list().Workers), s.replica.State().State.Settings().MaxWorkers)
+		},
+		func(x *doctorReport) { x.checkAdvertising(ctx, s.cfg, s.addresses.MCMP) },
 	)
 	return x.findings
 }
 
 // doctorReport collects findings. Its checks can run concurrently.
-type examination struct {
+type doctorReport struct {
 	mu       sync.Mutex
 	findings []admin.Finding
 }
 
-func (x *examination) ok(what, format string, args ...any)   { x.add("ok", what, format, args) }
-func (x *examination) warn(what, format string, args ...any) { x.add("warn", what, format, args) }
-func (x *examination) fail(what, format string, args ...any) { x.add("fail", what, format, args) }
+func (x *doctorReport) ok(what, format string, args ...any)   { x.add("ok", what, format, args) }
+func (x *doctorReport) warn(what, format string, args ...any) { x.add("warn", what, format, args) }
+func (x *doctorReport) fail(what, format string, args ...any) { x.add("fail", what, format, args) }
 
-func (x *examination) add(result, what, format string, args []any) {
+func (x *doctorReport) add(result, what, format string, args []any) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.findings = append(x.findings, admin.Finding{Result: result, What: what, Detail: fmt.Sprintf(format, args...)})
 }
 
 // runConcurrently runs the checks concurrently and appends their findings in argument order.
-func (x *examination) together(checks ...func(*examination)) {
-	each := make([]examination, len(checks))
+func (x *doctorReport) runConcurrently(checks ...func(*doctorReport)) {
+	each := make([]doctorReport, len(checks))
 	var wg sync.WaitGroup
 	for i, check := range checks {
 		wg.Go(func() { check(&each[i]) })
@@ -78,9 +80,9 @@ func (x *examination) together(checks ...func(*examination)) {
 }
 
 // checkListeners connects to this replica's traffic listeners.
-func (x *examination) traffic(addresses []string) {
+func (x *doctorReport) checkListeners(addresses []string) {
 	for _, address := range addresses {
-		if err := reach(context.Background(), "tcp", address); err != nil {
+		if err := tryConnect(context.Background(), "tcp", address); err != nil {
 			x.fail("traffic "+address, "%v", err)
 		} else {
 			x.ok("traffic "+address, "accepts connections")
@@ -90,7 +92,7 @@ func (x *examination) traffic(addresses []string) {
 
 // checkCluster reports the problems from `quorate status` with their remedies. It skips unreachable
 // replicas and this replica's certificates, which checkReplicas and checkExpiry cover.
-func (x *examination) cluster(status admin.Status) {
+func (x *doctorReport) checkCluster(status admin.Status) {
 	k := status.Cluster
 	found := k.ID == ""
 	if found {
@@ -119,16 +121,16 @@ func (x *examination) cluster(status admin.Status) {
 
 // checkReplicas checks every other member's cluster port, and its gossip port over TCP and UDP. g
 // is nil on a standalone replica. led reports whether the cluster has a leader.
-func (x *examination) replicas(ctx context.Context, members []raftnode.Member, g *gossip.Gossip, led bool) {
+func (x *doctorReport) checkReplicas(ctx context.Context, members []raftnode.Member, g *gossip.Gossip, led bool) {
 	if g == nil {
 		return
 	}
-	var checks []func(*examination)
+	var checks []func(*doctorReport)
 	for _, m := range members {
 		if m.Self {
 			continue
 		}
-		checks = append(checks, func(x *examination) {
+		checks = append(checks, func(x *doctorReport) {
 			silent := ""
 			if m.Reachable {
 				x.ok("tcp "+m.Address, "%s responds", m.Name)
@@ -137,35 +139,35 @@ func (x *examination) replicas(ctx context.Context, members []raftnode.Member, g
 				x.fail("tcp "+m.Address, "%s does not respond: %s. %s", m.Name, m.Error, problem.Of(problem.ReplicaUnreachable).Advice(led))
 			}
 			if at := m.Report.Addresses.Gossip; at != "" {
-				x.gossip(ctx, g, at, silent)
+				x.checkGossip(ctx, g, at, silent)
 			}
 		})
 	}
-	x.together(checks...)
+	x.runConcurrently(checks...)
 }
 
 // checkJoin warns about unresponsive addresses in cluster.join, which the replica needs to find its
 // peers after a restart. Before the cluster is formed, checkCluster reports them instead. g is nil
 // on a standalone replica.
-func (x *examination) join(formed bool, g *gossip.Gossip, members []raftnode.Member) {
+func (x *doctorReport) checkJoin(formed bool, g *gossip.Gossip, members []raftnode.Member) {
 	if g == nil || !formed {
 		return
 	}
-	for _, seed := range stillSilent(g.SilentSeeds(), members) {
+	for _, seed := range unresponsiveSeeds(g.SilentSeeds(), members) {
 		x.warn("cluster.join "+seed.Addr, "no replica responds at this address: %s. If that replica is permanently lost, list a running replica instead", seed.Why)
 	}
 }
 
 // unresponsiveSeeds removes the seeds that belong to a reachable member, which must have restarted
 // since the last join attempt.
-func stillSilent(seeds []gossip.SilentSeed, members []raftnode.Member) []gossip.SilentSeed {
+func unresponsiveSeeds(seeds []gossip.SilentSeed, members []raftnode.Member) []gossip.SilentSeed {
 	return slices.DeleteFunc(seeds, func(seed gossip.SilentSeed) bool {
 		return slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Reachable && m.Report.Addresses.Gossip == seed.Addr })
 	})
 }
 
 // checkWorkers reports the workers that are slow or unreachable from the named replica.
-func (x *examination) workers(all []admin.Worker, replica string) {
+func (x *doctorReport) checkWorkers(all []admin.Worker, replica string) {
 	reached := 0
 	for _, w := range all {
 		if w.Reachable[replica] {
@@ -183,7 +185,7 @@ func (x *examination) workers(all []admin.Worker, replica string) {
 }
 
 // checkWorkerLimit warns if the worker limit has been reached.
-func (x *examination) room(workers, limit int) {
+func (x *doctorReport) checkWorkerLimit(workers, limit int) {
 	if limit > 0 && workers >= limit {
 		x.warn("workers", "shared.limits.workers (%d) has been reached: no more workers can register", limit)
 	}
@@ -191,7 +193,7 @@ func (x *examination) room(workers, limit int) {
 
 // checkAdvertising listens like a worker until it receives this replica's advertisement. mcmp holds
 // the addresses of the MCMP listeners.
-func (x *examination) advertising(ctx context.Context, conf *config.Config, mcmp []string) {
+func (x *doctorReport) checkAdvertising(ctx context.Context, conf *config.Config, mcmp []string) {
 	a := conf.MCMP.Advertise
 	if !a.Enabled {
 		return
@@ -205,7 +207,7 @@ func (x *examination) advertising(ctx context.Context, conf *config.Config, mcmp
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	group := netip.AddrPortFrom(netip.MustParseAddr(a.Group), uint16(a.Port))
-	own := announced(a.Address, mcmp[0])
+	own := advertisedAddress(a.Address, mcmp[0])
 	finder := advertise.NewFinder(key, a.SecurityKeyFile != "")
 	device := ""
 	if len(a.Interfaces) > 0 {

@@ -23,21 +23,21 @@ import (
 // ExamineHost checks whether this host is ready for a replica with the given configuration. It is
 // used when no replica is running.
 func ExamineHost(ctx context.Context, conf *config.Config) []admin.Finding {
-	x := &examination{}
-	x.together(
-		func(x *examination) { x.directory(conf.Replica.DataDir) },
-		func(x *examination) { x.openFiles(conf.Traffic.Limits.Connections) },
-		func(x *examination) { x.configuration(conf) },
-		func(x *examination) { x.certificateFiles(conf) },
-		func(x *examination) { x.ports(conf) },
-		func(x *examination) { x.seeds(ctx, conf) },
+	x := &doctorReport{}
+	x.runConcurrently(
+		func(x *doctorReport) { x.checkDataDir(conf.Replica.DataDir) },
+		func(x *doctorReport) { x.checkOpenFiles(conf.Traffic.Limits.Connections) },
+		func(x *doctorReport) { x.checkConfiguration(conf) },
+		func(x *doctorReport) { x.checkCertificateFiles(conf) },
+		func(x *doctorReport) { x.checkPorts(conf) },
+		func(x *doctorReport) { x.checkSeeds(ctx, conf) },
 	)
 	return x.findings
 }
 
 // checkDataDir checks that the directory is writable, and measures its free space and fsync
 // latency. Every registration waits for an fsync. The latency is the median of nine 4 KiB writes.
-func (x *examination) directory(dir string) {
+func (x *doctorReport) checkDataDir(dir string) {
 	const what = "data directory"
 	for _, err := os.Stat(dir); os.IsNotExist(err) && dir != filepath.Dir(dir); _, err = os.Stat(dir) {
 		dir = filepath.Dir(dir) // the replica creates missing directories
@@ -79,7 +79,7 @@ func (x *examination) directory(dir string) {
 
 // checkOpenFiles checks that the open file limit suffices for the given number of client
 // connections.
-func (x *examination) openFiles(connections int) {
+func (x *doctorReport) checkOpenFiles(connections int) {
 	const what = "open files"
 	limit, err := hostenv.OpenFiles()
 	switch {
@@ -94,7 +94,7 @@ func (x *examination) openFiles(connections int) {
 
 // checkConfiguration reports the warnings from loading the configuration, such as secret files that
 // other users can read.
-func (x *examination) configuration(conf *config.Config) {
+func (x *doctorReport) checkConfiguration(conf *config.Config) {
 	for _, w := range conf.Warnings {
 		x.warn("configuration", "%s", w)
 	}
@@ -105,13 +105,13 @@ func (x *examination) configuration(conf *config.Config) {
 
 // checkExpiry reports the expiry of the certificates in ends, which is keyed by file. It calls soon
 // for those that expire within expiryWarning.
-func (x *examination) expiry(ends map[string]time.Time, soon func(what, format string, args ...any)) {
+func (x *doctorReport) checkExpiry(ends map[string]time.Time, soon func(what, format string, args ...any)) {
 	advice := problem.Of(problem.CertificateExpires).Advice(true)
 	for _, file := range slices.Sorted(maps.Keys(ends)) {
 		switch left := time.Until(ends[file]); {
 		case left <= 0:
 			x.fail("certificate "+file, "expired %s ago. %s", textfmt.Duration(-left), advice)
-		case left < endSoon:
+		case left < expiryWarning:
 			soon("certificate "+file, "expires in %s. %s", textfmt.Duration(left), advice)
 		default:
 			x.ok("certificate "+file, "expires in %s", textfmt.Duration(left))
@@ -120,10 +120,10 @@ func (x *examination) expiry(ends map[string]time.Time, soon func(what, format s
 }
 
 // checkCertificateFiles loads the certificates of all listeners.
-func (x *examination) certificateFiles(conf *config.Config) {
+func (x *doctorReport) checkCertificateFiles(conf *config.Config) {
 	c := newCertificates(nil)
-	for key, files := range filesOf(conf) {
-		if err := c.add(files); err != nil {
+	for key, files := range listenerFiles(conf) {
+		if err := c.loadNew(files); err != nil {
 			x.fail(key, "%v", err)
 		}
 	}
@@ -133,11 +133,11 @@ func (x *examination) certificateFiles(conf *config.Config) {
 			ends[k.CertFile] = p.cert.Leaf.NotAfter
 		}
 	}
-	x.expiry(ends, x.warn)
+	x.checkExpiry(ends, x.warn)
 }
 
 // checkPorts checks that every configured listen address is free.
-func (x *examination) ports(conf *config.Config) {
+func (x *doctorReport) checkPorts(conf *config.Config) {
 	addresses := map[string]string{"admin.address": conf.Admin.Address}
 	for i, l := range conf.Traffic.Listeners {
 		addresses[listenerKey("traffic", i)] = l.Address
@@ -164,11 +164,11 @@ func (x *examination) ports(conf *config.Config) {
 }
 
 // checkSeeds contacts the addresses in cluster.join as a replica would.
-func (x *examination) seeds(ctx context.Context, conf *config.Config) {
+func (x *doctorReport) checkSeeds(ctx context.Context, conf *config.Config) {
 	if conf.Standalone() || len(conf.Cluster.Join) == 0 {
 		return
 	}
-	secrets, err := secretsOf(conf)
+	secrets, err := clusterSecrets(conf)
 	if err != nil {
 		x.fail("cluster.secret_file", "%v", err)
 		return
@@ -193,17 +193,17 @@ func (x *examination) seeds(ctx context.Context, conf *config.Config) {
 		case <-time.After(10 * time.Millisecond):
 		}
 	}
-	var checks []func(*examination)
+	var checks []func(*doctorReport)
 	for _, seed := range conf.Cluster.Join {
-		checks = append(checks, func(x *examination) { x.gossip(ctx, g, seed, "") })
+		checks = append(checks, func(x *doctorReport) { x.checkGossip(ctx, g, seed, "") })
 	}
-	x.together(checks...)
+	x.runConcurrently(checks...)
 }
 
 // checkGossip contacts an address over both TCP and UDP, because firewalls often allow only one of
 // them. silent is the replica's name if its cluster port is unresponsive too.
-func (x *examination) gossip(ctx context.Context, g *gossip.Gossip, address, silent string) {
-	tcp := reach(ctx, "tcp", address)
+func (x *doctorReport) checkGossip(ctx context.Context, g *gossip.Gossip, address, silent string) {
+	tcp := tryConnect(ctx, "tcp", address)
 	var udp error
 	for range 3 { // packets can be lost
 		if _, udp = g.Ping(address); udp == nil || ctx.Err() != nil {
@@ -226,7 +226,7 @@ func (x *examination) gossip(ctx context.Context, g *gossip.Gossip, address, sil
 }
 
 // tryConnect opens a connection and closes it again.
-func reach(ctx context.Context, network, address string) error {
+func tryConnect(ctx context.Context, network, address string) error {
 	conn, err := (&net.Dialer{Timeout: 3 * time.Second}).DialContext(ctx, network, address)
 	if err != nil {
 		var op *net.OpError

@@ -15,10 +15,10 @@ import (
 
 // Each expiring certificate yields exactly one finding, whether it belongs to this replica or to a
 // peer.
-func TestDoctorNamesACertificateOnce(t *testing.T) {
-	var x examination
-	x.expiry(map[string]time.Time{"own.pem": time.Now().Add(50 * time.Hour)}, x.fail)
-	x.cluster(admin.Status{Cluster: admin.Cluster{ID: "c", Leader: "lb1"}, Replica: admin.Self{Name: "lb1"}, Problems: []admin.Problem{
+func TestDoctorReportsCertificateOnce(t *testing.T) {
+	var x doctorReport
+	x.checkExpiry(map[string]time.Time{"own.pem": time.Now().Add(50 * time.Hour)}, x.fail)
+	x.checkCluster(admin.Status{Cluster: admin.Cluster{ID: "c", Leader: "lb1"}, Replica: admin.Self{Name: "lb1"}, Problems: []admin.Problem{
 		{Code: problem.CertificateExpires, Replica: "lb1", Detail: "certificate own.pem expires in 2d"},
 		{Code: problem.CertificateExpires, Replica: "lb2", Detail: "certificate other.pem expires in 3d"},
 	}})
@@ -33,21 +33,21 @@ func TestDoctorNamesACertificateOnce(t *testing.T) {
 }
 
 // The error for a change that failed because of a full disk includes the next step.
-func TestRefusedByAFullDisk(t *testing.T) {
-	err := plain(fmt.Errorf("propose HOLD w1: %w: %w", raftnode.ErrUnwritable, syscall.ENOSPC))
+func TestFullDiskErrorHasAdvice(t *testing.T) {
+	err := explainProposeError(fmt.Errorf("propose HOLD w1: %w: %w", raftnode.ErrUnwritable, syscall.ENOSPC))
 	if !strings.Contains(err.Error(), "cannot write to its disk: no space left on device. Run `quorate status`") {
 		t.Error(err)
 	}
 }
 
 // A seed is not reported if its replica has become reachable since the last join attempt.
-func TestStillSilent(t *testing.T) {
+func TestRecoveredSeedIsNotReported(t *testing.T) {
 	seeds := []gossip.SilentSeed{{Addr: "10.0.0.2:7301"}, {Addr: "10.0.0.3:7301"}}
 	members := []raftnode.Member{
 		{Reachable: true, Report: raftnode.Report{Addresses: raftnode.Addresses{Gossip: "10.0.0.2:7301"}}},
 		{Report: raftnode.Report{Addresses: raftnode.Addresses{Gossip: "10.0.0.3:7301"}}},
 	}
-	if got := stillSilent(seeds, members); len(got) != 1 || got[0].Addr != "10.0.0.3:7301" {
+	if got := unresponsiveSeeds(seeds, members); len(got) != 1 || got[0].Addr != "10.0.0.3:7301" {
 		t.Errorf("%+v", got)
 	}
 }

@@ -19,7 +19,7 @@ import (
 
 const (
 	// maxBufferedCommands is the approximate capacity of an entryBuffer; see recordWeight.
-	commandsInMemory = 10_000
+	maxBufferedCommands = 10_000
 
 	// heartbeat is the longest idle period on an event stream. It keeps intermediate proxies from
 	// closing the connection.
@@ -28,34 +28,34 @@ const (
 
 // entryBuffer holds the latest log entries and the local observations for event streams. Older
 // entries are read from the archive.
-type entries struct {
+type entryBuffer struct {
 	dir string // data directory that contains the archive
 	log *slog.Logger
 
-	mu       sync.Mutex
-	base     uint64           // records holds every entry after this index
-	records  []archive.Record // never modified in place, because readers keep subslices
-	commands int              // total weight of records
-	more     chan struct{}    // closed on the next change; nil until the first change
-	sights   sights
+	mu           sync.Mutex
+	base         uint64           // records holds every entry after this index
+	records      []archive.Record // never modified in place, because readers keep subslices
+	commands     int              // total weight of records
+	more         chan struct{}    // closed on the next change; nil until the first change
+	observations observationLog
 }
 
 // add appends the next entry and evicts the oldest ones if the buffer is full.
-func (e *entries) add(rec archive.Record) {
+func (e *entryBuffer) add(rec archive.Record) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	rec.Previous = e.last()
+	rec.Previous = e.lastIndex()
 	e.records = append(e.records, rec)
-	for e.commands += weight(&rec); e.commands > commandsInMemory && len(e.records) > 1; e.records = e.records[1:] {
+	for e.commands += recordWeight(&rec); e.commands > maxBufferedCommands && len(e.records) > 1; e.records = e.records[1:] {
 		e.base = e.records[0].Index
-		e.commands -= weight(&e.records[0])
+		e.commands -= recordWeight(&e.records[0])
 	}
-	e.changed()
+	e.notifyReaders()
 }
 
 // recordWeight estimates the size of a record as its number of commands, plus one for every ten
 // aliases or contexts.
-func weight(r *archive.Record) (n int) {
+func recordWeight(r *archive.Record) (n int) {
 	for i := range r.Entry.Commands {
 		c := &r.Entry.Commands[i]
 		n += 1 + (len(c.Aliases)+len(c.Contexts))/10
@@ -64,50 +64,50 @@ func weight(r *archive.Record) (n int) {
 }
 
 // reset empties the buffer after the state was replaced by a snapshot at index.
-func (e *entries) reset(index uint64) {
+func (e *entryBuffer) reset(index uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.base, e.records, e.commands = index, nil, 0
-	e.changed()
+	e.notifyReaders()
 }
 
 // addObservations records events that this replica observed and that are not in the Raft log.
-func (e *entries) see(news []admin.Event) {
+func (e *entryBuffer) addObservations(news []admin.Event) {
 	if len(news) == 0 {
 		return
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.sights.add(news)
-	e.changed()
+	e.observations.add(news)
+	e.notifyReaders()
 }
 
 // observationsFrom returns the observations starting at a sequence number, and the next sequence
 // number.
-func (e *entries) sightsFrom(number int) ([]admin.Event, int) {
+func (e *entryBuffer) observationsFrom(number int) ([]admin.Event, int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.sights.from(number)
+	return e.observations.startingAt(number)
 }
 
 // unreachableAt returns the workers that were unreachable at t, if that is known.
-func (e *entries) lostAt(t time.Time) (lost map[string]admin.Event, known bool) {
+func (e *entryBuffer) unreachableAt(t time.Time) (lost map[string]admin.Event, known bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.sights.lostAt(t)
+	return e.observations.unreachableAt(t)
 }
 
 // replicasAt returns the leader and the unreachable replicas at t, if they are known.
-func (e *entries) replicasAt(t time.Time) (leader admin.Event, silent map[string]admin.Event, known bool) {
+func (e *entryBuffer) replicasAt(t time.Time) (leader admin.Event, silent map[string]admin.Event, known bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.sights.replicasAt(t)
+	return e.observations.replicasAt(t)
 }
 
 // firstObservation returns the sequence number of the first observation to send to a client that
 // has all entries up to last.
-func (e *entries) firstSight(since admin.Since, last uint64) int {
-	all, end := e.sightsFrom(0)
+func (e *entryBuffer) firstObservation(since admin.Since, last uint64) int {
+	all, end := e.observationsFrom(0)
 	if since.Moment == "" && since.ID == "" {
 		return end
 	}
@@ -119,14 +119,14 @@ func (e *entries) firstSight(since admin.Since, last uint64) int {
 	return end - len(all) + i
 }
 
-func (e *entries) changed() {
+func (e *entryBuffer) notifyReaders() {
 	if e.more != nil {
 		close(e.more)
 	}
 	e.more = make(chan struct{})
 }
 
-func (e *entries) last() uint64 {
+func (e *entryBuffer) lastIndex() uint64 {
 	if len(e.records) == 0 {
 		return e.base
 	}
@@ -136,7 +136,7 @@ func (e *entries) last() uint64 {
 // recordsAfter returns the entries after index if they are all in memory. Otherwise it returns
 // none, and the caller must read the entries up to base from the archive. more is closed on the
 // next change.
-func (e *entries) after(index uint64) (records []archive.Record, base uint64, more <-chan struct{}) {
+func (e *entryBuffer) recordsAfter(index uint64) (records []archive.Record, base uint64, more <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if index < e.base {
@@ -148,7 +148,7 @@ func (e *entries) after(index uint64) (records []archive.Record, base uint64, mo
 
 // readArchived iterates over archived entries. It skips unreadable entries, which the client sees
 // as a GAP event.
-func (e *entries) archived(from, to uint64) iter.Seq[archive.Record] {
+func (e *entryBuffer) readArchived(from, to uint64) iter.Seq[archive.Record] {
 	return func(yield func(archive.Record) bool) {
 		r, err := archive.OpenReader(e.dir)
 		if err != nil {
@@ -168,17 +168,17 @@ func (e *entries) archived(from, to uint64) iter.Seq[archive.Record] {
 }
 
 // stream implements Log.Stream.
-func (e *entries) events(ctx context.Context, since admin.Since, newest uint64) (iter.Seq[admin.Event], error) {
-	last, position, err := e.start(since, newest)
+func (e *entryBuffer) stream(ctx context.Context, since admin.Since, newest uint64) (iter.Seq[admin.Event], error) {
+	last, position, err := e.streamStart(since, newest)
 	if err != nil {
 		return nil, err
 	}
 	return func(yield func(admin.Event) bool) {
 		shown := last // index of the last entry sent to the client
-		sight := e.firstSight(since, last)
+		sight := e.firstObservation(since, last)
 		// tell sends the observations that precede the entry at index next.
 		tell := func(next uint64) bool {
-			news, end := e.sightsFrom(sight)
+			news, end := e.observationsFrom(sight)
 			sight = end - len(news) // some may have been evicted
 			for _, v := range news {
 				if !since.Seen || v.Index >= next {
@@ -205,9 +205,9 @@ func (e *entries) events(ctx context.Context, since admin.Since, newest uint64) 
 			return true
 		}
 		for at := last; ; {
-			records, base, more := e.after(at)
+			records, base, more := e.recordsAfter(at)
 			if at < base {
-				for r := range e.archived(at+1, base) {
+				for r := range e.readArchived(at+1, base) {
 					if !show(r) {
 						return
 					}
@@ -236,7 +236,7 @@ func (e *entries) events(ctx context.Context, since admin.Since, newest uint64) 
 
 // streamStart returns the index of the last entry that the client has received completely, and the
 // number of events it has received of the next entry.
-func (e *entries) start(since admin.Since, newest uint64) (index uint64, events int, err error) {
+func (e *entryBuffer) streamStart(since admin.Since, newest uint64) (index uint64, events int, err error) {
 	if since.ID != "" {
 		if _, err := fmt.Sscanf(since.ID, "%d.%d", &index, &events); err != nil || index == 0 {
 			return 0, 0, admin.InvalidRequestError{Field: "Last-Event-ID", Err: fmt.Errorf("%q: must be INDEX.POSITION", since.ID)}

@@ -21,15 +21,15 @@ func TestEventsFromArchiveAndMemory(t *testing.T) {
 	w.Add(2, "20:00:00", historytest.Config("w1", "", "http://10.0.0.1:80"), historytest.Enable("w1", "/a"))
 	w.Add(3, "20:00:01", historytest.Load("w1", 90))
 	late := w.Add(5, "20:00:02", historytest.Load("w1", -1)) // in both the archive and memory
-	e := entries{dir: w.Close(), log: slog.New(slog.DiscardHandler)}
+	e := entryBuffer{dir: w.Close(), log: slog.New(slog.DiscardHandler)}
 	e.reset(3)
 	e.add(late)
 	clock := time.Date(2026, 11, 24, 20, 0, 1, 5e8, time.UTC)
-	e.see([]admin.Event{{Index: 3, Position: -1, Op: "LOST", Time: clock}, {Index: 5, Position: -1, Op: "BACK", Time: clock.Add(time.Second)}})
+	e.addObservations([]admin.Event{{Index: 3, Position: -1, Op: "LOST", Time: clock}, {Index: 5, Position: -1, Op: "BACK", Time: clock.Add(time.Second)}})
 
 	read := func(since admin.Since) string {
 		t.Helper()
-		events, err := e.events(t.Context(), since, 5)
+		events, err := e.stream(t.Context(), since, 5)
 		if err != nil {
 			t.Fatalf("%+v: %v", since, err)
 		}
@@ -60,7 +60,7 @@ func TestEventsFromArchiveAndMemory(t *testing.T) {
 	}
 	for _, since := range []admin.Since{{ID: "x"}, {ID: "0.1"}, {Moment: "yesterday"}} {
 		var wrong admin.InvalidRequestError
-		if _, err := e.events(t.Context(), since, 5); !errors.As(err, &wrong) || wrong.Field == "" {
+		if _, err := e.stream(t.Context(), since, 5); !errors.As(err, &wrong) || wrong.Field == "" {
 			t.Errorf("%+v: %v, want the wrong field", since, err)
 		}
 	}
@@ -69,11 +69,11 @@ func TestEventsFromArchiveAndMemory(t *testing.T) {
 // A following client receives an empty event once it has caught up, and then the newly applied
 // events.
 func TestEventsFollow(t *testing.T) {
-	e := entries{dir: t.TempDir(), log: slog.New(slog.DiscardHandler)}
+	e := entryBuffer{dir: t.TempDir(), log: slog.New(slog.DiscardHandler)}
 	e.reset(7)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	events, err := e.events(ctx, admin.Since{Follow: true}, 7)
+	events, err := e.stream(ctx, admin.Since{Follow: true}, 7)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,24 +93,24 @@ func TestEventsFollow(t *testing.T) {
 }
 
 // The buffer evicts old entries but always keeps the newest one.
-func TestEntriesInMemory(t *testing.T) {
-	var e entries
+func TestEntryBufferEvictsOldEntries(t *testing.T) {
+	var e entryBuffer
 	e.reset(1)
 	for index := uint64(2); index <= 5; index++ {
-		e.add(archive.Record{Index: index, Entry: fsm.Entry{Commands: make([]fsm.Command, commandsInMemory/2)}})
+		e.add(archive.Record{Index: index, Entry: fsm.Entry{Commands: make([]fsm.Command, maxBufferedCommands/2)}})
 	}
-	if records, base, _ := e.after(3); len(records) != 2 || base != 3 || records[0].Previous != 3 {
+	if records, base, _ := e.recordsAfter(3); len(records) != 2 || base != 3 || records[0].Previous != 3 {
 		t.Errorf("after 3: %d entries, base %d; want 4 and 5", len(records), base)
 	}
-	if records, base, _ := e.after(2); records != nil || base != 3 {
+	if records, base, _ := e.recordsAfter(2); records != nil || base != 3 {
 		t.Errorf("after 2: %d entries, base %d; want none, because 3 is no longer there", len(records), base)
 	}
-	e.add(archive.Record{Index: 6, Entry: fsm.Entry{Commands: make([]fsm.Command, 2*commandsInMemory)}})
-	if records, _, _ := e.after(5); len(records) != 1 {
+	e.add(archive.Record{Index: 6, Entry: fsm.Entry{Commands: make([]fsm.Command, 2*maxBufferedCommands)}})
+	if records, _, _ := e.recordsAfter(5); len(records) != 1 {
 		t.Errorf("the newest entry is not there: %d entries", len(records))
 	}
 	for index := uint64(7); index <= 20; index++ { // thousands of aliases in each
-		e.add(archive.Record{Index: index, Entry: fsm.Entry{Commands: []fsm.Command{{Aliases: make([]string, 5*commandsInMemory)}}}})
+		e.add(archive.Record{Index: index, Entry: fsm.Entry{Commands: []fsm.Command{{Aliases: make([]string, 5*maxBufferedCommands)}}}})
 	}
 	if len(e.records) > 2 {
 		t.Errorf("%d large entries are kept", len(e.records))

@@ -16,29 +16,29 @@ import (
 
 const (
 	// maxCachedEvents is the approximate capacity of an eventCache, which amounts to at most 5 MB.
-	mostNews = 10_000
+	maxCachedEvents = 10_000
 
 	// A piece of the archive holds up to 16,384 commands and takes a few milliseconds to read. The
 	// cache reads piecesPerRead of them on each query, up to a total of maxPieces (about a million
 	// commands).
-	piecesAtOnce = 8
-	mostPieces   = 64
+	piecesPerRead = 8
+	maxPieces     = 64
 )
 
 // eventCache holds the recent non-routine events in memory. Every open console page reads it once
 // per second, so it is updated incrementally and only on demand.
-type chronicle struct {
-	entries *entries
-	library *library
+type eventCache struct {
+	entries *entryBuffer
+	archive *archiveCache
 	log     *slog.Logger
 
 	mu     sync.Mutex
 	pieces int // number of archive pieces read so far
-	recent
+	recentEvents
 }
 
 // recentEvents is a snapshot of the eventCache.
-type recent struct {
+type recentEvents struct {
 	events []admin.Event // oldest first; never modified in place, because readers keep it
 	after  uint64        // events covers all entries after this index
 	since  time.Time     // approximate time of that index
@@ -47,36 +47,36 @@ type recent struct {
 }
 
 // snapshot updates the cache and returns its contents.
-func (c *chronicle) read() recent {
+func (c *eventCache) snapshot() recentEvents {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.since.IsZero() {
-		c.begin()
+		c.initialize()
 	}
 	c.catchUp()
-	if !c.whole && c.pieces < mostPieces && len(c.events) < mostNews {
+	if !c.whole && c.pieces < maxPieces && len(c.events) < maxCachedEvents {
 		c.readBack()
 	}
-	return c.recent
+	return c.recentEvents
 }
 
 // initialize positions the empty cache at the start of the entry buffer.
-func (c *chronicle) begin() {
-	_, base, _ := c.entries.after(math.MaxUint64)
+func (c *eventCache) initialize() {
+	_, base, _ := c.entries.recordsAfter(math.MaxUint64)
 	c.after, c.to, c.since = base, base, time.Now()
-	if records, _, _ := c.entries.after(base); len(records) > 0 {
+	if records, _, _ := c.entries.recordsAfter(base); len(records) > 0 {
 		c.since = time.UnixMilli(records[0].Entry.Time)
 	}
 }
 
 // catchUp adds the events of the entries applied since the last call.
-func (c *chronicle) catchUp() {
-	records, base, _ := c.entries.after(c.to)
+func (c *eventCache) catchUp() {
+	records, base, _ := c.entries.recordsAfter(c.to)
 	if c.to < base {
-		err := c.library.read(func(r *archive.Reader) error {
+		err := c.archive.withReader(func(r *archive.Reader) error {
 			for rec, err := range r.Search(c.to+1, base, history.Notable) {
 				if err == nil {
-					c.events = append(c.events, notable(&rec)...)
+					c.events = append(c.events, notableEvents(&rec)...)
 				}
 			}
 			return nil
@@ -85,38 +85,38 @@ func (c *chronicle) catchUp() {
 			c.log.Debug("archive not readable", "error", err)
 		}
 		c.to = base
-		records, _, _ = c.entries.after(base)
+		records, _, _ = c.entries.recordsAfter(base)
 	}
 	for i := range records {
 		if r := &records[i]; r.Did(history.Notable) {
-			c.events = append(c.events, notable(r)...)
+			c.events = append(c.events, notableEvents(r)...)
 		}
 		c.to = records[i].Index
 	}
-	if over := len(c.events) - mostNews; over > mostNews/4 {
+	if over := len(c.events) - maxCachedEvents; over > maxCachedEvents/4 {
 		for over < len(c.events) && c.events[over].Index == c.events[over-1].Index {
 			over++ // evict only whole entries
 		}
 		last := c.events[over-1]
 		c.events, c.after, c.since, c.whole = slices.Clone(c.events[over:]), last.Index, last.Time, false
-		c.pieces = mostPieces // the cache is full, so stop reading backwards
+		c.pieces = maxPieces // the cache is full, so stop reading backwards
 	}
 }
 
 // readBack prepends older events from the archive.
-func (c *chronicle) readBack() {
+func (c *eventCache) readBack() {
 	var before []admin.Event // newest first
 	c.whole = true
-	err := c.library.read(func(r *archive.Reader) error {
+	err := c.archive.withReader(func(r *archive.Reader) error {
 		read := 0
 		for p, err := range r.SearchBack(c.after, history.Notable) {
 			if err != nil {
 				c.log.Debug("archive damaged", "error", err)
 			}
-			before = append(before, backward(p.Records, notable)...)
+			before = append(before, reversedEvents(p.Records, notableEvents)...)
 			c.after, c.since = p.After, p.Since
 			c.pieces++
-			if read++; read == piecesAtOnce || len(before)+len(c.events) > mostNews {
+			if read++; read == piecesPerRead || len(before)+len(c.events) > maxCachedEvents {
 				c.whole = p.After == 0
 				break
 			}
@@ -131,12 +131,12 @@ func (c *chronicle) readBack() {
 }
 
 // notableEvents returns the non-routine events of an entry.
-func notable(r *archive.Record) []admin.Event {
-	return slices.DeleteFunc(everything(r), func(e admin.Event) bool { return history.Routine(e.Op, e.Detail) })
+func notableEvents(r *archive.Record) []admin.Event {
+	return slices.DeleteFunc(allEvents(r), func(e admin.Event) bool { return history.Routine(e.Op, e.Detail) })
 }
 
 // allEvents returns all events of an entry.
-func everything(r *archive.Record) []admin.Event {
+func allEvents(r *archive.Record) []admin.Event {
 	events := history.Events(r, 0)
 	for i := range events {
 		events[i].Hash = "" // unused here; saves memory
@@ -145,7 +145,7 @@ func everything(r *archive.Record) []admin.Event {
 }
 
 // reversedEvents returns the events of the records, newest first.
-func backward(records []archive.Record, of func(*archive.Record) []admin.Event) (list []admin.Event) {
+func reversedEvents(records []archive.Record, of func(*archive.Record) []admin.Event) (list []admin.Event) {
 	for i := len(records) - 1; i >= 0; i-- {
 		events := of(&records[i])
 		slices.Reverse(events)
@@ -155,6 +155,6 @@ func backward(records []archive.Record, of func(*archive.Record) []admin.Event) 
 }
 
 // countUpTo returns the number of events at or before index.
-func (l *recent) until(index uint64) int {
+func (l *recentEvents) countUpTo(index uint64) int {
 	return sort.Search(len(l.events), func(i int) bool { return l.events[i].Index > index })
 }

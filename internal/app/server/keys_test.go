@@ -53,7 +53,7 @@ func isSection(t reflect.Type) bool {
 }
 
 // changeValue sets v to a different value that its tag allows.
-func alter(t *testing.T, v reflect.Value, tag reflect.StructTag) {
+func changeValue(t *testing.T, v reflect.Value, tag reflect.StructTag) {
 	t.Helper()
 	switch v.Kind() {
 	case reflect.String:
@@ -83,7 +83,7 @@ func alter(t *testing.T, v reflect.Value, tag reflect.StructTag) {
 		v.SetMapIndex(reflect.ValueOf(name), reflect.ValueOf("y"))
 	case reflect.Struct: // config.Auto
 		v.FieldByName("Given").SetBool(true)
-		alter(t, v.FieldByName("Value"), tag)
+		changeValue(t, v.FieldByName("Value"), tag)
 	default:
 		t.Fatalf("the test knows no other value for a %s", v.Type())
 	}
@@ -99,7 +99,7 @@ func TestReloadTags(t *testing.T) {
 				v.SetString("a")
 			}
 			if path == change {
-				alter(t, v, tag)
+				changeValue(t, v, tag)
 			}
 		})
 		return c
@@ -110,7 +110,7 @@ func TestReloadTags(t *testing.T) {
 		if changed := config.Changed(running, conf); !slices.Equal(changed, []string{path}) {
 			t.Fatalf("%s was changed, but %q differ", path, changed)
 		}
-		takes := len(config.Changed(running, inForce(running, conf))) > 0
+		takes := len(config.Changed(running, mergeReloadable(running, conf))) > 0
 		if says := tag.Get("reload") != ""; says != takes {
 			t.Errorf("%s: a running replica takes it over: %t, its tag says %t", path, takes, says)
 		}
@@ -125,7 +125,7 @@ func TestReloadTags(t *testing.T) {
 }
 
 // Every shared key round-trips through the replicated settings under the same name.
-func TestSharedKeysInTheLog(t *testing.T) {
+func TestSharedKeysRoundTrip(t *testing.T) {
 	base := func(change string) config.Shared {
 		c, err := config.Load(config.Source{Set: []string{"shared.rules[0].action=redirect", "shared.rules[0].to=/x"}})
 		if err != nil {
@@ -134,7 +134,7 @@ func TestSharedKeysInTheLog(t *testing.T) {
 		c.Shared.Voters = config.Auto[int]{Given: true, Value: 3}
 		visitKeys(reflect.ValueOf(&c.Shared).Elem(), "shared", func(path string, tag reflect.StructTag, v reflect.Value) {
 			if path == change {
-				alter(t, v, tag)
+				changeValue(t, v, tag)
 			}
 		})
 		c.Shared.Workers = nil // not a setting; see TestStaticWorkerKeysRoundTrip
@@ -163,7 +163,7 @@ func TestSharedKeysInTheLog(t *testing.T) {
 }
 
 // The defaults of the replicated settings equal the configuration defaults.
-func TestDefaultsOfTheLog(t *testing.T) {
+func TestReplicatedDefaultsMatchConfiguration(t *testing.T) {
 	c, err := config.Load(config.Source{})
 	if err != nil {
 		t.Fatal(err)

@@ -10,14 +10,14 @@ import (
 
 // openMCMP opens the MCMP listeners.
 func (s *Server) openMCMP() error {
-	m := s.conf.MCMP
+	m := s.cfg.MCMP
 	mc := mcmp.Config{
 		MaxMessage:   int64(m.MaxMessageBytes),
 		IdleTimeout:  m.IdleTimeout,
 		ReplyBudget:  m.ReplyBudget,
 		Rate:         float64(m.Rate.PerSource),
 		Burst:        m.Rate.Burst,
-		Name:         s.conf.Replica.Name,
+		Name:         s.cfg.Replica.Name,
 		Cluster:      s.replica.ClusterID,
 		Manager:      s.managerURL,
 		Version:      s.options.Version,
@@ -46,7 +46,7 @@ func (s *Server) openMCMP() error {
 	}
 	var err error
 	if m.TokensFile != "" {
-		if mc.Tokens, err = mcmpTokens(s.conf); err != nil {
+		if mc.Tokens, err = mcmpTokens(s.cfg); err != nil {
 			return err
 		}
 	}

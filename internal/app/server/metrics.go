@@ -20,7 +20,7 @@ func (s *Server) registerMetrics() {
 	ready := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_ready", Help: "1 if this replica is ready to receive traffic."},
 		func() float64 { return oneIf(len(s.notReady()) == 0) })
 	differs := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_config_differs", Help: "Shared settings whose value in a configuration file differs from the cluster's value, across all replicas."},
-		func() float64 { return float64(len(s.differences(s.replica.Members()))) })
+		func() float64 { return float64(len(s.driftProblems(s.replica.Members()))) })
 	s.registry.MustRegister(build, ready, differs, s.certificates, workerGauges{s.workers}, problemGauges{s}, s.replica, s.proxy,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	s.registry.MustRegister(s.mcmp.Collectors()...)
@@ -40,7 +40,7 @@ func oneIf(b bool) float64 {
 }
 
 // workerGauges exports the numbers of workers, contexts and holds.
-type workerGauges struct{ workers workers }
+type workerGauges struct{ workers workerView }
 
 var (
 	workersDesc  = prometheus.NewDesc("quorate_workers", "Registered workers by status.", []string{"status"}, nil)
@@ -90,7 +90,7 @@ func (g problemGauges) Collect(ch chan<- prometheus.Metric) {
 	for _, k := range problem.All() {
 		count[k.Code] = 0
 	}
-	for _, p := range g.s.known().Problems {
+	for _, p := range g.s.currentStatus().Problems {
 		count[p.Code]++
 	}
 	for code, n := range count {

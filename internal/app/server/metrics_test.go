@@ -43,7 +43,7 @@ func metricNames(t *testing.T) map[string]bool {
 }
 
 // metricsInFile returns the metric names that the pattern's capture group matches in a file.
-func namedIn(t *testing.T, file, pattern string) map[string]bool {
+func metricsInFile(t *testing.T, file, pattern string) map[string]bool {
 	t.Helper()
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -57,8 +57,8 @@ func namedIn(t *testing.T, file, pattern string) map[string]bool {
 }
 
 // docs/metrics.md must list exactly the metrics that a replica exports.
-func TestMetricsAreOnTheirPage(t *testing.T) {
-	registered, told := metricNames(t), namedIn(t, "../../../docs/metrics.md", "`(quorate_[a-z_]+)`")
+func TestMetricsAreDocumented(t *testing.T) {
+	registered, told := metricNames(t), metricsInFile(t, "../../../docs/metrics.md", "`(quorate_[a-z_]+)`")
 	for name := range registered {
 		if !told[name] {
 			t.Errorf("%s is not in docs/metrics.md", name)
@@ -72,10 +72,10 @@ func TestMetricsAreOnTheirPage(t *testing.T) {
 }
 
 // Alerts and the dashboard must use existing metrics, or they would silently show nothing.
-func TestMetricsOfMonitoring(t *testing.T) {
+func TestMonitoringUsesExistingMetrics(t *testing.T) {
 	registered := metricNames(t)
 	for _, file := range []string{"alerts.yaml", "alerts_test.yaml", "dashboard.json"} {
-		names := namedIn(t, "../../../deploy/monitoring/"+file, `(quorate_[a-z_]+?)(?:_bucket|_sum|_count)?\b`)
+		names := metricsInFile(t, "../../../deploy/monitoring/"+file, `(quorate_[a-z_]+?)(?:_bucket|_sum|_count)?\b`)
 		if len(names) == 0 {
 			t.Errorf("%s names no metric", file)
 		}

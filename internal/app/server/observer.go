@@ -19,18 +19,18 @@ import (
 // events` interleaves these observations with the log entries.
 
 // View is a replica's local view of the cluster at one point in time.
-type view struct {
-	at      time.Time
-	start   time.Time // start of this process
-	version string
-	index   uint64 // index of the applied state
-	leader  string // name of the leader; empty if there is none
-	term    uint64
-	since   time.Time // when the leader was elected; zero if unknown
-	members []raftnode.Member
-	lost    []fsm.JVMRoute            // workers that are unreachable from this replica
-	why     func(fsm.JVMRoute) string // returns why a worker is unreachable
-	there   func(fsm.JVMRoute) bool   // reports whether a worker is registered
+type View struct {
+	At          time.Time
+	Started     time.Time // start of this process
+	Version     string
+	Index       uint64 // index of the applied state
+	Leader      string // name of the leader; empty if there is none
+	Term        uint64
+	LeaderSince time.Time // when the leader was elected; zero if unknown
+	Members     []raftnode.Member
+	Unreachable []fsm.JVMRoute            // workers that are unreachable from this replica
+	Cause       func(fsm.JVMRoute) string // returns why a worker is unreachable
+	Registered  func(fsm.JVMRoute) bool   // reports whether a worker is registered
 }
 
 // observer turns the differences between consecutive views into events.
@@ -58,39 +58,39 @@ type peer struct {
 
 // observe returns events for the changes since the previous view. For the first view it reports the
 // start of this replica and the current leader.
-func (o *observer) look(v *view) (news []admin.Event) {
+func (o *observer) observe(v *View) (news []admin.Event) {
 	tell := func(e admin.Event) {
-		e.Index, e.Time, e.Replica, e.Position = v.index, v.at.UTC(), o.name, -1
+		e.Index, e.Time, e.Replica, e.Position = v.Index, v.At.UTC(), o.name, -1
 		news = append(news, e)
 	}
 	if !o.seen {
-		tell(admin.Event{Op: "START", Detail: fmt.Sprintf("%s ago, version %s", textfmt.Duration(v.at.Sub(v.start)), v.version), Brief: "version " + v.version})
+		tell(admin.Event{Op: "START", Detail: fmt.Sprintf("%s ago, version %s", textfmt.Duration(v.At.Sub(v.Started)), v.Version), Brief: "version " + v.Version})
 	}
-	if v.leader != o.leader || v.term != o.term && v.leader != "" {
-		if v.leader == "" {
+	if v.Leader != o.leader || v.Term != o.term && v.Leader != "" {
+		if v.Leader == "" {
 			const why = "election in progress or quorum lost"
-			tell(admin.Event{Op: "LEADER", Term: v.term, Detail: "none: " + why, Brief: why})
+			tell(admin.Event{Op: "LEADER", Term: v.Term, Detail: "none: " + why, Brief: why})
 		} else {
-			detail := fmt.Sprintf("term %d", v.term)
-			if !o.seen && !v.since.IsZero() && v.since.Before(v.start) {
+			detail := fmt.Sprintf("term %d", v.Term)
+			if !o.seen && !v.LeaderSince.IsZero() && v.LeaderSince.Before(v.Started) {
 				detail += "; elected before " + o.name + " started"
 			}
-			tell(admin.Event{Op: "LEADER", Term: v.term, Peer: v.leader, Detail: "is the leader, " + detail, Brief: detail})
+			tell(admin.Event{Op: "LEADER", Term: v.Term, Peer: v.Leader, Detail: "is the leader, " + detail, Brief: detail})
 		}
-		o.leader, o.term = v.leader, v.term
+		o.leader, o.term = v.Leader, v.Term
 	}
-	o.lookAtOrders(v, tell)
-	o.lookAtWorkers(v, tell)
-	o.lookAtPeers(v, tell)
+	o.observeTransfers(v, tell)
+	o.observeWorkers(v, tell)
+	o.observePeers(v, tell)
 	o.seen = true
 	return news
 }
 
 // observeTransfers reports leadership transfers by operators. The replica that received the request
 // includes it in its peer reports.
-func (o *observer) lookAtOrders(v *view, tell func(admin.Event)) {
-	for i := range v.members {
-		x := v.members[i].Report.Moved
+func (o *observer) observeTransfers(v *View, tell func(admin.Event)) {
+	for i := range v.Members {
+		x := v.Members[i].Report.Moved
 		if x == nil || x.Term <= o.moved {
 			continue
 		}
@@ -105,36 +105,36 @@ func (o *observer) lookAtOrders(v *view, tell func(admin.Event)) {
 	}
 }
 
-func (o *observer) lookAtWorkers(v *view, tell func(admin.Event)) {
-	lost := make(map[fsm.JVMRoute]time.Time, len(v.lost))
-	for _, r := range v.lost {
+func (o *observer) observeWorkers(v *View, tell func(admin.Event)) {
+	lost := make(map[fsm.JVMRoute]time.Time, len(v.Unreachable))
+	for _, r := range v.Unreachable {
 		since, known := o.workers[r]
 		if !known {
-			since = v.at
+			since = v.At
 			earlier := ""
-			if v.at.Sub(v.start) < justStarted {
+			if v.At.Sub(v.Started) < DetectionDelay {
 				earlier = "possibly since before " + o.name + " started"
 			}
-			tell(admin.Event{Op: "LOST", Route: string(r), Detail: strings.Join(textfmt.NonEmpty(v.why(r), earlier), "; ")})
+			tell(admin.Event{Op: "LOST", Route: string(r), Detail: strings.Join(textfmt.NonEmpty(v.Cause(r), earlier), "; ")})
 		}
 		lost[r] = since
 	}
 	for _, r := range slices.Sorted(maps.Keys(o.workers)) {
 		// A removed worker needs no event, because the Raft log records its removal.
-		if _, still := lost[r]; !still && v.there(r) {
+		if _, still := lost[r]; !still && v.Registered(r) {
 			after := "after "
-			if o.workers[r].Sub(v.start) < justStarted {
+			if o.workers[r].Sub(v.Started) < DetectionDelay {
 				after = "after at least "
 			}
-			tell(admin.Event{Op: "BACK", Route: string(r), Detail: after + textfmt.Duration(v.at.Sub(o.workers[r]))})
+			tell(admin.Event{Op: "BACK", Route: string(r), Detail: after + textfmt.Duration(v.At.Sub(o.workers[r]))})
 		}
 	}
 	o.workers = lost
 }
 
-func (o *observer) lookAtPeers(v *view, tell func(admin.Event)) {
-	peers := make(map[string]peer, len(v.members))
-	for _, m := range v.members {
+func (o *observer) observePeers(v *View, tell func(admin.Event)) {
+	peers := make(map[string]peer, len(v.Members))
+	for _, m := range v.Members {
 		if m.Self {
 			continue
 		}
@@ -142,13 +142,13 @@ func (o *observer) lookAtPeers(v *view, tell func(admin.Event)) {
 		is := peer{name: m.Name, voter: m.Voter, lost: was.lost}
 		switch {
 		case !m.Reachable && was.lost.IsZero():
-			is.lost = v.at
+			is.lost = v.At
 			if o.seen {
 				tell(admin.Event{Op: "LOST", Peer: m.Name, Detail: m.Error})
 			}
 		case m.Reachable && !was.lost.IsZero():
 			is.lost = time.Time{}
-			tell(admin.Event{Op: "BACK", Peer: m.Name, Detail: "after " + textfmt.Duration(v.at.Sub(was.lost))})
+			tell(admin.Event{Op: "BACK", Peer: m.Name, Detail: "after " + textfmt.Duration(v.At.Sub(was.lost))})
 		}
 		switch {
 		case o.seen && !known:
@@ -165,23 +165,23 @@ func (o *observer) lookAtPeers(v *view, tell func(admin.Event)) {
 
 // recordObservations passes this replica's current view to the event log. It is called every
 // second.
-func (s *Server) watch(members []raftnode.Member) {
+func (s *Server) recordObservations(members []raftnode.Member) {
 	now := s.replica.Status()
 	state := s.replica.State().State
 	if now.AppliedIndex == 0 {
 		return // no cluster yet
 	}
-	s.entries.see(s.observer.look(&view{
-		at: time.Now(), start: s.start, version: s.options.Version, index: now.AppliedIndex, leader: now.LeaderName, term: now.Term, since: now.LeaderSince, members: members,
-		lost: s.proxy.Unreachable(),
-		why: func(r fsm.JVMRoute) string {
+	s.entries.addObservations(s.observer.observe(&View{
+		At: time.Now(), Started: s.start, Version: s.options.Version, Index: now.AppliedIndex, Leader: now.LeaderName, Term: now.Term, LeaderSince: now.LeaderSince, Members: members,
+		Unreachable: s.proxy.Unreachable(),
+		Cause: func(r fsm.JVMRoute) string {
 			_, err := s.proxy.Reachable(r)
 			if err == nil {
 				return ""
 			}
 			return health.CauseWithoutAddress(err)
 		},
-		there: func(r fsm.JVMRoute) bool {
+		Registered: func(r fsm.JVMRoute) bool {
 			n := state.Node(r)
 			return n != nil && n.Removed == 0
 		},
@@ -189,29 +189,29 @@ func (s *Server) watch(members []raftnode.Member) {
 }
 
 // minObservations is the number of observations that are always retained.
-const mostSights = 1000
+const minObservations = 1000
 
 // observationLog holds observations in chronological order. Their sequence numbers start at 0.
-type sights struct {
-	list      []admin.Event
-	forgotten int                    // number of observations evicted from list
-	lost      map[string]admin.Event // workers that were unreachable at the start of list
-	silent    map[string]admin.Event // replicas that were unreachable at the start of list
-	leader    admin.Event            // the last evicted LEADER event
+type observationLog struct {
+	list    []admin.Event
+	evicted int                    // number of observations evicted from list
+	lost    map[string]admin.Event // workers that were unreachable at the start of list
+	silent  map[string]admin.Event // replicas that were unreachable at the start of list
+	leader  admin.Event            // the last evicted LEADER event
 }
 
-func (s *sights) add(news []admin.Event) {
+func (s *observationLog) add(news []admin.Event) {
 	s.list = append(s.list, news...)
-	if over := len(s.list) - mostSights; over > mostSights {
-		s.lost, s.silent = lostAfter(s.lost, s.list[:over], routeOf), lostAfter(s.silent, s.list[:over], peerOf)
+	if over := len(s.list) - minObservations; over > minObservations {
+		s.lost, s.silent = unreachableAfter(s.lost, s.list[:over], routeOf), unreachableAfter(s.silent, s.list[:over], peerOf)
 		s.leader = leaderAfter(s.leader, s.list[:over])
 		s.list = slices.Clone(s.list[over:]) // readers keep subslices of the old list
-		s.forgotten += over
+		s.evicted += over
 	}
 }
 
 // upTo returns the observations up to t. known is false if t is before the oldest observation.
-func (s *sights) upTo(t time.Time) (list []admin.Event, known bool) {
+func (s *observationLog) upTo(t time.Time) (list []admin.Event, known bool) {
 	if len(s.list) == 0 || t.Before(s.list[0].Time) {
 		return nil, false
 	}
@@ -223,22 +223,22 @@ func (s *sights) upTo(t time.Time) (list []admin.Event, known bool) {
 }
 
 // unreachableAt returns the LOST event of each worker that was unreachable at t, by name.
-func (s *sights) lostAt(t time.Time) (lost map[string]admin.Event, known bool) {
+func (s *observationLog) unreachableAt(t time.Time) (lost map[string]admin.Event, known bool) {
 	list, known := s.upTo(t)
 	if !known {
 		return nil, false
 	}
-	return lostAfter(s.lost, list, routeOf), true
+	return unreachableAfter(s.lost, list, routeOf), true
 }
 
 // replicasAt returns the last LEADER event up to t, and the LOST event of each replica that was
 // unreachable at t, by name.
-func (s *sights) replicasAt(t time.Time) (leader admin.Event, silent map[string]admin.Event, known bool) {
+func (s *observationLog) replicasAt(t time.Time) (leader admin.Event, silent map[string]admin.Event, known bool) {
 	list, known := s.upTo(t)
 	if !known {
 		return admin.Event{}, nil, false
 	}
-	return leaderAfter(s.leader, list), lostAfter(s.silent, list, peerOf), true
+	return leaderAfter(s.leader, list), unreachableAfter(s.silent, list, peerOf), true
 }
 
 func routeOf(e *admin.Event) string { return e.Route }
@@ -246,7 +246,7 @@ func peerOf(e *admin.Event) string  { return e.Peer }
 
 // unreachableAfter applies LOST and BACK events to before, a set of unreachable workers or
 // replicas, and returns the resulting set.
-func lostAfter(before map[string]admin.Event, events []admin.Event, nameOf func(*admin.Event) string) map[string]admin.Event {
+func unreachableAfter(before map[string]admin.Event, events []admin.Event, nameOf func(*admin.Event) string) map[string]admin.Event {
 	lost := map[string]admin.Event{}
 	maps.Copy(lost, before)
 	for i := range events {
@@ -273,6 +273,6 @@ func leaderAfter(before admin.Event, events []admin.Event) admin.Event {
 }
 
 // startingAt returns the observations starting at a sequence number, and the next sequence number.
-func (s *sights) from(number int) ([]admin.Event, int) {
-	return s.list[max(0, number-s.forgotten):], s.forgotten + len(s.list)
+func (s *observationLog) startingAt(number int) ([]admin.Event, int) {
+	return s.list[max(0, number-s.evicted):], s.evicted + len(s.list)
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // formatEvents formats the operation, subject and detail of each event.
-func words(events []admin.Event) string {
+func formatEvents(events []admin.Event) string {
 	var list []string
 	for _, e := range events {
 		list = append(list, strings.Join([]string{e.Op, e.Route + e.Peer, e.Detail}, " "))
@@ -23,7 +23,7 @@ func words(events []admin.Event) string {
 	return strings.Join(list, "; ")
 }
 
-func TestObserver(t *testing.T) {
+func TestObserverReportsChanges(t *testing.T) {
 	o := observer{name: "lb1"}
 	clock := time.Date(2026, 11, 24, 21, 10, 0, 0, time.UTC)
 	start := clock.Add(time.Minute)
@@ -57,11 +57,11 @@ func TestObserver(t *testing.T) {
 		for _, r := range strings.Fields(c.lost) {
 			lost = append(lost, fsm.JVMRoute(r))
 		}
-		got := o.look(&view{start: start, version: "v1", at: clock, index: 7, leader: c.leader, term: c.term, since: start.Add(-time.Hour), members: c.members, lost: lost,
-			why:   func(fsm.JVMRoute) string { return "timeout" },
-			there: func(r fsm.JVMRoute) bool { return r != "gone" }})
-		if words(got) != c.want {
-			t.Errorf("look %d: %s\nwant %s", i, words(got), c.want)
+		got := o.observe(&View{Started: start, Version: "v1", At: clock, Index: 7, Leader: c.leader, Term: c.term, LeaderSince: start.Add(-time.Hour), Members: c.members, Unreachable: lost,
+			Cause:      func(fsm.JVMRoute) string { return "timeout" },
+			Registered: func(r fsm.JVMRoute) bool { return r != "gone" }})
+		if formatEvents(got) != c.want {
+			t.Errorf("look %d: %s\nwant %s", i, formatEvents(got), c.want)
 		}
 		for _, e := range got {
 			if e.Index != 7 || e.Replica != "lb1" || e.Position != -1 || !e.Time.Equal(clock) {
@@ -76,9 +76,9 @@ func TestObserverAfterRestart(t *testing.T) {
 	o := observer{name: "lb1"}
 	start := time.Date(2026, 11, 24, 21, 10, 0, 0, time.UTC)
 	look := func(after time.Duration, lost ...fsm.JVMRoute) string {
-		return words(o.look(&view{start: start, version: "v1", at: start.Add(after), index: 7, lost: lost,
-			why:   func(fsm.JVMRoute) string { return "timeout" },
-			there: func(fsm.JVMRoute) bool { return true }}))
+		return formatEvents(o.observe(&View{Started: start, Version: "v1", At: start.Add(after), Index: 7, Unreachable: lost,
+			Cause:      func(fsm.JVMRoute) string { return "timeout" },
+			Registered: func(fsm.JVMRoute) bool { return true }}))
 	}
 	look(0)
 	if got := look(time.Second, "w1"); got != "LOST w1 timeout; possibly since before lb1 started" {
@@ -90,35 +90,35 @@ func TestObserverAfterRestart(t *testing.T) {
 }
 
 // Readers resume at the right position after old observations are evicted.
-func TestSightsAreForgotten(t *testing.T) {
-	var s sights
+func TestReadersResumeAfterEviction(t *testing.T) {
+	var s observationLog
 	next := 0
-	for i := range 5 * mostSights {
+	for i := range 5 * minObservations {
 		s.add([]admin.Event{{Detail: fmt.Sprint(i)}})
 		if i%7 == 0 {
-			news, end := s.from(next)
+			news, end := s.startingAt(next)
 			if len(news) != end-next || news[len(news)-1].Detail != fmt.Sprint(i) {
 				t.Fatalf("%d: %d sights up to %s, want %d", i, len(news), news[len(news)-1].Detail, end-next)
 			}
 			next = end
 		}
 	}
-	if all, end := s.from(0); len(all) < mostSights || len(all) > 2*mostSights || end != 5*mostSights {
+	if all, end := s.startingAt(0); len(all) < minObservations || len(all) > 2*minObservations || end != 5*minObservations {
 		t.Errorf("%d of %d are left", len(all), end)
 	}
 }
 
 // The unreachable workers at any time can be reconstructed, even after old observations are
 // evicted.
-func TestLostAt(t *testing.T) {
+func TestUnreachableAtSurvivesEviction(t *testing.T) {
 	start := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	at := func(minute int) time.Time { return start.Add(time.Duration(minute) * time.Minute) }
-	var s sights
+	var s observationLog
 	s.add([]admin.Event{{Op: "START", Time: at(0)}, {Op: "LOST", Route: "w1", Time: at(1)}, {Op: "LOST", Route: "w2", Time: at(2)},
 		{Op: "LOST", Peer: "lb2", Time: at(3)}, {Op: "BACK", Route: "w1", Time: at(4)}})
 	check := func(minute int, want string) {
 		t.Helper()
-		lost, known := s.lostAt(at(minute))
+		lost, known := s.unreachableAt(at(minute))
 		got := strings.Join(slices.Sorted(maps.Keys(lost)), " ")
 		if !known {
 			got = "not known"
@@ -132,7 +132,7 @@ func TestLostAt(t *testing.T) {
 	check(1, "w1")
 	check(3, "w1 w2")
 	check(5, "w2")
-	for range 3 * mostSights {
+	for range 3 * minObservations {
 		s.add([]admin.Event{{Op: "LEADER", Time: at(6)}})
 	}
 	check(3, "not known")
@@ -141,7 +141,7 @@ func TestLostAt(t *testing.T) {
 
 // A worker that was unreachable is suspect in the historical table, unless it has re-registered
 // since.
-func TestDoubt(t *testing.T) {
+func TestUnreachableWorkerIsSuspectInHistoricalTable(t *testing.T) {
 	worker := func(route string) fsm.Command {
 		return fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: fsm.JVMRoute(route),
 			Config: &fsm.NodeConfig{Balancer: "mycluster", Type: "http", Host: route + ".example", Port: 8080, MaxAttempts: 1}}
@@ -151,21 +151,21 @@ func TestDoubt(t *testing.T) {
 		t.Fatal(err)
 	}
 	table := proxy.TableOf(state)
-	got := doubt(table, "lb1", map[string]admin.Event{"w1": {Time: time.UnixMilli(6000), Detail: "connection refused"}, "w2": {Time: time.UnixMilli(4000)}})
+	got := markUnreachable(table, "lb1", map[string]admin.Event{"w1": {Time: time.UnixMilli(6000), Detail: "connection refused"}, "w2": {Time: time.UnixMilli(4000)}})
 	if got != "lb1 could not reach w1 at that time" || !table.Node("w1").Suspect() || table.Node("w2").Suspect() || table.Node("w3").Suspect() {
 		t.Errorf("%s, w1 %t, w2 %t, w3 %t", got, table.Node("w1").Suspect(), table.Node("w2").Suspect(), table.Node("w3").Suspect())
 	}
-	if got := doubt(proxy.TableOf(state), "lb1", nil); got != "lb1 could reach all workers at that time" {
+	if got := markUnreachable(proxy.TableOf(state), "lb1", nil); got != "lb1 could reach all workers at that time" {
 		t.Error(got)
 	}
 }
 
 // The leader and the unreachable replicas at any time can be reconstructed, even after old
 // observations are evicted.
-func TestReplicasAt(t *testing.T) {
+func TestReplicasAtSurvivesEviction(t *testing.T) {
 	start := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	at := func(minute int) time.Time { return start.Add(time.Duration(minute) * time.Minute) }
-	var s sights
+	var s observationLog
 	s.add([]admin.Event{{Op: "LEADER", Peer: "lb1", Time: at(0)}, {Op: "LOST", Peer: "lb2", Time: at(1)}, {Op: "LOST", Route: "w1", Time: at(1)},
 		{Op: "LEADER", Peer: "lb3", Time: at(2)}, {Op: "LOST", Peer: "lb1", Time: at(3)}, {Op: "BACK", Peer: "lb2", Time: at(4)}})
 	check := func(minute int, want string) {
@@ -183,7 +183,7 @@ func TestReplicasAt(t *testing.T) {
 	check(0, "lb1:")
 	check(3, "lb3: lb1 lb2")
 	check(5, "lb3: lb1")
-	for range 3 * mostSights {
+	for range 3 * minObservations {
 		s.add([]admin.Event{{Op: "MEMBER", Peer: "lb4", Detail: memberVotes, Time: at(6)}})
 	}
 	check(7, "lb3: lb1")

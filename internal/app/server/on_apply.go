@@ -15,23 +15,23 @@ import (
 //
 // raftnode calls it in log order, before the worker that sent the command gets its reply. This
 // replica therefore routes to a worker by the time the worker receives its 200.
-func (s *Server) applied(a raftnode.Applied, e fsm.Entry, results []fsm.Result) {
+func (s *Server) onApply(a raftnode.Applied, e fsm.Entry, results []fsm.Result) {
 	if s.proxy == nil { // not open yet; openTraffic builds the first table
 		return
 	}
-	s.follow(a, results)
+	s.updateTable(a, results)
 	s.entries.add(archive.Record{Index: a.Index, Term: a.Term, Entry: e, Results: results, Hash: a.State.Hash()})
-	defer s.eventLog.Flush()
+	defer s.applyLog.Flush()
 	for i := range e.Commands { // not results: an entry without commands still has one result
 		for _, v := range results[i].Events {
-			logEvent(s.eventLog.Logger, a, &e.Commands[i], v)
+			logEvent(s.applyLog.Logger, a, &e.Commands[i], v)
 		}
 	}
-	s.noteChange(a.Index, e, results)
+	s.recordLastChange(a.Index, e, results)
 }
 
 // recordLastChange stores the last event of an entry for the status.
-func (s *Server) noteChange(index uint64, e fsm.Entry, results []fsm.Result) {
+func (s *Server) recordLastChange(index uint64, e fsm.Entry, results []fsm.Result) {
 	for i := len(e.Commands) - 1; i >= 0; i-- {
 		if events := results[i].Events; len(events) > 0 {
 			v := events[len(events)-1]
@@ -50,9 +50,9 @@ func (s *Server) noteChange(index uint64, e fsm.Entry, results []fsm.Result) {
 }
 
 // onReset rebuilds the routing table after the state was replaced by a snapshot.
-func (s *Server) reset(a raftnode.Applied) {
+func (s *Server) onReset(a raftnode.Applied) {
 	if s.proxy != nil {
-		s.follow(a, nil)
+		s.updateTable(a, nil)
 		s.entries.reset(a.Index)
 	}
 }

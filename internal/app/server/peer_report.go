@@ -13,20 +13,20 @@ import (
 
 // peerReport returns this replica's report for its peers. It is called only while the replica is
 // running, so all components are open.
-func (s *Server) report() raftnode.Report {
+func (s *Server) peerReport() raftnode.Report {
 	unchecked := s.proxy.Unchecked() // read before Unreachable, because a check can complete in between
 	unreachable := s.proxy.Unreachable()
 	r := raftnode.Report{
 		Ready:        len(s.notReady()) == 0,
-		Addresses:    raftnode.Addresses(s.listens()),
+		Addresses:    raftnode.Addresses(s.listenAddresses()),
 		Unreachable:  unreachable,
 		Unchecked:    unchecked,
-		Shared:       s.sharedKeys(),
-		Certificates: s.certificates.ending(time.Now()),
+		Shared:       s.sharedKeyDrift(),
+		Certificates: s.certificates.expiringSoon(time.Now()),
 		Heard:        wiring.Heard(s.mcmp.Heard()),
-		Refused:      s.refused(),
+		Refused:      s.recentRefusals(),
 		Saturated:    s.saturatedPools(),
-		Moved:        s.moved.Load(),
+		Moved:        s.lastTransfer.Load(),
 	}
 	for _, w := range unreachable {
 		if since := s.proxy.ReachableSince(w); !since.IsZero() {
@@ -46,7 +46,7 @@ func (s *Server) report() raftnode.Report {
 }
 
 // gossipHints returns the other replicas known through gossip.
-func (s *Server) hints() []raftnode.Hint {
+func (s *Server) gossipHints() []raftnode.Hint {
 	if s.gossip == nil {
 		return nil
 	}

@@ -16,8 +16,8 @@ import (
 // openAccessLog opens the access log, unless it is disabled or the replica has no traffic
 // listeners.
 func (s *Server) openAccessLog() error {
-	c := s.conf.AccessLog
-	if !c.Enabled || len(s.conf.Traffic.Listeners) == 0 {
+	c := s.cfg.AccessLog
+	if !c.Enabled || len(s.cfg.Traffic.Listeners) == 0 {
 		return nil
 	}
 	var err error
@@ -27,18 +27,18 @@ func (s *Server) openAccessLog() error {
 
 // openTraffic opens the traffic listeners and builds the first routing table.
 func (s *Server) openTraffic() error {
-	t, u := s.conf.Traffic, s.conf.Upstream
+	t, u := s.cfg.Traffic, s.cfg.Upstream
 	pc := proxy.Config{
-		Name:              s.conf.Replica.Name,
+		Name:              s.cfg.Replica.Name,
 		Cluster:           s.replica.ClusterID,
 		ReadyPath:         t.ReadyPath,
 		NotReady:          s.notReady,
 		ReadyPolled:       s.readinessPolled,
 		LastReplica:       s.isLastReplica,
-		Learning:          func() bool { return !s.knows.Load() },
-		Tuning:            tuning(t, s.log),
+		Learning:          func() bool { return !s.hasState.Load() },
+		Tuning:            proxyTuning(t, s.log),
 		MaxStreams:        t.HTTP2.MaxConcurrentStreams,
-		Path:              PathOptions(s.conf),
+		Path:              PathOptions(s.cfg),
 		DisallowedMethods: t.DisallowedMethods,
 		Underscores:       t.Underscores,
 		Upstream: proxy.Upstream{
@@ -47,9 +47,9 @@ func (s *Server) openTraffic() error {
 			DefaultTimeout:         u.DefaultTimeout,
 			MaxRequestTime:         u.MaxRequestTime,
 			MaxConnections:         u.Pool.MaxConnections,
-			MaxIdle:                given(u.Pool.MaxIdle),
+			MaxIdle:                autoToPtr(u.Pool.MaxIdle),
 			IdleTimeout:            u.Pool.IdleTimeout.Or(0),
-			Retry:                  proxy.Retry{Max: given(u.Retry.Max), Budget: float64(u.Retry.Budget), WithQuery: u.Retry.WithQuery},
+			Retry:                  proxy.Retry{Max: autoToPtr(u.Retry.Max), Budget: float64(u.Retry.Budget), WithQuery: u.Retry.WithQuery},
 			PreserveHost:           u.HTTP.PreserveHost,
 			MaxResponseHeaderBytes: int64(u.HTTP.MaxResponseHeaderBytes),
 			AJP:                    proxy.AJP{MaxPacketBytes: int(u.AJP.MaxPacketBytes), CPingAfterIdle: u.AJP.CPingAfterIdle},
@@ -61,7 +61,7 @@ func (s *Server) openTraffic() error {
 		},
 		Alive:            s.supervisor.Alive(),
 		AccessLog:        s.access,
-		PerWorkerMetrics: s.conf.Metrics.PerWorker,
+		PerWorkerMetrics: s.cfg.Metrics.PerWorker,
 		Log:              s.log,
 	}
 	if m := pc.Upstream.MaxIdle; m != nil && *m == 0 {
@@ -73,11 +73,11 @@ func (s *Server) openTraffic() error {
 	if pc.Upstream.TLS, err = upstreamTLS(u.TLS); err != nil {
 		return fmt.Errorf("upstream.tls: %w", err)
 	}
-	if pc.Upstream.AJP.Secret, err = ajpSecret(s.conf); err != nil {
+	if pc.Upstream.AJP.Secret, err = ajpSecret(s.cfg); err != nil {
 		return err
 	}
 	if u.TLS.CertFile != "" {
-		if err := s.certificates.keep(config.Certificate{CertFile: u.TLS.CertFile, KeyFile: u.TLS.KeyFile}); err != nil {
+		if err := s.certificates.trackExpiry(config.Certificate{CertFile: u.TLS.CertFile, KeyFile: u.TLS.KeyFile}); err != nil {
 			return fmt.Errorf("upstream.tls: %w", err)
 		}
 	}
@@ -91,7 +91,7 @@ func (s *Server) openTraffic() error {
 		if l.TLS != nil {
 			var verify func(tls.ConnectionState) error
 			if names := l.TLS.ClientNames; len(names) > 0 {
-				verify = clientNamed(names)
+				verify = verifyClientNames(names)
 			}
 			auth := l.TLS.ClientAuth
 			if auth == "request" {
@@ -122,14 +122,14 @@ func (s *Server) openTraffic() error {
 		closeAll(pc.Listeners)
 		return err
 	}
-	s.workers = workers{s.replica, s.proxy, new(atomic.Pointer[contexts])}
-	s.route(s.replica.State()) // the first routing table; nothing else runs yet
+	s.workers = workerView{s.replica, s.proxy, new(atomic.Pointer[contextCache])}
+	s.rebuildTable(s.replica.State()) // the first routing table; nothing else runs yet
 	s.entries.reset(s.replica.State().Index)
 	return nil
 }
 
 // proxyTuning returns the proxy settings that a reload can change.
-func tuning(t config.Traffic, log *slog.Logger) proxy.Tuning {
+func proxyTuning(t config.Traffic, log *slog.Logger) proxy.Tuning {
 	return proxy.Tuning{
 		TrustedProxies: t.TrustedProxies,
 		Timeouts:       proxy.Timeouts{Header: t.Timeouts.Header, Body: t.Timeouts.Body, Write: t.Timeouts.Write, Idle: t.Timeouts.Idle},
@@ -154,7 +154,7 @@ func closeAll(ls []proxy.Listener) {
 
 // verifyClientNames returns a function that rejects client certificates that match none of the
 // names.
-func clientNamed(names []string) func(tls.ConnectionState) error {
+func verifyClientNames(names []string) func(tls.ConnectionState) error {
 	return func(c tls.ConnectionState) error {
 		if len(c.PeerCertificates) == 0 {
 			return nil // client_auth decides whether a certificate is required

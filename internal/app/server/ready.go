@@ -20,9 +20,9 @@ func (s *Server) notReady() []string {
 	}
 	if s.replica.ClusterID() == "" {
 		reasons = append(reasons, "cluster not formed")
-	} else if !s.knows.Load() {
+	} else if !s.hasState.Load() {
 		reasons = append(reasons, "workers not known yet")
-	} else if !s.learning.over() || !s.conf.Standalone() && s.replica.Pauses() != int(s.overslept.Load()) {
+	} else if !s.catchUp.isDone() || !s.cfg.Standalone() && s.replica.Pauses() != int(s.handledPauses.Load()) {
 		reasons = append(reasons, "catching up")
 	} else if s.behind.Load() {
 		reasons = append(reasons, "behind the other replicas")
@@ -45,19 +45,19 @@ func (s *Server) isLastReplica() bool {
 
 // watchReadiness checks every second whether other replicas are better placed to serve traffic. It
 // starts after the initial catch-up and runs until ctx is canceled.
-func (s *Server) compare(ctx context.Context) error {
+func (s *Server) watchReadiness(ctx context.Context) error {
 	select {
-	case <-s.learning.done:
+	case <-s.catchUp.done:
 	case <-ctx.Done():
 	}
 	for reaches := time.Now(); syncutil.Sleep(ctx, time.Second) == nil; {
 		members := s.replica.Members()
-		s.watch(members)
-		s.lookBehind(s.replica.Lags() && overtaken(s.replica.State().Index, members))
-		if !cutOff(len(s.proxy.Unreachable()), len(s.proxy.Table().Nodes()), members) {
+		s.recordObservations(members)
+		s.setBehind(s.replica.Lags() && peerHasNewerState(s.replica.State().Index, members))
+		if !isCutOff(len(s.proxy.Unreachable()), len(s.proxy.Table().Nodes()), members) {
 			reaches = time.Now()
 		}
-		s.lookCutOff(time.Since(reaches) >= cutOffAfter)
+		s.setCutOff(time.Since(reaches) >= cutOffAfter)
 	}
 	return nil
 }
@@ -69,7 +69,7 @@ const cutOffAfter = 10 * time.Second
 
 // isCutOff reports whether this replica reaches no worker while another replica that serves traffic
 // reaches at least one. If there is no such replica, moving traffic would not help.
-func cutOff(unreachable, workers int, members []raftnode.Member) bool {
+func isCutOff(unreachable, workers int, members []raftnode.Member) bool {
 	return workers > 0 && unreachable >= workers && slices.ContainsFunc(members, func(m raftnode.Member) bool {
 		r := &m.Report
 		return !m.Self && m.Reachable && r.Ready && len(r.Unreachable) < workers && len(r.Addresses.Traffic) > 0
@@ -77,7 +77,7 @@ func cutOff(unreachable, workers int, members []raftnode.Member) bool {
 }
 
 // setCutOff records whether this replica is cut off from all workers, and logs transitions.
-func (s *Server) lookCutOff(off bool) {
+func (s *Server) setCutOff(off bool) {
 	switch was := s.cutOff.Swap(off); {
 	case off && !was:
 		s.log.Warn("no worker reachable from here", "advice", "this replica reports not ready so that traffic goes to the other replicas; check network routes and firewalls")
@@ -87,7 +87,7 @@ func (s *Server) lookCutOff(off bool) {
 }
 
 // setBehind records whether this replica lags behind the others, and logs transitions.
-func (s *Server) lookBehind(behind bool) {
+func (s *Server) setBehind(behind bool) {
 	switch was := s.behind.Swap(behind); {
 	case behind && !was:
 		s.log.Warn("behind the other replicas", "index", s.replica.State().Index, "advice", "this replica reports not ready so that traffic goes to the other replicas")
@@ -98,7 +98,7 @@ func (s *Server) lookBehind(behind bool) {
 
 // peerHasNewerState reports whether another replica serves traffic with a state newer than index.
 // If none does, moving traffic would not help.
-func overtaken(index uint64, members []raftnode.Member) bool {
+func peerHasNewerState(index uint64, members []raftnode.Member) bool {
 	return slices.ContainsFunc(members, func(m raftnode.Member) bool {
 		r := &m.Report
 		return !m.Self && m.Reachable && r.Ready && !r.Boot && r.AppliedIndex > index && len(r.Addresses.Traffic) > 0

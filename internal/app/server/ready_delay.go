@@ -87,8 +87,8 @@ func (s *Server) readinessPolled(source netip.Addr) { s.polls.record(source, tim
 // readyDelay returns how long a shutdown that starts now keeps serving after readiness has begun to fail.
 func (s *Server) readyDelay() time.Duration {
 	auto := s.polls.delay(time.Now())
-	if s.conf.Traffic.ReadyPath != "" {
+	if s.cfg.Traffic.ReadyPath != "" {
 		auto = max(auto, minReadyDelay)
 	}
-	return s.conf.Replica.ReadyDelay.Or(auto)
+	return s.cfg.Replica.ReadyDelay.Or(auto)
 }

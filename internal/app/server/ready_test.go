@@ -8,7 +8,7 @@ import (
 )
 
 // A lagging replica gives up its traffic only if another replica serves with a newer state.
-func TestOvertaken(t *testing.T) {
+func TestLaggingReplicaYieldsToNewerPeer(t *testing.T) {
 	other := func(change func(*raftnode.Member)) []raftnode.Member {
 		m := raftnode.Member{Name: "lb2", Reachable: true, Report: raftnode.Report{Ready: true, AppliedIndex: 9, Addresses: raftnode.Addresses{Traffic: []string{"10.0.0.12:8080"}}}}
 		change(&m)
@@ -25,13 +25,13 @@ func TestOvertaken(t *testing.T) {
 		"the other one serves no users":     {func(m *raftnode.Member) { m.Report.Addresses.Traffic = nil }, false},
 		"what the other has is not settled": {func(m *raftnode.Member) { m.Report.Boot = true }, false},
 	} {
-		if got := overtaken(8, other(c.change)); got != c.want {
+		if got := peerHasNewerState(8, other(c.change)); got != c.want {
 			t.Errorf("%s: %v, want %v", what, got, c.want)
 		}
 	}
 }
 
-func TestCutOff(t *testing.T) {
+func TestCutOffRequiresBetterPeer(t *testing.T) {
 	one := []fsm.JVMRoute{"w1"}
 	both := []fsm.JVMRoute{"w1", "w2"}
 	for _, c := range []struct {
@@ -49,7 +49,7 @@ func TestCutOff(t *testing.T) {
 		{"the other one is not ready", 2, 2, nil, false, false},
 	} {
 		m := raftnode.Member{Reachable: true, Report: raftnode.Report{Ready: c.ready, Unreachable: c.others, Addresses: raftnode.Addresses{Traffic: []string{"10.0.0.2:80"}}}}
-		if got := cutOff(c.unreachable, c.workers, []raftnode.Member{{Self: true}, m}); got != c.want {
+		if got := isCutOff(c.unreachable, c.workers, []raftnode.Member{{Self: true}, m}); got != c.want {
 			t.Errorf("%s: %v", c.name, got)
 		}
 	}

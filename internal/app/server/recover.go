@@ -33,7 +33,7 @@ func OpenSurvivor(o Options) (*Survivor, error) {
 // Operators run recovery as root, but the service runs as its own user.
 func (v *Survivor) Close() error {
 	v.s.close()
-	return keepOwner(v.s.conf.Replica.DataDir)
+	return keepOwner(v.s.cfg.Replica.DataDir)
 }
 
 // Survey searches for the other members through gossip and at their last known addresses. It fails
@@ -41,7 +41,7 @@ func (v *Survivor) Close() error {
 func (v *Survivor) Survey(ctx context.Context, waiting func(left time.Duration)) (raftnode.Survivor, error) {
 	ctx, cancel := context.WithTimeout(ctx, surveyTime)
 	defer cancel()
-	running := newTasks()
+	running := newTaskGroup()
 	defer func() {
 		running.stopAll()
 		_ = running.wait()

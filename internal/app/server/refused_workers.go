@@ -14,7 +14,7 @@ import (
 const maxRefused = 10
 
 // recentRefusals lists the workers that this replica has recently rejected, for its peer report.
-func (s *Server) refused() (list []raftnode.Refused) {
+func (s *Server) recentRefusals() (list []raftnode.Refused) {
 	for _, r := range s.mcmp.Refused() {
 		if len(list) < maxRefused {
 			list = append(list, raftnode.Refused{Worker: r.Worker, Source: r.Source, Why: r.Why, Age: time.Since(r.At).Milliseconds()})
@@ -24,7 +24,7 @@ func (s *Server) refused() (list []raftnode.Refused) {
 }
 
 // refusalProblems returns a problem for each worker that any replica has rejected.
-func refusals(members []raftnode.Member, now time.Time) (problems []raftnode.Problem) {
+func refusalProblems(members []raftnode.Member, now time.Time) (problems []raftnode.Problem) {
 	for _, r := range refusedWorkers(members, now) {
 		problems = append(problems, raftnode.Problem{Code: problem.WorkerRefused, Since: r.Since,
 			Detail: "worker " + cmp.Or(r.Worker, "without a name") + " from " + r.Source + " refused: " + r.Why})

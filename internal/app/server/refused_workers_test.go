@@ -8,12 +8,12 @@ import (
 )
 
 // A worker that several replicas have rejected is listed once, with the latest reason.
-func TestRefusals(t *testing.T) {
+func TestRefusedWorkerIsListedOnce(t *testing.T) {
 	now := time.Now()
 	says := func(name string, age time.Duration, list ...raftnode.Refused) raftnode.Member {
 		return raftnode.Member{Name: name, ReportAge: age, Report: raftnode.Report{Refused: list}}
 	}
-	got := refusals([]raftnode.Member{
+	got := refusalProblems([]raftnode.Member{
 		says("lb1", 0, raftnode.Refused{Worker: "app-4", Source: "10.0.0.4", Why: "Type field has bad value (Type=HTTP)", Age: 3000}),
 		says("lb2", 2*time.Second, raftnode.Refused{Worker: "app-4", Source: "10.0.0.4", Why: "Port field has bad value (Port=0)", Age: 500}, raftnode.Refused{Source: "10.0.0.5", Why: "JVMRoute can't be empty"}),
 	}, now)

@@ -17,7 +17,7 @@ func TestRelatedNodes(t *testing.T) {
 		{Name: "d-unrelated", URL: "http://[2001:db8::1]:81", SessionCookie: "ROUTEID"},
 	} {
 		w.Contexts, w.Load = []string{"/"}, 100
-		state = applied(t, state, registration(w, nil)...)
+		state = mustApply(t, state, registrationCommands(w, nil)...)
 	}
 	var got []fsm.JVMRoute
 	for _, n := range relatedNodes(state, config.Worker{Name: "a-same-name", URL: "http://[2001:db8::1]:80", SessionCookie: "ROUTEID"}) {

@@ -14,7 +14,7 @@ import (
 )
 
 // certCheckInterval is how often certificate files are checked for changes.
-const lookEvery = time.Second
+const certCheckInterval = time.Second
 
 // reloader applies changes to the configuration and related files at run time:
 //
@@ -32,7 +32,7 @@ type reloader struct {
 
 	// The following fields are used only by Run.
 	running *config.Config    // the configuration in effect
-	held    map[string]string // digests of the files in effect, by key
+	digests map[string]string // digests of the files in effect, by key
 }
 
 // newReloader installs the signal handlers immediately, so that the signals cannot terminate the
@@ -41,7 +41,7 @@ func newReloader(s *Server, load func() (*config.Config, error)) *reloader {
 	r := &reloader{
 		s: s, load: load,
 		hup: make(chan os.Signal, 1), usr1: make(chan os.Signal, 1),
-		running: s.conf, held: digests(s.conf),
+		running: s.cfg, digests: fileDigests(s.cfg),
 	}
 	signal.Notify(r.hup, syscall.SIGHUP)
 	signal.Notify(r.usr1, syscall.SIGUSR1)
@@ -56,7 +56,7 @@ func (r *reloader) close() {
 
 // Run handles reloads until ctx is canceled.
 func (r *reloader) Run(ctx context.Context) error {
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(certCheckInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -65,9 +65,9 @@ func (r *reloader) Run(ctx context.Context) error {
 		case <-r.hup:
 			r.reload()
 		case <-r.usr1:
-			r.reopen()
+			r.reopenLogs()
 		case <-tick.C:
-			r.s.certificates.look(true)
+			r.s.certificates.reload(true)
 		}
 	}
 }
@@ -75,27 +75,27 @@ func (r *reloader) Run(ctx context.Context) error {
 // reload handles SIGHUP.
 func (r *reloader) reload() {
 	defer r.s.supervisor.Reloading()()
-	changed, restart, err := r.takeOver()
+	changed, restart, err := r.applyConfig()
 	if err != nil {
 		r.s.log.Error("configuration not reloaded", "errors", strings.Split(err.Error(), "\n"))
 		return
 	}
 	r.s.log.Info("configuration reloaded", "changed", append([]string{}, changed...), "needs_restart", append([]string{}, restart...))
-	r.s.warnOfShared()
+	r.s.warnIgnoredSharedKeys()
 }
 
 // applyConfig loads the configuration and applies the reloadable keys. It returns the keys that
 // were changed and those that require a restart. It reads all files before it changes anything.
-func (r *reloader) takeOver() (changed, restart []string, err error) {
+func (r *reloader) applyConfig() (changed, restart []string, err error) {
 	conf, err := r.load()
 	if err != nil {
 		return nil, nil, err
 	}
-	if _, err := secretsOf(conf); err != nil {
+	if _, err := clusterSecrets(conf); err != nil {
 		return nil, nil, err
 	}
-	next, held := inForce(r.running, conf), digests(conf)
-	t, err := readTokens(next, conf)
+	next, held := mergeReloadable(r.running, conf), fileDigests(conf)
+	t, err := readCredentials(next, conf)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -104,42 +104,42 @@ func (r *reloader) takeOver() (changed, restart []string, err error) {
 			return nil, nil, fmt.Errorf("cluster.secret_file: %w", err)
 		}
 	}
-	if err := r.s.certificates.change(filesOf(next)); err != nil {
+	if err := r.s.certificates.setFiles(listenerFiles(next)); err != nil {
 		return nil, nil, err
 	}
 
 	for _, w := range conf.Warnings {
 		r.s.log.Warn("configuration", "warning", w)
 	}
-	r.s.certificates.look(false)
+	r.s.certificates.reload(false)
 	changed = config.Changed(r.running, next)
 	restart = slices.DeleteFunc(config.Changed(next, conf), func(key string) bool { return strings.HasPrefix(key, "shared.") })
-	for _, key := range tokenKeys {
-		if !t.taken[key] || held[key] == r.held[key] {
+	for _, key := range credentialKeys {
+		if !t.taken[key] || held[key] == r.digests[key] {
 			continue
 		}
-		r.held[key] = held[key]
-		changed = with(changed, key)
+		r.digests[key] = held[key]
+		changed = appendUnique(changed, key)
 	}
-	if err := t.give(r.s); err != nil {
+	if err := t.applyTo(r.s); err != nil {
 		return nil, nil, err
 	}
 	if err := r.s.options.Logs.SetLevel(next.Log.Level); err != nil {
 		return nil, nil, err
 	}
-	r.s.proxy.Tune(tuning(next.Traffic, r.s.log))
+	r.s.proxy.Tune(proxyTuning(next.Traffic, r.s.log))
 	for _, key := range restartKeys {
-		if held[key] != r.held[key] {
-			restart = with(restart, key)
+		if held[key] != r.digests[key] {
+			restart = appendUnique(restart, key)
 		}
 	}
 	r.running = next
-	r.s.written.Store(conf)
+	r.s.latestCfg.Store(conf)
 	return changed, restart, nil
 }
 
 // appendUnique appends key unless keys already contains it.
-func with(keys []string, key string) []string {
+func appendUnique(keys []string, key string) []string {
 	if slices.Contains(keys, key) {
 		return keys
 	}
@@ -151,25 +151,25 @@ func with(keys []string, key string) []string {
 // Keys that control who may connect, such as client_auth or whether tokens are required, are not
 // reloadable. Otherwise a reload could remove one protection while its replacement still awaits a
 // restart.
-func inForce(running, conf *config.Config) *config.Config {
+func mergeReloadable(running, conf *config.Config) *config.Config {
 	next := *running
 	next.Log.Level = conf.Log.Level
 	t, u := &next.Traffic, conf.Traffic
 	t.TrustedProxies, t.Timeouts, t.BodyMinRate, t.Limits = u.TrustedProxies, u.Timeouts, u.BodyMinRate, u.Limits
 	t.MaxSlowUploads = u.MaxSlowUploads
-	rename(&next.Cluster.SecretFile, conf.Cluster.SecretFile)
+	replaceFileName(&next.Cluster.SecretFile, conf.Cluster.SecretFile)
 	if next.Cluster.TLS.CertFile != "" && conf.Cluster.TLS.CertFile != "" {
 		next.Cluster.TLS = conf.Cluster.TLS
 	}
-	rename(&next.Admin.TokensFile, conf.Admin.TokensFile)
-	rename(&next.MCMP.TokensFile, conf.MCMP.TokensFile)
-	rename(&next.MCMP.Advertise.SecurityKeyFile, conf.MCMP.Advertise.SecurityKeyFile)
+	replaceFileName(&next.Admin.TokensFile, conf.Admin.TokensFile)
+	replaceFileName(&next.MCMP.TokensFile, conf.MCMP.TokensFile)
+	replaceFileName(&next.MCMP.Advertise.SecurityKeyFile, conf.MCMP.Advertise.SecurityKeyFile)
 
 	a, b := &next.Admin.TLS, conf.Admin.TLS
 	if a.CertFile != "" && b.CertFile != "" {
 		a.CertFile, a.KeyFile = b.CertFile, b.KeyFile
 	}
-	rename(&a.ClientCAFile, b.ClientCAFile)
+	replaceFileName(&a.ClientCAFile, b.ClientCAFile)
 	t.Listeners = slices.Clone(t.Listeners)
 	for i := range t.Listeners {
 		a := &t.Listeners[i]
@@ -178,7 +178,7 @@ func inForce(running, conf *config.Config) *config.Config {
 		}
 		files, from := *a.TLS, u.Listeners[i].TLS
 		files.CertFile, files.KeyFile, files.Certificates = from.CertFile, from.KeyFile, from.Certificates
-		rename(&files.ClientCAFile, from.ClientCAFile)
+		replaceFileName(&files.ClientCAFile, from.ClientCAFile)
 		a.TLS = &files
 	}
 	m, n := &next.MCMP, conf.MCMP
@@ -190,21 +190,21 @@ func inForce(running, conf *config.Config) *config.Config {
 		}
 		files, from := *a.TLS, n.Listeners[i].TLS
 		files.CertFile, files.KeyFile = from.CertFile, from.KeyFile
-		rename(&files.ClientCAFile, from.ClientCAFile)
+		replaceFileName(&files.ClientCAFile, from.ClientCAFile)
 		a.TLS = &files
 	}
 	return &next
 }
 
 // replaceFileName sets *file to by if neither is empty.
-func rename(file *string, by string) {
+func replaceFileName(file *string, by string) {
 	if *file != "" && by != "" {
 		*file = by
 	}
 }
 
 // reopenLogs handles SIGUSR1.
-func (r *reloader) reopen() {
+func (r *reloader) reopenLogs() {
 	err := r.s.options.Logs.Reopen()
 	if err != nil {
 		r.s.log.Error("failed to reopen a log file", "output", r.running.Log.Output, "error", err)

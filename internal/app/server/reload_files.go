@@ -12,7 +12,7 @@ import (
 )
 
 // listenerFiles returns the TLS files of all listeners, by the key of each listener's tls section.
-func filesOf(c *config.Config) map[string]tlsFiles {
+func listenerFiles(c *config.Config) map[string]tlsFiles {
 	files := map[string]tlsFiles{}
 	for i, l := range c.Traffic.Listeners {
 		if l.TLS != nil {
@@ -37,13 +37,13 @@ func listenerKey(section string, i int) string {
 // Keys of the files whose contents a reload compares. Listener certificates are handled by the
 // certificates type instead.
 var (
-	tokenKeys = []string{"cluster.secret_file", "cluster.tls.cert_file", "cluster.tls.key_file", "cluster.tls.ca_file",
+	credentialKeys = []string{"cluster.secret_file", "cluster.tls.cert_file", "cluster.tls.key_file", "cluster.tls.ca_file",
 		"mcmp.tokens_file", "mcmp.advertise.security_key_file", "admin.tokens_file"}
 	restartKeys = []string{"upstream.ajp.secret_file", "upstream.tls.ca_file", "upstream.tls.cert_file", "upstream.tls.key_file"}
 )
 
 // fileDigests returns the SHA-256 digests of the files of credentialKeys and restartKeys, by key.
-func digests(c *config.Config) map[string]string {
+func fileDigests(c *config.Config) map[string]string {
 	all := map[string]string{}
 	for key, file := range map[string]string{
 		"mcmp.tokens_file":                 c.MCMP.TokensFile,
@@ -70,7 +70,7 @@ func digests(c *config.Config) map[string]string {
 }
 
 // credentials holds the contents of the files of credentialKeys.
-type tokens struct {
+type credentials struct {
 	taken map[string]bool // keys whose files were read
 	mcmp  []string
 	key   []byte // advertise security key
@@ -82,11 +82,11 @@ type tokens struct {
 }
 
 // readCredentials reads the reloadable files, which are those with the same name in next and conf.
-func readTokens(next, conf *config.Config) (t tokens, err error) {
+func readCredentials(next, conf *config.Config) (t credentials, err error) {
 	t.taken = map[string]bool{}
 	if file := conf.Cluster.SecretFile; file != "" && file == next.Cluster.SecretFile {
 		t.taken["cluster.secret_file"] = true
-		if t.secrets, err = secretsOf(conf); err != nil {
+		if t.secrets, err = clusterSecrets(conf); err != nil {
 			return t, err
 		}
 	}
@@ -121,7 +121,7 @@ func readTokens(next, conf *config.Config) (t tokens, err error) {
 }
 
 // applyTo passes the credentials to the running components.
-func (t *tokens) give(s *Server) error {
+func (t *credentials) applyTo(s *Server) error {
 	if t.secrets != nil {
 		if err := s.replica.UseSecrets(t.secrets); err != nil {
 			return err
@@ -132,7 +132,7 @@ func (t *tokens) give(s *Server) error {
 	}
 	if t.cluster != nil {
 		s.replica.UseCredentials(t.cluster)
-		if err := s.certificates.keep(t.pair); err != nil {
+		if err := s.certificates.trackExpiry(t.pair); err != nil {
 			return err
 		}
 	}

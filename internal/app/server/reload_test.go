@@ -12,18 +12,18 @@ import (
 )
 
 // chdirToCertDir changes to a directory with the certificates a, b and c and two token files.
-func inCertFolder(t *testing.T) {
-	s := newCertFolder(t)
+func chdirToCertDir(t *testing.T) {
+	s := newCertFixture(t)
 	t.Chdir(s.dir)
 	for _, name := range []string{"a", "b", "c"} {
-		s.write(name, name+".example")
+		s.writeCert(name, name+".example")
 	}
 	for _, name := range []string{"tokens", "more"} {
-		s.put(filepath.Join(s.dir, name), "s3cret\n")
+		s.replaceFile(filepath.Join(s.dir, name), "s3cret\n")
 	}
 }
 
-func loaded(t *testing.T, set ...string) *config.Config {
+func loadConfig(t *testing.T, set ...string) *config.Config {
 	t.Helper()
 	c, err := config.Load(config.Source{Set: set})
 	if err != nil {
@@ -43,8 +43,8 @@ func testLogs(t *testing.T, conf *config.Config, w io.Writer) *logging.Log {
 }
 
 // Changed keys are split into those that a reload applies and those that require a restart.
-func TestInForce(t *testing.T) {
-	inCertFolder(t)
+func TestReloadAppliesOnlyReloadableKeys(t *testing.T) {
+	chdirToCertDir(t)
 	tls := func(listener, pair string, more ...string) []string {
 		set := []string{listener + ".tls.cert_file=" + pair + ".pem", listener + ".tls.key_file=" + pair + "-key.pem"}
 		for _, m := range more {
@@ -80,9 +80,9 @@ func TestInForce(t *testing.T) {
 			"mcmp.advertise.security_key_file", "mcmp.advertise.interval"},
 		{"tokens begun and ended", []string{"mcmp.tokens_file=tokens"}, []string{"admin.tokens_file=tokens"}, "", "mcmp.tokens_file admin.tokens_file"},
 	} {
-		running, conf := loaded(t, x.a...), loaded(t, x.b...)
+		running, conf := loadConfig(t, x.a...), loadConfig(t, x.b...)
 		before := *running
-		next := inForce(running, conf)
+		next := mergeReloadable(running, conf)
 		if got := strings.Join(config.Changed(running, next), " "); got != x.changed {
 			t.Errorf("%s: changed %s\nwant %s", x.name, got, x.changed)
 		}
@@ -96,14 +96,14 @@ func TestInForce(t *testing.T) {
 }
 
 // New file contents count as a change of the key that refers to the file.
-func TestDigests(t *testing.T) {
-	inCertFolder(t)
-	c := loaded(t, "admin.tokens_file=tokens", "mcmp.tokens_file=more", "upstream.tls.ca_file=a.pem")
-	before := digests(c)
+func TestFileDigestsDetectChanges(t *testing.T) {
+	chdirToCertDir(t)
+	c := loadConfig(t, "admin.tokens_file=tokens", "mcmp.tokens_file=more", "upstream.tls.ca_file=a.pem")
+	before := fileDigests(c)
 	if err := os.WriteFile("tokens", []byte("other\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	after := digests(c)
+	after := fileDigests(c)
 	if len(after) != 3 || after["admin.tokens_file"] == before["admin.tokens_file"] ||
 		after["mcmp.tokens_file"] != before["mcmp.tokens_file"] || after["upstream.tls.ca_file"] != before["upstream.tls.ca_file"] {
 		t.Errorf("before %v, after %v", before, after)

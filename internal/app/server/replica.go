@@ -16,7 +16,7 @@ import (
 // openReplica opens the data directory and, unless the replica is standalone, the cluster and
 // gossip ports.
 func (s *Server) openReplica() error {
-	c := s.conf
+	c := s.cfg
 	rc := raftnode.Config{
 		Dir:               c.Replica.DataDir,
 		Name:              c.Replica.Name,
@@ -25,18 +25,18 @@ func (s *Server) openReplica() error {
 		BootstrapExpect:   c.Cluster.BootstrapExpect,
 		WantedVoters:      c.Voters(),
 		Settings:          settingsOf(c.Shared, c.Voters()),
-		Workers:           firstWorkers(c),
+		Workers:           bootstrapWorkerCommands(c),
 		Multiplier:        c.Cluster.RaftMultiplier,
 		SnapshotThreshold: uint64(c.Cluster.SnapshotThreshold),
 		TrailingLogs:      uint64(c.Cluster.TrailingLogs),
 		ExpireAfter:       c.Upstream.Health.RemoveAfter,
 		ArchiveAge:        c.Archive.MaxAge,
 		ArchiveBytes:      int64(c.Archive.MaxBytes),
-		Hints:             s.hints,
-		Report:            s.report,
+		Hints:             s.gossipHints,
+		Report:            s.peerReport,
 		Traffic:           func() any { return s.proxy.Hour() },
-		OnApply:           s.applied,
-		OnReset:           s.reset,
+		OnApply:           s.onApply,
+		OnReset:           s.onReset,
 		OnDivergence:      s.onDivergence,
 		CheckLog:          s.options.CheckLog,
 		Log:               s.log,
@@ -49,7 +49,7 @@ func (s *Server) openReplica() error {
 			return fmt.Errorf("cluster.advertise_address: %w", err)
 		}
 		rc.Listen, rc.Advertise = c.Cluster.Address, host
-		secrets, err := secretsOf(c)
+		secrets, err := clusterSecrets(c)
 		if err != nil {
 			return err
 		}
@@ -58,7 +58,7 @@ func (s *Server) openReplica() error {
 			rc.Secrets = secrets
 		} else if rc.Credentials, err = raftnode.LoadCredentials(c.Cluster.TLS.CertFile, c.Cluster.TLS.KeyFile, c.Cluster.TLS.CAFile); err != nil {
 			return ConfigError{Err: fmt.Errorf("cluster.tls: %w", err)}
-		} else if err := s.certificates.keep(config.Certificate{CertFile: c.Cluster.TLS.CertFile, KeyFile: c.Cluster.TLS.KeyFile}); err != nil {
+		} else if err := s.certificates.trackExpiry(config.Certificate{CertFile: c.Cluster.TLS.CertFile, KeyFile: c.Cluster.TLS.KeyFile}); err != nil {
 			return ConfigError{Err: fmt.Errorf("cluster.tls: %w", err)}
 		}
 		if len(keys) == 0 {
@@ -76,7 +76,7 @@ func (s *Server) openReplica() error {
 			return ConfigError{Err: err}
 		}
 	}
-	s.knows.Store(c.Standalone() || s.replica.State().Index > 0)
+	s.hasState.Store(c.Standalone() || s.replica.State().Index > 0)
 	s.cluster = wiring.Cluster{Replica: s.replica}
 	if c.Standalone() {
 		return nil

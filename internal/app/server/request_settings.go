@@ -11,7 +11,7 @@ import (
 // explain a request without a running replica.
 func RequestSettings(c *config.Config) *proxy.Config {
 	return &proxy.Config{
-		Tuning:            tuning(c.Traffic, slog.New(slog.DiscardHandler)),
+		Tuning:            proxyTuning(c.Traffic, slog.New(slog.DiscardHandler)),
 		Path:              PathOptions(c),
 		DisallowedMethods: c.Traffic.DisallowedMethods,
 		Underscores:       c.Traffic.Underscores,

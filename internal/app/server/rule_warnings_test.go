@@ -8,8 +8,8 @@ import (
 )
 
 // Warnings report restrictions that another host name bypasses, and balancers without workers.
-func TestDoubts(t *testing.T) {
-	s := applied(t, newestState(t),
+func TestRuleWarningsDependOnWorkers(t *testing.T) {
+	s := mustApply(t, newestState(t),
 		fsm.Command{Op: fsm.OpConfig, Route: "app-1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}},
 		fsm.Command{Op: fsm.OpEnable, Route: "app-1", Aliases: []string{"localhost", "www.example"}, Contexts: []fsm.Path{"/manager"}})
 	next := *s.Settings()
@@ -24,22 +24,22 @@ func TestDoubts(t *testing.T) {
 		"shared.rules[2].balancer: Nix: no worker belongs to this balancer, so clients receive 404",
 	}
 	change := fsm.Command{Op: fsm.OpSettings, Settings: &next}
-	if got := doubts(s, []fsm.Command{change}); !slices.Equal(got, want) {
+	if got := ruleWarnings(s, []fsm.Command{change}); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 	worker := fsm.Command{Op: fsm.OpConfig, Route: "x", Config: &fsm.NodeConfig{Fixed: true, Balancer: "nix", Type: "http", Host: "10.0.0.2", Port: 80}}
-	if got := doubts(s, []fsm.Command{change, worker}); !slices.Equal(got, want[:1]) {
+	if got := ruleWarnings(s, []fsm.Command{change, worker}); !slices.Equal(got, want[:1]) {
 		t.Errorf("with the balancer: %q, want %q", got, want[:1])
 	}
 	next.Rules = next.Rules[:1]
 	want[0] = `shared.rules[0].allow_clients restricts /manager for admin.example, but the path is still reachable through any host name that no rule lists. Add a rule with hosts: ["*"] to cover those names`
-	if got := doubts(applied(t, s, change), nil); !slices.Equal(got, want[:1]) {
+	if got := ruleWarnings(mustApply(t, s, change), nil); !slices.Equal(got, want[:1]) {
 		t.Errorf("%q, want %q", got, want[:1])
 	}
 }
 
 // A misplaced or misspelled key is an error, so that an API client does not assume it was applied.
-func TestSettleRefusesSlips(t *testing.T) {
+func TestMergeSettingsRejectsMisplacedKeys(t *testing.T) {
 	for body, ok := range map[string]bool{
 		`{"rules": []}`:                              false,
 		`{"sharedd": {"voters": 3}}`:                 false,
@@ -51,7 +51,7 @@ func TestSettleRefusesSlips(t *testing.T) {
 		`{"shared": {"voters": 3}, "log": {"level": "info"}}`: true,
 		"shared: {voters: 3}\nshard: {}\n":                    true, // the first release's command line sends the whole file
 	} {
-		if _, _, err := (operator{}).settle([]byte(body), fsm.New().Settings()); (err == nil) != ok {
+		if _, _, err := (operator{}).mergeSettings([]byte(body), fsm.New().Settings()); (err == nil) != ok {
 			t.Errorf("%s: %v", body, err)
 		}
 	}

@@ -33,12 +33,12 @@ func TestSchema4KeysReachTheLog(t *testing.T) {
 
 // During a rolling upgrade, only a refusal that the upgrade would change waits for the new schema version.
 func TestDependsOnSchema(t *testing.T) {
-	state := applied(t, fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: 3})
+	state := mustApply(t, fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: 3})
 	newKey, invalid := fsm.DefaultSettings(), fsm.DefaultSettings()
 	newKey.Affinity.SameSite, invalid.Voters = "lax", 2
 	for settings, want := range map[*fsm.Settings]bool{&newKey: true, &invalid: false} {
 		cmds := []fsm.Command{{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: settings}}
-		if refusal := refusedOf(state, cmds); refusal == nil || dependsOnSchema(refusal, state, cmds) != want {
+		if refusal := firstRefusal(state, cmds); refusal == nil || dependsOnSchema(refusal, state, cmds) != want {
 			t.Errorf("refusal %v: want dependsOnSchema %t", refusal, want)
 		}
 	}

@@ -24,7 +24,7 @@ func CheckFiles(c *config.Config) error {
 			wrong[f.key] = f.reason
 		}
 	}
-	_, err := secretsOf(c)
+	_, err := clusterSecrets(c)
 	check(err)
 	_, err = mcmpTokens(c)
 	check(err)
@@ -44,7 +44,7 @@ func (e fileError) Error() string { return e.key + ": " + e.file + ": " + e.reas
 
 // readKeyFile reads the file that a configuration key refers to. It returns the zero value if file
 // is empty.
-func readFor[T any](key, file string, read func(file string) (T, error)) (T, error) {
+func readKeyFile[T any](key, file string, read func(file string) (T, error)) (T, error) {
 	var none T
 	if file == "" {
 		return none, nil
@@ -65,8 +65,8 @@ func readFor[T any](key, file string, read func(file string) (T, error)) (T, err
 }
 
 // clusterSecrets reads cluster.secret_file. It returns nil if the key is not set.
-func secretsOf(c *config.Config) ([]raftnode.Secret, error) {
-	return readFor("cluster.secret_file", c.Cluster.SecretFile, func(file string) ([]raftnode.Secret, error) {
+func clusterSecrets(c *config.Config) ([]raftnode.Secret, error) {
+	return readKeyFile("cluster.secret_file", c.Cluster.SecretFile, func(file string) ([]raftnode.Secret, error) {
 		secrets, _, err := raftnode.ReadSecretFile(file) // package config has warned about the file mode
 		return secrets, err
 	})
@@ -74,7 +74,7 @@ func secretsOf(c *config.Config) ([]raftnode.Secret, error) {
 
 // mcmpTokens reads mcmp.tokens_file, which holds one token per line.
 func mcmpTokens(c *config.Config) ([]string, error) {
-	return readFor("mcmp.tokens_file", c.MCMP.TokensFile, func(file string) ([]string, error) {
+	return readKeyFile("mcmp.tokens_file", c.MCMP.TokensFile, func(file string) ([]string, error) {
 		text, err := textfile.Text(file)
 		if err != nil {
 			return nil, err
@@ -92,12 +92,12 @@ func mcmpTokens(c *config.Config) ([]string, error) {
 
 // adminTokens reads admin.tokens_file.
 func adminTokens(c *config.Config) ([]admin.Token, error) {
-	return readFor("admin.tokens_file", c.Admin.TokensFile, admin.ReadTokens)
+	return readKeyFile("admin.tokens_file", c.Admin.TokensFile, admin.ReadTokens)
 }
 
 // advertiseKey reads mcmp.advertise.security_key_file. It returns nil if the key is not set.
 func advertiseKey(c *config.Config) ([]byte, error) {
-	return readFor("mcmp.advertise.security_key_file", c.MCMP.Advertise.SecurityKeyFile, func(file string) ([]byte, error) {
+	return readKeyFile("mcmp.advertise.security_key_file", c.MCMP.Advertise.SecurityKeyFile, func(file string) ([]byte, error) {
 		key, err := textfile.Text(file)
 		key = bytes.TrimRight(key, "\r\n") // spaces are significant, as in httpd
 		if err == nil {
@@ -109,11 +109,11 @@ func advertiseKey(c *config.Config) ([]byte, error) {
 
 // ajpSecret reads upstream.ajp.secret_file. It returns "" if the key is not set.
 func ajpSecret(c *config.Config) (string, error) {
-	return readFor("upstream.ajp.secret_file", c.Upstream.AJP.SecretFile, oneLine)
+	return readKeyFile("upstream.ajp.secret_file", c.Upstream.AJP.SecretFile, readSecretLine)
 }
 
 // readSecretLine reads a file that holds a single secret on one line.
-func oneLine(file string) (string, error) {
+func readSecretLine(file string) (string, error) {
 	text, err := textfile.Text(file)
 	if err != nil {
 		return "", err

@@ -55,16 +55,16 @@ type Options struct {
 
 // Server is one replica: its components and the state they share.
 type Server struct {
-	options     Options
-	conf        *config.Config                // as loaded at startup
-	written     atomic.Pointer[config.Config] // as most recently loaded
-	compared    atomic.Pointer[compared]
-	workerDrift workerDrift
-	deployed    atomic.Pointer[deployed]
-	shown       shownKeys
-	log         *slog.Logger
-	eventLog    *logging.Sheet // batches the process log lines of one applied entry
-	start       time.Time
+	options       Options
+	cfg           *config.Config                // as loaded at startup
+	latestCfg     atomic.Pointer[config.Config] // as most recently loaded
+	settingsDrift atomic.Pointer[settingsDrift]
+	workerDrift   workerDrift
+	deployCounts  atomic.Pointer[deployCounts]
+	settingsCache settingsCache
+	log           *slog.Logger
+	applyLog      *logging.Sheet // batches the process log lines of one applied entry
+	start         time.Time
 
 	replica *raftnode.Replica
 	cluster wiring.Cluster // adapts replica for MCMP
@@ -78,38 +78,38 @@ type Server struct {
 	certificates *certificates
 	supervisor   *hostenv.Supervisor // nil without a service manager
 
-	addresses  admin.Addresses // excludes the cluster addresses; see listenAddresses
-	registry   *prometheus.Registry
-	accepting  atomic.Bool // all listeners accept connections
-	stopping   atomic.Bool // a graceful shutdown has started
-	knows      atomic.Bool // the replica has a state to route with, though possibly a stale one
-	polls      readinessPolls
-	learning   learning
-	overslept  atomic.Int64             // number of process pauses after which it has caught up
-	behind     atomic.Bool              // this replica lags behind the log while others keep up
-	cutOff     atomic.Bool              // this replica reaches no worker while others do
-	diverged   chan raftnode.Divergence // buffered, capacity 1
-	lastChange atomic.Pointer[admin.Change]
-	moved      atomic.Pointer[raftnode.Moved] // the last leadership transfer requested through this replica
-	workers    workers
-	hour       func(context.Context) admin.TrafficHistory // see newTrafficHandler
-	entries    entries
-	library    library
-	chronicle  chronicle
-	answers    answers
-	observer   observer
+	addresses      admin.Addresses // excludes the cluster addresses; see listenAddresses
+	registry       *prometheus.Registry
+	accepting      atomic.Bool // all listeners accept connections
+	stopping       atomic.Bool // a graceful shutdown has started
+	hasState       atomic.Bool // the replica has a state to route with, though possibly a stale one
+	polls          readinessPolls
+	catchUp        catchUpState
+	handledPauses  atomic.Int64             // number of process pauses after which it has caught up
+	behind         atomic.Bool              // this replica lags behind the log while others keep up
+	cutOff         atomic.Bool              // this replica reaches no worker while others do
+	diverged       chan raftnode.Divergence // buffered, capacity 1
+	lastChange     atomic.Pointer[admin.Change]
+	lastTransfer   atomic.Pointer[raftnode.Moved] // the last leadership transfer requested through this replica
+	workers        workerView
+	trafficHistory func(context.Context) admin.TrafficHistory // see newTrafficHandler
+	entries        entryBuffer
+	archive        archiveCache
+	eventCache     eventCache
+	historyCache   historyCache
+	observer       observer
 }
 
 // New returns a Server. It opens nothing until Run is called.
 func New(o Options) *Server {
-	s := &Server{options: o, conf: o.Config, log: o.Logs.Logger, eventLog: o.Logs.Sheet(), start: time.Now(), registry: prometheus.NewRegistry(),
-		entries:      entries{dir: o.Config.Replica.DataDir, log: o.Logs.Logger},
+	s := &Server{options: o, cfg: o.Config, log: o.Logs.Logger, applyLog: o.Logs.Sheet(), start: time.Now(), registry: prometheus.NewRegistry(),
+		entries:      entryBuffer{dir: o.Config.Replica.DataDir, log: o.Logs.Logger},
 		observer:     observer{name: o.Config.Replica.Name},
 		certificates: newCertificates(o.Logs.Logger), diverged: make(chan raftnode.Divergence, 1)}
-	s.library.dir = o.Config.Replica.DataDir
-	s.chronicle = chronicle{entries: &s.entries, library: &s.library, log: s.log}
-	s.written.Store(o.Config)
-	s.learning.done = make(chan struct{})
+	s.archive.dir = o.Config.Replica.DataDir
+	s.eventCache = eventCache{entries: &s.entries, archive: &s.archive, log: s.log}
+	s.latestCfg.Store(o.Config)
+	s.catchUp.done = make(chan struct{})
 	return s
 }
 
@@ -128,18 +128,18 @@ func (s *Server) Run(ctx context.Context) error {
 	debug.SetTraceback("crash")
 	s.log.Info("starting", "version", s.options.Version, "config", s.options.ConfigFile)
 	s.supervisor = hostenv.OpenSupervisor(s.log)
-	if err := s.openBefore(ctx); err != nil {
+	if err := s.openOrAbort(ctx); err != nil {
 		return err
 	}
 
-	running := newTasks()
-	accessLog := newTasks() // stopped last, because the other tasks write to it
+	running := newTaskGroup()
+	accessLog := newTaskGroup() // stopped last, because the other tasks write to it
 	if s.access != nil {
 		accessLog.run("access log", s.access.Run)
 	}
 	running.run("replica", s.replica.Run)
-	running.run("first state", s.learn)
-	running.run("readiness", s.compare)
+	running.run("first state", s.runCatchUp)
+	running.run("readiness", s.watchReadiness)
 	running.run("traffic", s.proxy.Run)
 	running.run("mcmp", s.mcmp.Run)
 	running.run("admin", s.admin.Run)
@@ -151,22 +151,22 @@ func (s *Server) Run(ctx context.Context) error {
 		running.run("gossip", s.gossip.Run)
 	}
 	s.accepting.Store(true)
-	s.tellReady()
+	s.announceReady()
 	if s.supervisor != nil {
 		s.supervisor.Tell("READY=1")
-		running.run("service status", func(ctx context.Context) error { return s.supervisor.Follow(ctx, s.headline) })
+		running.run("service status", func(ctx context.Context) error { return s.supervisor.Follow(ctx, s.statusLine) })
 	}
 
-	failed := s.untilEnd(ctx, running)
+	failed := s.waitForStop(ctx, running)
 	began := time.Now()
-	defer endAtNextSignal(s.options.Logs, began)()
+	defer exitOnNextSignal(s.options.Logs, began)()
 	s.stopping.Store(true) // readiness checks fail from now on
 	readyDelay := s.readyDelay()
 	s.supervisor.Stopping(s.shutdownTimeout(readyDelay))
 	if failed != nil {
 		s.log.Error("stopping", "reason", failed)
 	} else {
-		s.stop(running, context.Cause(ctx), readyDelay)
+		s.shutDownGracefully(running, context.Cause(ctx), readyDelay)
 	}
 	running.stopAll()
 	if err := running.wait(); failed == nil {
@@ -182,7 +182,7 @@ func (s *Server) Run(ctx context.Context) error {
 
 // openOrAbort opens all components. If ctx is canceled in the meantime, it waits only briefly, so
 // that a hung disk cannot keep the process from exiting.
-func (s *Server) openBefore(ctx context.Context) error {
+func (s *Server) openOrAbort(ctx context.Context) error {
 	opened := make(chan error, 1)
 	go func() {
 		err := s.open()
@@ -200,7 +200,7 @@ func (s *Server) openBefore(ctx context.Context) error {
 	case err := <-opened:
 		return err
 	case <-time.After(3 * time.Second):
-		return fmt.Errorf("stopped while still opening the data directory %s", s.conf.Replica.DataDir)
+		return fmt.Errorf("stopped while still opening the data directory %s", s.cfg.Replica.DataDir)
 	}
 }
 
@@ -230,7 +230,7 @@ func (s *Server) close() {
 
 // listenAddresses returns the addresses of this replica. The advertised cluster addresses can
 // change at run time.
-func (s *Server) listens() admin.Addresses {
+func (s *Server) listenAddresses() admin.Addresses {
 	all := s.addresses
 	if s.gossip != nil {
 		all.Cluster, all.Gossip = s.replica.Address(), s.gossip.Addr()
@@ -239,18 +239,18 @@ func (s *Server) listens() admin.Addresses {
 }
 
 // announceReady reports that the replica is ready, with its listen addresses.
-func (s *Server) tellReady() {
+func (s *Server) announceReady() {
 	if s.options.Ready != nil {
-		s.options.Ready(s.listens(), len(s.replica.State().State.Nodes()))
+		s.options.Ready(s.listenAddresses(), len(s.replica.State().State.Nodes()))
 		return
 	}
 	s.log.Info("ready", "traffic", s.addresses.Traffic, "mcmp", s.addresses.MCMP, "admin", s.addresses.Admin,
-		"cluster", s.listens().Cluster, "gossip", s.listens().Gossip, "took", time.Since(s.start).Round(time.Millisecond))
+		"cluster", s.listenAddresses().Cluster, "gossip", s.listenAddresses().Gossip, "took", time.Since(s.start).Round(time.Millisecond))
 }
 
 // waitForStop returns nil when ctx is canceled, or the error of the first task that exits
 // unexpectedly.
-func (s *Server) untilEnd(ctx context.Context, running *tasks) error {
+func (s *Server) waitForStop(ctx context.Context, running *taskGroup) error {
 	for {
 		select {
 		case <-ctx.Done():
@@ -258,13 +258,13 @@ func (s *Server) untilEnd(ctx context.Context, running *tasks) error {
 		case err := <-running.failed:
 			return err
 		case o := <-s.diverged:
-			s.endRegistrations(running, o)
+			s.stopRegistrations(running, o)
 		}
 	}
 }
 
 // shutDownGracefully stops the components in an order that loses no request and no registration.
-func (s *Server) stop(running *tasks, reason error, readyDelay time.Duration) {
+func (s *Server) shutDownGracefully(running *taskGroup, reason error, readyDelay time.Duration) {
 	s.log.Info("stopping", "reason", reason, "in_flight", s.proxy.Stats().InFlight, "ready_delay", readyDelay.Round(time.Millisecond))
 	ctx, cancel := context.WithTimeout(context.Background(), s.shutdownTimeout(readyDelay))
 	defer cancel()
@@ -281,7 +281,7 @@ func (s *Server) stop(running *tasks, reason error, readyDelay time.Duration) {
 	}
 	done()
 	running.stop("mcmp")
-	drain, done := context.WithTimeout(ctx, s.conf.Replica.DrainTimeout)
+	drain, done := context.WithTimeout(ctx, s.cfg.Replica.DrainTimeout)
 	if err := s.proxy.Drain(drain); err != nil {
 		s.log.Warn("in-flight requests were aborted", "in_flight", s.proxy.Stats().InFlight, "error", err)
 	}
@@ -293,12 +293,12 @@ func (s *Server) stop(running *tasks, reason error, readyDelay time.Duration) {
 
 // shutdownTimeout returns the maximum duration of a graceful shutdown.
 func (s *Server) shutdownTimeout(readyDelay time.Duration) time.Duration {
-	return readyDelay + s.conf.Replica.DrainTimeout + 10*time.Second
+	return readyDelay + s.cfg.Replica.DrainTimeout + 10*time.Second
 }
 
 // exitOnNextSignal makes the next SIGINT or SIGTERM terminate the process immediately, until cancel
 // is called.
-func endAtNextSignal(log *logging.Log, began time.Time) (cancel func()) {
+func exitOnNextSignal(log *logging.Log, began time.Time) (cancel func()) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	done := make(chan struct{})

@@ -19,11 +19,11 @@ func CheckShared(c *config.Config) error {
 		return err
 	}
 	form := formCommand(c, len(c.Shared.Rules))
-	cmds := append([]fsm.Command{form}, firstWorkers(c)...)
+	cmds := append([]fsm.Command{form}, bootstrapWorkerCommands(c)...)
 	if err := checkEntrySize(cmds); err != nil {
 		return c.Refused(map[string]string{"shared.workers": err.Error()})
 	}
-	if err := refusedOf(emptyNewestState(), cmds); err != nil {
+	if err := firstRefusal(emptyNewestState(), cmds); err != nil {
 		return c.Refused(map[string]string{"shared": "the cluster would reject this configuration: " + err.Error()})
 	}
 	return nil

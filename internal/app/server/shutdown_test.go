@@ -150,7 +150,7 @@ func (s *blockingServer) block() {
 func TestPollingReadinessDelaysShutdown(t *testing.T) {
 	t.Parallel()
 	s := startBlockingServer(t)
-	if s.status(); s.readyDelay() != 0 {
+	if s.handleStatus(); s.readyDelay() != 0 {
 		t.Errorf("delay %v without a poller, want 0", s.readyDelay())
 	}
 	s.await("the replica is ready", func() bool { return s.get(s.addresses.Admin, "/health/ready").StatusCode == 200 })
@@ -182,7 +182,7 @@ func TestSaturatedPoolIsAProblem(t *testing.T) {
 	t.Parallel()
 	s := startBlockingServer(t, "upstream.pool.max_connections=1")
 	s.block()
-	status := s.status()
+	status := s.handleStatus()
 	if !slices.ContainsFunc(status.Problems, func(p admin.Problem) bool {
 		return p.Code == problem.PoolSaturated && p.Replica == "lb1" && strings.Contains(p.Detail, "worker w1") &&
 			strings.Contains(p.Detail, "upstream.pool.max_connections is 1")

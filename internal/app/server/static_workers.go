@@ -26,7 +26,7 @@ const everyHost = "*"
 
 // registrationCommands returns the commands that register or update the static worker w. was is its
 // current record, or nil if it is new.
-func registration(w config.Worker, was *fsm.Node) []fsm.Command {
+func registrationCommands(w config.Worker, was *fsm.Node) []fsm.Command {
 	w = w.Canonical("")
 	scheme, host, port := w.Address()
 	route, hosts := fsm.JVMRoute(w.Name), w.Hosts
@@ -61,7 +61,7 @@ func registration(w config.Worker, was *fsm.Node) []fsm.Command {
 }
 
 // staticWorkers returns the static workers of a state in their configuration form, by name.
-func fixedWorkers(s *fsm.State, defaultBalancer string) map[string]config.Worker {
+func staticWorkers(s *fsm.State, defaultBalancer string) map[string]config.Worker {
 	return staticWorkersOf(s.Nodes(), defaultBalancer)
 }
 
@@ -89,7 +89,7 @@ func staticWorkersOf(nodes []*fsm.Node, defaultBalancer string) map[string]confi
 }
 
 // sortedWorkers returns the workers sorted by name, so that two lists can be compared.
-func byName(all map[string]config.Worker) (list []config.Worker) {
+func sortedWorkers(all map[string]config.Worker) (list []config.Worker) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		list = append(list, all[name])
 	}
@@ -98,7 +98,7 @@ func byName(all map[string]config.Worker) (list []config.Worker) {
 
 // configuredWorkers returns configured workers in the same form as staticWorkers. defaultBalancer
 // must be the cluster's default balancer.
-func writtenWorkers(list []config.Worker, defaultBalancer string) map[string]config.Worker {
+func configuredWorkers(list []config.Worker, defaultBalancer string) map[string]config.Worker {
 	all := map[string]config.Worker{}
 	for _, w := range list {
 		all[w.Name] = w.Canonical(defaultBalancer)
@@ -107,21 +107,21 @@ func writtenWorkers(list []config.Worker, defaultBalancer string) map[string]con
 }
 
 // sameWorker reports whether two workers in canonical form are equal.
-func sameFixed(a, b config.Worker) bool { return a.String() == b.String() }
+func sameWorker(a, b config.Worker) bool { return a.String() == b.String() }
 
 // planStaticWorkers returns the commands that make the static workers in the state match
 // shared.workers in the configuration text, and the resulting changes. It returns nothing if the
 // key is absent. next holds the settings that are applied in the same change.
-func (o operator) arrange(text []byte, now *fsm.State, next *fsm.Settings) (cmds []fsm.Command, changes []admin.SettingChange, err error) {
+func (o operator) planStaticWorkers(text []byte, now *fsm.State, next *fsm.Settings) (cmds []fsm.Command, changes []admin.SettingChange, err error) {
 	conf, err := config.LoadSent("body", text)
 	if err != nil || !conf.Given("shared.workers") {
 		return nil, nil, err
 	}
-	are, wanted := fixedWorkers(now, next.DefaultBalancer), writtenWorkers(conf.Shared.Workers, next.DefaultBalancer)
+	are, wanted := staticWorkers(now, next.DefaultBalancer), configuredWorkers(conf.Shared.Workers, next.DefaultBalancer)
 	change := func(name, from, to string) {
 		changes = append(changes, admin.SettingChange{Key: "shared.workers[" + name + "]", From: cmp.Or(from, "none"), To: cmp.Or(to, "none")})
 	}
-	for _, w := range byName(are) {
+	for _, w := range sortedWorkers(are) {
 		if _, stays := wanted[w.Name]; !stays {
 			change(w.Name, w.String(), "")
 			cmds = append(cmds, fsm.Command{Op: fsm.OpDrop, Route: fsm.JVMRoute(w.Name), Reason: "not in shared.workers"})
@@ -133,16 +133,16 @@ func (o operator) arrange(text []byte, now *fsm.State, next *fsm.Settings) (cmds
 		switch {
 		case !known:
 			change(w.Name, "", w.String())
-		case !sameFixed(is, w):
+		case !sameWorker(is, w):
 			change(w.Name, is.String(), w.String())
 		default:
 			continue
 		}
-		cmds = append(cmds, registration(w, now.Node(fsm.JVMRoute(w.Name)))...)
+		cmds = append(cmds, registrationCommands(w, now.Node(fsm.JVMRoute(w.Name)))...)
 	}
 	if len(cmds) > 0 { // workers that are already registered stay when a limit is lowered
 		if err := checkWorkerLimits(conf, config.SharedLimits{Workers: next.MaxWorkers, AliasesPerWorker: next.MaxAliases, ContextsPerWorker: next.MaxContexts}); err != nil {
-			return nil, nil, wrongKey(err)
+			return nil, nil, invalidKeyError(err)
 		}
 	}
 	return cmds, changes, nil
@@ -150,10 +150,10 @@ func (o operator) arrange(text []byte, now *fsm.State, next *fsm.Settings) (cmds
 
 // addStaticWorker registers or updates the static worker described by item, an element of
 // shared.workers.
-func (o operator) add(ctx context.Context, item []byte, replace bool, by, source string) (admin.Added, error) {
+func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool, by, source string) (admin.Added, error) {
 	w, err := config.LoadWorker(item)
 	if err != nil {
-		return admin.Added{}, wrongKey(err)
+		return admin.Added{}, invalidKeyError(err)
 	}
 	now, _, err := o.read(ctx)
 	if err != nil {
@@ -161,11 +161,11 @@ func (o operator) add(ctx context.Context, item []byte, replace bool, by, source
 	}
 	balancer := now.Settings().DefaultBalancer
 	w = w.Canonical(balancer)
-	out := admin.Added{Route: w.Name, URL: w.URL, Contexts: w.Contexts, FileDiffers: fileDiffers(o.written(), w, balancer), Also: []string{}}
+	out := admin.Added{Route: w.Name, URL: w.URL, Contexts: w.Contexts, FileDiffers: fileDiffers(o.latestCfg(), w, balancer), Also: []string{}}
 	all := staticWorkersOf(relatedNodes(now, w), balancer)
 	is, known := all[w.Name]
 	var cookie *config.Worker // a worker in the same balancer that uses a different cookie
-	for _, other := range byName(all) {
+	for _, other := range sortedWorkers(all) {
 		if other.Name == w.Name {
 			continue
 		}
@@ -177,21 +177,21 @@ func (o operator) add(ctx context.Context, item []byte, replace bool, by, source
 		}
 	}
 	switch {
-	case known && sameFixed(is, w):
+	case known && sameWorker(is, w):
 	case known && !replace:
 		return out, &admin.Refused{Detail: fmt.Sprintf("%s already exists with the URL %s. To change it, use --replace (API: ?replace=true)", w.Name, is.URL)}
 	case cookie != nil:
 		return out, &admin.Refused{Detail: fmt.Sprintf("this balancer uses the session cookie %s, set by worker %s: use the same cookie or a different balancer", cookie.SessionCookie, cookie.Name)}
 	default:
-		if err := o.free(ctx, now, w); err != nil {
+		if err := o.checkConflicts(ctx, now, w); err != nil {
 			return out, err
 		}
-		if out.Index, err = o.together(ctx, now, registration(w, now.Node(fsm.JVMRoute(w.Name))), by, source, false); err != nil {
+		if out.Index, err = o.proposeAtomically(ctx, now, registrationCommands(w, now.Node(fsm.JVMRoute(w.Name))), by, source, false); err != nil {
 			return out, err
 		}
 		out.Replaced = known
 	}
-	if out.Trouble = o.trouble(ctx, fsm.JVMRoute(w.Name)); o.needsTLS(ctx, w) {
+	if out.Trouble = o.probeWorker(ctx, fsm.JVMRoute(w.Name)); o.needsTLS(ctx, w) {
 		out.Trouble = w.URL + " expects TLS: its URL must start with https://"
 	}
 	return out, nil
@@ -212,12 +212,12 @@ func relatedNodes(s *fsm.State, w config.Worker) []*fsm.Node {
 // differently.
 func fileDiffers(c *config.Config, w config.Worker, defaultBalancer string) bool {
 	i := slices.IndexFunc(c.Shared.Workers, func(in config.Worker) bool { return in.Name == w.Name })
-	return c.Given("shared.workers") && (i < 0 || !sameFixed(c.Shared.Workers[i].Canonical(defaultBalancer), w))
+	return c.Given("shared.workers") && (i < 0 || !sameWorker(c.Shared.Workers[i].Canonical(defaultBalancer), w))
 }
 
 // invalidKeyError converts a configuration error to an InvalidRequestError for its first invalid
 // key.
-func wrongKey(err error) error {
+func invalidKeyError(err error) error {
 	bad := admin.InvalidRequestError{Err: err}
 	if all, ok := errors.AsType[config.Errors](err); ok {
 		first := all.List[0]
@@ -229,7 +229,7 @@ func wrongKey(err error) error {
 
 // checkConflicts returns an error if the name or address of w belongs to an MCMP worker, or if the
 // address belongs to a replica.
-func (o operator) free(ctx context.Context, now *fsm.State, w config.Worker) error {
+func (o operator) checkConflicts(ctx context.Context, now *fsm.State, w config.Worker) error {
 	scheme, host, port := w.Address()
 	for _, n := range now.Nodes() {
 		if n.Removed != 0 || n.Config.Fixed {
@@ -252,7 +252,7 @@ func (o operator) free(ctx context.Context, now *fsm.State, w config.Worker) err
 }
 
 // probeWorker returns why this replica cannot reach a worker, or "" if it can.
-func (o operator) trouble(ctx context.Context, r fsm.JVMRoute) string {
+func (o operator) probeWorker(ctx context.Context, r fsm.JVMRoute) string {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	_ = o.proxy.Check(ctx, r) // Reachable returns the result
@@ -272,7 +272,7 @@ func (o operator) needsTLS(ctx context.Context, w config.Worker) bool {
 
 // awaitNewestSchema waits briefly for the newest schema version, which a new cluster adopts within
 // a second.
-func (o operator) raised(ctx context.Context, now *fsm.State) *fsm.State {
+func (o operator) awaitNewestSchema(ctx context.Context, now *fsm.State) *fsm.State {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	for now.Schema() < fsm.SchemaVersion && syncutil.Sleep(ctx, 20*time.Millisecond) == nil {
@@ -285,13 +285,13 @@ func (o operator) raised(ctx context.Context, now *fsm.State) *fsm.State {
 // refusals are returned immediately, also during a rolling upgrade.
 func dependsOnSchema(refusal error, now *fsm.State, cmds []fsm.Command) bool {
 	upgraded, _ := fsm.Preview(now, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
-	later := refusedOf(upgraded, cmds)
+	later := firstRefusal(upgraded, cmds)
 	return later == nil || later.Error() != refusal.Error()
 }
 
 // firstRefusal returns an error for the first command that the state would reject, or nil if it
 // would accept all.
-func refusedOf(s *fsm.State, cmds []fsm.Command) error {
+func firstRefusal(s *fsm.State, cmds []fsm.Command) error {
 	for _, c := range cmds {
 		next, res := fsm.Preview(s, c)
 		if why := cmp.Or(s.NotYet(&c), res.Mess); why != "" {
@@ -304,7 +304,7 @@ func refusedOf(s *fsm.State, cmds []fsm.Command) error {
 
 // proposeAtomically proposes an operator's commands as one entry. If any of them would be rejected,
 // none is proposed.
-func (o operator) together(ctx context.Context, now *fsm.State, cmds []fsm.Command, by, source string, dry bool) (uint64, error) {
+func (o operator) proposeAtomically(ctx context.Context, now *fsm.State, cmds []fsm.Command, by, source string, dry bool) (uint64, error) {
 	for i := range cmds {
 		c := &cmds[i]
 		c.Origin, c.Replica, c.Source, c.By = fsm.FromOperator, o.name, source, by
@@ -312,16 +312,16 @@ func (o operator) together(ctx context.Context, now *fsm.State, cmds []fsm.Comma
 	if err := checkEntrySize(cmds); err != nil {
 		return 0, &admin.Refused{Detail: err.Error()}
 	}
-	no := refusedOf(now, cmds)
+	no := firstRefusal(now, cmds)
 	if no != nil && dependsOnSchema(no, now, cmds) {
-		no = refusedOf(o.raised(ctx, now), cmds)
+		no = firstRefusal(o.awaitNewestSchema(ctx, now), cmds)
 	}
 	if no != nil || dry {
 		return 0, no
 	}
 	index, err := o.replica.ProposeAll(ctx, cmds)
 	if err != nil {
-		return 0, plain(err)
+		return 0, explainProposeError(err)
 	}
 	for _, c := range cmds { // a concurrent change may have been committed first
 		if n := o.replica.State().State.Node(c.Route); c.Op == fsm.OpConfig && (n == nil || n.Config.URL() != c.Config.URL() || !n.Config.Fixed) {
@@ -333,9 +333,9 @@ func (o operator) together(ctx context.Context, now *fsm.State, cmds []fsm.Comma
 
 // bootstrapWorkerCommands returns the commands that register the configured static workers when the
 // cluster is formed.
-func firstWorkers(c *config.Config) (cmds []fsm.Command) {
+func bootstrapWorkerCommands(c *config.Config) (cmds []fsm.Command) {
 	for _, w := range c.Shared.Workers {
-		for _, cmd := range registration(w, nil) {
+		for _, cmd := range registrationCommands(w, nil) {
 			cmd.Origin, cmd.Replica, cmd.Source = fsm.FromSystem, c.Replica.Name, "shared.workers"
 			cmds = append(cmds, cmd)
 		}

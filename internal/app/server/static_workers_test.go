@@ -12,10 +12,10 @@ import (
 
 // newestState returns the state of a new cluster with the newest schema version.
 func newestState(t *testing.T) *fsm.State {
-	return applied(t, fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
+	return mustApply(t, fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
 }
 
-func applied(t *testing.T, s *fsm.State, cmds ...fsm.Command) *fsm.State {
+func mustApply(t *testing.T, s *fsm.State, cmds ...fsm.Command) *fsm.State {
 	t.Helper()
 	for i := range cmds {
 		cmds[i].Origin = fsm.FromOperator
@@ -33,7 +33,7 @@ func applied(t *testing.T, s *fsm.State, cmds ...fsm.Command) *fsm.State {
 }
 
 // Every key of shared.workers round-trips through the state, and changing one key affects no other.
-func TestFixedWorkersInTheLog(t *testing.T) {
+func TestStaticWorkerKeysRoundTrip(t *testing.T) {
 	const base = "name: api-1, url: http://Backend:9000/, contexts: [/b/, /a], hosts: [Shop.example]"
 	load := func(items ...string) []byte {
 		text := "shared:\n  workers:\n"
@@ -46,12 +46,12 @@ func TestFixedWorkersInTheLog(t *testing.T) {
 	s := newestState(t)
 	arrange := func(text []byte) []string {
 		t.Helper()
-		cmds, changes, err := o.arrange(text, s, s.Settings())
+		cmds, changes, err := o.planStaticWorkers(text, s, s.Settings())
 		if err != nil {
 			t.Fatalf("%s\n%v", text, err)
 		}
 		if len(cmds) > 0 {
-			s = applied(t, s, cmds...)
+			s = mustApply(t, s, cmds...)
 		}
 		var lines []string
 		for _, c := range changes {
@@ -89,7 +89,7 @@ func TestFixedWorkersInTheLog(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if is, want := fixedWorkers(s, "mycluster"), writtenWorkers(conf.Shared.Workers, "mycluster"); !reflect.DeepEqual(is, want) {
+		if is, want := staticWorkers(s, "mycluster"), configuredWorkers(conf.Shared.Workers, "mycluster"); !reflect.DeepEqual(is, want) {
 			t.Errorf("the log has\n%+v, not\n%+v", is, want)
 		}
 	}
@@ -97,9 +97,9 @@ func TestFixedWorkersInTheLog(t *testing.T) {
 
 // shared.workers never affects MCMP workers, and omitting the key leaves static workers unchanged.
 // Removals come before additions, to free capacity.
-func TestArrangeWorkers(t *testing.T) {
+func TestPlanStaticWorkersIgnoresMCMPWorkers(t *testing.T) {
 	o := operator{}
-	s := applied(t, newestState(t), fsm.Command{Op: fsm.OpConfig, Route: "app-1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}})
+	s := mustApply(t, newestState(t), fsm.Command{Op: fsm.OpConfig, Route: "app-1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}})
 	for _, x := range []struct{ text, want string }{
 		{"shared: {workers: [{name: a, url: http://10.0.0.2}, {name: b, url: http://10.0.0.3}]}", "CONFIG a ENABLE a STATUS a CONFIG b ENABLE b STATUS b"},
 		{"shared: {no_context_status: 410}", ""},
@@ -114,7 +114,7 @@ func TestArrangeWorkers(t *testing.T) {
 		}
 		next := *s.Settings()
 		next.DefaultBalancer = conf.Shared.DefaultBalancer
-		cmds, _, err := o.arrange([]byte(x.text), s, &next)
+		cmds, _, err := o.planStaticWorkers([]byte(x.text), s, &next)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -125,7 +125,7 @@ func TestArrangeWorkers(t *testing.T) {
 		if strings.Join(got, " ") != x.want {
 			t.Errorf("%s: %q, want %q", x.text, got, x.want)
 		}
-		s = applied(t, s, append([]fsm.Command{{Op: fsm.OpSettings, Settings: &next}}, cmds...)...)
+		s = mustApply(t, s, append([]fsm.Command{{Op: fsm.OpSettings, Settings: &next}}, cmds...)...)
 	}
 	if n := s.Node("app-1"); n == nil || n.Removed != 0 {
 		t.Error("app-1 is gone")
@@ -136,12 +136,12 @@ func TestArrangeWorkers(t *testing.T) {
 }
 
 // A new cluster registers the workers in the configuration file.
-func TestFirstWorkers(t *testing.T) {
+func TestBootstrapRegistersConfiguredWorkers(t *testing.T) {
 	conf, err := config.Load(config.Source{Set: []string{"shared.workers[0].name=a", "shared.workers[0].url=https://10.0.0.2"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := applied(t, newestState(t), firstWorkers(conf)...)
+	s := mustApply(t, newestState(t), bootstrapWorkerCommands(conf)...)
 	n := s.Node("a")
 	if n == nil || n.New || n.Load != 100 || n.Config.URL() != "https://10.0.0.2:443" || !slices.Equal(n.VHosts[0].Aliases, []string{"*"}) {
 		t.Errorf("%+v", n)

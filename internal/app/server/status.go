@@ -19,23 +19,23 @@ import (
 )
 
 // handleStatus implements GET /api/v1/status.
-func (s *Server) status() admin.Status {
+func (s *Server) handleStatus() admin.Status {
 	// Peer reports can be a second old, and many entries can be applied in a second, so request
 	// fresh ones.
 	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
 	s.replica.Ask(ctx)
 	cancel()
-	return s.known()
+	return s.currentStatus()
 }
 
 // statusLine returns the first line of `quorate status`.
-func (s *Server) headline() string {
-	now := s.known()
+func (s *Server) statusLine() string {
+	now := s.currentStatus()
 	return textfmt.Plain(statusline.Of(&now, time.Now(), false)) // no colours, because systemctl prints it
 }
 
 // currentStatus returns the status based on the latest peer reports, without querying the peers.
-func (s *Server) known() admin.Status {
+func (s *Server) currentStatus() admin.Status {
 	k := s.replica.Status()
 	out := admin.Status{
 		Cluster: admin.Cluster{
@@ -47,7 +47,7 @@ func (s *Server) known() admin.Status {
 		},
 		Replica: admin.Self{
 			ID:           s.replica.ID(),
-			Name:         s.conf.Replica.Name,
+			Name:         s.cfg.Replica.Name,
 			Role:         k.Role,
 			Voter:        k.Voter,
 			Version:      s.options.Version,
@@ -58,7 +58,7 @@ func (s *Server) known() admin.Status {
 			LastIndex:    k.LastIndex,
 			FirstIndex:   k.FirstIndex,
 			StateHash:    k.StateHash.String(),
-			Addresses:    s.listens(),
+			Addresses:    s.listenAddresses(),
 		},
 		Replicas:   []admin.Replica{},
 		Problems:   []admin.Problem{},
@@ -69,13 +69,13 @@ func (s *Server) known() admin.Status {
 		out.Cluster.LeaderSince = &since
 	}
 	if k.Waiting != nil {
-		out.Cluster.Forming = s.forming(k.Waiting)
+		out.Cluster.Forming = s.formingStatus(k.Waiting)
 	}
 	members := s.replica.Members()
 	for _, m := range members {
 		out.Replicas = append(out.Replicas, memberOf(m, out.Replica))
 	}
-	for _, p := range slices.Concat(s.membership(), s.differences(members), expiries(members, time.Now()), overLimits(s.replica.State().State), refusals(members, time.Now()),
+	for _, p := range slices.Concat(s.membershipProblems(), s.driftProblems(members), expiryProblems(members, time.Now()), overLimitProblems(s.replica.State().State), refusalProblems(members, time.Now()),
 		saturationProblems(members, time.Now())) {
 		if p.Code == problem.Lagging && slices.ContainsFunc(out.Replicas, func(r admin.Replica) bool { return r.Name == p.Replica && r.Reachable && !r.Ready }) {
 			p.Detail += ", not ready"
@@ -84,21 +84,21 @@ func (s *Server) known() admin.Status {
 	}
 
 	state := s.replica.State().State
-	out.Workers.Holds = append(history.ApplicationsOf(state), intents(state)...)
-	var standings []standing
+	out.Workers.Holds = append(history.ApplicationsOf(state), workerIntents(state)...)
+	var standings []workerStatus
 	nodes := s.proxy.Table().Nodes()
 	for _, n := range nodes {
-		standings = append(standings, s.workers.standing(n.Record(), members))
+		standings = append(standings, s.workers.clusterStatus(n.Record(), members))
 	}
-	count(standings, &out.Workers)
-	d := countDeployed(nodes, s.deployed.Load())
-	s.deployed.Store(d)
+	sumWorkers(standings, &out.Workers)
+	d := countDeployed(nodes, s.deployCounts.Load())
+	s.deployCounts.Store(d)
 	out.Workers.Contexts, out.Workers.Applications = d.contexts, d.applications
 	if k.ClusterID != "" {
-		out.Problems = append(unserved(standings, state.Settings().UseAlias != "false"), out.Problems...)
+		out.Problems = append(availabilityProblems(standings, state.Settings().UseAlias != "false"), out.Problems...)
 	}
-	out.Cluster.FailureTolerance = max(0, k.Tolerance-unwritable(&out))
-	out.Cluster.Healthy = k.ClusterID != "" && k.Leader != "" && !slices.ContainsFunc(out.Problems, degrades)
+	out.Cluster.FailureTolerance = max(0, k.Tolerance-countUnwritableVoters(&out))
+	out.Cluster.Healthy = k.ClusterID != "" && k.Leader != "" && !slices.ContainsFunc(out.Problems, degradesCluster)
 
 	t := s.proxy.Stats()
 	out.Traffic = admin.Traffic{
@@ -111,9 +111,9 @@ func (s *Server) known() admin.Status {
 }
 
 // sumWorkers adds the workers to sums.
-func count(workers []standing, sums *admin.WorkerSums) {
+func sumWorkers(workers []workerStatus, sums *admin.WorkerSums) {
 	for _, at := range workers {
-		if slices.Contains(troubled, at.status) {
+		if slices.Contains(unhealthyStatuses, at.status) {
 			sums.Trouble = append(sums.Trouble, admin.WorkerTrouble{Route: string(at.node.Route), Status: at.status, Why: at.why})
 		}
 		sums.Total++
@@ -126,7 +126,7 @@ func count(workers []standing, sums *admin.WorkerSums) {
 
 // countUnwritableVoters returns the number of reachable voters that cannot write to disk, and
 // therefore do not contribute to a quorum.
-func unwritable(s *admin.Status) (voters int) {
+func countUnwritableVoters(s *admin.Status) (voters int) {
 	for _, r := range s.Replicas {
 		if r.Voter && r.Reachable && slices.ContainsFunc(s.Problems, func(p admin.Problem) bool {
 			return p.Replica == r.Name && (p.Code == problem.DiskFull || p.Code == problem.DiskFails || p.Code == problem.DiskSlow)
@@ -139,16 +139,16 @@ func unwritable(s *admin.Status) (voters int) {
 
 // warnIgnoredSharedKeys logs the shared keys in this replica's configuration file that have no
 // effect. Operators may expect a reload or restart to apply them, as it does for other keys.
-func (s *Server) warnOfShared() {
-	if keys := s.sharedKeys(); len(keys) > 0 {
+func (s *Server) warnIgnoredSharedKeys() {
+	if keys := s.sharedKeyDrift(); len(keys) > 0 {
 		s.log.Warn("shared keys of the file have no effect", "keys", slices.Sorted(maps.Keys(keys)), "do", "quorate config apply FILE")
 	}
 }
 
 // unhealthyStatuses are the worker statuses that `quorate status` lists individually.
-var troubled = []string{route.StatusSlow, route.StatusSuspect, statusUnreachable}
+var unhealthyStatuses = []string{route.StatusSlow, route.StatusSuspect, statusUnreachable}
 
-func (s *Server) forming(w *raftnode.Waiting) *admin.Forming {
+func (s *Server) formingStatus(w *raftnode.Waiting) *admin.Forming {
 	f := &admin.Forming{Found: w.Have, Expected: w.Want, Why: w.Why, Silent: []admin.SilentSeed{}}
 	if s.gossip != nil {
 		for _, x := range s.gossip.SilentSeeds() {
@@ -158,7 +158,7 @@ func (s *Server) forming(w *raftnode.Waiting) *admin.Forming {
 	return f
 }
 
-func degrades(p admin.Problem) bool { return problem.Of(p.Code).Degrades }
+func degradesCluster(p admin.Problem) bool { return problem.Of(p.Code).Degrades }
 
 func memberOf(m raftnode.Member, self admin.Self) admin.Replica {
 	r := admin.Replica{
@@ -191,30 +191,30 @@ func memberOf(m raftnode.Member, self admin.Self) admin.Replica {
 
 // settingsDrift caches the result of differentSettings for one configuration and one version of the
 // replicated settings.
-type compared struct {
-	conf *config.Config
-	log  *fsm.Settings
-	keys map[string]string
+type settingsDrift struct {
+	cfg      *config.Config
+	settings *fsm.Settings
+	keys     map[string]string
 }
 
 // sharedKeyDrift returns the shared keys whose value in this replica's configuration differs from
 // the cluster's, each with a description of both values. It is called every second and comparing
 // thousands of rules is slow, so the comparisons are cached.
-func (s *Server) sharedKeys() map[string]string {
+func (s *Server) sharedKeyDrift() map[string]string {
 	if s.replica.ClusterID() == "" {
 		return nil
 	}
-	conf, now := s.written.Load(), s.replica.State().State
+	conf, now := s.latestCfg.Load(), s.replica.State().State
 	keys := s.differentSettings(conf, now.Settings())
 	if others := s.workerDrift.differences(conf, now); len(others) > 0 {
 		keys = maps.Clone(keys)
-		keys[others[0].Key] = inFileAndLog(others[0])
+		keys[others[0].Key] = describeDrift(others[0])
 	}
 	return keys
 }
 
 func (s *Server) differentSettings(conf *config.Config, log *fsm.Settings) map[string]string {
-	if last := s.compared.Load(); last != nil && last.conf == conf && last.log == log {
+	if last := s.settingsDrift.Load(); last != nil && last.cfg == conf && last.settings == log {
 		return last.keys
 	}
 	own := settingsOf(conf.Shared, conf.Voters())
@@ -224,25 +224,25 @@ func (s *Server) differentSettings(conf *config.Config, log *fsm.Settings) map[s
 			continue // auto means the number with which the cluster was formed
 		}
 		if conf.Given(d.Key) {
-			keys[d.Key] = inFileAndLog(d)
+			keys[d.Key] = describeDrift(d)
 		}
 	}
-	s.compared.Store(&compared{conf, log, keys})
+	s.settingsDrift.Store(&settingsDrift{conf, log, keys})
 	return keys
 }
 
-func inFileAndLog(d config.Difference) string {
+func describeDrift(d config.Difference) string {
 	here, there := textfmt.Differing(d.A, d.B)
 	return fmt.Sprintf("%s in its file, %s in the cluster", here, there)
 }
 
 // driftProblems returns a problem for each shared key that differs on any replica.
-func (s *Server) differences(members []raftnode.Member) []raftnode.Problem {
+func (s *Server) driftProblems(members []raftnode.Member) []raftnode.Problem {
 	var problems []raftnode.Problem
 	for _, m := range members {
 		keys, since := m.Report.Shared, m.Report.StartedAt
 		if m.Self {
-			keys, since = s.sharedKeys(), s.start
+			keys, since = s.sharedKeyDrift(), s.start
 		}
 		for _, key := range slices.Sorted(maps.Keys(keys)) {
 			problems = append(problems, raftnode.Problem{Code: problem.ConfigDiffers, Replica: m.Name, Detail: key + ": " + keys[key], Since: since})
@@ -252,11 +252,11 @@ func (s *Server) differences(members []raftnode.Member) []raftnode.Problem {
 }
 
 // overLimitProblems returns a problem for each limit that a worker exceeds, up to a fixed maximum.
-func overLimits(st *fsm.State) (problems []raftnode.Problem) {
-	const most = 10
+func overLimitProblems(st *fsm.State) (problems []raftnode.Problem) {
+	const limit = 10
 	for _, n := range st.Nodes() {
 		for _, m := range history.MissingOf(n) {
-			if len(problems) == most {
+			if len(problems) == limit {
 				return problems
 			}
 			problems = append(problems, raftnode.Problem{Code: problem.OverLimit, Detail: "worker " + string(n.Route) + ": " + m.String(), Since: m.Since})
@@ -267,7 +267,7 @@ func overLimits(st *fsm.State) (problems []raftnode.Problem) {
 
 // expiryProblems returns a problem for each certificate on any replica that has expired or expires
 // soon.
-func expiries(members []raftnode.Member, now time.Time) []raftnode.Problem {
+func expiryProblems(members []raftnode.Member, now time.Time) []raftnode.Problem {
 	var problems []raftnode.Problem
 	for _, m := range members {
 		for _, file := range slices.Sorted(maps.Keys(m.Report.Certificates)) {
@@ -276,7 +276,7 @@ func expiries(members []raftnode.Member, now time.Time) []raftnode.Problem {
 			if end.Before(now) {
 				when = "expired " + textfmt.Duration(now.Sub(end)) + " ago"
 			}
-			problems = append(problems, raftnode.Problem{Code: problem.CertificateExpires, Replica: m.Name, Detail: "certificate " + file + " " + when, Since: end.Add(-endSoon)})
+			problems = append(problems, raftnode.Problem{Code: problem.CertificateExpires, Replica: m.Name, Detail: "certificate " + file + " " + when, Since: end.Add(-expiryWarning)})
 		}
 	}
 	return problems
@@ -285,13 +285,13 @@ func expiries(members []raftnode.Member, now time.Time) []raftnode.Problem {
 // membershipProblems returns the problems of the Raft cluster, and one for each replica of another
 // cluster that appears in gossip. A removed replica reports only its removal, because its view of
 // the others is no longer meaningful.
-func (s *Server) membership() []raftnode.Problem {
+func (s *Server) membershipProblems() []raftnode.Problem {
 	if s.replica.IsRemoved() {
-		return []raftnode.Problem{{Code: problem.Removed, Replica: s.conf.Replica.Name, Detail: "was removed from the cluster"}}
+		return []raftnode.Problem{{Code: problem.Removed, Replica: s.cfg.Replica.Name, Detail: "was removed from the cluster"}}
 	}
 	list := s.replica.Problems()
 	mine := s.replica.ClusterID()
-	for _, h := range s.hints() {
+	for _, h := range s.gossipHints() {
 		if mine != "" && h.ClusterID != "" && h.ClusterID != mine {
 			list = append(list, raftnode.Problem{Code: problem.OtherCluster, Replica: h.Name, Detail: "belongs to another cluster, " + textfmt.ShortID(h.ClusterID)})
 		}

@@ -15,39 +15,39 @@ import (
 // statusAt implements GET /api/v1/status for an earlier point in time. The registrations come from
 // the Raft log; leadership and reachability come from this replica's observations.
 func (s *Server) statusAt(moment string) (admin.Status, error) {
-	p, err := s.pastAt(moment)
+	p, err := s.routingAt(moment)
 	if err != nil {
 		return admin.Status{}, err
 	}
 	out := admin.Status{
 		At:       &p.Moment,
-		Notes:    append(p.doubts, p.reached),
+		Notes:    append(p.Warnings, p.reached),
 		Cluster:  admin.Cluster{ID: s.replica.ClusterID()},
-		Replica:  admin.Self{ID: s.replica.ID(), Name: s.conf.Replica.Name, AppliedIndex: p.Index, StateHash: p.state.Hash().String()},
+		Replica:  admin.Self{ID: s.replica.ID(), Name: s.cfg.Replica.Name, AppliedIndex: p.Index, StateHash: p.State.Hash().String()},
 		Replicas: []admin.Replica{},
 		Problems: []admin.Problem{},
 	}
-	workers := standingsAt(p)
-	count(workers, &out.Workers)
+	workers := workerStatusesAt(p)
+	sumWorkers(workers, &out.Workers)
 	d := countDeployed(p.table.Nodes(), nil)
 	out.Workers.Contexts, out.Workers.Applications = d.contexts, d.applications
-	out.Workers.Holds = append(history.ApplicationsOf(p.state), intents(p.state)...)
-	out.Problems = append(out.Problems, unserved(workers, p.state.Settings().UseAlias != "false")...)
-	if leader, silent, known := s.entries.replicasAt(p.at); known {
-		list, _ := s.entries.sightsFrom(0)
-		replicasThen(&out, membersAt(s.replica.Members(), list, p.at), leader, silent)
+	out.Workers.Holds = append(history.ApplicationsOf(p.State), workerIntents(p.State)...)
+	out.Problems = append(out.Problems, availabilityProblems(workers, p.State.Settings().UseAlias != "false")...)
+	if leader, silent, known := s.entries.replicasAt(p.Instant); known {
+		list, _ := s.entries.observationsFrom(0)
+		fillHistoricalReplicas(&out, membersAt(s.replica.Members(), list, p.Instant), leader, silent)
 	} else {
-		out.Notes = append(out.Notes, s.conf.Replica.Name+" started later and does not know which replica was the leader at that time")
+		out.Notes = append(out.Notes, s.cfg.Replica.Name+" started later and does not know which replica was the leader at that time")
 	}
-	out.Cluster.Healthy = out.Cluster.Leader != "" && !slices.ContainsFunc(out.Problems, degrades)
+	out.Cluster.Healthy = out.Cluster.Leader != "" && !slices.ContainsFunc(out.Problems, degradesCluster)
 	return out, nil
 }
 
 // workerStatusesAt returns the status of each worker as this replica saw it at that time.
-func standingsAt(p *past) (list []standing) {
+func workerStatusesAt(p *historicalRouting) (list []workerStatus) {
 	for _, n := range p.table.Nodes() {
-		as := p.table.Standing(fsm.JVMRoute(n.Route), p.at.UnixMilli())
-		list = append(list, standing{node: n.Record(), status: as.Status, why: as.Why, since: time.UnixMilli(n.Record().Modified),
+		as := p.table.Standing(fsm.JVMRoute(n.Route), p.Instant.UnixMilli())
+		list = append(list, workerStatus{node: n.Record(), status: as.Status, why: as.Why, since: time.UnixMilli(n.Record().Modified),
 			usable: as.Usable && as.Status != route.StatusSuspect})
 	}
 	return list
@@ -73,7 +73,7 @@ func membersAt(now []raftnode.Member, seen []admin.Event, at time.Time) []raftno
 }
 
 // fillHistoricalReplicas fills in the leader and the replicas of a historical status.
-func replicasThen(out *admin.Status, members []raftnode.Member, leader admin.Event, silent map[string]admin.Event) {
+func fillHistoricalReplicas(out *admin.Status, members []raftnode.Member, leader admin.Event, silent map[string]admin.Event) {
 	k := &out.Cluster
 	k.Leader, k.Term = leader.Peer, leader.Term
 	if k.Leader != "" {

@@ -10,17 +10,17 @@ import (
 
 // taskGroup runs goroutines until they are stopped. Each task has its own name and context, because
 // the shutdown order matters.
-type tasks struct {
+type taskGroup struct {
 	group  errgroup.Group
 	cancel map[string]context.CancelFunc
 	failed chan error // receives the error of the first task that exits unexpectedly
 }
 
-func newTasks() *tasks {
-	return &tasks{cancel: map[string]context.CancelFunc{}, failed: make(chan error, 1)}
+func newTaskGroup() *taskGroup {
+	return &taskGroup{cancel: map[string]context.CancelFunc{}, failed: make(chan error, 1)}
 }
 
-func (t *tasks) run(name string, run func(context.Context) error) {
+func (t *taskGroup) run(name string, run func(context.Context) error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	t.cancel[name] = cancel
 	t.group.Go(func() error {
@@ -42,13 +42,13 @@ func (t *tasks) run(name string, run func(context.Context) error) {
 }
 
 // stop cancels a task without waiting for it to exit.
-func (t *tasks) stop(name string) { t.cancel[name]() }
+func (t *taskGroup) stop(name string) { t.cancel[name]() }
 
-func (t *tasks) stopAll() {
+func (t *taskGroup) stopAll() {
 	for _, cancel := range t.cancel {
 		cancel()
 	}
 }
 
 // wait blocks until all tasks have exited and returns the first error.
-func (t *tasks) wait() error { return t.group.Wait() }
+func (t *taskGroup) wait() error { return t.group.Wait() }

@@ -9,7 +9,7 @@ import (
 
 // leaderSpans returns the leadership periods between from and to. seen holds this replica's
 // observations, oldest first.
-func leadersIn(seen []admin.Event, from, to time.Time) []admin.Span {
+func leaderSpans(seen []admin.Event, from, to time.Time) []admin.Span {
 	list := []admin.Span{}
 	for _, v := range seen {
 		if v.Op != "LEADER" {
@@ -20,13 +20,13 @@ func leadersIn(seen []admin.Event, from, to time.Time) []admin.Span {
 		}
 		list = append(list, admin.Span{Name: v.Peer, Detail: v.Detail, From: v.Time})
 	}
-	return within(list, from, to)
+	return overlappingSpans(list, from, to)
 }
 
 // unreachableSpans returns the periods between from and to in which workers and replicas were
 // unreachable from this replica. news holds events from the Raft log, which end the period of a
 // worker that was removed without recovering.
-func lostIn(seen, news []admin.Event, from, to time.Time) []admin.Span {
+func unreachableSpans(seen, news []admin.Event, from, to time.Time) []admin.Span {
 	list := []admin.Span{}
 	open := map[string]int{} // index in list, by name
 	for _, v := range seen {
@@ -43,7 +43,7 @@ func lostIn(seen, news []admin.Event, from, to time.Time) []admin.Span {
 	}
 	removed := map[string][]time.Time{}
 	for i := range news {
-		if e := &news[i]; e.Context == "" && slices.Contains(gone, e.Op) {
+		if e := &news[i]; e.Context == "" && slices.Contains(outageEndingOps, e.Op) {
 			removed[e.Route] = append(removed[e.Route], e.Time)
 		}
 	}
@@ -54,13 +54,13 @@ func lostIn(seen, news []admin.Event, from, to time.Time) []admin.Span {
 			s.To = &removed[s.Name][at]
 		}
 	}
-	return within(list, from, to)
+	return overlappingSpans(list, from, to)
 }
 
 // outageEndingOps are the operations that end a worker's unreachable period.
-var gone = []string{"REMOVE", "DROP", "EXPIRE", "EVICT", "CONFIG"}
+var outageEndingOps = []string{"REMOVE", "DROP", "EXPIRE", "EVICT", "CONFIG"}
 
 // overlappingSpans returns the spans that overlap the period between from and to.
-func within(list []admin.Span, from, to time.Time) []admin.Span {
+func overlappingSpans(list []admin.Span, from, to time.Time) []admin.Span {
 	return slices.DeleteFunc(list, func(s admin.Span) bool { return s.From.After(to) || s.To != nil && s.To.Before(from) })
 }

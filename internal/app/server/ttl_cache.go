@@ -7,10 +7,10 @@ import (
 
 // cachePerSecond wraps read so that its result is cached for one second. The returned function is
 // safe for concurrent use.
-func lately[T any](read func() T) func() T { return every(time.Second, read) }
+func cachePerSecond[T any](read func() T) func() T { return cacheFor(time.Second, read) }
 
 // cacheFor is like cachePerSecond, with the given maximum age.
-func every[T any](age time.Duration, read func() T) func() T {
+func cacheFor[T any](age time.Duration, read func() T) func() T {
 	var mu sync.Mutex
 	var last T
 	var at time.Time

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-func TestLately(t *testing.T) {
+func TestCachePerSecondExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reads := 0
-		get := lately(func() int { reads++; return reads })
+		get := cachePerSecond(func() int { reads++; return reads })
 		for range 1000 {
 			if got := get(); got != 1 {
 				t.Fatalf("%d reads at one moment", got)

@@ -8,12 +8,12 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-const justStarted = 15 * time.Second
+const DetectionDelay = 15 * time.Second
 
 // unreachableFor returns the longest time for which any replica has been unable to reach a worker,
 // or 0 if none reports it. atLeast is set if the outage may be longer, because that replica noticed
 // it just after starting.
-func lostFor(r fsm.JVMRoute, members []raftnode.Member) (longest time.Duration, atLeast bool) {
+func unreachableFor(r fsm.JVMRoute, members []raftnode.Member) (longest time.Duration, atLeast bool) {
 	for _, m := range members {
 		ms, lost := m.Report.LostFor[r]
 		age := time.Duration(ms)*time.Millisecond + m.ReportAge
@@ -21,15 +21,15 @@ func lostFor(r fsm.JVMRoute, members []raftnode.Member) (longest time.Duration, 
 			continue
 		}
 		running := time.UnixMilli(m.Report.Clock).Sub(m.Report.StartedAt) + m.ReportAge
-		longest, atLeast = age, running-age < justStarted
+		longest, atLeast = age, running-age < DetectionDelay
 	}
 	return longest, atLeast
 }
 
 // describeOutage formats the result of unreachableFor as a phrase such as " for 3m12s". It returns
 // "" if the duration is unknown.
-func lasts(r fsm.JVMRoute, members []raftnode.Member) string {
-	longest, atLeast := lostFor(r, members)
+func describeOutage(r fsm.JVMRoute, members []raftnode.Member) string {
+	longest, atLeast := unreachableFor(r, members)
 	switch {
 	case longest == 0:
 		return ""

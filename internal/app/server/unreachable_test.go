@@ -10,7 +10,7 @@ import (
 
 // A restarted replica knows outages only since its start. The longest duration from any replica is
 // used.
-func TestLasts(t *testing.T) {
+func TestLongestOutageIsReported(t *testing.T) {
 	started := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	member := func(running, lost time.Duration) raftnode.Member {
 		m := raftnode.Member{Reachable: true, Report: raftnode.Report{StartedAt: started, Clock: started.Add(running).UnixMilli()}}
@@ -28,7 +28,7 @@ func TestLasts(t *testing.T) {
 		"":                     {reaches, silent},
 		" for at least 58m15s": {member(time.Hour, 58*time.Minute+10*time.Second), member(58*time.Minute+20*time.Second, 58*time.Minute+15*time.Second)},
 	} {
-		if got := lasts("w1", members); got != want {
+		if got := describeOutage("w1", members); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // configuration or the definition of a static worker changes.
 type workerDrift struct {
 	mu     sync.Mutex
-	conf   *config.Config
+	cfg    *config.Config
 	state  *fsm.State
 	static []*fsm.Node // the static workers in state
 	result []config.Difference
@@ -27,7 +27,7 @@ func (d *workerDrift) differences(conf *config.Config, state *fsm.State) []confi
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.conf == conf && d.state == state {
+	if d.cfg == conf && d.state == state {
 		return d.result
 	}
 	balancer := state.Settings().DefaultBalancer
@@ -35,11 +35,11 @@ func (d *workerDrift) differences(conf *config.Config, state *fsm.State) []confi
 	sameDefinition := func(a, b *fsm.Node) bool {
 		return a == b || reflect.DeepEqual(staticWorkersOf([]*fsm.Node{a}, balancer), staticWorkersOf([]*fsm.Node{b}, balancer))
 	}
-	if d.conf != conf || d.state.Settings().DefaultBalancer != balancer || !slices.EqualFunc(d.static, static, sameDefinition) {
+	if d.cfg != conf || d.state.Settings().DefaultBalancer != balancer || !slices.EqualFunc(d.static, static, sameDefinition) {
 		d.result = config.Differences(
-			config.Shared{Workers: byName(writtenWorkers(conf.Shared.Workers, balancer))},
-			config.Shared{Workers: byName(staticWorkersOf(static, balancer))})
+			config.Shared{Workers: sortedWorkers(configuredWorkers(conf.Shared.Workers, balancer))},
+			config.Shared{Workers: sortedWorkers(staticWorkersOf(static, balancer))})
 	}
-	d.conf, d.state, d.static = conf, state, static
+	d.cfg, d.state, d.static = conf, state, static
 	return d.result
 }

@@ -22,29 +22,29 @@ import (
 
 // workerView describes the workers from the perspective of the whole cluster. A replica knows only
 // its own reachability and traffic, and learns the rest from peer reports.
-type workers struct {
+type workerView struct {
 	replica  *raftnode.Replica
 	proxy    *proxy.Proxy
-	contexts *atomic.Pointer[contexts]
+	contexts *atomic.Pointer[contextCache]
 }
 
 // contextCache holds the context lists from the last call of list. There can be thousands of
 // contexts, open pages poll every second, and deployments are rare.
-type contexts map[offered][]admin.Context
+type contextCache map[contextCacheKey][]admin.Context
 
 // contextCacheKey identifies the inputs of a worker's context list. States are immutable, so any
 // change yields a different pointer to the first virtual host.
-type offered struct {
+type contextCacheKey struct {
 	first *fsm.VHost
 	hold  fsm.HoldMode
 }
 
 // contextsOf returns the contexts of a worker and also stores them in next.
-func (c contexts) of(n *fsm.Node, next contexts) []admin.Context {
+func (c contextCache) contextsOf(n *fsm.Node, next contextCache) []admin.Context {
 	if len(n.VHosts) == 0 {
 		return []admin.Context{}
 	}
-	key := offered{&n.VHosts[0], n.Hold.Mode}
+	key := contextCacheKey{&n.VHosts[0], n.Hold.Mode}
 	list, known := c[key]
 	if !known {
 		list = history.ContextsOf(n)
@@ -54,20 +54,20 @@ func (c contexts) of(n *fsm.Node, next contexts) []admin.Context {
 }
 
 // list implements GET /api/v1/workers.
-func (w workers) list() admin.Workers {
-	return w.of(w.replica.State(), w.replica.Members(), time.Now())
+func (w workerView) list() admin.Workers {
+	return w.listFor(w.replica.State(), w.replica.Members(), time.Now())
 }
 
 // listFor is like list, with the given state and peer reports.
-func (w workers) of(a raftnode.Applied, members []raftnode.Member, now time.Time) admin.Workers {
+func (w workerView) listFor(a raftnode.Applied, members []raftnode.Member, now time.Time) admin.Workers {
 	table := w.proxy.Table()
-	out := admin.Workers{Index: a.Index, Workers: []admin.Worker{}, Away: away(a.State), Refused: refusedWorkers(members, now), Applications: history.ApplicationsOf(a.State),
+	out := admin.Workers{Index: a.Index, Workers: []admin.Worker{}, Away: awayIntents(a.State), Refused: refusedWorkers(members, now), Applications: history.ApplicationsOf(a.State),
 		AnyHost: a.State.Settings().UseAlias == "false"}
-	var last contexts
+	var last contextCache
 	if p := w.contexts.Load(); p != nil {
 		last = *p
 	}
-	next := make(contexts, len(last))
+	next := make(contextCache, len(last))
 	defer w.contexts.Store(&next)
 	for _, n := range a.State.Nodes() {
 		if n.Removed != 0 {
@@ -76,13 +76,13 @@ func (w workers) of(a raftnode.Applied, members []raftnode.Member, now time.Time
 		if routed := table.Node(string(n.Route)); routed != nil {
 			n = routed.Record() // can be newer than the state while there is no leader
 		}
-		x := history.WorkerWith(table, n, last.of(n, next), now)
-		x.Reachable = w.reachable(n.Route, members)
+		x := history.WorkerWith(table, n, last.contextsOf(n, next), now)
+		x.Reachable = w.reachableByReplica(n.Route, members)
 		own := x.Status
 		if x.Hold != nil {
 			x.Why = table.Standing(n.Route, now.UnixMilli()).Reason
 		}
-		x.Status, x.Why = w.agreed(n, members, x.Reachable, own, x.Why)
+		x.Status, x.Why = w.mergeStatus(n, members, x.Reachable, own, x.Why)
 		x.Usable = x.Usable && x.Status == own // otherwise some replica cannot reach it
 		out.Workers = append(out.Workers, x)
 	}
@@ -90,15 +90,15 @@ func (w workers) of(a raftnode.Applied, members []raftnode.Member, now time.Time
 }
 
 // awayIntents lists the drains and holds of workers that are not currently registered.
-func away(s *fsm.State) []admin.Away {
-	return slices.DeleteFunc(intents(s), func(i admin.Intent) bool {
+func awayIntents(s *fsm.State) []admin.Away {
+	return slices.DeleteFunc(workerIntents(s), func(i admin.Intent) bool {
 		n := s.Node(fsm.JVMRoute(i.Route))
 		return n != nil && n.Removed == 0
 	})
 }
 
 // workerIntents lists the drains and holds of individual workers and their contexts.
-func intents(s *fsm.State) (list []admin.Intent) {
+func workerIntents(s *fsm.State) (list []admin.Intent) {
 	for _, i := range s.Intents() {
 		if h := history.HoldOf(i.Hold); h != nil {
 			list = append(list, admin.Intent{Route: string(i.Route), Hold: *h})
@@ -113,13 +113,13 @@ func intents(s *fsm.State) (list []admin.Intent) {
 }
 
 // reachabilityTest returns a function that reports whether any replica can reach a worker.
-func (w workers) living() func(fsm.JVMRoute) bool {
+func (w workerView) reachabilityTest() func(fsm.JVMRoute) bool {
 	members := w.replica.Members()
 	answers := map[fsm.JVMRoute]bool{} // a restore asks repeatedly and needs a consistent result
 	return func(r fsm.JVMRoute) bool {
 		lives, asked := answers[r]
 		if !asked {
-			for _, reached := range w.reachable(r, members) {
+			for _, reached := range w.reachableByReplica(r, members) {
 				lives = lives || reached
 			}
 			answers[r] = lives
@@ -129,11 +129,11 @@ func (w workers) living() func(fsm.JVMRoute) bool {
 }
 
 // managerInfo returns the runtime information about a worker for the manager page.
-func (w workers) seen(n *fsm.Node, members []raftnode.Member) admin.Seen {
+func (w workerView) managerInfo(n *fsm.Node, members []raftnode.Member) admin.Seen {
 	if routed := w.proxy.Table().Node(string(n.Route)); routed != nil {
 		n = routed.Record() // can be newer than the state while there is no leader
 	}
-	status, why := w.status(n, members)
+	status, why := w.statusAndReason(n, members)
 	here, _ := w.proxy.Reachable(n.Route)
 	c := w.proxy.Counters(n.Route)
 	return admin.Seen{
@@ -149,22 +149,22 @@ func (w workers) seen(n *fsm.Node, members []raftnode.Member) admin.Seen {
 }
 
 // statusAndReason returns the cluster-wide status of a worker and the reason for it.
-func (w workers) status(n *fsm.Node, members []raftnode.Member) (status, why string) {
-	s := w.standing(n, members)
+func (w workerView) statusAndReason(n *fsm.Node, members []raftnode.Member) (status, why string) {
+	s := w.clusterStatus(n, members)
 	return s.status, s.why
 }
 
 // clusterStatus returns the status of a worker as seen by all replicas together.
-func (w workers) standing(n *fsm.Node, members []raftnode.Member) standing {
+func (w workerView) clusterStatus(n *fsm.Node, members []raftnode.Member) workerStatus {
 	here := w.proxy.Table().Standing(n.Route, time.Now().UnixMilli())
-	status, why := w.agreed(n, members, w.reachable(n.Route, members), here.Status, here.Reason)
-	s := standing{node: n, status: status, why: why, since: time.UnixMilli(n.Modified)}
+	status, why := w.mergeStatus(n, members, w.reachableByReplica(n.Route, members), here.Status, here.Reason)
+	s := workerStatus{node: n, status: status, why: why, since: time.UnixMilli(n.Modified)}
 	s.usable = n.Hold.Mode == fsm.HoldNone && (status == route.StatusSuspect || status == here.Status && here.Usable)
 	switch status {
 	case route.StatusHeld, route.StatusDraining:
 		s.since = time.UnixMilli(n.Hold.Since)
 	case route.StatusSuspect, statusUnreachable:
-		if longest, _ := lostFor(n.Route, members); longest > 0 {
+		if longest, _ := unreachableFor(n.Route, members); longest > 0 {
 			s.since = time.Now().Add(-longest)
 		}
 	}
@@ -173,18 +173,18 @@ func (w workers) standing(n *fsm.Node, members []raftnode.Member) standing {
 
 // candidateUpdater returns a function that sets a candidate in a routing explanation to its
 // cluster-wide status, as shown by list.
-func (w workers) correct() func(*route.Candidate) {
+func (w workerView) candidateUpdater() func(*route.Candidate) {
 	members, table := w.replica.Members(), w.proxy.Table()
 	return func(c *route.Candidate) {
 		if n := table.Node(c.Route); n != nil {
-			c.Status, c.Why = w.agreed(n.Record(), members, w.reachable(fsm.JVMRoute(c.Route), members), c.Status, c.Reason)
+			c.Status, c.Why = w.mergeStatus(n.Record(), members, w.reachableByReplica(fsm.JVMRoute(c.Route), members), c.Status, c.Reason)
 		}
 	}
 }
 
 // reachableByReplica reports for each replica, by name, whether it can reach a worker. Unresponsive
 // replicas are omitted.
-func (w workers) reachable(r fsm.JVMRoute, members []raftnode.Member) map[string]bool {
+func (w workerView) reachableByReplica(r fsm.JVMRoute, members []raftnode.Member) map[string]bool {
 	by := map[string]bool{}
 	var unchecked []string
 	for _, m := range members {
@@ -201,12 +201,12 @@ func (w workers) reachable(r fsm.JVMRoute, members []raftnode.Member) map[string
 			}
 		}
 	}
-	return proven(by, unchecked)
+	return dropUnchecked(by, unchecked)
 }
 
 // dropUnchecked removes the replicas that have not checked the worker yet, if any other replica
 // cannot reach it. A replica that has just started assumes that all workers are reachable.
-func proven(reachable map[string]bool, unchecked []string) map[string]bool {
+func dropUnchecked(reachable map[string]bool, unchecked []string) map[string]bool {
 	if slices.Contains(slices.Collect(maps.Values(reachable)), false) {
 		maps.DeleteFunc(reachable, func(name string, yes bool) bool { return yes && slices.Contains(unchecked, name) })
 	}
@@ -218,7 +218,7 @@ const statusUnreachable = "unreachable"
 
 // mergeStatus combines a worker's local status and reason with the reachability that all replicas
 // report.
-func (w workers) agreed(n *fsm.Node, members []raftnode.Member, reachable map[string]bool, status, why string) (string, string) {
+func (w workerView) mergeStatus(n *fsm.Node, members []raftnode.Member, reachable map[string]bool, status, why string) (string, string) {
 	if since := w.proxy.SilentSince(n.Route); status == route.StatusSlow && !since.IsZero() {
 		why = fmt.Sprintf("accepts connections, but has not responded for %s; it keeps its sessions, and new sessions prefer other workers", textfmt.Duration(time.Since(since)))
 	}
@@ -231,14 +231,14 @@ func (w workers) agreed(n *fsm.Node, members []raftnode.Member, reachable map[st
 		}
 	}
 	if n.Hold.Mode != fsm.HoldNone && (status == route.StatusDraining || status == route.StatusHeld) { // the entire worker, not one context
-		why += "; " + stillUsed(n, members)
+		why += "; " + describeDrain(n, members)
 	}
 	switch {
 	case len(no) == 0 || status == "new" || status == "down":
 		return status, why
 	case status == route.StatusHeld:
 		if len(yes) == 0 { // a held worker can also be down
-			why += ", and no replica can connect" + lasts(n.Route, members)
+			why += ", and no replica can connect" + describeOutage(n.Route, members)
 		}
 		return status, why
 	case len(yes) == 0:
@@ -248,9 +248,9 @@ func (w workers) agreed(n *fsm.Node, members []raftnode.Member, reachable map[st
 		case errors.As(err, &wrong):
 			why = wrong.Error()
 		case err != nil:
-			why = "no replica can connect" + lasts(n.Route, members) + " (" + health.Cause(err) + ")"
+			why = "no replica can connect" + describeOutage(n.Route, members) + " (" + health.Cause(err) + ")"
 		default:
-			why = "no replica can connect" + lasts(n.Route, members)
+			why = "no replica can connect" + describeOutage(n.Route, members)
 		}
 		if source := n.Source; source != "" && !n.Config.Fixed && !sameHost(source, n.Config.Host) {
 			why += fmt.Sprintf(". It registered from %s with the address %s: correct the connector address on the worker", hostOf(source), n.Config.Host)
@@ -259,11 +259,11 @@ func (w workers) agreed(n *fsm.Node, members []raftnode.Member, reachable map[st
 	}
 	slices.SortFunc(yes, textfmt.Natural)
 	slices.SortFunc(no, textfmt.Natural)
-	return route.StatusSuspect, fmt.Sprintf("%s cannot connect%s, %s can", strings.Join(no, ", "), lasts(n.Route, members), strings.Join(yes, ", "))
+	return route.StatusSuspect, fmt.Sprintf("%s cannot connect%s, %s can", strings.Join(no, ", "), describeOutage(n.Route, members), strings.Join(yes, ", "))
 }
 
 // describeDrain describes the remaining traffic from all replicas to a drained or held worker.
-func stillUsed(n *fsm.Node, members []raftnode.Member) string {
+func describeDrain(n *fsm.Node, members []raftnode.Member) string {
 	d := admin.Drain{Route: string(n.Route)}
 	addDraining(&d, members, 0, 0)
 	quiet := "no requests for " + textfmt.Duration(time.Duration(d.Idle)*time.Second)

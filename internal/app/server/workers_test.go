@@ -14,7 +14,7 @@ import (
 
 // A replica that has not checked a worker yet does not contradict the replicas that cannot reach
 // it.
-func TestProven(t *testing.T) {
+func TestUncheckedReplicaIsIgnored(t *testing.T) {
 	for _, c := range []struct {
 		reachable map[string]bool
 		unchecked []string
@@ -25,7 +25,7 @@ func TestProven(t *testing.T) {
 		{map[string]bool{"lb1": true, "lb3": true}, []string{"lb1", "lb3"}, map[string]bool{"lb1": true, "lb3": true}},
 		{map[string]bool{"lb1": false, "lb3": true}, []string{"lb1"}, map[string]bool{"lb1": false, "lb3": true}},
 	} {
-		if got := proven(maps.Clone(c.reachable), c.unchecked); !maps.Equal(got, c.want) {
+		if got := dropUnchecked(maps.Clone(c.reachable), c.unchecked); !maps.Equal(got, c.want) {
 			t.Errorf("%v, unchecked %v: %v, want %v", c.reachable, c.unchecked, got, c.want)
 		}
 	}
@@ -54,10 +54,10 @@ func BenchmarkWorkers(b *testing.B) {
 	}
 	p.Reset(1, state)
 	members := []raftnode.Member{{Name: "lb1", Self: true}, {Name: "lb2", Reachable: true}, {Name: "lb3", Reachable: true}}
-	w := workers{proxy: p, contexts: new(atomic.Pointer[contexts])}
+	w := workerView{proxy: p, contexts: new(atomic.Pointer[contextCache])}
 	b.ReportAllocs()
 	for b.Loop() {
-		if list := w.of(raftnode.Applied{Index: 1, State: state}, members, time.Now()); len(list.Workers) != many || len(list.Workers[0].Contexts) != each {
+		if list := w.listFor(raftnode.Applied{Index: 1, State: state}, members, time.Now()); len(list.Workers) != many || len(list.Workers[0].Contexts) != each {
 			b.Fatalf("%d workers", len(list.Workers))
 		}
 	}

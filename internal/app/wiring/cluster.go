@@ -63,7 +63,7 @@ func (c Cluster) InFlight(ctx context.Context, r fsm.JVMRoute, p fsm.Path, own f
 	c.AskPresent(ctx)
 	sum := own(r, p)
 	if !planted.OwnRequests.On() {
-		sum += inFlight(c.Members(), r, p, time.Since(asked))
+		sum += peerInFlight(c.Members(), r, p, time.Since(asked))
 	}
 	return sum
 }
@@ -71,7 +71,7 @@ func (c Cluster) InFlight(ctx context.Context, r fsm.JVMRoute, p fsm.Path, own f
 // peerInFlight sums the counts that the other replicas have reported. A reachable replica whose
 // report predates the query counts as at least one request, because a worker that receives 0 stops
 // its application.
-func inFlight(members []raftnode.Member, r fsm.JVMRoute, p fsm.Path, asked time.Duration) (sum int) {
+func peerInFlight(members []raftnode.Member, r fsm.JVMRoute, p fsm.Path, asked time.Duration) (sum int) {
 	for _, m := range members {
 		if m.Self {
 			continue

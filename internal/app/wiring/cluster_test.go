@@ -23,7 +23,7 @@ func TestInFlight(t *testing.T) {
 		{"is gone", raftnode.Member{ReportAge: time.Hour}, 0},
 		{"this replica", raftnode.Member{Self: true, Reachable: true, Report: of(2), ReportAge: time.Hour}, 0},
 	} {
-		if got := inFlight([]raftnode.Member{x.m}, "app-1", "/shop", 10*time.Millisecond); got != x.want {
+		if got := peerInFlight([]raftnode.Member{x.m}, "app-1", "/shop", 10*time.Millisecond); got != x.want {
 			t.Errorf("%s: %d requests, want %d", x.name, got, x.want)
 		}
 	}
