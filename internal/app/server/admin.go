@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"iter"
 	"net"
 	"net/netip"
 	"net/url"
@@ -36,17 +35,15 @@ func (s *Server) openAdmin() error {
 		Changes:     s.handleChanges,
 		Settings:    s.handleSettings,
 		Why:         s.handleWhy,
-		Events: func(ctx context.Context, since admin.Since) (iter.Seq[admin.Event], error) {
-			return s.entries.stream(ctx, since, s.replica.State().Index)
-		},
-		Form:    s.replica.Init,
-		Doctor:  s.runDoctor,
-		Bundle:  s.writeBundle,
-		Members: o.membership(),
-		Operate: o.operations(),
-		Manager: s.managerConfig(),
-		Console: s.consolePages(o),
-		Log:     s.log,
+		Events:      s.handleEvents,
+		Form:        s.replica.Init,
+		Doctor:      s.runDoctor,
+		Bundle:      s.writeBundle,
+		Members:     o.membership(),
+		Operate:     o.operations(),
+		Manager:     s.managerConfig(),
+		Console:     s.consolePages(o),
+		Log:         s.log,
 	}
 	if a.AllowedCIDRs.Given {
 		ac.Allowed = append(ac.Allowed, loopback...) // a local `quorate status` must always work

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/history"
-	"github.com/quorate/quorate/raftnode/archive"
 )
 
 // handleChanges implements GET /api/v1/changes: the differences between two points in time and
@@ -39,7 +39,7 @@ func (s *Server) handleChanges(from, to string, loads bool) (admin.Changes, erro
 	if len(changes) == 0 {
 		return out, nil
 	}
-	events, whole := s.between(a.Index, b.Index)
+	events, whole := s.eventLog.Between(a.Index, b.Index)
 	if !whole {
 		out.Notes = append(out.Notes, "there are too many events between these points in time to show the author of every change")
 	}
@@ -52,12 +52,8 @@ func (s *Server) handleChanges(from, to string, loads bool) (admin.Changes, erro
 
 // earliestState returns the state at the first archived entry, as a fallback for a time before the
 // history. If there is no history, it returns the error why.
-func (s *Server) earliestState(why error) (*HistoricalState, error) {
-	first := uint64(0)
-	_ = s.archive.withReader(func(r *archive.Reader) error {
-		first = history.FirstIndex(r)
-		return nil
-	})
+func (s *Server) earliestState(why error) (*eventlog.HistoricalState, error) {
+	first := s.eventLog.FirstIndex()
 	if first == 0 { // no history
 		return nil, why
 	}
@@ -89,32 +85,4 @@ func causeFinder(events []admin.Event) func(*history.Change) *admin.Happening {
 		}
 		return nil
 	}
-}
-
-// Between returns the non-routine events of the entries in the index range (after, to], newest
-// first. whole reports whether the list is complete.
-func (s *Server) between(after, to uint64) (events []admin.Event, whole bool) {
-	news := s.eventCache.snapshot()
-	if after >= news.after {
-		events = slices.Clone(news.events[news.countUpTo(after):news.countUpTo(to)])
-		slices.Reverse(events)
-		return events, true
-	}
-	err := s.archive.withReader(func(r *archive.Reader) error {
-		read := 0
-		for p, damaged := range r.SearchBack(to, history.Notable) {
-			events = append(events, reversedEvents(p.Records, notableEvents)...)
-			if whole = damaged == nil && p.After <= after; whole {
-				break
-			}
-			if read++; read == maxPieces || len(events) > maxCachedEvents {
-				break
-			}
-		}
-		return nil
-	})
-	if err != nil && !errors.Is(err, archive.ErrNone) {
-		s.log.Debug("archive not readable", "error", err)
-	}
-	return slices.DeleteFunc(events, func(e admin.Event) bool { return e.Index <= after }), whole
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy"
@@ -17,7 +18,7 @@ import (
 
 // historicalRouting is the routing table at an earlier point in time.
 type historicalRouting struct {
-	*HistoricalState
+	*eventlog.HistoricalState
 	table   *route.Table
 	reached string // human-readable statement of which workers were reachable
 }
@@ -30,7 +31,7 @@ func (s *Server) routingAt(moment string) (*historicalRouting, error) {
 		return nil, err
 	}
 	p := &historicalRouting{HistoricalState: t, table: proxy.TableOf(t.State), reached: history.NotKnown}
-	if lost, known := s.entries.unreachableAt(p.Instant); known {
+	if lost, known := s.eventLog.UnreachableAt(p.Instant); known {
 		p.reached = markUnreachable(p.table, s.cfg.Replica.Name, lost)
 	}
 	return p, nil

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"iter"
 	"net/http"
 	"time"
 
@@ -47,9 +46,7 @@ func (s *Server) consolePages(o operator) map[string]http.Handler {
 		Drained: func(ctx context.Context, route, path string) admin.Drain {
 			return o.drainStatus(ctx, fsm.JVMRoute(route), fsm.Path(path))
 		},
-		Events: func(ctx context.Context, since admin.Since) (iter.Seq[admin.Event], error) {
-			return s.entries.stream(ctx, since, s.replica.State().Index)
-		},
+		Events: s.handleEvents,
 	}).Pages()
 }
 

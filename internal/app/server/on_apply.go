@@ -20,7 +20,7 @@ func (s *Server) onApply(a raftnode.Applied, e fsm.Entry, results []fsm.Result) 
 		return
 	}
 	s.updateTable(a, results)
-	s.entries.add(archive.Record{Index: a.Index, Term: a.Term, Entry: e, Results: results, Hash: a.State.Hash()})
+	s.eventLog.Append(archive.Record{Index: a.Index, Term: a.Term, Entry: e, Results: results, Hash: a.State.Hash()})
 	defer s.applyLog.Flush()
 	for i := range e.Commands { // not results: an entry without commands still has one result
 		for _, v := range results[i].Events {
@@ -53,7 +53,7 @@ func (s *Server) recordLastChange(index uint64, e fsm.Entry, results []fsm.Resul
 func (s *Server) onReset(a raftnode.Applied) {
 	if s.proxy != nil {
 		s.updateTable(a, nil)
-		s.entries.reset(a.Index)
+		s.eventLog.Reset(a.Index)
 	}
 }
 

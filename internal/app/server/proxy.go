@@ -124,7 +124,7 @@ func (s *Server) openTraffic() error {
 	}
 	s.workers = workerView{s.replica, s.proxy, new(atomic.Pointer[contextCache])}
 	s.rebuildTable(s.replica.State()) // the first routing table; nothing else runs yet
-	s.entries.reset(s.replica.State().Index)
+	s.eventLog.Reset(s.replica.State().Index)
 	return nil
 }
 

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/gossip"
+	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/logging"
 	"github.com/quorate/quorate/internal/app/wiring"
@@ -93,21 +94,14 @@ type Server struct {
 	lastTransfer   atomic.Pointer[raftnode.Moved] // the last leadership transfer requested through this replica
 	workers        workerView
 	trafficHistory func(context.Context) admin.TrafficHistory // see newTrafficHandler
-	entries        entryBuffer
-	archive        archiveCache
-	eventCache     eventCache
-	historyCache   historyCache
-	observer       observer
+	eventLog       *eventlog.Log
 }
 
 // New returns a Server. It opens nothing until Run is called.
 func New(o Options) *Server {
 	s := &Server{options: o, cfg: o.Config, log: o.Logs.Logger, applyLog: o.Logs.Sheet(), start: time.Now(), registry: prometheus.NewRegistry(),
-		entries:      entryBuffer{dir: o.Config.Replica.DataDir, log: o.Logs.Logger},
-		observer:     observer{name: o.Config.Replica.Name},
+		eventLog:     eventlog.New(o.Config.Replica.DataDir, o.Config.Replica.Name, o.Logs.Logger),
 		certificates: newCertificates(o.Logs.Logger), diverged: make(chan raftnode.Divergence, 1)}
-	s.archive.dir = o.Config.Replica.DataDir
-	s.eventCache = eventCache{entries: &s.entries, archive: &s.archive, log: s.log}
 	s.latestCfg.Store(o.Config)
 	s.catchUp.done = make(chan struct{})
 	return s

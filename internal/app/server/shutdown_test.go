@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -116,17 +117,8 @@ func startBlockingServer(t *testing.T, settings ...string) *blockingServer {
 			t.Error(err)
 		}
 	})
-	s.await("the worker is available", func() bool { return s.accepting.Load() && s.get(s.addresses.Traffic[0], "/").StatusCode == 200 })
+	testenv.Eventually(s.t, "the worker is available", func() bool { return s.accepting.Load() && s.get(s.addresses.Traffic[0], "/").StatusCode == 200 })
 	return s
-}
-
-func (s *blockingServer) await(what string, ok func() bool) {
-	s.t.Helper()
-	for end := time.Now().Add(30 * time.Second); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			s.t.Fatalf("timed out waiting until %s", what)
-		}
-	}
 }
 
 // get sends a request on a new connection. The status is 0 if the request fails.
@@ -142,9 +134,9 @@ func (s *blockingServer) get(address, path string) *http.Response {
 }
 
 func (s *blockingServer) block() {
-	s.await("earlier requests have completed", func() bool { return s.proxy.Stats().InFlight == 0 })
+	testenv.Eventually(s.t, "earlier requests have completed", func() bool { return s.proxy.Stats().InFlight == 0 })
 	s.blocked.Go(func() { s.get(s.addresses.Traffic[0], "/block") })
-	s.await("a request is in flight", func() bool { return s.proxy.InFlight("w1", "/") == 1 })
+	testenv.Eventually(s.t, "a request is in flight", func() bool { return s.proxy.InFlight("w1", "/") == 1 })
 }
 
 func TestPollingReadinessDelaysShutdown(t *testing.T) {
@@ -153,9 +145,9 @@ func TestPollingReadinessDelaysShutdown(t *testing.T) {
 	if s.handleStatus(); s.readyDelay() != 0 {
 		t.Errorf("delay %v without a poller, want 0", s.readyDelay())
 	}
-	s.await("the replica is ready", func() bool { return s.get(s.addresses.Admin, "/health/ready").StatusCode == 200 })
+	testenv.Eventually(s.t, "the replica is ready", func() bool { return s.get(s.addresses.Admin, "/health/ready").StatusCode == 200 })
 	s.shutDown()
-	s.await("readiness fails", func() bool { return s.get(s.addresses.Admin, "/health/ready").StatusCode == 503 })
+	testenv.Eventually(s.t, "readiness fails", func() bool { return s.get(s.addresses.Admin, "/health/ready").StatusCode == 503 })
 	if resp := s.get(s.addresses.Traffic[0], "/"); resp.StatusCode != 200 || resp.Close {
 		t.Errorf("after the warning: status %d, draining %t; want normal service", resp.StatusCode, resp.Close)
 	}

@@ -33,9 +33,8 @@ func (s *Server) statusAt(moment string) (admin.Status, error) {
 	out.Workers.Contexts, out.Workers.Applications = d.contexts, d.applications
 	out.Workers.Holds = append(history.ApplicationsOf(p.State), workerIntents(p.State)...)
 	out.Problems = append(out.Problems, availabilityProblems(workers, p.State.Settings().UseAlias != "false")...)
-	if leader, silent, known := s.entries.replicasAt(p.Instant); known {
-		list, _ := s.entries.observationsFrom(0)
-		fillHistoricalReplicas(&out, membersAt(s.replica.Members(), list, p.Instant), leader, silent)
+	if leader, silent, known := s.eventLog.ReplicasAt(p.Instant); known {
+		fillHistoricalReplicas(&out, s.eventLog.MembersAt(s.replica.Members(), p.Instant), leader, silent)
 	} else {
 		out.Notes = append(out.Notes, s.cfg.Replica.Name+" started later and does not know which replica was the leader at that time")
 	}
@@ -49,25 +48,6 @@ func workerStatusesAt(p *historicalRouting) (list []workerStatus) {
 		as := p.table.Standing(fsm.JVMRoute(n.Route), p.Instant.UnixMilli())
 		list = append(list, workerStatus{node: n.Record(), status: as.Status, why: as.Why, since: time.UnixMilli(n.Record().Modified),
 			usable: as.Usable && as.Status != route.StatusSuspect})
-	}
-	return list
-}
-
-// membersAt reconstructs the members at an earlier time by reverting the membership changes
-// observed since. Members that have been removed since then are missing.
-func membersAt(now []raftnode.Member, seen []admin.Event, at time.Time) []raftnode.Member {
-	list := slices.Clone(now)
-	for _, e := range slices.Backward(seen) {
-		i := slices.IndexFunc(list, func(m raftnode.Member) bool { return m.Name == e.Peer })
-		switch {
-		case !e.Time.After(at):
-			return list
-		case e.Op != "MEMBER" || i < 0:
-		case e.Detail == memberJoined:
-			list = slices.Delete(list, i, i+1)
-		default:
-			list[i].Voter = e.Detail != memberVotes
-		}
 	}
 	return list
 }

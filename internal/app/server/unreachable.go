@@ -4,11 +4,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode"
 )
-
-const DetectionDelay = 15 * time.Second
 
 // unreachableFor returns the longest time for which any replica has been unable to reach a worker,
 // or 0 if none reports it. atLeast is set if the outage may be longer, because that replica noticed
@@ -21,7 +20,7 @@ func unreachableFor(r fsm.JVMRoute, members []raftnode.Member) (longest time.Dur
 			continue
 		}
 		running := time.UnixMilli(m.Report.Clock).Sub(m.Report.StartedAt) + m.ReportAge
-		longest, atLeast = age, running-age < DetectionDelay
+		longest, atLeast = age, running-age < eventlog.DetectionDelay
 	}
 	return longest, atLeast
 }

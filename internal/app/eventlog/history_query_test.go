@@ -1,6 +1,7 @@
-package server
+package eventlog
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -12,22 +13,21 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/history/historytest"
+	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
 // newTestLog returns a Log with the entries up to 6 in the archive, and entry 8 also in memory.
-func newTestLog(t *testing.T) (*Server, *fsm.State) {
+func newTestLog(t *testing.T) (*Log, *fsm.State) {
 	w := historytest.New(t)
 	w.Add(2, "20:00:00", historytest.Config("w1", "", "http://10.0.0.1:80"), historytest.Enable("w1", "/a"))
 	w.Add(3, "20:00:10", historytest.Load("w1", 90))
 	w.Add(4, "20:10:00", historytest.Load("w1", 80))
 	w.Add(6, "20:20:00", fsm.Command{Origin: fsm.FromOperator, Source: "cli:ops", Op: fsm.OpDrain, Route: "w1"})
 	late := w.Add(8, "20:30:00", historytest.Load("w1", -1))
-	s := &Server{log: slog.New(slog.DiscardHandler)}
-	s.archive.dir = w.Close()
-	s.entries = entryBuffer{dir: s.archive.dir, log: s.log}
-	s.entries.reset(6)
-	s.entries.add(late)
+	l := New(w.Close(), "lb1", slog.New(slog.DiscardHandler))
+	l.Reset(6)
+	l.Append(late)
 	at := func(clock string) time.Time {
 		at, err := time.Parse(time.DateTime, "2026-11-24 "+clock)
 		if err != nil {
@@ -35,25 +35,24 @@ func newTestLog(t *testing.T) (*Server, *fsm.State) {
 		}
 		return at
 	}
-	s.entries.addObservations([]admin.Event{
+	l.entries.addObservations([]admin.Event{
 		{Index: 6, Position: -1, Replica: "lb1", Op: "LEADER", Peer: "lb1", Detail: "leads, term 4", Term: 4, Time: at("20:21:00")},
 		{Index: 6, Position: -1, Replica: "lb1", Op: "LOST", Route: "w1", Detail: "timeout", Time: at("20:22:00")},
 		{Index: 6, Position: -1, Replica: "lb1", Op: "BACK", Route: "w1", Detail: "after 1m", Time: at("20:23:00")},
 		{Index: 8, Position: -1, Replica: "lb1", Op: "LEADER", Peer: "lb2", Detail: "leads, term 5", Term: 5, Time: at("20:31:00")},
 	})
-	s.eventCache = eventCache{entries: &s.entries, archive: &s.archive, log: s.log}
-	return s, w.State
+	return l, w.State
 }
 
 // runQuery runs a history query at the given index and time of day.
-func runQuery(s *Server, state *fsm.State, index uint64, at string, q admin.HistoryQuery) admin.History {
+func runQuery(l *Log, state *fsm.State, index uint64, at string, q admin.HistoryQuery) admin.History {
 	until := &HistoricalState{Moment: admin.Moment{Index: index}, State: state}
 	until.Instant, _ = time.Parse(time.DateTime, "2026-11-24 "+at)
 	if q.Limit == 0 {
 		q.Limit = defaultHistoryLimit
 	}
-	news := s.eventCache.snapshot()
-	x := historyQuery{s: s, q: q, now: q.Until == "", until: until, wanted: history.WantedBy(q, state)}
+	news := l.eventCache.snapshot()
+	x := historyQuery{log: l, q: q, now: q.Until == "", until: until, wanted: history.WantedBy(q, state)}
 	if q.Since != "" {
 		m, _ := history.ParseMoment(q.Since, time.Now())
 		x.since = m.Time
@@ -70,7 +69,7 @@ func formatHistory(p admin.History) string {
 }
 
 func TestHistoryReturnsMatchingEvents(t *testing.T) {
-	s, state := newTestLog(t)
+	l, state := newTestLog(t)
 	for _, x := range []struct {
 		name  string
 		index uint64
@@ -88,7 +87,7 @@ func TestHistoryReturnsMatchingEvents(t *testing.T) {
 		{"then with loads", 6, "20:20:00", admin.HistoryQuery{Until: "6", Loads: true}, "DRAIN w1; STATUS w1; STATUS w1; ENABLE w1; CONFIG w1"},
 		{"the first ones", 3, "20:00:10", admin.HistoryQuery{Until: "3"}, "STATUS w1; ENABLE w1; CONFIG w1"},
 	} {
-		if got := formatHistory(runQuery(s, state, x.index, x.at, x.q)); got != x.want {
+		if got := formatHistory(runQuery(l, state, x.index, x.at, x.q)); got != x.want {
 			t.Errorf("%s: %s\nwant %s", x.name, got, x.want)
 		}
 	}
@@ -96,8 +95,8 @@ func TestHistoryReturnsMatchingEvents(t *testing.T) {
 
 // Following Earlier and Next visits every event, in both directions.
 func TestHistoryPaginationMissesNothing(t *testing.T) {
-	s, state := newTestLog(t)
-	whole := runQuery(s, state, 8, "21:00:00", admin.HistoryQuery{})
+	l, state := newTestLog(t)
+	whole := runQuery(l, state, 8, "21:00:00", admin.HistoryQuery{})
 	if whole.Earlier != "" || whole.Next != "" {
 		t.Errorf("all: earlier %q, next %q", whole.Earlier, whole.Next)
 	}
@@ -115,7 +114,7 @@ func TestHistoryPaginationMissesNothing(t *testing.T) {
 	q := admin.HistoryQuery{Limit: 2}
 	index, at := uint64(8), "21:00:00"
 	for range 20 {
-		p := runQuery(s, state, index, at, q)
+		p := runQuery(l, state, index, at, q)
 		for _, h := range p.Events {
 			if name := h.At + " " + h.Op; !slices.Contains(back, name) {
 				back = append(back, name)
@@ -140,7 +139,7 @@ func TestHistoryPaginationMissesNothing(t *testing.T) {
 	for next := "3"; next != ""; {
 		m := moments[next]
 		on = append(on, next)
-		next = runQuery(s, state, m.index, m.at, admin.HistoryQuery{Until: next}).Next
+		next = runQuery(l, state, m.index, m.at, admin.HistoryQuery{Until: next}).Next
 	}
 	slices.Reverse(on)
 	var steps []string
@@ -156,8 +155,8 @@ func TestHistoryPaginationMissesNothing(t *testing.T) {
 
 // The cache picks up new entries without modifying the snapshots that readers hold.
 func TestEventCacheUpdatesIncrementally(t *testing.T) {
-	s, _ := newTestLog(t)
-	before := s.eventCache.snapshot()
+	l, _ := newTestLog(t)
+	before := l.eventCache.snapshot()
 	if !before.whole || before.to != 8 || len(before.events) != 5 { // excludes the load factor change in entry 4
 		t.Errorf("%d events up to %d, whole %t", len(before.events), before.to, before.whole)
 	}
@@ -165,8 +164,8 @@ func TestEventCacheUpdatesIncrementally(t *testing.T) {
 	w := historytest.New(t)
 	for i := range 3 {
 		rec := w.Add(uint64(9+i), "20:40:00", historytest.Config(fmt.Sprintf("w%d", i), "", fmt.Sprintf("http://10.0.0.%d:80", i+1)), historytest.Load("w2", 50+i))
-		s.entries.add(rec)
-		if now := s.eventCache.snapshot(); now.to != rec.Index || len(now.events) < len(before.events)+i+1 {
+		l.Append(rec)
+		if now := l.eventCache.snapshot(); now.to != rec.Index || len(now.events) < len(before.events)+i+1 {
 			t.Errorf("entry %d: %d events up to %d", rec.Index, len(now.events), now.to)
 		}
 	}
@@ -210,16 +209,16 @@ func TestSpansEndOnRecoveryOrRemoval(t *testing.T) {
 
 // A full cache stops reading older events from the archive.
 func TestFullEventCacheStopsReadingBack(t *testing.T) {
-	s, _ := newTestLog(t)
+	l, _ := newTestLog(t)
 	const each = 900 // whole entries are evicted, so some capacity stays free
 	for i := range maxCachedEvents/each + 10 {
 		events := make([]fsm.Event, each)
 		for k := range events {
 			events[k] = fsm.Event{Op: "ENABLE", Route: "w1", Context: fsm.Path(fmt.Sprintf("/%d", k))}
 		}
-		s.entries.add(archive.Record{Index: uint64(9 + i), Results: []fsm.Result{{Events: events}}})
+		l.Append(archive.Record{Index: uint64(9 + i), Results: []fsm.Result{{Events: events}}})
 	}
-	if news := s.eventCache.snapshot(); news.whole || len(news.events) > maxCachedEvents || len(news.events) < maxCachedEvents-each {
+	if news := l.eventCache.snapshot(); news.whole || len(news.events) > maxCachedEvents || len(news.events) < maxCachedEvents-each {
 		t.Errorf("%d events are kept, want about %d; all that ever happened: %t", len(news.events), maxCachedEvents, news.whole)
 	}
 }
@@ -228,11 +227,10 @@ func TestFullEventCacheStopsReadingBack(t *testing.T) {
 // and become unreachable.
 func BenchmarkHistory(b *testing.B) {
 	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
-	s := &Server{log: slog.New(slog.DiscardHandler)}
+	l := New(b.TempDir(), "lb1", slog.New(slog.DiscardHandler))
 	var seen []admin.Event
-	s.archive.dir = b.TempDir()
-	s.eventCache = eventCache{entries: &s.entries, archive: &s.archive, log: s.log, recentEvents: recentEvents{since: clock, whole: true}}
-	news := &s.eventCache.events
+	l.eventCache.recentEvents = recentEvents{since: clock, whole: true}
+	news := &l.eventCache.events
 	for w := range 1000 {
 		name, address := fmt.Sprintf("app-%d", w), fmt.Sprintf("10.0.%d.%d", w/200, w%200+1)
 		for c := range 51 {
@@ -245,15 +243,39 @@ func BenchmarkHistory(b *testing.B) {
 		}
 		seen = append(seen, admin.Event{Index: 60_000, Position: -1, Replica: "lb1", Op: "LOST", Route: name, Detail: "timeout", Time: clock.Add(time.Hour)})
 	}
-	s.entries.addObservations(seen)
+	l.entries.addObservations(seen)
 	*news = (*news)[len(*news)-maxCachedEvents:]
-	s.eventCache.to = 60_000
+	l.eventCache.to = 60_000
 	until := &HistoricalState{Moment: admin.Moment{Index: 60_000}, State: fsm.New(), Instant: clock.Add(2 * time.Hour)}
 	for b.Loop() {
-		recent := s.eventCache.snapshot()
-		x := historyQuery{s: s, q: admin.HistoryQuery{Limit: 50}, now: true, until: until}
+		recent := l.eventCache.snapshot()
+		x := historyQuery{log: l, q: admin.HistoryQuery{Limit: 50}, now: true, until: until}
 		if p := x.run(&recent); len(p.Events) > 5 {
 			b.Fatal(formatHistory(p))
 		}
+	}
+}
+
+// The exported methods work together on a Log that has an archive, entries in memory and
+// observations.
+func TestLogServesHistoricalQueries(t *testing.T) {
+	l, state := newTestLog(t)
+	current := raftnode.Applied{Index: 8, State: state}
+	if first := l.FirstIndex(); first != 2 {
+		t.Errorf("FirstIndex() = %d, want 2", first)
+	}
+	then, err := l.StateAt(current, "at", "4")
+	if err != nil || then.Index != 4 || then.State.Node("w1").Load != 80 {
+		t.Errorf("StateAt(4) = %+v, %v; want the state with load factor 80", then, err)
+	}
+	if _, err := l.StateAt(current, "at", "9"); !errors.As(err, new(admin.InvalidRequestError)) {
+		t.Errorf("StateAt(9) = %v, want an InvalidRequestError", err)
+	}
+	if events, whole := l.Between(3, 6); !whole || len(events) != 1 || events[0].Op != "DRAIN" {
+		t.Errorf("Between(3, 6) = %+v, %t; want only the DRAIN", events, whole)
+	}
+	got, err := l.History(current, admin.HistoryQuery{Until: "8", By: "operator"})
+	if err != nil || formatHistory(got) != "DRAIN w1" {
+		t.Errorf("History = %q, %v; want the DRAIN", formatHistory(got), err)
 	}
 }

@@ -1,4 +1,4 @@
-package server
+package eventlog
 
 import (
 	"errors"
@@ -157,4 +157,32 @@ func reversedEvents(records []archive.Record, of func(*archive.Record) []admin.E
 // countUpTo returns the number of events at or before index.
 func (l *recentEvents) countUpTo(index uint64) int {
 	return sort.Search(len(l.events), func(i int) bool { return l.events[i].Index > index })
+}
+
+// Between returns the non-routine events of the entries in the index range (after, to], newest
+// first. whole reports whether the list is complete.
+func (l *Log) Between(after, to uint64) (events []admin.Event, whole bool) {
+	news := l.eventCache.snapshot()
+	if after >= news.after {
+		events = slices.Clone(news.events[news.countUpTo(after):news.countUpTo(to)])
+		slices.Reverse(events)
+		return events, true
+	}
+	err := l.archive.withReader(func(r *archive.Reader) error {
+		read := 0
+		for p, damaged := range r.SearchBack(to, history.Notable) {
+			events = append(events, reversedEvents(p.Records, notableEvents)...)
+			if whole = damaged == nil && p.After <= after; whole {
+				break
+			}
+			if read++; read == maxPieces || len(events) > maxCachedEvents {
+				break
+			}
+		}
+		return nil
+	})
+	if err != nil && !errors.Is(err, archive.ErrNone) {
+		l.log.Debug("archive not readable", "error", err)
+	}
+	return slices.DeleteFunc(events, func(e admin.Event) bool { return e.Index <= after }), whole
 }

@@ -1,4 +1,4 @@
-package server
+package eventlog
 
 import (
 	"fmt"
@@ -10,13 +10,16 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/textfmt"
-	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/raftnode"
 )
 
 // Reachability and leadership are not in the Raft log; each replica determines them locally.
 // Operators still need their history, so each replica records the changes it observes. `quorate
 // events` interleaves these observations with the log entries.
+
+// DetectionDelay is how long a replica can take after startup to notice that a worker is
+// unreachable. An outage that it notices within this time may have begun before it started.
+const DetectionDelay = 15 * time.Second
 
 // View is a replica's local view of the cluster at one point in time.
 type View struct {
@@ -161,118 +164,4 @@ func (o *observer) observePeers(v *View, tell func(admin.Event)) {
 		peers[m.ID] = is
 	}
 	o.peers = peers // removals are in the Raft log
-}
-
-// recordObservations passes this replica's current view to the event log. It is called every
-// second.
-func (s *Server) recordObservations(members []raftnode.Member) {
-	now := s.replica.Status()
-	state := s.replica.State().State
-	if now.AppliedIndex == 0 {
-		return // no cluster yet
-	}
-	s.entries.addObservations(s.observer.observe(&View{
-		At: time.Now(), Started: s.start, Version: s.options.Version, Index: now.AppliedIndex, Leader: now.LeaderName, Term: now.Term, LeaderSince: now.LeaderSince, Members: members,
-		Unreachable: s.proxy.Unreachable(),
-		Cause: func(r fsm.JVMRoute) string {
-			_, err := s.proxy.Reachable(r)
-			if err == nil {
-				return ""
-			}
-			return health.CauseWithoutAddress(err)
-		},
-		Registered: func(r fsm.JVMRoute) bool {
-			n := state.Node(r)
-			return n != nil && n.Removed == 0
-		},
-	}))
-}
-
-// minObservations is the number of observations that are always retained.
-const minObservations = 1000
-
-// observationLog holds observations in chronological order. Their sequence numbers start at 0.
-type observationLog struct {
-	list    []admin.Event
-	evicted int                    // number of observations evicted from list
-	lost    map[string]admin.Event // workers that were unreachable at the start of list
-	silent  map[string]admin.Event // replicas that were unreachable at the start of list
-	leader  admin.Event            // the last evicted LEADER event
-}
-
-func (s *observationLog) add(news []admin.Event) {
-	s.list = append(s.list, news...)
-	if over := len(s.list) - minObservations; over > minObservations {
-		s.lost, s.silent = unreachableAfter(s.lost, s.list[:over], routeOf), unreachableAfter(s.silent, s.list[:over], peerOf)
-		s.leader = leaderAfter(s.leader, s.list[:over])
-		s.list = slices.Clone(s.list[over:]) // readers keep subslices of the old list
-		s.evicted += over
-	}
-}
-
-// upTo returns the observations up to t. known is false if t is before the oldest observation.
-func (s *observationLog) upTo(t time.Time) (list []admin.Event, known bool) {
-	if len(s.list) == 0 || t.Before(s.list[0].Time) {
-		return nil, false
-	}
-	later := slices.IndexFunc(s.list, func(e admin.Event) bool { return e.Time.After(t) })
-	if later < 0 {
-		later = len(s.list)
-	}
-	return s.list[:later], true
-}
-
-// unreachableAt returns the LOST event of each worker that was unreachable at t, by name.
-func (s *observationLog) unreachableAt(t time.Time) (lost map[string]admin.Event, known bool) {
-	list, known := s.upTo(t)
-	if !known {
-		return nil, false
-	}
-	return unreachableAfter(s.lost, list, routeOf), true
-}
-
-// replicasAt returns the last LEADER event up to t, and the LOST event of each replica that was
-// unreachable at t, by name.
-func (s *observationLog) replicasAt(t time.Time) (leader admin.Event, silent map[string]admin.Event, known bool) {
-	list, known := s.upTo(t)
-	if !known {
-		return admin.Event{}, nil, false
-	}
-	return leaderAfter(s.leader, list), unreachableAfter(s.silent, list, peerOf), true
-}
-
-func routeOf(e *admin.Event) string { return e.Route }
-func peerOf(e *admin.Event) string  { return e.Peer }
-
-// unreachableAfter applies LOST and BACK events to before, a set of unreachable workers or
-// replicas, and returns the resulting set.
-func unreachableAfter(before map[string]admin.Event, events []admin.Event, nameOf func(*admin.Event) string) map[string]admin.Event {
-	lost := map[string]admin.Event{}
-	maps.Copy(lost, before)
-	for i := range events {
-		e := &events[i]
-		switch name := nameOf(e); {
-		case name == "":
-		case e.Op == "LOST":
-			lost[name] = *e
-		case e.Op == "BACK":
-			delete(lost, name)
-		}
-	}
-	return lost
-}
-
-// leaderAfter returns the last LEADER event in events, or before if there is none.
-func leaderAfter(before admin.Event, events []admin.Event) admin.Event {
-	for _, e := range slices.Backward(events) {
-		if e.Op == "LEADER" {
-			return e
-		}
-	}
-	return before
-}
-
-// startingAt returns the observations starting at a sequence number, and the next sequence number.
-func (s *observationLog) startingAt(number int) ([]admin.Event, int) {
-	return s.list[max(0, number-s.evicted):], s.evicted + len(s.list)
 }
