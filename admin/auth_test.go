@@ -11,9 +11,9 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func tokenOf(name, role string) Token {
@@ -54,9 +54,7 @@ func TestRevokedTokenCancelsLongResponses(t *testing.T) {
 		code, _ := sendChange(t, "POST", url+"/api/v1/workers/app-1/drain", `{"timeout":60}`, "Authorization", "Bearer gone")
 		drained <- code
 	}()
-	for len(f.commands()) == 0 { // the drain request is waiting once its command is logged
-		time.Sleep(time.Millisecond)
-	}
+	testenv.Eventually(t, "the drain request is waiting", func() bool { return len(f.commands()) > 0 })
 	if err := s.SetTokens([]Token{tokenOf("lowered", "view"), tokenOf("kept", "admin")}); err != nil {
 		t.Fatal(err)
 	}
@@ -73,11 +71,7 @@ func TestRevokedTokenCancelsLongResponses(t *testing.T) {
 		defer s.active.Unlock()
 		return len(s.active.open)
 	}
-	for end := time.Now().Add(20 * time.Second); open() > 1 && time.Now().Before(end); time.Sleep(time.Millisecond) {
-	}
-	if n := open(); n != 1 {
-		t.Errorf("%d answers are open, want that of kept", n)
-	}
+	testenv.Eventually(t, "only the request with the valid token is in flight", func() bool { return open() == 1 })
 }
 
 // An authorization error names the required role and the setting that grants it.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -35,19 +36,11 @@ func TestDivergenceStopsRegistrations(t *testing.T) {
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- s.Run(ctx) }()
-	await := func(what string, ok func() bool) {
-		t.Helper()
-		for end := time.Now().Add(30 * time.Second); !ok(); time.Sleep(5 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("waited in vain until %s", what)
-			}
-		}
-	}
-	await("the replica is ready", func() bool { return s.accepting.Load() && len(s.notReady()) == 0 })
+	testenv.Eventually(t, "the replica is ready", func() bool { return s.accepting.Load() && len(s.notReady()) == 0 })
 
 	s.onDivergence(raftnode.Divergence{Index: 7, Hash: "a", Majority: "b"})
 	file := filepath.Join(dir, "state-differs-7.tar.gz")
-	await("registrations end", func() bool {
+	testenv.Eventually(t, "registrations end", func() bool {
 		conn, err := net.DialTimeout("tcp", s.addresses.MCMP[0], time.Second)
 		if err == nil {
 			conn.Close()
@@ -58,7 +51,7 @@ func TestDivergenceStopsRegistrations(t *testing.T) {
 		t.Errorf("users are not served: %v", err)
 	}
 	var names []string
-	await("a whole bundle", func() bool { names = bundleFileNames(file); return len(names) == 10 })
+	testenv.Eventually(t, "a whole bundle", func() bool { names = bundleFileNames(file); return len(names) == 10 })
 	for _, name := range []string{"lb1/status.json", "lb1/hashes.json", "lb1/state.snapshot", "lb1/metrics.txt"} {
 		if !slices.Contains(names, name) {
 			t.Errorf("no %s among %v", name, names)
