@@ -37,7 +37,7 @@ func TestDifferencesWithoutSecrets(t *testing.T) {
 }
 
 // Settings that a new cluster would reject are reported as configuration errors with a line number.
-func TestCheckShared(t *testing.T) {
+func TestInvalidSharedSettingsAreConfigErrors(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "q.yaml")
 	for name, x := range map[string]struct{ text, want string }{
 		"defaults":       {"", ""},
