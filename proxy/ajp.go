@@ -14,29 +14,29 @@ import (
 	"github.com/quorate/quorate/proxy/wire"
 )
 
-// ajpExchange is an exchange with a worker by AJP/1.3. It writes the head of the worker's answer as
-// one of HTTP/1.1, so the rest of the package sees no difference. AJP alternates strictly between
-// request and answer, so one goroutine does both.
+// An ajpExchange is a round trip to a worker over AJP/1.3. It converts the response headers to
+// HTTP/1.1, so the rest of the package handles both protocols alike. In AJP the worker requests
+// each part of the body, so one goroutine both sends and receives, and no bodyPump is needed.
 type ajpExchange struct {
-	waiting
-	stream  ajp.Stream
-	request ajp.Forward
-	in      []byte // what the worker sent
-	at, n   int    // of in: taken, filled
-	out     []byte // a body packet
-	wanted  int    // how much of the body the worker asks for, at most
-	begun   bool   // some of the answer has come; that the worker asks for the body is no answer
-	lost    error  // the connection has ended; it is reported after what came before
-	refused bool   // the client's body will not come, although the worker asks for it
-	here    here
+	roundTrip
+	stream        ajp.Stream
+	request       ajp.Forward
+	in            []byte // bytes received from the worker
+	at, n         int    // in[at:n] is not parsed yet
+	out           []byte // the buffer for one request body packet
+	requested     int    // the most body bytes that the worker has requested
+	begun         bool   // part of the response has arrived; GET_BODY_CHUNK does not count
+	connErr       error  // a connection error, reported once the buffered bytes are consumed
+	bodyWithheld  bool   // the worker requests a body that the client will not send
+	lastLocalAddr localAddrCache
 }
 
-// headRoom stays free in front of the first bytes of an answer. The head can be written there, and
-// goes to the client together with them.
-const headRoom = 512
+// headerRoom is the space reserved in front of the first response bytes. The client's response
+// headers can be copied there, so that headers and body are sent in one write.
+const headerRoom = 512
 
-// pingMost is the longest time that a worker has to answer CPING.
-const pingMost = 3 * time.Second
+// maxPingTimeout caps the time that a worker has to reply to CPING.
+const maxPingTimeout = 3 * time.Second
 
 var (
 	errPing    = errors.New("CPING: the response is not AJP")
@@ -44,86 +44,87 @@ var (
 	errNoBytes = errors.New("no request body data received yet")
 )
 
-// takeAJPExchange returns one that is ready for an exchange on c.
-func (p *Proxy) takeAJPExchange(x *exchange, u *upstream, c *upConn) *ajpExchange {
+// getAJPExchange returns a pooled ajpExchange, initialized for a request on c.
+func (p *Proxy) getAJPExchange(x *exchange, u *upstream, c *workerConn) *ajpExchange {
 	k := p.ajpExchanges.Get().(*ajpExchange)
-	k.waiting = waiting{x: x, u: u, c: c, timeout: x.matched.ResponseTimeout(u.timeout)}
-	k.at, k.n, k.wanted, k.begun, k.lost, k.refused = 0, 0, 0, false, nil, false
+	k.roundTrip = roundTrip{x: x, u: u, c: c, timeout: x.matched.ResponseTimeout(u.timeout)}
+	k.at, k.n, k.requested, k.begun, k.connErr, k.bodyWithheld = 0, 0, 0, false, nil, false
 	return k
 }
 
 func (p *Proxy) newAJPExchange() *ajpExchange {
-	size := p.c.Upstream.AJP.packet()
-	return &ajpExchange{in: make([]byte, headRoom+max(2*size, bufferSize)), out: make([]byte, size)}
+	size := p.cfg.Upstream.AJP.packetSize()
+	return &ajpExchange{in: make([]byte, headerRoom+max(2*size, bufferSize)), out: make([]byte, size)}
 }
 
-// giveAJPExchange puts it back. Nothing may point to its buffers any more.
-func (p *Proxy) giveAJPExchange(k *ajpExchange) {
-	if x := k.x; x.sliced { // a read of the client's body is still open, and writes into them
-		x.down.interrupt()
-		x.down.resume()
-		x.sliced = false
+// putAJPExchange returns k to the pool. No references to its buffers may remain.
+func (p *Proxy) putAJPExchange(k *ajpExchange) {
+	if x := k.x; x.polling { // a pending read of the request body could still write to k's buffers
+		x.downstream.interrupt()
+		x.downstream.resume()
+		x.polling = false
 	}
-	k.waiting, k.lost = waiting{}, nil
-	if most := headRoom + max(2*len(k.out), bufferSize); len(k.in) > most {
+	k.roundTrip, k.connErr = roundTrip{}, nil
+	if most := headerRoom + max(2*len(k.out), bufferSize); len(k.in) > most {
 		k.in = make([]byte, most)
 	}
 	p.ajpExchanges.Put(k)
 }
 
-// sendAJP is send for a worker that speaks AJP.
-func (p *Proxy) sendAJP(x *exchange, d *route.Decision, t *target, u *upstream, c *upConn) *failure {
-	k := p.takeAJPExchange(x, u, c)
-	defer p.giveAJPExchange(k)
+// sendAJP is the counterpart of send for an AJP worker.
+func (p *Proxy) sendAJP(x *exchange, d *route.Decision, t *target, u *upstream, c *workerConn) *attemptError {
+	k := p.getAJPExchange(x, u, c)
+	defer p.putAJPExchange(k)
 	out, err := p.appendForward(x, x.out[:0], d, k)
 	x.out = out
 	if err != nil {
-		x.release(true, -1) // nothing was written
+		x.releaseConn(true, -1) // nothing was written, so the connection is reusable
 		p.log.Info("request too large for ajp", "request", x.id, "worker", t.node.Route, "error", err.Error())
-		return x.fails(failure{kind: failedLimit, err: err})
+		return x.recordFailure(attemptError{kind: failedLimit, err: err})
 	}
 	c.SetWriteTimeout(k.timeout)
-	if after := p.c.Upstream.AJP.CPingAfterIdle; c.Exchanges == 0 || c.Rested > after || after <= 0 || c.Doubtful && !p.repeatable(x, d) {
+	if after := p.cfg.Upstream.AJP.CPingAfterIdle; c.Exchanges == 0 || c.Rested > after || after <= 0 || c.Doubtful && !p.isReplayable(x, d) {
 		if f := k.ping(d); f != nil {
-			x.release(false, 0)
+			x.releaseConn(false, 0)
 			return f
 		}
 	}
-	if f := k.await(); f != nil {
-		x.release(false, 0)
+	if f := k.sendRequest(); f != nil {
+		x.releaseConn(false, 0)
 		return f
 	}
 	c.Private = c.Private || x.resp.Login
 	t.health.Answered()
-	t.hour.Answered(class(x.resp.Status), d.Session)
-	x.moved = x.moved || d.Changed
-	reusable := p.relay(x, &k.waiting, k)
-	t.answers.Add(1)
+	t.hour.Answered(statusClass(x.resp.Status), d.Session)
+	x.failedOver = x.failedOver || d.Changed
+	reusable := p.relay(x, &k.roundTrip, k)
+	t.responses.Add(1)
 	x.ended = x.now()
 	t.duration.Add(int64(x.ended.Sub(k.began)))
 	t.node.Denies(x.resp.Status == 403 && k.stream.Refuses())
-	x.release(reusable && k.stream.Reusable() && k.at == k.n && !k.refused, -1)
-	return x.withdrawn()
+	x.releaseConn(reusable && k.stream.Reusable() && k.at == k.n && !k.bodyWithheld, -1)
+	return x.withdrawnError()
 }
 
-// ping sends CPING and waits for the answer. A worker that answers late is overloaded, not dead, so
-// it is not marked as unreachable. A session waits for its own worker as long as for an answer. Any
-// other request tries one more connection, however many are idle, and then another worker.
-func (k *ajpExchange) ping(d *route.Decision) *failure {
+// ping sends CPING and waits for CPONG. A timeout means that the worker is overloaded rather than
+// down, so it is not marked unreachable. On a new connection to its session's worker, a request
+// waits for the full response timeout. Any other request tries one more connection, however many
+// are idle, and then another worker.
+func (k *ajpExchange) ping(d *route.Decision) *attemptError {
 	x, c := k.x, k.c
-	limit := shorter(milliseconds(k.u.config.Ping), pingMost)
+	limit := shorterTimeout(milliseconds(k.u.config.Ping), maxPingTimeout)
 	fresh := c.Exchanges == 0
-	own := fresh && x.wanted != "" && x.wanted == d.Node.Route
+	own := fresh && x.sessionRoute != "" && x.sessionRoute == d.Node.Route
 	if own {
 		limit = k.timeout
 	}
 	k.began = time.Now()
-	x.arm(c, k.began, k.began.Add(limit))
+	x.setUpstreamDeadline(c, k.began, k.began.Add(limit))
 	_, n, err := c.WriteRead([]byte(ajp.Ping), k.in)
 	for {
 		k.n += n
 		if got := string(k.in[:min(k.n, len(ajp.Pong))]); k.n > len(ajp.Pong) || got != ajp.Pong[:len(got)] {
-			return k.unsent(errPing)
+			return k.notSent(errPing)
 		}
 		now := time.Now()
 		switch {
@@ -131,82 +132,83 @@ func (k *ajpExchange) ping(d *route.Decision) *failure {
 			k.n = 0
 			return nil
 		case err != nil && !errors.Is(err, os.ErrDeadlineExceeded):
-			return k.unsent(err)
+			return k.notSent(err)
 		}
-		switch err := k.outOfTime(now, k.began, limit); {
-		case err == errSilent && own:
-			return x.fails(failure{kind: failedLate, err: errNoPong})
-		case err == errSilent:
-			first := x.late != k.u
-			x.late = k.u
-			return x.fails(failure{kind: failedDial, dial: health.Broken, untouched: true, unsent: first, err: errNoPong})
-		case err == errLost:
-			return k.unsent(err)
+		switch err := k.checkAbort(now, k.began, limit); {
+		case err == errResponseTimeout && own:
+			return x.recordFailure(attemptError{kind: failedTimeout, err: errNoPong})
+		case err == errResponseTimeout:
+			first := x.pingTimedOut != k.u
+			x.pingTimedOut = k.u
+			return x.recordFailure(attemptError{kind: failedDial, dial: health.Broken, bodyIntact: true, unsent: first, err: errNoPong})
+		case err == errHostUnreachable:
+			return k.notSent(err)
 		case err != nil:
-			return k.unanswered(err)
+			return k.classifyWaitError(err)
 		}
-		x.arm(c, now, k.began.Add(limit))
+		x.setUpstreamDeadline(c, now, k.began.Add(limit))
 		n, err = c.Read(k.in[k.n:])
 	}
 }
 
-// await sends the request and waits for the head of its answer, which is then in x.resp. A failure
-// says that there is none; then the caller closes the connection.
-func (k *ajpExchange) await() *failure {
+// sendRequest sends the request and reads the response headers into x.resp. If it fails, the caller
+// must close the connection.
+func (k *ajpExchange) sendRequest() *attemptError {
 	x, c, b := k.x, k.c, &k.x.body
-	x.upN = 0
+	x.upstreamBufLen = 0
 	k.began = time.Now()
 	first := 0
 	if k.stream.Due() {
 		first = min(b.end-b.start, len(k.out)-ajp.BodyHead)
 		if first > 0 {
-			x.out = ajp.AppendBody(x.out, x.in[b.start:b.start+first])
+			x.out = ajp.AppendBody(x.out, x.clientBuf[b.start:b.start+first])
 		}
 	}
-	if k.stream.Due() && first == 0 { // the next bytes come from the client
+	if k.stream.Due() && first == 0 { // the first body packet must wait for the client
 		if c.Stale() {
-			return k.unsent(wire.ErrStale)
+			return k.notSent(wire.ErrStale)
 		}
 		if wrote, err := c.Write(x.out); err != nil {
 			if wrote == 0 {
-				return k.unsent(err)
+				return k.notSent(err)
 			}
-			return k.early(err, false)
+			return k.closedBeforeResponse(err, false)
 		}
 	} else {
 		var wrote, n int
 		var err error
 		for now := k.began; ; now = time.Now() {
-			x.arm(c, now, k.began.Add(k.timeout))
-			wrote, n, err = c.WriteRead(x.out, k.in[headRoom:])
-			if wrote > 0 || err != os.ErrDeadlineExceeded || x.p.isCut() || now.Sub(k.began) > k.timeout {
+			x.setUpstreamDeadline(c, now, k.began.Add(k.timeout))
+			wrote, n, err = c.WriteRead(x.out, k.in[headerRoom:])
+			if wrote > 0 || err != os.ErrDeadlineExceeded || x.p.isAborting() || now.Sub(k.began) > k.timeout {
 				break
 			}
 		}
-		if f := k.written(wrote, n, err); f != nil {
+		if f := k.checkWrite(wrote, n, err); f != nil {
 			return f
 		}
-		k.at, k.n = headRoom, headRoom+n
+		k.at, k.n = headerRoom, headerRoom+n
 		if first > 0 {
 			b.start, b.taken = b.start+first, true
 			k.stream.Sent(first)
 		}
-		if err != nil { // the worker was silent for the first slice of the wait
-			if err := k.outOfTime(time.Now(), k.began, k.timeout); err != nil {
-				return k.failed(err)
+		if err != nil { // the first poll interval passed without data from the worker
+			if err := k.checkAbort(time.Now(), k.began, k.timeout); err != nil {
+				return k.classifyError(err)
 			}
 		}
 	}
-	return k.answer()
+	return k.readResponse()
 }
 
-// answer waits until the head of a final answer is there.
-func (k *ajpExchange) answer() *failure {
+// readResponse reads until the headers of the final response have arrived, and forwards any 1xx
+// responses.
+func (k *ajpExchange) readResponse() *attemptError {
 	x := k.x
 	for {
-		event, head, status, err := k.next()
+		event, head, status, err := k.nextEvent()
 		if err != nil {
-			return k.failed(err)
+			return k.classifyError(err)
 		}
 		if x.firstByte < 0 {
 			x.firstByte = time.Since(k.began)
@@ -214,62 +216,63 @@ func (k *ajpExchange) answer() *failure {
 		if event != ajp.Headers {
 			continue
 		}
-		if err := k.parse(head, status); err != nil {
-			return x.fails(failure{kind: failedAnswer, err: err})
+		if err := k.parseHeaders(head, status); err != nil {
+			return x.recordFailure(attemptError{kind: failedResponse, err: err})
 		}
 		if status >= 200 {
-			k.head = x.upN
-			return k.follow()
+			k.headerLen = x.upstreamBufLen
+			return k.awaitFirstBodyBytes()
 		}
-		if now := time.Now(); now.Sub(k.began) >= sliceLeast { // see waiting.answer
-			if err := k.outOfTime(now, now, k.timeout); err != nil {
-				return k.failed(err)
+		if now := time.Now(); now.Sub(k.began) >= minPollInterval { // see roundTrip.readResponse
+			if err := k.checkAbort(now, now, k.timeout); err != nil {
+				return k.classifyError(err)
 			}
 		}
-		if status != 100 { // quorate sends 100 itself
-			if err := x.down.inform(&x.resp, x.up); err != nil {
-				return x.fails(failure{kind: failedGone, err: err})
+		if status != 100 { // quorate sends 100 Continue itself
+			if err := x.downstream.writeInformational(&x.resp, x.upstreamBuf); err != nil {
+				return x.recordFailure(attemptError{kind: failedClientGone, err: err})
 			}
 		}
 	}
 }
 
-// follow is the follow of waiting. Another packet always comes, if only the last one.
-func (k *ajpExchange) follow() *failure {
-	if k.at < k.n || k.lost != nil || k.stream.Owes() || k.x.uploading() {
+// awaitFirstBodyBytes is the AJP version of roundTrip.awaitFirstBodyBytes. It also applies to
+// responses without a body, because END_RESPONSE always follows.
+func (k *ajpExchange) awaitFirstBodyBytes() *attemptError {
+	if k.at < k.n || k.connErr != nil || k.stream.Owes() || k.x.uploading() {
 		return nil
 	}
 	k.makeRoom()
-	n, err := k.readSoon(k.in[k.n:])
+	n, err := k.readBriefly(k.in[k.n:])
 	k.n += n
 	if err != nil {
-		return k.early(err, !k.x.body.present)
+		return k.closedBeforeResponse(err, !k.x.body.present)
 	}
 	return nil
 }
 
-// failed says what an error means that came while the head of the answer was awaited.
-func (k *ajpExchange) failed(err error) *failure {
+// classifyError converts an error that occurred before the response headers into an attemptError.
+func (k *ajpExchange) classifyError(err error) *attemptError {
 	switch err {
-	case errBodyLarge, errBodyLate, errBodyBad, errTrailers:
-		return k.x.fails(failure{kind: failedBody, err: err})
-	case errGone, errSilent, errLate:
-		return k.unanswered(err)
+	case errBodyTooLarge, errBodyTimeout, errBodyMalformed, errTrailers:
+		return k.x.recordFailure(attemptError{kind: failedBody, err: err})
+	case errClientGone, errResponseTimeout, errRequestTimeout:
+		return k.classifyWaitError(err)
 	}
-	if k.heard() || err == errCut {
-		return k.x.fails(failure{kind: failedAnswer, err: err})
+	if k.responseStarted() || err == errAborted {
+		return k.x.recordFailure(attemptError{kind: failedResponse, err: err})
 	}
-	return k.early(err, !k.x.body.present)
+	return k.closedBeforeResponse(err, !k.x.body.present)
 }
 
-// heard says whether some of the answer has come, if only a part of its first packet.
-func (k *ajpExchange) heard() bool { return k.begun || k.at < k.n }
+// responseStarted reports whether any part of the response has arrived, even an incomplete packet.
+func (k *ajpExchange) responseStarted() bool { return k.begun || k.at < k.n }
 
-// parse writes the head of the worker's answer as one of HTTP/1.1, and reads it by the rules for
-// HTTP/1.1.
-func (k *ajpExchange) parse(payload []byte, status int) error {
+// parseHeaders converts a SEND_HEADERS payload to HTTP/1.1 and parses it into x.resp, so that the
+// same validation applies to both protocols.
+func (k *ajpExchange) parseHeaders(payload []byte, status int) error {
 	x := k.x
-	head := append(x.up[:0], "HTTP/1.1 "...)
+	head := append(x.upstreamBuf[:0], "HTTP/1.1 "...)
 	head = http1.AppendUint(head, uint64(status))
 	head = append(append(append(head, ' '), http1.StatusText(status)...), "\r\n"...)
 	head, err := ajp.AppendFields(head, payload)
@@ -277,22 +280,22 @@ func (k *ajpExchange) parse(payload []byte, status int) error {
 		return err
 	}
 	head = append(head, "\r\n"...)
-	x.up, x.upN = head[:cap(head)], len(head)
+	x.upstreamBuf, x.upstreamBufLen = head[:cap(head)], len(head)
 	x.resp.Reset()
 	x.resp.Head = x.method == "HEAD"
-	n, bad := x.resp.Parse(head, http1.Limits{Header: k.u.headBytes})
+	n, bad := x.resp.Parse(head, http1.Limits{Header: k.u.maxHeaderBytes})
 	switch {
 	case bad != nil:
 		return bad
 	case n != len(head):
-		return errHead
+		return errResponseHeadersTooLarge
 	}
 	return nil
 }
 
-// next returns the next event of the answer. Until then it sends the parts of the body that the
-// worker asks for.
-func (k *ajpExchange) next() (ajp.Event, []byte, int, error) {
+// nextEvent returns the next event of the response. While it waits, it sends the parts of the
+// request body that the worker requests.
+func (k *ajpExchange) nextEvent() (ajp.Event, []byte, int, error) {
 	for {
 		event, piece, n, took, err := k.stream.Next(k.in[k.at:k.n])
 		k.at += took
@@ -301,21 +304,21 @@ func (k *ajpExchange) next() (ajp.Event, []byte, int, error) {
 			k.begun = true
 			return event, nil, 0, err
 		case event == ajp.Ask:
-			k.wanted = n
+			k.requested = n
 			continue
 		case event != ajp.More:
 			k.begun = true
 			return event, piece, n, nil
-		case k.lost != nil:
-			return event, nil, 0, k.lost
+		case k.connErr != nil:
+			return event, nil, 0, k.connErr
 		}
-		if k.x.status != 0 { // the client gets what came so far
-			if err := k.x.down.write(nil, true); err != nil {
+		if k.x.status != 0 { // flush to the client before blocking
+			if err := k.x.downstream.write(nil, true); err != nil {
 				return event, nil, 0, clientError{err}
 			}
 		}
 		if k.stream.Owes() {
-			err = k.feed()
+			err = k.sendBodyPacket()
 		} else {
 			err = k.read()
 		}
@@ -325,7 +328,7 @@ func (k *ajpExchange) next() (ajp.Event, []byte, int, error) {
 	}
 }
 
-// read waits for bytes of the worker. While there are none it looks whether the client has left.
+// read waits for data from the worker, and checks for timeouts and client disconnects meanwhile.
 func (k *ajpExchange) read() error {
 	x, since := k.x, time.Now()
 	k.makeRoom()
@@ -333,25 +336,25 @@ func (k *ajpExchange) read() error {
 		if x.eventStreamMustClose() {
 			return errStreamClosed
 		}
-		x.arm(k.c, now, since.Add(k.timeout))
+		x.setUpstreamDeadline(k.c, now, since.Add(k.timeout))
 		n, err := k.c.Read(k.in[k.n:])
 		switch {
 		case n > 0:
 			k.n += n
 			return nil
-		case err == io.EOF && k.heard():
-			return errShort
+		case err == io.EOF && k.responseStarted():
+			return errTruncated
 		case !errors.Is(err, os.ErrDeadlineExceeded):
 			return err
 		}
-		if err := k.outOfTime(time.Now(), since, k.timeout); err != nil {
+		if err := k.checkAbort(time.Now(), since, k.timeout); err != nil {
 			return err
 		}
 	}
 }
 
-// makeRoom makes room for at least one byte behind what is there, and for the whole packet that has
-// begun. A worker may send larger packets than configured.
+// makeRoom ensures that k.in has space for at least one more byte, and for all of a partly received
+// packet. A worker may send packets larger than the configured size.
 func (k *ajpExchange) makeRoom() {
 	rest := k.in[k.at:k.n]
 	need := k.stream.Need(rest)
@@ -367,32 +370,33 @@ func (k *ajpExchange) makeRoom() {
 	k.at, k.n = 0, copy(k.in, rest)
 }
 
-// look reads what the worker has sent, without waiting.
-func (k *ajpExchange) look() {
-	if k.lost != nil || !k.c.Stale() {
+// pollWorker reads any data that the worker has already sent, without blocking.
+func (k *ajpExchange) pollWorker() {
+	if k.connErr != nil || !k.c.Stale() {
 		return
 	}
 	k.makeRoom()
 	if k.n == len(k.in) {
 		return
 	}
-	k.c.SetReadDeadline(time.Now().Add(sliceLeast)) // there is something, if only the end
+	k.c.SetReadDeadline(time.Now().Add(minPollInterval)) // data or EOF is pending
 	n, err := k.c.Read(k.in[k.n:])
 	k.n += n
 	switch {
 	case n > 0 || errors.Is(err, os.ErrDeadlineExceeded):
 	case err == io.EOF:
-		k.lost = errShort
+		k.connErr = errTruncated
 	default:
-		k.lost = err
+		k.connErr = err
 	}
 }
 
-// clientError is an error of the client's connection.
+// A clientError wraps an error on the client connection.
 type clientError struct{ error }
 
-// relayPackets relays the body of the answer in x.resp. length is how long it must be, -1 if that
-// is not known. none: the client gets no body. What comes beyond the length is dropped.
+// relayPackets relays the body of the AJP response in x.resp, and reports whether the worker
+// connection is reusable. length is the declared length, or -1 if unknown. If none is set, the
+// client receives no body. Excess bytes are discarded.
 func (p *Proxy) relayPackets(x *exchange, k *ajpExchange, length int64, none bool) bool {
 	left, dropped := length, 0
 	switch {
@@ -401,16 +405,16 @@ func (p *Proxy) relayPackets(x *exchange, k *ajpExchange, length int64, none boo
 	case length < 0:
 		left = math.MaxInt64
 	}
-	for dropped <= restMost {
-		event, piece, _, err := k.next()
+	for dropped <= maxDiscardBytes {
+		event, piece, _, err := k.nextEvent()
 		if gone, ok := err.(clientError); ok {
-			return p.broken(x, "client", gone.error)
+			return p.abortResponse(x, "client", gone.error)
 		}
 		if err != nil && left == 0 {
-			break // only the last packet is missing, and the client needs none
+			break // the client already has the complete body
 		}
 		if err != nil {
-			return p.broken(x, k.closerOf(err), err)
+			return p.abortResponse(x, k.closerOf(err), err)
 		}
 		switch event {
 		case ajp.Data:
@@ -418,61 +422,62 @@ func (p *Proxy) relayPackets(x *exchange, k *ajpExchange, length int64, none boo
 			n := int(min(left, int64(len(piece))))
 			left -= int64(n)
 			x.sent += int64(n)
-			if err := k.pass(from, from+n, length >= 0); err != nil {
-				return p.broken(x, "client", err)
+			if err := k.writeToClient(from, from+n, length >= 0); err != nil {
+				return p.abortResponse(x, "client", err)
 			}
 			if n < len(piece) {
 				dropped += len(piece) - n
 				if !none {
-					p.tooLong(x, k.u)
+					p.logExcessBody(x, k.u)
 				}
 			}
 		case ajp.End:
 			if length >= 0 && left != 0 {
-				return p.broken(x, "worker", errShort)
+				return p.abortResponse(x, "worker", errTruncated)
 			}
-			if err := x.down.end(nil); err != nil {
-				return p.broken(x, "client", err)
+			if err := x.downstream.end(nil); err != nil {
+				return p.abortResponse(x, "client", err)
 			}
 			return true
 		}
 	}
-	if err := x.down.end(nil); err != nil {
-		return p.broken(x, "client", err)
+	if err := x.downstream.end(nil); err != nil {
+		return p.abortResponse(x, "client", err)
 	}
 	return false
 }
 
-// passAtOnce is the size from which on bytes are sent at once, and not collected first.
-const passAtOnce = 8 << 10
+// directWriteSize is the size above which data is written immediately instead of being buffered.
+const directWriteSize = 8 << 10
 
-// pass sends the client a piece of the answer, which is in k.in. Pieces that came together are sent
-// together, but x.out must not grow, and packets may be larger than it.
-func (k *ajpExchange) pass(from, to int, known bool) error {
+// writeToClient sends k.in[from:to] to the client; known is set if the response has a
+// Content-Length. Small packets that arrived together are coalesced in x.out. Large ones are split
+// or bypass x.out, so that it never grows.
+func (k *ajpExchange) writeToClient(from, to int, known bool) error {
 	x, piece := k.x, k.in[from:to]
-	if known && len(piece) > passAtOnce {
-		if waits := len(x.out); x.down == &x.h1 && waits <= from {
+	if known && len(piece) > directWriteSize {
+		if waits := len(x.out); x.downstream == &x.h1 && waits <= from {
 			piece = k.in[from-waits : to]
 			copy(piece, x.out)
 			x.out = x.out[:0]
-		} else if err := x.down.write(nil, true); err != nil {
+		} else if err := x.downstream.write(nil, true); err != nil {
 			return err
 		}
-		return x.down.write(piece, false)
+		return x.downstream.write(piece, false)
 	}
-	for len(piece) > passAtOnce {
-		if err := x.down.write(piece[:passAtOnce], true); err != nil {
+	for len(piece) > directWriteSize {
+		if err := x.downstream.write(piece[:directWriteSize], true); err != nil {
 			return err
 		}
-		piece = piece[passAtOnce:]
+		piece = piece[directWriteSize:]
 	}
-	return x.down.write(piece, len(x.out) > passAtOnce)
+	return x.downstream.write(piece, len(x.out) > directWriteSize)
 }
 
-// closerOf says who broke the answer off.
+// closerOf is like the function closerOf, but also attributes request body errors to the client.
 func (k *ajpExchange) closerOf(err error) string {
 	switch err {
-	case errBodyLarge, errBodyLate, errBodyBad, errTrailers:
+	case errBodyTooLarge, errBodyTimeout, errBodyMalformed, errTrailers:
 		return "client"
 	}
 	return closerOf(err)

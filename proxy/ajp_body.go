@@ -9,29 +9,29 @@ import (
 	"github.com/quorate/quorate/proxy/ajp"
 )
 
-// feed sends one body packet, as soon as there is a byte of the body or the body ends. While the
-// client is silent it looks at the worker. errNoBytes is no failure then: it gives next the time to
-// read what the worker says.
-func (k *ajpExchange) feed() error {
+// sendBodyPacket sends one body packet if the client supplies data or ends the body within a poll
+// interval. Otherwise it returns nil without sending, so that nextEvent can process anything that
+// the worker has sent meanwhile.
+func (k *ajpExchange) sendBodyPacket() error {
 	x := k.x
-	if x.expects() && !x.informed {
+	if x.expectsContinue() && !x.continueSent {
 		if x.status != 0 {
-			k.refused = true // the answer has begun, and the client was never told to send the body
+			k.bodyWithheld = true // too late for 100 Continue: the response has started
 		} else {
-			x.informed = true
-			if x.inform100() != nil {
-				return errGone
+			x.continueSent = true
+			if x.sendContinue() != nil {
+				return errClientGone
 			}
 		}
 	}
 	most := len(k.out) - ajp.BodyHead
 	if !k.stream.Due() {
-		most = min(most, k.wanted)
+		most = min(most, k.requested)
 	}
 	most = min(most, 65533)
 	n, err := 0, io.EOF
-	if x.body.present && !k.refused {
-		if n, err = k.fill(k.out[ajp.BodyHead : ajp.BodyHead+most]); err == nil && n == 0 {
+	if x.body.present && !k.bodyWithheld {
+		if n, err = k.pollBody(k.out[ajp.BodyHead : ajp.BodyHead+most]); err == nil && n == 0 {
 			return nil
 		}
 	}
@@ -41,16 +41,16 @@ func (k *ajpExchange) feed() error {
 	case err != nil && err != io.EOF:
 		return err
 	case n == 0 && k.stream.Due():
-		return errGone // less came than Content-Length says
+		return errClientGone // the body is shorter than its Content-Length
 	}
 	over, err := k.write(ajp.PutBody(k.out, n))
 	if over != nil {
 		return over
 	}
 	if err != nil {
-		k.look() // the worker may have said why
-		if k.lost == nil {
-			k.lost = err
+		k.pollWorker() // the worker may have responded before closing
+		if k.connErr == nil {
+			k.connErr = err
 		}
 		return nil
 	}
@@ -58,10 +58,10 @@ func (k *ajpExchange) feed() error {
 	return nil
 }
 
-// write sends b. While the worker takes nothing it looks whether the client has left, as read does.
-// over ends the exchange, err is one of the connection.
+// write sends b to the worker, and checks for timeouts and client disconnects while it is blocked.
+// over is a reason to abandon the exchange; err is an error on the worker connection.
 func (k *ajpExchange) write(b []byte) (over, err error) {
-	k.c.SetWriteTimeout(sliceMost)
+	k.c.SetWriteTimeout(maxPollInterval)
 	defer k.c.SetWriteTimeout(k.timeout)
 	for since := time.Now(); ; {
 		n, err := k.c.Write(b)
@@ -72,32 +72,32 @@ func (k *ajpExchange) write(b []byte) (over, err error) {
 		if b = b[n:]; n > 0 {
 			since = now
 		}
-		if over := k.outOfTime(now, since, k.timeout); over != nil {
+		if over := k.checkAbort(now, since, k.timeout); over != nil {
 			return over, nil
 		}
 	}
 }
 
-// fill reads from the client for one slice of time, then looks at the worker. The next call
-// continues a read that is still open.
-func (k *ajpExchange) fill(to []byte) (int, error) {
+// pollBody reads the request body for at most one poll interval. If nothing arrives, it polls the
+// worker and returns errNoBytes, and the next call continues the same wait.
+func (k *ajpExchange) pollBody(to []byte) (int, error) {
 	x := k.x
-	if x.body.start < x.body.end || x.body.whole {
+	if x.body.start < x.body.end || x.body.complete {
 		return x.readBody(to)
 	}
-	if !x.sliced {
-		x.sliced = true
+	if !x.polling {
+		x.polling = true
 		x.startBodyWait()
 	}
 	n, err := x.readBody(to)
 	if err != errNoBytes {
-		x.sliced = false
+		x.polling = false
 		x.body.waited += time.Since(x.body.waitStart)
 		return n, err
 	}
-	k.look()
+	k.pollWorker()
 	now := time.Now()
-	if err := k.outOfTime(now, now, k.timeout); err != nil {
+	if err := k.checkAbort(now, now, k.timeout); err != nil {
 		return 0, err
 	}
 	return 0, errNoBytes

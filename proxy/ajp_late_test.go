@@ -40,7 +40,7 @@ func TestAJPManyLate(t *testing.T) {
 	eventually(t, "all connections idle", func() bool { return r.upstream(r.targetOf("w1")).pool.Stats().Idle == many })
 	silent.Store(true)
 	began := time.Now()
-	r.get("/").want(t, 503, sayNoWorker)
+	r.get("/").want(t, 503, msgNoWorker)
 	if n := asked.Load(); n != 2 {
 		t.Errorf("%d connections were asked, in %s", n, time.Since(began))
 	}

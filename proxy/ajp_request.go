@@ -12,25 +12,25 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// AJP holds the settings for workers that speak AJP.
+// AJP holds the settings for AJP workers.
 type AJP struct {
-	MaxPacketBytes int    // of what is sent; default 8 KiB, at most 64 KiB
-	Secret         string // "" = none
-	// CPingAfterIdle: a connection that was idle for longer is checked with CPING before it is
-	// used; 0: always.
+	MaxPacketBytes int    // for outgoing packets; default 8 KiB, at most 64 KiB
+	Secret         string // not sent if empty
+	// CPingAfterIdle is the idle time after which a connection is checked with CPING before reuse.
+	// If it is 0, every connection is checked.
 	CPingAfterIdle time.Duration
 }
 
-func (a *AJP) packet() int {
+func (a *AJP) packetSize() int {
 	return min(max(a.MaxPacketBytes, ajp.MinPacket), ajp.MaxPacket)
 }
 
-// appendForward appends the FORWARD_REQUEST, and makes k.stream ready. The same headers pass as for
-// HTTP, but the client's address, scheme and port have fields of their own in AJP. An error says
-// that the request does not fit.
+// appendForward appends the FORWARD_REQUEST packet and resets k.stream. It forwards the same
+// headers as for HTTP, but AJP has dedicated fields for the client's address, scheme and port. It
+// returns an error if the request exceeds the packet size or the header limit.
 func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpExchange) ([]byte, error) {
-	r, in, b, f := &x.req, x.in, &x.body, &k.request
-	target, stripped := stripped(x, d)
+	r, in, b, f := &x.req, x.clientBuf, &x.body, &k.request
+	target, stripped := upstreamTarget(x, d)
 	path, query, asked := strings.Cut(target, "?")
 	host := x.hostFor(k.u)
 	o := &x.origin
@@ -43,21 +43,21 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 		ServerPort: o.ServerPort(),
 		TLS:        o.HTTPS,
 	})
-	k.header("Host", host)
+	k.addHeader("Host", host)
 	for i := range r.Fields {
-		if l := &r.Fields[i]; x.passes(l, d.Strip) || x.keeps(l) {
-			k.header(view(l.Name.Of(in)), view(l.Value.Of(in)))
+		if l := &r.Fields[i]; x.shouldForward(l, d.Strip) || x.passesToAJP(l) {
+			k.addHeader(view(l.Name.Of(in)), view(l.Value.Of(in)))
 		}
 	}
-	if x.peer.Trusted && p.c.Upstream.XForwarded {
+	if x.peer.Trusted && p.cfg.Upstream.XForwarded {
 		k.repeatForwarded()
 	}
 	for _, line := range stripped {
-		k.header("Cookie", line)
+		k.addHeader("Cookie", line)
 	}
 	length := int64(-1)
 	switch {
-	case b.present && b.whole: // AJP has no trailers
+	case b.present && b.complete: // AJP has no trailers
 		length = int64(b.end - b.start)
 	case b.chunked:
 		f.Chunked()
@@ -72,20 +72,20 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 		var b [loopdetect.PassedSize]byte
 		f.Header(loopdetect.Passed, view(x.appendPassed(b[:0], d)))
 	}
-	k.header("X-Request-Id", x.id)
-	k.addHeaders()
+	k.addHeader("X-Request-Id", x.id)
+	k.addRuleHeaders()
 	lines := f.Headers()
 
-	if s := p.c.Upstream.AJP.Secret; s != "" {
+	if s := p.cfg.Upstream.AJP.Secret; s != "" {
 		f.Attribute(ajp.AttrSecret, s)
 	}
 	if asked {
 		f.Attribute(ajp.AttrQuery, query)
 	}
-	if x.wanted != "" {
-		f.Attribute(ajp.AttrRoute, x.wanted)
+	if x.sessionRoute != "" {
+		f.Attribute(ajp.AttrRoute, x.sessionRoute)
 	}
-	if s := x.peer.TLS; s != nil && !o.Behind { // otherwise it is the TLS of a proxy
+	if s := x.peer.TLS; s != nil && !o.Behind { // behind a proxy, the TLS session is not the client's
 		if s.Certificate != "" {
 			f.Attribute(ajp.AttrCertificate, s.Certificate)
 		}
@@ -99,24 +99,24 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 	if here := k.localAddr(x.peer.Local.Addr()); here != "" {
 		f.RequestAttribute(ajp.LocalAddr, here)
 	}
-	to, err := f.End(p.c.Upstream.AJP.packet())
-	if limit := x.t.Limits.Headers; err == nil && limit > 0 && lines > limit {
+	to, err := f.End(p.cfg.Upstream.AJP.packetSize())
+	if limit := x.tuning.Limits.Headers; err == nil && limit > 0 && lines > limit {
 		err = errManyFields
 	}
 	return to, err
 }
 
-// header appends a header, unless a rule replaces or removes it.
-func (k *ajpExchange) header(name, value string) {
+// addHeader appends a header, unless a rule replaces or removes it.
+func (k *ajpExchange) addHeader(name, value string) {
 	if !k.x.matched.Request.Drops(name) {
 		k.request.Header(name, value)
 	}
 }
 
-// addHeaders appends those of rules.
-func (k *ajpExchange) addHeaders() {
+// addRuleHeaders appends the request headers that rules set.
+func (k *ajpExchange) addRuleHeaders() {
 	if changes := k.x.matched.Request; len(changes) > 0 {
-		v := k.x.values()
+		v := k.x.templateValues()
 		for _, h := range changes {
 			for _, text := range h.Lines {
 				k.request.Header(h.Name, view(text.Append(k.in[:0], &v)))
@@ -125,43 +125,43 @@ func (k *ajpExchange) addHeaders() {
 	}
 }
 
-// keeps says whether a header of a trusted proxy passes unchanged that HTTP workers get written
-// anew.
-func (x *exchange) keeps(f *http1.Field) bool {
+// passesToAJP reports whether f is a trusted proxy's header that AJP workers receive unchanged,
+// although it is regenerated for HTTP workers.
+func (x *exchange) passesToAJP(f *http1.Field) bool {
 	return f.ID == http1.XForwardedServer && x.peer.Trusted || f.ID == http1.Forwarded && x.origin.Agreed
 }
 
-// repeatForwarded sends on which X-Forwarded headers a proxy in front has sent, with the values that
-// workers of HTTP get: a valve of Tomcat may read them although AJP has fields for the same.
+// repeatForwarded appends the X-Forwarded headers that a front-end proxy sent, with the values that
+// an HTTP worker would receive. AJP has equivalent fields, but a Tomcat valve may read the headers.
 func (k *ajpExchange) repeatForwarded() {
 	x, o := k.x, &k.x.origin
-	if x.field(http1.XForwardedFor) != nil {
+	if x.findHeader(http1.XForwardedFor) != nil {
 		if list := o.AppendAddresses(k.in[:0]); len(list) > 0 {
-			k.header("X-Forwarded-For", strings.TrimSuffix(view(list), ", "))
+			k.addHeader("X-Forwarded-For", strings.TrimSuffix(view(list), ", "))
 		}
 	}
-	if x.field(http1.XForwardedHost) != nil {
-		k.header("X-Forwarded-Host", o.Host)
+	if x.findHeader(http1.XForwardedHost) != nil {
+		k.addHeader("X-Forwarded-Host", o.Host)
 	}
-	if x.field(http1.XForwardedProto) != nil {
-		k.header("X-Forwarded-Proto", o.Scheme())
+	if x.findHeader(http1.XForwardedProto) != nil {
+		k.addHeader("X-Forwarded-Proto", o.Scheme())
 	}
-	if x.field(http1.XForwardedPort) != nil {
-		k.header("X-Forwarded-Port", o.AskedPort)
+	if x.findHeader(http1.XForwardedPort) != nil {
+		k.addHeader("X-Forwarded-Port", o.AskedPort)
 	}
 }
 
-// here is an address of this machine that a client has connected to, and its text.
-type here struct {
+// A localAddrCache holds the most recent local address and its string form.
+type localAddrCache struct {
 	addr netip.Addr
 	text string
 }
 
-// localAddr is the address that the client has connected to. The text is kept, because the next
-// client has most likely connected to the same one.
+// localAddr returns a.String(). The result is cached to avoid an allocation, because most clients
+// connect to the same address.
 func (k *ajpExchange) localAddr(a netip.Addr) string {
-	if a != k.here.addr {
-		k.here = here{a, a.String()}
+	if a != k.lastLocalAddr.addr {
+		k.lastLocalAddr = localAddrCache{a, a.String()}
 	}
-	return k.here.text
+	return k.lastLocalAddr.text
 }

@@ -185,14 +185,14 @@ func TestAJPRetries(t *testing.T) {
 	}{
 		{"GET", "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", "", "whole"},
 		{"GET, asked for its body", "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", ajptest.Ask(10), "whole"},
-		{"GET, asked for no byte", "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", ajptest.Ask(0), sayBroken},
-		{"GET, asked, then half a head", "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", ajptest.Ask(10) + "AB", sayBroken},
-		{"GET, asked, then rubbish", "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", ajptest.Ask(10) + "HTTP/1.1", sayBroken},
-		{"POST, asked for its body", "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n", ajptest.Ask(10), sayBroken},
-		{"GET, half a head", "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", "AB", sayBroken},
-		{"PUT with a body", "PUT / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\nhi", "", sayBroken},
+		{"GET, asked for no byte", "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", ajptest.Ask(0), msgInvalidResponse},
+		{"GET, asked, then half a head", "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", ajptest.Ask(10) + "AB", msgInvalidResponse},
+		{"GET, asked, then rubbish", "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", ajptest.Ask(10) + "HTTP/1.1", msgInvalidResponse},
+		{"POST, asked for its body", "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n", ajptest.Ask(10), msgInvalidResponse},
+		{"GET, half a head", "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", "AB", msgInvalidResponse},
+		{"PUT with a body", "PUT / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\nhi", "", msgInvalidResponse},
 		{"PUT without", "PUT / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n", "", "whole"},
-		{"POST", "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\nhi", "", sayBroken},
+		{"POST", "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\nhi", "", msgInvalidResponse},
 	} {
 		r := run(t, nil)
 		broken := startAJP(t, func(c *ajpConn, _ *ajptest.Request) bool {

@@ -11,351 +11,364 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// Errors of a client's body.
+// Errors from reading a request body.
 var (
-	errBodyLarge = errors.New("the request body exceeds traffic.limits.body_bytes or a rule's body_bytes")
-	errBodyLate  = errors.New("timed out reading the request body")
-	errBodyBad   = errors.New("malformed chunked encoding")
-	errTrailers  = errors.New("chunk extensions and trailers too large")
-	errBodyOver  = errors.New("the rest of the request body is not needed")
-	errGone      = errors.New("the client disconnected")
+	errBodyTooLarge  = errors.New("the request body exceeds traffic.limits.body_bytes or a rule's body_bytes")
+	errBodyTimeout   = errors.New("timed out reading the request body")
+	errBodyMalformed = errors.New("malformed chunked encoding")
+	errTrailers      = errors.New("chunk extensions and trailers too large")
+	errBodyNotNeeded = errors.New("the rest of the request body is not needed")
+	errClientGone    = errors.New("the client disconnected")
 )
 
-// The rest of a body that nobody wants is read if it is short and already there. Then the
-// connection can be used for the next request. Otherwise it is closed.
+// The remainder of an unneeded request body is read and discarded if it is at most maxDiscardBytes
+// long and arrives within about discardTimeout. That keeps the connection reusable; otherwise it is
+// closed.
 const (
-	restMost = 64 << 10
-	restTime = 50 * time.Millisecond
+	maxDiscardBytes = 64 << 10
+	discardTimeout  = 50 * time.Millisecond
 )
 
-// body is a client's request body as it comes in. The decoded bytes are in exchange.in, from start
-// to end, until they are sent. What was taken is never sent twice.
-type body struct {
-	present    bool
-	chunked    bool  // the length is not known, so it is sent in chunks
-	coded      bool  // it comes in chunks
-	start, end int   // of in: decoded and not taken yet
-	raw        int   // of in: the bytes from here to n are not decoded
-	left       int64 // bytes that the client has not sent yet, if the length is known
-	total      int64 // bytes that have come
-	limit      int64 // most of them; 0: no limit
-	whole      bool  // the last byte has come, trailers included
-	taken      bool  // some of it was read, so it cannot be sent again
-	lost       bool  // bytes were lost in a pipe, so the beginning of the next request is not known
-	cut        bool  // the worker did not get all of it
-	chunks     http1.Chunked
+// requestBody is the state of an incoming request body. Decoded bytes wait in
+// exchange.clientBuf[start:end] until they are sent.
+//
+// A body that fits the buffer stays there and can be sent again on a retry. Once any byte has been
+// consumed (see taken), the buffer can be overwritten, and the body is never sent a second time.
+type requestBody struct {
+	present      bool
+	chunked      bool  // the length is unknown, so the body is forwarded in chunks
+	chunkEncoded bool  // the client uses HTTP/1.1 chunked encoding
+	start, end   int   // clientBuf[start:end] is decoded but not consumed
+	raw          int   // clientBuf[raw:clientBufLen] is not decoded yet
+	remaining    int64 // bytes still to be received, if the length is known
+	total        int64 // bytes received
+	limit        int64 // the maximum for total; 0 means no limit
+	complete     bool  // the last byte has arrived, including trailers
+	taken        bool  // bytes were consumed, so the body cannot be resent
+	lost         bool  // bytes were lost in a splice pipe, so the next request cannot be located
+	truncated    bool  // the worker did not receive the whole body
+	chunks       http1.Chunked
 
-	// waited is how long the client was waited for. While the worker does not read, the client cannot send.
+	// waited is the time spent waiting for the client. It excludes time in which the worker was not
+	// reading, because the client cannot send then.
 	waited    time.Duration
-	waitStart time.Time // of the current wait
-	slow      bool      // it is exempt from the minimum rate: see admitSlowUpload
+	waitStart time.Time // the start of the current wait
+	slow      bool      // exempt from the minimum rate; see admitSlowUpload
 }
 
-func (b *body) reset() {
+func (b *requestBody) reset() {
 	b.lost = false
-	b.present, b.chunked, b.coded, b.whole, b.taken, b.cut = false, false, false, false, false, false
-	b.start, b.end, b.raw, b.left, b.total = 0, 0, 0, 0, 0
+	b.present, b.chunked, b.chunkEncoded, b.complete, b.taken, b.truncated = false, false, false, false, false, false
+	b.start, b.end, b.raw, b.remaining, b.total = 0, 0, 0, 0, 0
 	b.waited = 0
 	b.chunks.Fields, b.chunks.Trailers = b.chunks.Fields[:0], b.chunks.Trailers[:0]
 }
 
-// inBuffer says whether all of the body is in the buffer. Then it can be sent more than once.
-func (b *body) inBuffer() bool { return !b.present || b.whole && !b.taken }
+// isBuffered reports whether the whole body is in the buffer, so that it can be sent more than
+// once.
+func (b *requestBody) isBuffered() bool { return !b.present || b.complete && !b.taken }
 
-// ready are the bytes that are decoded.
-func (x *exchange) ready() []byte { return x.in[x.body.start:x.body.end] }
+// decodedBody returns the decoded bytes that have not been consumed.
+func (x *exchange) decodedBody() []byte { return x.clientBuf[x.body.start:x.body.end] }
 
-// noteBody finds out which part of a body came together with the head.
-func (x *exchange) noteBody() {
+// initBody initializes x.body from the request headers and the bytes that arrived with them. It
+// does not read.
+func (x *exchange) initBody() {
 	b := &x.body
-	b.start, b.end, b.raw = x.head, x.head, x.head
-	b.limit = x.matched.BodyBytes(x.t.Limits.BodyBytes)
+	b.start, b.end, b.raw = x.headerLen, x.headerLen, x.headerLen
+	b.limit = x.matched.BodyBytes(x.tuning.Limits.BodyBytes)
 	if x.req.Length == 0 {
-		b.whole = true
+		b.complete = true
 		return
 	}
 	b.present, b.chunked = true, x.req.Length < 0
-	b.coded = b.chunked && x.down == &x.h1
+	b.chunkEncoded = b.chunked && x.downstream == &x.h1
 	if b.chunked {
-		b.chunks.Reset(x.t.Limits.HeaderBytes)
+		b.chunks.Reset(x.tuning.Limits.HeaderBytes)
 		return
 	}
-	k := int(min(int64(x.n-x.head), x.req.Length))
-	b.end, b.raw, b.total = x.head+k, x.head+k, int64(k)
-	b.left = x.req.Length - int64(k)
-	b.whole = b.left == 0
+	k := int(min(int64(x.clientBufLen-x.headerLen), x.req.Length))
+	b.end, b.raw, b.total = x.headerLen+k, x.headerLen+k, int64(k)
+	b.remaining = x.req.Length - int64(k)
+	b.complete = b.remaining == 0
 }
 
-// openBody reads what must be there before a worker is chosen. A short body is read whole, so that
-// a slow upload holds no worker. Of a chunked one only the bytes are taken that came with the head.
-func (x *exchange) openBody() error {
-	x.noteBody()
+// prefetchBody reads the part of the body that is needed before a worker is selected. A body that
+// fits the buffer is read completely, so that a slow upload does not occupy a worker. Of a chunked
+// body, only the bytes that arrived with the headers are decoded.
+func (x *exchange) prefetchBody() error {
+	x.initBody()
 	b := &x.body
 	if !b.present {
 		return nil
 	}
 	if b.limit > 0 && x.req.Length > b.limit {
-		return errBodyLarge
+		return errBodyTooLarge
 	}
-	if room := 4 << 10; len(x.in)-x.head < room {
-		x.growIn(x.head + room)
+	if room := 4 << 10; len(x.clientBuf)-x.headerLen < room {
+		x.growClientBuf(x.headerLen + room)
 	}
-	if b.coded {
-		return x.decode()
+	if b.chunkEncoded {
+		return x.decodeChunks()
 	}
 	if b.chunked {
 		return x.readBufferedStream()
 	}
-	if x.req.Expect || b.left > int64(len(x.in)-b.end) {
+	if x.req.Expect || b.remaining > int64(len(x.clientBuf)-b.end) {
 		return nil
 	}
-	for !b.whole {
-		k, err := x.fill(x.in[b.end : b.end+int(b.left)])
+	for !b.complete {
+		k, err := x.readFromClient(x.clientBuf[b.end : b.end+int(b.remaining)])
 		b.end += k
-		b.left -= int64(k)
+		b.remaining -= int64(k)
 		b.total += int64(k)
-		b.whole = b.left == 0
-		if err != nil && !b.whole {
+		b.complete = b.remaining == 0
+		if err != nil && !b.complete {
 			return err
 		}
-		b.raw, x.n = b.end, b.end
+		b.raw, x.clientBufLen = b.end, b.end
 	}
 	return nil
 }
 
-// readBufferedStream reads an HTTP/2 body of unknown length if all of it has arrived and fits the buffer. The worker
-// then receives it with a Content-Length, like a chunked body that arrived together with the headers.
+// readBufferedStream reads an HTTP/2 body of unknown length if all of it has arrived and fits the
+// buffer. The worker then receives it with a Content-Length, like a chunked body that arrived
+// together with the headers.
 func (x *exchange) readBufferedStream() error {
 	b := &x.body
 	size, complete := x.h2.s.Buffered()
-	if !complete || size > len(x.in)-b.end {
+	if !complete || size > len(x.clientBuf)-b.end {
 		return nil
 	}
 	if b.limit > 0 && int64(size) > b.limit {
-		return errBodyLarge
+		return errBodyTooLarge
 	}
-	for !b.whole {
-		n, err := x.fill(x.in[b.end:])
+	for !b.complete {
+		n, err := x.readFromClient(x.clientBuf[b.end:])
 		b.end += n
 		b.total += int64(n)
-		b.raw, x.n = b.end, b.end
-		if b.whole = err == io.EOF; err != nil && !b.whole {
+		b.raw, x.clientBufLen = b.end, b.end
+		if b.complete = err == io.EOF; err != nil && !b.complete {
 			return err
 		}
 	}
 	return nil
 }
 
-// growIn makes room for size bytes. Strings that were cut from the old buffer stay valid.
-func (x *exchange) growIn(size int) {
-	grown := make([]byte, max(size, 2*len(x.in)))
-	copy(grown, x.in[:x.n])
-	x.in = grown
+// growClientBuf enlarges clientBuf to at least size bytes. Strings that alias the old buffer stay
+// valid, because that buffer is never reused.
+func (x *exchange) growClientBuf(size int) {
+	grown := make([]byte, max(size, 2*len(x.clientBuf)))
+	copy(grown, x.clientBuf[:x.clientBufLen])
+	x.clientBuf = grown
 }
 
-// decode decodes the chunks that are there, in place.
-func (x *exchange) decode() error {
+// decodeChunks decodes the buffered chunks in place.
+func (x *exchange) decodeChunks() error {
 	b := &x.body
-	wrote, took, done, err := b.chunks.Decode(x.in[b.end:b.end], x.in[b.raw:x.n])
+	wrote, took, done, err := b.chunks.Decode(x.clientBuf[b.end:b.end], x.clientBuf[b.raw:x.clientBufLen])
 	b.end += wrote
 	b.raw += took
-	b.whole = done
+	b.complete = done
 	b.total += int64(wrote)
 	if err != nil {
 		if err.Status == 431 {
 			return errTrailers
 		}
-		return errBodyBad
+		return errBodyMalformed
 	}
 	if b.limit > 0 && b.total > b.limit {
-		return errBodyLarge
+		return errBodyTooLarge
 	}
 	return nil
 }
 
-// readBody returns bytes of the body: first those that are decoded, then those that the client
-// sends. io.EOF follows the last. Only one goroutine reads.
+// readBody reads the request body, first from the buffer and then from the client, and returns
+// io.EOF at its end. Only one goroutine at a time may call it.
 func (x *exchange) readBody(to []byte) (int, error) {
 	b := &x.body
 	b.taken = true
 	for {
 		if b.start < b.end {
-			n := copy(to, x.in[b.start:b.end])
+			n := copy(to, x.clientBuf[b.start:b.end])
 			b.start += n
 			return n, nil
 		}
-		if b.whole {
+		if b.complete {
 			return 0, io.EOF
 		}
-		if !b.coded {
-			if !b.chunked && int64(len(to)) > b.left {
-				to = to[:b.left]
+		if !b.chunkEncoded {
+			if !b.chunked && int64(len(to)) > b.remaining {
+				to = to[:b.remaining]
 			}
-			n, err := x.fill(to)
+			n, err := x.readFromClient(to)
 			b.total += int64(n)
 			if !b.chunked {
-				b.left -= int64(n)
-				b.whole = b.left == 0
+				b.remaining -= int64(n)
+				b.complete = b.remaining == 0
 			} else if b.limit > 0 && b.total > b.limit {
-				return 0, errBodyLarge
+				return 0, errBodyTooLarge
 			}
 			if err == io.EOF && b.chunked {
-				b.whole = true
+				b.complete = true
 			}
-			if n > 0 || b.whole && !b.chunked {
+			if n > 0 || b.complete && !b.chunked {
 				return n, nil
 			}
 			return 0, err
 		}
-		// All that was decoded is taken: the room behind the head is free.
-		if b.raw == x.n {
-			b.raw, x.n = x.head, x.head
-			n, err := x.fill(x.in[x.n:])
+		// All decoded bytes are consumed, so the space after the headers can be reused.
+		if b.raw == x.clientBufLen {
+			b.raw, x.clientBufLen = x.headerLen, x.headerLen
+			n, err := x.readFromClient(x.clientBuf[x.clientBufLen:])
 			if err != nil {
 				return 0, err
 			}
-			x.n += n
+			x.clientBufLen += n
 		}
-		b.start, b.end = x.head, x.head
-		if err := x.decode(); err != nil {
+		b.start, b.end = x.headerLen, x.headerLen
+		if err := x.decodeChunks(); err != nil {
 			return 0, err
 		}
 	}
 }
 
-// fill waits for bytes of the client.
-func (x *exchange) fill(to []byte) (int, error) {
-	if !x.sliced { // otherwise the caller measures the wait, which spans several calls
+// readFromClient waits for body bytes from the client, subject to the body timeout and the minimum
+// rate.
+func (x *exchange) readFromClient(to []byte) (int, error) {
+	if !x.polling { // when polling, the caller measures the wait, which spans several calls
 		x.startBodyWait()
 	}
-	n, err := x.down.fill(to)
-	if err == errBodyLate && x.admitSlowUpload() {
-		n, err = x.down.fill(to)
+	n, err := x.downstream.readBody(to)
+	if err == errBodyTimeout && x.admitSlowUpload() {
+		n, err = x.downstream.readBody(to)
 	}
-	if !x.sliced {
+	if !x.polling {
 		x.body.waited += time.Since(x.body.waitStart)
 	}
 	return n, err
 }
 
-// settle deals with a body that nobody wants: if the rest is short and already there, it is read.
-// True: the connection can be used for the next request.
-func (x *exchange) settle() bool {
+// discardBody consumes the remainder of an unneeded body if it is short and already available. It
+// reports whether the connection can be used for the next request.
+func (x *exchange) discardBody() bool {
 	b := &x.body
 	switch {
 	case !b.present:
 		return true
 	case b.lost:
 		return false
-	case x.req.Expect: // it is for the client to decide whether it sends the body
+	case x.req.Expect: // the client may or may not send the body
 		return false
-	case b.whole:
+	case b.complete:
 		return true
-	case b.left > restMost:
+	case b.remaining > maxDiscardBytes:
 		return false
 	}
-	if x.down != &x.h1 {
-		return true // HTTP/2 ends only the stream
+	if x.downstream != &x.h1 {
+		return true // HTTP/2 closes only the stream
 	}
-	t := *x.t
-	t.Timeouts.Body, t.BodyMinRate = restTime, 0
-	saved := x.t
-	x.t = &t
-	defer func() { x.t = saved }()
+	t := *x.tuning
+	t.Timeouts.Body, t.BodyMinRate = discardTimeout, 0
+	saved := x.tuning
+	x.tuning = &t
+	defer func() { x.tuning = saved }()
 	began := time.Now()
-	into := x.up
-	for read := 0; read <= restMost; {
+	into := x.upstreamBuf
+	for read := 0; read <= maxDiscardBytes; {
 		n, err := x.readBody(into)
 		read += n
 		if err == io.EOF {
 			return true
 		}
-		if err != nil || time.Since(began) > 2*restTime {
+		if err != nil || time.Since(began) > 2*discardTimeout {
 			return false
 		}
 	}
 	return false
 }
 
-// pump sends a body to the worker that does not fit the buffer. Meanwhile the goroutine of the
-// exchange waits for the answer and relays it. That goroutine waits for the end of the pump before
-// it gives back any buffer or connection.
-type pump struct {
-	x        *exchange
-	conn     *upConn       // nil: no pump runs
-	done     chan struct{} // one send at the end of run
-	last     atomic.Bool   // the last piece is being sent
-	ended    atomic.Bool
-	progress atomic.Int64 // when bytes were last sent, Unix ns
-	fault    error        // an error of the client; read after ended
-	failed   error        // an error of the worker; read after ended
+// A bodyPump streams a request body that does not fit the buffer to the worker, on its own
+// goroutine. Meanwhile the exchange's goroutine waits for the response and relays it.
+//
+// While the pump runs, it owns exchange.body and the part of clientBuf after the headers. The
+// exchange must call stopPump before it releases any buffer or connection.
+type bodyPump struct {
+	x          *exchange
+	conn       *workerConn   // nil if no pump is running
+	done       chan struct{} // receives one value when run returns
+	finalWrite atomic.Bool   // the final piece is being written
+	ended      atomic.Bool
+	progress   atomic.Int64 // the time of the last write, in Unix nanoseconds
+	clientErr  error        // valid once ended is set
+	workerErr  error        // valid once ended is set
 }
 
-// startPump sends the rest of the body to c.
-func (x *exchange) startPump(c *upConn) {
+// startPump starts streaming the rest of the body to c.
+func (x *exchange) startPump(c *workerConn) {
 	m := &x.pump
-	m.conn, m.fault, m.failed = c, nil, nil
-	m.last.Store(false)
+	m.conn, m.clientErr, m.workerErr = c, nil, nil
+	m.finalWrite.Store(false)
 	m.ended.Store(false)
 	m.progress.Store(time.Now().UnixNano())
-	go x.pumped()
+	go x.runPump()
 }
 
-// stopPump ends the pump if it still runs, and waits for it. It returns whether the whole body was
-// sent.
+// stopPump interrupts the pump if it is still running, and waits for it to exit. It reports whether
+// the whole body was sent.
 func (x *exchange) stopPump() bool {
 	m := &x.pump
 	if m.conn == nil {
-		return x.body.whole
+		return x.body.complete
 	}
 	if !m.hasEnded() {
-		x.down.interrupt()
+		x.downstream.interrupt()
 		m.conn.Interrupt()
 	}
 	<-m.done
-	m.conn.Resume() // the body may have been sent to its end all the same
+	m.conn.Resume() // the body may have been sent completely despite the interrupt
 	m.conn = nil
-	x.down.resume()
-	x.body.cut = m.fault != nil || m.failed != nil
-	return !x.body.cut
+	x.downstream.resume()
+	x.body.truncated = m.clientErr != nil || m.workerErr != nil
+	return !x.body.truncated
 }
 
-// pumping says whether the pump will notice that the client leaves. It does if it reads from the
-// client, or will soon. If the worker takes nothing, the pump is stuck in a write.
-func (x *exchange) pumping() bool {
+// pumpWatchesClient reports whether the pump would notice a client disconnect, because it is
+// reading from the client or soon will be. That is not so when it is blocked writing to the worker.
+func (x *exchange) pumpWatchesClient() bool {
 	m := &x.pump
-	return m.conn != nil && !m.ended.Load() && time.Now().UnixNano()-m.progress.Load() < int64(sliceLeast)
+	return m.conn != nil && !m.ended.Load() && time.Now().UnixNano()-m.progress.Load() < int64(minPollInterval)
 }
 
-// uploading says whether the body is sent in pieces, or has not come yet.
-func (x *exchange) uploading() bool { return x.pump.conn != nil || x.body.present && !x.body.whole }
+// uploading reports whether the body is being streamed or has not fully arrived.
+func (x *exchange) uploading() bool { return x.pump.conn != nil || x.body.present && !x.body.complete }
 
-// bodySent says whether the worker has got the whole body.
+// bodySent reports whether the whole body has been sent to the worker.
 func (x *exchange) bodySent() bool {
 	m := &x.pump
 	if m.conn == nil {
-		return x.body.whole
+		return x.body.complete
 	}
-	return m.hasEnded() && m.fault == nil && m.failed == nil
+	return m.hasEnded() && m.clientErr == nil && m.workerErr == nil
 }
 
-// lastMost is how long to wait for the end of a pump that sends its last piece.
-const lastMost = 100 * time.Millisecond
+// maxFinalWriteWait is how long hasEnded waits for a pump that is writing its final piece.
+const maxFinalWriteWait = 100 * time.Millisecond
 
-// hasEnded says whether the pump has ended. A worker may answer the last byte before the goroutine
-// of the pump, which sent it, has run again. So it waits for a moment.
-func (m *pump) hasEnded() bool {
+// hasEnded reports whether the pump has finished. A worker can respond to the last byte before the
+// pump's goroutine is scheduled again, so hasEnded waits briefly if the final write has started.
+func (m *bodyPump) hasEnded() bool {
 	var began time.Time
 	for n := 0; !m.ended.Load(); n++ {
 		switch {
-		case !m.last.Load():
+		case !m.finalWrite.Load():
 			return false
 		case n < 50:
 			runtime.Gosched()
 			continue
 		case n == 50:
 			began = time.Now()
-		case time.Since(began) > lastMost:
+		case time.Since(began) > maxFinalWriteWait:
 			return false
 		}
 		time.Sleep(50 * time.Microsecond)
@@ -364,37 +377,37 @@ func (m *pump) hasEnded() bool {
 }
 
 // run is the pump's goroutine.
-func (m *pump) run() {
-	m.fault, m.failed = m.send()
+func (m *bodyPump) run() {
+	m.clientErr, m.workerErr = m.send()
 	m.ended.Store(true)
-	if m.fault != nil {
-		m.conn.Interrupt() // ends the wait for the answer
+	if m.clientErr != nil {
+		m.conn.Interrupt() // unblocks the wait for the response
 	}
 	m.done <- struct{}{}
 }
 
-// chunkRoom is the room in front of a piece of the body for the head of its chunk.
+// chunkRoom is the space reserved in front of body data for the chunk-size line.
 const chunkRoom = 16
 
-func (m *pump) send() (fault, failed error) {
+func (m *bodyPump) send() (fault, failed error) {
 	x, b := m.x, &m.x.body
 	buf := bigBuffers.Get().(*[bigBuffer]byte)
 	defer bigBuffers.Put(buf)
 	for {
-		if !b.chunked && b.start == b.end && b.left >= spliceLeast {
+		if !b.chunked && b.start == b.end && b.remaining >= minSplice {
 			if handled, fault, failed := m.splice(); handled {
-				if fault != nil || failed != nil || b.whole {
+				if fault != nil || failed != nil || b.complete {
 					return fault, failed
 				}
 				continue
 			}
 		}
 		n, err := x.readBody(buf[chunkRoom : len(buf)-2])
-		m.last.Store(b.whole && b.start == b.end)
+		m.finalWrite.Store(b.complete && b.start == b.end)
 		if n > 0 {
 			piece := buf[chunkRoom : chunkRoom+n]
 			if b.chunked {
-				piece = frame(buf[:], n)
+				piece = frameChunk(buf[:], n)
 			}
 			if _, err := m.conn.Write(piece); err != nil {
 				return nil, err
@@ -403,7 +416,7 @@ func (m *pump) send() (fault, failed error) {
 		}
 		if err == io.EOF {
 			if b.chunked {
-				_, err = m.conn.Write(x.lastChunk(buf[:0]))
+				_, err = m.conn.Write(x.appendLastChunk(buf[:0]))
 			} else {
 				err = nil
 			}
@@ -412,14 +425,14 @@ func (m *pump) send() (fault, failed error) {
 		if err != nil {
 			return err, nil
 		}
-		if !b.chunked && b.whole && b.start == b.end {
+		if !b.chunked && b.complete && b.start == b.end {
 			return nil, nil
 		}
 	}
 }
 
-// frame makes a chunk of the n bytes behind chunkRoom, in place.
-func frame(buf []byte, n int) []byte {
+// frameChunk turns the n bytes at buf[chunkRoom:] into a chunk, in place, and returns the chunk.
+func frameChunk(buf []byte, n int) []byte {
 	var head [chunkRoom]byte
 	h := http1.AppendChunkHead(head[:0], n)
 	from := chunkRoom - len(h)
@@ -428,7 +441,8 @@ func frame(buf []byte, n int) []byte {
 	return buf[from : chunkRoom+n+2]
 }
 
-// hasTrailers says whether a body has trailers that may pass. They need a chunked body.
+// hasTrailers reports whether c has trailers that may be forwarded. Forwarding them requires
+// chunked encoding.
 func hasTrailers(c *http1.Chunked) bool {
 	for i := range c.Fields {
 		if http1.TrailerAllowed(&c.Fields[i], c.Trailers) {
@@ -438,7 +452,8 @@ func hasTrailers(c *http1.Chunked) bool {
 	return false
 }
 
-// appendTrailerHeader announces the trailers of a message that is forwarded in chunks. It returns the number of lines.
+// appendTrailerHeader appends the Trailer header of a message that is forwarded in chunks. It also
+// returns the number of lines appended.
 func appendTrailerHeader(to []byte, fields []http1.Field, b []byte) ([]byte, int) {
 	var buf [128]byte
 	names := http1.AppendTrailerNames(buf[:0], fields, b)
@@ -448,12 +463,12 @@ func appendTrailerHeader(to []byte, fields []http1.Field, b []byte) ([]byte, int
 	return http1.AppendField(to, "Trailer", names), 1
 }
 
-// lastChunk appends the end of a chunked body, with the trailers that may pass.
-func (x *exchange) lastChunk(to []byte) []byte {
+// appendLastChunk appends the last chunk of the request body and its forwardable trailers.
+func (x *exchange) appendLastChunk(to []byte) []byte {
 	return appendTrailers(to, &x.body.chunks)
 }
 
-// appendTrailers appends the last chunk and the trailers of c that may pass.
+// appendTrailers appends the last chunk and the forwardable trailers of c, which can be nil.
 func appendTrailers(to []byte, c *http1.Chunked) []byte {
 	to = append(to, "0\r\n"...)
 	if c != nil {
@@ -466,27 +481,28 @@ func appendTrailers(to []byte, c *http1.Chunked) []byte {
 	return append(to, "\r\n"...)
 }
 
-// splice lets the kernel move a long body. handled is false if it cannot.
-func (m *pump) splice() (handled bool, fault, failed error) {
+// splice moves part of a long body with splice(2). handled is false if the connections do not
+// support that.
+func (m *bodyPump) splice() (handled bool, fault, failed error) {
 	x, b := m.x, &m.x.body
-	from := x.down.carrier()
+	from := x.downstream.spliceConn()
 	if from == nil {
 		return false, nil, nil
 	}
 	now := time.Now()
 	from.SetReadDeadline(x.bodyDeadline(now))
-	// The end is copied, because splice does not tell when the last byte was sent.
-	n, ok, workers, err := from.Splice(m.conn.Conn, min(b.left-spliceLeast/2, spliceMost))
+	// Leave the tail to be copied, because m.finalWrite must be set before the last byte is sent.
+	n, ok, workers, err := from.Splice(m.conn.Conn, min(b.remaining-minSplice/2, maxSplice))
 	if !ok {
 		return false, nil, nil
 	}
-	if !from.Stale() { // otherwise the client has sent more than the worker takes
+	if !from.Stale() { // if more data is pending, the worker was the bottleneck
 		b.waited += time.Since(now)
 	}
 	b.taken = true
-	b.left -= n
+	b.remaining -= n
 	b.total += n
-	b.whole = b.left == 0
+	b.complete = b.remaining == 0
 	b.lost = err != nil
 	m.progress.Store(time.Now().UnixNano())
 	switch {
@@ -495,25 +511,25 @@ func (m *pump) splice() (handled bool, fault, failed error) {
 	case workers:
 		return true, nil, err
 	case n > 0 && errors.Is(err, os.ErrDeadlineExceeded) && !x.h1.stopped.Load():
-		b.lost = false // slow, but not late: the pipe is empty, and the next piece has its own time
+		b.lost = false // slow but progressing: the pipe is empty, and the next piece gets a new deadline
 		return true, nil, nil
 	}
-	return true, x.h1.fault(err), nil
+	return true, x.h1.classifyReadError(err), nil
 }
 
-// appendReady appends the decoded bytes, with the framing for the worker.
-func (x *exchange) appendReady(to []byte) []byte {
+// appendBufferedBody appends the decoded bytes, framed for the worker.
+func (x *exchange) appendBufferedBody(to []byte) []byte {
 	b := &x.body
 	n := b.end - b.start
-	if !b.chunked || b.whole && !hasTrailers(&b.chunks) {
-		return append(to, x.ready()...)
+	if !b.chunked || b.complete && !hasTrailers(&b.chunks) {
+		return append(to, x.decodedBody()...)
 	}
 	if n > 0 {
 		to = http1.AppendChunkHead(to, n)
-		to = append(append(to, x.ready()...), "\r\n"...)
+		to = append(append(to, x.decodedBody()...), "\r\n"...)
 	}
-	if b.whole {
-		to = x.lastChunk(to)
+	if b.complete {
+		to = x.appendLastChunk(to)
 	}
 	return to
 }

@@ -5,13 +5,14 @@ import "time"
 // rateGrace is how long a body can be slower than traffic.body_min_rate.
 const rateGrace = 5 * time.Second
 
-// bodyDeadline returns when more of the body must have arrived, for a wait that starts at start. Zero: no limit.
+// bodyDeadline returns when more of the body must have arrived, for a wait that starts at start.
+// The zero time means no limit.
 func (x *exchange) bodyDeadline(start time.Time) (deadline time.Time) {
 	b := &x.body
-	if d := x.t.Timeouts.Body; d > 0 {
+	if d := x.tuning.Timeouts.Body; d > 0 {
 		deadline = start.Add(d)
 	}
-	if rate := x.t.BodyMinRate; rate > 0 && !b.slow {
+	if rate := x.tuning.BodyMinRate; rate > 0 && !b.slow {
 		due := start.Add(rateGrace + time.Duration(float64(b.total)/float64(rate)*float64(time.Second)) - b.waited)
 		if deadline.IsZero() || due.Before(deadline) {
 			deadline = due
@@ -20,10 +21,10 @@ func (x *exchange) bodyDeadline(start time.Time) (deadline time.Time) {
 	return deadline
 }
 
-// startBodyWait starts a wait for more of the body. The wait ends at x.until.
+// startBodyWait starts a wait for more of the body, which times out at x.bodyWaitDeadline.
 func (x *exchange) startBodyWait() {
 	x.body.waitStart = time.Now()
-	x.until = x.bodyDeadline(x.body.waitStart)
+	x.bodyWaitDeadline = x.bodyDeadline(x.body.waitStart)
 }
 
 // admitSlowUpload exempts a body from the minimum rate that it has just missed, and reports whether the wait continues.
@@ -31,16 +32,16 @@ func (x *exchange) startBodyWait() {
 // A body of unknown length can be a channel that is mostly idle, such as that of the Jenkins CLI. A slow POST attack
 // looks the same but needs many requests, so only Tuning.MaxSlowUploads bodies are exempt at a time.
 func (x *exchange) admitSlowUpload() bool {
-	b, timeout := &x.body, x.t.Timeouts.Body
-	if !b.chunked || b.slow || x.t.BodyMinRate <= 0 || timeout > 0 && time.Since(b.waitStart) >= timeout {
+	b, timeout := &x.body, x.tuning.Timeouts.Body
+	if !b.chunked || b.slow || x.tuning.BodyMinRate <= 0 || timeout > 0 && time.Since(b.waitStart) >= timeout {
 		return false
 	}
-	if x.p.slowUploads.Add(1) > int64(x.t.MaxSlowUploads) {
+	if x.p.slowUploads.Add(1) > int64(x.tuning.MaxSlowUploads) {
 		x.p.slowUploads.Add(-1)
 		return false
 	}
 	b.slow = true
-	x.until = x.bodyDeadline(b.waitStart)
+	x.bodyWaitDeadline = x.bodyDeadline(b.waitStart)
 	return true
 }
 

@@ -97,7 +97,7 @@ func TestQueueTimeout(t *testing.T) {
 	primary.occupy()
 	var clients sync.WaitGroup
 	clients.Go(func() { r.get("/").want(t, 200, "standby") })
-	clients.Go(func() { r.get("/", "Cookie: JSESSIONID=x.w1").want(t, 503, sayNoWorker) })
+	clients.Go(func() { r.get("/", "Cookie: JSESSIONID=x.w1").want(t, 503, msgNoWorker) })
 	clients.Wait()
 
 	if pools := r.SaturatedPools(); !(len(pools) > 0 && pools[0].Worker == "w1") {

@@ -176,7 +176,7 @@ func askServlets(t *testing.T, r *rig) {
 	}
 
 	// Too large here, so Tomcat hears nothing of it.
-	most := r.c.Upstream.AJP.packet()
+	most := r.cfg.Upstream.AJP.packetSize()
 	r.do("GET / HTTP/1.1\r\nHost: localhost\r\nX-Large: "+strings.Repeat("x", most)+"\r\n\r\n").want(t, 431, "")
 	r.do("GET /"+strings.Repeat("p", most)+" HTTP/1.1\r\nHost: localhost\r\n\r\n").want(t, 414, "")
 	r.get("/x").want(t, 200, "method: GET")

@@ -17,61 +17,63 @@ import (
 	"github.com/quorate/quorate/proxy/wire"
 )
 
-// client is a client's connection. From accept to close one goroutine at a time serves it. While
-// the connection is idle, nothing else is kept for it.
-type client struct {
-	l        *listener
-	conn     *wire.Conn
-	x        *exchange // the request that is being read or answered; nil while the connection is idle
-	t        *Tuning   // the settings by which peer.Trusted was found
-	peer     forwarded.Peer
-	requests int
-	logins   logins
-	dry      bool // the last look found nothing, not even inside TLS
-	turn     goroutines.Turn
-	now      time.Time     // when the last request ended
-	idle     atomic.Bool   // no byte of a request is there: the connection may be closed
-	in, out  atomic.Uint64 // bytes that are in the metrics
+// A clientConn is a connection from a client. One goroutine at a time serves it, from accept to
+// close. An idle connection holds no exchange and no buffer.
+type clientConn struct {
+	l         *listener
+	conn      *wire.Conn
+	x         *exchange // the current request; nil while the connection is idle
+	tuning    *Tuning   // the settings from which peer.Trusted was computed
+	peer      forwarded.Peer
+	requests  int
+	pinned    pinnedConns
+	noData    bool // the last read found no data, not even buffered by TLS
+	turn      goroutines.Turn
+	idleSince time.Time     // when the last request completed
+	idle      atomic.Bool   // no request has started, so the connection can be closed
+	in, out   atomic.Uint64 // bytes already added to the metrics
 
-	late    bool                   // it came while draining
-	surplus bool                   // over the limit: the client is told so, and the connection closed
-	h2      atomic.Pointer[h2Conn] // nil: it speaks HTTP/1
+	acceptedInDrain bool                   // accepted during a graceful shutdown
+	overLimit       bool                   // over the connection limit; it is refused and closed
+	h2              atomic.Pointer[h2Conn] // nil for HTTP/1
 }
 
-// A connection that is idle for restAfter to twice that gets a new goroutine to wait in. The stack
-// of the old one has grown to 4 KB or more, and the runtime halves a stack only while less than a
-// quarter of it is in use, which the waiting frames exceed. The new goroutine waits in 2 KB. This
-// costs 25 µs, mostly to be woken, so clients that ask all the time are spared. It must not come
-// late, either: when a crowd of clients comes and then is idle, there would be large stacks all at
-// once, and a process returns late the memory that it once had.
-const restAfter = time.Second
+// parkAfter is the idle time after which a connection is parked, that is, handed to a new goroutine
+// to wait on. Parking happens between parkAfter and twice that.
+//
+// It saves memory. Serving a request grows a stack to 4 KB or more, and the runtime halves a stack
+// only if less than a quarter of it is in use, which the waiting frames exceed. A new goroutine
+// waits in 2 KB. Parking costs about 25 µs, mostly for the wake-up, so busy connections should be
+// spared. But it must not happen much later either: a burst of clients that then go idle would hold
+// many large stacks at the same time, and the runtime is slow to return that memory.
+const parkAfter = time.Second
 
-// serve answers requests until the connection ends, and closes it. It returns earlier if a new
-// goroutine waits for the next request, see restAfter. rested: this is the new goroutine, and
-// something has come.
-func (c *client) serve(rested bool) {
+// serve handles requests until the connection ends, and then closes it. It returns early if it
+// parks the connection (see parkAfter). rested is set if the connection was parked and data has
+// arrived.
+func (c *clientConn) serve(rested bool) {
 	for ; ; rested = false {
 		if h := c.h2.Load(); h != nil {
 			h.serve(rested)
 			return
 		}
-		begun, idles := c.await(rested)
+		begun, idles := c.awaitRequest(rested)
 		if idles {
 			c.l.p.serving.Add(1)
-			go c.rest()
+			go c.parkIdle()
 			return
 		}
-		if !begun || !c.answer() {
+		if !begun || !c.serveRequest() {
 			c.close()
 			return
 		}
 	}
 }
 
-// rest waits for the next request as long as a connection may be idle, then serves it.
-func (c *client) rest() {
+// parkIdle waits for the next request, up to the idle timeout, and then resumes serving.
+func (c *clientConn) parkIdle() {
 	defer c.l.p.serving.Done()
-	c.arm(c.l.p.tuning.Load())
+	c.setIdleDeadline(c.l.p.tuning.Load())
 	if c.conn.Wait() != nil {
 		c.close()
 		return
@@ -79,72 +81,71 @@ func (c *client) rest() {
 	c.serve(true)
 }
 
-// Take and Give are wire.Buffers: a buffer is held only when there is something to read.
-func (c *client) Take() []byte {
+// Take implements wire.Buffers. It acquires an exchange only when there is data to read.
+func (c *clientConn) Take() []byte {
 	if c.x == nil {
-		c.x = c.l.p.take()
+		c.x = c.l.p.getExchange()
 	}
-	return c.x.in
+	return c.x.clientBuf
 }
 
-// Give puts the buffer back when there was nothing to read.
-func (c *client) Give() {
-	c.l.p.pool.Put(c.x) // as it was
-	c.x, c.dry = nil, true
+// Give implements wire.Buffers. It releases the exchange if there was no data after all.
+func (c *clientConn) Give() {
+	c.l.p.exchanges.Put(c.x) // unused, so it needs no reset
+	c.x, c.noData = nil, true
 }
 
-// await waits for the beginning of a request. begun: it is there; if not, the connection ends.
-// idles: there is none yet, and a new goroutine is to wait for it.
-func (c *client) await(rested bool) (begun, idles bool) {
+// awaitRequest waits for the first bytes of a request, and sets begun if they have arrived. It sets
+// idles if the connection should be parked. If neither is set, the connection must be closed.
+func (c *clientConn) awaitRequest(rested bool) (begun, idles bool) {
 	if c.x != nil {
-		return true, false // it came together with the last one
+		return true, false // already read, for example a pipelined request
 	}
 	c.turn.Yield()
 	p := c.l.p
 	t := p.tuning.Load()
-	rests := !rested && c.requests > 0 && (t.Timeouts.Idle <= 0 || t.Timeouts.Idle > 2*p.rest)
+	rests := !rested && c.requests > 0 && (t.Timeouts.Idle <= 0 || t.Timeouts.Idle > 2*p.parkAfter)
 	if rests {
-		c.conn.Arm(c.now, p.rest, 2*p.rest)
+		c.conn.Arm(c.idleSince, p.parkAfter, 2*p.parkAfter)
 	} else {
-		c.arm(t)
+		c.setIdleDeadline(t)
 	}
 	c.idle.Store(true)
-	if p.draining.Load() && p.graceOver.Load() || p.isCut() {
+	if p.draining.Load() && p.graceOver.Load() || p.isAborting() {
 		return false, false
 	}
-	c.dry = false
+	c.noData = false
 	n, err := c.conn.ReadIdle(c)
-	c.turn.Helped(!c.dry)
+	c.turn.Helped(!c.noData)
 	for rests && n == 0 && errors.Is(err, os.ErrDeadlineExceeded) && c.idle.Load() {
-		if c.dry {
+		if c.noData {
 			return false, true
 		}
-		c.conn.Arm(time.Now(), p.rest, 2*p.rest) // the time was over before the first look
+		c.conn.Arm(time.Now(), p.parkAfter, 2*p.parkAfter) // the deadline passed before the first read
 		n, err = c.conn.ReadIdle(c)
 	}
 	if !c.idle.CompareAndSwap(true, false) && n > 0 {
-		// The connection was interrupted as an idle one while a request came. The request is
-		// answered.
-		c.l.interrupted(c)
+		// A request arrived just as a shutdown interrupted the idle connection. Serve the request.
+		c.l.clearInterrupt(c)
 	}
 	if n == 0 || err != nil {
-		c.account(c.l.p.stats.place())
+		c.countBytes(c.l.p.stats.nextShard())
 		if c.x != nil {
 			c.Give()
 		}
 		return false, false
 	}
-	c.x.n = n
+	c.x.clientBufLen = n
 	return true, false
 }
 
-// arm sets the time in which the client has to begin a request.
-func (c *client) arm(t *Tuning) {
-	wait, now := t.Timeouts.Idle, c.now
+// setIdleDeadline sets the deadline by which the client must start its next request.
+func (c *clientConn) setIdleDeadline(t *Tuning) {
+	wait, now := t.Timeouts.Idle, c.idleSince
 	if c.requests == 0 {
 		wait, now = t.Timeouts.Header, time.Now()
 	}
-	if c.surplus {
+	if c.overLimit {
 		wait = min(wait, time.Second)
 	}
 	if wait > 0 {
@@ -154,129 +155,129 @@ func (c *client) arm(t *Tuning) {
 	}
 }
 
-// answer reads one request to its end, and answers it. It returns whether the connection can be
-// used for another.
-func (c *client) answer() bool {
+// serveRequest reads one request and responds to it. It reports whether the connection stays open.
+func (c *clientConn) serveRequest() bool {
 	x, p := c.x, c.l.p
 	c.requests++
-	if t := p.tuning.Load(); c.t != t {
-		c.t = t
+	if t := p.tuning.Load(); c.tuning != t {
+		c.tuning = t
 		c.peer.Trusted = t.trusts(c.peer.Addr)
 	}
-	x.t, x.peer, x.l, x.logins = c.t, &c.peer, c.l, &c.logins
-	x.h1.conn, x.down = c.conn, &x.h1
-	x.h1.chunked, x.h1.none = false, false
+	x.tuning, x.peer, x.l, x.pinned = c.tuning, &c.peer, c.l, &c.pinned
+	x.h1.conn, x.downstream = c.conn, &x.h1
+	x.h1.chunked, x.h1.noBody = false, false
 	switch {
-	case c.surplus && c.l.h2c && http2.IsPreface(x.in[:x.n]):
+	case c.overLimit && c.l.h2c && http2.IsPreface(x.clientBuf[:x.clientBufLen]):
 		c.refuseH2()
-		return c.end(x, false)
-	case c.surplus:
-		c.turnAway(x)
-		return c.end(x, true)
+		return c.finish(x, false)
+	case c.overLimit:
+		c.refuseOverLimit(x)
+		return c.finish(x, true)
 	}
-	if !c.readHead(x) {
+	if !c.readHeaders(x) {
 		if c.h2.Load() != nil {
 			c.x = nil
-			p.give(x)
+			p.putExchange(x)
 			return true
 		}
-		return c.end(x, true)
+		return c.finish(x, true)
 	}
-	x.h1.old = x.req.Minor == 0
-	x.closing = x.req.Close || x.h1.old && !x.req.KeepAlive
-	if limit := x.t.Limits.RequestsPerConnection; limit > 0 && c.requests >= limit {
+	x.h1.http10 = x.req.Minor == 0
+	x.closing = x.req.Close || x.h1.http10 && !x.req.KeepAlive
+	if limit := x.tuning.Limits.RequestsPerConnection; limit > 0 && c.requests >= limit {
 		x.closing = true
 	}
 	if p.draining.Load() {
 		x.closing = true
 	}
-	p.run(x)
-	c.now = x.ended
-	c.account(x.shard)
+	p.handleRequest(x)
+	c.idleSince = x.ended
+	c.countBytes(x.shard)
 	if x.tunnelled || x.broken {
-		return c.end(x, false)
+		return c.finish(x, false)
 	}
 	if x.closing {
-		// The client may still be sending, unless it said itself that this was its last request,
-		// and nothing of a further one is there.
-		x.lingering = x.lingering || !x.req.Close && !x.h1.old || x.n > x.body.raw || c.conn.Stale()
-		return c.end(x, true)
+		// The client may still be sending, unless it declared this request its last and no further
+		// data has arrived.
+		x.lingering = x.lingering || !x.req.Close && !x.h1.http10 || x.clientBufLen > x.body.raw || c.conn.Stale()
+		return c.finish(x, true)
 	}
-	rest := copy(x.in, x.in[x.body.raw:x.n])
+	rest := copy(x.clientBuf, x.clientBuf[x.body.raw:x.clientBufLen])
 	if rest == 0 {
 		c.x = nil
-		p.give(x)
+		p.putExchange(x)
 		return true
 	}
-	x.clear()
-	x.n = rest
+	x.reset()
+	x.clientBufLen = rest
 	return true
 }
 
-// end puts the exchange back and, if orderly, lets the client read its answer. serve closes the
+// finish releases x after the connection's last request. If orderly is set, it lingers as needed so
+// that the client can read the response. It always returns false, which makes serve close the
 // connection.
-func (c *client) end(x *exchange, orderly bool) bool {
+func (c *clientConn) finish(x *exchange, orderly bool) bool {
 	linger := x.lingering
 	orderly = orderly && !x.broken && !x.tunnelled
 	c.x = nil
-	x.p.give(x)
+	x.p.putExchange(x)
 	if orderly {
-		c.l.lingerFor(c.conn, linger)
+		c.l.lingerIf(c.conn, linger)
 	}
 	return false
 }
 
-// account adds the connection's bytes to the metrics.
-func (c *client) account(shard int) {
+// countBytes adds the bytes transferred since the last call to the metrics.
+func (c *clientConn) countBytes(shard int) {
 	in, out, counts := c.conn.ReadBytes(), c.conn.Written(), c.l.p.stats.counts
-	counts.Add(shard, countReceived, int64(in-c.in.Swap(in))) // streams may swap in any order: the sum is right
+	counts.Add(shard, countReceived, int64(in-c.in.Swap(in))) // concurrent streams can swap in any order; the deltas still add up
 	counts.Add(shard, countSent, int64(out-c.out.Swap(out)))
 }
 
-// readHead reads until the head is complete. False: the connection ends. If there was something to
-// answer, it has been answered.
-func (c *client) readHead(x *exchange) bool {
+// readHeaders reads and parses the request headers, and reports whether there is a request to
+// handle. If not, any error response has been sent, or the connection has switched to HTTP/2.
+func (c *clientConn) readHeaders(x *exchange) bool {
 	p := c.l.p
-	limits := http1.Limits{Line: x.t.Limits.RequestLineBytes, Header: x.t.Limits.HeaderBytes}
+	limits := http1.Limits{Line: x.tuning.Limits.RequestLineBytes, Header: x.tuning.Limits.HeaderBytes}
 	for first := true; ; first = false {
-		if c.l.h2c && c.requests == 1 && http2.IsPreface(x.in[:x.n]) {
-			if x.n >= len(http2.Preface) {
-				c.beginH2(x.in[:x.n])
+		if c.l.h2c && c.requests == 1 && http2.IsPreface(x.clientBuf[:x.clientBufLen]) {
+			if x.clientBufLen >= len(http2.Preface) {
+				c.startH2(x.clientBuf[:x.clientBufLen])
 				return false
 			}
 		} else {
-			n, bad := x.req.Parse(x.in[:x.n], limits)
-			if !c.l.h1 && (n == 0 || !x.isCheck()) { // a check is small, and comes in one piece
+			n, bad := x.req.Parse(x.clientBuf[:x.clientBufLen], limits)
+			if !c.l.h1 && (n == 0 || !x.isOwnHealthCheck()) { // quorate's own health check is small and arrives in one piece
 				bad = errOnlyHTTP2
 			}
 			if bad != nil {
-				p.refuseHead(x, bad)
+				p.refuseHeaders(x, bad)
 				return false
 			}
 			if n > 0 {
-				x.head = n
+				x.headerLen = n
 				x.start = time.Now()
 				return true
 			}
 		}
-		if x.n == len(x.in) {
-			x.growIn(2 * x.n)
+		if x.clientBufLen == len(x.clientBuf) {
+			x.growClientBuf(2 * x.clientBufLen)
 		}
 		if first {
-			if d := x.t.Timeouts.Header; d > 0 {
+			if d := x.tuning.Timeouts.Header; d > 0 {
 				c.conn.SetReadDeadline(time.Now().Add(d))
 			} else {
 				c.conn.SetReadDeadline(time.Time{})
 			}
 		}
-		k, err := c.conn.Read(x.in[x.n:])
-		x.n += k
+		k, err := c.conn.Read(x.clientBuf[x.clientBufLen:])
+		x.clientBufLen += k
 		if k > 0 {
 			continue
 		}
-		if errors.Is(err, os.ErrDeadlineExceeded) && x.req.Started() && !p.isCut() {
+		if errors.Is(err, os.ErrDeadlineExceeded) && x.req.Started() && !p.isAborting() {
 			x.start = time.Now()
-			p.refuseHead(x, lateHead)
+			p.refuseHeaders(x, errHeaderTimeout)
 			return false
 		}
 		x.broken = true
@@ -286,14 +287,14 @@ func (c *client) readHead(x *exchange) bool {
 
 var errOnlyHTTP2 = &http1.Error{Status: 505, Reason: "this listener accepts HTTP/2 only"}
 
-var lateHead = &http1.Error{Status: 408, Reason: "timed out reading the request headers"}
+var errHeaderTimeout = &http1.Error{Status: 408, Reason: "timed out reading the request headers"}
 
-// open finds out the client's address, and does the TLS handshake if the listener has TLS. False:
-// the connection is to be closed.
-func (c *client) open() bool {
+// setUp determines the client's address and, on a TLS listener, performs the handshake. It returns
+// false if the connection must be closed.
+func (c *clientConn) setUp() bool {
 	l := c.l
 	t := l.p.tuning.Load()
-	c.t = t
+	c.tuning = t
 	var deadline time.Time
 	if d := t.Timeouts.Header; d > 0 {
 		deadline = time.Now().Add(d)
@@ -303,20 +304,20 @@ func (c *client) open() bool {
 	if l.proxied {
 		from := c.conn.Socket().RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()
 		if !t.trusts(from.WithZone("")) {
-			l.refuseFront(from, errStranger)
+			l.logProxyHeaderError(from, errUntrustedProxy)
 			return false
 		}
 		var err error
 		if h, rest, err = c.conn.ProxyHeader(deadline); err != nil {
-			l.refuseFront(from, err)
+			l.logProxyHeaderError(from, err)
 			return false
 		}
 	}
-	c.know(h, t)
+	c.setPeer(h, t)
 	if l.tls == nil {
 		if len(rest) > 0 {
-			x := l.p.take()
-			x.n = copy(x.in, rest)
+			x := l.p.getExchange()
+			x.clientBufLen = copy(x.clientBuf, rest)
 			c.x = x
 		}
 		return true
@@ -324,18 +325,18 @@ func (c *client) open() bool {
 	return c.handshake(rest, deadline)
 }
 
-var errStranger = errors.New("the address is not in traffic.trusted_proxies")
+var errUntrustedProxy = errors.New("the address is not in traffic.trusted_proxies")
 
-// refuseFront logs why a connection is closed whose PROXY header does not count. Balancers that only
-// look whether the port is open send nothing.
-func (l *listener) refuseFront(from netip.Addr, err error) {
-	if !errors.Is(err, io.EOF) && onceAMinute(&l.refused) {
+// logProxyHeaderError logs, at most once a minute, that a connection lacked a valid and trusted
+// PROXY header. EOF is not logged, because TCP health checks connect without sending anything.
+func (l *listener) logProxyHeaderError(from netip.Addr, err error) {
+	if !errors.Is(err, io.EOF) && onceAMinute(&l.proxyErrorLogged) {
 		l.p.log.Info("connections without a valid PROXY header are closed", "listener", l.label, "from", from, "error", err)
 	}
 }
 
-// know finds out whose connection this is. h names the client if a proxy has sent a PROXY header.
-func (c *client) know(h wire.ProxyHeader, t *Tuning) {
+// setPeer fills in c.peer from the PROXY header h, or from the socket if h names no client.
+func (c *clientConn) setPeer(h wire.ProxyHeader, t *Tuning) {
 	tcp, named := c.conn.Socket(), h.Client.IsValid()
 	if !named {
 		h.Client, h.Server = tcp.RemoteAddr().(*net.TCPAddr).AddrPort(), tcp.LocalAddr().(*net.TCPAddr).AddrPort()
@@ -346,26 +347,26 @@ func (c *client) know(h wire.ProxyHeader, t *Tuning) {
 		Address: a.String(),
 		Trusted: t.trusts(a),
 		Named:   named,
-		// Plain bytes of a client that has connected to port 443: TLS has ended in front.
+		// If the client connected to port 443 of a front-end proxy, that proxy terminated TLS.
 		Secure: c.l.tls != nil || h.TLS || named && h.Server.Port() == 443,
 		Port:   h.Client.Port(),
 		Local:  netip.AddrPortFrom(h.Server.Addr().Unmap().WithZone(""), h.Server.Port()),
 	}
 }
 
-var errCrowded = errors.New("the number of connections exceeds traffic.limits.connections")
+var errTooManyConns = errors.New("the number of connections exceeds traffic.limits.connections")
 
-// turnAway tells a client that there are too many connections.
-func (c *client) turnAway(x *exchange) {
+// refuseOverLimit responds with 503 to a connection that exceeds the connection limit.
+func (c *clientConn) refuseOverLimit(x *exchange) {
 	x.start = time.Now()
 	c.l.p.stats.counts.Add(x.shard, countInFlight, 1)
-	defer c.l.p.account(x)
+	defer c.l.p.finishRequest(x)
 	x.method = "GET"
-	if strings.HasPrefix(view(x.in[:x.n]), "HEAD ") {
+	if strings.HasPrefix(view(x.clientBuf[:x.clientBufLen]), "HEAD ") {
 		x.method = "HEAD"
 	}
 	x.identify()
 	x.lingering = true
-	x.cause = errCrowded
-	x.answer(503, "Too many connections.", true, "Retry-After: 1")
+	x.cause = errTooManyConns
+	x.writeLocalResponse(503, "Too many connections.", true, "Retry-After: 1")
 }

@@ -14,17 +14,17 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// Config is what a Proxy needs: the sections `traffic` and `upstream` of the configuration
-// (docs/configuration.md), with files and names resolved. A duration of 0 means never, a count or
-// size of 0 means no limit, unless a default is named.
+// Config configures a Proxy. It corresponds to the sections `traffic` and `upstream` of the
+// configuration file, with files and names resolved. A zero duration, count or size means no limit,
+// unless the field documents a default.
 type Config struct {
-	Name      string        // of this replica: X-Forwarded-Server
-	Cluster   func() string // id of the cluster, "" while there is none; nil: requests that go in a circle are not found
+	Name      string        // this replica's name, for X-Forwarded-Server
+	Cluster   func() string // returns the cluster ID, or "" if there is none yet; nil disables loop detection
 	Listeners []Listener
 
-	ReadyPath string          // answered by the replica: 200, or 503 with the reasons; "": none
-	NotReady  func() []string // why this replica should get no traffic; nil or no reasons: it should
-	Learning  func() bool     // there may be workers of which this replica has not heard yet; nil: there are none
+	ReadyPath string          // the path of the readiness check (200, or 503 with reasons); "" disables it
+	NotReady  func() []string // returns the reasons why this replica is not ready, if any; optional
+	Learning  func() bool     // reports whether the worker table may still be incomplete; optional
 
 	// ReadyPolled is called with the address of the peer for every request for ReadyPath. It can be nil.
 	ReadyPolled func(source netip.Addr)
@@ -33,17 +33,17 @@ type Config struct {
 	// connections while it waits for in-flight requests. nil means false.
 	LastReplica func() bool
 
-	Tuning                 // the settings at the start
-	MaxStreams        int  // for each HTTP/2 connection
-	Underscores       bool // headers with "_" in their name are sent to workers
+	Tuning                 // the initial values
+	MaxStreams        int  // per HTTP/2 connection
+	Underscores       bool // forward headers whose names contain "_"
 	Path              route.PathOptions
-	DisallowedMethods []string // answered with 405, as CONNECT always is
+	DisallowedMethods []string // refused with 405; CONNECT always is
 
 	Upstream Upstream
 
-	Alive func() // called once a second while no part of the data path hangs; nil: not called
+	Alive func() // called once a second unless the data path is deadlocked; optional
 
-	AccessLog        *accesslog.Log // nil: none
+	AccessLog        *accesslog.Log // optional
 	PerWorkerMetrics bool
 	Log              *slog.Logger     // default: discard
 	Now              func() time.Time // default: time.Now
@@ -51,98 +51,103 @@ type Config struct {
 
 // Tuning holds the settings that can change while a Proxy runs.
 type Tuning struct {
-	TrustedProxies []netip.Prefix // networks whose forwarding and PROXY headers are believed
+	TrustedProxies []netip.Prefix // networks whose forwarding and PROXY headers are trusted
 	Timeouts       Timeouts
-	BodyMinRate    int64 // bytes per second that a client must send, after the first 5 s
+	BodyMinRate    int64 // the minimum upload rate in bytes per second, after the first 5 s
 	MaxSlowUploads int   // how many bodies of unknown length can be below BodyMinRate at the same time
 	Limits         Limits
 }
 
-// trusts says whether quorate believes the forwarding headers of an address.
+// trusts reports whether a is a trusted proxy.
 func (t *Tuning) trusts(a netip.Addr) bool { return forwarded.Trusts(t.TrustedProxies, a) }
 
-// Listener is one traffic address, already open.
+// A Listener is an open socket for client traffic, with its settings.
 type Listener struct {
 	Listener net.Listener
-	TLS      *tls.Config // nil: plain
-	// ClientCAs returns who signs certificates of clients, if TLS.ClientAuth is RequestClientCert. Then one that is not
-	// valid is as none. nil: TLS checks them itself.
+	TLS      *tls.Config // nil for plain text
+	// ClientCAs returns the CAs for client certificates if TLS.ClientAuth is RequestClientCert. An
+	// invalid certificate is then treated as absent. If ClientCAs is nil, crypto/tls does the
+	// verification.
 	ClientCAs func() *x509.CertPool
-	Protocols []string // ALPN names; empty: http/1.1, and with TLS also h2. Without TLS, h2 is for clients that know it
+	// Protocols lists ALPN names. The default is http/1.1, and with TLS also h2. Without TLS, h2
+	// means HTTP/2 with prior knowledge.
+	Protocols []string
 
-	ProxyProtocol   bool // each connection begins with a PROXY header, from TrustedProxies only
-	RedirectToHTTPS bool // each request is answered with 308 to https
-	RulesPort       int  // what rules call it; 0: the port of its address
+	ProxyProtocol   bool // require a PROXY header, and accept only TrustedProxies
+	RedirectToHTTPS bool // redirect every request to HTTPS with 308
+	RulesPort       int  // the port that rules match; 0 means the socket's port
 
-	// Kept: systemd keeps the socket open when this process ends. Connections that are not accepted
-	// wait for the next process.
+	// Kept is set if systemd keeps the socket open after this process exits, so that connections
+	// that are not accepted wait for the next process.
 	Kept bool
 }
 
-// Timeouts of a client connection.
+// Timeouts holds the timeouts of client connections.
 type Timeouts struct {
-	Header time.Duration // for the head of a request, from its first byte or from accept
-	Body   time.Duration // between two reads of a body
-	Write  time.Duration // for each MB, or less, that is written at once
+	Header time.Duration // for the request headers, from their first byte or from accept
+	Body   time.Duration // between two reads of a request body
+	Write  time.Duration // for each write of up to 1 MB
 	Idle   time.Duration // between two requests
 }
 
-// Limits for clients.
+// Limits holds the limits on clients. Each comment gives the response to exceeding the limit.
 type Limits struct {
-	Connections           int   // of all listeners together; over it 503, and the connection closes
-	HeaderBytes           int   // over it 431
-	Headers               int   // number of lines as sent to the worker, Host included; over it 431
-	RequestLineBytes      int   // over it 414
-	BodyBytes             int64 // over it 413
-	RequestsPerConnection int   // the last answer says Connection: close
+	Connections           int   // across all listeners; 503, and the connection is closed
+	HeaderBytes           int   // 431
+	Headers               int   // header lines as sent to the worker, including Host; 431
+	RequestLineBytes      int   // 414
+	BodyBytes             int64 // 413
+	RequestsPerConnection int   // the last response has Connection: close
 }
 
 // Upstream holds the settings for connections to workers.
 type Upstream struct {
-	ConnectTimeout  time.Duration // or the worker's ping, if that is shorter; default 3 s
-	ResponseTimeout time.Duration // between two reads of an answer; 0: the worker's Timeout, else DefaultTimeout
+	ConnectTimeout  time.Duration // the worker's ping applies if it is shorter; default 3 s
+	ResponseTimeout time.Duration // between two reads of a response; if 0, the worker's Timeout or DefaultTimeout
 	DefaultTimeout  time.Duration // default 60 s
 	MaxRequestTime  time.Duration // for a whole request, except tunnels
 
-	MaxConnections int           // for each worker, excluding tunnels and event streams; over it a request waits up to ConnectTimeout, then gets 503
-	MaxIdle        *int          // for each worker; nil: its smax, else 8
-	IdleTimeout    time.Duration // 0: the worker's ttl, at most 15 s
+	// MaxConnections limits the connections to each worker, excluding tunnels and event streams.
+	// Further requests wait up to ConnectTimeout and then get 503.
+	MaxConnections int
+	MaxIdle        *int          // per worker; if nil, the worker's smax or 8
+	IdleTimeout    time.Duration // if 0, the worker's ttl, at most 15 s
 
 	Retry                  Retry
-	PreserveHost           bool  // the worker sees the client's Host
+	PreserveHost           bool  // forward the client's Host header
 	MaxResponseHeaderBytes int64 // default 64 KiB
 	TLS                    UpstreamTLS
 	AJP                    AJP
 	Upgrade                Upgrade
 	Health                 Health
-	XForwarded             bool // X-Forwarded-For, -Host, -Proto, -Port, -Server
-	Forwarded              bool // RFC 7239
+	XForwarded             bool // send X-Forwarded-For, -Host, -Proto, -Port and -Server
+	Forwarded              bool // send Forwarded (RFC 7239)
 }
 
-// Retry: when a request may be sent to another worker.
+// Retry controls when a request is retried on another worker.
 type Retry struct {
-	Max       *int    // how often after the first try; nil: the balancer's Maxattempts
-	Budget    float64 // share of a balancer's requests that may be sent again; at least 3 a second may
-	WithQuery bool    // also requests with a query
+	Max       *int    // retries after the first attempt; if nil, the balancer's Maxattempts
+	Budget    float64 // the fraction of a balancer's requests to retry; 3 per second are always allowed
+	WithQuery bool    // also retry requests that have a query string
 }
 
-// UpstreamTLS is for https workers.
+// UpstreamTLS holds the settings for HTTPS workers.
 type UpstreamTLS struct {
-	Verify       string         // full, ca (any name) or none; "": full
-	RootCAs      *x509.CertPool // nil: the system's
+	Verify       string         // "full" (the default), "ca" (skip the name check) or "none"
+	RootCAs      *x509.CertPool // if nil, the system's CAs
 	Certificates []tls.Certificate
-	ServerName   string // for SNI and verification; "": see serverName and workerTLS
+	ServerName   string // for SNI and verification; for the default, see serverName and workerTLS
 	MinVersion   uint16 // default TLS 1.2
 }
 
 // Upgrade holds the settings for WebSocket and other tunnels.
 type Upgrade struct {
-	Protocols   []string      // values of Upgrade that are let through; "*": all but h2c, HTTP and TLS
-	IdleTimeout time.Duration // after so long without a byte in either direction a tunnel is closed; 0: never
-	// Connectors say where requests for an upgrade go if the worker speaks AJP: http://host:port or
-	// https://host:port, by JVMRoute.
+	Protocols   []string      // allowed Upgrade values; "*" allows all but h2c, HTTP and TLS
+	IdleTimeout time.Duration // closes a tunnel without traffic in either direction; 0 disables it
+	// Connectors maps the JVMRoute of an AJP worker to the address that receives its upgrade
+	// requests: http://host:port or https://host:port.
 	Connectors map[string]string
 }
 
-// Health holds the settings for probes of workers.
+// Health holds the settings for health checks.
 type Health = health.Settings

@@ -7,84 +7,87 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// A user who logs in by NTLM or Negotiate logs in the connection (RFC 4559, section 6): the worker takes
-// him for the sender of all that comes on it afterwards. So a connection on which a login has begun
-// belongs to the client's connection alone, and is closed with it. It is marked as pool.Conn.Private.
+// NTLM and Negotiate authenticate the connection rather than the request (RFC 4559, section 6): the
+// worker attributes every later request on it to the same user. A worker connection on which such a
+// login has started is therefore marked pool.Conn.Private, pinned to the client connection, and
+// closed with it.
 //
-// This is for HTTP/1. Browsers go back to it for such a login, and a connection of HTTP/2 may carry the
-// requests of many users: there the worker's connection is closed after the answer.
+// Pinning applies only to HTTP/1, to which browsers fall back for these schemes. An HTTP/2
+// connection can carry requests from many users, so there the worker connection is closed after the
+// response.
 
-// login is a worker's connection that belongs to the client.
-type login struct {
-	at   *upstream
-	c    *upConn
-	user string // the client's address, as a proxy in front tells it
+// A pinnedConn is a worker connection that is reserved for one client.
+type pinnedConn struct {
+	upstream   *upstream
+	conn       *workerConn
+	clientAddr string // the client's address, as reported by a trusted proxy if there is one
 }
 
-// logins are those of one client connection, the latest last.
-type logins []login
+// pinnedConns holds the pinned connections of one client connection, oldest first.
+type pinnedConns []pinnedConn
 
-// maxLogins is how many connections to workers a client can keep.
-const maxLogins = 8
+// maxPinnedConns is how many worker connections a client connection can pin.
+const maxPinnedConns = 8
 
-// loggedIn returns the client's own connection to u, nil if there is none.
-func (x *exchange) loggedIn(u *upstream, serverName string) *upConn {
-	if x.logins == nil {
+// takePinnedConn returns the client's pinned connection to u, or nil if there is no usable one.
+func (x *exchange) takePinnedConn(u *upstream, serverName string) *workerConn {
+	if x.pinned == nil {
 		return nil
 	}
-	for i, l := range *x.logins {
-		if l.at != u || l.c.ServerName != serverName {
+	for i, l := range *x.pinned {
+		if l.upstream != u || l.conn.ServerName != serverName {
 			continue
 		}
-		if u.pool.Resume(l.c) {
-			if l.user == x.origin.Address {
-				return l.c
+		if u.pool.Resume(l.conn) {
+			if l.clientAddr == x.origin.Address {
+				return l.conn
 			}
-			u.pool.Drop(l.c, false) // the proxy in front sends requests of many clients on one connection
+			u.pool.Drop(l.conn, false) // a front-end proxy has reused its connection for another client
 		}
-		*x.logins = slices.Delete(*x.logins, i, i+1)
+		*x.pinned = slices.Delete(*x.pinned, i, i+1)
 		break
 	}
 	return nil
 }
 
-// keepLogin puts a private connection at rest, until the client's next request to u.
-func (x *exchange) keepLogin(u *upstream, c *upConn, keepAlive int) {
-	if x.logins == nil {
+// pinConn keeps the private connection c for the client's next request to u. For an HTTP/2 client
+// it closes c.
+func (x *exchange) pinConn(u *upstream, c *workerConn, keepAlive int) {
+	if x.pinned == nil {
 		u.pool.Drop(c, false)
 		return
 	}
 	u.pool.Put(c, keepAlive)
-	list := *x.logins
-	if slices.ContainsFunc(list, func(l login) bool { return l.c == c }) {
+	list := *x.pinned
+	if slices.ContainsFunc(list, func(l pinnedConn) bool { return l.conn == c }) {
 		return
 	}
-	if len(list) == maxLogins {
-		list[0].end()
+	if len(list) == maxPinnedConns {
+		list[0].close()
 		list = slices.Delete(list, 0, 1)
 	}
-	*x.logins = append(list, login{u, c, strings.Clone(x.origin.Address)})
+	*x.pinned = append(list, pinnedConn{u, c, strings.Clone(x.origin.Address)})
 }
 
-func (l *login) end() {
-	if l.at.pool.Resume(l.c) {
-		l.at.pool.Drop(l.c, false)
+func (l *pinnedConn) close() {
+	if l.upstream.pool.Resume(l.conn) {
+		l.upstream.pool.Drop(l.conn, false)
 	}
 }
 
-// end closes all of them, when the client's connection has ended.
-func (l *logins) end() {
+// closeAll closes the pinned connections. It is called when the client connection closes.
+func (l *pinnedConns) closeAll() {
 	for i := range *l {
-		(*l)[i].end()
+		(*l)[i].close()
 	}
 	*l = nil
 }
 
-// worker is where the client has logged in last. All steps of a login have to reach the same worker,
-// and there is no session yet that would say so.
-func (l *logins) worker() *route.Node {
+// lastWorker returns the worker of the most recently pinned connection, or nil. Every step of a
+// login must reach the same worker, before there is a sticky session to ensure that.
+func (l *pinnedConns) lastWorker() *route.Node {
 	if l == nil || len(*l) == 0 {
 		return nil
 	}
-	return (*l)[len(*l)-1].at.node
+	return (*l)[len(*l)-1].upstream.node
 }

@@ -1,18 +1,53 @@
-// Package proxy is the data path: it accepts a client's request, lets package route choose a
-// worker, forwards the request, and counts it.
+// Package proxy implements the reverse proxy's data path: it accepts a client's request, lets
+// package route select a worker, forwards the request, and relays the response.
 //
-//	accept ──► check ──► route.Decide ──► forward ──► account
-//	           own         ▲    │           │
-//	           answers     └────┴── again, if the request may be sent to another worker
+//	accept ──► validate ──► route.Decide ──► forward ──► metrics, access log
+//	              │              ▲              │
+//	       local response        └─── retry ────┘
 //
-// Read the files in this order: listen.go and client.go (a connection), exchange.go (one request; its
-// client is in h1.go or h2.go), serve.go (choose a worker, forward, choose again), forward.go (one try
-// at one worker; ajp.go for AJP), relay.go (the worker's answer) and tunnel.go (after a 101).
+// Read the files in this order: listen.go and client_conn.go (a connection), exchange.go (one
+// request, whose client side is in h1.go or h2.go), serve.go (worker selection and retries),
+// forward.go (one attempt on one worker; ajp.go for AJP), relay.go (the response) and tunnel.go
+// (after a 101 response).
 //
-// One immutable table behind an atomic pointer decides where requests go (table.go). Each replica finds
-// out itself whether a worker is reachable (package health): a refused connection marks a worker, a failed
-// request does not.
+// Requests are routed by an immutable table behind an atomic pointer (table.go). Each replica
+// checks the workers' health itself (package health): a refused connection marks a worker
+// unreachable, but a failed request does not.
 //
-// docs/http.md says which requests are refused and what a worker sees, docs/routing.md how a worker is
-// chosen and what may be sent again.
+// # Buffer lifetimes
+//
+// In steady state a request allocates nothing. Exchanges and their buffers are pooled, and strings
+// such as the method, the path and the request ID alias those buffers. This imposes four rules:
+//
+//   - A string derived from an exchange is valid only until the exchange is reset. Clone it to keep
+//     it.
+//   - The request headers stay at the start of exchange.clientBuf for the whole request, because
+//     retries and the access log need them. Only the space after them is reused for the body.
+//   - exchange.upstreamBuf and exchange.out are overwritten by each attempt, by the response body
+//     and by local responses. The fields of exchange.resp are offsets into upstreamBuf, so they are
+//     valid only until the body is relayed.
+//   - An exchange belongs to one goroutine. The exception is the bodyPump, which must be stopped
+//     before a buffer or connection is released.
+//
+// # Retries
+//
+// A request is retried only while the client has received nothing of the final response, and only
+// if the worker cannot have processed it or processing it twice is harmless. There are two levels.
+// Proxy.forward resends the request to the same worker if a keep-alive connection turns out to be
+// closed, which preserves the session. Proxy.shouldRetry then decides whether another worker may be
+// tried. Both rely on attemptError, which records how much of the request can have reached the
+// worker.
+//
+// # Draining
+//
+// Draining a worker relies on the in-flight counters. Proxy.selectWorker increments the counter and
+// then confirms that the table is unchanged. So once a new table is published, every request routed
+// by an older table is already counted, and a count of zero is final for that table.
+//
+// Proxy.Drain shuts down the replica itself. It empties the accept queues before it closes the
+// listeners, announces the end of each connection to its client, and aborts requests only when its
+// context expires.
+//
+// docs/http.md describes which requests are refused and what a worker receives. docs/routing.md
+// describes worker selection and retries.
 package proxy

@@ -45,7 +45,7 @@ func TestDrainSilentClient(t *testing.T) {
 	c := dial(t, r.addr)
 	drained := make(chan error, 1)
 	go func() { drained <- r.Drain(context.Background()) }()
-	eventually(t, "the kernel to give the client away", func() bool { return r.late.Load() == 1 })
+	eventually(t, "the kernel to give the client away", func() bool { return r.acceptedInDrain.Load() == 1 })
 	c.get().want(t, 200, "w1")
 	if err := <-drained; err != nil {
 		t.Error(err)

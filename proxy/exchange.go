@@ -18,248 +18,252 @@ import (
 	"github.com/quorate/quorate/proxy/wire"
 )
 
-// bufferSize is how much is read at once from clients and from workers. A request whose head and
-// body fit is sent in one write.
+// bufferSize is the size of a read from a client or worker. A request whose headers and body fit is
+// forwarded in one write.
 const bufferSize = 16 << 10
 
-// exchange is one request of a client and its answer. Exchanges are pooled with their buffers, so
-// in steady state none is allocated.
+// An exchange is one client request and its response. Exchanges are pooled with their buffers, so
+// none is allocated in steady state.
 //
-// Strings that are cut from in live only as long as the exchange. Nothing may keep them.
+// Strings that alias clientBuf or idBytes are valid only until reset, and must not be retained.
 type exchange struct {
-	p      *Proxy
-	t      *Tuning // the settings when the request came
-	shard  int     // index of its counters
-	l      *listener
-	down   downstream
-	h1     h1 // down, for a client that speaks HTTP/1
-	h2     h2 // down, for a client that speaks HTTP/2
-	peer   *forwarded.Peer
-	origin forwarded.Origin
+	p          *Proxy
+	tuning     *Tuning // the settings in effect when the request arrived
+	shard      int     // the shard for its counters
+	l          *listener
+	downstream downstream
+	h1         h1 // the downstream for an HTTP/1 client
+	h2         h2 // the downstream for an HTTP/2 client
+	peer       *forwarded.Peer
+	origin     forwarded.Origin
 
-	logins *logins // of the client's connection; nil: HTTP/2
+	pinned *pinnedConns // those of the client connection; nil for HTTP/2
 
-	in   []byte // from the client: a head, then what there is of the body
-	n    int    // how many bytes are filled
-	head int    // length of the head
-	req  http1.Request
-	body body
+	clientBuf    []byte // the request headers, followed by buffered body bytes
+	clientBufLen int    // the number of valid bytes in clientBuf
+	headerLen    int    // the length of the request headers in clientBuf
+	req          http1.Request
+	body         requestBody
 
-	up      []byte // from the worker
-	upN     int
-	resp    http1.Response
-	chunks  http1.Chunked // of the answer
-	out     []byte        // what is sent next: to the worker, later to the client
-	buffers *ioBuffers    // up and out belong to it
+	upstreamBuf    []byte // bytes received from the worker
+	upstreamBufLen int
+	resp           http1.Response
+	chunks         http1.Chunked // decodes a chunked response
+	out            []byte        // pending output: first for the worker, then for the client
+	buffers        *ioBuffers    // backs upstreamBuf and out
 
-	facts   route.Facts
-	matched route.Matched // the rules that concern it
-	changes []byte        // the head of an answer that rules have changed
-	cookies []string      // backs facts.Cookies
-	scratch []byte        // memory for what facts cannot cut from in
-	method  string
-	upgrade string // protocol asked for, "" for a plain request
-	idBytes [ulid.EncodedSize]byte
-	id      string
+	facts     route.Facts
+	matched   route.Matched // the rules that match the request
+	rewritten []byte        // the response headers after rewriting
+	cookies   []string      // backs facts.Cookies
+	scratch   []byte        // backs the strings in facts that cannot alias clientBuf
+	method    string
+	upgrade   string // the protocol to upgrade to; "" for an ordinary request
+	idBytes   [ulid.EncodedSize]byte
+	id        string
 
-	start      time.Time     // when the head was complete
-	ended      time.Time     // when the answer was sent
-	connecting time.Duration // <0: no connection was made
-	firstByte  time.Duration // until the worker's answer began; <0: it has not
-	limit      time.Time     // the end of max_request_time; zero: none
-	balancer   string        // "none" until one is chosen
-	worker     string
-	context    string
-	wanted     string // the worker's route in the session
-	setCookie  []byte // quorate's own session cookie, for the answer
-	index      uint64 // of the last entry in the table
-	status     int    // sent to the client; 0: the answer has not begun
-	sent       int64  // bytes of the answer's body
-	page       string // what the user gets instead of a worker's answer; "": see answer
-	moved      bool   // the session got another worker
-	closing    bool   // the client's connection closes after this exchange
-	lingering  bool   // the client may still be sending
-	broken     bool   // the client's connection cannot be used any more
-	tunnelled  bool   // the exchange has become a tunnel
-	streaming  bool   // the worker's connection is detached from its pool; see beginStream
-	informed   bool   // quorate has told the client to send its body
-	closedBy   string
-	cause      error // why there is no proper answer
+	start        time.Time     // when the request headers were complete
+	ended        time.Time     // when the response was complete
+	connecting   time.Duration // time spent dialling; negative if there was no dial
+	firstByte    time.Duration // time to the first response byte; negative until then
+	deadline     time.Time     // when max_request_time expires; zero if unlimited
+	balancer     string        // noBalancer until one is selected
+	worker       string
+	context      string
+	sessionRoute string // the route in the session ID
+	setCookie    []byte // quorate's own session cookie, to add to the response
+	index        uint64 // the Raft log index of the routing table
+	status       int    // as sent to the client; 0 until the response starts
+	sent         int64  // response body bytes sent
+	page         string // a maintenance page that overrides the error page
+	failedOver   bool   // the session failed over to another worker
+	closing      bool   // close the client connection after this exchange
+	lingering    bool   // the client may still be sending
+	broken       bool   // the client connection is unusable
+	tunnelled    bool   // the exchange was upgraded to a tunnel
+	streaming    bool   // the worker's connection is detached from its pool; see beginStream
+	continueSent bool   // quorate has sent 100 Continue
+	closedBy     string
+	cause        error // why the request failed, for the access log
 
-	attempts int            // tries that count against Maxattempts
-	tries    int            // all of them
-	dials    int            // tries that were refused, which do not count
-	refused  time.Time      // when the first of them was
-	dialling *health.Worker // the one whose connection was awaited last
-	dialled  time.Time      // since when
-	late     *upstream      // it has not answered CPING in time
-	last     *failure       // of the last try
-	failed   failure        // memory for last
+	retries         int            // retries that count towards Maxattempts
+	attempts        int            // all attempts, for the access log
+	failedDials     int            // failed dials, which do not count as retries
+	firstFailedDial time.Time      // the time of the first failed dial
+	dialling        *health.Worker // the worker most recently dialled
+	dialStart       time.Time      // when that dial started
+	pingTimedOut    *upstream      // the upstream whose CPING last timed out
+	lastErr         *attemptError  // the previous attempt's error; points to errStorage
+	errStorage      attemptError   // avoids allocating an attemptError
 
-	pump   pump
-	sliced bool      // fill returns errNoBytes after a slice, and the next fill continues
-	until  time.Time // when the current wait for the body times out; zero: never
-	held   *upConn   // the worker's connection in use
-	heldOf *upstream
-	gone   func() bool // down.gone, made once
-	waits  func() bool // gone, for the time in which a connection is awaited; made once
-	pumped func()      // pump.run, made once
-	entry  accesslog.Record
+	pump              bodyPump
+	polling           bool        // downstream.readBody returns errNoBytes after each poll interval
+	bodyWaitDeadline  time.Time   // when the current wait for the body times out; zero if unlimited
+	upstreamConn      *workerConn // the worker connection in use
+	upstream          *upstream
+	gone              func() bool // reports a client disconnect or an abort; allocated once
+	goneWhileDialling func() bool // like gone, but also reports slow dials; allocated once
+	runPump           func()      // pump.run; allocated once
+	logRecord         accesslog.Record
 }
 
-// noBalancer is the label in metrics of requests that got no balancer.
+// noBalancer is the metric label for requests that were not assigned to a balancer.
 const noBalancer = "none"
 
-// downstream is the client's side of an exchange: an HTTP/1 connection or an HTTP/2 stream.
+// A downstream is the client side of an exchange: an HTTP/1 connection or an HTTP/2 stream.
 type downstream interface {
-	// fill reads of the body, with its framing. Only one goroutine at a time reads.
-	fill(to []byte) (int, error)
-	// interrupt ends a running fill from another goroutine, and all later ones until resume. After
-	// resume no read is left open.
+	// readBody reads request body bytes, including any HTTP/1 chunk framing. Only one goroutine at
+	// a time may call it.
+	readBody(to []byte) (int, error)
+	// interrupt makes the current and all later readBody calls fail, until resume. It can be called
+	// from another goroutine. No read is pending after resume.
 	interrupt()
 	resume()
-	// gone says, without waiting, whether the client has left.
-	gone() bool
-	// inform sends a 1xx answer.
-	inform(r *http1.Response, b []byte) error
-	// begin starts the answer with the head r, which was parsed from b. length is that of the body,
-	// -1 if it is not known. none: no body follows, whatever the head says. begin may keep the head
-	// until the next write.
-	begin(r *http1.Response, b []byte, length int64, none bool) error
-	// withdraw takes back an answer that has begun. False: some of it has been sent.
+	// disconnected reports, without blocking, whether the client has disconnected.
+	disconnected() bool
+	// writeInformational sends the 1xx response r, which was parsed from b.
+	writeInformational(r *http1.Response, b []byte) error
+	// writeHeaders starts the response r, which was parsed from b. length is the body length, or -1
+	// if unknown. If none is set, no body follows, whatever the headers declare. The headers may be
+	// buffered until the next write.
+	writeHeaders(r *http1.Response, b []byte, length int64, none bool) error
+	// withdraw discards a response that is still entirely buffered, and reports whether it could.
 	withdraw() bool
-	// write sends a piece of the body. more: send it now, because the next piece may come late.
-	// Otherwise end or write follows at once.
+	// write sends part of the body. If more is set, it flushes, because the next part may be
+	// delayed. Otherwise the caller must call write or end immediately afterwards.
 	write(b []byte, more bool) error
-	// end sends what is left, and the trailers.
+	// end flushes the response and sends the trailers of c, which can be nil.
 	end(c *http1.Chunked) error
-	// switches answers with the head r of a 101, which may still wait in out. What follows is a tunnel.
-	switches(r *http1.Response, b []byte) (side, wire.Socket)
-	// abort tells the client that the answer is not complete.
+	// switchProtocols prepares the client's response for the worker's 101 response r, which may
+	// stay buffered in exchange.out. It returns the client's end of the tunnel and its socket.
+	switchProtocols(r *http1.Response, b []byte) (tunnelEnd, wire.Socket)
+	// abort signals to the client that the response is incomplete.
 	abort()
-	// carrier is the connection for splice; nil if the bytes are wrapped, as with TLS.
-	carrier() *wire.Conn
+	// spliceConn returns the connection for splice(2), or nil if TLS or HTTP/2 wraps the bytes.
+	spliceConn() *wire.Conn
 }
 
-// view is b as a string. The string must not outlive b.
 func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 func (p *Proxy) newExchange() *exchange {
-	x := &exchange{p: p, in: make([]byte, bufferSize), shard: p.stats.place()}
+	x := &exchange{p: p, clientBuf: make([]byte, bufferSize), shard: p.stats.nextShard()}
 	x.h1.x = x
 	x.pump.x = x
 	x.pump.done = make(chan struct{}, 1)
-	x.gone = func() bool { return x.down.gone() || p.isCut() }
-	x.waits = func() bool { x.dialling.SlowDial(x.dialled); return x.gone() }
-	x.pumped = x.pump.run
-	x.clear()
+	x.gone = func() bool { return x.downstream.disconnected() || p.isAborting() }
+	x.goneWhileDialling = func() bool { x.dialling.SlowDial(x.dialStart); return x.gone() }
+	x.runPump = x.pump.run
+	x.reset()
 	return x
 }
 
-// take returns an empty exchange.
-func (p *Proxy) take() *exchange { return p.pool.Get().(*exchange) }
+// getExchange returns an empty exchange from the pool.
+func (p *Proxy) getExchange() *exchange { return p.exchanges.Get().(*exchange) }
 
-// give puts an exchange back into the pool. Nothing may point to it any more.
-func (p *Proxy) give(x *exchange) {
-	x.clear()
-	x.n = 0
-	x.down, x.peer, x.l, x.logins = nil, nil, nil, nil
+// putExchange resets x and returns it to the pool. No references to x or its buffers may remain.
+func (p *Proxy) putExchange(x *exchange) {
+	x.reset()
+	x.clientBufLen = 0
+	x.downstream, x.peer, x.l, x.pinned = nil, nil, nil, nil
 	x.h1.conn, x.h2 = nil, h2{}
-	if len(x.in) > bufferSize {
-		x.in = make([]byte, bufferSize)
+	if len(x.clientBuf) > bufferSize {
+		x.clientBuf = make([]byte, bufferSize)
 	}
-	p.pool.Put(x)
+	p.exchanges.Put(x)
 }
 
-// clear makes x ready for the next request on its connection. What was read of that request stays.
-func (x *exchange) clear() {
-	x.returnBuffers()
+// reset prepares x for the next request on its connection. It preserves clientBuf, which can
+// already hold a pipelined request.
+func (x *exchange) reset() {
+	x.releaseBuffers()
 	x.req.Reset()
 	x.releaseSlowUpload()
 	x.body.reset()
-	x.head, x.h1.old = 0, false
+	x.headerLen, x.h1.http10 = 0, false
 	clear(x.cookies)
 	x.cookies = x.cookies[:0]
 	x.facts = route.Facts{}
 	x.matched.Reset()
 	x.method, x.upgrade, x.id, x.origin = "", "", "", forwarded.Origin{}
 	x.connecting, x.firstByte = -1, -1
-	x.limit, x.refused, x.start, x.ended = time.Time{}, time.Time{}, time.Time{}, time.Time{}
-	x.balancer, x.worker, x.context, x.wanted, x.index = noBalancer, "", "", "", 0
+	x.deadline, x.firstFailedDial, x.start, x.ended = time.Time{}, time.Time{}, time.Time{}, time.Time{}
+	x.balancer, x.worker, x.context, x.sessionRoute, x.index = noBalancer, "", "", "", 0
 	x.status, x.sent, x.page, x.setCookie = 0, 0, "", x.setCookie[:0]
-	x.moved, x.closing, x.lingering, x.broken, x.tunnelled, x.informed = false, false, false, false, false, false
+	x.failedOver, x.closing, x.lingering, x.broken, x.tunnelled, x.continueSent = false, false, false, false, false, false
 	x.closedBy, x.cause = "", nil
-	x.attempts, x.tries, x.dials, x.dialling, x.late = 0, 0, 0, nil, nil
-	x.last, x.failed = nil, failure{}
+	x.retries, x.attempts, x.failedDials, x.dialling, x.pingTimedOut = 0, 0, 0, nil, nil
+	x.lastErr, x.errStorage = nil, attemptError{}
 }
 
-// ioBuffers are needed from the choice of a worker to the end of the answer, but not while a
-// request comes in.
+// ioBuffers are held from the first attempt to the end of the response. They are pooled separately
+// from exchanges, so that a client that sends its request slowly does not tie them up.
 type ioBuffers struct{ up, out []byte }
 
-var buffers = sync.Pool{New: func() any {
+var ioBufferPool = sync.Pool{New: func() any {
 	return &ioBuffers{make([]byte, bufferSize), make([]byte, 0, bufferSize+4<<10)}
 }}
 
-// takeBuffers makes up and out ready.
-func (x *exchange) takeBuffers() {
-	if x.up == nil {
-		x.buffers = buffers.Get().(*ioBuffers)
-		x.up, x.out = x.buffers.up, x.buffers.out[:0]
+// acquireBuffers sets up upstreamBuf and out, unless x already has them.
+func (x *exchange) acquireBuffers() {
+	if x.upstreamBuf == nil {
+		x.buffers = ioBufferPool.Get().(*ioBuffers)
+		x.upstreamBuf, x.out = x.buffers.up, x.buffers.out[:0]
 	}
 }
 
-func (x *exchange) returnBuffers() {
-	if x.up == nil {
+func (x *exchange) releaseBuffers() {
+	if x.upstreamBuf == nil {
 		return
 	}
 	b := x.buffers
 	if cap(x.out) <= 2*bufferSize {
 		b.out = x.out[:0]
 	}
-	x.up, x.out, x.upN, x.buffers = nil, nil, 0, nil
-	buffers.Put(b)
+	x.upstreamBuf, x.out, x.upstreamBufLen, x.buffers = nil, nil, 0, nil
+	ioBufferPool.Put(b)
 }
 
-// run handles a request whose head has been read, until it is in the metrics and the access log.
-func (p *Proxy) run(x *exchange) {
+// handleRequest serves a request whose headers have been parsed, and records it in the metrics and
+// the access log.
+func (p *Proxy) handleRequest(x *exchange) {
 	p.stats.counts.Add(x.shard, countInFlight, 1)
-	defer p.account(x)
-	defer p.recovered(x)
-	x.method = view(x.req.Method.Of(x.in))
+	defer p.finishRequest(x)
+	defer p.recoverPanic(x)
+	x.method = view(x.req.Method.Of(x.clientBuf))
 	x.identify()
 	p.serve(x)
 }
 
-// recovered answers a request whose exchange panicked. That is a defect of quorate.
-func (p *Proxy) recovered(x *exchange) {
+// recoverPanic confines a panic, which is always a bug in quorate, to its request. It responds with
+// 500, or aborts a response that has started. It must be deferred.
+func (p *Proxy) recoverPanic(x *exchange) {
 	e := recover()
 	if e == nil {
 		return
 	}
 	p.log.Error("request panicked", "request", x.id, "panic", e, "stack", string(debug.Stack()))
 	x.stopPump()
-	x.release(false, 0)
+	x.releaseConn(false, 0)
 	if x.status == 0 {
-		x.answer(500, "An internal error occurred in the load balancer.", true)
+		x.writeLocalResponse(500, "An internal error occurred in the load balancer.", true)
 		return
 	}
 	x.closedBy = "quorate"
-	x.down.abort()
+	x.downstream.abort()
 }
 
-// identify finds out who asks, and gives the request its id.
+// identify determines the originating client and assigns the request ID.
 func (x *exchange) identify() {
-	x.origin.Find(&x.req, x.in, x.peer, x.t.TrustedProxies)
-	x.name()
+	x.origin.Find(&x.req, x.clientBuf, x.peer, x.tuning.TrustedProxies)
+	x.assignID()
 }
 
-// name gives the request its id: the client's, if the client is trusted and the id is well-formed,
-// else a new one. New ids sort by time.
-func (x *exchange) name() {
+// assignID sets the request ID. It keeps a well-formed X-Request-Id from a trusted proxy, and
+// otherwise generates a ULID, which sorts by time.
+func (x *exchange) assignID() {
 	if x.peer.Trusted {
-		if f := x.field(http1.XRequestID); f != nil {
-			if id := view(f.Value.Of(x.in)); goodID(id) {
+		if f := x.findHeader(http1.XRequestID); f != nil {
+			if id := view(f.Value.Of(x.clientBuf)); isValidRequestID(id) {
 				x.id = id
 				return
 			}
@@ -273,7 +277,7 @@ func (x *exchange) name() {
 	x.id = view(x.idBytes[:])
 }
 
-func goodID(s string) bool {
+func isValidRequestID(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; !isAlnum(c) && c != '.' && c != '_' && c != '-' {
 			return false
@@ -286,8 +290,8 @@ func isAlnum(c byte) bool {
 	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
 }
 
-// field returns the first line of that name, nil if there is none.
-func (x *exchange) field(id http1.Name) *http1.Field {
+// findHeader returns the first request header with the given name, or nil.
+func (x *exchange) findHeader(id http1.Name) *http1.Field {
 	for i := range x.req.Fields {
 		if f := &x.req.Fields[i]; f.ID == id {
 			return f
@@ -296,22 +300,23 @@ func (x *exchange) field(id http1.Name) *http1.Field {
 	return nil
 }
 
-// know fills in what a decision needs of the request beside its path.
-func (x *exchange) know() {
+// fillRouteFacts copies the routing inputs other than the path (host, cookies, method, client
+// address and TLS state) into x.facts.
+func (x *exchange) fillRouteFacts() {
 	for i := range x.req.Fields {
 		if f := &x.req.Fields[i]; f.ID == http1.Cookie {
-			x.cookies = append(x.cookies, view(f.Value.Of(x.in)))
+			x.cookies = append(x.cookies, view(f.Value.Of(x.clientBuf)))
 		}
 	}
 	f, tls := &x.facts, x.peer.TLS
-	f.Prefer, f.MaxConnections = x.logins.worker(), x.p.c.Upstream.MaxConnections
+	f.Prefer, f.MaxConnections = x.pinned.lastWorker(), x.p.cfg.Upstream.MaxConnections
 	f.Method, f.Client, f.Port, f.HTTPS = x.method, x.origin.Addr, x.l.port, x.origin.HTTPS
-	f.Certificate = tls != nil && tls.Certificate != "" && !x.origin.Behind // otherwise it is that of a proxy
-	x.scratch = x.facts.Reuse(view(x.req.Host.Of(x.in)), x.cookies, x.scratch)
+	f.Certificate = tls != nil && tls.Certificate != "" && !x.origin.Behind // behind a proxy, the certificate is not the client's
+	x.scratch = x.facts.Reuse(view(x.req.Host.Of(x.clientBuf)), x.cookies, x.scratch)
 }
 
-// values are what the variables of rules stand for.
-func (x *exchange) values() ruletemplate.Values {
+// templateValues returns the values of the variables that rules can use.
+func (x *exchange) templateValues() ruletemplate.Values {
 	o := &x.origin
 	return ruletemplate.Values{ClientIP: o.Address, Scheme: o.Scheme(), Host: forwarded.HostOf(o.Host), RequestID: x.id}
 }

@@ -16,92 +16,96 @@ import (
 	"github.com/quorate/quorate/proxy/wire"
 )
 
-// failure says why a try gave no answer; nothing has been sent to the client.
-type failure struct {
-	kind      failureKind
-	dial      health.Reason // with failedDial
-	untouched bool          // no byte of the body was sent or lost: another worker may get the request
-	unsent    bool          // no byte of the head was sent, either: the same worker may get it on another connection
-	unread    bool          // the worker closed the connection without having read all that was sent
-	err       error
+// An attemptError describes why an attempt produced no response. The client has received nothing of
+// a final response, so a retry or an error response is still possible.
+type attemptError struct {
+	kind       failureKind
+	dial       health.Reason // set for failedDial
+	bodyIntact bool          // no body byte was sent or lost, so another worker can get the request
+	unsent     bool          // nothing was sent at all, so the request can be resent to the same worker
+	unread     bool          // the worker closed the connection with data unread
+	err        error
 }
 
 type failureKind uint8
 
 const (
-	failedDial   failureKind = iota // no connection, so nothing was sent
-	failedFull                      // all connections of the node are busy
-	failedEarly                     // the connection ended before a byte of an answer
-	failedAnswer                    // what came is no answer
-	failedLate                      // no answer in time
-	failedBody                      // the client's body failed
-	failedLimit                     // more headers than a worker takes, or a head that does not fit a packet of AJP
-	failedGone                      // the client has left, or this replica stops
+	failedDial       failureKind = iota // no usable connection, so nothing was sent
+	failedFull                          // the worker's connection pool is full
+	failedClosed                        // the connection closed before any response byte
+	failedResponse                      // the response is invalid or incomplete
+	failedTimeout                       // the response timed out
+	failedBody                          // reading the request body failed
+	failedLimit                         // too many headers, or too large for an AJP packet
+	failedClientGone                    // the client disconnected, or this replica is aborting
 )
 
 var (
-	errLate   = errors.New("max_request_time exceeded")
-	errSilent = errors.New("timed out waiting for response data from the worker")
-	errLost   = errors.New("the worker's host stopped responding")
-	errCut    = errors.New("this replica is shutting down")
-	errShort  = errors.New("the connection closed before the response was complete")
-	errEarly  = errors.New("the connection closed before a response was received")
-	errHead   = errors.New("the response headers are too large")
+	errRequestTimeout          = errors.New("max_request_time exceeded")
+	errResponseTimeout         = errors.New("timed out waiting for response data from the worker")
+	errHostUnreachable         = errors.New("the worker's host stopped responding")
+	errAborted                 = errors.New("this replica is shutting down")
+	errTruncated               = errors.New("the connection closed before the response was complete")
+	errClosedBeforeResponse    = errors.New("the connection closed before a response was received")
+	errResponseHeadersTooLarge = errors.New("the response headers are too large")
 )
 
 const (
-	// While a worker is silent, quorate looks whether the client has left: first after sliceLeast
-	// to sliceMost, then again after each such slice.
-	sliceLeast, sliceMost = 250 * time.Millisecond, 500 * time.Millisecond
-	// expectTime is how long a worker has to say 100 Continue. Then quorate says it.
-	expectTime = time.Second
-	// followTime is how long the head of an answer waits for the first bytes of the body.
-	followTime = 50 * time.Millisecond
-	// newConnections is how many connections that were dialled for a request it may find closed.
-	newConnections = 3
+	// While it waits for a worker, an exchange wakes up at an interval within these bounds to check
+	// for timeouts and client disconnects.
+	minPollInterval, maxPollInterval = 250 * time.Millisecond, 500 * time.Millisecond
+	// continueTimeout is how long a worker has to send 100 Continue before quorate sends it
+	// instead.
+	continueTimeout = time.Second
+	// firstBodyBytesWait is how long response headers are held back for the first body bytes.
+	firstBodyBytesWait = 50 * time.Millisecond
+	// maxClosedNewConns is how many newly dialled connections a request may find closed.
+	maxClosedNewConns = 3
 )
 
-// upConn is a connection to a worker.
-type upConn = pool.Conn
+// A workerConn is a connection to a worker.
+type workerConn = pool.Conn
 
-// forward sends the request to the node of d and relays the answer. nil: the client has been
-// answered, as far as possible.
+// forward sends the request to the worker selected in d and relays the response. It returns nil if
+// the client has been sent a response, even an aborted one.
 //
-// If the worker closed a connection before its kernel had a byte of the request, nothing happened
-// there, and forward sends any request again to the same node. Connections that were dialled before
-// this request, or before its last failure, are not counted: a restart of the worker leaves many of
-// them, all closed. After newConnections later ones it gives up, because such a worker closes every
-// connection.
+// forward itself resends the request to the same worker in two cases.
 //
-// A request can also cross with the end of a connection that was idle before. The worker's kernel
-// answers with RST, because nothing has read the request. One that may be repeated then goes to the
-// same worker once more, since that may have its session. Each such connection has carried an answer,
-// so this cannot multiply the load of a sick worker. The same holds if this machine has got another address
-// meanwhile: its older connections are dead.
-func (p *Proxy) forward(x *exchange, d *route.Decision) *failure {
+// First, the worker closed the connection before its kernel received any of the request. The
+// request had no effect, so any method can be resent. A restarted worker leaves many closed
+// connections behind, so those dialled before this request or its last failure are skipped without
+// limit. After maxClosedNewConns newer ones, forward concludes that the worker closes every
+// connection and gives up.
+//
+// Second, the request raced with the worker closing an idle keep-alive connection, and the worker's
+// kernel sent RST because the request was never read. A replayable request is resent once, to the
+// same worker because it may hold the session. Every such connection has delivered a response
+// before, so this cannot multiply the load on a failing worker. The same applies if this host's
+// address has changed, which orphans its older connections.
+func (p *Proxy) forward(x *exchange, d *route.Decision) *attemptError {
 	t := p.target(d.Node)
 	u := p.upstreamFor(x, t)
-	x.tries++
+	x.attempts++
 	since := x.start
-	repeatable := p.repeatable(x, d)
-	once := !repeatable && !u.ajp // AJP asks the worker first
+	repeatable := p.isReplayable(x, d)
+	once := !repeatable && !u.ajp // AJP checks the connection with CPING instead
 	for closed := 0; ; {
 		want := pool.Criteria{Once: once, ServerName: x.serverName(u)}
-		c := x.loggedIn(u, want.ServerName)
+		c := x.takePinnedConn(u, want.ServerName)
 		if c == nil {
 			c = u.pool.GetMatching(want)
 		}
 		if c == nil {
 			began := time.Now()
 			var err error
-			x.dialling, x.dialled = t.health, began
-			if c, err = u.pool.OpenMatching(want, nil, x.waits); err == pool.ErrClosed && !t.retired.Load() {
-				u = p.upstreamFor(x, t) // the worker has another address now
+			x.dialling, x.dialStart = t.health, began
+			if c, err = u.pool.OpenMatching(want, nil, x.goneWhileDialling); err == pool.ErrClosed && !t.retired.Load() {
+				u = p.upstreamFor(x, t) // the worker's address has changed
 				continue
-			} else if x.awaitsOwn(d, u, err) {
+			} else if x.shouldRedial(d, u, err) {
 				continue
 			} else if err != nil {
-				return p.unconnected(x, t, u, err)
+				return p.dialFailed(x, t, u, err)
 			}
 			x.connecting = max(0, x.connecting) + time.Since(began)
 		}
@@ -109,16 +113,16 @@ func (p *Proxy) forward(x *exchange, d *route.Decision) *failure {
 		if f == nil {
 			return nil
 		}
-		orphaned := f.err == errLost && c.Orphaned()
-		crossed := c.Reused && f.kind == failedEarly && (f.unread || orphaned)
+		orphaned := f.err == errHostUnreachable && c.Orphaned()
+		crossed := c.Reused && f.kind == failedClosed && (f.unread || orphaned)
 		if orphaned {
 			u.pool.Orphaned()
-		} else if c.Reused && (f.unsent || f.kind == failedEarly) {
+		} else if c.Reused && (f.unsent || f.kind == failedClosed) {
 			u.pool.Closed(c, crossed)
 		}
 		if crossed && repeatable {
 			repeatable, once = false, true
-			x.tries++
+			x.attempts++
 			continue
 		}
 		if !f.unsent {
@@ -127,264 +131,269 @@ func (p *Proxy) forward(x *exchange, d *route.Decision) *failure {
 		if c.Reused || c.OlderThan(since) {
 			continue
 		}
-		if closed++; closed == newConnections {
+		if closed++; closed == maxClosedNewConns {
 			return f
 		}
 		since = time.Now()
 	}
 }
 
-// awaitsOwn says whether to dial again. The worker of the session has accepted the connection, and is
-// too busy for the TLS handshake. No other worker knows the session, so the request waits as long as
-// for an answer.
-func (x *exchange) awaitsOwn(d *route.Decision, u *upstream, err error) bool {
+// shouldRedial reports whether to dial the session's worker again after its TLS handshake timed
+// out. That worker accepted the connection, so it is only busy, and no other worker has the
+// session. The request therefore waits for up to the response timeout.
+func (x *exchange) shouldRedial(d *route.Decision, u *upstream, err error) bool {
 	var dial *pool.DialError
-	if x.wanted == "" || x.wanted != d.Node.Route || !errors.As(err, &dial) || !dial.Handshake || health.ReasonOf(dial.Err) != health.Late {
+	if x.sessionRoute == "" || x.sessionRoute != d.Node.Route || !errors.As(err, &dial) || !dial.Handshake || health.ReasonOf(dial.Err) != health.Late {
 		return false
 	}
 	now := time.Now()
-	return now.Sub(x.start) < x.matched.ResponseTimeout(u.timeout) && (x.limit.IsZero() || now.Before(x.limit)) && !x.gone()
+	return now.Sub(x.start) < x.matched.ResponseTimeout(u.timeout) && (x.deadline.IsZero() || now.Before(x.deadline)) && !x.gone()
 }
 
-// unconnected says what it means that no connection was made.
-func (p *Proxy) unconnected(x *exchange, t *target, u *upstream, err error) *failure {
-	f := failure{kind: failedDial, untouched: true, err: err}
+// dialFailed converts an error from the pool into an attemptError, and reports it to the health
+// checker if the worker is at fault.
+func (p *Proxy) dialFailed(x *exchange, t *target, u *upstream, err error) *attemptError {
+	f := attemptError{kind: failedDial, bodyIntact: true, err: err}
 	var dial *pool.DialError
 	switch {
 	case x.clientGone():
-		f.kind = failedGone
+		f.kind = failedClientGone
 	case errors.Is(err, pool.ErrFull):
 		f.kind = failedFull
 		p.poolTimedOut(t)
-	case errors.Is(err, pool.ErrClosed): // the worker was removed meanwhile
+	case errors.Is(err, pool.ErrClosed): // the worker has been removed
 		f.dial = health.Refused
 	case errors.As(err, &dial):
 		err = health.ExplainTLS(dial.Err)
 		f.dial = health.ReasonOf(err)
-		if !u.beside { // a separate connector for upgrades says nothing about the worker itself
+		if !u.isUpgradeConnector { // a separate upgrade connector does not reflect the worker's health
 			t.health.DialFailed(f.dial, err)
 		}
 	default:
 		f.dial = health.Local
 	}
-	return x.fails(f)
+	return x.recordFailure(f)
 }
 
-func (x *exchange) fails(f failure) *failure {
-	x.failed = f
+func (x *exchange) recordFailure(f attemptError) *attemptError {
+	x.errStorage = f
 	x.p.log.Debug("attempt failed", "request", x.id, "error", f.err)
-	return &x.failed
+	return &x.errStorage
 }
 
-// send sends the request on one connection, and relays the answer. Before it returns, the
-// connection is back in the pool or closed.
-func (p *Proxy) send(x *exchange, d *route.Decision, t *target, u *upstream, c *upConn) *failure {
-	x.takeBuffers()
-	x.held, x.heldOf = c, u
+// send sends the request on c and relays the response. It always returns c to the pool or closes
+// it.
+func (p *Proxy) send(x *exchange, d *route.Decision, t *target, u *upstream, c *workerConn) *attemptError {
+	x.acquireBuffers()
+	x.upstreamConn, x.upstream = c, u
 	c.Private = c.Private || x.req.Login
 	if u.ajp {
 		return p.sendAJP(x, d, t, u, c)
 	}
 	lines := 0
 	x.out, lines = p.appendRequest(x, x.out[:0], d, u, c)
-	if limit := x.t.Limits.Headers; limit > 0 && lines > limit {
-		x.release(c.Exchanges > 0, -1) // a new connection would count as one that has carried a request
-		return x.fails(failure{kind: failedLimit, err: errManyFields})
+	if limit := x.tuning.Limits.Headers; limit > 0 && lines > limit {
+		x.releaseConn(c.Exchanges > 0, -1) // pooling a new connection would mark it as having served a request
+		return x.recordFailure(attemptError{kind: failedLimit, err: errManyFields})
 	}
-	w := waiting{x: x, u: u, c: c, timeout: x.matched.ResponseTimeout(u.timeout)}
+	w := roundTrip{x: x, u: u, c: c, timeout: x.matched.ResponseTimeout(u.timeout)}
 	c.SetWriteTimeout(w.timeout)
-	if f := w.await(); f != nil {
-		if f.kind == failedGone && planted.BlamedWorker.On() {
+	if f := w.sendRequest(); f != nil {
+		if f.kind == failedClientGone && planted.BlamedWorker.On() {
 			t.health.Suspect(f.err)
 		}
 		x.stopPump()
-		x.release(false, 0)
+		x.releaseConn(false, 0)
 		return f
 	}
 	c.Private = c.Private || x.resp.Login
 	t.health.Answered()
-	t.hour.Answered(class(x.resp.Status), d.Session)
-	x.moved = x.moved || d.Changed
+	t.hour.Answered(statusClass(x.resp.Status), d.Session)
+	x.failedOver = x.failedOver || d.Changed
 	if x.resp.Status == 101 {
-		p.tunnel(x, &w)
-		x.release(false, 0)
+		p.runTunnel(x, &w)
+		x.releaseConn(false, 0)
 		return nil
 	}
 	reusable := p.relay(x, &w, nil)
 	if x.pump.conn != nil || x.body.present {
 		reusable = x.stopPump() && reusable
 	}
-	t.answers.Add(1)
+	t.responses.Add(1)
 	x.ended = x.now()
 	t.duration.Add(int64(x.ended.Sub(w.began)))
-	reusable = reusable && !x.resp.Close && x.upN == w.used && (x.resp.Minor > 0 || x.resp.KeepAlive)
-	x.release(reusable, x.resp.KeepAliveTimeout)
-	return x.withdrawn()
+	reusable = reusable && !x.resp.Close && x.upstreamBufLen == w.used && (x.resp.Minor > 0 || x.resp.KeepAlive)
+	x.releaseConn(reusable, x.resp.KeepAliveTimeout)
+	return x.withdrawnError()
 }
 
-// now is time.Now for half its price: it does not ask for the date again.
+// now returns the current time at half the cost of time.Now, by reading only the monotonic clock.
 func (x *exchange) now() time.Time { return x.start.Add(time.Since(x.start)) }
 
-// release gives the worker's connection back to the pool, or closes it. keepAlive is how many
-// seconds the worker keeps it open, -1 if it did not say.
-func (x *exchange) release(reusable bool, keepAlive int) {
-	c, from := x.held, x.heldOf
+// releaseConn returns the worker connection to its pool, or closes it if it is not reusable.
+// keepAlive is the worker's Keep-Alive timeout in seconds, or -1 if it sent none.
+func (x *exchange) releaseConn(reusable bool, keepAlive int) {
+	c, from := x.upstreamConn, x.upstream
 	x.endStream()
-	x.held, x.heldOf = nil, nil
+	x.upstreamConn, x.upstream = nil, nil
 	switch {
 	case c == nil:
 	case reusable && c.Private:
-		x.keepLogin(from, c, keepAlive)
+		x.pinConn(from, c, keepAlive)
 	case reusable:
 		from.pool.Put(c, keepAlive)
 	default:
-		// A worker that does not read the body would not see an end behind it, only a reset.
-		from.pool.Drop(c, x.body.cut)
+		// Reset the connection after an incomplete body: a worker that is not reading would not see
+		// a FIN queued behind the data.
+		from.pool.Drop(c, x.body.truncated)
 	}
 }
 
-// waiting is a request that was sent, or will be at once, and whose answer has not begun.
-type waiting struct {
-	x       *exchange
-	u       *upstream
-	c       *upConn
-	timeout time.Duration // how long the worker may be silent
-	began   time.Time
-	head    int // bytes of the answer's head in x.up
-	used    int // bytes of x.up that belong to the answer
+// A roundTrip is the state of one request on one worker connection.
+type roundTrip struct {
+	x         *exchange
+	u         *upstream
+	c         *workerConn
+	timeout   time.Duration // the longest wait for data from the worker
+	began     time.Time
+	headerLen int // the length of the response headers in x.upstreamBuf
+	used      int // the bytes of x.upstreamBuf consumed by the response
 }
 
-// await sends the request and waits for the head of its answer, which is then in x.resp. A failure
-// says that there is none; then the caller stops the pump and closes the connection.
-func (w *waiting) await() *failure {
+// sendRequest sends the request and reads the response headers into x.resp. If it fails, the caller
+// must stop the pump and close the connection.
+func (w *roundTrip) sendRequest() *attemptError {
 	x, c, b := w.x, w.c, &w.x.body
-	x.upN = 0
-	expecting := x.expects()
+	x.upstreamBufLen = 0
+	expecting := x.expectsContinue()
 	w.began = x.now()
 	var n int
 	var err error
-	if b.inBuffer() {
-		x.out = x.appendReady(x.out)
+	if b.isBuffered() {
+		x.out = x.appendBufferedBody(x.out)
 		var wrote int
 		for now := w.began; ; now = time.Now() {
-			x.arm(c, now, w.began.Add(w.timeout))
-			wrote, n, err = c.WriteRead(x.out, x.up)
-			// On a busy machine the time can be over before the first write.
-			if wrote > 0 || err != os.ErrDeadlineExceeded || w.x.p.isCut() || now.Sub(w.began) > w.timeout {
+			x.setUpstreamDeadline(c, now, w.began.Add(w.timeout))
+			wrote, n, err = c.WriteRead(x.out, x.upstreamBuf)
+			// On a busy host, the deadline can pass before the first write.
+			if wrote > 0 || err != os.ErrDeadlineExceeded || w.x.p.isAborting() || now.Sub(w.began) > w.timeout {
 				break
 			}
 		}
-		if f := w.written(wrote, n, err); f != nil {
+		if f := w.checkWrite(wrote, n, err); f != nil {
 			return f
 		}
 	} else {
 		if c.Stale() {
-			return w.unsent(wire.ErrStale)
+			return w.notSent(wire.ErrStale)
 		}
 		if !expecting {
-			x.out = x.appendReady(x.out)
+			x.out = x.appendBufferedBody(x.out)
 		}
 		if wrote, err := c.Write(x.out); err != nil {
 			if wrote == 0 && !b.taken {
-				return w.unsent(err)
+				return w.notSent(err)
 			}
-			return w.early(err, expecting)
+			return w.closedBeforeResponse(err, expecting)
 		}
 		if !expecting {
 			b.start, b.taken = b.end, true
 			x.startPump(c)
 		}
 	}
-	x.upN = n
-	return w.answer(expecting, err != nil)
+	x.upstreamBufLen = n
+	return w.readResponse(expecting, err != nil)
 }
 
-// written says what the result of WriteRead means. nil: an answer comes, or is awaited.
-func (w *waiting) written(wrote, n int, err error) *failure {
+// checkWrite classifies the result of WriteRead. It returns nil if the response has started or can
+// still arrive.
+func (w *roundTrip) checkWrite(wrote, n int, err error) *attemptError {
 	sent := wrote == len(w.x.out)
 	switch {
 	case n > 0 || err == nil || sent && errors.Is(err, os.ErrDeadlineExceeded):
 		return nil
-	case wrote == 0: // also with wire.ErrStale
-		return w.unsent(err)
-	case sent && (err == io.EOF || err == io.ErrUnexpectedEOF) && unarrived(w.c):
-		return w.unsent(errEarly)
+	case wrote == 0: // includes wire.ErrStale
+		return w.notSent(err)
+	case sent && (err == io.EOF || err == io.ErrUnexpectedEOF) && closedBeforeArrival(w.c):
+		return w.notSent(errClosedBeforeResponse)
 	}
-	return w.early(err, !w.x.body.present)
+	return w.closedBeforeResponse(err, !w.x.body.present)
 }
 
-// unsent is the failure of a connection that ended before the worker had a byte of the request. All
-// of the request is still here.
-func (w *waiting) unsent(err error) *failure {
-	f := w.early(err, true)
-	if f.kind == failedEarly {
+// notSent returns the error for a connection that closed before the worker received any of the
+// request, which is therefore intact.
+func (w *roundTrip) notSent(err error) *attemptError {
+	f := w.closedBeforeResponse(err, true)
+	if f.kind == failedClosed {
 		f.kind, f.dial, f.unsent = failedDial, health.Broken, true
 	}
 	return f
 }
 
-// unarrived says whether the worker closed the connection before its kernel had a byte of this
-// request. A FIN acknowledges what arrived before it, and the SYN counts as one byte. A RST proves
-// nothing: it looks the same when the worker has read the request.
-func unarrived(c *upConn) bool {
+// closedBeforeArrival reports whether the worker closed the connection before its kernel received
+// any of this request. A FIN acknowledges everything that arrived before it, and the SYN counts as
+// one byte. A RST proves nothing, because it looks the same if the worker has read the request.
+func closedBeforeArrival(c *workerConn) bool {
 	acked, ok := c.Acked()
 	return ok && acked <= 1+c.Before
 }
 
-// unread says whether the worker closed the connection without having read all that was sent: then its
-// kernel sends RST. With TLS the worker's last word may come before that.
-func unread(c *upConn, err error) bool {
+// closedWithUnreadData reports whether the worker closed the connection without reading all that
+// was sent, in which case its kernel sends RST. With TLS, a close_notify alert can precede the RST.
+func closedWithUnreadData(c *workerConn, err error) bool {
 	if err == io.EOF && c.TLS() != nil {
-		c.SetReadDeadline(time.Now().Add(sliceLeast))
+		c.SetReadDeadline(time.Now().Add(minPollInterval))
 		_, err = c.NetConn().Read(make([]byte, 1))
 	}
 	return errors.Is(err, syscall.ECONNRESET)
 }
 
-// early is the failure of a connection that ended before a byte of an answer.
-func (w *waiting) early(err error, untouched bool) *failure {
+// closedBeforeResponse returns the error for a connection that failed before any response byte.
+func (w *roundTrip) closedBeforeResponse(err error, untouched bool) *attemptError {
 	if w.x.clientGone() {
-		return w.x.fails(failure{kind: failedGone, err: err})
+		return w.x.recordFailure(attemptError{kind: failedClientGone, err: err})
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return w.x.fails(failure{kind: failedLate, err: errSilent})
+		return w.x.recordFailure(attemptError{kind: failedTimeout, err: errResponseTimeout})
 	}
-	unread := unread(w.c, err)
-	if err == io.EOF || err == errShort {
-		err = errEarly
+	unread := closedWithUnreadData(w.c, err)
+	if err == io.EOF || err == errTruncated {
+		err = errClosedBeforeResponse
 	}
-	return w.x.fails(failure{kind: failedEarly, untouched: untouched, unread: unread, err: err})
+	return w.x.recordFailure(attemptError{kind: failedClosed, bodyIntact: untouched, unread: unread, err: err})
 }
 
-// arm sets the deadline of the next read from a worker: one slice, or deadline if that is earlier.
-func (x *exchange) arm(c *upConn, now, deadline time.Time) {
-	if !x.limit.IsZero() && x.limit.Before(deadline) {
-		deadline = x.limit
+// setUpstreamDeadline sets the read deadline of c to the earliest of the next poll, deadline and
+// the request's own deadline.
+func (x *exchange) setUpstreamDeadline(c *workerConn, now, deadline time.Time) {
+	if !x.deadline.IsZero() && x.deadline.Before(deadline) {
+		deadline = x.deadline
 	}
-	if left := deadline.Sub(now); left > sliceMost {
-		c.Arm(now, sliceLeast, sliceMost)
+	if left := deadline.Sub(now); left > maxPollInterval {
+		c.Arm(now, minPollInterval, maxPollInterval)
 	} else {
 		left = max(left, time.Millisecond)
 		c.Arm(now, left, left)
 	}
 }
 
-// answer reads until the head of a final answer is there. silent: the first slice of the wait is
-// over.
-func (w *waiting) answer(expecting, silent bool) *failure {
+// readResponse reads until the headers of the final response have arrived, and forwards any 1xx
+// responses. expecting is set while the client waits for 100 Continue. silent is set if a poll
+// interval has already passed without data.
+func (w *roundTrip) readResponse(expecting, silent bool) *attemptError {
 	x, c := w.x, w.c
-	since := w.began // of the last progress
+	since := w.began // the time of the last progress
 	if silent {
-		if err := w.slice(&since, &expecting); err != nil {
-			return w.unanswered(err)
+		if err := w.checkProgress(&since, &expecting); err != nil {
+			return w.classifyWaitError(err)
 		}
 	}
 	for {
 		x.resp.Reset()
 		x.resp.Head = x.method == "HEAD"
-		head, err := w.readHead(&since, &expecting)
+		head, err := w.readHeaders(&since, &expecting)
 		if err != nil {
-			return w.unanswered(err)
+			return w.classifyWaitError(err)
 		}
 		if x.firstByte < 0 {
 			x.firstByte = time.Since(w.began)
@@ -392,60 +401,62 @@ func (w *waiting) answer(expecting, silent bool) *failure {
 		r := &x.resp
 		if r.Status >= 200 || r.Status == 101 {
 			if r.Status == 101 {
-				if err := x.checkSwitch(); err != nil {
-					return x.fails(failure{kind: failedAnswer, err: err})
+				if err := x.validateUpgrade(); err != nil {
+					return x.recordFailure(attemptError{kind: failedResponse, err: err})
 				}
 			}
-			w.head = head
+			w.headerLen = head
 			if kind, _ := r.Body(); kind == http1.ByLength || kind == http1.ByChunks {
-				return w.follow()
+				return w.awaitFirstBodyBytes()
 			}
 			return nil
 		}
 		switch {
 		case r.Status != 100:
-			if err := x.down.inform(r, x.up); err != nil {
-				return x.fails(failure{kind: failedGone, err: err})
+			if err := x.downstream.writeInformational(r, x.upstreamBuf); err != nil {
+				return x.recordFailure(attemptError{kind: failedClientGone, err: err})
 			}
 		case expecting:
-			if err := x.down.inform(r, x.up); err != nil {
-				return x.fails(failure{kind: failedGone, err: err})
+			if err := x.downstream.writeInformational(r, x.upstreamBuf); err != nil {
+				return x.recordFailure(attemptError{kind: failedClientGone, err: err})
 			}
 			expecting = false
 			x.startPump(c)
 		}
-		x.upN = copy(x.up, x.up[head:x.upN])
-		// Any number of 1xx responses can follow (RFC 9110, section 15.2). A worker that sends them without a pause
-		// is never silent, so the client and the time limits are also checked here.
-		if time.Since(w.began) >= sliceLeast {
+		x.upstreamBufLen = copy(x.upstreamBuf, x.upstreamBuf[head:x.upstreamBufLen])
+		// Any number of 1xx responses can follow (RFC 9110, section 15.2). If a worker sends them
+		// continuously, no read ever times out, so the client and the time limits are also checked
+		// here.
+		if time.Since(w.began) >= minPollInterval {
 			since = time.Now()
-			if err := w.slice(&since, &expecting); err != nil {
-				return w.unanswered(err)
+			if err := w.checkProgress(&since, &expecting); err != nil {
+				return w.classifyWaitError(err)
 			}
 		}
 	}
 }
 
-// follow waits a moment for the first bytes of the body, so that the client gets them together with
-// the head. If the worker dies in between, the client has got nothing yet, and another worker can
-// answer. A worker that refuses an upload may say no more than the head, so that goes at once.
-func (w *waiting) follow() *failure {
+// awaitFirstBodyBytes briefly holds back the response headers until body bytes arrive, so that both
+// are sent together. If the worker dies in between, the client has received nothing, and the
+// request can still be retried. There is no wait during an upload, because a worker that rejects it
+// may send only headers.
+func (w *roundTrip) awaitFirstBodyBytes() *attemptError {
 	x := w.x
-	if x.upN > w.head || x.upN == len(x.up) || x.uploading() {
+	if x.upstreamBufLen > w.headerLen || x.upstreamBufLen == len(x.upstreamBuf) || x.uploading() {
 		return nil
 	}
-	n, err := w.readSoon(x.up[x.upN:])
-	x.upN += n
+	n, err := w.readBriefly(x.upstreamBuf[x.upstreamBufLen:])
+	x.upstreamBufLen += n
 	if err != nil {
-		return w.early(err, !x.body.present)
+		return w.closedBeforeResponse(err, !x.body.present)
 	}
 	return nil
 }
 
-// readSoon reads what the worker sends within followTime. Nothing is no error.
-func (w *waiting) readSoon(to []byte) (int, error) {
+// readBriefly reads what the worker sends within firstBodyBytesWait. A timeout is not an error.
+func (w *roundTrip) readBriefly(to []byte) (int, error) {
 	now := time.Now()
-	w.x.arm(w.c, now, now.Add(followTime))
+	w.x.setUpstreamDeadline(w.c, now, now.Add(firstBodyBytesWait))
 	n, err := w.c.Read(to)
 	if n > 0 || errors.Is(err, os.ErrDeadlineExceeded) {
 		return n, nil
@@ -453,105 +464,106 @@ func (w *waiting) readSoon(to []byte) (int, error) {
 	return 0, err
 }
 
-// readHead reads until a head is complete, and returns its length.
-func (w *waiting) readHead(since *time.Time, expecting *bool) (int, error) {
+// readHeaders reads and parses one response header section, and returns its length.
+func (w *roundTrip) readHeaders(since *time.Time, expecting *bool) (int, error) {
 	x, c := w.x, w.c
-	limits := http1.Limits{Line: w.u.headBytes, Header: w.u.headBytes}
+	limits := http1.Limits{Line: w.u.maxHeaderBytes, Header: w.u.maxHeaderBytes}
 	for {
-		if x.upN > 0 {
-			head, err := x.resp.Parse(x.up[:x.upN], limits)
+		if x.upstreamBufLen > 0 {
+			head, err := x.resp.Parse(x.upstreamBuf[:x.upstreamBufLen], limits)
 			if err != nil {
 				return 0, err
 			}
 			if head > 0 {
 				return head, nil
 			}
-			if x.upN == len(x.up) {
-				if x.upN >= w.u.headBytes+bufferSize {
-					return 0, errHead
+			if x.upstreamBufLen == len(x.upstreamBuf) {
+				if x.upstreamBufLen >= w.u.maxHeaderBytes+bufferSize {
+					return 0, errResponseHeadersTooLarge
 				}
-				x.growUp()
+				x.growUpstreamBuf()
 			}
 		}
 		now := time.Now()
 		deadline := since.Add(w.timeout)
 		if *expecting {
-			deadline = w.began.Add(expectTime)
+			deadline = w.began.Add(continueTimeout)
 		}
-		x.arm(c, now, deadline)
-		n, err := c.Read(x.up[x.upN:])
-		x.upN += n
+		x.setUpstreamDeadline(c, now, deadline)
+		n, err := c.Read(x.upstreamBuf[x.upstreamBufLen:])
+		x.upstreamBufLen += n
 		switch {
 		case n > 0:
 			*since = time.Now()
 		case !errors.Is(err, os.ErrDeadlineExceeded):
 			return 0, err
 		default:
-			if err := w.slice(since, expecting); err != nil {
+			if err := w.checkProgress(since, expecting); err != nil {
 				return 0, err
 			}
 		}
 	}
 }
 
-// slice is called after each slice in which the worker was silent. It checks everything that may
-// end the wait: the client, the body, and the time.
-func (w *waiting) slice(since *time.Time, expecting *bool) error {
+// checkProgress runs after each poll interval without data from the worker. It returns an error if
+// the client has disconnected, the upload has failed or a timeout has expired. After
+// continueTimeout it sends 100 Continue on the worker's behalf and starts the upload.
+func (w *roundTrip) checkProgress(since *time.Time, expecting *bool) error {
 	x, now := w.x, time.Now()
 	if m := &x.pump; m.conn != nil {
-		if m.ended.Load() && m.fault != nil {
-			return m.fault
+		if m.ended.Load() && m.clientErr != nil {
+			return m.clientErr
 		}
 		if at := time.Unix(0, m.progress.Load()); at.After(*since) {
 			*since = at
 		}
 	}
-	err := w.outOfTime(now, *since, w.timeout)
-	if !*expecting || now.Sub(w.began) < expectTime || err != nil && err != errSilent {
+	err := w.checkAbort(now, *since, w.timeout)
+	if !*expecting || now.Sub(w.began) < continueTimeout || err != nil && err != errResponseTimeout {
 		return err
 	}
 	*expecting, *since = false, now
-	if x.inform100() != nil {
-		return errGone
+	if x.sendContinue() != nil {
+		return errClientGone
 	}
 	x.startPump(w.c)
 	return nil
 }
 
-// unanswered says what the error of a wait means.
-func (w *waiting) unanswered(err error) *failure {
+// classifyWaitError converts an error from waiting for the response headers into an attemptError.
+func (w *roundTrip) classifyWaitError(err error) *attemptError {
 	x := w.x
-	f := failure{kind: failedAnswer, err: err}
+	f := attemptError{kind: failedResponse, err: err}
 	switch {
-	case x.pump.conn != nil && x.pump.ended.Load() && x.pump.fault != nil:
-		f.kind, f.err = failedBody, x.pump.fault
-		if f.err == errGone {
-			f.kind = failedGone
+	case x.pump.conn != nil && x.pump.ended.Load() && x.pump.clientErr != nil:
+		f.kind, f.err = failedBody, x.pump.clientErr
+		if f.err == errClientGone {
+			f.kind = failedClientGone
 		}
-	case err == errGone:
-		f.kind = failedGone
-	case err == errSilent, err == errLate:
-		f.kind = failedLate
-	case err == errCut || x.upN > 0 || x.firstByte >= 0: // also an interim answer is an answer
+	case err == errClientGone:
+		f.kind = failedClientGone
+	case err == errResponseTimeout, err == errRequestTimeout:
+		f.kind = failedTimeout
+	case err == errAborted || x.upstreamBufLen > 0 || x.firstByte >= 0: // even a 1xx response rules out a retry
 	default:
 		var bad *http1.Error
 		if !errors.As(err, &bad) {
-			return w.early(err, !x.body.present)
+			return w.closedBeforeResponse(err, !x.body.present)
 		}
 	}
-	return x.fails(f)
+	return x.recordFailure(f)
 }
 
-// growUp makes room for a longer head.
-func (x *exchange) growUp() {
-	grown := make([]byte, 2*len(x.up))
-	copy(grown, x.up[:x.upN])
-	x.up = grown
+// growUpstreamBuf doubles upstreamBuf to fit larger response headers.
+func (x *exchange) growUpstreamBuf() {
+	grown := make([]byte, 2*len(x.upstreamBuf))
+	copy(grown, x.upstreamBuf[:x.upstreamBufLen])
+	x.upstreamBuf = grown
 }
 
-// checkSwitch says what is wrong with an answer 101. nil: it names the protocol that was asked for.
-func (x *exchange) checkSwitch() error {
-	switch to := view(x.resp.Upgrade.Of(x.up)); {
+// validateUpgrade returns an error unless the 101 response switches to the requested protocol.
+func (x *exchange) validateUpgrade() error {
+	switch to := view(x.resp.Upgrade.Of(x.upstreamBuf)); {
 	case x.upgrade == "":
 		return errors.New("status 101 for a request without an Upgrade header")
 	case !x.resp.ConnUpgrade:
@@ -564,13 +576,13 @@ func (x *exchange) checkSwitch() error {
 	return nil
 }
 
-// expects says whether the client waits for 100 Continue before it sends its body.
-func (x *exchange) expects() bool { return x.req.Expect && x.body.present && !x.body.whole }
+// expectsContinue reports whether the client is waiting for 100 Continue before it sends its body.
+func (x *exchange) expectsContinue() bool { return x.req.Expect && x.body.present && !x.body.complete }
 
-// inform100 tells the client to send its body.
-func (x *exchange) inform100() error {
-	if x.down == &x.h2 {
-		return x.h2.inform(&http1.Response{Status: 100}, nil)
+// sendContinue sends 100 Continue to the client.
+func (x *exchange) sendContinue() error {
+	if x.downstream == &x.h2 {
+		return x.h2.writeInformational(&http1.Response{Status: 100}, nil)
 	}
 	x.out = append(x.out[:0], "HTTP/1.1 100 Continue\r\n\r\n"...)
 	return x.h1.flush()

@@ -10,35 +10,35 @@ import (
 	"github.com/quorate/quorate/proxy/wire"
 )
 
-// h1 is the client's side of an exchange on an HTTP/1 connection.
+// h1 implements downstream for an HTTP/1 connection.
 type h1 struct {
-	x       *exchange
-	conn    *wire.Conn
-	chunked bool // the answer is sent in chunks
-	none    bool // the answer has no body
-	held    bool // the head of the answer has not been sent
-	old     bool // the client speaks HTTP/1.0
-	stopped atomic.Bool
+	x               *exchange
+	conn            *wire.Conn
+	chunked         bool // the response uses chunked encoding
+	noBody          bool // the response has no body
+	headersBuffered bool // the response headers are still buffered
+	http10          bool // the client uses HTTP/1.0
+	stopped         atomic.Bool
 }
 
-func (h *h1) fill(to []byte) (int, error) {
-	if h.x.sliced {
-		return h.fillSlice(to)
+func (h *h1) readBody(to []byte) (int, error) {
+	if h.x.polling {
+		return h.pollBody(to)
 	}
-	h.conn.SetReadDeadline(h.x.until)
+	h.conn.SetReadDeadline(h.x.bodyWaitDeadline)
 	n, err := h.conn.Read(to)
 	if n > 0 {
 		return n, nil
 	}
-	return 0, h.fault(err)
+	return 0, h.classifyReadError(err)
 }
 
-// fillSlice is fill for at most one slice of time, because the caller has to look at the worker,
-// too.
-func (h *h1) fillSlice(to []byte) (int, error) {
-	now, until := time.Now(), h.x.until
-	if until.IsZero() || until.Sub(now) > sliceMost {
-		h.conn.Arm(now, sliceLeast, sliceMost)
+// pollBody is like readBody, but returns errNoBytes after one poll interval so that the caller can
+// also check the worker.
+func (h *h1) pollBody(to []byte) (int, error) {
+	now, until := time.Now(), h.x.bodyWaitDeadline
+	if until.IsZero() || until.Sub(now) > maxPollInterval {
+		h.conn.Arm(now, minPollInterval, maxPollInterval)
 	} else {
 		h.conn.SetReadDeadline(until)
 	}
@@ -49,18 +49,18 @@ func (h *h1) fillSlice(to []byte) (int, error) {
 	case errors.Is(err, os.ErrDeadlineExceeded) && !h.stopped.Load() && (until.IsZero() || time.Now().Before(until)):
 		return 0, errNoBytes
 	}
-	return 0, h.fault(err)
+	return 0, h.classifyReadError(err)
 }
 
-// fault says what the error of a read means.
-func (h *h1) fault(err error) error {
+// classifyReadError converts a read error into one of the request body errors.
+func (h *h1) classifyReadError(err error) error {
 	switch {
 	case !errors.Is(err, os.ErrDeadlineExceeded):
-		return errGone
+		return errClientGone
 	case h.stopped.Load():
-		return errBodyOver
+		return errBodyNotNeeded
 	}
-	return errBodyLate
+	return errBodyTimeout
 }
 
 func (h *h1) interrupt() {
@@ -75,17 +75,17 @@ func (h *h1) resume() {
 	}
 }
 
-func (h *h1) gone() bool { return h.conn.Gone() }
+func (h *h1) disconnected() bool { return h.conn.Gone() }
 
-func (h *h1) carrier() *wire.Conn {
+func (h *h1) spliceConn() *wire.Conn {
 	if h.conn.TLS() != nil {
 		return nil
 	}
 	return h.conn
 }
 
-func (h *h1) inform(r *http1.Response, b []byte) error {
-	if h.old {
+func (h *h1) writeInformational(r *http1.Response, b []byte) error {
+	if h.http10 {
 		return nil
 	}
 	out := http1.AppendStatusLine(h.x.out[:0], r, b)
@@ -94,12 +94,12 @@ func (h *h1) inform(r *http1.Response, b []byte) error {
 	return h.flush()
 }
 
-func (h *h1) begin(r *http1.Response, b []byte, length int64, none bool) error {
+func (h *h1) writeHeaders(r *http1.Response, b []byte, length int64, none bool) error {
 	x := h.x
-	h.none = none
-	h.chunked = !none && length < 0 && !h.old
-	if length < 0 && !none && h.old {
-		x.closing = true // the body ends with the connection
+	h.noBody = none
+	h.chunked = !none && length < 0 && !h.http10
+	if length < 0 && !none && h.http10 {
+		x.closing = true // closing the connection delimits the body
 	}
 	out := http1.AppendStatusLine(x.out[:0], r, b)
 	out, dated := http1.AppendAnswerFields(out, r, b)
@@ -116,22 +116,22 @@ func (h *h1) begin(r *http1.Response, b []byte, length int64, none bool) error {
 	case length >= 0:
 		out = http1.AppendLength(out, length)
 	}
-	if r.Status == 426 && r.Upgrade.Len() > 0 && !h.old { // it must name the protocol (RFC 9110, section 15.5.22)
+	if r.Status == 426 && r.Upgrade.Len() > 0 && !h.http10 { // 426 must name the protocol (RFC 9110, section 15.5.22)
 		out = append(out, "Connection: Upgrade\r\nUpgrade: "...)
 		out = append(append(out, r.Upgrade.Of(b)...), "\r\n"...)
 	}
 	switch {
 	case x.closing:
 		out = append(out, "Connection: close\r\n"...)
-	case h.old:
+	case h.http10:
 		out = append(out, "Connection: keep-alive\r\n"...)
 	}
 	x.out = append(out, "\r\n"...)
-	h.held = true
+	h.headersBuffered = true
 	return nil
 }
 
-func (h *h1) switches(r *http1.Response, b []byte) (side, wire.Socket) {
+func (h *h1) switchProtocols(r *http1.Response, b []byte) (tunnelEnd, wire.Socket) {
 	x := h.x
 	x.status = 101
 	out := http1.AppendStatusLine(x.out[:0], r, b)
@@ -142,22 +142,22 @@ func (h *h1) switches(r *http1.Response, b []byte) (side, wire.Socket) {
 }
 
 func (h *h1) withdraw() bool {
-	if h.held {
+	if h.headersBuffered {
 		h.x.out = h.x.out[:0]
 	}
-	return h.held
+	return h.headersBuffered
 }
 
 func (h *h1) write(b []byte, more bool) error {
 	x := h.x
 	switch {
-	case h.none || len(b) == 0:
+	case h.noBody || len(b) == 0:
 	case h.chunked:
 		x.out = http1.AppendChunkHead(x.out, len(b))
 		x.out = append(x.out, b...)
 		x.out = append(x.out, "\r\n"...)
 	case len(x.out) == 0:
-		h.held = false
+		h.headersBuffered = false
 		_, err := h.conn.Write(b)
 		return err
 	default:
@@ -180,13 +180,14 @@ func (h *h1) flush() error {
 	if len(h.x.out) == 0 {
 		return nil
 	}
-	h.held = false
+	h.headersBuffered = false
 	_, err := h.conn.Write(h.x.out)
 	h.x.out = h.x.out[:0]
 	return err
 }
 
-// abort resets the connection. Otherwise a body without a length would look complete.
+// abort resets the connection, because a normal close would make a body without a length look
+// complete.
 func (h *h1) abort() {
 	h.x.broken = true
 	h.conn.Reset()

@@ -13,75 +13,77 @@ import (
 	"github.com/quorate/quorate/proxy/wire"
 )
 
-// h2 is the client's side of an exchange on a stream of HTTP/2. The head of the answer and a piece of its body
-// wait in exchange.out until something is sent, as with h1.
+// h2 implements downstream for an HTTP/2 stream. As with h1, the response headers and small pieces
+// of the body are buffered in exchange.out until the next flush.
 type h2 struct {
-	x     *exchange
-	c     *client
-	s     *http2.Stream
-	peer  forwarded.Peer
-	head  int   // length of the head that waits in out
-	left  int64 // of the answer's body; -1: not known
-	none  bool  // the answer has no body
-	ended bool
+	x         *exchange
+	c         *clientConn
+	s         *http2.Stream
+	peer      forwarded.Peer
+	headerLen int   // the length of the header block buffered in exchange.out
+	remaining int64 // response body bytes still to send; -1 if unknown
+	noBody    bool  // the response has no body
+	ended     bool
 }
 
-// Run answers a request of HTTP/2 on a goroutine of its own.
+// Run implements goroutines.Job. It serves one HTTP/2 request and releases x.
 func (x *exchange) Run() {
 	h, why := &x.h2, http2.NoError
-	if bad := h.read(); bad != nil {
-		x.p.refuseHead(x, bad)
+	if bad := h.parseRequest(); bad != nil {
+		x.p.refuseHeaders(x, bad)
 		if bad.Status == 400 {
 			why = http2.ProtocolError
 		}
 	} else {
 		x.start = time.Now()
-		x.p.run(x)
+		x.p.handleRequest(x)
 	}
-	h.c.account(x.shard)
+	h.c.countBytes(x.shard)
 	s, p := h.s, x.p
-	p.give(x)
+	p.putExchange(x)
 	if why == http2.NoError {
-		s.Linger(p.linger, streamSilence)
+		s.Linger(p.linger, streamLingerIdle)
 	}
 	s.Close(why)
 }
 
-// streamSilence is how long a client may pause that goes on sending a body although it has its answer.
-const streamSilence = 100 * time.Millisecond
+// streamLingerIdle is how long a client that is still uploading after its response can pause before
+// the stream is closed.
+const streamLingerIdle = 100 * time.Millisecond
 
 var (
-	errManyFields = &http1.Error{Status: 431, Reason: "the number of headers exceeds traffic.limits.headers"}
-	errOther      = &http1.Error{Status: 400, Reason: "the request cannot be represented in HTTP/1.1"}
+	errManyFields       = &http1.Error{Status: 431, Reason: "the number of headers exceeds traffic.limits.headers"}
+	errNotRepresentable = &http1.Error{Status: 400, Reason: "the request cannot be represented in HTTP/1.1"}
 )
 
-// read parses the head by the rules of HTTP/1.1.
-func (h *h2) read() *http1.Error {
+// parseRequest parses the request headers, which package http2 has converted to HTTP/1.1, so that
+// the same validation applies to both protocols.
+func (h *h2) parseRequest() *http1.Error {
 	x, head := h.x, h.s.Request
-	if len(head) > len(x.in) {
-		x.growIn(len(head))
+	if len(head) > len(x.clientBuf) {
+		x.growClientBuf(len(head))
 	}
-	x.n = copy(x.in, head)
-	limits := &x.t.Limits
-	n, bad := x.req.Parse(x.in[:x.n], http1.Limits{Line: limits.RequestLineBytes, Header: limits.HeaderBytes})
+	x.clientBufLen = copy(x.clientBuf, head)
+	limits := &x.tuning.Limits
+	n, bad := x.req.Parse(x.clientBuf[:x.clientBufLen], http1.Limits{Line: limits.RequestLineBytes, Header: limits.HeaderBytes})
 	switch {
-	case h.s.Bad != nil: // only the method was parsed: a response to HEAD has no body
+	case h.s.Bad != nil: // parsed first for the method, because a response to HEAD has no body
 		return h.s.Bad
 	case bad != nil:
 		return bad
-	case n != x.n:
-		return errOther
+	case n != x.clientBufLen:
+		return errNotRepresentable
 	case limits.Headers > 0 && len(x.req.Fields) > limits.Headers:
 		return errManyFields
 	}
-	x.head = n
+	x.headerLen = n
 	return nil
 }
 
-func (h *h2) fill(to []byte) (int, error) {
-	until, slice := h.x.until, false
-	if h.x.sliced {
-		if most := time.Now().Add(sliceLeast); until.IsZero() || most.Before(until) {
+func (h *h2) readBody(to []byte) (int, error) {
+	until, slice := h.x.bodyWaitDeadline, false
+	if h.x.polling {
+		if most := time.Now().Add(minPollInterval); until.IsZero() || most.Before(until) {
 			until, slice = most, true
 		}
 	}
@@ -90,19 +92,20 @@ func (h *h2) fill(to []byte) (int, error) {
 	case err == nil:
 		return n, nil
 	case err == io.EOF:
-		return 0, h.trailers()
+		return 0, h.parseTrailers()
 	case errors.Is(err, http2.ErrInterrupted):
-		return 0, errBodyOver
+		return 0, errBodyNotNeeded
 	case !errors.Is(err, os.ErrDeadlineExceeded):
-		return 0, errGone
+		return 0, errClientGone
 	case slice:
 		return 0, errNoBytes
 	}
-	return 0, errBodyLate
+	return 0, errBodyTimeout
 }
 
-// trailers reads the trailers by the rules for those behind chunks. It returns io.EOF if they are well-formed.
-func (h *h2) trailers() error {
+// parseTrailers parses the trailers like those of a chunked body. It returns io.EOF if they are
+// valid or absent.
+func (h *h2) parseTrailers() error {
 	section := h.s.Trailers
 	if len(section) == 0 {
 		return io.EOF
@@ -112,39 +115,39 @@ func (h *h2) trailers() error {
 	case bad != nil && bad.Status == 431:
 		return errTrailers
 	case bad != nil || !done || took != len(section):
-		return errBodyBad
+		return errBodyMalformed
 	}
 	return io.EOF
 }
 
-func (h *h2) interrupt()          { h.s.Interrupt() }
-func (h *h2) resume()             { h.s.Resume() }
-func (h *h2) gone() bool          { return h.s.Gone() }
-func (h *h2) carrier() *wire.Conn { return nil }
+func (h *h2) interrupt()             { h.s.Interrupt() }
+func (h *h2) resume()                { h.s.Resume() }
+func (h *h2) disconnected() bool     { return h.s.Gone() }
+func (h *h2) spliceConn() *wire.Conn { return nil }
 
-func (h *h2) inform(r *http1.Response, b []byte) error {
+func (h *h2) writeInformational(r *http1.Response, b []byte) error {
 	head, out := h.s.Head(h.x.out[:0], r.Status)
 	out, _ = http2.AppendFields(out, r, b)
 	h.x.out = head.End(out)
-	h.head = len(h.x.out)
+	h.headerLen = len(h.x.out)
 	return h.flush(nil, false)
 }
 
-func (h *h2) begin(r *http1.Response, b []byte, length int64, none bool) error {
+func (h *h2) writeHeaders(r *http1.Response, b []byte, length int64, none bool) error {
 	status := r.Status
-	if status < 300 && h.x.req.Upgrade.Len() > 0 { // the client would take the page for the other protocol (RFC 8441, section 5)
+	if status < 300 && h.x.req.Upgrade.Len() > 0 { // the client would take a 2xx for a successful upgrade (RFC 8441, section 5)
 		status = 501
 		h.x.status = status
 	}
-	h.answer(status, r, b, length)
-	if h.none = none; none {
-		h.left = -1
+	h.encodeHeaders(status, r, b, length)
+	if h.noBody = none; none {
+		h.remaining = -1
 	}
 	return nil
 }
 
-// answer makes the head of the answer.
-func (h *h2) answer(status int, r *http1.Response, b []byte, length int64) {
+// encodeHeaders encodes the response header block into exchange.out.
+func (h *h2) encodeHeaders(status int, r *http1.Response, b []byte, length int64) {
 	x := h.x
 	head, out := h.s.Head(x.out[:0], status)
 	out, dated := http2.AppendFields(out, r, b)
@@ -164,14 +167,14 @@ func (h *h2) answer(status int, r *http1.Response, b []byte, length int64) {
 		}
 	}
 	x.out = head.End(out)
-	h.head, h.left = len(x.out), length
+	h.headerLen, h.remaining = len(x.out), length
 }
 
 func (h *h2) withdraw() bool {
-	if h.head == 0 {
+	if h.headerLen == 0 {
 		return false
 	}
-	h.x.out, h.head = h.x.out[:0], 0
+	h.x.out, h.headerLen = h.x.out[:0], 0
 	return true
 }
 
@@ -179,17 +182,17 @@ func (h *h2) write(b []byte, more bool) error {
 	switch {
 	case h.ended:
 		return nil
-	case h.none:
+	case h.noBody:
 		b = nil
 	}
 	x := h.x
-	if h.left >= 0 {
-		h.left -= int64(len(b))
-		if h.left == 0 && (more || len(b) >= smallPiece) {
+	if h.remaining >= 0 {
+		h.remaining -= int64(len(b))
+		if h.remaining == 0 && (more || len(b) >= smallPiece) {
 			return h.flush(b, true)
 		}
 	}
-	if len(b) < smallPiece && (!more || len(x.out) > h.head) {
+	if len(b) < smallPiece && (!more || len(x.out) > h.headerLen) {
 		x.out = append(x.out, b...)
 		b = nil
 		if !more {
@@ -199,7 +202,7 @@ func (h *h2) write(b []byte, more bool) error {
 	return h.flush(b, false)
 }
 
-// Pieces shorter than smallPiece are collected, and sent in one frame.
+// Body pieces shorter than smallPiece are coalesced into one frame.
 const smallPiece = 4 << 10
 
 func (h *h2) end(c *http1.Chunked) error {
@@ -219,15 +222,15 @@ func (h *h2) end(c *http1.Chunked) error {
 		}
 	}
 	h.ended = true
-	return h.s.Send(trailers.End(out), nil, true, h.x.t.Timeouts.Write)
+	return h.s.Send(trailers.End(out), nil, true, h.x.tuning.Timeouts.Write)
 }
 
-// flush sends what waits, then b. end: that is all.
+// flush sends the buffered output, followed by b. If end is set, it ends the stream.
 func (h *h2) flush(b []byte, end bool) error {
 	x := h.x
-	head, piece := x.out[:h.head], x.out[h.head:]
+	head, piece := x.out[:h.headerLen], x.out[h.headerLen:]
 	if len(piece) > 0 && len(b) > 0 {
-		if err := h.s.Send(head, piece, false, x.t.Timeouts.Write); err != nil {
+		if err := h.s.Send(head, piece, false, x.tuning.Timeouts.Write); err != nil {
 			return err
 		}
 		head, piece = nil, nil
@@ -235,11 +238,11 @@ func (h *h2) flush(b []byte, end bool) error {
 	if len(b) == 0 {
 		b = piece
 	}
-	h.head, h.ended = 0, end
-	err := h.s.Send(head, b, end, x.t.Timeouts.Write)
+	h.headerLen, h.ended = 0, end
+	err := h.s.Send(head, b, end, x.tuning.Timeouts.Write)
 	x.out = x.out[:0]
 	return err
 }
 
-// abort has Close reset the stream.
+// abort only marks the exchange. Stream.Close resets a stream whose response is incomplete.
 func (h *h2) abort() { h.x.broken = true }

@@ -12,29 +12,31 @@ import (
 	"github.com/quorate/quorate/proxy/http2"
 )
 
-// h2Conn is a connection of HTTP/2. Its requests have goroutines of their own.
+// An h2Conn is an HTTP/2 client connection. One goroutine reads its frames, and each request runs
+// on its own goroutine.
 type h2Conn struct {
 	*http2.Conn
-	c     *client
-	in    *[h2BufferSize]byte // nil as long as nothing is there
-	n     int                 // how many bytes of it are filled
-	since time.Time           // when the frame began that they belong to
-	dry   bool                // the last look found nothing, not even inside TLS
+	c      *clientConn
+	in     *[h2BufferSize]byte // nil while no data is buffered
+	n      int                 // the number of valid bytes in the buffer
+	since  time.Time           // when the incomplete frame in the buffer started
+	noData bool                // the last read found no data, not even buffered by TLS
 }
 
 const h2BufferSize = 2 * http2.MaxFrame
 
-// slowFrame is how long a frame may take. After that the data in it is passed on as it comes, because a limit
-// counts how fast it comes.
-const slowFrame = time.Second
+// slowFrameAfter is how long an incomplete frame is buffered. After that, its data is delivered as
+// it arrives, so that the minimum upload rate is measured correctly.
+const slowFrameAfter = time.Second
 
-// lateBytes is how much may come after the end of a connection: what the windows allow, and frames without data.
-// Who sends more does not read.
-const lateBytes = 2 * http2.ConnWindow
+// maxBytesAfterClose is how much input is discarded while a connection closes: what the
+// flow-control windows allow, plus control frames. A client that sends more is evidently not
+// reading.
+const maxBytesAfterClose = 2 * http2.ConnWindow
 
 var h2Buffers = sync.Pool{New: func() any { return new([h2BufferSize]byte) }}
 
-// Take and Give are wire.Buffers: a buffer is held only when there is something to read.
+// Take implements wire.Buffers. It acquires a buffer only when there is data to read.
 func (h *h2Conn) Take() []byte {
 	if h.in == nil {
 		h.in = h2Buffers.Get().(*[h2BufferSize]byte)
@@ -42,17 +44,18 @@ func (h *h2Conn) Take() []byte {
 	return h.in[h.n:]
 }
 
-// Give puts the buffer back when there was nothing to read.
+// Give implements wire.Buffers. It releases the buffer, which must hold no unprocessed data.
 func (h *h2Conn) Give() {
 	if h.in != nil {
 		h2Buffers.Put(h.in)
-		h.in, h.dry = nil, true
+		h.in, h.noData = nil, true
 	}
 }
 
-// beginH2 begins HTTP/2. first is what has come already. False: the client is told to go elsewhere.
-func (c *client) beginH2(first []byte) bool {
-	if c.surplus {
+// startH2 switches the connection to HTTP/2. first holds the bytes already read. It returns false
+// if the connection was refused for exceeding the connection limit.
+func (c *clientConn) startH2(first []byte) bool {
+	if c.overLimit {
 		c.refuseH2()
 		return false
 	}
@@ -61,27 +64,27 @@ func (c *client) beginH2(first []byte) bool {
 	h.n = copy(h.Take(), first)
 	h.Conn = http2.New(http2.Config{
 		Writer:      c.conn,
-		Begin:       h.begin,
+		Begin:       h.startRequest,
 		Over:        c.conn.Wake,
-		Streams:     p.c.MaxStreams,
-		HeaderBytes: c.t.Limits.HeaderBytes,
-		WebSockets:  slices.ContainsFunc(p.c.Upstream.Upgrade.Protocols, func(s string) bool { return s == "*" || strings.EqualFold(s, "websocket") }),
+		Streams:     p.cfg.MaxStreams,
+		HeaderBytes: c.tuning.Limits.HeaderBytes,
+		WebSockets:  slices.ContainsFunc(p.cfg.Upstream.Upgrade.Protocols, func(s string) bool { return s == "*" || strings.EqualFold(s, "websocket") }),
 	})
-	c.requests = 0 // the preface was taken for one
+	c.requests = 0 // the preface was counted as a request
 	p.h2Clients.Add(1)
 	c.h2.Store(h)
 	return true
 }
 
-// refuseH2 tells a client that is too many to go elsewhere.
-func (c *client) refuseH2() {
+// refuseH2 sends GOAWAY on a connection that exceeds the connection limit.
+func (c *clientConn) refuseH2() {
 	if _, err := c.conn.Write(http2.AppendRefusal(nil, http2.EnhanceYourCalm)); err == nil {
-		c.l.lingerFor(c.conn, true)
+		c.l.lingerIf(c.conn, true)
 	}
 }
 
-// sendAway tells the clients of HTTP/2 to send their next requests on another connection.
-func (l *listener) sendAway() {
+// sendGoAway tells all HTTP/2 clients to use another connection for new requests.
+func (l *listener) sendGoAway() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for c := range l.clients {
@@ -91,21 +94,21 @@ func (l *listener) sendAway() {
 	}
 }
 
-// serve reads frames until the connection ends, and closes it. It returns earlier if a new goroutine waits for
-// the next one: see restAfter.
+// serve reads frames until the connection ends, and then closes it. It returns early if it parks
+// the connection (see parkAfter).
 func (h *h2Conn) serve(rested bool) {
 	c := h.c
 	for ; ; rested = false {
 		if h.n > 0 {
 			receive := h.Receive
-			if !h.since.IsZero() && time.Since(h.since) > slowFrame {
+			if !h.since.IsZero() && time.Since(h.since) > slowFrameAfter {
 				receive = h.ReceiveSlow
 			}
 			taken, err := receive(h.in[:h.n])
 			h.n = copy(h.in[:], h.in[taken:h.n])
 			if err != nil {
 				if err == http2.ErrFlood {
-					h.calm()
+					h.throttleFlood()
 				}
 				h.close(err != http2.ErrFlood)
 				return
@@ -119,13 +122,13 @@ func (h *h2Conn) serve(rested bool) {
 		} else if h.since.IsZero() {
 			h.since = time.Now()
 		}
-		ended, rests := h.await(rested)
+		ended, rests := h.awaitData(rested)
 		switch {
 		case rests:
-			since, limit, _ := h.due(time.Now())
-			h.arm(since, limit)
+			since, limit, _ := h.currentTimeout(time.Now())
+			h.setDeadline(since, limit)
 			c.l.p.serving.Add(1)
-			go h.rest()
+			go h.parkIdle()
 			return
 		case ended:
 			return
@@ -133,16 +136,17 @@ func (h *h2Conn) serve(rested bool) {
 	}
 }
 
-// await waits for more. ended: the connection is closed. rests: there is nothing, and a new goroutine is to wait.
-func (h *h2Conn) await(rested bool) (ended, rests bool) {
+// awaitData reads more input. It sets ended if it closed the connection instead, or rests if the
+// connection is idle and should be parked.
+func (h *h2Conn) awaitData(rested bool) (ended, rests bool) {
 	c := h.c
 	p := c.l.p
 	for {
 		now := time.Now()
-		since, limit, idle := h.due(now)
+		since, limit, idle := h.currentTimeout(now)
 		left := limit - now.Sub(since)
 		switch {
-		case p.isCut():
+		case p.isAborting():
 			h.close(false)
 			return true, false
 		case limit > 0 && left <= 0, idle && (h.Done() || p.draining.Load() && p.graceOver.Load()):
@@ -150,13 +154,13 @@ func (h *h2Conn) await(rested bool) (ended, rests bool) {
 			h.close(true)
 			return true, false
 		}
-		rests = h.n == 0 && !rested && (limit <= 0 || left > 2*p.rest)
+		rests = h.n == 0 && !rested && (limit <= 0 || left > 2*p.parkAfter)
 		if rests {
-			c.conn.Arm(now, p.rest, 2*p.rest)
+			c.conn.Arm(now, p.parkAfter, 2*p.parkAfter)
 		} else {
-			h.arm(since, limit)
+			h.setDeadline(since, limit)
 		}
-		h.dry = false
+		h.noData = false
 		var n int
 		var err error
 		if h.n == 0 {
@@ -172,17 +176,17 @@ func (h *h2Conn) await(rested bool) (ended, rests bool) {
 			h.close(false)
 			return true, false
 		}
-		c.l.interrupted(c)
-		if rests && h.dry && !h.Done() {
+		c.l.clearInterrupt(c)
+		if rests && h.noData && !h.Done() {
 			return false, true
 		}
 		rested = false
 	}
 }
 
-// due says since when the client has had time for what it sends next, and how much; 0: any. idle: it has no request
-// open.
-func (h *h2Conn) due(now time.Time) (since time.Time, limit time.Duration, idle bool) {
+// currentTimeout returns the timeout for the client's next input and when it started. A limit of 0
+// means no timeout. idle is set if no request is open.
+func (h *h2Conn) currentTimeout(now time.Time) (since time.Time, limit time.Duration, idle bool) {
 	t := &h.c.l.p.tuning.Load().Timeouts
 	since, idle = h.Idle()
 	if slow := h.Slow(); !slow.IsZero() {
@@ -197,8 +201,8 @@ func (h *h2Conn) due(now time.Time) (since time.Time, limit time.Duration, idle 
 	return since, t.Idle, idle
 }
 
-// arm ends the next read soon after limit has passed since then; 0: never.
-func (h *h2Conn) arm(since time.Time, limit time.Duration) {
+// setDeadline sets the read deadline to shortly after since+limit, or clears it if limit is 0.
+func (h *h2Conn) setDeadline(since time.Time, limit time.Duration) {
 	if limit > 0 {
 		h.c.conn.Arm(since, limit, limit+limit/16)
 	} else {
@@ -206,54 +210,56 @@ func (h *h2Conn) arm(since time.Time, limit time.Duration) {
 	}
 }
 
-// rest waits for the next frame, then serves it. Its stack is the smallest, so it does nothing else before.
-func (h *h2Conn) rest() {
+// parkIdle waits for the next frame and then resumes serving. It does nothing before the wait, to
+// keep its stack minimal.
+func (h *h2Conn) parkIdle() {
 	defer h.c.l.p.serving.Done()
-	_ = h.c.conn.Wait() // serve finds out why it has returned
+	_ = h.c.conn.Wait() // serve encounters any error again
 	h.serve(true)
 }
 
-// calmTime is how long a client that floods has to wait for the end of its connection.
-const calmTime = time.Second
+// floodCloseDelay is how long the connection of a flooding client stays open without being read.
+const floodCloseDelay = time.Second
 
-// calm keeps the connection of a client that floods, but no longer reads it. Such a client often comes again as soon as
-// its connection is closed, and makes the same work once more.
-func (h *h2Conn) calm() {
+// throttleFlood holds a flooding client's connection open without reading it. Such clients often
+// reconnect as soon as they are disconnected, so the delay limits the work that they cause.
+func (h *h2Conn) throttleFlood() {
 	if h.End() {
 		h.Give()
 		p := h.c.l.p
-		p.whileFewLinger(func() { _ = syncutil.Sleep(p.life, calmTime) }) // it is cut short when everything ends
+		p.withLingerSlot(func() { _ = syncutil.Sleep(p.lifetime, floodCloseDelay) }) // returns early on abort
 	}
 }
 
-// close ends the connection after the last request. orderly: the client may still be reading.
+// close closes the connection after its last request. If orderly is set, it lingers so that the
+// client can finish reading.
 func (h *h2Conn) close(orderly bool) {
 	c, p := h.c, h.c.l.p
 	reached := h.End()
 	h.Give()
-	c.l.interrupted(c) // Over may have woken it
+	c.l.clearInterrupt(c) // clear a pending wake-up from http2.Config.Over
 	if orderly && reached && c.conn.CloseWrite() == nil {
-		p.whileFewLinger(func() { c.conn.Finish(p.linger, lateBytes) })
+		p.withLingerSlot(func() { c.conn.Finish(p.linger, maxBytesAfterClose) })
 	}
 	c.close()
 	p.h2Clients.Add(-1)
 }
 
-// begin hands a request to a goroutine of its own.
-func (h *h2Conn) begin(s *http2.Stream) {
+// startRequest runs the request of stream s on its own goroutine.
+func (h *h2Conn) startRequest(s *http2.Stream) {
 	c := h.c
 	p := c.l.p
-	if t := p.tuning.Load(); c.t != t {
-		c.t = t
+	if t := p.tuning.Load(); c.tuning != t {
+		c.tuning = t
 		c.peer.Trusted = t.trusts(c.peer.Addr)
 	}
 	c.requests++
-	if limit := c.t.Limits.RequestsPerConnection; limit > 0 && c.requests >= limit || p.draining.Load() {
+	if limit := c.tuning.Limits.RequestsPerConnection; limit > 0 && c.requests >= limit || p.draining.Load() {
 		h.Leave()
 	}
-	x := p.take()
-	x.t, x.l = c.t, c.l
+	x := p.getExchange()
+	x.tuning, x.l = c.tuning, c.l
 	x.h2 = h2{x: x, c: c, s: s, peer: c.peer}
-	x.down, x.peer = &x.h2, &x.h2.peer
+	x.downstream, x.peer = &x.h2, &x.h2.peer
 	p.goroutines.Serve(x)
 }

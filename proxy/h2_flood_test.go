@@ -183,7 +183,7 @@ func TestHTTP2Floods(t *testing.T) {
 					t.Errorf("%v", away)
 				}
 				p.WaitClosed()
-				if took := time.Since(began); took < calmTime {
+				if took := time.Since(began); took < floodCloseDelay {
 					t.Errorf("it may begin anew after %s", took)
 				}
 			}

@@ -8,24 +8,24 @@ import (
 	"github.com/quorate/quorate/proxy/wire"
 )
 
-// stream is a stream of HTTP/2 as a side of a tunnel (RFC 8441).
-type stream struct {
+// An h2TunnelEnd is an HTTP/2 stream that acts as one end of a tunnel (RFC 8441).
+type h2TunnelEnd struct {
 	*h2
-	until time.Time // the deadline of reads
+	until time.Time // the read deadline
 }
 
-func (h *h2) switches(r *http1.Response, b []byte) (side, wire.Socket) {
+func (h *h2) switchProtocols(r *http1.Response, b []byte) (tunnelEnd, wire.Socket) {
 	h.x.status = 200
 	for i := range r.Fields {
 		if f := &r.Fields[i]; strings.EqualFold(view(f.Name.Of(b)), "Sec-WebSocket-Accept") {
-			f.Listed = true // it answers a key that the client has not sent
+			f.Listed = true // drop it: an HTTP/2 client sends no Sec-WebSocket-Key
 		}
 	}
-	h.answer(200, r, b, -1)
-	return &stream{h2: h}, h.c.conn.Socket()
+	h.encodeHeaders(200, r, b, -1)
+	return &h2TunnelEnd{h2: h}, h.c.conn.Socket()
 }
 
-func (s *stream) ReadIdle(b wire.Buffers) (int, error) {
+func (s *h2TunnelEnd) ReadIdle(b wire.Buffers) (int, error) {
 	if err := s.s.Await(s.until); err != nil {
 		return 0, err
 	}
@@ -36,18 +36,18 @@ func (s *stream) ReadIdle(b wire.Buffers) (int, error) {
 	return n, err
 }
 
-func (s *stream) Write(b []byte) (int, error) {
-	if s.head > 0 { // b is exchange.out, with the head
+func (s *h2TunnelEnd) Write(b []byte) (int, error) {
+	if s.headerLen > 0 { // b is exchange.out, which starts with the header block
 		return len(b), s.flush(nil, false)
 	}
 	return len(b), s.flush(b, false)
 }
 
-func (s *stream) CloseWrite() error         { return s.flush(nil, true) }
-func (s *stream) Interrupt()                { s.s.Interrupt() }
-func (s *stream) Lost(d time.Duration) bool { return s.c.conn.Lost(d) }
+func (s *h2TunnelEnd) CloseWrite() error         { return s.flush(nil, true) }
+func (s *h2TunnelEnd) Interrupt()                { s.s.Interrupt() }
+func (s *h2TunnelEnd) Lost(d time.Duration) bool { return s.c.conn.Lost(d) }
 
-func (s *stream) SetReadDeadline(t time.Time) error {
+func (s *h2TunnelEnd) SetReadDeadline(t time.Time) error {
 	s.until = t
 	return nil
 }

@@ -13,13 +13,13 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// appendRequest appends the head for a worker, and counts its lines. The order is: first line,
-// Host, the client's headers that pass, then those that quorate writes: the length of the body,
-// Connection, TE, Expect, the client's address and the id. A worker never sees the client's own
-// framing.
-func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upstream, c *upConn) ([]byte, int) {
-	r, in, b := &x.req, x.in, &x.body
-	target, stripped := stripped(x, d)
+// appendRequest appends the request headers for an HTTP worker, and also returns the number of
+// header lines. It writes the request line, Host, the forwarded client headers, and then the
+// generated ones: framing, Connection, TE, Expect, the forwarding headers and the request ID. The
+// client's own framing headers are never forwarded, which prevents request smuggling.
+func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upstream, c *workerConn) ([]byte, int) {
+	r, in, b := &x.req, x.clientBuf, &x.body
+	target, stripped := upstreamTarget(x, d)
 	to = append(to, x.method...)
 	to = append(to, ' ')
 	to = append(to, target...)
@@ -30,7 +30,7 @@ func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upst
 
 	var same http1.Copier
 	for i := range r.Fields {
-		if f := &r.Fields[i]; x.passes(f, d.Strip) {
+		if f := &r.Fields[i]; x.shouldForward(f, d.Strip) {
 			lines++
 			to = same.Add(to, in, f)
 		}
@@ -42,7 +42,7 @@ func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upst
 	}
 
 	switch {
-	case b.present && b.whole && !hasTrailers(&b.chunks):
+	case b.present && b.complete && !hasTrailers(&b.chunks):
 		to = http1.AppendLength(to, int64(b.end-b.start))
 		lines++
 	case b.chunked:
@@ -59,68 +59,69 @@ func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upst
 		to = append(to, "Connection: Upgrade\r\nUpgrade: "...)
 		to = append(append(to, x.upgrade...), "\r\n"...)
 		lines += 2
-	case c.Exchanges == 0 && (x.t.Limits.Headers == 0 || lines+reserved < x.t.Limits.Headers):
-		// Tomcat then says how long it keeps the connection.
+	case c.Exchanges == 0 && (x.tuning.Limits.Headers == 0 || lines+maxLinesAfterConnection < x.tuning.Limits.Headers):
+		// This makes Tomcat report its keep-alive timeout.
 		to = append(to, "Connection: keep-alive\r\n"...)
 		lines++
 	}
-	if r.TrailersOK && x.upgrade == "" { // TE is for the next server alone (RFC 9110, section 10.1.4)
+	if r.TrailersOK && x.upgrade == "" { // TE is hop-by-hop (RFC 9110, section 10.1.4)
 		to = append(to, "Connection: TE\r\nTE: trailers\r\n"...)
 		lines += 2
 	}
-	if x.expects() {
+	if x.expectsContinue() {
 		to = append(to, "Expect: 100-continue\r\n"...)
 		lines++
 	}
-	to, lines = p.appendPassed(x, d, to, lines)
-	if p.c.Upstream.XForwarded {
-		to, lines = x.origin.AppendXForwarded(to, p.c.Name, lines)
+	to, lines = p.appendPassedHeader(x, d, to, lines)
+	if p.cfg.Upstream.XForwarded {
+		to, lines = x.origin.AppendXForwarded(to, p.cfg.Name, lines)
 	}
-	if p.c.Upstream.Forwarded || x.origin.ForwardedWrong() {
+	if p.cfg.Upstream.Forwarded || x.origin.ForwardedWrong() {
 		to = x.origin.AppendForwarded(to)
 		lines++
 	}
 	to = http1.AppendField(to, "X-Request-Id", x.id)
 	lines++
 	if changes := x.matched.Request; len(changes) > 0 {
-		v := x.values()
+		v := x.templateValues()
 		to, lines = changes.Request(to, first, lines, &v)
 	}
 	return append(to, "\r\n"...), lines
 }
 
-// hostFor is the Host that a worker gets, unless a rule sets it.
+// hostFor returns the Host header for u, before rules are applied.
 func (x *exchange) hostFor(u *upstream) string {
-	if host := view(x.req.Host.Of(x.in)); host != "" && (u.ajp || x.p.c.Upstream.PreserveHost) {
+	if host := view(x.req.Host.Of(x.clientBuf)); host != "" && (u.ajp || x.p.cfg.Upstream.PreserveHost) {
 		return host
 	}
 	return u.address
 }
 
-// stripped is the target for the worker and, if the session is removed, the Cookie lines without
-// it.
-func stripped(x *exchange, d *route.Decision) (target string, cookies []string) {
+// upstreamTarget returns the request target for the worker. If d strips the session ID, it also
+// returns the Cookie headers without that ID.
+func upstreamTarget(x *exchange, d *route.Decision) (target string, cookies []string) {
 	if !d.Strip {
 		return x.facts.Path.Target, nil
 	}
 	target, cookies = route.StripSession(&x.facts.Path, x.facts.Cookies, d.Policy)
-	if strings.HasPrefix(target, "//") { // of "/;id/x"
+	if strings.HasPrefix(target, "//") { // left over from "/;id/x"
 		target = "/" + strings.TrimLeft(target, "/")
 	}
 	return target, cookies
 }
 
-// reserved is the number of lines that may follow Connection: two for TE, Expect, five of X-Forwarded,
-// Forwarded, X-Request-Id, loop.Passed.
-const reserved = 11
+// maxLinesAfterConnection is the number of header lines that can follow Connection: two for TE,
+// Expect, five X-Forwarded headers, Forwarded, X-Request-Id and loopdetect.Passed.
+const maxLinesAfterConnection = 11
 
-// passes says whether a header of the client is sent on as it is.
-func (x *exchange) passes(f *http1.Field, strip bool) bool {
+// shouldForward reports whether the client's header f is forwarded unchanged. strip is set if the
+// session cookie is being removed.
+func (x *exchange) shouldForward(f *http1.Field, strip bool) bool {
 	if f.Listed {
 		return false
 	}
-	if f.Underscore && !x.p.c.Underscores {
-		x.restrictedHeader(restrictUnderscore, f)
+	if f.Underscore && !x.p.cfg.Underscores {
+		x.reportDroppedHeader(restrictUnderscore, f)
 		return false
 	}
 	switch f.ID {
@@ -133,27 +134,28 @@ func (x *exchange) passes(f *http1.Field, strip bool) bool {
 	case http1.Cookie:
 		return !strip
 	case http1.XForwardedFor, http1.XForwardedServer, http1.XForwardedHost, http1.XForwardedProto, http1.XForwardedPort:
-		return x.fromTrustedProxy(f) && !x.p.c.Upstream.XForwarded // otherwise they are written anew
+		return x.fromTrustedProxy(f) && !x.p.cfg.Upstream.XForwarded // otherwise they are regenerated
 	case http1.Forwarded:
-		return x.fromTrustedProxy(f) && x.origin.Agreed && !x.p.c.Upstream.Forwarded
+		return x.fromTrustedProxy(f) && x.origin.Agreed && !x.p.cfg.Upstream.Forwarded
 	case http1.XForwardedOther, http1.XRealIP, http1.XOriginalURL, http1.XRewriteURL, http1.ClientCert:
 		return x.fromTrustedProxy(f)
 	}
 	return true
 }
 
-// changed returns the buffer with the head r of an answer as the client is to get it. r was parsed from b. Rules
-// change headers, and addresses become those by which the client reaches the worker u. nil: quorate answers.
-func (x *exchange) changed(r *http1.Response, b []byte, u *upstream) []byte {
+// rewriteResponse applies header rules to the response r, which was parsed from b, and maps the
+// addresses of the worker u to public ones. It returns the buffer that r now refers to. u is nil
+// for a local response.
+func (x *exchange) rewriteResponse(r *http1.Response, b []byte, u *upstream) []byte {
 	m := &x.matched
 	leads := r.Status == 201 || r.Status/100 == 3 && r.Status != 304
-	if !m.Any() && (u == nil || x.p.c.Upstream.PreserveHost && !leads) {
+	if !m.Any() && (u == nil || x.p.cfg.Upstream.PreserveHost && !leads) {
 		return b
 	}
-	v := x.values()
+	v := x.templateValues()
 	a := rewrite.Answer{Headers: m.Response}
 	if u != nil && m.RewritesResponse() {
-		a.Back = rewrite.Back{Host: view(x.req.Host.Of(x.in)), Scheme: x.origin.Scheme(), Asked: x.origin.Host, Session: u.node.SessionCookie()}
+		a.Back = rewrite.Back{Host: view(x.req.Host.Of(x.clientBuf)), Scheme: x.origin.Scheme(), Asked: x.origin.Host, Session: u.node.SessionCookie()}
 		a.Back.Sent = cmp.Or(m.Request.Value("Host", &v), x.hostFor(u))
 		a.Back.Public, a.Back.Worker = m.Replaced()
 		if a.Back.Public != a.Back.Worker {
@@ -167,8 +169,8 @@ func (x *exchange) changed(r *http1.Response, b []byte, u *upstream) []byte {
 	if len(a.Headers) == 0 && !a.Back.Needed() {
 		return b
 	}
-	x.changes = a.Head(r, b, x.changes[:0], &v)
-	return x.changes
+	x.rewritten = a.Head(r, b, x.rewritten[:0], &v)
+	return x.rewritten
 }
 
 // forwardedPrefix returns the X-Forwarded-Prefix that the worker receives from a rule or from a trusted proxy.
@@ -176,16 +178,16 @@ func (x *exchange) forwardedPrefix(v *ruletemplate.Values) string {
 	const name = "X-Forwarded-Prefix"
 	if x.peer.Trusted && !x.matched.Request.Drops(name) {
 		for i := range x.req.Fields {
-			if f := &x.req.Fields[i]; f.ID == http1.XForwardedOther && !f.Listed && strings.EqualFold(view(f.Name.Of(x.in)), name) {
-				return view(f.Value.Of(x.in))
+			if f := &x.req.Fields[i]; f.ID == http1.XForwardedOther && !f.Listed && strings.EqualFold(view(f.Name.Of(x.clientBuf)), name) {
+				return view(f.Value.Of(x.clientBuf))
 			}
 		}
 	}
 	return x.matched.Request.FirstLine(name, v)
 }
 
-// httpsAuthority returns where a client that uses plain HTTP reaches the same site with https. The port is "" for
-// the default port. A client that has connected directly also reaches the listener with TLS directly.
+// httpsAuthority returns where a plain HTTP client reaches the same site over HTTPS. A client that
+// connected directly gets the port of the TLS listener. The port is "" if it is the default.
 func (x *exchange) httpsAuthority() (host, port string) {
 	if x.origin.Direct() && x.p.httpsPort != "443" {
 		port = x.p.httpsPort
@@ -193,18 +195,18 @@ func (x *exchange) httpsAuthority() (host, port string) {
 	return forwarded.HostOf(x.origin.Host), port
 }
 
-// date is the value of Date for one second.
-type date struct {
+// cachedDate is the value of the Date header for one second.
+type cachedDate struct {
 	second int64
 	value  []byte
 }
 
-// dateNow is the value of Date for an answer whose worker has sent none (RFC 9110, section 6.6.1).
+// dateNow returns the Date header value for a response that lacks one (RFC 9110, section 6.6.1).
 func (p *Proxy) dateNow() []byte {
 	now := time.Now()
 	d := p.date.Load()
 	if second := now.Unix(); d == nil || d.second != second {
-		d = &date{second, []byte(now.UTC().Format(http.TimeFormat))}
+		d = &cachedDate{second, []byte(now.UTC().Format(http.TimeFormat))}
 		p.date.Store(d)
 	}
 	return d.value

@@ -11,16 +11,16 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// Inspection is what the settings of a replica would do to a request, apart from routing it.
+// An Inspection describes how a replica's settings would affect a request, apart from routing.
 type Inspection struct {
 	Restrictions []Restriction
-	Status       int    // of the refusal; 0 if the request is left to the routing table
-	Reason       string // of the refusal
+	Status       int    // the status of the refusal; 0 if the request proceeds to routing
+	Reason       string // the reason for the refusal
 }
 
 // Settings returns the configuration in effect.
 func (p *Proxy) Settings() *Config {
-	c := p.c
+	c := p.cfg
 	c.Tuning = *p.tuning.Load()
 	return &c
 }
@@ -28,7 +28,7 @@ func (p *Proxy) Settings() *Config {
 // Inspect runs the checks of the data path on a request without sending it, for `quorate why`. headers are complete
 // lines. facts describe the request for the rules; their Path is ignored.
 func (c *Config) Inspect(t *route.Table, facts route.Facts, host, target string, headers []string) (in Inspection) {
-	p := &Proxy{c: *c}
+	p := &Proxy{cfg: *c}
 	p.restrictions.inspect = func(r Restriction) {
 		if r.Value = strings.Clone(r.Value); !slices.Contains(in.Restrictions, r) {
 			in.Restrictions = append(in.Restrictions, r)
@@ -36,30 +36,30 @@ func (c *Config) Inspect(t *route.Table, facts route.Facts, host, target string,
 	}
 	x := &exchange{p: p, method: facts.Method, facts: facts}
 	x.peer = &forwarded.Peer{Trusted: c.trusts(facts.Client)}
-	x.in = []byte(facts.Method + " " + target + " HTTP/1.1\r\nHost: " + cmp.Or(host, "localhost") + "\r\n")
+	x.clientBuf = []byte(facts.Method + " " + target + " HTTP/1.1\r\nHost: " + cmp.Or(host, "localhost") + "\r\n")
 	for _, line := range headers {
-		x.in = append(append(x.in, line...), "\r\n"...)
+		x.clientBuf = append(append(x.clientBuf, line...), "\r\n"...)
 	}
-	x.in = append(x.in, "\r\n"...)
+	x.clientBuf = append(x.clientBuf, "\r\n"...)
 	refuse := func(status int, cause error) {
 		x.cause = cause
-		x.restricted(x.restrictionOfCause(status), "")
+		x.reportRestriction(x.restrictionOfCause(status), "")
 		in.Status, in.Reason = status, cause.Error()
 	}
 
 	var why route.Reason
 	x.facts.Path, why = route.ParsePath(target, c.Path)
-	_, bad := x.req.Parse(x.in, http1.Limits{Line: c.Limits.RequestLineBytes, Header: c.Limits.HeaderBytes})
+	_, bad := x.req.Parse(x.clientBuf, http1.Limits{Line: c.Limits.RequestLineBytes, Header: c.Limits.HeaderBytes})
 	switch {
 	case bad != nil && (why == route.None || bad.Status != http.StatusBadRequest):
 		refuse(bad.Status, bad)
 		return in
-	case bad == nil && p.disallowed(x.method):
-		x.restrictedMethod()
+	case bad == nil && p.isDisallowedMethod(x.method):
+		x.reportRefusedMethod()
 		in.Status, in.Reason = http.StatusMethodNotAllowed, "method not allowed"
 		return in
 	case why != route.None:
-		x.restrictedPath(why)
+		x.reportRefusedPath(why)
 		in.Status, in.Reason = http.StatusBadRequest, why.String()
 		return in
 	}
@@ -68,22 +68,22 @@ func (c *Config) Inspect(t *route.Table, facts route.Facts, host, target string,
 	if new(route.Decision).ByRules(&x.facts) {
 		return in
 	}
-	upgrade := p.upgradeOf(x)
+	upgrade := p.allowedUpgrade(x)
 	if limit := x.matched.BodyBytes(c.Limits.BodyBytes); limit > 0 && x.req.Length > limit {
-		refuse(http.StatusRequestEntityTooLarge, errBodyLarge)
+		refuse(http.StatusRequestEntityTooLarge, errBodyTooLarge)
 		return in
 	}
 	d := route.Explain(t, &routed).Decision
 	if d.Node == nil {
-		x.restrictedPath(d.Why)
+		x.reportRefusedPath(d.Why)
 		return in
 	}
 	if upgrade != "" && d.Node.Record().Config.Type == "ajp" && c.Upstream.Upgrade.Connectors[d.Node.Route] == "" {
-		x.restricted(restrictConnector, d.Node.Route)
+		x.reportRestriction(restrictConnector, d.Node.Route)
 	}
 	lines := 1 // Host. The headers that quorate adds depend on the worker's protocol, and are not counted.
 	for i := range x.req.Fields {
-		if x.passes(&x.req.Fields[i], false) {
+		if x.shouldForward(&x.req.Fields[i], false) {
 			lines++
 		}
 	}

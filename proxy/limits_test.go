@@ -206,7 +206,7 @@ func TestPoolFull(t *testing.T) {
 	first := dial(t, r.addr)
 	first.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
 	wait(t, arrived, "the first request is there")
-	r.get("/").want(t, 503, sayNoWorker)
+	r.get("/").want(t, 503, msgNoWorker)
 	if n := r.InFlight("w1", "/"); n != 1 {
 		t.Errorf("%d in flight", n)
 	}
@@ -249,9 +249,9 @@ func TestReadyPath(t *testing.T) {
 func TestLearning(t *testing.T) {
 	var learning atomic.Bool
 	r := run(t, func(c *Config) { c.Learning = learning.Load })
-	r.get("/none").want(t, 404, sayNothing)
+	r.get("/none").want(t, 404, msgNoContext)
 	learning.Store(true)
-	r.get("/none").want(t, 503, sayLearning)
+	r.get("/none").want(t, 503, msgTableNotLoaded)
 }
 
 // A client that begins a body and falls silent gets its answer, and does not keep

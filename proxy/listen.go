@@ -20,53 +20,57 @@ import (
 	"github.com/quorate/quorate/proxy/wire"
 )
 
-// A draining listener closes when its accept queue is empty, because the kernel resets the
-// connections that are still in the queue. First it waits until nothing has come for queueLook, at
-// most queueMost, since new clients may never cease to come. Then the queue gets as short as possible,
-// and what the kernel says is in it is accepted. The listener closes as soon as that is nothing, at the
-// latest after queueMost once more. A client that has connected and not sent anything yet comes into the
-// queue late: while there may be one, accepting goes on for silentMost.
+// Closing a listener resets the connections in its accept queue, so a graceful shutdown empties the
+// queue first:
+//
+//   - It accepts until no connection has arrived for queueQuietTime, but for at most maxQueueDrain,
+//     because new clients may never stop arriving.
+//   - A client that has connected but not sent anything enters the queue late. If there can be such
+//     clients, accepting continues for maxDeferredAccept.
+//   - It then minimizes the backlog and accepts what the kernel reports as queued. The listener
+//     closes as soon as the queue is empty, or after another maxQueueDrain.
 const (
-	queueLook  = 2 * time.Millisecond
-	silentMost = 1100 * time.Millisecond
-	queueMost  = 1200 * time.Millisecond
+	queueQuietTime    = 2 * time.Millisecond
+	maxDeferredAccept = 1100 * time.Millisecond
+	maxQueueDrain     = 1200 * time.Millisecond
 )
 
-// acceptRest is the pause after an error that will last for a while, such as no free descriptors.
-const acceptRest = 20 * time.Millisecond
+// acceptBackoff is the pause after a persistent accept error, such as running out of file
+// descriptors.
+const acceptBackoff = 20 * time.Millisecond
 
 // maxFailedAccepts is how many consecutive errors are attributed to single connections and retried without a pause.
 const maxFailedAccepts = 100
 
-// listener is a traffic address. It counts connections, refuses those over the limit, and gives
-// each of the others a goroutine.
+// A listener accepts client connections on one address. It enforces the connection limit and starts
+// a goroutine for each connection.
 type listener struct {
 	net.Listener
-	p        *Proxy
-	label    string
-	port     int
-	tls      *tls.Config // nil: plain
-	clientCA func() *x509.CertPool
-	h1, h2c  bool // protocols of plain connections; with TLS the handshake decides
-	proxied  bool // a PROXY header comes first
-	redirect bool // everything is sent to https
-	kept     bool // Listener.Kept
-	open     atomic.Int64
-	ends     time.Time    // when draining closes it at the latest; only for the accepting goroutine
-	silent   time.Time    // until when silent clients may come while draining; only for the accepting goroutine
-	files    wire.Files   // only for the accepting goroutine
-	refused  atomic.Int64 // when it was last logged that a PROXY header is missing, Unix s
-	closed   sync.Once
-	done     chan struct{} // closed with the listener
+	p                *Proxy
+	label            string
+	port             int
+	tls              *tls.Config // nil for plain text
+	clientCA         func() *x509.CertPool
+	h1, h2c          bool // the protocols allowed without TLS; with TLS, ALPN decides
+	proxied          bool // connections start with a PROXY header
+	redirect         bool // redirect all requests to HTTPS
+	kept             bool // see Listener.Kept
+	open             atomic.Int64
+	drainDeadline    time.Time    // the end of the first phase of draining; accept goroutine only
+	deferredUntil    time.Time    // until when deferred connections can still arrive; accept goroutine only
+	files            wire.Files   // accept goroutine only
+	proxyErrorLogged atomic.Int64 // when a missing PROXY header was last logged, in Unix seconds
+	closed           sync.Once
+	done             chan struct{} // closed when the listener closes
 
 	mu      sync.Mutex
-	clients map[*client]struct{}
-	over    bool
+	clients map[*clientConn]struct{}
+	stopped bool
 	queue   *wire.Acceptor // nil before Run
 }
 
-// listen makes the listener of one traffic address.
-func (p *Proxy) listen(c Listener) {
+// addListener adds a listener for c to p.
+func (p *Proxy) addListener(c Listener) {
 	l := &listener{
 		Listener: c.Listener,
 		p:        p,
@@ -77,7 +81,7 @@ func (p *Proxy) listen(c Listener) {
 		clientCA: c.ClientCAs,
 		kept:     c.Kept,
 		done:     make(chan struct{}),
-		clients:  map[*client]struct{}{},
+		clients:  map[*clientConn]struct{}{},
 	}
 	if a, ok := c.Listener.Addr().(*net.TCPAddr); ok && l.port == 0 {
 		l.port = a.Port
@@ -105,17 +109,17 @@ func (p *Proxy) listen(c Listener) {
 	p.listeners = append(p.listeners, l)
 }
 
-// begin gets ready to accept.
-func (l *listener) begin() (err error) {
+// prepareAccept creates the acceptor, unless the listener is already closed.
+func (l *listener) prepareAccept() (err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.over {
+	if !l.stopped {
 		l.queue, err = wire.NewAcceptor(l.Listener)
 	}
 	return err
 }
 
-// serve accepts until the listener is closed.
+// serve accepts connections until the listener is closed.
 func (l *listener) serve() error {
 	defer l.Close()
 	if l.queue == nil {
@@ -129,43 +133,45 @@ func (l *listener) serve() error {
 		if err != nil {
 			return err
 		}
-		l.take(c)
+		l.admit(c)
 	}
 }
 
-// take gives a connection its goroutine.
-func (l *listener) take(tcp wire.Socket) {
+// admit starts serving a new connection. Up to 10% more connections than the limit are served an
+// error response. Beyond that, or if file descriptors are scarce, the connection is closed
+// immediately.
+func (l *listener) admit(tcp wire.Socket) {
 	p := l.p
 	open := p.clients.Add(1)
 	l.open.Add(1)
 	conn, err := wire.Over(tcp)
 	if err != nil {
 		tcp.Close()
-		l.leave(nil)
+		l.removeConn(nil)
 		return
 	}
 	t := p.tuning.Load()
 	conn.SetWriteTimeout(t.Timeouts.Write)
-	c := &client{l: l, conn: conn, t: t, late: p.draining.Load()}
+	c := &clientConn{l: l, conn: conn, tuning: t, acceptedInDrain: p.draining.Load()}
 	limit := int64(t.Limits.Connections)
 	switch {
 	case l.files.Scarce(conn):
 		p.stats.acceptFailures.Add(1)
-		p.complain(errScarce)
+		p.logAcceptError(errFilesScarce)
 		conn.Close()
-		l.leave(nil)
+		l.removeConn(nil)
 		return
 	case limit > 0 && open > limit+limit/10+1:
-		p.stats.own(ownLimit)
+		p.stats.countLocalResponse(localLimit)
 		conn.Close()
-		l.leave(nil)
+		l.removeConn(nil)
 		return
 	case limit > 0 && open > limit:
-		p.stats.own(ownLimit)
-		c.surplus = true
+		p.stats.countLocalResponse(localLimit)
+		c.overLimit = true
 	}
-	if c.late {
-		p.late.Add(1)
+	if c.acceptedInDrain {
+		p.acceptedInDrain.Add(1)
 	}
 	l.mu.Lock()
 	l.clients[c] = struct{}{}
@@ -174,32 +180,32 @@ func (l *listener) take(tcp wire.Socket) {
 	p.goroutines.Serve(c)
 }
 
-// Run serves a connection from its first byte to its end, or until it has been idle for a while:
-// see rest.
-func (c *client) Run() {
+// Run implements goroutines.Job. It serves the connection until it closes or is parked (see
+// parkAfter).
+func (c *clientConn) Run() {
 	defer c.l.p.serving.Done()
-	if c.open() {
+	if c.setUp() {
 		c.serve(false)
 	} else {
 		c.close()
 	}
 }
 
-// close ends a connection.
-func (c *client) close() {
+// close closes the connection and its pinned worker connections.
+func (c *clientConn) close() {
 	c.conn.Close()
-	c.logins.end()
-	c.account(c.l.p.stats.place())
-	c.l.leave(c)
+	c.pinned.closeAll()
+	c.countBytes(c.l.p.stats.nextShard())
+	c.l.removeConn(c)
 }
 
-// leave counts a connection that has ended. c is nil if it never got a goroutine.
-func (l *listener) leave(c *client) {
+// removeConn unregisters a closed connection. c is nil if the connection was never served.
+func (l *listener) removeConn(c *clientConn) {
 	l.open.Add(-1)
 	l.p.clients.Add(-1)
 	if c != nil {
-		if c.late {
-			l.p.late.Add(-1)
+		if c.acceptedInDrain {
+			l.p.acceptedInDrain.Add(-1)
 		}
 		l.mu.Lock()
 		delete(l.clients, c)
@@ -207,8 +213,9 @@ func (l *listener) leave(c *client) {
 	}
 }
 
-// interrupt ends the connections for which whom returns true.
-func (l *listener) interrupt(whom func(*client) bool) {
+// interrupt unblocks the I/O of the connections for which whom returns true, which makes them
+// close.
+func (l *listener) interrupt(whom func(*clientConn) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for c := range l.clients {
@@ -218,40 +225,42 @@ func (l *listener) interrupt(whom func(*client) bool) {
 	}
 }
 
-// These choose the connections to interrupt. One of HTTP/2 ends by itself after its last answer.
-func idleNow(c *client) bool {
+// claimIfIdle and the two functions below are predicates for interrupt. An HTTP/2 connection is
+// told to stop instead, and closes itself after its last response.
+func claimIfIdle(c *clientConn) bool {
 	if h := c.h2.Load(); h != nil {
 		h.Stop()
 	}
 	return c.idle.CompareAndSwap(true, false)
 }
-func idleSinceStop(c *client) bool { return !c.late && idleNow(c) }
-func anyClient(c *client) bool     { c.idle.Store(false); return true }
+func claimIfIdleAndOld(c *clientConn) bool { return !c.acceptedInDrain && claimIfIdle(c) }
+func claimAny(c *clientConn) bool          { c.idle.Store(false); return true }
 
-// interrupted undoes interrupt for c. It takes the lock, so it runs after interrupt. What cut has
-// closed stays closed.
-func (l *listener) interrupted(c *client) {
+// clearInterrupt undoes interrupt for c, unless the proxy is aborting. It takes the lock so that it
+// cannot overtake an interrupt call that is in progress.
+func (l *listener) clearInterrupt(c *clientConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.p.isCut() {
+	if !l.p.isAborting() {
 		c.conn.Resume()
 	}
 }
 
-// drain ends accepting as soon as the queue is empty.
+// drain wakes the accept goroutine, which empties the queue and closes the listener. If nothing is
+// accepting, drain closes the listener itself.
 func (l *listener) drain() {
 	if !l.p.running.Load() || l.queue == nil || l.queue.SetDeadline(time.Now()) != nil {
 		l.Close()
 	}
 }
 
-// accept returns the next connection. While draining it empties the queue, then closes the
-// listener. The queue of a socket that is kept belongs to the next process.
+// accept returns the next connection. During a graceful shutdown it closes the listener once the
+// queue is empty, or immediately if systemd keeps the socket and its queue for the next process.
 func (l *listener) accept() (wire.Socket, error) {
-	quiet := false // nothing has come for queueLook
+	quiet := false // no connection has arrived for queueQuietTime
 	for failed := 0; ; {
 		closing := l.p.closing.Load()
-		if closing && (l.kept || !l.goesOn(quiet)) {
+		if closing && (l.kept || !l.continueDraining(quiet)) {
 			l.Close()
 			return nil, net.ErrClosed
 		}
@@ -267,8 +276,8 @@ func (l *listener) accept() (wire.Socket, error) {
 			failed++ // accept(2) returns the network errors of the new connection, such as EHOSTUNREACH
 		default:
 			l.p.stats.acceptFailures.Add(1)
-			l.p.complain(err)
-			if syncutil.Sleep(l.p.life, acceptRest) != nil {
+			l.p.logAcceptError(err)
+			if syncutil.Sleep(l.p.lifetime, acceptBackoff) != nil {
 				return nil, net.ErrClosed
 			}
 		}
@@ -280,43 +289,45 @@ func isOneOf(err error, list ...syscall.Errno) bool {
 	return errors.As(err, &no) && slices.Contains(list, no)
 }
 
-// errScarce: the last free descriptors are not for clients.
-var errScarce = fmt.Errorf("%w: the remaining file descriptors are reserved for internal use", syscall.EMFILE)
+// errFilesScarce means that a client was refused to preserve the last free file descriptors.
+var errFilesScarce = fmt.Errorf("%w: the remaining file descriptors are reserved for internal use", syscall.EMFILE)
 
-// complain logs that no connection can be accepted, once a minute.
-func (p *Proxy) complain(err error) {
-	if onceAMinute(&p.complained) {
+// logAcceptError logs err, at most once a minute.
+func (p *Proxy) logAcceptError(err error) {
+	if onceAMinute(&p.acceptErrorLogged) {
 		p.log.Error("cannot accept connections", "error", err)
 	}
 }
 
-// onceAMinute says whether to log something that may happen all the time. last is when it was logged.
+// onceAMinute rate-limits a log message. It reports whether a minute has passed since the Unix time
+// in last, and if so updates last.
 func onceAMinute(last *atomic.Int64) bool {
 	now, then := time.Now().Unix(), last.Load()
 	return now-then >= 60 && last.CompareAndSwap(then, now)
 }
 
-// goesOn sets the time of the next Accept while draining. False: accepting is over.
-func (l *listener) goesOn(quiet bool) bool {
+// continueDraining reports whether a draining listener should accept again, and sets the deadline
+// for that call.
+func (l *listener) continueDraining(quiet bool) bool {
 	now := time.Now()
-	if l.ends.IsZero() {
-		l.ends = now.Add(queueMost)
+	if l.drainDeadline.IsZero() {
+		l.drainDeadline = now.Add(maxQueueDrain)
 		if l.queue.Hurry() {
-			l.silent = now.Add(silentMost)
+			l.deferredUntil = now.Add(maxDeferredAccept)
 		}
 	}
-	if quiet && now.After(l.silent) || now.After(l.ends) {
+	if quiet && now.After(l.deferredUntil) || now.After(l.drainDeadline) {
 		l.queue.Shorten()
-		if !l.queue.Queued() || now.After(l.ends.Add(queueMost)) {
+		if !l.queue.Queued() || now.After(l.drainDeadline.Add(maxQueueDrain)) {
 			return false
 		}
 	}
-	return l.queue.SetDeadline(now.Add(queueLook)) == nil
+	return l.queue.SetDeadline(now.Add(queueQuietTime)) == nil
 }
 
 func (l *listener) Close() error {
 	l.mu.Lock()
-	l.over = true
+	l.stopped = true
 	all := net.Listener(l.queue)
 	if l.queue == nil {
 		all = l.Listener
@@ -327,18 +338,19 @@ func (l *listener) Close() error {
 	return err
 }
 
-// lingerFor lets the client read its answer before the connection is closed. If the client may
-// still be sending, what it sends is read and dropped for a while. Otherwise the connection would
-// be reset, and the answer lost (RFC 9112, section 9.6).
-func (l *listener) lingerFor(c *wire.Conn, linger bool) {
+// lingerIf performs a lingering close if linger is set: it discards the client's input for a while.
+// Closing with unread input would reset the connection, and the client could lose the response (RFC
+// 9112, section 9.6).
+func (l *listener) lingerIf(c *wire.Conn, linger bool) {
 	if linger {
-		l.p.whileFewLinger(func() { c.Linger(l.p.linger, min(l.p.linger, lingerSilence)) })
+		l.p.withLingerSlot(func() { c.Linger(l.p.linger, min(l.p.linger, lingerIdleTimeout)) })
 	}
 }
 
-// whileFewLinger calls wait for a connection that is over, unless too many others wait, too.
-func (p *Proxy) whileFewLinger(wait func()) {
-	if p.isCut() {
+// withLingerSlot calls wait, which delays closing a connection, unless too many connections are
+// already lingering or the proxy is aborting.
+func (p *Proxy) withLingerSlot(wait func()) {
+	if p.isAborting() {
 		return
 	}
 	limit := int64(p.tuning.Load().Limits.Connections)
@@ -349,25 +361,26 @@ func (p *Proxy) whileFewLinger(wait func()) {
 }
 
 const (
-	// linger is how long the rest of what a client sends is read and dropped before its connection
-	// closes. lingerSilence is how long nothing may come.
-	linger        = 5 * time.Second
-	lingerSilence = time.Second
+	// lingerTimeout limits the total time of a lingering close, and lingerIdleTimeout the time
+	// without input.
+	lingerTimeout     = 5 * time.Second
+	lingerIdleTimeout = time.Second
 )
 
-// handshake does the TLS handshake. rest is what was read behind a PROXY header.
-func (c *client) handshake(rest []byte, deadline time.Time) bool {
+// handshake performs the TLS handshake and reports whether the connection can be served. rest holds
+// the bytes that were read after a PROXY header.
+func (c *clientConn) handshake(rest []byte, deadline time.Time) bool {
 	l := c.l
 	t := tls.Server(c.conn.NetConnBehind(rest), l.tls)
-	c.conn.Secure(t) // before the handshake, which has TLS records, too
+	c.conn.Secure(t) // must precede the handshake, which also uses TLS records
 	c.conn.SetDeadline(deadline)
 	if err := t.Handshake(); err != nil {
 		l.p.log.Debug("TLS handshake failed", "listener", l.label, "client", c.peer.Address, "error", err)
 		if first := (tls.RecordHeaderError{}); errors.As(err, &first) && http1.ValidMethod(first.RecordHeader[:3]) {
-			c.conn.Secure(nil) // it speaks plain HTTP, and so does the answer
+			c.conn.Secure(nil) // the client sent plain HTTP, so respond without TLS
 			c.conn.Write([]byte("HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n" +
 				answer.Text(400, "This port requires HTTPS. The URL must start with https://", "")))
-			l.lingerFor(c.conn, true)
+			l.lingerIf(c.conn, true)
 		}
 		return false
 	}
@@ -377,8 +390,8 @@ func (c *client) handshake(rest []byte, deadline time.Time) bool {
 		c.peer.Invalid = forwarded.VerifyClient(&state, l.clientCA())
 	}
 	c.peer.TLS = forwarded.DescribeTLS(&state)
-	if state.NegotiatedProtocol == "h2" { // only if the listener offers it
-		return c.beginH2(nil)
+	if state.NegotiatedProtocol == "h2" { // only possible if the listener offers h2
+		return c.startH2(nil)
 	}
 	return l.h1
 }

@@ -13,55 +13,56 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// Sentences for clients. They name no worker and no address.
+// Messages for clients. They must not reveal worker names or addresses.
 const (
-	sayNoWorker  = "No worker is available to handle this request."
-	sayNothing   = "No application is deployed at this path."
-	sayLearning  = "This replica has not loaded the worker table yet."
-	sayBroken    = "The worker did not return a valid response."
-	sayLate      = "The worker did not respond in time."
-	sayMalformed = "The request is malformed."
-	sayOnHold    = "This application is temporarily out of service."
+	msgNoWorker        = "No worker is available to handle this request."
+	msgNoContext       = "No application is deployed at this path."
+	msgTableNotLoaded  = "This replica has not loaded the worker table yet."
+	msgInvalidResponse = "The worker did not return a valid response."
+	msgTimeout         = "The worker did not respond in time."
+	msgMalformed       = "The request is malformed."
+	msgOnHold          = "This application is temporarily out of service."
 )
 
-var errLearning = errors.New("this replica has not loaded the worker table yet")
+var errTableNotLoaded = errors.New("this replica has not loaded the worker table yet")
 
-// answer sends an answer of quorate itself, in the form that the client wants. extra are whole header lines.
-func (x *exchange) answer(status int, sentence string, closing bool, extra ...string) {
+// writeLocalResponse sends a response that quorate generates itself, in the format that the client
+// accepts. If closing is set, the connection closes afterwards. extra holds complete header lines.
+func (x *exchange) writeLocalResponse(status int, sentence string, closing bool, extra ...string) {
 	if x.cause != nil {
-		x.restricted(x.restrictionOfCause(status), "")
+		x.reportRestriction(x.restrictionOfCause(status), "")
 	}
-	a := answer.Answer{Status: status, Sentence: sentence, Page: x.page, Values: x.values()}
+	a := answer.Answer{Status: status, Sentence: sentence, Page: x.page, Values: x.templateValues()}
 	if a.Page == "" {
 		a.Page, _ = x.matched.ErrorPage(status)
 	}
-	for f, at := x.named("Accept", 0); f != nil; f, at = x.named("Accept", at) {
-		a.Wants.Add(view(f.Value.Of(x.in)))
+	for f, at := x.nextHeader("Accept", 0); f != nil; f, at = x.nextHeader("Accept", at) {
+		a.Wants.Add(view(f.Value.Of(x.clientBuf)))
 	}
 	text, kind := a.Body()
-	x.respond(status, text, closing, append(extra, "Content-Type: "+kind)...)
+	x.writeResponse(status, text, closing, append(extra, "Content-Type: "+kind)...)
 }
 
-// plain is answer with another text.
-func (x *exchange) plain(status int, text string, closing bool, extra ...string) {
+// writePlainText sends a local response with text as its body, without content negotiation.
+func (x *exchange) writePlainText(status int, text string, closing bool, extra ...string) {
 	if text != "" {
 		extra = append(extra, "Content-Type: text/plain; charset=utf-8")
 	}
-	x.respond(status, text, closing, extra...)
+	x.writeResponse(status, text, closing, extra...)
 }
 
-// respond is plain with a type of its own. The answer is written as a worker would write it, and is
-// sent in the same way.
-func (x *exchange) respond(status int, text string, closing bool, extra ...string) {
-	x.takeBuffers()
+// writeResponse sends a local response; extra must include any Content-Type. It builds and parses
+// HTTP/1.1 headers, so that the response takes the same path as a worker's.
+func (x *exchange) writeResponse(status int, text string, closing bool, extra ...string) {
+	x.acquireBuffers()
 	if x.body.present {
-		if closing && !x.body.whole || !x.settle() {
+		if closing && !x.body.complete || !x.discardBody() {
 			closing, x.lingering = true, true
 		}
 	}
 	x.closing = x.closing || closing
 	x.closedBy = "quorate"
-	head := append(x.up[:0], "HTTP/1.1 "...)
+	head := append(x.upstreamBuf[:0], "HTTP/1.1 "...)
 	head = http1.AppendUint(head, uint64(status))
 	head = append(append(append(head, ' '), http1.StatusText(status)...), "\r\n"...)
 	head = append(head, "Cache-Control: no-store\r\n"...)
@@ -75,70 +76,70 @@ func (x *exchange) respond(status int, text string, closing bool, extra ...strin
 	}
 	x.status = status
 	none := x.method == "HEAD"
-	err := x.down.begin(&x.resp, x.changed(&x.resp, head, nil), int64(len(text)), none)
+	err := x.downstream.writeHeaders(&x.resp, x.rewriteResponse(&x.resp, head, nil), int64(len(text)), none)
 	if err == nil && !none {
 		x.sent = int64(len(text))
-		err = x.down.write([]byte(text), false)
+		err = x.downstream.write([]byte(text), false)
 	}
 	if err == nil {
-		err = x.down.end(nil)
+		err = x.downstream.end(nil)
 	}
 	if err != nil {
 		x.broken, x.closedBy, x.cause = true, "client", err
 	}
 }
 
-// refuseHead answers a request whose head is malformed, too large or too slow. Then the connection
-// is closed.
-func (p *Proxy) refuseHead(x *exchange, bad *http1.Error) {
+// refuseHeaders responds to a request whose headers are malformed, too large or timed out. An
+// HTTP/1 connection is closed afterwards.
+func (p *Proxy) refuseHeaders(x *exchange, bad *http1.Error) {
 	p.stats.counts.Add(x.shard, countInFlight, 1)
-	defer p.account(x)
+	defer p.finishRequest(x)
 	if x.start.IsZero() {
 		x.start = time.Now()
 	}
-	x.method = view(x.req.Method.Of(x.in))
+	x.method = view(x.req.Method.Of(x.clientBuf))
 	x.identify()
 	x.cause = bad
 	x.lingering = true
 	switch bad.Status {
 	case 414:
 		x.cause = fmt.Errorf("%w (traffic.limits.request_line_bytes)", bad)
-		p.stats.own(ownLimit)
-		x.answer(414, "The URL is too long.", true)
+		p.stats.countLocalResponse(localLimit)
+		x.writeLocalResponse(414, "The URL is too long.", true)
 	case 431:
 		if bad != errManyFields {
 			x.cause = fmt.Errorf("%w (traffic.limits.header_bytes)", bad)
 		}
-		p.stats.own(ownLimit)
-		x.answer(431, "The request headers are too large.", true)
+		p.stats.countLocalResponse(localLimit)
+		x.writeLocalResponse(431, "The request headers are too large.", true)
 	case 408:
-		p.stats.own(ownTimeout)
-		x.answer(408, "Timed out waiting for the request headers.", true)
+		p.stats.countLocalResponse(localTimeout)
+		x.writeLocalResponse(408, "Timed out waiting for the request headers.", true)
 	case 405:
-		p.stats.own(ownBadRequest)
-		x.answer(405, "This method is not allowed.", true, "Allow: "+p.allowed())
+		p.stats.countLocalResponse(localBadRequest)
+		x.writeLocalResponse(405, "This method is not allowed.", true, "Allow: "+p.allowedMethods())
 	case 400:
-		p.stats.own(ownBadRequest)
-		x.answer(400, sayMalformed, true)
+		p.stats.countLocalResponse(localBadRequest)
+		x.writeLocalResponse(400, msgMalformed, true)
 	default:
-		p.stats.own(ownBadRequest)
-		x.answer(bad.Status, "", true)
+		p.stats.countLocalResponse(localBadRequest)
+		x.writeLocalResponse(bad.Status, "", true)
 	}
 }
 
 func (p *Proxy) badRequest(x *exchange) {
-	p.stats.own(ownBadRequest)
+	p.stats.countLocalResponse(localBadRequest)
 	x.lingering = true
-	x.answer(400, sayMalformed, true)
+	x.writeLocalResponse(400, msgMalformed, true)
 }
 
-// refuse answers a request for which no worker was chosen.
-func (p *Proxy) refuse(x *exchange, d *route.Decision) {
-	if x.last != nil && (d.Why == route.NoWorker || d.Why == route.Forced) {
-		p.fail(x, x.last) // all workers were tried
+// writeDecision responds to a request for which routing selected no worker.
+func (p *Proxy) writeDecision(x *exchange, d *route.Decision) {
+	if x.lastErr != nil && (d.Why == route.NoWorker || d.Why == route.Forced) {
+		p.writeAttemptError(x, x.lastErr) // every worker has been tried
 		return
 	}
-	if d.Status >= 400 && d.Why != route.NoContext { // that is normal, so sampling counts for its line in the access log
+	if d.Status >= 400 && d.Why != route.NoContext { // an unknown path is not an error, so it stays subject to log sampling
 		x.cause = errors.New(d.Cause())
 		if d.Why == route.NoCertificate && x.peer.Invalid != nil {
 			x.cause = fmt.Errorf("%w: %w", x.cause, x.peer.Invalid)
@@ -150,99 +151,100 @@ func (p *Proxy) refuse(x *exchange, d *route.Decision) {
 	}
 	switch d.Why {
 	case route.EmptySegment:
-		x.restrictedPath(d.Why)
+		x.reportRefusedPath(d.Why)
 		p.badRequest(x)
 	case route.NoContext:
-		if p.c.Learning != nil && p.c.Learning() {
-			p.stats.own(ownUnavailable)
-			x.cause = errLearning
-			x.answer(503, sayLearning, false, "Retry-After: 1")
+		if p.cfg.Learning != nil && p.cfg.Learning() {
+			p.stats.countLocalResponse(localUnavailable)
+			x.cause = errTableNotLoaded
+			x.writeLocalResponse(503, msgTableNotLoaded, false, "Retry-After: 1")
 			return
 		}
-		p.stats.own(ownNoContext)
-		x.answer(d.Status, sayNothing, false, extra...)
+		p.stats.countLocalResponse(localNoContext)
+		x.writeLocalResponse(d.Status, msgNoContext, false, extra...)
 	case route.Rejected, route.NotAllowed, route.NoCertificate:
-		x.restricted(restrictRule, d.Rule())
-		x.answer(d.Status, "", false, extra...)
+		x.reportRestriction(restrictRule, d.Rule())
+		x.writeLocalResponse(d.Status, "", false, extra...)
 	case route.Redirected:
-		x.answer(d.Status, "", false, append(extra, "Location: "+d.Location)...)
+		x.writeLocalResponse(d.Status, "", false, append(extra, "Location: "+d.Location)...)
 	case route.ToHTTPS:
-		p.redirect(x)
+		p.redirectToHTTPS(x)
 	case route.OnHold:
-		p.stats.own(ownUnavailable)
+		p.stats.countLocalResponse(localUnavailable)
 		x.page = d.OnHold.Page
-		x.answer(d.Status, sayOnHold, false, extra...)
+		x.writeLocalResponse(d.Status, msgOnHold, false, extra...)
 	default:
-		p.stats.own(ownUnavailable)
-		x.answer(d.Status, sayNoWorker, false, extra...)
+		p.stats.countLocalResponse(localUnavailable)
+		x.writeLocalResponse(d.Status, msgNoWorker, false, extra...)
 	}
 }
 
-// fail answers a request whose last try failed.
-func (p *Proxy) fail(x *exchange, f *failure) {
+// writeAttemptError responds to a request whose last attempt failed.
+func (p *Proxy) writeAttemptError(x *exchange, f *attemptError) {
 	x.cause = f.err
 	switch f.kind {
-	case failedGone:
-		x.left()
+	case failedClientGone:
+		x.abandon()
 	case failedDial, failedFull:
-		p.stats.own(ownConnectFailed)
-		x.answer(503, sayNoWorker, false)
-	case failedLate:
-		p.stats.own(ownTimeout)
-		x.answer(504, sayLate, false)
+		p.stats.countLocalResponse(localConnectFailed)
+		x.writeLocalResponse(503, msgNoWorker, false)
+	case failedTimeout:
+		p.stats.countLocalResponse(localTimeout)
+		x.writeLocalResponse(504, msgTimeout, false)
 	case failedBody:
-		p.failBody(x, f.err)
+		p.writeBodyError(x, f.err)
 	case failedLimit:
-		p.failLimit(x, f.err)
+		p.writeLimitError(x, f.err)
 	default:
-		p.stats.own(ownConnectFailed)
-		x.answer(502, sayBroken, false)
+		p.stats.countLocalResponse(localConnectFailed)
+		x.writeLocalResponse(502, msgInvalidResponse, false)
 	}
 	if t := p.targetOf(fsm.JVMRoute(x.worker)); t != nil && x.status >= 500 {
 		t.hour.Failed()
 	}
 }
 
-// failLimit answers a request that is too large for workers.
-func (p *Proxy) failLimit(x *exchange, err error) {
+// writeLimitError responds to a request that is too large to forward.
+func (p *Proxy) writeLimitError(x *exchange, err error) {
 	var large *ajp.SizeError
 	switch {
 	case errors.As(err, &large) && large.Target:
-		p.stats.own(ownLimit)
-		x.answer(414, "The URL is too long.", true)
+		p.stats.countLocalResponse(localLimit)
+		x.writeLocalResponse(414, "The URL is too long.", true)
 	case errors.As(err, &large):
-		p.stats.own(ownLimit)
-		x.answer(431, "The request headers are too large.", true)
+		p.stats.countLocalResponse(localLimit)
+		x.writeLocalResponse(431, "The request headers are too large.", true)
 	case err == ajp.ErrName:
 		p.badRequest(x)
 	default:
-		p.stats.own(ownLimit)
-		x.answer(431, "The request has too many headers.", true)
+		p.stats.countLocalResponse(localLimit)
+		x.writeLocalResponse(431, "The request has too many headers.", true)
 	}
 }
 
-// failBody answers a request whose body failed, if the client is still there.
-func (p *Proxy) failBody(x *exchange, err error) {
+// writeBodyError responds to a request whose body could not be read, unless the client has
+// disconnected.
+func (p *Proxy) writeBodyError(x *exchange, err error) {
 	x.cause, x.lingering = err, true
 	switch err {
-	case errBodyLarge:
-		p.stats.own(ownLimit)
-		x.answer(413, "The request body is too large.", true)
-	case errBodyLate:
-		p.stats.own(ownTimeout)
-		x.answer(408, "Timed out waiting for the request body.", true)
+	case errBodyTooLarge:
+		p.stats.countLocalResponse(localLimit)
+		x.writeLocalResponse(413, "The request body is too large.", true)
+	case errBodyTimeout:
+		p.stats.countLocalResponse(localTimeout)
+		x.writeLocalResponse(408, "Timed out waiting for the request body.", true)
 	case errTrailers:
-		p.stats.own(ownLimit)
-		x.answer(431, "The trailers are too large.", true)
-	case errBodyBad:
+		p.stats.countLocalResponse(localLimit)
+		x.writeLocalResponse(431, "The trailers are too large.", true)
+	case errBodyMalformed:
 		p.badRequest(x)
 	default:
-		x.left()
+		x.abandon()
 	}
 }
 
-// left ends an exchange whose client has left. There is no answer.
-func (x *exchange) left() {
+// abandon ends the exchange without a response, because the client has disconnected.
+func (x *exchange) abandon() {
 	x.closedBy, x.broken, x.closing = "client", true, true
-	x.down.abort()
+	x.downstream.abort()
 }

@@ -56,7 +56,7 @@ func TestWorkerIsReplica(t *testing.T) {
 			if status, why := r.Table().Why("w1", 0); status != "suspect" || why != want {
 				t.Errorf("%s: %s", status, why)
 			}
-			r.get("/").want(t, 503, sayNoWorker)
+			r.get("/").want(t, 503, msgNoWorker)
 			if text := r.logs.String(); !strings.Contains(text, `msg="worker unreachable" worker=w1`) || !strings.Contains(text, want) {
 				t.Error(text)
 			}
@@ -147,7 +147,7 @@ func TestCircle(t *testing.T) {
 		most int // requests that the worker may get
 	}{
 		{"same path", func(path string) string { return path }, 1},
-		{"longer each time", func(path string) string { return path + "x" }, maxPassed},
+		{"longer each time", func(path string) string { return path + "x" }, maxPasses},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r, addr, client := runTLS(t, ofCluster("one"))

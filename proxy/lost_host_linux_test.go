@@ -96,7 +96,7 @@ func TestLostHost(t *testing.T) {
 				if method == "GET" {
 					a.want(t, 200, "w2")
 				} else {
-					a.want(t, 502, sayBroken)
+					a.want(t, 502, msgInvalidResponse)
 				}
 			})
 		}

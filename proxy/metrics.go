@@ -15,15 +15,15 @@ import (
 	"github.com/quorate/quorate/proxy/tally"
 )
 
-// Stats are the totals of this replica since it started.
+// Stats holds this replica's totals since it started.
 type Stats struct {
 	Requests          uint64
 	InFlight          int64
 	ClientConnections int64
-	Class             [6]uint64 // answers by hundreds of their status: Class[2] is 2xx
+	Class             [6]uint64 // responses by status class: Class[2] counts 2xx
 }
 
-// Stats returns the totals as they are now.
+// Stats returns the current totals.
 func (p *Proxy) Stats() Stats {
 	s := Stats{InFlight: p.stats.inFlight(), ClientConnections: p.clients.Load()}
 	for i := range s.Class {
@@ -39,34 +39,34 @@ func (p *Proxy) Hour() hour.Report {
 	return p.stats.hour.Report(now, now.Sub(p.born))
 }
 
-// Reasons for answers that the replica gives itself: a label of quorate_http_local_responses_total.
+// Values of the reason label of quorate_http_local_responses_total.
 const (
-	ownNoContext     = "no_context"
-	ownUnavailable   = "unavailable"
-	ownBadRequest    = "bad_request"
-	ownLimit         = "limit"
-	ownTimeout       = "timeout"
-	ownConnectFailed = "connect_failed"
-	ownLoop          = "loop"
+	localNoContext     = "no_context"
+	localUnavailable   = "unavailable"
+	localBadRequest    = "bad_request"
+	localLimit         = "limit"
+	localTimeout       = "timeout"
+	localConnectFailed = "connect_failed"
+	localLoop          = "loop"
 )
 
 var codes = [6]string{1: "1xx", "2xx", "3xx", "4xx", "5xx"}
 
-// class is the index of a status in codes. Above 599 it counts as 5xx.
-func class(status int) int { return min(status/100, 5) }
+// statusClass returns the index of status in codes. A status above 599 is counted as 5xx.
+func statusClass(status int) int { return min(status/100, 5) }
 
-// Counters of all exchanges. They are sharded, so that processors do not write to the same memory.
+// Indexes into stats.counts, which is sharded so that CPUs do not contend for a cache line.
 const (
 	countInFlight = iota
-	countReceived // client bytes
+	countReceived // bytes from clients
 	countSent
 	countRetries
 	countMoved
-	countClass // of answers; six of them
+	countClass // the first of six counters, indexed by status class
 	counters   = countClass + len(codes)
 )
 
-// stats holds the counters.
+// stats holds the metrics of a Proxy.
 type stats struct {
 	shards         int
 	next           atomic.Uint32
@@ -76,32 +76,32 @@ type stats struct {
 	acceptFailures atomic.Int64
 	local          *prometheus.CounterVec
 
-	balancers byName[balancerStats]
-	contexts  byName[contextStats]
+	balancers cowMap[balancerStats]
+	contexts  cowMap[contextStats]
 }
 
-// byName has a value for each name. To read one costs no lock.
-type byName[T any] struct {
+// A cowMap is a copy-on-write map from names to values. Reads take no lock.
+type cowMap[T any] struct {
 	list atomic.Pointer[map[string]*T]
 	mu   sync.Mutex // held while list is replaced
 }
 
-// all is not changed any more: a new name makes a new map.
-func (b *byName[T]) all() map[string]*T {
+// snapshot returns the current map, which must not be modified.
+func (b *cowMap[T]) snapshot() map[string]*T {
 	if list := b.list.Load(); list != nil {
 		return *list
 	}
 	return nil
 }
 
-// add returns the value of a name, and makes it if it is not there.
-func (b *byName[T]) add(name string, create func() *T) *T {
+// getOrCreate returns the value for name, calling create if there is none.
+func (b *cowMap[T]) getOrCreate(name string, create func() *T) *T {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if v := b.all()[name]; v != nil {
+	if v := b.snapshot()[name]; v != nil {
 		return v
 	}
-	list := maps.Clone(b.all())
+	list := maps.Clone(b.snapshot())
 	if list == nil {
 		list = map[string]*T{}
 	}
@@ -110,9 +110,9 @@ func (b *byName[T]) add(name string, create func() *T) *T {
 	return list[name]
 }
 
-// balancerStats are the counters of one balancer, or of the requests that got none.
+// balancerStats holds the counters of one balancer, or of noBalancer.
 type balancerStats struct {
-	requests *tally.Group // by class
+	requests *tally.Group // by status class
 	duration [6]*tally.Histogram
 	budget   budget.Budget
 }
@@ -125,83 +125,83 @@ func newStats() *stats {
 	}
 	s.counts = tally.NewGroup(s.shards, counters)
 	s.hour = hour.New(s.shards, time.Now())
-	for _, r := range []string{ownNoContext, ownUnavailable, ownBadRequest, ownLimit, ownTimeout, ownConnectFailed, ownLoop} {
+	for _, r := range []string{localNoContext, localUnavailable, localBadRequest, localLimit, localTimeout, localConnectFailed, localLoop} {
 		s.local.WithLabelValues(r)
 	}
 	return s
 }
 
-// place returns the shard for a new exchange.
-func (s *stats) place() int { return int(s.next.Add(1)) % s.shards }
+// nextShard assigns shards in round-robin order.
+func (s *stats) nextShard() int { return int(s.next.Add(1)) % s.shards }
 
 func (s *stats) inFlight() int64 { return s.counts.Value(countInFlight) }
 
-func (s *stats) own(reason string) { s.local.WithLabelValues(reason).Inc() }
+func (s *stats) countLocalResponse(reason string) { s.local.WithLabelValues(reason).Inc() }
 
-// of returns the counters of a balancer.
-func (s *stats) of(balancer string) *balancerStats {
-	if b := s.balancers.all()[balancer]; b != nil {
+// forBalancer returns the counters of a balancer, creating them if necessary.
+func (s *stats) forBalancer(balancer string) *balancerStats {
+	if b := s.balancers.snapshot()[balancer]; b != nil {
 		return b
 	}
-	return s.balancers.add(balancer, func() *balancerStats {
+	return s.balancers.getOrCreate(balancer, func() *balancerStats {
 		b := &balancerStats{requests: tally.NewGroup(s.shards, len(codes))}
 		for i := range b.duration {
 			b.duration[i] = tally.NewHistogram(s.shards, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30)
 		}
-		b.budget.Requests = b.answered
+		b.budget.Requests = b.totalRequests
 		return b
 	})
 }
 
-// answered is the number of requests so far.
-func (b *balancerStats) answered() (n uint64) {
+// totalRequests returns the number of completed requests.
+func (b *balancerStats) totalRequests() (n uint64) {
 	for i := range codes {
 		n += uint64(b.requests.Value(i))
 	}
 	return n
 }
 
-// account counts an exchange that has ended, and logs it.
-func (p *Proxy) account(x *exchange) {
+// finishRequest records a completed exchange in the metrics and the access log.
+func (p *Proxy) finishRequest(x *exchange) {
 	status := x.status
 	if status == 0 {
-		status = 499 // the client has gone
+		status = 499 // the client disconnected before the response
 	}
 	if x.ended.IsZero() {
 		x.ended = time.Now()
 	}
 	took := x.ended.Sub(x.start)
-	code := class(status)
+	code := statusClass(status)
 	counts := p.stats.counts
 	counts.Add(x.shard, countClass+code, 1)
 	p.stats.hour.Count(x.shard, status, took)
-	b := p.stats.of(x.balancer)
+	b := p.stats.forBalancer(x.balancer)
 	b.requests.Add(x.shard, code, 1)
 	if x.status != 101 {
 		b.duration[code].Observe(x.shard, took)
 		if x.context != "" {
-			p.stats.at(x.context).observe(code, took)
+			p.stats.forContext(x.context).observe(code, took)
 		}
 	}
-	if x.moved {
+	if x.failedOver {
 		counts.Add(x.shard, countMoved, 1)
 	}
-	if p.c.AccessLog != nil {
-		p.record(x, status, took)
+	if p.cfg.AccessLog != nil {
+		p.writeAccessLog(x, status, took)
 	}
 	counts.Add(x.shard, countInFlight, -1)
 }
 
-// record writes the exchange to the access log.
-func (p *Proxy) record(x *exchange, status int, took time.Duration) {
-	r := &x.entry
+// writeAccessLog writes the exchange to the access log.
+func (p *Proxy) writeAccessLog(x *exchange, status int, took time.Duration) {
+	r := &x.logRecord
 	*r = accesslog.Record{
 		Time:         x.start,
 		Listener:     x.l.label,
 		Client:       x.origin.Address,
-		Host:         view(x.req.Host.Of(x.in)),
+		Host:         view(x.req.Host.Of(x.clientBuf)),
 		Method:       x.method,
-		Target:       view(x.req.Target.Of(x.in)),
+		Target:       view(x.req.Target.Of(x.clientBuf)),
 		Protocol:     x.protocol(),
 		Status:       status,
 		BytesIn:      x.body.total,
@@ -211,9 +211,9 @@ func (p *Proxy) record(x *exchange, status int, took time.Duration) {
 		Response:     x.firstByte,
 		Context:      x.context,
 		Worker:       x.worker,
-		RouteWanted:  x.wanted,
-		RouteChanged: x.moved,
-		Attempts:     x.tries,
+		RouteWanted:  x.sessionRoute,
+		RouteChanged: x.failedOver,
+		Attempts:     x.attempts,
 		ClosedBy:     x.closedBy,
 		Index:        x.index,
 		RequestID:    x.id,
@@ -225,75 +225,75 @@ func (p *Proxy) record(x *exchange, status int, took time.Duration) {
 		r.Error = x.cause.Error()
 	}
 	r.Path, r.Query, _ = strings.Cut(r.Target, "?")
-	for i := len(x.req.Fields) - 1; i >= 0; i-- { // of several lines the first one counts
+	for i := len(x.req.Fields) - 1; i >= 0; i-- { // in reverse, so that the first of repeated headers wins
 		switch f := &x.req.Fields[i]; f.ID {
 		case http1.UserAgent:
-			r.UserAgent = view(f.Value.Of(x.in))
+			r.UserAgent = view(f.Value.Of(x.clientBuf))
 		case http1.Referer:
-			r.Referer = view(f.Value.Of(x.in))
+			r.Referer = view(f.Value.Of(x.clientBuf))
 		case http1.Authorization:
-			r.Authorization = view(f.Value.Of(x.in))
+			r.Authorization = view(f.Value.Of(x.clientBuf))
 		case http1.XForwardedFor:
-			r.ForwardedFor = view(f.Value.Of(x.in))
+			r.ForwardedFor = view(f.Value.Of(x.clientBuf))
 		}
 	}
-	if x.head == 0 && x.down == &x.h1 {
-		r.Unread = view(x.in[:x.n])
+	if x.headerLen == 0 && x.downstream == &x.h1 {
+		r.Unread = view(x.clientBuf[:x.clientBufLen])
 	}
 	if t := x.peer.TLS; t != nil {
 		r.ServerName, r.TLSVersion, r.TLSCipher = t.ServerName, t.Version, t.Cipher
 	}
-	p.c.AccessLog.Write(r)
+	p.cfg.AccessLog.Write(r)
 	*r = accesslog.Record{}
 }
 
 func (x *exchange) protocol() string {
 	switch {
-	case x.down != &x.h1:
+	case x.downstream != &x.h1:
 		return "HTTP/2.0"
-	case x.h1.old:
+	case x.h1.http10:
 		return "HTTP/1.0"
 	}
 	return "HTTP/1.1"
 }
 
-func desc(name, help string, labels ...string) *prometheus.Desc {
+func newDesc(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("quorate_"+name, help, labels, nil)
 }
 
 var (
-	descRequests     = desc("http_requests_total", "Client requests that received a response.", "balancer", "code")
-	descDuration     = desc("http_request_duration_seconds", "Time from receiving the request headers to the end of the response.", "balancer", "code")
-	descRetries      = desc("http_retries_total", "Requests retried on another worker after a failed attempt.")
-	descMoved        = desc("http_sessions_moved_total", "Sticky-session requests that failed over to another worker.")
-	descInFlight     = desc("http_requests_in_flight", "Requests in flight, including upgraded connections.")
-	descUpgraded     = desc("http_upgraded_connections", "Open upgraded connections, such as WebSockets.")
-	descClients      = desc("client_connections", "Open client connections.", "listener")
-	descReceived     = desc("client_received_bytes_total", "Bytes received from clients.")
-	descSent         = desc("client_sent_bytes_total", "Bytes sent to clients.")
-	descNoAccept     = desc("accept_failures_total", "Failures to accept a connection because file descriptors or memory ran out.")
-	descUp           = desc("worker_up", "1 if this replica sends new sessions to the worker.", "worker")
-	descLoad         = desc("worker_load", "Load factor of the worker: 100 is idle, 1 is busy, 0 is standby, -1 is out of service.", "worker")
-	descWorkerNow    = desc("worker_requests_in_flight", "Requests in flight from this replica to the worker.", "worker")
-	descWorker       = desc("worker_requests_total", "Responses received from the worker.", "worker", "code")
-	descNoConnect    = desc("worker_connect_failures_total", "Failed connection attempts to the worker.", "worker")
-	descSaturated    = desc("worker_pool_saturated", "1 if the worker's connection pool was full in the last 10 seconds.", "worker")
-	descPoolTimeouts = desc("worker_pool_timeouts_total", "Requests that timed out waiting for a connection from the worker's full pool.", "worker")
-	descElected      = desc("worker_elected_total", "Times the worker was selected for a request.", "worker")
-	descWorkerTimes  = desc("worker_request_duration_seconds", "Time from selecting the worker to the end of its response.", "worker")
+	descRequests     = newDesc("http_requests_total", "Client requests that received a response.", "balancer", "code")
+	descDuration     = newDesc("http_request_duration_seconds", "Time from receiving the request headers to the end of the response.", "balancer", "code")
+	descRetries      = newDesc("http_retries_total", "Requests retried on another worker after a failed attempt.")
+	descMoved        = newDesc("http_sessions_moved_total", "Sticky-session requests that failed over to another worker.")
+	descInFlight     = newDesc("http_requests_in_flight", "Requests in flight, including upgraded connections.")
+	descUpgraded     = newDesc("http_upgraded_connections", "Open upgraded connections, such as WebSockets.")
+	descClients      = newDesc("client_connections", "Open client connections.", "listener")
+	descReceived     = newDesc("client_received_bytes_total", "Bytes received from clients.")
+	descSent         = newDesc("client_sent_bytes_total", "Bytes sent to clients.")
+	descNoAccept     = newDesc("accept_failures_total", "Failures to accept a connection because file descriptors or memory ran out.")
+	descUp           = newDesc("worker_up", "1 if this replica sends new sessions to the worker.", "worker")
+	descLoad         = newDesc("worker_load", "Load factor of the worker: 100 is idle, 1 is busy, 0 is standby, -1 is out of service.", "worker")
+	descWorkerNow    = newDesc("worker_requests_in_flight", "Requests in flight from this replica to the worker.", "worker")
+	descWorker       = newDesc("worker_requests_total", "Responses received from the worker.", "worker", "code")
+	descNoConnect    = newDesc("worker_connect_failures_total", "Failed connection attempts to the worker.", "worker")
+	descSaturated    = newDesc("worker_pool_saturated", "1 if the worker's connection pool was full in the last 10 seconds.", "worker")
+	descPoolTimeouts = newDesc("worker_pool_timeouts_total", "Requests that timed out waiting for a connection from the worker's full pool.", "worker")
+	descSelected     = newDesc("worker_elected_total", "Times the worker was selected for a request.", "worker")
+	descWorkerTimes  = newDesc("worker_request_duration_seconds", "Time from selecting the worker to the end of its response.", "worker")
 )
 
-// Describe implements prometheus.Collector: a Proxy collects its own metrics.
+// Describe implements prometheus.Collector.
 func (p *Proxy) Describe(ch chan<- *prometheus.Desc) {
 	p.stats.local.Describe(ch)
 	for _, d := range []*prometheus.Desc{descRequests, descDuration, descContext, descRetries, descMoved, descInFlight, descUpgraded,
 		descClients, descReceived, descSent, descNoAccept} {
 		ch <- d
 	}
-	if !p.c.PerWorkerMetrics {
+	if !p.cfg.PerWorkerMetrics {
 		return
 	}
-	for _, d := range []*prometheus.Desc{descUp, descLoad, descWorkerNow, descWorker, descNoConnect, descSaturated, descPoolTimeouts, descElected, descWorkerTimes} {
+	for _, d := range []*prometheus.Desc{descUp, descLoad, descWorkerNow, descWorker, descNoConnect, descSaturated, descPoolTimeouts, descSelected, descWorkerTimes} {
 		ch <- d
 	}
 }
@@ -305,7 +305,7 @@ func (p *Proxy) Collect(ch chan<- prometheus.Metric) {
 	send := func(d *prometheus.Desc, kind prometheus.ValueType, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, kind, v, labels...)
 	}
-	for name, b := range s.balancers.all() {
+	for name, b := range s.balancers.snapshot() {
 		name = tally.Label(name)
 		for class := 1; class < len(codes); class++ {
 			if b.requests.Value(class) > 0 {
@@ -314,7 +314,7 @@ func (p *Proxy) Collect(ch chan<- prometheus.Metric) {
 			}
 		}
 	}
-	for path, c := range s.contexts.all() {
+	for path, c := range s.contexts.snapshot() {
 		c.collect(ch, tally.Label(path))
 	}
 	ch <- s.counts.Metric(countRetries, descRetries, prometheus.CounterValue)
@@ -327,7 +327,7 @@ func (p *Proxy) Collect(ch chan<- prometheus.Metric) {
 	for _, l := range p.listeners {
 		send(descClients, prometheus.GaugeValue, float64(l.open.Load()), l.label)
 	}
-	if !p.c.PerWorkerMetrics {
+	if !p.cfg.PerWorkerMetrics {
 		return
 	}
 	for _, n := range p.table.Load().Nodes() {
@@ -346,12 +346,12 @@ func (p *Proxy) Collect(ch chan<- prometheus.Metric) {
 		}
 		send(descSaturated, prometheus.GaugeValue, saturated, w)
 		send(descPoolTimeouts, prometheus.CounterValue, float64(t.saturation.timeouts.Load()), w)
-		send(descElected, prometheus.CounterValue, float64(n.Elected()), w)
+		send(descSelected, prometheus.CounterValue, float64(n.Elected()), w)
 		for class := 1; class < len(codes); class++ {
 			if k := t.hour.Answers(class); k > 0 || class >= 2 {
 				send(descWorker, prometheus.CounterValue, float64(k), w, codes[class])
 			}
 		}
-		ch <- prometheus.MustNewConstSummary(descWorkerTimes, t.answers.Load(), time.Duration(t.duration.Load()).Seconds(), nil, w)
+		ch <- prometheus.MustNewConstSummary(descWorkerTimes, t.responses.Load(), time.Duration(t.duration.Load()).Seconds(), nil, w)
 	}
 }

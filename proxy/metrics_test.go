@@ -123,13 +123,13 @@ func TestMetricsOfAnyName(t *testing.T) {
 // Whoever deploys thousands of applications does not overload Prometheus.
 func TestMetricsOfManyContexts(t *testing.T) {
 	s := newStats()
-	for i := range mostContexts + 50 {
-		s.at("/app"+strconv.Itoa(i)).observe(2, time.Second)
+	for i := range maxContexts + 50 {
+		s.forContext("/app"+strconv.Itoa(i)).observe(2, time.Second)
 	}
-	s.at("/app7").observe(2, time.Second)
-	all := s.contexts.all()
-	if len(all) != mostContexts+1 || all["/app7"].answers[2].Load() != 2 || all[otherContexts].answers[2].Load() != 50 {
-		t.Errorf("%d contexts, of /app7 %d answers, of others %d", len(all), all["/app7"].answers[2].Load(), all[otherContexts].answers[2].Load())
+	s.forContext("/app7").observe(2, time.Second)
+	all := s.contexts.snapshot()
+	if len(all) != maxContexts+1 || all["/app7"].responses[2].Load() != 2 || all[otherContexts].responses[2].Load() != 50 {
+		t.Errorf("%d contexts, of /app7 %d answers, of others %d", len(all), all["/app7"].responses[2].Load(), all[otherContexts].responses[2].Load())
 	}
 }
 

@@ -104,7 +104,7 @@ func TestBodyWrongFromTheStart(t *testing.T) {
 				}
 				got, err := io.ReadAll(resp.Body)
 				resp.Body.Close()
-				if err != nil || resp.StatusCode != 502 || !strings.Contains(string(got), sayBroken) || resp.Header.Get("X-Own") != "" {
+				if err != nil || resp.StatusCode != 502 || !strings.Contains(string(got), msgInvalidResponse) || resp.Header.Get("X-Own") != "" {
 					t.Errorf("%s, %d bytes sent: %s %v %q, %v", name, len(body), resp.Status, resp.Header, got, err)
 				}
 				r.stop()

@@ -104,7 +104,7 @@ func TestPageOfMaintenance(t *testing.T) {
 		expect(503, hold.Page, "60")
 		r.register("w2", startWorker(t, named("w2")))
 		expect(503, hold.Page, "60")
-		if a, got := r.ask(client, "GET", "/a", "application/json"); a.StatusCode != 503 || !strings.Contains(got, sayOnHold) {
+		if a, got := r.ask(client, "GET", "/a", "application/json"); a.StatusCode != 503 || !strings.Contains(got, msgOnHold) {
 			t.Errorf("%s %q", a.Status, got)
 		}
 		r.apply(fsm.Command{Op: fsm.OpRelease, Context: "/"})

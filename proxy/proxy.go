@@ -22,64 +22,64 @@ import (
 
 // Proxy is the data plane of one replica.
 type Proxy struct {
-	c            Config
+	cfg          Config
 	log          *slog.Logger
 	born         time.Time
 	table        atomic.Pointer[route.Table] // read by every exchange
-	index        atomic.Uint64               // of the last entry in table, for the access log; stored after table, read before it
-	cluster      atomic.Pointer[string]      // see clusterName; nil while it has no name
-	changed      change                      // fires after each new table, and when a node becomes reachable again
+	index        atomic.Uint64               // the table's Raft log index, for the access log; stored after table, loaded before it
+	cluster      atomic.Pointer[string]      // see clusterName
+	changed      broadcaster                 // fires when the table changes or a worker becomes reachable
 	targets      sync.Map                    // *route.Node → *target
 	unchecked    sync.Map                    // the subset of targets whose first health check may not have completed; see Unchecked
 	tuning       atomic.Pointer[Tuning]
 	listeners    []*listener
 	stats        *stats
-	pool         sync.Pool // of *exchange
+	exchanges    sync.Pool // of *exchange
 	ajpExchanges sync.Pool // of *ajpExchange
 	health       *health.Checker
-	connectors   map[string]fsm.NodeConfig // for upgrades, by worker
-	tunnels      tunnels
+	connectors   map[string]fsm.NodeConfig // upgrade connectors, by JVMRoute
+	tunnels      tunnelSet
 	restrictions restrictionReports
-	date         atomic.Pointer[date]
-	httpsPort    string // of the first listener with TLS
+	date         atomic.Pointer[cachedDate]
+	httpsPort    string // the port of the first TLS listener
 
-	clients        atomic.Int64   // open client connections
-	h2Clients      atomic.Int64   // those of HTTP/2
-	serving        sync.WaitGroup // their goroutines, those of HTTP/1
-	goroutines     *goroutines.Pool
-	slowUploads    atomic.Int64 // request bodies that are exempt from the minimum rate
-	lingering      atomic.Int64 // connections that are closed as soon as the client stops sending
-	complained     atomic.Int64 // when a failure to accept was last logged, Unix s
-	saturatedUntil atomic.Int64 // no pool is reported as saturated after this time since born, unless it is full
+	clients           atomic.Int64   // open client connections
+	h2Clients         atomic.Int64   // the HTTP/2 connections among clients
+	serving           sync.WaitGroup // the goroutines that serve client connections
+	goroutines        *goroutines.Pool
+	slowUploads       atomic.Int64 // request bodies that are exempt from the minimum rate
+	lingering         atomic.Int64 // connections in a lingering close
+	acceptErrorLogged atomic.Int64 // when an accept error was last logged, in Unix seconds
+	saturatedUntil    atomic.Int64 // as time since born; after it, only pools that are full count as saturated
 
-	running      atomic.Bool // Run has begun and not ended
-	draining     atomic.Bool
-	closing      atomic.Bool   // while draining: listeners accept what is queued, then close
-	late         atomic.Int64  // how many of clients came while draining
-	streamCutoff atomic.Int64  // streams whose requests started before this time since born must close
-	graceOver    atomic.Bool   // while draining: idle connections are closed
-	cutting      atomic.Bool   // life has ended
-	idleGrace    time.Duration // how long Drain leaves idle connections open
-	linger       time.Duration // how long a client may go on sending a body that is not wanted
-	rest         time.Duration // how long a connection is idle before it gets a new goroutine
+	running         atomic.Bool // Run is in progress
+	draining        atomic.Bool
+	closing         atomic.Bool   // Drain has told the listeners to empty their queues and close
+	acceptedInDrain atomic.Int64  // the connections among clients that were accepted while draining
+	streamCutoff    atomic.Int64  // as time since born; streams that started earlier must close
+	graceOver       atomic.Bool   // Drain's grace period for idle connections is over
+	aborting        atomic.Bool   // lifetime has been cancelled
+	idleGrace       time.Duration // how long Drain leaves idle connections open
+	linger          time.Duration // the time limit of a lingering close
+	parkAfter       time.Duration // the idle time before a connection is parked
 
-	lookup func(ctx context.Context, host string) ([]netip.Addr, error) // of workers' names; nil: the system's
+	lookup func(ctx context.Context, host string) ([]netip.Addr, error) // resolves workers' host names; nil means the system resolver
 
-	life context.Context // ends when everything is cut off: at the end of Run, or at Drain's deadline
-	stop context.CancelFunc
+	lifetime context.Context // cancelled by abortAll, at the end of Run or at Drain's deadline
+	stop     context.CancelFunc
 
-	mu       sync.Mutex               // held during each change of the table
-	follower route.Follower           // makes the next table
-	followed map[fsm.JVMRoute]*target // the nodes of the table
-	watchers sync.WaitGroup           // the loops of Run
+	mu             sync.Mutex               // serializes table updates
+	follower       route.Follower           // builds the next table
+	targetsByRoute map[fsm.JVMRoute]*target // the targets of the table's nodes
+	background     sync.WaitGroup           // the goroutines started by Run
 }
 
-// idleGrace is how long idle client connections stay open while draining. A request that is on its
-// way is still answered.
+// idleGrace is how long idle client connections stay open during a graceful shutdown, so that a
+// request that is already in transit is still served.
 const idleGrace = 5 * time.Second
 
-// New makes a Proxy with an empty table; Reset and Apply fill it. It starts nothing. Clients that
-// connect wait in the kernel's queue until Run.
+// New returns a Proxy with an empty routing table, which Reset and Apply fill. It starts no
+// goroutines; clients wait in the kernel's accept queue until Run is called.
 func New(c Config) (*Proxy, error) {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
@@ -104,41 +104,41 @@ func New(c Config) (*Proxy, error) {
 		return nil, err
 	}
 	p := &Proxy{
-		c:          c,
-		connectors: connectors,
-		log:        c.Log,
-		born:       time.Now(),
-		idleGrace:  idleGrace,
-		linger:     linger,
-		rest:       restAfter,
-		followed:   map[fsm.JVMRoute]*target{},
-		goroutines: goroutines.New(),
+		cfg:            c,
+		connectors:     connectors,
+		log:            c.Log,
+		born:           time.Now(),
+		idleGrace:      idleGrace,
+		linger:         lingerTimeout,
+		parkAfter:      parkAfter,
+		targetsByRoute: map[fsm.JVMRoute]*target{},
+		goroutines:     goroutines.New(),
 	}
-	p.life, p.stop = context.WithCancel(context.Background())
-	p.health, err = health.New(p.life, health.Config{
+	p.lifetime, p.stop = context.WithCancel(context.Background())
+	p.health, err = health.New(p.lifetime, health.Config{
 		Settings:        u.Health,
-		ConnectTimeout:  p.c.Upstream.connectTimeout,
-		ResponseTimeout: p.c.Upstream.responseTimeout,
+		ConnectTimeout:  p.cfg.Upstream.connectTimeout,
+		ResponseTimeout: p.cfg.Upstream.responseTimeout,
 		TLS:             func(host string) *tls.Config { return p.workerTLS(host, nil) },
 		VirtualHostTLS:  p.virtualHostTLS,
 		PreserveHost:    u.PreserveHost,
-		Carries:         carries,
+		Carries:         isSupportedType,
 		Cluster:         p.clusterName,
-		Recovered:       p.changed.fire,
+		Recovered:       p.changed.broadcast,
 		Log:             c.Log,
 		Now:             c.Now,
 	})
 	if err != nil {
 		return nil, err
 	}
-	p.pool.New = func() any { return p.newExchange() }
+	p.exchanges.New = func() any { return p.newExchange() }
 	p.ajpExchanges.New = func() any { return p.newAJPExchange() }
 	p.Tune(c.Tuning)
 	p.stats = newStats()
-	p.learnCluster()
+	p.loadClusterName()
 	p.table.Store(TableOf(fsm.New()))
 	for _, l := range c.Listeners {
-		p.listen(l)
+		p.addListener(l)
 	}
 	return p, nil
 }
@@ -146,17 +146,17 @@ func New(c Config) (*Proxy, error) {
 // Tune replaces the settings that can change while the Proxy runs.
 func (p *Proxy) Tune(t Tuning) { p.tuning.Store(&t) }
 
-// Run serves the listeners and probes the workers until ctx ends. Then it closes all that Drain has
-// left. When it returns, nothing that it started is running. It can be called once.
+// Run serves the listeners and runs health checks until ctx is done, and then aborts whatever Drain
+// has left open. All its goroutines have exited when it returns. Run can be called only once.
 func (p *Proxy) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	failed := make(chan error, 2*len(p.listeners))
 	for _, l := range p.listeners {
-		if err := l.begin(); err != nil {
+		if err := l.prepareAccept(); err != nil {
 			failed <- err
 		}
-		p.watchers.Go(func() {
+		p.background.Go(func() {
 			if err := l.serve(); err != nil && !p.draining.Load() && ctx.Err() == nil {
 				failed <- fmt.Errorf("serve %s: %w", l.Addr(), err)
 			}
@@ -164,7 +164,7 @@ func (p *Proxy) Run(ctx context.Context) error {
 	}
 	p.running.Store(true)
 	p.health.Start()
-	p.watchers.Go(func() { p.sweep(ctx) })
+	p.background.Go(func() { p.runMaintenance(ctx) })
 
 	var err error
 	select {
@@ -174,12 +174,12 @@ func (p *Proxy) Run(ctx context.Context) error {
 	p.running.Store(false)
 	p.health.Stop()
 	cancel()
-	p.cut()
-	p.watchers.Wait()
-	p.cut() // again, for connections that were accepted meanwhile
+	p.abortAll()
+	p.background.Wait()
+	p.abortAll() // again, for connections accepted in the meantime
 	p.serving.Wait()
 	p.goroutines.End()
-	p.await(context.Background(), func() bool { return p.stats.inFlight() == 0 && p.clients.Load() == 0 })
+	p.pollUntil(context.Background(), func() bool { return p.stats.inFlight() == 0 && p.clients.Load() == 0 })
 	p.health.Wait()
 	p.targets.Range(func(_, t any) bool {
 		t.(*target).retire()
@@ -194,10 +194,19 @@ func (p *Proxy) Run(ctx context.Context) error {
 	return err
 }
 
-// Drain lets the requests in flight end. The queues of the listeners are accepted until they are
-// empty, then the listeners close. Each answer says that its connection closes. Idle connections
-// are closed after 5 s. Tunnels and event streams never complete, so their clients are told to reconnect.
-// If ctx ends before the last request, the remaining requests are aborted, and the error reports that.
+// Drain shuts the proxy down gracefully. From the moment it is called, responses announce that
+// their connection will close. It proceeds in this order:
+//
+//   - If new clients have nowhere else to go, it keeps accepting until the existing connections
+//     have closed (see serveUntilHandover).
+//   - It empties the accept queues and closes the listeners.
+//   - It sends GOAWAY to HTTP/2 clients, and closes tunnels and event streams, which would never
+//     complete, so that their clients reconnect.
+//   - It closes idle connections after a grace period of 5 s.
+//   - It waits for the requests in flight.
+//
+// If ctx is done before the last request completes, Drain aborts the remaining requests and returns
+// an error.
 func (p *Proxy) Drain(ctx context.Context) error {
 	p.draining.Store(true)
 	idleGrace := p.idleGrace
@@ -215,32 +224,32 @@ func (p *Proxy) Drain(ctx context.Context) error {
 		}
 	}
 	for _, l := range p.listeners {
-		l.sendAway()
+		l.sendGoAway()
 	}
 	p.closeStreams(math.MaxInt64)
 	grace, cancel := context.WithTimeout(ctx, idleGrace)
-	p.await(grace, func() bool { return p.clients.Load() == 0 })
+	p.pollUntil(grace, func() bool { return p.clients.Load() == 0 })
 	cancel()
 	p.graceOver.Store(true)
 	for _, l := range p.listeners {
-		l.interrupt(idleNow)
+		l.interrupt(claimIfIdle)
 	}
-	err := p.await(ctx, func() bool { return p.stats.inFlight() == 0 })
+	err := p.pollUntil(ctx, func() bool { return p.stats.inFlight() == 0 })
 	if err != nil {
 		left := p.stats.inFlight()
-		p.cut()
+		p.abortAll()
 		return fmt.Errorf("drain with %d requests in flight: %w", left, err)
 	}
-	// A client of HTTP/2 sends frames while it reads its last answer. If the connection was closed now, they would
-	// reset it, and what is on its way would be lost.
+	// An HTTP/2 client keeps sending frames while it reads its last response. Closing the
+	// connection now would reset it, and the data in transit would be lost.
 	last, cancel := context.WithTimeout(ctx, p.linger)
 	defer cancel()
-	_ = p.await(last, func() bool { return p.h2Clients.Load() == 0 })
+	_ = p.pollUntil(last, func() bool { return p.h2Clients.Load() == 0 })
 	return nil
 }
 
-// await waits until so returns true, or ctx ends.
-func (p *Proxy) await(ctx context.Context, so func() bool) error {
+// pollUntil polls so until it returns true or ctx is done.
+func (p *Proxy) pollUntil(ctx context.Context, so func() bool) error {
 	for !so() {
 		if err := syncutil.Sleep(ctx, 2*time.Millisecond); err != nil {
 			return err
@@ -249,26 +258,27 @@ func (p *Proxy) await(ctx context.Context, so func() bool) error {
 	return nil
 }
 
-// cut ends everything at once: listeners, connections, exchanges, tunnels.
-func (p *Proxy) cut() {
-	p.cutting.Store(true)
+// abortAll immediately closes all listeners, connections, exchanges and tunnels.
+func (p *Proxy) abortAll() {
+	p.aborting.Store(true)
 	p.stop()
 	for _, l := range p.listeners {
 		l.Close()
-		l.interrupt(anyClient)
+		l.interrupt(claimAny)
 	}
-	p.tunnels.end()
+	p.tunnels.abortAll()
 }
 
-func (p *Proxy) isCut() bool { return p.cutting.Load() }
+func (p *Proxy) isAborting() bool { return p.aborting.Load() }
 
-// sweep does once a second what is due: it closes connections to workers that were idle for too
-// long, stops accepting where the listener was closed by its owner, and starts a new second of the retry budgets.
-func (p *Proxy) sweep(ctx context.Context) {
-	var s shrink
+// runMaintenance does the periodic work once a second until ctx is done. It signals the watchdog,
+// closes expired worker connections and dead tunnels, closes listeners that their owner has closed,
+// and advances the retry budgets and the traffic history.
+func (p *Proxy) runMaintenance(ctx context.Context) {
+	var s stackShrinker
 	for syncutil.Sleep(ctx, time.Second) == nil {
 		p.signalAlive()
-		s.look(p)
+		s.tick(p)
 		for _, l := range p.listeners {
 			if l.queue != nil && l.queue.Abandoned() {
 				l.Close()
@@ -276,7 +286,7 @@ func (p *Proxy) sweep(ctx context.Context) {
 		}
 		p.goroutines.Shrink()
 		p.tunnels.sweep(p.tuning.Load().Timeouts.Write)
-		for _, b := range p.stats.balancers.all() {
+		for _, b := range p.stats.balancers.snapshot() {
 			b.budget.Tick()
 		}
 		now := time.Now()
@@ -291,32 +301,32 @@ func (p *Proxy) sweep(ctx context.Context) {
 	}
 }
 
-// shrink runs garbage collections when many connections are idle. Their stacks have grown with the
-// last request. Only a collection shrinks a stack, by half. A process that allocates nothing has
-// one every two minutes by itself.
-type shrink struct {
-	answered uint64
+// A stackShrinker forces garbage collections when many connections are idle. Their stacks grew
+// during their last request, and only a collection shrinks a stack, by half each time. A process
+// that does not allocate would otherwise collect only every two minutes.
+type stackShrinker struct {
+	requests uint64
 	seconds  int
-	left     int // number of collections that can still shrink stacks
+	left     int // the remaining collections that can still shrink stacks
 }
 
 const (
-	shrinkClients = 500 // with fewer clients it is not worth it
+	shrinkClients = 500 // the minimum number of clients that justifies a collection
 	shrinkSeconds = 30
 	shrinkRounds  = 3    // from 16 KiB to 2 KiB
-	shrinkIdle    = 3000 // fewer requests than that in shrinkSeconds: the process is idle
+	shrinkIdle    = 3000 // with at most this many requests in shrinkSeconds, the process is idle
 )
 
-// look is called once a second.
-func (s *shrink) look(p *Proxy) {
+// tick must be called once a second.
+func (s *stackShrinker) tick(p *Proxy) {
 	if s.seconds++; s.seconds < shrinkSeconds {
 		return
 	}
 	s.seconds = 0
 	n := p.Stats().Requests
-	busy := n-s.answered > shrinkIdle
-	if n != s.answered {
-		s.answered, s.left = n, shrinkRounds
+	busy := n-s.requests > shrinkIdle
+	if n != s.requests {
+		s.requests, s.left = n, shrinkRounds
 	}
 	if s.left == 0 || p.clients.Load() < shrinkClients {
 		return
@@ -325,6 +335,6 @@ func (s *shrink) look(p *Proxy) {
 	if busy {
 		runtime.GC()
 	} else {
-		debug.FreeOSMemory() // also returns what the last burst of requests needed
+		debug.FreeOSMemory() // also releases the memory of the last burst of requests
 	}
 }

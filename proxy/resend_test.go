@@ -118,10 +118,10 @@ func eachBody(t *testing.T, f func(t *testing.T, protocol, request string)) {
 // one, though there is no other worker.
 func TestNewConnectionIsClosed(t *testing.T) {
 	eachBody(t, func(t *testing.T, protocol, request string) {
-		r, w, _ := runClosing(t, protocol, newConnections-1, nil)
+		r, w, _ := runClosing(t, protocol, maxClosedNewConns-1, nil)
 		r.do(request).want(t, 200, "ok")
-		if n := w.connections(); n != newConnections {
-			t.Errorf("%d connections, want %d", n, newConnections)
+		if n := w.connections(); n != maxClosedNewConns {
+			t.Errorf("%d connections, want %d", n, maxClosedNewConns)
 		}
 	})
 }
@@ -132,9 +132,9 @@ func TestAllConnectionsAreClosed(t *testing.T) {
 		r, w, _ := runClosing(t, protocol, 1000, nil)
 		c := dial(t, r.addr)
 		go io.WriteString(c.Conn, request) // the answer may come before all is read
-		c.read("POST").want(t, 503, sayNoWorker)
-		if n := w.connections(); n != newConnections {
-			t.Errorf("%d connections, want %d", n, newConnections)
+		c.read("POST").want(t, 503, msgNoWorker)
+		if n := w.connections(); n != maxClosedNewConns {
+			t.Errorf("%d connections, want %d", n, maxClosedNewConns)
 		}
 	})
 }
@@ -142,7 +142,7 @@ func TestAllConnectionsAreClosed(t *testing.T) {
 // A worker was restarted while connections to it were being made for requests that have
 // got their answer another way. The next request finds all of them closed.
 func TestConnectionsFromBeforeARestart(t *testing.T) {
-	const before = 2 * newConnections
+	const before = 2 * maxClosedNewConns
 	eachBody(t, func(t *testing.T, protocol, request string) {
 		held := make(chan struct{})
 		defer close(held)

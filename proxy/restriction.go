@@ -13,8 +13,9 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// A restriction is a case in which a setting makes quorate refuse a request or drop a part of it. The code that does
-// so calls exchange.restricted, which feeds both the log and `quorate why`. Other requests never reach this file.
+// A restriction is a case in which a setting makes quorate refuse a request or drop part of it. The
+// code that does so calls exchange.reportRestriction, which feeds both the log and `quorate why`.
+// Unrestricted requests never reach this file.
 type restriction uint8
 
 const (
@@ -46,7 +47,7 @@ const (
 	restrictionCount
 )
 
-// restrictions has the configuration key of each restriction, and its effect.
+// restrictions maps each restriction to its configuration key and its effect.
 var restrictions = [restrictionCount]struct{ setting, effect string }{
 	restrictMethod:         {"traffic.disallowed_methods", "the request is refused because its method is listed"},
 	restrictEncodedSlash:   {"traffic.path.encoded_slash", "the request is refused because its path contains %2F; keep or decode allows it"},
@@ -88,8 +89,8 @@ func (r Restriction) String() string {
 	return r.Setting + " (" + r.Value + "): " + r.Effect
 }
 
-// restricted reports that a restriction applies to the request. value can be a view of the request buffer.
-func (x *exchange) restricted(r restriction, value string) {
+// reportRestriction reports that r applies to the request. value can alias the request buffer.
+func (x *exchange) reportRestriction(r restriction, value string) {
 	const longestValue = 64
 	if r == unrestricted {
 		return
@@ -103,7 +104,7 @@ func (x *exchange) restricted(r restriction, value string) {
 	}
 }
 
-// restrictionReports says where the restrictions of a Proxy are reported.
+// restrictionReports holds the destinations to which a Proxy reports restrictions.
 type restrictionReports struct {
 	logged  [restrictionCount]logLimiter
 	inspect func(Restriction) // if not nil, replaces the log
@@ -119,7 +120,8 @@ type logWindow struct {
 
 const valuesPerMinute = 5
 
-// admit neither allocates nor writes shared memory when it returns false.
+// admit reports whether value should be logged. It neither allocates nor writes shared memory when
+// it returns false.
 func (l *logLimiter) admit(value string, now time.Time) bool {
 	for {
 		old := l.window.Load()
@@ -144,24 +146,24 @@ func (x *exchange) restrictionOfCause(status int) restriction {
 		return restrictHeaderCount
 	case errTrailers:
 		return restrictHeaderBytes
-	case errBodyLarge:
+	case errBodyTooLarge:
 		if x.matched.BodyBytes(-1) >= 0 {
 			return restrictRuleBodyBytes
 		}
 		return restrictBodyBytes
-	case errCrowded:
+	case errTooManyConns:
 		return restrictConnections
 	case errOnlyHTTP2:
 		return restrictProtocol
-	case lateHead:
+	case errHeaderTimeout:
 		return restrictHeaderTime
-	case errBodyLate:
+	case errBodyTimeout:
 		return restrictBodyTime
-	case errSilent:
+	case errResponseTimeout:
 		return restrictResponseTime
-	case errLate:
+	case errRequestTimeout:
 		return restrictRequestTime
-	case errHead:
+	case errResponseHeadersTooLarge:
 		return restrictResponseHeader
 	}
 	if _, ok := errors.AsType[*ajp.SizeError](x.cause); ok {
@@ -184,34 +186,34 @@ func (x *exchange) restrictionOfCause(status int) restriction {
 	return unrestricted
 }
 
-// restrictedPath reports a refused path, if a setting could allow it.
-func (x *exchange) restrictedPath(why route.Reason) {
+// reportRefusedPath reports a refused path, if a setting could allow it.
+func (x *exchange) reportRefusedPath(why route.Reason) {
 	switch {
 	case why == route.SlashEscaped:
-		x.restricted(restrictEncodedSlash, "")
-	case why == route.DotSegment && !x.p.c.Path.ResolveDots:
-		x.restricted(restrictDotSegment, "")
+		x.reportRestriction(restrictEncodedSlash, "")
+	case why == route.DotSegment && !x.p.cfg.Path.ResolveDots:
+		x.reportRestriction(restrictDotSegment, "")
 	case why == route.EmptySegment:
-		x.restricted(restrictEmptySegment, "")
+		x.reportRestriction(restrictEmptySegment, "")
 	}
 }
 
-// restrictedMethod reports a refused method, unless it is one that no setting allows.
-func (x *exchange) restrictedMethod() {
-	if slices.Contains(x.p.c.DisallowedMethods, x.method) {
-		x.restricted(restrictMethod, x.method)
+// reportRefusedMethod reports a refused method, if a setting could allow it.
+func (x *exchange) reportRefusedMethod() {
+	if slices.Contains(x.p.cfg.DisallowedMethods, x.method) {
+		x.reportRestriction(restrictMethod, x.method)
 	}
 }
 
-// restrictedHeader reports a request header that is dropped.
-func (x *exchange) restrictedHeader(r restriction, f *http1.Field) {
-	x.restricted(r, view(f.Name.Of(x.in)))
+// reportDroppedHeader reports that the request header f is dropped because of r.
+func (x *exchange) reportDroppedHeader(r restriction, f *http1.Field) {
+	x.reportRestriction(r, view(f.Name.Of(x.clientBuf)))
 }
 
 // fromTrustedProxy reports whether the sender of a forwarding header is trusted. If not, the header is dropped.
 func (x *exchange) fromTrustedProxy(f *http1.Field) bool {
 	if !x.peer.Trusted {
-		x.restrictedHeader(restrictUntrusted, f)
+		x.reportDroppedHeader(restrictUntrusted, f)
 	}
 	return x.peer.Trusted
 }

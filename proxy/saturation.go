@@ -39,7 +39,7 @@ func (s *saturation) observe(full bool, now time.Time) time.Time {
 
 // checkSaturation samples a worker's pool, and returns the result of saturation.observe.
 func (p *Proxy) checkSaturation(t *target, now time.Time) time.Time {
-	return p.observeSaturation(t, t.node.Full(p.c.Upstream.MaxConnections), now)
+	return p.observeSaturation(t, t.node.Full(p.cfg.Upstream.MaxConnections), now)
 }
 
 func (p *Proxy) observeSaturation(t *target, full bool, now time.Time) time.Time {
@@ -78,7 +78,7 @@ func (p *Proxy) SaturatedPools() (pools []SaturatedPool) {
 	saturatedSince := func(n *route.Node) time.Time { return p.checkSaturation(p.target(n), now) }
 	recently := int64(now.Sub(p.born)) <= p.saturatedUntil.Load() // if not, most workers need no lookup
 	saturated := func(n *route.Node) bool {
-		return (recently || n.Full(p.c.Upstream.MaxConnections)) && !saturatedSince(n).IsZero()
+		return (recently || n.Full(p.cfg.Upstream.MaxConnections)) && !saturatedSince(n).IsZero()
 	}
 	for _, n := range p.table.Load().NodesThat(saturated) {
 		pools = append(pools, SaturatedPool{Worker: fsm.JVMRoute(n.Route), Since: saturatedSince(n)})

@@ -11,45 +11,46 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// serve answers one request: it checks it, chooses a worker and forwards it. If that fails, and the
-// request may be sent again, it chooses another worker.
+// serve validates a request, selects a worker and forwards the request. After a failed attempt it
+// selects another worker if shouldRetry allows that.
 func (p *Proxy) serve(x *exchange) {
-	if d := p.c.Upstream.MaxRequestTime; d > 0 {
-		x.limit = x.start.Add(d)
+	if d := p.cfg.Upstream.MaxRequestTime; d > 0 {
+		x.deadline = x.start.Add(d)
 	}
-	if p.answerHere(x) {
+	if p.handleLocally(x) {
 		return
 	}
-	if err := x.openBody(); err != nil {
-		p.failBody(x, err)
+	if err := x.prefetchBody(); err != nil {
+		p.writeBodyError(x, err)
 		return
 	}
 	var d route.Decision
 	for {
-		p.decide(x, &d)
+		p.selectWorker(x, &d)
 		if d.Node == nil {
-			p.refuse(x, &d)
+			p.writeDecision(x, &d)
 			return
 		}
-		if p.circles(x, &d) {
+		if p.isLoop(x, &d) {
 			d.End()
-			p.refuseCircle(x, &d)
+			p.refuseLoop(x, &d)
 			return
 		}
-		f := p.try(x, &d)
+		f := p.attempt(x, &d)
 		if f == nil {
-			return // answered, or it may not be sent twice
+			return // a response was sent, or aborted partway
 		}
-		if !p.again(x, &d, f) {
-			p.fail(x, f)
+		if !p.shouldRetry(x, &d, f) {
+			p.writeAttemptError(x, f)
 			return
 		}
 		x.facts.Avoid(d.Node)
 	}
 }
 
-// try sends the request to one node.
-func (p *Proxy) try(x *exchange, d *route.Decision) *failure {
+// attempt forwards the request to the worker of d, and ends the in-flight count that selectWorker
+// started.
+func (p *Proxy) attempt(x *exchange, d *route.Decision) *attemptError {
 	defer d.End()
 	x.worker, x.context = d.Node.Route, string(d.Context.Path)
 	x.setCookie = d.AppendCookie(x.setCookie[:0], &x.facts)
@@ -57,7 +58,7 @@ func (p *Proxy) try(x *exchange, d *route.Decision) *failure {
 	x.setCookie = x.setCookie[:0]
 	switch {
 	case f != nil && (f.kind == failedDial || f.kind == failedFull):
-		return f // the worker does not know of this request
+		return f // the worker never saw the request
 	case f != nil:
 		d.Context.Ended(time.Since(p.born))
 		return f
@@ -68,16 +69,16 @@ func (p *Proxy) try(x *exchange, d *route.Decision) *failure {
 	return nil
 }
 
-// decide chooses a node, and counts the request there. If no worker is usable it waits for a change
-// of the table, as long as the balancer's WaitWorker says.
-func (p *Proxy) decide(x *exchange, d *route.Decision) {
+// selectWorker routes the request into d and counts it as in flight on the selected worker. If no
+// worker is available, it waits for the table to change, for up to the balancer's WaitWorker.
+func (p *Proxy) selectWorker(x *exchange, d *route.Decision) {
 	var deadline time.Time
 	var changed <-chan struct{}
 	for {
 		x.index = p.index.Load()
 		t := p.table.Load()
 		d.Decide(t, &x.facts)
-		x.wanted = d.Wanted
+		x.sessionRoute = d.Wanted
 		if d.Balancer != nil {
 			x.balancer = d.Balancer.Name
 		}
@@ -86,14 +87,14 @@ func (p *Proxy) decide(x *exchange, d *route.Decision) {
 			if p.table.Load() == t {
 				return
 			}
-			d.End() // a drain may have counted between Decide and Begin: see Decision.Begin
+			d.End() // the table changed, and a drain may have missed this request; see Decision.Begin
 			continue
 		}
-		if d.Wait <= 0 || x.last != nil || p.draining.Load() {
+		if d.Wait <= 0 || x.lastErr != nil || p.draining.Load() {
 			return
 		}
-		if changed == nil { // first listen, then look again
-			changed = p.changed.next()
+		if changed == nil { // subscribe, then route again, so that no change is missed
+			changed = p.changed.subscribe()
 			continue
 		}
 		if deadline.IsZero() {
@@ -106,11 +107,11 @@ func (p *Proxy) decide(x *exchange, d *route.Decision) {
 	}
 }
 
-// awaitChange waits until changed is closed. False: the deadline has passed, or the client has
-// left.
+// awaitChange waits until changed is closed. It returns false if the deadline passes or the client
+// disconnects first.
 func (x *exchange) awaitChange(changed <-chan struct{}, deadline time.Time) bool {
 	for {
-		wait := min(time.Until(deadline), sliceMost)
+		wait := min(time.Until(deadline), maxPollInterval)
 		if wait <= 0 || x.gone() {
 			return false
 		}
@@ -124,66 +125,74 @@ func (x *exchange) awaitChange(changed <-chan struct{}, deadline time.Time) bool
 	}
 }
 
-// again says whether the request may be sent to another worker.
+// shouldRetry reports whether the request may be sent to another worker after the failure f. That
+// is never so if body bytes were sent or the client has disconnected. Otherwise:
 //
-// If no connection could be made, any request may be: for up to 3 s, and to each worker once. A
-// connection that timed out counts as a retry, and Maxattempts and the retry budget bound these. If
-// the connection ended before an answer, only an idempotent request may be whose body was not sent;
-// this is a retry, too. A request that timed out in the queue of a full worker moves only if it has no
-// session and another worker has capacity. In all other cases no request is sent again.
-func (p *Proxy) again(x *exchange, d *route.Decision, f *failure) bool {
-	x.last = f
+//   - If the connection could not be established, any request is retried, on each worker once and
+//     for up to 3 s. This does not count as a retry, because no worker was burdened.
+//   - If connecting timed out, any request is retried, within Maxattempts and the retry budget.
+//   - If the connection closed before a response, the worker may have processed the request. It is
+//     retried only if isRetrySafe, and within the same limits.
+//   - If the request timed out waiting for a full pool, it is retried only if it has no sticky
+//     session and another worker has capacity.
+//
+// No other failure is retried. In particular, a response timeout is not, because the worker may
+// still be processing the request.
+func (p *Proxy) shouldRetry(x *exchange, d *route.Decision, f *attemptError) bool {
+	x.lastErr = f
 	switch {
-	case f.kind == failedEarly && planted.PostAgain.On():
-	case !f.untouched || x.clientGone():
+	case f.kind == failedClosed && planted.PostAgain.On():
+	case !f.bodyIntact || x.clientGone():
 		return false
 	case f.kind == failedDial && f.dial != health.Late:
-		if x.dials == 0 {
-			x.refused = time.Now()
+		if x.failedDials == 0 {
+			x.firstFailedDial = time.Now()
 		}
-		x.dials++
-		return x.dials <= len(p.table.Load().Nodes()) && time.Since(x.refused) < 3*time.Second
+		x.failedDials++
+		return x.failedDials <= len(p.table.Load().Nodes()) && time.Since(x.firstFailedDial) < 3*time.Second
 	case f.kind == failedFull:
 		return p.hasCapacityElsewhere(x, d)
 	case f.kind == failedDial:
-	case f.kind == failedEarly && p.harmless(x):
+	case f.kind == failedClosed && p.isRetrySafe(x):
 	default:
 		return false
 	}
-	if x.attempts >= p.retries(d) || !p.stats.of(x.balancer).budget.Spend(p.c.Upstream.Retry.Budget) {
+	if x.retries >= p.maxRetries(d) || !p.stats.forBalancer(x.balancer).budget.Spend(p.cfg.Upstream.Retry.Budget) {
 		return false
 	}
-	x.attempts++
+	x.retries++
 	p.stats.counts.Add(x.shard, countRetries, 1)
 	return true
 }
 
-// retries is how often a request may be sent again.
-func (p *Proxy) retries(d *route.Decision) int {
-	if most := p.c.Upstream.Retry.Max; most != nil {
+// maxRetries returns how often a request may be retried.
+func (p *Proxy) maxRetries(d *route.Decision) int {
+	if most := p.cfg.Upstream.Retry.Max; most != nil {
 		return *most
 	}
 	return max(0, d.Policy.MaxAttempts)
 }
 
-// harmless says whether a worker may get the head of this request twice.
-func (p *Proxy) harmless(x *exchange) bool {
-	return idempotent(x.method) && (p.c.Upstream.Retry.WithQuery || x.facts.Path.Query() == "")
+// isRetrySafe reports whether the request may be sent twice: its method is idempotent, and it has
+// no query string unless upstream.retry.with_query is set.
+func (p *Proxy) isRetrySafe(x *exchange) bool {
+	return isIdempotent(x.method) && (p.cfg.Upstream.Retry.WithQuery || x.facts.Path.Query() == "")
 }
 
-// repeatable says whether the whole request may be sent again if nobody knows what has become of it.
-func (p *Proxy) repeatable(x *exchange, d *route.Decision) bool {
-	return !x.body.present && p.harmless(x) && p.retries(d) > 0
+// isReplayable reports whether the request may be resent even if the worker may have processed it.
+func (p *Proxy) isReplayable(x *exchange, d *route.Decision) bool {
+	return !x.body.present && p.isRetrySafe(x) && p.maxRetries(d) > 0
 }
 
-// clientGone says whether the client has left. With HTTP/1 the answer is no in the first 250 ms of a
-// request: a client may close its sending side alone, and still read a quick answer.
+// clientGone reports whether the client has disconnected. For HTTP/1 it returns false during the
+// first 250 ms of a request, because a client can half-close its connection and still read a quick
+// response.
 func (x *exchange) clientGone() bool {
-	return (x.down == &x.h2 || time.Since(x.start) >= sliceLeast) && x.gone()
+	return (x.downstream == &x.h2 || time.Since(x.start) >= minPollInterval) && x.gone()
 }
 
-// idempotent methods are those of RFC 9110, section 9.2.2.
-func idempotent(method string) bool {
+// isIdempotent reports whether method is idempotent (RFC 9110, section 9.2.2).
+func isIdempotent(method string) bool {
 	switch method {
 	case "GET", "HEAD", "PUT", "DELETE", "OPTIONS", "TRACE":
 		return true
@@ -191,57 +200,57 @@ func idempotent(method string) bool {
 	return false
 }
 
-// answerHere answers requests that are not for workers, and finds out what shared.rules say about the others.
-// True: the request has been answered.
-func (p *Proxy) answerHere(x *exchange) bool {
-	target := view(x.req.Target.Of(x.in))
+// handleLocally matches the request against shared.rules and responds to it if it must not reach a
+// worker. It reports whether it responded.
+func (p *Proxy) handleLocally(x *exchange) bool {
+	target := view(x.req.Target.Of(x.clientBuf))
 	path, _, _ := strings.Cut(target, "?")
-	if p.answerCheck(x) {
+	if p.handleOwnHealthCheck(x) {
 		return true
 	}
-	why := p.match(x, target)
+	why := p.matchRules(x, target)
 	switch {
-	case p.disallowed(x.method):
-		x.restrictedMethod()
-		p.stats.own(ownBadRequest)
-		x.noteBody()
-		x.answer(405, "This method is not allowed.", false, "Allow: "+p.allowed())
-	case target == "*" || x.lastStop():
-		x.noteBody()
-		p.answerLast(x)
-	case p.c.ReadyPath != "" && path == p.c.ReadyPath:
-		x.noteBody()
-		p.answerReady(x)
+	case p.isDisallowedMethod(x.method):
+		x.reportRefusedMethod()
+		p.stats.countLocalResponse(localBadRequest)
+		x.initBody()
+		x.writeLocalResponse(405, "This method is not allowed.", false, "Allow: "+p.allowedMethods())
+	case target == "*" || x.applyMaxForwards():
+		x.initBody()
+		p.respondAsFinalRecipient(x)
+	case p.cfg.ReadyPath != "" && path == p.cfg.ReadyPath:
+		x.initBody()
+		p.writeReadiness(x)
 	case x.l.redirect && !x.origin.HTTPS && !x.matched.SaysHTTPS():
-		x.noteBody()
-		p.redirect(x)
+		x.initBody()
+		p.redirectToHTTPS(x)
 	case why != route.None:
 		x.cause = errors.New(why.String())
-		x.restrictedPath(why)
+		x.reportRefusedPath(why)
 		p.badRequest(x)
-	case x.matched.Any() && p.answerByRules(x):
+	case x.matched.Any() && p.respondByRules(x):
 	default:
-		if to := x.matched.Request; len(to) > 0 { // all that a worker is told has to agree with what rules set
-			v := x.values()
+		if to := x.matched.Request; len(to) > 0 { // keep all forwarding headers consistent with those that rules set
+			v := x.templateValues()
 			x.origin.Tell(to.Value("X-Forwarded-Proto", &v), to.Value("X-Forwarded-Host", &v), to.Value("X-Forwarded-Port", &v))
 		}
-		x.upgrade = p.upgradeOf(x)
-		if x.upgrade != "" || x.down != &x.h2 || x.req.Upgrade.Len() == 0 {
+		x.upgrade = p.allowedUpgrade(x)
+		if x.upgrade != "" || x.downstream != &x.h2 || x.req.Upgrade.Len() == 0 {
 			return false
 		}
-		x.noteBody()
-		x.answer(501, "This protocol is not supported.", false) // a stream that is to be something else cannot be a plain request (RFC 8441)
+		x.initBody()
+		x.writeLocalResponse(501, "This protocol is not supported.", false) // an extended CONNECT cannot fall back to an ordinary request (RFC 8441)
 	}
 	return true
 }
 
-// match takes the target of a request apart, and finds the rules that concern it. The result says why the path is
-// refused.
-func (p *Proxy) match(x *exchange, target string) (why route.Reason) {
-	if x.scratch, why = x.facts.Path.Parse(target, p.c.Path, x.scratch[:0]); why != route.None {
+// matchRules parses the request target and finds the matching rules. It returns the reason for
+// refusing the path, or route.None.
+func (p *Proxy) matchRules(x *exchange, target string) (why route.Reason) {
+	if x.scratch, why = x.facts.Path.Parse(target, p.cfg.Path, x.scratch[:0]); why != route.None {
 		return why
 	}
-	x.know()
+	x.fillRouteFacts()
 	index := p.index.Load()
 	if p.table.Load().Match(&x.facts, &x.matched); x.matched.Any() {
 		x.index = index
@@ -249,21 +258,21 @@ func (p *Proxy) match(x *exchange, target string) (why route.Reason) {
 	return route.None
 }
 
-// answerByRules answers a request that the rules keep from all workers. False: they do not.
-func (p *Proxy) answerByRules(x *exchange) bool {
+// respondByRules responds to a request that a rule rejects or redirects, and reports whether it
+// did.
+func (p *Proxy) respondByRules(x *exchange) bool {
 	var d route.Decision
 	if !d.ByRules(&x.facts) {
 		return false
 	}
-	x.noteBody()
-	p.refuse(x, &d)
+	x.initBody()
+	p.writeDecision(x, &d)
 	return true
 }
 
-// redirect sends a client that came by plain HTTP to the same address with https. If it reached this
-// listener by the port that it asked for, it reaches that of the listener with TLS, too. Otherwise https
-// is at its usual port.
-func (p *Proxy) redirect(x *exchange) {
+// redirectToHTTPS redirects a plain HTTP request to the same URL with https. See httpsAuthority for
+// the port.
+func (p *Proxy) redirectToHTTPS(x *exchange) {
 	host, port := x.httpsAuthority()
 	if host == "" {
 		p.badRequest(x)
@@ -272,46 +281,46 @@ func (p *Proxy) redirect(x *exchange) {
 	if port != "" {
 		host += ":" + port
 	}
-	x.answer(308, "", false, "Location: https://"+host+route.Escape(view(x.req.Target.Of(x.in))))
+	x.writeLocalResponse(308, "", false, "Location: https://"+host+route.Escape(view(x.req.Target.Of(x.clientBuf))))
 }
 
-func (p *Proxy) answerReady(x *exchange) {
-	if p.c.ReadyPolled != nil {
-		p.c.ReadyPolled(x.peer.Addr)
+func (p *Proxy) writeReadiness(x *exchange) {
+	if p.cfg.ReadyPolled != nil {
+		p.cfg.ReadyPolled(x.peer.Addr)
 	}
 	var reasons []string
-	if p.c.NotReady != nil {
-		reasons = p.c.NotReady()
+	if p.cfg.NotReady != nil {
+		reasons = p.cfg.NotReady()
 	}
 	if p.draining.Load() && len(reasons) == 0 {
 		reasons = []string{"stopping"}
 	}
 	if len(reasons) > 0 {
-		x.plain(503, "not ready: "+strings.Join(reasons, ", ")+"\n", false)
+		x.writePlainText(503, "not ready: "+strings.Join(reasons, ", ")+"\n", false)
 		return
 	}
-	x.plain(200, "ready\n", false)
+	x.writePlainText(200, "ready\n", false)
 }
 
-// disallowed says whether a method is answered with 405. These are the methods of the
-// configuration, and all of MCMP: if a worker sends its messages to a traffic port, they must not
-// be forwarded to another worker.
-func (p *Proxy) disallowed(method string) bool {
+// isDisallowedMethod reports whether method is refused with 405. That applies to the configured
+// methods and to all MCMP methods, so that messages that a worker mistakenly sends to a traffic
+// port are not forwarded to another worker.
+func (p *Proxy) isDisallowedMethod(method string) bool {
 	switch method {
 	case "GET", "POST", "HEAD", "PUT":
-		return slices.Contains(p.c.DisallowedMethods, method)
+		return slices.Contains(p.cfg.DisallowedMethods, method)
 	}
 	switch strings.ToUpper(method) {
 	case "CONFIG", "ENABLE-APP", "DISABLE-APP", "STOP-APP", "REMOVE-APP", "STATUS", "PING", "INFO", "DUMP", "VERSION":
 		return true
 	}
-	return slices.Contains(p.c.DisallowedMethods, method)
+	return slices.Contains(p.cfg.DisallowedMethods, method)
 }
 
-func (p *Proxy) allowed() string {
+func (p *Proxy) allowedMethods() string {
 	var list []string
 	for _, m := range []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE"} {
-		if !p.disallowed(m) {
+		if !p.isDisallowedMethod(m) {
 			list = append(list, m)
 		}
 	}

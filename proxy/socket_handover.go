@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// lastCall is how long before the drain deadline serveUntilHandover stops accepting.
-const lastCall = 5 * time.Second
+// handoverMargin is how long before the drain deadline serveUntilHandover stops accepting.
+const handoverMargin = 5 * time.Second
 
 // serveUntilHandover keeps accepting until the connections that were open before the shutdown have
 // closed, if new clients depend on the next process: because systemd keeps the socket open for it, or
@@ -15,27 +15,27 @@ const lastCall = 5 * time.Second
 // longest download takes. It reports whether that was the case.
 func (p *Proxy) serveUntilHandover(ctx context.Context) bool {
 	kept := slices.ContainsFunc(p.listeners, func(l *listener) bool { return l.kept })
-	if !kept && (p.c.LastReplica == nil || !p.c.LastReplica()) {
+	if !kept && (p.cfg.LastReplica == nil || !p.cfg.LastReplica()) {
 		return false
 	}
 	if end, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, end.Add(-min(lastCall, time.Until(end)/2)))
+		ctx, cancel = context.WithDeadline(ctx, end.Add(-min(handoverMargin, time.Until(end)/2)))
 		defer cancel()
 	}
-	over := func() bool { return p.clients.Load() <= p.late.Load() }
+	over := func() bool { return p.clients.Load() <= p.acceptedInDrain.Load() }
 	for _, l := range p.listeners {
-		l.sendAway()
+		l.sendGoAway()
 	}
 	p.closeStreams(time.Since(p.born))
 	grace, cancel := context.WithTimeout(ctx, p.idleGrace)
 	defer cancel()
-	if p.await(grace, over) != nil {
+	if p.pollUntil(grace, over) != nil {
 		for _, l := range p.listeners {
-			l.interrupt(idleSinceStop)
+			l.interrupt(claimIfIdleAndOld)
 		}
 		p.closeStreams(time.Since(p.born)) // clients can have reopened them on connections that were idle
-		_ = p.await(ctx, over)             // the connections that are left may use the rest of the stop's time
+		_ = p.pollUntil(ctx, over)         // the remaining connections can use the rest of the shutdown timeout
 	}
 	return true
 }

@@ -35,15 +35,15 @@ func isEventStream(r *http1.Response, b []byte) bool {
 // beginStream frees the pool slot of the worker's connection for other requests.
 func (x *exchange) beginStream() {
 	x.streaming = true
-	x.heldOf.node.AddStreams(1)
-	x.heldOf.pool.Detach(x.held)
+	x.upstream.node.AddStreams(1)
+	x.upstream.pool.Detach(x.upstreamConn)
 }
 
 // endStream is called before the worker's connection is released.
 func (x *exchange) endStream() {
 	if x.streaming {
 		x.streaming = false
-		x.heldOf.node.AddStreams(-1)
+		x.upstream.node.AddStreams(-1)
 	}
 }
 
@@ -80,7 +80,7 @@ func (t *tunnel) goAway() {
 
 func (t *tunnel) goingAway() bool { return t.deadline.Load() != 0 }
 
-func (t *tunnel) overdue() bool {
+func (t *tunnel) isOverdue() bool {
 	return t.goingAway() && int64(time.Since(t.p.born)) >= t.deadline.Load()
 }
 
@@ -88,8 +88,8 @@ func (t *tunnel) overdue() bool {
 // Close frame in reply is forwarded, so the worker also sees a normal closing handshake. The goroutine
 // that reads from the worker calls it before each read after goAway. It returns false if the tunnel is broken.
 func (t *tunnel) sendClose() bool {
-	t.worker.Resume() // undoes Wake, but also the Interrupt of end: hence the next check
-	if t.over.Load() {
+	t.worker.Resume() // undoes Wake, but also the Interrupt of abort, hence the next check
+	if t.aborted.Load() {
 		return false
 	}
 	if !t.frames.atBoundary() || t.frames.closed {

@@ -150,7 +150,7 @@ func TestDrainWaitsForEventStreamOfPOST(t *testing.T) {
 	startDrain(t, r)
 	io.ReadAll(get)
 	eventually(t, "only the POST is left", func() bool { return r.Stats().InFlight == 1 })
-	c.SetReadDeadline(time.Now().Add(2 * sliceMost))
+	c.SetReadDeadline(time.Now().Add(2 * maxPollInterval))
 	if _, err := io.ReadAll(resp.Body); !isTimeout(err) {
 		t.Errorf("the response to the POST was closed: %v", err)
 	}

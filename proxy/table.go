@@ -9,21 +9,24 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// carries says which workers requests can be sent to.
-func carries(typ string) bool { return typ == "http" || typ == "https" || typ == "ajp" }
+// isSupportedType reports whether the proxy can forward to a worker of the given connector type.
+func isSupportedType(typ string) bool { return typ == "http" || typ == "https" || typ == "ajp" }
 
-// TableOf makes the table that a Proxy would route with in a state, for questions about
-// states that are past.
-func TableOf(s *fsm.State) *route.Table { return route.Compile(s, route.Options{Carries: carries}) }
+// TableOf compiles the routing table that a Proxy would use in state s. It serves queries about
+// historical states.
+func TableOf(s *fsm.State) *route.Table {
+	return route.Compile(s, route.Options{Carries: isSupportedType})
+}
 
-// change wakes all goroutines that wait for something to change.
-type change struct {
+// A broadcaster wakes all goroutines that are waiting for a change.
+type broadcaster struct {
 	mu sync.Mutex
 	ch chan struct{}
 }
 
-// next returns a channel that the next fire closes. Take it before looking at what may change.
-func (c *change) next() <-chan struct{} {
+// subscribe returns a channel that the next broadcast closes. Call it before reading the state that
+// may change.
+func (c *broadcaster) subscribe() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ch == nil {
@@ -32,7 +35,7 @@ func (c *change) next() <-chan struct{} {
 	return c.ch
 }
 
-func (c *change) fire() {
+func (c *broadcaster) broadcast() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ch != nil {
@@ -41,11 +44,11 @@ func (c *change) fire() {
 	}
 }
 
-// Table returns the table that routes now. It is never nil.
+// Table returns the current routing table. It is never nil.
 func (p *Proxy) Table() *route.Table { return p.table.Load() }
 
-// Reset makes the table that of s, whatever was before; index is that of the last
-// entry in s. Nodes that stay keep their counters.
+// Reset rebuilds the routing table from s, whose last log entry is at index. Workers that remain
+// keep their counters.
 func (p *Proxy) Reset(index uint64, s *fsm.State) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -53,8 +56,8 @@ func (p *Proxy) Reset(index uint64, s *fsm.State) {
 	p.index.Store(index)
 }
 
-// Apply takes the table to s, the state after the entry at index with these
-// results. When it returns requests are routed by it.
+// Apply updates the routing table to s, the state after the log entry at index produced results.
+// Requests are routed by the new table once Apply returns.
 func (p *Proxy) Apply(index uint64, s *fsm.State, results []fsm.Result) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -62,45 +65,45 @@ func (p *Proxy) Apply(index uint64, s *fsm.State, results []fsm.Result) {
 	p.index.Store(index)
 }
 
-// Override makes this replica route by a command that the cluster could not agree on. It holds
-// until an entry for the same node is applied, or Agreed is called. So a worker that stops gets no
-// more requests here, even without a leader.
+// Override applies a command that the cluster could not commit to this replica's routing table
+// only, so that a stopping worker gets no more requests even without a leader. The override lasts
+// until an entry for the same worker is applied or Agreed is called.
 func (p *Proxy) Override(c fsm.Command) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.publish(p.follower.Override(p.table.Load(), c))
 }
 
-// Agreed ends an override: what the worker says is committed again.
+// Agreed ends the override for a worker, because its messages are being committed again.
 func (p *Proxy) Agreed(r fsm.JVMRoute) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.publish(p.follower.Agreed(p.table.Load(), r))
 }
 
-// publish makes t the table that routes, and keeps a target for each of the nodes of routes. With nil
-// all stays as it is. p.mu is held.
+// publish makes t the current routing table and updates the targets of the changed routes. It does
+// nothing if t is nil. p.mu must be held.
 func (p *Proxy) publish(t *route.Table, routes []fsm.JVMRoute) {
 	if t == nil {
 		return
 	}
-	p.learnCluster()
-	for _, r := range routes { // before the table, so that each of its nodes has a target
-		p.follow(r, t.Node(string(r)))
+	p.loadClusterName()
+	for _, r := range routes { // before storing the table, so that each of its nodes has a target
+		p.updateTarget(r, t.Node(string(r)))
 	}
 	p.table.Store(t)
-	p.lookUpNames(routes)
-	p.changed.fire()
+	p.refreshHostNames(routes)
+	p.changed.broadcast()
 }
 
-// follow makes the target of a route that of node; nil: it has none any more.
-func (p *Proxy) follow(r fsm.JVMRoute, node *route.Node) {
-	old := p.followed[r]
+// updateTarget makes the target for r match node, or removes the target if node is nil.
+func (p *Proxy) updateTarget(r fsm.JVMRoute, node *route.Node) {
+	old := p.targetsByRoute[r]
 	if old != nil && old.node == node {
 		return
 	}
 	if old != nil {
-		delete(p.followed, r)
+		delete(p.targetsByRoute, r)
 		p.targets.Delete(old.node)
 		p.unchecked.Delete(old.node)
 		old.retire()
@@ -109,15 +112,15 @@ func (p *Proxy) follow(r fsm.JVMRoute, node *route.Node) {
 		p.stats.hour.Leave(string(r))
 	} else {
 		t := p.newTarget(node, p.stats.hour.Worker(string(r)))
-		p.followed[r] = t
+		p.targetsByRoute[r] = t
 		p.targets.Store(node, t)
 		p.unchecked.Store(node, t)
 		t.health.Watch()
 	}
 }
 
-// target returns what this replica keeps of a node of a table. A node that was removed a moment ago
-// gets a target of its own, for the exchange that still uses it.
+// target returns this replica's state for n. If n has just been removed, it returns a new, retired
+// target for the exchange that still uses n.
 func (p *Proxy) target(n *route.Node) *target {
 	if t, ok := p.targets.Load(n); ok {
 		return t.(*target)
@@ -127,7 +130,7 @@ func (p *Proxy) target(n *route.Node) *target {
 	return t
 }
 
-// targetOf returns the target of a route, nil if it is unknown or removed.
+// targetOf returns the target for r, or nil if the worker is not registered.
 func (p *Proxy) targetOf(r fsm.JVMRoute) *target {
 	n := p.table.Load().Node(string(r))
 	if n == nil {
@@ -136,7 +139,7 @@ func (p *Proxy) targetOf(r fsm.JVMRoute) *target {
 	return p.target(n)
 }
 
-// InFlight counts this replica's requests in flight for a context of a worker.
+// InFlight returns the number of this replica's requests in flight for a context of a worker.
 func (p *Proxy) InFlight(r fsm.JVMRoute, path fsm.Path) int {
 	return int(p.table.Load().InFlight(r, path))
 }
@@ -147,10 +150,10 @@ type InFlight = route.InFlight
 // InFlightAll lists the contexts that have requests in flight on this replica.
 func (p *Proxy) InFlightAll() []InFlight { return p.table.Load().InFlightAll() }
 
-// Draining is what this replica still does for a worker that an operator drains or
-// holds, or for an application.
+// Draining describes this replica's remaining traffic to a worker or application that an operator
+// has drained or put on hold.
 type Draining = route.Draining
 
-// Draining lists the workers and applications that operators have taken out of service, by the table
-// that routes now.
+// Draining lists the workers and applications that operators have taken out of service, according
+// to the current routing table.
 func (p *Proxy) Draining() []Draining { return p.table.Load().Draining(time.Since(p.born)) }

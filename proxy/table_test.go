@@ -56,7 +56,7 @@ func TestSpread(t *testing.T) {
 	r.apply(fsm.Command{Op: fsm.OpStop, Route: "w1", Whole: true}, fsm.Command{Op: fsm.OpRemove, Route: "w2", Whole: true})
 	r.get("/").want(t, 200, "w3")
 	r.load("w3", -1)
-	r.get("/").want(t, 503, sayNoWorker)
+	r.get("/").want(t, 503, msgNoWorker)
 	if c := r.Counters("w2"); c != (Counters{}) {
 		t.Errorf("of a removed worker: %+v", c)
 	}
@@ -85,7 +85,7 @@ func TestWaitWorker(t *testing.T) {
 	r.register("w1", w, func(n *fsm.NodeConfig) { n.WaitWorker = 1 })
 	r.load("w1", -1)
 	began = time.Now()
-	r.get("/").want(t, 503, sayNoWorker)
+	r.get("/").want(t, 503, msgNoWorker)
 	if took := time.Since(began); took < 900*time.Millisecond {
 		t.Errorf("waited %s", took)
 	}
@@ -162,7 +162,7 @@ func TestReset(t *testing.T) {
 	}
 	r.get("/").want(t, 200, "w1")
 	r.Reset(1, fsm.New())
-	r.get("/").want(t, 404, sayNothing)
+	r.get("/").want(t, 404, msgNoContext)
 	r.Reset(1, r.state)
 	r.get("/").want(t, 200, "w1")
 }
@@ -232,7 +232,7 @@ func TestInFlight(t *testing.T) {
 	if n := r.InFlight("w1", "/"); n != 3 {
 		t.Errorf("%d in flight after STOP", n)
 	}
-	r.get("/").want(t, 503, sayNoWorker)
+	r.get("/").want(t, 503, msgNoWorker)
 	close(release)
 	for _, c := range clients {
 		c.read("GET").want(t, 200, "w1")

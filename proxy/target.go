@@ -15,32 +15,32 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// target is what this replica keeps of one node: its connections, whether it is reachable, and what
-// was sent to it. It lives as long as the node.
+// A target is this replica's local state for one worker: its connections, health and counters. It
+// lives as long as the worker's route.Node.
 type target struct {
-	node    *route.Node
-	health  *health.Worker
-	hour    *hour.Worker // its answers
-	retired atomic.Bool  // no table has the node any more
-	current atomic.Pointer[upstream]
-	mu      sync.Mutex   // held while current is replaced
-	circled atomic.Int64 // when the log last said that a request to it goes in a circle, Unix s
+	node       *route.Node
+	health     *health.Worker
+	hour       *hour.Worker // its response counters
+	retired    atomic.Bool  // the node has been removed from the table
+	current    atomic.Pointer[upstream]
+	mu         sync.Mutex   // held while current is replaced
+	loopLogged atomic.Int64 // when a proxy loop was last logged, in Unix seconds
 
 	saturation saturation
 
-	registered int64 // node.Record().Since when its name was last looked up for that; guarded by Proxy.mu
+	registered int64 // node.Record().Since at the last host name lookup; guarded by Proxy.mu
 
 	sent, received atomic.Int64  // bytes
-	answers        atomic.Uint64 // how many durations are summed
-	duration       atomic.Int64  // ns
+	responses      atomic.Uint64 // the number of responses summed in duration
+	duration       atomic.Int64  // nanoseconds
 }
 
 func (p *Proxy) newTarget(n *route.Node, h *hour.Worker) *target {
 	return &target{node: n, health: p.health.Worker(n), hour: h}
 }
 
-// upstream returns the connections to where the node listens now. If its address or its times have
-// changed, they are new ones.
+// upstream returns the connection pool for the worker's current configuration. If its address or
+// timeouts have changed, upstream replaces the pool and closes the old one.
 func (p *Proxy) upstream(t *target) *upstream {
 	record := t.node.Record()
 	config := &record.Config
@@ -49,7 +49,7 @@ func (p *Proxy) upstream(t *target) *upstream {
 			return u
 		}
 		if u.config == *config {
-			u.seen.Store(record) // a write for each change, none for each request
+			u.seen.Store(record) // written once per change, not per request
 			return u
 		}
 	}
@@ -71,13 +71,13 @@ func (p *Proxy) upstream(t *target) *upstream {
 	return u
 }
 
-// lookUpNames looks up the host names of those routes that have registered: their workers may have been
-// started elsewhere. What another name leads to is in doubt then, because that worker may have had
-// such an address before. p.mu is held.
-func (p *Proxy) lookUpNames(routes []fsm.JVMRoute) {
+// refreshHostNames re-resolves the host names of the routes that have just registered, because
+// those workers may have moved. It then marks the other workers' addresses as doubtful, because a
+// new worker may have taken over one of them. p.mu must be held.
+func (p *Proxy) refreshHostNames(routes []fsm.JVMRoute) {
 	doubt := false
 	for _, r := range routes {
-		t := p.followed[r]
+		t := p.targetsByRoute[r]
 		if t == nil {
 			continue
 		}
@@ -89,20 +89,20 @@ func (p *Proxy) lookUpNames(routes []fsm.JVMRoute) {
 		t.eachPool((*pool.Pool).Registered)
 	}
 	if doubt {
-		for _, t := range p.followed {
+		for _, t := range p.targetsByRoute {
 			t.eachPool((*pool.Pool).Doubt)
 		}
 	}
 }
 
-// eachPool calls do with the pools of t.
+// eachPool calls do for each connection pool of t.
 func (t *target) eachPool(do func(*pool.Pool)) {
 	for u := t.current.Load(); u != nil; u = u.upgrades {
 		do(u.pool)
 	}
 }
 
-// retire closes idle connections now, and each of the others when its exchange ends.
+// retire closes the idle connections immediately, and the others when their exchanges complete.
 func (t *target) retire() {
 	t.retired.Store(true)
 	t.health.Retire()
@@ -113,7 +113,7 @@ func (t *target) retire() {
 	}
 }
 
-// Counters are what this replica knows of its traffic to a worker.
+// Counters holds this replica's traffic counters for a worker.
 type Counters struct {
 	Elected     uint64 // requests sent to it
 	Read        uint64 // bytes received from it
@@ -121,7 +121,7 @@ type Counters struct {
 	Connected   uint64 // requests in flight
 }
 
-// Counters of a worker; zeros if it is unknown.
+// Counters returns the counters of a worker, or zeros if it is unknown.
 func (p *Proxy) Counters(r fsm.JVMRoute) Counters {
 	t := p.targetOf(r)
 	if t == nil {
@@ -135,8 +135,8 @@ func (p *Proxy) Counters(r fsm.JVMRoute) Counters {
 	}
 }
 
-// Check probes a worker, and keeps the result: see [health.Worker.Check]. A worker that is not in the
-// table is an error.
+// Check runs a health check on a worker and records the result; see [health.Worker.Check]. It
+// returns an error if the worker is not registered.
 func (p *Proxy) Check(ctx context.Context, r fsm.JVMRoute) error {
 	err := errNotRegistered
 	if t := p.targetOf(r); t != nil {
@@ -150,18 +150,18 @@ func (p *Proxy) Check(ctx context.Context, r fsm.JVMRoute) error {
 
 var errNotRegistered = errors.New("not registered")
 
-// CheckAddress probes an address (ajp, http or https), and keeps nothing.
+// CheckAddress probes an ajp, http or https address without recording the result.
 func (p *Proxy) CheckAddress(ctx context.Context, scheme, host string, port int) error {
 	return p.health.CheckAddress(ctx, scheme, host, port)
 }
 
-// NeedsTLS says whether an address answers no HTTP, but speaks TLS.
+// NeedsTLS reports whether an address accepts TLS but not plain HTTP.
 func (p *Proxy) NeedsTLS(ctx context.Context, host string, port int) bool {
 	return p.health.NeedsTLS(ctx, host, port)
 }
 
-// Reachable says whether this replica can reach a worker, as far as it knows. If not, the error
-// says why. An unknown worker is not reachable.
+// Reachable reports whether this replica currently considers a worker reachable. If not, the error
+// gives the reason. An unknown worker is unreachable.
 func (p *Proxy) Reachable(r fsm.JVMRoute) (bool, error) {
 	t := p.targetOf(r)
 	if t == nil {
@@ -170,7 +170,8 @@ func (p *Proxy) Reachable(r fsm.JVMRoute) (bool, error) {
 	return t.health.Reachable()
 }
 
-// ReachableSince is when Reachable last changed. Zero: never since the worker was registered.
+// ReachableSince returns when the result of Reachable last changed, or the zero time if it has not
+// changed since the worker registered.
 func (p *Proxy) ReachableSince(r fsm.JVMRoute) time.Time {
 	t := p.targetOf(r)
 	if t == nil {
@@ -179,7 +180,8 @@ func (p *Proxy) ReachableSince(r fsm.JVMRoute) time.Time {
 	return t.health.Since()
 }
 
-// Checked says whether this replica has found out whether it can reach a worker. Ask it before Reachable.
+// Checked reports whether this replica has determined a worker's reachability. Call it before
+// Reachable.
 func (p *Proxy) Checked(r fsm.JVMRoute) bool {
 	t := p.targetOf(r)
 	return t != nil && t.health.Checked()
@@ -198,7 +200,8 @@ func (p *Proxy) Unchecked() (list []fsm.JVMRoute) {
 	return list
 }
 
-// SilentSince is when a worker last began to answer nothing, though it accepts connections. Zero: it answers.
+// SilentSince returns since when a worker has been accepting connections without responding, or the
+// zero time if it is responsive.
 func (p *Proxy) SilentSince(r fsm.JVMRoute) time.Time {
 	t := p.targetOf(r)
 	if t == nil {
@@ -207,7 +210,7 @@ func (p *Proxy) SilentSince(r fsm.JVMRoute) time.Time {
 	return t.health.SilentSince()
 }
 
-// Unreachable lists the workers that this replica cannot reach, in order of their registration.
+// Unreachable lists the workers that this replica cannot reach, in registration order.
 func (p *Proxy) Unreachable() []fsm.JVMRoute {
 	var list []fsm.JVMRoute
 	for _, n := range p.table.Load().NodesThat((*route.Node).Suspect) {

@@ -200,7 +200,7 @@ func TestTLSWorkers(t *testing.T) {
 				}
 				return
 			}
-			a.want(t, 503, sayNoWorker)
+			a.want(t, 503, msgNoWorker)
 			if err == nil || !strings.Contains(err.Error(), c.problem) {
 				t.Errorf("%v, want %q", err, c.problem)
 			}

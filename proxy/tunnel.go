@@ -12,16 +12,16 @@ import (
 	"github.com/quorate/quorate/proxy/wire"
 )
 
-// upgradeOf returns the protocol of an upgrade that a request asks for and may have. "" means a
-// plain request: the request has a body, is not HTTP/1.1, or names no protocol of
+// allowedUpgrade returns the protocol to which the request may upgrade, or "" to treat it as an
+// ordinary request. An upgrade requires HTTP/1.1, no body, and a protocol listed in
 // upstream.upgrade.protocols. h2c, HTTP and TLS are never allowed.
-func (p *Proxy) upgradeOf(x *exchange) string {
+func (p *Proxy) allowedUpgrade(x *exchange) string {
 	r := &x.req
 	if r.Upgrade.Len() == 0 || r.UpgradeBad || r.Length != 0 || r.Minor == 0 {
 		return ""
 	}
-	token := view(r.Upgrade.Of(x.in))
-	for i := range len(token) { // one token, perhaps with a version
+	token := view(r.Upgrade.Of(x.clientBuf))
+	for i := range len(token) { // a single token, optionally with a version
 		if c := token[i]; !isAlnum(c) && strings.IndexByte("!#$%&'*+-.^_`|~/", c) < 0 {
 			return ""
 		}
@@ -30,69 +30,69 @@ func (p *Proxy) upgradeOf(x *exchange) string {
 	if strings.EqualFold(name, "h2c") || strings.EqualFold(name, "http") || strings.EqualFold(name, "tls") {
 		return ""
 	}
-	for _, allowed := range p.c.Upstream.Upgrade.Protocols {
+	for _, allowed := range p.cfg.Upstream.Upgrade.Protocols {
 		if allowed == "*" || strings.EqualFold(allowed, token) {
 			return token
 		}
 	}
-	x.restricted(restrictUpgrade, token)
+	x.reportRestriction(restrictUpgrade, token)
 	return ""
 }
 
-// tunnel carries bytes both ways after a 101. It ends when both sides have closed, when one of them
-// breaks, after upstream.upgrade.idle_timeout, or when this replica stops. Until then the request
-// is in flight.
-func (p *Proxy) tunnel(x *exchange, w *waiting) {
-	c, head := w.c, w.head
+// runTunnel copies bytes in both directions after a 101 response. It returns when both ends have
+// closed, either end fails, upstream.upgrade.idle_timeout expires, or this replica shuts down. The
+// request counts as in flight until then.
+func (p *Proxy) runTunnel(x *exchange, w *roundTrip) {
+	c, head := w.c, w.headerLen
 	x.beginStream()
 	x.tunnelled, x.closing = true, true
-	client, tcp := x.down.switches(&x.resp, x.changed(&x.resp, x.up, w.u))
-	x.out = append(x.out, x.up[head:x.upN]...)
-	x.sent += int64(x.upN - head)
-	tcp.SetKeepAlive(true) // otherwise a client that vanished would keep the tunnel open for ever
+	client, tcp := x.downstream.switchProtocols(&x.resp, x.rewriteResponse(&x.resp, x.upstreamBuf, w.u))
+	x.out = append(x.out, x.upstreamBuf[head:x.upstreamBufLen]...)
+	x.sent += int64(x.upstreamBufLen - head)
+	tcp.SetKeepAlive(true) // detects a client that has vanished
 	p.stats.upgraded.Add(1)
 	defer p.stats.upgraded.Add(-1)
 	if _, err := client.Write(x.out); err != nil {
 		x.closedBy, x.cause = "client", err
 		return
 	}
-	behind := x.in[x.body.raw:x.n] // the client sent them without waiting for the 101
+	behind := x.clientBuf[x.body.raw:x.clientBufLen] // sent by the client without waiting for the 101
 	if len(behind) > 0 {
 		if _, err := c.Write(behind); err != nil {
 			x.closedBy, x.cause = "worker", err
 			return
 		}
 	}
-	t := &tunnel{p: p, client: client, worker: c.Conn, idle: p.c.Upstream.Upgrade.IdleTimeout, lost: w.u.lost}
+	t := &tunnel{p: p, client: client, worker: c.Conn, idle: p.cfg.Upstream.Upgrade.IdleTimeout, hostTimeout: w.u.hostTimeout}
 	t.started = x.start
 	if strings.EqualFold(x.upgrade, "websocket") {
 		t.frames = new(frameScanner)
-		t.frames.scan(x.up[head:x.upN], false)
+		t.frames.scan(x.upstreamBuf[head:x.upstreamBufLen], false)
 	}
-	t.moved()
-	for _, c := range []side{client, c.Conn} {
-		c.SetReadDeadline(time.Time{}) // the deadline of the request
+	t.recordActivity()
+	for _, c := range []tunnelEnd{client, c.Conn} {
+		c.SetReadDeadline(time.Time{}) // clear the request's deadline
 	}
 	p.tunnels.add(t)
 	defer p.tunnels.remove(t)
-	x.returnBuffers()
-	if p.isCut() {
+	x.releaseBuffers()
+	if p.isAborting() {
 		return
 	}
 	if p.streamMustClose(t.started) {
 		t.goAway()
 	}
 	var wg sync.WaitGroup
-	wg.Go(func() { t.carry(c.Conn, client, nil) })
-	x.sent += t.carry(client, c.Conn, t.frames)
+	wg.Go(func() { t.copyOneWay(c.Conn, client, nil) })
+	x.sent += t.copyOneWay(client, c.Conn, t.frames)
 	wg.Wait()
 	if t.goingAway() {
 		x.closedBy = "quorate"
 	}
 }
 
-// side is one end of a tunnel: a connection, or a stream of HTTP/2.
-type side interface {
+// A tunnelEnd is one end of a tunnel: a connection or an HTTP/2 stream.
+type tunnelEnd interface {
 	ReadIdle(wire.Buffers) (int, error)
 	Write([]byte) (int, error)
 	CloseWrite() error
@@ -101,40 +101,41 @@ type side interface {
 	Lost(time.Duration) bool
 }
 
-// tunnel is a pair of sides that are no longer read as HTTP.
+// A tunnel joins a client and a worker after a protocol upgrade.
 type tunnel struct {
-	p        *Proxy
-	client   side
-	worker   *wire.Conn
-	started  time.Time     // of the request
-	frames   *frameScanner // of the worker's output; nil if the protocol is not WebSocket
-	deadline atomic.Int64  // when sweep aborts the tunnel, as time since Proxy.born; 0 until goAway
-	idle     time.Duration // closed after so long without a byte in either direction; 0: never
-	lost     time.Duration // the worker's host is lost after so long
-	last     atomic.Int64  // when the last bytes came, Unix ns
-	over     atomic.Bool
+	p            *Proxy
+	client       tunnelEnd
+	worker       *wire.Conn
+	started      time.Time     // the start of the request
+	frames       *frameScanner // of the worker's output; nil if the protocol is not WebSocket
+	deadline     atomic.Int64  // when sweep aborts the tunnel, as time since Proxy.born; 0 until goAway
+	idle         time.Duration // the idle timeout; 0 disables it
+	hostTimeout  time.Duration // see upstream.hostTimeout
+	lastActivity atomic.Int64  // when data last arrived, in Unix nanoseconds
+	aborted      atomic.Bool
 }
 
-// end breaks off both directions.
-func (t *tunnel) end() {
-	t.over.Store(true)
+// abort interrupts both directions.
+func (t *tunnel) abort() {
+	t.aborted.Store(true)
 	t.client.Interrupt()
 	t.worker.Interrupt()
 }
 
-// carry copies one direction. An orderly end is passed on as one. Anything else ends both
-// directions. frames is nil except for the direction from a WebSocket worker to its client.
-func (t *tunnel) carry(to, from side, frames *frameScanner) (moved int64) {
-	var b lent
+// copyOneWay copies one direction and returns the number of bytes. It propagates EOF as a
+// half-close, and aborts the tunnel on any error. frames is nil except for the direction from a
+// WebSocket worker to its client.
+func (t *tunnel) copyOneWay(to, from tunnelEnd, frames *frameScanner) (moved int64) {
+	var b pooledBuffer
 	for {
 		if frames != nil && t.goingAway() && !t.sendClose() {
-			t.end()
+			t.abort()
 			return moved
 		}
-		t.arm(from)
+		t.setIdleDeadline(from)
 		n, err := from.ReadIdle(&b)
 		if n > 0 {
-			t.moved()
+			t.recordActivity()
 			full := n == len(b.buf.up)
 			if frames != nil {
 				n = frames.scan(b.buf.up[:n], t.goingAway())
@@ -146,17 +147,17 @@ func (t *tunnel) carry(to, from side, frames *frameScanner) (moved int64) {
 			}
 			b.Give()
 			if failed != nil {
-				t.end()
+				t.abort()
 				return moved
 			}
-			if full { // a full buffer: much more is coming
+			if full { // a full buffer suggests a bulk transfer
 				k, ok, err := t.splice(to, from, frames)
 				moved += k
 				if !ok {
 					continue
 				}
 				if err != nil {
-					t.end()
+					t.abort()
 					return moved
 				}
 				to.CloseWrite()
@@ -167,105 +168,107 @@ func (t *tunnel) carry(to, from side, frames *frameScanner) (moved int64) {
 		case err == nil:
 		case err == io.EOF:
 			if to.CloseWrite() != nil {
-				t.end()
+				t.abort()
 			}
 			return moved
-		case errors.Is(err, os.ErrDeadlineExceeded) && !t.over.Load() && !t.tooLong():
+		case errors.Is(err, os.ErrDeadlineExceeded) && !t.aborted.Load() && !t.idleTimedOut():
 		default:
-			t.end()
+			t.abort()
 			return moved
 		}
 	}
 }
 
-// lent is a buffer that is held only while there are bytes in it. It is a wire.Buffers.
-type lent struct{ buf *ioBuffers }
+// A pooledBuffer implements wire.Buffers. It holds a buffer only while there is data in it, so an
+// idle tunnel holds none.
+type pooledBuffer struct{ buf *ioBuffers }
 
-func (l *lent) Take() []byte {
+func (l *pooledBuffer) Take() []byte {
 	if l.buf == nil {
-		l.buf = buffers.Get().(*ioBuffers)
+		l.buf = ioBufferPool.Get().(*ioBuffers)
 	}
 	return l.buf.up
 }
 
-func (l *lent) Give() {
+func (l *pooledBuffer) Give() {
 	if l.buf != nil {
-		buffers.Put(l.buf)
+		ioBufferPool.Put(l.buf)
 		l.buf = nil
 	}
 }
 
-// splice lets the kernel move all that comes, until the end. ok is false if it cannot, or when
-// nothing comes for a while. An error breaks the tunnel. With frames it moves only the payload of the
-// current frame, because the scanner must see every frame header.
-func (t *tunnel) splice(to, from side, frames *frameScanner) (moved int64, ok bool, err error) {
+// splice moves data with splice(2) until EOF or an error, which is fatal to the tunnel. ok is false
+// if the caller should resume copying, because splicing is unsupported or the data has paused. If
+// frames is set, splice moves only the current frame's payload, because the scanner must see every
+// frame header.
+func (t *tunnel) splice(to, from tunnelEnd, frames *frameScanner) (moved int64, ok bool, err error) {
 	in, isConn := from.(*wire.Conn)
 	out, areConns := to.(*wire.Conn)
 	if !isConn || !areConns {
 		return 0, false, nil
 	}
 	for {
-		limit := int64(spliceMost)
+		limit := int64(maxSplice)
 		if frames != nil {
-			limit = int64(min(frames.payload, spliceMost))
+			limit = int64(min(frames.payload, maxSplice))
 		}
-		if limit < spliceLeast {
+		if limit < minSplice {
 			from.SetReadDeadline(time.Time{})
 			return moved, false, nil
 		}
-		from.SetReadDeadline(time.Now().Add(sliceLeast))
+		from.SetReadDeadline(time.Now().Add(minPollInterval))
 		n, ok, lost, err := in.Splice(out, limit)
 		moved += n
 		if frames != nil {
 			frames.payload -= uint64(n)
 		}
 		if n > 0 {
-			t.moved()
+			t.recordActivity()
 		}
 		switch {
 		case !ok:
 			from.SetReadDeadline(time.Time{})
 			return moved, false, nil
-		case lost: // bytes in the pipe are lost, so nothing may follow them
+		case lost: // bytes in the pipe were lost, so the stream cannot continue
 			return moved, true, err
-		case t.over.Load():
-			return moved, true, errCut
+		case t.aborted.Load():
+			return moved, true, errAborted
 		case err == nil && n == limit:
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			from.SetReadDeadline(time.Time{})
-			return moved, false, nil // nothing comes, and other connections need the pipe
+			return moved, false, nil // idle: release the pipe for other connections
 		default:
 			return moved, true, err
 		}
 	}
 }
 
-// arm sets the deadline of a read by the time that the tunnel may be idle. Without such a time
-// there is no deadline to set for each message.
-func (t *tunnel) arm(c side) {
+// setIdleDeadline sets the read deadline of c from the idle timeout. Without an idle timeout it
+// does nothing, which saves a timer update per message.
+func (t *tunnel) setIdleDeadline(c tunnelEnd) {
 	if t.idle > 0 {
-		c.SetReadDeadline(time.Unix(0, t.last.Load()).Add(t.idle))
+		c.SetReadDeadline(time.Unix(0, t.lastActivity.Load()).Add(t.idle))
 	}
 }
 
-// moved notes that bytes came.
-func (t *tunnel) moved() {
+// recordActivity restarts the idle timeout.
+func (t *tunnel) recordActivity() {
 	if t.idle > 0 {
-		t.last.Store(time.Now().UnixNano())
+		t.lastActivity.Store(time.Now().UnixNano())
 	}
 }
 
-func (t *tunnel) tooLong() bool {
-	return t.idle > 0 && time.Since(time.Unix(0, t.last.Load())) >= t.idle
+func (t *tunnel) idleTimedOut() bool {
+	return t.idle > 0 && time.Since(time.Unix(0, t.lastActivity.Load())) >= t.idle
 }
 
-// tunnels are all that are open.
-type tunnels struct {
+// tunnelSet is the set of open tunnels.
+type tunnelSet struct {
 	mu   sync.Mutex
 	open map[*tunnel]struct{}
 }
 
-func (l *tunnels) add(t *tunnel) {
+func (l *tunnelSet) add(t *tunnel) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.open == nil {
@@ -274,30 +277,30 @@ func (l *tunnels) add(t *tunnel) {
 	l.open[t] = struct{}{}
 }
 
-func (l *tunnels) remove(t *tunnel) {
+func (l *tunnelSet) remove(t *tunnel) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.open, t)
 }
 
-// sweep is called once a second. It ends the tunnels whose client or worker is on a host that cannot
-// be reached any more. As long as there are bytes to send, TCP's keep-alive does not look.
-// It also aborts tunnels that are still open at the deadline set by goAway.
-func (l *tunnels) sweep(client time.Duration) {
+// sweep is called once a second. It aborts the tunnels whose client or worker host has become
+// unreachable, which TCP keep-alive does not detect while data is unacknowledged. It also aborts
+// tunnels that are still open at the deadline set by goAway.
+func (l *tunnelSet) sweep(client time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for t := range l.open {
-		if t.overdue() || t.worker.Lost(t.lost) || client > 0 && t.client.Lost(client) {
-			t.end()
+		if t.isOverdue() || t.worker.Lost(t.hostTimeout) || client > 0 && t.client.Lost(client) {
+			t.abort()
 		}
 	}
 }
 
-// end breaks off all tunnels.
-func (l *tunnels) end() {
+// abortAll aborts every open tunnel.
+func (l *tunnelSet) abortAll() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for t := range l.open {
-		t.end()
+		t.abort()
 	}
 }

@@ -14,39 +14,39 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// nameTime is how often host names are looked up.
-const nameTime = 30 * time.Second
+// dnsTTL is how long a worker's resolved host name is cached.
+const dnsTTL = 30 * time.Second
 
-// upstream holds the connections to one address of one node.
+// An upstream holds the connection pool and timeouts for one address of one worker.
 type upstream struct {
-	node      *route.Node
-	config    fsm.NodeConfig
-	seen      atomic.Pointer[fsm.Node] // the last record that was found to say the same as config
-	address   string
-	pool      *pool.Pool
-	timeout   time.Duration // between two reads of an answer
-	lost      time.Duration // its host is lost when it has acknowledged nothing for so long
-	headBytes int           // longest head of an answer
-	ajp       bool
-	sni       bool      // the TLS server name follows each request's Host header
-	upgrades  *upstream // for a node of type ajp: where requests for an upgrade go; nil: nowhere else
-	beside    bool      // this upstream is one of those
+	node               *route.Node
+	config             fsm.NodeConfig
+	seen               atomic.Pointer[fsm.Node] // the latest record known to match config
+	address            string
+	pool               *pool.Pool
+	timeout            time.Duration // between two reads of a response
+	hostTimeout        time.Duration // the host is unreachable if data stays unacknowledged this long
+	maxHeaderBytes     int           // the limit on response headers
+	ajp                bool
+	sni                bool      // the TLS server name follows each request's Host header
+	upgrades           *upstream // an AJP worker's HTTP connector for upgrades, if any
+	isUpgradeConnector bool      // this upstream is such a connector
 
-	long atomic.Int64 // when the log last said that an answer is too long
+	excessBodyLogged atomic.Int64 // when logExcessBody last logged, in Unix seconds
 }
 
 func (p *Proxy) newUpstream(c fsm.NodeConfig, t *target) *upstream {
-	conf := &p.c.Upstream
+	conf := &p.cfg.Upstream
 	u := &upstream{
-		node:      t.node,
-		config:    c,
-		address:   health.Address(c.Host, c.Port),
-		timeout:   conf.responseTimeout(&c),
-		lost:      lostAfter,
-		headBytes: int(conf.MaxResponseHeaderBytes),
+		node:           t.node,
+		config:         c,
+		address:        health.Address(c.Host, c.Port),
+		timeout:        conf.responseTimeout(&c),
+		hostTimeout:    defaultHostTimeout,
+		maxHeaderBytes: int(conf.MaxResponseHeaderBytes),
 	}
 	if c.Ping > 0 {
-		u.lost = milliseconds(c.Ping)
+		u.hostTimeout = milliseconds(c.Ping)
 	}
 	idle := c.Smax
 	if idle < 0 {
@@ -64,7 +64,7 @@ func (p *Proxy) newUpstream(c fsm.NodeConfig, t *target) *upstream {
 		MaxIdle:        idle,
 		IdleTimeout:    milliseconds(c.TTL),
 		ConnectTimeout: conf.connectTimeout(&c),
-		DNSTTL:         nameTime,
+		DNSTTL:         dnsTTL,
 		Lookup:         p.lookup,
 		WriteTimeout:   u.timeout,
 		Sent:           &t.sent,
@@ -79,11 +79,11 @@ func (p *Proxy) newUpstream(c fsm.NodeConfig, t *target) *upstream {
 	}
 	if c.Type == "ajp" {
 		u.ajp = true
-		pc.DefaultIdle = ajpIdle
+		pc.DefaultIdle = ajpIdleTimeout
 		if beside, ok := p.connectors[t.node.Route]; ok {
 			c.Type, c.Host, c.Port = beside.Type, beside.Host, beside.Port
 			u.upgrades = p.newUpstream(c, t)
-			u.upgrades.beside = true
+			u.upgrades.isUpgradeConnector = true
 		}
 	}
 	u.pool = pool.New(pc)
@@ -94,12 +94,12 @@ func (p *Proxy) newUpstream(c fsm.NodeConfig, t *target) *upstream {
 // because blocking connectors (Tomcat 6 and 7) dedicate a thread to every open connection of every replica.
 const defaultMaxIdle = 8
 
-// lostAfter is for a worker that names no ping.
-const lostAfter = 10 * time.Second
+// defaultHostTimeout is the hostTimeout of a worker that registers no ping.
+const defaultHostTimeout = 10 * time.Second
 
-// ajpIdle is the longest time that a connection to a worker of AJP is idle. Such a worker never
-// says when it closes one; WildFly does after 60 s.
-const ajpIdle = 50 * time.Second
+// ajpIdleTimeout is the longest time that an AJP connection stays idle. AJP has no way to announce
+// a keep-alive timeout, and WildFly closes connections after 60 s.
+const ajpIdleTimeout = 50 * time.Second
 
 func (u *upstream) close() {
 	u.pool.Close()
@@ -115,7 +115,7 @@ func (u *upstream) sweep(now time.Time) {
 	}
 }
 
-// wait returns when all dials and look-ups have ended that close has cancelled.
+// wait blocks until the dials and DNS lookups that close cancelled have returned.
 func (u *upstream) wait() {
 	u.pool.Wait()
 	if u.upgrades != nil {
@@ -123,19 +123,21 @@ func (u *upstream) wait() {
 	}
 }
 
-// upstreamFor returns the connections that a request is sent on. AJP has no upgrades.
+// upstreamFor returns the upstream for the request. AJP does not support upgrades, so they go to
+// the worker's HTTP connector if one is configured.
 func (p *Proxy) upstreamFor(x *exchange, t *target) *upstream {
 	u := p.upstream(t)
 	if u.upgrades != nil && x.upgrade != "" {
 		return u.upgrades
 	}
 	if u.ajp && x.upgrade != "" {
-		x.restricted(restrictConnector, t.node.Route)
+		x.reportRestriction(restrictConnector, t.node.Route)
 	}
 	return u
 }
 
-// parseConnectors reads upstream.upgrade.connectors: http://host:port for each worker.
+// parseConnectors parses upstream.upgrade.connectors, which maps workers to URLs of the form
+// http://host:port.
 func parseConnectors(list map[string]string) (map[string]fsm.NodeConfig, error) {
 	all := make(map[string]fsm.NodeConfig, len(list))
 	for worker, at := range list {
@@ -152,13 +154,14 @@ func parseConnectors(list map[string]string) (map[string]fsm.NodeConfig, error) 
 	return all, nil
 }
 
-// connectTimeout is how long a connection to a worker may take.
+// connectTimeout returns the timeout for connecting to a worker.
 func (u *Upstream) connectTimeout(c *fsm.NodeConfig) time.Duration {
-	return shorter(u.ConnectTimeout, milliseconds(c.Ping))
+	return shorterTimeout(u.ConnectTimeout, milliseconds(c.Ping))
 }
 
-// responseTimeout is how long a worker may be silent: as configured, else Timeout of its CONFIG, else the
-// default. That of a fixed worker is configured, too, and for it alone.
+// responseTimeout returns the longest wait for data from a worker. In order of precedence, that is
+// a static worker's own timeout, the configured ResponseTimeout, the Timeout of the worker's CONFIG
+// message, or the default.
 func (u *Upstream) responseTimeout(c *fsm.NodeConfig) time.Duration {
 	switch {
 	case c.Fixed && c.Timeout > 0:
@@ -173,8 +176,8 @@ func (u *Upstream) responseTimeout(c *fsm.NodeConfig) time.Duration {
 
 func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 
-// shorter is the smaller one of two durations. 0 means none.
-func shorter(a, b time.Duration) time.Duration {
+// shorterTimeout returns the shorter of two timeouts, where 0 means no timeout.
+func shorterTimeout(a, b time.Duration) time.Duration {
 	if a <= 0 || b > 0 && b < a {
 		return b
 	}

@@ -79,7 +79,7 @@ func TestBusyIsNotVanished(t *testing.T) {
 	first := dial(t, r.addr)
 	first.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
 	wait(t, arrived, "the first request is there")
-	r.get("/").want(t, 503, sayNoWorker)
+	r.get("/").want(t, 503, msgNoWorker)
 	if n := w.connections(); n != 2 {
 		t.Errorf("%d connections, want that of the request and that of the look", n)
 	}

@@ -2,18 +2,18 @@ package proxy
 
 import "sync"
 
-// signalAlive calls Config.Alive. First it takes each lock once that requests or changes of the
-// table may wait for. If one of them is never released, the calls end, and systemd's watchdog
-// restarts the process.
+// signalAlive calls Config.Alive after acquiring and releasing each lock on which requests or table
+// updates can block. If one of them is deadlocked, the calls stop, and systemd's watchdog restarts
+// the process.
 func (p *Proxy) signalAlive() {
-	if p.c.Alive == nil {
+	if p.cfg.Alive == nil {
 		return
 	}
 	lockOnce(&p.mu)
 	for _, l := range p.listeners {
 		lockOnce(&l.mu)
 	}
-	p.c.Alive()
+	p.cfg.Alive()
 }
 
 func lockOnce(m *sync.Mutex) {

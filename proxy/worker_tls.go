@@ -17,7 +17,7 @@ func (x *exchange) serverName(u *upstream) string {
 	}
 	host := x.hostFor(u)
 	if changes := x.matched.Request; len(changes) > 0 {
-		v := x.values()
+		v := x.templateValues()
 		host = cmp.Or(changes.Value("Host", &v), host)
 	}
 	return dnsName(forwarded.HostOf(host))
@@ -46,7 +46,7 @@ func dnsName(host string) string {
 // handshake if declared accepts it. Clients choose that name, so it must not be trusted on its own: any
 // certificate holder could impersonate the worker. declared can be nil.
 func (p *Proxy) workerTLS(host string, declared func(name string) bool) *tls.Config {
-	c := &p.c.Upstream.TLS
+	c := &p.cfg.Upstream.TLS
 	defaultName := cmp.Or(c.ServerName, strings.Trim(host, "[]"))
 	conf := &tls.Config{
 		ServerName:         defaultName,
@@ -82,7 +82,7 @@ func (p *Proxy) workerTLS(host string, declared func(name string) bool) *tls.Con
 // configuration or from the worker's registration, so a certificate for it is accepted.
 func (p *Proxy) virtualHostTLS(host, name string) *tls.Config {
 	conf := p.workerTLS(host, func(string) bool { return true })
-	if p.c.Upstream.TLS.ServerName == "" {
+	if p.cfg.Upstream.TLS.ServerName == "" {
 		conf.ServerName = cmp.Or(dnsName(name), conf.ServerName)
 	}
 	return conf

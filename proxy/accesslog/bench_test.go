@@ -100,16 +100,16 @@ func BenchmarkWrite(b *testing.B) {
 
 func BenchmarkFormat(b *testing.B) {
 	r := usual()
-	var n line
+	var n formatter
 	b.Run("json", func(b *testing.B) {
 		for b.Loop() {
-			n.json(&r, nil)
+			n.formatJSON(&r, nil)
 		}
 		b.SetBytes(int64(len(n.b)))
 	})
 	b.Run("text", func(b *testing.B) {
 		for b.Loop() {
-			n.text(&r, nil)
+			n.formatText(&r, nil)
 		}
 	})
 }

@@ -1,12 +1,12 @@
-// Package accesslog writes one line for each request, without a request ever waiting
-// for the line.
+// Package accesslog writes the access log: one line per request, without ever blocking the request.
 //
-// Formatting is done here, and the rest by package internal/base/logwriter. A line reaches the output
-// within 100 ms, or when a buffer is full. Lines stand in the order in which their requests ended.
+// This package formats the lines, and package internal/base/logwriter buffers and writes them. A
+// line reaches the output within 100 ms, or earlier if a buffer fills up. Lines appear in the order
+// in which their requests completed.
 //
 // # JSON
 //
-// One object a line, its keys in this order:
+// Each line is one object, with its keys in this order:
 //
 //	{"time":"2026-11-24T21:09:40.123456Z","listener":"0.0.0.0:8080","client":"10.0.0.7",
 //	"host":"shop.example","method":"GET","path":"/cart","query":"id=1","protocol":"HTTP/1.1",
@@ -15,44 +15,43 @@
 //	"worker":"app-1","route_wanted":"app-4","route_changed":true,"attempts":1,
 //	"closed_by":"client","index":8412,"request_id":"01JDG7","error":"..."}
 //
-// time is when the request began, UTC, with microseconds; durations are seconds with
-// microseconds, cut off. A string without a value and a duration that was not measured
-// are left out: no "" and no null. Numbers and route_changed are always there, 0 and
-// false included, so that they can be summed and filtered without a default.
-// What Config.Fields asks for comes last: user_agent, referer and the other extras.
+// time is the start of the request in UTC, and durations are in seconds; both are truncated to
+// microseconds. Empty strings and durations that were not measured are omitted, so "" and null
+// never appear. Numbers and route_changed are always present, even if 0 or false, so that they can
+// be summed and filtered without a default. The optional fields of Config.Fields, such as
+// user_agent and referer, come last.
 //
-// Every line is valid JSON in valid UTF-8, whatever a client sent: a byte that is no
-// UTF-8 becomes U+FFFD; control characters, DEL and U+0080 to U+009F are escaped, so
-// that a log shown on a terminal cannot command it. Everything else stands as it is.
+// Every line is valid JSON and valid UTF-8, whatever the client sent. An invalid byte becomes
+// U+FFFD. Control characters, DEL, U+0080 to U+009F and bidirectional controls are escaped, so that
+// a log cannot inject commands into a terminal. All other characters are written unchanged.
 //
 // # Text
 //
-// For people at a terminal; what is unusual follows in brackets:
+// The text format is human-readable. Anything unusual about a request follows in parentheses:
 //
 //	2026-11-24T21:09:40.123Z 10.0.0.7 GET shop.example/cart?id=1 200 14.2 KiB 38ms app-1
-//	2026-11-24T21:09:41.007Z 10.0.0.7 GET shop.example/ 502 51 B 3.0s app-2 (moved from app-4, 2 attempts, closed by worker, read answer: EOF, request 01JDG7)
+//	2026-11-24T21:09:41.007Z 10.0.0.7 GET shop.example/ 502 51 B 3.0s app-2 (moved from app-4, 2 attempts, closed by worker, read response: EOF, request 01JDG7)
 //
-// A hyphen stands for what is missing. Strings are escaped as in JSON.
+// A missing value is written as a hyphen. Strings are escaped as in JSON.
 //
 // # httpd
 //
-// Lines for programs that read those of httpd, see the method httpd:
+// The formats common, combined and vhost_combined are for tools that parse Apache httpd's logs:
 //
 //	10.0.0.7 - - [24/Nov/2026:21:09:40 +0000] "GET /cart?id=1 HTTP/1.1" 200 14512 "https://shop.example/" "Mozilla/5.0"
 //
 // # Sampling
 //
-// Config.Sample is the share of requests that get a line, each drawn by itself. An
-// answer of 500 and above, or a record with an error, always gets one: whoever saves
-// disk does not mean the failures. So counts come from the metrics, not from a sampled
-// log.
+// Config.Sample is the probability that a request is logged. Requests with a status of 500 or
+// above, or with an error, are always logged. A sampled log is therefore biased: take counts from
+// the metrics.
 //
-// # When the output does not work
+// # Output errors
 //
-// A write that ends in an error is told once in the replica's log. What comes meanwhile waits in
-// the buffer, up to 4 MiB; what does not fit is dropped, counted (Dropped) and told, once a minute.
+// A failed write is reported once in the process log. New lines are buffered meanwhile, up to 4
+// MiB. Lines beyond that are dropped, counted (see Log.Dropped) and reported once a minute.
 //
-// A process that writes to standard output after its reader has gone is ended by the Go
-// runtime (package os/signal, SIGPIPE) unless main calls signal.Ignore(syscall.SIGPIPE);
-// then it is an error like others.
+// The Go runtime terminates a process that writes to standard output after the reader has exited
+// (see SIGPIPE in package os/signal). If main calls signal.Ignore(syscall.SIGPIPE), that write
+// fails like any other instead.
 package accesslog

@@ -8,40 +8,41 @@ import (
 	"unsafe"
 )
 
-// extra is a field that access_log.fields can add.
-type extra struct {
-	name  string // in JSON
-	word  string // what stands before it in a line for people
-	value func(n *line, r *Record) string
+// An optionalField is a field that access_log.fields can add to each line.
+type optionalField struct {
+	name  string // the JSON key
+	label string // precedes the value in the text format
+	value func(n *formatter, r *Record) string
 }
 
-// extras are all of them, in the order of a line.
-var extras = []extra{
-	{"user_agent", `user agent "`, func(_ *line, r *Record) string { return r.UserAgent }},
-	{"referer", `referer "`, func(_ *line, r *Record) string { return r.Referer }},
-	{"user", `user "`, (*line).user},
-	{"forwarded_for", `forwarded for "`, func(_ *line, r *Record) string { return r.ForwardedFor }},
-	{"server_name", `server name "`, func(_ *line, r *Record) string { return r.ServerName }},
-	{"tls_version", `TLS version "`, func(_ *line, r *Record) string { return r.TLSVersion }},
-	{"tls_cipher", `TLS cipher "`, func(_ *line, r *Record) string { return r.TLSCipher }},
+// optionalFields lists all optional fields in output order.
+var optionalFields = []optionalField{
+	{"user_agent", `user agent "`, func(_ *formatter, r *Record) string { return r.UserAgent }},
+	{"referer", `referer "`, func(_ *formatter, r *Record) string { return r.Referer }},
+	{"user", `user "`, (*formatter).basicAuthUser},
+	{"forwarded_for", `forwarded for "`, func(_ *formatter, r *Record) string { return r.ForwardedFor }},
+	{"server_name", `server name "`, func(_ *formatter, r *Record) string { return r.ServerName }},
+	{"tls_version", `TLS version "`, func(_ *formatter, r *Record) string { return r.TLSVersion }},
+	{"tls_cipher", `TLS cipher "`, func(_ *formatter, r *Record) string { return r.TLSCipher }},
 }
 
-// extrasOf returns those with these names.
-func extrasOf(names []string) ([]extra, error) {
+// selectOptionalFields returns the fields with the given names, in output order.
+func selectOptionalFields(names []string) ([]optionalField, error) {
 	for _, name := range names {
-		if !slices.ContainsFunc(extras, func(x extra) bool { return x.name == name }) {
+		if !slices.ContainsFunc(optionalFields, func(x optionalField) bool { return x.name == name }) {
 			var all []string
-			for _, x := range extras {
+			for _, x := range optionalFields {
 				all = append(all, x.name)
 			}
 			return nil, fmt.Errorf("access_log.fields: %s: must be one of %s", name, strings.Join(all, ", "))
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(extras), func(x extra) bool { return !slices.Contains(names, x.name) }), nil
+	return slices.DeleteFunc(slices.Clone(optionalFields), func(x optionalField) bool { return !slices.Contains(names, x.name) }), nil
 }
 
-// user is the name with which the user logs in by Basic, without the password. It is valid until the next call.
-func (n *line) user(r *Record) string {
+// basicAuthUser returns the user name from Basic authentication, without the password. The result
+// is valid until the next call.
+func (n *formatter) basicAuthUser(r *Record) string {
 	scheme, code, _ := strings.Cut(r.Authorization, " ")
 	if !strings.EqualFold(scheme, "Basic") {
 		return ""

@@ -6,14 +6,15 @@ import (
 	"time"
 )
 
-// httpd formats r as httpd's mod_log_config does:
+// formatHTTPD formats r as httpd's mod_log_config does:
 //
 //	common          %h %l %u %t "%r" %>s %b
 //	combined        common, then "%{Referer}i" "%{User-agent}i"
 //	vhost_combined  %v:%p, then combined
 //
-// %u is the user that httpd itself has let in. Here that is nobody.
-func (n *line) httpd(r *Record, format string) {
+// %u is the user that httpd itself authenticated. quorate authenticates no users, so it is always a
+// hyphen.
+func (n *formatter) formatHTTPD(r *Record, format string) {
 	b := n.b[:0]
 	if format == "vhost_combined" {
 		host := r.Host
@@ -25,7 +26,7 @@ func (n *line) httpd(r *Record, format string) {
 	}
 	b = append(appendItem(b, r.Client), " - - ["...)
 	b = n.appendSecond(b, r.Time, time.Local, "02/Jan/2006:15:04:05 -0700")
-	b = append(appendRequest(append(b, `] "`...), r), `" `...)
+	b = append(appendRequestLine(append(b, `] "`...), r), `" `...)
 	b = append(strconv.AppendInt(b, int64(r.Status), 10), ' ')
 	if r.BytesOut > 0 {
 		b = strconv.AppendInt(b, r.BytesOut, 10)
@@ -39,9 +40,9 @@ func (n *line) httpd(r *Record, format string) {
 	n.b = append(b, '\n')
 }
 
-// appendRequest appends the first line of the request. One that could not be read is what came: up to the end
-// of the line, or to a NUL, which ends a text for httpd.
-func appendRequest(b []byte, r *Record) []byte {
+// appendRequestLine appends the request line. For an unparsable request it appends the raw bytes up
+// to the end of the line or the first NUL, where httpd's C string would end.
+func appendRequestLine(b []byte, r *Record) []byte {
 	if r.Unread != "" {
 		first := strings.TrimLeft(r.Unread, "\r\n")
 		if end := strings.IndexAny(first, "\r\n\x00"); end >= 0 {
@@ -61,7 +62,7 @@ func appendRequest(b []byte, r *Record) []byte {
 	return append(append(b, ' '), r.Protocol...)
 }
 
-// appendItem appends s, or a hyphen for nothing.
+// appendItem appends s with httpd's escaping, or a hyphen if s is empty.
 func appendItem(b []byte, s string) []byte {
 	if s == "" {
 		return append(b, '-')
@@ -69,10 +70,10 @@ func appendItem(b []byte, s string) []byte {
 	return appendEscaped(b, s)
 }
 
-// appendEscaped escapes as httpd's ap_escape_logitem does: quotes, backslashes, and all that is no printable
-// ASCII.
+// appendEscaped appends s, escaping quotes, backslashes and everything but printable ASCII, as
+// httpd's ap_escape_logitem does.
 func appendEscaped(b []byte, s string) []byte {
-	from := 0 // what was not appended yet
+	from := 0 // start of the bytes not yet appended
 	for i := range len(s) {
 		c := s[i]
 		if c >= ' ' && c < 0x7f && c != '"' && c != '\\' {

@@ -6,8 +6,8 @@ import (
 )
 
 func inFormat(r Record, format string) string {
-	var n line
-	n.httpd(&r, format)
+	var n formatter
+	n.formatHTTPD(&r, format)
 	return string(n.b)
 }
 

@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// json formats r as one line of JSON.
-func (n *line) json(r *Record, more []extra) {
+// formatJSON formats r as one line of JSON.
+func (n *formatter) formatJSON(r *Record, more []optionalField) {
 	b := append(n.b[:0], `{"time":"`...)
 	b = n.appendTime(b, r.Time, 6)
 	b = append(b, '"')
@@ -37,26 +37,26 @@ func (n *line) json(r *Record, more []extra) {
 	for i := range more {
 		if v := more[i].value(n, r); v != "" {
 			b = append(append(append(b, `,"`...), more[i].name...), `":"`...)
-			b = append(escape(b, v), '"')
+			b = append(appendJSONEscaped(b, v), '"')
 		}
 	}
 	n.b = append(b, '}', '\n')
 }
 
-// appendString appends a key, which ends with the quote that opens its value, and the
-// value; nothing for an empty one.
+// appendString appends key and value, or nothing if value is empty. key must end with the opening
+// quote of the value.
 func appendString(b []byte, key, value string) []byte {
 	if value == "" {
 		return b
 	}
-	return append(escape(append(b, key...), value), '"')
+	return append(appendJSONEscaped(append(b, key...), value), '"')
 }
 
 func appendInt(b []byte, key string, value int64) []byte {
 	return strconv.AppendInt(append(b, key...), value, 10)
 }
 
-// appendSeconds appends a duration with all six digits; nothing for one below 0.
+// appendSeconds appends key and d in seconds with six decimals, or nothing if d is negative.
 func appendSeconds(b []byte, key string, d time.Duration) []byte {
 	if d < 0 {
 		return b
@@ -67,10 +67,10 @@ func appendSeconds(b []byte, key string, d time.Duration) []byte {
 
 const hex = "0123456789abcdef"
 
-// escape appends s as the inside of a JSON string that is safe to look at: see the
-// package's comment.
-func escape(b []byte, s string) []byte {
-	from := 0 // what was not appended yet
+// appendJSONEscaped appends s as the content of a JSON string that is safe to print on a terminal.
+// The package comment lists what is escaped.
+func appendJSONEscaped(b []byte, s string) []byte {
+	from := 0 // start of the bytes not yet appended
 	for i := 0; i < len(s); {
 		c := s[i]
 		if c >= ' ' && c < 0x7f && c != '"' && c != '\\' {
@@ -81,11 +81,11 @@ func escape(b []byte, s string) []byte {
 		if c >= utf8.RuneSelf {
 			var r rune
 			r, size = utf8.DecodeRuneInString(s[i:])
-			if size > 1 && r > 0x9f && !turns(r) {
+			if size > 1 && r > 0x9f && !isBidiControl(r) {
 				i += size
 				continue
 			}
-			high, c = byte(r>>8), byte(r) // U+0080 to U+009F or U+20xx, if size is not 1
+			high, c = byte(r>>8), byte(r) // U+0080 to U+009F or U+20xx, unless size is 1
 		}
 		b = append(b, s[from:i]...)
 		switch {
@@ -102,8 +102,8 @@ func escape(b []byte, s string) []byte {
 	return append(b, s[from:]...)
 }
 
-// turns says whether a rune changes the direction of the text around it, so that a
-// line reads as what it is not (Unicode UAX #9).
-func turns(r rune) bool {
+// isBidiControl reports whether r changes the direction of the surrounding text (Unicode UAX #9),
+// which could be used to disguise a log line.
+func isBidiControl(r rune) bool {
 	return r == 0x200e || r == 0x200f || r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069
 }

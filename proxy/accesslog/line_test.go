@@ -36,17 +36,17 @@ func failed() Record {
 }
 
 // both are the extras that most people want.
-var both, _ = extrasOf([]string{"referer", "user_agent"})
+var both, _ = selectOptionalFields([]string{"referer", "user_agent"})
 
-func asJSON(r Record, more []extra) string {
-	var n line
-	n.json(&r, more)
+func asJSON(r Record, more []optionalField) string {
+	var n formatter
+	n.formatJSON(&r, more)
 	return string(n.b)
 }
 
-func asText(r Record, more []extra) string {
-	var n line
-	n.text(&r, more)
+func asText(r Record, more []optionalField) string {
+	var n formatter
+	n.formatText(&r, more)
 	return string(n.b)
 }
 
@@ -58,13 +58,13 @@ func TestJSON(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		r    Record
-		more []extra
+		more []optionalField
 		want string
 	}{
 		{"usual", usual(), nil, `{"time":"2026-11-24T21:09:40.123456Z","listener":"0.0.0.0:8080","client":"10.0.0.7","host":"shop.example","method":"GET","path":"/cart/items","query":"id=1&page=2","protocol":"HTTP/1.1","status":200,"bytes_in":310,"bytes_out":14563,"duration":0.038120,"response_duration":0.036002,"balancer":"mycluster","context":"/cart","worker":"app-1","route_changed":false,"attempts":1,"index":8412,"request_id":"01JDG7Q4M8Z5W2N3R6T9X0V1B2"}`},
 		{"failed", failed(), both, `{"time":"2026-11-24T21:09:41.006456Z","listener":"0.0.0.0:8080","client":"10.0.0.7","host":"shop.example","method":"GET","path":"/cart/items","query":"id=1&page=2","protocol":"HTTP/1.1","status":502,"bytes_in":310,"bytes_out":51,"duration":3.012000,"connect_duration":0.000310,"response_duration":0.036002,"balancer":"mycluster","context":"/cart","worker":"app-1","route_wanted":"app-4","route_changed":true,"attempts":2,"closed_by":"worker","index":8412,"request_id":"01JDG7Q4M8Z5W2N3R6T9X0V1B2","error":"read answer: \"EOF\"","user_agent":"Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0","referer":"https://shop.example/"}`},
 		{"bad request", bad, both, `{"time":"1970-01-01T00:00:00.000001Z","listener":":1","client":"::1","status":400,"bytes_in":0,"bytes_out":0,"duration":0.000001,"route_changed":false,"attempts":0,"index":0,"user_agent":"\u0000\u0009\u000a\"\\\u007f` + "\uFFFDcaf\uFFFD café " + `\u0085` + "\u2028\U0001F600\uFFFD" + `","referer":"<a>&'/"}`},
-		{"all extras", secure, extras, `{"time":"2026-11-24T21:09:40.123456Z","status":200,"bytes_in":0,"bytes_out":0,"duration":0.000000,"route_changed":false,"attempts":0,"index":0,"user":"\"ops\"","forwarded_for":"10.0.0.1, 10.0.0.2","server_name":"shop.example","tls_version":"TLSv1.3","tls_cipher":"TLS_AES_128_GCM_SHA256"}`},
+		{"all extras", secure, optionalFields, `{"time":"2026-11-24T21:09:40.123456Z","status":200,"bytes_in":0,"bytes_out":0,"duration":0.000000,"route_changed":false,"attempts":0,"index":0,"user":"\"ops\"","forwarded_for":"10.0.0.1, 10.0.0.2","server_name":"shop.example","tls_version":"TLSv1.3","tls_cipher":"TLS_AES_128_GCM_SHA256"}`},
 		{"zero", Record{Time: time.Unix(1<<31, 0).In(time.FixedZone("X", 3600))}, both[:1], `{"time":"2038-01-19T03:14:08.000000Z","status":0,"bytes_in":0,"bytes_out":0,"duration":0.000000,"connect_duration":0.000000,"response_duration":0.000000,"route_changed":false,"attempts":0,"index":0}`},
 	} {
 		if got := asJSON(c.r, c.more); got != c.want+"\n" {
@@ -79,7 +79,7 @@ func TestText(t *testing.T) {
 	asked.Query, asked.RouteWanted, asked.Worker = "", "app-1", "app-1"
 	for _, c := range []struct {
 		r    Record
-		more []extra
+		more []optionalField
 		want string
 	}{
 		{usual(), nil, `2026-11-24T21:09:40.123Z 10.0.0.7 GET shop.example/cart/items?id=1&page=2 200 14.2 KiB 38ms app-1`},
@@ -112,10 +112,10 @@ func TestUnits(t *testing.T) {
 // One line's room is used for the next: nothing of the last one stays, and the second
 // is that of its own time.
 func TestRoomIsUsedAgain(t *testing.T) {
-	var n line
+	var n formatter
 	for range 2 {
 		for _, r := range []Record{usual(), failed(), {}, {Time: usual().Time.Add(time.Hour)}} {
-			n.json(&r, nil)
+			n.formatJSON(&r, nil)
 			if want := asJSON(r, nil); string(n.b) != want {
 				t.Errorf("%swant\n%s", n.b, want)
 			}

@@ -15,35 +15,43 @@ import (
 )
 
 const (
-	flushAfter = 100 * time.Millisecond // the age at which a line is written
-	longLine   = 16 << 10               // room for a line that is not kept
+	flushAfter    = 100 * time.Millisecond // the longest time that a line is buffered
+	maxPooledLine = 16 << 10               // larger line buffers are not pooled
 )
 
-// Config says where lines go and which.
+// Config specifies the destination, format and sampling of the access log.
 type Config struct {
-	Output string       // "stdout", "stderr", or the path of a file, which is made (0640) and appended to
-	Writer io.Writer    // if it is there: instead of Output; never closed or reopened
-	Format string       // "json", "text"; "auto" or "": text on a terminal, else json; "common", "combined", "vhost_combined": as httpd
-	Fields []string     // what is added to json and text: "user_agent", "referer" …, see extras
-	Sample float64      // the share of requests with a line, 0 to 1; those that failed always have one
-	Log    *slog.Logger // when the output does not work; default: discard
+	// Output is "stdout", "stderr", or the path of a file to append to. A missing file is created
+	// with mode 0640.
+	Output string
+	// Writer, if set, replaces Output. It is never closed or reopened.
+	Writer io.Writer
+	// Format is "json", "text", or one of httpd's "common", "combined" and "vhost_combined". "auto"
+	// and "" select text on a terminal and JSON otherwise.
+	Format string
+	// Fields names the optional fields to add to the JSON and text formats, such as "user_agent".
+	Fields []string
+	// Sample is the fraction of requests to log, from 0 to 1. Failed requests are always logged.
+	Sample float64
+	// Log receives output errors. By default they are discarded.
+	Log *slog.Logger
 }
 
-// Log takes records from any goroutine and writes them in Run.
+// A Log accepts records from any goroutine, and writes them while Run is running.
 type Log struct {
-	format string // of Config, but not "auto"
-	extra  []extra
-	sample float64
-	lines  sync.Pool // of *line
-	out    *logwriter.Writer
+	format     string // Config.Format, with "auto" resolved
+	fields     []optionalField
+	sample     float64
+	formatters sync.Pool // of *formatter
+	out        *logwriter.Writer
 }
 
-// Open opens the output. Its error names the key of the configuration.
+// Open validates c and opens the output. An error names the configuration key at fault.
 func Open(c Config) (*Log, error) {
 	l := &Log{format: c.Format, sample: c.Sample}
-	l.lines.New = func() any { return new(line) }
+	l.formatters.New = func() any { return new(formatter) }
 	var err error
-	if l.extra, err = extrasOf(c.Fields); err != nil {
+	if l.fields, err = selectOptionalFields(c.Fields); err != nil {
 		return nil, err
 	}
 	if !(c.Sample >= 0 && c.Sample <= 1) {
@@ -76,44 +84,43 @@ func isTerminal(w io.Writer) (yes bool) {
 	if !ok {
 		return false
 	}
-	// Not Fd(), which may change how the file is written.
+	// Avoid f.Fd, which can switch the file to blocking mode.
 	if raw, err := f.SyscallConn(); err == nil {
 		raw.Control(func(fd uintptr) { yes = term.IsTerminal(int(fd)) })
 	}
 	return yes
 }
 
-// Write takes a record, or leaves it out (sampling), or drops it (nothing is free to
-// hold it, or Run has ended). It never waits for the output and allocates nothing once
-// its buffers are there.
+// Write queues a line for r unless sampling skips it. The line is dropped if the buffer is full or
+// Run has returned. Write never blocks on the output, and does not allocate in steady state.
 func (l *Log) Write(r *Record) {
-	if l.sample < 1 && !r.trouble() && rand.Float64() >= l.sample {
+	if l.sample < 1 && !r.failed() && rand.Float64() >= l.sample {
 		return
 	}
-	// Formatting is most of the work and done outside the lock, which is held for the
-	// copy of a few hundred bytes.
-	n := l.lines.Get().(*line)
+	// Formatting is most of the work, so it happens outside the writer's lock, which is held only
+	// to copy the line.
+	n := l.formatters.Get().(*formatter)
 	switch l.format {
 	case "json":
-		n.json(r, l.extra)
+		n.formatJSON(r, l.fields)
 	case "text":
-		n.text(r, l.extra)
+		n.formatText(r, l.fields)
 	default:
-		n.httpd(r, l.format)
+		n.formatHTTPD(r, l.format)
 	}
 	l.out.Write(n.b)
-	if cap(n.b) <= longLine {
-		l.lines.Put(n)
+	if cap(n.b) <= maxPooledLine {
+		l.formatters.Put(n)
 	}
 }
 
-// Run writes until ctx ends and then what still waits, and closes the file. An output that
-// hangs holds it up for 5 s at most. The error says what could not be written at the end.
+// Run writes lines until ctx is done, then flushes the buffer and closes the file. A blocked output
+// delays it by at most 5 s. It returns an error if the final flush fails.
 func (l *Log) Run(ctx context.Context) error { return l.out.Run(ctx) }
 
-// Dropped is how many lines were not written and never will be.
+// Dropped returns the number of lines that were discarded.
 func (l *Log) Dropped() uint64 { return l.out.Dropped() }
 
-// Reopen opens the file anew, for whoever has moved the old one away: logrotate and SIGUSR1. On
-// an error the old file stays in use. Other outputs have nothing to reopen.
+// Reopen reopens the file after log rotation (SIGUSR1). If that fails, the old file stays in use.
+// Reopen does nothing for other outputs.
 func (l *Log) Reopen() error { return l.out.Reopen() }

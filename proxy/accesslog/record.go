@@ -2,51 +2,53 @@ package accesslog
 
 import "time"
 
-// Record is what is known of a request at its end. Its strings may lie in buffers that
-// are used again: Write copies what it needs.
+// A Record describes a completed request. Its strings can alias buffers that are reused, because
+// Log.Write does not retain them.
 type Record struct {
-	Time                                        time.Time // when the request began
-	Listener, Client, Host, Method, Path, Query string    // Query without the "?"
-	Protocol                                    string    // "HTTP/1.1"
-	Status                                      int       // 499: the client went before there was an answer
+	Time                                        time.Time // the start of the request
+	Listener, Client, Host, Method, Path, Query string    // Query excludes the "?"
+	Protocol                                    string    // such as "HTTP/1.1"
+	Status                                      int       // 499 if the client disconnected before the response
 	BytesIn, BytesOut                           int64
-	Duration, Connect, Response                 time.Duration // whole; of the dial; to the worker's first byte. Below 0: not measured
+	Duration, Connect, Response                 time.Duration // total, dial, time to first byte; negative if not measured
 	Balancer, Context, Worker                   string
-	RouteWanted                                 string // the route of the session the client named
-	RouteChanged                                bool   // another worker than that answered
+	RouteWanted                                 string // the route in the client's session ID
+	RouteChanged                                bool   // the session failed over to another worker
 	Attempts                                    int
-	ClosedBy                                    string // client, worker, quorate, or "": none before its time
-	Index                                       uint64 // the place in the log of the state that decided
+	ClosedBy                                    string // "client", "worker" or "quorate"; "" on normal completion
+	Index                                       uint64 // the Raft log index of the state used for routing
 	RequestID, Error                            string
 	UserAgent, Referer                          string
 
-	Target                            string // as the client sent it: path and query
-	Unread                            string // what came, if it is no request that could be read
-	Authorization, ForwardedFor       string // of the request; of Authorization only the user's name is written
-	ServerName, TLSVersion, TLSCipher string // of the client's connection
+	Target                            string // the request target as received
+	Unread                            string // the raw bytes of an unparsable request
+	Authorization, ForwardedFor       string // request headers; of Authorization, only the user name is logged
+	ServerName, TLSVersion, TLSCipher string // of the client connection
 }
 
-// trouble reports whether a record has its line at any sampling.
-func (r *Record) trouble() bool { return r.Status >= 500 || r.Error != "" }
+// failed reports whether the request failed, which exempts it from sampling.
+func (r *Record) failed() bool { return r.Status >= 500 || r.Error != "" }
 
-// line is the room to format one record in, and the time of the last one. All its records have the same format.
-type line struct {
+// A formatter holds the buffers for formatting one record at a time. It caches the formatted time,
+// so it must always be used with the same format.
+type formatter struct {
 	b      []byte
-	second int64  // since 1970, of stamp
-	stamp  []byte // "2026-11-24T21:09:40"
-	login  []byte // see user
+	second int64  // the Unix time of stamp
+	stamp  []byte // such as "2026-11-24T21:09:40"
+	login  []byte // scratch space for basicAuthUser
 }
 
-// appendSecond appends t without parts of a second. Only the first record of a second pays for the calendar.
-func (n *line) appendSecond(b []byte, t time.Time, zone *time.Location, layout string) []byte {
+// appendSecond appends t, truncated to seconds. The text is cached for later records in the same
+// second.
+func (n *formatter) appendSecond(b []byte, t time.Time, zone *time.Location, layout string) []byte {
 	if s := t.Unix(); s != n.second || len(n.stamp) == 0 {
 		n.second, n.stamp = s, time.Unix(s, 0).In(zone).AppendFormat(n.stamp[:0], layout)
 	}
 	return append(b, n.stamp...)
 }
 
-// appendTime appends t in UTC with so many digits (3 or 6) of the second.
-func (n *line) appendTime(b []byte, t time.Time, digits int) []byte {
+// appendTime appends t in UTC with 3 or 6 fractional digits.
+func (n *formatter) appendTime(b []byte, t time.Time, digits int) []byte {
 	b = append(n.appendSecond(b, t, time.UTC, "2006-01-02T15:04:05"), '.')
 	part := t.Nanosecond() / 1000
 	if digits == 3 {
@@ -55,7 +57,7 @@ func (n *line) appendTime(b []byte, t time.Time, digits int) []byte {
 	return append(appendDigits(b, part, digits), 'Z')
 }
 
-// appendDigits appends v with leading zeros.
+// appendDigits appends v, padded with leading zeros to the given width.
 func appendDigits(b []byte, v, digits int) []byte {
 	b = append(b, "000000"[:digits]...)
 	for i := len(b) - 1; v > 0; i-- {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// text formats r as one line for people.
-func (n *line) text(r *Record, more []extra) {
+// formatText formats r as one human-readable line.
+func (n *formatter) formatText(r *Record, more []optionalField) {
 	b := n.appendTime(n.b[:0], r.Time, 3)
 	b = appendWord(append(b, ' '), r.Client)
 	b = appendWord(append(b, ' '), r.Method)
@@ -14,9 +14,9 @@ func (n *line) text(r *Record, more []extra) {
 	if r.Host == "" && r.Path == "" {
 		b = append(b, '-')
 	}
-	b = escape(escape(b, r.Host), r.Path)
+	b = appendJSONEscaped(appendJSONEscaped(b, r.Host), r.Path)
 	if r.Query != "" {
-		b = escape(append(b, '?'), r.Query)
+		b = appendJSONEscaped(append(b, '?'), r.Query)
 	}
 	b = strconv.AppendInt(append(b, ' '), int64(r.Status), 10)
 	b = appendSize(append(b, ' '), r.BytesOut)
@@ -41,19 +41,19 @@ func (n *line) text(r *Record, more []extra) {
 	if r.Error != "" {
 		notes.add("", r.Error, "")
 	}
-	// An answer of ours shows the client this id and nothing else.
+	// quorate's error pages show the client only this ID, so operators need it to find the line.
 	if r.RequestID != "" && (r.Status >= 400 || r.Error != "") {
 		notes.add("request ", r.RequestID, "")
 	}
 	for i := range more {
 		if v := more[i].value(n, r); v != "" {
-			notes.add(more[i].word, v, `"`)
+			notes.add(more[i].label, v, `"`)
 		}
 	}
 	n.b = append(notes.close(), '\n')
 }
 
-// notes are what is unusual about a request: none, or a list in brackets.
+// notes builds the parenthesized list of what is unusual about a request. An empty list is omitted.
 type notes struct {
 	b   []byte
 	any bool
@@ -68,7 +68,7 @@ func (n *notes) open() []byte {
 }
 
 func (n *notes) add(before, value, after string) {
-	n.b = append(escape(append(n.open(), before...), value), after...)
+	n.b = append(appendJSONEscaped(append(n.open(), before...), value), after...)
 }
 
 func (n *notes) close() []byte {
@@ -78,15 +78,15 @@ func (n *notes) close() []byte {
 	return n.b
 }
 
-// appendWord appends s, or a hyphen for nothing.
+// appendWord appends s with JSON escaping, or a hyphen if s is empty.
 func appendWord(b []byte, s string) []byte {
 	if s == "" {
 		return append(b, '-')
 	}
-	return escape(b, s)
+	return appendJSONEscaped(b, s)
 }
 
-// appendSize appends a size as 512 B, 14.2 KiB, 3.0 GiB.
+// appendSize appends a size such as 512 B, 14.2 KiB or 3.0 GiB.
 func appendSize(b []byte, size int64) []byte {
 	unit, power := int64(1), 0
 	for size/unit >= 1024 {
@@ -104,8 +104,8 @@ func appendTenths(b []byte, whole, tenths int64) []byte {
 	return append(strconv.AppendInt(b, whole, 10), '.', byte('0'+tenths))
 }
 
-// appendDuration appends a duration as 0.4ms, 38ms, 1.9s, 14s, 3m12s, 6h2m. It appends a hyphen if d is
-// below 0.
+// appendDuration appends a duration such as 0.4ms, 38ms, 1.9s, 14s, 3m12s or 6h2m, or a hyphen if d
+// is negative.
 func appendDuration(b []byte, d time.Duration) []byte {
 	switch {
 	case d < 0:
@@ -120,14 +120,14 @@ func appendDuration(b []byte, d time.Duration) []byte {
 	case d < time.Minute:
 		return append(strconv.AppendInt(b, int64(d/time.Second), 10), 's')
 	case d < time.Hour:
-		return appendTwo(b, d, time.Minute, 'm', time.Second, 's')
+		return appendTwoUnits(b, d, time.Minute, 'm', time.Second, 's')
 	case d < 24*time.Hour:
-		return appendTwo(b, d, time.Hour, 'h', time.Minute, 'm')
+		return appendTwoUnits(b, d, time.Hour, 'h', time.Minute, 'm')
 	}
-	return appendTwo(b, d, 24*time.Hour, 'd', time.Hour, 'h')
+	return appendTwoUnits(b, d, 24*time.Hour, 'd', time.Hour, 'h')
 }
 
-func appendTwo(b []byte, d, big time.Duration, bigName byte, small time.Duration, smallName byte) []byte {
+func appendTwoUnits(b []byte, d, big time.Duration, bigName byte, small time.Duration, smallName byte) []byte {
 	b = append(strconv.AppendInt(b, int64(d/big), 10), bigName)
 	if rest := int64(d % big / small); rest > 0 {
 		b = append(strconv.AppendInt(b, rest, 10), smallName)

@@ -1,5 +1,5 @@
-// Package answer writes the bodies of the answers that quorate gives itself: its own text, the operator's
-// page, or JSON for clients that want it. It does no I/O.
+// Package answer renders the bodies of local responses, which quorate generates itself: plain text,
+// the operator's error page, or JSON if the client prefers it. It does no I/O.
 package answer
 
 import (
@@ -12,37 +12,37 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// The types of bodies.
+// Content types of the bodies.
 const (
-	plainText = "text/plain; charset=utf-8"
-	markup    = "text/html; charset=utf-8"
-	asJSON    = "application/json"
+	plainTextType = "text/plain; charset=utf-8"
+	htmlType      = "text/html; charset=utf-8"
+	jsonType      = "application/json"
 )
 
-// Answer is one answer. It is about an error if the status is 400 or more; only then there are pages and
-// JSON.
+// An Answer describes a local response. Custom pages and JSON are used only for errors, that is,
+// for a status of 400 or above.
 type Answer struct {
 	Status   int
-	Sentence string // what has happened, for people; "": the status says it
-	Page     string // the operator's; "": none. HTML if it begins with "<"
-	Wants    Wants  // what the client wants
+	Sentence string // a human-readable explanation; optional
+	Page     string // the operator's page template, if any; HTML if it starts with "<"
+	Wants    Wants  // the client's Accept header
 	ruletemplate.Values
 }
 
-// Body returns the body and its type.
+// Body returns the response body and its content type.
 func (a *Answer) Body() (body, kind string) {
 	switch {
 	case a.Status >= 400 && a.Wants.JSON():
-		return a.json(), asJSON
+		return a.jsonBody(), jsonType
 	case a.Status < 400 || a.Page == "":
-		return Text(a.Status, a.Sentence, a.RequestID), plainText
+		return Text(a.Status, a.Sentence, a.RequestID), plainTextType
 	case strings.HasPrefix(strings.TrimLeft(a.Page, "\ufeff \t\r\n"), "<"):
-		return string(ruletemplate.AppendPage(nil, a.Page, &a.Values, escape)), markup
+		return string(ruletemplate.AppendPage(nil, a.Page, &a.Values, appendHTMLEscaped)), htmlType
 	}
-	return string(ruletemplate.AppendPage(nil, a.Page, &a.Values, nil)), plainText
+	return string(ruletemplate.AppendPage(nil, a.Page, &a.Values, nil)), plainTextType
 }
 
-// Text is the body if there is no page. id is that of the request, "" if there is none.
+// Text returns the default plain-text body. sentence and the request ID are omitted if empty.
 func Text(status int, sentence, id string) string {
 	s := strconv.Itoa(status) + " " + http1.StatusText(status) + "\n\n"
 	if sentence != "" {
@@ -54,7 +54,7 @@ func Text(status int, sentence, id string) string {
 	return s
 }
 
-func (a *Answer) json() string {
+func (a *Answer) jsonBody() string {
 	what := a.Sentence
 	if what == "" {
 		what = http1.StatusText(a.Status)
@@ -65,10 +65,12 @@ func (a *Answer) json() string {
 		ID     string `json:"request_id"`
 	}{a.Status, what, a.RequestID})
 	if err != nil {
-		panic(err) // a number and two texts
+		panic(err) // an int and two strings always marshal
 	}
 	return string(b) + "\n"
 }
 
-// escape keeps what a client has sent from becoming markup.
-func escape(to []byte, value string) []byte { return append(to, html.EscapeString(value)...) }
+// appendHTMLEscaped prevents client-supplied values from injecting markup.
+func appendHTMLEscaped(to []byte, value string) []byte {
+	return append(to, html.EscapeString(value)...)
+}

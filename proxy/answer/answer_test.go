@@ -16,14 +16,14 @@ func TestBody(t *testing.T) {
 		a          Answer
 		body, kind string
 	}{
-		{"own text", Answer{Status: 503, Sentence: "No worker.", Values: values}, "503 Service Unavailable\n\nNo worker.\nRequest 01JD\n", plainText},
-		{"no sentence", Answer{Status: 403}, "403 Forbidden\n\n", plainText},
-		{"text", Answer{Status: 503, Page: "Back soon, $host. $$1 $request_id", Values: values}, `Back soon, "><script>. $1 01JD`, plainText},
-		{"page", Answer{Status: 503, Page: "<p>$host</p>", Values: values}, "<p>&#34;&gt;&lt;script&gt;</p>", markup},
-		{"page as an editor saves it", Answer{Status: 404, Page: "\ufeff\r\n <!DOCTYPE html>"}, "\ufeff\r\n <!DOCTYPE html>", markup},
-		{"json", Answer{Status: 502, Sentence: `a "b"`, Wants: program, Values: values}, `{"status":502,"error":"a \"b\"","request_id":"01JD"}` + "\n", asJSON},
-		{"json before a page", Answer{Status: 404, Page: "<p>", Wants: program}, `{"status":404,"error":"Not Found","request_id":""}` + "\n", asJSON},
-		{"redirect", Answer{Status: 308, Page: "<p>", Wants: program}, "308 Permanent Redirect\n\n", plainText},
+		{"own text", Answer{Status: 503, Sentence: "No worker.", Values: values}, "503 Service Unavailable\n\nNo worker.\nRequest 01JD\n", plainTextType},
+		{"no sentence", Answer{Status: 403}, "403 Forbidden\n\n", plainTextType},
+		{"text", Answer{Status: 503, Page: "Back soon, $host. $$1 $request_id", Values: values}, `Back soon, "><script>. $1 01JD`, plainTextType},
+		{"page", Answer{Status: 503, Page: "<p>$host</p>", Values: values}, "<p>&#34;&gt;&lt;script&gt;</p>", htmlType},
+		{"page as an editor saves it", Answer{Status: 404, Page: "\ufeff\r\n <!DOCTYPE html>"}, "\ufeff\r\n <!DOCTYPE html>", htmlType},
+		{"json", Answer{Status: 502, Sentence: `a "b"`, Wants: program, Values: values}, `{"status":502,"error":"a \"b\"","request_id":"01JD"}` + "\n", jsonType},
+		{"json before a page", Answer{Status: 404, Page: "<p>", Wants: program}, `{"status":404,"error":"Not Found","request_id":""}` + "\n", jsonType},
+		{"redirect", Answer{Status: 308, Page: "<p>", Wants: program}, "308 Permanent Redirect\n\n", plainTextType},
 	} {
 		if body, kind := c.a.Body(); body != c.body || kind != c.kind {
 			t.Errorf("%s: %s %q, want %s %q", c.name, kind, body, c.kind, c.body)

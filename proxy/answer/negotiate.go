@@ -2,20 +2,21 @@ package answer
 
 import "strings"
 
-// Wants says which type of answer a client wants. The zero value is that of a client without Accept.
+// Wants holds a client's content type preferences. The zero value represents a request without an
+// Accept header.
 type Wants struct {
-	json, html, plain offer
+	json, html, plain preference
 	items             int
 }
 
-// offer is how much a client wants one type.
-type offer struct {
-	quality int // in thousandths; 0: not at all
-	exact   int // 3: named, 2: with all of its kind, 1: with everything, 0: not at all
-	place   int // in the list
+// A preference is the item of the Accept header that applies to one media type.
+type preference struct {
+	quality  int // the q value in thousandths; 0 is not acceptable
+	exact    int // the result of specificity
+	position int // the item's position in the header
 }
 
-// Add reads one value of Accept: text/html, */*;q=0.8 (RFC 9110, section 12.5.1).
+// Add parses one Accept header value, such as "text/html, */*;q=0.8" (RFC 9110, section 12.5.1).
 func (w *Wants) Add(accept string) {
 	for more := true; more; {
 		var item string
@@ -25,18 +26,19 @@ func (w *Wants) Add(accept string) {
 		w.items++
 		quality := qualityOf(parameters)
 		for _, x := range [...]struct {
-			of   *offer
+			of   *preference
 			name string
 		}{{&w.json, "application/json"}, {&w.html, "text/html"}, {&w.plain, "text/plain"}} {
-			if exact := exactness(name, x.name); exact > x.of.exact {
-				*x.of = offer{quality, exact, w.items}
+			if exact := specificity(name, x.name); exact > x.of.exact {
+				*x.of = preference{quality, exact, w.items}
 			}
 		}
 	}
 }
 
-// exactness says how exactly an item of Accept names a type.
-func exactness(item, kind string) int {
+// specificity returns how closely the media range item matches the type kind: 3 for an exact match,
+// 2 for type/*, 1 for */*, and 0 for no match.
+func specificity(item, kind string) int {
 	family, _, _ := strings.Cut(kind, "/")
 	switch {
 	case strings.EqualFold(item, kind):
@@ -49,7 +51,7 @@ func exactness(item, kind string) int {
 	return 0
 }
 
-// qualityOf reads q=0.8 among the parameters of an item. Without it the quality is 1000.
+// qualityOf returns the q parameter in thousandths, or 1000 if there is none.
 func qualityOf(parameters string) int {
 	for parameters != "" {
 		var p string
@@ -74,18 +76,19 @@ func qualityOf(parameters string) int {
 	return 1000
 }
 
-// JSON says whether the client wants JSON rather than a text or a page. If it wants both as much, the one
-// counts that it names, and then the first: programs send "application/json, text/plain, */*".
+// JSON reports whether the client prefers JSON to plain text and HTML. At equal quality the more
+// specific item wins, and then the earlier one, because API clients typically send
+// "application/json, text/plain, */*".
 func (w *Wants) JSON() bool {
-	return w.json.quality > 0 && w.json.over(w.html) && w.json.over(w.plain)
+	return w.json.quality > 0 && w.json.outranks(w.html) && w.json.outranks(w.plain)
 }
 
-func (a offer) over(b offer) bool {
+func (a preference) outranks(b preference) bool {
 	switch {
 	case a.quality != b.quality:
 		return a.quality > b.quality
 	case a.exact != b.exact:
 		return a.exact > b.exact
 	}
-	return a.place < b.place
+	return a.position < b.position
 }

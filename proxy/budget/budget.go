@@ -1,40 +1,41 @@
-// Package budget limits how many requests are sent again.
+// Package budget implements the retry budget, which limits how many requests are retried.
 package budget
 
 import "sync"
 
-// Budget limits how many requests of a balancer are sent again. Otherwise a sick worker would
-// multiply the load of the others. Allowed are a share of the requests of the last 10 s, and at
-// least 3 a second.
+// A Budget limits the retries of one balancer, so that a failing worker cannot multiply the load on
+// the others. It allows a fraction of the requests of the last 10 s, but at least 3 retries per
+// second.
 type Budget struct {
-	Requests func() uint64 // number of requests so far
+	Requests func() uint64 // returns the total number of requests so far
 
 	mu      sync.Mutex
-	retries uint64 // number of retries so far
-	at      int    // index in past of the current second
-	past    [seconds]struct{ requests, retries uint64 }
+	retries uint64 // the total number of retries so far
+	at      int    // the index of the oldest entry in past
+	past    [windowSeconds]struct{ requests, retries uint64 }
 }
 
 const (
-	seconds = 10
-	least   = 3 // per second
+	windowSeconds       = 10
+	minRetriesPerSecond = 3
 )
 
-// Tick begins another second.
+// Tick advances the window. Call it once a second.
 func (b *Budget) Tick() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.past[b.at].requests, b.past[b.at].retries = b.Requests(), b.retries
-	b.at = (b.at + 1) % seconds
+	b.at = (b.at + 1) % windowSeconds
 }
 
-// Spend takes one retry from the budget. False: nothing is left.
+// Spend takes one retry from the budget and reports whether one was available. share is the
+// fraction of requests that may be retried.
 func (b *Budget) Spend(share float64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	before := &b.past[b.at] // the oldest
+	before := &b.past[b.at] // the totals at the start of the window
 	requests, retries := b.Requests()-before.requests, b.retries-before.retries
-	if retries >= max(least*seconds, uint64(share*float64(requests))) {
+	if retries >= max(minRetriesPerSecond*windowSeconds, uint64(share*float64(requests))) {
 		return false
 	}
 	b.retries++

@@ -27,7 +27,7 @@ func TestBudget(t *testing.T) {
 			came, spent := 0, 0
 			for _, e := range past {
 				switch {
-				case second-e.second >= seconds:
+				case second-e.second >= windowSeconds:
 				case e.retry:
 					spent++
 				default:

@@ -1,5 +1,6 @@
-// Package goroutines keeps goroutines whose job has ended, and gives them the next ones. A new goroutine has a
-// stack of 2 KB. Growing it while the first request is served costs more than starting the goroutine.
+// Package goroutines provides a goroutine pool and adaptive yielding for the data path. A new
+// goroutine has a 2 KB stack, and growing it during the first request costs more than starting the
+// goroutine, so the pool reuses goroutines whose stacks have already grown.
 package goroutines
 
 import (
@@ -7,41 +8,42 @@ import (
 	"sync/atomic"
 )
 
-// Pool is ready after New. Few goroutines are kept, and those that nobody needs end within seconds.
+// A Pool runs jobs on reusable goroutines. It keeps at most maxIdle idle ones, and Shrink stops
+// them gradually. Create it with New.
 type Pool struct {
-	work chan Job // idle goroutines receive from it; nil ends one
+	work chan Job // idle goroutines receive from it; a nil Job stops one
 	idle atomic.Int64
 	all  sync.WaitGroup
 }
 
-// Job is a client's connection, or a request of HTTP/2.
+// A Job is a unit of work: a client connection or an HTTP/2 request.
 type Job interface{ Run() }
 
-// New makes a Pool.
+// New returns an empty Pool.
 func New() *Pool { return &Pool{work: make(chan Job)} }
 
-// maxIdle is how many may be idle.
+// maxIdle is the maximum number of idle goroutines.
 const maxIdle = 64
 
-// Serve runs a job to its end, on an idle goroutine or a new one.
+// Serve starts j on an idle goroutine, or on a new one if none is idle. It does not block.
 func (p *Pool) Serve(j Job) {
 	select {
 	case p.work <- j:
 	default:
 		p.all.Add(1)
-		go p.run(j)
+		go p.runJobs(j)
 	}
 }
 
-func (p *Pool) run(j Job) {
+func (p *Pool) runJobs(j Job) {
 	defer p.all.Done()
-	for ; j != nil; j = p.next() {
+	for ; j != nil; j = p.nextJob() {
 		j.Run()
 	}
 }
 
-// next waits for another job. nil: this goroutine is to end.
-func (p *Pool) next() Job {
+// nextJob waits for another job. It returns nil if the goroutine should exit.
+func (p *Pool) nextJob() Job {
 	defer p.idle.Add(-1)
 	if p.idle.Add(1) > maxIdle {
 		return nil
@@ -49,7 +51,7 @@ func (p *Pool) next() Job {
 	return <-p.work
 }
 
-// Shrink ends a quarter of the idle goroutines.
+// Shrink stops a quarter of the idle goroutines.
 func (p *Pool) Shrink() {
 	for range p.idle.Load()/4 + 1 {
 		select {
@@ -60,7 +62,7 @@ func (p *Pool) Shrink() {
 	}
 }
 
-// End ends all goroutines. Nothing may call Serve any more.
+// End stops all goroutines and waits for running jobs. Serve must not be called afterwards.
 func (p *Pool) End() {
 	close(p.work)
 	p.all.Wait()

@@ -2,31 +2,33 @@ package goroutines
 
 import "runtime"
 
-// Turn lets other goroutines run before one waits for bytes that will come soon. On a busy processor they have
-// come meanwhile: then one read finds them, and nobody has to be woken for them. With processors to spare this
-// would only wake one of them. So a Turn does it while it helps, and tries it the first time and then once in 32.
-type Turn struct{ calls, keen uint8 }
+// A Turn yields the CPU before a read whose data is expected soon. On a busy CPU the data arrives
+// while other goroutines run, so the read succeeds without parking and waking its goroutine. With
+// idle CPUs, yielding only wakes one of them needlessly. A Turn therefore keeps yielding while that
+// helps, and otherwise tries it on the first call and on every 32nd.
+type Turn struct{ calls, missesLeft uint8 }
 
-// mostKeen is how often in a row it may fail to help before a Turn gives up.
-const mostKeen = 8
+// maxMisses is how many consecutive yields can fail to help before a Turn stops yielding.
+const maxMisses = 8
 
-// Yield is called before each read, and Helped after it.
+// Yield lets other goroutines run if that is likely to help. Call it before each read, and call
+// Helped after the read.
 func (t *Turn) Yield() {
-	if t.due() {
+	if t.shouldYield() {
 		runtime.Gosched()
 	}
 }
 
-func (t *Turn) due() bool {
+func (t *Turn) shouldYield() bool {
 	t.calls++
-	return t.keen > 0 || t.calls%32 == 1
+	return t.missesLeft > 0 || t.calls%32 == 1
 }
 
-// Helped notes whether the bytes were there at the first look.
+// Helped records whether data was available on the first read attempt.
 func (t *Turn) Helped(yes bool) {
 	if yes {
-		t.keen = mostKeen
-	} else if t.keen > 0 {
-		t.keen--
+		t.missesLeft = maxMisses
+	} else if t.missesLeft > 0 {
+		t.missesLeft--
 	}
 }

@@ -7,7 +7,7 @@ func TestTurn(t *testing.T) {
 	var turn Turn
 	yields := func(reads int, helps func(i int) bool) (n int) {
 		for i := range reads {
-			due := turn.due()
+			due := turn.shouldYield()
 			if due {
 				n++
 			}
@@ -21,7 +21,7 @@ func TestTurn(t *testing.T) {
 	if n := yields(320, func(i int) bool { return i%8 == 0 }); n < 320-32 {
 		t.Errorf("%d yields in 320 reads that they help", n)
 	}
-	if n := yields(320, func(int) bool { return false }); n > 10+mostKeen {
+	if n := yields(320, func(int) bool { return false }); n > 10+maxMisses {
 		t.Errorf("%d yields in 320 reads that they help no more", n)
 	}
 }

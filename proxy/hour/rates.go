@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// Durations are counted in buckets, four for each doubling: from 8 µs, which also has what is shorter, to two
-// minutes, which has what is longer.
+// Durations are counted in logarithmic buckets, four per doubling, from 8 µs to two minutes. The
+// first and last buckets also count the durations outside that range.
 const (
 	buckets = 4 * 24
-	unit    = 2048 // ns. The first bucket begins at four of them
+	unit    = 2048 // nanoseconds; the first bucket starts at 4 units
 )
 
 func bucketOf(took time.Duration) int {
@@ -22,23 +22,25 @@ func bucketOf(took time.Duration) int {
 	return min(4*doublings+int(units>>doublings)-4, buckets-1)
 }
 
-// lower is where a bucket begins, in seconds. It ends where the next one begins.
-func lower(bucket int) float64 {
+// lowerBound returns the lower bound of a bucket in seconds, which is also the upper bound of the
+// previous bucket.
+func lowerBound(bucket int) float64 {
 	return float64(unit*(4+bucket%4)<<(bucket/4)) / float64(time.Second)
 }
 
-// Rate is the traffic of one step.
+// A Rate summarizes the traffic of one step.
 type Rate struct {
 	Requests, Errors float64 // per second
-	P50, P99         float64 // seconds; 0 without requests
+	P50, P99         float64 // latency in seconds; 0 if there were no requests
 }
 
-// Rates puts the traffic of replicas together, in Steps steps, the oldest first. Rates are added, and the
-// quantiles are those of all requests. A replica that has just started has nothing before.
+// Rates merges the reports of several replicas into Steps rates, oldest first. Rates are summed,
+// and quantiles are computed over all requests. A replica contributes nothing to the steps before
+// its start.
 func Rates(reports ...*Report) []Rate {
 	rates := make([]Rate, Steps)
 	for i := range rates {
-		var sum total
+		var sum stepTotal
 		for _, r := range reports {
 			if i < len(r.Steps) {
 				sum.add(&r.Steps[i])
@@ -49,14 +51,14 @@ func Rates(reports ...*Report) []Rate {
 	return rates
 }
 
-// total is the same step of several replicas.
-type total struct {
+// stepTotal is the sum of one step across replicas.
+type stepTotal struct {
 	errors, tunnels uint64
-	timed           uint64 // sum of times
+	timed           uint64 // the sum of times
 	times           [buckets]uint64
 }
 
-func (t *total) add(s *Step) {
+func (t *stepTotal) add(s *Step) {
 	for i, n := range s.Times {
 		t.times[i] += uint64(n)
 		t.timed += uint64(n)
@@ -65,7 +67,7 @@ func (t *total) add(s *Step) {
 	t.errors += uint64(s.Errors)
 }
 
-func (t *total) rate() Rate {
+func (t *stepTotal) rate() Rate {
 	return Rate{
 		Requests: round(float64(t.timed+t.tunnels)/Every.Seconds(), 1e3),
 		Errors:   round(float64(t.errors)/Every.Seconds(), 1e3),
@@ -74,18 +76,18 @@ func (t *total) rate() Rate {
 	}
 }
 
-// quantile is the time within which a share of the requests were answered. It is in the right bucket, so at most a
-// quarter off.
-func (t *total) quantile(share float64) float64 {
+// quantile estimates a latency quantile in seconds. The result lies in the correct bucket, so it is
+// off by at most 25%.
+func (t *stepTotal) quantile(share float64) float64 {
 	left := share * float64(t.timed)
 	for i, n := range t.times {
 		if n > 0 && left <= float64(n) {
-			return lower(i) + (lower(i+1)-lower(i))*left/float64(n)
+			return lowerBound(i) + (lowerBound(i+1)-lowerBound(i))*left/float64(n)
 		}
 		left -= float64(n)
 	}
 	return 0
 }
 
-// round keeps answers short.
+// round rounds v to a multiple of 1/parts, which keeps API responses short.
 func round(v, parts float64) float64 { return math.Round(v*parts) / parts }

@@ -8,20 +8,21 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Sessions estimates how many different sessions were seen. This is a HyperLogLog: each session id has a hash, which
-// chooses one of 128 registers. The register keeps the longest row of zeros with which such a hash began. The ids cannot
-// be found out from that.
+// Sessions is a HyperLogLog sketch that estimates the number of distinct sessions. The hash of a
+// session ID selects one of 128 registers, which records the longest run of leading zeros among its
+// hashes. The IDs cannot be recovered from the sketch.
 //
-// A register has 4 bits. A word has 16 registers.
+// Each word holds 16 registers of 4 bits.
 type Sessions [registers / 16]uint64
 
 const registers = 128
 
-// sketch is a Sessions that many goroutines may write to.
+// A sketch is a Sessions that is safe for concurrent use.
 type sketch [len(Sessions{})]atomic.Uint64
 
-// see writes only if the register grows. That is seldom, so processors can share the memory.
-func (s *sketch) see(id string) {
+// addSession records a session ID. It writes only if a register grows, which is rare, so CPUs
+// seldom contend for the cache line.
+func (s *sketch) addSession(id string) {
 	hash := xxhash.Sum64String(id)
 	word, shift := &s[hash%registers/16], hash%16*4
 	row := uint64(min(bits.LeadingZeros64(hash)+1, 15))
@@ -39,15 +40,15 @@ func (s *sketch) clear() {
 	}
 }
 
-func (s *sketch) value() (v Sessions) {
+func (s *sketch) snapshot() (v Sessions) {
 	for i := range s {
 		v[i] = s[i].Load()
 	}
 	return v
 }
 
-// join adds what o has seen: the larger of each two registers.
-func (s *Sessions) join(o Sessions) {
+// merge adds the sessions of o by taking the maximum of each register.
+func (s *Sessions) merge(o Sessions) {
 	for i, word := range o {
 		if word == 0 {
 			continue
@@ -60,8 +61,8 @@ func (s *Sessions) join(o Sessions) {
 	}
 }
 
-// Count is about how many different sessions were seen. Two of three times it is less than 9 % off. It ends at some
-// millions.
+// Count estimates the number of distinct sessions, with a standard error of about 9%. The estimate
+// saturates at a few million.
 func (s *Sessions) Count() int {
 	sum, empty := 0.0, 0
 	for _, word := range s {
@@ -74,7 +75,7 @@ func (s *Sessions) Count() int {
 		}
 	}
 	n := 0.7153 * registers * registers / sum
-	if n < 2.5*registers && empty > 0 { // for few sessions the empty registers say more
+	if n < 2.5*registers && empty > 0 { // linear counting is more accurate for small counts
 		n = registers * math.Log(registers/float64(empty))
 	}
 	return int(math.Round(n))

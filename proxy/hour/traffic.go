@@ -1,8 +1,8 @@
-// Package hour keeps the traffic of the last hour in fixed memory, however much traffic there is.
+// Package hour keeps a time series of the last hour's traffic in constant memory.
 //
-//	Traffic   all requests of a replica in steps of 15 s: how many, how many failed, how long they took
-//	Worker    what went to one worker: answers, errors, sessions
-//	Report    both, as replicas tell each other. Rates and Counted.Add put several of them together
+// Traffic counts a replica's requests, errors and latencies in steps of 15 s. Worker counts the
+// responses, errors and sessions of one worker. Replicas exchange both as a Report, and merge them
+// with Rates and Counted.Add.
 package hour
 
 import (
@@ -13,45 +13,45 @@ import (
 )
 
 const (
-	Every = 15 * time.Second       // length of a step
-	Steps = int(time.Hour / Every) // how many are kept
+	Every = 15 * time.Second       // the length of a step
+	Steps = int(time.Hour / Every) // the number of steps retained
 )
 
-// What is counted between two steps: answers by their duration, first those without an error, then those
-// with one, and tunnels. How long a tunnel lasts says nothing about the others.
+// Offsets into Traffic.live: the latency buckets of successful requests, those of failed requests,
+// and a count of tunnels. Tunnels are separate because their duration is not a latency.
 const (
-	failed  = buckets
-	tunnels = 2 * buckets
-	cells   = tunnels + 1
+	failedOffset = buckets
+	tunnelCell   = 2 * buckets
+	cellCount    = tunnelCell + 1
 )
 
 // Traffic counts the requests of one replica.
 type Traffic struct {
-	live *tally.Group // by cell, since the start
+	live *tally.Group // cumulative counters
 
 	mu      sync.Mutex
-	seen    [cells]int64  // live when the last step ended
-	next    time.Duration // when this one ends, by the time since the start
-	steps   [Steps]Step   // a ring
-	count   int           // of the steps that have ended
+	seen    [cellCount]int64 // the values of live at the end of the last step
+	next    time.Duration    // the uptime at which the current step ends
+	steps   [Steps]Step      // a ring buffer
+	count   int              // the number of completed steps
 	workers map[string]*Worker
 }
 
-// Step is what was counted in one step.
+// A Step holds the counts for one interval of length Every.
 type Step struct {
-	Errors  uint32          `json:"errors"`  // answers with 5xx
-	Tunnels uint32          `json:"tunnels"` // requests that became tunnels
-	Times   [buckets]uint32 `json:"times"`   // all other requests, by their duration
+	Errors  uint32          `json:"errors"`  // 5xx responses
+	Tunnels uint32          `json:"tunnels"` // requests that were upgraded to tunnels
+	Times   [buckets]uint32 `json:"times"`   // a latency histogram of all other requests
 }
 
-// New returns a Traffic that begins now. shards is that of tally.NewGroup.
+// New returns a Traffic whose first step starts at now. shards is passed to tally.NewGroup.
 func New(shards int, now time.Time) *Traffic {
-	return &Traffic{live: tally.NewGroup(shards, cells), next: untilEnd(now), workers: map[string]*Worker{}}
+	return &Traffic{live: tally.NewGroup(shards, cellCount), next: stepLength(now), workers: map[string]*Worker{}}
 }
 
-// untilEnd is how long a step lasts that begins now. It ends at a multiple of Every on the clock, so the steps
-// of all replicas end together.
-func untilEnd(now time.Time) time.Duration {
+// stepLength returns the length of a step that starts at now. Steps end at wall-clock multiples of
+// Every, so that they are aligned across replicas.
+func stepLength(now time.Time) time.Duration {
 	left := Every - time.Duration(now.UnixNano())%Every
 	if left < Every/2 {
 		left += Every
@@ -59,32 +59,33 @@ func untilEnd(now time.Time) time.Duration {
 	return left
 }
 
-// Count counts a request that has ended. It costs one atomic addition, in a shard: any int.
+// Count records a completed request with one atomic addition. shard can be any int.
 func (t *Traffic) Count(shard, status int, took time.Duration) {
 	cell := bucketOf(took)
 	switch {
 	case status == 101:
-		cell = tunnels
+		cell = tunnelCell
 	case status >= 500:
-		cell += failed
+		cell += failedOffset
 	}
 	t.live.Add(shard, cell, 1)
 }
 
-// Tick ends a step when its time is over. Call it about once a second. now is what the clock shows, up the time
-// since New. Nobody can set that one, so nothing is counted twice when the clock changes.
+// Tick completes the current step if it is due. Call it about once a second. now is the wall-clock
+// time, and up is the monotonic time since New. Steps are timed by up, so changing the clock cannot
+// make them repeat.
 func (t *Traffic) Tick(now time.Time, up time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.tick(now, up)
+	t.tickLocked(now, up)
 }
 
-func (t *Traffic) tick(now time.Time, up time.Duration) {
+func (t *Traffic) tickLocked(now time.Time, up time.Duration) {
 	if up < t.next {
 		return
 	}
-	for ; t.next+Every <= up; t.next += Every { // this process was stopped
-		t.add(Step{})
+	for ; t.next+Every <= up; t.next += Every { // the process was suspended
+		t.appendStep(Step{})
 	}
 	var s Step
 	for i := range t.seen {
@@ -92,32 +93,34 @@ func (t *Traffic) tick(now time.Time, up time.Duration) {
 		n := uint32(total - t.seen[i])
 		t.seen[i] = total
 		switch {
-		case i == tunnels:
+		case i == tunnelCell:
 			s.Tunnels = n
-		case i >= failed:
+		case i >= failedOffset:
 			s.Errors += n
-			s.Times[i-failed] += n
+			s.Times[i-failedOffset] += n
 		default:
 			s.Times[i] = n
 		}
 	}
-	t.add(s)
-	t.next = up + untilEnd(now)
+	t.appendStep(s)
+	t.next = up + stepLength(now)
 }
 
-// add keeps a step. With some of them a new part of the hour begins for the workers.
-func (t *Traffic) add(s Step) {
+// appendStep stores a completed step. Every quarter of an hour it also rotates the workers'
+// periods.
+func (t *Traffic) appendStep(s Step) {
 	t.steps[t.count%Steps] = s
-	if t.count++; t.count%(Steps/(parts-1)) == 0 {
+	if t.count++; t.count%(Steps/(periods-1)) == 0 {
 		for route, w := range t.workers {
-			if w.turn(); w.gone && w.counted().Requests == 0 {
+			if w.rotate(); w.gone && w.lastHour().Requests == 0 {
 				delete(t.workers, route)
 			}
 		}
 	}
 }
 
-// Worker returns what counts for a worker. It stays the same for an hour after Leave: most workers are back after an update.
+// Worker returns the counters of a worker. They survive Leave for an hour, because most workers
+// return after a redeployment.
 func (t *Traffic) Worker(route string) *Worker {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -130,7 +133,7 @@ func (t *Traffic) Worker(route string) *Worker {
 	return w
 }
 
-// Leave takes a worker out of the report until it is back.
+// Leave omits a worker from reports until Worker is called for it again.
 func (t *Traffic) Leave(route string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -139,23 +142,23 @@ func (t *Traffic) Leave(route string) {
 	}
 }
 
-// Report is what a replica tells of its last hour.
+// A Report is one replica's traffic in the last hour.
 type Report struct {
-	Steps   []Step             `json:"steps"`   // the newest first; fewer than Steps if the replica has just started
-	Workers map[string]Counted `json:"workers"` // those that are registered, and had requests
+	Steps   []Step             `json:"steps"`   // newest first; fewer than Steps during the replica's first hour
+	Workers map[string]Counted `json:"workers"` // registered workers that had requests
 }
 
-// Report returns what was counted. The arguments are those of Tick.
+// Report returns the current report. Its arguments are as for Tick.
 func (t *Traffic) Report(now time.Time, up time.Duration) Report {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.tick(now, up)
+	t.tickLocked(now, up)
 	r := Report{Steps: make([]Step, min(t.count, Steps)), Workers: map[string]Counted{}}
 	for i := range r.Steps {
 		r.Steps[i] = t.steps[(t.count-1-i)%Steps]
 	}
 	for route, w := range t.workers {
-		if c := w.counted(); c.Requests > 0 && !w.gone {
+		if c := w.lastHour(); c.Requests > 0 && !w.gone {
 			r.Workers[route] = c
 		}
 	}

@@ -39,7 +39,7 @@ func (c *clock) rates(traffic ...*Traffic) []Rate {
 func TestBuckets(t *testing.T) {
 	for took := 8 * time.Microsecond; took < 2*time.Minute; took += took/50 + 1 {
 		i := bucketOf(took)
-		from, to := lower(i), lower(i+1)
+		from, to := lowerBound(i), lowerBound(i+1)
 		if s := took.Seconds(); s < from && i > 0 || s >= to || to > from*1.2500001 {
 			t.Fatalf("%s is in bucket %d, from %g to %g", took, i, from, to)
 		}

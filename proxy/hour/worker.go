@@ -2,73 +2,73 @@ package hour
 
 import "sync/atomic"
 
-// parts are the pieces of the hour for which a Worker counts: the current one and four quarters before it. So
-// its figures are those of the last 60 to 75 minutes.
-const parts = 5
+// periods is the number of 15-minute periods that a Worker retains: the current one and four before
+// it. Its figures therefore cover the last 60 to 75 minutes.
+const periods = 5
 
-// Worker counts what one replica gets from a worker. It takes half a kilobyte.
+// A Worker counts the responses that one replica receives from a worker. It takes about 500 bytes.
 type Worker struct {
-	answers [6]atomic.Uint64 // by hundreds of their status, since the worker first registered
-	failed  atomic.Uint64    // requests that got an error because this worker gave no answer
+	responses [6]atomic.Uint64 // by status class, since the worker first registered
+	failed    atomic.Uint64    // requests that failed because the worker did not respond
 
-	part     atomic.Int32 // the current one
-	sessions [parts]sketch
-	before   [parts][2]uint64 // requests and errors when each part began; guarded by Traffic.mu
-	gone     bool             // it is not registered now; guarded by Traffic.mu
+	period        atomic.Int32 // the current period
+	sessions      [periods]sketch
+	totalsAtStart [periods][2]uint64 // total requests and errors at the start of each period; guarded by Traffic.mu
+	gone          bool               // not currently registered; guarded by Traffic.mu
 }
 
-// Answered counts an answer by the first digit of its status. session is the id that the request had, or "".
-// The Worker keeps no id.
+// Answered counts a response. class is the first digit of its status. session is the request's
+// session ID or "", and is not retained.
 func (w *Worker) Answered(class int, session string) {
-	w.answers[class].Add(1)
+	w.responses[class].Add(1)
 	if session != "" {
-		w.sessions[w.part.Load()].see(session)
+		w.sessions[w.period.Load()].addSession(session)
 	}
 }
 
-// Failed counts a request that got an error because the worker gave no answer.
+// Failed counts a request that failed because the worker did not respond.
 func (w *Worker) Failed() { w.failed.Add(1) }
 
-// Answers is how often the worker has answered with a status of a class since it first registered.
-func (w *Worker) Answers(class int) uint64 { return w.answers[class].Load() }
+// Answers returns the number of responses in a status class since the worker first registered.
+func (w *Worker) Answers(class int) uint64 { return w.responses[class].Load() }
 
 func (w *Worker) totals() (requests, errors uint64) {
 	requests = w.failed.Load()
 	errors = requests + w.Answers(5)
-	for class := range w.answers {
+	for class := range w.responses {
 		requests += w.Answers(class)
 	}
 	return requests, errors
 }
 
-// turn begins a new part, in the place of the oldest one.
-func (w *Worker) turn() {
-	next := (w.part.Load() + 1) % parts
+// rotate starts a new period, replacing the oldest.
+func (w *Worker) rotate() {
+	next := (w.period.Load() + 1) % periods
 	w.sessions[next].clear()
-	w.before[next][0], w.before[next][1] = w.totals()
-	w.part.Store(next)
+	w.totalsAtStart[next][0], w.totalsAtStart[next][1] = w.totals()
+	w.period.Store(next)
 }
 
-// Counted is what replicas tell each other of the last hour of a worker.
+// Counted is a worker's traffic in the last hour, as exchanged between replicas.
 type Counted struct {
 	Requests uint64   `json:"requests"`
 	Errors   uint64   `json:"errors"`
 	Sessions Sessions `json:"sessions"`
 }
 
-func (w *Worker) counted() (c Counted) {
+func (w *Worker) lastHour() (c Counted) {
 	requests, errors := w.totals()
-	oldest := &w.before[(w.part.Load()+1)%parts]
+	oldest := &w.totalsAtStart[(w.period.Load()+1)%periods]
 	c.Requests, c.Errors = requests-oldest[0], errors-oldest[1]
 	for i := range w.sessions {
-		c.Sessions.join(w.sessions[i].value())
+		c.Sessions.merge(w.sessions[i].snapshot())
 	}
 	return c
 }
 
-// Add adds what another replica has counted. A session that both have seen counts once.
+// Add merges another replica's counts into c. A session that both replicas saw is counted once.
 func (c *Counted) Add(o Counted) {
 	c.Requests += o.Requests
 	c.Errors += o.Errors
-	c.Sessions.join(o.Sessions)
+	c.Sessions.merge(o.Sessions)
 }

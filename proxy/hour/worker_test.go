@@ -59,14 +59,14 @@ func TestSessions(t *testing.T) {
 			for i := range n {
 				id := strconv.Itoa(round) + "." + strconv.Itoa(i)
 				if i <= n*2/3 {
-					one.see(id)
+					one.addSession(id)
 				}
 				if i >= n/3 {
-					two.see(id)
+					two.addSession(id)
 				}
 			}
-			both := one.value()
-			both.join(two.value())
+			both := one.snapshot()
+			both.merge(two.snapshot())
 			off := float64(both.Count()-n) / float64(n)
 			if square += off * off; math.Abs(off) > 0.18 {
 				far++

@@ -8,18 +8,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Histogram counts durations by size and sums them up. A shard is its sum in
-// nanoseconds and one word per bucket, the last for what is above all bounds: 14
-// bounds fill one line.
+// A Histogram is a sharded histogram of durations. Each shard holds the sum in nanoseconds, one
+// word per bound and an overflow bucket, so 14 bounds fill one 128-byte line.
 type Histogram struct {
 	cells  cells
 	bounds []time.Duration
-	upper  []float64 // bounds as the owner gave them: seconds
+	upper  []float64 // the bounds in seconds, as passed to NewHistogram
 }
 
-// NewHistogram returns a histogram of so many shards, rounded up to a power of two.
-// bounds are the upper bounds of its buckets in seconds, inclusive as Prometheus has
-// them, positive and ascending; it panics when they are not, as prometheus does.
+// NewHistogram returns a histogram with the given number of shards, rounded up to a power of two.
+// bounds are the buckets' inclusive upper bounds in seconds. Like Prometheus, it panics unless they
+// are positive and ascending.
 func NewHistogram(shards int, bounds ...float64) *Histogram {
 	h := &Histogram{cells: newCells(shards, len(bounds)+2), upper: slices.Clone(bounds)}
 	last := time.Duration(0)
@@ -33,13 +32,13 @@ func NewHistogram(shards int, bounds ...float64) *Histogram {
 	return h
 }
 
-// Observe counts a duration in a shard: any int. A negative one counts as 0: a clock
-// that was set back is no reason to take something away.
+// Observe records d in a shard, which can be any int. A negative duration counts as 0, so that the
+// sum never decreases if the clock is set back.
 func (h *Histogram) Observe(shard int, d time.Duration) {
 	d = max(d, 0)
-	words := h.cells.of(shard)
+	words := h.cells.shardWords(shard)
 	bucket := 1 // words[0] is the sum
-	// Most requests are short, so the first bounds are asked first.
+	// Most requests are fast, so a linear search ends early.
 	for _, b := range h.bounds {
 		if d <= b {
 			break
@@ -50,8 +49,7 @@ func (h *Histogram) Observe(shard int, d time.Duration) {
 	words[0].Add(int64(d))
 }
 
-// Value is how many durations were observed, their sum, and how many of them were
-// at most each bound: cumulative, one for each of the bounds.
+// Value returns the number of observations, their sum, and the cumulative count for each bound.
 func (h *Histogram) Value() (count uint64, sum time.Duration, upTo []uint64) {
 	upTo = make([]uint64, len(h.bounds))
 	for i := range upTo {
@@ -62,8 +60,8 @@ func (h *Histogram) Value() (count uint64, sum time.Duration, upTo []uint64) {
 	return count, time.Duration(h.cells.sum(0)), upTo
 }
 
-// Metric is the histogram as a Prometheus metric of d, in seconds. It panics when
-// labels do not fit d.
+// Metric returns the histogram as a Prometheus metric, in seconds. It panics if labels do not match
+// d.
 func (h *Histogram) Metric(d *prometheus.Desc, labels ...string) prometheus.Metric {
 	count, sum, upTo := h.Value()
 	buckets := make(map[float64]uint64, len(upTo))

@@ -1,19 +1,17 @@
-// Package tally counts what every exchange counts, without the cores meeting on
-// one cache line: a counter is kept in shards, each on lines of its own, and an
-// exchange adds to the shard it was given. Only a scrape reads them all.
+// Package tally provides sharded counters and histograms, which CPUs can update without contending
+// for a cache line. Each exchange adds to its own shard, and only a scrape reads them all.
 //
 //	exchange of shard 0 ──► [ n ] ─┐
 //	exchange of shard 1 ──► [ n ] ─┼─► Value, Metric: the sum, at a scrape
 //	exchange of shard 2 ──► [ n ] ─┘
 //
-// The owner gives each pooled exchange a shard once, say in turn; a sync.Pool hands
-// an exchange back to the core that had it before, so that the line stays there. A
-// shard is a hint and not a place that is owned: any int will do, two goroutines
-// may use the same one, and what one shard adds another may take away.
+// The caller assigns each pooled exchange a shard once, for example in round-robin order. A
+// sync.Pool tends to return an exchange to the CPU that last used it, so the shard stays in that
+// CPU's cache. The shard is only a hint: any int is valid, goroutines can share a shard, and a
+// value added in one shard can be subtracted in another.
 //
-// Adding and observing never allocate, never lock and never fail. A sum is not a
-// snapshot: what is added while it is taken may be in it or not, but nothing is
-// counted twice or lost.
+// Updates never allocate, lock or fail. A sum is not a snapshot: it may or may not include
+// concurrent updates, but no update is lost or counted twice.
 package tally
 
 import (
@@ -27,36 +25,36 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// line is the words between two shards: 128 bytes, since processors fetch lines of
-// 64 bytes in pairs.
-const line = 16
+// lineWords is the alignment of shards in words. It is 128 bytes, because CPUs prefetch 64-byte
+// cache lines in pairs.
+const lineWords = 16
 
-// mostShards bounds the memory of a series on large machines.
-const mostShards = 64
+// maxShards bounds the memory per series on hosts with many CPUs.
+const maxShards = 64
 
-// Shards is how many shards fit this process: the next power of two from GOMAXPROCS,
-// at most 64.
+// Shards returns the recommended number of shards: GOMAXPROCS rounded up to a power of two, and at
+// most 64.
 func Shards() int { return roundUp(runtime.GOMAXPROCS(0)) }
 
 func roundUp(n int) int {
-	return min(1<<bits.Len(uint(max(n, 1)-1)), mostShards)
+	return min(1<<bits.Len(uint(max(n, 1)-1)), maxShards)
 }
 
-// cells are words in shards, laid out shard by shard in whole lines.
+// cells stores counters shard by shard, with each shard padded to whole cache lines.
 type cells struct {
 	words  []atomic.Int64
-	stride int // words of a shard
-	mask   int // shards-1
+	stride int // words per shard
+	mask   int // the number of shards minus 1
 }
 
-// newCells makes n words in each shard; shards is rounded up to a power of two.
+// newCells allocates n words per shard. shards is rounded up to a power of two.
 func newCells(shards, n int) cells {
 	shards = roundUp(shards)
-	stride := (n + line - 1) / line * line
+	stride := (n + lineWords - 1) / lineWords * lineWords
 	return cells{words: make([]atomic.Int64, shards*stride), stride: stride, mask: shards - 1}
 }
 
-func (c *cells) of(shard int) []atomic.Int64 {
+func (c *cells) shardWords(shard int) []atomic.Int64 {
 	from := (shard & c.mask) * c.stride
 	return c.words[from : from+c.stride]
 }
@@ -68,23 +66,23 @@ func (c *cells) sum(i int) (n int64) {
 	return n
 }
 
-// Group is some counters that an exchange adds to together, such as those of one
-// worker: they lie side by side, so that up to 16 of them cost one line per shard.
+// A Group is a set of counters that are updated together. They are adjacent in memory, so up to 16
+// counters take one line per shard.
 type Group struct{ cells cells }
 
-// NewGroup returns size counters, 0 to size-1, of so many shards, rounded up to a
-// power of two.
+// NewGroup returns a group of counters numbered 0 to size-1. shards is rounded up to a power of
+// two.
 func NewGroup(shards, size int) *Group { return &Group{newCells(shards, size)} }
 
-// Add adds n, which may be negative, to counter i in a shard: any int. It panics on
-// an i that no group of this size has.
-func (g *Group) Add(shard, i int, n int64) { g.cells.of(shard)[i].Add(n) }
+// Add adds n, which can be negative, to counter i in a shard, which can be any int. It panics if i
+// is beyond the group's size rounded up to 16.
+func (g *Group) Add(shard, i int, n int64) { g.cells.shardWords(shard)[i].Add(n) }
 
-// Value is the sum of counter i over all shards.
+// Value returns the sum of counter i over all shards.
 func (g *Group) Value(i int) int64 { return g.cells.sum(i) }
 
-// Label makes the value of a label from any name. Prometheus takes only UTF-8, and one other name
-// would end the answer for all. A byte that is none becomes \xE9.
+// Label returns name as a valid label value, with invalid UTF-8 bytes escaped in the form \xE9. A
+// single invalid label would otherwise fail the whole scrape.
 func Label(name string) string {
 	if utf8.ValidString(name) {
 		return name
@@ -102,8 +100,8 @@ func Label(name string) string {
 	return b.String()
 }
 
-// Metric is the value of counter i as a Prometheus metric of d; kind is
-// prometheus.CounterValue or GaugeValue. It panics when labels do not fit d.
+// Metric returns counter i as a Prometheus metric. kind is prometheus.CounterValue or GaugeValue.
+// It panics if labels do not match d.
 func (g *Group) Metric(i int, d *prometheus.Desc, kind prometheus.ValueType, labels ...string) prometheus.Metric {
 	return prometheus.MustNewConstMetric(d, kind, float64(g.Value(i)), labels...)
 }
