@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// thin serves one connection after the other without an allocation for a request.
-func thin(b testing.TB, serve func(c net.Conn, buf []byte) bool) *worker {
+// startLeanWorker starts a worker that does not allocate per request.
+func startLeanWorker(b testing.TB, serve func(c net.Conn, buf []byte) bool) *worker {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		b.Fatal(err)
@@ -28,8 +29,9 @@ func thin(b testing.TB, serve func(c net.Conn, buf []byte) bool) *worker {
 	return w
 }
 
-// thinAJP takes a request with size bytes of body, and answers with others.
-func thinAJP(b testing.TB, size, answers, packet int) *worker {
+// startLeanAJP starts an AJP worker that reads a body of size bytes and responds with answers
+// bytes.
+func startLeanAJP(b testing.TB, size, answers, packet int) *worker {
 	text := ajptest.Head(200, "Content-Length", strconv.Itoa(answers))
 	for left := answers; left > 0; {
 		n := min(left, packet-8)
@@ -48,7 +50,7 @@ func thinAJP(b testing.TB, size, answers, packet int) *worker {
 		}
 		return n
 	}
-	return thin(b, func(c net.Conn, buf []byte) bool {
+	return startLeanWorker(b, func(c net.Conn, buf []byte) bool {
 		switch n := read(c, buf); {
 		case n == 0:
 			return false
@@ -73,9 +75,9 @@ func thinAJP(b testing.TB, size, answers, packet int) *worker {
 	})
 }
 
-func thinHTTP(b testing.TB, size, answers int) *worker {
+func startLeanHTTP(b testing.TB, size, answers int) *worker {
 	answer := fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", answers, strings.Repeat("x", answers))
-	return thin(b, func(c net.Conn, buf []byte) bool {
+	return startLeanWorker(b, func(c net.Conn, buf []byte) bool {
 		for n, want := 0, 0; want == 0 || n < want; {
 			k, err := c.Read(buf[min(n, 4096):])
 			if err != nil {
@@ -95,32 +97,32 @@ func thinHTTP(b testing.TB, size, answers int) *worker {
 	})
 }
 
-// BenchmarkCarriers compares both ways to a worker: one keep-alive client; client and
-// worker are part of what is measured, and the same for both but for their protocol.
-func BenchmarkCarriers(b *testing.B) {
+// BenchmarkWorkerProtocols compares HTTP and AJP with one keep-alive client. The time includes the
+// client and the worker, which differ only in their protocol.
+func BenchmarkWorkerProtocols(b *testing.B) {
 	for _, size := range []int{0, 10 << 10, 100 << 10} {
 		for _, carrier := range []string{"http", "ajp"} {
-			b.Run(fmt.Sprintf("%d/%s", size, carrier), func(b *testing.B) { carry(b, size, carrier) })
+			b.Run(fmt.Sprintf("%d/%s", size, carrier), func(b *testing.B) { benchmarkProtocol(b, size, carrier) })
 		}
 	}
 }
 
-func carry(b *testing.B, size int, carrier string, rules ...fsm.Rule) {
+func benchmarkProtocol(b *testing.B, size int, carrier string, rules ...fsm.Rule) {
 	packet := 8 << 10
 	if size > 64<<10 {
 		packet = 64 << 10
 	}
-	r := run(b, func(c *Config) {
+	r := startProxy(b, func(c *Config) {
 		ofCluster("one")(c)
 		c.Log = slog.New(slog.DiscardHandler)
 		c.Upstream.AJP = AJP{MaxPacketBytes: packet, CPingAfterIdle: time.Minute}
 	})
 	if carrier == "ajp" {
-		r.register("w1", thinAJP(b, size, 1024, packet), isAJP)
+		r.register("w1", startLeanAJP(b, size, 1024, packet), isAJP)
 	} else {
-		r.register("w1", thinHTTP(b, size, 1024))
+		r.register("w1", startLeanHTTP(b, size, 1024))
 	}
-	r.rule(rules...)
+	r.setRules(rules...)
 	c, err := net.Dial("tcp", r.addr)
 	if err != nil {
 		b.Fatal(err)
@@ -132,7 +134,7 @@ func carry(b *testing.B, size int, carrier string, rules ...fsm.Rule) {
 			b.Fatal(err)
 		}
 	}
-	// In its first moments a new worker gets each POST on a new connection.
+	// Warm up: until a worker is known to keep connections alive, each POST gets a new one.
 	for end := time.Now().Add(300 * time.Millisecond); time.Now().Before(end); {
 		once()
 	}
@@ -149,12 +151,12 @@ func loadRequest(size int) []byte {
 	return fmt.Appendf(nil, "POST /shop/a?b=c HTTP/1.1\r\nHost: localhost\r\nUser-Agent: bench\r\nCookie: JSESSIONID=1.w1\r\nContent-Length: %d\r\n\r\n%s", size, strings.Repeat("y", size))
 }
 
-// exchangeOnce sends a request and reads an answer with so many bytes of body.
+// exchangeOnce sends a request and reads a response with a body of answers bytes.
 func exchangeOnce(c net.Conn, request []byte, answers int, buf []byte) error {
 	if _, err := c.Write(request); err != nil {
 		return err
 	}
-	for n := 0; n < answers+60; { // a head is a little longer
+	for n := 0; n < answers+60; { // the headers take slightly more than 60 bytes
 		k, err := c.Read(buf)
 		if err != nil {
 			return err
@@ -164,13 +166,12 @@ func exchangeOnce(c net.Conn, request []byte, answers int, buf []byte) error {
 	return nil
 }
 
-// An exchange by AJP allocates nothing, as one by HTTP does not.
-func TestAJPAllocations(t *testing.T) {
-	if testing.Short() || raced {
+func TestAJPAllocatesNothing(t *testing.T) {
+	if testing.Short() || testenv.Race {
 		t.Skip("a benchmark")
 	}
 	for _, size := range []int{0, 10 << 10, 100 << 10} {
-		if r := testing.Benchmark(func(b *testing.B) { carry(b, size, "ajp") }); r.N > 1000 && r.AllocsPerOp() > 0 {
+		if r := testing.Benchmark(func(b *testing.B) { benchmarkProtocol(b, size, "ajp") }); r.N > 1000 && r.AllocsPerOp() > 0 {
 			t.Errorf("%d bytes: %d allocations, %d bytes", size, r.AllocsPerOp(), r.AllocedBytesPerOp())
 		}
 	}

@@ -10,34 +10,35 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// echo answers with what it was sent, as an application that reads to the end.
-func echo(c *ajpConn, q *ajptest.Request) bool {
-	body, ok := c.body(q)
+// echoAJP reads the whole request body and sends it back.
+func echoAJP(c *ajpConn, q *ajptest.Request) bool {
+	body, ok := c.readBody(q)
 	if !ok {
 		return false
 	}
-	if !c.say(ajptest.Head(200, "X-Length", q.Header("Content-Length"), "X-Coding", q.Header("Transfer-Encoding"))) {
+	if !c.writePackets(ajptest.Head(200, "X-Length", q.Header("Content-Length"), "X-Coding", q.Header("Transfer-Encoding"))) {
 		return false
 	}
 	for len(body) > 0 {
 		n := min(len(body), 8184)
-		if !c.say(ajptest.Body(body[:n])) {
+		if !c.writePackets(ajptest.Body(body[:n])) {
 			return false
 		}
 		body = body[n:]
 	}
-	return c.say(ajptest.End)
+	return c.writePackets(ajptest.End)
 }
 
-// Bodies of every framing reach the worker to the byte, and the connection stays clean:
-// what follows on it is right.
+// Bodies reach the worker intact with every framing, and later requests on the connection still
+// work.
 func TestAJPBodies(t *testing.T) {
 	for _, size := range []int{0, 8 << 10, 64 << 10} {
-		r := run(t, func(c *Config) { c.Upstream.AJP = AJP{MaxPacketBytes: size, CPingAfterIdle: time.Minute} })
-		w := startAJP(t, echo)
+		r := startProxy(t, func(c *Config) { c.Upstream.AJP = AJP{MaxPacketBytes: size, CPingAfterIdle: time.Minute} })
+		w := startAJP(t, echoAJP)
 		w.strict = true
 		r.register("w1", w.worker, isAJP)
 		c := dial(t, r.addr)
@@ -75,16 +76,16 @@ func TestAJPBodies(t *testing.T) {
 	}
 }
 
-// A body that comes slowly is asked for in between; the answer may begin before it ends.
+// The worker can request a slow body piece by piece, and start its response before the body ends.
 func TestAJPSlowBody(t *testing.T) {
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	w := startAJP(t, func(c *ajpConn, q *ajptest.Request) bool {
 		first, err := ajptest.ReadBody(c.r)
-		if err != nil || !c.say(ajptest.Head(200), ajptest.Body(string(first)), ajptest.Body("")) {
+		if err != nil || !c.writePackets(ajptest.Head(200), ajptest.Body(string(first)), ajptest.Body("")) {
 			return false
 		}
-		rest, ok := c.ask(100)
-		return ok && c.say(ajptest.Body(rest), ajptest.End)
+		rest, ok := c.requestBodyChunk(100)
+		return ok && c.writePackets(ajptest.Body(rest), ajptest.End)
 	})
 	r.register("w1", w.worker, isAJP)
 	c := dial(t, r.addr)
@@ -104,11 +105,11 @@ func TestAJPSlowBody(t *testing.T) {
 	}
 }
 
-// A client that waits for 100 Continue gets it from quorate, once the worker has answered CPING. It
-// gets none if the request is refused.
+// quorate sends 100 Continue once the worker has replied to CPING, but not if the request is
+// refused.
 func TestAJPExpect(t *testing.T) {
-	r := run(t, nil)
-	w := startAJP(t, echo)
+	r := startProxy(t, nil)
+	w := startAJP(t, echoAJP)
 	r.register("w1", w.worker, isAJP)
 	for _, framing := range []string{"Content-Length: 5\r\n", "Transfer-Encoding: chunked\r\n"} {
 		c := dial(t, r.addr)
@@ -132,27 +133,27 @@ func TestAJPExpect(t *testing.T) {
 	}
 }
 
-// The worker answers, ends or vanishes while the client's bytes are awaited: the client
-// hears of it at once, not when it has sent them.
-func TestAJPEarlyAnswer(t *testing.T) {
+// If the worker responds, closes or resets while the body is pending, the client is notified
+// immediately, without having to finish its upload.
+func TestAJPEarlyResponse(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		answer func(*ajpConn, *ajptest.Request) bool
 		status int
 	}{
-		{"413 and the end", ajpSay(ajptest.Head(413, "Content-Length", "3"), ajptest.Body("big"), ajptest.End), 413},
+		{"413 and the end", ajpRespondWith(ajptest.Head(413, "Content-Length", "3"), ajptest.Body("big"), ajptest.End), 413},
 		{"asks, then 413", func(c *ajpConn, q *ajptest.Request) bool {
-			return c.say(ajptest.Ask(100), ajptest.Head(413), ajptest.Body("big"), ajptest.Over)
+			return c.writePackets(ajptest.Ask(100), ajptest.Head(413), ajptest.Body("big"), ajptest.Over)
 		}, 413},
 		{"vanishes", func(*ajpConn, *ajptest.Request) bool { return false }, 502},
-		{"asks and vanishes", func(c *ajpConn, _ *ajptest.Request) bool { c.say(ajptest.Ask(100)); return false }, 502},
-		{"rubbish", ajpSay("HTTP/1.1 200 OK\r\n\r\n"), 502},
+		{"asks and vanishes", func(c *ajpConn, _ *ajptest.Request) bool { c.writePackets(ajptest.Ask(100)); return false }, 502},
+		{"rubbish", ajpRespondWith("HTTP/1.1 200 OK\r\n\r\n"), 502},
 	} {
 		for _, framing := range []string{"Content-Length: 100000\r\n\r\nhalf", "Content-Length: 100000\r\n\r\n", "Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n"} {
 			t.Run(c.name+"/"+framing[:1]+framing[len(framing)-1:], func(t *testing.T) {
 				t.Parallel()
-				r := run(t, nil)
+				r := startProxy(t, nil)
 				w := startAJP(t, c.answer)
 				r.register("w1", w.worker, isAJP)
 				began := time.Now()
@@ -171,7 +172,7 @@ func TestAJPEarlyAnswer(t *testing.T) {
 	}
 }
 
-// A client that leaves ends the worker's exchange, wherever it is.
+// A client disconnect closes the worker connection at every stage of the exchange.
 func TestAJPClientGone(t *testing.T) {
 	t.Parallel()
 	ended := make(chan time.Time, 1)
@@ -189,18 +190,18 @@ func TestAJPClientGone(t *testing.T) {
 	}{
 		{"before the answer", "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", func(c *ajpConn, _ *ajptest.Request) bool { return wait(c) }},
 		{"inside the answer", "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", func(c *ajpConn, _ *ajptest.Request) bool {
-			c.say(ajptest.Head(200), ajptest.Body("some"), ajptest.Body(""))
+			c.writePackets(ajptest.Head(200), ajptest.Body("some"), ajptest.Body(""))
 			return wait(c)
 		}},
 		{"inside the body", "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100000\r\n\r\nhalf", func(c *ajpConn, _ *ajptest.Request) bool {
 			ajptest.ReadBody(c.r)
-			c.say(ajptest.Ask(8186))
+			c.writePackets(ajptest.Ask(8186))
 			return wait(c)
 		}},
 		{"before the body", "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100000\r\n\r\n", func(c *ajpConn, _ *ajptest.Request) bool { return wait(c) }},
 	} {
 		t.Run(x.name, func(t *testing.T) {
-			r := run(t, nil)
+			r := startProxy(t, nil)
 			arrived := make(chan bool, 1)
 			w := startAJP(t, func(c *ajpConn, q *ajptest.Request) bool { arrived <- true; return x.answer(c, q) })
 			r.register("w1", w.worker, isAJP)
@@ -215,7 +216,7 @@ func TestAJPClientGone(t *testing.T) {
 			case <-time.After(patience):
 				t.Fatal("the worker's exchange goes on")
 			}
-			eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
+			testenv.Eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
 			if r.table.Load().Node("w1").Suspect() {
 				t.Error("the node is marked")
 			}
@@ -223,14 +224,14 @@ func TestAJPClientGone(t *testing.T) {
 	}
 }
 
-// Bodies of streams of HTTP/2, with a length and without.
+// HTTP/2 request bodies reach an AJP worker, with and without a Content-Length.
 func TestAJPOverHTTP2(t *testing.T) {
 	r := runH2(t, func(c *Config) { c.Upstream.AJP.CPingAfterIdle = time.Minute })
 	transport := &http.Transport{Protocols: new(http.Protocols)}
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	defer transport.CloseIdleConnections()
 	client := &http.Client{Transport: transport}
-	w := startAJP(t, echo)
+	w := startAJP(t, echoAJP)
 	w.strict = true
 	r.register("w1", w.worker, isAJP)
 	long := strings.Repeat("0123456789abcdef", 32<<10)
@@ -256,8 +257,8 @@ func TestAJPOverHTTP2(t *testing.T) {
 			t.Errorf("length %v: Content-Length %q", length, resp.Header.Get("X-Length"))
 		}
 	}
-	// The worker answers while the body is awaited.
-	w.does(ajpSay(ajptest.Head(413), ajptest.Body("big"), ajptest.Over))
+	// The worker responds while the body is still pending.
+	w.setHandler(ajpRespondWith(ajptest.Head(413), ajptest.Body("big"), ajptest.Over))
 	body, feed := io.Pipe()
 	defer feed.Close()
 	resp, err := client.Post("http://"+r.addr+"/", "text/plain", body)
@@ -270,8 +271,8 @@ func TestAJPOverHTTP2(t *testing.T) {
 	resp.Body.Close()
 }
 
-// An answer larger than the buffer ends the wait for a body as a small one does.
-func TestAJPLargeEarlyAnswerOverHTTP2(t *testing.T) {
+// A response larger than the buffer ends the wait for the request body, just as a small one does.
+func TestAJPLargeEarlyResponseOverHTTP2(t *testing.T) {
 	t.Parallel()
 	r := runH2(t, nil)
 	transport := &http.Transport{Protocols: new(http.Protocols)}
@@ -280,8 +281,8 @@ func TestAJPLargeEarlyAnswerOverHTTP2(t *testing.T) {
 	client := &http.Client{Transport: transport, Timeout: 10 * time.Second}
 	piece := strings.Repeat("z", 8000)
 	w := startAJP(t, func(c *ajpConn, _ *ajptest.Request) bool {
-		return c.say(ajptest.Ask(8186)) && c.say(ajptest.Head(200)) &&
-			c.say(slices.Repeat([]string{ajptest.Body(piece)}, 5)...) && c.say(ajptest.Over)
+		return c.writePackets(ajptest.Ask(8186)) && c.writePackets(ajptest.Head(200)) &&
+			c.writePackets(slices.Repeat([]string{ajptest.Body(piece)}, 5)...) && c.writePackets(ajptest.Over)
 	})
 	r.register("w1", w.worker, isAJP)
 	body, feed := io.Pipe()
@@ -296,24 +297,24 @@ func TestAJPLargeEarlyAnswerOverHTTP2(t *testing.T) {
 	}
 }
 
-// An answer that begins while the client's body is awaited, and goes on, is relayed though
-// the client is silent.
-func TestAJPOpenEarlyAnswerOverHTTP2(t *testing.T) {
+// A streaming response that starts while the request body is pending is relayed even if the client
+// sends nothing.
+func TestAJPStreamingEarlyResponseOverHTTP2(t *testing.T) {
 	r := runH2(t, nil)
 	transport := &http.Transport{Protocols: new(http.Protocols), ExpectContinueTimeout: patience}
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	defer transport.CloseIdleConnections()
-	awaited := make(chan struct{}) // package http says 100 when the body is read
+	awaited := make(chan struct{}) // net/http reports 100 Continue by reading the body
 	w := startAJP(t, func(c *ajpConn, _ *ajptest.Request) bool {
-		if !c.say(ajptest.Ask(100)) {
+		if !c.writePackets(ajptest.Ask(100)) {
 			return false
 		}
 		<-awaited
-		if !c.say(ajptest.Head(200), ajptest.Body("first ")) {
+		if !c.writePackets(ajptest.Head(200), ajptest.Body("first ")) {
 			return false
 		}
 		rest, err := ajptest.ReadBody(c.r)
-		return err == nil && c.say(ajptest.Body(string(rest)), ajptest.End)
+		return err == nil && c.writePackets(ajptest.Body(string(rest)), ajptest.End)
 	})
 	r.register("w1", w.worker, isAJP)
 	body, feed := io.Pipe()

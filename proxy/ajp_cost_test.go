@@ -18,13 +18,12 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// BenchmarkAJPCost compares what an exchange costs by AJP with what it costs by HTTP:
-// processor time of this process, which is the proxy alone; clients and worker, one and
-// the same, are another. It is to be at most 1.15 times as much for a GET, 2.2 and 1.6 for
-// a POST. On a busy machine the calls of read and write say more.
+// BenchmarkAJPCost compares the proxy's CPU time per request for AJP and HTTP. The clients and the
+// worker run in another process. The target ratio is at most 1.15 for the GET, and 2.2 and 1.6 for
+// the POSTs. On a busy host, the number of read and write calls is the more reliable measure.
 func BenchmarkAJPCost(b *testing.B) {
 	if os.Getenv("QUORATE_LOAD") != "" {
-		load(b)
+		runLoadProcess(b)
 		return
 	}
 	for _, x := range []struct {
@@ -38,12 +37,13 @@ func BenchmarkAJPCost(b *testing.B) {
 		{"POST 100 KB", 100 << 10, 1 << 10, 64 << 10, 2000},
 	} {
 		b.Run(x.name, func(b *testing.B) {
-			// In turns, the least of each: the machine does other things, too.
-			least := map[string]spent{}
+			// Alternate between the protocols and keep the minimum, to filter out other load on the
+			// host.
+			least := map[string]resourceCost{}
 			for b.Loop() {
 				for range 3 {
 					for _, carrier := range []string{"http", "ajp"} {
-						c := cost(b, carrier, x.size, x.answers, x.packet, x.requests)
+						c := measureCost(b, carrier, x.size, x.answers, x.packet, x.requests)
 						if had, ok := least[carrier]; !ok || c.cpu < had.cpu {
 							least[carrier] = c
 						}
@@ -60,15 +60,15 @@ func BenchmarkAJPCost(b *testing.B) {
 	}
 }
 
-// spent is what the proxy has, for a request.
-type spent struct {
-	cpu   float64 // seconds of processor
-	calls float64 // of read and write
+// resourceCost is what the proxy process consumes.
+type resourceCost struct {
+	cpu   float64 // CPU seconds
+	calls float64 // read and write system calls
 }
 
-func cost(t testing.TB, carrier string, size, answers, packet, requests int, rules ...fsm.Rule) spent {
+func measureCost(t testing.TB, carrier string, size, answers, packet, requests int, rules ...fsm.Rule) resourceCost {
 	t.Helper()
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		c.Log = slog.New(slog.DiscardHandler)
 		c.Upstream.AJP = AJP{MaxPacketBytes: packet, CPingAfterIdle: time.Minute}
 	})
@@ -94,26 +94,26 @@ func cost(t testing.TB, carrier string, size, answers, packet, requests int, rul
 	} else {
 		r.register("w1", w)
 	}
-	r.rule(rules...)
+	r.setRules(rules...)
 	step := func() {
 		io.WriteString(in, "go\n")
 		if line, err := lines.ReadString('\n'); err != nil || line != "done\n" {
 			t.Fatalf("the load: %q, %v", line, err)
 		}
 	}
-	step() // warm
-	before := soFar()
+	step() // warm-up
+	before := costSoFar()
 	step()
-	after, n := soFar(), float64(requests)
-	return spent{(after.cpu - before.cpu) / n, (after.calls - before.calls) / n}
+	after, n := costSoFar(), float64(requests)
+	return resourceCost{(after.cpu - before.cpu) / n, (after.calls - before.calls) / n}
 }
 
-// soFar is what this process has spent.
-func soFar() spent {
+// costSoFar returns what this process has consumed since it started.
+func costSoFar() resourceCost {
 	var u syscall.Rusage
 	syscall.Getrusage(syscall.RUSAGE_SELF, &u)
-	s := spent{cpu: time.Duration(u.Utime.Nano() + u.Stime.Nano()).Seconds()}
-	text, _ := os.ReadFile("/proc/self/io") // Linux
+	s := resourceCost{cpu: time.Duration(u.Utime.Nano() + u.Stime.Nano()).Seconds()}
+	text, _ := os.ReadFile("/proc/self/io") // Linux only
 	for line := range strings.Lines(string(text)) {
 		var n float64
 		if name, value, _ := strings.Cut(line, ": "); name == "syscr" || name == "syscw" {
@@ -124,16 +124,17 @@ func soFar() spent {
 	return s
 }
 
-// load is the other process: a worker, and four clients. Each line it reads is one round.
-func load(t testing.TB) {
+// runLoadProcess runs a worker and four clients in the child process. Each line of input starts one
+// round.
+func runLoadProcess(t testing.TB) {
 	f := strings.Fields(os.Getenv("QUORATE_LOAD"))
 	number := func(i int) int { n, _ := strconv.Atoi(f[i]); return n }
 	size, answers, packet, requests := number(2), number(3), number(4), number(5)
 	var w *worker
 	if f[0] == "ajp" {
-		w = thinAJP(t, size, answers, packet)
+		w = startLeanAJP(t, size, answers, packet)
 	} else {
-		w = thinHTTP(t, size, answers)
+		w = startLeanHTTP(t, size, answers)
 	}
 	fmt.Println(w.addr)
 	const clients = 4

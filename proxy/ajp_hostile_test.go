@@ -14,19 +14,18 @@ import (
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// misbehaviour is what a worker may do wrong. say is sent at once in answer to a
-// request.
+// A misbehaviour is an invalid AJP response. The worker sends say in one write.
 type misbehaviour struct {
 	name   string
 	say    string
-	closes bool // closes the connection behind it; else it stays open and silent
-	reset  bool // closes it with RST
-	first  bool // before it has read the body
-	kept   bool // the connection may carry another request all the same
+	closes bool // close the connection afterwards, instead of going silent
+	reset  bool // close with RST
+	first  bool // respond before reading the request body
+	kept   bool // the connection can still be reused
 }
 
-// misbehaviours are ways in which a worker breaks the rules of AJP: malformed packets, wrong order,
-// wrong lengths. What Ask asks for is not read.
+// misbehaviours returns protocol violations: malformed packets, packets out of order and wrong
+// lengths. The worker never reads the body that it requests with Ask.
 func misbehaviours(id string) []misbehaviour {
 	var (
 		head   = ajptest.Head(200)
@@ -111,7 +110,7 @@ func misbehaviours(id string) []misbehaviour {
 		{name: "does not keep the connection", say: head + data + over},
 		{name: "does not keep it, and goes on", say: head + data + over + good},
 	}
-	// Whatever is cut off, or followed by silence.
+	// Truncated responses, followed by a close or by silence.
 	for _, cut := range []struct{ name, say string }{
 		{"nothing", ""},
 		{"half a head of a packet", "AB\x00"},
@@ -134,19 +133,19 @@ func misbehaviours(id string) []misbehaviour {
 	return list
 }
 
-// TestAJPHostile: whatever a worker does, no client gets a byte that belongs to another one. A
-// connection on which something was wrong never carries another request. Between the bad answers
-// there are good ones, which must be right.
-func TestAJPHostile(t *testing.T) {
+// Whatever a worker does, no client receives a byte of another client's response, and a connection
+// is never reused after a protocol violation. Valid responses are interleaved with the invalid ones
+// and must arrive intact.
+func TestAJPViolationsNeverLeakResponses(t *testing.T) {
 	t.Parallel()
 	const clients = 6
 	list := misbehaviours("x")
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		c.Upstream.ResponseTimeout = time.Second
 		c.Upstream.AJP.CPingAfterIdle = time.Minute
 	})
 	w := startAJP(t, nil)
-	w.does(func(c *ajpConn, q *ajptest.Request) bool {
+	w.setHandler(func(c *ajpConn, q *ajptest.Request) bool {
 		id := q.Header("X-Id")
 		var m *misbehaviour
 		if n := q.Header("X-Bad"); n != "" {
@@ -155,7 +154,7 @@ func TestAJPHostile(t *testing.T) {
 		if m == nil || !m.first {
 			body, ok := "", true
 			if q.Method == "POST" {
-				body, ok = c.body(q)
+				body, ok = c.readBody(q)
 			}
 			if strings.ReplaceAll(body, id, "") != "" {
 				t.Errorf("the body of %s has foreign bytes", id)
@@ -165,9 +164,9 @@ func TestAJPHostile(t *testing.T) {
 			}
 		}
 		if m == nil {
-			return c.say(ajptest.Head(200, "Content-Length", fmt.Sprint(len(id))) + ajptest.Body(id) + ajptest.End)
+			return c.writePackets(ajptest.Head(200, "Content-Length", fmt.Sprint(len(id))) + ajptest.Body(id) + ajptest.End)
 		}
-		if !c.say(m.say) || m.reset {
+		if !c.writePackets(m.say) || m.reset {
 			c.Conn.(*net.TCPConn).SetLinger(0)
 			return false
 		}
@@ -194,12 +193,12 @@ func TestAJPHostile(t *testing.T) {
 	for n := range clients {
 		wg.Go(func() {
 			for i := range list {
-				at := (i*7 + n*len(list)/clients) % len(list) // each in an order of its own
+				at := (i*7 + n*len(list)/clients) % len(list) // each client uses a different order
 				if len(list)%7 == 0 {
 					at = (i + n*len(list)/clients) % len(list)
 				}
 				if strings.HasSuffix(list[at].name, "then is silent") && at%clients != n {
-					continue // it takes its time: once is enough
+					continue // this case is slow, so only one client runs it
 				}
 				for _, bad := range []string{"", fmt.Sprint(at)} {
 					hostileRequest(t, r.addr, fmt.Sprintf("<client-%d-%d>", n, i), bad, n%3, list[at].name)
@@ -217,7 +216,7 @@ func TestAJPHostile(t *testing.T) {
 	}
 }
 
-// hostileRequest sends one request and looks at its answer.
+// hostileRequest sends one request and checks its response.
 func hostileRequest(t *testing.T, addr, id, bad string, kind int, name string) {
 	c := dial(t, addr)
 	defer c.Close()
@@ -235,7 +234,7 @@ func hostileRequest(t *testing.T, addr, id, bad string, kind int, name string) {
 	if method == "POST" {
 		head += fmt.Sprintf("Content-Length: %d\r\n", len(body))
 	}
-	go io.WriteString(c.Conn, method+head+"\r\n"+body) // the answer says whether it was of use
+	go io.WriteString(c.Conn, method+head+"\r\n"+body) // a write error is irrelevant if the response is correct
 	resp, err := http.ReadResponse(c.r, &http.Request{Method: method})
 	if err != nil {
 		if bad == "" {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/forwarded"
@@ -46,7 +47,7 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 	k.addHeader("Host", host)
 	for i := range r.Fields {
 		if l := &r.Fields[i]; x.shouldForward(l, d.Strip) || x.passesToAJP(l) {
-			k.addHeader(view(l.Name.Of(in)), view(l.Value.Of(in)))
+			k.addHeader(bytesconv.UnsafeString(l.Name.Of(in)), bytesconv.UnsafeString(l.Value.Of(in)))
 		}
 	}
 	if x.peer.Trusted && p.cfg.Upstream.XForwarded {
@@ -70,7 +71,7 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 	k.stream.Reset(length > 0)
 	if p.clusterName() != "" {
 		var b [loopdetect.PassedSize]byte
-		f.Header(loopdetect.Passed, view(x.appendPassed(b[:0], d)))
+		f.Header(loopdetect.Passed, bytesconv.UnsafeString(x.appendPassed(b[:0], d)))
 	}
 	k.addHeader("X-Request-Id", x.id)
 	k.addRuleHeaders()
@@ -119,7 +120,7 @@ func (k *ajpExchange) addRuleHeaders() {
 		v := k.x.templateValues()
 		for _, h := range changes {
 			for _, text := range h.Lines {
-				k.request.Header(h.Name, view(text.Append(k.in[:0], &v)))
+				k.request.Header(h.Name, bytesconv.UnsafeString(text.Append(k.in[:0], &v)))
 			}
 		}
 	}
@@ -137,7 +138,7 @@ func (k *ajpExchange) repeatForwarded() {
 	x, o := k.x, &k.x.origin
 	if x.findHeader(http1.XForwardedFor) != nil {
 		if list := o.AppendAddresses(k.in[:0]); len(list) > 0 {
-			k.addHeader("X-Forwarded-For", strings.TrimSuffix(view(list), ", "))
+			k.addHeader("X-Forwarded-For", strings.TrimSuffix(bytesconv.UnsafeString(list), ", "))
 		}
 	}
 	if x.findHeader(http1.XForwardedHost) != nil {

@@ -13,13 +13,14 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// Answers without a body stay so, whatever the worker sends behind them; the connection
-// serves on.
+// A response that must not have a body gets none, whatever the worker sends, and the connection
+// stays usable.
 func TestAJPWithoutBody(t *testing.T) {
-	r := run(t, func(c *Config) { c.Upstream.AJP.CPingAfterIdle = time.Minute })
+	r := startProxy(t, func(c *Config) { c.Upstream.AJP.CPingAfterIdle = time.Minute })
 	w := startAJP(t, nil)
 	r.register("w1", w.worker, isAJP)
 	c := dial(t, r.addr)
@@ -38,7 +39,7 @@ func TestAJPWithoutBody(t *testing.T) {
 		{"GET", []string{ajptest.Head(103, "Link", "</a>"), ajptest.Head(200), ajptest.End}, 200, ""},
 		{"OPTIONS", []string{ajptest.Head(200, "Connection", "close, X-Gone", "X-Gone", "1", "Keep-Alive", "timeout=1", "Trailer", "X", "Upgrade", "h2c", "Content-Length", "0"), ajptest.End}, 200, "0"},
 	} {
-		w.does(ajpSay(x.say...))
+		w.setHandler(ajpRespondWith(x.say...))
 		c.send(x.method + " / HTTP/1.1\r\nHost: localhost\r\n\r\n")
 		a := c.read(x.method)
 		if a.StatusCode == 103 {
@@ -54,16 +55,16 @@ func TestAJPWithoutBody(t *testing.T) {
 	}
 }
 
-// A flush reaches the client before the end.
+// A flush reaches the client before the response ends.
 func TestAJPStreams(t *testing.T) {
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	next := make(chan string)
 	w := startAJP(t, func(c *ajpConn, _ *ajptest.Request) bool {
-		c.say(ajptest.Head(200, "Content-Type", "text/event-stream"), ajptest.Body(""))
+		c.writePackets(ajptest.Head(200, "Content-Type", "text/event-stream"), ajptest.Body(""))
 		for s := range next {
-			c.say(ajptest.Body(s), ajptest.Body(""))
+			c.writePackets(ajptest.Body(s), ajptest.Body(""))
 		}
-		return c.say(ajptest.End)
+		return c.writePackets(ajptest.End)
 	})
 	r.register("w1", w.worker, isAJP)
 	c := dial(t, r.addr)
@@ -85,17 +86,18 @@ func TestAJPStreams(t *testing.T) {
 	}
 }
 
-// What does not fit is refused before a byte of it is written; the connection goes on.
+// A request that does not fit a packet is refused before any of it is written, so the worker
+// connection stays usable.
 func TestAJPLimits(t *testing.T) {
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		c.Limits = Limits{HeaderBytes: 64 << 10, RequestLineBytes: 64 << 10, Headers: 100}
 		c.Upstream.AJP.CPingAfterIdle = time.Minute
 	})
-	w := startAJP(t, ajpSay(ajptest.Head(200), ajptest.Body("fine"), ajptest.End))
+	w := startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.Body("fine"), ajptest.End))
 	w.strict = true
 	r.register("w1", w.worker, isAJP)
 	r.get("/").want(t, 200, "fine")
-	many := func(n int) string { return strings.Repeat("X: y\r\n", n-2) + "X: y" } // and X-Request-Id
+	many := func(n int) string { return strings.Repeat("X: y\r\n", n-2) + "X: y" } // n includes X-Request-Id
 	for _, x := range []struct {
 		target, header string
 		status         int
@@ -114,7 +116,7 @@ func TestAJPLimits(t *testing.T) {
 			t.Errorf("%.10s %.20s: %s", x.target, x.header, a.Status)
 		}
 	}
-	eventually(t, "the connection is kept", func() bool { return w.connections() <= 2 })
+	testenv.Eventually(t, "the connection is kept", func() bool { return w.connections() <= 2 })
 	if n := len(w.requests()); n != 3 {
 		t.Errorf("%d requests", n)
 	}
@@ -123,15 +125,15 @@ func TestAJPLimits(t *testing.T) {
 	}
 }
 
-// A worker that is late to answer CPING is overloaded, not dead: new sessions go to
-// another node, one of its own waits, and nothing is marked.
+// A worker that replies late to CPING is overloaded, not down. New sessions go to another worker,
+// its own sessions wait, and it is not marked unreachable.
 func TestAJPLatePing(t *testing.T) {
 	t.Parallel()
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	release := make(chan bool)
-	late := startAJP(t, ajpSay(ajptest.Head(200), ajptest.Body("late"), ajptest.End))
-	late.pongs(func(c *ajpConn) bool { <-release; return c.say(ajptest.Pong) })
-	quick := startAJP(t, ajpSay(ajptest.Head(200), ajptest.Body("quick"), ajptest.End))
+	late := startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.Body("late"), ajptest.End))
+	late.setPingHandler(func(c *ajpConn) bool { <-release; return c.writePackets(ajptest.Pong) })
+	quick := startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.Body("quick"), ajptest.End))
 	short := func(n *fsm.NodeConfig) { n.Type, n.Ping = "ajp", 200 }
 	r.register("late", late.worker, short)
 	r.register("quick", quick.worker, short)
@@ -147,20 +149,20 @@ func TestAJPLatePing(t *testing.T) {
 	}
 }
 
-// A worker that closes instead of answering CPING is left for another one, whatever the
-// method; so is one that does not speak AJP.
+// If a worker closes the connection on CPING or does not speak AJP, a request with any method goes
+// to another worker.
 func TestAJPPingFails(t *testing.T) {
 	for name, ping := range map[string]func(*ajpConn) bool{
 		"closes": func(*ajpConn) bool { return false },
-		"HTTP":   func(c *ajpConn) bool { c.say("HTTP/1.1 400 \r\n\r\n"); return false },
-		"more":   func(c *ajpConn) bool { return c.say(ajptest.Pong + "A") },
+		"HTTP":   func(c *ajpConn) bool { c.writePackets("HTTP/1.1 400 \r\n\r\n"); return false },
+		"more":   func(c *ajpConn) bool { return c.writePackets(ajptest.Pong + "A") },
 	} {
-		r := run(t, nil)
-		broken := startAJP(t, ajpSay(ajptest.Head(200), ajptest.Body("broken"), ajptest.End))
-		broken.pongs(ping)
+		r := startProxy(t, nil)
+		broken := startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.Body("broken"), ajptest.End))
+		broken.setPingHandler(ping)
 		r.register("w1", broken.worker, isAJP)
 		r.do("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\nhi").want(t, 503, "")
-		whole := startAJP(t, ajpSay(ajptest.Head(200), ajptest.Body("whole"), ajptest.End))
+		whole := startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.Body("whole"), ajptest.End))
 		r.register("w2", whole.worker, isAJP)
 		for range 3 {
 			r.do("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\nhi").want(t, 200, "whole")
@@ -175,8 +177,9 @@ func TestAJPPingFails(t *testing.T) {
 	}
 }
 
-// What may go again: a GET whose connection ended before an answer, not a POST whose body was sent,
-// and nothing once the answer has begun. Tomcat asks for the body of a GET, too, when a servlet reads it.
+// A GET is retried if its connection closes before a response. A POST whose body was sent is not,
+// and nothing is once the response has started. Tomcat also requests the body of a GET if a servlet
+// reads it.
 func TestAJPRetries(t *testing.T) {
 	for _, x := range []struct {
 		name, request string
@@ -194,14 +197,14 @@ func TestAJPRetries(t *testing.T) {
 		{"PUT without", "PUT / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n", "", "whole"},
 		{"POST", "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\nhi", "", msgInvalidResponse},
 	} {
-		r := run(t, nil)
+		r := startProxy(t, nil)
 		broken := startAJP(t, func(c *ajpConn, _ *ajptest.Request) bool {
-			if c.say(x.say); x.say == ajptest.Ask(10) {
+			if c.writePackets(x.say); x.say == ajptest.Ask(10) {
 				ajptest.ReadBody(c.r)
 			}
 			return false
 		})
-		whole := startAJP(t, ajpSay(ajptest.Head(200), ajptest.Body("whole"), ajptest.End))
+		whole := startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.Body("whole"), ajptest.End))
 		r.register("w1", broken.worker, isAJP)
 		r.register("w2", whole.worker, isAJP)
 		raw := strings.Replace(x.request, "\r\n\r\n", "\r\nCookie: JSESSIONID=a.w1\r\n\r\n", 1)
@@ -212,20 +215,20 @@ func TestAJPRetries(t *testing.T) {
 	}
 }
 
-// A connection that the worker has closed or written to while it idled is not used.
-func TestAJPIdle(t *testing.T) {
-	r := run(t, func(c *Config) { c.Upstream.AJP.CPingAfterIdle = time.Minute })
+// An idle connection that the worker has closed or written to is not reused.
+func TestAJPStaleConnectionIsNotReused(t *testing.T) {
+	r := startProxy(t, func(c *Config) { c.Upstream.AJP.CPingAfterIdle = time.Minute })
 	idle := make(chan func() error, 1)
 	w := startAJP(t, func(c *ajpConn, q *ajptest.Request) bool {
-		if q.URI == "/next" { // the body comes unasked, and would be taken for the next request
+		if q.URI == "/next" { // consume the first body packet, which would be mistaken for the next request
 			ajptest.ReadBody(c.r)
 		}
-		ok := c.say(ajptest.Head(200) + ajptest.Body(q.URI) + ajptest.End)
+		ok := c.writePackets(ajptest.Head(200) + ajptest.Body(q.URI) + ajptest.End)
 		switch q.URI {
 		case "/closes":
 			idle <- c.Close
 		case "/talks":
-			idle <- func() error { c.say(ajptest.Head(200) + ajptest.Body("stolen") + ajptest.End); return nil }
+			idle <- func() error { c.writePackets(ajptest.Head(200) + ajptest.Body("stolen") + ajptest.End); return nil }
 		}
 		return ok
 	})
@@ -238,7 +241,7 @@ func TestAJPIdle(t *testing.T) {
 		}
 		(<-idle)()
 		u := r.targetOf("w1").current.Load()
-		eventually(t, "it idles", func() bool { return u.pool.Stats().Idle == 1 })
+		testenv.Eventually(t, "it idles", func() bool { return u.pool.Stats().Idle == 1 })
 		c.send("POST /next HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\nhi")
 		if a := c.read("POST"); a.text != "/next" {
 			t.Errorf("behind %s: %s %q", path, a.Status, a.text)
@@ -246,17 +249,17 @@ func TestAJPIdle(t *testing.T) {
 	}
 }
 
-// A wrong secret: every answer is 403 with the end of the connection, CPING works. It is
-// passed on, and shown.
-func TestAJPSecret(t *testing.T) {
-	r := run(t, func(c *Config) { c.Upstream.AJP = AJP{Secret: "s3cret", CPingAfterIdle: time.Minute} })
+// With a wrong secret, Tomcat replies to CPING but responds to every request with 403 and closes.
+// The 403 is relayed, and the worker is flagged.
+func TestAJPWrongSecretIsReported(t *testing.T) {
+	r := startProxy(t, func(c *Config) { c.Upstream.AJP = AJP{Secret: "s3cret", CPingAfterIdle: time.Minute} })
 	wants := func(secret string) func(*ajpConn, *ajptest.Request) bool {
 		return func(c *ajpConn, q *ajptest.Request) bool {
 			if q.Attributes[0x0c] != secret {
-				c.say(ajptest.Head(403), ajptest.Body("go away"), ajptest.Over)
+				c.writePackets(ajptest.Head(403), ajptest.Body("go away"), ajptest.Over)
 				return false
 			}
-			return c.say(ajptest.Head(200), ajptest.End)
+			return c.writePackets(ajptest.Head(200), ajptest.End)
 		}
 	}
 	w := startAJP(t, wants("another"))
@@ -274,24 +277,24 @@ func TestAJPSecret(t *testing.T) {
 	if err := r.Check(t.Context(), "w1"); err != nil {
 		t.Error(err)
 	}
-	eventually(t, "it is shown", func() bool { return why() == "responds to every request with 403: check the AJP secret" })
-	w.does(wants("s3cret"))
+	testenv.Eventually(t, "it is shown", func() bool { return why() == "responds to every request with 403: check the AJP secret" })
+	w.setHandler(wants("s3cret"))
 	r.get("/").want(t, 200, "")
-	eventually(t, "it is not shown any more", func() bool { return why() == "accepts new sessions" })
+	testenv.Eventually(t, "it is not shown any more", func() bool { return why() == "accepts new sessions" })
 }
 
-// A request for an upgrade goes to the worker's other connector, and what else there is
-// by AJP; without such a connector it is a plain request.
+// Upgrade requests go to the worker's HTTP connector, and all others use AJP. Without such a
+// connector, an upgrade is treated as an ordinary request.
 func TestAJPUpgrade(t *testing.T) {
-	web := startWorker(t, func(c net.Conn, q *received) bool {
+	web := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
 		io.Copy(c, q.r)
 		return false
 	})
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		c.Upstream.Upgrade = Upgrade{Protocols: []string{"websocket"}, Connectors: map[string]string{"w1": "http://" + web.addr, "w3": "http://" + closedPort(t).addr}}
 	})
-	w := startAJP(t, ajpSay(ajptest.Head(200), ajptest.Body("by ajp"), ajptest.End))
+	w := startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.Body("by ajp"), ajptest.End))
 	r.register("w1", w.worker, isAJP)
 	r.get("/").want(t, 200, "by ajp")
 	ask := "GET /ws HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
@@ -307,11 +310,11 @@ func TestAJPUpgrade(t *testing.T) {
 		t.Errorf("%q, %v", b, err)
 	}
 	c.Close()
-	if q := web.requests(); len(q) != 1 || q[0].value("X-Forwarded-For") == "" {
+	if q := web.requests(); len(q) != 1 || q[0].header("X-Forwarded-For") == "" {
 		t.Errorf("%+v", q)
 	}
 	for _, other := range []string{"w2", "w3"} {
-		r.register(other, startAJP(t, ajpSay(ajptest.Head(200), ajptest.Body("by ajp"), ajptest.End)).worker, isAJP)
+		r.register(other, startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.Body("by ajp"), ajptest.End)).worker, isAJP)
 	}
 	r.do(ask+"Cookie: JSESSIONID=a.w2\r\n\r\n").want(t, 200, "by ajp")
 	for _, q := range w.requests() {
@@ -319,9 +322,9 @@ func TestAJPUpgrade(t *testing.T) {
 			t.Error("Upgrade is sent on")
 		}
 	}
-	// That its other connector is not there says nothing about a node.
-	r.load("w1", -1)
-	r.load("w2", -1)
+	// An unreachable upgrade connector does not make the worker unhealthy.
+	r.setLoad("w1", -1)
+	r.setLoad("w2", -1)
 	r.do(ask+"Cookie: JSESSIONID=a.w3\r\n\r\n").want(t, 503, "")
 	if r.table.Load().Node("w3").Suspect() {
 		t.Error("the node is marked")
@@ -332,10 +335,10 @@ func TestAJPUpgrade(t *testing.T) {
 	}
 }
 
-// What the worker is told of a client's TLS, and of what a trusted proxy says.
-func TestAJPClient(t *testing.T) {
+// The worker receives the client's TLS details, or what a trusted proxy reports.
+func TestAJPForwardsClientDetails(t *testing.T) {
 	r, addr, _ := runTLS(t, nil)
-	w := startAJP(t, ajpSay(ajptest.Head(200), ajptest.End))
+	w := startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.End))
 	w.strict = true
 	r.register("w1", w.worker, isAJP)
 	c, err := tls.Dial("tcp", addr, &tls.Config{InsecureSkipVerify: true})
@@ -354,7 +357,7 @@ func TestAJPClient(t *testing.T) {
 		t.Errorf("%+v", q)
 	}
 
-	plain := run(t, func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} })
+	plain := startProxy(t, func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} })
 	plain.register("w1", w.worker, isAJP)
 	plain.get("/", "X-Forwarded-For: 192.0.2.7", "X-Forwarded-Proto: https").want(t, 200, "")
 	q = w.requests()[1]
@@ -362,10 +365,10 @@ func TestAJPClient(t *testing.T) {
 		t.Errorf("%+v", q)
 	}
 
-	// The TLS between a proxy in front and this replica is not the client's.
+	// The TLS session between a front-end proxy and this replica is not the client's.
 	front, addr, _ := runTLS(t, func(c *Config) {
 		c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
-		c.Upstream.PreserveHost = false // is for workers of HTTP
+		c.Upstream.PreserveHost = false // applies only to HTTP workers
 	})
 	front.register("w1", w.worker, isAJP)
 	over, err := tls.Dial("tcp", addr, &tls.Config{InsecureSkipVerify: true})
@@ -382,21 +385,21 @@ func TestAJPClient(t *testing.T) {
 	}
 }
 
-// A probe of an ajp node is CPING, by whatever asks for it.
+// Every kind of health check uses CPING for an AJP worker.
 func TestAJPProbe(t *testing.T) {
-	r := run(t, func(c *Config) { c.Upstream.Health = Health{Interval: time.Hour} })
-	w := startAJP(t, ajpSay(ajptest.Head(200), ajptest.End))
+	r := startProxy(t, func(c *Config) { c.Upstream.Health = Health{Interval: time.Hour} })
+	w := startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.End))
 	r.register("w1", w.worker, isAJP)
 	host, port, _ := net.SplitHostPort(w.addr)
 	if err := errors.Join(r.Check(t.Context(), "w1"), r.CheckAddress(t.Context(), "ajp", host, atoi(t, port))); err != nil {
 		t.Error(err)
 	}
-	w.pongs(func(c *ajpConn) bool { return false })
+	w.setPingHandler(func(c *ajpConn) bool { return false })
 	if r.Check(t.Context(), "w1") == nil || !r.table.Load().Node("w1").Suspect() {
 		t.Error("it does not answer, and is not suspect")
 	}
-	w.pongs(nil)
-	r.get("/").want(t, 200, "") // for want of better, and that clears it
+	w.setPingHandler(nil)
+	r.get("/").want(t, 200, "") // the only worker is used anyway, and its response clears the mark
 	if r.table.Load().Node("w1").Suspect() {
 		t.Error("it has answered")
 	}

@@ -7,11 +7,11 @@ import (
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// A plain GET: what the worker is told, what the client gets, and the connection serves
-// on, asked for life only at first.
+// A GET is converted to AJP and back. The connection is reused, and only its first use is preceded
+// by CPING.
 func TestAJPGet(t *testing.T) {
-	r := run(t, func(c *Config) { c.Upstream.AJP.CPingAfterIdle = time.Minute })
-	w := startAJP(t, ajpSay(ajptest.Head(200, "Content-Type", "text/plain", "X-A", "b"), ajptest.Body("hello"), ajptest.End))
+	r := startProxy(t, func(c *Config) { c.Upstream.AJP.CPingAfterIdle = time.Minute })
+	w := startAJP(t, ajpRespondWith(ajptest.Head(200, "Content-Type", "text/plain", "X-A", "b"), ajptest.Body("hello"), ajptest.End))
 	r.register("w1", w.worker, isAJP)
 	c := dial(t, r.addr)
 	for range 3 {
@@ -23,8 +23,8 @@ func TestAJPGet(t *testing.T) {
 			t.Errorf("%s %v", a.Status, a.Header)
 		}
 	}
-	if w.connections() != 1 || w.pinged() != 1 {
-		t.Errorf("%d connections, %d pings", w.connections(), w.pinged())
+	if w.connections() != 1 || w.pingCount() != 1 {
+		t.Errorf("%d connections, %d pings", w.connections(), w.pingCount())
 	}
 	q := w.requests()[0]
 	if q.Method != "GET" || q.Protocol != "HTTP/1.1" || q.URI != "/shop/a%20%7C;x=1" || q.RemoteAddr != "127.0.0.1" || q.RemoteHost != nil ||

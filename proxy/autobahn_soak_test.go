@@ -11,10 +11,12 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// Autobahn's fuzzing client finds the same echo server behind quorate as it does
-// without: every frame, and every close, in both directions.
+// Autobahn's fuzzing client gets the same results from an echo server through quorate as directly,
+// for every frame and close in both directions.
 func TestSoakAutobahn(t *testing.T) {
 	wstest, err := exec.LookPath("wstest")
 	if err != nil {
@@ -40,16 +42,16 @@ func TestSoakAutobahn(t *testing.T) {
 		echo.Process.Kill()
 		echo.Wait()
 	})
-	eventually(t, "the echo server listens", func() bool {
+	testenv.Eventually(t, "the echo server listens", func() bool {
 		c, err := net.Dial("tcp", addr)
 		if err == nil {
 			c.Close()
 		}
 		return err == nil
 	})
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		c.Upstream.Upgrade.Protocols = []string{"websocket"}
-		c.Upstream.PreserveHost = false // the echo server wants its own port
+		c.Upstream.PreserveHost = false // the echo server requires its own port in Host
 	})
 	r.register("w1", &worker{addr: addr})
 
@@ -71,8 +73,8 @@ func TestSoakAutobahn(t *testing.T) {
 	if err := json.Unmarshal(b, &all); err != nil {
 		t.Fatal(err)
 	}
-	// After a broken frame the echo server closes the connection. Whether its last answer comes before that is a
-	// matter of time, and NON-STRICT says that it did not.
+	// The echo server closes the connection after an invalid frame. Whether its last echo arrives
+	// first depends on timing, and NON-STRICT only means that it did not.
 	passed := func(r result) result {
 		if r.Behavior == "NON-STRICT" {
 			r.Behavior = "OK"

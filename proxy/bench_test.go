@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-// One keep-alive client, one worker, 1 KB.
+// BenchmarkGet fetches 1 KB from one worker over one keep-alive connection.
 func BenchmarkGet(b *testing.B) {
-	r := run(b, func(c *Config) { c.Log = slog.New(slog.DiscardHandler); ofCluster("one")(c) })
-	w := startWorker(b, named(string(make([]byte, 1024))))
+	r := startProxy(b, func(c *Config) { c.Log = slog.New(slog.DiscardHandler); ofCluster("one")(c) })
+	w := startWorker(b, respondWithName(string(make([]byte, 1024))))
 	w.quiet = true
 	r.register("w1", w)
 	c := dial(b, r.addr)

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
@@ -474,7 +475,7 @@ func appendTrailers(to []byte, c *http1.Chunked) []byte {
 	if c != nil {
 		for i := range c.Fields {
 			if f := &c.Fields[i]; http1.TrailerAllowed(f, c.Trailers) {
-				to = http1.AppendField(to, view(f.Name.Of(c.Trailers)), f.Value.Of(c.Trailers))
+				to = http1.AppendField(to, bytesconv.UnsafeString(f.Name.Of(c.Trailers)), f.Value.Of(c.Trailers))
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
@@ -18,11 +19,11 @@ func TestSlowUploadsOfUnknownLength(t *testing.T) {
 			c.BodyMinRate, c.MaxSlowUploads, c.Timeouts.Body = 500, 2, timeout
 		})
 		if protocol == "http" {
-			r.register("w1", startWorker(t, func(c net.Conn, q *received) bool { return named(q.body)(c, q) }))
+			r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool { return respondWithName(q.body)(c, q) }))
 		} else {
 			r.register("w1", startAJP(t, func(c *ajpConn, q *ajptest.Request) bool {
-				body, ok := c.body(q)
-				return ok && c.say(ajptest.Head(200), ajptest.Body(body), ajptest.End)
+				body, ok := c.readBody(q)
+				return ok && c.writePackets(ajptest.Head(200), ajptest.Body(body), ajptest.End)
 			}).worker, isAJP)
 		}
 		return r
@@ -36,7 +37,7 @@ func TestSlowUploadsOfUnknownLength(t *testing.T) {
 			h1.send(chunked)
 			h2.Request(1, false, "POST", "/")
 			sized.read("POST").want(t, 408, "")
-			eventually(t, "both uploads are exempt", func() bool { return r.slowUploads.Load() == 2 })
+			testenv.Eventually(t, "both uploads are exempt", func() bool { return r.slowUploads.Load() == 2 })
 			r.do(chunked).want(t, 408, "")
 
 			h1.send("1\r\nb\r\n0\r\n\r\n")
@@ -45,7 +46,7 @@ func TestSlowUploadsOfUnknownLength(t *testing.T) {
 			if a := h2.WaitResponse(1); a.Status != 200 || a.Body != "c" {
 				t.Errorf("HTTP/2: %+v", a)
 			}
-			eventually(t, "the exemptions are released", func() bool { return r.slowUploads.Load() == 0 })
+			testenv.Eventually(t, "the exemptions are released", func() bool { return r.slowUploads.Load() == 0 })
 		})
 		t.Run(protocol+" body timeout", func(t *testing.T) {
 			t.Parallel()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // gatedWorker responds with its name, but holds each request for /block until it can receive from release.
@@ -22,11 +23,11 @@ type gatedWorker struct {
 
 func startGatedWorker(t *testing.T, r *rig, name string) *gatedWorker {
 	w := &gatedWorker{r: r, name: name, release: make(chan bool)}
-	w.worker = startWorker(t, func(c net.Conn, q *received) bool {
+	w.worker = startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		if q.target() == "/block" {
 			<-w.release
 		}
-		return named(name)(c, q)
+		return respondWithName(name)(c, q)
 	})
 	t.Cleanup(func() { close(w.release) })
 	r.register(name, w.worker)
@@ -38,17 +39,17 @@ func (w *gatedWorker) occupy() *rawClient {
 	before := len(w.requests())
 	c := dial(w.t, w.r.addr)
 	c.send("GET /block HTTP/1.1\r\nHost: localhost\r\nCookie: JSESSIONID=x." + w.name + "\r\n\r\n")
-	eventually(w.t, "the request arrives", func() bool { return len(w.requests()) > before })
+	testenv.Eventually(w.t, "the request arrives", func() bool { return len(w.requests()) > before })
 	return c
 }
 
 func (r *rig) awaitQueued(name fsm.JVMRoute, n int) {
 	r.t.Helper()
-	eventually(r.t, "requests queue", func() bool { return r.upstream(r.targetOf(name)).pool.Stats().Waiting == n })
+	testenv.Eventually(r.t, "requests queue", func() bool { return r.upstream(r.targetOf(name)).pool.Stats().Waiting == n })
 }
 
 func runWithPoolLimit(t *testing.T, limit int, queueTimeout time.Duration) *rig {
-	return run(t, func(c *Config) { c.Upstream.MaxConnections, c.Upstream.ConnectTimeout = limit, queueTimeout })
+	return startProxy(t, func(c *Config) { c.Upstream.MaxConnections, c.Upstream.ConnectTimeout = limit, queueTimeout })
 }
 
 func TestNewSessionsSkipAFullWorker(t *testing.T) {
@@ -59,7 +60,7 @@ func TestNewSessionsSkipAFullWorker(t *testing.T) {
 	full.occupy()
 	for range 10 {
 		r.do("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\nhi").want(t, 200, "")
-		eventually(t, "the request completes", func() bool { return r.Stats().InFlight == 2 })
+		testenv.Eventually(t, "the request completes", func() bool { return r.Stats().InFlight == 2 })
 	}
 	if a, b, selected := len(others[0].requests()), len(others[1].requests()), r.Counters("w1").Elected; a != 5 || b != 5 || selected != 2 {
 		t.Errorf("w2 got %d requests, w3 got %d, and w1 was selected %d times; want 5, 5 and 2", a, b, selected)
@@ -76,7 +77,7 @@ func TestFullPrimaryQueuesBeforeUsingTheStandby(t *testing.T) {
 	r := runWithPoolLimit(t, 1, patience)
 	primary := startGatedWorker(t, r, "w1")
 	startGatedWorker(t, r, "standby")
-	r.load("standby", 0)
+	r.setLoad("standby", 0)
 	primary.occupy()
 	c := dial(t, r.addr)
 	c.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
@@ -90,7 +91,7 @@ func TestQueueTimeout(t *testing.T) {
 	r := runWithPoolLimit(t, 1, time.Second)
 	primary := startGatedWorker(t, r, "w1")
 	startGatedWorker(t, r, "standby")
-	r.load("standby", 0)
+	r.setLoad("standby", 0)
 	if pools := r.SaturatedPools(); len(pools) != 0 {
 		t.Errorf("saturated without traffic: %v", pools)
 	}
@@ -103,7 +104,7 @@ func TestQueueTimeout(t *testing.T) {
 	if pools := r.SaturatedPools(); !(len(pools) > 0 && pools[0].Worker == "w1") {
 		t.Errorf("saturated pools: %v", pools)
 	}
-	metrics := series(t, r.Proxy)
+	metrics := gatherSeries(t, r.Proxy)
 	if s, n := metrics["quorate_worker_pool_saturated{worker=w1}"], metrics["quorate_worker_pool_timeouts_total{worker=w1}"]; s != 1 || n != 2 {
 		t.Errorf("saturated %v with %v timeouts, want 1 with 2", s, n)
 	}
@@ -119,7 +120,7 @@ func TestPoolStaysSaturatedAfterTheRequestCompletes(t *testing.T) {
 	full := r.SaturatedPools()
 	w.release <- true
 	c.read("GET").want(t, 200, "w1")
-	eventually(t, "the request completes", func() bool { return r.InFlight("w1", "/") == 0 })
+	testenv.Eventually(t, "the request completes", func() bool { return r.InFlight("w1", "/") == 0 })
 	if after := r.SaturatedPools(); len(full) != 1 || len(after) != 1 || after[0] != full[0] {
 		t.Errorf("saturated pools: %v while the pool is full, and %v afterwards", full, after)
 	}
@@ -131,7 +132,7 @@ func TestSaturationExpires(t *testing.T) {
 	for _, step := range []struct {
 		at    time.Duration
 		full  bool
-		since time.Duration // -1: not saturated
+		since time.Duration // -1 if not saturated
 	}{{0, false, -1}, {1, true, 1}, {5, true, 1}, {15, false, 1}, {16, false, -1}, {17, true, 17}, {60, true, 60}} {
 		want := start.Add(step.since * time.Second)
 		if step.since < 0 {
@@ -146,7 +147,7 @@ func TestSaturationExpires(t *testing.T) {
 // After a burst, a worker with one thread per connection must get its threads back for other replicas.
 func TestSurplusConnectionsCloseAfterABurst(t *testing.T) {
 	const burst = 3 * defaultMaxIdle
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	w := startGatedWorker(t, r, "w1")
 	var clients []*rawClient
 	for range burst {
@@ -158,11 +159,11 @@ func TestSurplusConnectionsCloseAfterABurst(t *testing.T) {
 	for _, c := range clients {
 		c.read("GET").want(t, 200, "w1")
 	}
-	eventually(t, "the requests complete", func() bool { return r.Stats().InFlight == 0 })
+	testenv.Eventually(t, "the requests complete", func() bool { return r.Stats().InFlight == 0 })
 	pool := r.upstream(r.targetOf("w1")).pool
 	pool.Sweep(time.Now())
 	pool.Sweep(time.Now())
-	eventually(t, "the surplus is closed", func() bool { return pool.Stats().Open <= defaultMaxIdle })
+	testenv.Eventually(t, "the surplus is closed", func() bool { return pool.Stats().Open <= defaultMaxIdle })
 	if open := pool.Stats().Open; open != defaultMaxIdle {
 		t.Errorf("%d connections stay open, want %d", open, defaultMaxIdle)
 	}
@@ -186,7 +187,7 @@ func TestStreamsDoNotUseUpThePool(t *testing.T) {
 				c.Conn.(*net.TCPConn).SetLinger(0)
 				c.Close()
 			}
-			eventually(t, "the streams close", func() bool { return r.Stats().InFlight == 0 })
+			testenv.Eventually(t, "the streams close", func() bool { return r.Stats().InFlight == 0 })
 			if s := r.upstream(r.targetOf("w1")).pool.Stats(); s.Open != s.Idle || node.Full(1) {
 				t.Errorf("the pool's accounting is wrong afterwards: %+v", s)
 			}
@@ -197,7 +198,7 @@ func TestStreamsDoNotUseUpThePool(t *testing.T) {
 // Only event streams are exempt from the limit, not every response that takes long.
 func TestSlowDownloadKeepsItsPoolSlot(t *testing.T) {
 	r := runWithPoolLimit(t, 1, patience)
-	r.register("w1", startWorker(t, func(c net.Conn, q *received) bool {
+	r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Type: text/csv\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nx\r\n")
 		q.r.ReadByte()
 		return false

@@ -11,12 +11,13 @@ import (
 	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
-// TestCheckAJPKilled kills one of two Tomcats under load. The application reads the body of each GET,
-// which is empty, so at any moment Tomcat has asked for some of them. Users notice nothing.
+// TestCheckAJPKilled kills one of two Tomcats under load and expects no client errors. The
+// application reads the empty body of each GET, so some requests are always in the middle of
+// GET_BODY_CHUNK.
 func TestCheckAJPKilled(t *testing.T) {
 	t.Parallel()
 	classes := javatest.Build(t, "testdata/tomcat")
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	var first *javatest.Program
 	for _, name := range []string{"w1", "w2"} {
 		tomcat := javatest.Start(t, classes, nil, "quorate.Ajp", "unused")

@@ -13,10 +13,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/javatest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// startAJPTomcat builds testdata/tomcat and runs it until the test ends. open takes
-// requests without a secret, closed only with it, web takes those of HTTP.
+// startAJPTomcat builds testdata/tomcat and runs it until the test ends. It returns the addresses
+// of an AJP connector without a secret, one with a secret, and an HTTP connector.
 func startAJPTomcat(t *testing.T, secret string) (open, closed, web string) {
 	t.Helper()
 	tomcat := javatest.Start(t, javatest.Build(t, "testdata/tomcat"), nil, "quorate.Ajp", secret)
@@ -25,8 +26,8 @@ func startAJPTomcat(t *testing.T, secret string) (open, closed, web string) {
 	return at(0), at(1), at(2)
 }
 
-// TestCheckAJPTomcat tries requests, bodies, limits and errors with a real Tomcat, on one
-// connection as long as nothing breaks.
+// TestCheckAJPTomcat tests requests, bodies, limits and errors against a real Tomcat. Connections
+// must be reused unless an exchange is aborted.
 func TestCheckAJPTomcat(t *testing.T) {
 	t.Parallel()
 	const secret = "s3cret of the check"
@@ -40,22 +41,22 @@ func TestCheckAJPTomcat(t *testing.T) {
 	}{{open, AJP{}}, {closed, AJP{Secret: secret, MaxPacketBytes: 64 << 10, CPingAfterIdle: time.Second}}} {
 		r, secure, client := runTLS(t, func(c *Config) { c.Upstream.AJP = s.ajp })
 		r.register("w1", at(s.addr), isAJP)
-		askServlets(t, r)
-		askBySecure(t, r, secure, client)
-		// A client may ask again before the end of its answer is heard.
+		exerciseServlets(t, r)
+		exerciseOverTLS(t, r, secure, client)
+		// A client can send its next request before END_RESPONSE has been read.
 		if n := idle(r); n == 0 || n > 8 {
 			t.Errorf("%d idle connections behind all that", n)
 		}
 		r.stop()
 	}
 
-	r := run(t, func(c *Config) { c.Upstream.ResponseTimeout = 3 * time.Second })
+	r := startProxy(t, func(c *Config) { c.Upstream.ResponseTimeout = 3 * time.Second })
 	r.register("w1", at(open), isAJP)
-	breakOff(t, r)
+	abortExchanges(t, r)
 	r.stop()
 
 	for _, wrong := range []string{"", "wrong"} {
-		r := run(t, func(c *Config) { c.Upstream.AJP = AJP{Secret: wrong} })
+		r := startProxy(t, func(c *Config) { c.Upstream.AJP = AJP{Secret: wrong} })
 		r.register("w1", at(closed), isAJP)
 		for range 5 {
 			r.get("/").want(t, 403, "")
@@ -74,9 +75,9 @@ func TestCheckAJPTomcat(t *testing.T) {
 	}
 }
 
-// askServlets asks for all that a servlet can do; every connection stays good.
-func askServlets(t *testing.T, r *rig) {
-	facts := r.get("/café;jsessionid=abc.w1/x%20|y?q=ü&r", "Cookie: JSESSIONID=def.w1", "X-Forwarded-For: 6.6.6.6", "X-Two: 1", "X-Two: 2").lines()
+// exerciseServlets requests every servlet feature. No request may break a connection.
+func exerciseServlets(t *testing.T, r *rig) {
+	facts := r.get("/café;jsessionid=abc.w1/x%20|y?q=ü&r", "Cookie: JSESSIONID=def.w1", "X-Forwarded-For: 6.6.6.6", "X-Two: 1", "X-Two: 2").reportedFacts()
 	for name, want := range map[string]string{
 		"method": "GET", "uri": "/caf%C3%A9;jsessionid=abc.w1/x%20%7Cy", "path": "/café/x |y", "query": "q=%C3%BC&r", "protocol": "HTTP/1.1",
 		"scheme": "http", "secure": "false", "server": "localhost 80", "h host": "localhost", "h x-two": "1|2", "h x-forwarded-for": "",
@@ -90,11 +91,11 @@ func askServlets(t *testing.T, r *rig) {
 		t.Errorf("remote %q, local %q", facts["remote"], facts["local"])
 	}
 	for _, m := range []string{"PATCH", "PROPFIND", "QUERY", "DELETE", "OPTIONS", "X-OWN"} {
-		if got := r.do(m + " /x HTTP/1.1\r\nHost: localhost\r\n\r\n").lines()["method"]; got != m {
+		if got := r.do(m + " /x HTTP/1.1\r\nHost: localhost\r\n\r\n").reportedFacts()["method"]; got != m {
 			t.Errorf("%s arrives as %q", m, got)
 		}
 	}
-	if got := r.do("GET /x? HTTP/1.0\r\nHost: localhost\r\n\r\n").lines(); got["protocol"] != "HTTP/1.0" || got["query"] != "" {
+	if got := r.do("GET /x? HTTP/1.0\r\nHost: localhost\r\n\r\n").reportedFacts(); got["protocol"] != "HTTP/1.0" || got["query"] != "" {
 		t.Errorf("HTTP/1.0: %v", got)
 	}
 
@@ -109,11 +110,11 @@ func askServlets(t *testing.T, r *rig) {
 		}
 		chunks += "0\r\nX-Trailer: 1\r\n\r\n"
 		for _, framed := range []string{fmt.Sprintf("Content-Length: %d\r\n\r\n%s", size, body), "Transfer-Encoding: chunked\r\n\r\n" + chunks} {
-			a := r.pour("POST /echo HTTP/1.1\r\nHost: localhost\r\n" + framed)
+			a := r.doConcurrently("POST /echo HTTP/1.1\r\nHost: localhost\r\n" + framed)
 			if a.StatusCode != 200 || a.text != body || a.err != nil {
 				t.Errorf("%.20q: %s, %d bytes of %d, %v", framed, a.Status, len(a.text), size, a.err)
 			}
-			a = r.pour("POST /some HTTP/1.1\r\nHost: localhost\r\n" + framed)
+			a = r.doConcurrently("POST /some HTTP/1.1\r\nHost: localhost\r\n" + framed)
 			if a.StatusCode != 200 || a.text != body[:min(10, size)] || a.err != nil {
 				t.Errorf("a part of %.20q: %s, %q, %v", framed, a.Status, a.text, a.err)
 			}
@@ -131,7 +132,7 @@ func askServlets(t *testing.T, r *rig) {
 	}
 	form := "a=1&b=2"
 	r.do(fmt.Sprintf("POST /form HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: %d\r\n\r\n%s", len(form), form)).want(t, 200, "1|2")
-	r.do("GET /echo HTTP/1.1\r\nHost: localhost\r\n\r\n").want(t, 200, "") // it reads, and there is nothing
+	r.do("GET /echo HTTP/1.1\r\nHost: localhost\r\n\r\n").want(t, 200, "") // the servlet reads an empty body
 	for _, s := range []int{200, 204, 205, 304, 404, 500} {
 		for _, m := range []string{"GET", "HEAD"} {
 			a := r.do(fmt.Sprintf("%s /status?of=%d HTTP/1.1\r\nHost: localhost\r\n\r\n", m, s))
@@ -153,7 +154,7 @@ func askServlets(t *testing.T, r *rig) {
 	e.send("hello")
 	e.read("POST").want(t, 200, "hello")
 
-	// Events come one by one, each when it is written.
+	// Each event arrives as soon as it is written.
 	c := dial(t, r.addr)
 	c.send("POST /stream HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n")
 	resp, err := http.ReadResponse(c.r, nil)
@@ -175,16 +176,16 @@ func askServlets(t *testing.T, r *rig) {
 		t.Errorf("behind the events: %q, %v", rest, err)
 	}
 
-	// Too large here, so Tomcat hears nothing of it.
+	// quorate refuses these as too large, so they never reach Tomcat.
 	most := r.cfg.Upstream.AJP.packetSize()
 	r.do("GET / HTTP/1.1\r\nHost: localhost\r\nX-Large: "+strings.Repeat("x", most)+"\r\n\r\n").want(t, 431, "")
 	r.do("GET /"+strings.Repeat("p", most)+" HTTP/1.1\r\nHost: localhost\r\n\r\n").want(t, 414, "")
 	r.get("/x").want(t, 200, "method: GET")
 }
 
-// askBySecure asks by TLS and HTTP/2.
-func askBySecure(t *testing.T, r *rig, addr string, client *http.Client) {
-	get := func(method, path string, body io.Reader) *reply {
+// exerciseOverTLS sends requests over TLS and HTTP/2.
+func exerciseOverTLS(t *testing.T, r *rig, addr string, client *http.Client) {
+	get := func(method, path string, body io.Reader) *clientResponse {
 		q, _ := http.NewRequest(method, "https://"+addr+path, body)
 		resp, err := client.Do(q)
 		if err != nil {
@@ -192,10 +193,10 @@ func askBySecure(t *testing.T, r *rig, addr string, client *http.Client) {
 		}
 		defer resp.Body.Close()
 		b, err := io.ReadAll(resp.Body)
-		return &reply{resp, string(b), err}
+		return &clientResponse{resp, string(b), err}
 	}
 	_, port, _ := net.SplitHostPort(addr)
-	facts := get("GET", "/facts", nil).lines()
+	facts := get("GET", "/facts", nil).reportedFacts()
 	for name, want := range map[string]string{"scheme": "https", "secure": "true", "protocol": "HTTP/1.1", "tls": "TLSv1.3", "server": "127.0.0.1 " + port} {
 		if facts[name] != want {
 			t.Errorf("by TLS: %s: %q, want %q", name, facts[name], want)
@@ -217,8 +218,8 @@ func askBySecure(t *testing.T, r *rig, addr string, client *http.Client) {
 	}
 }
 
-// breakOff breaks exchanges off, from either side: what follows is right.
-func breakOff(t *testing.T, r *rig) {
+// abortExchanges aborts exchanges from either side, and checks that later requests succeed.
+func abortExchanges(t *testing.T, r *rig) {
 	for _, framing := range []string{"Content-Length: 1000000\r\n\r\n", "Transfer-Encoding: chunked\r\n\r\nf4240\r\n"} {
 		for _, sent := range []int{0, 100, 20_000} {
 			c := dial(t, r.addr)
@@ -232,7 +233,7 @@ func breakOff(t *testing.T, r *rig) {
 			r.get("/x").want(t, 200, "method: GET")
 		}
 	}
-	// Tomcat neither ends such an answer nor closes the connection: silence tells.
+	// Tomcat neither ends this response nor closes the connection, so it times out.
 	if a := r.get("/break"); a.err == nil || a.text != "half" {
 		t.Errorf("an answer that breaks off: %s %q, %v", a.Status, a.text, a.err)
 	}
@@ -240,23 +241,24 @@ func breakOff(t *testing.T, r *rig) {
 	c.send("GET /bytes?n=100000000 HTTP/1.1\r\nHost: localhost\r\n\r\n")
 	c.r.ReadByte()
 	c.Close()
-	eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
+	testenv.Eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
 	r.get("/x").want(t, 200, "method: GET")
 	if r.table.Load().Node("w1").Suspect() {
 		t.Error("the node is marked")
 	}
 }
 
-// pour sends a request while its answer is read.
-func (r *rig) pour(raw string) *reply {
+// doConcurrently writes a request while it reads the response.
+func (r *rig) doConcurrently(raw string) *clientResponse {
 	c := dial(r.t, r.addr)
 	defer c.Close()
 	go io.WriteString(c.Conn, raw)
 	return c.read("POST")
 }
 
-// lines are the facts that testdata/tomcat tells, several of a name joined by "|".
-func (a *reply) lines() map[string]string {
+// reportedFacts parses the "name: value" lines of testdata/tomcat. Repeated values are joined by
+// "|".
+func (a *clientResponse) reportedFacts() map[string]string {
 	facts := map[string]string{}
 	for line := range strings.Lines(a.text) {
 		name, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), ": ")

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/proxy/accesslog"
 )
 
-// oddRequests are what a server on the Internet gets.
+// oddRequests are examples of what a server on the Internet receives.
 var oddRequests = []string{
 	"GET / HTTP/1.1\r\nHost: shop.example\r\nUser-Agent: Mozilla/5.0 (X11; Linux x86_64) \"quoted\" \\back\r\nReferer: https://a.example/?q=\xe9\r\n\r\n",
 	"HEAD /a?b=c HTTP/1.1\r\nHost: shop.example:8080\r\n\r\n",
@@ -35,11 +35,11 @@ var oddRequests = []string{
 	"\x00\x00\x00\r\n\r\n",
 	"\"\\\" 200 5 \"-\" \"-\"\r\n\r\n",
 	"hello\r\n\r\n",
-	"GET /" + strings.Repeat("a", 3000) + " HTTP/1.1\r\nHost: a\r\n\r\n", // GoAccess has room for 4,095 bytes
-	"GET /slow HTTP/1.1\r\nHost:",                                        // never ends
+	"GET /" + strings.Repeat("a", 3000) + " HTTP/1.1\r\nHost: a\r\n\r\n", // GoAccess limits a line to 4,095 bytes
+	"GET /slow HTTP/1.1\r\nHost:",                                        // never completed
 }
 
-// GoAccess reads all lines of the access log in the formats of httpd.
+// GoAccess parses every line of the access log in each httpd format.
 func TestCheckGoAccess(t *testing.T) {
 	t.Parallel()
 	for format, theirs := range map[string]string{"common": "COMMON", "combined": "COMBINED", "vhost_combined": "VCOMBINED"} {
@@ -58,11 +58,11 @@ func TestCheckGoAccess(t *testing.T) {
 				c.AccessLog = access
 				c.Timeouts.Header = time.Second
 			})
-			r.register("w1", startWorker(t, named("w1")))
+			r.register("w1", startWorker(t, respondWithName("w1")))
 			for _, raw := range oddRequests {
 				c := dial(t, r.addr)
 				c.send(raw)
-				io.CopyN(io.Discard, c, 12) // the answer has begun
+				io.CopyN(io.Discard, c, 12) // wait until the response has started
 				c.Close()
 			}
 			p := dialH2(t, r.addr, nil)

@@ -10,8 +10,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestCheckHTTP2Browser has a page in Chromium ask for much at once, upload something, and talk by a WebSocket. All
-// of it goes by HTTP/2: the listener speaks nothing else.
+// TestCheckHTTP2Browser runs a page in Chromium that makes concurrent requests, uploads data and
+// uses a WebSocket. The listener offers only HTTP/2.
 func TestCheckHTTP2Browser(t *testing.T) {
 	s := startH2Site(t)
 	all, end := chromedp.NewExecAllocator(t.Context(), append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]),

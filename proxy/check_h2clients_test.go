@@ -18,16 +18,16 @@ import (
 	"sync"
 	"testing"
 
-	"golang.org/x/net/websocket"
-
 	"github.com/quorate/quorate/internal/testutil/javatest"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+	"golang.org/x/net/websocket"
 )
 
-// h2Site is a Proxy that speaks nothing but HTTP/2, before a worker with something for each client.
+// An h2Site is an HTTP/2-only Proxy in front of a worker with an endpoint for each test.
 type h2Site struct {
 	*rig
-	plain, secure string // its addresses
+	plain, secure string // the listeners' addresses
 	cert          testcert.Certificate
 	certFile      string
 }
@@ -43,7 +43,7 @@ func startH2Site(t *testing.T) *h2Site {
 		sum := crc32.NewIEEE()
 		n, err := io.Copy(sum, q.Body)
 		if err != nil {
-			return // the client finds out
+			return // the client will report the error
 		}
 		fmt.Fprintf(w, "%d %08x%s", n, sum.Sum32(), q.Trailer.Get("X-Sum"))
 	})
@@ -61,7 +61,7 @@ func startH2Site(t *testing.T) *h2Site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.rig = runPatient(t, patience, func(c *Config) {
+	s.rig = startProxyWithLinger(t, patience, func(c *Config) {
 		c.Listeners[0].Protocols = []string{"h2"}
 		c.Listeners = append(c.Listeners, Listener{Listener: l, Protocols: []string{"h2"}, TLS: &tls.Config{Certificates: []tls.Certificate{s.cert.TLS}}})
 		c.MaxStreams = 100
@@ -73,7 +73,7 @@ func startH2Site(t *testing.T) *h2Site {
 	return s
 }
 
-// zeros has as many as somebody wants.
+// zeros is an endless reader of zero bytes.
 type zeros struct{}
 
 func (zeros) Read(b []byte) (int, error) {
@@ -81,8 +81,8 @@ func (zeros) Read(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// program runs a client and returns what it says.
-func program(t *testing.T, name string, args ...string) string {
+// runClient runs a client program and returns its output.
+func runClient(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), name, args...)
 	var complaints strings.Builder
@@ -94,8 +94,8 @@ func program(t *testing.T, name string, args ...string) string {
 	return string(out)
 }
 
-// upload is a file, and what the worker says when it has got it.
-func upload(t *testing.T, size int) (file, answer string) {
+// createUpload creates a file, and returns the response that the worker sends after receiving it.
+func createUpload(t *testing.T, size int) (file, answer string) {
 	b := make([]byte, size)
 	for i := range b {
 		b[i] = byte(i>>12 ^ i)
@@ -107,16 +107,16 @@ func upload(t *testing.T, size int) (file, answer string) {
 	return file, fmt.Sprintf("%d %08x", size, crc32.ChecksumIEEE(b))
 }
 
-// TestCheckHTTP2Clients has real programs ask, each in its way.
+// TestCheckHTTP2Clients tests interoperability with real HTTP/2 clients.
 func TestCheckHTTP2Clients(t *testing.T) {
 	s := startH2Site(t)
-	large, largeSum := upload(t, 100<<20)
-	small, smallSum := upload(t, 200<<10)
+	large, largeSum := createUpload(t, 100<<20)
+	small, smallSum := createUpload(t, 200<<10)
 
 	t.Run("curl", func(t *testing.T) {
 		for server, how := range map[string]string{s.plain: "--http2-prior-knowledge", s.secure: "--http2"} {
 			curl := func(args ...string) string {
-				return program(t, "curl", append([]string{"-sS", "--cacert", s.certFile, how, "-w", " %{http_version} %{http_code}"}, args...)...)
+				return runClient(t, "curl", append([]string{"-sS", "--cacert", s.certFile, how, "-w", " %{http_version} %{http_code}"}, args...)...)
 			}
 			if got := curl(server + "/sum"); got != "0 00000000 2 200" {
 				t.Errorf("GET: %s", got)
@@ -127,12 +127,12 @@ func TestCheckHTTP2Clients(t *testing.T) {
 			if got := curl("-o", "/dev/null", "-w", "%{size_download}", server+"/bytes/20000000"); got != "20000000" {
 				t.Errorf("20 MB down: %s", got)
 			}
-			for range 5 { // now and then curl has sent less, or more
+			for range 5 { // how much curl has sent by then varies
 				if got := curl("-T", large, server+"/refuses"); got != " 2 403" {
 					t.Errorf("an upload that nobody wants: %s", got)
 				}
 			}
-			if server == s.plain { // curl 7.88 can do that only with TLS
+			if server == s.plain { // curl 7.88 multiplexes only over TLS
 				continue
 			}
 			got := curl("-Z", "--parallel-max", "200", "-o", "/dev/null", "-w", "%{http_code} %{size_download}\n", server+"/bytes/[1000-1499]")
@@ -151,7 +151,7 @@ func TestCheckHTTP2Clients(t *testing.T) {
 			"uploads":             {"-n", "500", "-c", "5", "-m", "20", "-d", small, s.secure + "/sum"},
 			"uploads, not wanted": {"-n", "500", "-c", "5", "-m", "20", "-d", small, s.secure + "/refuses"},
 		} {
-			out := program(t, "h2load", args...)
+			out := runClient(t, "h2load", args...)
 			n := args[1]
 			if !strings.Contains(out, fmt.Sprintf("requests: %s total, %s started, %s done, ", n, n, n)) || !strings.Contains(out, " 0 errored, 0 timeout") ||
 				strings.Contains(out, " 0 failed") == strings.Contains(out, n+" 4xx") {
@@ -176,7 +176,7 @@ func TestCheckHTTP2Clients(t *testing.T) {
 				want += "!"
 			}
 			for _, server := range []string{s.plain, s.secure} {
-				if got := program(t, "nghttp", append(args, "-y", "-d", small, server+"/sum")...); got != want {
+				if got := runClient(t, "nghttp", append(args, "-y", "-d", small, server+"/sum")...); got != want {
 					t.Errorf("%s: %q, want %q", name, got, want)
 				}
 			}
@@ -211,5 +211,5 @@ func TestCheckHTTP2Clients(t *testing.T) {
 		javatest.Start(t, ".", nil, "testdata/clients/Http2.java", s.certFile, s.secure).Expect("done")
 	})
 
-	eventually(t, "nothing is left", func() bool { return s.Stats().InFlight == 0 && s.Stats().ClientConnections == 0 })
+	testenv.Eventually(t, "nothing is left", func() bool { return s.Stats().InFlight == 0 && s.Stats().ClientConnections == 0 })
 }

@@ -12,14 +12,15 @@ import (
 	"testing"
 )
 
-// The last version that a module proxy has.
+// h2spec is the latest version that is available from a module proxy.
 const h2spec = "github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible"
 
-// notHTTP2 fails without TLS: the listener speaks HTTP/1.1, too, and answers in it.
+// notHTTP2 is a case that fails without TLS, because the listener also accepts HTTP/1.1 and
+// responds in that protocol.
 const notHTTP2 = "Sends invalid connection preface"
 
-// h2spec is the conformance tester of RFC 7540 and RFC 7541, whose rules but those
-// of priorities are RFC 9113's.
+// h2spec tests conformance to RFC 7540 and RFC 7541. Apart from priorities, RFC 9113 has the same
+// rules.
 func TestCheckH2Spec(t *testing.T) {
 	dir := t.TempDir()
 	install := exec.Command("go", "install", h2spec)
@@ -32,7 +33,7 @@ func TestCheckH2Spec(t *testing.T) {
 		c.Listeners[0].Protocols = []string{"h2", "http/1.1"}
 		c.MaxStreams = 100
 	})
-	r.register("w1", startWorker(t, named(strings.Repeat("quorate ", 8))))
+	r.register("w1", startWorker(t, respondWithName(strings.Repeat("quorate ", 8))))
 	for name, c := range map[string]struct {
 		addr string
 		more []string

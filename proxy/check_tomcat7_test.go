@@ -18,7 +18,7 @@ func TestCheckTomcat7Bursts(t *testing.T) {
 	address := "127.0.0.1:" + tomcat.Expect("listening")[0]
 	var replicas []*rig
 	for range 3 {
-		r := run(t, func(c *Config) {
+		r := startProxy(t, func(c *Config) {
 			c.Upstream.MaxConnections, c.Upstream.AJP.CPingAfterIdle, c.Upstream.Health = 1024, time.Second, Health{}
 		})
 		r.register("w1", &worker{addr: address}, isAJP)

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/goroutines"
 	"github.com/quorate/quorate/proxy/http1"
@@ -362,7 +363,7 @@ func (c *clientConn) refuseOverLimit(x *exchange) {
 	c.l.p.stats.counts.Add(x.shard, countInFlight, 1)
 	defer c.l.p.finishRequest(x)
 	x.method = "GET"
-	if strings.HasPrefix(view(x.clientBuf[:x.clientBufLen]), "HEAD ") {
+	if strings.HasPrefix(bytesconv.UnsafeString(x.clientBuf[:x.clientBufLen]), "HEAD ") {
 		x.method = "HEAD"
 	}
 	x.identify()

@@ -13,17 +13,18 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// seat is what a worker knows of one connection: who has logged in on it.
-type seat struct {
+// connAuthState is a worker's authentication state for one connection.
+type connAuthState struct {
 	challenged bool
 	user       string
 }
 
-// ask answers a request by NTLM, which takes two steps, or by Negotiate, which takes one.
-func (s *seat) ask(credentials string) (status int, challenge, text string) {
+// authenticate handles a request with NTLM, which takes two steps, or Negotiate, which takes one.
+func (s *connAuthState) authenticate(credentials string) (status int, challenge, text string) {
 	switch scheme, what, _ := strings.Cut(credentials, " "); {
 	case scheme == "Negotiate":
 		s.user = what
@@ -39,22 +40,22 @@ func (s *seat) ask(credentials string) (status int, challenge, text string) {
 	return 200, "", s.user
 }
 
-// loginWorker starts a worker that keeps the user of each connection.
+// loginWorker starts a worker that authenticates connections.
 func loginWorker(t *testing.T, r *rig, name, protocol string) *worker {
 	var mu sync.Mutex
-	seats := map[net.Conn]*seat{}
+	seats := map[net.Conn]*connAuthState{}
 	ask := func(c net.Conn, credentials string) (int, string, string) {
 		mu.Lock()
 		defer mu.Unlock()
 		if seats[c] == nil {
-			seats[c] = &seat{}
+			seats[c] = &connAuthState{}
 		}
-		return seats[c].ask(credentials)
+		return seats[c].authenticate(credentials)
 	}
 	if protocol == "ajp" {
 		w := startAJP(t, func(c *ajpConn, q *ajptest.Request) bool {
 			status, challenge, text := ask(c.Conn, q.Header("Authorization"))
-			return c.say(ajptest.Head(status, "WWW-Authenticate", challenge), ajptest.Body(text), ajptest.End)
+			return c.writePackets(ajptest.Head(status, "WWW-Authenticate", challenge), ajptest.Body(text), ajptest.End)
 		})
 		r.register(name, w.worker, isAJP)
 		return w.worker
@@ -66,8 +67,8 @@ func loginWorker(t *testing.T, r *rig, name, protocol string) *worker {
 	if protocol == "https" {
 		l = tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{testcert.New("127.0.0.1").TLS}})
 	}
-	w := startWorkerOn(t, l, func(c net.Conn, q *received) bool {
-		status, challenge, text := ask(c, q.value("Authorization"))
+	w := startWorkerOn(t, l, func(c net.Conn, q *receivedRequest) bool {
+		status, challenge, text := ask(c, q.header("Authorization"))
 		_, err := fmt.Fprintf(c, "HTTP/1.1 %d \r\nWWW-Authenticate: %s\r\nContent-Length: %d\r\n\r\n%s", status, challenge, len(text), text)
 		return err == nil && !strings.Contains(q.line, "/last")
 	})
@@ -77,8 +78,9 @@ func loginWorker(t *testing.T, r *rig, name, protocol string) *worker {
 
 func trustAll(c *Config) { c.Upstream.TLS.Verify = "none" }
 
-// says sends requests on one connection, each with its header lines, and returns the answers.
-func (c *rawClient) says(lines ...string) string {
+// getEach sends one request per set of header lines on this connection, and returns the joined
+// responses.
+func (c *rawClient) getEach(lines ...string) string {
 	c.t.Helper()
 	var all []string
 	for _, line := range lines {
@@ -91,13 +93,14 @@ func (c *rawClient) says(lines ...string) string {
 	return strings.Join(all, ", ")
 }
 
-// Many users log in at once, and others ask without credentials. Each is served as himself, though
-// there are two workers and no sessions. With a client's connection his connections to workers end.
-func TestLogin(t *testing.T) {
+// Many users log in concurrently while other clients send no credentials. Each gets their own
+// identity, although there are two workers and no sessions. Pinned worker connections close with
+// the client connection.
+func TestConnectionAuthIsPinnedToClient(t *testing.T) {
 	for _, protocol := range []string{"http", "https", "ajp"} {
 		t.Run(protocol, func(t *testing.T) {
 			t.Parallel()
-			r := run(t, trustAll)
+			r := startProxy(t, trustAll)
 			loginWorker(t, r, "w1", protocol)
 			loginWorker(t, r, "w2", protocol)
 			var users sync.WaitGroup
@@ -112,7 +115,7 @@ func TestLogin(t *testing.T) {
 						case 2:
 							ask, want = []string{"", ""}, "nobody, nobody"
 						}
-						if got := c.says(ask...); got != strings.ReplaceAll(want, "NAME", name) {
+						if got := c.getEach(ask...); got != strings.ReplaceAll(want, "NAME", name) {
 							t.Errorf("%s: %s", name, got)
 						}
 						c.Close()
@@ -122,56 +125,55 @@ func TestLogin(t *testing.T) {
 			users.Wait()
 			for _, w := range []string{"w1", "w2"} {
 				pool := r.upstream(r.targetOf(fsm.JVMRoute(w))).pool
-				eventually(t, "all connections to "+w+" are closed", func() bool { return pool.Stats().Open == 0 })
+				testenv.Eventually(t, "all connections to "+w+" are closed", func() bool { return pool.Stats().Open == 0 })
 			}
 		})
 	}
 }
 
-// A login holds while the client also asks another worker, and ends when the worker closes the
-// connection.
+// A login survives requests to another worker, and ends when the worker closes the connection.
 func TestLoginOnSeveralWorkers(t *testing.T) {
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	loginWorker(t, r, "w1", "http")
 	loginWorker(t, r, "w2", "http")
 	const w1, w2 = "Cookie: JSESSIONID=x.w1", "Cookie: JSESSIONID=x.w2"
 	c := dial(t, r.addr)
-	if got := c.says(w1+"\r\nAuthorization: Negotiate alice", w2, w1, w2+"\r\nAuthorization: Negotiate bob", w1, w2, ""); got != "alice, nobody, alice, bob, alice, bob, bob" {
+	if got := c.getEach(w1+"\r\nAuthorization: Negotiate alice", w2, w1, w2+"\r\nAuthorization: Negotiate bob", w1, w2, ""); got != "alice, nobody, alice, bob, alice, bob, bob" {
 		t.Error(got)
 	}
 	c.send("GET /last HTTP/1.1\r\nHost: localhost\r\n" + w1 + "\r\n\r\n")
 	c.read("GET").want(t, 200, "alice")
-	if got := c.says(w1, w2); got != "nobody, bob" {
+	if got := c.getEach(w1, w2); got != "nobody, bob" {
 		t.Error(got)
 	}
 }
 
-// When all connections to a worker are taken, the login of a client that asks for nothing ends.
-func TestLoginMakesRoom(t *testing.T) {
-	r := run(t, func(c *Config) { c.Upstream.MaxConnections = 1 })
+// If a worker's pool is full, an idle pinned connection is closed to free a slot.
+func TestIdlePinnedConnectionYieldsToFullPool(t *testing.T) {
+	r := startProxy(t, func(c *Config) { c.Upstream.MaxConnections = 1 })
 	loginWorker(t, r, "w1", "http")
 	alice, bob := dial(t, r.addr), dial(t, r.addr)
 	for range 3 {
-		if got := alice.says("Authorization: Negotiate alice", "") + ", " + bob.says("", ""); got != "alice, alice, nobody, nobody" {
+		if got := alice.getEach("Authorization: Negotiate alice", "") + ", " + bob.getEach("", ""); got != "alice, alice, nobody, nobody" {
 			t.Error(got)
 		}
 	}
-	if got := alice.says(""); got != "nobody" {
+	if got := alice.getEach(""); got != "nobody" {
 		t.Error(got)
 	}
 }
 
-// A proxy in front may send the requests of many clients on one connection.
+// A front-end proxy can send the requests of many clients on one connection.
 func TestLoginBehindProxy(t *testing.T) {
-	r := run(t, func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} })
+	r := startProxy(t, func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} })
 	loginWorker(t, r, "w1", "http")
 	const alice, bob = "X-Forwarded-For: 192.0.2.1", "X-Forwarded-For: 192.0.2.2"
-	if got := dial(t, r.addr).says(alice+"\r\nAuthorization: Negotiate alice", alice, bob, bob, alice); got != "alice, alice, nobody, nobody, nobody" {
+	if got := dial(t, r.addr).getEach(alice+"\r\nAuthorization: Negotiate alice", alice, bob, bob, alice); got != "alice, alice, nobody, nobody, nobody" {
 		t.Error(got)
 	}
 }
 
-// Over HTTP/2 a login holds for its own request alone.
+// Over HTTP/2, a login applies only to its own request.
 func TestLoginOverHTTP2(t *testing.T) {
 	r, addr, client := runTLS(t, nil)
 	loginWorker(t, r, "w1", "http")
@@ -192,5 +194,5 @@ func TestLoginOverHTTP2(t *testing.T) {
 		}
 	}
 	pool := r.upstream(r.targetOf("w1")).pool
-	eventually(t, "all connections to the worker are closed", func() bool { return pool.Stats().Open == 0 })
+	testenv.Eventually(t, "all connections to the worker are closed", func() bool { return pool.Stats().Open == 0 })
 }

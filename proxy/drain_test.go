@@ -15,18 +15,20 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// A program that has made a listener may also close it. Then this address is free again, and other clients go on.
+// The owner of a listener can close it. That frees the address and does not affect existing
+// connections.
 func TestListenerClosedByOwner(t *testing.T) {
-	r := run(t, nil)
-	r.register("w1", startWorker(t, named("w1")))
+	r := startProxy(t, nil)
+	r.register("w1", startWorker(t, respondWithName("w1")))
 	c := dial(t, r.addr)
 	c.get().want(t, 200, "w1")
 	if err := r.listeners[0].Listener.Close(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the port to be free", func() bool {
+	testenv.Eventually(t, "the port to be free", func() bool {
 		l, err := net.Listen("tcp", r.addr)
 		if err == nil {
 			l.Close()
@@ -36,30 +38,30 @@ func TestListenerClosedByOwner(t *testing.T) {
 	c.get().want(t, 200, "w1")
 }
 
-// A client that has connected before a stop, and was silent, may send its request after it.
+// A client that connected before a shutdown can still send its first request afterwards.
 func TestDrainSilentClient(t *testing.T) {
-	r := run(t, nil)
-	r.idleGrace = patience // it ends when the last connection does
-	r.register("w1", startWorker(t, named("w1")))
-	r.get("/", "Connection: close").want(t, 200, "w1") // now quorate accepts
+	r := startProxy(t, nil)
+	r.idleGrace = patience // the grace period ends early with the last connection
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	r.get("/", "Connection: close").want(t, 200, "w1") // proves that the proxy is accepting
 	c := dial(t, r.addr)
 	drained := make(chan error, 1)
 	go func() { drained <- r.Drain(context.Background()) }()
-	eventually(t, "the kernel to give the client away", func() bool { return r.acceptedInDrain.Load() == 1 })
+	testenv.Eventually(t, "the kernel to give the client away", func() bool { return r.acceptedInDrain.Load() == 1 })
 	c.get().want(t, 200, "w1")
 	if err := <-drained; err != nil {
 		t.Error(err)
 	}
 }
 
-// A stop under load: every client with a connection gets an answer, and is told that it was the
-// last one.
-func TestDrain(t *testing.T) {
-	r := run(t, nil)
-	r.idleGrace = patience // it ends when the last connection does
-	w := startWorker(t, func(c net.Conn, q *received) bool {
+// During a shutdown under load, every connected client gets a response, and the last one announces
+// that the connection closes.
+func TestDrainUnderLoadLosesNoRequest(t *testing.T) {
+	r := startProxy(t, nil)
+	r.idleGrace = patience // the grace period ends early with the last connection
+	w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		time.Sleep(time.Millisecond)
-		return named("ok")(c, q)
+		return respondWithName("ok")(c, q)
 	})
 	r.register("w1", w)
 	const clients = 24
@@ -70,9 +72,9 @@ func TestDrain(t *testing.T) {
 			for {
 				c, err := net.Dial("tcp", r.addr)
 				if errors.Is(err, syscall.ECONNREFUSED) {
-					return // the end
+					return // the listener has closed
 				}
-				if errors.Is(err, syscall.ECONNRESET) { // the listener closed amid the handshake
+				if errors.Is(err, syscall.ECONNRESET) { // the listener closed during the TCP handshake
 					resets.Add(1)
 					return
 				}
@@ -95,13 +97,14 @@ func TestDrain(t *testing.T) {
 						break
 					}
 					answers.Add(1)
-					if resp.Close || i%2 == 0 && n == 3 { // half of them connect anew now and then
+					if resp.Close || i%2 == 0 && n == 3 { // half of the clients reconnect regularly
 						break
 					}
 				}
 				c.Close()
 				if errors.Is(err, syscall.ECONNRESET) && in.Buffered() == 0 {
-					// The kernel's queue, between our last look and the close of the listener.
+					// The connection entered the accept queue between the last check and the close
+					// of the listener.
 					resets.Add(1)
 				} else if err != nil {
 					errs.Add(1)
@@ -110,7 +113,7 @@ func TestDrain(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, "traffic", func() bool { return answers.Load() > 200 })
+	testenv.Eventually(t, "traffic", func() bool { return answers.Load() > 200 })
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	if err := r.Drain(ctx); err != nil {
@@ -129,7 +132,7 @@ func TestDrain(t *testing.T) {
 // Requests and tunnels that are still open at the drain deadline are aborted.
 func TestDrainDeadline(t *testing.T) {
 	t.Parallel()
-	r, _ := startTunnels(t, nil, func(c net.Conn, q *received) {
+	r, _ := startTunnels(t, nil, func(c net.Conn, q *receivedRequest) {
 		if strings.Contains(q.line, "/ws") {
 			io.WriteString(c, switched+"\x82\x7e\xff\xff") // a long frame, which is never completed
 			io.Copy(c, q.r)
@@ -138,7 +141,7 @@ func TestDrainDeadline(t *testing.T) {
 		io.WriteString(c, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n")
 		q.r.ReadByte()
 	})
-	tunnel := upgrade(t, r, "")
+	tunnel := openTunnel(t, r, "")
 	tunnel.r.Discard(4)
 	slow := dial(t, r.addr)
 	slow.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
@@ -165,11 +168,11 @@ func TestDrainDeadline(t *testing.T) {
 	r.stop()
 }
 
-// A connection that idles when draining begins may still ask, once.
-func TestDrainIdle(t *testing.T) {
-	r := run(t, nil)
+// A connection that is idle when the drain starts can send one more request.
+func TestDrainServesIdleConnectionOnce(t *testing.T) {
+	r := startProxy(t, nil)
 	r.idleGrace = patience
-	w := startWorker(t, named("w1"))
+	w := startWorker(t, respondWithName("w1"))
 	r.register("w1", w)
 	c := dial(t, r.addr)
 	if a := c.get(); a.Close {
@@ -177,7 +180,7 @@ func TestDrainIdle(t *testing.T) {
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- r.Drain(t.Context()) }()
-	eventually(t, "it drains", r.draining.Load)
+	testenv.Eventually(t, "it drains", r.draining.Load)
 	a := c.get()
 	a.want(t, 200, "w1")
 	if !a.Close {
@@ -188,7 +191,7 @@ func TestDrainIdle(t *testing.T) {
 	}
 }
 
-// Before and after Run there is nothing to drain.
+// Drain has nothing to do before or after Run.
 func TestDrainWithoutRun(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -207,15 +210,15 @@ func TestDrainWithoutRun(t *testing.T) {
 	}
 }
 
-// A request that waits for a worker (WaitWorker) ends with this replica, even one
-// whose body keeps package http from noticing.
+// A shutdown ends a request that is waiting for a worker (WaitWorker), even if its body is still
+// pending.
 func TestStopEndsWaiting(t *testing.T) {
-	r := run(t, nil)
-	r.register("w1", startWorker(t, named("w1")), func(n *fsm.NodeConfig) { n.WaitWorker = 600 })
-	r.load("w1", -1)
+	r := startProxy(t, nil)
+	r.register("w1", startWorker(t, respondWithName("w1")), func(n *fsm.NodeConfig) { n.WaitWorker = 600 })
+	r.setLoad("w1", -1)
 	c := dial(t, r.addr)
 	c.send("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\n")
-	eventually(t, "the request waits", func() bool { return r.Stats().InFlight == 1 })
+	testenv.Eventually(t, "the request waits", func() bool { return r.Stats().InFlight == 1 })
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := r.Drain(ctx); err == nil {

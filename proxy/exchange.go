@@ -6,9 +6,9 @@ import (
 	"runtime/debug"
 	"sync"
 	"time"
-	"unsafe"
 
 	"github.com/oklog/ulid/v2"
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/ruletemplate"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/forwarded"
@@ -143,8 +143,6 @@ type downstream interface {
 	spliceConn() *wire.Conn
 }
 
-func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
-
 func (p *Proxy) newExchange() *exchange {
 	x := &exchange{p: p, clientBuf: make([]byte, bufferSize), shard: p.stats.nextShard()}
 	x.h1.x = x
@@ -229,7 +227,7 @@ func (p *Proxy) handleRequest(x *exchange) {
 	p.stats.counts.Add(x.shard, countInFlight, 1)
 	defer p.finishRequest(x)
 	defer p.recoverPanic(x)
-	x.method = view(x.req.Method.Of(x.clientBuf))
+	x.method = bytesconv.UnsafeString(x.req.Method.Of(x.clientBuf))
 	x.identify()
 	p.serve(x)
 }
@@ -263,7 +261,7 @@ func (x *exchange) identify() {
 func (x *exchange) assignID() {
 	if x.peer.Trusted {
 		if f := x.findHeader(http1.XRequestID); f != nil {
-			if id := view(f.Value.Of(x.clientBuf)); isValidRequestID(id) {
+			if id := bytesconv.UnsafeString(f.Value.Of(x.clientBuf)); isValidRequestID(id) {
 				x.id = id
 				return
 			}
@@ -274,7 +272,7 @@ func (x *exchange) assignID() {
 	binary.BigEndian.PutUint64(id[6:], rand.Uint64())
 	binary.BigEndian.PutUint16(id[14:], uint16(rand.Uint32()))
 	id.MarshalTextTo(x.idBytes[:])
-	x.id = view(x.idBytes[:])
+	x.id = bytesconv.UnsafeString(x.idBytes[:])
 }
 
 func isValidRequestID(s string) bool {
@@ -305,14 +303,14 @@ func (x *exchange) findHeader(id http1.Name) *http1.Field {
 func (x *exchange) fillRouteFacts() {
 	for i := range x.req.Fields {
 		if f := &x.req.Fields[i]; f.ID == http1.Cookie {
-			x.cookies = append(x.cookies, view(f.Value.Of(x.clientBuf)))
+			x.cookies = append(x.cookies, bytesconv.UnsafeString(f.Value.Of(x.clientBuf)))
 		}
 	}
 	f, tls := &x.facts, x.peer.TLS
 	f.Prefer, f.MaxConnections = x.pinned.lastWorker(), x.p.cfg.Upstream.MaxConnections
 	f.Method, f.Client, f.Port, f.HTTPS = x.method, x.origin.Addr, x.l.port, x.origin.HTTPS
 	f.Certificate = tls != nil && tls.Certificate != "" && !x.origin.Behind // behind a proxy, the certificate is not the client's
-	x.scratch = x.facts.Reuse(view(x.req.Host.Of(x.clientBuf)), x.cookies, x.scratch)
+	x.scratch = x.facts.Reuse(bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)), x.cookies, x.scratch)
 }
 
 // templateValues returns the values of the variables that rules can use.

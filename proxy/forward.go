@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/http1"
@@ -563,7 +564,7 @@ func (x *exchange) growUpstreamBuf() {
 
 // validateUpgrade returns an error unless the 101 response switches to the requested protocol.
 func (x *exchange) validateUpgrade() error {
-	switch to := view(x.resp.Upgrade.Of(x.upstreamBuf)); {
+	switch to := bytesconv.UnsafeString(x.resp.Upgrade.Of(x.upstreamBuf)); {
 	case x.upgrade == "":
 		return errors.New("status 101 for a request without an Upgrade header")
 	case !x.resp.ConnUpgrade:

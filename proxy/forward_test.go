@@ -13,12 +13,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// What the client sends is what the worker gets, byte for byte, unless workers refuse such bytes.
+// The worker receives the request target byte for byte, except for bytes that workers would reject.
 func TestTargetIsSentRaw(t *testing.T) {
-	r := run(t, nil)
-	w := startWorker(t, named("w1"))
+	r := startProxy(t, nil)
+	w := startWorker(t, respondWithName("w1"))
 	r.register("w1", w)
 	f, err := os.Open("testdata/targets")
 	if err != nil {
@@ -57,7 +58,7 @@ func TestTargetIsSentRaw(t *testing.T) {
 	t.Logf("%d targets sent, %d refused", sent, refused)
 }
 
-// Package http's transport would send some of these twice.
+// net/http's Transport would send some of these requests twice.
 func TestWorkerGetsEachRequestOnce(t *testing.T) {
 	for _, c := range []struct{ name, request string }{
 		{"GET", "GET /%d HTTP/1.1\r\nHost: localhost\r\n\r\n"},
@@ -72,16 +73,16 @@ func TestWorkerGetsEachRequestOnce(t *testing.T) {
 		{"PUT with a body", "PUT /%d HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := run(t, nil)
-			w := startWorker(t, func(c net.Conn, q *received) bool {
-				if q.nth > 2 { // take it on a connection that was used before, and say nothing
+			r := startProxy(t, nil)
+			w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+				if q.nth > 2 { // on a reused connection, read the request and close without responding
 					return false
 				}
 				_, err := io.WriteString(c, "HTTP/1.1 204 No Content\r\n\r\n")
 				return err == nil
 			})
 			r.register("w1", w)
-			r.trust("w1")
+			r.warmKeepAlive("w1")
 			client := dial(t, r.addr)
 			method, _, _ := strings.Cut(c.request, " ")
 			const n = 6
@@ -109,9 +110,9 @@ func TestWorkerGetsEachRequestOnce(t *testing.T) {
 	}
 }
 
-func TestBodies(t *testing.T) {
-	r := run(t, nil)
-	w := startWorker(t, say(okHead+"ok"))
+func TestRequestBodiesAreForwarded(t *testing.T) {
+	r := startProxy(t, nil)
+	w := startWorker(t, respondWith(okHead+"ok"))
 	r.register("w1", w)
 	big := strings.Repeat("0123456789", 100_000)
 	for _, c := range []struct{ name, request, body, length, coding, trailer string }{
@@ -136,8 +137,8 @@ func TestBodies(t *testing.T) {
 			if q.body != c.body {
 				t.Errorf("body of %d bytes %.20q, want %d", len(q.body), q.body, len(c.body))
 			}
-			if q.value("Content-Length") != c.length || q.value("Transfer-Encoding") != c.coding {
-				t.Errorf("framing: length %q, coding %q", q.value("Content-Length"), q.value("Transfer-Encoding"))
+			if q.header("Content-Length") != c.length || q.header("Transfer-Encoding") != c.coding {
+				t.Errorf("framing: length %q, coding %q", q.header("Content-Length"), q.header("Transfer-Encoding"))
 			}
 			if strings.Contains(c.trailer, "X-Sum") != strings.Contains(q.trailer, "X-Sum: 7") || strings.Contains(q.trailer, "Forwarded") {
 				t.Errorf("trailers %q", q.trailer)
@@ -146,31 +147,31 @@ func TestBodies(t *testing.T) {
 	}
 }
 
-func TestAnswers(t *testing.T) {
+func TestResponsesAreRelayed(t *testing.T) {
 	const early = "HTTP/1.1 103 Early Hints\r\nLink: </a.css>\r\n\r\n"
 	for _, c := range []struct {
 		name, method, worker string
 		status               int
 		text                 string
-		check                func(t *testing.T, a *reply)
+		check                func(t *testing.T, a *clientResponse)
 	}{
 		{"length", "GET", okHead + "ok", 200, "ok", nil},
 		{"chunks", "GET", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n", 200, "ok", nil},
 		{"until close", "GET", "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\nok", 200, "ok", nil},
 		{"no reason", "GET", "HTTP/1.1 200 \r\nContent-Length: 2\r\n\r\nok", 200, "ok", nil},
-		{"HEAD", "HEAD", "HTTP/1.1 200 OK\r\nContent-Length: 1234\r\n\r\n", 200, "", func(t *testing.T, a *reply) {
+		{"HEAD", "HEAD", "HTTP/1.1 200 OK\r\nContent-Length: 1234\r\n\r\n", 200, "", func(t *testing.T, a *clientResponse) {
 			if a.Header.Get("Content-Length") != "1234" {
 				t.Errorf("length %q", a.Header.Get("Content-Length"))
 			}
 		}},
 		{"204", "GET", "HTTP/1.1 204 No Content\r\n\r\n", 204, "", nil},
-		{"304", "GET", "HTTP/1.1 304 Not Modified\r\nEtag: \"x\"\r\n\r\n", 304, "", func(t *testing.T, a *reply) {
+		{"304", "GET", "HTTP/1.1 304 Not Modified\r\nEtag: \"x\"\r\n\r\n", 304, "", func(t *testing.T, a *clientResponse) {
 			if a.Header.Get("Etag") != `"x"` {
 				t.Error("no Etag")
 			}
 		}},
 		{"hop by hop", "GET", "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: X-Hop\r\nX-Hop: 1\r\nKeep-Alive: timeout=20\r\nX-End: 1\r\nSet-Cookie: a=1\r\nSet-Cookie: b=2\r\n\r\nok", 200, "ok",
-			func(t *testing.T, a *reply) {
+			func(t *testing.T, a *clientResponse) {
 				if a.Header.Get("X-Hop")+a.Header.Get("Keep-Alive")+a.Header.Get("Connection") != "" || a.Header.Get("X-End") != "1" || len(a.Header["Set-Cookie"]) != 2 {
 					t.Errorf("headers %v", a.Header)
 				}
@@ -178,7 +179,7 @@ func TestAnswers(t *testing.T) {
 					t.Error("a content type was made up")
 				}
 			}},
-		{"trailers", "GET", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: X-Sum\r\n\r\n2\r\nok\r\n0\r\nX-Sum: 7\r\n\r\n", 200, "ok", func(t *testing.T, a *reply) {
+		{"trailers", "GET", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: X-Sum\r\n\r\n2\r\nok\r\n0\r\nX-Sum: 7\r\n\r\n", 200, "ok", func(t *testing.T, a *clientResponse) {
 			if a.Trailer.Get("X-Sum") != "7" {
 				t.Errorf("trailers %v", a.Trailer)
 			}
@@ -191,8 +192,8 @@ func TestAnswers(t *testing.T) {
 		{"5xx is the worker's own", "GET", "HTTP/1.1 503 Busy\r\nContent-Length: 4\r\nX-Own: 1\r\n\r\nbusy", 503, "busy", nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := run(t, nil)
-			w := startWorker(t, func(conn net.Conn, _ *received) bool {
+			r := startProxy(t, nil)
+			w := startWorker(t, func(conn net.Conn, _ *receivedRequest) bool {
 				_, err := io.WriteString(conn, c.worker)
 				return err == nil && !strings.Contains(c.worker, "Connection: close")
 			})
@@ -220,25 +221,26 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
-// A client that cannot tell must be told by the connection that an answer broke off.
-func TestAnswerBreaksOff(t *testing.T) {
+// A truncated response must be detectable by the client, by a connection reset if its framing
+// cannot show it.
+func TestTruncatedResponseIsDetectable(t *testing.T) {
 	for name, head := range map[string]string{
 		"length": "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhalf",
 		"chunks": "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n",
 	} {
 		for _, version := range []string{"1.1", "1.0"} {
 			t.Run(name+" "+version, func(t *testing.T) {
-				r := run(t, nil)
+				r := startProxy(t, nil)
 				breakOff := make(chan bool)
-				w := startWorker(t, func(c net.Conn, _ *received) bool {
+				w := startWorker(t, func(c net.Conn, _ *receivedRequest) bool {
 					io.WriteString(c, head)
 					<-breakOff
 					return false
 				})
 				r.register("w1", w)
-				other := startWorker(t, named("w2"))
+				other := startWorker(t, respondWithName("w2"))
 				r.register("w2", other)
-				r.load("w2", 0)
+				r.setLoad("w2", 0)
 				c := dial(t, r.addr)
 				c.send("GET / HTTP/" + version + "\r\nHost: localhost\r\n\r\n")
 				resp, err := http.ReadResponse(c.r, nil)
@@ -266,18 +268,18 @@ func TestAnswerBreaksOff(t *testing.T) {
 
 func TestSlowWorker(t *testing.T) {
 	t.Parallel()
-	slow := func(_ net.Conn, q *received) bool {
-		q.r.ReadByte() // until the connection ends
+	slow := func(_ net.Conn, q *receivedRequest) bool {
+		q.r.ReadByte() // block until the connection closes
 		return false
 	}
-	mute := func(c net.Conn, q *received) bool {
+	mute := func(c net.Conn, q *receivedRequest) bool {
 		io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf")
 		q.r.ReadByte()
 		return false
 	}
 	for _, c := range []struct {
 		name   string
-		answer func(net.Conn, *received) bool
+		answer func(net.Conn, *receivedRequest) bool
 		change func(*Config)
 		config func(*fsm.NodeConfig)
 		status int
@@ -289,7 +291,7 @@ func TestSlowWorker(t *testing.T) {
 		{"max_request_time amid the answer", mute, func(c *Config) { c.Upstream.MaxRequestTime = 300 * time.Millisecond }, nil, 200},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := run(t, c.change)
+			r := startProxy(t, c.change)
 			w := startWorker(t, c.answer)
 			if c.config == nil {
 				c.config = func(*fsm.NodeConfig) {}
@@ -312,40 +314,40 @@ func TestSlowWorker(t *testing.T) {
 	}
 }
 
-// A client that leaves ends what its worker does for it.
-func TestClientLeaves(t *testing.T) {
+// A client disconnect closes the worker connection.
+func TestClientDisconnectClosesWorkerConnection(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"waiting", "reading"} {
 		t.Run(name, func(t *testing.T) {
-			r := run(t, nil)
+			r := startProxy(t, nil)
 			var once sync.Once
 			arrived, closed := make(chan bool), make(chan bool)
-			w := startWorker(t, func(c net.Conn, q *received) bool {
+			w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 				if name == "reading" {
 					io.WriteString(c, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n")
 				}
 				once.Do(func() { close(arrived) })
-				q.r.ReadByte() // until the connection ends
+				q.r.ReadByte() // block until the connection closes
 				close(closed)
 				return false
 			})
 			r.register("w1", w)
 			c := dial(t, r.addr)
 			c.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
-			wait(t, arrived, "the request reaches the worker")
+			waitForSignal(t, arrived, "the request reaches the worker")
 			if name == "reading" {
 				if _, err := c.r.ReadString('f'); err != nil {
 					t.Fatal(err)
 				}
 			}
 			c.Close()
-			wait(t, closed, "the worker's connection is closed")
-			eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 && r.InFlight("w1", "/") == 0 })
+			waitForSignal(t, closed, "the worker's connection is closed")
+			testenv.Eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 && r.InFlight("w1", "/") == 0 })
 		})
 	}
 }
 
-func wait(t testing.TB, ch <-chan bool, what string) {
+func waitForSignal(t testing.TB, ch <-chan bool, what string) {
 	t.Helper()
 	select {
 	case <-ch:
@@ -354,16 +356,16 @@ func wait(t testing.TB, ch <-chan bool, what string) {
 	}
 }
 
-// Each piece of an event stream comes when the worker writes it.
-func TestStreaming(t *testing.T) {
-	r := run(t, nil)
+// Each piece of an event stream is delivered as soon as the worker writes it.
+func TestStreamedResponseIsFlushed(t *testing.T) {
+	r := startProxy(t, nil)
 	next := make(chan string)
 	defer func() {
 		if t.Failed() {
 			close(next)
 		}
 	}()
-	w := startWorker(t, func(c net.Conn, _ *received) bool {
+	w := startWorker(t, func(c net.Conn, _ *receivedRequest) bool {
 		io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n")
 		for s := range next {
 			fmt.Fprintf(c, "%x\r\n%s\r\n", len(s), s)
@@ -392,12 +394,12 @@ func TestStreaming(t *testing.T) {
 	}
 }
 
-// Expect is the worker's to grant.
+// The worker decides whether the client gets 100 Continue.
 func TestExpectContinue(t *testing.T) {
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	w := startWorker(t, nil)
 	w.early = true
-	w.answer = func(c net.Conn, q *received) bool {
+	w.handler = func(c net.Conn, q *receivedRequest) bool {
 		if q.target() == "/no" {
 			io.WriteString(c, "HTTP/1.1 401 Unauthorized\r\nContent-Length: 2\r\nConnection: close\r\n\r\nno")
 			return false
@@ -406,7 +408,7 @@ func TestExpectContinue(t *testing.T) {
 		if !q.readBody() {
 			return false
 		}
-		return say(okHead+"ok")(c, q)
+		return respondWith(okHead+"ok")(c, q)
 	}
 	r.register("w1", w)
 	c := dial(t, r.addr)
@@ -416,7 +418,7 @@ func TestExpectContinue(t *testing.T) {
 	}
 	c.send("hello")
 	c.read("POST").want(t, 200, "ok")
-	if q := w.requests()[0]; q.body != "hello" || q.value("Expect") != "100-continue" {
+	if q := w.requests()[0]; q.body != "hello" || q.header("Expect") != "100-continue" {
 		t.Errorf("%q with body %q", q.head, q.body)
 	}
 	c = dial(t, r.addr)
@@ -428,25 +430,25 @@ func TestExpectContinue(t *testing.T) {
 	}
 }
 
-// An answer that comes before the body is done is relayed at once.
-func TestEarlyAnswer(t *testing.T) {
+// A response that arrives before the upload is complete is relayed immediately.
+func TestEarlyResponseIsRelayed(t *testing.T) {
 	for name, limit := range map[string]time.Duration{"body in time": patience, "no limit of time": 0} {
-		t.Run(name, func(t *testing.T) { testEarlyAnswer(t, limit) })
+		t.Run(name, func(t *testing.T) { testEarlyResponse(t, limit) })
 	}
 }
 
-func testEarlyAnswer(t *testing.T, limit time.Duration) {
-	r := run(t, func(c *Config) { c.Timeouts.Body = limit })
+func testEarlyResponse(t *testing.T, limit time.Duration) {
+	r := startProxy(t, func(c *Config) { c.Timeouts.Body = limit })
 	w := startWorker(t, nil)
 	w.early = true
-	w.answer = func(c net.Conn, q *received) bool {
+	w.handler = func(c net.Conn, q *receivedRequest) bool {
 		if q.target() == "/" {
 			io.WriteString(c, "HTTP/1.1 413 Too Large\r\nContent-Length: 2\r\nConnection: close\r\n\r\nno")
 			c.(*net.TCPConn).CloseWrite()
 			io.Copy(io.Discard, q.r)
 			return false
 		}
-		return sayReset(c, q)
+		return respondWithReset(c, q)
 	}
 	r.register("w1", w)
 	for target, status := range map[string]int{"/": 413, "/reset": 502} {
@@ -462,17 +464,17 @@ func testEarlyAnswer(t *testing.T, limit time.Duration) {
 			t.Errorf("%s: answered after %s", target, took)
 		}
 	}
-	eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
+	testenv.Eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
 }
 
-// A worker answers as soon as it has the last byte of a long body, often before who
-// sent that can say so: both connections are good for the next request all the same.
+// A worker can respond to the last byte of a long body before the pump has recorded sending it.
+// Both connections must still be reusable.
 func TestLongBodiesKeepConnections(t *testing.T) {
-	r := run(t, nil)
-	w := startWorker(t, named("w1"))
+	r := startProxy(t, nil)
+	w := startWorker(t, respondWithName("w1"))
 	w.quiet = true
 	r.register("w1", w)
-	r.trust("w1")
+	r.warmKeepAlive("w1")
 	c := dial(t, r.addr)
 	body := strings.Repeat("0123456789", 6000)
 	var chunked strings.Builder

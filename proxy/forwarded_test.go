@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/h2test"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
@@ -18,13 +19,13 @@ import (
 	"github.com/quorate/quorate/proxy/forwarded/forwardedtest"
 )
 
-// Whatever a trusted proxy says, all consumers take it in the same way: redirect_to_https, workers of
-// HTTP and of AJP, the access log. What anybody else says does not count.
-func TestOrigin(t *testing.T) {
+// redirect_to_https, HTTP workers, AJP workers and the access log all interpret a trusted proxy's
+// forwarding headers in the same way, and ignore those from anyone else.
+func TestOriginIsConsistentAcrossConsumers(t *testing.T) {
 	for _, trusted := range []bool{true, false} {
 		t.Run(fmt.Sprintf("trusted=%v", trusted), func(t *testing.T) {
 			o := startOriginRig(t, trusted)
-			clients := map[string]string{} // by the path of their requests
+			clients := map[string]string{} // by request path
 			for i, front := range forwardedtest.Fronts {
 				want, element := front.Want(trusted), front.Forwarded(trusted)
 				head := func(worker string) string {
@@ -32,10 +33,10 @@ func TestOrigin(t *testing.T) {
 						strings.Join(append(front.Sends, ""), "\r\n"))
 				}
 				for consumer, wrong := range map[string]string{
-					"redirect":    o.redirect(head("web"), want),
-					"HTTP worker": o.web(head("web"), element, want),
-					"AJP worker":  o.ajp(head("ajp"), want),
-					"HTTP/2":      o.http2(i, &front, element, want),
+					"redirect":    o.checkRedirect(head("web"), want),
+					"HTTP worker": o.checkHTTP1(head("web"), element, want),
+					"AJP worker":  o.checkAJP(head("ajp"), want),
+					"HTTP/2":      o.checkHTTP2(i, &front, element, want),
 				} {
 					if wrong != "" {
 						t.Errorf("%s: %s: %s", front.Name, consumer, wrong)
@@ -43,16 +44,16 @@ func TestOrigin(t *testing.T) {
 				}
 				clients[fmt.Sprintf("/%d", i)] = want.Address
 			}
-			o.logged(clients)
+			o.checkAccessLog(clients)
 		})
 	}
 }
 
 // A client behind a trusted proxy can neither choose its address nor gain the rights of the proxy.
 func TestAllowClientsBehindTrustedProxy(t *testing.T) {
-	r := run(t, func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} })
-	r.register("w1", startWorker(t, named("w1")))
-	r.rule(fsm.Rule{AllowClients: []string{"10.0.0.0/8", "127.0.0.0/8"}})
+	r := startProxy(t, func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} })
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	r.setRules(fsm.Rule{AllowClients: []string{"10.0.0.0/8", "127.0.0.0/8"}})
 	for line, status := range map[string]int{
 		`Forwarded: for=10.0.0.1`:                       200,
 		`Forwarded: x=", for=10.0.0.1`:                  200,
@@ -68,14 +69,15 @@ func TestAllowClientsBehindTrustedProxy(t *testing.T) {
 	}
 }
 
-// originRig has one of each that tells of the client.
+// An originRig has every consumer of the client's origin: a redirecting listener, both kinds of
+// worker and an access log.
 type originRig struct {
 	*rig
-	redirecting string // address of a listener with redirect_to_https
+	redirecting string // the address of a listener with redirect_to_https
 	webWorker   *worker
 	ajpWorker   *ajpWorker
 	peer        *h2test.Client
-	log         *logs
+	log         *logBuffer
 }
 
 func startOriginRig(t *testing.T, trusted bool) *originRig {
@@ -87,7 +89,7 @@ func startOriginRig(t *testing.T, trusted bool) *originRig {
 		t.Fatal(err)
 	}
 	o.redirecting = l.Addr().String()
-	o.rig = run(t, func(c *Config) {
+	o.rig = startProxy(t, func(c *Config) {
 		if trusted {
 			c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 		}
@@ -96,17 +98,17 @@ func startOriginRig(t *testing.T, trusted bool) *originRig {
 		c.Upstream.Forwarded = true
 		c.AccessLog = access
 	})
-	o.webWorker = startWorker(t, say(okHead+"ok"))
-	o.ajpWorker = startAJP(t, ajpSay(ajptest.Head(200), ajptest.End))
+	o.webWorker = startWorker(t, respondWith(okHead+"ok"))
+	o.ajpWorker = startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.End))
 	o.register("web", o.webWorker)
 	o.register("ajp", o.ajpWorker.worker, isAJP)
 	o.peer = dialH2(t, o.addr, nil)
 	return o
 }
 
-// startAccessLog starts an access log of all requests, as JSON.
-func startAccessLog(t *testing.T) (*accesslog.Log, *logs) {
-	lines := &logs{}
+// startAccessLog starts a JSON access log without sampling.
+func startAccessLog(t *testing.T) (*accesslog.Log, *logBuffer) {
+	lines := &logBuffer{}
 	access, err := accesslog.Open(accesslog.Config{Writer: lines, Sample: 1, Format: "json"})
 	if err != nil {
 		t.Fatal(err)
@@ -118,7 +120,7 @@ func startAccessLog(t *testing.T) (*accesslog.Log, *logs) {
 	return access, lines
 }
 
-func (o *originRig) redirect(raw string, want forwarded.Origin) string {
+func (o *originRig) checkRedirect(raw string, want forwarded.Origin) string {
 	c := dial(o.t, o.redirecting)
 	defer c.Close()
 	c.send(raw)
@@ -130,12 +132,12 @@ func (o *originRig) redirect(raw string, want forwarded.Origin) string {
 	return ""
 }
 
-func (o *originRig) web(raw, element string, want forwarded.Origin) string {
+func (o *originRig) checkHTTP1(raw, element string, want forwarded.Origin) string {
 	o.do(raw).want(o.t, 200, "ok")
-	return o.told(element, want)
+	return o.checkLastRequest(element, want)
 }
 
-func (o *originRig) http2(i int, front *forwardedtest.Front, element string, want forwarded.Origin) string {
+func (o *originRig) checkHTTP2(i int, front *forwardedtest.Front, element string, want forwarded.Origin) string {
 	id, path := uint32(2*i+1), fmt.Sprintf("/%d", i)
 	lines := []string{":method: GET", ":scheme: http", ":authority: " + front.Host, ":path: " + path, "cookie: JSESSIONID=1.web"}
 	for _, line := range front.Sends {
@@ -148,35 +150,36 @@ func (o *originRig) http2(i int, front *forwardedtest.Front, element string, wan
 	if a := o.peer.WaitResponse(id); a.Status != 200 {
 		return fmt.Sprintf("%+v", a)
 	}
-	return o.told(element, want)
+	return o.checkLastRequest(element, want)
 }
 
-// told compares what the HTTP worker was told last. Its X-Forwarded-For is read as Tomcat's
-// RemoteIpValve does. Of Forwarded the first element counts, as for Spring.
-func (o *originRig) told(element string, want forwarded.Origin) string {
+// checkLastRequest checks the forwarding headers of the HTTP worker's last request. It interprets
+// X-Forwarded-For like Tomcat's RemoteIpValve, and uses the first element of Forwarded, like
+// Spring.
+func (o *originRig) checkLastRequest(element string, want forwarded.Origin) string {
 	all := o.webWorker.requests()
 	q := all[len(all)-1]
-	chain := strings.Split(q.value("X-Forwarded-For"), ", ")
+	chain := strings.Split(q.header("X-Forwarded-For"), ", ")
 	client := chain[len(chain)-1]
 	for i := len(chain) - 2; i >= 0 && strings.HasPrefix(client, "127."); i-- {
 		client = chain[i]
 	}
-	got := strings.Join([]string{client, q.value("X-Forwarded-Proto"), q.value("X-Forwarded-Host"), q.value("X-Forwarded-Port")}, " ")
+	got := strings.Join([]string{client, q.header("X-Forwarded-Proto"), q.header("X-Forwarded-Host"), q.header("X-Forwarded-Port")}, " ")
 	if s := strings.Join([]string{want.Address, want.Scheme(), want.Host, want.AskedPort}, " "); got != s {
 		return fmt.Sprintf("X-Forwarded: %s, want %s", got, s)
 	}
-	if !strings.HasPrefix(q.value("Forwarded"), element) {
-		return fmt.Sprintf("Forwarded: %s, want %s first", q.value("Forwarded"), element)
+	if !strings.HasPrefix(q.header("Forwarded"), element) {
+		return fmt.Sprintf("Forwarded: %s, want %s first", q.header("Forwarded"), element)
 	}
 	return ""
 }
 
-func (o *originRig) ajp(raw string, want forwarded.Origin) string {
+func (o *originRig) checkAJP(raw string, want forwarded.Origin) string {
 	o.do(raw).want(o.t, 200, "")
 	all := o.ajpWorker.requests()
 	q := all[len(all)-1]
 	port := q.Attribute(ajp.RemotePort)
-	if want.Address == "127.0.0.1" { // it is that of the connection
+	if want.Address == "127.0.0.1" { // the port is the connection's, which is unpredictable
 		port = ""
 	}
 	got := strings.TrimSpace(fmt.Sprintf("%s %v %s", q.RemoteAddr, q.TLS, port))
@@ -187,9 +190,9 @@ func (o *originRig) ajp(raw string, want forwarded.Origin) string {
 	return ""
 }
 
-// logged compares the clients in the access log.
-func (o *originRig) logged(clients map[string]string) {
-	eventually(o.t, "the access log is written", func() bool { return strings.Count(o.log.String(), "\n") == 4*len(clients) })
+// checkAccessLog checks the client addresses in the access log.
+func (o *originRig) checkAccessLog(clients map[string]string) {
+	testenv.Eventually(o.t, "the access log is written", func() bool { return strings.Count(o.log.String(), "\n") == 4*len(clients) })
 	for line := range strings.Lines(o.log.String()) {
 		var r struct{ Path, Client string }
 		if err := json.Unmarshal([]byte(line), &r); err != nil || r.Client != clients[r.Path] {

@@ -10,38 +10,40 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 )
 
-// cheapClient sends the same requests of HTTP/2 again and again. It allocates nothing, so that what is counted is the
-// Proxy's.
-type cheapClient struct {
+// A leanClient repeats the same HTTP/2 requests without allocating, so that all measured
+// allocations are the Proxy's.
+type leanClient struct {
 	net.Conn
 	t        testing.TB
-	once     int    // how many requests are sent at once
-	requests []byte // their frames
-	frames   []int  // where these begin
-	id       uint32 // of the next stream
+	once     int    // the number of concurrent requests
+	requests []byte // the encoded frames of those requests
+	frames   []int  // the offset of each frame
+	id       uint32 // the next stream ID
 	in       []byte
 }
 
-// dialCheap connects, and sends requests with this body, which must fit the windows.
-func dialCheap(t testing.TB, addr, method string, body []byte, once int) *cheapClient {
+// dialLean connects a leanClient that sends the given body, which must fit the flow-control
+// windows.
+func dialLean(t testing.TB, addr, method string, body []byte, once int) *leanClient {
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
 	conn.SetDeadline(time.Now().Add(5 * patience))
-	c := &cheapClient{Conn: conn, t: t, once: 1, id: 1, in: make([]byte, 64<<10)}
+	c := &leanClient{Conn: conn, t: t, once: 1, id: 1, in: make([]byte, 64<<10)}
 	var out, block bytes.Buffer
 	fr := http2.NewFramer(&out, nil)
 	out.WriteString(http2.ClientPreface)
 	fr.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 30})
 	fr.WriteWindowUpdate(0, 1<<31-1<<16)
 	e := hpack.NewEncoder(&block)
-	for again := range 2 { // the second time the table has the fields
+	for again := range 2 { // the second encoding uses the HPACK dynamic table
 		block.Reset()
 		for _, f := range [][2]string{{":method", method}, {":scheme", "http"}, {":authority", "localhost"}, {":path", "/shop/a?b=c"},
 			{"user-agent", "bench"}, {"cookie", "JSESSIONID=1.w1"}, {"accept", "*/*"}, {"priority", "u=1, i"}, {"content-length", strconv.Itoa(len(body))}} {
@@ -59,7 +61,7 @@ func dialCheap(t testing.TB, addr, method string, body []byte, once int) *cheapC
 			fr.WriteData(1, len(rest) == 0, piece)
 		}
 		c.requests = bytes.Clone(out.Bytes())
-		c.ask()
+		c.roundTrip()
 	}
 	size, frames := len(c.requests), c.frames
 	c.requests, c.frames, c.once = bytes.Repeat(c.requests, once), nil, once
@@ -71,8 +73,8 @@ func dialCheap(t testing.TB, addr, method string, body []byte, once int) *cheapC
 	return c
 }
 
-// ask sends the requests, and reads their answers.
-func (c *cheapClient) ask() {
+// roundTrip sends the requests and reads their responses.
+func (c *leanClient) roundTrip() {
 	each := len(c.frames) / c.once
 	for i, at := range c.frames {
 		binary.BigEndian.PutUint32(c.requests[at+5:], c.id+2*uint32(i/each))
@@ -106,8 +108,8 @@ func (c *cheapClient) ask() {
 	}
 }
 
-// cheapWorker answers everything with so many bytes, and allocates nothing either.
-func cheapWorker(t testing.TB, size int) *worker {
+// startFixedSizeWorker starts a worker that responds with size bytes, without allocating.
+func startFixedSizeWorker(t testing.TB, size int) *worker {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -132,7 +134,7 @@ func cheapWorker(t testing.TB, size int) *worker {
 						}
 						have += n
 						if head := bytes.Index(b[:have], []byte("\r\n\r\n")); end < 0 && head >= 0 {
-							end = head + 4 + lengthIn(b[:head])
+							end = head + 4 + contentLengthOf(b[:head])
 						}
 					}
 					if _, err := c.Write(answer); err != nil {
@@ -145,8 +147,8 @@ func cheapWorker(t testing.TB, size int) *worker {
 	return &worker{addr: l.Addr().String()}
 }
 
-// lengthIn is the Content-Length of a head.
-func lengthIn(head []byte) (n int) {
+// contentLengthOf returns the Content-Length in a header section.
+func contentLengthOf(head []byte) (n int) {
 	_, value, _ := bytes.Cut(head, []byte("Content-Length: "))
 	for _, c := range value {
 		if c < '0' || c > '9' {
@@ -157,9 +159,9 @@ func lengthIn(head []byte) (n int) {
 	return n
 }
 
-// Once buffers are pooled, a request of HTTP/2 allocates nothing.
+// In steady state, an HTTP/2 request allocates nothing.
 func TestHTTP2AllocatesNothing(t *testing.T) {
-	if raced {
+	if testenv.Race {
 		t.Skip("with the race detector sync.Pool drops some of what it gets")
 	}
 	for _, k := range []struct {
@@ -167,7 +169,7 @@ func TestHTTP2AllocatesNothing(t *testing.T) {
 		method string
 		body   int
 		answer int
-		once   int // requests at once
+		once   int // concurrent requests
 	}{
 		{"GET", "GET", 0, 1 << 10, 1},
 		{"GET of nothing", "GET", 0, 0, 1},
@@ -183,14 +185,14 @@ func TestHTTP2AllocatesNothing(t *testing.T) {
 				c.Log, c.AccessLog = slog.New(slog.DiscardHandler), access
 				c.Upstream.MaxIdle = &k.once // replacing a surplus connection would allocate
 			})
-			r.register("w1", cheapWorker(t, k.answer))
-			r.trust("w1")
-			c := dialCheap(t, r.addr, k.method, make([]byte, k.body), k.once)
-			for range 20 + 100/k.once { // pools fill
-				c.ask()
+			r.register("w1", startFixedSizeWorker(t, k.answer))
+			r.warmKeepAlive("w1")
+			c := dialLean(t, r.addr, k.method, make([]byte, k.body), k.once)
+			for range 20 + 100/k.once { // fill the pools
+				c.roundTrip()
 			}
-			defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a collection empties them
-			if n := testing.AllocsPerRun(500/k.once, c.ask); n > 0 {
+			defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a garbage collection would empty the pools
+			if n := testing.AllocsPerRun(500/k.once, c.roundTrip); n > 0 {
 				t.Errorf("%v allocations", n)
 			}
 		})

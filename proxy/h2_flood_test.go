@@ -12,10 +12,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/h2test"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"golang.org/x/net/http2"
 )
 
-// listenSmall is a listener whose connections hold little in the kernel.
+// listenSmall returns a listener whose connections have small socket buffers.
 func listenSmall(t *testing.T) net.Listener {
 	t.Helper()
 	var failed error
@@ -33,20 +34,21 @@ func listenSmall(t *testing.T) net.Listener {
 	return l
 }
 
-// usage is what this process takes.
+// usage is the resource usage of this process.
 type usage struct {
 	goroutines int
 	heap       uint64 // bytes in use
 }
 
-func measure() usage {
+func currentUsage() usage {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return usage{runtime.NumGoroutine(), m.HeapInuse}
 }
 
-// watch looks every few milliseconds, until what it returns is called for the most.
-func watch(t *testing.T) func() usage {
+// watchPeakUsage samples the usage every few milliseconds. The returned function stops sampling and
+// returns the peak.
+func watchPeakUsage(t *testing.T) func() usage {
 	var most usage
 	stop, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -54,7 +56,7 @@ func watch(t *testing.T) func() usage {
 		tick := time.NewTicker(5 * time.Millisecond)
 		defer tick.Stop()
 		for {
-			now := measure()
+			now := currentUsage()
 			most = usage{max(most.goroutines, now.goroutines), max(most.heap, now.heap)}
 			select {
 			case <-tick.C:
@@ -74,19 +76,20 @@ func watch(t *testing.T) func() usage {
 	}
 }
 
-// Floods of frames end their connection, or cost no more than they bring: the memory and the goroutines of this process
-// stay where they were, and others are served. The client is told at once, but its connection is closed later.
+// A frame flood either closes its connection or is cheap to process: memory and goroutines stay
+// bounded, and other clients are served. The flooding client gets GOAWAY immediately, but its
+// connection is closed only later.
 func TestHTTP2Floods(t *testing.T) {
-	const plenty = 16 << 20 // bytes, far more than a flood takes
+	const plenty = 16 << 20 // bytes; far more than a flood should consume
 	var header []byte
 	for name, flood := range map[string]struct {
 		write func(fr *http2.Framer, p *h2test.Client, i int) error
 		count int
-		reads bool // the client reads what comes
+		reads bool // the client reads what the proxy sends
 		code  http2.ErrCode
 		lives bool // the connection may survive
 	}{
-		// CVE-2023-44487: each reset makes room for another request.
+		// CVE-2023-44487 (rapid reset): each reset frees a stream for another request.
 		"resets": {count: 2_000, reads: true, code: http2.ErrCodeEnhanceYourCalm, write: func(fr *http2.Framer, p *h2test.Client, i int) error {
 			id := uint32(2*i + 1)
 			err := fr.WriteHeaders(http2.HeadersFrameParam{StreamID: id, EndStream: true, EndHeaders: true,
@@ -96,7 +99,7 @@ func TestHTTP2Floods(t *testing.T) {
 			}
 			return err
 		}},
-		// CVE-2023-45288: a head that never ends.
+		// CVE-2023-45288: an endless header block.
 		"continuations": {count: 5_000, reads: true, code: http2.ErrCodeEnhanceYourCalm, write: func(fr *http2.Framer, p *h2test.Client, i int) error {
 			if i == 0 {
 				return fr.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, EndStream: true,
@@ -104,15 +107,15 @@ func TestHTTP2Floods(t *testing.T) {
 			}
 			return fr.WriteContinuation(1, false, header)
 		}},
-		// Answers that the client does not take (CVE-2019-9512).
+		// CVE-2019-9512: the client does not read the acknowledgements.
 		"pings": {count: 2_000_000, write: func(fr *http2.Framer, _ *h2test.Client, _ int) error {
 			return fr.WritePing(false, [8]byte{1})
 		}},
-		// One answer is enough for many of these (CVE-2019-9515).
+		// CVE-2019-9515: a flood of SETTINGS frames.
 		"settings": {count: 20_000, lives: true, write: func(fr *http2.Framer, _ *h2test.Client, _ int) error {
 			return fr.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 65535})
 		}},
-		// Frames that bring nothing (CVE-2019-9518).
+		// CVE-2019-9518: a flood of empty frames.
 		"empty data": {count: 20_000, reads: true, lives: true, write: func(fr *http2.Framer, p *h2test.Client, i int) error {
 			if i == 0 {
 				return fr.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, EndHeaders: true,
@@ -134,11 +137,11 @@ func TestHTTP2Floods(t *testing.T) {
 				c.Listeners[0].Listener = listenSmall(t)
 			})
 			r.addr = r.listeners[0].label
-			r.register("w1", startWorker(t, func(c net.Conn, q *received) bool {
+			r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 				if q.target() == "/ok" {
-					return named("w1")(c, q)
+					return respondWithName("w1")(c, q)
 				}
-				io.Copy(io.Discard, q.r) // silent until the exchange ends
+				io.Copy(io.Discard, q.r) // never respond
 				return false
 			}))
 			p := dialH2(t, r.addr, nil)
@@ -160,8 +163,8 @@ func TestHTTP2Floods(t *testing.T) {
 			if !flood.reads {
 				fr.WriteSettings()
 			}
-			before, began := measure(), time.Now()
-			sampled := watch(t)
+			before, began := currentUsage(), time.Now()
+			sampled := watchPeakUsage(t)
 			var err error
 			i := 0
 			for ; i < flood.count && err == nil; i++ {
@@ -193,7 +196,7 @@ func TestHTTP2Floods(t *testing.T) {
 			}
 			most := sampled()
 			t.Logf("%d frames, %v; %d goroutines and %d KiB, before %d and %d", i, err, most.goroutines, most.heap>>10, before.goroutines, before.heap>>10)
-			if most.goroutines > before.goroutines+5*20 { // streams at once, and what each may need
+			if most.goroutines > before.goroutines+5*20 { // 20 concurrent streams, with up to 5 goroutines each
 				t.Errorf("%d goroutines, before %d", most.goroutines, before.goroutines)
 			}
 			if most.heap > before.heap+plenty {
@@ -201,7 +204,7 @@ func TestHTTP2Floods(t *testing.T) {
 			}
 			conn.Close()
 			p.Close()
-			eventually(t, "nothing is left of it", func() bool {
+			testenv.Eventually(t, "nothing is left of it", func() bool {
 				return r.Stats().InFlight == 0 && r.Stats().ClientConnections == 1
 			})
 		})

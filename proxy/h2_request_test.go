@@ -33,7 +33,7 @@ func TestHTTP2RefusedHEADHasNoBody(t *testing.T) {
 // A short body of unknown length that arrives together with the headers reaches the worker with a Content-Length.
 func TestHTTP2ShortBodyGetsContentLength(t *testing.T) {
 	r := runH2(t, func(c *Config) { c.Limits.BodyBytes = 5 })
-	w := startWorker(t, named("w1"))
+	w := startWorker(t, respondWithName("w1"))
 	r.register("w1", w)
 	p := dialH2(t, r.addr, nil)
 	post := func(id uint32, body string) h2test.Response {
@@ -51,7 +51,7 @@ func TestHTTP2ShortBodyGetsContentLength(t *testing.T) {
 		if a := post(uint32(2*i+1), body); a.Status != 200 {
 			t.Fatalf("%q: %+v", body, a)
 		}
-		if q := w.requests()[i]; q.body != body || atoi(t, q.value("Content-Length")) != len(body) || q.value("Transfer-Encoding") != "" {
+		if q := w.requests()[i]; q.body != body || atoi(t, q.header("Content-Length")) != len(body) || q.header("Transfer-Encoding") != "" {
 			t.Errorf("the worker received %q with\n%s", q.body, q.head)
 		}
 	}

@@ -15,12 +15,13 @@ import (
 
 	"github.com/quorate/quorate/internal/testutil/h2test"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"golang.org/x/net/http2"
 )
 
-// runH2 starts a Proxy whose listener takes HTTP/2 by prior knowledge, too.
+// runH2 starts a Proxy whose listener also accepts HTTP/2 with prior knowledge.
 func runH2(t testing.TB, change func(*Config)) *rig {
-	return run(t, func(c *Config) {
+	return startProxy(t, func(c *Config) {
 		c.Listeners[0].Protocols = []string{"h2", "http/1.1"}
 		c.MaxStreams = 20
 		if change != nil {
@@ -29,7 +30,7 @@ func runH2(t testing.TB, change func(*Config)) *rig {
 	})
 }
 
-// What a client may have on its way is bounded for a stream and for all of them.
+// The server advertises bounded flow-control windows for each stream and for the connection.
 func TestHTTP2Settings(t *testing.T) {
 	r := runH2(t, nil)
 	p := dialH2(t, r.addr, nil)
@@ -53,10 +54,10 @@ func TestHTTP2Settings(t *testing.T) {
 	}
 }
 
-// A body whose length is not known goes in chunks, and trailers go behind them.
+// A body of unknown length is forwarded in chunks, followed by its trailers.
 func TestHTTP2Bodies(t *testing.T) {
 	r := runH2(t, nil)
-	w := startWorker(t, named("w1"))
+	w := startWorker(t, respondWithName("w1"))
 	r.register("w1", w)
 	p := dialH2(t, r.addr, nil)
 	long := strings.Repeat("0123456789abcdef", 1000)
@@ -95,25 +96,25 @@ func TestHTTP2Bodies(t *testing.T) {
 			t.Fatalf("%s: %+v", c.name, a)
 		}
 		q := w.requests()[i]
-		framing := q.value("Content-Length") == c.length && q.value("Transfer-Encoding") == ""
+		framing := q.header("Content-Length") == c.length && q.header("Transfer-Encoding") == ""
 		if c.length == "" {
-			framing = q.value("Transfer-Encoding") == "chunked" && q.value("Content-Length") == ""
+			framing = q.header("Transfer-Encoding") == "chunked" && q.header("Content-Length") == ""
 		}
 		announced := ""
 		if len(c.fields) > 0 && strings.HasPrefix(c.fields[0], "trailer:") {
 			announced = "x-sum"
 		}
-		if !framing || q.body != strings.Repeat(long, c.pieces) || q.trailer != c.trailer || q.value("Trailer") != announced {
+		if !framing || q.body != strings.Repeat(long, c.pieces) || q.trailer != c.trailer || q.header("Trailer") != announced {
 			t.Errorf("%s: %q with %d bytes, trailers %q", c.name, q.head, len(q.body), q.trailer)
 		}
 	}
 }
 
-// Answers without a body, with trailers, and those before the answer.
-func TestHTTP2Answers(t *testing.T) {
+// The cases cover responses without a body, trailers, and 1xx responses.
+func TestHTTP2Responses(t *testing.T) {
 	r := runH2(t, nil)
 	w := startWorker(t, nil)
-	w.answer = func(c net.Conn, q *received) bool {
+	w.handler = func(c net.Conn, q *receivedRequest) bool {
 		_, err := io.WriteString(c, map[string]string{
 			"/length":   "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n",
 			"/chunked":  "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n",
@@ -164,24 +165,24 @@ func TestHTTP2Answers(t *testing.T) {
 	}
 }
 
-// An answer that comes while the body does is whole; the rest of the body is not
-// wanted, which is no error (RFC 9113, section 8.1). The connection lives on.
-func TestHTTP2EarlyAnswer(t *testing.T) {
+// A response that arrives during an upload is delivered completely. The stream is then reset with
+// NO_ERROR (RFC 9113, section 8.1), and the connection stays open.
+func TestHTTP2EarlyResponse(t *testing.T) {
 	r := runH2(t, func(c *Config) { c.Limits.BodyBytes = 1 << 20 })
 	w := startWorker(t, nil)
 	w.early = true
-	w.answer = func(c net.Conn, q *received) bool {
+	w.handler = func(c net.Conn, q *receivedRequest) bool {
 		switch q.target() {
 		case "/early":
 			io.WriteString(c, "HTTP/1.1 413 Too Large\r\nContent-Length: 100000\r\nConnection: close\r\n\r\n"+strings.Repeat("n", 100_000))
 			c.(*net.TCPConn).CloseWrite()
 			io.Copy(io.Discard, q.r)
 		case "/broken":
-			return sayReset(c, q)
+			return respondWithReset(c, q)
 		case "/reads":
 			io.Copy(io.Discard, q.r)
 		default:
-			return named("w1")(c, q)
+			return respondWithName("w1")(c, q)
 		}
 		return false
 	}
@@ -196,12 +197,12 @@ func TestHTTP2EarlyAnswer(t *testing.T) {
 		{"/early", []string{"content-length: 1000000"}, 413},
 		{"/early", nil, 413},
 		{"/broken", []string{"content-length: 1000000"}, 502},
-		{"/reads", []string{"content-length: 2000000"}, 413}, // over the limit, by length
-		{"/reads", nil, 413}, // over the limit, by what comes
+		{"/reads", []string{"content-length: 2000000"}, 413}, // the declared length exceeds the limit
+		{"/reads", nil, 413}, // the received bytes exceed the limit
 	} {
 		id := uint32(2*i + 1)
 		p.Request(id, false, "POST", c.path, c.fields...)
-		for range 122 { // under 2,000,000
+		for range 122 { // just under 2,000,000 bytes
 			if p.Done(id) || slices.Contains(c.fields, "content-length: 1000000") && p.Sent[id] > 900_000 {
 				break
 			}
@@ -222,20 +223,20 @@ func TestHTTP2EarlyAnswer(t *testing.T) {
 	if a := p.WaitResponse(101); a.Body != "w1" {
 		t.Errorf("%+v", a)
 	}
-	eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
+	testenv.Eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
 }
 
-// A stream that is reset ends its exchange, wherever that is.
+// Resetting a stream ends its exchange at every stage.
 func TestHTTP2ResetEndsExchange(t *testing.T) {
 	t.Parallel()
-	const soon = 3 * time.Second // a second, and what a busy machine takes
+	const soon = 3 * time.Second // one second, plus a margin for a busy host
 	for name, c := range map[string]struct {
-		body   bool // a long one is begun
+		body   bool // the client starts a long body
 		answer string
-		full   bool // all connections of the worker are busy
+		full   bool // the worker's pool is full
 		takes  bool // the worker reads the body
-		flood  bool // the answer is longer than the client's window
-		short  bool // a short body is awaited
+		flood  bool // the response exceeds the client's window
+		short  bool // the proxy is waiting for a short body
 	}{
 		"waits for the answer":                 {},
 		"waits for a connection":               {full: true},
@@ -257,7 +258,7 @@ func TestHTTP2ResetEndsExchange(t *testing.T) {
 			arrived, closed := make(chan bool, 2), make(chan bool, 2)
 			w := startWorker(t, nil)
 			w.early = true
-			w.answer = func(conn net.Conn, q *received) bool {
+			w.handler = func(conn net.Conn, q *receivedRequest) bool {
 				arrived <- true
 				io.WriteString(conn, c.answer)
 				switch {
@@ -265,9 +266,9 @@ func TestHTTP2ResetEndsExchange(t *testing.T) {
 					conn.Write(make([]byte, 9_000_000))
 				case c.takes || !c.body:
 					io.Copy(io.Discard, q.r)
-				default: // until the connection ends
-					eventually(t, "the worker's connection ends", func() bool {
-						return hasEnded(conn.(*net.TCPConn))
+				default: // wait until the connection closes
+					testenv.Eventually(t, "the worker's connection ends", func() bool {
+						return peerClosed(conn.(*net.TCPConn))
 					})
 				}
 				closed <- true
@@ -277,7 +278,7 @@ func TestHTTP2ResetEndsExchange(t *testing.T) {
 			if c.full {
 				other := dial(t, r.addr)
 				other.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
-				wait(t, arrived, "the other request is there")
+				waitForSignal(t, arrived, "the other request is there")
 			}
 			p := dialH2(t, r.addr, nil)
 			p.Stalled = c.flood
@@ -294,9 +295,9 @@ func TestHTTP2ResetEndsExchange(t *testing.T) {
 			case c.full:
 				before = 2
 			case !c.short:
-				wait(t, arrived, "the request is there")
+				waitForSignal(t, arrived, "the request is there")
 			}
-			if c.body && !c.takes { // until the buffers on the way are full
+			if c.body && !c.takes { // send until all buffers are full
 				piece := strings.Repeat("x", 16<<10)
 				for !p.BlockedFor(1, 500*time.Millisecond) {
 					if err := p.SendWithinWindow(1, piece); err != nil {
@@ -307,12 +308,12 @@ func TestHTTP2ResetEndsExchange(t *testing.T) {
 			if c.answer != "" {
 				p.Wait("the answer begins", func() bool { return p.Stream(1).Body != "" })
 			}
-			eventually(t, "in flight", func() bool { return int64(r.Stats().InFlight) == before })
+			testenv.Eventually(t, "in flight", func() bool { return int64(r.Stats().InFlight) == before })
 			began := time.Now()
 			p.Cancel(1)
-			eventually(t, "the exchange ends", func() bool { return int64(r.Stats().InFlight) == before-1 })
+			testenv.Eventually(t, "the exchange ends", func() bool { return int64(r.Stats().InFlight) == before-1 })
 			if !c.full && !c.short {
-				wait(t, closed, "the worker's connection ends")
+				waitForSignal(t, closed, "the worker's connection ends")
 			}
 			if took := time.Since(began); took > soon {
 				t.Errorf("it took %s", took)
@@ -323,16 +324,16 @@ func TestHTTP2ResetEndsExchange(t *testing.T) {
 	}
 }
 
-// A client that waits for 100 Continue gets it when the body is read.
+// A client that expects 100 Continue receives it when the body is needed.
 func TestHTTP2Continue(t *testing.T) {
 	r := runH2(t, nil)
-	w := startWorker(t, named("w1"))
+	w := startWorker(t, respondWithName("w1"))
 	r.register("w1", w)
 	p := dialH2(t, r.addr, nil)
 	p.Request(1, false, "POST", "/", "expect: 100-continue")
 	p.Wait("100", func() bool { return len(p.Stream(1).Informational) == 1 })
 	p.SendData(1, true, "hello")
-	if a := p.WaitResponse(1); a.Status != 200 || w.requests()[0].body != "hello" || w.requests()[0].value("Expect") != "100-continue" {
+	if a := p.WaitResponse(1); a.Status != 200 || w.requests()[0].body != "hello" || w.requests()[0].header("Expect") != "100-continue" {
 		t.Errorf("%+v", a)
 	}
 	p.Request(3, true, "GET", "/", "expect: miracles")
@@ -343,7 +344,7 @@ func TestHTTP2Continue(t *testing.T) {
 
 func TestHTTP2SlowBody(t *testing.T) {
 	r := runH2(t, func(c *Config) { c.Timeouts.Body = 100 * time.Millisecond })
-	w := startWorker(t, named("w1"))
+	w := startWorker(t, respondWithName("w1"))
 	r.register("w1", w)
 	p := dialH2(t, r.addr, nil)
 	p.Request(1, false, "POST", "/", "content-length: 5")
@@ -359,19 +360,19 @@ func TestHTTP2SlowBody(t *testing.T) {
 	}
 }
 
-// A stop says GOAWAY, finishes what it has, and closes.
+// A graceful shutdown sends GOAWAY, completes the open requests and closes the connection.
 func TestHTTP2Drain(t *testing.T) {
 	t.Parallel()
 	r := runH2(t, nil)
 	release, arrived := make(chan bool), make(chan bool)
-	r.register("w1", startWorker(t, func(c net.Conn, q *received) bool {
+	r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		arrived <- true
 		<-release
-		return named("w1")(c, q)
+		return respondWithName("w1")(c, q)
 	}))
 	p := dialH2(t, r.addr, nil)
 	p.Request(1, true, "GET", "/")
-	wait(t, arrived, "the request is there")
+	waitForSignal(t, arrived, "the request is there")
 	ended := make(chan error, 1)
 	go func() { ended <- r.Drain(t.Context()) }()
 	p.Wait("GOAWAY", func() bool { return p.GoAway != nil })
@@ -386,13 +387,13 @@ func TestHTTP2Drain(t *testing.T) {
 		t.Errorf("%v %v", away, err)
 	}
 	p.Close()
-	eventually(t, "the connection is closed", func() bool { return r.Stats().ClientConnections == 0 })
+	testenv.Eventually(t, "the connection is closed", func() bool { return r.Stats().ClientConnections == 0 })
 }
 
-// A client that connects while the replica stops is served, and told to go elsewhere with its next requests.
+// A client that connects during a shutdown is served, and gets GOAWAY for further requests.
 func TestHTTP2AfterDrain(t *testing.T) {
 	r := runH2(t, nil)
-	r.register("w1", startWorker(t, named("w1")))
+	r.register("w1", startWorker(t, respondWithName("w1")))
 	r.draining.Store(true)
 	p := dialH2(t, r.addr, nil)
 	p.Request(1, true, "GET", "/")
@@ -404,11 +405,11 @@ func TestHTTP2AfterDrain(t *testing.T) {
 	}
 }
 
-// Idle connections end in order, by the time that holds now.
+// Idle connections are closed gracefully, according to the current idle timeout.
 func TestHTTP2Idle(t *testing.T) {
 	t.Parallel()
 	r := runH2(t, nil)
-	r.register("w1", startWorker(t, named("w1")))
+	r.register("w1", startWorker(t, respondWithName("w1")))
 	tuning := *r.tuning.Load()
 	tuning.Timeouts.Idle = 50 * time.Millisecond
 	r.Tune(tuning)
@@ -423,7 +424,7 @@ func TestHTTP2Idle(t *testing.T) {
 func TestHTTP2RequestsPerConnection(t *testing.T) {
 	t.Parallel()
 	r := runH2(t, func(c *Config) { c.Limits.RequestsPerConnection = 2 })
-	r.register("w1", startWorker(t, named("w1")))
+	r.register("w1", startWorker(t, respondWithName("w1")))
 	p := dialH2(t, r.addr, nil)
 	for id := uint32(1); id <= 3; id += 2 {
 		p.Request(id, true, "GET", "/")
@@ -436,8 +437,8 @@ func TestHTTP2RequestsPerConnection(t *testing.T) {
 	}
 }
 
-// The preface may come in pieces; what only begins like it is HTTP/1.
-func TestPreface(t *testing.T) {
+// The preface can arrive in pieces. Input that only starts like it is treated as HTTP/1.
+func TestPrefaceSelectsHTTP2(t *testing.T) {
 	r := runH2(t, func(c *Config) {
 		for _, names := range [][]string{nil, {"h2"}} {
 			l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -447,7 +448,7 @@ func TestPreface(t *testing.T) {
 			c.Listeners = append(c.Listeners, Listener{Listener: l, Protocols: names})
 		}
 	})
-	r.register("w1", startWorker(t, named("w1")))
+	r.register("w1", startWorker(t, respondWithName("w1")))
 	both, h1, h2 := r.addr, r.listeners[1].label, r.listeners[2].label
 
 	c := dial(t, both)
@@ -494,10 +495,10 @@ func TestPreface(t *testing.T) {
 	}
 }
 
-// What both sides speak is agreed on in the handshake, or there is none.
-func TestALPN(t *testing.T) {
+// ALPN selects a protocol that both sides support, or the handshake fails.
+func TestALPNSelectsCommonProtocol(t *testing.T) {
 	cert := testcert.New("127.0.0.1")
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		for _, names := range [][]string{nil, {"http/1.1"}, {"h2"}} {
 			l, err := net.Listen("tcp", "127.0.0.1:0")
 			if err != nil {
@@ -506,11 +507,11 @@ func TestALPN(t *testing.T) {
 			c.Listeners = append(c.Listeners, Listener{Listener: l, TLS: &tls.Config{Certificates: []tls.Certificate{cert.TLS}}, Protocols: names})
 		}
 	})
-	r.register("w1", startWorker(t, named("w1")))
+	r.register("w1", startWorker(t, respondWithName("w1")))
 	for _, c := range []struct {
 		listener int
 		offered  []string
-		agreed   string // "-": none
+		agreed   string // "-" if the handshake fails
 	}{
 		{1, nil, ""}, {1, []string{"http/1.1"}, "http/1.1"}, {1, []string{"h2"}, "h2"}, {1, []string{"http/1.1", "h2"}, "h2"}, {1, []string{"spdy/3"}, "-"},
 		{2, nil, ""}, {2, []string{"h2", "http/1.1"}, "http/1.1"}, {2, []string{"h2"}, "-"},
@@ -551,15 +552,15 @@ func TestALPN(t *testing.T) {
 	}
 }
 
-// Clients that are too many are told so in their own language.
-func TestHTTP2Surplus(t *testing.T) {
+// An HTTP/2 client over the connection limit is refused with GOAWAY rather than an HTTP/1 response.
+func TestHTTP2OverConnectionLimit(t *testing.T) {
 	r, addr, _ := runTLS(t, func(c *Config) {
 		c.Limits.Connections = 1
 		c.Listeners[0].Protocols = []string{"h2", "http/1.1"}
 	})
 	first := dial(t, r.addr)
 	first.send("G")
-	eventually(t, "the first is there", func() bool { return r.Stats().ClientConnections == 1 })
+	testenv.Eventually(t, "the first is there", func() bool { return r.Stats().ClientConnections == 1 })
 	for name, dial := range map[string]func() *h2test.Client{
 		"plain": func() *h2test.Client { return dialH2(t, r.addr, nil) },
 		"TLS":   func() *h2test.Client { return dialH2(t, addr, &tls.Config{InsecureSkipVerify: true}) },
@@ -570,15 +571,15 @@ func TestHTTP2Surplus(t *testing.T) {
 			t.Errorf("%s: %v %v", name, away, err)
 		}
 		p.Close()
-		eventually(t, "it is gone", func() bool { return r.Stats().ClientConnections == 1 })
+		testenv.Eventually(t, "it is gone", func() bool { return r.Stats().ClientConnections == 1 })
 	}
 }
 
-// What a stop cuts off is not taken for whole.
+// A response that is aborted at the drain deadline does not appear complete.
 func TestHTTP2DrainDeadline(t *testing.T) {
 	t.Parallel()
 	r := runH2(t, nil)
-	r.register("w1", startWorker(t, func(c net.Conn, q *received) bool {
+	r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		io.WriteString(c, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n")
 		q.r.ReadByte()
 		return false

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/wire"
 )
@@ -17,7 +18,7 @@ type h2TunnelEnd struct {
 func (h *h2) switchProtocols(r *http1.Response, b []byte) (tunnelEnd, wire.Socket) {
 	h.x.status = 200
 	for i := range r.Fields {
-		if f := &r.Fields[i]; strings.EqualFold(view(f.Name.Of(b)), "Sec-WebSocket-Accept") {
+		if f := &r.Fields[i]; strings.EqualFold(bytesconv.UnsafeString(f.Name.Of(b)), "Sec-WebSocket-Accept") {
 			f.Listed = true // drop it: an HTTP/2 client sends no Sec-WebSocket-Key
 		}
 	}

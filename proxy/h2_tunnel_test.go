@@ -3,17 +3,19 @@ package proxy
 import (
 	"net"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// A WebSocket over HTTP/2 (RFC 8441) is one over HTTP/1.1 for the worker. Other streams go on beside it, and
-// each side may end its half alone.
+// A WebSocket over HTTP/2 (RFC 8441) reaches the worker as an HTTP/1.1 upgrade. Other streams
+// continue alongside it, and either end can half-close.
 func TestHTTP2Tunnel(t *testing.T) {
-	r, w := startTunnels(t, func(c *Config) { c.Listeners[0].Protocols = []string{"h2", "http/1.1"} }, func(c net.Conn, q *received) {
-		if q.value("Upgrade") == "" {
-			named("w1")(c, q)
+	r, w := startTunnels(t, func(c *Config) { c.Listeners[0].Protocols = []string{"h2", "http/1.1"} }, func(c net.Conn, q *receivedRequest) {
+		if q.header("Upgrade") == "" {
+			respondWithName("w1")(c, q)
 			return
 		}
-		greets(c, q)
+		greetAndEcho(c, q)
 	})
 	p := dialH2(t, r.addr, nil)
 	opens := func(id uint32, protocol string) {
@@ -39,8 +41,8 @@ func TestHTTP2Tunnel(t *testing.T) {
 		t.Errorf("%+v", a)
 	}
 	q := w.requests()[0]
-	if q.line != "GET /ws HTTP/1.1" || q.value("Connection") != "Upgrade" || q.value("Upgrade") != "websocket" ||
-		len(q.value("Sec-WebSocket-Key")) != 24 || q.value("Sec-WebSocket-Version") != "13" {
+	if q.line != "GET /ws HTTP/1.1" || q.header("Connection") != "Upgrade" || q.header("Upgrade") != "websocket" ||
+		len(q.header("Sec-WebSocket-Key")) != 24 || q.header("Sec-WebSocket-Version") != "13" {
 		t.Errorf("the worker got %q %q", q.line, q.head)
 	}
 	opens(5, "rot13")
@@ -50,15 +52,16 @@ func TestHTTP2Tunnel(t *testing.T) {
 	opens(7, "websocket")
 	p.Wait("another one", func() bool { return p.Stream(7).Body == "hello " })
 	p.Cancel(7)
-	eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 && r.InFlight("w1", "/") == 0 })
+	testenv.Eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 && r.InFlight("w1", "/") == 0 })
 }
 
-// For a client of HTTP/2 any 2xx begins the other protocol. A page is no beginning, whoever sends it.
+// An HTTP/2 client takes any 2xx for a successful upgrade, so an ordinary page must not be returned
+// with 2xx, whether it comes from a worker or from quorate.
 func TestHTTP2TunnelNeedsSwitch(t *testing.T) {
 	r, _ := startTunnels(t, func(c *Config) {
 		c.Listeners[0].Protocols = []string{"h2"}
 		c.ReadyPath = "/ready"
-	}, func(c net.Conn, q *received) { named("w1")(c, q) })
+	}, func(c net.Conn, q *receivedRequest) { respondWithName("w1")(c, q) })
 	p := dialH2(t, r.addr, nil)
 	for i, path := range []string{"/ws", "/ready"} {
 		id := uint32(2*i + 1)

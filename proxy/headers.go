@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/ruletemplate"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
@@ -91,7 +92,7 @@ func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upst
 
 // hostFor returns the Host header for u, before rules are applied.
 func (x *exchange) hostFor(u *upstream) string {
-	if host := view(x.req.Host.Of(x.clientBuf)); host != "" && (u.ajp || x.p.cfg.Upstream.PreserveHost) {
+	if host := bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)); host != "" && (u.ajp || x.p.cfg.Upstream.PreserveHost) {
 		return host
 	}
 	return u.address
@@ -155,7 +156,7 @@ func (x *exchange) rewriteResponse(r *http1.Response, b []byte, u *upstream) []b
 	v := x.templateValues()
 	a := rewrite.Answer{Headers: m.Response}
 	if u != nil && m.RewritesResponse() {
-		a.Back = rewrite.Back{Host: view(x.req.Host.Of(x.clientBuf)), Scheme: x.origin.Scheme(), Asked: x.origin.Host, Session: u.node.SessionCookie()}
+		a.Back = rewrite.Back{Host: bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)), Scheme: x.origin.Scheme(), Asked: x.origin.Host, Session: u.node.SessionCookie()}
 		a.Back.Sent = cmp.Or(m.Request.Value("Host", &v), x.hostFor(u))
 		a.Back.Public, a.Back.Worker = m.Replaced()
 		if a.Back.Public != a.Back.Worker {
@@ -178,8 +179,8 @@ func (x *exchange) forwardedPrefix(v *ruletemplate.Values) string {
 	const name = "X-Forwarded-Prefix"
 	if x.peer.Trusted && !x.matched.Request.Drops(name) {
 		for i := range x.req.Fields {
-			if f := &x.req.Fields[i]; f.ID == http1.XForwardedOther && !f.Listed && strings.EqualFold(view(f.Name.Of(x.clientBuf)), name) {
-				return view(f.Value.Of(x.clientBuf))
+			if f := &x.req.Fields[i]; f.ID == http1.XForwardedOther && !f.Listed && strings.EqualFold(bytesconv.UnsafeString(f.Name.Of(x.clientBuf)), name) {
+				return bytesconv.UnsafeString(f.Value.Of(x.clientBuf))
 			}
 		}
 	}

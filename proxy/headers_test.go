@@ -12,12 +12,12 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// The files say what a client sends, after words that set the proxy up, and what
-// its worker gets: lines in order of their names, ids and ports made regular.
-func TestHeaders(t *testing.T) {
+// Each case in the data file has proxy options, a request, and the request that the worker
+// receives, with headers sorted and IDs and ports normalized.
+func TestRequestHeadersAreForwarded(t *testing.T) {
 	ulid := regexp.MustCompile(`\b[0-9A-HJKMNP-TV-Z]{26}\b`)
 	datadriven.RunTest(t, "testdata/headers", func(t *testing.T, d *datadriven.TestData) string {
-		r := run(t, func(c *Config) {
+		r := startProxy(t, func(c *Config) {
 			if d.HasArg("trusted") {
 				c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 			}
@@ -26,7 +26,7 @@ func TestHeaders(t *testing.T) {
 			c.Upstream.PreserveHost = !d.HasArg("own-host")
 			c.Upstream.Upgrade.Protocols = []string{"websocket"}
 		})
-		w := startWorker(t, say(okHead+"ok"))
+		w := startWorker(t, respondWith(okHead+"ok"))
 		r.register("w1", w)
 		lines := strings.Split(strings.TrimSuffix(d.Input, "\n"), "\n")
 		a := r.do(strings.Join(lines, "\r\n") + "\r\n\r\n")
@@ -42,7 +42,7 @@ func TestHeaders(t *testing.T) {
 	})
 }
 
-func TestHost(t *testing.T) {
+func TestHostHeaderIsValidated(t *testing.T) {
 	for host, want := range map[string]bool{
 		"localhost": true, "a_b.example": true, "EXAMPLE.com:80": true, "example.com.": true, "127.0.0.1:65535": true,
 		"[::1]": true, "[::1]:8080": true, "[::ffff:1.2.3.4]:1": true,
@@ -55,18 +55,19 @@ func TestHost(t *testing.T) {
 	}
 }
 
-// A session that leaves its domain goes without its id where the balancer says so.
+// If the balancer is configured to, it removes the session ID from a request that fails over
+// outside its domain.
 func TestStripSession(t *testing.T) {
-	r := run(t, nil)
-	w := startWorker(t, say(okHead+"ok"))
+	r := startProxy(t, nil)
+	w := startWorker(t, respondWith(okHead+"ok"))
 	drop := func(c *fsm.NodeConfig) { c.StickyDrop = true }
 	r.register("w1", w, drop)
 	r.register("w2", closedPort(t), drop)
 	a := r.get("/a;jsessionid=1.w2;x=1/b?q", "Cookie: a=1; JSESSIONID=2.w2; b=2", "Cookie: JSESSIONID=3.w2")
 	a.want(t, 200, "ok")
 	q := w.requests()[0]
-	if q.target() != "/a;x=1/b?q" || q.value("Cookie") != "a=1; b=2" {
-		t.Errorf("the worker got %q with cookies %q", q.target(), q.value("Cookie"))
+	if q.target() != "/a;x=1/b?q" || q.header("Cookie") != "a=1; b=2" {
+		t.Errorf("the worker got %q with cookies %q", q.target(), q.header("Cookie"))
 	}
 	r.get("/;jsessionid=1.w2/evil.example/b?q").want(t, 200, "ok")
 	if q := w.requests()[1]; q.target() != "/evil.example/b?q" {
@@ -74,12 +75,12 @@ func TestStripSession(t *testing.T) {
 	}
 }
 
-// An answer 426 says which protocol the worker wants. In any other answer Upgrade is about the
-// worker's own connection.
+// A 426 response keeps its Upgrade header, which names the required protocol. In any other
+// response, Upgrade is hop-by-hop.
 func TestUpgradeRequired(t *testing.T) {
 	for _, c := range []struct{ status, connection, upgrade string }{{"426 Upgrade Required", "Upgrade", "websocket"}, {"200 OK", "", ""}} {
-		r := run(t, nil)
-		r.register("w1", startWorker(t, say("HTTP/1.1 "+c.status+"\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nContent-Length: 2\r\n\r\nok")))
+		r := startProxy(t, nil)
+		r.register("w1", startWorker(t, respondWith("HTTP/1.1 "+c.status+"\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nContent-Length: 2\r\n\r\nok")))
 		a := r.get("/")
 		if a.Status != c.status || a.Header.Get("Connection") != c.connection || a.Header.Get("Upgrade") != c.upgrade {
 			t.Errorf("%s: %s %v", c.status, a.Status, a.Header)
@@ -87,7 +88,8 @@ func TestUpgradeRequired(t *testing.T) {
 	}
 }
 
-// Whatever a worker sends, the client gets one head with the same headers, and each line ends in CR LF.
+// Whatever a worker sends, the client receives one header section with the same fields and CRLF
+// line endings.
 func FuzzAnswerHead(f *testing.F) {
 	f.Add("HTTP/1.1 200 OK\nA: b \nC: d\t\nE:f\n\n")
 	f.Add("\r\nHTTP/1.0 200\r\nA: b\r\n c\r\n \r\nC: d\r\n\r\n")

@@ -12,21 +12,22 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// A worker that accepts connections, but answers no probe in time, is busy. New users go to
-// others.
-func TestBusyIsNotGone(t *testing.T) {
+// A worker that accepts connections but times out on health checks is busy, not down. New sessions
+// go to other workers.
+func TestBusyWorkerStaysReachable(t *testing.T) {
 	for _, scheme := range []string{"http", "https", "ajp"} {
 		t.Run(scheme, func(t *testing.T) {
-			r := run(t, func(c *Config) { c.Upstream.Health = Health{Interval: time.Hour, Timeout: 30 * time.Millisecond} })
-			l, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts, and nobody answers
+			r := startProxy(t, func(c *Config) { c.Upstream.Health = Health{Interval: time.Hour, Timeout: 30 * time.Millisecond} })
+			l, err := net.Listen("tcp", "127.0.0.1:0") // the kernel completes connections, but nothing responds
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer l.Close()
 			r.register("w1", &worker{addr: l.Addr().String()}, func(n *fsm.NodeConfig) { n.Type = scheme })
-			r.register("w2", startWorker(t, named("w2")))
+			r.register("w2", startWorker(t, respondWithName("w2")))
 			if err := r.Check(t.Context(), "w1"); err != nil {
 				t.Error(err)
 			}
@@ -44,9 +45,10 @@ func TestBusyIsNotGone(t *testing.T) {
 	}
 }
 
-// A host that does not even accept is gone as soon as the time of whoever asks is over.
+// A host that does not accept connections is marked unreachable as soon as the caller's context
+// expires.
 func TestCheckOfVanishedHost(t *testing.T) {
-	r := run(t, func(c *Config) { c.Upstream.Health = Health{Interval: time.Hour, Timeout: time.Hour} })
+	r := startProxy(t, func(c *Config) { c.Upstream.Health = Health{Interval: time.Hour, Timeout: time.Hour} })
 	r.register("w1", fullQueue(t))
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
@@ -55,14 +57,14 @@ func TestCheckOfVanishedHost(t *testing.T) {
 	}
 }
 
-// A worker that answers its health page with an error gets no requests, also after it has answered some.
+// A worker whose health page returns an error is avoided, even after it has served other requests.
 func TestHealthPageFails(t *testing.T) {
-	r := run(t, func(c *Config) { c.Upstream.Health = Health{Probe: "get", Path: "/up", Interval: time.Hour} })
-	r.register("w1", startWorker(t, func(c net.Conn, q *received) bool {
+	r := startProxy(t, func(c *Config) { c.Upstream.Health = Health{Probe: "get", Path: "/up", Interval: time.Hour} })
+	r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		if q.target() == "/up" {
-			return say("HTTP/1.1 404 No\r\nContent-Length: 0\r\n\r\n")(c, q)
+			return respondWith("HTTP/1.1 404 No\r\nContent-Length: 0\r\n\r\n")(c, q)
 		}
-		return named("w1")(c, q)
+		return respondWithName("w1")(c, q)
 	}))
 	if err := r.Check(t.Context(), "w9"); err == nil || err.Error() != "check w9: not registered" {
 		t.Error(err)
@@ -70,8 +72,8 @@ func TestHealthPageFails(t *testing.T) {
 	if err := r.Check(t.Context(), "w1"); err == nil || !strings.Contains(err.Error(), "GET /up: status 404") {
 		t.Error(err)
 	}
-	r.get("/").want(t, 200, "w1") // for want of better
-	r.register("w2", startWorker(t, named("w2")))
+	r.get("/").want(t, 200, "w1") // the only worker is used anyway
+	r.register("w2", startWorker(t, respondWithName("w2")))
 	for range 4 {
 		r.get("/").want(t, 200, "w2")
 	}
@@ -80,19 +82,19 @@ func TestHealthPageFails(t *testing.T) {
 	}
 }
 
-// Run has the workers probed: it finds one that went away, and one that came back.
-func TestWatch(t *testing.T) {
-	r := run(t, func(c *Config) {
+// Run's periodic health checks detect that a worker has gone down and that it has recovered.
+func TestHealthChecksTrackWorker(t *testing.T) {
+	r := startProxy(t, func(c *Config) {
 		c.Upstream.Health = Health{Interval: 10 * time.Millisecond, Fails: 2}
 	})
-	w := startWorker(t, say("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"))
+	w := startWorker(t, respondWith("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"))
 	r.register("w1", w)
-	eventually(t, "a probe", func() bool { return len(w.requests()) > 0 })
+	testenv.Eventually(t, "a probe", func() bool { return len(w.requests()) > 0 })
 	if q := w.requests()[0]; q.line != "OPTIONS * HTTP/1.1" {
 		t.Errorf("probe %q", q.line)
 	}
 	w.kill()
-	eventually(t, "w1 is suspect", func() bool { ok, _ := r.Reachable("w1"); return !ok })
+	testenv.Eventually(t, "w1 is suspect", func() bool { ok, _ := r.Reachable("w1"); return !ok })
 	if ok, err := r.Reachable("w1"); ok || !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("%v %v", ok, err)
 	}
@@ -103,8 +105,8 @@ func TestWatch(t *testing.T) {
 	if err != nil {
 		t.Skip("the port was taken meanwhile: ", err)
 	}
-	startWorkerOn(t, l, say("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"))
-	eventually(t, "w1 is back", func() bool { ok, _ := r.Reachable("w1"); return ok })
+	startWorkerOn(t, l, respondWith("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"))
+	testenv.Eventually(t, "w1 is back", func() bool { ok, _ := r.Reachable("w1"); return ok })
 	text := r.logs.String()
 	for _, want := range []string{
 		`level=WARN msg="worker unreachable" worker=w1 address=http://` + w.addr + ` error=`,
@@ -120,12 +122,12 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// The worker of a session accepts connections, but has no thread for the TLS handshake. The session
-// waits for it. A new user does not.
+// A session's worker accepts connections but has no thread for the TLS handshake. The session waits
+// for it, but a new session does not.
 func TestBusyWithoutHandshake(t *testing.T) {
 	t.Parallel()
 	cert := testcert.New("127.0.0.1")
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		c.Upstream.ConnectTimeout = 400 * time.Millisecond
 		c.Upstream.Health = Health{Interval: time.Hour}
 		c.Upstream.TLS.RootCAs = cert.Pool()
@@ -135,15 +137,15 @@ func TestBusyWithoutHandshake(t *testing.T) {
 		t.Fatal(err)
 	}
 	busy := make(chan bool)
-	r.register("w1", startWorkerOn(t, slowListener{tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{cert.TLS}}), busy}, named("w1")),
+	r.register("w1", startWorkerOn(t, slowListener{tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{cert.TLS}}), busy}, respondWithName("w1")),
 		func(n *fsm.NodeConfig) { n.Type = "https" })
-	r.register("w2", startWorker(t, named("w2")))
+	r.register("w2", startWorker(t, respondWithName("w2")))
 	r.get("/").want(t, 200, "w2")
-	time.AfterFunc(time.Second, func() { close(busy) }) // the third dial
+	time.AfterFunc(time.Second, func() { close(busy) }) // during the third dial
 	r.get("/", "Cookie: JSESSIONID=x.w1").want(t, 200, "w1")
 }
 
-// slowListener accepts nothing until ready is closed. The kernel does.
+// A slowListener blocks in Accept until ready is closed. The kernel still completes connections.
 type slowListener struct {
 	net.Listener
 	ready <-chan bool

@@ -17,39 +17,41 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"go.uber.org/goleak"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience is how long a test waits for what must come, on a loaded machine.
+// patience is the timeout for expected events. It is generous, because the host may be busy.
 const patience = 20 * time.Second
 
-// rig is a Proxy that runs, and the state it routes by.
+// A rig is a running Proxy and the cluster state from which it routes.
 type rig struct {
 	*Proxy
 	t     testing.TB
-	addr  string // of the plain listener
-	stop  func() // ends Run and waits
+	addr  string // the address of the plain-text listener
+	stop  func() // stops Run and waits for it
 	state *fsm.State
 	clock int64
-	logs  *logs
+	logs  *logBuffer
 }
 
-// run starts a Proxy with quiet settings; change may be nil.
-func run(t testing.TB, change func(*Config)) *rig {
+// startProxy starts a Proxy with test defaults. change can modify the configuration, and can be
+// nil.
+func startProxy(t testing.TB, change func(*Config)) *rig {
 	t.Helper()
-	return runPatient(t, 200*time.Millisecond, change)
+	return startProxyWithLinger(t, 200*time.Millisecond, change)
 }
 
-// runPatient is run with another time to listen to clients that are not wanted any more.
-func runPatient(t testing.TB, linger time.Duration, change func(*Config)) *rig {
+// startProxyWithLinger is like startProxy, with the given time limit for lingering closes.
+func startProxyWithLinger(t testing.TB, linger time.Duration, change func(*Config)) *rig {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &rig{t: t, addr: l.Addr().String(), state: fsm.New(), clock: 1, logs: &logs{}}
+	r := &rig{t: t, addr: l.Addr().String(), state: fsm.New(), clock: 1, logs: &logBuffer{}}
 	c := Config{
 		Name:      "lb1",
 		Listeners: []Listener{{Listener: l}},
@@ -91,7 +93,7 @@ func runPatient(t testing.TB, linger time.Duration, change func(*Config)) *rig {
 	return r
 }
 
-// apply commits commands, as the log would.
+// apply applies commands as if Raft had committed them.
 func (r *rig) apply(commands ...fsm.Command) {
 	r.t.Helper()
 	r.clock += 1000
@@ -113,7 +115,7 @@ func (r *rig) apply(commands ...fsm.Command) {
 	r.Apply(uint64(r.clock), s, results)
 }
 
-// register makes a worker known, with the context / and load 100.
+// register registers a worker with the context / and load factor 100.
 func (r *rig) register(name string, w *worker, change ...func(*fsm.NodeConfig)) {
 	r.t.Helper()
 	host, port, _ := net.SplitHostPort(w.addr)
@@ -134,62 +136,53 @@ func (r *rig) register(name string, w *worker, change ...func(*fsm.NodeConfig)) 
 	)
 }
 
-// trust shows the proxy that a worker keeps connections: two answers come on one.
-func (r *rig) trust(name fsm.JVMRoute) {
+// warmKeepAlive sends two requests, from which the pool learns that the worker keeps connections
+// alive.
+func (r *rig) warmKeepAlive(name fsm.JVMRoute) {
 	r.t.Helper()
 	for range 2 {
 		if a := r.get("/"); a.StatusCode/100 != 2 {
 			r.t.Fatal(a.Status)
 		}
-		eventually(r.t, "the connection is idle", func() bool { return r.upstream(r.targetOf(name)).pool.Stats().Idle == 1 })
+		testenv.Eventually(r.t, "the connection is idle", func() bool { return r.upstream(r.targetOf(name)).pool.Stats().Idle == 1 })
 	}
 }
 
-func (r *rig) load(name string, load int) {
+func (r *rig) setLoad(name string, load int) {
 	r.t.Helper()
 	r.apply(fsm.Command{Op: fsm.OpStatus, Route: fsm.JVMRoute(name), Load: load})
 }
 
-// eventually waits for a condition.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !ok(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not within %s: %s", patience, what)
-		}
-	}
-}
-
-// logs keeps what was logged.
-type logs struct {
+// logBuffer collects log output. It is safe for concurrent use.
+type logBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
 }
 
-func (l *logs) Write(b []byte) (int, error) {
+func (l *logBuffer) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.b.Write(b)
 }
 
-func (l *logs) String() string {
+func (l *logBuffer) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.b.String()
 }
 
-// received is a request as a worker got it, byte for byte.
-type received struct {
-	line    string // first line
-	head    string // all lines of the head but the first, each with LF
+// receivedRequest is a request exactly as a worker received it.
+type receivedRequest struct {
+	line    string // the request line
+	head    string // the header lines, each terminated by LF
 	body    string
 	trailer string
-	nth     int // on its connection, from 1
+	nth     int // its position on the connection, from 1
 	r       *bufio.Reader
 }
 
-// value returns a header line's value; all of them joined by "|".
-func (q *received) value(name string) string {
+// header returns the values of a header, joined by "|".
+func (q *receivedRequest) header(name string) string {
 	var list []string
 	for line := range strings.Lines(q.head) {
 		k, v, _ := strings.Cut(strings.TrimSuffix(line, "\n"), ": ")
@@ -200,39 +193,39 @@ func (q *received) value(name string) string {
 	return strings.Join(list, "|")
 }
 
-func (q *received) target() string { return strings.Split(q.line, " ")[1] }
+func (q *receivedRequest) target() string { return strings.Split(q.line, " ")[1] }
 
-// worker is a server of its own making: it reads requests raw and answers as told.
+// A worker is a scriptable HTTP worker that reads raw requests.
 type worker struct {
 	t    testing.TB
 	l    net.Listener
 	addr string
-	// answer answers one request; false closes the connection.
-	answer  func(c net.Conn, q *received) bool
-	early   bool             // answer before the body is read
-	quiet   bool             // do not keep what was received
-	serving func(c net.Conn) // instead of serve
+	// handler responds to one request. It returns false to close the connection.
+	handler func(c net.Conn, q *receivedRequest) bool
+	early   bool             // call handler before reading the body
+	quiet   bool             // do not record requests
+	serving func(c net.Conn) // if set, replaces serve
 
 	mu    sync.Mutex
-	got   []*received
+	got   []*receivedRequest
 	conns map[net.Conn]bool
-	made  int // connections
+	made  int // the number of connections accepted
 	wg    sync.WaitGroup
 }
 
 const okHead = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n"
 
-func say(text string) func(net.Conn, *received) bool {
-	return func(c net.Conn, _ *received) bool {
+func respondWith(text string) func(net.Conn, *receivedRequest) bool {
+	return func(c net.Conn, _ *receivedRequest) bool {
 		_, err := io.WriteString(c, text)
 		return err == nil
 	}
 }
 
-// named answers with a name.
-func named(name string) func(net.Conn, *received) bool {
+// respondWithName returns a handler that responds with name as the body.
+func respondWithName(name string) func(net.Conn, *receivedRequest) bool {
 	head := "HTTP/1.1 200 OK\r\nContent-Length: " + strconv.Itoa(len(name)) + "\r\n\r\n"
-	return func(c net.Conn, q *received) bool {
+	return func(c net.Conn, q *receivedRequest) bool {
 		text := head + name
 		if strings.HasPrefix(q.line, "HEAD ") {
 			text = head
@@ -242,7 +235,7 @@ func named(name string) func(net.Conn, *received) bool {
 	}
 }
 
-func startWorker(t testing.TB, answer func(net.Conn, *received) bool) *worker {
+func startWorker(t testing.TB, answer func(net.Conn, *receivedRequest) bool) *worker {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -251,13 +244,13 @@ func startWorker(t testing.TB, answer func(net.Conn, *received) bool) *worker {
 	return startWorkerOn(t, l, answer)
 }
 
-func startWorkerOn(t testing.TB, l net.Listener, answer func(net.Conn, *received) bool) *worker {
-	w := &worker{answer: answer}
+func startWorkerOn(t testing.TB, l net.Listener, answer func(net.Conn, *receivedRequest) bool) *worker {
+	w := &worker{handler: answer}
 	w.start(t, l)
 	return w
 }
 
-// start serves what comes to l, until the test ends.
+// start serves l until the test ends.
 func (w *worker) start(t testing.TB, l net.Listener) {
 	w.t, w.l, w.addr, w.conns = t, l, l.Addr().String(), map[net.Conn]bool{}
 	w.wg.Go(func() {
@@ -283,7 +276,7 @@ func (w *worker) start(t testing.TB, l net.Listener) {
 	t.Cleanup(w.kill)
 }
 
-// kill closes everything at once, like a process that ends.
+// kill closes the listener and all connections, as if the process had exited.
 func (w *worker) kill() {
 	w.l.Close()
 	w.mu.Lock()
@@ -294,10 +287,10 @@ func (w *worker) kill() {
 	w.wg.Wait()
 }
 
-func (w *worker) requests() []*received {
+func (w *worker) requests() []*receivedRequest {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return append([]*received(nil), w.got...)
+	return append([]*receivedRequest(nil), w.got...)
 }
 
 func (w *worker) connections() int {
@@ -309,7 +302,7 @@ func (w *worker) connections() int {
 func (w *worker) serve(c net.Conn) {
 	r := bufio.NewReader(c)
 	for nth := 1; ; nth++ {
-		q := &received{nth: nth, r: r}
+		q := &receivedRequest{nth: nth, r: r}
 		line, err := r.ReadString('\n')
 		if err != nil {
 			return
@@ -335,21 +328,21 @@ func (w *worker) serve(c net.Conn) {
 			w.got = append(w.got, q)
 		}
 		w.mu.Unlock()
-		if !w.answer(c, q) {
+		if !w.handler(c, q) {
 			return
 		}
 	}
 }
 
-func (q *received) readBody() bool {
-	if n, err := strconv.Atoi(q.value("Content-Length")); err == nil {
+func (q *receivedRequest) readBody() bool {
+	if n, err := strconv.Atoi(q.header("Content-Length")); err == nil {
 		b := make([]byte, n)
 		if _, err := io.ReadFull(q.r, b); err != nil {
 			return false
 		}
 		q.body = string(b)
 	}
-	if q.value("Transfer-Encoding") == "chunked" {
+	if q.header("Transfer-Encoding") == "chunked" {
 		b, err := io.ReadAll(httputil.NewChunkedReader(q.r))
 		if err != nil {
 			return false
@@ -366,7 +359,7 @@ func (q *received) readBody() bool {
 	return true
 }
 
-// client is a connection that is written to by hand.
+// A rawClient is a client connection on which the test writes raw bytes.
 type rawClient struct {
 	net.Conn
 	t testing.TB
@@ -391,32 +384,32 @@ func (c *rawClient) send(text string) {
 	}
 }
 
-// reply is an answer as a client got it.
-type reply struct {
+// A clientResponse is a response as a client received it.
+type clientResponse struct {
 	*http.Response
 	text string
-	err  error // of the body
+	err  error // the error from reading the body
 }
 
-func (c *rawClient) read(method string) *reply {
+func (c *rawClient) read(method string) *clientResponse {
 	c.t.Helper()
 	resp, err := http.ReadResponse(c.r, &http.Request{Method: method})
 	if err != nil {
 		c.t.Fatalf("read the answer: %v", err)
 	}
 	b, err := io.ReadAll(resp.Body)
-	return &reply{resp, string(b), err}
+	return &clientResponse{resp, string(b), err}
 }
 
-// get asks for / on this connection.
-func (c *rawClient) get() *reply {
+// get requests / on this connection.
+func (c *rawClient) get() *clientResponse {
 	c.t.Helper()
 	c.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
 	return c.read("GET")
 }
 
-// do sends one raw request on a connection of its own and reads the answer.
-func (r *rig) do(raw string) *reply {
+// do sends a raw request on a new connection and reads the response.
+func (r *rig) do(raw string) *clientResponse {
 	r.t.Helper()
 	c := dial(r.t, r.addr)
 	defer c.Close()
@@ -425,21 +418,21 @@ func (r *rig) do(raw string) *reply {
 	return c.read(method)
 }
 
-func (r *rig) get(target string, headers ...string) *reply {
+func (r *rig) get(target string, headers ...string) *clientResponse {
 	r.t.Helper()
 	return r.do("GET " + target + " HTTP/1.1\r\nHost: localhost\r\n" + strings.Join(append(headers, ""), "\r\n") + "\r\n")
 }
 
-func (a *reply) want(t testing.TB, status int, text string) {
+func (a *clientResponse) want(t testing.TB, status int, text string) {
 	t.Helper()
 	if a.StatusCode != status || a.err != nil || text != "" && !strings.Contains(a.text, text) {
 		t.Errorf("answer %s %q (%v), want %d with %q", a.Status, a.text, a.err, status, text)
 	}
 }
 
-// hammer sends GETs on one connection, a new one where the answer closes it, and
-// returns the first problem.
-func (c *rawClient) hammer(n int) string {
+// getRepeatedly sends n GET requests, reconnecting when a response closes the connection. It
+// returns a description of the first failure, or "".
+func (c *rawClient) getRepeatedly(n int) string {
 	addr := c.RemoteAddr().String()
 	r := bufio.NewReader(c.Conn)
 	for i := range n {

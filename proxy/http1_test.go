@@ -14,21 +14,20 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
-// A thousand requests on their way at once are answered in their order, whatever
-// they carry.
-func TestPipelined(t *testing.T) {
+// A thousand pipelined requests get their responses in order, with every kind of body.
+func TestPipelinedRequestsKeepOrder(t *testing.T) {
 	const count = 1000
 	digest := func(b string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(b)))[:8] }
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	w := startWorker(t, nil)
 	w.quiet = true
-	w.answer = func(c net.Conn, q *received) bool {
+	w.handler = func(c net.Conn, q *receivedRequest) bool {
 		text := q.target() + " " + digest(q.body) + " " + q.trailer
 		if q.nth%3 == 0 {
 			_, err := fmt.Fprintf(c, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", len(text), text)
 			return err == nil
 		}
-		last := "" // as Tomcat does
+		last := "" // close after 100 requests, as Tomcat does
 		if q.nth == 100 {
 			last = "Connection: close\r\n"
 		}
@@ -39,7 +38,7 @@ func TestPipelined(t *testing.T) {
 	for name, body := range map[string]func(i int) (framing, sent, body, trailer string){
 		"GET": func(int) (string, string, string, string) { return "", "", "", "" },
 		"bodies": func(i int) (string, string, string, string) {
-			text := strings.Repeat("x", i%7) + strings.Repeat("long ", i%50/49*5000) // 25 KB do not fit the buffer
+			text := strings.Repeat("x", i%7) + strings.Repeat("long ", i%50/49*5000) // 25 KB does not fit the buffer
 			if i%2 == 0 {
 				return "Transfer-Encoding: chunked\r\n", fmt.Sprintf("%x\r\n%s\r\n0\r\nX-Sum: %d\r\n\r\n", len(text)+1, text+"!", i), text + "!", fmt.Sprintf("X-Sum: %d\n", i)
 			}
@@ -71,14 +70,14 @@ func TestPipelined(t *testing.T) {
 	}
 }
 
-// What HTTP/1.0 clients are told is what they understand.
-func TestHTTP10(t *testing.T) {
+// Responses to HTTP/1.0 clients use no HTTP/1.1 features.
+func TestHTTP10ClientsGetCompatibleResponses(t *testing.T) {
 	const hints = "HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n"
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	w := startWorker(t, nil)
-	w.answer = func(c net.Conn, q *received) bool {
+	w.handler = func(c net.Conn, q *receivedRequest) bool {
 		if strings.HasPrefix(q.line, "HEAD") {
-			return say(map[string]string{
+			return respondWith(map[string]string{
 				"/length":  okHead,
 				"/chunked": "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n",
 			}[q.target()])(c, q)
@@ -98,9 +97,9 @@ func TestHTTP10(t *testing.T) {
 	r.register("w1", w)
 	const keep = "Connection: keep-alive\r\n"
 	for _, c := range []struct {
-		request string // without version and Host
+		request string // the request line without the version
 		fields  string
-		want    string // of the head, sorted by the worker
+		want    string // the expected response headers
 		body    string
 		stays   bool
 	}{
@@ -161,23 +160,23 @@ func TestHTTP10(t *testing.T) {
 	}
 }
 
-// A request of HTTP/1.0 may come without Host: no alias is meant, and its worker
-// gets its own address.
+// An HTTP/1.0 request can omit Host. It then matches no particular alias, and the worker receives
+// its own address as Host.
 func TestHTTP10WithoutHost(t *testing.T) {
-	r := run(t, nil)
-	w := startWorker(t, named("w1"))
+	r := startProxy(t, nil)
+	w := startWorker(t, respondWithName("w1"))
 	r.register("w1", w)
 	r.do("GET / HTTP/1.0\r\n\r\n").want(t, 200, "w1")
-	if q := w.requests()[0]; q.value("Host") != w.addr || q.value("X-Forwarded-Host") != "" {
+	if q := w.requests()[0]; q.header("Host") != w.addr || q.header("X-Forwarded-Host") != "" {
 		t.Errorf("%q", q.head)
 	}
 }
 
-// Trailers pass both ways, also behind bodies that fit no buffer.
-func TestTrailers(t *testing.T) {
-	r := run(t, nil)
+// Trailers are forwarded in both directions, even after bodies larger than any buffer.
+func TestTrailersAreForwarded(t *testing.T) {
+	r := startProxy(t, nil)
 	w := startWorker(t, nil)
-	w.answer = func(c net.Conn, q *received) bool {
+	w.handler = func(c net.Conn, q *receivedRequest) bool {
 		fmt.Fprintf(c, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")
 		for at := 0; at < len(q.body); at += 9999 {
 			piece := q.body[at:min(at+9999, len(q.body))]
@@ -190,7 +189,7 @@ func TestTrailers(t *testing.T) {
 	c := dial(t, r.addr)
 	for i, size := range []int{1, 10, 1000, 100_000, 1_000_000} {
 		body := strings.Repeat("0123456789", size)
-		go func() { // an error is one of the worker's, too
+		go func() { // a write error also shows up at the worker
 			out := bufio.NewWriter(c)
 			io.WriteString(out, "POST / HTTP/1.1\r\nHost: localhost\r\nTE: trailers\r\nTransfer-Encoding: chunked\r\n\r\n")
 			for at := 0; at < len(body); at += 7777 {
@@ -204,13 +203,13 @@ func TestTrailers(t *testing.T) {
 		if a.text != body || a.err != nil || len(a.Trailer) != 1 || a.Trailer.Get("X-Down") != "8" {
 			t.Fatalf("%d bytes of %d (%v), trailers %v", len(a.text), len(body), a.err, a.Trailer)
 		}
-		if q := w.requests()[i]; q.body != body || q.trailer != "X-Up: 7\n" || q.value("TE") != "trailers" {
+		if q := w.requests()[i]; q.body != body || q.trailer != "X-Up: 7\n" || q.header("TE") != "trailers" {
 			t.Fatalf("%d bytes at the worker, trailers %q", len(q.body), q.trailer)
 		}
 	}
 }
 
-// A client whose large upload is refused early can send all of it, and then reads the reason.
+// A client whose large upload is refused early can finish sending and then read the response.
 func TestEarlyRefusalOfUpload(t *testing.T) {
 	const size = 24 << 20
 	cert := testcert.New("127.0.0.1")
@@ -218,20 +217,20 @@ func TestEarlyRefusalOfUpload(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := runPatient(t, patience, func(c *Config) {
+	r := startProxyWithLinger(t, patience, func(c *Config) {
 		c.Limits.BodyBytes = size
 		c.Listeners = append(c.Listeners, Listener{Listener: l, TLS: &tls.Config{Certificates: []tls.Certificate{cert.TLS}}})
 	})
 	secure := l.Addr().String()
 	w := startWorker(t, nil)
 	w.early = true
-	w.answer = func(c net.Conn, q *received) bool {
+	w.handler = func(c net.Conn, q *receivedRequest) bool {
 		io.WriteString(c, "HTTP/1.1 413 Content Too Large\r\nContent-Length: 2\r\nConnection: close\r\n\r\nno")
 		if q.target() == "/lingers" {
 			c.(*net.TCPConn).CloseWrite()
 			io.Copy(io.Discard, q.r)
 		}
-		return false // else its kernel resets
+		return false // after reading the body, because closing earlier would send RST
 	}
 	r.register("w1", w)
 	for _, c := range []struct {

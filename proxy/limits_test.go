@@ -13,9 +13,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-func TestLimits(t *testing.T) {
+func TestRequestLimitsAreEnforced(t *testing.T) {
 	head := func(lines int) string {
 		var b strings.Builder
 		for i := range lines {
@@ -35,7 +36,8 @@ func TestLimits(t *testing.T) {
 		{"line", "GET /" + strings.Repeat("a", 8<<10) + " HTTP/1.1\r\nHost: localhost\r\n\r\n", 414, "414 Request URI Too Long\n\n", true, false},
 		{"header bytes", "GET / HTTP/1.1\r\nHost: localhost\r\nX: " + strings.Repeat("x", 33<<10) + "\r\n\r\n", 431, "", true, false},
 		{"far more header bytes", "GET / HTTP/1.1\r\nHost: localhost\r\nX: " + strings.Repeat("x", 60<<10) + "\r\n\r\n", 431, "", true, false},
-		// Host, X-Forwarded-For, -Host, -Proto, -Port, -Server and X-Request-Id are lines too.
+		// Host, X-Forwarded-For, -Host, -Proto, -Port, -Server and X-Request-Id also count towards
+		// the limit.
 		{"headers fit", "GET / HTTP/1.1\r\nHost: localhost\r\n" + head(93) + "\r\n", 200, "ok", false, true},
 		{"headers", "GET / HTTP/1.1\r\nHost: localhost\r\n" + head(94) + "\r\n", 431, "The request has too many headers.", true, false},
 		{"headers of a POST fit", "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n" + head(92) + "\r\n", 200, "ok", false, true},
@@ -55,11 +57,11 @@ func TestLimits(t *testing.T) {
 		{"Expect", "GET / HTTP/1.1\r\nHost: localhost\r\nExpect: miracles\r\n\r\n", 417, "", true, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := run(t, func(c *Config) {
+			r := startProxy(t, func(c *Config) {
 				c.Limits = Limits{HeaderBytes: 32 << 10, Headers: 100, RequestLineBytes: 8 << 10, BodyBytes: 10}
 				c.DisallowedMethods = []string{"TRACE"}
 			})
-			w := startWorker(t, say(okHead+"ok"))
+			w := startWorker(t, respondWith(okHead+"ok"))
 			r.register("w1", w)
 			a := r.do(c.request)
 			a.want(t, c.status, c.text)
@@ -84,8 +86,8 @@ func TestLimits(t *testing.T) {
 }
 
 func TestConnectionLimit(t *testing.T) {
-	r := run(t, func(c *Config) { c.Limits.Connections = 2 })
-	w := startWorker(t, say(okHead+"ok"))
+	r := startProxy(t, func(c *Config) { c.Limits.Connections = 2 })
+	w := startWorker(t, respondWith(okHead+"ok"))
 	r.register("w1", w)
 	get := "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"
 	first, second := dial(t, r.addr), dial(t, r.addr)
@@ -102,15 +104,15 @@ func TestConnectionLimit(t *testing.T) {
 	}
 	over.Close()
 	first.Close()
-	eventually(t, "there is room again", func() bool { return r.Stats().ClientConnections < 2 })
+	testenv.Eventually(t, "there is room again", func() bool { return r.Stats().ClientConnections < 2 })
 	c := dial(t, r.addr)
 	c.send(get)
 	c.read("GET").want(t, 200, "ok")
 }
 
 func TestRequestsPerConnection(t *testing.T) {
-	r := run(t, func(c *Config) { c.Limits.RequestsPerConnection = 3 })
-	w := startWorker(t, say(okHead+"ok"))
+	r := startProxy(t, func(c *Config) { c.Limits.RequestsPerConnection = 3 })
+	w := startWorker(t, respondWith(okHead+"ok"))
 	r.register("w1", w)
 	c := dial(t, r.addr)
 	for i := range 3 {
@@ -122,13 +124,12 @@ func TestRequestsPerConnection(t *testing.T) {
 	}
 }
 
-// Times of a client's connection.
-func TestClientTimes(t *testing.T) {
+func TestClientTimeoutsAreEnforced(t *testing.T) {
 	t.Parallel()
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		c.Timeouts = Timeouts{Header: 250 * time.Millisecond, Body: 250 * time.Millisecond, Idle: 250 * time.Millisecond, Write: patience}
 	})
-	w := startWorker(t, say(okHead+"ok"))
+	w := startWorker(t, respondWith(okHead+"ok"))
 	r.register("w1", w)
 	for request, want := range map[string]string{
 		"":                        "",
@@ -152,13 +153,12 @@ func TestClientTimes(t *testing.T) {
 	}
 }
 
-// A connection that rests is served again, ends when it has idled for too long, and
-// with the replica.
-func TestRest(t *testing.T) {
+// A parked connection serves further requests, and closes on the idle timeout or on shutdown.
+func TestParkedConnectionIsServed(t *testing.T) {
 	t.Parallel()
 	const idle = 300 * time.Millisecond
-	r := run(t, func(c *Config) { c.Timeouts.Idle = idle })
-	r.register("w1", startWorker(t, named("w1")))
+	r := startProxy(t, func(c *Config) { c.Timeouts.Idle = idle })
+	r.register("w1", startWorker(t, respondWithName("w1")))
 	c := dial(t, r.addr)
 	resting := func() bool {
 		buf := make([]byte, 1<<20)
@@ -166,7 +166,7 @@ func TestRest(t *testing.T) {
 	}
 	for range 3 {
 		c.get().want(t, 200, "w1")
-		eventually(t, "it rests", resting)
+		testenv.Eventually(t, "it rests", resting)
 	}
 	c.get().want(t, 200, "w1")
 	began := time.Now()
@@ -179,7 +179,7 @@ func TestRest(t *testing.T) {
 	r.Tune(Tuning{Timeouts: Timeouts{Header: patience, Body: patience, Write: patience}})
 	c = dial(t, r.addr)
 	c.get().want(t, 200, "w1")
-	eventually(t, "it rests", resting)
+	testenv.Eventually(t, "it rests", resting)
 	if err := r.Drain(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -188,24 +188,24 @@ func TestRest(t *testing.T) {
 	}
 }
 
-// A worker's pool is full: a request waits for a while, then it is refused, and
-// the worker is not to blame.
+// If a worker's pool is full, a request waits and is then refused. The worker is not marked
+// unhealthy.
 func TestPoolFull(t *testing.T) {
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		c.Upstream.MaxConnections = 1
 		c.Upstream.ConnectTimeout = 300 * time.Millisecond
 	})
 	release := make(chan bool)
 	arrived := make(chan bool, 1)
-	w := startWorker(t, func(c net.Conn, q *received) bool {
+	w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		arrived <- true
 		<-release
-		return say(okHead+"ok")(c, q)
+		return respondWith(okHead+"ok")(c, q)
 	})
 	r.register("w1", w)
 	first := dial(t, r.addr)
 	first.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
-	wait(t, arrived, "the first request is there")
+	waitForSignal(t, arrived, "the first request is there")
 	r.get("/").want(t, 503, msgNoWorker)
 	if n := r.InFlight("w1", "/"); n != 1 {
 		t.Errorf("%d in flight", n)
@@ -225,7 +225,7 @@ func TestReadyPath(t *testing.T) {
 	var reasons atomic.Pointer[[]string]
 	reasons.Store(new([]string))
 	var polls atomic.Int64
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		c.ReadyPath = "/.ready"
 		c.ReadyPolled = func(source netip.Addr) {
 			if source.IsLoopback() {
@@ -244,26 +244,26 @@ func TestReadyPath(t *testing.T) {
 	}
 }
 
-// A replica that has just begun with an empty disk sends users to another one. It cannot know yet that
-// there is nothing at a path.
-func TestLearning(t *testing.T) {
+// A replica that has just started with an empty data directory cannot know that a path has no
+// application, so it responds with 503 instead of 404.
+func TestIncompleteTableYields503(t *testing.T) {
 	var learning atomic.Bool
-	r := run(t, func(c *Config) { c.Learning = learning.Load })
+	r := startProxy(t, func(c *Config) { c.Learning = learning.Load })
 	r.get("/none").want(t, 404, msgNoContext)
 	learning.Store(true)
 	r.get("/none").want(t, 503, msgTableNotLoaded)
 }
 
-// A client that begins a body and falls silent gets its answer, and does not keep
-// its connection, whatever the answer is.
+// A client that stalls in the middle of its body gets a response, and its connection is closed
+// whatever the status.
 func TestBodyNeverComes(t *testing.T) {
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		c.Timeouts.Body = 100 * time.Millisecond
 		c.Limits.BodyBytes = 50_000
 	})
 	w := startWorker(t, nil)
 	w.early = true
-	w.answer = func(c net.Conn, q *received) bool {
+	w.handler = func(c net.Conn, q *receivedRequest) bool {
 		switch q.target() {
 		case "/half":
 			io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf")
@@ -302,11 +302,10 @@ func TestBodyNeverComes(t *testing.T) {
 	}
 }
 
-// The rest of a body that is not read is not taken for a request. If all of it is there, the
-// connection stays open.
-func TestBodyNotWanted(t *testing.T) {
+// An unread body is never parsed as a request. If all of it has arrived, the connection stays open.
+func TestUnreadBodyIsDiscarded(t *testing.T) {
 	const next = "GET /.ready HTTP/1.1\r\nHost: localhost\r\n\r\n"
-	r := run(t, func(c *Config) { c.ReadyPath = "/.ready" })
+	r := startProxy(t, func(c *Config) { c.ReadyPath = "/.ready" })
 	for _, c := range []struct {
 		name, framing, body string
 		stays               bool
@@ -337,7 +336,7 @@ func TestBodyNotWanted(t *testing.T) {
 	}
 }
 
-// A limit of 0 is none, and does not make another one smaller.
+// A limit of 0 means unlimited, and does not lower any other limit.
 func TestNoLimits(t *testing.T) {
 	long := strings.Repeat("x", 2<<20)
 	request := func(line, header string) string {
@@ -353,27 +352,26 @@ func TestNoLimits(t *testing.T) {
 		{"header", Limits{RequestLineBytes: 1000}, request("", long)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := run(t, func(conf *Config) { conf.Limits = c.limits })
-			r.register("w1", startWorker(t, say(okHead+"ok")))
+			r := startProxy(t, func(conf *Config) { conf.Limits = c.limits })
+			r.register("w1", startWorker(t, respondWith(okHead+"ok")))
 			r.do(c.request).want(t, 200, "ok")
 		})
 	}
 }
 
-// A worker that takes some of a long body and then breaks or stalls leaves bytes of it
-// in a pipe of the kernel: where the next request begins is not known, so there is none
-// on this connection.
+// If a worker fails or stalls during a spliced upload, bytes are lost in the pipe. The start of the
+// next request is then unknown, so the client connection must close.
 func TestBodyLostInPipe(t *testing.T) {
 	t.Parallel()
 	for _, how := range []string{"resets", "stalls"} {
 		t.Run(how, func(t *testing.T) {
-			r := run(t, nil)
+			r := startProxy(t, nil)
 			release := make(chan struct{})
 			w := startWorker(t, nil)
 			w.early = true
-			w.answer = func(c net.Conn, q *received) bool {
+			w.handler = func(c net.Conn, q *receivedRequest) bool {
 				if strings.HasPrefix(q.target(), "/next") {
-					say(okHead+"ok")(c, q)
+					respondWith(okHead+"ok")(c, q)
 					return true
 				}
 				c.(*net.TCPConn).SetReadBuffer(2304)
@@ -382,7 +380,7 @@ func TestBodyLostInPipe(t *testing.T) {
 				return false
 			}
 			r.register("w1", w, func(c *fsm.NodeConfig) { c.Timeout = 500 })
-			// As much as the sockets and the pipe swallow, and a little more.
+			// Slightly more than the socket buffers and the pipe can hold.
 			const most = 8 << 20
 			client := dial(t, r.addr)
 			client.send(fmt.Sprintf("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n", most))

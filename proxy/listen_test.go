@@ -29,10 +29,10 @@ func TestListenerSurvivesAcceptErrors(t *testing.T) {
 	for i := range maxFailedAccepts + 2 {
 		failures = append(failures, kinds[i%len(kinds)])
 	}
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		c.Listeners[0].Listener = &failingListener{c.Listeners[0].Listener.(*net.TCPListener), failures}
 	})
-	r.register("w1", startWorker(t, named("w1")))
+	r.register("w1", startWorker(t, respondWithName("w1")))
 	r.get("/").want(t, 200, "w1")
 	if n := r.stats.acceptFailures.Load(); n != 2 {
 		t.Errorf("%d accept failures were counted, want 2", n)

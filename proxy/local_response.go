@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/answer"
 	"github.com/quorate/quorate/proxy/http1"
@@ -37,7 +38,7 @@ func (x *exchange) writeLocalResponse(status int, sentence string, closing bool,
 		a.Page, _ = x.matched.ErrorPage(status)
 	}
 	for f, at := x.nextHeader("Accept", 0); f != nil; f, at = x.nextHeader("Accept", at) {
-		a.Wants.Add(view(f.Value.Of(x.clientBuf)))
+		a.Wants.Add(bytesconv.UnsafeString(f.Value.Of(x.clientBuf)))
 	}
 	text, kind := a.Body()
 	x.writeResponse(status, text, closing, append(extra, "Content-Type: "+kind)...)
@@ -97,7 +98,7 @@ func (p *Proxy) refuseHeaders(x *exchange, bad *http1.Error) {
 	if x.start.IsZero() {
 		x.start = time.Now()
 	}
-	x.method = view(x.req.Method.Of(x.clientBuf))
+	x.method = bytesconv.UnsafeString(x.req.Method.Of(x.clientBuf))
 	x.identify()
 	x.cause = bad
 	x.lingering = true

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/route"
@@ -41,7 +42,7 @@ func (p *Proxy) clusterName() string {
 func (x *exchange) nextHeader(name string, at int) (*http1.Field, int) {
 	for ; at < len(x.req.Fields); at++ {
 		f := &x.req.Fields[at]
-		if f.ID == http1.Other && f.Name.Len() == len(name) && strings.EqualFold(view(f.Name.Of(x.clientBuf)), name) {
+		if f.ID == http1.Other && f.Name.Len() == len(name) && strings.EqualFold(bytesconv.UnsafeString(f.Name.Of(x.clientBuf)), name) {
 			return f, at + 1
 		}
 	}
@@ -52,7 +53,7 @@ func (x *exchange) nextHeader(name string, at int) (*http1.Field, int) {
 func (x *exchange) isOwnHealthCheck() bool {
 	f, _ := x.nextHeader(loopdetect.Check, 0)
 	name := x.p.clusterName()
-	return f != nil && name != "" && view(f.Value.Of(x.clientBuf)) == name
+	return f != nil && name != "" && bytesconv.UnsafeString(f.Value.Of(x.clientBuf)) == name
 }
 
 // handleOwnHealthCheck responds to a health check from this cluster, and reports whether the
@@ -68,7 +69,7 @@ func (p *Proxy) handleOwnHealthCheck(x *exchange) bool {
 
 // appendPassed appends the value of the loopdetect.Passed header for a request to the worker of d.
 func (x *exchange) appendPassed(to []byte, d *route.Decision) []byte {
-	return loopdetect.AppendPassed(to, x.p.clusterName(), view(x.req.Host.Of(x.clientBuf)), x.facts.Path.Target, d.Node.Route, x.method)
+	return loopdetect.AppendPassed(to, x.p.clusterName(), bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)), x.facts.Path.Target, d.Node.Route, x.method)
 }
 
 // isLoop reports whether the worker of d has already received this request, or the request has
@@ -79,9 +80,9 @@ func (p *Proxy) isLoop(x *exchange, d *route.Decision) bool {
 		return false
 	}
 	var b [loopdetect.PassedSize]byte
-	here := view(x.appendPassed(b[:0], d))
+	here := bytesconv.UnsafeString(x.appendPassed(b[:0], d))
 	for passed := 0; f != nil; f, next = x.nextHeader(loopdetect.Passed, next) {
-		value := view(f.Value.Of(x.clientBuf))
+		value := bytesconv.UnsafeString(f.Value.Of(x.clientBuf))
 		if strings.HasPrefix(value, p.clusterName()) {
 			passed++
 		}

@@ -18,10 +18,11 @@ func ofCluster(id string) func(*Config) {
 	return func(c *Config) { c.Cluster = func() string { return id } }
 }
 
-// A worker whose address is a port of a replica is not up, however it is checked, and gets no request.
+// A worker that registers a replica's address is unhealthy with every probe type, and gets no
+// requests.
 func TestWorkerIsReplica(t *testing.T) {
 	secure, addr, _ := runTLS(t, ofCluster("one"))
-	modern := run(t, func(c *Config) {
+	modern := startProxy(t, func(c *Config) {
 		ofCluster("one")(c)
 		c.Listeners[0].Protocols = []string{"h2"}
 	})
@@ -33,18 +34,18 @@ func TestWorkerIsReplica(t *testing.T) {
 		{"none", "http", secure.addr},
 		{"auto", "https", addr},
 		{"tcp", "https", addr},
-		// The connector is not the one that was registered.
+		// The registered protocol does not match the listener.
 		{"auto", "ajp", secure.addr},
 		{"auto", "ajp", addr},
 		{"auto", "https", secure.addr},
 		{"auto", "http", addr},
-		// It speaks HTTP/2 only.
+		// The listener accepts only HTTP/2.
 		{"auto", "http", modern.addr},
 		{"tcp", "http", modern.addr},
 		{"auto", "ajp", modern.addr},
 	} {
 		t.Run(c.probe+" "+c.scheme+" "+c.addr, func(t *testing.T) {
-			r := run(t, func(conf *Config) {
+			r := startProxy(t, func(conf *Config) {
 				ofCluster("one")(conf)
 				conf.Upstream.Health = Health{Probe: c.probe, Interval: time.Hour, Fails: 3}
 			})
@@ -60,8 +61,8 @@ func TestWorkerIsReplica(t *testing.T) {
 			if text := r.logs.String(); !strings.Contains(text, `msg="worker unreachable" worker=w1`) || !strings.Contains(text, want) {
 				t.Error(text)
 			}
-			r.apply(fsm.Command{Op: fsm.OpRemove, Route: "w1", Whole: true}) // and comes back with its own address
-			r.register("w1", startWorker(t, named("w1")))
+			r.apply(fsm.Command{Op: fsm.OpRemove, Route: "w1", Whole: true}) // the worker then registers its correct address
+			r.register("w1", startWorker(t, respondWithName("w1")))
 			if err := r.Check(t.Context(), "w1"); err != nil {
 				t.Error(err)
 			}
@@ -70,14 +71,15 @@ func TestWorkerIsReplica(t *testing.T) {
 	}
 }
 
-// A worker that does not understand OPTIONS * is asked once more whether it is a replica, and is up.
+// A worker that rejects OPTIONS * gets a second probe to rule out that it is a replica, and is
+// healthy.
 func TestWorkerRefusesOptions(t *testing.T) {
 	t.Parallel()
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		ofCluster("one")(c)
 		c.Upstream.Health = Health{Interval: time.Hour}
 	})
-	w := startWorker(t, say("HTTP/1.1 400 No\r\nContent-Length: 0\r\n\r\n"))
+	w := startWorker(t, respondWith("HTTP/1.1 400 No\r\nContent-Length: 0\r\n\r\n"))
 	r.register("w1", w)
 	for range 3 {
 		if err := r.Check(t.Context(), "w1"); err != nil || r.Table().Node("w1").Suspect() {
@@ -89,27 +91,27 @@ func TestWorkerRefusesOptions(t *testing.T) {
 	}
 }
 
-// A request may pass two clusters, one after the other, and is answered by a worker of the second.
+// A request can pass through two different clusters in a row.
 func TestChainOfClusters(t *testing.T) {
 	for _, scheme := range []string{"http", "ajp"} {
 		t.Run(scheme, func(t *testing.T) {
-			front, back := run(t, func(c *Config) {
+			front, back := startProxy(t, func(c *Config) {
 				ofCluster("front")(c)
 				c.Upstream.Health = Health{Interval: time.Hour}
-			}), run(t, ofCluster("back"))
+			}), startProxy(t, ofCluster("back"))
 			front.register("w1", &worker{addr: back.addr})
 			if err := front.Check(t.Context(), "w1"); err != nil {
 				t.Error(err)
 			}
 			var passed func() string
 			if scheme == "ajp" {
-				w := startAJP(t, ajpSay(ajptest.Head(200, "Content-Length", "0"), ajptest.End))
+				w := startAJP(t, ajpRespondWith(ajptest.Head(200, "Content-Length", "0"), ajptest.End))
 				back.register("w1", w.worker, isAJP)
 				passed = func() string { return w.requests()[0].Header(loopdetect.Passed) }
 			} else {
-				w := startWorker(t, named(""))
+				w := startWorker(t, respondWithName(""))
 				back.register("w1", w)
-				passed = func() string { return w.requests()[0].value(loopdetect.Passed) }
+				passed = func() string { return w.requests()[0].header(loopdetect.Passed) }
 			}
 			front.get("/").want(t, 200, "")
 			first, second, _ := strings.Cut(passed(), "|")
@@ -120,9 +122,10 @@ func TestChainOfClusters(t *testing.T) {
 	}
 }
 
-// forwarder is a worker that sends each request on to an address, with its headers, as a gateway does.
-func forwarder(to string, path func(string) string) func(net.Conn, *received) bool {
-	return func(c net.Conn, q *received) bool {
+// forwardTo returns a handler that acts as a gateway: it forwards each request, with its headers,
+// to an address.
+func forwardTo(to string, path func(string) string) func(net.Conn, *receivedRequest) bool {
+	return func(c net.Conn, q *receivedRequest) bool {
 		up, err := net.Dial("tcp", to)
 		if err != nil {
 			return false
@@ -139,19 +142,20 @@ func forwarder(to string, path func(string) string) func(net.Conn, *received) bo
 	}
 }
 
-// A proxy behind a worker leads back here. The request goes round once, or a few times if it changes.
-func TestCircle(t *testing.T) {
+// A proxy behind a worker points back to this replica. The request loops once, or a few times if it
+// changes on each pass.
+func TestProxyLoopIsRefused(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		path func(string) string
-		most int // requests that the worker may get
+		most int // the most requests that the worker may receive
 	}{
 		{"same path", func(path string) string { return path }, 1},
 		{"longer each time", func(path string) string { return path + "x" }, maxPasses},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r, addr, client := runTLS(t, ofCluster("one"))
-			w := startWorker(t, forwarder(r.addr, c.path))
+			w := startWorker(t, forwardTo(r.addr, c.path))
 			r.register("w1", w)
 			r.get("/a").want(t, 508, "Proxy loop detected")
 			if n := len(w.requests()); n != c.most {
@@ -172,12 +176,12 @@ func TestCircle(t *testing.T) {
 	}
 }
 
-// An application calls another one through the balancer, on the same worker.
+// An application can call another application on the same worker through the load balancer.
 func TestCallThroughBalancer(t *testing.T) {
-	r := run(t, ofCluster("one"))
+	r := startProxy(t, ofCluster("one"))
 	w := startWorker(t, nil)
-	gateway, shop := forwarder(r.addr, func(string) string { return "/shop" }), named("shop")
-	w.answer = func(c net.Conn, q *received) bool {
+	gateway, shop := forwardTo(r.addr, func(string) string { return "/shop" }), respondWithName("shop")
+	w.handler = func(c net.Conn, q *receivedRequest) bool {
 		if q.target() == "/gateway" {
 			return gateway(c, q)
 		}
@@ -186,10 +190,10 @@ func TestCallThroughBalancer(t *testing.T) {
 	r.register("w1", w)
 	r.get("/gateway").want(t, 200, "shop")
 
-	w.answer = func(c net.Conn, q *received) bool { // another virtual host, and the same path
-		if host := "Host: " + q.value("Host"); host != "Host: shop.example" {
+	w.handler = func(c net.Conn, q *receivedRequest) bool { // the same path on another virtual host
+		if host := "Host: " + q.header("Host"); host != "Host: shop.example" {
 			q.head = strings.Replace(q.head, host, "Host: shop.example", 1)
-			return forwarder(r.addr, strings.Clone)(c, q)
+			return forwardTo(r.addr, strings.Clone)(c, q)
 		}
 		return shop(c, q)
 	}

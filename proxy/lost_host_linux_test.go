@@ -9,14 +9,15 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 	"github.com/quorate/quorate/proxy/wire/wiretest"
 )
 
 func quickPing(n *fsm.NodeConfig) { n.Ping = 400 }
 
-// A worker that does not read for much longer than its ping gets the whole upload all the same. Nor is
-// the client too slow then, however fast it has to be.
+// A worker that stops reading for much longer than its ping timeout still receives the whole
+// upload. The pause does not count against the client's minimum rate.
 func TestSlowToRead(t *testing.T) {
 	t.Parallel()
 	slow := func() { time.Sleep(rateGrace + time.Second) }
@@ -24,12 +25,12 @@ func TestSlowToRead(t *testing.T) {
 		for _, framing := range []string{"length", "chunks"} {
 			t.Run(protocol+" "+framing, func(t *testing.T) {
 				t.Parallel()
-				r := run(t, func(c *Config) { c.BodyMinRate = 1 << 30 })
+				r := startProxy(t, func(c *Config) { c.BodyMinRate = 1 << 30 })
 				size := 32 << 20
 				if protocol == "http" {
-					w := startWorker(t, func(c net.Conn, q *received) bool {
+					w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 						slow()
-						return q.readBody() && named(fmt.Sprint(len(q.body)))(c, q)
+						return q.readBody() && respondWithName(fmt.Sprint(len(q.body)))(c, q)
 					})
 					w.early, w.quiet = true, true
 					r.register("w1", w, quickPing)
@@ -42,12 +43,12 @@ func TestSlowToRead(t *testing.T) {
 							got = len(first)
 						}
 						for n := 0; ; n++ {
-							if n == 4 { // before that it gets what has come with the head
+							if n == 4 { // earlier packets come from the bytes buffered with the headers
 								slow()
 							}
-							piece, ok := c.ask(8186)
+							piece, ok := c.requestBodyChunk(8186)
 							if got += len(piece); !ok || piece == "" {
-								return ok && c.say(ajptest.Head(200), ajptest.Body(fmt.Sprint(got)), ajptest.End)
+								return ok && c.writePackets(ajptest.Head(200), ajptest.Body(fmt.Sprint(got)), ajptest.End)
 							}
 						}
 					})
@@ -63,15 +64,15 @@ func TestSlowToRead(t *testing.T) {
 	}
 }
 
-// The host of a worker vanishes behind its second answer. The next GET goes to another worker soon, a
-// POST fails soon.
+// A worker's host vanishes after its second response. The next GET soon fails over to another
+// worker, and a POST soon fails.
 func TestLostHost(t *testing.T) {
 	t.Parallel()
 	for _, protocol := range []string{"http", "ajp"} {
 		for _, method := range []string{"GET", "POST"} {
 			t.Run(protocol+" "+method, func(t *testing.T) {
 				t.Parallel()
-				r := run(t, func(c *Config) { c.Upstream.AJP.CPingAfterIdle = time.Minute })
+				r := startProxy(t, func(c *Config) { c.Upstream.AJP.CPingAfterIdle = time.Minute })
 				vanished := make(chan bool, 1)
 				gone := func(c net.Conn, nth int) bool {
 					if nth == 2 {
@@ -81,17 +82,17 @@ func TestLostHost(t *testing.T) {
 					return true
 				}
 				if protocol == "http" {
-					r.register("w1", startWorker(t, func(c net.Conn, q *received) bool { return named("w1")(c, q) && gone(c, q.nth) }), quickPing)
+					r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool { return respondWithName("w1")(c, q) && gone(c, q.nth) }), quickPing)
 				} else {
 					w := startAJP(t, func(c *ajpConn, _ *ajptest.Request) bool {
-						return c.say(ajptest.Head(200), ajptest.Body("w1"), ajptest.End) && gone(c.Conn, c.nth)
+						return c.writePackets(ajptest.Head(200), ajptest.Body("w1"), ajptest.End) && gone(c.Conn, c.nth)
 					})
 					r.register("w1", w.worker, isAJP, quickPing)
 				}
-				r.trust("w1")
-				wait(t, vanished, "w1 is gone")
-				eventually(t, "its connection is idle", func() bool { return r.Stats().InFlight == 0 })
-				r.register("w2", startWorker(t, named("w2")))
+				r.warmKeepAlive("w1")
+				waitForSignal(t, vanished, "w1 is gone")
+				testenv.Eventually(t, "its connection is idle", func() bool { return r.Stats().InFlight == 0 })
+				r.register("w2", startWorker(t, respondWithName("w2")))
 				a := r.do(method + " / HTTP/1.1\r\nHost: localhost\r\nCookie: JSESSIONID=x.w1\r\nContent-Length: 0\r\n\r\n")
 				if method == "GET" {
 					a.want(t, 200, "w2")
@@ -103,20 +104,20 @@ func TestLostHost(t *testing.T) {
 	}
 }
 
-// A WebSocket lasts while its worker does not read.
+// A WebSocket stays open while its worker is not reading.
 func TestTunnelToSlowReader(t *testing.T) {
 	t.Parallel()
 	const size = 16 << 20
 	got := make(chan int64, 1)
-	r := run(t, func(c *Config) { c.Upstream.Upgrade.Protocols = []string{"websocket"} })
-	r.register("w1", startWorker(t, func(c net.Conn, q *received) bool {
+	r := startProxy(t, func(c *Config) { c.Upstream.Upgrade.Protocols = []string{"websocket"} })
+	r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		io.WriteString(c, switched)
 		time.Sleep(2 * time.Second)
 		n, _ := io.Copy(io.Discard, q.r)
 		got <- n
 		return false
 	}), quickPing)
-	c := upgrade(t, r, "")
+	c := openTunnel(t, r, "")
 	c.send(strings.Repeat("x", size))
 	c.Conn.(*net.TCPConn).CloseWrite()
 	if n := <-got; n != size {
@@ -124,25 +125,25 @@ func TestTunnelToSlowReader(t *testing.T) {
 	}
 }
 
-// A WebSocket ends soon when the host of one side has vanished and the other side sends something.
+// A WebSocket closes soon after one end's host has vanished and the other end sends data.
 func TestTunnelToLostHost(t *testing.T) {
 	t.Parallel()
 	for _, lost := range []string{"worker", "client"} {
 		t.Run(lost, func(t *testing.T) {
 			t.Parallel()
-			r := run(t, func(c *Config) {
+			r := startProxy(t, func(c *Config) {
 				c.Upstream.Upgrade.Protocols = []string{"websocket"}
 				c.Timeouts.Write = 500 * time.Millisecond
 			})
 			workers, over := make(chan net.Conn, 1), make(chan bool)
 			defer close(over)
-			r.register("w1", startWorker(t, func(c net.Conn, _ *received) bool {
+			r.register("w1", startWorker(t, func(c net.Conn, _ *receivedRequest) bool {
 				io.WriteString(c, switched)
 				workers <- c
 				<-over
 				return false
 			}), quickPing)
-			left := upgrade(t, r, "").Conn
+			left := openTunnel(t, r, "").Conn
 			gone := <-workers
 			if lost == "client" {
 				gone, left = left, gone

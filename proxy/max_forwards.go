@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
@@ -15,11 +16,11 @@ func (x *exchange) applyMaxForwards() bool {
 	}
 	for i := range x.req.Fields {
 		f := &x.req.Fields[i]
-		if f.ID != http1.Other || !strings.EqualFold(view(f.Name.Of(x.clientBuf)), "Max-Forwards") {
+		if f.ID != http1.Other || !strings.EqualFold(bytesconv.UnsafeString(f.Name.Of(x.clientBuf)), "Max-Forwards") {
 			continue
 		}
 		value := f.Value.Of(x.clientBuf)
-		n, err := strconv.ParseUint(view(value), 10, 64)
+		n, err := strconv.ParseUint(bytesconv.UnsafeString(value), 10, 64)
 		switch {
 		case err != nil: // not a number, or out of range
 		case n == 0:

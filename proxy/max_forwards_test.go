@@ -7,15 +7,16 @@ import (
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// OPTIONS and TRACE with Max-Forwards: 0 ask the balancer itself. Otherwise each server counts down.
+// The proxy itself responds to OPTIONS and TRACE with Max-Forwards: 0, and decrements larger
+// values.
 func TestMaxForwards(t *testing.T) {
 	const here = "here"
-	r := run(t, nil)
-	web := startWorker(t, say(okHead+"ok"))
+	r := startProxy(t, nil)
+	web := startWorker(t, respondWith(okHead+"ok"))
 	r.register("web", web)
-	ajp := startAJP(t, ajpSay(ajptest.Head(200), ajptest.End))
+	ajp := startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.End))
 	r.register("ajp", ajp.worker, isAJP)
-	h2 := run(t, func(c *Config) { c.Listeners[0].Protocols = []string{"h2"} })
+	h2 := startProxy(t, func(c *Config) { c.Listeners[0].Protocols = []string{"h2"} })
 	h2.register("web", web)
 	peer := dialH2(t, h2.addr, nil)
 	for i, c := range []struct{ method, sent, want string }{
@@ -47,10 +48,10 @@ func TestMaxForwards(t *testing.T) {
 		}
 		last := func() string {
 			q := web.requests()[len(web.requests())-1]
-			if q.value("A") != "b" || q.value("B") != "c" {
+			if q.header("A") != "b" || q.header("B") != "c" {
 				t.Errorf("the worker got %q", q.head)
 			}
-			return q.value("Max-Forwards")
+			return q.header("Max-Forwards")
 		}
 		a := r.do(c.method + header("web"))
 		a.want(t, 200, "")
@@ -73,9 +74,9 @@ func TestMaxForwards(t *testing.T) {
 	}
 }
 
-// The answer to TRACE is the request as it arrived, without what could be stolen.
-func TestTrace(t *testing.T) {
-	r := run(t, nil)
+// The response to TRACE echoes the request without its credentials.
+func TestTraceOmitsCredentials(t *testing.T) {
+	r := startProxy(t, nil)
 	a := r.do("TRACE /x?y HTTP/1.1\r\nHost: localhost\r\nMax-Forwards: 0\r\nVia: 1.1 front\r\nCookie: a=b\r\nAuthorization: Basic eA==\r\n\r\n")
 	a.want(t, 200, "")
 	if want := "TRACE /x?y HTTP/1.1\r\nHost: localhost\r\nMax-Forwards: 0\r\nVia: 1.1 front\r\n\r\n"; a.text != want || a.Header.Get("Content-Type") != "message/http" {

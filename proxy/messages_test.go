@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
@@ -18,15 +19,15 @@ func TestAnyNumberOfInterimResponses(t *testing.T) {
 	const count = 100
 	for protocol, register := range map[string]func(r *rig){
 		"http": func(r *rig) {
-			r.register("w1", startWorker(r.t, say(strings.Repeat(processing, count)+okHead+"ok")))
+			r.register("w1", startWorker(r.t, respondWith(strings.Repeat(processing, count)+okHead+"ok")))
 		},
 		"ajp": func(r *rig) {
-			w := startAJP(r.t, ajpSay(strings.Repeat(ajptest.Head(102), count), ajptest.Head(200), ajptest.Body("ok"), ajptest.End))
+			w := startAJP(r.t, ajpRespondWith(strings.Repeat(ajptest.Head(102), count), ajptest.Head(200), ajptest.Body("ok"), ajptest.End))
 			r.register("w1", w.worker, isAJP)
 		},
 	} {
 		t.Run(protocol, func(t *testing.T) {
-			r := run(t, nil)
+			r := startProxy(t, nil)
 			register(r)
 			c := dial(t, r.addr)
 			c.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
@@ -51,7 +52,7 @@ func TestEndlessInterimResponses(t *testing.T) {
 	}
 	for protocol, register := range map[string]func(r *rig){
 		"http": func(r *rig) {
-			r.register("w1", startWorker(r.t, func(c net.Conn, _ *received) bool { return repeat(c, processing) }))
+			r.register("w1", startWorker(r.t, func(c net.Conn, _ *receivedRequest) bool { return repeat(c, processing) }))
 		},
 		"ajp": func(r *rig) {
 			w := startAJP(r.t, func(c *ajpConn, _ *ajptest.Request) bool { return repeat(c, ajptest.Head(102)) })
@@ -59,18 +60,18 @@ func TestEndlessInterimResponses(t *testing.T) {
 		},
 	} {
 		t.Run(protocol+" max_request_time", func(t *testing.T) {
-			r := run(t, func(c *Config) { c.Upstream.MaxRequestTime = 300 * time.Millisecond })
+			r := startProxy(t, func(c *Config) { c.Upstream.MaxRequestTime = 300 * time.Millisecond })
 			register(r)
 			r.do("GET / HTTP/1.0\r\nHost: localhost\r\n\r\n").want(t, 504, "")
 		})
 		t.Run(protocol+" client leaves", func(t *testing.T) {
-			r := run(t, nil)
+			r := startProxy(t, nil)
 			register(r)
 			c := dial(t, r.addr)
 			c.send("GET / HTTP/1.0\r\nHost: localhost\r\n\r\n")
-			eventually(t, "the request is in flight", func() bool { return r.Stats().InFlight == 1 })
+			testenv.Eventually(t, "the request is in flight", func() bool { return r.Stats().InFlight == 1 })
 			c.Close()
-			eventually(t, "the request has ended", func() bool { return r.Stats().InFlight == 0 })
+			testenv.Eventually(t, "the request has ended", func() bool { return r.Stats().InFlight == 0 })
 		})
 	}
 }
@@ -80,11 +81,11 @@ func TestTrailerHeader(t *testing.T) {
 	const announced = "Trailer: X-Sum, Content-Length\r\nTrailer: , Cookie,X-Time\r\n"
 	const chunks = "Transfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\nX-Sum: 7\r\n\r\n"
 	r := runH2(t, func(c *Config) { c.Listeners[0].Protocols = []string{"h2", "http/1.1"} })
-	w := startWorker(t, say("HTTP/1.1 200 OK\r\n"+announced+chunks))
+	w := startWorker(t, respondWith("HTTP/1.1 200 OK\r\n"+announced+chunks))
 	r.register("w1", w)
 
 	a := r.do("PUT / HTTP/1.1\r\nHost: localhost\r\n" + announced + chunks)
-	if got := w.requests()[0].value("Trailer"); got != "X-Sum, X-Time" {
+	if got := w.requests()[0].header("Trailer"); got != "X-Sum, X-Time" {
 		t.Errorf("the worker received Trailer: %s", got)
 	}
 	if _, ok := a.Trailer["X-Time"]; !ok || len(a.Trailer) != 2 {
@@ -103,14 +104,14 @@ func TestTrailerHeader(t *testing.T) {
 // Only a trusted proxy can report a client certificate (RFC 9440, section 2.4).
 func TestClientCertHeader(t *testing.T) {
 	for trusted, want := range map[string]string{"127.0.0.0/8": ":YQ==::Yg==:", "10.0.0.0/8": ""} {
-		r := run(t, func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix(trusted)} })
-		web, java := startWorker(t, named("web")), startAJP(t, ajpSay(ajptest.Head(200), ajptest.End))
+		r := startProxy(t, func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix(trusted)} })
+		web, java := startWorker(t, respondWithName("web")), startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.End))
 		r.register("web", web)
 		r.register("ajp", java.worker, isAJP)
 		for _, route := range []string{"web", "ajp"} {
 			r.get("/", "Cookie: JSESSIONID=1."+route, "Client-Cert: :YQ==:", "Client-Cert-Chain: :Yg==:").want(t, 200, "")
 		}
-		for protocol, header := range map[string]func(string) string{"HTTP": web.requests()[0].value, "AJP": java.requests()[0].Header} {
+		for protocol, header := range map[string]func(string) string{"HTTP": web.requests()[0].header, "AJP": java.requests()[0].Header} {
 			if got := header("Client-Cert") + header("Client-Cert-Chain"); got != want {
 				t.Errorf("trusted proxies %s: the %s worker received %q, want %q", trusted, protocol, got, want)
 			}
@@ -120,15 +121,15 @@ func TestClientCertHeader(t *testing.T) {
 
 // Asking for the body is not a response, however often the worker does it, so the request can still be retried.
 func TestAJPRetryAfterRepeatedBodyRequests(t *testing.T) {
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	var died atomic.Bool
 	answer := func(c *ajpConn, _ *ajptest.Request) bool {
 		for range 3 {
-			if data, ok := c.ask(100); !ok || data != "" {
+			if data, ok := c.requestBodyChunk(100); !ok || data != "" {
 				return false
 			}
 		}
-		return died.Swap(true) && c.say(ajptest.Head(200), ajptest.End)
+		return died.Swap(true) && c.writePackets(ajptest.Head(200), ajptest.End)
 	}
 	r.register("w1", startAJP(t, answer).worker, isAJP)
 	r.register("w2", startAJP(t, answer).worker, isAJP)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/budget"
 	"github.com/quorate/quorate/proxy/hour"
@@ -199,9 +200,9 @@ func (p *Proxy) writeAccessLog(x *exchange, status int, took time.Duration) {
 		Time:         x.start,
 		Listener:     x.l.label,
 		Client:       x.origin.Address,
-		Host:         view(x.req.Host.Of(x.clientBuf)),
+		Host:         bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)),
 		Method:       x.method,
-		Target:       view(x.req.Target.Of(x.clientBuf)),
+		Target:       bytesconv.UnsafeString(x.req.Target.Of(x.clientBuf)),
 		Protocol:     x.protocol(),
 		Status:       status,
 		BytesIn:      x.body.total,
@@ -228,17 +229,17 @@ func (p *Proxy) writeAccessLog(x *exchange, status int, took time.Duration) {
 	for i := len(x.req.Fields) - 1; i >= 0; i-- { // in reverse, so that the first of repeated headers wins
 		switch f := &x.req.Fields[i]; f.ID {
 		case http1.UserAgent:
-			r.UserAgent = view(f.Value.Of(x.clientBuf))
+			r.UserAgent = bytesconv.UnsafeString(f.Value.Of(x.clientBuf))
 		case http1.Referer:
-			r.Referer = view(f.Value.Of(x.clientBuf))
+			r.Referer = bytesconv.UnsafeString(f.Value.Of(x.clientBuf))
 		case http1.Authorization:
-			r.Authorization = view(f.Value.Of(x.clientBuf))
+			r.Authorization = bytesconv.UnsafeString(f.Value.Of(x.clientBuf))
 		case http1.XForwardedFor:
-			r.ForwardedFor = view(f.Value.Of(x.clientBuf))
+			r.ForwardedFor = bytesconv.UnsafeString(f.Value.Of(x.clientBuf))
 		}
 	}
 	if x.headerLen == 0 && x.downstream == &x.h1 {
-		r.Unread = view(x.clientBuf[:x.clientBufLen])
+		r.Unread = bytesconv.UnsafeString(x.clientBuf[:x.clientBufLen])
 	}
 	if t := x.peer.TLS; t != nil {
 		r.ServerName, r.TLSVersion, r.TLSCipher = t.ServerName, t.Version, t.Cipher

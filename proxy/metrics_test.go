@@ -10,11 +10,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/hour"
 )
 
-// series gives "name{label=value}" and the value of all that a registry has.
-func series(t *testing.T, p *Proxy) map[string]float64 {
+// gatherSeries returns the value of every metric of p, keyed by "name{label=value}".
+func gatherSeries(t *testing.T, p *Proxy) map[string]float64 {
 	t.Helper()
 	registry := prometheus.NewPedanticRegistry()
 	if err := registry.Register(p); err != nil {
@@ -40,16 +41,16 @@ func series(t *testing.T, p *Proxy) map[string]float64 {
 	return out
 }
 
-func TestMetrics(t *testing.T) {
-	r := run(t, nil)
-	r.register("w1", startWorker(t, named("w1")))
+func TestMetricsCountRequests(t *testing.T) {
+	r := startProxy(t, nil)
+	r.register("w1", startWorker(t, respondWithName("w1")))
 	r.get("/").want(t, 200, "w1")
 	r.get("/a/../b").want(t, 400, "")
 	r.register("w2", closedPort(t))
 	r.get("/", "Cookie: JSESSIONID=x.w2").want(t, 200, "w1")
-	eventually(t, "the exchanges are accounted for", func() bool { return r.Stats().Requests == 3 })
-	eventually(t, "the connections are closed", func() bool { return r.Stats().ClientConnections == 0 })
-	got := series(t, r.Proxy)
+	testenv.Eventually(t, "the exchanges are accounted for", func() bool { return r.Stats().Requests == 3 })
+	testenv.Eventually(t, "the connections are closed", func() bool { return r.Stats().ClientConnections == 0 })
+	got := gatherSeries(t, r.Proxy)
 	for name, want := range map[string]float64{
 		"quorate_http_requests_total{balancer=mycluster,code=2xx}":           2,
 		"quorate_http_requests_total{balancer=none,code=4xx}":                1,
@@ -60,7 +61,7 @@ func TestMetrics(t *testing.T) {
 		"quorate_client_connections{}":                                       0,
 		"quorate_http_local_responses_total{reason=bad_request}":             1,
 		"quorate_http_local_responses_total{reason=no_context}":              0,
-		"quorate_http_retries_total{}":                                       0, // a refused connection is none
+		"quorate_http_retries_total{}":                                       0, // a refused connection is not a retry
 		"quorate_http_sessions_moved_total{}":                                1,
 		"quorate_worker_up{worker=w1}":                                       1,
 		"quorate_worker_up{worker=w2}":                                       0,
@@ -84,7 +85,7 @@ func TestMetrics(t *testing.T) {
 	}
 	r.apply(fsm.Command{Op: fsm.OpRemove, Route: "w2", Whole: true})
 	var left []string
-	for name := range series(t, r.Proxy) {
+	for name := range gatherSeries(t, r.Proxy) {
 		if strings.Contains(name, "worker=w2") {
 			left = append(left, name)
 		}
@@ -95,24 +96,25 @@ func TestMetrics(t *testing.T) {
 }
 
 func TestMetricsWithoutWorkers(t *testing.T) {
-	r := run(t, func(c *Config) { c.PerWorkerMetrics = false })
-	r.register("w1", startWorker(t, named("w1")))
-	for name := range series(t, r.Proxy) {
+	r := startProxy(t, func(c *Config) { c.PerWorkerMetrics = false })
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	for name := range gatherSeries(t, r.Proxy) {
 		if strings.Contains(name, "worker") {
 			t.Error(name)
 		}
 	}
 }
 
-// One worker whose name is not UTF-8 does not end the metrics of all. An older replica has let it in.
+// A worker name that is not UTF-8, which an older replica can have accepted, does not break the
+// scrape.
 func TestMetricsOfAnyName(t *testing.T) {
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	for _, name := range []string{"caf\xe9", "caf\xe8"} {
-		r.register(name, startWorker(t, named("w")), func(c *fsm.NodeConfig) { c.Balancer = name })
+		r.register(name, startWorker(t, respondWithName("w")), func(c *fsm.NodeConfig) { c.Balancer = name })
 		r.get("/", "Cookie: JSESSIONID=x."+name).want(t, 200, "w")
 	}
-	eventually(t, "the exchanges are accounted for", func() bool { return r.Stats().Requests == 2 })
-	got := series(t, r.Proxy)
+	testenv.Eventually(t, "the exchanges are accounted for", func() bool { return r.Stats().Requests == 2 })
+	got := gatherSeries(t, r.Proxy)
 	for _, name := range []string{`quorate_worker_up{worker=caf\xE9}`, `quorate_worker_up{worker=caf\xE8}`, `quorate_http_requests_total{balancer=caf\xE9,code=2xx}`} {
 		if got[name] != 1 {
 			t.Errorf("%s = %v, want 1", name, got[name])
@@ -120,7 +122,7 @@ func TestMetricsOfAnyName(t *testing.T) {
 	}
 }
 
-// Whoever deploys thousands of applications does not overload Prometheus.
+// Thousands of contexts do not create an unbounded number of series.
 func TestMetricsOfManyContexts(t *testing.T) {
 	s := newStats()
 	for i := range maxContexts + 50 {
@@ -133,21 +135,21 @@ func TestMetricsOfManyContexts(t *testing.T) {
 	}
 }
 
-// The last hour has all requests, and for each worker the errors that it is to blame for.
-func TestHour(t *testing.T) {
-	r := run(t, nil)
-	r.register("w1", startWorker(t, named("w1")))
-	r.register("sick", startWorker(t, say("HTTP/1.1 500 Oops\r\nContent-Length: 0\r\n\r\n")))
-	r.register("mute", startWorker(t, sayNothingAtAll))
+// The hourly report counts all requests, and attributes each error to the responsible worker.
+func TestHourReportAttributesErrors(t *testing.T) {
+	r := startProxy(t, nil)
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	r.register("sick", startWorker(t, respondWith("HTTP/1.1 500 Oops\r\nContent-Length: 0\r\n\r\n")))
+	r.register("mute", startWorker(t, closeWithoutResponse))
 	for _, id := range []string{"a", "b", "a"} {
 		r.get("/", "Cookie: JSESSIONID="+id+".w1").want(t, 200, "w1")
 	}
 	r.get("/", "Cookie: JSESSIONID=a.sick").want(t, 500, "")
 	r.do("POST / HTTP/1.1\r\nHost: localhost\r\nCookie: JSESSIONID=a.mute\r\nContent-Length: 1\r\n\r\nx").want(t, 502, "")
 	r.get("/a/../b").want(t, 400, "")
-	eventually(t, "the exchanges are accounted for", func() bool { return r.Stats().Requests == 6 })
+	testenv.Eventually(t, "the exchanges are accounted for", func() bool { return r.Stats().Requests == 6 })
 
-	now := time.Now().Add(time.Minute) // by then a step has ended
+	now := time.Now().Add(time.Minute) // late enough for a step to have completed
 	h := r.stats.hour.Report(now, now.Sub(r.born))
 	requests, errors := 0.0, 0.0
 	for _, x := range hour.Rates(&h) {

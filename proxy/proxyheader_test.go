@@ -13,16 +13,17 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/h2test"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"golang.org/x/net/http2"
 )
 
-// prefixed is a connection whose first write carries something before it.
-type prefixed struct {
+// A prefixedConn prepends a string to its first write.
+type prefixedConn struct {
 	net.Conn
 	before string
 }
 
-func (p *prefixed) Write(b []byte) (int, error) {
+func (p *prefixedConn) Write(b []byte) (int, error) {
 	n := len(p.before)
 	if n == 0 {
 		return p.Conn.Write(b)
@@ -32,8 +33,8 @@ func (p *prefixed) Write(b []byte) (int, error) {
 	return max(k-n, 0), err
 }
 
-// header2 is a PROXY header of version 2.
-func header2(command, family byte, addresses string) string {
+// proxyHeaderV2 returns a PROXY protocol version 2 header.
+func proxyHeaderV2(command, family byte, addresses string) string {
 	b := []byte("\r\n\r\n\x00\r\nQUIT\n")
 	b = append(b, 0x20|command, family)
 	b = binary.BigEndian.AppendUint16(b, uint16(len(addresses)))
@@ -46,7 +47,7 @@ const (
 	tlv = "\x04\x00\x03abc" // PP2_TYPE_NOOP
 )
 
-// runProxied starts a Proxy whose listeners, plain and with TLS, want a PROXY header.
+// runProxied starts a Proxy whose plain-text and TLS listeners require a PROXY header.
 func runProxied(t *testing.T, trusted string, change func(*Config)) (r *rig, secure string) {
 	r, secure, _ = runTLS(t, func(c *Config) {
 		c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix(trusted)}
@@ -58,14 +59,14 @@ func runProxied(t *testing.T, trusted string, change func(*Config)) (r *rig, sec
 			change(c)
 		}
 	})
-	r.register("w1", startWorker(t, func(c net.Conn, q *received) bool {
-		return named(q.value("X-Forwarded-For")+" "+q.value("X-Forwarded-Proto")+".")(c, q)
+	r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+		return respondWithName(q.header("X-Forwarded-For")+" "+q.header("X-Forwarded-Proto")+".")(c, q)
 	}))
 	return r, secure
 }
 
-// The client's address comes from the PROXY header: with HTTP/1 and HTTP/2, plain and with TLS,
-// whatever comes in one packet with it.
+// The client address is taken from the PROXY header with HTTP/1 and HTTP/2, with and without TLS,
+// and whatever shares a packet with the header.
 func TestProxyHeader(t *testing.T) {
 	r, secure := runProxied(t, "127.0.0.0/8", nil)
 	insecure := &tls.Config{InsecureSkipVerify: true}
@@ -74,18 +75,18 @@ func TestProxyHeader(t *testing.T) {
 		"v1, IPv6":             {"PROXY TCP6 2001:db8::7 2001:db8::1 4660 80\r\n", "2001:db8::7"},
 		"v1, unknown":          {"PROXY UNKNOWN\r\n", "127.0.0.1"},
 		"v1, unknown, ffff":    {"PROXY UNKNOWN ffff::1 ffff::2 65535 65535\r\n", "127.0.0.1"},
-		"v2":                   {header2(1, 0x11, v4), "192.0.2.7"},
-		"v2, IPv6":             {header2(1, 0x21, v6), "2001:db8::7"},
-		"v2, more":             {header2(1, 0x11, v4+tlv), "192.0.2.7"},
-		"v2, unknown":          {header2(1, 0, ""), "127.0.0.1"},
-		"v2, unknown, more":    {header2(1, 0, tlv), "127.0.0.1"},
-		"v2, LOCAL":            {header2(0, 0, ""), "127.0.0.1"},
-		"v2, LOCAL, addresses": {header2(0, 0x11, v4), "127.0.0.1"},
+		"v2":                   {proxyHeaderV2(1, 0x11, v4), "192.0.2.7"},
+		"v2, IPv6":             {proxyHeaderV2(1, 0x21, v6), "2001:db8::7"},
+		"v2, more":             {proxyHeaderV2(1, 0x11, v4+tlv), "192.0.2.7"},
+		"v2, unknown":          {proxyHeaderV2(1, 0, ""), "127.0.0.1"},
+		"v2, unknown, more":    {proxyHeaderV2(1, 0, tlv), "127.0.0.1"},
+		"v2, LOCAL":            {proxyHeaderV2(0, 0, ""), "127.0.0.1"},
+		"v2, LOCAL, addresses": {proxyHeaderV2(0, 0x11, v4), "127.0.0.1"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			// In one packet with the request, then without.
+			// First in the same packet as the request, then byte by byte.
 			for _, text := range []string{c.header, ""} {
-				conn := &prefixed{dial(t, r.addr), text}
+				conn := &prefixedConn{dial(t, r.addr), text}
 				if text == "" {
 					for i := range len(c.header) {
 						io.WriteString(conn, c.header[i:i+1])
@@ -95,7 +96,7 @@ func TestProxyHeader(t *testing.T) {
 				for range 2 {
 					io.WriteString(conn, "GET / HTTP/1.1\r\nHost: localhost\r\nX-Forwarded-For: 203.0.113.9\r\n\r\n")
 					want := c.from + " http."
-					if c.from == "127.0.0.1" { // who sends the header is trusted, and so are its fields
+					if c.from == "127.0.0.1" { // the peer is a trusted proxy, so its X-Forwarded-For is kept
 						want = "203.0.113.9, 127.0.0.1 http."
 					}
 					resp, err := http.ReadResponse(in, nil)
@@ -107,7 +108,7 @@ func TestProxyHeader(t *testing.T) {
 					}
 				}
 			}
-			over := tls.Client(&prefixed{dial(t, secure), c.header}, &tls.Config{InsecureSkipVerify: true})
+			over := tls.Client(&prefixedConn{dial(t, secure), c.header}, &tls.Config{InsecureSkipVerify: true})
 			in := bufio.NewReader(over)
 			for range 2 {
 				io.WriteString(over, "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
@@ -122,8 +123,8 @@ func TestProxyHeader(t *testing.T) {
 			insecure := insecure.Clone()
 			insecure.NextProtos = []string{"h2"}
 			for scheme, p := range map[string]*h2test.Client{
-				"http":  h2test.Start(t, &prefixed{dial(t, r.addr), c.header}),
-				"https": h2test.Start(t, tls.Client(&prefixed{dial(t, secure), c.header}, insecure)),
+				"http":  h2test.Start(t, &prefixedConn{dial(t, r.addr), c.header}),
+				"https": h2test.Start(t, tls.Client(&prefixedConn{dial(t, secure), c.header}, insecure)),
 			} {
 				p.Request(1, true, "GET", "/")
 				if a := p.WaitResponse(1); a.Body != c.from+" "+scheme+"." {
@@ -134,17 +135,17 @@ func TestProxyHeader(t *testing.T) {
 	}
 }
 
-// A balancer in front has ended TLS, and says so in its PROXY header: by a field of version 2, or by the
-// port that the client has connected to. Such a client is not sent to https again.
+// A front-end load balancer signals TLS termination in its PROXY header, with a version 2 TLV or by
+// the destination port. Such a client is not redirected to HTTPS.
 func TestProxyHeaderTLS(t *testing.T) {
 	r, _ := runProxied(t, "127.0.0.0/8", func(c *Config) { c.Listeners[0].RedirectToHTTPS = true })
 	ssl := func(flags string) string { return "\x20\x00\x05" + flags + "\x00\x00\x00\x00" }
 	for header, https := range map[string]bool{
 		"PROXY TCP4 192.0.2.7 192.0.2.1 4660 443\r\n": true,
 		"PROXY TCP4 192.0.2.7 192.0.2.1 4660 80\r\n":  false,
-		header2(1, 0x11, v4+ssl("\x01")):              true,
-		header2(1, 0x11, v4+ssl("\x00")):              false,
-		header2(1, 0x11, v4):                          false,
+		proxyHeaderV2(1, 0x11, v4+ssl("\x01")):        true,
+		proxyHeaderV2(1, 0x11, v4+ssl("\x00")):        false,
+		proxyHeaderV2(1, 0x11, v4):                    false,
 	} {
 		a := r.do(header + "GET /x HTTP/1.1\r\nHost: localhost:8080\r\n\r\n")
 		if https {
@@ -155,7 +156,8 @@ func TestProxyHeaderTLS(t *testing.T) {
 	}
 }
 
-// A client that may not send the header, sends none, or is too slow, gets nothing.
+// The connection is closed without a response if the PROXY header is untrusted, missing or too
+// slow.
 func TestProxyHeaderRefused(t *testing.T) {
 	const get, header = "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", "PROXY TCP4 192.0.2.7 192.0.2.1 4660 80\r\n"
 	for name, c := range map[string]struct{ trusted, text string }{
@@ -167,10 +169,10 @@ func TestProxyHeaderRefused(t *testing.T) {
 		"v1, no end":           {"127.0.0.0/8", "PROXY TCP4 " + strings.Repeat("1", 200)},
 		"v1, begun":            {"127.0.0.0/8", "PROXY TCP4 192.0.2.7"},
 		"v1, bad port":         {"127.0.0.0/8", "PROXY TCP4 192.0.2.7 192.0.2.1 99999 80\r\n" + get},
-		"v2, version 3":        {"127.0.0.0/8", strings.Replace(header2(1, 0x11, v4), "QUIT\n\x21", "QUIT\n\x31", 1) + get},
-		"v2, addresses cut":    {"127.0.0.0/8", header2(1, 0x11, v4[:8]) + get},
-		"v2, no such family":   {"127.0.0.0/8", header2(1, 0x41, "") + get},
-		"v2, begun":            {"127.0.0.0/8", header2(1, 0x11, v4)[:20]},
+		"v2, version 3":        {"127.0.0.0/8", strings.Replace(proxyHeaderV2(1, 0x11, v4), "QUIT\n\x21", "QUIT\n\x31", 1) + get},
+		"v2, addresses cut":    {"127.0.0.0/8", proxyHeaderV2(1, 0x11, v4[:8]) + get},
+		"v2, no such family":   {"127.0.0.0/8", proxyHeaderV2(1, 0x41, "") + get},
+		"v2, begun":            {"127.0.0.0/8", proxyHeaderV2(1, 0x11, v4)[:20]},
 		"v2, signature spoilt": {"127.0.0.0/8", "\r\n\r\n\x00\r\nQUIT\r" + get},
 		"nothing":              {"127.0.0.0/8", ""},
 	} {
@@ -179,12 +181,12 @@ func TestProxyHeaderRefused(t *testing.T) {
 			r, secure := runProxied(t, c.trusted, func(conf *Config) { conf.Timeouts.Header = 100 * time.Millisecond })
 			for _, addr := range []string{r.addr, secure} {
 				conn := dial(t, addr)
-				io.WriteString(conn, c.text) // it may be refused before it has all been written
+				io.WriteString(conn, c.text) // the proxy can close before the write completes
 				if b, err := io.ReadAll(conn.r); len(b) > 0 || isTimeout(err) {
 					t.Errorf("%q %v", b, err)
 				}
 			}
-			eventually(t, "they are gone", func() bool { return r.Stats().ClientConnections == 0 })
+			testenv.Eventually(t, "they are gone", func() bool { return r.Stats().ClientConnections == 0 })
 			if c.text != "" && !strings.Contains(r.logs.String(), "connections without a valid PROXY header are closed") {
 				t.Errorf("the log says %q", r.logs)
 			}
@@ -195,14 +197,14 @@ func TestProxyHeaderRefused(t *testing.T) {
 	}
 }
 
-// Plain requests are sent to the TLS listener, with all they have.
+// Plain HTTP requests are redirected to the TLS listener, keeping their path and query.
 func TestRedirectToHTTPS(t *testing.T) {
 	r, secure, _ := runTLS(t, func(c *Config) {
 		c.Listeners[0].RedirectToHTTPS = true
 		c.Listeners[0].Protocols = []string{"h2", "http/1.1"}
 		c.ReadyPath = "/.ready"
 	})
-	w := startWorker(t, named("w1"))
+	w := startWorker(t, respondWithName("w1"))
 	r.register("w1", w)
 	_, port, _ := net.SplitHostPort(secure)
 	_, plain, _ := net.SplitHostPort(r.addr)
@@ -222,7 +224,7 @@ func TestRedirectToHTTPS(t *testing.T) {
 		{"POST / HTTP/1.1\r\nHost: localhost:PORT\r\nContent-Length: 500000\r\n\r\nhello", "https://localhost:" + port + "/", 308, true},
 		{"POST / HTTP/1.1\r\nHost: localhost:PORT\r\nContent-Length: 5\r\nExpect: 100-continue\r\n\r\n", "https://localhost:" + port + "/", 308, true},
 		{"GET / HTTP/1.0\r\nHost: localhost:PORT\r\n\r\n", "https://localhost:" + port + "/", 308, true},
-		// Ports are mapped in front: 80 to that of the listener, and so 443.
+		// The client used port 80, so ports are mapped in front of the proxy, and HTTPS is on 443.
 		{"GET /x HTTP/1.1\r\nHost: localhost\r\n\r\n", "https://localhost/x", 308, false},
 		{"GET /x HTTP/1.1\r\nHost: [::1]:80\r\n\r\n", "https://[::1]/x", 308, false},
 		{"GET / HTTP/1.0\r\n\r\n", "", 400, true},

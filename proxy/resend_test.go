@@ -13,25 +13,25 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 	"github.com/quorate/quorate/proxy/pool"
 )
 
-// closing is a worker whose first connections end as soon as they are made: TCP is
-// connected and TLS agreed on, but its side is closed before the proxy can write. Plain
-// connections meet the same when the worker's listener closes, at a moment that a test
-// cannot choose: so this worker speaks TLS, AJP too.
-type closing struct {
-	net.Listener // of TCP
+// A closingListener closes its first connections after the TLS handshake, before the proxy can
+// write to them. The same happens to plain connections when a worker's listener closes, but a test
+// cannot control that timing. This worker therefore uses TLS, even for AJP.
+type closingListener struct {
+	net.Listener // the TCP listener
 	conf         *tls.Config
 
 	mu    sync.Mutex
 	conns []net.Conn
-	ends  int           // how many more end
-	held  chan struct{} // if not nil, each of these waits here before it ends
+	ends  int           // how many more connections to close
+	held  chan struct{} // if not nil, each connection waits on it before closing
 }
 
-func (l *closing) Accept() (net.Conn, error) {
+func (l *closingListener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
@@ -42,8 +42,9 @@ func (l *closing) Accept() (net.Conn, error) {
 	return tls.Server(c, l.conf), nil
 }
 
-// shake is called within each handshake, when all that the worker says in it is here.
-func (l *closing) shake([]*x509.Certificate) error {
+// onHandshake runs during each handshake, once the proxy has received all of the worker's handshake
+// messages.
+func (l *closingListener) onHandshake([]*x509.Certificate) error {
 	l.mu.Lock()
 	if l.ends == 0 {
 		l.mu.Unlock()
@@ -63,28 +64,28 @@ func (l *closing) shake([]*x509.Certificate) error {
 	return nil
 }
 
-func (l *closing) left() int {
+func (l *closingListener) remainingCloses() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.ends
 }
 
-func runClosing(t *testing.T, protocol string, ends int, held chan struct{}) (*rig, *worker, *closing) {
+func runClosing(t *testing.T, protocol string, ends int, held chan struct{}) (*rig, *worker, *closingListener) {
 	t.Helper()
-	issuer := testcert.New("issuer") // a constraint is asked of issuers only
+	issuer := testcert.New("issuer") // the constraint callback runs only for issuers
 	tcp, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &closing{Listener: tcp, conf: &tls.Config{Certificates: []tls.Certificate{issuer.Issue("127.0.0.1").TLS}, SessionTicketsDisabled: true}, ends: ends, held: held}
+	l := &closingListener{Listener: tcp, conf: &tls.Config{Certificates: []tls.Certificate{issuer.Issue("127.0.0.1").TLS}, SessionTicketsDisabled: true}, ends: ends, held: held}
 	roots := x509.NewCertPool()
-	roots.AddCertWithConstraint(issuer.TLS.Leaf, l.shake)
-	r := run(t, func(c *Config) { c.Upstream.TLS.RootCAs = roots })
-	w := &worker{answer: func(c net.Conn, q *received) bool { return say(okHead+"ok")(c, q) }}
+	roots.AddCertWithConstraint(issuer.TLS.Leaf, l.onHandshake)
+	r := startProxy(t, func(c *Config) { c.Upstream.TLS.RootCAs = roots })
+	w := &worker{handler: func(c net.Conn, q *receivedRequest) bool { return respondWith(okHead+"ok")(c, q) }}
 	if protocol == "ajp" {
-		a := &ajpWorker{worker: w, answer: func(c *ajpConn, q *ajptest.Request) bool {
-			_, ok := c.body(q)
-			return ok && c.say(ajptest.Head(200), ajptest.Body("ok"), ajptest.End)
+		a := &ajpWorker{worker: w, handler: func(c *ajpConn, q *ajptest.Request) bool {
+			_, ok := c.readBody(q)
+			return ok && c.writePackets(ajptest.Head(200), ajptest.Body("ok"), ajptest.End)
 		}}
 		w.serving = func(c net.Conn) { a.serve(&ajpConn{Conn: c, r: bufio.NewReader(c)}) }
 	}
@@ -98,7 +99,7 @@ func runClosing(t *testing.T, protocol string, ends int, held chan struct{}) (*r
 	return r, w, l
 }
 
-// bodies are requests that are sent whole at once, and such that are not.
+// bodies holds requests that are sent in one write and requests that are streamed.
 var bodies = map[string]string{
 	"no body":    "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n",
 	"short body": "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 3\r\n\r\nabc",
@@ -114,8 +115,8 @@ func eachBody(t *testing.T, f func(t *testing.T, protocol, request string)) {
 	}
 }
 
-// Nothing was sent on a connection that was closed at once, so any request goes by another
-// one, though there is no other worker.
+// Nothing is sent on a connection that closes immediately, so any request can be resent to the same
+// worker.
 func TestNewConnectionIsClosed(t *testing.T) {
 	eachBody(t, func(t *testing.T, protocol, request string) {
 		r, w, _ := runClosing(t, protocol, maxClosedNewConns-1, nil)
@@ -126,12 +127,12 @@ func TestNewConnectionIsClosed(t *testing.T) {
 	})
 }
 
-// A worker that closes every connection is given up soon.
+// The proxy soon gives up on a worker that closes every connection.
 func TestAllConnectionsAreClosed(t *testing.T) {
 	eachBody(t, func(t *testing.T, protocol, request string) {
 		r, w, _ := runClosing(t, protocol, 1000, nil)
 		c := dial(t, r.addr)
-		go io.WriteString(c.Conn, request) // the answer may come before all is read
+		go io.WriteString(c.Conn, request) // the response can arrive before the request has been read
 		c.read("POST").want(t, 503, msgNoWorker)
 		if n := w.connections(); n != maxClosedNewConns {
 			t.Errorf("%d connections, want %d", n, maxClosedNewConns)
@@ -139,15 +140,15 @@ func TestAllConnectionsAreClosed(t *testing.T) {
 	})
 }
 
-// A worker was restarted while connections to it were being made for requests that have
-// got their answer another way. The next request finds all of them closed.
+// A worker restarts while dials are pending for requests that have since been served otherwise. The
+// next request finds all those connections closed, and must still succeed.
 func TestConnectionsFromBeforeARestart(t *testing.T) {
 	const before = 2 * maxClosedNewConns
 	eachBody(t, func(t *testing.T, protocol, request string) {
 		held := make(chan struct{})
 		defer close(held)
 		r, w, l := runClosing(t, protocol, before, held)
-		sameName := pool.Criteria{ServerName: "localhost"} // as in the request
+		sameName := pool.Criteria{ServerName: "localhost"} // matches the request's Host
 		pool := r.upstream(r.targetOf("w1")).pool
 		over := make(chan struct{})
 		var all sync.WaitGroup
@@ -158,16 +159,16 @@ func TestConnectionsFromBeforeARestart(t *testing.T) {
 				}
 			})
 		}
-		eventually(t, "all are dialled", func() bool { return l.left() == 0 })
+		testenv.Eventually(t, "all are dialled", func() bool { return l.remainingCloses() == 0 })
 		close(over)
 		all.Wait()
-		answer := make(chan *reply)
+		answer := make(chan *clientResponse)
 		go func() { answer <- r.do(request) }()
 		for range before {
-			eventually(t, "the request waits", func() bool { return pool.Stats().Waiting == 1 })
+			testenv.Eventually(t, "the request waits", func() bool { return pool.Stats().Waiting == 1 })
 			dials := pool.Stats().Dials
 			held <- struct{}{}
-			eventually(t, "the dial ends", func() bool { return pool.Stats().Dials < dials || pool.Stats().Waiting == 0 })
+			testenv.Eventually(t, "the dial ends", func() bool { return pool.Stats().Dials < dials || pool.Stats().Waiting == 0 })
 		}
 		select {
 		case a := <-answer:

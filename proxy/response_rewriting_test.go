@@ -13,14 +13,14 @@ func TestRewriteResponseKey(t *testing.T) {
 	r := startRules(t, []string{"Location: http://shop.internal/v2/next", "Set-Cookie: a=b; Path=/v2"},
 		fsm.Rule{PathPrefix: "/api/rewritten", RewriteResponse: &yes},
 		fsm.Rule{PathPrefix: "/api", ReplacePrefix: "/v2", RewriteResponse: &no,
-			RequestHeaders:  fsm.HeaderChanges{Set: headers("Host", "shop.internal")},
-			ResponseHeaders: fsm.HeaderChanges{Set: headers("X-Rule", "applied")}})
+			RequestHeaders:  fsm.HeaderChanges{Set: headerPairs("Host", "shop.internal")},
+			ResponseHeaders: fsm.HeaderChanges{Set: headerPairs("X-Rule", "applied")}})
 	for path, want := range map[string]string{
 		"/api/x":         "/v2/next a=b; Path=/v2 applied",
 		"/api/rewritten": "/api/next a=b; Path=/api applied",
 	} {
-		for _, s := range r.ask("GET", path, "") {
-			got := s.answer("Location") + " " + s.answer("Set-Cookie") + " " + s.answer("X-Rule")
+		for _, s := range r.requestAllWays("GET", path, "") {
+			got := s.responseHeader("Location") + " " + s.responseHeader("Set-Cookie") + " " + s.responseHeader("X-Rule")
 			if !strings.HasSuffix(got, want) || strings.Contains(got, "shop.internal") != (path == "/api/x") {
 				t.Errorf("%s %s: %s, want %s", s.way, path, got, want)
 			}
@@ -31,11 +31,11 @@ func TestRewriteResponseKey(t *testing.T) {
 // Whether a path already has the public prefix depends on the request: on its path and on X-Forwarded-Prefix.
 func TestPublicPrefixIsNotAddedTwice(t *testing.T) {
 	r := startRules(t, []string{"Location: /shop/login"},
-		fsm.Rule{PathPrefix: "/shop/shop/announced", RequestHeaders: fsm.HeaderChanges{Set: headers("X-Forwarded-Prefix", "/shop")}},
+		fsm.Rule{PathPrefix: "/shop/shop/announced", RequestHeaders: fsm.HeaderChanges{Set: headerPairs("X-Forwarded-Prefix", "/shop")}},
 		fsm.Rule{PathPrefix: "/shop", ReplacePrefix: "/"})
 	for path, want := range map[string]string{"/shop/cart": "/shop/login", "/shop/shop/cart": "/shop/shop/login", "/shop/shop/announced": "/shop/login"} {
-		for _, s := range r.ask("GET", path, "") {
-			if got := s.answer("Location"); got != want {
+		for _, s := range r.requestAllWays("GET", path, "") {
+			if got := s.responseHeader("Location"); got != want {
 				t.Errorf("%s %s: %s, want %s", s.way, path, got, want)
 			}
 		}
@@ -43,9 +43,9 @@ func TestPublicPrefixIsNotAddedTwice(t *testing.T) {
 }
 
 func TestRedirectToHTTPSIsNotDowngraded(t *testing.T) {
-	r := run(t, nil)
-	r.register("w1", startWorker(t, say("HTTP/1.1 302 Found\r\nLocation: https://shop.internal/login\r\nContent-Length: 0\r\n\r\n")))
-	r.rule(fsm.Rule{RequestHeaders: fsm.HeaderChanges{Set: headers("Host", "shop.internal")}})
+	r := startProxy(t, nil)
+	r.register("w1", startWorker(t, respondWith("HTTP/1.1 302 Found\r\nLocation: https://shop.internal/login\r\nContent-Length: 0\r\n\r\n")))
+	r.setRules(fsm.Rule{RequestHeaders: fsm.HeaderChanges{Set: headerPairs("Host", "shop.internal")}})
 	if got := r.get("/login").Header.Get("Location"); got != "https://localhost/login" {
 		t.Errorf("Location: %s", got)
 	}
@@ -54,7 +54,7 @@ func TestRedirectToHTTPSIsNotDowngraded(t *testing.T) {
 // The application also knows its prefix if a trusted proxy sends X-Forwarded-Prefix, or if a rule adds the header.
 func TestForwardedPrefixFromOtherSources(t *testing.T) {
 	const known, unknown = "/portal/shop/login", "/shop/portal/shop/login"
-	prefix := headers("X-Forwarded-Prefix", "/portal/shop")
+	prefix := headerPairs("X-Forwarded-Prefix", "/portal/shop")
 	for name, c := range map[string]struct {
 		trusted bool
 		changes fsm.HeaderChanges
@@ -66,13 +66,13 @@ func TestForwardedPrefixFromOtherSources(t *testing.T) {
 		"removed by a rule": {trusted: true, changes: fsm.HeaderChanges{Remove: []string{"X-Forwarded-Prefix"}}, want: unknown},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := run(t, func(config *Config) {
+			r := startProxy(t, func(config *Config) {
 				if c.trusted {
 					config.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 				}
 			})
-			r.register("w1", startWorker(t, say("HTTP/1.1 302 Found\r\nLocation: "+known+"\r\nContent-Length: 0\r\n\r\n")))
-			r.rule(fsm.Rule{PathPrefix: "/shop", ReplacePrefix: "/", RequestHeaders: c.changes})
+			r.register("w1", startWorker(t, respondWith("HTTP/1.1 302 Found\r\nLocation: "+known+"\r\nContent-Length: 0\r\n\r\n")))
+			r.setRules(fsm.Rule{PathPrefix: "/shop", ReplacePrefix: "/", RequestHeaders: c.changes})
 			response := r.do("GET /shop/cart HTTP/1.1\r\nHost: localhost\r\nX-Forwarded-Prefix: /portal/shop\r\n\r\n")
 			if got := response.Header.Get("Location"); got != c.want {
 				t.Errorf("Location: %s, want %s", got, c.want)

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/pool"
@@ -207,7 +208,7 @@ func (x *exchange) reportRefusedMethod() {
 
 // reportDroppedHeader reports that the request header f is dropped because of r.
 func (x *exchange) reportDroppedHeader(r restriction, f *http1.Field) {
-	x.reportRestriction(r, view(f.Name.Of(x.clientBuf)))
+	x.reportRestriction(r, bytesconv.UnsafeString(f.Name.Of(x.clientBuf)))
 }
 
 // fromTrustedProxy reports whether the sender of a forwarding header is trusted. If not, the header is dropped.

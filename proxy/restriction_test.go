@@ -37,11 +37,11 @@ func TestRestrictionsNameTheirSetting(t *testing.T) {
 		{"", "", "GET", "/", nil, 200},
 	} {
 		t.Run(c.setting, func(t *testing.T) {
-			r := run(t, func(conf *Config) {
+			r := startProxy(t, func(conf *Config) {
 				conf.DisallowedMethods = []string{"DELETE"}
 				conf.Limits = Limits{RequestLineBytes: 200, HeaderBytes: 1000, Headers: 20, BodyBytes: 10}
 			})
-			r.register("w1", startWorker(t, named("w1")))
+			r.register("w1", startWorker(t, respondWithName("w1")))
 			head := strings.Join(append([]string{c.method + " " + c.target + " HTTP/1.1", "Host: localhost"}, c.headers...), "\r\n")
 			for range 2 {
 				client := dial(t, r.addr)
@@ -74,8 +74,8 @@ func TestRestrictionsNameTheirSetting(t *testing.T) {
 }
 
 func TestRestrictionsOfResponsesAreLogged(t *testing.T) {
-	r := run(t, func(c *Config) { c.Upstream.MaxResponseHeaderBytes = 100 })
-	r.register("w1", startWorker(t, func(c net.Conn, _ *received) bool {
+	r := startProxy(t, func(c *Config) { c.Upstream.MaxResponseHeaderBytes = 100 })
+	r.register("w1", startWorker(t, func(c net.Conn, _ *receivedRequest) bool {
 		fmt.Fprintf(c, "HTTP/1.1 200 OK\r\nA: %s\r\n\r\n", strings.Repeat("a", 200))
 		return false
 	}))
@@ -86,8 +86,8 @@ func TestRestrictionsOfResponsesAreLogged(t *testing.T) {
 
 func TestUpgradeToAJPNamesItsSetting(t *testing.T) {
 	const setting = "upstream.upgrade.connectors"
-	r := run(t, func(c *Config) { c.Upstream.Upgrade.Protocols = []string{"websocket"} })
-	r.register("w1", startAJP(t, ajpSay(ajptest.Head(200), ajptest.Body("plain"), ajptest.End)).worker, isAJP)
+	r := startProxy(t, func(c *Config) { c.Upstream.Upgrade.Protocols = []string{"websocket"} })
+	r.register("w1", startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.Body("plain"), ajptest.End)).worker, isAJP)
 	headers := []string{"Connection: upgrade", "Upgrade: websocket"}
 	r.get("/", headers...).want(t, 200, "plain")
 	facts := route.NewFacts("localhost", route.Path{}, nil)

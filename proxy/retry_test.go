@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// closedPort is an address where nothing listens.
+// closedPort returns a worker whose address refuses connections.
 func closedPort(t testing.TB) *worker {
-	// Bound, so that nobody else gets it, but nobody listens.
+	// Bind the port without listening, so that no other test can take it.
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -31,23 +32,24 @@ func closedPort(t testing.TB) *worker {
 	return &worker{addr: fmt.Sprintf("127.0.0.1:%d", name.(*syscall.SockaddrInet4).Port)}
 }
 
-// reset ends a connection with RST, having read the request.
-func sayReset(c net.Conn, _ *received) bool {
+// respondWithReset closes the connection with RST after the request has been read.
+func respondWithReset(c net.Conn, _ *receivedRequest) bool {
 	c.(*net.TCPConn).SetLinger(0)
 	return false
 }
 
-func sayNothingAtAll(net.Conn, *received) bool { return false }
+func closeWithoutResponse(net.Conn, *receivedRequest) bool { return false }
 
-// Which requests may be sent to another worker. The session names w1, so the first try goes there.
-func TestRetries(t *testing.T) {
+// Each case checks whether a request is retried on another worker. The session pins the first
+// attempt to w1.
+func TestOnlySafeRequestsAreRetried(t *testing.T) {
 	const get = "GET / HTTP/1.1\r\nHost: localhost\r\nCookie: JSESSIONID=x.w1\r\n\r\n"
 	as := func(method, framing, body string) string {
 		return method + " / HTTP/1.1\r\nHost: localhost\r\nCookie: JSESSIONID=x.w1\r\n" + framing + "\r\n" + body
 	}
 	for _, c := range []struct {
 		name    string
-		first   func(net.Conn, *received) bool // nil in refused: nobody listens
+		first   func(net.Conn, *receivedRequest) bool // w1's handler; nil if it refuses connections
 		refused bool
 		request string
 		change  func(*Config)
@@ -59,32 +61,32 @@ func TestRetries(t *testing.T) {
 		{name: "refused, POST with a body", refused: true, request: as("POST", "Content-Length: 3\r\n", "abc"), status: 200, retried: true},
 		{name: "refused, Maxattempts 0", refused: true, request: get, config: func(n *fsm.NodeConfig) { n.MaxAttempts = 0 }, status: 200, retried: true},
 		{name: "refused, Force", refused: true, request: get, config: func(n *fsm.NodeConfig) { n.StickyForce = true }, status: 503},
-		{name: "EOF, GET", first: sayNothingAtAll, request: get, status: 200, retried: true},
-		{name: "EOF, HEAD", first: sayNothingAtAll, request: as("HEAD", "", ""), status: 200, retried: true},
-		{name: "EOF, DELETE", first: sayNothingAtAll, request: as("DELETE", "", ""), status: 200, retried: true},
-		{name: "RST, GET", first: sayReset, request: get, status: 200, retried: true},
-		{name: "EOF, GET, Maxattempts 0", first: sayNothingAtAll, request: get, config: func(n *fsm.NodeConfig) { n.MaxAttempts = 0 }, status: 502},
-		{name: "EOF, GET, Maxattempts -1", first: sayNothingAtAll, request: get, config: func(n *fsm.NodeConfig) { n.MaxAttempts = -1 }, status: 502},
-		{name: "EOF, retry.max 0", first: sayNothingAtAll, request: get, change: func(c *Config) { c.Upstream.Retry.Max = new(int) }, status: 502},
-		{name: "EOF, a query", first: sayNothingAtAll, request: strings.Replace(get, " / ", " /?q ", 1), status: 200, retried: true},
-		{name: "EOF, a query, not with_query", first: sayNothingAtAll, request: strings.Replace(get, " / ", " /?q ", 1), change: func(c *Config) { c.Upstream.Retry.WithQuery = false }, status: 502},
-		{name: "EOF, POST", first: sayNothingAtAll, request: as("POST", "Content-Length: 0\r\n", ""), status: 502},
-		{name: "EOF, PUT with a body", first: sayNothingAtAll, request: as("PUT", "Content-Length: 3\r\n", "abc"), status: 502},
-		{name: "EOF, PUT in chunks", first: sayNothingAtAll, request: as("PUT", "Transfer-Encoding: chunked\r\n", "3\r\nabc\r\n0\r\n\r\n"), status: 502},
-		{name: "EOF, PUT without a body", first: sayNothingAtAll, request: as("PUT", "Content-Length: 0\r\n", ""), status: 200, retried: true},
-		{name: "a byte of an answer", first: say("H"), request: get, status: 502},
-		{name: "rubbish", first: say("rubbish\r\n\r\n"), request: get, status: 502},
-		{name: "5xx", first: say("HTTP/1.1 500 No\r\nContent-Length: 0\r\n\r\n"), request: get, status: 500},
+		{name: "EOF, GET", first: closeWithoutResponse, request: get, status: 200, retried: true},
+		{name: "EOF, HEAD", first: closeWithoutResponse, request: as("HEAD", "", ""), status: 200, retried: true},
+		{name: "EOF, DELETE", first: closeWithoutResponse, request: as("DELETE", "", ""), status: 200, retried: true},
+		{name: "RST, GET", first: respondWithReset, request: get, status: 200, retried: true},
+		{name: "EOF, GET, Maxattempts 0", first: closeWithoutResponse, request: get, config: func(n *fsm.NodeConfig) { n.MaxAttempts = 0 }, status: 502},
+		{name: "EOF, GET, Maxattempts -1", first: closeWithoutResponse, request: get, config: func(n *fsm.NodeConfig) { n.MaxAttempts = -1 }, status: 502},
+		{name: "EOF, retry.max 0", first: closeWithoutResponse, request: get, change: func(c *Config) { c.Upstream.Retry.Max = new(int) }, status: 502},
+		{name: "EOF, a query", first: closeWithoutResponse, request: strings.Replace(get, " / ", " /?q ", 1), status: 200, retried: true},
+		{name: "EOF, a query, not with_query", first: closeWithoutResponse, request: strings.Replace(get, " / ", " /?q ", 1), change: func(c *Config) { c.Upstream.Retry.WithQuery = false }, status: 502},
+		{name: "EOF, POST", first: closeWithoutResponse, request: as("POST", "Content-Length: 0\r\n", ""), status: 502},
+		{name: "EOF, PUT with a body", first: closeWithoutResponse, request: as("PUT", "Content-Length: 3\r\n", "abc"), status: 502},
+		{name: "EOF, PUT in chunks", first: closeWithoutResponse, request: as("PUT", "Transfer-Encoding: chunked\r\n", "3\r\nabc\r\n0\r\n\r\n"), status: 502},
+		{name: "EOF, PUT without a body", first: closeWithoutResponse, request: as("PUT", "Content-Length: 0\r\n", ""), status: 200, retried: true},
+		{name: "a byte of an answer", first: respondWith("H"), request: get, status: 502},
+		{name: "rubbish", first: respondWith("rubbish\r\n\r\n"), request: get, status: 502},
+		{name: "5xx", first: respondWith("HTTP/1.1 500 No\r\nContent-Length: 0\r\n\r\n"), request: get, status: 500},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := run(t, c.change)
+			r := startProxy(t, c.change)
 			var w1 *worker
 			if c.refused {
 				w1 = closedPort(t)
 			} else {
-				w1 = startWorker(t, func(conn net.Conn, q *received) bool { c.first(conn, q); return false })
+				w1 = startWorker(t, func(conn net.Conn, q *receivedRequest) bool { c.first(conn, q); return false })
 			}
-			w2 := startWorker(t, named("w2"))
+			w2 := startWorker(t, respondWithName("w2"))
 			var change []func(*fsm.NodeConfig)
 			if c.config != nil {
 				change = append(change, c.config)
@@ -111,33 +113,33 @@ func TestRetries(t *testing.T) {
 				t.Error("w2 is suspect")
 			}
 			for _, n := range r.table.Load().Nodes() {
-				eventually(t, n.Route+" has nothing in flight", func() bool { return n.InFlight() == 0 })
+				testenv.Eventually(t, n.Route+" has nothing in flight", func() bool { return n.InFlight() == 0 })
 			}
 		})
 	}
 }
 
-// However many are down, the one that is there is found: no attempt is counted
-// for a refused connection.
+// Refused connections do not count as retries, so the one live worker is found however many are
+// down.
 func TestManyRefused(t *testing.T) {
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	for i := range 8 {
 		r.register(fmt.Sprintf("dead%d", i), closedPort(t))
 	}
-	w := startWorker(t, named("alive"))
+	w := startWorker(t, respondWithName("alive"))
 	r.register("alive", w)
 	for range 3 {
 		r.get("/", "Cookie: JSESSIONID=x.dead3").want(t, 200, "alive")
 	}
-	// And when it goes too: everything is tried, nothing is left.
+	// Without that worker, every attempt fails.
 	w.kill()
 	r.get("/").want(t, 503, "503 Service Unavailable\n\nNo worker is available to handle this request.\nRequest ")
 }
 
-// If every worker is suspect, requests go to them anyway, and an answer clears.
+// If every worker is suspect, requests are sent to them anyway, and a response clears the mark.
 func TestAllSuspect(t *testing.T) {
-	r := run(t, nil)
-	w := startWorker(t, named("w1"))
+	r := startProxy(t, nil)
+	w := startWorker(t, respondWithName("w1"))
 	r.register("w1", w)
 	r.table.Load().SetSuspect(r.table.Load().Node("w1"), true)
 	r.get("/").want(t, 200, "w1")
@@ -146,13 +148,13 @@ func TestAllSuspect(t *testing.T) {
 	}
 }
 
-// A worker dies amid traffic of idempotent requests, and no client notices.
+// No client notices when a worker dies under a load of idempotent requests.
 func TestWorkerDiesUnderLoad(t *testing.T) {
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	workers := make([]*worker, 3)
 	for i := range workers {
 		name := fmt.Sprintf("w%d", i+1)
-		workers[i] = startWorker(t, func(c net.Conn, _ *received) bool {
+		workers[i] = startWorker(t, func(c net.Conn, _ *receivedRequest) bool {
 			time.Sleep(time.Millisecond)
 			_, err := io.WriteString(c, okHead+"ok")
 			return err == nil
@@ -171,10 +173,10 @@ func TestWorkerDiesUnderLoad(t *testing.T) {
 			defer c.Close()
 			c.SetDeadline(time.Now().Add(patience))
 			client := &rawClient{c, t, nil}
-			results <- client.hammer(each)
+			results <- client.getRepeatedly(each)
 		}()
 	}
-	eventually(t, "traffic", func() bool { return r.Stats().Requests > clients*each/4 })
+	testenv.Eventually(t, "traffic", func() bool { return r.Stats().Requests > clients*each/4 })
 	workers[0].kill()
 	bad := 0
 	for range clients {

@@ -14,18 +14,19 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/h2test"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// rule applies shared.rules.
-func (r *rig) rule(rules ...fsm.Rule) {
+// setRules replaces shared.rules.
+func (r *rig) setRules(rules ...fsm.Rule) {
 	r.t.Helper()
 	s := *r.state.Settings()
 	s.Rules = rules
 	r.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion}, fsm.Command{Op: fsm.OpSettings, By: "ops", Settings: &s})
 }
 
-// ruleRig has a worker of HTTP and one of AJP, and a client for each version of HTTP.
+// A ruleRig has an HTTP worker, an AJP worker, and a client for each HTTP version.
 type ruleRig struct {
 	*rig
 	web    *worker
@@ -34,57 +35,59 @@ type ruleRig struct {
 	stream uint32
 }
 
-// startRules starts it. The workers answer with these header lines.
+// startRules starts a ruleRig whose workers respond with the given header lines.
 func startRules(t *testing.T, lines []string, rules ...fsm.Rule) *ruleRig {
 	r := &ruleRig{rig: runH2(t, func(c *Config) { c.Upstream.AJP.CPingAfterIdle = time.Minute })}
-	r.web = startWorker(t, say("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n"+strings.Join(append(lines, ""), "\r\n")+"\r\nok"))
+	r.web = startWorker(t, respondWith("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n"+strings.Join(append(lines, ""), "\r\n")+"\r\nok"))
 	var pairs []string
 	for _, line := range lines {
 		name, value, _ := strings.Cut(line, ": ")
 		pairs = append(pairs, name, value)
 	}
 	r.ajp = startAJP(t, func(c *ajpConn, q *ajptest.Request) bool {
-		_, ok := c.body(q)
-		return ok && c.say(ajptest.Head(200, pairs...), ajptest.Body("ok"), ajptest.End)
+		_, ok := c.readBody(q)
+		return ok && c.writePackets(ajptest.Head(200, pairs...), ajptest.Body("ok"), ajptest.End)
 	})
 	r.register("web", r.web)
 	r.register("ajp", r.ajp.worker, isAJP)
-	r.rule(rules...)
+	r.setRules(rules...)
 	r.peer = dialH2(t, r.addr, nil)
 	return r
 }
 
-// seen is a request as a worker got it, and the answer as the client got it.
-type seen struct {
-	way    string // HTTP/2 to ajp
-	status int
-	body   string
-	answer func(name string) string // a header; "" if it is missing
+// An observation holds a request as the worker received it and the response as the client received
+// it.
+type observation struct {
+	way            string // the protocols, such as "HTTP/2 to ajp"
+	status         int
+	body           string
+	responseHeader func(name string) string // returns a response header, or ""
 
-	target string // "": no worker got it
+	target string // "" if the request reached no worker
 	header func(name string) string
-	https  bool // as the worker was told
+	https  bool // as reported to the worker
 	port   string
 }
 
-// ask sends a request in all ways. headers are lines in lower case.
-func (r *ruleRig) ask(method, target, body string, headers ...string) (all []seen) {
+// requestAllWays sends a request with every combination of client and worker protocol. headers are
+// lower-case header lines.
+func (r *ruleRig) requestAllWays(method, target, body string, headers ...string) (all []observation) {
 	r.t.Helper()
 	for _, to := range []string{"web", "ajp"} {
 		lines := append(slices.Clone(headers), "cookie: JSESSIONID=1."+to)
 		web, ajp := len(r.web.requests()), len(r.ajp.requests())
 		for _, version := range []string{"HTTP/1.1", "HTTP/2"} {
-			s := seen{way: version + " to " + to}
+			s := observation{way: version + " to " + to}
 			if version == "HTTP/2" {
 				s.byHTTP2(r, method, target, body, lines)
 			} else {
 				a := r.do(fmt.Sprintf("%s %s HTTP/1.1\r\nhost: localhost\r\n%s\r\ncontent-length: %d\r\n\r\n%s", method, target, strings.Join(lines, "\r\n"), len(body), body))
-				s.status, s.body, s.answer = a.StatusCode, a.text, a.Header.Get
+				s.status, s.body, s.responseHeader = a.StatusCode, a.text, a.Header.Get
 			}
 			if got := r.web.requests(); len(got) > web {
 				q := got[web]
 				web++
-				s.target, s.header, s.https, s.port = q.target(), q.value, q.value("X-Forwarded-Proto") == "https", q.value("X-Forwarded-Port")
+				s.target, s.header, s.https, s.port = q.target(), q.header, q.header("X-Forwarded-Proto") == "https", q.header("X-Forwarded-Port")
 			}
 			if got := r.ajp.requests(); len(got) > ajp {
 				q := got[ajp]
@@ -100,7 +103,7 @@ func (r *ruleRig) ask(method, target, body string, headers ...string) (all []see
 	return all
 }
 
-func (s *seen) byHTTP2(r *ruleRig, method, target, body string, lines []string) {
+func (s *observation) byHTTP2(r *ruleRig, method, target, body string, lines []string) {
 	id := 2*r.stream + 1
 	r.stream++
 	r.peer.Request(id, body == "", method, target, append(lines, fmt.Sprintf("content-length: %d", len(body)))...)
@@ -111,35 +114,36 @@ func (s *seen) byHTTP2(r *ruleRig, method, target, body string, lines []string) 
 	}
 	a := r.peer.WaitResponse(id)
 	s.status, s.body = a.Status, a.Body
-	s.answer = func(name string) string { return a.Fields[strings.ToLower(name)] }
+	s.responseHeader = func(name string) string { return a.Fields[strings.ToLower(name)] }
 }
 
-func headers(pairs ...string) (list []fsm.Header) {
+func headerPairs(pairs ...string) (list []fsm.Header) {
 	for i := 0; i < len(pairs); i += 2 {
 		list = append(list, fsm.Header{Name: pairs[i], Value: pairs[i+1]})
 	}
 	return list
 }
 
-// The headers of rules replace those of the client and quorate's own. All that workers are told agrees with them.
+// Headers set by rules replace the client's and quorate's own, and the other forwarding information
+// stays consistent with them.
 func TestRuleHeaders(t *testing.T) {
 	r := startRules(t, []string{"Server: secret/1.0", "X-Frame-Options: ALLOW", "Vary: Cookie"}, fsm.Rule{
 		RequestHeaders: fsm.HeaderChanges{
-			Set:    headers("X-Real-IP", "$client_ip", "X-Forwarded-Proto", "https", "X-Request-Id", "<$request_id>", "Host", "inner.example", "SM_USER", "none"),
-			Add:    headers("Via", "1.1 $host"),
+			Set:    headerPairs("X-Real-IP", "$client_ip", "X-Forwarded-Proto", "https", "X-Request-Id", "<$request_id>", "Host", "inner.example", "SM_USER", "none"),
+			Add:    headerPairs("Via", "1.1 $host"),
 			Remove: []string{"User-Agent", "authorization"},
 		},
 		ResponseHeaders: fsm.HeaderChanges{
-			Set:    headers("Strict-Transport-Security", "max-age=1", "x-frame-options", "DENY"),
-			Add:    headers("Vary", "Accept", "X-Id", "$request_id"),
+			Set:    headerPairs("Strict-Transport-Security", "max-age=1", "x-frame-options", "DENY"),
+			Add:    headerPairs("Vary", "Accept", "X-Id", "$request_id"),
 			Remove: []string{"server"},
 		},
 	})
-	for _, s := range r.ask("GET", "/x", "", "user-agent: curl", "authorization: Basic eDp5", "via: 1.0 a", "x-real-ip: 6.6.6.6", "accept: text/plain") {
+	for _, s := range r.requestAllWays("GET", "/x", "", "user-agent: curl", "authorization: Basic eDp5", "via: 1.0 a", "x-real-ip: 6.6.6.6", "accept: text/plain") {
 		if s.status != 200 || s.target != "/x" {
 			t.Fatalf("%s: %d %s", s.way, s.status, s.target)
 		}
-		id := s.answer("X-Id")
+		id := s.responseHeader("X-Id")
 		for name, want := range map[string]string{"X-Real-IP": "127.0.0.1", "X-Request-Id": "<" + id + ">", "Host": "inner.example", "SM_USER": "none",
 			"Via": "1.0 a|1.1 localhost", "User-Agent": "", "Authorization": "", "X-Forwarded-Proto": "https", "Accept": "text/plain"} {
 			if got := s.header(name); got != want || id == "" {
@@ -150,7 +154,7 @@ func TestRuleHeaders(t *testing.T) {
 			t.Errorf("%s: the worker was told https %t, port %s", s.way, s.https, s.port)
 		}
 		for name, want := range map[string]string{"Strict-Transport-Security": "max-age=1", "X-Frame-Options": "DENY", "Server": ""} {
-			if got := s.answer(name); got != want {
+			if got := s.responseHeader(name); got != want {
 				t.Errorf("%s: the client got %s: %s, want %s", s.way, name, got, want)
 			}
 		}
@@ -158,66 +162,67 @@ func TestRuleHeaders(t *testing.T) {
 	if a := r.get("/"); len(a.Header.Values("Vary")) != 2 {
 		t.Errorf("%v", a.Header)
 	}
-	// Answers of quorate itself have them, too.
-	r.load("web", -1)
-	r.load("ajp", -1)
+	// Local responses also get the rules' headers.
+	r.setLoad("web", -1)
+	r.setLoad("ajp", -1)
 	if a := r.get("/"); a.StatusCode != 503 || a.Header.Get("Strict-Transport-Security") == "" || a.Header.Get("X-Frame-Options") != "DENY" {
 		t.Errorf("%s %v", a.Status, a.Header)
 	}
 }
 
-// The worker gets another path, and what it says about paths is put back.
+// replace_prefix rewrites the request path, and maps paths in the response headers back.
 func TestRulePrefix(t *testing.T) {
 	r := startRules(t, []string{"Location: http://localhost/v2/next?a", "Content-Location: /v2/x", "Set-Cookie: a=b; Path=/v2; HttpOnly"},
 		fsm.Rule{PathPrefix: "/api/v1", ReplacePrefix: "/v2"})
-	for _, s := range r.ask("GET", "/api/v1/x%2520y;z=1?q=/api/v1", "") {
+	for _, s := range r.requestAllWays("GET", "/api/v1/x%2520y;z=1?q=/api/v1", "") {
 		if s.status != 200 || s.target != "/v2/x%2520y;z=1?q=/api/v1" {
 			t.Errorf("%s: %d, the worker got %s", s.way, s.status, s.target)
 		}
-		got := s.answer("Location") + " " + s.answer("Content-Location") + " " + s.answer("Set-Cookie")
+		got := s.responseHeader("Location") + " " + s.responseHeader("Content-Location") + " " + s.responseHeader("Set-Cookie")
 		if got != "http://localhost/api/v1/next?a /api/v1/x a=b; Path=/api/v1; HttpOnly" {
 			t.Errorf("%s: %s", s.way, got)
 		}
 	}
-	for _, s := range r.ask("GET", "/v2", "") {
-		if s.target != "/v2" || s.answer("Content-Location") != "/v2/x" {
-			t.Errorf("%s: without the rule: %s, %s", s.way, s.target, s.answer("Content-Location"))
+	for _, s := range r.requestAllWays("GET", "/v2", "") {
+		if s.target != "/v2" || s.responseHeader("Content-Location") != "/v2/x" {
+			t.Errorf("%s: without the rule: %s, %s", s.way, s.target, s.responseHeader("Content-Location"))
 		}
 	}
 }
 
-// Some workers write their own address into redirects, also if they were asked by the user's host.
+// Some workers put their own address into redirects, even if the request had the client's Host.
 func TestRedirectToOwnAddress(t *testing.T) {
-	r, w := run(t, nil), startWorker(t, nil)
-	w.answer = func(c net.Conn, q *received) bool {
+	r, w := startProxy(t, nil), startWorker(t, nil)
+	w.handler = func(c net.Conn, q *receivedRequest) bool {
 		_, err := io.WriteString(c, "HTTP/1.1 302 Found\r\nLocation: http://"+w.addr+"/next\r\nContent-Length: 0\r\n\r\n")
 		return err == nil
 	}
 	r.register("w1", w)
-	if a := r.get("/"); a.Header.Get("Location") != "http://localhost/next" || w.requests()[0].value("Host") != "localhost" {
+	if a := r.get("/"); a.Header.Get("Location") != "http://localhost/next" || w.requests()[0].header("Host") != "localhost" {
 		t.Errorf("%v", a.Header)
 	}
 }
 
-// A worker that is asked by its own address leads there. The user gets an address that he can reach.
+// Without preserve_host, a worker redirects to its own address. The client must get an address that
+// it can reach.
 func TestRedirectOfWorkerWithOwnHost(t *testing.T) {
-	r := run(t, func(c *Config) { c.Upstream.PreserveHost = false })
+	r := startProxy(t, func(c *Config) { c.Upstream.PreserveHost = false })
 	w := startWorker(t, nil)
-	w.answer = func(c net.Conn, q *received) bool {
-		_, err := io.WriteString(c, "HTTP/1.1 302 Found\r\nLocation: http://"+q.value("Host")+"/next\r\nContent-Length: 0\r\n\r\n")
+	w.handler = func(c net.Conn, q *receivedRequest) bool {
+		_, err := io.WriteString(c, "HTTP/1.1 302 Found\r\nLocation: http://"+q.header("Host")+"/next\r\nContent-Length: 0\r\n\r\n")
 		return err == nil
 	}
 	r.register("w1", w)
-	if a := r.get("/"); a.Header.Get("Location") != "http://localhost/next" || w.requests()[0].value("Host") != w.addr {
+	if a := r.get("/"); a.Header.Get("Location") != "http://localhost/next" || w.requests()[0].header("Host") != w.addr {
 		t.Errorf("%v", a.Header)
 	}
-	r.rule(fsm.Rule{RequestHeaders: fsm.HeaderChanges{Set: headers("Host", "shop.example:81")}})
-	if a := r.get("/"); a.Header.Get("Location") != "http://localhost/next" || w.requests()[1].value("Host") != "shop.example:81" {
+	r.setRules(fsm.Rule{RequestHeaders: fsm.HeaderChanges{Set: headerPairs("Host", "shop.example:81")}})
+	if a := r.get("/"); a.Header.Get("Location") != "http://localhost/next" || w.requests()[1].header("Host") != "shop.example:81" {
 		t.Errorf("%v", a.Header)
 	}
 }
 
-// What a rule refuses never reaches a worker.
+// A request that a rule refuses never reaches a worker.
 func TestRulesRefuse(t *testing.T) {
 	yes, size, large := true, int64(10), int64(0)
 	r := startRules(t, nil,
@@ -227,7 +232,7 @@ func TestRulesRefuse(t *testing.T) {
 		fsm.Rule{PathPrefix: "/safe", RedirectToHTTPS: &yes},
 		fsm.Rule{PathPrefix: "/old", Action: "redirect", Status: 301, To: "https://new.example/", KeepPath: true},
 		fsm.Rule{PathPrefix: "/upload", BodyBytes: &large},
-		fsm.Rule{BodyBytes: &size, ResponseHeaders: fsm.HeaderChanges{Set: headers("X-Rule", "1")}},
+		fsm.Rule{BodyBytes: &size, ResponseHeaders: fsm.HeaderChanges{Set: headerPairs("X-Rule", "1")}},
 	)
 	tuning := *r.tuning.Load()
 	tuning.Limits.BodyBytes = 15
@@ -247,13 +252,13 @@ func TestRulesRefuse(t *testing.T) {
 		{"/old/x?a", "", 301, "https://new.example/x?a"},
 		{"//office", "", 400, ""},
 	} {
-		for _, s := range r.ask("POST", c.target, c.body) {
-			if s.status != c.status || s.answer("Location") != c.location || (s.target != "") != (c.status == 200) || s.answer("X-Rule") != "1" {
-				t.Errorf("%s: POST %s with %d bytes: %d to %q, the worker got %q, X-Rule %q", s.way, c.target, len(c.body), s.status, s.answer("Location"), s.target, s.answer("X-Rule"))
+		for _, s := range r.requestAllWays("POST", c.target, c.body) {
+			if s.status != c.status || s.responseHeader("Location") != c.location || (s.target != "") != (c.status == 200) || s.responseHeader("X-Rule") != "1" {
+				t.Errorf("%s: POST %s with %d bytes: %d to %q, the worker got %q, X-Rule %q", s.way, c.target, len(c.body), s.status, s.responseHeader("Location"), s.target, s.responseHeader("X-Rule"))
 			}
 		}
 	}
-	// A body whose length is not said.
+	// A body of unknown length.
 	for _, to := range []string{"web", "ajp"} {
 		chunks := "5\r\n01234\r\n6\r\n56789a\r\n0\r\n\r\n"
 		head := " HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\nCookie: JSESSIONID=1." + to + "\r\n\r\n"
@@ -269,22 +274,22 @@ func TestRulesRefuse(t *testing.T) {
 	}
 }
 
-// A rule lifts redirect_to_https of a listener.
+// A rule can exempt a path from a listener's redirect_to_https.
 func TestRuleLiftsRedirect(t *testing.T) {
-	r := run(t, func(c *Config) { c.Listeners[0].RedirectToHTTPS = true })
-	r.register("w1", startWorker(t, named("w1")))
-	r.rule(fsm.Rule{PathPrefix: "/.well-known", RedirectToHTTPS: new(bool)}, fsm.Rule{PathPrefix: "/old", Action: "reject", Status: 410})
+	r := startProxy(t, func(c *Config) { c.Listeners[0].RedirectToHTTPS = true })
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	r.setRules(fsm.Rule{PathPrefix: "/.well-known", RedirectToHTTPS: new(bool)}, fsm.Rule{PathPrefix: "/old", Action: "reject", Status: 410})
 	r.get("/.well-known/x").want(t, 200, "w1")
 	r.get("/x").want(t, 308, "")
 	r.get("/old").want(t, 308, "")
 	r.get("/a/../b").want(t, 308, "")
 }
 
-// The time of a rule goes before that of the worker, be it longer or shorter.
+// A rule's response timeout overrides the worker's, whether it is longer or shorter.
 func TestRuleTimeout(t *testing.T) {
 	release, began, late := make(chan bool), make(chan bool), make(chan bool)
 	defer close(release)
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	wait := func(path string) {
 		if path == "/slow" {
 			began <- true
@@ -293,44 +298,44 @@ func TestRuleTimeout(t *testing.T) {
 			<-release
 		}
 	}
-	web := startWorker(t, func(c net.Conn, q *received) bool {
+	web := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		wait(q.target())
 		_, err := io.WriteString(c, okHead+"ok")
 		return err == nil
 	})
 	ajp := startAJP(t, func(c *ajpConn, q *ajptest.Request) bool {
 		wait(q.URI)
-		return c.say(ajptest.Head(200), ajptest.Body("ok"), ajptest.End)
+		return c.writePackets(ajptest.Head(200), ajptest.Body("ok"), ajptest.End)
 	})
 	short := func(n *fsm.NodeConfig) { n.Timeout = 50 }
 	r.register("web", web, short)
 	r.register("ajp", ajp.worker, short, isAJP)
-	r.rule(fsm.Rule{PathPrefix: "/slow", ResponseTimeout: patience.Milliseconds()})
+	r.setRules(fsm.Rule{PathPrefix: "/slow", ResponseTimeout: patience.Milliseconds()})
 	for _, to := range []string{"web", "ajp"} {
-		slow := make(chan *reply, 1)
+		slow := make(chan *clientResponse, 1)
 		go func() { slow <- r.get("/slow", "Cookie: JSESSIONID=1."+to) }()
 		<-began
-		r.get("/x", "Cookie: JSESSIONID=1."+to).want(t, 504, "") // it came later, and its time is over
+		r.get("/x", "Cookie: JSESSIONID=1."+to).want(t, 504, "") // started later than the slow request, but has already timed out
 		late <- true
 		(<-slow).want(t, 200, "ok")
 	}
 	r.register("web", web)
 	r.register("ajp", ajp.worker, isAJP)
-	r.rule(fsm.Rule{PathPrefix: "/never", ResponseTimeout: 50})
+	r.setRules(fsm.Rule{PathPrefix: "/never", ResponseTimeout: 50})
 	for _, to := range []string{"web", "ajp"} {
 		r.get("/never", "Cookie: JSESSIONID=1."+to).want(t, 504, "")
 	}
 }
 
-// A listener that asks for certificates serves clients without one, but for where a rule wants it.
+// With optional client certificates, a client without one is served unless a rule requires it.
 func TestRuleCertificate(t *testing.T) {
 	ca := testcert.New("ca")
 	r, addr, client := runTLS(t, func(c *Config) {
 		c.Listeners[1].TLS.ClientAuth, c.Listeners[1].TLS.ClientCAs = tls.VerifyClientCertIfGiven, ca.Pool()
 	})
-	w := startWorker(t, named("w1"))
+	w := startWorker(t, respondWithName("w1"))
 	r.register("w1", w)
-	r.rule(fsm.Rule{PathPrefix: "/admin/health", ClientCertificate: "none"}, fsm.Rule{PathPrefix: "/admin", ClientCertificate: "required"})
+	r.setRules(fsm.Rule{PathPrefix: "/admin/health", ClientCertificate: "none"}, fsm.Rule{PathPrefix: "/admin", ClientCertificate: "required"})
 	known := client.Transport.(*http.Transport).Clone()
 	known.TLSClientConfig.Certificates = []tls.Certificate{ca.Issue("alice").TLS}
 	old := known.Clone()
@@ -363,7 +368,7 @@ func TestRuleCertificate(t *testing.T) {
 	}
 }
 
-// hostRules are five rules for each of 20 hosts, one of which is localhost.
+// hostRules returns five rules for each of 20 hosts, including localhost.
 func hostRules() (all []fsm.Rule) {
 	yes, size := true, int64(10<<20)
 	for i := range 20 {
@@ -376,36 +381,35 @@ func hostRules() (all []fsm.Rule) {
 			fsm.Rule{Hosts: host, PathPrefix: "/old", Action: "redirect", To: "/app", KeepPath: true},
 			fsm.Rule{Hosts: host, BodyBytes: &size, ResponseTimeout: 60_000},
 			fsm.Rule{Hosts: host, Scheme: "https", RedirectToHTTPS: &yes},
-			fsm.Rule{Hosts: host, RequestHeaders: fsm.HeaderChanges{Set: headers("X-Real-IP", "$client_ip")},
-				ResponseHeaders: fsm.HeaderChanges{Set: headers("Strict-Transport-Security", "max-age=31536000")}})
+			fsm.Rule{Hosts: host, RequestHeaders: fsm.HeaderChanges{Set: headerPairs("X-Real-IP", "$client_ip")},
+				ResponseHeaders: fsm.HeaderChanges{Set: headerPairs("Strict-Transport-Security", "max-age=31536000")}})
 	}
 	return all
 }
 
-// A request with rules allocates nothing, either.
-func TestRuleAllocations(t *testing.T) {
-	if testing.Short() || raced {
+func TestRulesAllocateNothing(t *testing.T) {
+	if testing.Short() || testenv.Race {
 		t.Skip("a benchmark")
 	}
 	rules := append(hostRules(), fsm.Rule{PathPrefix: "/shop", ReplacePrefix: "/x"})
 	for _, carrier := range []string{"http", "ajp"} {
-		if r := testing.Benchmark(func(b *testing.B) { carry(b, 0, carrier, rules...) }); r.N > 1000 && r.AllocsPerOp() > 0 {
+		if r := testing.Benchmark(func(b *testing.B) { benchmarkProtocol(b, 0, carrier, rules...) }); r.N > 1000 && r.AllocsPerOp() > 0 {
 			t.Errorf("%s: %d allocations, %d bytes", carrier, r.AllocsPerOp(), r.AllocedBytesPerOp())
 		}
 	}
 }
 
-// BenchmarkRuleCost says what a request costs the proxy with the rules of 20 hosts, beside one without rules. It is to
-// be less than 3 % more. The machine does other things, too, so the two are measured in turns, and the middle one of
-// their ratios counts.
+// BenchmarkRuleCost measures the CPU cost of a request with rules for 20 hosts, relative to no
+// rules. The target is less than 3% overhead. To filter out other load on the host, it alternates
+// between the two and reports the median ratio.
 func BenchmarkRuleCost(b *testing.B) {
 	rules := hostRules()
 	var ratios, plain []float64
 	for b.Loop() {
 		for range 20 {
-			without := cost(b, "http", 0, 1<<10, 8<<10, 2000).cpu
-			with := cost(b, "http", 0, 1<<10, 8<<10, 4000, rules...).cpu
-			without += cost(b, "http", 0, 1<<10, 8<<10, 2000).cpu
+			without := measureCost(b, "http", 0, 1<<10, 8<<10, 2000).cpu
+			with := measureCost(b, "http", 0, 1<<10, 8<<10, 4000, rules...).cpu
+			without += measureCost(b, "http", 0, 1<<10, 8<<10, 2000).cpu
 			ratios, plain = append(ratios, with*2/without), append(plain, without/2)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/route"
@@ -203,7 +204,7 @@ func isIdempotent(method string) bool {
 // handleLocally matches the request against shared.rules and responds to it if it must not reach a
 // worker. It reports whether it responded.
 func (p *Proxy) handleLocally(x *exchange) bool {
-	target := view(x.req.Target.Of(x.clientBuf))
+	target := bytesconv.UnsafeString(x.req.Target.Of(x.clientBuf))
 	path, _, _ := strings.Cut(target, "?")
 	if p.handleOwnHealthCheck(x) {
 		return true
@@ -281,7 +282,7 @@ func (p *Proxy) redirectToHTTPS(x *exchange) {
 	if port != "" {
 		host += ":" + port
 	}
-	x.writeLocalResponse(308, "", false, "Location: https://"+host+route.Escape(view(x.req.Target.Of(x.clientBuf))))
+	x.writeLocalResponse(308, "", false, "Location: https://"+host+route.Escape(bytesconv.UnsafeString(x.req.Target.Of(x.clientBuf))))
 }
 
 func (p *Proxy) writeReadiness(x *exchange) {

@@ -9,19 +9,19 @@ import (
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// A fixed worker that writes no routes: quorate sets a cookie, so that its users stay. It is set once, and again if
-// another worker answers.
+// For a static worker that puts no route into its session IDs, quorate sets its own sticky-session
+// cookie. It sets the cookie once, and again after a failover.
 func TestOwnSessionCookie(t *testing.T) {
 	r, secure, client := runTLS(t, nil)
 	r.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
 	fixed := func(c *fsm.NodeConfig) { c.Fixed, c.Cookie = true, "ROUTEID" }
-	w1 := startWorker(t, say("HTTP/1.1 200 OK\r\nSet-Cookie: PHPSESSID=1\r\nContent-Length: 2\r\n\r\nw1"))
+	w1 := startWorker(t, respondWith("HTTP/1.1 200 OK\r\nSet-Cookie: PHPSESSID=1\r\nContent-Length: 2\r\n\r\nw1"))
 	r.register("w1", w1, fixed)
-	w2 := startAJP(t, ajpSay(ajptest.Head(200), ajptest.Body("w2"), ajptest.End))
+	w2 := startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.Body("w2"), ajptest.End))
 	r.register("w2", w2.worker, isAJP, fixed)
-	r.register("w3", startWorker(t, named("w3")))
+	r.register("w3", startWorker(t, respondWithName("w3")))
 
-	sets := func(a *reply) string {
+	sets := func(a *clientResponse) string {
 		cookies := a.Header["Set-Cookie"]
 		if len(cookies) == 0 {
 			return ""
@@ -29,7 +29,7 @@ func TestOwnSessionCookie(t *testing.T) {
 		return cookies[len(cookies)-1]
 	}
 	for _, c := range []struct{ cookie, worker, set string }{
-		{"ROUTEID=.w1", "w1", "PHPSESSID=1"}, // only the worker's own
+		{"ROUTEID=.w1", "w1", "PHPSESSID=1"}, // only the worker's cookie
 		{"ROUTEID=.w2", "w2", ""},
 		{"ROUTEID=.w3", "w3", ""},
 		{"JSESSIONID=1.w3", "w3", ""},
@@ -45,7 +45,7 @@ func TestOwnSessionCookie(t *testing.T) {
 
 	// HTTP/2 and TLS.
 	ask, _ := http.NewRequest("GET", "https://"+secure+"/", nil)
-	ask.Host = "localhost" // fixed workers serve only the hosts that they have
+	ask.Host = "localhost" // static workers serve only their declared hosts
 	ask.Header.Set("Cookie", "JSESSIONID=1.w1")
 	resp, err := client.Do(ask)
 	if err != nil {
@@ -57,14 +57,14 @@ func TestOwnSessionCookie(t *testing.T) {
 		t.Errorf("%s: sets %q", resp.Proto, got)
 	}
 
-	// The worker dies: its user goes elsewhere and gets a cookie that is right again.
+	// After the worker dies, the session fails over and the cookie is updated.
 	w1.kill()
 	a := r.get("/", "Cookie: ROUTEID=.w1")
 	if want := "ROUTEID=." + a.text + "; Path=/; HttpOnly"; a.StatusCode != 200 || sets(a) != want {
 		t.Errorf("%s %q sets %q", a.Status, a.text, sets(a))
 	}
 
-	// An answer of quorate itself has none.
+	// A local response sets no cookie.
 	for _, name := range []string{"w1", "w2", "w3"} {
 		r.apply(fsm.Command{Origin: fsm.FromOperator, Op: fsm.OpDrop, Route: fsm.JVMRoute(name)})
 	}

@@ -2,14 +2,14 @@ package proxy
 
 import "testing"
 
-// A browser sends the cookies of other applications, too: in one line or several, and in HTTP/2 each
-// by itself. The user still gets to the worker of the session.
+// A browser also sends other applications' session cookies, in one header or several. The request
+// still reaches the session's worker.
 func TestSeveralSessionCookies(t *testing.T) {
 	r := runH2(t, nil)
 	for _, name := range []string{"w1", "w2", "w3"} {
-		r.register(name, startWorker(t, named(name)))
+		r.register(name, startWorker(t, respondWithName(name)))
 	}
-	r.load("w1", -1)
+	r.setLoad("w1", -1)
 	p := dialH2(t, r.addr, nil)
 	for i, cookies := range [][]string{
 		{"cookie: JSESSIONID=1; JSESSIONID=2.w3"},

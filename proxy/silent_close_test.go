@@ -15,14 +15,15 @@ import (
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// silent is a worker that closes a connection behind a certain answer, and does not say so.
-type silent struct {
-	last int          // this answer on a connection is the last one
-	late atomic.Int64 // the longest time between such an answer and the end
+// A silentCloser is a worker that closes each connection after a fixed number of responses, without
+// announcing it.
+type silentCloser struct {
+	last int          // the number of responses per connection
+	late atomic.Int64 // the longest delay between the last response and the close
 }
 
-// goesOn is called behind each answer.
-func (s *silent) goesOn(c net.Conn, nth int) bool {
+// afterResponse runs after each response, and reports whether the connection stays open.
+func (s *silentCloser) afterResponse(c net.Conn, nth int) bool {
 	if nth < s.last {
 		return true
 	}
@@ -36,11 +37,11 @@ func (s *silent) goesOn(c net.Conn, nth int) bool {
 	}
 }
 
-func (s *silent) start(t *testing.T, r *rig, protocol string) {
+func (s *silentCloser) start(t *testing.T, r *rig, protocol string) {
 	if protocol == "ajp" {
 		w := startAJP(t, func(c *ajpConn, q *ajptest.Request) bool {
-			_, ok := c.body(q)
-			return ok && c.say(ajptest.Head(200)+ajptest.Body("ok")+ajptest.End) && s.goesOn(c.Conn, c.nth)
+			_, ok := c.readBody(q)
+			return ok && c.writePackets(ajptest.Head(200)+ajptest.Body("ok")+ajptest.End) && s.afterResponse(c.Conn, c.nth)
 		})
 		r.register("w1", w.worker, isAJP)
 		return
@@ -52,16 +53,16 @@ func (s *silent) start(t *testing.T, r *rig, protocol string) {
 	if protocol == "https" {
 		l = tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{testcert.New("127.0.0.1").TLS}})
 	}
-	w := startWorkerOn(t, l, func(c net.Conn, q *received) bool {
+	w := startWorkerOn(t, l, func(c net.Conn, q *receivedRequest) bool {
 		_, err := io.WriteString(c, okHead+"ok")
-		return err == nil && s.goesOn(c, q.nth)
+		return err == nil && s.afterResponse(c, q.nth)
 	})
 	r.register("w1", w, func(n *fsm.NodeConfig) { n.Type = protocol })
 }
 
-// A worker closes connections without saying so, and users send one request right after the other.
-// None may cross with the end of its connection and fail, not even the first ones. Only the worker's
-// habit to close after the fifth answer can cost a POST or two before it is known.
+// A worker closes connections without notice while clients send requests back to back. No request
+// may fail by racing with a close, not even the first ones. Only a worker that closes after five
+// responses can cost a POST or two before the pool learns the pattern.
 func TestWorkerClosesInSilence(t *testing.T) {
 	const clients = 4
 	for _, c := range []struct {
@@ -79,8 +80,8 @@ func TestWorkerClosesInSilence(t *testing.T) {
 		{"http", "POST", 5, 1000, 2 * clients},
 	} {
 		t.Run(c.protocol+" "+c.method, func(t *testing.T) {
-			r := run(t, trustAll)
-			w := silent{last: c.last}
+			r := startProxy(t, trustAll)
+			w := silentCloser{last: c.last}
 			w.start(t, r, c.protocol)
 			request := c.method + " / HTTP/1.1\r\nHost: localhost\r\n"
 			if c.method == "POST" {

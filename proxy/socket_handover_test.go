@@ -7,10 +7,12 @@ import (
 	"runtime"
 	"sync/atomic"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// keep keeps the socket of the Proxy open, as systemd does.
-func keep(t *testing.T, c *Config) (kept *os.File) {
+// keepSocket holds the listener's socket open, as systemd does.
+func keepSocket(t *testing.T, c *Config) (kept *os.File) {
 	t.Helper()
 	l := &c.Listeners[0]
 	kept, err := l.Listener.(*net.TCPListener).File()
@@ -22,25 +24,25 @@ func keep(t *testing.T, c *Config) (kept *os.File) {
 	return kept
 }
 
-// While an old request takes its time, new clients are served. A client that connects after the end
-// waits for the next process.
-func TestDrainKept(t *testing.T) {
+// New clients are served while an old request is still running. A client that connects after the
+// drain waits for the next process.
+func TestDrainHandsOverKeptSocket(t *testing.T) {
 	t.Parallel()
 	var kept *os.File
-	r := runH2(t, func(c *Config) { kept = keep(t, c) })
+	r := runH2(t, func(c *Config) { kept = keepSocket(t, c) })
 	release := make(chan bool)
-	r.register("w1", startWorker(t, func(c net.Conn, q *received) bool {
+	r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		if q.target() == "/slow" {
 			<-release
 		}
-		return named("w1")(c, q)
+		return respondWithName("w1")(c, q)
 	}))
 	old, idle, streams := dial(t, r.addr), dial(t, r.addr), dialH2(t, r.addr, nil)
 	idle.get().want(t, 200, "w1")
 	streams.Request(1, true, "GET", "/")
 	streams.WaitResponse(1)
 	old.send("GET /slow HTTP/1.1\r\nHost: localhost\r\n\r\n")
-	eventually(t, "the slow request is in flight", func() bool { return r.Stats().InFlight == 1 })
+	testenv.Eventually(t, "the slow request is in flight", func() bool { return r.Stats().InFlight == 1 })
 
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
 	defer cancel()
@@ -90,12 +92,12 @@ func TestDrainKept(t *testing.T) {
 	}
 }
 
-// No sign of life comes past a lock that is held.
-func TestAlive(t *testing.T) {
+// Config.Alive is not called while a lock is stuck.
+func TestWatchdogStopsOnStuckLock(t *testing.T) {
 	t.Parallel()
 	signs := make(chan bool, 100)
-	run(t, func(c *Config) { c.Alive = func() { signs <- true } })
-	wait(t, signs, "a sign of life by itself")
+	startProxy(t, func(c *Config) { c.Alive = func() { signs <- true } })
+	waitForSignal(t, signs, "a sign of life by itself")
 
 	var held atomic.Bool
 	p, err := New(Config{Alive: func() {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
@@ -25,7 +26,7 @@ var errStreamClosed = errors.New("event stream closed for a graceful shutdown")
 func isEventStream(r *http1.Response, b []byte) bool {
 	for i := range r.Fields {
 		if f := &r.Fields[i]; f.ID == http1.ContentType {
-			mediaType, _, _ := strings.Cut(view(f.Value.Of(b)), ";")
+			mediaType, _, _ := strings.Cut(bytesconv.UnsafeString(f.Value.Of(b)), ";")
 			return strings.EqualFold(strings.TrimSpace(mediaType), "text/event-stream")
 		}
 	}

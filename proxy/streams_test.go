@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
@@ -35,15 +36,15 @@ func startStreams(t *testing.T, kind string, change func(*Config)) *rig {
 	if kind == "AJP events" {
 		r.register("w1", startAJP(t, func(c *ajpConn, q *ajptest.Request) bool {
 			if q.URI == "/" {
-				return c.say(ajptest.Head(200), ajptest.Body("page"), ajptest.End)
+				return c.writePackets(ajptest.Head(200), ajptest.Body("page"), ajptest.End)
 			}
-			return c.say(streamKinds[kind])
+			return c.writePackets(streamKinds[kind])
 		}).worker, isAJP)
 		return r
 	}
-	r.register("w1", startWorker(t, func(c net.Conn, q *received) bool {
+	r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		if q.target() == "/" {
-			return named("page")(c, q)
+			return respondWithName("page")(c, q)
 		}
 		io.WriteString(c, streamKinds[kind])
 		q.r.ReadByte()
@@ -56,7 +57,7 @@ func startStreams(t *testing.T, kind string, change func(*Config)) *rig {
 func openStream(t *testing.T, r *rig, kind string) (*rawClient, io.Reader) {
 	t.Helper()
 	if kind == "WebSocket" {
-		c := upgrade(t, r, "")
+		c := openTunnel(t, r, "")
 		return c, c.r
 	}
 	c := dial(t, r.addr)
@@ -89,7 +90,7 @@ func startDrain(t *testing.T, r *rig) (await func()) {
 	t.Cleanup(func() { <-done })
 	return func() {
 		t.Helper()
-		wait(t, done, "Drain returns")
+		waitForSignal(t, done, "Drain returns")
 	}
 }
 
@@ -149,7 +150,7 @@ func TestDrainWaitsForEventStreamOfPOST(t *testing.T) {
 	_, get := openStream(t, r, "chunked events")
 	startDrain(t, r)
 	io.ReadAll(get)
-	eventually(t, "only the POST is left", func() bool { return r.Stats().InFlight == 1 })
+	testenv.Eventually(t, "only the POST is left", func() bool { return r.Stats().InFlight == 1 })
 	c.SetReadDeadline(time.Now().Add(2 * maxPollInterval))
 	if _, err := io.ReadAll(resp.Body); !isTimeout(err) {
 		t.Errorf("the response to the POST was closed: %v", err)
@@ -186,7 +187,7 @@ func TestDrainClosesWebSocketAtFrameBoundary(t *testing.T) {
 			t.Parallel()
 			first, frame := webSocketFrame(200_000, false), webSocketFrame(c.size, false)
 			resume, workerGot := make(chan bool, 1), make(chan string, 1)
-			r, _ := startTunnels(t, nil, func(conn net.Conn, q *received) {
+			r, _ := startTunnels(t, nil, func(conn net.Conn, q *receivedRequest) {
 				conn.Write(slices.Concat([]byte(switched), first, frame[:c.sentBefore]))
 				<-resume
 				conn.Write(slices.Concat(frame[c.sentBefore:], webSocketFrame(5, false)))
@@ -195,10 +196,10 @@ func TestDrainClosesWebSocketAtFrameBoundary(t *testing.T) {
 				workerGot <- string(got)
 			})
 			defer close(resume)
-			client := upgrade(t, r, "")
+			client := openTunnel(t, r, "")
 			expectBytes(t, client.r, slices.Concat(first, frame[:c.sentBefore]))
 			drained := startDrain(t, r)
-			eventually(t, "the tunnel is told to close", func() bool {
+			testenv.Eventually(t, "the tunnel is told to close", func() bool {
 				r.tunnels.mu.Lock()
 				defer r.tunnels.mu.Unlock()
 				for tunnel := range r.tunnels.open {
@@ -224,7 +225,7 @@ func TestDrainClosesWebSocketAtFrameBoundary(t *testing.T) {
 func TestDrainInjectsNothingIntoOtherProtocols(t *testing.T) {
 	t.Parallel()
 	const headers = "Connection: Upgrade\r\nUpgrade: other\r\n\r\n"
-	r, _ := startTunnels(t, func(c *Config) { c.Upstream.Upgrade.Protocols = []string{"other"} }, func(c net.Conn, q *received) {
+	r, _ := startTunnels(t, func(c *Config) { c.Upstream.Upgrade.Protocols = []string{"other"} }, func(c net.Conn, q *receivedRequest) {
 		io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\n"+headers)
 		q.r.ReadByte()
 	})

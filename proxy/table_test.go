@@ -7,14 +7,15 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// A session stays with its worker while the table changes under it.
-func TestSticky(t *testing.T) {
-	r := run(t, nil)
+// Sessions stay sticky while the routing table changes.
+func TestSessionsStayStickyAcrossUpdates(t *testing.T) {
+	r := startProxy(t, nil)
 	for i := range 4 {
 		name := fmt.Sprintf("w%d", i+1)
-		r.register(name, startWorker(t, named(name)))
+		r.register(name, startWorker(t, respondWithName(name)))
 	}
 	c := dial(t, r.addr)
 	for i := range 40 {
@@ -22,7 +23,7 @@ func TestSticky(t *testing.T) {
 		c.read("GET").want(t, 200, "w3")
 		switch i % 4 {
 		case 0:
-			r.load("w3", i+1)
+			r.setLoad("w3", i+1)
 		case 1:
 			r.apply(fsm.Command{Op: fsm.OpEnable, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{fsm.Path(fmt.Sprintf("/c%d", i))}})
 		case 2:
@@ -31,21 +32,21 @@ func TestSticky(t *testing.T) {
 			r.apply(fsm.Command{Op: fsm.OpEnable, Route: "w3", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/"}})
 		}
 	}
-	// The last answer is there before its exchange is counted off.
-	eventually(t, "nothing is in flight", func() bool { return r.Counters("w3").Connected == 0 })
+	// The client can receive the last response before the in-flight count is decremented.
+	testenv.Eventually(t, "nothing is in flight", func() bool { return r.Counters("w3").Connected == 0 })
 	if e := r.Counters("w3"); e.Elected != 40 || e.Connected != 0 || e.Read == 0 || e.Transferred == 0 {
 		t.Errorf("%+v", e)
 	}
 }
 
-// Requests spread, and a worker without load gets none but as the last.
-func TestSpread(t *testing.T) {
-	r := run(t, nil)
+// Requests are spread across the workers, and a standby worker is used only as a last resort.
+func TestRequestsAreSpreadByLoadFactor(t *testing.T) {
+	r := startProxy(t, nil)
 	for i := range 3 {
 		name := fmt.Sprintf("w%d", i+1)
-		r.register(name, startWorker(t, named(name)))
+		r.register(name, startWorker(t, respondWithName(name)))
 	}
-	r.load("w3", 0)
+	r.setLoad("w3", 0)
 	got := map[string]int{}
 	for range 20 {
 		got[r.get("/").text]++
@@ -55,57 +56,57 @@ func TestSpread(t *testing.T) {
 	}
 	r.apply(fsm.Command{Op: fsm.OpStop, Route: "w1", Whole: true}, fsm.Command{Op: fsm.OpRemove, Route: "w2", Whole: true})
 	r.get("/").want(t, 200, "w3")
-	r.load("w3", -1)
+	r.setLoad("w3", -1)
 	r.get("/").want(t, 503, msgNoWorker)
 	if c := r.Counters("w2"); c != (Counters{}) {
 		t.Errorf("of a removed worker: %+v", c)
 	}
 }
 
-// WaitWorker waits for the table, not by the clock.
+// With WaitWorker, a request wakes up as soon as the table changes.
 func TestWaitWorker(t *testing.T) {
 	t.Parallel()
-	r := run(t, nil)
-	w := startWorker(t, named("w1"))
+	r := startProxy(t, nil)
+	w := startWorker(t, respondWithName("w1"))
 	wait60 := func(n *fsm.NodeConfig) { n.WaitWorker = 60 }
 	r.register("w1", w, wait60)
-	r.load("w1", -1)
+	r.setLoad("w1", -1)
 	c := dial(t, r.addr)
 	c.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
-	eventually(t, "the request waits", func() bool { return r.Stats().InFlight == 1 })
-	r.apply(fsm.Command{Op: fsm.OpStatus, Route: "w1", Load: -1}) // no change for it
+	testenv.Eventually(t, "the request waits", func() bool { return r.Stats().InFlight == 1 })
+	r.apply(fsm.Command{Op: fsm.OpStatus, Route: "w1", Load: -1}) // a change that does not make the worker available
 	began := time.Now()
-	r.load("w1", 50)
+	r.setLoad("w1", 50)
 	c.read("GET").want(t, 200, "w1")
 	if took := time.Since(began); took > 5*time.Second {
 		t.Errorf("woke after %s", took)
 	}
 
-	// Its time is over.
+	// The wait times out.
 	r.register("w1", w, func(n *fsm.NodeConfig) { n.WaitWorker = 1 })
-	r.load("w1", -1)
+	r.setLoad("w1", -1)
 	began = time.Now()
 	r.get("/").want(t, 503, msgNoWorker)
 	if took := time.Since(began); took < 900*time.Millisecond {
 		t.Errorf("waited %s", took)
 	}
 
-	// A client that leaves does not wait on.
+	// The wait ends when the client disconnects.
 	r.register("w1", w, wait60)
-	r.load("w1", -1)
+	r.setLoad("w1", -1)
 	c = dial(t, r.addr)
 	c.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
-	eventually(t, "the request waits", func() bool { return r.Stats().InFlight == 1 })
+	testenv.Eventually(t, "the request waits", func() bool { return r.Stats().InFlight == 1 })
 	c.Close()
-	eventually(t, "the request is gone", func() bool { return r.Stats().InFlight == 0 })
+	testenv.Eventually(t, "the request is gone", func() bool { return r.Stats().InFlight == 0 })
 }
 
-// Without a leader a worker's word counts here alone, one on top of the other,
-// until the log has something to say of it.
-func TestOverride(t *testing.T) {
-	r := run(t, nil)
-	r.register("w1", startWorker(t, named("w1")))
-	r.register("w2", startWorker(t, named("w2")))
+// Without a leader, a worker's messages apply to this replica only. They accumulate until an entry
+// for that worker is committed.
+func TestOverrideAppliesUntilCommit(t *testing.T) {
+	r := startProxy(t, nil)
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	r.register("w2", startWorker(t, respondWithName("w2")))
 	say := func(c fsm.Command) {
 		c.Origin = fsm.FromWorker
 		r.Override(c)
@@ -119,13 +120,13 @@ func TestOverride(t *testing.T) {
 	say(fsm.Command{Op: fsm.OpStop, Route: "w1", Whole: true})
 	only("w2")
 	say(fsm.Command{Op: fsm.OpStatus, Route: "w1", Load: 70})
-	only("w2") // its load changes nothing of that
+	only("w2") // a new load factor does not undo the earlier override
 	if n := r.Table().Node("w1"); n.Load() != 70 {
 		t.Errorf("load %d", n.Load())
 	}
-	r.load("w2", 99) // of another
+	r.setLoad("w2", 99) // an entry for another worker keeps the override
 	only("w2")
-	r.load("w1", 60)
+	r.setLoad("w1", 60)
 	got := map[string]bool{}
 	for range 4 {
 		got[r.get("/").text] = true
@@ -149,11 +150,11 @@ func TestOverride(t *testing.T) {
 	}
 }
 
-// Workers that are in the new state, too, keep their counters.
-func TestReset(t *testing.T) {
-	r := run(t, nil)
-	r.register("w1", startWorker(t, named("w1")))
-	r.register("w2", startWorker(t, named("w2")))
+// Workers that remain in the new state keep their counters.
+func TestResetKeepsCounters(t *testing.T) {
+	r := startProxy(t, nil)
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	r.register("w2", startWorker(t, respondWithName("w2")))
 	r.get("/", "Cookie: JSESSIONID=x.w1").want(t, 200, "w1")
 	r.apply(fsm.Command{Op: fsm.OpRemove, Route: "w2", Whole: true})
 	r.Reset(1, r.state)
@@ -167,20 +168,21 @@ func TestReset(t *testing.T) {
 	r.get("/").want(t, 200, "w1")
 }
 
-// A worker that moves is asked where it is now; what is in flight ends where it is.
+// After a worker's address changes, new requests use the new address, and requests in flight
+// complete on the old one.
 func TestAddressChanges(t *testing.T) {
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	release, arrived := make(chan bool), make(chan bool, 1)
-	old := startWorker(t, func(c net.Conn, q *received) bool {
+	old := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		arrived <- true
 		<-release
-		return named("old")(c, q)
+		return respondWithName("old")(c, q)
 	})
 	r.register("w1", old)
 	c := dial(t, r.addr)
 	c.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
-	wait(t, arrived, "the request is there")
-	moved := startWorker(t, named("new"))
+	waitForSignal(t, arrived, "the request is there")
+	moved := startWorker(t, respondWithName("new"))
 	host, port, _ := net.SplitHostPort(moved.addr)
 	var n int
 	fmt.Sscan(port, &n)
@@ -192,8 +194,8 @@ func TestAddressChanges(t *testing.T) {
 	r.get("/").want(t, 200, "new")
 	close(release)
 	c.read("GET").want(t, 200, "old")
-	// The old connection is not kept.
-	eventually(t, "the old address is let go", func() bool {
+	// The connection to the old address is closed.
+	testenv.Eventually(t, "the old address is let go", func() bool {
 		old.mu.Lock()
 		defer old.mu.Unlock()
 		for conn := range old.conns {
@@ -212,21 +214,21 @@ func isTimeout(err error) bool {
 	return ok && e.Timeout()
 }
 
-// STOP-APP waits for this count: it falls when the last answer is done.
+// STOP-APP waits for this count, which must drop only when a response is complete.
 func TestInFlight(t *testing.T) {
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	release, arrived := make(chan bool), make(chan bool, 3)
-	w := startWorker(t, func(c net.Conn, q *received) bool {
+	w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		arrived <- true
 		<-release
-		return named("w1")(c, q)
+		return respondWithName("w1")(c, q)
 	})
 	r.register("w1", w)
 	clients := make([]*rawClient, 3)
 	for i := range clients {
 		clients[i] = dial(t, r.addr)
 		clients[i].send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
-		wait(t, arrived, "a request is there")
+		waitForSignal(t, arrived, "a request is there")
 	}
 	r.apply(fsm.Command{Op: fsm.OpStop, Route: "w1", Whole: true})
 	if n := r.InFlight("w1", "/"); n != 3 {
@@ -237,7 +239,7 @@ func TestInFlight(t *testing.T) {
 	for _, c := range clients {
 		c.read("GET").want(t, 200, "w1")
 	}
-	eventually(t, "none is in flight", func() bool { return r.InFlight("w1", "/") == 0 })
+	testenv.Eventually(t, "none is in flight", func() bool { return r.InFlight("w1", "/") == 0 })
 	if a := r.get("/"); a.Header.Get("Retry-After") != "1" {
 		t.Errorf("Retry-After %q", a.Header.Get("Retry-After"))
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Containers may exchange their addresses when they are started again. As soon as one has registered,
-// its name is looked up, and that of the other a moment later.
+// Restarted containers can swap their addresses. When one registers, its host name is resolved
+// immediately, and the other's shortly afterwards.
 func TestNamesAreLookedUpAtRegistration(t *testing.T) {
 	p, err := New(Config{})
 	if err != nil {

@@ -14,16 +14,17 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// runTLS starts a Proxy with a TLS listener beside the plain one.
+// runTLS starts a Proxy with a TLS listener in addition to the plain-text one.
 func runTLS(t *testing.T, change func(*Config)) (r *rig, address string, client *http.Client) {
 	cert := testcert.New("127.0.0.1")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	r = run(t, func(c *Config) {
+	r = startProxy(t, func(c *Config) {
 		c.Listeners = append(c.Listeners, Listener{Listener: l, TLS: &tls.Config{Certificates: []tls.Certificate{cert.TLS}}})
 		c.MaxStreams = 10
 		if change != nil {
@@ -35,10 +36,10 @@ func runTLS(t *testing.T, change func(*Config)) (r *rig, address string, client 
 	return r, l.Addr().String(), &http.Client{Transport: transport, Timeout: patience}
 }
 
-func TestHTTP2(t *testing.T) {
+func TestHTTP2OverTLS(t *testing.T) {
 	r, addr, client := runTLS(t, nil)
 	w := startWorker(t, nil)
-	w.answer = func(c net.Conn, q *received) bool {
+	w.handler = func(c net.Conn, q *receivedRequest) bool {
 		text := q.body + "!"
 		_, err := fmt.Fprintf(c, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: X-Sum\r\nConnection: X-Hop\r\nX-Hop: 1\r\n\r\n%x\r\n%s\r\n0\r\nX-Sum: 7\r\n\r\n", len(text), text)
 		return err == nil
@@ -58,7 +59,7 @@ func TestHTTP2(t *testing.T) {
 		}
 	}
 	q := w.requests()[1]
-	if q.line != "POST /a;x=1/%2520?q HTTP/1.1" || q.value("Host") != addr || q.value("X-Forwarded-Proto") != "https" || q.value("Content-Length") != "5" {
+	if q.line != "POST /a;x=1/%2520?q HTTP/1.1" || q.header("Host") != addr || q.header("X-Forwarded-Proto") != "https" || q.header("Content-Length") != "5" {
 		t.Errorf("%s\n%s", q.line, q.head)
 	}
 	if resp, err := client.Get("https://" + addr + "/a/../x"); err != nil || resp.StatusCode != 400 {
@@ -66,7 +67,7 @@ func TestHTTP2(t *testing.T) {
 	} else {
 		resp.Body.Close()
 	}
-	// A stop tells the client to go, and answers what is under way.
+	// A graceful shutdown sends GOAWAY and completes the requests in flight.
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	if err := r.Drain(ctx); err != nil {
@@ -77,11 +78,11 @@ func TestHTTP2(t *testing.T) {
 	}
 }
 
-// A client that resets its stream ends what its worker does.
+// Resetting a stream closes its worker connection.
 func TestHTTP2ClientLeaves(t *testing.T) {
 	r, addr, client := runTLS(t, nil)
 	arrived, closed := make(chan bool), make(chan bool)
-	w := startWorker(t, func(c net.Conn, q *received) bool {
+	w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		close(arrived)
 		q.r.ReadByte()
 		close(closed)
@@ -98,10 +99,10 @@ func TestHTTP2ClientLeaves(t *testing.T) {
 		resp.Body.Close()
 		t.Error("answered")
 	}
-	wait(t, closed, "the worker's connection is closed")
+	waitForSignal(t, closed, "the worker's connection is closed")
 }
 
-// No other worker gets the request of a client that leaves while its worker is dialled.
+// If the client disconnects during a dial, its request is not retried on another worker.
 func TestHTTP2ClientLeavesDial(t *testing.T) {
 	r := runH2(t, func(c *Config) { c.Upstream.Health = Health{Interval: time.Hour} })
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -110,29 +111,29 @@ func TestHTTP2ClientLeavesDial(t *testing.T) {
 	}
 	busy := make(chan bool)
 	defer close(busy)
-	r.register("w1", startWorkerOn(t, slowListener{l, busy}, named("w1")), func(n *fsm.NodeConfig) { n.Type = "https" })
-	other := startWorker(t, named("w2"))
+	r.register("w1", startWorkerOn(t, slowListener{l, busy}, respondWithName("w1")), func(n *fsm.NodeConfig) { n.Type = "https" })
+	other := startWorker(t, respondWithName("w2"))
 	r.register("w2", other)
-	r.get("/", "Cookie: JSESSIONID=x.w2").want(t, 200, "w2") // a connection is left
+	r.get("/", "Cookie: JSESSIONID=x.w2").want(t, 200, "w2") // leaves an idle connection to w2
 	p := dialH2(t, r.addr, nil)
 	p.Request(1, true, "GET", "/", "cookie: JSESSIONID=x.w1")
-	eventually(t, "in flight", func() bool { return r.Stats().InFlight == 1 })
+	testenv.Eventually(t, "in flight", func() bool { return r.Stats().InFlight == 1 })
 	p.Cancel(1)
-	eventually(t, "the exchange ends", func() bool { return r.Stats().InFlight == 0 })
+	testenv.Eventually(t, "the exchange ends", func() bool { return r.Stats().InFlight == 0 })
 	if n := len(other.requests()); n != 1 {
 		t.Errorf("the other worker got %d requests, want 1", n)
 	}
 }
 
-// An answer that breaks off is a reset stream; the connection lives on.
-func TestHTTP2AnswerBreaksOff(t *testing.T) {
+// A truncated response resets its stream, and the connection stays open.
+func TestHTTP2TruncatedResponseResetsStream(t *testing.T) {
 	r, addr, client := runTLS(t, nil)
-	w := startWorker(t, func(c net.Conn, q *received) bool {
+	w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		if q.target() == "/half" {
 			io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf")
 			return false
 		}
-		return named("w1")(c, q)
+		return respondWithName("w1")(c, q)
 	})
 	r.register("w1", w)
 	resp, err := client.Get("https://" + addr + "/half")
@@ -153,7 +154,7 @@ func TestHTTP2AnswerBreaksOff(t *testing.T) {
 	}
 }
 
-// Which certificates of https workers are accepted.
+// Each case checks whether an HTTPS worker's certificate is accepted.
 func TestTLSWorkers(t *testing.T) {
 	ours, app, stranger, client := testcert.New("127.0.0.1"), testcert.New("app.example"), testcert.New("127.0.0.1"), testcert.New("quorate")
 	for _, c := range []struct {
@@ -174,7 +175,7 @@ func TestTLSWorkers(t *testing.T) {
 		{"client certificate", ours, UpstreamTLS{RootCAs: ours.Pool(), Certificates: []tls.Certificate{client.TLS}}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := run(t, func(conf *Config) {
+			r := startProxy(t, func(conf *Config) {
 				conf.Upstream.TLS = c.conf
 				conf.Upstream.Health = Health{Interval: time.Hour}
 			})
@@ -189,7 +190,7 @@ func TestTLSWorkers(t *testing.T) {
 			if c.name == "client certificate" {
 				conf.ClientAuth, conf.ClientCAs = tls.RequireAndVerifyClientCert, client.Pool()
 			}
-			w := startWorkerOn(t, tls.NewListener(l, conf), named("w1"))
+			w := startWorkerOn(t, tls.NewListener(l, conf), respondWithName("w1"))
 			r.register("w1", w, func(n *fsm.NodeConfig) { n.Type = "https" })
 			a := r.get("/")
 			err = r.Check(t.Context(), "w1")
@@ -211,11 +212,10 @@ func TestTLSWorkers(t *testing.T) {
 	}
 }
 
-// HTTP/2 requests that cannot be written in HTTP/1.1 are refused. The test sends them frame by
-// frame.
+// HTTP/2 requests that cannot be represented in HTTP/1.1 are refused.
 func TestHTTP2Refuses(t *testing.T) {
 	r, addr, client := runTLS(t, nil)
-	w := startWorker(t, named("w1"))
+	w := startWorker(t, respondWithName("w1"))
 	r.register("w1", w)
 	for name, change := range map[string]func(*http.Request){
 		"host with a user":     func(q *http.Request) { q.Host = "u@localhost" },
@@ -227,7 +227,7 @@ func TestHTTP2Refuses(t *testing.T) {
 		change(req)
 		resp, err := client.Do(req)
 		if err != nil {
-			continue // package http would not even send it
+			continue // net/http refuses to send this request
 		}
 		resp.Body.Close()
 		if resp.StatusCode != 400 {
@@ -239,15 +239,14 @@ func TestHTTP2Refuses(t *testing.T) {
 	}
 }
 
-// The times of a client are not those of its worker: a pause that the worker makes,
-// in either direction, is none of the client's.
+// A pause by the worker, in either direction, does not count towards the client's timeouts.
 func TestHTTP2WorkerPauses(t *testing.T) {
-	const limit, size = 250 * time.Millisecond, 20 << 20 // more than the buffers on the way take
+	const limit, size = 250 * time.Millisecond, 20 << 20 // more than all buffers can hold
 	pause := func() { time.Sleep(limit * 3 / 2) }
 	r, addr, client := runTLS(t, func(c *Config) { c.Timeouts.Write, c.Timeouts.Body = limit, limit })
 	w := startWorker(t, nil)
 	w.early = true
-	w.answer = func(c net.Conn, q *received) bool {
+	w.handler = func(c net.Conn, q *receivedRequest) bool {
 		pause()
 		if !q.readBody() {
 			return false
@@ -275,8 +274,9 @@ func TestHTTP2WorkerPauses(t *testing.T) {
 	}
 }
 
-// Whoever speaks plain HTTP to a TLS listener is told so, also if much of the request is still to come.
-func TestHTTPWhereTLSIs(t *testing.T) {
+// A plain HTTP request to a TLS listener gets an explanation, even if much of the request is still
+// in transit.
+func TestPlainHTTPOnTLSListenerIsExplained(t *testing.T) {
 	r, secure, _ := runTLS(t, nil)
 	for _, body := range []int{0, 500_000} {
 		c := dial(t, secure)
@@ -288,5 +288,5 @@ func TestHTTPWhereTLSIs(t *testing.T) {
 	if b, err := io.ReadAll(c.r); len(b) > 0 || isTimeout(err) {
 		t.Errorf("rubbish is answered with %q, %v", b, err)
 	}
-	eventually(t, "the connections are closed", func() bool { return r.Stats().ClientConnections == 0 })
+	testenv.Eventually(t, "the connections are closed", func() bool { return r.Stats().ClientConnections == 0 })
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/wire"
 )
 
@@ -20,7 +21,7 @@ func (p *Proxy) allowedUpgrade(x *exchange) string {
 	if r.Upgrade.Len() == 0 || r.UpgradeBad || r.Length != 0 || r.Minor == 0 {
 		return ""
 	}
-	token := view(r.Upgrade.Of(x.clientBuf))
+	token := bytesconv.UnsafeString(r.Upgrade.Of(x.clientBuf))
 	for i := range len(token) { // a single token, optionally with a version
 		if c := token[i]; !isAlnum(c) && strings.IndexByte("!#$%&'*+-.^_`|~/", c) < 0 {
 			return ""

@@ -10,18 +10,20 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// An upgrade that is not allowed is sent on as a plain request. What comes behind it is the next
-// request.
+// A disallowed upgrade is forwarded as an ordinary request, and the bytes after it are parsed as
+// the next request.
 func TestUpgradeNotAllowed(t *testing.T) {
-	r := run(t, func(c *Config) { c.Upstream.Upgrade.Protocols = []string{"websocket", "irc/6.9", "*"} })
-	w := startWorker(t, named("w1"))
+	r := startProxy(t, func(c *Config) { c.Upstream.Upgrade.Protocols = []string{"websocket", "irc/6.9", "*"} })
+	w := startWorker(t, respondWithName("w1"))
 	r.register("w1", w)
 	const connection = "Connection: Upgrade\r\n"
 	for name, c := range map[string]struct {
 		version, fields, body string
-		asked                 string // for by the worker
+		asked                 string // the Upgrade header that the worker receives
 	}{
 		"websocket":              {"1.1", connection + "Upgrade: websocket\r\n", "", "websocket"},
 		"with a version":         {"1.1", connection + "Upgrade: irc/6.9\r\n", "", "irc/6.9"},
@@ -49,15 +51,15 @@ func TestUpgradeNotAllowed(t *testing.T) {
 			conn.read("GET").want(t, 200, "w1")
 		}
 		q := w.requests()[before]
-		if q.value("Upgrade") != c.asked || (q.value("Connection") == "Upgrade") != (c.asked != "") || q.value("HTTP2-Settings") != "" {
+		if q.header("Upgrade") != c.asked || (q.header("Connection") == "Upgrade") != (c.asked != "") || q.header("HTTP2-Settings") != "" {
 			t.Errorf("%s: the worker got %q", name, q.head)
 		}
 	}
 }
 
-// Much goes both ways at once, in whatever the client speaks, and each side ends its
-// half when it is done.
-func TestTunnelCarriesMuch(t *testing.T) {
+// A tunnel carries bulk data in both directions concurrently, for every client protocol. Each end
+// half-closes when it is done.
+func TestTunnelCarriesBulkData(t *testing.T) {
 	const size = 8 << 20
 	piece := make([]byte, 128<<10)
 	for i := range piece {
@@ -86,7 +88,7 @@ func TestTunnelCarriesMuch(t *testing.T) {
 	}
 	r, secure, _ := runTLS(t, func(c *Config) { c.Upstream.Upgrade.Protocols = []string{"websocket"} })
 	ended := make(chan error, 4)
-	r.register("w1", startWorker(t, func(c net.Conn, q *received) bool {
+	r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		io.WriteString(c, switched)
 		poured := make(chan error, 1)
 		go func() {
@@ -133,21 +135,21 @@ func TestTunnelCarriesMuch(t *testing.T) {
 					t.Error(err)
 				}
 			}
-			eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
+			testenv.Eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
 		})
 	}
 }
 
-// Either side may end its half first, and go on listening.
-func TestTunnelHalves(t *testing.T) {
+// Either end can half-close first and keep receiving.
+func TestTunnelHalfClose(t *testing.T) {
 	behind := make(chan string, 1)
-	r, _ := startTunnels(t, nil, func(c net.Conn, q *received) {
+	r, _ := startTunnels(t, nil, func(c net.Conn, q *receivedRequest) {
 		io.WriteString(c, switched+"bye")
 		c.(*net.TCPConn).CloseWrite()
 		rest, _ := io.ReadAll(q.r)
 		behind <- string(rest)
 	})
-	c := upgrade(t, r, "")
+	c := openTunnel(t, r, "")
 	if b, err := io.ReadAll(c.r); string(b) != "bye" || err != nil {
 		t.Fatalf("%q %v", b, err)
 	}
@@ -158,15 +160,15 @@ func TestTunnelHalves(t *testing.T) {
 	if rest := <-behind; rest != strings.Repeat("late", 1000) {
 		t.Errorf("%d bytes behind the end of the worker's half", len(rest))
 	}
-	eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
+	testenv.Eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
 }
 
-// A client that takes nothing for the time of a write loses its tunnel: what it gets
-// then has no hole.
+// A client that stops reading for the write timeout loses its tunnel. The data that it did receive
+// has no gaps.
 func TestTunnelStalls(t *testing.T) {
 	t.Parallel()
 	closed := make(chan bool)
-	r, _ := startTunnels(t, func(c *Config) { c.Timeouts.Write = 200 * time.Millisecond }, func(c net.Conn, q *received) {
+	r, _ := startTunnels(t, func(c *Config) { c.Timeouts.Write = 200 * time.Millisecond }, func(c net.Conn, q *receivedRequest) {
 		io.WriteString(c, switched)
 		piece := make([]byte, 64<<10)
 		for n, err := 0, error(nil); err == nil; {
@@ -178,9 +180,9 @@ func TestTunnelStalls(t *testing.T) {
 		}
 		close(closed)
 	})
-	c := upgrade(t, r, "")
-	wait(t, closed, "the worker's side ends")
-	eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
+	c := openTunnel(t, r, "")
+	waitForSignal(t, closed, "the worker's side ends")
+	testenv.Eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
 	b, err := io.ReadAll(c.r)
 	if isTimeout(err) || len(b) == 0 {
 		t.Fatalf("%d bytes, %v", len(b), err)

@@ -6,20 +6,22 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 const askWebSocket = "GET /ws HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: x\r\n\r\n"
 
 const switched = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: WebSocket\r\nSec-WebSocket-Accept: y\r\n\r\n"
 
-func startTunnels(t *testing.T, change func(*Config), talk func(c net.Conn, q *received)) (*rig, *worker) {
-	r := run(t, func(c *Config) {
+func startTunnels(t *testing.T, change func(*Config), talk func(c net.Conn, q *receivedRequest)) (*rig, *worker) {
+	r := startProxy(t, func(c *Config) {
 		c.Upstream.Upgrade.Protocols = []string{"websocket"}
 		if change != nil {
 			change(c)
 		}
 	})
-	w := startWorker(t, func(c net.Conn, q *received) bool {
+	w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		talk(c, q)
 		return false
 	})
@@ -27,7 +29,7 @@ func startTunnels(t *testing.T, change func(*Config), talk func(c net.Conn, q *r
 	return r, w
 }
 
-func upgrade(t *testing.T, r *rig, behind string) *rawClient {
+func openTunnel(t *testing.T, r *rig, behind string) *rawClient {
 	t.Helper()
 	c := dial(t, r.addr)
 	c.send(askWebSocket + behind)
@@ -47,8 +49,9 @@ func upgrade(t *testing.T, r *rig, behind string) *rawClient {
 	return c
 }
 
-// greets switches, says hello, and sends back what comes: five bytes at once, the rest when the client has ended its half.
-func greets(c net.Conn, q *received) {
+// greetAndEcho accepts the upgrade, sends "hello ", and echoes five bytes immediately and the rest
+// after the client half-closes.
+func greetAndEcho(c net.Conn, q *receivedRequest) {
 	io.WriteString(c, switched+"hello ")
 	b := make([]byte, 5)
 	io.ReadFull(q.r, b)
@@ -57,10 +60,11 @@ func greets(c net.Conn, q *received) {
 	c.Write(rest)
 }
 
-// Bytes behind either head are tunnel data; each side may end its half alone.
-func TestTunnel(t *testing.T) {
-	r, w := startTunnels(t, nil, greets)
-	c := upgrade(t, r, "early")
+// Bytes that arrive together with the request or response headers are tunnel data. Either end can
+// half-close.
+func TestTunnelForwardsEarlyData(t *testing.T) {
+	r, w := startTunnels(t, nil, greetAndEcho)
+	c := openTunnel(t, r, "early")
 	b := make([]byte, 11)
 	if _, err := io.ReadFull(c.r, b); err != nil || string(b) != "hello early" {
 		t.Fatalf("%q %v", b, err)
@@ -73,9 +77,9 @@ func TestTunnel(t *testing.T) {
 	if rest, err := io.ReadAll(c.r); err != nil || string(rest) != "the rest" {
 		t.Errorf("%q %v", rest, err)
 	}
-	eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 && r.InFlight("w1", "/") == 0 })
+	testenv.Eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 && r.InFlight("w1", "/") == 0 })
 	q := w.requests()[0]
-	if q.value("Connection") != "Upgrade" || q.value("Upgrade") != "websocket" || q.value("Sec-WebSocket-Key") != "x" {
+	if q.header("Connection") != "Upgrade" || q.header("Upgrade") != "websocket" || q.header("Sec-WebSocket-Key") != "x" {
 		t.Errorf("the worker got %q", q.head)
 	}
 	if s := r.Stats(); s.Class[1] != 1 {
@@ -93,7 +97,7 @@ func TestTunnelRefused(t *testing.T) {
 		"no protocol":      {"HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\n\r\n", 502},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r, _ := startTunnels(t, nil, func(conn net.Conn, _ *received) { io.WriteString(conn, c.answer) })
+			r, _ := startTunnels(t, nil, func(conn net.Conn, _ *receivedRequest) { io.WriteString(conn, c.answer) })
 			r.do(askWebSocket).want(t, c.status, "")
 		})
 	}
@@ -102,12 +106,12 @@ func TestTunnelRefused(t *testing.T) {
 func TestTunnelIdles(t *testing.T) {
 	t.Parallel()
 	r, _ := startTunnels(t, func(c *Config) { c.Upstream.Upgrade.IdleTimeout = 500 * time.Millisecond },
-		func(c net.Conn, q *received) {
+		func(c net.Conn, q *receivedRequest) {
 			io.WriteString(c, switched)
 			io.Copy(c, q.r)
 		})
-	c := upgrade(t, r, "")
-	for range 5 { // it lives as long as there is traffic
+	c := openTunnel(t, r, "")
+	for range 5 { // traffic keeps the tunnel open
 		time.Sleep(10 * time.Millisecond)
 		c.send("x")
 		if b, err := c.r.ReadByte(); b != 'x' {
@@ -117,20 +121,20 @@ func TestTunnelIdles(t *testing.T) {
 	if rest, err := io.ReadAll(c.r); len(rest) > 0 || err != nil {
 		t.Errorf("%q %v", rest, err)
 	}
-	eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
+	testenv.Eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
 }
 
-// A side that breaks ends both.
+// A failure at one end closes both.
 func TestTunnelBreaks(t *testing.T) {
 	done := make(chan bool)
-	r, _ := startTunnels(t, nil, func(c net.Conn, q *received) {
+	r, _ := startTunnels(t, nil, func(c net.Conn, q *receivedRequest) {
 		io.WriteString(c, switched)
 		q.r.ReadByte()
 		close(done)
 	})
-	c := upgrade(t, r, "")
+	c := openTunnel(t, r, "")
 	c.Conn.(*net.TCPConn).SetLinger(0)
 	c.Close()
-	wait(t, done, "the worker's side ends")
-	eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
+	waitForSignal(t, done, "the worker's side ends")
+	testenv.Eventually(t, "nothing is in flight", func() bool { return r.Stats().InFlight == 0 })
 }

@@ -7,16 +7,17 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestUncheckedUntilTheFirstHealthCheck(t *testing.T) {
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		c.Upstream.Health = Health{Probe: "get", Interval: 50 * time.Millisecond, Timeout: patience}
 	})
 	release := make(chan struct{})
-	r.register("w1", startWorker(t, func(c net.Conn, q *received) bool {
+	r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		<-release
-		return named("w1")(c, q)
+		return respondWithName("w1")(c, q)
 	}))
 	for range 2 {
 		if got := r.Unchecked(); !slices.Equal(got, []fsm.JVMRoute{"w1"}) {
@@ -24,7 +25,7 @@ func TestUncheckedUntilTheFirstHealthCheck(t *testing.T) {
 		}
 	}
 	close(release)
-	eventually(t, "the worker is checked", func() bool { return len(r.Unchecked()) == 0 })
+	testenv.Eventually(t, "the worker is checked", func() bool { return len(r.Unchecked()) == 0 })
 	if !r.Checked("w1") {
 		t.Error("Unchecked omits a worker for which Checked is false")
 	}

@@ -5,10 +5,12 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// fullQueue is an address where the kernel drops every SYN, as if the host had vanished: the accept
-// queue is full.
+// fullQueue returns a worker whose accept queue is full, so that the kernel drops every SYN as if
+// the host had vanished.
 func fullQueue(t *testing.T) *worker {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -37,22 +39,22 @@ func fullQueue(t *testing.T) *worker {
 	return nil
 }
 
-// When the first dial to a host that has vanished has timed out, the worker is marked, however long
-// a probe may take.
+// A worker whose host has vanished is marked unreachable when the first dial times out, however
+// long the health check timeout is.
 func TestVanishedHost(t *testing.T) {
 	t.Parallel()
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		c.Upstream.Health = Health{Interval: time.Hour, Timeout: time.Hour}
 		c.Upstream.ConnectTimeout = 900 * time.Millisecond
 	})
 	r.register("w1", fullQueue(t))
-	r.register("w2", startWorker(t, named("w2")))
+	r.register("w2", startWorker(t, respondWithName("w2")))
 	began := time.Now()
 	r.get("/", "Cookie: JSESSIONID=x.w1").want(t, 200, "w2")
 	if d := time.Since(began); d < 900*time.Millisecond {
 		t.Errorf("answered after %s: w1 was not tried", d)
 	}
-	eventually(t, "w1 is suspect", r.table.Load().Node("w1").Suspect)
+	testenv.Eventually(t, "w1 is suspect", r.table.Load().Node("w1").Suspect)
 	began = time.Now()
 	r.get("/", "Cookie: JSESSIONID=x.w1").want(t, 200, "w2")
 	if d := time.Since(began); d >= 900*time.Millisecond {
@@ -60,25 +62,25 @@ func TestVanishedHost(t *testing.T) {
 	}
 }
 
-// A worker whose connections are all busy is probed, and is not marked.
+// A worker whose connections are all busy is probed, but not marked unreachable.
 func TestBusyIsNotVanished(t *testing.T) {
 	t.Parallel()
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		c.Upstream.Health = Health{Interval: time.Hour, Timeout: time.Millisecond}
 		c.Upstream.MaxConnections = 1
 		c.Upstream.ConnectTimeout = 900 * time.Millisecond
 	})
 	release := make(chan bool)
 	arrived := make(chan bool, 1)
-	w := startWorker(t, func(c net.Conn, q *received) bool {
+	w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		arrived <- true
 		<-release
-		return say(okHead+"ok")(c, q)
+		return respondWith(okHead+"ok")(c, q)
 	})
 	r.register("w1", w)
 	first := dial(t, r.addr)
 	first.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
-	wait(t, arrived, "the first request is there")
+	waitForSignal(t, arrived, "the first request is there")
 	r.get("/").want(t, 503, msgNoWorker)
 	if n := w.connections(); n != 2 {
 		t.Errorf("%d connections, want that of the request and that of the look", n)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // startSNIWorker registers an https worker that responds with the server name of the connection. It presents
@@ -24,9 +25,9 @@ func startSNIWorker(t *testing.T, r *rig, aliases []string, certs ...testcert.Ce
 	for _, c := range certs {
 		conf.Certificates = append(conf.Certificates, c.TLS)
 	}
-	w := startWorkerOn(t, tls.NewListener(l, conf), func(c net.Conn, q *received) bool {
+	w := startWorkerOn(t, tls.NewListener(l, conf), func(c net.Conn, q *receivedRequest) bool {
 		name := c.(*tls.Conn).ConnectionState().ServerName
-		return named("<"+name+">")(c, q)
+		return respondWithName("<"+name+">")(c, q)
 	})
 	r.register("w1", w, func(n *fsm.NodeConfig) { n.Type = "https" })
 	r.declareHosts("w1", aliases...)
@@ -38,16 +39,16 @@ func (r *rig) declareHosts(worker fsm.JVMRoute, aliases ...string) {
 	r.apply(fsm.Command{Op: fsm.OpEnable, Route: worker, Aliases: append([]string{"localhost"}, aliases...), Contexts: []fsm.Path{"/"}})
 }
 
-func (r *rig) getHost(host string) *reply {
+func (r *rig) getHost(host string) *clientResponse {
 	r.t.Helper()
-	defer eventually(r.t, "the request completes", func() bool { return r.Stats().InFlight == 0 })
+	defer testenv.Eventually(r.t, "the request completes", func() bool { return r.Stats().InFlight == 0 })
 	return r.do("GET / HTTP/1.1\r\nHost: " + host + "\r\n\r\n")
 }
 
 func TestServerNameFollowsTheHostHeader(t *testing.T) {
 	for _, limit := range []int{0, 1} {
 		t.Run(fmt.Sprint("max_connections ", limit), func(t *testing.T) {
-			r := run(t, func(c *Config) { c.Upstream.TLS.Verify, c.Upstream.MaxConnections = "none", limit })
+			r := startProxy(t, func(c *Config) { c.Upstream.TLS.Verify, c.Upstream.MaxConnections = "none", limit })
 			w := startSNIWorker(t, r, nil, testcert.New("any"))
 			for range 2 {
 				for host, name := range map[string]string{
@@ -72,12 +73,12 @@ func TestServerNameOverrides(t *testing.T) {
 	}{
 		"server_name":         {change: func(u *Upstream) { u.TLS.ServerName = "app.internal" }, want: "app.internal"},
 		"preserve_host false": {change: func(u *Upstream) { u.PreserveHost = false }},
-		"rule that sets Host": {change: func(*Upstream) {}, rules: []fsm.Rule{{RequestHeaders: fsm.HeaderChanges{Set: headers("Host", "api.internal")}}}, want: "api.internal"},
+		"rule that sets Host": {change: func(*Upstream) {}, rules: []fsm.Rule{{RequestHeaders: fsm.HeaderChanges{Set: headerPairs("Host", "api.internal")}}}, want: "api.internal"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := run(t, func(conf *Config) { trustAll(conf); c.change(&conf.Upstream) })
+			r := startProxy(t, func(conf *Config) { trustAll(conf); c.change(&conf.Upstream) })
 			startSNIWorker(t, r, nil, testcert.New("any"))
-			r.rule(c.rules...)
+			r.setRules(c.rules...)
 			r.getHost("shop.example").want(t, 200, "<"+c.want+">")
 		})
 	}
@@ -102,7 +103,7 @@ func TestVerificationWithServerName(t *testing.T) {
 		"fallback to the default name":    {nil, []testcert.Certificate{own, shop}, 200, "<>"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := run(t, func(conf *Config) { conf.Upstream.TLS.RootCAs = ca.Pool() })
+			r := startProxy(t, func(conf *Config) { conf.Upstream.TLS.RootCAs = ca.Pool() })
 			startSNIWorker(t, r, c.aliases, c.certs...)
 			r.getHost("shop.example").want(t, c.status, c.sent)
 		})
@@ -111,12 +112,12 @@ func TestVerificationWithServerName(t *testing.T) {
 
 func TestHealthCheckSendsServerName(t *testing.T) {
 	shop := testcert.New("shop.example")
-	r := run(t, func(c *Config) { c.Upstream.TLS.RootCAs, c.Upstream.Health = shop.Pool(), Health{Interval: time.Hour} })
+	r := startProxy(t, func(c *Config) { c.Upstream.TLS.RootCAs, c.Upstream.Health = shop.Pool(), Health{Interval: time.Hour} })
 	w := startSNIWorker(t, r, []string{"shop.example"}, testcert.New("default"), shop)
 	if err := r.Check(t.Context(), "w1"); err != nil {
 		t.Fatal(err)
 	}
-	if host := w.requests()[0].value("Host"); host != "shop.example" {
+	if host := w.requests()[0].header("Host"); host != "shop.example" {
 		t.Errorf("Host: %s", host)
 	}
 }
@@ -140,17 +141,17 @@ func TestHealthCheckHost(t *testing.T) {
 		"preserve_host false":   {aliases: []string{"shop.example"}, rewriteHost: true, status: map[string]int{"ADDRESS": 200}, probes: "ADDRESS", healthy: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := run(t, func(conf *Config) {
+			r := startProxy(t, func(conf *Config) {
 				conf.Upstream.PreserveHost = !c.rewriteHost
 				conf.Upstream.Health = Health{Probe: "get", Path: "/health", Host: c.configured, Interval: 1000 * time.Hour}
 			})
-			hostOf := func(q *received) string {
-				if strings.HasPrefix(q.value("Host"), "127.0.0.1:") {
+			hostOf := func(q *receivedRequest) string {
+				if strings.HasPrefix(q.header("Host"), "127.0.0.1:") {
 					return "ADDRESS"
 				}
-				return q.value("Host")
+				return q.header("Host")
 			}
-			w := startWorker(t, func(conn net.Conn, q *received) bool {
+			w := startWorker(t, func(conn net.Conn, q *receivedRequest) bool {
 				fmt.Fprintf(conn, "HTTP/1.1 %d Status\r\n\r\n", cmp.Or(c.status[hostOf(q)], 400))
 				return false
 			})

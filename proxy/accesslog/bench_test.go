@@ -8,11 +8,13 @@ import (
 	"runtime/debug"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// running is a log that is written, until the test ends.
-func running(tb testing.TB, c Config) *Log {
-	l := open(tb, c)
+// startLog returns a log that runs until the test ends.
+func startLog(tb testing.TB, c Config) *Log {
+	l := openLog(tb, c)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- l.Run(ctx) }()
@@ -25,12 +27,12 @@ func running(tb testing.TB, c Config) *Log {
 	return l
 }
 
-func TestAllocations(t *testing.T) {
-	if raceEnabled {
+func TestWriteAllocatesNothing(t *testing.T) {
+	if testenv.Race {
 		t.Skip("under the race detector sync.Pool forgets on purpose")
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a collection empties the pool
-	usual, failed := usual(), failed()
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a garbage collection would empty the pool
+	usual, failed := typicalRecord(), failedRecord()
 	failed.Authorization, failed.Target = "Basic "+strings.Repeat("b3Bz", 20), "/cart?\xff"
 	for _, c := range []Config{
 		{Writer: io.Discard, Sample: 1, Format: "json", Fields: []string{"user_agent", "referer"}},
@@ -39,11 +41,11 @@ func TestAllocations(t *testing.T) {
 		{Writer: io.Discard, Sample: 1, Format: "json", Fields: []string{"user", "forwarded_for", "server_name", "tls_version", "tls_cipher"}},
 		{Writer: io.Discard, Sample: 1, Format: "vhost_combined"},
 	} {
-		l := running(t, c)
+		l := startLog(t, c)
 		for range 2000 {
 			l.Write(&failed)
 		}
-		// Fewer lines than fit the buffers, so that a slow writer drops none.
+		// Stay within the buffer, so that a slow writer drops no lines.
 		if n := testing.AllocsPerRun(1000, func() {
 			l.Write(&usual)
 			l.Write(&failed)
@@ -57,7 +59,7 @@ func TestAllocations(t *testing.T) {
 }
 
 func BenchmarkWrite(b *testing.B) {
-	usual, failed := usual(), failed()
+	usual, failed := typicalRecord(), failedRecord()
 	file := func(b *testing.B) string { return filepath.Join(b.TempDir(), "access.log") }
 	for _, c := range []struct {
 		name string
@@ -75,7 +77,7 @@ func BenchmarkWrite(b *testing.B) {
 			if c.c.Writer == nil {
 				c.c.Output = file(b)
 			}
-			l := running(b, c.c)
+			l := startLog(b, c.c)
 			b.ReportAllocs()
 			for b.Loop() {
 				l.Write(c.r)
@@ -87,7 +89,7 @@ func BenchmarkWrite(b *testing.B) {
 		})
 	}
 	b.Run("parallel", func(b *testing.B) {
-		l := running(b, Config{Writer: io.Discard, Sample: 1})
+		l := startLog(b, Config{Writer: io.Discard, Sample: 1})
 		b.ReportAllocs()
 		b.RunParallel(func(pb *testing.PB) {
 			for pb.Next() {
@@ -99,7 +101,7 @@ func BenchmarkWrite(b *testing.B) {
 }
 
 func BenchmarkFormat(b *testing.B) {
-	r := usual()
+	r := typicalRecord()
 	var n formatter
 	b.Run("json", func(b *testing.B) {
 		for b.Loop() {

@@ -12,7 +12,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func open(t testing.TB, c Config) *Log {
+func openLog(t testing.TB, c Config) *Log {
 	t.Helper()
 	l, err := Open(c)
 	if err != nil {
@@ -21,16 +21,16 @@ func open(t testing.TB, c Config) *Log {
 	return l
 }
 
-func TestSample(t *testing.T) {
-	ok, gone, broken, told := usual(), usual(), usual(), usual()
+func TestSamplingKeepsFailures(t *testing.T) {
+	ok, gone, broken, told := typicalRecord(), typicalRecord(), typicalRecord(), typicalRecord()
 	gone.Status, broken.Status, told.Error = 499, 500, "x"
 	for _, c := range []struct {
 		sample   float64
-		low, top int // of 2000 of each that may be left out
+		low, top int // bounds on the lines logged for 2000 successful requests
 	}{{0, 0, 0}, {0.1, 120, 280}, {1, 2000, 2000}} {
 		lines := func(r *Record) int {
 			var out bytes.Buffer
-			l := open(t, Config{Writer: &out, Sample: c.sample, Format: "json"})
+			l := openLog(t, Config{Writer: &out, Sample: c.sample, Format: "json"})
 			for range 2000 {
 				l.Write(r)
 			}
@@ -79,10 +79,10 @@ func TestFormatAuto(t *testing.T) {
 	}
 	defer r.Close()
 	defer w.Close()
-	if l := open(t, Config{Writer: w, Format: "auto"}); l.format == "text" {
+	if l := openLog(t, Config{Writer: w, Format: "auto"}); l.format == "text" {
 		t.Error("text into a pipe")
 	}
-	if l := open(t, Config{Writer: w, Format: "text"}); l.format != "text" {
+	if l := openLog(t, Config{Writer: w, Format: "text"}); l.format != "text" {
 		t.Error("json where text was asked for")
 	}
 	terminal, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
@@ -91,7 +91,7 @@ func TestFormatAuto(t *testing.T) {
 	}
 	defer terminal.Close()
 	for format, text := range map[string]bool{"": true, "auto": true, "text": true, "json": false} {
-		if l := open(t, Config{Writer: terminal, Format: format}); (l.format == "text") != text {
+		if l := openLog(t, Config{Writer: terminal, Format: format}); (l.format == "text") != text {
 			t.Errorf("format %q on a terminal: text is %v", format, l.format == "text")
 		}
 	}

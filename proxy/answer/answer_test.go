@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
-func TestBody(t *testing.T) {
+func TestBodyMatchesStatusPageAndAccept(t *testing.T) {
 	values := ruletemplate.Values{ClientIP: "10.0.0.7", Scheme: "https", Host: `"><script>`, RequestID: "01JD"}
 	program := Wants{}
 	program.Add("application/json")
@@ -31,7 +31,7 @@ func TestBody(t *testing.T) {
 	}
 }
 
-// The error of an answer in JSON stays JSON, whatever is in it.
+// A JSON error body is valid whatever the message contains.
 func TestJSONIsValid(t *testing.T) {
 	a := Answer{Status: 400, Sentence: "</script>\x00\xff\u2028"}
 	a.Wants.Add("application/json")

@@ -6,9 +6,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A budget allows the share of what came in the last ten seconds, at least three a
-// second, and nothing more.
-func TestBudget(t *testing.T) {
+// A budget allows exactly its share of the last ten seconds' requests, with a minimum of three per
+// second.
+func TestBudgetAllowsShareOfRecentRequests(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var requests uint64
 		b := Budget{Requests: func() uint64 { return requests }}

@@ -9,22 +9,22 @@ import (
 	"testing"
 )
 
-// side says who does a step.
+// A side is the line prefix that identifies who performs a step.
 type side string
 
 const (
-	sends   side = "> "   // the client
-	gets    side = "  > " // the worker
-	says    side = "  < " // the worker
-	answers side = "< "   // what the client gets
+	clientSends side = "> "   // the client sends
+	workerGets  side = "  > " // the worker receives
+	workerSends side = "  < " // the worker sends
+	clientGets  side = "< "   // the client receives
 )
 
-// step is one thing that is said, or a word for it.
+// A step is one message of a case, or a keyword that stands for one.
 type step struct {
 	side side
-	text string // bytes; or a word, see doc.go
+	text string // the bytes, or a keyword (see doc.go)
 	word bool
-	raw  []string // lines as they stand in the file
+	raw  []string // the lines as written in the file
 }
 
 // testCase is one block of a data file.
@@ -34,27 +34,27 @@ type testCase struct {
 	words map[string]string
 	steps []step
 
-	context string // whose worker must have the first request; "": any
+	context string // the context that must receive the first request; "" allows any
 }
 
 func (c *testCase) has(word string) bool { _, ok := c.words[word]; return ok }
 
-// simple: one packet, then the outcome. Such cases can be cut in two.
-func (c *testCase) simple() bool {
+// isSinglePacket reports whether the client sends just one packet, which the test can then split.
+func (c *testCase) isSinglePacket() bool {
 	n := 0
 	for _, s := range c.steps {
-		if s.side == sends {
+		if s.side == clientSends {
 			n++
 		}
 	}
 	return n == 1 && !c.has("once") && !c.has("later")
 }
 
-// lastSend is the place of the last bytes of the client.
+// lastSend returns the index of the last step in which the client sends bytes.
 func (c *testCase) lastSend() int {
 	last := -1
 	for i, s := range c.steps {
-		if s.side == sends && !s.word {
+		if s.side == clientSends && !s.word {
 			last = i
 		}
 	}
@@ -103,7 +103,7 @@ func readFile(t testing.TB, name string) []*testCase {
 			continue
 		}
 		var who side
-		for _, p := range []side{sends, gets, says, answers} {
+		for _, p := range []side{clientSends, workerGets, workerSends, clientGets} {
 			if strings.HasPrefix(line, string(p)) {
 				who = p
 			}
@@ -119,7 +119,7 @@ func readFile(t testing.TB, name string) []*testCase {
 		s := step{side: who, text: text, raw: []string{raw}}
 		last := len(c.steps) - 1
 		more := last >= 0 && c.steps[last].side == who && !c.steps[last].word
-		s.word = isWord(who, raw) && !(more && raw == "ok") // the last line of a body
+		s.word = isWord(who, raw) && !(more && raw == "ok") // "ok" can also be the last line of a body
 		if more && !s.word {
 			c.steps[last].text += s.text
 			c.steps[last].raw = append(c.steps[last].raw, raw)
@@ -130,12 +130,12 @@ func readFile(t testing.TB, name string) []*testCase {
 	return list
 }
 
-// isWord tells a word of doc.go from bytes.
+// isWord reports whether raw is one of the keywords in doc.go.
 func isWord(who side, raw string) bool {
 	switch {
 	case strings.HasPrefix(raw, "(") && strings.HasSuffix(raw, ")"):
 		return true
-	case who == says || who == answers:
+	case who == workerSends || who == clientGets:
 		first, _, _ := strings.Cut(raw, " ")
 		first, _, _ = strings.Cut(first, "|")
 		n, err := strconv.Atoi(first)
@@ -144,7 +144,7 @@ func isWord(who side, raw string) bool {
 	return false
 }
 
-// unescape makes bytes of a line of a data file.
+// unescape converts a line of a data file to bytes.
 func unescape(s string) (string, error) {
 	var b strings.Builder
 	for i := 0; i < len(s); i++ {
@@ -197,7 +197,7 @@ func unescape(s string) (string, error) {
 	return b.String(), nil
 }
 
-// escape shows bytes as data files write them, a line for each LF.
+// escape formats bytes in the notation of the data files, with a line break after each LF.
 func escape(s string) string {
 	var b strings.Builder
 	for i := range len(s) {
@@ -225,7 +225,7 @@ func escape(s string) string {
 	return b.String()
 }
 
-// No case was lost from the files, and each has an outcome.
+// The data files have the expected number of cases, and every case has an outcome.
 func TestDataFiles(t *testing.T) {
 	for name, atLeast := range map[string]int{"framing": 105, "heads": 100, "paths": 50, "connections": 39, "responses": 45, "h2": 40} {
 		cases := readFile(t, name)
@@ -233,14 +233,14 @@ func TestDataFiles(t *testing.T) {
 			t.Errorf("%s has %d cases, and should have %d", name, len(cases), atLeast)
 		}
 		for _, c := range cases {
-			if len(c.steps) < 2 || c.steps[0].side != sends {
+			if len(c.steps) < 2 || c.steps[0].side != clientSends {
 				t.Errorf("%s: %s has no beginning or no outcome", c.place, c.name)
 			}
 		}
 	}
 }
 
-func TestEscapes(t *testing.T) {
+func TestEscapeRoundTrip(t *testing.T) {
 	const raw = `a\r\nb\t\x80\\ \*3{ab}`
 	got, err := unescape(raw)
 	if want := "a\r\nb\t\x80\\ ababab"; err != nil || got != want {

@@ -14,9 +14,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
-// For each path that is sent on, a real Tomcat finds the same context, or refuses
-// it. What quorate refuses is Tomcat's business no more; the log says how much of
-// it Tomcat would have taken, and where to.
+// For each forwarded path, a real Tomcat selects the same context as quorate or refuses the path.
+// For paths that quorate refuses, the test only logs what Tomcat would have done.
 func TestCheckPathsAtTomcat(t *testing.T) {
 	addr := startTomcat(t)
 	agreed, refused := 0, 0
@@ -25,7 +24,7 @@ func TestCheckPathsAtTomcat(t *testing.T) {
 		if target == "" {
 			target = c.target
 		}
-		status, context, err := ask(addr, target)
+		status, context, err := requestTarget(addr, target)
 		switch {
 		case err != nil:
 			t.Errorf("%s: %s: %v", c.place, escape(target), err)
@@ -49,8 +48,8 @@ func TestCheckPathsAtTomcat(t *testing.T) {
 	}
 }
 
-// ask sends a target as it is.
-func ask(addr, target string) (status int, context string, err error) {
+// requestTarget sends a request with the target unchanged.
+func requestTarget(addr, target string) (status int, context string, err error) {
 	c, err := net.DialTimeout("tcp", addr, patience)
 	if err != nil {
 		return 0, "", err

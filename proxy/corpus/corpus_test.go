@@ -6,15 +6,17 @@ import (
 	"slices"
 	"sync"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// rigs gives cases that want the same of the configuration the same Proxy.
-type rigs struct {
+// rigCache shares one Proxy among the cases that need the same configuration.
+type rigCache struct {
 	t    *testing.T
 	list map[string]*rig
 }
 
-func (r *rigs) of(c *testCase, contexts ...string) *rig {
+func (r *rigCache) rigFor(c *testCase, contexts ...string) *rig {
 	key := ""
 	for _, k := range slices.Sorted(maps.Keys(c.words)) {
 		if k != "later" && k != "alone" && k != "once" {
@@ -22,35 +24,35 @@ func (r *rigs) of(c *testCase, contexts ...string) *rig {
 		}
 	}
 	if r.list[key] == nil {
-		r.list[key] = start(r.t, c.words, contexts...)
+		r.list[key] = startRig(r.t, c.words, contexts...)
 	}
 	return r.list[key]
 }
 
-// once has one conversation.
-func (r *rig) once(c *testCase, first int, pause func()) (err error) {
+// runCase runs one conversation.
+func (r *rig) runCase(c *testCase, first int, pause func()) (err error) {
 	k, err := r.dial()
 	if err != nil {
 		return err
 	}
 	defer func() {
-		if again := k.end(); err == nil {
+		if again := k.finish(); err == nil {
 			err = again
 		}
 	}()
 	return k.run(c, first, pause)
 }
 
-// next is another client that comes behind a case: what it gets is its own.
-func (r *rig) next() error {
+// checkNextClient verifies that a new client after a case receives its own response.
+func (r *rig) checkNextClient() error {
 	k, err := r.dial()
 	if err != nil {
 		return err
 	}
 	if err = k.send(marker); err == nil {
-		err = k.mark()
+		err = k.checkMarker()
 	}
-	if again := k.end(); err == nil {
+	if again := k.finish(); err == nil {
 		err = again
 	}
 	if err != nil {
@@ -59,26 +61,26 @@ func (r *rig) next() error {
 	return nil
 }
 
-// Requests, each in one packet with the marker. All share one Proxy and run at
-// once: a byte that goes astray meets somebody who did not expect it.
-func TestRequests(t *testing.T) {
-	engine(t)
+// Each request is sent in one packet with the marker. The cases run concurrently on a shared Proxy,
+// so that a misrouted byte reaches a client that does not expect it.
+func TestRequestsAreRefusedOrCanonical(t *testing.T) {
+	requireLinux(t)
 	for _, name := range []string{"framing", "heads"} {
 		t.Run(name, func(t *testing.T) {
-			all := &rigs{t, map[string]*rig{}}
+			all := &rigCache{t, map[string]*rig{}}
 			t.Run("all", func(t *testing.T) {
 				for _, c := range readFile(t, name) {
-					r := all.of(c, "/")
+					r := all.rigFor(c, "/")
 					t.Run(c.name, func(t *testing.T) {
 						t.Parallel()
-						if err := r.once(c, 0, nil); err != nil {
+						if err := r.runCase(c, 0, nil); err != nil {
 							t.Errorf("%s\n%v", c.place, err)
 						}
 					})
 				}
 			})
 			for _, r := range all.list {
-				if err := r.next(); err != nil {
+				if err := r.checkNextClient(); err != nil {
 					t.Error(err)
 				}
 				r.stop()
@@ -87,19 +89,19 @@ func TestRequests(t *testing.T) {
 	}
 }
 
-// The same, cut into two packets at every byte. With -short, at every 13th.
-func TestRequestsInTwo(t *testing.T) {
-	engine(t)
+// Each request is split into two packets at every byte, or at every 13th with -short or -race.
+func TestRequestsSplitAtEveryByte(t *testing.T) {
+	requireLinux(t)
 	step := 1
-	if testing.Short() || slowdown > 1 {
+	if testing.Short() || testenv.Race {
 		step = 13
 	}
 	for _, name := range []string{"framing", "heads"} {
 		t.Run(name, func(t *testing.T) {
-			all := &rigs{t, map[string]*rig{}}
+			all := &rigCache{t, map[string]*rig{}}
 			for i, c := range readFile(t, name) {
-				if c.simple() {
-					inTwo(t, all.of(c, "/"), c, 1+i%step, step)
+				if c.isSinglePacket() {
+					runSplit(t, all.rigFor(c, "/"), c, 1+i%step, step)
 				}
 			}
 			for _, r := range all.list {
@@ -109,14 +111,14 @@ func TestRequestsInTwo(t *testing.T) {
 	}
 }
 
-// inTwo has a case at each place of a cut at once. All first packets are there
-// before another client's request, and the second ones are sent after its answer.
-func inTwo(t *testing.T, r *rig, c *testCase, from, step int) {
+// runSplit runs a case concurrently for every split position. It sends all first packets, completes
+// another client's request, and then sends the second packets.
+func runSplit(t *testing.T, r *rig, c *testCase, from, step int) {
 	text := c.steps[0].text
 	var places []int
 	for at := from; at < len(text); at += step {
 		if len(text) > 2000 && at > 200 && at < len(text)-200 {
-			at += 499 // of a long text few places in its middle
+			at += 499 // sample the middle of a long request sparsely
 		}
 		if at < len(text) {
 			places = append(places, at)
@@ -133,11 +135,11 @@ func inTwo(t *testing.T, r *rig, c *testCase, from, step int) {
 			done.Go(func() {
 				arrived := sync.OnceFunc(sent.Done)
 				defer arrived()
-				failed[i] = r.once(c, at, func() { arrived(); <-both })
+				failed[i] = r.runCase(c, at, func() { arrived(); <-both })
 			})
 		}
 		sent.Wait()
-		err := r.next()
+		err := r.checkNextClient()
 		close(both)
 		done.Wait()
 		if err != nil {
@@ -157,20 +159,19 @@ func inTwo(t *testing.T, r *rig, c *testCase, from, step int) {
 	}
 }
 
-// Cases that say more than a request and its answer have a Proxy of their own: so
-// it is known which connection of the worker is used again.
-func TestConversations(t *testing.T) {
-	engine(t)
+// Each multi-step case has its own Proxy, so that the reuse of worker connections is predictable.
+func TestMultiStepConversations(t *testing.T) {
+	requireLinux(t)
 	for _, name := range []string{"connections", "responses"} {
 		t.Run(name, func(t *testing.T) {
 			for _, c := range readFile(t, name) {
 				t.Run(c.name, func(t *testing.T) {
 					t.Parallel()
-					r := start(t, c.words, "/")
-					if err := r.once(c, 0, nil); err != nil {
+					r := startRig(t, c.words, "/")
+					if err := r.runCase(c, 0, nil); err != nil {
 						t.Errorf("%s\n%v", c.place, err)
 					}
-					if err := r.next(); err != nil {
+					if err := r.checkNextClient(); err != nil {
 						t.Error(err)
 					}
 					r.stop()

@@ -17,13 +17,13 @@ import (
 // h2Client sends the frames that a case describes and checks the responses.
 type h2Client struct {
 	*h2test.Client
-	k      *talk
+	k      *conversation
 	reader sync.WaitGroup
 }
 
-// h2 starts an HTTP/2 client on k's connection, without sending the preface. The first refusal on
-// each stream is sent to refusals, so that a step that waits for the worker can fail early.
-func (k *talk) h2(t testing.TB, refusals chan<- error) *h2Client {
+// startH2 starts an HTTP/2 client on k's connection, without sending the preface. The first refusal
+// on each stream is sent to refusals, so that a step that waits for the worker can fail early.
+func (k *conversation) startH2(t testing.TB, refusals chan<- error) *h2Client {
 	c := &h2Client{Client: h2test.NewClient(t, h2test.NewConn(k.client)), k: k}
 	c.Stalled, c.IgnorePings = true, true // send nothing that the case does not describe
 	reported := map[uint32]bool{}
@@ -49,7 +49,7 @@ func (c *h2Client) closedByProxy() bool {
 	return c.GoAway != nil || c.Err != nil && !isTimeout(c.Err)
 }
 
-// send writes the frames of a block; see testdata/h2.
+// send writes the frames that lines describe. See testdata/h2 for the notation.
 func (c *h2Client) send(lines []string) error {
 	c.WriteMu.Lock()
 	defer c.WriteMu.Unlock()
@@ -64,7 +64,7 @@ func (c *h2Client) send(lines []string) error {
 			}
 			fields = append(fields, more...)
 		}
-		if err := c.frame(strings.Split(line, " "), c.Encode(fields...)); err != nil {
+		if err := c.writeFrame(strings.Split(line, " "), c.Encode(fields...)); err != nil {
 			return fmt.Errorf("%s: %w", line, err)
 		}
 	}
@@ -95,7 +95,7 @@ func (c *h2Client) request(path string) []byte {
 	return c.Encode(h2test.RequestFields("GET", path)...)
 }
 
-func (c *h2Client) frame(word []string, block []byte) error {
+func (c *h2Client) writeFrame(word []string, block []byte) error {
 	var id uint32
 	number := func(i int) uint32 {
 		if i >= len(word) {
@@ -107,7 +107,7 @@ func (c *h2Client) frame(word []string, block []byte) error {
 	id = number(1)
 	flags := strings.Join(word, " ")
 	end, last := strings.Contains(flags, " END_STREAM"), !strings.Contains(flags, " NO_END_HEADERS")
-	text := func() (string, error) { // behind the number and END_STREAM
+	text := func() (string, error) { // the text after the stream ID and END_STREAM
 		rest := word[2:]
 		if end {
 			rest = rest[1:]
@@ -142,19 +142,19 @@ func (c *h2Client) frame(word []string, block []byte) error {
 		return c.WriteWindowUpdate(id, number(2))
 	case "PRIORITY":
 		return c.WritePriority(id, http2.PriorityParam{StreamDep: number(2)})
-	case "FRAME": // type flags stream payload
+	case "FRAME": // FRAME type flags stream payload
 		s, err := unescape(strings.Join(word[4:], " "))
 		if err != nil {
 			return err
 		}
 		return c.WriteRawFrame(http2.FrameType(number(1)), http2.Flags(number(2)), number(3), []byte(s))
-	case "FLOOD": // n frames
+	case "FLOOD": // FLOOD count kind
 		return c.flood(int(id), word[2])
 	}
 	return fmt.Errorf("%s is no frame", word[0])
 }
 
-// flood writes many frames. The end of the connection meanwhile is no error here.
+// flood writes n frames of one kind. It is not an error if the connection closes meanwhile.
 func (c *h2Client) flood(n int, what string) error {
 	block := []byte(nil)
 	if what != "PING" && what != "SETTINGS" {
@@ -196,8 +196,7 @@ func (c *h2Client) flood(n int, what string) error {
 	return nil
 }
 
-// The frames that a case writes can be read as they were meant.
-func TestH2Frames(t *testing.T) {
+func TestHTTP2NotationEncodesFrames(t *testing.T) {
 	var b bytes.Buffer
 	c := &h2Client{Client: h2test.NewClient(t, h2test.NewConn(nil))}
 	c.Framer = http2.NewFramer(&b, &b)

@@ -13,18 +13,18 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// HTTP/2 by prior knowledge, each case on a Proxy of its own; the marker is stream
-// 9001 of the same connection if that is still there. The format: testdata/h2.
-func TestH2(t *testing.T) {
-	engine(t)
+// Each case uses HTTP/2 with prior knowledge on its own Proxy. If the connection survives, the
+// marker follows as stream 9001. See testdata/h2 for the format.
+func TestHTTP2Conversations(t *testing.T) {
+	requireLinux(t)
 	for _, c := range readFile(t, "h2") {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			r := start(t, c.words, "/")
-			if err := r.h2(t, c); err != nil {
+			r := startRig(t, c.words, "/")
+			if err := r.runH2Case(t, c); err != nil {
 				t.Errorf("%s\n%v", c.place, err)
 			}
-			if err := r.next(); err != nil {
+			if err := r.checkNextClient(); err != nil {
 				t.Error(err)
 			}
 			r.stop()
@@ -32,20 +32,20 @@ func TestH2(t *testing.T) {
 	}
 }
 
-func (r *rig) h2(t testing.TB, c *testCase) (err error) {
+func (r *rig) runH2Case(t testing.TB, c *testCase) (err error) {
 	k, err := r.dial()
 	if err != nil {
 		return err
 	}
 	told := make(chan error, 1)
-	k.waiting = told // who reads is not k
+	k.waiting = told // h reads the connection instead of k
 	k.sorted, k.cut = true, true
-	h := k.h2(t, told)
+	h := k.startH2(t, told)
 	defer func() {
 		k.client.Close()
 		h.reader.Wait()
 		k.waiting = nil
-		if again := k.end(); err == nil && !c.has("flood") {
+		if again := k.finish(); err == nil && !c.has("flood") {
 			err = again
 		}
 	}()
@@ -59,25 +59,25 @@ func (r *rig) h2(t testing.TB, c *testCase) (err error) {
 	}
 	steps := c.steps
 	if c.has("flood") {
-		stop := k.swallow()
+		stop := k.absorbFlood()
 		defer stop()
 	}
 	for _, s := range steps {
 		var err error
 		switch {
-		case s.side == sends && c.has("raw"):
+		case s.side == clientSends && c.has("raw"):
 			err = k.send(s.text)
-		case s.side == sends:
+		case s.side == clientSends:
 			err = h.send(s.raw)
-		case s.side == answers:
+		case s.side == clientGets:
 			for _, line := range s.raw {
 				k.refused = k.refused || strings.HasSuffix(line, " refused")
-				err = errors.Join(err, h.answered(line))
+				err = errors.Join(err, h.expect(line))
 			}
 		default:
-			err = k.step(s)
+			err = k.runStep(s)
 		}
-		if s.side == answers { // and is known
+		if s.side == clientGets { // any refusal was expected, so discard it
 			select {
 			case <-told:
 			default:
@@ -93,11 +93,11 @@ func (r *rig) h2(t testing.TB, c *testCase) (err error) {
 	if gone || c.has("alone") || c.has("flood") {
 		return nil
 	}
-	return h.mark()
+	return h.checkMarker()
 }
 
-// swallow ends the requests of a flood that reach the worker.
-func (k *talk) swallow() (stop func()) {
+// absorbFlood responds to the requests of a flood that reach the worker.
+func (k *conversation) absorbFlood() (stop func()) {
 	quit, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -105,7 +105,7 @@ func (k *talk) swallow() (stop func()) {
 			select {
 			case c := <-k.arrivals:
 				c.SetDeadline(time.Now().Add(patience))
-				io.WriteString(c, k.ok())
+				io.WriteString(c, k.okResponse())
 				c.release(true)
 			case <-quit:
 				return
@@ -115,18 +115,18 @@ func (k *talk) swallow() (stop func()) {
 	return func() { close(quit); <-done }
 }
 
-func (h *h2Client) mark() error {
+func (h *h2Client) checkMarker() error {
 	h.WriteMu.Lock()
 	err := h.WriteHeaders(http2.HeadersFrameParam{StreamID: 9001, BlockFragment: h.request("/marker"), EndStream: true, EndHeaders: true})
 	h.WriteMu.Unlock()
 	if err == nil {
-		err = h.k.gets(markerSeen)
+		err = h.k.expectAtWorker(markerSeen)
 	}
 	if err == nil {
-		err = h.k.says("ok")
+		err = h.k.sendFromWorker("ok")
 	}
 	if err == nil {
-		err = h.answered("9001 ok")
+		err = h.expect("9001 ok")
 	}
 	if err != nil {
 		return fmt.Errorf("the marker: %w", err)
@@ -134,12 +134,12 @@ func (h *h2Client) mark() error {
 	return nil
 }
 
-// answered waits for what a line says of a stream: "1 400", "1 ok", "1 200 body",
-// "1 103", "1 reset", "1 refused" (4xx or a reset or the end of the connection),
-// "1 trailers: x: y", "1 fields: …"; or of the connection: "goaway".
-func (h *h2Client) answered(line string) error {
+// expect waits for the outcome that line describes. For a stream, that is "1 400", "1 ok", "1 200
+// body", "1 103", "1 reset", "1 refused" (a 4xx, a reset or a closed connection), "1 trailers: x:
+// y" or "1 fields: …". For the connection, it is "goaway".
+func (h *h2Client) expect(line string) error {
 	if line == "flood" {
-		return nil // the next client tells
+		return nil // checkNextClient verifies that the proxy survived
 	}
 	if line == "goaway" {
 		h.Await(func() bool { return h.GoAway != nil })
@@ -170,7 +170,7 @@ func (h *h2Client) answered(line string) error {
 		s.Informational = s.Informational[1:]
 		return nil
 	}
-	if want == "begun" { // the head is there, and no more
+	if want == "begun" { // only the headers have arrived
 		h.Await(func() bool { return s.Status > 0 || s.WasReset })
 	} else {
 		h.Await(func() bool { return s.Complete || s.WasReset || h.GoAway != nil && want == "refused" })

@@ -23,21 +23,21 @@ import (
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if flag.Lookup("test.parallel").Value.String() == strconv.Itoa(runtime.GOMAXPROCS(0)) {
-		flag.Set("test.parallel", "32") // conversations wait more than they work
+		flag.Set("test.parallel", "32") // the cases mostly wait on I/O
 	}
 	goleak.VerifyTestMain(m)
 }
 
-// engine skips a test where it cannot be run.
-func engine(t testing.TB) {
+// requireLinux skips the test on other systems.
+func requireLinux(t testing.TB) {
 	t.Helper()
 	if runtime.GOOS != "linux" {
 		t.Skip("every client has a loopback address of its own, which only Linux gives without asking")
 	}
 }
 
-// addresses counts the clients of this process. Each gets one of 155³ addresses
-// of the same length.
+// addresses counts the clients of this process. Each gets its own loopback address, out of 155³ of
+// equal length.
 var addresses atomic.Uint32
 
 func clientAddress() string {
@@ -45,18 +45,18 @@ func clientAddress() string {
 	return fmt.Sprintf("127.%d.%d.%d", 100+n/(155*155)%155, 100+n/155%155, 100+n%155)
 }
 
-// rig is a Proxy that runs, with a worker for each context.
+// A rig is a running Proxy with one worker per context.
 type rig struct {
 	addr    string
 	workers []*worker
-	stop    func() // ends Run, then the workers; reports what belonged to nobody
+	stop    func() // stops the Proxy and the workers, and reports stray requests
 }
 
-// contexts are those of the paths, each on a worker of its own.
+// contexts are the contexts for the path cases. Each has its own worker.
 var contexts = []string{"/", "/app", "/app/sub", "/apple", "/café"}
 
-// start runs a Proxy as a case wants it.
-func start(t testing.TB, words map[string]string, contexts ...string) *rig {
+// startRig starts a Proxy with the options of a case.
+func startRig(t testing.TB, words map[string]string, contexts ...string) *rig {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -5,12 +5,12 @@ import (
 	"testing"
 )
 
-// pathCase is one of testdata/paths: a request target, then the context whose
-// worker gets it and the target that is sent, or the refusal.
+// A pathCase is a case of testdata/paths: a request target, followed by either a refusal or the
+// expected context and forwarded target.
 type pathCase struct {
 	*testCase
 	target string
-	sent   string // "": refused
+	sent   string // "" if refused
 }
 
 func readPaths(t testing.TB) (list []pathCase) {
@@ -22,7 +22,7 @@ func readPaths(t testing.TB) (list []pathCase) {
 		p := pathCase{testCase: c, target: c.steps[0].text}
 		request := func(target string) string { return "GET " + target + " HTTP/1.1\r\nHost: localhost\r\n" }
 		c.steps[0].text = request(p.target) + "\r\n"
-		if c.steps[1].side == gets {
+		if c.steps[1].side == workerGets {
 			var ok bool
 			if c.context, p.sent, ok = strings.Cut(c.steps[1].text, "  "); !ok {
 				t.Fatalf("%s: the outcome is a context, two blanks, a target", c.place)
@@ -34,16 +34,16 @@ func readPaths(t testing.TB) (list []pathCase) {
 	return list
 }
 
-// Each path reaches the worker of its context, as it should be sent, or is refused.
-func TestPaths(t *testing.T) {
-	engine(t)
-	all := &rigs{t, map[string]*rig{}}
+// Each path is either refused or reaches the right context in the expected form.
+func TestPathsReachTheirContext(t *testing.T) {
+	requireLinux(t)
+	all := &rigCache{t, map[string]*rig{}}
 	t.Run("all", func(t *testing.T) {
 		for _, c := range readPaths(t) {
-			r := all.of(c.testCase, contexts...)
+			r := all.rigFor(c.testCase, contexts...)
 			t.Run(c.name, func(t *testing.T) {
 				t.Parallel()
-				if err := r.once(c.testCase, 0, nil); err != nil {
+				if err := r.runCase(c.testCase, 0, nil); err != nil {
 					t.Errorf("%s: %s\n%v", c.place, escape(c.target), err)
 				}
 			})

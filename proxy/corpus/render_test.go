@@ -13,20 +13,20 @@ import (
 	"strings"
 )
 
-// ours are the lines that quorate adds to a request.
-var ours = []string{"X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Forwarded-Port", "X-Forwarded-Server", "X-Request-Id"}
+// addedHeaders are the headers that quorate adds to a request.
+var addedHeaders = []string{"X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Forwarded-Port", "X-Forwarded-Server", "X-Request-Id"}
 
 var goodID = regexp.MustCompile(`^[A-Za-z0-9._-]{16,64}$`)
 
-// showRequest is a head as the data files show it.
+// showRequest formats request headers in the notation of the data files.
 func showRequest(head string, nth int, client, worker string) string {
 	lines := strings.Split(strings.TrimSuffix(head, "\r\n\r\n"), "\r\n")
 	var (
 		b       strings.Builder
-		kept    = 0 // lines of Connection: keep-alive
+		kept    = 0 // the number of Connection: keep-alive lines
 		own     = map[string][]string{}
 		host    string
-		upgrade string // its two lines, wherever they are
+		upgrade string // the two upgrade headers, regardless of position
 		isUp    = len(fieldsOf(head, "Upgrade")) > 0
 		hosts   = fieldsOf(head, "Host")
 	)
@@ -50,7 +50,7 @@ next:
 		case line == "Host: "+worker:
 			line = "Host: WORKER"
 		}
-		for _, o := range ours {
+		for _, o := range addedHeaders {
 			if name == o {
 				own[o] = append(own[o], value)
 				continue next
@@ -66,7 +66,7 @@ next:
 	if _, port, err := net.SplitHostPort(host); err == nil && port != "" {
 		want["X-Forwarded-Port"] = port
 	}
-	for _, o := range ours {
+	for _, o := range addedHeaders {
 		v := own[o]
 		switch {
 		case len(v) == 0 && want[o] == "" && o != "X-Request-Id":
@@ -82,7 +82,8 @@ next:
 	return b.String() + "+\r\n\r\n"
 }
 
-// sortFields sorts the fields between Host and the plus, with small names.
+// sortFields lower-cases the names of the fields between Host and the "+" line, and sorts the
+// fields.
 func sortFields(head string) string {
 	lines := strings.Split(head, "\r\n")
 	fields := lines[2:max(2, slices.Index(lines, "+"))]
@@ -94,29 +95,29 @@ func sortFields(head string) string {
 	return strings.Join(lines, "\r\n")
 }
 
-// errBrokenOff is the end of a connection inside of an answer.
-var errBrokenOff = errors.New("broken off")
+// errTruncated means that the connection closed in the middle of a response.
+var errTruncated = errors.New("broken off")
 
-// answer is an answer as a client got it.
-type answer struct {
+// A response is what a client received.
+type response struct {
 	status int
-	head   string // canonical, as the data files show it
-	body   string // the same: chunks as one
-	close  bool   // it says Connection: close
+	head   string // in the canonical form of the data files
+	body   string // with all chunks merged into one
+	close  bool   // it has Connection: close
 	dated  bool
 }
 
-// readAnswer reads one message strictly.
-func readAnswer(r *bufio.Reader, method string) (*answer, error) {
-	head, err := readHead(r)
+// readResponse reads one response, and rejects any deviation from the protocol.
+func readResponse(r *bufio.Reader, method string) (*response, error) {
+	head, err := readHeaders(r)
 	if err != nil {
 		if head == "" {
 			return nil, err
 		}
-		return &answer{head: head}, errBrokenOff
+		return &response{head: head}, errTruncated
 	}
 	lines := strings.Split(strings.TrimSuffix(head, "\r\n\r\n"), "\r\n")
-	a := &answer{}
+	a := &response{}
 	word := strings.SplitN(lines[0], " ", 3)
 	if len(word) != 3 || word[0] != "HTTP/1.1" || len(word[1]) != 3 {
 		return nil, fmt.Errorf("a status line of %q", lines[0])
@@ -166,9 +167,9 @@ func readAnswer(r *bufio.Reader, method string) (*answer, error) {
 	case method == "HEAD" || a.status == 304:
 	case len(te) == 1:
 		c := workerConn{r: r, chunked: true}
-		a.body, err = c.body(-1)
+		a.body, err = c.readBody(-1)
 		if err != nil {
-			err = fmt.Errorf("%w: %w", errBrokenOff, err)
+			err = fmt.Errorf("%w: %w", errTruncated, err)
 		}
 	case len(cl) == 1:
 		n, bad := strconv.ParseInt(cl[0], 10, 32)
@@ -179,13 +180,13 @@ func readAnswer(r *bufio.Reader, method string) (*answer, error) {
 		m, bad := io.ReadFull(r, b)
 		a.body = string(b[:m])
 		if bad != nil {
-			err = errBrokenOff
+			err = errTruncated
 		}
 	default:
 		b, bad := io.ReadAll(r)
 		a.body = string(b)
 		if bad != nil {
-			err = errBrokenOff
+			err = errTruncated
 		}
 	}
 	return a, err

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// arrival waits for the next request of the client at any worker.
-func (k *talk) arrival() (*workerConn, error) {
+// awaitRequest waits for this client's next request to reach a worker.
+func (k *conversation) awaitRequest() (*workerConn, error) {
 	if k.cur != nil {
 		if !k.cur.done {
 			return nil, errors.New("the request before was not read to its end")
@@ -27,15 +27,15 @@ func (k *talk) arrival() (*workerConn, error) {
 		case c = <-k.arrivals:
 		case err := <-k.readable():
 			k.waiting = nil
-			return nil, fmt.Errorf("no worker gets a request, but the client is told: %s", k.whatever(err))
+			return nil, fmt.Errorf("no worker gets a request, but the client is told: %s", k.describeUnexpected(err))
 		case <-late.C:
 			return nil, errors.New("no worker gets a request")
 		}
 		if k.refused && !strings.HasPrefix(c.head, "GET /marker ") {
-			body, broken := c.brokenOff()
+			body, broken := c.drainUnexpected()
 			c.release(false)
 			if broken {
-				continue // the stream that was refused in its body
+				continue // a stream that was refused partway through its body
 			}
 			return nil, fmt.Errorf("a worker gets a request that was refused:\n%s", escape(c.head+body))
 		}
@@ -53,31 +53,31 @@ func (k *talk) arrival() (*workerConn, error) {
 	}
 }
 
-// whatever describes what the client reads where it should not.
-func (k *talk) whatever(err error) string {
+// describeUnexpected describes unexpected input on the client connection.
+func (k *conversation) describeUnexpected(err error) string {
 	if err != nil {
 		return err.Error()
 	}
-	a, err := readAnswer(k.in, "GET")
+	a, err := readResponse(k.in, "GET")
 	if a == nil {
 		return err.Error()
 	}
 	return escape(a.head + a.body)
 }
 
-// gets waits for a request, or for more of one, and compares.
-func (k *talk) gets(want string) error {
+// expectAtWorker waits for a request, or its next part, and compares it with want.
+func (k *conversation) expectAtWorker(want string) error {
 	if k.tunnel {
 		b := make([]byte, len(want))
 		n, err := io.ReadFull(k.cur.r, b)
-		return differ("the worker gets through the tunnel", string(b[:n]), want, err)
+		return compare("the worker gets through the tunnel", string(b[:n]), want, err)
 	}
 	head, body, isHead := strings.Cut(want, "+\r\n\r\n")
 	if !isHead {
-		got, err := k.cur.body(k.partOf(want))
-		return differ("the worker gets", got, want, err)
+		got, err := k.cur.readBody(k.expectedBodyBytes(want))
+		return compare("the worker gets", got, want, err)
 	}
-	c, err := k.arrival()
+	c, err := k.awaitRequest()
 	if err != nil {
 		return err
 	}
@@ -85,18 +85,18 @@ func (k *talk) gets(want string) error {
 	head += "+\r\n\r\n"
 	got := ""
 	if k.cut && c.chunked && !strings.Contains(head, "Transfer-Encoding: ") {
-		shown, got, err = k.unchunked(shown)
+		shown, got, err = k.readUnchunked(shown)
 	} else {
-		got, err = c.body(k.partOf(body))
+		got, err = c.readBody(k.expectedBodyBytes(body))
 	}
 	if k.sorted {
 		shown, head = sortFields(shown), sortFields(head)
 	}
-	return differ("the worker gets", shown+got, head+body, err)
+	return compare("the worker gets", shown+got, head+body, err)
 }
 
-// partOf is how many bytes of the current body a case speaks of; -1: all.
-func (k *talk) partOf(body string) int {
+// expectedBodyBytes returns how many bytes of the current body the step covers, or -1 for all.
+func (k *conversation) expectedBodyBytes(body string) int {
 	switch c := k.cur; {
 	case !c.chunked && int64(len(body)) < c.left:
 		return len(body)
@@ -110,11 +110,11 @@ func (k *talk) partOf(body string) int {
 	return int(n)
 }
 
-// unchunked shows a body that came in chunks, since it came in two packets, as it
-// would be sent if it had come in one, with its length. The names of trailers that
-// may pass begin with X-Sum in the data files.
-func (k *talk) unchunked(head string) (shown, data string, err error) {
-	got, err := k.cur.body(-1)
+// readUnchunked reads a body that was chunked only because it arrived in two packets, and returns
+// the request as it would look with a Content-Length. In the data files, the names of forwardable
+// trailers start with X-Sum.
+func (k *conversation) readUnchunked(head string) (shown, data string, err error) {
+	got, err := k.cur.readBody(-1)
 	if err != nil {
 		return head, got, err
 	}
@@ -132,9 +132,9 @@ func (k *talk) unchunked(head string) (shown, data string, err error) {
 	return strings.Replace(head, "Transfer-Encoding: chunked\r\n", fmt.Sprintf("Content-Length: %d\r\n", len(data)), 1), data, err
 }
 
-// workerClosed waits for quorate to end the connection it has to the worker. What
-// is left of a body may come before, but nothing behind a whole request.
-func (k *talk) workerClosed() error {
+// expectWorkerClosed waits for quorate to close the worker connection. The rest of a body can
+// arrive first, but nothing may follow a complete request.
+func (k *conversation) expectWorkerClosed() error {
 	c := k.cur
 	k.cur = nil
 	defer c.release(false)
@@ -154,14 +154,14 @@ func (k *talk) workerClosed() error {
 	return nil
 }
 
-// ok is the worker's ordinary answer to a client.
-func (k *talk) ok() string {
+// okResponse returns the worker's default response for this client.
+func (k *conversation) okResponse() string {
 	return fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(k.addr), k.addr)
 }
 
-func (k *talk) says(text string) error {
+func (k *conversation) sendFromWorker(text string) error {
 	if text == "ok" {
-		text = k.ok()
+		text = k.okResponse()
 		if strings.HasPrefix(k.cur.head, "HEAD ") {
 			text, _, _ = strings.Cut(text, k.addr)
 		}
@@ -172,11 +172,11 @@ func (k *talk) says(text string) error {
 	return nil
 }
 
-// next reads one message of the client's. If it must be a refusal, a request that
-// comes to a worker meanwhile is an error, but for the beginning of one that is
-// then broken off: a body in chunks is sent on as it comes, and its rest may be
-// found bad. Otherwise that is the marker, on its way since the answer was.
-func (k *talk) next(refusal bool) (*answer, error) {
+// nextResponse reads the client's next response. If a refusal is expected, it is an error for a
+// complete request to reach a worker meanwhile. A truncated one is allowed, because a chunked body
+// is forwarded as it arrives and can turn out to be invalid. If no refusal is expected, a request
+// that arrives is the marker.
+func (k *conversation) nextResponse(refusal bool) (*response, error) {
 	for {
 		arrivals := k.arrivals
 		if !refusal {
@@ -192,13 +192,13 @@ func (k *talk) next(refusal bool) (*answer, error) {
 			if len(k.methods) > 0 {
 				method = k.methods[0]
 			}
-			a, err := readAnswer(k.in, method)
+			a, err := readResponse(k.in, method)
 			if a != nil && a.status >= 200 && len(k.methods) > 0 {
 				k.methods = k.methods[1:]
 			}
 			return a, err
 		case c := <-arrivals:
-			body, broken := c.brokenOff()
+			body, broken := c.drainUnexpected()
 			c.release(false)
 			if !broken {
 				return nil, fmt.Errorf("a worker gets a request:\n%s", escape(showRequest(c.head, c.nth, k.addr, c.w.addr)+body))
@@ -207,26 +207,26 @@ func (k *talk) next(refusal bool) (*answer, error) {
 	}
 }
 
-// getsWord compares what the client gets with a word of the data files.
-func (k *talk) getsWord(word string) error {
+// expectKeyword checks what the client receives against a keyword of the data files.
+func (k *conversation) expectKeyword(word string) error {
 	switch word {
 	case "ok", "ok closed":
-		return k.getsOK(word == "ok closed")
+		return k.expectOK(word == "ok closed")
 	case "(closed)":
-		return k.closed()
+		return k.expectClosed()
 	case "(broken off)":
-		a, err := k.next(false)
+		a, err := k.nextResponse(false)
 		if a != nil && err == nil && a.status == 502 {
-			return nil // nothing of it had been sent
+			return nil // the response was withdrawn before any of it was sent
 		}
-		if a != nil && !errors.Is(err, errBrokenOff) {
+		if a != nil && !errors.Is(err, errTruncated) {
 			return fmt.Errorf("the answer is whole: %s", escape(a.head+a.body))
 		}
 		k.ended = true
 		return nil
 	}
 	status, then, _ := strings.Cut(word, " ")
-	a, err := k.next(then == "closed")
+	a, err := k.nextResponse(then == "closed")
 	if err != nil {
 		return fmt.Errorf("the client gets no answer: %w", err)
 	}
@@ -241,15 +241,15 @@ func (k *talk) getsWord(word string) error {
 		return fmt.Errorf("the answer has something of a request: %s", escape(a.head+a.body))
 	}
 	if then == "closed" {
-		return k.closed()
+		return k.expectClosed()
 	}
 	return nil
 }
 
-// getsOK compares with the worker's ordinary answer.
-func (k *talk) getsOK(closed bool) error {
+// expectOK checks that the client receives the worker's default response.
+func (k *conversation) expectOK(closed bool) error {
 	head := len(k.methods) > 0 && k.methods[0] == "HEAD"
-	a, err := k.next(false)
+	a, err := k.nextResponse(false)
 	if err != nil {
 		return fmt.Errorf("the client gets no answer: %w", err)
 	}
@@ -261,46 +261,46 @@ func (k *talk) getsOK(closed bool) error {
 	if !head {
 		want += k.addr
 	}
-	if err := differ("the client gets", a.head+a.body, want, nil); err != nil || !closed {
+	if err := compare("the client gets", a.head+a.body, want, nil); err != nil || !closed {
 		return err
 	}
-	return k.closed()
+	return k.expectClosed()
 }
 
-// answered compares as many messages as the case shows.
-func (k *talk) answered(want string) error {
+// expectResponses compares the client's next responses with those in want.
+func (k *conversation) expectResponses(want string) error {
 	if k.tunnel {
 		if k.waiting != nil {
-			if err := k.settle(); err != nil {
+			if err := k.awaitReadable(); err != nil {
 				return err
 			}
 		}
 		b := make([]byte, len(want))
 		n, err := io.ReadFull(k.in, b)
-		return differ("the client gets through the tunnel", string(b[:n]), want, err)
+		return compare("the client gets through the tunnel", string(b[:n]), want, err)
 	}
 	got := ""
 	for range max(1, strings.Count(want, "HTTP/1.1 ")) {
-		a, err := k.next(false)
+		a, err := k.nextResponse(false)
 		if a != nil {
 			got += a.head + a.body
 			k.tunnel = k.tunnel || a.status == 101
 		}
-		if errors.Is(err, errBrokenOff) {
+		if errors.Is(err, errTruncated) {
 			got += "(broken off)"
 			k.ended = true
 			break
 		}
 		if err != nil {
-			return differ("the client gets", got, want, err)
+			return compare("the client gets", got, want, err)
 		}
 	}
-	return differ("the client gets", got, want, nil)
+	return compare("the client gets", got, want, nil)
 }
 
-// closed waits for the end of the client's connection, which must come clean.
-func (k *talk) closed() error {
-	err := k.settle()
+// expectClosed waits for the client connection to close without a reset.
+func (k *conversation) expectClosed() error {
+	err := k.awaitReadable()
 	k.ended = true
 	if err == io.EOF {
 		return nil
@@ -308,11 +308,11 @@ func (k *talk) closed() error {
 	if err != nil {
 		return fmt.Errorf("the client's connection ends with %w", err)
 	}
-	return fmt.Errorf("the client's connection does not end, but brings %s", k.whatever(nil))
+	return fmt.Errorf("the client's connection does not end, but brings %s", k.describeUnexpected(nil))
 }
 
-// differ says how got is not want.
-func differ(what, got, want string, err error) error {
+// compare returns an error that describes how got differs from want, or nil.
+func compare(what, got, want string, err error) error {
 	if err != nil {
 		return fmt.Errorf("%s:\n%s\n(%w)", what, escape(got), err)
 	}

@@ -14,35 +14,35 @@ import (
 	"time"
 )
 
-// worker reads requests raw, and hands each head, with its connection, to the
-// conversation of the client that it names in X-Forwarded-For. It repairs nothing:
-// what is not a canonical request of a client that exists is a stray.
+// A worker reads raw request headers and hands the connection to the conversation whose client is
+// in X-Forwarded-For. It tolerates nothing: anything but a canonical request from a known client is
+// recorded as a stray.
 type worker struct {
 	l    net.Listener
 	addr string
-	name string // what a case calls it: a context
+	name string // its context, by which the cases refer to it
 
-	mu     sync.Mutex
-	conns  map[net.Conn]bool
-	talks  map[string]*talk // by the address of the client
-	strays []string
-	ended  bool
-	wg     sync.WaitGroup
+	mu            sync.Mutex
+	conns         map[net.Conn]bool
+	conversations map[string]*conversation // by client address
+	strays        []string
+	ended         bool
+	wg            sync.WaitGroup
 }
 
-// workerConn is one connection of quorate's. While a conversation has it, nobody
-// else reads it.
+// A workerConn is a connection from quorate. While a conversation holds it, nothing else reads from
+// it.
 type workerConn struct {
 	net.Conn
 	r   *bufio.Reader
 	w   *worker
-	nth int       // of its requests, from 1
-	on  chan bool // the conversation gives it back: go on reading requests?
+	nth int       // the number of the current request, from 1
+	on  chan bool // returns the connection to the worker: true to keep reading, false to close
 
-	head    string // of its current request, as it came
-	left    int64  // bytes of the body that are still to come; chunked: unknown
-	chunked bool   // the body is in chunks
-	done    bool   // the request was read to its end
+	head    string // the raw headers of the current request
+	left    int64  // body bytes still to read, unless chunked
+	chunked bool
+	done    bool // the request has been read completely
 }
 
 func startWorker(t testing.TB, name string) *worker {
@@ -51,7 +51,7 @@ func startWorker(t testing.TB, name string) *worker {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &worker{l: l, addr: l.Addr().String(), name: name, conns: map[net.Conn]bool{}, talks: map[string]*talk{}}
+	w := &worker{l: l, addr: l.Addr().String(), name: name, conns: map[net.Conn]bool{}, conversations: map[string]*conversation{}}
 	w.wg.Go(w.accept)
 	return w
 }
@@ -80,7 +80,7 @@ func (w *worker) accept() {
 	}
 }
 
-// stop closes everything and returns what belonged to no conversation.
+// stop closes the worker and returns the stray requests.
 func (w *worker) stop() []string {
 	w.l.Close()
 	w.mu.Lock()
@@ -93,53 +93,53 @@ func (w *worker) stop() []string {
 	return w.strays
 }
 
-func (w *worker) stray(format string, args ...any) {
+func (w *worker) recordStray(format string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.strays = append(w.strays, fmt.Sprintf(format, args...))
 }
 
-func (w *worker) expect(addr string, t *talk) {
+func (w *worker) addConversation(addr string, t *conversation) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.talks[addr] = t
+	w.conversations[addr] = t
 }
 
-func (w *worker) forget(addr string) {
+func (w *worker) removeConversation(addr string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	delete(w.talks, addr)
+	delete(w.conversations, addr)
 }
 
-func (w *worker) talkOf(addr string) *talk {
+func (w *worker) conversationOf(addr string) *conversation {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.talks[addr]
+	return w.conversations[addr]
 }
 
 func (c *workerConn) serve() {
 	for {
-		head, err := readHead(c.r)
+		head, err := readHeaders(c.r)
 		if err != nil {
 			if head != "" {
-				c.w.stray("half a head: %s", escape(head))
+				c.w.recordStray("half a head: %s", escape(head))
 			}
 			return
 		}
 		c.nth++
-		c.begin(head)
-		t := c.w.talkOf(clientOf(head))
+		c.beginRequest(head)
+		t := c.w.conversationOf(clientOf(head))
 		if t == nil {
-			c.stray()
+			c.recordStray()
 			return
 		}
 		select {
 		case t.arrivals <- c:
 		case <-t.over:
-			c.stray()
+			c.recordStray()
 			return
 		}
-		// A conversation that ends may have given the connection back before.
+		// A conversation may have released the connection just before it finished.
 		on := false
 		select {
 		case on = <-c.on:
@@ -155,8 +155,8 @@ func (c *workerConn) serve() {
 	}
 }
 
-// readHead reads up to the first CRLF CRLF.
-func readHead(r *bufio.Reader) (string, error) {
+// readHeaders reads up to and including the first CRLF CRLF.
+func readHeaders(r *bufio.Reader) (string, error) {
 	var b []byte
 	for {
 		c, err := r.ReadByte()
@@ -173,7 +173,7 @@ func readHead(r *bufio.Reader) (string, error) {
 	}
 }
 
-// fieldsOf gives the values of a field, in order. Names are compared in any case.
+// fieldsOf returns the values of a header in order. The name is case-insensitive.
 func fieldsOf(head, name string) (values []string) {
 	for line := range strings.SplitSeq(head, "\r\n") {
 		k, v, ok := strings.Cut(line, ":")
@@ -184,7 +184,7 @@ func fieldsOf(head, name string) (values []string) {
 	return values
 }
 
-// clientOf is the last address of X-Forwarded-For.
+// clientOf returns the last address in X-Forwarded-For.
 func clientOf(head string) string {
 	v := fieldsOf(head, "X-Forwarded-For")
 	if len(v) == 0 {
@@ -194,7 +194,7 @@ func clientOf(head string) string {
 	return strings.Trim(last[strings.LastIndexByte(last, ',')+1:], " \t")
 }
 
-func (c *workerConn) begin(head string) {
+func (c *workerConn) beginRequest(head string) {
 	c.head, c.left, c.chunked, c.done = head, 0, false, true
 	if te := fieldsOf(head, "Transfer-Encoding"); len(te) > 0 {
 		c.chunked, c.done = true, false
@@ -205,10 +205,10 @@ func (c *workerConn) begin(head string) {
 	}
 }
 
-// body reads n bytes of the body, or to its end if that comes first; n < 0: to its
-// end. A body in chunks must be as quorate writes it. It is returned as one chunk,
-// with last chunk and trailers if its end was read.
-func (c *workerConn) body(n int) (string, error) {
+// readBody reads up to n bytes of the body, or all of it if n is negative. A chunked body must be
+// in quorate's canonical form. It is returned as one chunk, followed by the last chunk and the
+// trailers if its end was reached.
+func (c *workerConn) readBody(n int) (string, error) {
 	if c.done {
 		return "", nil
 	}
@@ -222,11 +222,11 @@ func (c *workerConn) body(n int) (string, error) {
 		c.done = c.left == 0
 		return string(b[:m]), err
 	}
-	return c.chunks(n)
+	return c.readChunks(n)
 }
 
-// chunks reads chunks until it has n bytes of data; n < 0: to the end.
-func (c *workerConn) chunks(n int) (string, error) {
+// readChunks reads chunks until it has n bytes of data, or to the end if n is negative.
+func (c *workerConn) readChunks(n int) (string, error) {
 	var data bytes.Buffer
 	one := func() string {
 		if data.Len() == 0 {
@@ -235,7 +235,7 @@ func (c *workerConn) chunks(n int) (string, error) {
 		return fmt.Sprintf("%x\r\n%s\r\n", data.Len(), data.Bytes())
 	}
 	for n < 0 || data.Len() < n {
-		line, err := c.line()
+		line, err := c.readChunkLine()
 		if err != nil {
 			return one() + line, err
 		}
@@ -246,7 +246,7 @@ func (c *workerConn) chunks(n int) (string, error) {
 		if size == 0 {
 			trailers := ""
 			for {
-				line, err := c.line()
+				line, err := c.readChunkLine()
 				if err != nil {
 					return one() + "0\r\n" + trailers + line, err
 				}
@@ -268,8 +268,8 @@ func (c *workerConn) chunks(n int) (string, error) {
 	return one(), nil
 }
 
-// line reads a line of chunked framing, and leaves CRLF out.
-func (c *workerConn) line() (string, error) {
+// readChunkLine reads a line of chunk framing and returns it without CRLF.
+func (c *workerConn) readChunkLine() (string, error) {
 	s, err := c.r.ReadString('\n')
 	if err != nil {
 		return s, err
@@ -280,26 +280,27 @@ func (c *workerConn) line() (string, error) {
 	return s[:len(s)-2], nil
 }
 
-// stray is a request of a client that is not there, or no more.
-func (c *workerConn) stray() {
-	if _, broken := c.brokenOff(); !broken {
-		c.w.stray("a request of nobody:\n%s", escape(c.head))
+// recordStray records a complete request from an unknown or finished client.
+func (c *workerConn) recordStray() {
+	if _, broken := c.drainUnexpected(); !broken {
+		c.w.recordStray("a request of nobody:\n%s", escape(c.head))
 	}
 }
 
-// brokenOff reads the rest of a request that nobody should get, and says whether
-// its connection ended before it was whole. That may be where a body is bad: it is
-// sent on as it comes.
-func (c *workerConn) brokenOff() (body string, broken bool) {
+// drainUnexpected reads the rest of an unexpected request, and reports whether the connection
+// closed before it was complete. That is legitimate for an invalid body, which is forwarded as it
+// arrives.
+func (c *workerConn) drainUnexpected() (body string, broken bool) {
 	c.SetDeadline(time.Now().Add(patience))
-	body, err := c.body(-1)
+	body, err := c.readBody(-1)
 	return body, !c.done && !isTimeout(err)
 }
 
-// release lets the connection go: on to its next request, or closed.
+// release returns the connection to the worker, which reads the next request if on is set and
+// closes it otherwise.
 func (c *workerConn) release(on bool) { c.on <- on && c.done }
 
-// reset ends the connection with RST.
+// reset closes the connection with RST.
 func (c *workerConn) reset() {
 	c.Conn.(*net.TCPConn).SetLinger(0)
 	c.Conn.Close()

@@ -2,8 +2,8 @@ package goroutines
 
 import "testing"
 
-// A Turn yields as long as that helps at least once in eight times, and otherwise seldom.
-func TestTurn(t *testing.T) {
+// A Turn keeps yielding while that helps at least once in eight reads, and otherwise yields rarely.
+func TestTurnYieldsWhileItHelps(t *testing.T) {
 	var turn Turn
 	yields := func(reads int, helps func(i int) bool) (n int) {
 		for i := range reads {

@@ -9,7 +9,7 @@ import (
 	"unsafe"
 )
 
-// clock is what Tick is told: what people see, and the time since the start.
+// clock holds the arguments for Tick: the wall-clock time and the uptime.
 type clock struct {
 	now time.Time
 	up  time.Duration
@@ -17,8 +17,8 @@ type clock struct {
 
 func newClock() *clock { return &clock{now: time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)} }
 
-// pass lets time pass as in a replica: with a Tick each second.
-func (c *clock) pass(t *Traffic, d time.Duration) {
+// advance moves the clock forward by d, and calls Tick once a second as a replica does.
+func (c *clock) advance(t *Traffic, d time.Duration) {
 	for end := c.up + d; c.up < end; {
 		c.up += time.Second
 		c.now = c.now.Add(time.Second)
@@ -35,8 +35,8 @@ func (c *clock) rates(traffic ...*Traffic) []Rate {
 	return Rates(reports...)
 }
 
-// Each duration is in a bucket that is at most a quarter wide.
-func TestBuckets(t *testing.T) {
+// Every duration falls into a bucket whose upper bound is at most 25% above its lower bound.
+func TestBucketsAreNarrow(t *testing.T) {
 	for took := 8 * time.Microsecond; took < 2*time.Minute; took += took/50 + 1 {
 		i := bucketOf(took)
 		from, to := lowerBound(i), lowerBound(i+1)
@@ -51,8 +51,8 @@ func TestBuckets(t *testing.T) {
 	}
 }
 
-// Rates are added. The quantiles are those of all requests, and not an average of the replicas.
-func TestRates(t *testing.T) {
+// Rates are summed, and quantiles cover all requests instead of averaging the replicas.
+func TestRatesMergeReplicas(t *testing.T) {
 	c := newClock()
 	fast, slow := New(1, c.now), New(4, c.now)
 	for range 300 {
@@ -61,8 +61,8 @@ func TestRates(t *testing.T) {
 	for shard := range 15 {
 		slow.Count(shard, 503, time.Second)
 	}
-	slow.Count(0, 101, time.Hour) // a WebSocket is a request, and no slow one
-	c.pass(fast, Every)
+	slow.Count(0, 101, time.Hour) // a WebSocket counts as a request, but not towards latency
+	c.advance(fast, Every)
 	all := c.rates(fast, slow)
 	got := all[Steps-1]
 	if got.Requests != 21.067 || got.Errors != 1 || got.P50 < 0.0009 || got.P50 > 0.0011 || got.P99 < 0.9 || got.P99 > 1.1 {
@@ -76,7 +76,7 @@ func TestRates(t *testing.T) {
 	}
 }
 
-// Whatever happens to the clock, each request is in one step, and the steps go on.
+// However the wall clock jumps, steps keep advancing and each request is counted exactly once.
 func TestClockChanges(t *testing.T) {
 	c := newClock()
 	traffic := New(1, c.now)
@@ -86,13 +86,13 @@ func TestClockChanges(t *testing.T) {
 		for range 90 {
 			traffic.Count(0, 200, time.Millisecond)
 			requests++
-			c.pass(traffic, time.Second)
+			c.advance(traffic, time.Second)
 		}
 		if steps := len(traffic.Report(c.now, c.up).Steps); math.Abs(float64(steps-6*(i+1))) > float64(i+1) {
 			t.Errorf("after %s: %d steps in %s", jump, steps, c.up)
 		}
 	}
-	c.pass(traffic, 2*Every)
+	c.advance(traffic, 2*Every)
 	sum := 0.0
 	for _, r := range c.rates(traffic) {
 		sum += r.Requests * Every.Seconds()
@@ -102,18 +102,18 @@ func TestClockChanges(t *testing.T) {
 	}
 }
 
-// A process that was stopped has steps without requests. What is older than an hour is gone.
+// A suspended process gets empty steps, and steps older than an hour are dropped.
 func TestStoppedProcess(t *testing.T) {
 	c := newClock()
 	traffic := New(1, c.now)
 	traffic.Count(0, 200, time.Millisecond)
-	c.pass(traffic, Every)
+	c.advance(traffic, Every)
 	c.up += 10 * time.Minute
 	c.now = c.now.Add(10 * time.Minute)
 	if all := c.rates(traffic); all[Steps-1-40].Requests != 0.067 {
 		t.Errorf("the request is not where it was 10 minutes ago: %v", all)
 	}
-	c.pass(traffic, time.Hour)
+	c.advance(traffic, time.Hour)
 	for i, r := range c.rates(traffic) {
 		if r != (Rate{}) {
 			t.Errorf("after an hour step %d has %+v", i, r)
@@ -121,13 +121,13 @@ func TestStoppedProcess(t *testing.T) {
 	}
 }
 
-// What replicas tell each other is JSON.
-func TestReportTravels(t *testing.T) {
+// Replicas exchange reports as JSON.
+func TestReportSurvivesJSON(t *testing.T) {
 	c := newClock()
 	traffic := New(1, c.now)
 	traffic.Count(0, 500, time.Millisecond)
 	traffic.Worker("app-1").Answered(5, "one")
-	c.pass(traffic, Every)
+	c.advance(traffic, Every)
 	text, err := json.Marshal(traffic.Report(c.now, c.up))
 	if err != nil {
 		t.Fatal(err)
@@ -142,8 +142,8 @@ func TestReportTravels(t *testing.T) {
 	}
 }
 
-// docs/api.md says how much memory this takes.
-func TestMemory(t *testing.T) {
+// These sizes are documented.
+func TestSizesAreBounded(t *testing.T) {
 	if size := unsafe.Sizeof(Traffic{}); size > 100<<10 {
 		t.Errorf("Traffic has %d bytes", size)
 	}
@@ -157,12 +157,12 @@ func TestMemory(t *testing.T) {
 		traffic.Worker(route).Answered(2, "")
 		traffic.Leave(route)
 	}
-	if c.pass(traffic, 80*time.Minute); len(traffic.workers) != 0 {
+	if c.advance(traffic, 80*time.Minute); len(traffic.workers) != 0 {
 		t.Errorf("%d workers that have left are kept for more than an hour", len(traffic.workers))
 	}
 }
 
-func TestAllocations(t *testing.T) {
+func TestCountingAllocatesNothing(t *testing.T) {
 	traffic := New(4, time.Now())
 	w := traffic.Worker("app-1")
 	if n := testing.AllocsPerRun(1000, func() {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The figures of a worker are those of the last 60 to 75 minutes.
+// A worker's figures cover the last 60 to 75 minutes.
 func TestWorkerHour(t *testing.T) {
 	c := newClock()
 	traffic := New(1, c.now)
@@ -17,13 +17,13 @@ func TestWorkerHour(t *testing.T) {
 	w.Failed()
 	told := func() Counted { return traffic.Report(c.now, c.up).Workers["app-1"] }
 	for _, minutes := range []int{0, 59} {
-		c.pass(traffic, time.Duration(minutes)*time.Minute)
+		c.advance(traffic, time.Duration(minutes)*time.Minute)
 		if x := told(); x.Requests != 3 || x.Errors != 2 || x.Sessions.Count() != 1 {
 			t.Errorf("after %s: %+v", c.up, x)
 		}
 	}
 	w.Answered(2, "two")
-	c.pass(traffic, 17*time.Minute)
+	c.advance(traffic, 17*time.Minute)
 	if x := told(); x.Requests != 1 || x.Errors != 0 || x.Sessions.Count() != 1 {
 		t.Errorf("after %s: %+v", c.up, x)
 	}
@@ -41,13 +41,14 @@ func TestWorkerHour(t *testing.T) {
 		t.Errorf("after an update: %+v", told())
 	}
 	traffic.Leave("app-1")
-	if c.pass(traffic, 80*time.Minute); traffic.Worker("app-1") == w {
+	if c.advance(traffic, 80*time.Minute); traffic.Worker("app-1") == w {
 		t.Error("it is remembered for longer than an hour")
 	}
 }
 
-// Two replicas that have seen the same sessions count them once. The estimate is as good as docs/api.md says.
-func TestSessions(t *testing.T) {
+// Sessions that two replicas have both seen are counted once, and the estimate has the documented
+// accuracy.
+func TestSessionEstimateIsAccurate(t *testing.T) {
 	if none := (Sessions{}); none.Count() != 0 {
 		t.Errorf("nothing counts as %d", none.Count())
 	}

@@ -27,7 +27,7 @@ func BenchmarkHistogram(b *testing.B) {
 	}
 }
 
-// inShards runs f in parallel, each goroutine with a shard of its own.
+// inShards runs f in parallel, with a different shard for each goroutine.
 func inShards(b *testing.B, f func(shard int)) {
 	var next atomic.Int64
 	b.RunParallel(func(pb *testing.PB) {
@@ -43,7 +43,7 @@ func BenchmarkParallel(b *testing.B) {
 	b.Run("group", func(b *testing.B) { inShards(b, func(shard int) { g.Add(shard, 0, 1) }) })
 	b.Run("histogram", func(b *testing.B) { inShards(b, func(shard int) { h.Observe(shard, 800*time.Microsecond) }) })
 
-	// Beside it: one word, and prometheus' own histogram.
+	// For comparison: a single atomic counter, and Prometheus's own histogram.
 	var one atomic.Int64
 	p := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "x", Help: "X.", Buckets: times})
 	b.Run("one-atomic", func(b *testing.B) { inShards(b, func(int) { one.Add(1) }) })

@@ -5,8 +5,8 @@ import (
 	"unsafe"
 )
 
-// No two shards share a pair of cache lines, whatever a shard holds.
-func TestLayout(t *testing.T) {
+// No two shards share a pair of cache lines, whatever their size.
+func TestShardsDoNotShareCacheLines(t *testing.T) {
 	for n := 1; n <= 100; n++ {
 		for _, shards := range []int{1, 2, 4, 8, 64} {
 			c := newCells(shards, n)

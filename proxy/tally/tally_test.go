@@ -17,7 +17,7 @@ import (
 // times are the bounds of http_request_duration_seconds.
 var times = []float64{0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30}
 
-func TestShards(t *testing.T) {
+func TestShardsFollowGOMAXPROCS(t *testing.T) {
 	for procs, want := range map[int]int{1: 1, 2: 2, 3: 4, 4: 4, 9: 16, 64: 64, 200: 64} {
 		before := runtime.GOMAXPROCS(procs)
 		got := tally.Shards()
@@ -28,7 +28,7 @@ func TestShards(t *testing.T) {
 	}
 }
 
-// Any int is a shard, and a sum knows none of them.
+// Any int is a valid shard, and the sum does not depend on which shards were used.
 func TestAnyShard(t *testing.T) {
 	for _, shards := range []int{-1, 0, 1, 2, 3, 7, 64, 1000} {
 		g, h := tally.NewGroup(shards, 20), tally.NewHistogram(shards, times...)
@@ -47,8 +47,7 @@ func TestAnyShard(t *testing.T) {
 	}
 }
 
-// A histogram in shards says what counting each duration against each bound says,
-// in seconds as Prometheus compares them.
+// A sharded histogram agrees with a naive one that compares seconds, as Prometheus does.
 func TestHistogramAgainstPlain(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		bounds := rapid.SliceOfN(rapid.SampledFrom(times), 0, 20).Draw(t, "bounds")
@@ -56,7 +55,7 @@ func TestHistogramAgainstPlain(t *testing.T) {
 		bounds = slices.Compact(bounds)
 		ours := tally.NewHistogram(rapid.IntRange(1, 9).Draw(t, "shards"), bounds...)
 		sum := time.Duration(0)
-		near := rapid.Custom(func(t *rapid.T) time.Duration { // exactly at a bound, or one beside it
+		near := rapid.Custom(func(t *rapid.T) time.Duration { // at a bound, or one nanosecond off
 			s := rapid.SampledFrom(times).Draw(t, "bound")
 			return time.Duration(s*float64(time.Second)+0.5) + time.Duration(rapid.IntRange(-1, 1).Draw(t, "beside"))
 		})
@@ -79,11 +78,11 @@ func TestHistogramAgainstPlain(t *testing.T) {
 	})
 }
 
-func TestMetrics(t *testing.T) {
+func TestPrometheusExposition(t *testing.T) {
 	g, h := tally.NewGroup(4, 2), tally.NewHistogram(4, 0.1, 1)
 	g.Add(1, 0, 5)
 	g.Add(2, 1, 7)
-	h.Observe(0, 100*time.Millisecond) // a bound is in its bucket
+	h.Observe(0, 100*time.Millisecond) // upper bounds are inclusive
 	h.Observe(1, 101*time.Millisecond)
 	h.Observe(3, time.Minute)
 	h.Observe(3, -time.Minute)
@@ -119,7 +118,7 @@ type collector func(chan<- prometheus.Metric)
 func (collector) Describe(chan<- *prometheus.Desc)      {}
 func (f collector) Collect(ch chan<- prometheus.Metric) { f(ch) }
 
-func TestBadBounds(t *testing.T) {
+func TestInvalidBoundsPanic(t *testing.T) {
 	for _, bounds := range [][]float64{{0}, {-1}, {1, 1}, {2, 1}, {1e-12}} {
 		func() {
 			defer func() {
@@ -132,8 +131,8 @@ func TestBadBounds(t *testing.T) {
 	}
 }
 
-// A scrape in the middle sees no bucket above the count, and nothing is lost.
-func TestTogether(t *testing.T) {
+// A concurrent scrape never sees a bucket above the total count, and no update is lost.
+func TestConcurrentUpdatesAreNotLost(t *testing.T) {
 	const writers, each = 8, 2000
 	g, h := tally.NewGroup(4, 1), tally.NewHistogram(4, times...)
 	var all sync.WaitGroup
@@ -164,7 +163,7 @@ func TestTogether(t *testing.T) {
 	}
 }
 
-func TestAllocations(t *testing.T) {
+func TestUpdatesAllocateNothing(t *testing.T) {
 	g, h := tally.NewGroup(4, 8), tally.NewHistogram(4, times...)
 	if n := testing.AllocsPerRun(1000, func() {
 		g.Add(2, 3, 1)

@@ -17,28 +17,29 @@ import (
 
 	"github.com/quorate/quorate/internal/testutil/h2test"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"golang.org/x/net/http2"
 )
 
-// busy is a Proxy in the midst of everything: an HTTP/2 stream, a tunnel, an upload,
-// and an answer that goes on.
-type busy struct {
+// A busyRig is a Proxy with every kind of work in flight: an HTTP/2 stream, a tunnel, an upload and
+// a streaming response.
+type busyRig struct {
 	*rig
 	h2     *h2test.Client
 	tunnel *rawClient
 	upload *rawClient
 	events *rawClient
-	more   chan bool // the worker ends stream and events
+	more   chan bool // lets the worker complete the HTTP/2 and streaming responses
 }
 
 const uploadSize = 4 << 20
 
-func startBusy(t *testing.T) *busy {
+func startBusy(t *testing.T) *busyRig {
 	more := make(chan bool)
 	r, secure, _ := runTLS(t, func(c *Config) { c.Upstream.Upgrade.Protocols = []string{"websocket"} })
 	w := startWorker(t, nil)
 	w.early = true
-	w.answer = func(c net.Conn, q *received) bool {
+	w.handler = func(c net.Conn, q *receivedRequest) bool {
 		switch q.target() {
 		case "/ws":
 			io.WriteString(c, switched)
@@ -57,11 +58,11 @@ func startBusy(t *testing.T) *busy {
 		return false
 	}
 	r.register("w1", w)
-	b := &busy{rig: r, more: more}
+	b := &busyRig{rig: r, more: more}
 	b.h2 = dialH2(t, secure, &tls.Config{InsecureSkipVerify: true})
 	b.h2.Request(1, true, "GET", "/events")
 	b.h2.Wait("half an answer", func() bool { return b.h2.Stream(1).Body == "half" })
-	b.tunnel = upgrade(t, r, "")
+	b.tunnel = openTunnel(t, r, "")
 	b.upload = dial(t, r.addr)
 	b.upload.send(fmt.Sprintf("POST /upload HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n", uploadSize))
 	b.upload.send(strings.Repeat("x", uploadSize/2))
@@ -70,11 +71,11 @@ func startBusy(t *testing.T) *busy {
 	if _, err := b.events.r.Peek(1); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "all are in flight", func() bool { return r.Stats().InFlight == 4 })
+	testenv.Eventually(t, "all are in flight", func() bool { return r.Stats().InFlight == 4 })
 	return b
 }
 
-// A stop waits for what is under way, in every form, and takes nothing new.
+// A graceful shutdown waits for every kind of work in flight, and accepts no new connections.
 func TestStopWaitsForAll(t *testing.T) {
 	t.Parallel()
 	b := startBusy(t)
@@ -114,22 +115,22 @@ func TestStopWaitsForAll(t *testing.T) {
 	}
 }
 
-// A client of HTTP/2 reads an answer slower than the replica has written it, and goes on to send frames.
-// A stop in between does not cost it the rest.
+// An HTTP/2 client reads a response more slowly than the replica wrote it, and keeps sending
+// frames. A shutdown in the meantime must not truncate the response.
 func TestStopWaitsForSlowReader(t *testing.T) {
 	t.Parallel()
 	r, secure, _ := runTLS(t, nil)
 	r.linger = patience
 	body := strings.Repeat("x", 500_000)
 	w := startWorker(t, nil)
-	w.answer = func(c net.Conn, _ *received) bool {
+	w.handler = func(c net.Conn, _ *receivedRequest) bool {
 		_, err := fmt.Fprintf(c, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
 		return err == nil
 	}
 	r.register("w1", w)
 	p, slow := slowH2(t, secure)
 	p.Request(1, true, "GET", "/")
-	eventually(t, "the answer is written", func() bool { s := r.Stats(); return s.Requests == 1 && s.InFlight == 0 })
+	testenv.Eventually(t, "the answer is written", func() bool { s := r.Stats(); return s.Requests == 1 && s.InFlight == 0 })
 
 	ended := make(chan error, 1)
 	go func() { ended <- r.Drain(t.Context()) }()
@@ -137,7 +138,7 @@ func TestStopWaitsForSlowReader(t *testing.T) {
 		time.Sleep(10 * time.Millisecond)
 		p.WritePing(false, [8]byte{})
 	}
-	close(slow.goOn)
+	close(slow.resume)
 	if a := p.WaitResponse(1); !a.Complete || a.Body != body {
 		t.Errorf("%d bytes of %d, whole: %t", len(a.Body), len(body), a.Complete)
 	}
@@ -147,34 +148,34 @@ func TestStopWaitsForSlowReader(t *testing.T) {
 	}
 }
 
-// A client of HTTP/2 that takes nothing for too long loses its connection, although it does not close it.
+// An HTTP/2 client that stops reading is disconnected after the write timeout.
 func TestStuckReaderIsClosed(t *testing.T) {
 	r, secure, _ := runTLS(t, func(c *Config) { c.Timeouts.Write = 200 * time.Millisecond })
 	w := startWorker(t, nil)
-	w.answer = func(c net.Conn, _ *received) bool {
-		const size = 20 << 20 // more than the buffers on the way take
+	w.handler = func(c net.Conn, _ *receivedRequest) bool {
+		const size = 20 << 20 // more than all buffers can hold
 		fmt.Fprintf(c, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n", size)
 		c.Write(make([]byte, size))
 		return false
 	}
 	r.register("w1", w)
 	p, slow := slowH2(t, secure)
-	defer close(slow.goOn)
+	defer close(slow.resume)
 	p.Request(1, true, "GET", "/")
-	eventually(t, "the request runs", func() bool { return r.Stats().InFlight == 1 })
-	eventually(t, "the connection is closed", func() bool { return r.Stats().ClientConnections == 0 })
+	testenv.Eventually(t, "the request runs", func() bool { return r.Stats().InFlight == 1 })
+	testenv.Eventually(t, "the connection is closed", func() bool { return r.Stats().ClientConnections == 0 })
 }
 
-// slowH2 begins a connection of HTTP/2 whose client has a small buffer, and reads nothing until goOn is
-// closed.
-func slowH2(t *testing.T, addr string) (*h2test.Client, *lateReader) {
+// slowH2 opens an HTTP/2 connection with a small receive buffer. The client reads nothing until
+// resume is closed.
+func slowH2(t *testing.T, addr string) (*h2test.Client, *pausedReader) {
 	c, err := net.Dial("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.SetDeadline(time.Now().Add(patience))
-	c.(*net.TCPConn).SetReadBuffer(16 << 10) // so that most of an answer is still on the replica's side
-	slow := &lateReader{Conn: c, goOn: make(chan struct{})}
+	c.(*net.TCPConn).SetReadBuffer(16 << 10) // keeps most of a response on the replica's side
+	slow := &pausedReader{Conn: c, resume: make(chan struct{})}
 	over := tls.Client(slow, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}})
 	if err := over.Handshake(); err != nil {
 		t.Fatal(err)
@@ -188,23 +189,23 @@ func slowH2(t *testing.T, addr string) (*h2test.Client, *lateReader) {
 	return p, slow
 }
 
-// lateReader reads nothing from when it waits until goOn is closed.
-type lateReader struct {
+// A pausedReader blocks reads, once waits is set, until resume is closed.
+type pausedReader struct {
 	net.Conn
-	waits atomic.Bool
-	goOn  chan struct{}
+	waits  atomic.Bool
+	resume chan struct{}
 }
 
-func (r *lateReader) Read(b []byte) (int, error) {
+func (r *pausedReader) Read(b []byte) (int, error) {
 	if r.waits.Load() {
-		<-r.goOn
+		<-r.resume
 	}
 	return r.Conn.Read(b)
 }
 
-// An answer that takes longer than the stop is cut off, and the client can see that it is not
-// complete.
-func TestStopCutsOff(t *testing.T) {
+// A response that outlasts the shutdown deadline is aborted, and the client can tell that it is
+// incomplete.
+func TestShutdownDeadlineAbortsResponses(t *testing.T) {
 	t.Parallel()
 	b := startBusy(t)
 	defer close(b.more)
@@ -213,7 +214,7 @@ func TestStopCutsOff(t *testing.T) {
 	if err := b.Drain(ctx); err == nil || !strings.Contains(err.Error(), "4 requests in flight") {
 		t.Errorf("Drain: %v", err)
 	}
-	eventually(t, "nothing is left", func() bool { s := b.Stats(); return s.InFlight == 0 && s.ClientConnections == 0 })
+	testenv.Eventually(t, "nothing is left", func() bool { s := b.Stats(); return s.InFlight == 0 && s.ClientConnections == 0 })
 	b.h2.WaitClosed()
 	if b.h2.Stream(1).Complete {
 		t.Error("stream: half an answer looks whole")
@@ -231,12 +232,12 @@ func TestStopCutsOff(t *testing.T) {
 	b.stop()
 }
 
-// Certificates change under load: every handshake sees one of those that were there,
-// open connections go on, and sessions are resumed with the new one.
+// While certificates rotate under load, every handshake sees a recent certificate, open connections
+// continue, and TLS sessions are still resumed.
 func TestCertificatesChangeUnderLoad(t *testing.T) {
 	const changes = 30
 	var current atomic.Pointer[tls.Certificate]
-	var newest atomic.Int64 // number of the certificate that is there, or will be
+	var newest atomic.Int64 // the number of the certificate that is current or about to be
 	renew := func(n int64) {
 		cert := testcert.New(fmt.Sprintf("n%d.example", n)).TLS
 		newest.Store(n)
@@ -247,12 +248,12 @@ func TestCertificatesChangeUnderLoad(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := run(t, func(c *Config) {
+	r := startProxy(t, func(c *Config) {
 		c.Listeners = append(c.Listeners, Listener{Listener: l, TLS: &tls.Config{
 			GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return current.Load(), nil },
 		}})
 	})
-	r.register("w1", startWorker(t, named("w1")))
+	r.register("w1", startWorker(t, respondWithName("w1")))
 	get := func(c net.Conn, in *bufio.Reader) error {
 		if _, err := io.WriteString(c, "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"); err != nil {
 			return err
@@ -269,7 +270,7 @@ func TestCertificatesChangeUnderLoad(t *testing.T) {
 	var fresh, resumed atomic.Int64
 	var ended atomic.Bool
 	connect := func(conf *tls.Config) error {
-		least := newest.Load() - 1 // it may be about to be stored
+		least := newest.Load() - 1 // the newest may not be stored yet
 		c, err := tls.Dial("tcp", l.Addr().String(), conf)
 		if err != nil {
 			return err
@@ -319,7 +320,7 @@ func TestCertificatesChangeUnderLoad(t *testing.T) {
 	for n := range int64(changes) {
 		renew(n + 1)
 		before := fresh.Load()
-		eventually(t, "handshakes go on", func() bool { return fresh.Load() > before || t.Failed() })
+		testenv.Eventually(t, "handshakes go on", func() bool { return fresh.Load() > before || t.Failed() })
 		if err := get(kept, in); err != nil {
 			t.Fatalf("an open connection: %v", err)
 		}

@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unsafe"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
 )
 
 // An optionalField is a field that access_log.fields can add to each line.
@@ -54,6 +55,6 @@ func (n *formatter) basicAuthUser(r *Record) string {
 		return ""
 	}
 	n.login = login
-	name, _, _ := strings.Cut(unsafe.String(unsafe.SliceData(login), len(login))[size:], ":")
+	name, _, _ := strings.Cut(bytesconv.UnsafeString(login)[size:], ":")
 	return name
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// A client that is slow, but steady, is not late: neither by timeouts.body nor by
-// body_min_rate, though its body is moved by the kernel.
+// A slow but steady upload violates neither timeouts.body nor body_min_rate, even when it is
+// spliced.
 func TestSlowUpload(t *testing.T) {
 	t.Parallel()
-	r := run(t, func(c *Config) { c.Timeouts.Body = 500 * time.Millisecond })
-	r.register("w1", startWorker(t, named("w1")))
+	r := startProxy(t, func(c *Config) { c.Timeouts.Body = 500 * time.Millisecond })
+	r.register("w1", startWorker(t, respondWithName("w1")))
 	const size, piece = 100 << 10, 2 << 10
 	c := dial(t, r.addr)
 	c.send(fmt.Sprintf("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n", size))
@@ -28,7 +28,7 @@ func TestSlowUpload(t *testing.T) {
 	c.read("POST").want(t, 200, "w1")
 }
 
-// A client whose body drips is late in the end, though there is never a long pause.
+// An upload below the minimum rate eventually times out, although it never pauses for long.
 func TestDrippingUpload(t *testing.T) {
 	t.Parallel()
 	for _, protocol := range []string{"http", "ajp"} {
@@ -37,12 +37,12 @@ func TestDrippingUpload(t *testing.T) {
 		} {
 			t.Run(protocol+" "+name, func(t *testing.T) {
 				t.Parallel()
-				r := run(t, func(c *Config) { c.BodyMinRate = 1000 })
+				r := startProxy(t, func(c *Config) { c.BodyMinRate = 1000 })
 				if protocol == "http" {
-					r.register("w1", startWorker(t, named("w1")))
+					r.register("w1", startWorker(t, respondWithName("w1")))
 				} else {
 					r.register("w1", startAJP(t, func(c *ajpConn, q *ajptest.Request) bool {
-						_, ok := c.body(q)
+						_, ok := c.readBody(q)
 						return ok
 					}).worker, isAJP)
 				}
@@ -70,12 +70,12 @@ func TestDrippingUpload(t *testing.T) {
 	}
 }
 
-// A tunnel in which one direction streams does not idle.
+// A tunnel with traffic in only one direction is not idle.
 func TestTunnelStreams(t *testing.T) {
 	t.Parallel()
 	const idle = 300 * time.Millisecond
-	r := run(t, func(c *Config) { c.Upstream.Upgrade = Upgrade{Protocols: []string{"websocket"}, IdleTimeout: idle} })
-	r.register("w1", startWorker(t, func(c net.Conn, _ *received) bool {
+	r := startProxy(t, func(c *Config) { c.Upstream.Upgrade = Upgrade{Protocols: []string{"websocket"}, IdleTimeout: idle} })
+	r.register("w1", startWorker(t, func(c net.Conn, _ *receivedRequest) bool {
 		io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
 		b := make([]byte, 64<<10)
 		for end := time.Now().Add(3 * idle); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
@@ -94,10 +94,10 @@ func TestTunnelStreams(t *testing.T) {
 	}
 }
 
-// A request whose answer has begun, even if only with a 1xx, is not sent to another worker.
-func TestNoRetryBehindHints(t *testing.T) {
-	r := run(t, nil)
-	bad := func(c net.Conn, _ *received) bool {
+// A request is not retried once its response has started, even with only a 1xx.
+func TestNoRetryAfterEarlyHints(t *testing.T) {
+	r := startProxy(t, nil)
+	bad := func(c net.Conn, _ *receivedRequest) bool {
 		io.WriteString(c, "HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n")
 		return false
 	}
@@ -112,9 +112,9 @@ func TestNoRetryBehindHints(t *testing.T) {
 	}
 }
 
-// A worker that accepts connections and closes them is not dialled again and again.
+// A worker that closes every new connection is dialled only a few times.
 func TestDialsAreBounded(t *testing.T) {
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -143,12 +143,12 @@ func TestDialsAreBounded(t *testing.T) {
 	}
 }
 
-// max_request_time ends an answer that flows, too.
+// max_request_time also aborts a response that is still making progress.
 func TestLimitWhileBytesFlow(t *testing.T) {
 	const limit = 300 * time.Millisecond
 	for _, framing := range []string{"Transfer-Encoding: chunked\r\n", "Content-Length: 99999999999\r\n"} {
-		r := run(t, func(c *Config) { c.Upstream.MaxRequestTime = limit })
-		r.register("w1", startWorker(t, func(c net.Conn, _ *received) bool {
+		r := startProxy(t, func(c *Config) { c.Upstream.MaxRequestTime = limit })
+		r.register("w1", startWorker(t, func(c net.Conn, _ *receivedRequest) bool {
 			io.WriteString(c, "HTTP/1.1 200 OK\r\n"+framing+"\r\n")
 			b := fmt.Appendf(nil, "%x\r\n%s\r\n", 64<<10, strings.Repeat("x", 64<<10))
 			for {
@@ -167,9 +167,9 @@ func TestLimitWhileBytesFlow(t *testing.T) {
 	}
 }
 
-// A client that has closed its sending side still gets an answer that comes at once.
-func TestHalfClosedClientIsAnswered(t *testing.T) {
-	r := run(t, nil)
+// A client that has half-closed its connection still receives an immediate response.
+func TestHalfClosedClientGetsResponse(t *testing.T) {
+	r := startProxy(t, nil)
 	r.register("w1", closedPort(t))
 	c := dial(t, r.addr)
 	c.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")

@@ -7,29 +7,30 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// Of a worker that falls silent with many connections idle, two are waited for, not all.
-func TestAJPManyLate(t *testing.T) {
+// If a worker with many idle connections becomes unresponsive, a request tries only two of them.
+func TestAJPPingTimeoutTriesTwoConnections(t *testing.T) {
 	t.Parallel()
 	const many = 8
-	r := run(t, nil) // each connection is asked
+	r := startProxy(t, nil) // by default, every connection is checked with CPING
 	var together sync.WaitGroup
 	together.Add(many)
 	w := startAJP(t, func(c *ajpConn, _ *ajptest.Request) bool {
 		together.Done()
 		together.Wait()
-		return c.say(ajptest.Head(200, "Content-Length", "0"), ajptest.End)
+		return c.writePackets(ajptest.Head(200, "Content-Length", "0"), ajptest.End)
 	})
 	var silent atomic.Bool
 	var asked atomic.Int64
-	w.pongs(func(c *ajpConn) bool {
+	w.setPingHandler(func(c *ajpConn) bool {
 		if silent.Load() {
 			asked.Add(1)
 			return true
 		}
-		return c.say(ajptest.Pong)
+		return c.writePackets(ajptest.Pong)
 	})
 	r.register("w1", w.worker, isAJP, func(n *fsm.NodeConfig) { n.Ping = 1000 })
 	var clients sync.WaitGroup
@@ -37,7 +38,7 @@ func TestAJPManyLate(t *testing.T) {
 		clients.Go(func() { r.get("/").want(t, 200, "") })
 	}
 	clients.Wait()
-	eventually(t, "all connections idle", func() bool { return r.upstream(r.targetOf("w1")).pool.Stats().Idle == many })
+	testenv.Eventually(t, "all connections idle", func() bool { return r.upstream(r.targetOf("w1")).pool.Stats().Idle == many })
 	silent.Store(true)
 	began := time.Now()
 	r.get("/").want(t, 503, msgNoWorker)
@@ -49,19 +50,20 @@ func TestAJPManyLate(t *testing.T) {
 	}
 }
 
-// A worker that dies after the whole body, but before it says so, has answered. The client's connection lives on.
+// If a worker dies after the whole body but before END_RESPONSE, the response is complete and the
+// client connection stays open.
 func TestAJPWithoutLastPacket(t *testing.T) {
-	r := run(t, nil)
+	r := startProxy(t, nil)
 	answered := make(chan struct{})
 	w := startAJP(t, func(c *ajpConn, _ *ajptest.Request) bool {
-		c.say(ajptest.Head(200, "Content-Length", "2"), ajptest.Body("ok"))
+		c.writePackets(ajptest.Head(200, "Content-Length", "2"), ajptest.Body("ok"))
 		<-answered
 		return false
 	})
 	r.register("w1", w.worker, isAJP)
 	c := dial(t, r.addr)
 	for range 3 {
-		if text := c.says(""); text != "ok" {
+		if text := c.getEach(""); text != "ok" {
 			t.Errorf("answer %q", text)
 		}
 		answered <- struct{}{}

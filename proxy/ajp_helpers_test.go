@@ -13,27 +13,27 @@ import (
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// ajpWorker is a worker that speaks AJP as a test tells it.
+// An ajpWorker is a scriptable AJP worker.
 type ajpWorker struct {
 	*worker
-	strict bool // what it gets must be well-formed
+	strict bool // fail the test on a malformed request
 
-	mu     sync.Mutex
-	answer func(c *ajpConn, q *ajptest.Request) bool // false closes the connection
-	ping   func(c *ajpConn) bool                     // nil: CPONG
-	asked  []*ajptest.Request
-	pings  int
+	mu      sync.Mutex
+	handler func(c *ajpConn, q *ajptest.Request) bool // returns false to close the connection
+	ping    func(c *ajpConn) bool                     // handles CPING; if nil, the worker replies with CPONG
+	asked   []*ajptest.Request
+	pings   int
 }
 
-// ajpConn is a connection of it.
+// An ajpConn is a connection to an ajpWorker.
 type ajpConn struct {
 	net.Conn
 	r   *bufio.Reader
-	nth int // request on this connection, from 1
+	nth int // the number of the current request on this connection, from 1
 }
 
-// say writes packets.
-func (c *ajpConn) say(packets ...string) bool {
+// writePackets writes packets and reports whether it succeeded.
+func (c *ajpConn) writePackets(packets ...string) bool {
 	for _, p := range packets {
 		if _, err := io.WriteString(c, p); err != nil {
 			return false
@@ -42,17 +42,17 @@ func (c *ajpConn) say(packets ...string) bool {
 	return true
 }
 
-// ask asks for body and returns what comes; ok is false where nothing does.
-func (c *ajpConn) ask(n int) (data string, ok bool) {
-	if !c.say(ajptest.Ask(n)) {
+// requestBodyChunk sends GET_BODY_CHUNK and returns the data received. ok is false on an error.
+func (c *ajpConn) requestBodyChunk(n int) (data string, ok bool) {
+	if !c.writePackets(ajptest.Ask(n)) {
 		return "", false
 	}
 	b, err := ajptest.ReadBody(c.r)
 	return string(b), err == nil
 }
 
-// body reads a body as Tomcat does for an application that reads to the end.
-func (c *ajpConn) body(q *ajptest.Request) (all string, ok bool) {
+// readBody reads the request body as Tomcat does for an application that reads to the end.
+func (c *ajpConn) readBody(q *ajptest.Request) (all string, ok bool) {
 	if n := q.Header("Content-Length"); n != "" && n != "0" {
 		b, err := ajptest.ReadBody(c.r)
 		if err != nil || len(b) == 0 {
@@ -61,7 +61,7 @@ func (c *ajpConn) body(q *ajptest.Request) (all string, ok bool) {
 		all = string(b)
 	}
 	for {
-		b, ok := c.ask(8186)
+		b, ok := c.requestBodyChunk(8186)
 		if !ok || b == "" {
 			return all, ok
 		}
@@ -69,8 +69,8 @@ func (c *ajpConn) body(q *ajptest.Request) (all string, ok bool) {
 	}
 }
 
-func ajpSay(packets ...string) func(*ajpConn, *ajptest.Request) bool {
-	return func(c *ajpConn, _ *ajptest.Request) bool { return c.say(packets...) }
+func ajpRespondWith(packets ...string) func(*ajpConn, *ajptest.Request) bool {
+	return func(c *ajpConn, _ *ajptest.Request) bool { return c.writePackets(packets...) }
 }
 
 func startAJP(t testing.TB, answer func(*ajpConn, *ajptest.Request) bool) *ajpWorker {
@@ -79,7 +79,7 @@ func startAJP(t testing.TB, answer func(*ajpConn, *ajptest.Request) bool) *ajpWo
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &ajpWorker{worker: &worker{}, answer: answer}
+	w := &ajpWorker{worker: &worker{}, handler: answer}
 	w.serving = func(c net.Conn) { w.serve(&ajpConn{Conn: c, r: bufio.NewReader(c)}) }
 	w.start(t, l)
 	return w
@@ -93,7 +93,7 @@ func (w *ajpWorker) serve(c *ajpConn) {
 			w.pings++
 			ping := w.ping
 			w.mu.Unlock()
-			if ping != nil && !ping(c) || ping == nil && !c.say(ajptest.Pong) {
+			if ping != nil && !ping(c) || ping == nil && !c.writePackets(ajptest.Pong) {
 				return
 			}
 			continue
@@ -108,7 +108,7 @@ func (w *ajpWorker) serve(c *ajpConn) {
 		c.nth++
 		w.mu.Lock()
 		w.asked = append(w.asked, q)
-		answer := w.answer
+		answer := w.handler
 		w.mu.Unlock()
 		if !answer(c, q) {
 			return
@@ -116,22 +116,22 @@ func (w *ajpWorker) serve(c *ajpConn) {
 	}
 }
 
-// does sets how it answers from now on.
-func (w *ajpWorker) does(answer func(*ajpConn, *ajptest.Request) bool) {
+// setHandler replaces the request handler.
+func (w *ajpWorker) setHandler(answer func(*ajpConn, *ajptest.Request) bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.answer = answer
+	w.handler = answer
 }
 
-// pongs sets how it answers CPING.
-func (w *ajpWorker) pongs(ping func(*ajpConn) bool) {
+// setPingHandler replaces the CPING handler.
+func (w *ajpWorker) setPingHandler(ping func(*ajpConn) bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ping = ping
 }
 
-// pinged is how often it was.
-func (w *ajpWorker) pinged() int {
+// pingCount returns the number of CPINGs received.
+func (w *ajpWorker) pingCount() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.pings

@@ -11,7 +11,8 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// dialH2 speaks HTTP/2 by prior knowledge, or over TLS if conf is not nil.
+// dialH2 opens an HTTP/2 connection, over TLS if conf is not nil and with prior knowledge
+// otherwise.
 func dialH2(t testing.TB, addr string, conf *tls.Config, settings ...http2.Setting) *h2test.Client {
 	t.Helper()
 	c, err := net.DialTimeout("tcp", addr, patience)
@@ -27,8 +28,8 @@ func dialH2(t testing.TB, addr string, conf *tls.Config, settings ...http2.Setti
 	return h2test.Start(t, c, settings...)
 }
 
-// hasEnded says whether the peer of a connection that nobody reads has closed it.
-func hasEnded(c *net.TCPConn) bool {
+// peerClosed reports, without reading, whether the peer has closed c.
+func peerClosed(c *net.TCPConn) bool {
 	w, err := wire.New(c)
 	return err != nil || w.Gone()
 }

@@ -10,39 +10,40 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/h2test"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"golang.org/x/net/http2"
 )
 
-// gated is a connection that is not read before it is opened.
-type gated struct {
+// A gatedConn blocks reads until open is closed.
+type gatedConn struct {
 	net.Conn
 	open chan bool
 }
 
-func (g gated) Read(b []byte) (int, error) {
+func (g gatedConn) Read(b []byte) (int, error) {
 	<-g.open
 	return g.Conn.Read(b)
 }
 
-// A replica that stops waits until a client of HTTP/2 has read its last answer. The frames that the client sends
-// meanwhile do not reset the connection.
+// A graceful shutdown waits until an HTTP/2 client has read its last response. Frames that the
+// client sends meanwhile do not cause a reset.
 func TestHTTP2DrainSlowReader(t *testing.T) {
 	t.Parallel()
-	r := runPatient(t, patience, func(c *Config) { c.Listeners[0].Protocols = []string{"h2"} })
-	body := bytes.Repeat([]byte("0123456789abcdef"), 50_000) // fits the buffers of the kernel
-	r.register("w1", startWorker(t, say(fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(body), body))))
+	r := startProxyWithLinger(t, patience, func(c *Config) { c.Listeners[0].Protocols = []string{"h2"} })
+	body := bytes.Repeat([]byte("0123456789abcdef"), 50_000) // fits the kernel's socket buffers
+	r.register("w1", startWorker(t, respondWith(fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(body), body))))
 	conn, err := net.Dial("tcp", r.addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	conn.SetDeadline(time.Now().Add(patience))
-	g := gated{conn, make(chan bool)}
+	g := gatedConn{conn, make(chan bool)}
 	p := h2test.Start(t, g, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 30})
 	p.WriteMu.Lock()
 	p.WriteWindowUpdate(0, 1<<30)
 	p.WriteMu.Unlock()
 	p.Request(1, true, "GET", "/")
-	eventually(t, "the answer is sent", func() bool { return r.Stats().Requests == 1 && r.Stats().InFlight == 0 })
+	testenv.Eventually(t, "the answer is sent", func() bool { return r.Stats().Requests == 1 && r.Stats().InFlight == 0 })
 	stopped := make(chan bool)
 	go func() {
 		defer close(stopped)
@@ -62,14 +63,14 @@ func TestHTTP2DrainSlowReader(t *testing.T) {
 	}
 	p.WaitClosed()
 	p.Close()
-	wait(t, stopped, "the end")
+	waitForSignal(t, stopped, "the end")
 }
 
-// A client that never answers a ping does not hold up the next process.
-func TestHTTP2DrainMute(t *testing.T) {
+// A client that never acknowledges a PING does not delay the handover to the next process.
+func TestHTTP2DrainWithoutPingAck(t *testing.T) {
 	t.Parallel()
-	r := runH2(t, func(c *Config) { keep(t, c) })
-	r.register("w1", startWorker(t, named("w1")))
+	r := runH2(t, func(c *Config) { keepSocket(t, c) })
+	r.register("w1", startWorker(t, respondWithName("w1")))
 	p := dialH2(t, r.addr, nil)
 	p.Mu.Lock()
 	p.IgnorePings = true
@@ -85,29 +86,29 @@ func TestHTTP2DrainMute(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	wait(t, drained, "the end")
+	waitForSignal(t, drained, "the end")
 	if away, err := p.WaitClosed(); away == nil || away.LastStreamID != 1 || away.ErrCode != http2.ErrCodeNo || err != io.EOF {
 		t.Errorf("%v %v", away, err)
 	}
 }
 
-// The worker gets what there is of an upload, however long its frames take.
+// The data of an incomplete DATA frame is forwarded, however slowly the frame arrives.
 func TestHTTP2SlowFrame(t *testing.T) {
 	t.Parallel()
 	r := runH2(t, nil)
 	w := startWorker(t, nil)
 	first := make(chan bool, 1)
 	w.early = true
-	w.answer = func(c net.Conn, q *received) bool {
+	w.handler = func(c net.Conn, q *receivedRequest) bool {
 		if _, err := q.r.ReadByte(); err == nil {
 			first <- true
 		}
-		return named("w1")(c, q)
+		return respondWithName("w1")(c, q)
 	}
 	r.register("w1", w)
 	p := dialH2(t, r.addr, nil)
 	p.Request(1, false, "POST", "/")
-	p.Write([]byte{0, 0x40, 0, 0, 0, 0, 0, 0, 1}) // DATA with 16 KB
+	p.Write([]byte{0, 0x40, 0, 0, 0, 0, 0, 0, 1}) // the header of a 16 KB DATA frame
 	for began := time.Now(); len(first) == 0; time.Sleep(20 * time.Millisecond) {
 		if time.Since(began) > patience {
 			t.Fatal("the worker gets nothing")
@@ -118,15 +119,16 @@ func TestHTTP2SlowFrame(t *testing.T) {
 	}
 }
 
-// Whoever begins a connection or a head has to end it in traffic.timeouts.header, also if other requests are open.
-func TestHTTP2SlowHead(t *testing.T) {
+// The preface and every header block must be completed within traffic.timeouts.header, even while
+// other requests are open.
+func TestHTTP2SlowHeadersTimeOut(t *testing.T) {
 	t.Parallel()
 	r := runH2(t, func(c *Config) {
 		c.Timeouts.Header = 200 * time.Millisecond
 		c.Listeners[0].Protocols = []string{"h2"}
 	})
-	r.register("w1", startWorker(t, func(_ net.Conn, q *received) bool {
-		q.r.ReadByte() // silent
+	r.register("w1", startWorker(t, func(_ net.Conn, q *receivedRequest) bool {
+		q.r.ReadByte() // never respond
 		return false
 	}))
 	p := dialH2(t, r.addr, nil)

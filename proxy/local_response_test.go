@@ -9,13 +9,14 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// raise makes the state that of a cluster in which all replicas have this version.
-func (r *rig) raise() { r.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion}) }
+// raiseSchema upgrades the cluster state to the current schema version.
+func (r *rig) raiseSchema() { r.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion}) }
 
-// ask sends a request, and returns the answer with its body.
-func (r *rig) ask(client *http.Client, method, path, accept string) (*http.Response, string) {
+// request sends a request and returns the response and its body.
+func (r *rig) request(client *http.Client, method, path, accept string) (*http.Response, string) {
 	r.t.Helper()
 	q, err := http.NewRequest(method, "http://"+r.addr+path, nil)
 	if err != nil {
@@ -36,14 +37,14 @@ func (r *rig) ask(client *http.Client, method, path, accept string) (*http.Respo
 	return a, string(body)
 }
 
-// What quorate answers itself has the form that the client wants: the operator's page, or JSON. What a worker
-// answers is never replaced.
-func TestFormsOfOwnAnswers(t *testing.T) {
+// A local error response uses the format that the client accepts: the operator's page or JSON. A
+// worker's response is never replaced.
+func TestLocalResponsesAreNegotiated(t *testing.T) {
 	const html, text, program = "text/html; charset=utf-8", "text/plain; charset=utf-8", "application/json"
 	eachProtocol(t, func(t *testing.T, client *http.Client) {
 		r := runH2(t, nil)
-		r.raise()
-		r.register("w1", startWorker(t, func(c net.Conn, q *received) bool {
+		r.raiseSchema()
+		r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 			body := "busy"
 			if strings.HasPrefix(q.line, "HEAD ") {
 				body = ""
@@ -71,30 +72,31 @@ func TestFormsOfOwnAnswers(t *testing.T) {
 			{"/busy", "application/json", 503, "", "busy", ""},
 			{"/a%00b", "", 400, text, "400 Bad Request\n\nThe request is malformed.\nRequest 0", ""},
 		} {
-			a, body := r.ask(client, "GET", c.path, c.accept)
+			a, body := r.request(client, "GET", c.path, c.accept)
 			if a.StatusCode != c.status || a.Header.Get("Content-Type") != c.kind || !strings.HasPrefix(body, c.begins) || a.Header.Get("Retry-After") != c.retry {
 				t.Errorf("%s for %q: %s %v %q", c.path, c.accept, a.Status, a.Header, body)
 			}
 			if c.kind == program && !json.Valid([]byte(body)) {
 				t.Errorf("no JSON: %q", body)
 			}
-			if head, none := r.ask(client, "HEAD", c.path, c.accept); head.StatusCode != c.status || head.ContentLength != int64(len(body)) || none != "" {
+			if head, none := r.request(client, "HEAD", c.path, c.accept); head.StatusCode != c.status || head.ContentLength != int64(len(body)) || none != "" {
 				t.Errorf("HEAD %s: %s, %d bytes, %q; GET has %d", c.path, head.Status, head.ContentLength, none, len(body))
 			}
 		}
 	})
 }
 
-// Users of an application that all workers hold get the operator's page, also when no worker has it any more.
-func TestPageOfMaintenance(t *testing.T) {
+// An application that is on hold on all workers serves the maintenance page, even if no worker has
+// it deployed any more.
+func TestMaintenancePageIsServed(t *testing.T) {
 	eachProtocol(t, func(t *testing.T, client *http.Client) {
 		r := runH2(t, nil)
-		r.raise()
-		r.register("w1", startWorker(t, named("w1")))
+		r.raiseSchema()
+		r.register("w1", startWorker(t, respondWithName("w1")))
 		hold := fsm.Command{Op: fsm.OpHold, Context: "/", By: "ops", Page: "<h1>Back at 10</h1>"}
 		expect := func(status int, body, retry string) {
 			t.Helper()
-			if a, got := r.ask(client, "GET", "/a", ""); a.StatusCode != status || got != body || a.Header.Get("Retry-After") != retry {
+			if a, got := r.request(client, "GET", "/a", ""); a.StatusCode != status || got != body || a.Header.Get("Retry-After") != retry {
 				t.Errorf("%s %v %q, want %d %q", a.Status, a.Header, got, status, body)
 			}
 		}
@@ -102,9 +104,9 @@ func TestPageOfMaintenance(t *testing.T) {
 		expect(503, hold.Page, "60")
 		r.apply(fsm.Command{Op: fsm.OpRemove, Route: "w1", Whole: true})
 		expect(503, hold.Page, "60")
-		r.register("w2", startWorker(t, named("w2")))
+		r.register("w2", startWorker(t, respondWithName("w2")))
 		expect(503, hold.Page, "60")
-		if a, got := r.ask(client, "GET", "/a", "application/json"); a.StatusCode != 503 || !strings.Contains(got, msgOnHold) {
+		if a, got := r.request(client, "GET", "/a", "application/json"); a.StatusCode != 503 || !strings.Contains(got, msgOnHold) {
 			t.Errorf("%s %q", a.Status, got)
 		}
 		r.apply(fsm.Command{Op: fsm.OpRelease, Context: "/"})
@@ -112,12 +114,12 @@ func TestPageOfMaintenance(t *testing.T) {
 	})
 }
 
-// Whoever has the id of a refused request finds the reason in the access log.
-func TestAccessLogSaysWhyRefused(t *testing.T) {
+// The access log gives the reason for a refusal under the request's ID.
+func TestAccessLogRecordsRefusalReason(t *testing.T) {
 	access, lines := startAccessLog(t)
-	r := run(t, func(c *Config) { c.AccessLog = access })
-	r.register("w1", startWorker(t, named("w1")))
-	r.rule(
+	r := startProxy(t, func(c *Config) { c.AccessLog = access })
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	r.setRules(
 		fsm.Rule{PathPrefix: "/office", AllowClients: []string{"10.0.0.0/8"}},
 		fsm.Rule{PathPrefix: "/secret", ClientCertificate: "required"},
 		fsm.Rule{PathPrefix: "/gone", Action: "reject", Status: 410},
@@ -136,7 +138,7 @@ func TestAccessLogSaysWhyRefused(t *testing.T) {
 	for path := range want {
 		r.get(path)
 	}
-	eventually(t, "the access log is written", func() bool { return strings.Count(lines.String(), "\n") == len(want) })
+	testenv.Eventually(t, "the access log is written", func() bool { return strings.Count(lines.String(), "\n") == len(want) })
 	for line := range strings.Lines(lines.String()) {
 		var got struct{ Path, Error string }
 		if err := json.Unmarshal([]byte(line), &got); err != nil || got.Error != want[got.Path] {

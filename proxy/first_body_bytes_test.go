@@ -10,13 +10,13 @@ import (
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// A worker dies after the head of its answer. The client has not got that yet, so another worker
-// answers, unless the request may not be sent twice.
-func TestWorkerDiesAfterTheHead(t *testing.T) {
+// A worker dies after sending its response headers. The client has not received them yet, so the
+// request is retried if that is safe.
+func TestWorkerDiesAfterHeaders(t *testing.T) {
 	http := func(framing string) func(t *testing.T, r *rig) {
 		return func(t *testing.T, r *rig) {
-			r.register("w1", startWorker(t, func(c net.Conn, q *received) bool {
-				say("HTTP/1.1 200 OK\r\n"+framing+"\r\n\r\n")(c, q)
+			r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+				respondWith("HTTP/1.1 200 OK\r\n"+framing+"\r\n\r\n")(c, q)
 				return false
 			}))
 		}
@@ -26,15 +26,15 @@ func TestWorkerDiesAfterTheHead(t *testing.T) {
 		"chunks": http("Transfer-Encoding: chunked"),
 		"ajp": func(t *testing.T, r *rig) {
 			r.register("w1", startAJP(t, func(c *ajpConn, _ *ajptest.Request) bool {
-				c.say(ajptest.Head(200, "Content-Length", "2"))
+				c.writePackets(ajptest.Head(200, "Content-Length", "2"))
 				return false
 			}).worker, isAJP)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := run(t, nil)
+			r := startProxy(t, nil)
 			dies(t, r)
-			r.register("w2", startWorker(t, named("w2")))
+			r.register("w2", startWorker(t, respondWithName("w2")))
 			const session = "Cookie: JSESSIONID=x.w1"
 			r.get("/", session).want(t, 200, "w2")
 			r.do("POST / HTTP/1.1\r\nHost: localhost\r\n"+session+"\r\nContent-Length: 2\r\n\r\nhi").want(t, 502, "")
@@ -42,9 +42,10 @@ func TestWorkerDiesAfterTheHead(t *testing.T) {
 	}
 }
 
-// A worker refuses an upload: it sends a head, and closes the connection. The client gets that head.
-func TestUploadRefusedByTheHead(t *testing.T) {
-	r := run(t, nil)
+// A worker rejects an upload by sending only headers and closing the connection. The client
+// receives those headers.
+func TestUploadRejectedWithHeadersOnly(t *testing.T) {
+	r := startProxy(t, nil)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -6,14 +6,15 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// What an operator drains is listed with the requests in flight and the time since the
-// last one ended, for the whole worker and for a context by itself.
-func TestDraining(t *testing.T) {
-	r := run(t, nil)
+// Draining lists a drained worker or context with its requests in flight and the time since the
+// last one completed.
+func TestDrainingListsRequestsInFlight(t *testing.T) {
+	r := startProxy(t, nil)
 	arrived, release := make(chan bool), make(chan bool)
-	w := startWorker(t, func(c net.Conn, q *received) bool {
+	w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		arrived <- true
 		<-release
 		_, err := c.Write([]byte("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"))
@@ -23,7 +24,7 @@ func TestDraining(t *testing.T) {
 	if got := r.Draining(); len(got) != 0 {
 		t.Fatalf("nothing is drained, yet there is %v", got)
 	}
-	answered := make(chan *reply)
+	answered := make(chan *clientResponse)
 	go func() { answered <- r.get("/") }()
 	<-arrived
 	r.apply(fsm.Command{Op: fsm.OpDrain, Route: "w1"}, fsm.Command{Op: fsm.OpHold, Route: "w1", Context: "/"})
@@ -35,10 +36,10 @@ func TestDraining(t *testing.T) {
 	before := time.Now()
 	release <- true
 	<-answered
-	eventually(t, "the request to end", func() bool { return r.Draining()[0].Requests == 0 })
+	testenv.Eventually(t, "the request to end", func() bool { return r.Draining()[0].Requests == 0 })
 	got, since := r.Draining()[0], time.Since(before)
 	if got.Idle > since {
 		t.Errorf("idle for %s, but its last request ended less than %s ago", got.Idle, since)
 	}
-	eventually(t, "the time to pass", func() bool { return r.Draining()[0].Idle > got.Idle+10*time.Millisecond })
+	testenv.Eventually(t, "the time to pass", func() bool { return r.Draining()[0].Idle > got.Idle+10*time.Millisecond })
 }

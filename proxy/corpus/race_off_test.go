@@ -1,5 +1,0 @@
-//go:build !race
-
-package corpus
-
-const slowdown = 1
