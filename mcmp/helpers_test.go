@@ -270,14 +270,3 @@ func (l *logs) count(text string) int {
 	defer l.mu.Unlock()
 	return bytes.Count(l.b.Bytes(), []byte(text))
 }
-
-// eventually waits for a condition.
-func eventually(t testing.TB, what string, cond func() bool) {
-	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !cond(); {
-		if time.Now().After(end) {
-			t.Fatalf("still not: %s", what)
-		}
-		time.Sleep(2 * time.Millisecond)
-	}
-}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestConnectionPersistsUntilCloseOrFramingError(t *testing.T) {
@@ -296,7 +298,7 @@ func TestTooManyConnections(t *testing.T) {
 		t.Error("the third of two connections is served")
 	}
 	b.Close()
-	eventually(t, "a place is free again", func() bool {
+	testenv.Eventually(t, "a place is free again", func() bool {
 		d := r.dial(t)
 		defer d.Close()
 		io.WriteString(d, "VERSION / HTTP/1.1\r\nHost: h\r\n\r\n")

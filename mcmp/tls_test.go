@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestClientCertificatesAndNamesAreChecked(t *testing.T) {
@@ -69,7 +70,7 @@ func TestTLSPlain(t *testing.T) {
 	if _, err := readTestReply(c.r, "INFO"); err == nil {
 		t.Error("answered in clear")
 	}
-	eventually(t, "the failed handshake is logged", func() bool { return r.logs.count("type=handshake") == 1 })
+	testenv.Eventually(t, "the failed handshake is logged", func() bool { return r.logs.count("type=handshake") == 1 })
 }
 
 // If only one side uses TLS, the log explains which setting to change.
@@ -81,12 +82,12 @@ func TestTLSMismatch(t *testing.T) {
 	c := secure.dial(t)
 	defer c.Close()
 	c.writeRaw("CONFIG / HTTP/1.1\r\nHost: h\r\n\r\n")
-	eventually(t, "plain HTTP is explained", func() bool { return secure.logs.count("enable TLS on the worker") == 1 })
+	testenv.Eventually(t, "plain HTTP is explained", func() bool { return secure.logs.count("enable TLS on the worker") == 1 })
 
 	plain := newTestServer(t, nil)
 	if nc, err := tls.Dial("tcp", plain.addr, &tls.Config{InsecureSkipVerify: true}); err == nil {
 		nc.Close()
 		t.Error("a plain port speaks TLS")
 	}
-	eventually(t, "TLS is explained", func() bool { return plain.logs.count("set tls in mcmp.listeners") == 1 })
+	testenv.Eventually(t, "TLS is explained", func() bool { return plain.logs.count("set tls in mcmp.listeners") == 1 })
 }

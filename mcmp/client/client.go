@@ -25,6 +25,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -124,8 +125,8 @@ func New(c Config) (*Client, error) {
 	w := &Client{
 		route:            c.Node.Route,
 		load:             c.Load,
-		period:           orDefault(c.StatusPeriod, 10*time.Second),
-		stopTimeout:      orDefault(c.StopTimeout, 10*time.Second),
+		period:           cmp.Or(c.StatusPeriod, 10*time.Second),
+		stopTimeout:      cmp.Or(c.StopTimeout, 10*time.Second),
 		log:              c.Log,
 		sem:              make(chan struct{}, 1),
 		node:             c.Node,
@@ -150,7 +151,7 @@ func New(c Config) (*Client, error) {
 		}
 		w.hosts = append(w.hosts, h)
 	}
-	timeout := orDefault(c.SocketTimeout, 20*time.Second)
+	timeout := cmp.Or(c.SocketTimeout, 20*time.Second)
 	dial := c.Dial
 	if dial == nil {
 		dial = new(net.Dialer).DialContext
@@ -163,13 +164,6 @@ func New(c Config) (*Client, error) {
 		w.proxies = append(w.proxies, q)
 	}
 	return w, nil
-}
-
-func orDefault(d, otherwise time.Duration) time.Duration {
-	if d == 0 {
-		return otherwise
-	}
-	return d
 }
 
 func rootPath(path string) string {

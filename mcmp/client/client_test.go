@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // balancer is a fake load balancer on a real socket. Its handler gets each request as "STATUS /
@@ -360,7 +361,7 @@ func TestRunUntilShutdown(t *testing.T) {
 	w := newWorker(t, func(c *Config) { c.StatusPeriod = time.Hour }, b)
 	done := make(chan error, 1)
 	go func() { done <- w.Run(t.Context()) }()
-	waitFor(t, func() bool { return w.States()[0].State == OK })
+	testenv.Eventually(t, "state OK", func() bool { return w.States()[0].State == OK })
 	if err := w.Shutdown(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -382,17 +383,6 @@ func TestRunUntilShutdown(t *testing.T) {
 	}
 	if err := w.Deploy(t.Context(), "", "/x"); !errors.Is(err, ErrStopped) {
 		t.Errorf("Deploy after the end: %v", err)
-	}
-}
-
-func waitFor(t *testing.T, condition func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
-	for !condition() {
-		if time.Now().After(deadline) {
-			t.Fatal("condition not met in 10 s")
-		}
-		time.Sleep(time.Millisecond)
 	}
 }
 
@@ -450,7 +440,7 @@ func TestConcurrentUse(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var run, users sync.WaitGroup
 	run.Go(func() { w.Run(ctx) })
-	waitFor(t, func() bool { return w.States()[0].State == OK })
+	testenv.Eventually(t, "state OK", func() bool { return w.States()[0].State == OK })
 	for i := range 8 {
 		users.Go(func() {
 			kept, gone := fmt.Sprintf("/kept%d", i), fmt.Sprintf("/gone%d", i)

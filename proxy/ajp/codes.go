@@ -1,5 +1,7 @@
 package ajp
 
+import "github.com/quorate/quorate/internal/base/bytesconv"
+
 // Attribute codes of a FORWARD_REQUEST. Do not add others: a worker that does not know a code would
 // misread its value as further codes.
 const (
@@ -136,27 +138,10 @@ func headerCode(name string) byte {
 			code, known = 0x04, "accept-language"
 		}
 	}
-	if code == 0 || !isFold(name, known) {
+	if code == 0 || !bytesconv.EqualLower(name, known) {
 		return 0
 	}
 	return code
-}
-
-// isFold reports whether s equals t without regard to case. t is in lower case.
-func isFold[T ~string | ~[]byte](s T, t string) bool {
-	if len(s) != len(t) {
-		return false
-	}
-	for i := range len(t) {
-		c := s[i]
-		if 'A' <= c && c <= 'Z' {
-			c |= 0x20
-		}
-		if c != t[i] {
-			return false
-		}
-	}
-	return true
 }
 
 // responseHeaderNames lists the header names that SEND_HEADERS encodes as 0xA001 and up.

@@ -3,6 +3,8 @@ package ajp
 import (
 	"errors"
 	"fmt"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
 )
 
 // Protocol errors of a worker. The connection cannot be reused after any of them.
@@ -258,7 +260,7 @@ func AppendFields(to, p []byte) ([]byte, error) {
 			if !isToken(name) {
 				return to, errName
 			}
-			skip = isFold(name, "status") || isFold(name, "transfer-encoding")
+			skip = bytesconv.EqualLower(name, "status") || bytesconv.EqualLower(name, "transfer-encoding")
 			to = append(to, name...)
 		}
 		var value []byte

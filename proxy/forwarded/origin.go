@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
-	"unsafe"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
@@ -40,10 +40,9 @@ type request struct {
 	host    string // the Host header
 }
 
-func (r *request) fieldValue(f *http1.Field) string { return view(f.Value.Of(r.buffer)) }
-
-// view is b as a string. The string must not outlive b.
-func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+func (r *request) fieldValue(f *http1.Field) string {
+	return bytesconv.UnsafeString(f.Value.Of(r.buffer))
+}
 
 // Scheme returns "http" or "https".
 func (o *Origin) Scheme() string { return schemeName(o.HTTPS) }
@@ -64,7 +63,7 @@ func (o *Origin) Direct() bool {
 // Find sets o to the origin of r, which was parsed from buffer. Forwarding headers are used only if
 // the peer is trusted.
 func (o *Origin) Find(r *http1.Request, buffer []byte, peer *Peer, trusted []netip.Prefix) {
-	host := view(r.Host.Of(buffer))
+	host := bytesconv.UnsafeString(r.Host.Of(buffer))
 	*o = Origin{Address: peer.Address, Addr: peer.Addr, Port: peer.Port, HTTPS: peer.Secure, Host: host,
 		request: request{peer, trusted, r.Fields, buffer, host}}
 	if peer.Trusted {

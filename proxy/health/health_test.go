@@ -16,9 +16,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/proxy/route"
 	"go.uber.org/goleak"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -88,15 +90,6 @@ func listen(t *testing.T, serve func(net.Conn)) string {
 	}()
 	t.Cleanup(func() { l.Close(); <-ended })
 	return l.Addr().String()
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(testTimeout); !ok(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not within %s: %s", testTimeout, what)
-		}
-	}
 }
 
 func TestProbeRequestAndVerdict(t *testing.T) {
@@ -216,7 +209,7 @@ func TestSlowWorkerStaysReachable(t *testing.T) {
 	}))
 	first := make(chan error, 1)
 	go func() { first <- w.Check(t.Context()) }()
-	eventually(t, "the worker is slow", w.node.Slow)
+	testenv.Eventually(t, "the worker is slow", w.node.Slow)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
 	if err := w.Check(ctx); err != nil || w.node.Suspect() {
@@ -244,8 +237,8 @@ func TestWorkerIsProbedUntilRetired(t *testing.T) {
 		t.Error("probed before Start")
 	}
 	c.Start()
-	eventually(t, "a probe", probed)
-	eventually(t, "the worker is suspect", w.node.Suspect)
+	testenv.Eventually(t, "a probe", probed)
+	testenv.Eventually(t, "the worker is suspect", w.node.Suspect)
 	if ok, err := w.Reachable(); ok || err == nil || w.Since().IsZero() {
 		t.Errorf("reachable %t: %v, since %v", ok, err, w.Since())
 	}

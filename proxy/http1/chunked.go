@@ -1,6 +1,10 @@
 package http1
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
+)
 
 const (
 	maxChunk     = 1 << 62
@@ -242,11 +246,11 @@ func AppendTrailerNames(to []byte, fields []Field, b []byte) []byte {
 }
 
 func trailerAllowed(name []byte) bool {
-	if NameOf(name) != Other || bytes.IndexByte(name, '_') >= 0 || len(name) > 3 && isFold(name[:3], "if-") {
+	if NameOf(name) != Other || bytes.IndexByte(name, '_') >= 0 || len(name) > 3 && bytesconv.EqualLower(name[:3], "if-") {
 		return false
 	}
 	for _, never := range forbiddenTrailers {
-		if isFold(name, never) {
+		if bytesconv.EqualLower(name, never) {
 			return false
 		}
 	}

@@ -1,6 +1,10 @@
 package http1
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
+)
 
 // hasConnectionAuthScheme reports whether an Authorization or WWW-Authenticate value uses NTLM or
 // Negotiate, which authenticate the connection rather than the request (RFC 4559, section 6).
@@ -13,7 +17,7 @@ func hasConnectionAuthScheme(v []byte) bool {
 		if end := bytes.IndexAny(scheme, " \t"); end >= 0 {
 			scheme = scheme[:end]
 		}
-		if isFold(scheme, "ntlm") || isFold(scheme, "negotiate") {
+		if bytesconv.EqualLower(scheme, "ntlm") || bytesconv.EqualLower(scheme, "negotiate") {
 			return true
 		}
 	}

@@ -3,6 +3,8 @@ package http1
 import (
 	"bytes"
 	"math"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
 )
 
 // framing collects the headers that determine the length of the message body.
@@ -35,7 +37,7 @@ func (f *framing) transferEncoding(v []byte) *Error {
 		return errCoding
 	}
 	f.repeatedCoding = f.hasCoding
-	f.chunked = !f.hasCoding && isFold(v, "chunked")
+	f.chunked = !f.hasCoding && bytesconv.EqualLower(v, "chunked")
 	f.hasCoding = true
 	return nil
 }
@@ -79,7 +81,7 @@ func (f *framing) responseTransferEncoding(v []byte) *Error {
 	for len(v) > 0 {
 		var one []byte
 		one, v = cutListElement(v)
-		f.chunked = (f.chunked || !f.hasCoding) && isFold(one, "chunked")
+		f.chunked = (f.chunked || !f.hasCoding) && bytesconv.EqualLower(one, "chunked")
 		f.hasCoding = true
 	}
 	return nil
@@ -134,11 +136,11 @@ func (o *connectionOptions) parseLine(v []byte) *Error {
 		name, v = cutListElement(v)
 		switch {
 		case len(name) == 0:
-		case isFold(name, "close"):
+		case bytesconv.EqualLower(name, "close"):
 			o.close = true
-		case isFold(name, "keep-alive"):
+		case bytesconv.EqualLower(name, "keep-alive"):
 			o.keepAlive = true
-		case isFold(name, "upgrade"):
+		case bytesconv.EqualLower(name, "upgrade"):
 			o.upgrade = true
 		case o.names == maxListed:
 			return errListed
@@ -167,7 +169,7 @@ func markListed(b []byte, fields []Field, list []byte) {
 		name, list = cutListElement(list)
 		for i := range fields {
 			f := &fields[i]
-			if f.Name.Len() == len(name) && sameFold(f.Name.Of(b), name) && f.ID.isDroppable() {
+			if f.Name.Len() == len(name) && bytesconv.EqualFold(f.Name.Of(b), name) && f.ID.isDroppable() {
 				f.Listed = true
 			}
 		}

@@ -1,5 +1,7 @@
 package http1
 
+import "github.com/quorate/quorate/internal/base/bytesconv"
+
 // A Name identifies a header field that the proxy interprets.
 type Name uint8
 
@@ -63,7 +65,7 @@ func NameOf[T Text](s T) Name {
 	if len(s) == 0 {
 		return Other
 	}
-	c := lower[s[0]]
+	c := bytesconv.ToLower(s[0])
 	if c == 'x' {
 		return nameOfXHeader(s)
 	}
@@ -145,7 +147,7 @@ func NameOf[T Text](s T) Name {
 	case 19:
 		n, known = ProxyAuthorization, "proxy-authorization"
 	}
-	if n == Other || known[0] != c || !isFold(s, known) {
+	if n == Other || known[0] != c || !bytesconv.EqualLower(s, known) {
 		return Other
 	}
 	return n
@@ -154,30 +156,30 @@ func NameOf[T Text](s T) Name {
 // nameOfXHeader is NameOf for a field name that starts with x.
 func nameOfXHeader[T Text](s T) Name {
 	const prefix = "x-forwarded-"
-	if len(s) >= len(prefix) && isFold(s[:len(prefix)], prefix) {
+	if len(s) >= len(prefix) && bytesconv.EqualLower(s[:len(prefix)], prefix) {
 		s = s[len(prefix):]
 		switch {
-		case isFold(s, "for"):
+		case bytesconv.EqualLower(s, "for"):
 			return XForwardedFor
-		case isFold(s, "host"):
+		case bytesconv.EqualLower(s, "host"):
 			return XForwardedHost
-		case isFold(s, "proto"):
+		case bytesconv.EqualLower(s, "proto"):
 			return XForwardedProto
-		case isFold(s, "port"):
+		case bytesconv.EqualLower(s, "port"):
 			return XForwardedPort
-		case isFold(s, "server"):
+		case bytesconv.EqualLower(s, "server"):
 			return XForwardedServer
 		}
 		return XForwardedOther
 	}
 	switch {
-	case isFold(s, "x-real-ip"):
+	case bytesconv.EqualLower(s, "x-real-ip"):
 		return XRealIP
-	case isFold(s, "x-request-id"):
+	case bytesconv.EqualLower(s, "x-request-id"):
 		return XRequestID
-	case isFold(s, "x-rewrite-url"):
+	case bytesconv.EqualLower(s, "x-rewrite-url"):
 		return XRewriteURL
-	case isFold(s, "x-original-url"):
+	case bytesconv.EqualLower(s, "x-original-url"):
 		return XOriginalURL
 	}
 	return Other

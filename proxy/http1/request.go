@@ -1,6 +1,10 @@
 package http1
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
+)
 
 // A Request is a parsed request line and header section. Its spans refer to the buffer passed to
 // Parse. The zero value is ready to use.
@@ -249,9 +253,9 @@ func (r *Request) checkTargetForm(b []byte) *Error {
 	}
 	authority := 0
 	switch {
-	case len(t) > 7 && isFold(t[:7], "http://"):
+	case len(t) > 7 && bytesconv.EqualLower(t[:7], "http://"):
 		authority = 7
-	case len(t) > 8 && isFold(t[:8], "https://"):
+	case len(t) > 8 && bytesconv.EqualLower(t[:8], "https://"):
 		authority = 8
 	default:
 		return errForm
@@ -287,7 +291,7 @@ func (r *Request) interpretField(f *Field, b []byte) *Error {
 	case Connection:
 		return r.options.parseLine(v)
 	case Expect:
-		if !isFold(v, "100-continue") {
+		if !bytesconv.EqualLower(v, "100-continue") {
 			return errExpect
 		}
 		r.Expect = r.Minor > 0
@@ -295,7 +299,7 @@ func (r *Request) interpretField(f *Field, b []byte) *Error {
 		for len(v) > 0 {
 			var coding []byte
 			coding, v = cutListElement(v)
-			r.TrailersOK = r.TrailersOK || isFold(coding, "trailers")
+			r.TrailersOK = r.TrailersOK || bytesconv.EqualLower(coding, "trailers")
 		}
 	case Authorization:
 		r.Login = r.Login || hasConnectionAuthScheme(v)
@@ -336,7 +340,7 @@ func (r *Request) finishHeaders(b []byte) *Error {
 // SameHost reports whether two authorities are equal after normalization (RFC 9110, section 4.2.3): case is ignored,
 // and the default port of the scheme can be omitted.
 func SameHost[T Text](a, b T, https bool) bool {
-	return sameFold(withoutDefaultPort(a, https), withoutDefaultPort(b, https))
+	return bytesconv.EqualFold(withoutDefaultPort(a, https), withoutDefaultPort(b, https))
 }
 
 func withoutDefaultPort[T Text](host T, https bool) T {

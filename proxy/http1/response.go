@@ -1,6 +1,10 @@
 package http1
 
-import "strconv"
+import (
+	"strconv"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
+)
 
 // A Response is the parsed status line and header section of a final or interim response. Its spans
 // refer to the buffer passed to Parse. Call Reset before the first use.
@@ -181,7 +185,7 @@ func (r *Response) interpretField(f *Field, b []byte) *Error {
 	case Upgrade:
 		if !r.upgraded {
 			r.Upgrade = f.Value
-		} else if !sameFold(v, r.Upgrade.Of(b)) {
+		} else if !bytesconv.EqualFold(v, r.Upgrade.Of(b)) {
 			r.Upgrade = Span{}
 		}
 		r.upgraded = true
@@ -195,7 +199,7 @@ func (r *Response) parseKeepAlive(v []byte) {
 	for len(v) > 0 {
 		var e []byte
 		e, v = cutListElement(v)
-		if len(e) < len(name) || !isFold(e[:len(name)], name) {
+		if len(e) < len(name) || !bytesconv.EqualLower(e[:len(name)], name) {
 			continue
 		}
 		if n, ok := parseDecimal(e[len(name):]); ok {

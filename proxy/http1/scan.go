@@ -34,10 +34,7 @@ const (
 )
 
 // classes maps each byte to its character classes. It is read-only after initialization.
-var (
-	classes = buildClassTable()
-	lower   = fold()
-)
+var classes = buildClassTable()
 
 func buildClassTable() (t [256]charClass) {
 	for c := range 256 {
@@ -65,42 +62,6 @@ func buildClassTable() (t [256]charClass) {
 	t['_'] |= underscore
 	t['\\'] |= backslash
 	return t
-}
-
-func fold() (t [256]byte) {
-	for c := range 256 {
-		t[c] = byte(c)
-		if 'A' <= c && c <= 'Z' {
-			t[c] += 'a' - 'A'
-		}
-	}
-	return t
-}
-
-// isFold reports whether s equals t without regard to case. t is in lower case.
-func isFold[T Text](s T, t string) bool {
-	if len(s) != len(t) {
-		return false
-	}
-	for i := range len(t) {
-		if lower[s[i]] != t[i] {
-			return false
-		}
-	}
-	return true
-}
-
-// sameFold compares two parts of a message without regard to case.
-func sameFold[T Text](a, b T) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range len(a) {
-		if lower[a[i]] != lower[b[i]] {
-			return false
-		}
-	}
-	return true
 }
 
 // allInClass reports whether s is non-empty and all of its bytes are in class c.

@@ -1,6 +1,10 @@
 package http1
 
-import "strconv"
+import (
+	"strconv"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
+)
 
 // AppendField appends "name: value" and CRLF. The name and the value must be valid.
 func AppendField[N, V Text](b []byte, name N, value V) []byte {
@@ -55,7 +59,7 @@ func AppendHeadField(b []byte, name, value string) ([]byte, *Error) {
 	case Host, ContentLength, TransferEncoding, Connection, KeepAlive, ProxyConnection, Upgrade:
 		return b, errConnField
 	case TE:
-		if !isFold(value, "trailers") {
+		if !bytesconv.EqualLower(value, "trailers") {
 			return b, errConnField
 		}
 	}

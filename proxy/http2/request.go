@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"unsafe"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
@@ -67,10 +67,10 @@ func putHeaderBlock(h *headerBlock) {
 	}
 }
 
-func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
-
-func (h *headerBlock) has(i int) bool          { return h.single[i].to > 0 }
-func (h *headerBlock) value(i int) string      { return view(h.kept[h.single[i].from:h.single[i].to]) }
+func (h *headerBlock) has(i int) bool { return h.single[i].to > 0 }
+func (h *headerBlock) value(i int) string {
+	return bytesconv.UnsafeString(h.kept[h.single[i].from:h.single[i].to])
+}
 func (h *headerBlock) is(i int, s string) bool { return h.has(i) && h.value(i) == s }
 
 func (h *headerBlock) setSingle(i int, value []byte) (first bool) {
@@ -107,7 +107,7 @@ func (h *headerBlock) addField(name, value []byte) *http1.Error {
 		}
 		return nil
 	case http1.ContentLength:
-		n, err := strconv.ParseUint(view(value), 10, 63)
+		n, err := strconv.ParseUint(bytesconv.UnsafeString(value), 10, 63)
 		if err != nil || h.length >= 0 {
 			return errLengthDiffers
 		}
@@ -188,7 +188,7 @@ func (h *headerBlock) appendMethod(to []byte) []byte {
 // workers match names case-sensitively.
 func (h *headerBlock) appendLine(name, value []byte) (bad *http1.Error) {
 	at := len(h.fields)
-	if h.fields, bad = http1.AppendHeadField(h.fields, view(name), view(value)); bad != nil {
+	if h.fields, bad = http1.AppendHeadField(h.fields, bytesconv.UnsafeString(name), bytesconv.UnsafeString(value)); bad != nil {
 		return bad
 	}
 	canonicalizeName(h.fields[at : at+len(name)])
@@ -231,7 +231,7 @@ func (h *headerBlock) appendTo(to []byte, ends bool) ([]byte, *http1.Error) {
 		return to, bad
 	}
 	if len(h.cookie) > 0 {
-		if to, bad = http1.AppendHeadField(to, "Cookie", view(h.cookie)); bad != nil {
+		if to, bad = http1.AppendHeadField(to, "Cookie", bytesconv.UnsafeString(h.cookie)); bad != nil {
 			return to, bad
 		}
 	}

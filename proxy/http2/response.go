@@ -3,6 +3,7 @@ package http2
 import (
 	"strconv"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
@@ -45,7 +46,7 @@ func AppendField(to, name, value []byte) []byte {
 	from := len(to)
 	to = append(to, name...)
 	lowerInPlace(to[from:])
-	if i, ok := staticNameIndex[view(to[from:])]; ok {
+	if i, ok := staticNameIndex[bytesconv.UnsafeString(to[from:])]; ok {
 		first := byte(0)
 		if i == setCookie {
 			first = 0x10 // never indexed (RFC 7541, section 6.2.3)

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // For any interleaving of callers, worker and clock: a connection has one holder, there are never
@@ -62,7 +64,7 @@ func TestRandomOperationsPreserveInvariants(t *testing.T) {
 			r.Errorf("after Close: %+v", s)
 		}
 	})
-	eventually(t, "connections closed", func() bool { return w.open() == 0 })
+	testenv.Eventually(t, "connections closed", func() bool { return w.open() == 0 })
 }
 
 // holders tracks which connections are currently held.

@@ -3,6 +3,8 @@ package pool
 import (
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestDetachFreesASlot(t *testing.T) {
@@ -17,7 +19,7 @@ func TestDetachFreesASlot(t *testing.T) {
 	}
 	p.Put(first, -1) // the pool is full again, so it is closed
 	wantStats(t, p, Stats{Open: 1})
-	eventually(t, "the first connection is closed", func() bool { return w.count() == 2 && w.open() == 1 })
+	testenv.Eventually(t, "the first connection is closed", func() bool { return w.count() == 2 && w.open() == 1 })
 
 	p.Detach(second)
 	wantStats(t, p, Stats{})
@@ -62,5 +64,5 @@ func TestServerNamesShareTheQueueFairly(t *testing.T) {
 	}
 	p.Drop(held, false)
 	wantStats(t, p, Stats{})
-	eventually(t, "4 connections were made", func() bool { return w.count() == 4 })
+	testenv.Eventually(t, "4 connections were made", func() bool { return w.count() == 4 })
 }

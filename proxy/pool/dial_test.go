@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestRefusedConnectionIsDialError(t *testing.T) {
@@ -86,7 +88,7 @@ func TestCertificateNotTrusted(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	wantStats(t, p, Stats{})
-	eventually(t, "connection closed", func() bool { return w.open() == 0 })
+	testenv.Eventually(t, "connection closed", func() bool { return w.open() == 0 })
 }
 
 func TestVerifyConnectionIsTheCallers(t *testing.T) {
@@ -127,7 +129,7 @@ func TestDialsWorkerOverTLS(t *testing.T) {
 			echoByte(t, other, "3")
 			p.Drop(c, false)
 			p.Drop(other, true)
-			eventually(t, "connections closed", func() bool { return w.open() == 0 })
+			testenv.Eventually(t, "connections closed", func() bool { return w.open() == 0 })
 			if client.ClientSessionCache != nil {
 				t.Error("the caller's configuration was changed")
 			}
@@ -144,7 +146,7 @@ func TestTicketsAreNotUnexpectedBytes(t *testing.T) {
 	p := newPool(t, Config{Address: w.address(), TLS: client, MaxIdle: -1})
 	c := open(t, p)
 	p.Put(c, -1)
-	eventually(t, "tickets arrived", func() bool { return unreadBytes(t, c) > 0 })
+	testenv.Eventually(t, "tickets arrived", func() bool { return unreadBytes(t, c) > 0 })
 	p.Sweep(time.Now())
 	if p.Get() != c {
 		t.Fatal("closed for its tickets")

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -173,19 +174,9 @@ func echoByte(t testing.TB, c *Conn, what string) {
 	}
 }
 
-// eventually waits for something that other goroutines bring about.
-func eventually(t testing.TB, what string, is func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !is(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not seen within 10 s: %s", what)
-		}
-	}
-}
-
 func wantStats(t testing.TB, p *Pool, want Stats) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("%+v", want), func() bool { return p.Stats() == want })
+	testenv.Eventually(t, fmt.Sprintf("%+v", want), func() bool { return p.Stats() == want })
 }
 
 // advanceClock moves the pool's clock forward by d.
@@ -205,7 +196,7 @@ func openAsync(t testing.TB, p *Pool, cancel <-chan struct{}, gone func() bool) 
 		c, err := p.Open(cancel, gone)
 		done <- opened{c, err}
 	}()
-	eventually(t, "somebody waiting", func() bool { return p.Stats().Waiting > before })
+	testenv.Eventually(t, "somebody waiting", func() bool { return p.Stats().Waiting > before })
 	return done
 }
 

@@ -3,6 +3,8 @@ package pool
 import (
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // newTrustedPool returns a pool with one idle connection that has carried two requests, which
@@ -136,7 +138,7 @@ func TestSilentIdleTimeout(t *testing.T) {
 	p.advanceClock(2 * time.Second)
 	p.Sweep(time.Now())
 	w.end()
-	eventually(t, "closed", func() bool { p.Sweep(time.Now()); return p.Stats().Open == 0 })
+	testenv.Eventually(t, "closed", func() bool { p.Sweep(time.Now()); return p.Stats().Open == 0 })
 	if p.keepAlive.safeIdle > 3*time.Second {
 		t.Errorf("a connection was closed after two seconds, and %s are trusted", p.keepAlive.safeIdle)
 	}
@@ -184,7 +186,7 @@ func TestReturnedConnectionSkipsIneligibleWaiter(t *testing.T) {
 	p.mu.Unlock()
 	once := make(chan opened, 1)
 	go func() { c, err := p.OpenFor(true, nil, nil); once <- opened{c, err} }()
-	eventually(t, "it waits", func() bool { return p.Stats().Waiting == 1 })
+	testenv.Eventually(t, "it waits", func() bool { return p.Stats().Waiting == 1 })
 	any := openAsync(t, p, nil, nil)
 	p.Put(used, -1)
 	if c, err := receive(t, any); c != used {

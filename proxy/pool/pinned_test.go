@@ -3,6 +3,8 @@ package pool
 import (
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // newPinnedConn returns a pinned connection that is parked in the pool.
@@ -53,7 +55,7 @@ func TestSweepClosesStalePinnedConnections(t *testing.T) {
 	wantStats(t, p, Stats{})
 	newPinnedConn(t, p, -1)
 	w.end()
-	eventually(t, "it is closed", func() bool {
+	testenv.Eventually(t, "it is closed", func() bool {
 		p.Sweep(time.Now())
 		return p.Stats() == Stats{}
 	})

@@ -22,6 +22,7 @@
 package pool
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -138,9 +139,9 @@ var ErrGone = fmt.Errorf("client disconnected while waiting for a connection: %w
 // New returns an empty pool. It starts no goroutines. If Address is not of the form host:port,
 // every dial fails.
 func New(c Config) *Pool {
-	c.DefaultIdle = orElse(c.DefaultIdle, 15*time.Second)
-	c.ConnectTimeout = orElse(c.ConnectTimeout, 3*time.Second)
-	c.DNSTTL = orElse(c.DNSTTL, time.Minute)
+	c.DefaultIdle = cmp.Or(max(c.DefaultIdle, 0), 15*time.Second)
+	c.ConnectTimeout = cmp.Or(max(c.ConnectTimeout, 0), 3*time.Second)
+	c.DNSTTL = cmp.Or(max(c.DNSTTL, 0), time.Minute)
 	if c.MaxDials <= 0 {
 		c.MaxDials = 32
 	}
@@ -158,13 +159,6 @@ func New(c Config) *Pool {
 	p.waiters.New = newWaiter
 	p.queue.byName = map[string]demand{}
 	return p
-}
-
-func orElse(d, other time.Duration) time.Duration {
-	if d <= 0 {
-		return other
-	}
-	return d
 }
 
 func (p *Pool) elapsed() time.Duration { return time.Since(p.epoch) }

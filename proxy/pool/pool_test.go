@@ -4,6 +4,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestNewestFirst(t *testing.T) {
@@ -104,7 +106,7 @@ func TestIdleLimitFollowsKeepAliveTimeout(t *testing.T) {
 				t.Fatalf("not too old after %v", test.want)
 			}
 			wantStats(t, p, Stats{})
-			eventually(t, "connection closed", func() bool { return w.open() == 0 })
+			testenv.Eventually(t, "connection closed", func() bool { return w.open() == 0 })
 		})
 	}
 }
@@ -164,7 +166,7 @@ func TestSweepClosesExpiredAndSurplusConnections(t *testing.T) {
 		for _, c := range c {
 			p.Put(c, -1)
 		}
-		eventually(t, "the closed one found", func() bool {
+		testenv.Eventually(t, "the closed one found", func() bool {
 			p.Sweep(time.Now())
 			return p.Stats() == Stats{Open: 2, Idle: 2}
 		})
@@ -177,7 +179,7 @@ func TestSweepClosesExpiredAndSurplusConnections(t *testing.T) {
 		echoByte(t, c[0], "x")
 		p.Put(c[0], -1)
 		p.Put(c[1], -1)
-		eventually(t, "the talkative one found", func() bool {
+		testenv.Eventually(t, "the talkative one found", func() bool {
 			p.Sweep(time.Now())
 			return p.Stats() == Stats{Open: 1, Idle: 1}
 		})
@@ -263,7 +265,7 @@ func TestCloseLetsActiveRequestsFinish(t *testing.T) {
 	p.Drop(idle, false)
 	p.Close()
 	wantStats(t, p, Stats{})
-	eventually(t, "connections closed", func() bool { return w.open() == 0 })
+	testenv.Eventually(t, "connections closed", func() bool { return w.open() == 0 })
 }
 
 func TestCloseEndsDials(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
@@ -96,7 +97,7 @@ func (all Headers) Drops(name string) bool {
 // dropsLine is like Drops, for a complete header line.
 func (all Headers) dropsLine(line []byte) bool {
 	for _, h := range all {
-		if n := len(h.Name); h.Drop && len(line) > n && line[n] == ':' && sameHeaderName(h.Name, view(line[:n])) {
+		if n := len(h.Name); h.Drop && len(line) > n && line[n] == ':' && sameHeaderName(h.Name, bytesconv.UnsafeString(line[:n])) {
 			return true
 		}
 	}

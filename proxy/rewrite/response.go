@@ -2,8 +2,8 @@ package rewrite
 
 import (
 	"strings"
-	"unsafe"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/ruletemplate"
 	"github.com/quorate/quorate/proxy/http1"
 )
@@ -25,15 +25,15 @@ func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletemplate.Values) [
 	to = append(to[:0], b[:end]...)
 	fields := r.Fields[:0]
 	for _, f := range r.Fields {
-		name, start := view(f.Name.Of(b)), len(to)
+		name, start := bytesconv.UnsafeString(f.Name.Of(b)), len(to)
 		switch {
 		case a.Headers.Drops(name):
 			continue
 		case f.ID == http1.Location, f.ID == http1.Other && len(name) == len(contentLocation) && strings.EqualFold(name, contentLocation):
-			to = a.Back.appendURL(to, view(f.Value.Of(b)))
+			to = a.Back.appendURL(to, bytesconv.UnsafeString(f.Value.Of(b)))
 			f.Value = newSpan(start, len(to))
 		case f.ID == http1.SetCookie && a.Back.Public != a.Back.Worker:
-			to = a.Back.appendCookie(to, view(f.Value.Of(b)))
+			to = a.Back.appendCookie(to, bytesconv.UnsafeString(f.Value.Of(b)))
 			f.Value = newSpan(start, len(to))
 		}
 		fields = append(fields, f)
@@ -54,6 +54,3 @@ func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletemplate.Values) [
 func newSpan(start, end int) http1.Span { return http1.Span{Start: uint32(start), End: uint32(end)} }
 
 const contentLocation = "Content-Location"
-
-// view is b as a string. The string must not outlive b.
-func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

@@ -143,7 +143,7 @@ func hasPrefixFold(s, prefix string) bool {
 	return len(s) >= len(prefix) && strings.EqualFold(s[:len(prefix)], prefix)
 }
 
-// authority returns where the host starts in http://host/path and //host/path, or 0 if the URL has no host.
+// authorityOffset returns where the host starts in http://host/path and //host/path, or 0 if the URL has no host.
 func authorityOffset(url string) int {
 	for _, start := range []string{"http://", "https://", "//"} {
 		if len(url) > len(start) && hasPrefixFold(url, start) {

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 	"unsafe"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // assertNoAllocs fails the test if running f allocates in any goroutine.
@@ -179,7 +181,7 @@ func TestIdleMemory(t *testing.T) {
 		peerExpect(t, p, "ping")
 	}
 	for i := range l {
-		until(t, "the wait", func() bool { return l[i].held.Load() == 0 && l[i].given.Load() > 1 })
+		testenv.Eventually(t, "the wait", func() bool { return l[i].held.Load() == 0 && l[i].given.Load() > 1 })
 	}
 	waiting, stacks := measure()
 	for _, p := range theirs {

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestReadEnds(t *testing.T) {
@@ -124,12 +126,12 @@ func TestWriteTimeoutPerProgress(t *testing.T) {
 		c.SetWriteTimeout(time.Hour)
 		var wg sync.WaitGroup
 		wg.Go(func() { c.Write(make([]byte, 64<<20)) }) // ended by Reset
-		until(t, "a write that blocks", func() bool { return !writeUntil(c).IsZero() })
+		testenv.Eventually(t, "a write that blocks", func() bool { return !writeUntil(c).IsZero() })
 		tcp.SetReadDeadline(time.Now().Add(testTimeout))
 		b := make([]byte, 64<<10)
 		for range 3 {
 			before := writeUntil(c)
-			until(t, "a later deadline", func() bool {
+			testenv.Eventually(t, "a later deadline", func() bool {
 				if _, err := tcp.Read(b); err != nil {
 					t.Fatal(err)
 				}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/wire/wiretest"
 )
 
@@ -12,17 +13,17 @@ func TestVanishedHostIsLost(t *testing.T) {
 	const limit = 300 * time.Millisecond
 	c, b := plainConn(t)
 	must(c.Write([]byte("x")))
-	until(t, "the first byte", func() bool { return !c.Lost(limit) && c.liveness.checked == 1 })
+	testenv.Eventually(t, "the first byte", func() bool { return !c.Lost(limit) && c.liveness.checked == 1 })
 	time.Sleep(2 * limit)
 	wiretest.Vanish(t, b)
 	began := time.Now()
 	must(c.Write([]byte("y")))
-	until(t, "the loss", func() bool { return c.Lost(limit) })
+	testenv.Eventually(t, "the loss", func() bool { return c.Lost(limit) })
 	if took := time.Since(began); took < limit {
 		t.Errorf("lost after %s", took)
 	}
 	wiretest.Return(t, b)
-	until(t, "the return", func() bool { return !c.Lost(limit) && c.liveness.checked == 2 })
+	testenv.Eventually(t, "the return", func() bool { return !c.Lost(limit) && c.liveness.checked == 2 })
 }
 
 func TestPeerThatDoesNotReadIsNotLost(t *testing.T) {
@@ -40,5 +41,5 @@ func TestPeerThatDoesNotReadIsNotLost(t *testing.T) {
 		}
 	}
 	wiretest.Vanish(t, b)
-	until(t, "the loss", func() bool { return c.Lost(limit) })
+	testenv.Eventually(t, "the loss", func() bool { return c.Lost(limit) })
 }

@@ -19,16 +19,6 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // testTimeout is longer than any operation in these tests takes on a slow host.
 const testTimeout = 20 * time.Second
 
-// until waits for what happens in the kernel, or in another goroutine.
-func until(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(testTimeout); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("waited for %s in vain", what)
-		}
-	}
-}
-
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)

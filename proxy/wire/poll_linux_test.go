@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestWriteReadRoundTrips(t *testing.T) {
@@ -58,7 +60,7 @@ func TestStaleConnectionIsDetectedBeforeWrite(t *testing.T) {
 					}
 					before := c.Written()
 					event(t, p, tcp)
-					until(t, "the event", func() bool { return hasPendingInput(c) })
+					testenv.Eventually(t, "the event", func() bool { return hasPendingInput(c) })
 					wrote, n, err := c.WriteRead([]byte("ping"), make([]byte, 9))
 					if wrote != 0 || n != 0 || err != ErrStale {
 						t.Fatalf("got %d, %d, %v, want ErrStale", wrote, n, err)
@@ -74,7 +76,7 @@ func TestStaleConnectionIsDetectedBeforeWrite(t *testing.T) {
 			t.Run("look, "+name, func(t *testing.T) {
 				forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
 					event(t, p, tcp)
-					until(t, "the event", c.Stale)
+					testenv.Eventually(t, "the event", c.Stale)
 				})
 			})
 		}
@@ -207,12 +209,12 @@ func TestWriteReadWriteFails(t *testing.T) {
 func TestGoneDetectsCloseAfterUnreadData(t *testing.T) {
 	forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
 		peerWrite(t, p, "unread")
-		until(t, "the bytes", func() bool { return hasPendingInput(c) })
+		testenv.Eventually(t, "the bytes", func() bool { return hasPendingInput(c) })
 		if c.Gone() {
 			t.Fatal("bytes are no end")
 		}
 		tcp.CloseWrite()
-		until(t, "FIN behind unread bytes", c.Gone)
+		testenv.Eventually(t, "FIN behind unread bytes", c.Gone)
 		expectRead(t, c, "unread")
 	})
 	c, p := plainConn(t)
@@ -231,7 +233,7 @@ func TestGoneDetectsCloseAfterUnreadData(t *testing.T) {
 		}
 	}
 	p.Close()
-	until(t, "FIN while another reads", c.Gone)
+	testenv.Eventually(t, "FIN while another reads", c.Gone)
 	wg.Wait()
 	c.Close()
 	if !c.Gone() || !c.Stale() {
@@ -260,7 +262,7 @@ func TestReadIdle(t *testing.T) {
 				n, err = c.ReadIdle(&l)
 				got <- err
 			}()
-			until(t, "the wait", func() bool { return l.given.Load() > given && l.held.Load() == 0 })
+			testenv.Eventually(t, "the wait", func() bool { return l.given.Load() > given && l.held.Load() == 0 })
 		}
 		wait()
 		peerWrite(t, p, "GET")
@@ -271,7 +273,7 @@ func TestReadIdle(t *testing.T) {
 
 		// Pending data is read without blocking.
 		peerWrite(t, p, "HEAD")
-		until(t, "bytes", func() bool { return hasPendingInput(c) })
+		testenv.Eventually(t, "bytes", func() bool { return hasPendingInput(c) })
 		if n, err := c.ReadIdle(&l); err != nil || string(l.b[:n]) != "HEAD" {
 			t.Fatalf("got %q, %v", l.b[:n], err)
 		}
@@ -302,7 +304,7 @@ func TestWaitDoesNotConsumeData(t *testing.T) {
 	forEachTransport(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
 		var l countingBuffers
 		peerWrite(t, p, "GET")
-		until(t, "bytes", func() bool { return hasPendingInput(c) })
+		testenv.Eventually(t, "bytes", func() bool { return hasPendingInput(c) })
 		before := c.ReadBytes()
 		if err := c.Wait(); err != nil || c.ReadBytes() != before {
 			t.Fatalf("%v, %d bytes read", err, c.ReadBytes()-before)
@@ -352,7 +354,7 @@ func TestReadIdlePartRecord(t *testing.T) {
 	for i := range record[:len(record)-1] {
 		given, taken := l.given.Load(), c.ReadBytes()
 		p.cork.TCPConn.Write(record[i : i+1])
-		until(t, "the byte", func() bool {
+		testenv.Eventually(t, "the byte", func() bool {
 			return c.ReadBytes() > taken && l.given.Load() > given && l.held.Load() == 0
 		})
 	}
@@ -390,9 +392,9 @@ func TestAckedShowsWhetherRequestArrived(t *testing.T) {
 		c, p := used(t)
 		before := c.Written()
 		p.Close()
-		until(t, "FIN", c.Gone)
+		testenv.Eventually(t, "FIN", c.Gone)
 		c.Write([]byte(request)) // simulates a request that races with the FIN
-		until(t, "RST", c.isFullyClosed)
+		testenv.Eventually(t, "RST", c.isFullyClosed)
 		if n, err := c.Read(make([]byte, 9)); n != 0 || err != io.EOF {
 			t.Fatal(n, err, "want EOF, even behind the RST")
 		}
@@ -427,7 +429,7 @@ func TestAckedShowsWhetherRequestArrived(t *testing.T) {
 	t.Run("had it, closed with unread bytes", func(t *testing.T) {
 		c, p := used(t)
 		c.Write([]byte(request))
-		until(t, "the request", reached(p))
+		testenv.Eventually(t, "the request", reached(p))
 		p.Close()
 		if n, err := c.Read(make([]byte, 9)); n != 0 || !errors.Is(err, syscall.ECONNRESET) {
 			t.Fatal(n, err)

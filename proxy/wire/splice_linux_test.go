@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // relay is worker ── from ═splice═ to ── client.
@@ -76,7 +78,7 @@ func spliceLeavesNoDeadline(t *testing.T, newRelay func(testing.TB) relay) {
 	r := newRelay(t)
 	r.to.SetWriteTimeout(time.Nanosecond)
 	r.worker.Write([]byte("move"))
-	until(t, "bytes", func() bool { return hasPendingInput(r.from) })
+	testenv.Eventually(t, "bytes", func() bool { return hasPendingInput(r.from) })
 	r.from.SetReadDeadline(time.Now().Add(300 * time.Millisecond))
 	if moved, _, _, err := r.from.Splice(r.to, 4); moved != 4 || err != nil {
 		t.Fatal(moved, err)
@@ -229,7 +231,7 @@ func spliceRearms(t *testing.T, newRelay func(testing.TB) relay) {
 	var wg sync.WaitGroup
 	wg.Go(func() { r.worker.Write(make([]byte, 64<<20)) })
 	wg.Go(func() { r.from.Splice(r.to, -1) })
-	until(t, "a deadline", func() bool { return !writeUntil(r.to).IsZero() })
+	testenv.Eventually(t, "a deadline", func() bool { return !writeUntil(r.to).IsZero() })
 	if writeUntil(r.to).Before(r.from.readUntil.Add(time.Hour)) {
 		t.Error("a write might begin late, and have less than its time")
 	}
@@ -247,7 +249,7 @@ func spliceRearms(t *testing.T, newRelay func(testing.TB) relay) {
 	b := make([]byte, 64<<10)
 	for range 3 {
 		before := writeUntil(r.to)
-		until(t, "a later deadline", func() bool {
+		testenv.Eventually(t, "a later deadline", func() bool {
 			if _, err := r.client.Read(b); err != nil {
 				t.Fatal(err)
 			}
@@ -275,7 +277,7 @@ func spliceLimit(t *testing.T, newRelay func(testing.TB) relay) {
 			}
 		})
 	}
-	until(t, "all of them", func() bool { return splices.Load() == maxSplices })
+	testenv.Eventually(t, "all of them", func() bool { return splices.Load() == maxSplices })
 	r := newRelay(t)
 	r.worker.Write([]byte("copy"))
 	if moved, ok, _, err := r.from.Splice(r.to, 4); moved != 0 || ok || err != nil {
