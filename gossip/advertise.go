@@ -9,26 +9,25 @@ import (
 	"time"
 )
 
-// resolveTimeout is how long one look-up of a name may take.
+// resolveTimeout limits one DNS lookup.
 const resolveTimeout = 5 * time.Second
 
-// AdvertiseHost chooses the host that the other replicas are told, for the gossip port and the
-// cluster port. The first of these that there is:
+// AdvertiseHost returns the host that is advertised to other replicas for the gossip port and the
+// cluster port. It uses the first of the following that is available:
 //
-//  1. advertise, the key cluster.advertise_address
-//  2. the host of bind, unless it is a wildcard
-//  3. the local address from which packets go to the first seed on another machine
-//  4. the first private address of this machine
+//   - advertise, which is the setting cluster.advertise_address
+//   - the host of bind, unless it is a wildcard
+//   - the source address of packets to the first remote seed
+//   - the first private address of this host
 //
-// A loopback address is an error if a seed is on another machine, because the others could not
-// reach it.
+// A loopback address is an error if any seed is remote, because the peers could not reach it.
 func AdvertiseHost(bind, advertise string, seeds []string) (string, error) {
 	host, _, err := chooseHost(context.Background(), bind, advertise, seeds)
 	return host, err
 }
 
-// chooseHost is AdvertiseHost. guessed says that it had to take the last of the four: with DNS or the
-// network it may find a better one later, or another one for no good reason.
+// chooseHost implements AdvertiseHost. guessed is true if it fell back to the last option. A later
+// call may then return a better address, once DNS or the network is up, or merely a different one.
 func chooseHost(ctx context.Context, bind, advertise string, seeds []string) (_ string, guessed bool, _ error) {
 	host := advertise
 	if host == "" {
@@ -38,21 +37,21 @@ func chooseHost(ctx context.Context, bind, advertise string, seeds []string) (_ 
 		}
 	}
 	if ip, err := netip.ParseAddr(host); err == nil && !ip.IsUnspecified() && !ip.IsLoopback() {
-		return host, false, nil // the seeds, whose names may take long to resolve, do not matter
+		return host, false, nil // avoids resolving the seeds, which can be slow
 	}
-	ctx, cancel := context.WithTimeout(ctx, resolveTimeout) // for all: users wait
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout) // one timeout for all seeds, because startup is waiting
 	defer cancel()
-	var remote string // a seed on another machine
+	var remote string // the first seed on another host
 	var local netip.Addr
 	for _, seed := range seeds {
-		if ip, ok := routeTo(ctx, seed); ok && !ip.IsLoopback() {
+		if ip, ok := sourceAddrFor(ctx, seed); ok && !ip.IsLoopback() {
 			remote, local = seed, ip
 			break
 		}
 	}
 	if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
 		if !local.IsValid() {
-			local, guessed = ownAddress(), true
+			local, guessed = bestLocalAddr(), true
 		}
 		host = local.String()
 	}
@@ -62,9 +61,9 @@ func chooseHost(ctx context.Context, bind, advertise string, seeds []string) (_ 
 	return host, guessed, nil
 }
 
-// routeTo returns the local address from which packets to addr are sent, of IPv4 if addr has both: some of
-// the others may have no IPv6. It sends nothing.
-func routeTo(ctx context.Context, addr string) (netip.Addr, bool) {
+// sourceAddrFor returns the local address from which packets to addr would be sent, without sending
+// any. It prefers IPv4, because some peers may lack IPv6.
+func sourceAddrFor(ctx context.Context, addr string) (netip.Addr, bool) {
 	conn, err := new(net.Dialer).DialContext(ctx, "udp4", addr)
 	if err != nil {
 		conn, err = new(net.Dialer).DialContext(ctx, "udp6", addr)
@@ -76,9 +75,9 @@ func routeTo(ctx context.Context, addr string) (netip.Addr, bool) {
 	return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap().WithZone(""), true
 }
 
-// ownAddress returns the first private address of this machine, else the first global one, else
-// loopback.
-func ownAddress() netip.Addr {
+// bestLocalAddr returns the first private address of this host, or else the first global address,
+// or else the loopback address.
+func bestLocalAddr() netip.Addr {
 	best := netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {
@@ -104,15 +103,17 @@ func ownAddress() netip.Addr {
 	return best
 }
 
-// guessHelps says whether a guess is better than the address that the others were told. That one stays
-// while this machine has it: a new network of containers may change the guess. And while the network is
-// being restarted there is only loopback.
-func guessHelps(told, guess netip.Addr) bool {
-	return !guess.IsLoopback() && (told.IsLoopback() || !isOwn(told))
+// shouldAdoptGuess reports whether a guessed address should replace the advertised address told.
+// The advertised address is kept as long as this host has it, because a new container network can
+// change the guess. Loopback is never adopted, because it is all that remains while the network
+// restarts.
+func shouldAdoptGuess(told, guess netip.Addr) bool {
+	return !guess.IsLoopback() && (told.IsLoopback() || !isLocalAddr(told))
 }
 
-// isOwn says whether this machine has an address.
-func isOwn(ip netip.Addr) bool {
+// isLocalAddr reports whether ip is assigned to this host. It returns true if the interfaces cannot
+// be listed.
+func isLocalAddr(ip netip.Addr) bool {
 	addrs, err := net.InterfaceAddrs()
 	return err != nil || slices.ContainsFunc(addrs, func(a net.Addr) bool {
 		network, ok := a.(*net.IPNet)
@@ -120,8 +121,8 @@ func isOwn(ip netip.Addr) bool {
 	})
 }
 
-// resolve returns every address of host.
-func resolve(ctx context.Context, host string) ([]netip.Addr, error) {
+// resolveAll returns every address of host.
+func resolveAll(ctx context.Context, host string) ([]netip.Addr, error) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
@@ -134,9 +135,9 @@ func resolve(ctx context.Context, host string) ([]netip.Addr, error) {
 	return ips, nil
 }
 
-// resolveOne returns the first address of host, IPv4 before IPv6.
+// resolveOne returns the first address of host, preferring IPv4.
 func resolveOne(ctx context.Context, host string) (netip.Addr, error) {
-	ips, err := resolve(ctx, host)
+	ips, err := resolveAll(ctx, host)
 	if err != nil {
 		return netip.Addr{}, err
 	}
@@ -151,17 +152,17 @@ func resolveOne(ctx context.Context, host string) (netip.Addr, error) {
 	return ips[0], nil
 }
 
-// lookAgain returns the address that the others should be told now, if that is another one than told. It
-// may wait for DNS.
-func (c *Config) lookAgain(ctx context.Context, told netip.Addr) (host string, ip netip.Addr, moved bool) {
+// recheckAddress determines the address to advertise again, and reports whether it differs from
+// told. It may block on DNS.
+func (c *Config) recheckAddress(ctx context.Context, told netip.Addr) (host string, ip netip.Addr, moved bool) {
 	host, guessed, err := chooseHost(ctx, c.Bind, c.Advertise, c.Join)
 	if err != nil {
 		return host, told, false
 	}
 	if ip, err = netip.ParseAddr(host); err == nil {
-		return host, ip, ip != told && (!guessed || guessHelps(told, ip))
+		return host, ip, ip != told && (!guessed || shouldAdoptGuess(told, ip))
 	}
-	ips, err := resolve(ctx, host)
+	ips, err := resolveAll(ctx, host)
 	if err != nil || slices.Contains(ips, told) {
 		return host, told, false
 	}

@@ -6,21 +6,22 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// conflict hears that others know this replica at another address. memberlist never changes the address of a
-// member that answers. So while this machine still has the old address, too, the others would keep that one.
-// Usually they have heard that the replica left. But it may have been killed, or nobody got that message.
-type conflict struct {
-	id    string
-	port  uint16
-	found func()
+// A conflictDelegate detects that the peers still know this replica under an old address.
+// memberlist never changes the address of a responsive member, so the peers would keep the old
+// address as long as this host still has it. Normally the replica's leave message prevents this,
+// but the replica may have been killed or the message lost.
+type conflictDelegate struct {
+	id         string
+	port       uint16
+	onConflict func()
 }
 
-// NotifyConflict implements memberlist.ConflictDelegate. A copied id on another machine does not count.
-func (c conflict) NotifyConflict(_, other *memberlist.Node) {
+// NotifyConflict implements memberlist.ConflictDelegate. It ignores a duplicate ID on another host.
+func (c conflictDelegate) NotifyConflict(_, other *memberlist.Node) {
 	if other.Name != c.id || other.Port != c.port {
 		return
 	}
-	if ip, ok := netip.AddrFromSlice(other.Addr); ok && isOwn(ip.Unmap()) {
-		c.found()
+	if ip, ok := netip.AddrFromSlice(other.Addr); ok && isLocalAddr(ip.Unmap()) {
+		c.onConflict()
 	}
 }

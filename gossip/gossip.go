@@ -1,14 +1,14 @@
-// Package gossip tells a replica which other replicas there are, and where they listen. It is only
-// a hint. A replica connects to an address that it learned here, and TLS proves who answers. If a
-// replica disappears here, neither a voter nor a worker is removed. Only the Raft log says who
-// belongs to the cluster.
+// Package gossip discovers the other replicas and their addresses. Its results are only hints: TLS
+// authenticates every replica that is dialed at a discovered address, and the Raft log alone
+// defines the membership. A replica that disappears from gossip causes no voter or worker to be
+// removed.
 //
-//	seed names ──resolve──► Join ──► memberlist ◄──UDP, TCP──► the others
+//	seed names ──resolve──► Join ──► memberlist ◄──UDP, TCP──► peers
 //	                                     │
-//	                              Members ▼   (id, cluster, address, ready, version)
+//	                              Members ▼   (ID, cluster, address, ready, version)
 //
-// It uses hashicorp/memberlist, encrypted by AES-256-GCM with a key that is derived from the
-// cluster's secret. Replicas with another secret do not see each other.
+// The package uses hashicorp/memberlist, encrypted with AES-256-GCM under a key derived from the
+// cluster secret. Replicas with different secrets do not see each other.
 package gossip
 
 import (
@@ -30,28 +30,28 @@ import (
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
-// label is in every packet and stream. It is the same for all clusters, because a new replica does
-// not know its cluster id yet, and memberlist refuses packets with another label.
+// label prefixes every packet and stream. It is the same for all clusters, because memberlist
+// rejects packets with a different label and a new replica does not know its cluster ID yet.
 const label = "quorate"
 
-// Config is what a Gossip needs. An optional field that is zero gets its default.
+// Config configures a Gossip. The zero value of an optional field selects its default.
 type Config struct {
-	ID        string        // replica id, unique, at most 255 bytes; required
-	Name      string        // replica name, for people
-	ClusterID func() string // "" while this replica belongs to no cluster; default: always ""
+	ID        string        // unique replica ID of at most 255 bytes; required
+	Name      string        // replica name, for display
+	ClusterID func() string // returns the cluster ID, or "" if there is none; optional
 	Ready     func() bool   // default: always false
-	Version   string        // of the program
+	Version   string        // version of the binary
 
-	ClusterAddress string // host:port at which the others reach the cluster port
+	ClusterAddress string // advertised host:port of the cluster port
 
-	Bind      string // host:port for TCP and UDP; port 0 takes a free one; required
-	Advertise string // host that the others are told; default: see AdvertiseHost
-	Host      string // what AdvertiseHost has returned just now; default: it is called
-	// Moved is called with the new host when that changes: DNS came late, or the machine has another
-	// address now. ClusterAddress changes with it. Default: nothing.
+	Bind      string // host:port for TCP and UDP; port 0 selects a free port; required
+	Advertise string // host to advertise; default: see AdvertiseHost
+	Host      string // result of AdvertiseHost, if the caller already has it
+	// Moved, if set, is called when the advertised host changes, for example because DNS became
+	// available or the host got a new address. ClusterAddress changes accordingly.
 	Moved func(host string)
 
-	Join         []string       // host:port; names are looked up at each try, and every address is tried
+	Join         []string       // seeds as host:port; resolved at each attempt, and every address is tried
 	Keys         [][]byte       // 32 bytes each; the first encrypts, all are accepted; none: no encryption
 	AllowedCIDRs []netip.Prefix // networks from which packets and streams are accepted; none: all
 
@@ -59,40 +59,41 @@ type Config struct {
 
 	Log *slog.Logger // default: discard
 
-	probe time.Duration // time between two probes of one member; default 1 s; shorter in tests
-	look  time.Duration // time between two looks at this replica's own address; default 5 s
-	// again looks; default: lookAgain. See there.
-	again func(ctx context.Context, told netip.Addr) (host string, ip netip.Addr, moved bool)
+	probeInterval        time.Duration // between failure detection probes; default 1 s
+	addressCheckInterval time.Duration // between checks of the local address; default 5 s
+	// checkAddress replaces recheckAddress in tests.
+	checkAddress func(ctx context.Context, told netip.Addr) (host string, ip netip.Addr, moved bool)
 }
 
-// Member is a live replica that gossip knows.
+// A Member is a live replica discovered by gossip.
 type Member struct {
 	ID             string
 	Name           string
-	ClusterID      string // "" while it belongs to no cluster
+	ClusterID      string // empty if it belongs to no cluster
 	ClusterAddress string // host:port of its cluster port
 	Ready          bool
 	Version        string
 	Addr           string // host:port of its gossip port
 }
 
-// Gossip tells the others about this replica, and collects what they tell.
+// A Gossip announces this replica to its peers and collects their announcements.
 type Gossip struct {
-	config    Config
+	cfg       Config
 	transport *transport
 	log       *slog.Logger
-	seeds     *seeds
-	ring      *memberlist.Keyring    // nil: no encryption
-	meta      atomic.Pointer[[]byte] // this replica's record, as memberlist sends it
+	seeds     *seedJoiner
+	ring      *memberlist.Keyring    // nil without encryption
+	meta      atomic.Pointer[[]byte] // the encoded nodeMeta of this replica
 
-	listMu syncutil.Mutex         // keeps Update and Leave apart from the end of Run
-	list   *memberlist.Memberlist // nil before Run and after it
+	listMu syncutil.Mutex         // serializes Update and Leave with the shutdown of list
+	list   *memberlist.Memberlist // nil unless Run is running
 
 	mu      sync.Mutex        // never held while calling memberlist
-	members map[string]Member // those that the present memberlist reports; nil before Run
+	members map[string]Member // members of the current memberlist; nil before Run
 }
 
-// Open checks the configuration and binds the port. Nothing is sent or answered before Run.
+// Open validates the configuration and binds the port. Nothing is sent or processed until Run is
+// called.
 func Open(c Config) (*Gossip, error) {
 	if c.ID == "" || len(c.ID) > 255 {
 		return nil, fmt.Errorf("gossip: replica id %q: must have 1 to 255 bytes", c.ID)
@@ -112,22 +113,22 @@ func Open(c Config) (*Gossip, error) {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	if c.Network == nil {
-		c.Network = system{}
+		c.Network = osNetwork{}
 	}
-	if c.probe == 0 {
-		c.probe = time.Second
+	if c.probeInterval == 0 {
+		c.probeInterval = time.Second
 	}
-	if c.look == 0 {
-		c.look = 5 * time.Second
+	if c.addressCheckInterval == 0 {
+		c.addressCheckInterval = 5 * time.Second
 	}
-	if c.again == nil {
-		c.again = c.lookAgain
+	if c.checkAddress == nil {
+		c.checkAddress = c.recheckAddress
 	}
 	if c.Moved == nil {
 		c.Moved = func(string) {}
 	}
 	g := &Gossip{
-		config: c,
+		cfg:    c,
 		log:    c.Log,
 		listMu: syncutil.NewMutex(),
 	}
@@ -138,7 +139,7 @@ func Open(c Config) (*Gossip, error) {
 		}
 		g.ring = ring
 	}
-	if _, err := g.refresh(); err != nil {
+	if _, err := g.refreshMeta(); err != nil {
 		return nil, err
 	}
 	if c.Host == "" {
@@ -148,69 +149,71 @@ func Open(c Config) (*Gossip, error) {
 		}
 	}
 	ip, err := resolveOne(context.Background(), c.Host)
-	if err != nil { // DNS may come later, and this replica can serve until then
-		ip = ownAddress()
+	if err != nil { // serve traffic until DNS becomes available
+		ip = bestLocalAddr()
 		c.Log.Warn("own address not known yet", "host", c.Host, "error", err, "meanwhile", ip)
 	}
-	g.transport, err = listen(c.Network, c.Bind, ip, c.AllowedCIDRs)
+	g.transport, err = listenTransport(c.Network, c.Bind, ip, c.AllowedCIDRs)
 	if err != nil {
 		return nil, err
 	}
-	g.seeds = newSeeds(c.Join, g.Addr, c.Log)
+	g.seeds = newSeedJoiner(c.Join, g.Addr, c.Log)
 	return g, nil
 }
 
-// Addr is the host:port that the others are told.
-func (g *Gossip) Addr() string { return g.transport.advertised().String() }
+// Addr returns the advertised host:port of the gossip port.
+func (g *Gossip) Addr() string { return g.transport.advertisedAddr().String() }
 
-// Close frees the port of a Gossip that never ran. Run does that itself.
+// Close releases the port. It is needed only if Run was never called.
 func (g *Gossip) Close() error { return g.transport.Shutdown() }
 
-// Run takes part until ctx ends. It joins the seeds again and again, and tells the others within a
-// second when Ready or ClusterID changes. It does not tell them that it ends: Leave does that.
+// Run takes part in gossip until ctx is done. It rejoins the seeds periodically, and broadcasts a
+// change of Ready or ClusterID within a second. It does not announce its shutdown; call Leave for
+// that.
 func (g *Gossip) Run(ctx context.Context) error {
 	defer g.transport.Shutdown()
 	g.transport.start()
 	for ctx.Err() == nil {
-		known, err := g.takePart(ctx)
+		known, err := g.runMemberlist(ctx)
 		if err != nil {
 			return err
 		}
 		if known {
-			// Nobody gets an answer at the old address now, so the others find it dead.
-			g.log.Info("pausing gossip because other replicas still have this replica's old address", "for", 10*g.config.probe)
-			_ = syncutil.Sleep(ctx, 10*g.config.probe)
+			// Stay unresponsive long enough for the peers to declare the old address dead.
+			g.log.Info("pausing gossip because other replicas still have this replica's old address", "for", 10*g.cfg.probeInterval)
+			_ = syncutil.Sleep(ctx, 10*g.cfg.probeInterval)
 		}
 	}
 	return nil
 }
 
-// takePart returns when ctx ends, or when this replica has another address: memberlist can change that only
-// by beginning anew. known: the others know this replica at an old address.
-func (g *Gossip) takePart(ctx context.Context) (known bool, err error) {
+// runMemberlist runs one memberlist instance until ctx is done or the advertised address changes,
+// which memberlist supports only through a restart. known is true if it stopped because the peers
+// still know this replica under an old address.
+func (g *Gossip) runMemberlist(ctx context.Context) (known bool, err error) {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	var old atomic.Bool
 	conf := memberlist.DefaultLANConfig()
-	conf.Name = g.config.ID
+	conf.Name = g.cfg.ID
 	conf.Label = label
 	session := g.transport.newSession()
-	defer session.end()
+	defer session.detach()
 	conf.Transport = session
-	conf.BindPort = int(g.transport.advertised().Port())
+	conf.BindPort = int(g.transport.advertisedAddr().Port())
 	conf.AdvertisePort = conf.BindPort
-	conf.ProbeInterval = g.config.probe
-	conf.ProbeTimeout = g.config.probe / 2
+	conf.ProbeInterval = g.cfg.probeInterval
+	conf.ProbeTimeout = g.cfg.probeInterval / 2
 	conf.TCPTimeout = 3 * time.Second
-	// A replica that was killed and comes back on another port is accepted as soon as the others
-	// have found out that the old one is gone.
+	// Accept a replica that was killed and restarted on another port as soon as its old instance
+	// has been declared dead.
 	conf.DeadNodeReclaimTime = time.Millisecond
-	conf.Delegate = delegate{g}
-	conf.Events = g.follow()
-	conf.Conflict = conflict{g.config.ID, g.transport.advertised().Port(), func() { old.Store(true); end() }}
+	conf.Delegate = metaDelegate{g}
+	conf.Events = g.resetMembers()
+	conf.Conflict = conflictDelegate{g.cfg.ID, g.transport.advertisedAddr().Port(), func() { old.Store(true); end() }}
 	conf.Logger = log.New(debugLog{g.log}, "", 0)
 	conf.Keyring = g.ring
-	for _, p := range g.config.AllowedCIDRs {
+	for _, p := range g.cfg.AllowedCIDRs {
 		conf.CIDRsAllowed = append(conf.CIDRsAllowed, net.IPNet{
 			IP:   p.Addr().AsSlice(),
 			Mask: net.CIDRMask(p.Bits(), p.Addr().BitLen()),
@@ -220,53 +223,54 @@ func (g *Gossip) takePart(ctx context.Context) (known bool, err error) {
 	if err != nil {
 		return false, fmt.Errorf("gossip on %s: %w", g.Addr(), err)
 	}
-	session.begin()
+	session.attach()
 	g.setList(list)
 
 	var joining sync.WaitGroup
 	joining.Go(func() { g.seeds.run(ctx, list) })
-	joining.Go(func() { g.lookForAddress(ctx, end) })
-	g.watch(ctx)
+	joining.Go(func() { g.watchAddress(ctx, end) })
+	g.broadcastChanges(ctx)
 
 	g.setList(nil)
 	err = list.Shutdown()
 	joining.Wait()
-	g.follow() // nobody
+	g.resetMembers() // forget the members of the stopped instance
 	if err != nil {
 		return false, fmt.Errorf("gossip on %s: %w", g.Addr(), err)
 	}
 	return old.Load(), nil
 }
 
-// lookForAddress calls moved when the address to tell has changed.
-func (g *Gossip) lookForAddress(ctx context.Context, moved func()) {
-	for syncutil.Sleep(ctx, g.config.look) == nil {
-		told := g.transport.advertised().Addr()
-		host, ip, other := g.config.again(ctx, told)
+// watchAddress polls the address to advertise. When it changes, watchAddress switches to it, calls
+// moved and returns.
+func (g *Gossip) watchAddress(ctx context.Context, moved func()) {
+	for syncutil.Sleep(ctx, g.cfg.addressCheckInterval) == nil {
+		told := g.transport.advertisedAddr().Addr()
+		host, ip, other := g.cfg.checkAddress(ctx, told)
 		if !other {
 			continue
 		}
 		g.log.Warn("own address changed", "from", told, "to", ip)
-		if err := g.Leave(5 * time.Second); err != nil { // so that the others take the new address at once, if they hear it
+		if err := g.Leave(5 * time.Second); err != nil { // lets the peers accept the new address immediately
 			g.log.Debug("gossip", "error", err)
 		}
-		g.transport.move(ip)
+		g.transport.setAdvertisedIP(ip)
 		g.listMu.Lock()
-		if _, port, err := net.SplitHostPort(g.config.ClusterAddress); err == nil {
-			g.config.ClusterAddress = net.JoinHostPort(host, port)
+		if _, port, err := net.SplitHostPort(g.cfg.ClusterAddress); err == nil {
+			g.cfg.ClusterAddress = net.JoinHostPort(host, port)
 		}
-		if _, err := g.refresh(); err != nil { // the next memberlist begins with this record
+		if _, err := g.refreshMeta(); err != nil { // the next memberlist starts with this metadata
 			g.log.Debug("gossip", "error", err)
 		}
 		g.listMu.Unlock()
-		g.config.Moved(host)
+		g.cfg.Moved(host)
 		moved()
 		return
 	}
 }
 
-// watch sends this replica's record whenever it changes, until ctx ends.
-func (g *Gossip) watch(ctx context.Context) {
+// broadcastChanges broadcasts this replica's metadata whenever it changes, until ctx is done.
+func (g *Gossip) broadcastChanges(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
@@ -281,7 +285,7 @@ func (g *Gossip) watch(ctx context.Context) {
 	}
 }
 
-// Members returns the live replicas by id. This one is among them once Run has begun.
+// Members returns the live replicas, sorted by ID. Once Run has started, they include this replica.
 func (g *Gossip) Members() []Member {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -293,16 +297,16 @@ func (g *Gossip) Members() []Member {
 	return all
 }
 
-// SilentSeeds lists the entries of Config.Join that could not be joined at the last try. A try is made
-// every few seconds.
-func (g *Gossip) SilentSeeds() []SilentSeed { return g.seeds.silent() }
+// SilentSeeds returns the entries of Config.Join for which the last join attempt failed. Attempts
+// are repeated every few seconds.
+func (g *Gossip) SilentSeeds() []SilentSeed { return g.seeds.failedSeeds() }
 
-// Update sends this replica's record now if ClusterID or Ready returns something new. It waits up
-// to a second until one of the others was sent it.
+// Update broadcasts this replica's metadata immediately if ClusterID or Ready has changed. It waits
+// up to a second for the broadcast to be sent to a peer.
 func (g *Gossip) Update() error {
 	g.listMu.Lock()
 	defer g.listMu.Unlock()
-	fresh, err := g.refresh()
+	fresh, err := g.refreshMeta()
 	if err != nil || !fresh || g.list == nil {
 		return err
 	}
@@ -312,8 +316,9 @@ func (g *Gossip) Update() error {
 	return nil
 }
 
-// Leave tells the others that this replica stops, so that they need not find out themselves. It
-// waits up to timeout until that was sent. Run goes on until its context ends.
+// Leave announces that this replica is stopping, so that the peers need not wait for failure
+// detection. It waits up to timeout for the message to be sent. Run continues until its context is
+// done.
 func (g *Gossip) Leave(timeout time.Duration) error {
 	g.listMu.Lock()
 	defer g.listMu.Unlock()
@@ -326,8 +331,8 @@ func (g *Gossip) Leave(timeout time.Duration) error {
 	return nil
 }
 
-// Ping asks at addr (host:port) by UDP whether a replica is there, and returns how long the answer
-// took. Any replica may answer.
+// Ping sends a UDP ping to addr (host:port) and returns the round-trip time. It accepts a response
+// from any replica.
 func (g *Gossip) Ping(addr string) (time.Duration, error) {
 	to, err := net.ResolveUDPAddr("udp", addr)
 	if err != nil {
@@ -346,8 +351,8 @@ func (g *Gossip) Ping(addr string) (time.Duration, error) {
 	return took, nil
 }
 
-// UseKeys changes the keys of a running Gossip. The first encrypts, all are accepted. Whether
-// there is encryption at all is decided by Open.
+// UseKeys replaces the encryption keys of a running Gossip. The first key encrypts, and all are
+// accepted. Encryption cannot be turned on or off after Open.
 func (g *Gossip) UseKeys(keys [][]byte) error {
 	if g.ring == nil || len(keys) == 0 {
 		return errors.New("gossip: encryption cannot be enabled or disabled without a restart")
@@ -376,14 +381,14 @@ func (g *Gossip) setList(list *memberlist.Memberlist) {
 	g.listMu.Unlock()
 }
 
-// refresh encodes this replica's record, and says whether it is new.
-func (g *Gossip) refresh() (fresh bool, err error) {
-	meta, err := record{
-		name:           g.config.Name,
-		clusterID:      g.config.ClusterID(),
-		clusterAddress: g.config.ClusterAddress,
-		version:        g.config.Version,
-		ready:          g.config.Ready(),
+// refreshMeta encodes this replica's metadata and reports whether it has changed.
+func (g *Gossip) refreshMeta() (fresh bool, err error) {
+	meta, err := nodeMeta{
+		name:           g.cfg.Name,
+		clusterID:      g.cfg.ClusterID(),
+		clusterAddress: g.cfg.ClusterAddress,
+		version:        g.cfg.Version,
+		ready:          g.cfg.Ready(),
 	}.encode()
 	if err != nil {
 		return false, err
@@ -392,37 +397,38 @@ func (g *Gossip) refresh() (fresh bool, err error) {
 	return old == nil || !slices.Equal(*old, meta), nil
 }
 
-// events copies what one memberlist reports. memberlist holds its lock while it reports, and changes
-// the nodes later. So the nodes are copied, and memberlist is not called.
+// An eventDelegate records the members of one memberlist instance. memberlist holds its lock during
+// the callbacks and modifies the nodes afterwards, so the callbacks copy the nodes and never call
+// memberlist.
 //
-// A memberlist goes on reporting after its end: timers that it has started find members dead. So each has
-// a map of its own.
-type events struct {
+// Each instance has its own map, because its suspicion timers can still report dead members after
+// it has been shut down.
+type eventDelegate struct {
 	g       *Gossip
 	members map[string]Member // guarded by g.mu
 }
 
-// follow forgets all members, and returns what the next memberlist reports to.
-func (g *Gossip) follow() events {
+// resetMembers clears the member list and returns the delegate for the next memberlist instance.
+func (g *Gossip) resetMembers() eventDelegate {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.members = make(map[string]Member)
-	return events{g, g.members}
+	return eventDelegate{g, g.members}
 }
 
-func (e events) NotifyUpdate(n *memberlist.Node) { e.NotifyJoin(n) }
+func (e eventDelegate) NotifyUpdate(n *memberlist.Node) { e.NotifyJoin(n) }
 
-func (e events) NotifyLeave(n *memberlist.Node) {
+func (e eventDelegate) NotifyLeave(n *memberlist.Node) {
 	e.g.mu.Lock()
 	delete(e.members, n.Name)
 	e.g.mu.Unlock()
 }
 
 // NotifyJoin implements memberlist.EventDelegate.
-func (e events) NotifyJoin(n *memberlist.Node) {
+func (e eventDelegate) NotifyJoin(n *memberlist.Node) {
 	m := Member{ID: n.Name, Addr: n.Address()}
-	// A record of a later version that cannot be read still shows that the replica is there.
-	if r, err := decode(n.Meta); err == nil {
+	// A replica is listed even if its metadata is in a newer, unreadable format.
+	if r, err := decodeNodeMeta(n.Meta); err == nil {
 		m.Name, m.ClusterID, m.ClusterAddress = r.name, r.clusterID, r.clusterAddress
 		m.Ready, m.Version = r.ready, r.version
 	}
@@ -431,17 +437,17 @@ func (e events) NotifyJoin(n *memberlist.Node) {
 	e.g.mu.Unlock()
 }
 
-// delegate gives memberlist this replica's record, and nothing else.
-type delegate struct{ g *Gossip }
+// A metaDelegate supplies this replica's metadata to memberlist. Its other methods do nothing.
+type metaDelegate struct{ g *Gossip }
 
-func (d delegate) NodeMeta(int) []byte                        { return *d.g.meta.Load() }
-func (d delegate) NotifyMsg([]byte)                           {}
-func (d delegate) GetBroadcasts(overhead, limit int) [][]byte { return nil }
-func (d delegate) LocalState(join bool) []byte                { return nil }
-func (d delegate) MergeRemoteState(buf []byte, join bool)     {}
+func (d metaDelegate) NodeMeta(int) []byte                        { return *d.g.meta.Load() }
+func (d metaDelegate) NotifyMsg([]byte)                           {}
+func (d metaDelegate) GetBroadcasts(overhead, limit int) [][]byte { return nil }
+func (d metaDelegate) LocalState(join bool) []byte                { return nil }
+func (d metaDelegate) MergeRemoteState(buf []byte, join bool)     {}
 
-// debugLog takes the log lines of memberlist. They are for its authors and repeat what Members and
-// quorate's own lines say, so their level is DEBUG.
+// debugLog logs memberlist's output at DEBUG level, because it is low-level and duplicates
+// quorate's own messages.
 type debugLog struct{ log *slog.Logger }
 
 func (d debugLog) Write(line []byte) (int, error) {

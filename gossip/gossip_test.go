@@ -28,7 +28,7 @@ func member(t *testing.T, id string, change func(*Config)) *Gossip {
 	c := Config{
 		ID: id, Name: "name-" + id, Version: "0.1.0",
 		ClusterAddress: "127.0.0.1:1", Bind: "127.0.0.1:0",
-		Keys: [][]byte{key(1)}, probe: 100 * time.Millisecond,
+		Keys: [][]byte{key(1)}, probeInterval: 100 * time.Millisecond,
 	}
 	if change != nil {
 		change(&c)
@@ -121,7 +121,7 @@ func TestThreeFindEachOtherThroughOneSeed(t *testing.T) {
 		start(t, g)
 	}
 	for _, g := range []*Gossip{a, b, c} {
-		until(t, g.config.ID+" sees all", sees(g, "a", "b", "c"))
+		until(t, g.cfg.ID+" sees all", sees(g, "a", "b", "c"))
 	}
 	want := Member{ID: "c", Name: "name-c", ClusterAddress: "127.0.0.1:1", Version: "0.1.0", Addr: c.Addr()}
 	if got := find(b, "c"); got != want {
@@ -218,7 +218,7 @@ func TestReturnOnAnotherPort(t *testing.T) {
 
 func TestLeaveIsHeardAtOnce(t *testing.T) {
 	// Probes are far apart, so only the goodbye can tell.
-	slow := func(c *Config) { c.probe = time.Minute }
+	slow := func(c *Config) { c.probeInterval = time.Minute }
 	a := member(t, "a", slow)
 	b := member(t, "b", func(c *Config) { slow(c); c.Join = []string{a.Addr()} })
 	start(t, a)
@@ -308,9 +308,9 @@ func TestGuessHelps(t *testing.T) {
 		{"the machine has another address", lost, guess, true},
 		{"its network has come up", local, guess, true},
 		{"its network is down", lost, local, false},
-		{"it has one more network", ownAddress(), guess, ownAddress().IsLoopback()},
+		{"it has one more network", bestLocalAddr(), guess, bestLocalAddr().IsLoopback()},
 	} {
-		if got := guessHelps(c.told, c.guess); got != c.want {
+		if got := shouldAdoptGuess(c.told, c.guess); got != c.want {
 			t.Errorf("%s: %v", c.name, got)
 		}
 	}
@@ -321,12 +321,12 @@ func TestReportsOfEndedMemberlist(t *testing.T) {
 	g := member(t, "a", nil)
 	defer g.Close()
 	b := &memberlist.Node{Name: "b"}
-	ended := g.follow()
+	ended := g.resetMembers()
 	ended.NotifyJoin(b)
-	if g.follow(); len(g.Members()) != 0 {
+	if g.resetMembers(); len(g.Members()) != 0 {
 		t.Errorf("the next memberlist begins with %v", g.Members())
 	}
-	now := g.follow()
+	now := g.resetMembers()
 	now.NotifyJoin(b)
 	ended.NotifyLeave(b)
 	if len(g.Members()) != 1 {
@@ -360,12 +360,12 @@ func TestAdvertiseHost(t *testing.T) {
 	}
 	t.Run("wildcard", func(t *testing.T) {
 		got, err := AdvertiseHost(":1", "", nil)
-		if err != nil || got != ownAddress().String() {
-			t.Errorf("got %q, %v, want this machine's address %s", got, err, ownAddress())
+		if err != nil || got != bestLocalAddr().String() {
+			t.Errorf("got %q, %v, want this machine's address %s", got, err, bestLocalAddr())
 		}
 	})
 	t.Run("loopback while a seed is elsewhere", func(t *testing.T) {
-		other := ownAddress()
+		other := bestLocalAddr()
 		if other.IsLoopback() {
 			t.Skip("this machine has no address but loopback")
 		}

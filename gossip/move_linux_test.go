@@ -17,8 +17,8 @@ func TestMove(t *testing.T) {
 	start(t, b)
 	a := member(t, "a", func(c *Config) {
 		c.Bind, c.Advertise, c.Join = "0.0.0.0:0", "127.0.0.1", []string{b.Addr()}
-		c.look = 20 * time.Millisecond
-		c.again = func(_ context.Context, now netip.Addr) (string, netip.Addr, bool) {
+		c.addressCheckInterval = 20 * time.Millisecond
+		c.checkAddress = func(_ context.Context, now netip.Addr) (string, netip.Addr, bool) {
 			next := netip.MustParseAddr("127.0.0.2") // Linux has all of 127.0.0.0/8
 			return "lb-a", next, moved.Load() && now != next
 		}

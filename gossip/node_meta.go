@@ -5,16 +5,16 @@ import (
 	"fmt"
 )
 
-// maxRecord is the longest record that memberlist sends. It panics at a longer one.
-const maxRecord = 512
+// maxMetaSize is memberlist's limit for node metadata. It panics if the limit is exceeded.
+const maxMetaSize = 512
 
-// record is what a replica tells about itself. Its bytes are:
+// nodeMeta is the metadata that a replica gossips about itself. Its encoding is:
 //
-//	version 1 | flags (bit 0: ready) | name | cluster id | cluster address | program version
+//	version 1 | flags (bit 0: ready) | name | cluster ID | cluster address | binary version
 //
-// Each text has its length in one byte before it. What follows is ignored, so a later version of
-// the program can add to it.
-type record struct {
+// Each string is prefixed with a one-byte length. Trailing bytes are ignored, so that later
+// versions can add fields.
+type nodeMeta struct {
 	name, clusterID, clusterAddress, version string
 	ready                                    bool
 }
@@ -26,7 +26,7 @@ const (
 
 var errRecord = errors.New("gossip: not a version 1 record")
 
-func (r record) encode() ([]byte, error) {
+func (r nodeMeta) encode() ([]byte, error) {
 	flags := byte(0)
 	if r.ready {
 		flags |= flagReady
@@ -44,21 +44,21 @@ func (r record) encode() ([]byte, error) {
 		b = append(b, byte(len(field.text)))
 		b = append(b, field.text...)
 	}
-	if len(b) > maxRecord {
-		return nil, fmt.Errorf("gossip: name, cluster id, cluster address and version total %d bytes: the maximum is %d", len(b), maxRecord)
+	if len(b) > maxMetaSize {
+		return nil, fmt.Errorf("gossip: name, cluster id, cluster address and version total %d bytes: the maximum is %d", len(b), maxMetaSize)
 	}
 	return b, nil
 }
 
-func decode(b []byte) (record, error) {
+func decodeNodeMeta(b []byte) (nodeMeta, error) {
 	if len(b) < 2 || b[0] != recordVersion {
-		return record{}, errRecord
+		return nodeMeta{}, errRecord
 	}
-	r := record{ready: b[1]&flagReady != 0}
+	r := nodeMeta{ready: b[1]&flagReady != 0}
 	b = b[2:]
 	for _, text := range []*string{&r.name, &r.clusterID, &r.clusterAddress, &r.version} {
 		if len(b) == 0 || len(b) < 1+int(b[0]) {
-			return record{}, errRecord
+			return nodeMeta{}, errRecord
 		}
 		end := 1 + int(b[0])
 		*text, b = string(b[1:end]), b[end:]

@@ -16,17 +16,17 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// errSecret: the seed answers, but with another key.
+// errSecret means that a seed responded but uses a different encryption key.
 var errSecret = errors.New("refused: cluster secret mismatch")
 
 const (
-	firstRejoin = 500 * time.Millisecond
-	lastRejoin  = 10 * time.Second
+	minRejoinDelay = 500 * time.Millisecond
+	maxRejoinDelay = 10 * time.Second
 )
 
-// seeds joins the configured names for ever, also after it has succeeded. That heals a partition
-// in which both sides think that the other one is dead.
-type seeds struct {
+// A seedJoiner rejoins the configured seeds indefinitely, even after a successful join. This heals
+// a network partition in which each side has declared the other dead.
+type seedJoiner struct {
 	self func() string
 	log  *slog.Logger
 	list []*seed
@@ -37,21 +37,21 @@ type seed struct {
 	addr string
 
 	mu  sync.Mutex
-	err error // why the last try failed; nil before the first
+	err error // error of the last attempt, if any
 }
 
-// SilentSeed is an entry of Config.Join at which no replica answers.
+// A SilentSeed is an entry of Config.Join that could not be joined.
 type SilentSeed struct {
 	Addr string // as in Config.Join
-	Why  string // "connection refused"
+	Why  string // for example "connection refused"
 }
 
-// silent lists the seeds whose last try failed.
-func (s *seeds) silent() (all []SilentSeed) {
+// failedSeeds returns the seeds whose last join attempt failed.
+func (s *seedJoiner) failedSeeds() (all []SilentSeed) {
 	for _, x := range s.list {
 		x.mu.Lock()
 		if x.err != nil {
-			// memberlist puts what it tried before the cause, each with a colon.
+			// Keep only the root cause, which follows the last colon in memberlist's error.
 			why := x.err.Error()
 			all = append(all, SilentSeed{Addr: x.addr, Why: strings.TrimSpace(why[strings.LastIndex(why, ": ")+1:])})
 		}
@@ -60,23 +60,22 @@ func (s *seeds) silent() (all []SilentSeed) {
 	return all
 }
 
-func newSeeds(addrs []string, self func() string, log *slog.Logger) *seeds {
-	s := &seeds{self: self, log: log}
+func newSeedJoiner(addrs []string, self func() string, log *slog.Logger) *seedJoiner {
+	s := &seedJoiner{self: self, log: log}
 	for _, addr := range addrs {
 		s.list = append(s.list, &seed{addr: addr})
 	}
 	return s
 }
 
-func (s *seeds) run(ctx context.Context, list *memberlist.Memberlist) {
-	for pause := firstRejoin; ctx.Err() == nil; pause = min(2*pause, lastRejoin) {
+func (s *seedJoiner) run(ctx context.Context, list *memberlist.Memberlist) {
+	for pause := minRejoinDelay; ctx.Err() == nil; pause = min(2*pause, maxRejoinDelay) {
 		var round sync.WaitGroup
 		for _, x := range s.list {
-			round.Go(func() { s.note(x, s.join(ctx, list, x.addr)) })
+			round.Go(func() { s.recordResult(x, s.joinSeed(ctx, list, x.addr)) })
 		}
 		round.Wait()
-		// The pauses are random, so that replicas that were started together do not always ask at
-		// the same time.
+		// Add jitter, so that replicas that started together do not join in lockstep.
 		select {
 		case <-ctx.Done():
 		case <-time.After(pause/2 + rand.N(pause/2)):
@@ -84,8 +83,8 @@ func (s *seeds) run(ctx context.Context, list *memberlist.Memberlist) {
 	}
 }
 
-// note keeps the outcome, and logs it if it differs from the last one.
-func (s *seeds) note(x *seed, err error) {
+// recordResult stores the result of a join attempt, and logs it if it is a new failure.
+func (s *seedJoiner) recordResult(x *seed, err error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	switch {
@@ -97,8 +96,9 @@ func (s *seeds) note(x *seed, err error) {
 	x.err = err
 }
 
-// join tries all addresses of one seed except this replica's own. One that answers is enough.
-func (s *seeds) join(ctx context.Context, list *memberlist.Memberlist, seed string) error {
+// joinSeed joins every address of a seed except this replica's own. It succeeds if any address
+// responds.
+func (s *seedJoiner) joinSeed(ctx context.Context, list *memberlist.Memberlist, seed string) error {
 	host, text, err := net.SplitHostPort(seed)
 	if err != nil {
 		return fmt.Errorf("join %s: %w", seed, err)
@@ -107,7 +107,7 @@ func (s *seeds) join(ctx context.Context, list *memberlist.Memberlist, seed stri
 	if err != nil {
 		return fmt.Errorf("join %s: port %s must be a number up to 65535", seed, text)
 	}
-	ips, err := resolve(ctx, host)
+	ips, err := resolveAll(ctx, host)
 	if err != nil {
 		return fmt.Errorf("join %s: %w", seed, err)
 	}
@@ -120,8 +120,8 @@ func (s *seeds) join(ctx context.Context, list *memberlist.Memberlist, seed stri
 			continue
 		}
 		if _, err := list.Join([]string{addr}); err != nil {
-			// memberlist gives causes only as text. The seed with another key has answered, but
-			// its answer cannot be decrypted.
+			// memberlist reports causes only as text. This one means that the seed responded with a
+			// different key.
 			if strings.Contains(err.Error(), "no installed keys could decrypt") {
 				err = errSecret
 			}
@@ -141,7 +141,7 @@ func (s *seeds) join(ctx context.Context, list *memberlist.Memberlist, seed stri
 	return refused
 }
 
-// seedText names a seed, and the address that was tried if it is another text.
+// seedText returns the seed for an error message, followed by the resolved address if that differs.
 func seedText(seed, addr string) string {
 	if seed == addr {
 		return seed

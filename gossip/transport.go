@@ -13,18 +13,18 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// transport carries memberlist's packets by UDP and its streams by TCP, on one port. memberlist
-// has a transport of its own. This one binds the port without starting anything, refuses networks
-// by the source of a packet, and closes all its connections at the end.
+// transport carries memberlist's packets over UDP and its streams over TCP, on the same port.
+// Unlike memberlist's own transport, it can bind the port without starting to serve, filters by the
+// source address of each packet, and closes all connections on shutdown.
 type transport struct {
 	network Network
 	tcp     net.Listener
 	udp     net.PacketConn
-	self    atomic.Pointer[netip.AddrPort] // what the others are told
+	self    atomic.Pointer[netip.AddrPort] // the advertised address
 	allowed []netip.Prefix
 
-	session atomic.Pointer[session] // nil: nobody listens, and what comes in is thrown away
-	ctx     context.Context         // ended by Shutdown
+	session atomic.Pointer[session] // nil while no memberlist is attached; input is then discarded
+	ctx     context.Context         // canceled by Shutdown
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
@@ -32,13 +32,13 @@ type transport struct {
 	conns map[net.Conn]struct{} // nil after Shutdown
 }
 
-// listen binds one port for both protocols.
-func listen(network Network, bind string, advertise netip.Addr, allowed []netip.Prefix) (*transport, error) {
+// listenTransport binds the same port for TCP and UDP.
+func listenTransport(network Network, bind string, advertise netip.Addr, allowed []netip.Prefix) (*transport, error) {
 	_, want, err := net.SplitHostPort(bind)
 	if err != nil {
 		return nil, fmt.Errorf("gossip address %s: %w", bind, err)
 	}
-	// A free port that TCP got may be in use for UDP. Then it tries another one.
+	// An ephemeral port that is free for TCP may be in use for UDP, so try several.
 	attempts := 1
 	if want == "0" || want == "" {
 		attempts = 10
@@ -68,15 +68,15 @@ func listen(network Network, bind string, advertise netip.Addr, allowed []netip.
 	return nil, fmt.Errorf("listen %s (cluster.gossip_address): %w", bind, err)
 }
 
-func (t *transport) advertised() netip.AddrPort { return *t.self.Load() }
+func (t *transport) advertisedAddr() netip.AddrPort { return *t.self.Load() }
 
-// move changes what the others are told.
-func (t *transport) move(ip netip.Addr) {
-	self := netip.AddrPortFrom(ip, t.advertised().Port())
+// setAdvertisedIP changes the advertised address and keeps the port.
+func (t *transport) setAdvertisedIP(ip netip.Addr) {
+	self := netip.AddrPortFrom(ip, t.advertisedAddr().Port())
 	t.self.Store(&self)
 }
 
-// session is the part of one memberlist in the transport, which goes on for the next one.
+// A session connects one memberlist instance to the transport, which outlives it.
 type session struct {
 	*transport
 	packets chan *memberlist.Packet
@@ -88,11 +88,11 @@ func (t *transport) newSession() *session {
 	return &session{t, make(chan *memberlist.Packet), make(chan net.Conn), make(chan struct{})}
 }
 
-// begin lets the memberlist hear the others. It must know itself by then: if it hears first what others say
-// of this replica, it never takes part.
-func (s *session) begin() { s.transport.session.Store(s) }
+// attach starts delivering input to the memberlist. The memberlist must already have registered its
+// own node: if it first receives gossip about this replica from a peer, it never joins.
+func (s *session) attach() { s.transport.session.Store(s) }
 
-func (s *session) end() {
+func (s *session) detach() {
 	s.transport.session.Store(nil)
 	close(s.ended)
 }
@@ -107,25 +107,25 @@ func (s *session) StreamCh() <-chan net.Conn { return s.streams }
 func (s *session) Shutdown() error { return nil }
 
 func (t *transport) start() {
-	t.running.Go(t.accept)
-	t.running.Go(t.receive)
+	t.running.Go(t.acceptLoop)
+	t.running.Go(t.receiveLoop)
 }
 
-func (t *transport) accept() {
+func (t *transport) acceptLoop() {
 	for {
 		conn, err := t.tcp.Accept()
 		if err != nil {
-			if t.pause(err) {
+			if t.backOff(err) {
 				continue
 			}
 			return
 		}
 		session := t.session.Load()
-		if session == nil || !t.allows(conn.RemoteAddr().(*net.TCPAddr).AddrPort()) {
+		if session == nil || !t.allowsSource(conn.RemoteAddr().(*net.TCPAddr).AddrPort()) {
 			conn.Close()
 			continue
 		}
-		tracked, err := t.track(conn)
+		tracked, err := t.trackConn(conn)
 		if err != nil {
 			return
 		}
@@ -137,22 +137,22 @@ func (t *transport) accept() {
 	}
 }
 
-func (t *transport) receive() {
+func (t *transport) receiveLoop() {
 	buf := make([]byte, 65536)
 	for {
 		n, from, err := t.udp.ReadFrom(buf)
 		if err != nil {
-			if t.pause(err) {
+			if t.backOff(err) {
 				continue
 			}
 			return
 		}
 		session := t.session.Load()
-		if n == 0 || session == nil || !t.allows(from.(*net.UDPAddr).AddrPort()) {
+		if n == 0 || session == nil || !t.allowsSource(from.(*net.UDPAddr).AddrPort()) {
 			continue
 		}
 		packet := &memberlist.Packet{
-			Buf:       append([]byte(nil), buf[:n]...), // memberlist decrypts in place, and keeps it
+			Buf:       append([]byte(nil), buf[:n]...), // memberlist decrypts in place and retains the buffer
 			From:      from,
 			Timestamp: time.Now(),
 		}
@@ -163,9 +163,9 @@ func (t *transport) receive() {
 	}
 }
 
-// pause waits a moment after an error such as too many open files. It returns false if the port is
-// closed.
-func (t *transport) pause(err error) bool {
+// backOff waits briefly after a temporary error, such as too many open files. It returns false if
+// the port has been closed.
+func (t *transport) backOff(err error) bool {
 	if errors.Is(err, net.ErrClosed) {
 		return false
 	}
@@ -177,7 +177,7 @@ func (t *transport) pause(err error) bool {
 	}
 }
 
-func (t *transport) allows(from netip.AddrPort) bool {
+func (t *transport) allowsSource(from netip.AddrPort) bool {
 	ip := from.Addr().Unmap()
 	for _, p := range t.allowed {
 		if p.Contains(ip) {
@@ -187,9 +187,10 @@ func (t *transport) allows(from netip.AddrPort) bool {
 	return len(t.allowed) == 0
 }
 
-// FinalAdvertiseAddr implements memberlist.Transport. It returns what Open found.
+// FinalAdvertiseAddr implements memberlist.Transport. It ignores its arguments and returns the
+// advertised address.
 func (t *transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
-	self := t.advertised()
+	self := t.advertisedAddr()
 	return self.Addr().AsSlice(), int(self.Port()), nil
 }
 
@@ -216,7 +217,7 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
-	return t.track(conn)
+	return t.trackConn(conn)
 }
 
 // DialAddressTimeout implements memberlist.NodeAwareTransport.
@@ -224,8 +225,8 @@ func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 	return t.DialTimeout(a.Addr, timeout)
 }
 
-// Shutdown also closes all streams, so that no goroutine of memberlist waits for one. A second call does
-// nothing.
+// Shutdown closes the port and all streams, so that no memberlist goroutine stays blocked on one.
+// It is idempotent.
 func (t *transport) Shutdown() error {
 	t.mu.Lock()
 	conns := t.conns
@@ -249,7 +250,7 @@ type trackedConn struct {
 	transport *transport
 }
 
-func (t *transport) track(conn net.Conn) (net.Conn, error) {
+func (t *transport) trackConn(conn net.Conn) (net.Conn, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.conns == nil {

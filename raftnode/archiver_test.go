@@ -14,7 +14,7 @@ import (
 // wholeHistory returns the hashes of r's archive by index. It returns an error if there is a gap, or if the
 // archive does not end at index to.
 func wholeHistory(r *testReplica, to uint64) (map[uint64]fsm.Hash, error) {
-	a, err := archive.OpenReader(r.c.Dir)
+	a, err := archive.OpenReader(r.cfg.Dir)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func TestHistoryIsWhole(t *testing.T) {
 	must(t, leader, status("w1", 77))
 	trio[2] = c.start(away.name)
 	equalHistories(t, trio)
-	if trio[2].machine.Restores() == 0 {
+	if trio[2].fsm.Restores() == 0 {
 		t.Error("no snapshot was installed")
 	}
 
@@ -99,7 +99,7 @@ func TestHistoryIsWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.stop(trio[2])
-	files, err := filepath.Glob(filepath.Join(away.c.Dir, "archive", "*.seg"))
+	files, err := filepath.Glob(filepath.Join(away.cfg.Dir, "archive", "*.seg"))
 	if err != nil || len(files) < 2 {
 		t.Fatal(files, err)
 	}
@@ -117,7 +117,7 @@ func TestHistoryIsWhole(t *testing.T) {
 	}
 	trio[2] = c.start(away.name)
 	equalHistories(t, trio)
-	if _, gaps := trio[2].history.Stats(); gaps == 0 {
+	if _, gaps := trio[2].archiver.Stats(); gaps == 0 {
 		t.Error("no gap was counted")
 	}
 }
@@ -143,17 +143,17 @@ func TestHistoryUnreadable(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	r := c.open("lb1", func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
-	if err := os.Mkdir(r.history.dir, 0o700); err != nil {
+	if err := os.Mkdir(r.archiver.dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(r.history.dir, "000000000001.seg"), []byte("quorate archive 9 lb1\n"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(r.archiver.dir, "000000000001.seg"), []byte("quorate archive 9 lb1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c.run(r)
 	c.ready(r)
 	register(t, r, "w1")
 	soon(t, "the file to be kept", func() bool {
-		kept, err := filepath.Glob(filepath.Join(r.history.dir, "*.aside"))
+		kept, err := filepath.Glob(filepath.Join(r.archiver.dir, "*.aside"))
 		return err == nil && len(kept) == 1
 	})
 	soon(t, "another history", func() bool { _, err := wholeHistory(r, r.State().Index); return err == nil })

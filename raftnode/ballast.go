@@ -17,53 +17,53 @@ import (
 )
 
 const (
-	ballastSize = 16 << 20 // bbolt's file grows by as much at a time
-	diskLow     = 4 << 20  // bytes free below which the disk counts as full
+	ballastSize  = 16 << 20 // the step by which bbolt grows its file
+	minFreeBytes = 4 << 20  // with less free space, the disk is considered full
 )
 
-// ballast is a file that reserves room on the disk. When the disk is full, the file is
-// removed. Raft can then still write what it must: votes, snapshots, and what the others
-// agree on. Meanwhile this replica takes no message of its own workers. As soon as there is
-// room for the file again, it is put back and the replica goes on.
+// A ballast is a file that reserves disk space for Raft. When the disk fills up, the file is
+// deleted so that Raft can still write votes, snapshots and the entries that the other replicas
+// commit. While the disk is full, the replica rejects MCMP messages from its own workers. Once
+// there is enough free space, it recreates the file and accepts messages again.
 type ballast struct {
-	dir  string // the data directory
-	log  *slog.Logger
-	room func() // called when the disk is no longer full
+	dir          string // the data directory
+	log          *slog.Logger
+	onSpaceFreed func() // called when the disk is no longer full
 
-	full atomic.Pointer[time.Time] // since when the disk is full; nil: it is not
-	free atomic.Uint64             // bytes, as last looked
+	full atomic.Pointer[time.Time] // when the disk became full; nil if it is not full
+	free atomic.Uint64             // free bytes at the last check
 }
 
 func (b *ballast) path() string { return filepath.Join(b.dir, "ballast") }
 
-// start makes room before anything is written, if the disk is full. The disk also counts as
-// full if there is no ballast and no room for it.
-func (b *ballast) start() {
+// checkAtStartup releases the ballast before the first write if the disk is full. The disk is also
+// considered full if the ballast is missing and there is not enough space to create it.
+func (b *ballast) checkAtStartup() {
 	free, err := fsutil.Free(b.dir)
 	if err != nil {
 		return
 	}
 	_, missing := os.Stat(b.path())
-	if free < diskLow || missing != nil && free < ballastSize+2*diskLow {
-		b.drop(free)
+	if free < minFreeBytes || missing != nil && free < ballastSize+2*minFreeBytes {
+		b.releaseSpace(free)
 	}
 }
 
-// drop makes room for Raft. The disk counts as full until the ballast can be put back.
-func (b *ballast) drop(free uint64) {
+// releaseSpace deletes the ballast. The disk is considered full until the file can be recreated.
+func (b *ballast) releaseSpace(free uint64) {
 	now := time.Now()
 	b.full.Store(&now)
 	b.log.Warn("disk full", "free", free, "advice", "this replica rejects MCMP messages until disk space is freed")
 	_ = os.Remove(b.path())
 }
 
-// watch looks at the room on the disk until ctx ends. unwritten returns why the log could not
-// be written, if so.
-func (b *ballast) watch(ctx context.Context, unwritten func() error) {
+// monitorFreeSpace polls the free disk space until ctx is done. unwritten returns the current write
+// error of the Raft log, if any.
+func (b *ballast) monitorFreeSpace(ctx context.Context, unwritten func() error) {
 	for {
 		if free, err := fsutil.Free(b.dir); err == nil {
 			b.free.Store(free)
-			b.adjust(free, noSpace(unwritten()))
+			b.adjustToFreeSpace(free, isNoSpace(unwritten()))
 		}
 		if syncutil.Sleep(ctx, 500*time.Millisecond) != nil {
 			return
@@ -71,15 +71,15 @@ func (b *ballast) watch(ctx context.Context, unwritten func() error) {
 	}
 }
 
-// adjust removes the ballast or puts it back. free is how many bytes are left, refused says
-// that a write failed for want of room.
-func (b *ballast) adjust(free uint64, refused bool) {
+// adjustToFreeSpace deletes or recreates the ballast. free is the free space in bytes, and refused
+// is true if a write has failed for lack of space.
+func (b *ballast) adjustToFreeSpace(free uint64, refused bool) {
 	info, err := os.Stat(b.path())
 	there := err == nil && info.Size() == ballastSize
 	switch full := b.full.Load() != nil; {
-	case !full && (refused || free < diskLow):
-		b.drop(free)
-	case there && !full, refused, free < ballastSize+2*diskLow:
+	case !full && (refused || free < minFreeBytes):
+		b.releaseSpace(free)
+	case there && !full, refused, free < ballastSize+2*minFreeBytes:
 	default:
 		if err := fsutil.Fill(b.path(), ballastSize); err != nil {
 			_ = os.Remove(b.path())
@@ -88,25 +88,25 @@ func (b *ballast) adjust(free uint64, refused bool) {
 		if full {
 			b.full.Store(nil)
 			b.log.Info("disk has room again", "free", free)
-			b.room()
+			b.onSpaceFreed()
 		}
 	}
 }
 
-// noSpace: there is no room on the disk, or none left of this user's quota.
-func noSpace(err error) bool {
+// isNoSpace reports whether err means that the disk is full or the disk quota is exhausted.
+func isNoSpace(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// err refuses what would add to a full disk.
-func (b *ballast) err() error {
+// errIfFull returns an error that wraps ErrUnwritable if the disk is full.
+func (b *ballast) errIfFull() error {
 	if b.full.Load() != nil {
 		return fmt.Errorf("%w: %w", ErrUnwritable, syscall.ENOSPC)
 	}
 	return nil
 }
 
-// problems says that the disk is full, if it is.
+// problems returns the disk_full problem if the disk is full.
 func (b *ballast) problems(replica string) []Problem {
 	t := b.full.Load()
 	if t == nil {

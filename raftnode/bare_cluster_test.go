@@ -35,9 +35,9 @@ type bareCluster struct {
 
 type bareMember struct {
 	id, dir string
-	boot    boot
+	boot    bootState
 	store   *logstore.Store
-	machine *machine
+	machine *raftFSM
 	raft    *raft.Raft
 	trans   *raft.InmemTransport
 
@@ -91,11 +91,11 @@ func (c *bareCluster) load(m *bareMember) {
 	if m.store, err = logstore.Open(logstore.Config{Dir: m.dir}); err != nil {
 		c.t.Fatal(err)
 	}
-	if m.boot, err = bootState(m.store); err != nil {
+	if m.boot, err = loadBootState(m.store); err != nil {
 		c.t.Fatal(err)
 	}
 	m.resets = 0
-	m.machine = newMachine(machineConfig{
+	m.machine = newRaftFSM(fsmConfig{
 		Boot: m.boot.Applied,
 		OnReset: func(a Applied) {
 			m.mu.Lock()
@@ -109,7 +109,7 @@ func (c *bareCluster) load(m *bareMember) {
 		},
 		Fatal: func(err error) { c.t.Errorf("%s: %v", m.id, err) },
 	})
-	m.store.OnCut(m.machine.cut)
+	m.store.OnCut(m.machine.onTruncate)
 }
 
 func (c *bareCluster) start(m *bareMember) {
@@ -164,7 +164,7 @@ func (c *bareCluster) guarded(m *bareMember) raft.Transport {
 		for {
 			select {
 			case q := <-t.peerTransport.Consumer():
-				guard.deliver(ctx, q, t.requests)
+				guard.deliverRPC(ctx, q, t.requests)
 			case <-ctx.Done():
 				return
 			}

@@ -16,75 +16,79 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/logstore"
 )
 
-// startOver says what to do if the data directory is of no use any more.
-func (c *Config) startOver() string {
+// resetAdvice returns instructions for starting over with an empty data directory.
+func (c *Config) resetAdvice() string {
 	empty := fmt.Sprintf("run `%s` and restart the replica", textfmt.Command("mv").Operands(c.Dir, filepath.Clean(c.Dir)+"-damaged"))
 	switch {
 	case c.Listen == "":
 		return empty + ". Workers re-register automatically, but you must reapply shared settings and holds"
 	case len(c.Join) == 0:
-		// It would form a cluster of its own.
+		// Without cluster.join, the replica would bootstrap a separate cluster.
 		return empty + ". If there are other replicas, set cluster.join first so that it joins as a new replica, then remove its old entry (quorate replicas remove)"
 	}
 	return empty + ". It joins as a new replica; then remove its old entry (quorate replicas remove)"
 }
 
-// unusable adds what to do to an error that was met at the start. It adds nothing if another process uses the
-// directory, or if a newer program wrote the log.
-func (c *Config) unusable(err error) error {
+// withAdvice adds recovery instructions to a startup error. It returns err unchanged if another
+// process has locked the data directory or a newer binary wrote the log.
+func (c *Config) withAdvice(err error) error {
 	errno, isErrno := errors.AsType[syscall.Errno](err)
 	switch {
 	case errors.Is(err, logstore.ErrInUse), errors.Is(err, fsm.ErrSchema):
 		return err
-	case isErrno && errno != syscall.ENOENT: // not about the content of the directory
-		if cure := cureOf(errno); cure != "" {
+	case isErrno && errno != syscall.ENOENT: // a system error, not corrupt data
+		if cure := adviceForErrno(errno); cure != "" {
 			return fmt.Errorf("%w: %s", err, cure)
 		}
 		return err
 	case errors.Is(err, ErrLostIdentity):
-		return fmt.Errorf("%w: restore replica.json, or %s", err, c.startOver())
+		return fmt.Errorf("%w: restore replica.json, or %s", err, c.resetAdvice())
 	}
-	return fmt.Errorf("%w: %s", err, c.startOver())
+	return fmt.Errorf("%w: %s", err, c.resetAdvice())
 }
 
-// CheckLog looks for damage in a log.db that nobody has open. Thorough reads every entry.
-// Some kinds of damage end the process that looks; see Config.CheckLog.
+// CheckLog checks the log.db at path for corruption. The file must not be open elsewhere. If
+// thorough is true, every entry is read. Some kinds of corruption crash the calling process; see
+// Config.CheckLog.
 func CheckLog(path string, thorough bool) error { return logstore.Check(path, thorough) }
 
-// CheckLogAlone is CheckLog for a process that does nothing else: it limits the process's memory.
+// CheckLogAlone is like CheckLog, but also limits the memory of the process. Call it only in a
+// process that is dedicated to the check.
 func CheckLogAlone(path string, thorough bool) error { return logstore.CheckAlone(path, thorough) }
 
-// boot is what a replica knows before raft runs.
-type boot struct {
-	Applied         // the state after every entry of the own log; Index 0: there is no command
-	Entries  int    // applied from the log
-	Last     uint64 // last index of the log, or of the snapshot if that reaches further
-	Snapshot string // the snapshot it began with, "" without one
+// A bootState is the state that a replica rebuilds from its own disk before Raft starts.
+type bootState struct {
+	Applied         // the state after all local entries; Index is 0 if there are no commands
+	Entries  int    // number of commands replayed from the log
+	Last     uint64 // last index of the log or of the snapshot, whichever is higher
+	Snapshot string // ID of the restored snapshot, or ""
 }
 
-// bootState restores the newest snapshot and applies every entry of the own log, committed or
-// not. So it has everything that was acknowledged here, even if this replica did not know yet
-// that it was committed. The replica routes by this state from its first packet on; see
-// docs/decisions/0001-boot-state.md. It must be called before raft.NewRaft.
+// loadBootState restores the newest snapshot and applies every entry of the local log, committed or
+// not. It must be called before raft.NewRaft.
 //
-// After an error this replica must not start. Either an entry or a snapshot has a schema version
-// that this program does not know (fsm.ErrSchema), or a file is damaged.
-func bootState(s *logstore.Store) (boot, error) {
-	b, err := bootSnapshot(s)
+// Invariant: the boot state contains every write that this replica has acknowledged. Raft does not
+// persist the commit index and applies nothing until a leader is elected, so a replica that
+// restarts alone could otherwise not route any traffic. See docs/decisions/0001-boot-state.md.
+//
+// After an error the replica must not start: either an entry or a snapshot has a schema version
+// that this binary does not support (fsm.ErrSchema), or a file is corrupt.
+func loadBootState(s *logstore.Store) (bootState, error) {
+	b, err := loadBootSnapshot(s)
 	if err != nil {
-		return boot{}, fmt.Errorf("boot state: %w", err)
+		return bootState{}, fmt.Errorf("boot state: %w", err)
 	}
 	if _, last := s.Range(); last > b.Last {
-		if err := b.replay(s, last); err != nil {
-			return boot{}, fmt.Errorf("boot state: %w", err)
+		if err := b.replayLog(s, last); err != nil {
+			return bootState{}, fmt.Errorf("boot state: %w", err)
 		}
 	}
 	return b, nil
 }
 
-// replay applies the entries up to last. Reading an entry takes as long as applying it, so two
-// goroutines do this at the same time.
-func (b *boot) replay(s *logstore.Store, last uint64) error {
+// replayLog applies the entries up to index last. Decoding an entry takes about as long as applying
+// it, so the two steps run concurrently.
+func (b *bootState) replayLog(s *logstore.Store, last uint64) error {
 	const chunk = 256
 	type command struct {
 		index, term uint64
@@ -138,33 +142,34 @@ func (b *boot) replay(s *logstore.Store, last uint64) error {
 	return err
 }
 
-// bootSnapshot restores the newest snapshot that can be read, as raft will do. One that is older
-// than the newest is of use only if the log continues from there.
-func bootSnapshot(s *logstore.Store) (boot, error) {
+// loadBootSnapshot restores the newest readable snapshot, which is also the one that Raft will
+// choose. If the newest snapshot is corrupt, an older one is acceptable only if the log contains
+// all the entries in between.
+func loadBootSnapshot(s *logstore.Store) (bootState, error) {
 	list, err := s.Snapshots.List()
 	if err != nil {
-		return boot{}, fmt.Errorf("list snapshots: %w", err)
+		return bootState{}, fmt.Errorf("list snapshots: %w", err)
 	}
 	first, last := s.Range()
-	begin := boot{Applied: Applied{At: time.Now(), State: fsm.New()}}
+	begin := bootState{Applied: Applied{At: time.Now(), State: fsm.New()}}
 	var damage error
 	for _, meta := range list {
 		a, err := openSnapshot(s.Snapshots, meta.ID)
 		if errors.Is(err, fsm.ErrSchema) {
-			return boot{}, err
+			return bootState{}, err
 		}
 		if err != nil {
 			damage = errors.Join(damage, err)
 			continue
 		}
-		begin = boot{Applied: a, Last: meta.Index, Snapshot: meta.ID}
+		begin = bootState{Applied: a, Last: meta.Index, Snapshot: meta.ID}
 		break
 	}
 	switch {
 	case damage != nil && (begin.Snapshot == "" || first > begin.Last+1 || last < list[0].Index):
-		return boot{}, fmt.Errorf("%w: %w; the Raft log (entries %d to %d) does not go back far enough", ErrDamaged, damage, first, last)
+		return bootState{}, fmt.Errorf("%w: %w; the Raft log (entries %d to %d) does not go back far enough", ErrDamaged, damage, first, last)
 	case last != 0 && first > begin.Last+1:
-		return boot{}, fmt.Errorf("%w: entries %d to %d are neither in a snapshot nor in the Raft log", ErrDamaged, begin.Last+1, first-1)
+		return bootState{}, fmt.Errorf("%w: entries %d to %d are neither in a snapshot nor in the Raft log", ErrDamaged, begin.Last+1, first-1)
 	}
 	return begin, nil
 }

@@ -216,7 +216,7 @@ func TestBootStateRefuses(t *testing.T) {
 			}); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := bootState(s); !errors.Is(err, c.is) || !strings.Contains(err.Error(), "entry 3 ") {
+			if _, err := loadBootState(s); !errors.Is(err, c.is) || !strings.Contains(err.Error(), "entry 3 ") {
 				t.Errorf("boot gives %v, want %v of entry 3", err, c.is)
 			}
 		})
@@ -258,7 +258,7 @@ func TestBootDamagedSnapshot(t *testing.T) {
 			}
 
 			s := openStore(t, m.dir)
-			b2, err := bootState(s)
+			b2, err := loadBootState(s)
 			if c.fails {
 				if err == nil || !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "neither in a snapshot nor in the Raft log") {
 					t.Errorf("boot gives %v", err)
@@ -336,7 +336,7 @@ func TestDamageIsAdvised(t *testing.T) {
 		})
 	}
 	first := Config{Listen: "127.0.0.1:0"} // of a cluster that grew: with an empty directory it would form another
-	if got := first.startOver(); !strings.Contains(got, "cluster.join") {
+	if got := first.resetAdvice(); !strings.Contains(got, "cluster.join") {
 		t.Errorf("the first replica is told: %s", got)
 	}
 }
@@ -392,7 +392,7 @@ func BenchmarkBoot(b *testing.B) {
 		b.Cleanup(func() { _ = s.Close() })
 		open += time.Since(start)
 		start = time.Now()
-		boot, err := bootState(s)
+		boot, err := loadBootState(s)
 		if err != nil || boot.Entries != n || len(boot.State.Nodes()) != workers {
 			b.Fatalf("%d entries, %v", boot.Entries, err)
 		}

@@ -18,61 +18,65 @@ import (
 )
 
 const (
-	formEvery = 200 * time.Millisecond // between two looks
-	tellEvery = 10 * time.Second       // between two lines that say what is waited for
+	bootstrapInterval  = 200 * time.Millisecond // between bootstrap attempts
+	waitingLogInterval = 10 * time.Second       // between "waiting for replicas" log messages
 )
 
-// formation is how a replica with an empty log comes to belong to a cluster. It waits until
-// Raft has a configuration, which it can get in four ways:
+// A bootstrapper brings a replica with an empty log into a cluster. It runs until Raft has a
+// configuration, which happens in one of four ways:
 //
-//	one replica expected, none to join      it forms a cluster alone
-//	a cluster is there                      that cluster's leader adds it
-//	as many empty replicas as are expected  the one with the lowest id asks each of the others
-//	                                        for its promise, then forms the cluster with all
-//	                                        of them as voters
-//	quorate init                            it forms a cluster alone
-type formation struct {
+//   - bootstrap_expect is 1 and there are no seeds: the replica forms a single-node cluster.
+//   - A cluster already exists: its leader adds the replica.
+//   - The expected number of empty replicas is reachable: the one with the lowest ID collects a
+//     Promise from each of the others, then forms a cluster with all of them as voters.
+//   - An operator runs quorate init: the replica forms a single-node cluster.
+//
+// Invariant: no replica appears in the initial configuration of two clusters, unless an operator
+// forces it with quorate init. Raft's BootstrapCluster does not coordinate with other servers, so
+// replicas with different views of gossip could otherwise form overlapping clusters. See
+// docs/decisions/0022-promises.md.
+type bootstrapper struct {
 	r    *Replica
 	done chan struct{} // closed when this replica has a configuration
 
-	mu syncutil.Mutex // held where this replica promises or forms
+	mu syncutil.Mutex // held while making a promise or forming a cluster
 
-	waits atomic.Pointer[Waiting] // as seen the last time
+	waiting atomic.Pointer[Waiting] // result of the last attempt
 
-	// Only run:
-	told time.Time // when it was last logged what is waited for
-	set  []string  // the replicas to form with, as seen the last time
+	// Accessed only by the run goroutine.
+	lastLogged     time.Time // when "waiting for replicas" was last logged
+	lastCandidates []string  // IDs selected in the previous attempt
 }
 
-// Waiting is what a replica that belongs to no cluster waits for.
+// Waiting describes why a replica does not belong to a cluster yet.
 type Waiting struct {
-	Have int    // replicas that it could form a cluster with, this one included
-	Want int    // as many as it needs: Config.BootstrapExpect
-	Why  string // in words
+	Have int    // replicas available to form a cluster, including this one
+	Want int    // replicas required (Config.BootstrapExpect)
+	Why  string // human-readable explanation
 }
 
-// run returns when this replica has a configuration or ctx ends.
-func (f *formation) run(ctx context.Context) {
+// run makes bootstrap attempts until this replica has a Raft configuration or ctx is done.
+func (f *bootstrapper) run(ctx context.Context) {
 	r := f.r
-	t := time.NewTicker(formEvery)
+	t := time.NewTicker(bootstrapInterval)
 	defer t.Stop()
 	for {
 		if len(r.servers()) > 0 {
 			close(f.done)
 			return
 		}
-		if err := f.nameIsFree(time.Now()); err != nil {
+		if err := f.checkNameConflict(time.Now()); err != nil {
 			r.fail(err)
 			return
 		}
-		have, why := f.try(ctx)
-		if apart := r.whyApart(time.Now()); why != "" && apart != "" {
+		have, why := f.tryBootstrap(ctx)
+		if apart := r.describeConnectionErrors(time.Now()); why != "" && apart != "" {
 			why += "; " + apart
 		}
-		f.waits.Store(&Waiting{Have: have, Want: r.c.BootstrapExpect, Why: why})
-		if why != "" && time.Since(f.told) >= tellEvery && time.Since(r.started) >= time.Second {
-			f.told = time.Now()
-			r.log.Info("waiting for replicas", "have", have, "want", r.c.BootstrapExpect, "seeds", r.c.Join, "why", why)
+		f.waiting.Store(&Waiting{Have: have, Want: r.cfg.BootstrapExpect, Why: why})
+		if why != "" && time.Since(f.lastLogged) >= waitingLogInterval && time.Since(r.started) >= time.Second {
+			f.lastLogged = time.Now()
+			r.log.Info("waiting for replicas", "have", have, "want", r.cfg.BootstrapExpect, "seeds", r.cfg.Join, "why", why)
 		}
 		select {
 		case <-ctx.Done():
@@ -82,47 +86,47 @@ func (f *formation) run(ctx context.Context) {
 	}
 }
 
-// try does what can be done now. If that is not enough it returns why, and how many of the
-// replicas that are needed are there.
-func (f *formation) try(ctx context.Context) (have int, why string) {
+// tryBootstrap makes one attempt to form a cluster. It returns the number of available replicas
+// and, if the cluster could not be formed, the reason.
+func (f *bootstrapper) tryBootstrap(ctx context.Context) (have int, why string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	r := f.r
-	f.dropPromise(time.Now())
-	promise := r.home.get().Promise
+	f.dropObsoletePromise(time.Now())
+	promise := r.dataDir.identity().Promise
 	switch {
-	case promise != nil && len(promise.Replicas) == 1, promise == nil && r.c.BootstrapExpect == 1 && len(r.c.Join) == 0:
-		return 1, errorText(f.alone(promise))
+	case promise != nil && len(promise.Replicas) == 1, promise == nil && r.cfg.BootstrapExpect == 1 && len(r.cfg.Join) == 0:
+		return 1, errorText(f.bootstrapAlone(promise))
 	case promise != nil && promise.Replicas[0] == r.id:
-		return f.present(promise), errorText(f.together(ctx, promise))
+		return f.countReachable(promise), errorText(f.bootstrapWithPeers(ctx, promise))
 	case promise != nil:
-		return f.present(promise), "promised: " + f.whoIsMissing(promise)
+		return f.countReachable(promise), "promised: " + f.describeWait(promise)
 	}
-	if _, id := f.clusterSeen(); id != "" {
+	if _, id := f.findExistingCluster(); id != "" {
 		return 1, "cluster " + id + " exists, but its leader has not added this replica yet"
 	}
 	if planted.TwoClusters.On() {
-		return 1, errorText(f.alone(nil))
+		return 1, errorText(f.bootstrapAlone(nil))
 	}
-	if r.c.BootstrapExpect == 1 {
+	if r.cfg.BootstrapExpect == 1 {
 		return 1, "no seed belongs to a cluster: run quorate init on one replica, or set cluster.bootstrap_expect to 3 on three replicas"
 	}
-	set, have := f.candidates(time.Now())
-	stable := set != nil && slices.Equal(set, f.set)
-	f.set = set
+	set, have := f.selectCandidates(time.Now())
+	stable := set != nil && slices.Equal(set, f.lastCandidates)
+	f.lastCandidates = set
 	switch {
 	case set == nil:
 		return have, "not enough replicas have the same cluster.bootstrap_expect and are not yet in a cluster"
 	case set[0] != r.id:
-		return have, r.roster.nameOf(set[0]) + " has the lowest ID and will form the cluster"
+		return have, r.peers.nameOf(set[0]) + " has the lowest ID and will form the cluster"
 	case !stable:
 		return have, "the replicas have just been discovered"
 	}
 	p := &Promise{ClusterID: uuid.NewString(), Replicas: set}
-	if err := f.promise(p); err != nil {
+	if err := f.storePromise(p); err != nil {
 		return have, err.Error()
 	}
-	return have, errorText(f.together(ctx, p))
+	return have, errorText(f.bootstrapWithPeers(ctx, p))
 }
 
 // errorText returns the message of an error, or "" for nil.
@@ -133,13 +137,14 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// candidates returns the lowest ids of the live replicas that wait as this one does, sorted,
-// and how many there are. It returns no ids if they are too few.
-func (f *formation) candidates(now time.Time) ([]string, int) {
-	expect := f.r.c.BootstrapExpect
+// selectCandidates returns the lowest bootstrap_expect IDs, in order, among the reachable replicas
+// that have no cluster, no promise and the same bootstrap_expect. It also returns the total number
+// of such replicas. The list is nil if there are too few.
+func (f *bootstrapper) selectCandidates(now time.Time) ([]string, int) {
+	expect := f.r.cfg.BootstrapExpect
 	all := []string{f.r.id}
-	for _, c := range f.r.roster.all() {
-		if c.reachable(now) && c.report.ID == c.id && c.report.ClusterID == "" && c.report.Promise == nil && c.report.Expect == expect {
+	for _, c := range f.r.peers.snapshotAll() {
+		if c.isReachable(now) && c.report.ID == c.id && c.report.ClusterID == "" && c.report.Promise == nil && c.report.Expect == expect {
 			all = append(all, c.id)
 		}
 	}
@@ -150,73 +155,75 @@ func (f *formation) candidates(now time.Time) ([]string, int) {
 	return all[:expect], len(all)
 }
 
-// clusterSeen returns the name of a live replica that belongs to a cluster, and that cluster's
-// id; "" if none does.
-func (f *formation) clusterSeen() (name, cluster string) {
-	for _, h := range f.r.c.Hints() {
+// findExistingCluster returns the name and cluster ID of a live replica that already belongs to a
+// cluster, or empty strings if there is none.
+func (f *bootstrapper) findExistingCluster() (name, cluster string) {
+	for _, h := range f.r.cfg.Hints() {
 		if h.ClusterID != "" {
 			return h.Name, h.ClusterID
 		}
 	}
-	for _, c := range f.r.roster.all() {
-		if c.reachable(time.Now()) && c.report.ClusterID != "" {
+	for _, c := range f.r.peers.snapshotAll() {
+		if c.isReachable(time.Now()) && c.report.ClusterID != "" {
 			return c.name, c.report.ClusterID
 		}
 	}
 	return "", ""
 }
 
-// present counts the promised replicas that are there, this one included.
-func (f *formation) present(p *Promise) int { return len(p.Replicas) - len(f.missing(p)) }
+// countReachable returns how many of the replicas in p are reachable, including this one.
+func (f *bootstrapper) countReachable(p *Promise) int {
+	return len(p.Replicas) - len(f.unreachableNames(p))
+}
 
-func (f *formation) missing(p *Promise) []string {
+func (f *bootstrapper) unreachableNames(p *Promise) []string {
 	var gone []string
 	for _, id := range p.Replicas {
-		if c, _ := f.r.roster.copy(id); id != f.r.id && !c.reachable(time.Now()) {
-			gone = append(gone, f.r.roster.nameOf(id))
+		if c, _ := f.r.peers.snapshotOf(id); id != f.r.id && !c.isReachable(time.Now()) {
+			gone = append(gone, f.r.peers.nameOf(id))
 		}
 	}
 	return gone
 }
 
-func (f *formation) whoIsMissing(p *Promise) string {
-	if gone := f.missing(p); len(gone) > 0 {
+func (f *bootstrapper) describeWait(p *Promise) string {
+	if gone := f.unreachableNames(p); len(gone) > 0 {
 		return strings.Join(gone, ", ") + " unreachable; if permanently lost, run quorate init on one of the remaining replicas"
 	}
-	return f.r.roster.nameOf(p.Replicas[0]) + " is forming the cluster"
+	return f.r.peers.nameOf(p.Replicas[0]) + " is forming the cluster"
 }
 
-// alone makes a cluster of this replica.
-func (f *formation) alone(promise *Promise) error {
+// bootstrapAlone forms a single-node cluster. It creates a new promise if promise is nil.
+func (f *bootstrapper) bootstrapAlone(promise *Promise) error {
 	if promise == nil {
 		promise = &Promise{ClusterID: uuid.NewString(), Replicas: []string{f.r.id}}
-		if err := f.promise(promise); err != nil {
+		if err := f.storePromise(promise); err != nil {
 			return err
 		}
 	}
-	return f.bootstrap(promise)
+	return f.writeConfiguration(promise)
 }
 
-// together asks every other replica for its promise, and forms the cluster with all of them
-// or not at all.
-func (f *formation) together(ctx context.Context, p *Promise) error {
+// bootstrapWithPeers requests a promise from every other replica in p, and forms the cluster only
+// if all of them agree.
+func (f *bootstrapper) bootstrapWithPeers(ctx context.Context, p *Promise) error {
 	for _, id := range p.Replicas {
 		if id == f.r.id {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-		err := f.r.call(ctx, id, "/v1/promise", p, &struct{}{})
+		err := f.r.callPeer(ctx, id, "/v1/promise", p, &struct{}{})
 		cancel()
 		if err != nil {
-			return fmt.Errorf("%s has not agreed to form the cluster: %w; if it is permanently lost, run quorate init on one of the remaining replicas", f.r.roster.nameOf(id), err)
+			return fmt.Errorf("%s has not agreed to form the cluster: %w; if it is permanently lost, run quorate init on one of the remaining replicas", f.r.peers.nameOf(id), err)
 		}
 	}
-	return f.bootstrap(p)
+	return f.writeConfiguration(p)
 }
 
-// bootstrap writes Raft's first configuration here. The others, whose logs are empty, get it
-// from the leader.
-func (f *formation) bootstrap(p *Promise) error {
+// writeConfiguration stores Raft's initial configuration on this replica only. The other replicas
+// have empty logs and receive the configuration from the leader.
+func (f *bootstrapper) writeConfiguration(p *Promise) error {
 	var c raft.Configuration
 	for _, id := range p.Replicas {
 		c.Servers = append(c.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: raft.ServerAddress(id)})
@@ -227,25 +234,25 @@ func (f *formation) bootstrap(p *Promise) error {
 	return nil
 }
 
-// promise makes p durable.
-func (f *formation) promise(p *Promise) error {
-	return f.r.home.change(func(is *identity) error {
+// storePromise writes p to replica.json.
+func (f *bootstrapper) storePromise(p *Promise) error {
+	return f.r.dataDir.updateIdentity(func(is *identity) error {
 		is.Promise = p
 		return nil
 	})
 }
 
-// dropPromise ends a promise that nobody can keep any more, because one of the replicas that
-// it names belongs to another cluster by now.
-func (f *formation) dropPromise(now time.Time) {
-	p := f.r.home.get().Promise
+// dropObsoletePromise discards a promise that can no longer be fulfilled, because one of the
+// replicas in it has joined another cluster.
+func (f *bootstrapper) dropObsoletePromise(now time.Time) {
+	p := f.r.dataDir.identity().Promise
 	if p == nil {
 		return
 	}
 	for _, id := range p.Replicas {
-		c, _ := f.r.roster.copy(id)
-		if id != f.r.id && c.reachable(now) && c.report.ClusterID != "" && c.report.ClusterID != p.ClusterID {
-			if err := f.promise(nil); err != nil {
+		c, _ := f.r.peers.snapshotOf(id)
+		if id != f.r.id && c.isReachable(now) && c.report.ClusterID != "" && c.report.ClusterID != p.ClusterID {
+			if err := f.storePromise(nil); err != nil {
 				f.r.fail(err)
 			}
 			return
@@ -253,13 +260,13 @@ func (f *formation) dropPromise(now time.Time) {
 	}
 }
 
-// promised answers a replica that wants to form a cluster with this one. A promise is given
-// once, while the log is empty. The same promise may be given again.
-func (f *formation) promised(from string, p Promise) error {
+// handlePromise handles a request to form a cluster with the replica from. A replica makes at most
+// one promise, and only while its log is empty. Repeating the same request succeeds.
+func (f *bootstrapper) handlePromise(from string, p Promise) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	r := f.r
-	is := r.home.get()
+	is := r.dataDir.identity()
 	switch {
 	case is.ClusterID != "" || len(r.servers()) > 0:
 		return errors.New("it already belongs to a cluster")
@@ -267,53 +274,55 @@ func (f *formation) promised(from string, p Promise) error {
 		return nil
 	case is.Promise != nil:
 		return fmt.Errorf("it has already agreed to form a cluster with %d other replicas", len(is.Promise.Replicas)-1)
-	case len(p.Replicas) != r.c.BootstrapExpect || r.c.BootstrapExpect == 1:
-		return fmt.Errorf("its cluster.bootstrap_expect is %d, not %d", r.c.BootstrapExpect, len(p.Replicas))
+	case len(p.Replicas) != r.cfg.BootstrapExpect || r.cfg.BootstrapExpect == 1:
+		return fmt.Errorf("its cluster.bootstrap_expect is %d, not %d", r.cfg.BootstrapExpect, len(p.Replicas))
 	case p.ClusterID == "" || !slices.IsSorted(p.Replicas) || p.Replicas[0] != from || !slices.Contains(p.Replicas, r.id):
 		return errors.New("invalid request to form a cluster")
 	}
-	return f.promise(&p)
+	return f.storePromise(&p)
 }
 
-// nameIsFree looks for a live replica that has this one's name. A member keeps its name; of
-// two replicas in no cluster, the one with the lower id does.
-func (f *formation) nameIsFree(now time.Time) error {
-	for _, c := range f.r.roster.all() {
-		if c.name != f.r.c.Name || !c.reachable(now) || c.report.Stopping {
+// checkNameConflict returns an error if a live replica has a prior claim to this replica's name. A
+// cluster member keeps its name. Between two non-members, the lower ID wins.
+func (f *bootstrapper) checkNameConflict(now time.Time) error {
+	for _, c := range f.r.peers.snapshotAll() {
+		if c.name != f.r.cfg.Name || !c.isReachable(now) || c.report.Stopping {
 			continue
 		}
 		if c.report.ClusterID != "" || c.id < f.r.id {
-			return fmt.Errorf("replica.name: %s is %w (%s)", f.r.c.Name, ErrNameTaken, c.address)
+			return fmt.Errorf("replica.name: %s is %w (%s)", f.r.cfg.Name, ErrNameTaken, c.address)
 		}
 	}
 	return nil
 }
 
-// command returns the first command of the cluster: its id and its settings.
-func (f *formation) command() fsm.Command {
+// formCommand returns the cluster's first command, which records its ID and settings.
+func (f *bootstrapper) formCommand() fsm.Command {
 	r := f.r
 	c := r.systemCommand(fsm.OpForm)
-	is := r.home.get()
+	is := r.dataDir.identity()
 	c.ClusterID = is.ClusterID
 	if c.ClusterID == "" && is.Promise != nil {
 		c.ClusterID = is.Promise.ClusterID
 	}
 	settings := fsm.DefaultSettings()
-	if r.c.Settings != nil {
-		settings = *r.c.Settings
+	if r.cfg.Settings != nil {
+		settings = *r.cfg.Settings
 	}
 	if settings.Voters == 0 {
-		// auto: recorded once, because replicas that join later expect 1 to form their cluster.
-		settings.Voters = r.c.WantedVoters
+		// Resolve "auto" now and record it, because replicas that join later have a
+		// bootstrap_expect of 1 and would derive a different number.
+		settings.Voters = r.cfg.WantedVoters
 	}
 	c.Settings = &settings
 	return c
 }
 
-// Init forms a cluster of this replica alone, now, whatever it waits for and has promised
-// (quorate init). It returns the cluster's id once this replica leads it, or ErrFormed if
-// this replica belongs to a cluster already. While it sees a cluster it refuses with
-// ErrClusterThere, since two clusters would tell users different things.
+// Init immediately forms a single-node cluster, regardless of bootstrap_expect and of any earlier
+// promise (quorate init). It returns the cluster ID once this replica is the leader.
+//
+// Init returns ErrFormed if this replica already belongs to a cluster. It returns ErrClusterThere
+// if another cluster is visible, because two clusters would route inconsistently.
 func (r *Replica) Init(ctx context.Context) (string, error) {
 	select {
 	case <-r.ready:
@@ -322,7 +331,7 @@ func (r *Replica) Init(ctx context.Context) (string, error) {
 	case <-r.done.Done():
 		return "", fmt.Errorf("init: %w", ErrStopped)
 	}
-	if err := r.formation.init(); err != nil {
+	if err := r.bootstrapper.forceBootstrap(); err != nil {
 		return "", fmt.Errorf("init: %w", err)
 	}
 	for {
@@ -335,15 +344,15 @@ func (r *Replica) Init(ctx context.Context) (string, error) {
 	}
 }
 
-func (f *formation) init() error {
+func (f *bootstrapper) forceBootstrap() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if id := f.r.ClusterID(); id != "" || len(f.r.servers()) > 0 {
-		return fmt.Errorf("%s %w (%s)", f.r.c.Name, ErrFormed, id)
+		return fmt.Errorf("%s %w (%s)", f.r.cfg.Name, ErrFormed, id)
 	}
-	if name, id := f.clusterSeen(); id != "" {
+	if name, id := f.findExistingCluster(); id != "" {
 		return fmt.Errorf("%w: %s belongs to %s. Its leader will add this replica. If that cluster has permanently lost quorum, run quorate recover on %s",
 			ErrClusterThere, name, id, name)
 	}
-	return f.alone(nil)
+	return f.bootstrapAlone(nil)
 }

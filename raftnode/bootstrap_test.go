@@ -22,7 +22,7 @@ func TestTrioForms(t *testing.T) {
 		if s := r.Status(); s.Voters != 3 || s.Wanted != 3 || s.Quorum != 2 || !s.Voter || s.LeaderName != leader.name {
 			t.Errorf("%s: %+v", r.name, s)
 		}
-		if p := r.home.get().Promise; p != nil {
+		if p := r.dataDir.identity().Promise; p != nil {
 			t.Errorf("%s keeps its promise after the fact: %+v", r.name, p)
 		}
 		soon(t, r.name+" tells what people wait for", func() bool {
@@ -155,7 +155,7 @@ func TestOtherSecretIsRefused(t *testing.T) {
 	trio := c.trio()
 	stranger := c.start("lb9", func(c *Config) { c.Secrets = []Secret{NewSecret()} })
 	soon(t, "it is told why", func() bool {
-		p, _ := stranger.roster.copy(trio[0].ID())
+		p, _ := stranger.peers.snapshotOf(trio[0].ID())
 		return strings.HasSuffix(p.err, ErrWrongSecret.Error())
 	})
 	soon(t, "it says so while it waits", func() bool {
@@ -208,7 +208,7 @@ func TestInitBesideACluster(t *testing.T) {
 	soon(t, "lb2 joins", func() bool { return two.ClusterID() == id })
 	two.stop() // so lb1 has no majority, and cannot add lb3
 	three := c.start("lb3")
-	soon(t, "lb3 sees the cluster", func() bool { _, seen := three.formation.clusterSeen(); return seen == id })
+	soon(t, "lb3 sees the cluster", func() bool { _, seen := three.bootstrapper.findExistingCluster(); return seen == id })
 	if _, err := three.Init(ctx); !errors.Is(err, ErrClusterThere) || !strings.Contains(err.Error(), " belongs to "+id) {
 		t.Errorf("init beside a cluster: %v", err)
 	}
@@ -223,15 +223,15 @@ func TestPromiseIsKept(t *testing.T) {
 	r := c.start("lb1")
 	p := Promise{ClusterID: "x", Replicas: []string{"00000000-0000-0000-0000-000000000000", "11", r.ID()}}
 	slices.Sort(p.Replicas)
-	if err := r.formation.promised(p.Replicas[0], p); err != nil {
+	if err := r.bootstrapper.handlePromise(p.Replicas[0], p); err != nil {
 		t.Fatal(err)
 	}
 	other := p
 	other.ClusterID = "y"
 	for name, err := range map[string]error{
-		"the same again":    r.formation.promised(p.Replicas[0], p),
-		"another":           r.formation.promised(p.Replicas[0], other),
-		"by one not lowest": r.formation.promised("11", p),
+		"the same again":    r.bootstrapper.handlePromise(p.Replicas[0], p),
+		"another":           r.bootstrapper.handlePromise(p.Replicas[0], other),
+		"by one not lowest": r.bootstrapper.handlePromise("11", p),
 	} {
 		if ok := name != "another"; (err == nil) != ok {
 			t.Errorf("%s: %v", name, err)
@@ -239,10 +239,10 @@ func TestPromiseIsKept(t *testing.T) {
 	}
 	c.stop(r)
 	r = c.start("lb1")
-	if !r.home.get().Promise.equal(&p) {
+	if !r.dataDir.identity().Promise.equal(&p) {
 		t.Error("forgotten over a restart")
 	}
-	if err := r.formation.promised(p.Replicas[0], other); err == nil {
+	if err := r.bootstrapper.handlePromise(p.Replicas[0], other); err == nil {
 		t.Error("given twice")
 	}
 }
@@ -267,14 +267,14 @@ func TestBegun(t *testing.T) {
 	r := c.start("lb1", func(c *Config) { c.BootstrapExpect = 0 })
 	<-r.ready
 	p := &Promise{ClusterID: "x", Replicas: []string{r.ID(), "zz"}}
-	if err := r.formation.promise(p); err != nil || r.hello().ClusterID != "" {
-		t.Errorf("promised only: of cluster %q, %v", r.hello().ClusterID, err)
+	if err := r.bootstrapper.storePromise(p); err != nil || r.localHello().ClusterID != "" {
+		t.Errorf("promised only: of cluster %q, %v", r.localHello().ClusterID, err)
 	}
-	if err := r.formation.bootstrap(p); err != nil || r.hello().ClusterID != "x" {
-		t.Errorf("formed, no quorum yet: of cluster %q, %v", r.hello().ClusterID, err)
+	if err := r.bootstrapper.writeConfiguration(p); err != nil || r.localHello().ClusterID != "x" {
+		t.Errorf("formed, no quorum yet: of cluster %q, %v", r.localHello().ClusterID, err)
 	}
 	p = &Promise{ClusterID: "y", Replicas: []string{r.ID(), "yy"}}
-	if err := r.formation.promise(p); err != nil || r.hello().ClusterID != "" {
-		t.Errorf("its log is that of other replicas: of cluster %q, %v", r.hello().ClusterID, err)
+	if err := r.bootstrapper.storePromise(p); err != nil || r.localHello().ClusterID != "" {
+		t.Errorf("its log is that of other replicas: of cluster %q, %v", r.localHello().ClusterID, err)
 	}
 }

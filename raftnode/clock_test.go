@@ -43,11 +43,11 @@ func TestLeaderClock(t *testing.T) {
 			jumped := time.Duration(0)
 			for _, s := range test.steps {
 				own := elected.Add(s.at)
-				if by := c.compare(own, s.clocks, test.back); by != s.want {
+				if by := c.syncToClocks(own, s.clocks, test.back); by != s.want {
 					t.Errorf("after %s: it jumps by %s, not %s", s.at, by, s.want)
 				}
 				jumped += s.want
-				if got, want := c.at(own.Add(second)), own.Add(second+jumped).UnixMilli(); got != want {
+				if got, want := c.timeAt(own.Add(second)), own.Add(second+jumped).UnixMilli(); got != want {
 					t.Errorf("after %s: %d, not %d", s.at+second, got, want)
 				}
 			}
@@ -70,8 +70,8 @@ func TestLeaderClockBegins(t *testing.T) {
 		{[]time.Duration{3*day + 20*time.Millisecond, 3 * day, 3 * day}, 3*day + 20*time.Millisecond},
 	} {
 		c := leaderClock{time: 1000, read: time.UnixMilli(5000)}
-		c.begin(test.clocks)
-		if got := time.Duration(c.at(c.read)-1000) * time.Millisecond; got != test.want {
+		c.skipIdleTime(test.clocks)
+		if got := time.Duration(c.timeAt(c.read)-1000) * time.Millisecond; got != test.want {
 			t.Errorf("clocks %s ahead: the log goes on %s later, not %s", test.clocks, got, test.want)
 		}
 	}

@@ -65,7 +65,7 @@ func (c *testCluster) hints(of string) []Hint {
 	var list []Hint
 	for _, r := range c.all() {
 		if r.name != of {
-			list = append(list, Hint{ID: r.ID(), Name: r.c.Name, Address: r.Address(), ClusterID: r.ClusterID(), Ready: true})
+			list = append(list, Hint{ID: r.ID(), Name: r.cfg.Name, Address: r.Address(), ClusterID: r.ClusterID(), Ready: true})
 		}
 	}
 	return list
@@ -189,7 +189,7 @@ func (c *testCluster) leader(list []*testReplica) (leader *testReplica, others [
 			}
 		}
 		return leader != nil && len(others) == len(list)-1 &&
-			!slices.ContainsFunc(others, func(r *testReplica) bool { return r.leader.view().id != leader.ID() })
+			!slices.ContainsFunc(others, func(r *testReplica) bool { return r.leader.currentView().id != leader.ID() })
 	})
 	return leader, others
 }

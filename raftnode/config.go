@@ -13,73 +13,73 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
-// Config says what a Replica needs. An optional field that is zero means its default.
+// Config configures a Replica. The zero value of an optional field selects its default.
 type Config struct {
 	Dir     string // the data directory; required
 	Name    string // unique in the cluster; required
-	Version string // of the program, for people
+	Version string // version of the binary, for display
 
-	// The cluster port. With Listen "" the replica is standalone: it has no port and no
-	// secret, and is a cluster of one by the same code.
-	Listen      string       // host:port, port 0 takes a free one
-	Advertise   string       // host or host:port that the others are told; default: what Listen became
-	Secrets     []Secret     // the first proves this replica, all are accepted
-	Credentials *Credentials // an operator's own certificates, instead of Secrets
+	// Listen, Advertise, Secrets and Credentials configure the cluster port. If Listen is empty,
+	// the replica is standalone: it runs as a single-node cluster without a port or a secret.
+	Listen      string       // host:port; port 0 selects a free port
+	Advertise   string       // host or host:port announced to peers; default: the bound address
+	Secrets     []Secret     // the first signs this replica's certificate; all are accepted
+	Credentials *Credentials // operator-provided certificates, instead of Secrets
 
-	Join            []string      // gossip addresses of others; if given, a cluster may be there to join
-	BootstrapExpect int           // voters that form the cluster; default 1
-	WantedVoters    int           // when the cluster is formed; default BootstrapExpect
-	Settings        *fsm.Settings // when the cluster is formed; default: fsm.DefaultSettings
-	Workers         []fsm.Command // that register fixed workers when the cluster is formed
+	Join            []string      // gossip seeds; if set, there may be an existing cluster to join
+	BootstrapExpect int           // number of voters that form the cluster; default 1
+	WantedVoters    int           // initial target number of voters; default BootstrapExpect
+	Settings        *fsm.Settings // initial shared settings; default fsm.DefaultSettings
+	Workers         []fsm.Command // commands that register the initial static workers
 
-	Multiplier        int    // of Raft's time-outs, 1 to 10; default 1
+	Multiplier        int    // scales Raft's timeouts, 1 to 10; default 1
 	SnapshotThreshold uint64 // entries between snapshots; default 8192
-	TrailingLogs      uint64 // entries kept behind a snapshot; default 100000
+	TrailingLogs      uint64 // entries retained after compaction; default 100000
 
-	// ExpireAfter removes a worker that no replica has reached or heard of for this long.
-	// 0: never.
+	// ExpireAfter is how long a worker must be unreachable from all replicas, and send no STATUS,
+	// before it is removed. Zero disables expiry.
 	ExpireAfter time.Duration
 
-	ArchiveAge   time.Duration // how long history is kept for replay; 0: for ever
-	ArchiveBytes int64         // how much of it; 0: no limit
+	ArchiveAge   time.Duration // archive retention; 0 means unlimited
+	ArchiveBytes int64         // archive size limit; 0 means unlimited
 
-	Hints  func() []Hint // the other replicas that gossip shows; default: none
-	Report func() Report // what the others are told of this one's traffic and workers; default: nothing
+	Hints  func() []Hint // returns the replicas discovered by gossip; optional
+	Report func() Report // returns the traffic and worker fields of this replica's report; optional
 
-	Traffic func() any // of the last hour, as JSON for Replica.Traffic of the others; default: nothing
+	Traffic func() any // returns the last hour's traffic, served to peers as JSON; optional
 
-	// OnApply gets each entry that made a new state to route by out of the one before.
-	// OnReset gets a state that replaces the one before as a whole. They are called one at a
-	// time, in the order of the log, and before the client that proposed the entry gets its
-	// answer. They must not block, nor call Propose or Read.
+	// OnApply is called for each entry that advances the routing state. OnReset is called when the
+	// routing state is replaced as a whole. The calls are serialized, follow log order, and
+	// complete before Propose returns for that entry. The callbacks must not block or call Propose
+	// or Read.
 	OnApply func(Applied, fsm.Entry, []fsm.Result)
 	OnReset func(Applied)
 
-	// OnDivergence is called once, if this replica's state is not that of the majority. The replica
-	// leads no more then. Whatever else serves by its state must end, above all registrations.
+	// OnDivergence is called once if this replica's state differs from the majority's. The replica
+	// then gives up leadership. The callback must stop everything else that relies on the state,
+	// especially registrations.
 	OnDivergence func(Divergence)
 
-	// CheckLog is the function CheckLog run in another process, because some kinds of damage
-	// end the process that finds them. Default: it runs in this one.
+	// CheckLog runs the package-level CheckLog in a subprocess, because some kinds of corruption
+	// crash the process that reads them. If it is nil, the check runs in this process.
 	CheckLog func(path string, thorough bool) error
 
 	Log *slog.Logger // default: discard
 
-	// A simulation has a network and a disk that fail when it wants. All are optional.
-	Network   Network                                                // of the cluster port; default: TCP
-	LogWrites func(kind LogWrite, write func() error) error          // does each write to Raft's log; default: calls write
-	RaftRPCs  func(kind RPCKind, to string, send func() error) error // performs each outgoing Raft RPC; to is a replica id; default: calls send
+	// Optional hooks through which simulations inject network and disk faults.
+	Network   Network                                                // network of the cluster port; default TCP
+	LogWrites func(kind LogWrite, write func() error) error          // wraps each write to the Raft log
+	RaftRPCs  func(kind RPCKind, to string, send func() error) error // wraps each outgoing Raft RPC; to is a replica ID
 
 	// Only tests set these.
-	patience membership.Patience             // of the leader with members
-	answers  func(http.Handler) http.Handler // put before what answers the other replicas
+	patience    membership.Patience             // delays before the leader changes the membership
+	wrapHandler func(http.Handler) http.Handler // wraps the handler for peer RPCs
 }
 
-// Network opens the cluster port, and connects to those of the others.
+// A Network listens on the cluster port and dials the cluster ports of other replicas.
 type Network = transport.Network
 
-// check refuses what cannot work, and sets the defaults.
-func (c *Config) check() error {
+func (c *Config) validateAndSetDefaults() error {
 	switch {
 	case c.Dir == "":
 		return errors.New("open replica: no data directory")

@@ -13,20 +13,21 @@ import (
 )
 
 const (
-	// diskSilent is how long a write may hang before this replica cuts Raft's connections, so
-	// that the others elect a leader. Raft cannot hand over by itself then: its main loop
-	// waits for that write.
-	diskSilent = 5 * time.Second
-	// diskFails is how long a write may hang before this replica ends.
-	diskFails = 30 * time.Second
-	// diskEnds is how long a write may hang while this replica ends.
-	diskEnds = 3 * time.Second
+	// diskIsolateAfter is how long a write may block before the replica closes its Raft
+	// connections, so that the others elect a new leader. Raft cannot transfer leadership in this
+	// situation, because its main loop is waiting for the write.
+	diskIsolateAfter = 5 * time.Second
+	// diskExitAfter is how long a write may block before Run returns an error.
+	diskExitAfter = 30 * time.Second
+	// diskShutdownTimeout is how long a write may block during shutdown.
+	diskShutdownTimeout = 3 * time.Second
 )
 
 var errDiskHangs = errors.New("the disk hangs or returns errors")
 
-// cureOf says what a person can do about an error of the disk, "" if its text says enough.
-func cureOf(errno syscall.Errno) string {
+// adviceForErrno returns advice for the operator about a disk error, or "" if the error is
+// self-explanatory.
+func adviceForErrno(errno syscall.Errno) string {
 	switch errno {
 	case syscall.EIO, syscall.ENXIO, syscall.ENODEV, syscall.ESTALE, syscall.ETIMEDOUT:
 		return "the disk is failing; check dmesg for the cause"
@@ -42,16 +43,16 @@ func cureOf(errno syscall.Errno) string {
 	return ""
 }
 
-// writable reports whether a new file can be written in the data directory. On a disk that hangs a try may not end:
-// then there is no other one.
-func (r *Replica) writable() bool {
-	if !r.trying.CompareAndSwap(false, true) {
+// probeWritable reports whether a new file can be written and synced in the data directory. A probe
+// can block indefinitely on a hung disk, so at most one runs at a time.
+func (r *Replica) probeWritable() bool {
+	if !r.probingDisk.CompareAndSwap(false, true) {
 		return false
 	}
 	ended := make(chan error, 1)
 	go func() {
-		defer r.trying.Store(false)
-		f, err := os.CreateTemp(r.c.Dir, "try-*.tmp")
+		defer r.probingDisk.Store(false)
+		f, err := os.CreateTemp(r.cfg.Dir, "try-*.tmp")
 		if err == nil {
 			_, err = f.Write([]byte{1})
 			err = errors.Join(err, f.Sync(), f.Close(), os.Remove(f.Name()))
@@ -66,16 +67,17 @@ func (r *Replica) writable() bool {
 	}
 }
 
-// watchDisk looks at the write under way until ctx ends.
+// watchDisk monitors writes to the Raft log until ctx is done. It isolates the replica while a
+// write is blocked, and stops it if the log is corrupt or the write does not complete.
 func (r *Replica) watchDisk(ctx context.Context) {
 	failed := false
 	for syncutil.Sleep(ctx, 250*time.Millisecond) == nil {
 		if err := r.store.Damaged(); err != nil {
-			r.fail(fmt.Errorf("read %s/raft/log.db: %w", r.c.Dir, err)) // the next start deals with it
+			r.fail(fmt.Errorf("read %s/raft/log.db: %w", r.cfg.Dir, err)) // the next start recovers from the corruption
 			return
 		}
 		switch err := r.store.Unwritten(); {
-		case err != nil && !noSpace(err) && !failed:
+		case err != nil && !isNoSpace(err) && !failed:
 			failed = true
 			r.log.Warn("disk fails", "error", err)
 		case err == nil && failed:
@@ -83,22 +85,23 @@ func (r *Replica) watchDisk(ctx context.Context) {
 			r.log.Info("disk works again")
 		}
 		since, writing := r.store.Writing()
-		hangs := min(time.Since(since), r.pauses.awake()) // a stopped process writes nothing either
+		hangs := min(time.Since(since), r.pauses.awakeFor()) // time in which the process was paused is not the disk's fault
 		if !writing {
 			hangs = 0
 		}
-		// A write that returns errors hinders no user, and may succeed later. To start again helps only if the
-		// directory can be written again by others: then there is a new disk, for example.
-		if hangs >= diskFails && (!r.store.Failing() || r.writable()) {
-			r.fail(fmt.Errorf("write %s/raft: %w for %s", r.c.Dir, errDiskHangs, hangs.Round(time.Second)))
+		// A write that keeps returning errors does not affect traffic and may succeed later. In
+		// that case a restart helps only if new files can be written, for example after the disk
+		// has been replaced.
+		if hangs >= diskExitAfter && (!r.store.Failing() || r.probeWritable()) {
+			r.fail(fmt.Errorf("write %s/raft: %w for %s", r.cfg.Dir, errDiskHangs, hangs.Round(time.Second)))
 			return
 		}
 		was := r.slowDisk.Load()
 		switch {
-		case hangs >= diskSilent && was == nil:
+		case hangs >= diskIsolateAfter && was == nil:
 			r.slowDisk.Store(&since)
 			r.log.Warn("disk slow", "took", hangs.Round(time.Millisecond), "silent", true)
-		case hangs < diskSilent && was != nil:
+		case hangs < diskIsolateAfter && was != nil:
 			r.slowDisk.Store(nil)
 			r.log.Warn("disk slow", "took", time.Since(*was).Round(time.Millisecond), "silent", false)
 		default:
@@ -110,9 +113,10 @@ func (r *Replica) watchDisk(ctx context.Context) {
 	}
 }
 
-// untilEnded returns the error that run sends to ended. It does not wait for parts that a disk keeps from
-// ending. Raft, for one, tries to write its vote for ever. What they leave behind is like that of a crash.
-func (r *Replica) untilEnded(ended <-chan error) error {
+// awaitShutdown returns the error that run sends on ended. It gives up on goroutines that a failing
+// disk keeps from exiting; Raft, for example, retries storing its vote indefinitely. The data
+// directory is then left as after a crash.
+func (r *Replica) awaitShutdown(ended <-chan error) error {
 	look := time.NewTicker(100 * time.Millisecond)
 	defer look.Stop()
 	for began := time.Now(); ; {
@@ -123,7 +127,7 @@ func (r *Replica) untilEnded(ended <-chan error) error {
 		}
 		waits := time.Since(began)
 		since, writing := r.store.Writing()
-		if errors.Is(context.Cause(r.done), ErrKilled) || waits < diskEnds || waits < diskFails && (!writing || time.Since(since) < diskEnds) {
+		if errors.Is(context.Cause(r.done), ErrKilled) || waits < diskShutdownTimeout || waits < diskExitAfter && (!writing || time.Since(since) < diskShutdownTimeout) {
 			continue
 		}
 		if r.port != nil {
@@ -132,25 +136,26 @@ func (r *Replica) untilEnded(ended <-chan error) error {
 		if cause := context.Cause(r.done); !errors.Is(cause, ErrStopped) {
 			return cause
 		}
-		return fmt.Errorf("%w: %s was not closed cleanly", errDiskHangs, r.c.Dir)
+		return fmt.Errorf("%w: %s was not closed cleanly", errDiskHangs, r.cfg.Dir)
 	}
 }
 
-// diskProblems lists what only this replica can see: the state of its disk, and what was on it.
+// diskProblems returns the problems that only this replica can observe: a full, failing or slow
+// disk, and rolled-back entries in its archive.
 func (r *Replica) diskProblems() []Problem {
-	list := r.ballast.problems(r.c.Name)
-	if err := r.store.Unwritten(); err != nil && !noSpace(err) {
+	list := r.ballast.problems(r.cfg.Name)
+	if err := r.store.Unwritten(); err != nil && !isNoSpace(err) {
 		why := err
 		if errno, ok := errors.AsType[syscall.Errno](err); ok {
 			why = errno
 		}
-		list = append(list, Problem{Code: problem.DiskFails, Replica: r.c.Name, Detail: fmt.Sprintf("%s cannot be written: %v", r.c.Dir, why)})
+		list = append(list, Problem{Code: problem.DiskFails, Replica: r.cfg.Name, Detail: fmt.Sprintf("%s cannot be written: %v", r.cfg.Dir, why)})
 	} else if t := r.slowDisk.Load(); t != nil {
-		list = append(list, Problem{Code: problem.DiskSlow, Replica: r.c.Name, Since: *t,
-			Detail: fmt.Sprintf("a write to %s is blocked", r.c.Dir)})
+		list = append(list, Problem{Code: problem.DiskSlow, Replica: r.cfg.Name, Since: *t,
+			Detail: fmt.Sprintf("a write to %s is blocked", r.cfg.Dir)})
 	}
-	for _, u := range r.history.Undone() {
-		list = append(list, Problem{Code: problem.ChangesUndone, Replica: r.c.Name, Since: u.At, Detail: fmt.Sprintf("%s; see %s", u, u.Dir)})
+	for _, u := range r.archiver.Undone() {
+		list = append(list, Problem{Code: problem.ChangesUndone, Replica: r.cfg.Name, Since: u.At, Detail: fmt.Sprintf("%s; see %s", u, u.Dir)})
 	}
 	return list
 }

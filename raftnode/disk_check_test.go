@@ -28,8 +28,8 @@ func TestCheckDiskThatFailsForLong(t *testing.T) {
 	trio := c.trio()
 	register(t, trio[1], "w1")
 	equalStates(t, trio)
-	r, away := trio[0], trio[0].c.Dir+"-away"
-	if err := os.Rename(r.c.Dir, away); err != nil {
+	r, away := trio[0], trio[0].cfg.Dir+"-away"
+	if err := os.Rename(r.cfg.Dir, away); err != nil {
 		t.Fatal(err)
 	}
 	fails.Store(true)
@@ -39,11 +39,11 @@ func TestCheckDiskThatFailsForLong(t *testing.T) {
 		}
 	}
 	soon(t, "it says why", func() bool { return hasProblem(r, "disk_fails") })
-	time.Sleep(diskFails + 2*time.Second)
+	time.Sleep(diskExitAfter + 2*time.Second)
 	if r.done.Err() != nil || loadOf(r, "w1") != 50 {
 		t.Fatalf("it ended, or lost its state: %v", r.done.Err())
 	}
-	if err := os.Rename(away, r.c.Dir); err != nil {
+	if err := os.Rename(away, r.cfg.Dir); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.gone(r); err == nil {
@@ -51,7 +51,7 @@ func TestCheckDiskThatFailsForLong(t *testing.T) {
 	}
 	fails.Store(false) // ends what hangs behind it
 	soon(t, "the directory is free", func() bool {
-		next, err := Open(r.c)
+		next, err := Open(r.cfg)
 		return err == nil && next.Close() == nil
 	})
 }

@@ -30,7 +30,7 @@ func TestHangingDisk(t *testing.T) {
 	began := time.Now()
 	go func() { _, _, _ = others[0].Propose(t.Context(), status("w1", 7)) }() // makes it write
 	soon(t, "the others have another leader", func() bool {
-		id := others[0].leader.view().id
+		id := others[0].leader.currentView().id
 		return id != "" && id != leader.ID()
 	})
 	t.Logf("figure: the leader's disk hangs: another leader after %s", time.Since(began).Round(10*time.Millisecond))
@@ -95,14 +95,14 @@ func TestBallast(t *testing.T) {
 		full, there bool
 	}{
 		{plenty, false, true},
-		{diskLow, false, true},
-		{diskLow - 1, true, false},
+		{minFreeBytes, false, true},
+		{minFreeBytes - 1, true, false},
 		{ballastSize, true, false}, // room for the ballast alone is not enough
 		{plenty, false, true},
 	} {
-		r.ballast.adjust(step.free, false)
+		r.ballast.adjustToFreeSpace(step.free, false)
 		_, err := os.Stat(ballast)
-		if full := r.ballast.err() != nil; full != step.full || (err == nil) != step.there {
+		if full := r.ballast.errIfFull() != nil; full != step.full || (err == nil) != step.there {
 			t.Errorf("%d bytes free: full %v, ballast there %v", step.free, full, err == nil)
 		}
 		if told := len(r.diskProblems()) == 1 && strings.HasPrefix(r.diskProblems()[0].Detail, "disk full: "); told != step.full {
@@ -223,14 +223,14 @@ func TestFollowerThatCouldNotWrite(t *testing.T) {
 		must(t, leader, status("w1", 20+i))
 	}
 	equalStates(t, trio)
-	restored := follower.machine.Restores()
+	restored := follower.fsm.Restores()
 	disks[follower.name].full.Store(true)
 	must(t, leader, status("w1", 1))
 	soon(t, "five refusals", func() bool { return disks[follower.name].refused.Load() >= 5 })
 	disks[follower.name].full.Store(false)
 	must(t, leader, status("w1", 2))
 	equalStates(t, trio)
-	if n := follower.machine.Restores() - restored; n != 0 {
+	if n := follower.fsm.Restores() - restored; n != 0 {
 		t.Errorf("%d snapshots were installed", n)
 	}
 }
@@ -281,7 +281,7 @@ func TestStopWhileDiskFails(t *testing.T) {
 				if !errors.Is(err, errDiskHangs) {
 					t.Errorf("it ended with %v", err)
 				}
-			case <-time.After(atMost + diskFails):
+			case <-time.After(atMost + diskExitAfter):
 				t.Error("it does not end")
 			}
 			fails.Store(false)

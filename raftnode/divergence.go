@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Divergence says that this replica's state at an index is not that of the majority. Either memory
-// or the disk has returned something wrong, or Apply is not deterministic.
+// A Divergence records that this replica's state at an index differs from the majority's. The cause
+// is memory or disk corruption, or nondeterminism in fsm.Apply.
 type Divergence struct {
 	Index          uint64
 	Hash, Majority string
@@ -19,29 +19,29 @@ type Divergence struct {
 // different versions have the same hash at the same index, because the encoding depends on the state's version.
 const firstComparedSchema = 3
 
-// hashQuestion asks for the hash of the state at an index. Schema is the version of the cluster's state: a binary
-// of schema version 3 responds only if that is its own version.
-type hashQuestion struct {
+// A hashRequest requests the state hash at an index. Schema is the schema version of the cluster's
+// state: a binary of schema version 3 responds only if that is its own version.
+type hashRequest struct {
 	Index  uint64 `json:"index"`
 	Schema uint16 `json:"schema"`
 }
 
-// hashAnswer has "" if the hash is not known, or not to be compared.
-type hashAnswer struct {
+// A hashResponse carries a state hash, or "" if the hash is unknown or not comparable.
+type hashResponse struct {
 	Hash string `json:"hash"`
 }
 
-func (r *Replica) hashAt(q hashQuestion) hashAnswer {
-	if h, ok := r.machine.HashAt(q.Index); ok && q.Schema >= firstComparedSchema {
-		return hashAnswer{h.String()}
+func (r *Replica) hashAt(q hashRequest) hashResponse {
+	if h, ok := r.fsm.HashAt(q.Index); ok && q.Schema >= firstComparedSchema {
+		return hashResponse{h.String()}
 	}
-	return hashAnswer{}
+	return hashResponse{}
 }
 
-// majorityAt asks every member for the hash of its state at index, and returns the hash that
-// more than half of them have, or "" if there is none. It takes a second at most.
-func (r *Replica) majorityAt(index uint64) string {
-	servers, q := r.servers(), hashQuestion{index, max(r.State().State.Schema(), firstComparedSchema)}
+// majorityHashAt queries every member for its state hash at index. It returns the hash that more
+// than half of the members have, or "" if there is none. It takes at most a second.
+func (r *Replica) majorityHashAt(index uint64) string {
+	servers, q := r.servers(), hashRequest{index, max(r.State().State.Schema(), firstComparedSchema)}
 	votes := make(map[string]int)
 	var others []string
 	for _, m := range servers {
@@ -51,7 +51,7 @@ func (r *Replica) majorityAt(index uint64) string {
 			others = append(others, id)
 		}
 	}
-	for _, a := range askEach[hashAnswer](r.done, r, others, "/v1/hash", q) {
+	for _, a := range callEach[hashResponse](r.done, r, others, "/v1/hash", q) {
 		votes[a.Hash]++
 	}
 	delete(votes, "")
@@ -63,30 +63,30 @@ func (r *Replica) majorityAt(index uint64) string {
 	return ""
 }
 
-// diverge ends every duty by which this replica would hand its wrong state to others. It
-// leads no more, and Config.OnDivergence does the rest. It still votes, because its log is as good
-// as before.
-func (r *Replica) diverge(s Divergence) {
+// handleDivergence keeps this replica from spreading its incorrect state. The replica gives up
+// leadership, and Config.OnDivergence stops the rest. It continues to vote, because its log is
+// still intact.
+func (r *Replica) handleDivergence(s Divergence) {
 	if !r.diverged.CompareAndSwap(nil, &s) {
 		return
 	}
 	r.resigned.Store(true)
 	if r.raft.State() == raft.Leader {
-		ctx, cancel := context.WithTimeout(r.done, 2*time.Second*time.Duration(r.c.Multiplier))
+		ctx, cancel := context.WithTimeout(r.done, 2*time.Second*time.Duration(r.cfg.Multiplier))
 		defer cancel()
-		if err := r.transfer(ctx, ""); err != nil {
+		if err := r.transferLeadership(ctx, ""); err != nil {
 			r.log.Warn("leadership transfer failed", "error", err)
 		}
 	}
-	if r.c.OnDivergence != nil {
-		r.c.OnDivergence(s)
+	if r.cfg.OnDivergence != nil {
+		r.cfg.OnDivergence(s)
 	}
 }
 
-// Hashes returns the hash of the state after each of the last commands, by index.
+// Hashes returns the state hash after each recent command, by index.
 func (r *Replica) Hashes() map[uint64]string {
 	all := make(map[uint64]string)
-	for index, h := range r.machine.Hashes() {
+	for index, h := range r.fsm.Hashes() {
 		all[index] = h.String()
 	}
 	return all

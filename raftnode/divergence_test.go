@@ -12,9 +12,9 @@ import (
 // corrupt gives r another state than the log makes, as faulty memory would.
 func (r *testReplica) corrupt(t *testing.T) {
 	t.Helper()
-	m := r.machine
-	m.order.Lock()
-	defer m.order.Unlock()
+	m := r.fsm
+	m.applyMu.Lock()
+	defer m.applyMu.Unlock()
 	wrong := *m.committed.Load()
 	var res fsm.Result
 	if wrong.State, res = fsm.Preview(wrong.State, config("w9")); !res.Changed {

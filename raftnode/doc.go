@@ -1,31 +1,37 @@
-// Package raftnode makes one cluster of the replicas. A command that is proposed at any of
-// them commits in one log, and the same function applies it everywhere.
+// Package raftnode replicates quorate's state with Raft. A command can be proposed on any replica;
+// it is committed to one shared log and applied by the same state machine everywhere.
 //
-// It promises three things. What a result says is in the log, and applied on the replica that
-// returned it. It is not lost while a quorum of the disks lives. And a replica can route by
-// everything it has acknowledged from its first packet on, even if no other replica is there.
+// The package makes three guarantees:
 //
-// The way of a command, from the client to the answer:
+//   - A command whose result has been returned is committed, and is applied on the replica that
+//     returned the result.
+//   - A committed command is not lost as long as a quorum of disks survives.
+//   - A restarted replica routes by everything that it has acknowledged, starting with its first
+//     request, even if no other replica is running.
 //
-//	Propose ──► retry ──► this replica leads ──► queue ─► batch ─► raft ─► machine ──► answer
-//	(propose.go)   │      (lead.go)                        └─► changes nothing: verified (verify.go)
-//	               └────► another one leads ──► outbox ──► its queue …, then wait until applied here
-//	                      (outbox.go, api.go)
+// A command takes this path:
 //
-// The other files, by topic:
+//	Propose ─► retry ─┬─► on the leader ─► queue ─► batch ─┬─► Raft ─► raftFSM ─► result
+//	                  │                                    └─► no-op: verify leadership ─► result
+//	                  └─► on a follower ─► forwarder ─► leader's queue ─► wait until applied locally
 //
-//	replica.go, config.go     a Replica: opening, running, stopping
-//	boot.go, machine.go       the state, with snapshot.go
-//	raft.go, guard.go         hashicorp/raft and the corrections to its RPCs, with votes.go and heartbeats.go
-//	formation.go              how replicas form a cluster
-//	rejoin.go                 what happens if the log is damaged or lost
-//	members.go, operator.go   how the membership changes, by the leader itself and by operators
-//	ask.go, roster.go         what the replicas tell each other
-//	watch.go, divergence.go   what is logged and done about it
-//	status.go, metrics.go     what people are told
-//	disk.go, ballast.go       a disk that hangs, or is full
-//	readonly.go               a start on a read-only file system
+// The files, by topic:
 //
-// internal/transport has the cluster port, internal/logstore the log on disk, and
-// internal/membership decides who votes. Only raftnode and these packages know hashicorp/raft.
+//	replica.go, config.go        opening, running and stopping a Replica
+//	propose.go, forward.go       proposals and linearizable reads
+//	leader_*.go, verify_leader.go, handover.go   leadership
+//	boot_state.go, fsm.go, snapshot.go           the state machine
+//	raft.go, guard.go, transport_*.go            hashicorp/raft and corrections to its RPCs
+//	bootstrap.go                 forming a cluster
+//	rejoin.go, recover.go        recovery from a corrupt log and from quorum loss
+//	members.go, members_admin.go automatic and manual membership changes
+//	rpc.go, report*.go, peer*.go RPCs and reports between replicas
+//	divergence.go                comparison of state hashes
+//	status.go, metrics.go        status, problems and metrics
+//	disk.go, ballast.go          hung and full disks
+//	readonly.go                  starting on a read-only file system
+//
+// Package internal/transport implements the cluster port, internal/logstore stores the log, and
+// internal/membership decides which replicas vote. Only raftnode and these packages depend on
+// hashicorp/raft.
 package raftnode

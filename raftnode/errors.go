@@ -12,44 +12,45 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
-// Errors of Propose and Read. To a worker each of them means that it should ask again later. They
-// differ in what a person should look for.
+// Errors returned by Propose and Read. For a worker they all mean "retry later"; the distinction
+// helps operators find the cause.
 var (
-	// ErrNoLeader: no leader is known or reachable, and no election is running that could
-	// choose one. The command was not taken.
+	// ErrNoLeader means that no leader is known or reachable and that no election is likely to
+	// succeed. The command was not accepted.
 	ErrNoLeader = errors.New("no leader")
 
-	// ErrUnknown: the command may still commit. Asking again with the same id is harmless.
+	// ErrUnknown means that the command may still commit. Retrying with the same ID is safe.
 	ErrUnknown = errors.New("outcome unknown")
 
-	// ErrExpired: the time was up before the command was taken.
+	// ErrExpired means that the deadline passed before the command was accepted.
 	ErrExpired = errors.New("deadline exceeded")
 
-	// ErrStopped: this replica is stopping or has stopped.
+	// ErrStopped means that this replica is shutting down or has stopped.
 	ErrStopped = errors.New("replica stopped")
 )
 
-// Errors of Open, Run and Init.
+// Errors returned by Open, Run and Init.
 var (
-	// ErrLostLog: replica.json names a cluster, but the log beside it is empty. A replica that
-	// has forgotten its votes must not vote. It has to start with an empty directory.
+	// ErrLostLog means that replica.json belongs to a cluster but the Raft log is empty. A replica
+	// that has lost its votes must not vote again under the same ID, so it has to start with an
+	// empty directory.
 	ErrLostLog = errors.New("the Raft log is missing, but replica.json belongs to a cluster")
 
-	// ErrLostIdentity: the log is there, but replica.json is missing. With a new id, the old id
-	// in the log would remain a voter that never answers again.
+	// ErrLostIdentity means that the Raft log exists but replica.json is missing. If the replica
+	// took a new ID, its old ID would remain in the log as a voter that never responds.
 	ErrLostIdentity = errors.New("replica.json is missing, but the Raft log exists")
 
-	// ErrNotAlone: a standalone replica found the log of a cluster of several.
+	// ErrNotAlone means that a standalone replica found the log of a multi-replica cluster.
 	ErrNotAlone = errors.New("the Raft log belongs to a cluster with multiple replicas")
 
-	// ErrFormed: Init found that this replica belongs to a cluster already.
+	// ErrFormed is returned by Init if this replica already belongs to a cluster.
 	ErrFormed = errors.New("already belongs to a cluster")
 
-	// ErrClusterThere: Init found another live replica that belongs to a cluster.
+	// ErrClusterThere is returned by Init if another live replica belongs to a cluster.
 	ErrClusterThere = errors.New("a cluster already exists")
 )
 
-// Why two replicas refuse each other. Both get the same error.
+// Reasons for refusing a connection between two replicas. Both sides get the same error.
 var (
 	ErrWrongSecret  = transport.ErrWrongSecret
 	ErrUntrusted    = transport.ErrUntrusted
@@ -62,92 +63,92 @@ var (
 	ErrUnreachable  = transport.ErrUnreachable
 )
 
-// What is wrong with the log.
+// Errors of the Raft log store.
 var (
 	ErrDamaged    = logstore.ErrDamaged
 	ErrUnwritable = logstore.ErrUnwritable
 )
 
-// Why one attempt to propose or to read got no answer. These errors never leave this package: the
-// caller tries again or returns one of the errors above.
+// Errors of a single attempt to propose or read. They never leave this package: the caller retries
+// or returns one of the exported errors.
 var (
 	errNotLeader = errors.New("not the leader")
 	errTransfer  = errors.New("leadership transfer in progress")
 	errBusy      = errors.New("queue full")
 )
 
-// outcome says what a failed attempt has left behind.
+// An outcome classifies the effect of a failed attempt.
 type outcome uint8
 
 const (
-	notTaken outcome = iota // nothing of it is in any log
-	unknown                 // it may be in a log
-	final                   // trying again gives the same
+	outcomeNotAccepted outcome = iota // the command is in no log
+	outcomeUnknown                    // the command may be in a log
+	outcomeFinal                      // a retry would fail in the same way
 )
 
-// outcomeOf is the one place that interprets the errors of attempts: those of raft, of the
-// connection to the leader, and those that the leader sent.
+// outcomeOf classifies the error of an attempt, which can come from Raft, from the connection to
+// the leader, or from the leader's response.
 func outcomeOf(err error) outcome {
 	switch {
 	case errors.Is(err, errNotLeader), errors.Is(err, errTransfer), errors.Is(err, errBusy),
 		errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress),
 		errors.Is(err, raft.ErrEnqueueTimeout):
-		return notTaken
+		return outcomeNotAccepted
 	case errors.Is(err, ErrExpired), errors.Is(err, ErrStopped), errors.Is(err, fsm.ErrSchema),
 		errors.Is(err, errRefused):
-		return final
+		return outcomeFinal
 	}
-	// ErrLeadershipLost, a disk error of the leader, a broken connection, a time-out.
-	return unknown
+	// ErrLeadershipLost, a disk error on the leader, a broken connection or a timeout.
+	return outcomeUnknown
 }
 
-// errRefused: the leader can never take the command as it is.
+// errRefused means that the leader will never accept the command in this form.
 var errRefused = errors.New("refused by the leader")
 
-// Reasons as the leader sends them. With any other reason the outcome is unknown.
+// Wire encodings of the leader's errors. Any other reason means that the outcome is unknown.
 const (
-	saysNotLeader = "not leader"
-	saysTransfer  = "transfer"
-	saysBusy      = "busy"
-	saysExpired   = "expired"
-	saysRefused   = "refused: "
+	reasonNotLeader = "not leader"
+	reasonTransfer  = "transfer"
+	reasonBusy      = "busy"
+	reasonExpired   = "expired"
+	reasonRefused   = "refused: "
 )
 
-// reasonOf puts err into the leader's answer.
-func reasonOf(err error) string {
+// encodeReason converts err to the Reason of a proposeResponse.
+func encodeReason(err error) string {
 	switch {
 	case err == nil:
 		return ""
 	case errors.Is(err, errNotLeader), errors.Is(err, raft.ErrNotLeader):
-		return saysNotLeader
+		return reasonNotLeader
 	case errors.Is(err, errTransfer), errors.Is(err, raft.ErrLeadershipTransferInProgress):
-		return saysTransfer
+		return reasonTransfer
 	case errors.Is(err, errBusy), errors.Is(err, raft.ErrEnqueueTimeout):
-		return saysBusy
+		return reasonBusy
 	case errors.Is(err, ErrExpired), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return saysExpired
+		return reasonExpired
 	case errors.Is(err, errRefused):
-		return saysRefused + err.Error()
+		return reasonRefused + err.Error()
 	}
 	return err.Error()
 }
 
-// errorOf returns the error that reasonOf was given.
-func errorOf(reason string) error {
+// decodeReason is the inverse of encodeReason.
+func decodeReason(reason string) error {
 	switch reason {
 	case "":
 		return nil
-	case saysNotLeader:
+	case reasonNotLeader:
 		return errNotLeader
-	case saysTransfer:
+	case reasonTransfer:
 		return errTransfer
-	case saysBusy:
+	case reasonBusy:
 		return errBusy
-	case saysExpired:
+	case reasonExpired:
 		return ErrExpired
 	}
-	if len(reason) > len(saysRefused) && reason[:len(saysRefused)] == saysRefused {
-		return fmt.Errorf("%w: %s", errRefused, reason[len(saysRefused):])
+	if len(reason) > len(reasonRefused) && reason[:len(reasonRefused)] == reasonRefused {
+		return fmt.Errorf("%w: %s", errRefused, reason[len(reasonRefused):])
 	}
 	return fmt.Errorf("leader: %s", reason)
 }

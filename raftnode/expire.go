@@ -8,19 +8,20 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// expire removes workers that are gone for good. A worker is, if for the whole of
-// Config.ExpireAfter every replica that this leader hears from, and at least a quorum of them,
-// has found it unreachable and got no STATUS of it. A new leader begins to count anew. Fixed workers stay.
-func (l *leadership) expire(now time.Time) {
-	after := l.r.c.ExpireAfter
+// expireWorkers removes workers that are permanently gone. A worker expires if, for all of
+// Config.ExpireAfter, no reachable replica could connect to it or received a STATUS from it, and
+// those replicas form a quorum. The period restarts with each new leader. Static workers never
+// expire.
+func (l *leadership) expireWorkers(now time.Time) {
+	after := l.r.cfg.ExpireAfter
 	if after <= 0 || now.Sub(l.expiryChecked) < min(after/4, 5*time.Second) {
 		return
 	}
 	l.expiryChecked = now
 	reports := l.r.workerReports(now)
-	unreachable, lost := lostWorkers(reports, 0), lostWorkers(reports, after)
+	unreachable, lost := unreachableWorkers(reports, 0), unreachableWorkers(reports, after)
 	since := make(map[fsm.JVMRoute]time.Time)
-	for _, n := range l.state().Nodes() {
+	for _, n := range l.committedState().Nodes() {
 		if n.Removed != 0 || n.Config.Fixed || !slices.Contains(unreachable, n.Route) {
 			continue
 		}
@@ -28,11 +29,11 @@ func (l *leadership) expire(now time.Time) {
 		if first, ok := l.unreachableSince[n.Route]; ok {
 			since[n.Route] = first
 		}
-		if now.Sub(since[n.Route]) < after || l.r.pauses.awake() < after || !slices.Contains(lost, n.Route) {
+		if now.Sub(since[n.Route]) < after || l.r.pauses.awakeFor() < after || !slices.Contains(lost, n.Route) {
 			continue
 		}
 		cmd := l.r.systemCommand(fsm.OpExpire)
-		cmd.Route, cmd.Reason = n.Route, "unreachable for "+inWords(after)
+		cmd.Route, cmd.Reason = n.Route, "unreachable for "+formatDuration(after)
 		if _, _, err := l.propose(l.ctx, cmd, false); err != nil && l.ctx.Err() == nil {
 			l.r.log.Debug("worker not expired", "worker", string(n.Route), "error", err)
 		}
@@ -40,8 +41,8 @@ func (l *leadership) expire(now time.Time) {
 	l.unreachableSince = since
 }
 
-// workerReports returns what this replica and those it hears from say of the workers, with
-// ages as of now. It returns nil if they are no quorum.
+// workerReports returns the reports of all reachable members, including this replica, with the
+// STATUS ages brought up to date. It returns nil if those members are not a quorum.
 func (r *Replica) workerReports(now time.Time) []Report {
 	var list []Report
 	for _, m := range r.Members() {
@@ -61,9 +62,9 @@ func (r *Replica) workerReports(now time.Time) []Report {
 	return list
 }
 
-// lostWorkers returns the workers that every report calls unreachable, and of which no replica
-// has had a STATUS for after.
-func lostWorkers(reports []Report, after time.Duration) []fsm.JVMRoute {
+// unreachableWorkers returns the workers that every report lists as unreachable and from which no
+// replica has received a STATUS within the duration after.
+func unreachableWorkers(reports []Report, after time.Duration) []fsm.JVMRoute {
 	if len(reports) == 0 {
 		return nil
 	}
@@ -77,8 +78,8 @@ func lostWorkers(reports []Report, after time.Duration) []fsm.JVMRoute {
 	})
 }
 
-// inWords is d without the zeros that Go prints: 5m, not 5m0s.
-func inWords(d time.Duration) string {
+// formatDuration formats d without trailing zero units: "5m" instead of "5m0s".
+func formatDuration(d time.Duration) string {
 	text := d.String()
 	if strings.HasSuffix(text, "m0s") {
 		text = strings.TrimSuffix(text, "0s")

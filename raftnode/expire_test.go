@@ -31,12 +31,12 @@ func TestLostWorkers(t *testing.T) {
 		{"one had a STATUS", []Report{all("w1", "w2"), heard}, "[w2]"},
 		{"this one had a STATUS", []Report{heard, all("w1", "w2")}, "[w2]"},
 	} {
-		if got := fmt.Sprint(lostWorkers(test.reports, 5*time.Minute)); got != test.want {
+		if got := fmt.Sprint(unreachableWorkers(test.reports, 5*time.Minute)); got != test.want {
 			t.Errorf("%s: %s, want %s", test.name, got, test.want)
 		}
 	}
 	for d, want := range map[time.Duration]string{5 * time.Minute: "5m", time.Hour: "1h", 10 * time.Second: "10s", 90 * time.Minute: "1h30m"} {
-		if got := inWords(d); got != want {
+		if got := formatDuration(d); got != want {
 			t.Errorf("%v in words: %s", d, got)
 		}
 	}

@@ -12,35 +12,36 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
-// forwardedBytes is how much a follower sends to the leader in one request, not counting its last command. One request
-// for each command would cost more than all the rest of the work.
-const forwardedBytes = 1 << 20
+// maxForwardBytes is the size at which a follower stops adding commands to a batch for the leader.
+// Commands are batched because one request per command would cost more than all other processing
+// combined.
+const maxForwardBytes = 1 << 20
 
-// outbox takes the commands of a follower's clients to the leader.
-type outbox struct {
-	leader func() (leaderView, error) // errNotLeader if no other replica is known to lead
-	ask    func(ctx context.Context, leader, path string, question, answer any) error
-	queue  chan *forwarded
+// A forwarder sends the commands proposed on a follower to the leader, in batches.
+type forwarder struct {
+	leader func() (leaderView, error) // returns errNotLeader if no remote leader is known
+	call   func(ctx context.Context, leader, path string, question, answer any) error
+	queue  chan *forwardedProposal
 }
 
-// forwarded waits for the leader's answer.
-type forwarded struct {
+// A forwardedProposal is a proposal that is waiting for the leader's response.
+type forwardedProposal struct {
 	ctx      context.Context
-	question proposeRequest // Budget is set when it is sent
-	answer   proposeAnswer  // answer and err are set before done is closed
+	request  proposeRequest  // Budget is filled in when the batch is built
+	response proposeResponse // response and err are set before done is closed
 	err      error
 	done     chan struct{}
 }
 
-// send has the leader propose cmds as one entry, written in the given schema version. The
-// leader's answer carries result and index, because a snapshot may take the place of this
-// replica's own copy of the entry.
-func (o *outbox) send(ctx context.Context, schema uint16, cmds []fsm.Command, again bool) (fsm.Result, uint64, error) {
+// forwardCommands has the leader propose cmds in one entry, encoded in the given schema version.
+// The result and the index come from the leader's response, because this replica may receive a
+// snapshot instead of the entry and never compute the result itself.
+func (o *forwarder) forwardCommands(ctx context.Context, schema uint16, cmds []fsm.Command, again bool) (fsm.Result, uint64, error) {
 	entry, err := fsm.EncodeEntry(fsm.Entry{Schema: schema, Commands: cmds})
 	if err != nil {
 		return fsm.Result{}, 0, fmt.Errorf("%w: %w", errRefused, err)
 	}
-	f := &forwarded{ctx: ctx, question: proposeRequest{Again: again, Entry: entry}, done: make(chan struct{})}
+	f := &forwardedProposal{ctx: ctx, request: proposeRequest{Again: again, Entry: entry}, done: make(chan struct{})}
 	select {
 	case o.queue <- f:
 	default:
@@ -51,36 +52,36 @@ func (o *outbox) send(ctx context.Context, schema uint16, cmds []fsm.Command, ag
 		if f.err != nil {
 			return fsm.Result{}, 0, f.err
 		}
-		return f.answer.Result, f.answer.Index, errorOf(f.answer.Reason)
+		return f.response.Result, f.response.Index, decodeReason(f.response.Reason)
 	case <-ctx.Done():
 		return fsm.Result{}, 0, ctx.Err()
 	}
 }
 
-// run takes commands to the leader until ctx ends. There is no timer: what queues until an answer comes makes the next
-// request.
-func (o *outbox) run(ctx context.Context) {
+// run sends batches to the leader until ctx is done. There is no batching timer: proposals that
+// queue up during one request form the next batch.
+func (o *forwarder) run(ctx context.Context) {
 	for {
 		select {
 		case first := <-o.queue:
-			o.deliver(ctx, o.gather(first))
+			o.sendBatch(ctx, o.collectBatch(first))
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// gather returns first and what has queued behind it, without those that nobody waits for
-// any more.
-func (o *outbox) gather(first *forwarded) (all []*forwarded) {
+// collectBatch returns first and the proposals queued after it, omitting those whose callers have
+// stopped waiting.
+func (o *forwarder) collectBatch(first *forwardedProposal) (all []*forwardedProposal) {
 	size := 0
 	for f := first; ; {
 		if f.ctx.Err() == nil {
-			f.question.Budget = budget(f.ctx)
+			f.request.Budget = remainingMillis(f.ctx)
 			all = append(all, f)
-			size += len(f.question.Entry)
+			size += len(f.request.Entry)
 		}
-		if size >= forwardedBytes || len(all) == maxCommands {
+		if size >= maxForwardBytes || len(all) == maxCommands {
 			return all
 		}
 		select {
@@ -91,28 +92,29 @@ func (o *outbox) gather(first *forwarded) (all []*forwarded) {
 	}
 }
 
-// deliver asks the present leader, for as long as it leads.
-func (o *outbox) deliver(ctx context.Context, all []*forwarded) {
+// sendBatch sends the proposals to the current leader. The request is canceled if the leader
+// changes.
+func (o *forwarder) sendBatch(ctx context.Context, all []*forwardedProposal) {
 	if len(all) == 0 {
 		return
 	}
 	questions := make([]proposeRequest, len(all))
 	longest := int64(0)
 	for i, f := range all {
-		questions[i] = f.question
-		longest = max(longest, f.question.Budget)
+		questions[i] = f.request
+		longest = max(longest, f.request.Budget)
 	}
-	var answers []proposeAnswer
+	var answers []proposeResponse
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(longest)*time.Millisecond)
 	defer cancel()
 	leader, err := o.leader()
 	if err == nil {
-		err = leader.during(ctx, func(ctx context.Context) error {
-			return o.ask(ctx, leader.id, "/v1/proposals", questions, &answers)
+		err = leader.runWhileCurrent(ctx, func(ctx context.Context) error {
+			return o.call(ctx, leader.id, "/v1/proposals", questions, &answers)
 		})
 	}
 	if refused, ok := errors.AsType[*transport.AnswerError](err); ok && refused.Status == http.StatusNotFound {
-		o.deliverSingly(ctx, leader.id, all)
+		o.sendIndividually(ctx, leader.id, all)
 		return
 	}
 	if err == nil && len(answers) != len(all) {
@@ -120,19 +122,20 @@ func (o *outbox) deliver(ctx context.Context, all []*forwarded) {
 	}
 	for i, f := range all {
 		if f.err = err; err == nil {
-			f.answer = answers[i]
+			f.response = answers[i]
 		}
 		close(f.done)
 	}
 }
 
-// deliverSingly is for a leader of an older version, which takes one command at a time.
-func (o *outbox) deliverSingly(ctx context.Context, leader string, all []*forwarded) {
+// sendIndividually is the fallback for a leader of an older version, which accepts only one
+// proposal per request.
+func (o *forwarder) sendIndividually(ctx context.Context, leader string, all []*forwardedProposal) {
 	var group sync.WaitGroup
 	for _, f := range all {
 		group.Go(func() {
 			defer close(f.done)
-			f.err = o.ask(ctx, leader, "/v1/propose", f.question, &f.answer)
+			f.err = o.call(ctx, leader, "/v1/propose", f.request, &f.response)
 		})
 	}
 	group.Wait()

@@ -37,7 +37,7 @@ func TestForwardedTogether(t *testing.T) {
 			}
 			var trio []*testReplica
 			for _, name := range []string{"lb1", "lb2", "lb3"} {
-				trio = append(trio, c.start(name, func(c *Config) { c.answers = counting }))
+				trio = append(trio, c.start(name, func(c *Config) { c.wrapHandler = counting }))
 			}
 			c.ready(trio...)
 			leader, others := c.leader(trio)

@@ -16,70 +16,73 @@ import (
 	"github.com/quorate/quorate/internal/base/planted"
 )
 
-// Applied is a state and the log entry that made it.
+// Applied is a state together with the position of the log entry that produced it.
 type Applied struct {
-	Index uint64 // of the last command; raft's own entries change no state and do not count
+	Index uint64 // index of the last command; Raft's internal entries are not counted
 	Term  uint64
 	At    time.Time // when this replica applied or restored it
 	State *fsm.State
 }
 
-// machineConfig says who follows a machine. All callbacks are optional. They are called one at a
-// time and in the order of the log. They must not call raft, nor methods of the machine that
-// wait. Meanwhile State already returns the state that they get, or a newer one.
-type machineConfig struct {
-	Boot Applied // the boot state; zero: none
+// fsmConfig holds the initial state and the callbacks of a raftFSM. All callbacks are optional.
+// They are serialized and follow log order, and must not call Raft or a blocking method of the
+// raftFSM. During OnApply and OnReset, State already returns the new state or a later one.
+type fsmConfig struct {
+	Boot Applied // the boot state, or the zero value if there is none
 
-	// OnApply gets each entry that made a new published state out of the one before, and its
-	// results. It is called before anyone who waits for the entry's index goes on.
+	// OnApply is called with each entry that advances the published state, and with its results. It
+	// runs before WaitIndex returns for that entry.
 	OnApply func(Applied, fsm.Entry, []fsm.Result)
 
-	// OnReset gets a state that replaces the published one as a whole.
+	// OnReset is called when the published state is replaced as a whole.
 	OnReset func(Applied)
 
-	// OnCommit gets each entry that changed raft's own state, from the first one on, with the
-	// states before and after it. OnRestore gets a state that came in a snapshot.
+	// OnCommit is called for every entry that Raft applies, even while the boot state is published,
+	// with the states before and after it. OnRestore is called with the state from a snapshot.
 	OnCommit  func(was, now Applied, e fsm.Entry, results []fsm.Result)
 	OnRestore func(Applied)
 
-	// Fatal is called once, for an entry or a snapshot that this program cannot apply. Nothing
-	// is applied after it, and the replica must stop.
+	// Fatal is called once if this binary cannot apply an entry or a snapshot. Nothing is applied
+	// afterwards, and the replica must stop.
 	Fatal func(error)
 }
 
-// hashesKept is for how many indexes back replicas can compare the hashes of their states.
-const hashesKept = 4096
+// hashHistorySize is the number of recent indexes for which replicas can compare state hashes.
+const hashHistorySize = 4096
 
-// machine is the raft.FSM. It has two states: raft's own, made of committed entries, and the
-// published one, by which the replica routes. The published state is the boot state until raft's
-// own has caught up with it.
+// raftFSM implements raft.FSM. It maintains two states. The committed state is built from the
+// entries that Raft applies. The published state is the one used for routing: after a restart it is
+// the boot state, until the committed state catches up with it.
 //
 //	boot state  ─────────────●  index of its last command
-//	raft's      ──────────────●──►  published from here on
+//	committed   ──────────────●──►  published from here on
 //
-// If the log is cut below the boot state's index, some of the boot state's commands have never
-// committed. Raft's state then takes over as soon as it has all the others. So the published
-// state never loses a command that both states have.
-type machine struct {
-	c         machineConfig
+// Invariant: the published state never loses a committed command. Publishing the committed state
+// earlier would move routing back in time while Raft replays the log.
+//
+// If a leader truncates the log below the boot state's index, some commands in the boot state were
+// never committed. The committed state then takes over as soon as it contains all the commands that
+// survived the truncation.
+type raftFSM struct {
+	cfg       fsmConfig
 	published atomic.Pointer[Applied]
-	committed atomic.Pointer[Applied] // raft's own
+	committed atomic.Pointer[Applied] // the state built from committed entries
 	restores  atomic.Uint64
 	saved     atomic.Uint64 // index of the last command in the newest snapshot
 
-	order  sync.Mutex // held from the first to the last step of a change, callbacks included
-	boot   bool       // the boot state is published
-	until  uint64     // index of the command that raft's state must reach to replace the boot state
-	broken error      // why nothing is applied any more
+	applyMu       sync.Mutex // serializes state changes, including their callbacks
+	servingBoot   bool       // whether the boot state is still published
+	takeOverIndex uint64     // index at which the committed state replaces the boot state
+	broken        error      // the error that halted the state machine
 
-	mu     sync.Mutex // guards what follows, briefly
-	hashes [hashesKept]struct {
+	mu     sync.Mutex // guards the fields below; held only briefly
+	hashes [hashHistorySize]struct {
 		index uint64
 		hash  fsm.Hash
 	}
-	done    uint64 // the last index whose callbacks have been called
+	done    uint64 // last index whose callbacks have returned
 	waiters []waiter
-	failure error // broken, for those who wait
+	failure error // copy of broken for WaitIndex
 }
 
 type waiter struct {
@@ -87,39 +90,39 @@ type waiter struct {
 	done  chan struct{}
 }
 
-func newMachine(c machineConfig) *machine {
-	m := &machine{c: c}
+func newRaftFSM(c fsmConfig) *raftFSM {
+	m := &raftFSM{cfg: c}
 	nothing := &Applied{At: time.Now(), State: fsm.New()}
 	m.committed.Store(nothing)
 	m.published.Store(nothing)
 	if c.Boot.Index != 0 {
 		m.published.Store(&c.Boot)
-		m.boot, m.until = true, c.Boot.Index
+		m.servingBoot, m.takeOverIndex = true, c.Boot.Index
 	}
 	return m
 }
 
-// State returns the published state, by which the replica routes.
-func (m *machine) State() Applied { return *m.published.Load() }
+// State returns the published state, which is used for routing.
+func (m *raftFSM) State() Applied { return *m.published.Load() }
 
-// Committed returns raft's own state. It is older than State's until it has caught up with the
-// boot state.
-func (m *machine) Committed() Applied { return *m.committed.Load() }
+// Committed returns the committed state. It is older than the published state until it has caught
+// up with the boot state.
+func (m *raftFSM) Committed() Applied { return *m.committed.Load() }
 
-// Restores counts the snapshots that were restored, including the one at the start.
-func (m *machine) Restores() uint64 { return m.restores.Load() }
+// Restores returns the number of snapshots restored, including the one at startup.
+func (m *raftFSM) Restores() uint64 { return m.restores.Load() }
 
-// HashAt returns the hash of the state after the command at index, if that is one of the last
-// 4,096 indexes and was applied here.
-func (m *machine) HashAt(index uint64) (fsm.Hash, bool) {
+// HashAt returns the state hash after the command at index, provided that the index was applied
+// here and is among the last hashHistorySize indexes.
+func (m *raftFSM) HashAt(index uint64) (fsm.Hash, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	h := m.hashes[index%hashesKept]
+	h := m.hashes[index%hashHistorySize]
 	return h.hash, index != 0 && h.index == index
 }
 
 // Hashes returns every hash that HashAt knows, by index.
-func (m *machine) Hashes() map[uint64]fsm.Hash {
+func (m *raftFSM) Hashes() map[uint64]fsm.Hash {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	all := make(map[uint64]fsm.Hash)
@@ -131,10 +134,10 @@ func (m *machine) Hashes() map[uint64]fsm.Hash {
 	return all
 }
 
-// WaitIndex returns when raft's own state has reached index, which is that of a command, by the
-// entry itself or by a snapshot, and the callbacks have been called. Otherwise it returns ctx's
-// error, or why this machine has stopped.
-func (m *machine) WaitIndex(ctx context.Context, index uint64) error {
+// WaitIndex blocks until the committed state has reached index, through the entry itself or a
+// snapshot, and the callbacks have returned. index must be that of a command. WaitIndex returns an
+// error if ctx is done or the state machine has halted.
+func (m *raftFSM) WaitIndex(ctx context.Context, index uint64) error {
 	m.mu.Lock()
 	if m.failure != nil || m.done >= index {
 		defer m.mu.Unlock()
@@ -153,49 +156,49 @@ func (m *machine) WaitIndex(ctx context.Context, index uint64) error {
 		}
 		return m.failure
 	case <-ctx.Done():
-		m.forget(w)
+		m.removeWaiter(w)
 		return fmt.Errorf("wait for index %d: %w", index, ctx.Err())
 	}
 }
 
-func (m *machine) forget(w waiter) {
+func (m *raftFSM) removeWaiter(w waiter) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.waiters = slices.DeleteFunc(m.waiters, func(o waiter) bool { return o == w })
 }
 
-// Apply implements raft.FSM. It returns []fsm.Result, or an error if this program cannot apply the
+// Apply implements raft.FSM. It returns a []fsm.Result, or an error if this binary cannot apply the
 // entry.
-func (m *machine) Apply(l *raft.Log) any {
-	m.order.Lock()
-	defer m.order.Unlock()
+func (m *raftFSM) Apply(l *raft.Log) any {
+	m.applyMu.Lock()
+	defer m.applyMu.Unlock()
 	if m.broken != nil {
 		return m.broken
 	}
 	e, err := decodeLog(l)
 	if err != nil {
-		m.stop(err)
+		m.halt(err)
 		return err
 	}
 	was := m.Committed()
-	now, results, err := was.after(l.Index, l.Term, e)
+	now, results, err := was.applyEntry(l.Index, l.Term, e)
 	if err != nil {
-		m.stop(err)
+		m.halt(err)
 		return err
 	}
 	m.committed.Store(&now)
-	if m.c.OnCommit != nil {
-		m.c.OnCommit(was, now, e, results)
+	if m.cfg.OnCommit != nil {
+		m.cfg.OnCommit(was, now, e, results)
 	}
-	if m.boot {
+	if m.servingBoot {
 		m.takeOver()
 	} else {
 		m.published.Store(&now)
-		if m.c.OnApply != nil {
-			m.c.OnApply(now, e, results)
+		if m.cfg.OnApply != nil {
+			m.cfg.OnApply(now, e, results)
 		}
 	}
-	m.reached(now)
+	m.markApplied(now)
 	return results
 }
 
@@ -207,8 +210,8 @@ func decodeLog(l *raft.Log) (fsm.Entry, error) {
 	return e, nil
 }
 
-// after returns the state after the command at index.
-func (a Applied) after(index, term uint64, e fsm.Entry) (Applied, []fsm.Result, error) {
+// applyEntry returns the state that results from applying e, the entry at index, to a.
+func (a Applied) applyEntry(index, term uint64, e fsm.Entry) (Applied, []fsm.Result, error) {
 	state, results, err := fsm.Apply(a.State, planted.Entry(e))
 	if err != nil {
 		return a, nil, fmt.Errorf("apply entry %d of term %d: %w", index, term, err)
@@ -216,74 +219,75 @@ func (a Applied) after(index, term uint64, e fsm.Entry) (Applied, []fsm.Result, 
 	return Applied{Index: index, Term: term, At: time.Now(), State: state}, results, nil
 }
 
-// Restore implements raft.FSM. The state does not change before the whole snapshot was read.
-func (m *machine) Restore(r io.ReadCloser) error {
+// Restore implements raft.FSM. The state is unchanged unless the whole snapshot could be read.
+func (m *raftFSM) Restore(r io.ReadCloser) error {
 	defer r.Close()
-	m.order.Lock()
-	defer m.order.Unlock()
+	m.applyMu.Lock()
+	defer m.applyMu.Unlock()
 	if m.broken != nil {
 		return m.broken
 	}
 	now, err := readSnapshot(r)
 	if err != nil {
 		if errors.Is(err, fsm.ErrSchema) {
-			m.stop(err)
+			m.halt(err)
 		}
 		return err
 	}
 	m.restores.Add(1)
 	m.saved.Store(now.Index)
 	m.committed.Store(&now)
-	if m.c.OnRestore != nil {
-		m.c.OnRestore(now)
+	if m.cfg.OnRestore != nil {
+		m.cfg.OnRestore(now)
 	}
-	if m.boot {
+	if m.servingBoot {
 		m.takeOver()
 	} else {
-		m.publish(now)
+		m.publishReset(now)
 	}
-	m.reached(now)
+	m.markApplied(now)
 	return nil
 }
 
-// cut is called when the log has lost its entries from index from on. command is the index of the
-// last command that is left in the log.
-func (m *machine) cut(from, command uint64) {
-	m.order.Lock()
-	defer m.order.Unlock()
-	if m.boot && from <= m.until {
-		m.until = command
+// onTruncate is called after the entries from index from onwards have been deleted. command is the
+// index of the last command that remains in the log.
+func (m *raftFSM) onTruncate(from, command uint64) {
+	m.applyMu.Lock()
+	defer m.applyMu.Unlock()
+	if m.servingBoot && from <= m.takeOverIndex {
+		m.takeOverIndex = command
 		m.takeOver()
 	}
 }
 
-// takeOver publishes raft's state in place of the boot state, if it has reached the index until.
-func (m *machine) takeOver() {
+// takeOver replaces the boot state with the committed state once that has reached takeOverIndex. If
+// the two are equal, OnReset is not called.
+func (m *raftFSM) takeOver() {
 	now := *m.committed.Load()
-	if now.Index < m.until {
+	if now.Index < m.takeOverIndex {
 		return
 	}
-	m.boot = false
+	m.servingBoot = false
 	if boot := m.published.Load(); boot.Index == now.Index && boot.State.Hash() == now.State.Hash() {
 		m.published.Store(&now)
 		return
 	}
-	m.publish(now)
+	m.publishReset(now)
 }
 
-func (m *machine) publish(a Applied) {
+func (m *raftFSM) publishReset(a Applied) {
 	m.published.Store(&a)
-	if m.c.OnReset != nil {
-		m.c.OnReset(a)
+	if m.cfg.OnReset != nil {
+		m.cfg.OnReset(a)
 	}
 }
 
-// reached notes a's hash and ends the waits for its index.
-func (m *machine) reached(a Applied) {
+// markApplied records the hash of a and wakes the goroutines that wait for its index.
+func (m *raftFSM) markApplied(a Applied) {
 	hash := a.State.Hash()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	slot := &m.hashes[a.Index%hashesKept]
+	slot := &m.hashes[a.Index%hashHistorySize]
 	slot.index, slot.hash = a.Index, hash
 	m.done = a.Index
 	m.waiters = slices.DeleteFunc(m.waiters, func(w waiter) bool {
@@ -295,9 +299,9 @@ func (m *machine) reached(a Applied) {
 	})
 }
 
-// stop is for an entry that this program cannot apply. Without that entry this replica's state
-// would differ from that of the others.
-func (m *machine) stop(err error) {
+// halt permanently stops applying entries. Skipping an entry that this binary cannot apply would
+// make the state diverge from the other replicas.
+func (m *raftFSM) halt(err error) {
 	m.broken = err
 	m.mu.Lock()
 	m.failure = err
@@ -306,17 +310,19 @@ func (m *machine) stop(err error) {
 	}
 	m.waiters = nil
 	m.mu.Unlock()
-	if m.c.Fatal != nil {
-		m.c.Fatal(err)
+	if m.cfg.Fatal != nil {
+		m.cfg.Fatal(err)
 	}
 }
 
-// Snapshot implements raft.FSM. The state is immutable, so this takes no time. After a snapshot
-// from the leader the log is empty, and raft asks again and again for one of its own: it is then
-// told that there is nothing new to save.
-func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
-	m.order.Lock()
-	defer m.order.Unlock()
+// Snapshot implements raft.FSM. The state is immutable, so nothing is copied.
+//
+// After a snapshot from the leader has been installed, the log is empty and hashicorp/raft keeps
+// requesting a local snapshot. Snapshot returns ErrNothingNewToSnapshot in that case, instead of
+// writing the same state repeatedly.
+func (m *raftFSM) Snapshot() (raft.FSMSnapshot, error) {
+	m.applyMu.Lock()
+	defer m.applyMu.Unlock()
 	if m.broken != nil {
 		return nil, m.broken
 	}
@@ -324,9 +330,10 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 	if now.Index == m.saved.Load() {
 		return nil, raft.ErrNothingNewToSnapshot
 	}
-	return savedSnapshot{machineSnapshot{now}, m}, nil
+	return savedSnapshot{fsmSnapshot{now}, m}, nil
 }
 
-// StoreConfiguration implements raft.ConfigurationStore. Without this method raft takes no snapshot
-// while the newest entry is a change of the membership.
-func (*machine) StoreConfiguration(uint64, raft.Configuration) {}
+// StoreConfiguration implements raft.ConfigurationStore. It stores nothing, but without it
+// hashicorp/raft does not pass configuration entries to the FSM goroutine, and cannot take a
+// snapshot while the newest entry is a membership change.
+func (*raftFSM) StoreConfiguration(uint64, raft.Configuration) {}

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-var _ raft.FSM = (*machine)(nil)
+var _ raft.FSM = (*raftFSM)(nil)
 
 // command returns the log entry at index. It registers a worker that is named after the index.
 func command(t testing.TB, index uint64) *raft.Log {
@@ -29,7 +29,7 @@ func command(t testing.TB, index uint64) *raft.Log {
 // stateAfter returns the state after the commands at these indexes.
 func stateAfter(t testing.TB, indexes ...uint64) Applied {
 	t.Helper()
-	m := newMachine(machineConfig{})
+	m := newRaftFSM(fsmConfig{})
 	for _, i := range indexes {
 		if err, bad := m.Apply(command(t, i)).(error); bad {
 			t.Fatal(err)
@@ -41,8 +41,8 @@ func stateAfter(t testing.TB, indexes ...uint64) Applied {
 // diary notes the calls of a machine's callbacks.
 type diary []string
 
-func (d *diary) config(boot Applied) machineConfig {
-	return machineConfig{
+func (d *diary) config(boot Applied) fsmConfig {
+	return fsmConfig{
 		Boot: boot,
 		OnApply: func(a Applied, e fsm.Entry, r []fsm.Result) {
 			*d = append(*d, fmt.Sprintf("apply %d %s", a.Index, e.Commands[0].Route))
@@ -61,7 +61,7 @@ func (d *diary) want(t *testing.T, lines ...string) {
 
 func TestMachineApplies(t *testing.T) {
 	var d diary
-	m := newMachine(d.config(Applied{}))
+	m := newRaftFSM(d.config(Applied{}))
 	if s := m.State(); s.Index != 0 || s.State == nil {
 		t.Fatalf("a new machine is at index %d", s.Index)
 	}
@@ -78,7 +78,7 @@ func TestMachineApplies(t *testing.T) {
 	if h, ok := m.HashAt(3); !ok || h != stateAfter(t, 2, 3).State.Hash() {
 		t.Errorf("hash at 3: %v, %v", h, ok)
 	}
-	for _, i := range []uint64{0, 4, 5 + hashesKept} {
+	for _, i := range []uint64{0, 4, 5 + hashHistorySize} {
 		if _, ok := m.HashAt(i); ok {
 			t.Errorf("there is a hash at %d", i)
 		}
@@ -86,7 +86,7 @@ func TestMachineApplies(t *testing.T) {
 }
 
 func TestMachineKeepsHashes(t *testing.T) {
-	m := newMachine(machineConfig{})
+	m := newRaftFSM(fsmConfig{})
 	tick := func(i uint64) *raft.Log {
 		b, err := fsm.EncodeEntry(fsm.Entry{Schema: fsm.SchemaVersion, Time: int64(i), Commands: []fsm.Command{{Op: fsm.OpTick, Origin: fsm.FromSystem}}})
 		if err != nil {
@@ -94,16 +94,16 @@ func TestMachineKeepsHashes(t *testing.T) {
 		}
 		return &raft.Log{Index: i, Term: 1, Data: b}
 	}
-	for i := uint64(1); i <= hashesKept+1; i++ {
+	for i := uint64(1); i <= hashHistorySize+1; i++ {
 		if err, bad := m.Apply(tick(i)).(error); bad {
 			t.Fatal(err)
 		}
 	}
 	_, oldest := m.HashAt(1)
 	_, second := m.HashAt(2)
-	_, newest := m.HashAt(hashesKept + 1)
+	_, newest := m.HashAt(hashHistorySize + 1)
 	if oldest || !second || !newest {
-		t.Errorf("after %d entries: 1 %v, 2 %v, the last %v", hashesKept+1, oldest, second, newest)
+		t.Errorf("after %d entries: 1 %v, 2 %v, the last %v", hashHistorySize+1, oldest, second, newest)
 	}
 }
 
@@ -127,7 +127,7 @@ func TestMachineStops(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var d diary
-			m := newMachine(d.config(Applied{}))
+			m := newRaftFSM(d.config(Applied{}))
 			m.Apply(command(t, 2))
 			waits := make(chan error)
 			go func() { waits <- m.WaitIndex(t.Context(), 4) }()
@@ -157,7 +157,7 @@ func TestMachineStops(t *testing.T) {
 
 func TestMachineWaitIndex(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMachine(machineConfig{})
+		m := newRaftFSM(fsmConfig{})
 		m.Apply(command(t, 2))
 		if err := m.WaitIndex(t.Context(), 2); err != nil {
 			t.Error("an index that was reached:", err)
@@ -213,7 +213,7 @@ func TestMachineWaitIndex(t *testing.T) {
 func TestMachineWaitsForCallbacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		routed := make(chan struct{})
-		m := newMachine(machineConfig{OnApply: func(Applied, fsm.Entry, []fsm.Result) { <-routed }})
+		m := newRaftFSM(fsmConfig{OnApply: func(Applied, fsm.Entry, []fsm.Result) { <-routed }})
 		go m.Apply(command(t, 2))
 		synctest.Wait() // in the callback
 		answered := make(chan error, 1)
@@ -233,7 +233,7 @@ func TestMachineWaitsForCallbacks(t *testing.T) {
 }
 
 func TestMachineSnapshot(t *testing.T) {
-	m := newMachine(machineConfig{})
+	m := newRaftFSM(fsmConfig{})
 	for i := uint64(2); i < 20; i++ {
 		m.Apply(command(t, i))
 	}
@@ -263,7 +263,7 @@ func TestMachineSnapshot(t *testing.T) {
 	}
 
 	var d diary
-	other := newMachine(d.config(Applied{}))
+	other := newRaftFSM(d.config(Applied{}))
 	if err := other.Restore(io.NopCloser(bytes.NewReader(whole))); err != nil {
 		t.Fatal(err)
 	}
@@ -287,7 +287,7 @@ func TestMachineSnapshot(t *testing.T) {
 	}
 
 	// Damage anywhere changes nothing.
-	for _, at := range []int{0, 5, 15, 21, snapshotHeader + 2, len(whole) / 2, len(whole) - 1} {
+	for _, at := range []int{0, 5, 15, 21, snapshotHeaderSize + 2, len(whole) / 2, len(whole) - 1} {
 		bad := bytes.Clone(whole)
 		bad[at] ^= 1
 		if err := other.Restore(io.NopCloser(bytes.NewReader(bad))); err == nil {
@@ -306,65 +306,65 @@ func TestMachineTakesOver(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		boot  []uint64 // commands in the boot state
-		do    func(m *machine)
+		do    func(m *raftFSM)
 		want  []string
 		at    uint64 // published then
 		boots bool   // the boot state is still published
 	}{
-		{"not before raft's state is there", []uint64{2, 3, 4}, func(m *machine) {
+		{"not before raft's state is there", []uint64{2, 3, 4}, func(m *raftFSM) {
 			m.Apply(command(t, 2))
 			m.Apply(command(t, 3))
 		}, nil, 4, true},
-		{"silently where both are equal", []uint64{2, 3}, func(m *machine) {
+		{"silently where both are equal", []uint64{2, 3}, func(m *raftFSM) {
 			m.Apply(command(t, 2))
 			m.Apply(command(t, 3))
 			m.Apply(command(t, 5))
 		}, []string{"apply 5 w5"}, 5, false},
-		{"loudly where they differ", []uint64{2, 3, 4}, func(m *machine) {
+		{"loudly where they differ", []uint64{2, 3, 4}, func(m *raftFSM) {
 			m.Apply(command(t, 2))
 			m.Apply(command(t, 3))
-			m.cut(4, 3)
+			m.onTruncate(4, 3)
 		}, []string{"reset 3"}, 3, false},
-		{"not behind what both have", []uint64{2, 3, 4}, func(m *machine) {
+		{"not behind what both have", []uint64{2, 3, 4}, func(m *raftFSM) {
 			m.Apply(command(t, 2))
-			m.cut(4, 3)
+			m.onTruncate(4, 3)
 		}, nil, 4, true},
-		{"when raft's state has all that is left", []uint64{2, 3, 4}, func(m *machine) {
-			m.cut(4, 3)
+		{"when raft's state has all that is left", []uint64{2, 3, 4}, func(m *raftFSM) {
+			m.onTruncate(4, 3)
 			m.Apply(command(t, 2))
 			m.Apply(command(t, 3))
 			m.Apply(command(t, 7))
 		}, []string{"reset 3", "apply 7 w7"}, 7, false},
-		{"a cut behind the last command means nothing", []uint64{2, 3}, func(m *machine) {
-			m.cut(4, 3)
+		{"a cut behind the last command means nothing", []uint64{2, 3}, func(m *raftFSM) {
+			m.onTruncate(4, 3)
 		}, nil, 3, true},
-		{"nothing is left", []uint64{2, 3}, func(m *machine) {
-			m.cut(2, 0)
+		{"nothing is left", []uint64{2, 3}, func(m *raftFSM) {
+			m.onTruncate(2, 0)
 		}, []string{"reset 0"}, 0, false},
-		{"by a snapshot that is further", []uint64{2, 3}, func(m *machine) {
+		{"by a snapshot that is further", []uint64{2, 3}, func(m *raftFSM) {
 			restore(t, m, stateAfter(t, 2, 6))
 		}, []string{"reset 6"}, 6, false},
-		{"not by a snapshot that is behind", []uint64{2, 3}, func(m *machine) {
+		{"not by a snapshot that is behind", []uint64{2, 3}, func(m *raftFSM) {
 			restore(t, m, stateAfter(t, 2))
 		}, nil, 3, true},
-		{"by an older snapshot where the log was emptied", []uint64{2, 3}, func(m *machine) {
+		{"by an older snapshot where the log was emptied", []uint64{2, 3}, func(m *raftFSM) {
 			restore(t, m, stateAfter(t, 2))
-			m.cut(3, 0)
+			m.onTruncate(3, 0)
 		}, []string{"reset 2"}, 2, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var d diary
-			m := newMachine(d.config(stateAfter(t, c.boot...)))
+			m := newRaftFSM(d.config(stateAfter(t, c.boot...)))
 			c.do(m)
 			d.want(t, c.want...)
-			if got := m.State().Index; got != c.at || m.boot != c.boots {
-				t.Errorf("published index %d, boot state %v; want %d, %v", got, m.boot, c.at, c.boots)
+			if got := m.State().Index; got != c.at || m.servingBoot != c.boots {
+				t.Errorf("published index %d, boot state %v; want %d, %v", got, m.servingBoot, c.at, c.boots)
 			}
 		})
 	}
 }
 
-func restore(t *testing.T, m *machine, a Applied) {
+func restore(t *testing.T, m *raftFSM, a Applied) {
 	t.Helper()
 	var b bytes.Buffer
 	if err := writeSnapshot(&b, a); err != nil {

@@ -19,12 +19,12 @@ import (
 // See docs/decisions/0002-log-store.md.
 type followerGuard struct{ store *logstore.Store }
 
-// deliver passes one incoming RPC to Raft's main loop, unless ctx ends first.
-func (g followerGuard) deliver(ctx context.Context, rpc raft.RPC, mainLoop chan<- raft.RPC) {
+// deliverRPC passes one incoming RPC to Raft's main loop, unless ctx is done first.
+func (g followerGuard) deliverRPC(ctx context.Context, rpc raft.RPC, mainLoop chan<- raft.RPC) {
 	switch q := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
 		if !isHeartbeat(q) {
-			rpc.Command = g.correct(*q)
+			rpc.Command = g.correctAppend(*q)
 		}
 	case *raft.InstallSnapshotRequest:
 		if g.fastForward(ctx, q, mainLoop) {
@@ -41,8 +41,8 @@ func (g followerGuard) deliver(ctx context.Context, rpc raft.RPC, mainLoop chan<
 	}
 }
 
-// correct returns the request that Raft processes in place of q.
-func (g followerGuard) correct(q raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+// correctAppend returns the request that Raft processes in place of q.
+func (g followerGuard) correctAppend(q raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	clampCommitIndex(&q)
 	if len(q.Entries) > 0 { // an idle leader's requests need no lookup
 		g.skipCompacted(&q)
@@ -126,7 +126,7 @@ func (g followerGuard) fastForward(ctx context.Context, q *raft.InstallSnapshotR
 	g.skipCompacted(&probe)
 	response := make(chan raft.RPCResponse, 1)
 	select {
-	case mainLoop <- raft.RPC{Command: g.correct(probe), RespChan: response}:
+	case mainLoop <- raft.RPC{Command: g.correctAppend(probe), RespChan: response}:
 	case <-ctx.Done():
 		return false
 	}

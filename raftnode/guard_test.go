@@ -136,7 +136,7 @@ func (l *scriptedLeader) stateAt(index uint64) Applied {
 		}
 		e, err := decodeLog(entry)
 		if err == nil {
-			a, _, err = a.after(entry.Index, entry.Term, e)
+			a, _, err = a.applyEntry(entry.Index, entry.Term, e)
 		}
 		if err != nil {
 			l.t.Fatal(err)
@@ -269,7 +269,7 @@ func TestLeaderSendsOnlyRealEntriesAndVerifiedCommitIndex(t *testing.T) {
 		commit := rpc.Command.(*raft.AppendEntriesRequest).LeaderCommitIndex
 		rpc.Respond(&raft.AppendEntriesResponse{Success: true, LastLog: commit}, nil)
 	}()
-	sender := &patientTransport{peerTransport: l.trans}
+	sender := &backoffTransport{peerTransport: l.trans}
 	var a raft.AppendEntriesResponse
 	q := raft.AppendEntriesRequest{PrevLogEntry: 3, Entries: l.log[3:5], LeaderCommitIndex: 9}
 	if err := sender.AppendEntries("old", "old", &q, &a); err != nil || a.LastLog != 5 {
@@ -279,8 +279,8 @@ func TestLeaderSendsOnlyRealEntriesAndVerifiedCommitIndex(t *testing.T) {
 	if err := sender.AppendEntries("old", "old", &q, &a); !errors.Is(err, errEntryCompacted) {
 		t.Errorf("sending a placeholder: %v", err)
 	}
-	h := history{r: &Replica{store: l.follower.store}}
-	if records, err := h.fromLog(9, 10); !errors.Is(err, raft.ErrLogNotFound) {
+	h := archiver{r: &Replica{store: l.follower.store}}
+	if records, err := h.readFromLog(9, 10); !errors.Is(err, raft.ErrLogNotFound) {
 		t.Errorf("refilling the archive from a placeholder: %v, %v", records, err)
 	}
 }

@@ -10,44 +10,44 @@ import (
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
-// tellTime is how long a replica that stops waits for the others to hear of it.
-const tellTime = 300 * time.Millisecond
+// announceTimeout is how long a stopping replica waits for its peers to receive the announcement.
+const announceTimeout = 300 * time.Millisecond
 
-// HandOver makes this replica ready to stop. It gives leadership to another voter and tells
-// the others that it will be gone. After that it still serves Propose and Read, by asking the
-// new leader, and does not lead again. If there is no other voter, or if all of them stop as
-// well, it cannot hand over and returns nil.
+// HandOver prepares this replica for a graceful shutdown. It transfers leadership to another voter
+// and announces the shutdown to its peers. Afterwards the replica still serves Propose and Read
+// through the new leader, but declines leadership. If there is no other voter, or all of them are
+// also stopping, HandOver returns nil without a transfer.
 func (r *Replica) HandOver(ctx context.Context) error {
 	select {
 	case <-r.ready:
 	default:
 		return nil
 	}
-	handing, cancel := context.WithTimeout(ctx, 2*time.Second*time.Duration(r.c.Multiplier))
+	handing, cancel := context.WithTimeout(ctx, 2*time.Second*time.Duration(r.cfg.Multiplier))
 	defer cancel()
 	r.resigned.Store(true)
-	// Replicas that stop at the same time must know this of each other. Otherwise they would hand leadership
-	// round and round.
-	telling, cancel := context.WithTimeout(ctx, tellTime)
+	// Replicas that stop simultaneously must know about each other, or they would pass leadership
+	// back and forth.
+	telling, cancel := context.WithTimeout(ctx, announceTimeout)
 	defer cancel()
 	r.AskPresent(telling)
-	err := r.transfer(handing, "")
+	err := r.transferLeadership(handing, "")
 	for err != nil && syncutil.Sleep(handing, 50*time.Millisecond) == nil {
-		r.Ask(handing) // the chosen one may be gone: choose another one then
-		err = r.transfer(handing, "")
+		r.Ask(handing) // refresh reachability, in case the chosen successor is down
+		err = r.transferLeadership(handing, "")
 	}
 	r.stopping.Store(true)
-	telling, cancel = context.WithTimeout(ctx, tellTime)
+	telling, cancel = context.WithTimeout(ctx, announceTimeout)
 	defer cancel()
 	r.Ask(telling)
 	return err
 }
 
-// transfer hands leadership to the voter with the id to, or with "" to the best one, and waits
-// until that one is known to lead. It does nothing if this replica does not lead, or if no other
-// voter wants to.
-func (r *Replica) transfer(ctx context.Context, to string) error {
-	successor, others := r.successor(time.Now())
+// transferLeadership transfers leadership to the voter with ID to, or to the best successor if to
+// is empty, and waits until a new leader is known. It does nothing if this replica is not the
+// leader or all other voters have resigned.
+func (r *Replica) transferLeadership(ctx context.Context, to string) error {
+	successor, others := r.chooseSuccessor(time.Now())
 	if to != "" {
 		successor, others = raft.Server{ID: raft.ServerID(to), Address: raft.ServerAddress(to)}, true
 	}
@@ -74,9 +74,9 @@ func (r *Replica) transfer(ctx context.Context, to string) error {
 		return fmt.Errorf("transfer leadership: %w", ctx.Err())
 	}
 	for {
-		view := r.leader.view()
+		view := r.leader.currentView()
 		if view.id != "" && view.id != r.id {
-			r.log.Debug("leadership transferred", "to", r.roster.nameOf(view.id), "took", time.Since(start))
+			r.log.Debug("leadership transferred", "to", r.peers.nameOf(view.id), "took", time.Since(start))
 			return nil
 		}
 		select {
@@ -90,21 +90,22 @@ func (r *Replica) transfer(ctx context.Context, to string) error {
 	}
 }
 
-// successor returns the voter, among those that answer, whose log reaches furthest. It is zero
-// if none answers. others says whether there are other voters that have not resigned. Raft itself
-// would choose by its log alone, and so might choose a dead one.
-func (r *Replica) successor(now time.Time) (successor raft.Server, others bool) {
+// chooseSuccessor returns the reachable voter with the highest applied index, or the zero value if
+// none is reachable. others reports whether any other voter has not resigned.
+//
+// hashicorp/raft would choose by log position alone, and could pick a voter that is down.
+func (r *Replica) chooseSuccessor(now time.Time) (successor raft.Server, others bool) {
 	var best uint64
 	for _, s := range r.servers() {
 		if s.Suffrage != raft.Voter || string(s.ID) == r.id {
 			continue
 		}
-		c, _ := r.roster.copy(string(s.ID))
+		c, _ := r.peers.snapshotOf(string(s.ID))
 		if c.report.Resigned || c.report.Stopping {
 			continue
 		}
 		others = true
-		if c.err == "" && c.reachable(now) && c.report.AppliedIndex >= best {
+		if c.err == "" && c.isReachable(now) && c.report.AppliedIndex >= best {
 			successor, best = s, c.report.AppliedIndex
 		}
 	}

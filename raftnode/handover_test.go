@@ -45,8 +45,8 @@ func TestHandOver(t *testing.T) {
 	if err := next.HandOver(context.Background()); err != nil {
 		t.Error(err)
 	}
-	if id := next.leader.view().id; id == next.ID() || id == leader.ID() {
-		t.Errorf("leadership went to %s", next.roster.nameOf(id))
+	if id := next.leader.currentView().id; id == next.ID() || id == leader.ID() {
+		t.Errorf("leadership went to %s", next.peers.nameOf(id))
 	}
 }
 

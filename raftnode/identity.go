@@ -20,31 +20,31 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/logstore"
 )
 
-// identity is the content of replica.json: who this replica is, for as long as its data
-// directory lives.
+// identity is the content of replica.json. It identifies the replica for the lifetime of its data
+// directory.
 type identity struct {
-	ID        string    `json:"id"`         // UUID, made on first start
-	ClusterID string    `json:"cluster_id"` // "" until it belongs to a cluster
+	ID        string    `json:"id"`         // UUID generated at the first start
+	ClusterID string    `json:"cluster_id"` // empty until the replica belongs to a cluster
 	Created   time.Time `json:"created"`
-	Version   string    `json:"version"` // of the program that last ran here
+	Version   string    `json:"version"` // version of the binary that last used the directory
 
-	Promise *Promise `json:"promise,omitempty"` // given before the cluster was formed
-	Known   []known  `json:"known,omitempty"`   // the other members, as last heard of
+	Promise *Promise    `json:"promise,omitempty"` // set only until the cluster is formed
+	Known   []knownPeer `json:"known,omitempty"`   // last known names and addresses of the other members
 }
 
-// known is another member. With it a replica that starts while the others are down can still say
-// who they are and where it looks for them.
-type known struct {
+// A knownPeer is a persisted record of another member. It lets a replica that starts while the
+// others are down display their names and dial their addresses.
+type knownPeer struct {
 	ID      string `json:"id"`
 	Name    string `json:"name"`
 	Address string `json:"address"` // host:port of the cluster port
 }
 
-// Promise is what a replica with an empty log gives once: that it will form this cluster with
-// these replicas, and no other one. See docs/decisions/0022-promises.md.
+// A Promise is the durable commitment of a replica with an empty log to form one specific cluster
+// with one specific set of replicas. See docs/decisions/0022-promises.md.
 type Promise struct {
 	ClusterID string   `json:"cluster_id"`
-	Replicas  []string `json:"replicas"` // ids, sorted; the first one forms the cluster
+	Replicas  []string `json:"replicas"` // sorted IDs; the first forms the cluster
 }
 
 func (p *Promise) equal(q *Promise) bool {
@@ -54,24 +54,24 @@ func (p *Promise) equal(q *Promise) bool {
 	return p.ClusterID == q.ClusterID && strings.Join(p.Replicas, " ") == strings.Join(q.Replicas, " ")
 }
 
-// home is the data directory. One process at a time holds it. replica.json is always replaced as
-// a whole.
-type home struct {
-	dir  string
-	lock *os.File
-	made bool // there was no replica.json
+// A dataDir is an open data directory, locked against other processes. It caches replica.json and
+// always replaces that file atomically.
+type dataDir struct {
+	dir   string
+	lock  *os.File
+	isNew bool // replica.json did not exist
 
-	readOnly bool // the file system was read-only at the start
+	readOnly bool // the file system was read-only at startup
 
-	writing sync.Mutex // orders writers of the file
+	writing sync.Mutex // serializes writes to replica.json
 
-	mu sync.Mutex // guards is; never held during a write
-	is identity
+	mu      sync.Mutex // guards current; never held during a write
+	current identity
 }
 
-// openHome makes dir if necessary, locks it and reads replica.json. If there is none it makes a
-// new identity, which claim writes.
-func openHome(dir string, now time.Time) (*home, error) {
+// openDataDir creates dir if necessary, locks it and reads replica.json. If that file does not
+// exist, it generates a new identity, which recordVersion later writes.
+func openDataDir(dir string, now time.Time) (*dataDir, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
@@ -79,9 +79,9 @@ func openHome(dir string, now time.Time) (*home, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &home{dir: dir, lock: lock, readOnly: readOnly}
-	err = h.read(now)
-	if err == nil && readOnly && h.is.ClusterID == "" { // there is no state to serve from
+	h := &dataDir{dir: dir, lock: lock, readOnly: readOnly}
+	err = h.readIdentity(now)
+	if err == nil && readOnly && h.current.ClusterID == "" { // there is no state to serve from
 		err = fmt.Errorf("data directory %s: %w", dir, syscall.EROFS)
 	}
 	if err != nil {
@@ -91,75 +91,77 @@ func openHome(dir string, now time.Time) (*home, error) {
 	return h, nil
 }
 
-func (h *home) read(now time.Time) error {
-	b, err := os.ReadFile(h.path())
+func (h *dataDir) readIdentity(now time.Time) error {
+	b, err := os.ReadFile(h.identityPath())
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		h.made, h.is = true, identity{ID: uuid.NewString(), Created: now.UTC()}
+		h.isNew, h.current = true, identity{ID: uuid.NewString(), Created: now.UTC()}
 		if planted.SameID.On() {
-			h.is.ID = uuid.NewSHA1(uuid.Nil, []byte(h.dir)).String()
+			h.current.ID = uuid.NewSHA1(uuid.Nil, []byte(h.dir)).String()
 		}
 		return nil
 	case err != nil:
 		return err
 	}
-	if err := json.Unmarshal(b, &h.is); err != nil {
-		return fmt.Errorf("%s: %w", h.path(), err)
+	if err := json.Unmarshal(b, &h.current); err != nil {
+		return fmt.Errorf("%s: %w", h.identityPath(), err)
 	}
-	if _, err := uuid.Parse(h.is.ID); err != nil {
-		return fmt.Errorf("%s: id %q: %w", h.path(), h.is.ID, err)
+	if _, err := uuid.Parse(h.current.ID); err != nil {
+		return fmt.Errorf("%s: id %q: %w", h.identityPath(), h.current.ID, err)
 	}
 	return nil
 }
 
-// claim writes that this version of the program runs here from now on, and the identity if it is
-// new. It is called once the log is known to belong to this identity.
-func (h *home) claim(version string) error {
-	if h.readOnly || !h.made && h.get().Version == version {
+// recordVersion writes the binary's version to replica.json, creating the file for a new identity.
+// It must be called only after the log is known to belong to this identity.
+func (h *dataDir) recordVersion(version string) error {
+	if h.readOnly || !h.isNew && h.identity().Version == version {
 		return nil
 	}
-	return h.change(func(is *identity) error {
+	return h.updateIdentity(func(is *identity) error {
 		is.Version = version
 		return nil
 	})
 }
 
-func (h *home) path() string { return filepath.Join(h.dir, "replica.json") }
+func (h *dataDir) identityPath() string { return filepath.Join(h.dir, "replica.json") }
 
-// get returns what replica.json says. The caller must not modify what it points to.
-func (h *home) get() identity {
+// identity returns the content of replica.json. The caller must not modify the data that it
+// references.
+func (h *dataDir) identity() identity {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.is
+	return h.current
 }
 
-// change lets f change a copy of the identity and writes it to the disk. After an error of f,
-// which change returns as it is, everything is as it was.
-func (h *home) change(f func(*identity) error) error {
+// updateIdentity applies f to a copy of the identity and writes the result to disk. If f returns an
+// error, nothing changes and that error is returned unwrapped.
+func (h *dataDir) updateIdentity(f func(*identity) error) error {
 	h.writing.Lock()
 	defer h.writing.Unlock()
-	next := h.get()
+	next := h.identity()
 	if err := f(&next); err != nil {
 		return err
 	}
-	if err := h.write(next); err != nil {
+	if err := h.writeIdentity(next); err != nil {
 		return err
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.is = next
+	h.current = next
 	return nil
 }
 
-// write replaces the file as a whole, so that a power cut cannot leave half a promise.
-func (h *home) write(is identity) error {
+// writeIdentity replaces replica.json atomically, so that a power failure cannot leave a partial
+// promise.
+func (h *dataDir) writeIdentity(is identity) error {
 	b, err := json.MarshalIndent(is, "", "  ")
 	if err != nil {
 		return err
 	}
 	f, err := os.CreateTemp(h.dir, "replica-*.tmp")
 	if err != nil {
-		return fmt.Errorf("write %s: %w", h.path(), err)
+		return fmt.Errorf("write %s: %w", h.identityPath(), err)
 	}
 	defer os.Remove(f.Name())
 	_, err = f.Write(append(b, '\n'))
@@ -170,21 +172,21 @@ func (h *home) write(is identity) error {
 		err = e
 	}
 	if err == nil {
-		err = os.Rename(f.Name(), h.path())
+		err = os.Rename(f.Name(), h.identityPath())
 	}
 	if err == nil {
 		err = fsutil.SyncDir(h.dir)
 	}
 	if err != nil {
-		return fmt.Errorf("write %s: %w", h.path(), err)
+		return fmt.Errorf("write %s: %w", h.identityPath(), err)
 	}
 	return nil
 }
 
-func (h *home) close() error { return h.lock.Close() }
+func (h *dataDir) close() error { return h.lock.Close() }
 
-// lockDir takes the directory for this process. The lock file is never removed: otherwise two
-// processes could lock two files of the same name.
+// lockDir takes an exclusive lock on dir. The lock file is never deleted, because two processes
+// could then lock different files of the same name.
 func lockDir(dir string) (f *os.File, readOnly bool, err error) {
 	path := filepath.Join(dir, "lock")
 	f, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)

@@ -13,12 +13,12 @@ func TestDirectoryIsTaken(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	r := c.start("lb1")
-	_, err := Open(r.c)
+	_, err := Open(r.cfg)
 	if err == nil || !strings.Contains(err.Error(), "in use by process ") {
 		t.Errorf("opened twice: %v", err)
 	}
 	c.stop(r)
-	again, err := Open(r.c)
+	again, err := Open(r.cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,10 +33,10 @@ func TestLogIsGone(t *testing.T) {
 	r := c.start("lb1", func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
 	c.ready(r)
 	c.stop(r)
-	if err := os.RemoveAll(r.c.Dir + "/raft"); err != nil {
+	if err := os.RemoveAll(r.cfg.Dir + "/raft"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(r.c); !errors.Is(err, ErrLostLog) {
+	if _, err := Open(r.cfg); !errors.Is(err, ErrLostLog) {
 		t.Errorf("opened without its log: %v", err)
 	}
 }
@@ -49,7 +49,7 @@ func TestIdentityIsGone(t *testing.T) {
 	r := c.start("lb1", func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
 	c.ready(r)
 	c.stop(r)
-	file := filepath.Join(r.c.Dir, "replica.json")
+	file := filepath.Join(r.cfg.Dir, "replica.json")
 	was, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +58,7 @@ func TestIdentityIsGone(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 { // the refused start must not write one
-		_, err := Open(r.c)
+		_, err := Open(r.cfg)
 		if !errors.Is(err, ErrLostIdentity) || !strings.Contains(err.Error(), "restore replica.json, or run `mv ") {
 			t.Errorf("opened without replica.json: %v", err)
 		}
@@ -66,7 +66,7 @@ func TestIdentityIsGone(t *testing.T) {
 	if err := os.WriteFile(file, was, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	again, err := Open(r.c)
+	again, err := Open(r.cfg)
 	if err != nil || again.ID() != r.ID() {
 		t.Fatalf("with replica.json put back: %v", err)
 	}
@@ -97,7 +97,7 @@ func TestDuplicateStops(t *testing.T) {
 	trio := c.trio()
 	copied := filepath.Join(c.dir, "copy")
 	soon(t, "a whole copy", func() bool { // a file may be replaced meanwhile
-		return os.RemoveAll(copied) == nil && os.CopyFS(copied, os.DirFS(trio[0].c.Dir)) == nil
+		return os.RemoveAll(copied) == nil && os.CopyFS(copied, os.DirFS(trio[0].cfg.Dir)) == nil
 	})
 	second := c.open("copy", func(c *Config) { c.Name = "lb1" })
 	c.run(second)
@@ -109,32 +109,32 @@ func TestDuplicateStops(t *testing.T) {
 
 func TestHome(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new", "data")
-	h, err := openHome(dir, time.Now())
+	h, err := openDataDir(dir, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := h.claim("1"); err != nil {
+	if err := h.recordVersion("1"); err != nil {
 		t.Fatal(err)
 	}
-	id := h.get().ID
-	if err := h.change(func(is *identity) error { is.ClusterID = "c"; return nil }); err != nil {
+	id := h.identity().ID
+	if err := h.updateIdentity(func(is *identity) error { is.ClusterID = "c"; return nil }); err != nil {
 		t.Fatal(err)
 	}
 	fails := errors.New("no")
-	if err := h.change(func(is *identity) error { is.ClusterID = "d"; return fails }); err != fails || h.get().ClusterID != "c" {
-		t.Errorf("a refused change: %v, %q", err, h.get().ClusterID)
+	if err := h.updateIdentity(func(is *identity) error { is.ClusterID = "d"; return fails }); err != fails || h.identity().ClusterID != "c" {
+		t.Errorf("a refused change: %v, %q", err, h.identity().ClusterID)
 	}
 	if err := h.close(); err != nil {
 		t.Fatal(err)
 	}
-	h, err = openHome(dir, time.Now())
+	h, err = openDataDir(dir, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := h.claim("2"); err != nil {
+	if err := h.recordVersion("2"); err != nil {
 		t.Fatal(err)
 	}
-	if is := h.get(); is.ID != id || is.ClusterID != "c" || is.Version != "2" {
+	if is := h.identity(); is.ID != id || is.ClusterID != "c" || is.Version != "2" {
 		t.Errorf("%+v", is)
 	}
 	h.close()
@@ -145,7 +145,7 @@ func TestHome(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "replica.json"), []byte(`{"id":"x"}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openHome(dir, time.Now()); err == nil || !strings.Contains(err.Error(), "replica.json: id") {
+	if _, err := openDataDir(dir, time.Now()); err == nil || !strings.Contains(err.Error(), "replica.json: id") {
 		t.Errorf("an id that is none: %v", err)
 	}
 }

@@ -14,117 +14,118 @@ import (
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
-// Bounds of one entry. Fewer and larger entries gain more speed than any option of raft. Raft
-// suggests 512 KiB at most.
+// Limits for batching commands into one entry. Batching improves throughput more than any option of
+// hashicorp/raft, which suggests at most 512 KiB per entry.
 const (
 	maxCommands = 256
 	maxBytes    = 256 << 10
-	maxQueue    = 4096 // commands that wait
+	maxQueue    = 4096 // queued proposals
 )
 
-// leadership is this replica's duties as the leader, for one term.
+// A leadership performs the leader's duties for one term.
 //
-//	propose ─► queue ─► batch ─► changes something ─► entry ─► raft ─► applied ─► answer
-//	                       └───► changes nothing ───► verified that it leads ───► answer
+//	propose ─► queue ─► batch ─┬─► changes the state ─► entry ─► Raft ─► applied ─► result
+//	                           └─► no-op ─► verify leadership ─► result
 type leadership struct {
-	r    *Replica
-	term uint64
-	ctx  context.Context // ends with the term
-	end  context.CancelFunc
-	wg   sync.WaitGroup
+	r      *Replica
+	term   uint64
+	ctx    context.Context // canceled when the term ends
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
 
 	queue    chan *proposal
 	verifier *verifier
 
-	clock leaderClock // begins before anything else
+	clock leaderClock // initialized before the other goroutines start
 
-	changing      syncutil.Mutex       // held where the membership is changed
-	upToDateSince map[string]time.Time // since when a member has been up to date; guarded by changing
+	membershipMu  syncutil.Mutex       // held while the membership is changed
+	upToDateSince map[string]time.Time // by member ID; guarded by membershipMu
 
-	// Only manageMembers:
-	unreachableSince map[fsm.JVMRoute]time.Time // since when no replica reaches a worker
-	expiryChecked    time.Time                  // when expire last looked
+	// Accessed only by manageMembers.
+	unreachableSince map[fsm.JVMRoute]time.Time // when each worker became unreachable from all replicas
+	expiryChecked    time.Time                  // when expireWorkers last ran
 
-	// Only the batching goroutine:
-	held *proposal // taken from the queue, but did not fit into the last entry
+	// Accessed only by runBatcher.
+	overflow *proposal // dequeued, but too large for the previous entry
 }
 
-// proposal is one or more commands that wait for their answer.
+// A proposal is a group of commands that is waiting to be committed.
 type proposal struct {
-	ctx    context.Context
-	cmds   []fsm.Command // one, or several of ProposeAll
-	routes []string
-	again  bool        // an earlier attempt may be in the log
-	size   int         // bytes, about
-	done   chan answer // takes one without blocking
+	ctx     context.Context
+	cmds    []fsm.Command // a single command, except for ProposeAll
+	routes  []string
+	isRetry bool                // an earlier attempt may be in the log
+	size    int                 // estimated size in bytes
+	done    chan proposalResult // buffered, so that the one send never blocks
 }
 
-// answer is what became of a proposal.
-type answer struct {
-	res   fsm.Result // of the first command
+type proposalResult struct {
+	res   fsm.Result // result of the first command
 	index uint64
 	err   error
 }
 
-// lead begins the leader's duties for a term. It returns at once.
-func (r *Replica) lead(ctx context.Context, term uint64) *leadership {
+// startLeadership starts the leader's duties for term in the background.
+func (r *Replica) startLeadership(ctx context.Context, term uint64) *leadership {
 	l := &leadership{
 		r:             r,
 		term:          term,
 		queue:         make(chan *proposal, maxQueue),
-		changing:      syncutil.NewMutex(),
+		membershipMu:  syncutil.NewMutex(),
 		upToDateSince: make(map[string]time.Time),
 	}
-	l.ctx, l.end = context.WithCancel(ctx)
+	l.ctx, l.cancel = context.WithCancel(ctx)
 	l.verifier = newVerifier(l.verifyLeader, r.pauses, r.timing.lease)
 	l.wg.Go(l.run)
 	return l
 }
 
-// stop ends the duties and waits for everything that they started.
+// stop cancels the leader's duties and waits for their goroutines to exit.
 func (l *leadership) stop() {
-	l.end()
+	l.cancel()
 	l.wg.Wait()
 }
 
 func (l *leadership) run() {
-	// Everything from earlier terms must be applied before this replica decides by its own
-	// state whether a command changes anything.
-	for l.wait(l.r.raft.Barrier(time.Second)) != nil {
+	// A new leader has all committed entries in its log, but may not have applied them yet. The
+	// barrier commits an entry in this term and waits until all earlier entries are applied. Only
+	// then may the leader use its state to serve reads or detect no-ops (Raft paper, section 8).
+	for l.waitFuture(l.r.raft.Barrier(time.Second)) != nil {
 		if syncutil.Sleep(l.ctx, 20*time.Millisecond) != nil {
 			return
 		}
 	}
 	now := time.Now()
-	l.clock.time, l.clock.read = l.state().Time(), now
-	l.clock.begin(l.clocks(now))
+	l.clock.time, l.clock.read = l.committedState().Time(), now
+	l.clock.skipIdleTime(l.clockOffsets(now))
 	l.wg.Go(func() { l.verifier.run(l.ctx) })
-	l.wg.Go(l.batch)
-	if err := l.form(); err != nil && l.ctx.Err() == nil {
+	l.wg.Go(l.runBatcher)
+	if err := l.recordCluster(); err != nil && l.ctx.Err() == nil {
 		l.r.log.Error("failed to record the cluster in the Raft log", "error", err)
 	}
 	l.r.leading.Store(l)
 	defer l.r.leading.CompareAndSwap(l, nil)
-	l.wg.Go(l.ticks)
+	l.wg.Go(l.runTicker)
 	if l.r.resigned.Load() {
-		l.wg.Go(func() { _ = l.r.transfer(l.ctx, "") }) // elected while it stops
+		l.wg.Go(func() { _ = l.r.transferLeadership(l.ctx, "") }) // elected during shutdown
 	}
 	l.manageMembers()
 }
 
-// form has the first entry of a new cluster committed, with its id, settings and fixed workers. So no request finds a
-// part of them.
-func (l *leadership) form() error {
-	for told := false; l.state().ClusterID() == ""; {
-		first := l.r.formation.command()
+// recordCluster commits the first entry of a new cluster. The ID, the settings and the static
+// workers share one entry, so that no request observes only some of them.
+func (l *leadership) recordCluster() error {
+	for told := false; l.committedState().ClusterID() == ""; {
+		first := l.r.bootstrapper.formCommand()
 		if first.ClusterID == "" {
 			return errors.New("this replica never received the cluster ID")
 		}
-		cmds := append([]fsm.Command{first}, l.r.c.Workers...)
-		if s := l.state(); s.Schema() < fsm.SchemaVersion {
-			// A log begins with its first version. It takes newer commands when all replicas know a newer one.
-			if why := notYet(s, cmds); why != "" {
-				if l.raiseSchema(time.Now()); l.state().Schema() > s.Schema() {
+		cmds := append([]fsm.Command{first}, l.r.cfg.Workers...)
+		if s := l.committedState(); s.Schema() < fsm.SchemaVersion {
+			// A new log starts at the oldest schema version. Newer commands must wait until all
+			// replicas support a newer schema.
+			if why := whyUnsupported(s, cmds); why != "" {
+				if l.raiseSchema(time.Now()); l.committedState().Schema() > s.Schema() {
 					continue
 				}
 				if !told {
@@ -137,7 +138,7 @@ func (l *leadership) form() error {
 				continue
 			}
 		}
-		a := l.await(l.submit(l.ctx, cmds, false))
+		a := l.awaitResult(l.enqueueProposal(l.ctx, cmds, false))
 		if a.err == nil && a.res.Code != fsm.OK {
 			return fmt.Errorf("form cluster %s: %s", first.ClusterID, a.res.Mess)
 		}
@@ -151,8 +152,9 @@ func (l *leadership) form() error {
 	return nil
 }
 
-// notYet says why the first commands of a cluster must wait for a newer schema version, "" if they need not.
-func notYet(s *fsm.State, cmds []fsm.Command) string {
+// whyUnsupported returns why the first commands of a cluster must wait for a newer schema version,
+// or "" if they can be committed now.
+func whyUnsupported(s *fsm.State, cmds []fsm.Command) string {
 	for i := range cmds {
 		if why := s.NotYet(&cmds[i]); why != "" {
 			return why
@@ -162,28 +164,30 @@ func notYet(s *fsm.State, cmds []fsm.Command) string {
 	return would.Mess
 }
 
-// propose queues cmd and waits for its answer.
+// propose enqueues cmd and waits for its result.
 func (l *leadership) propose(ctx context.Context, cmd fsm.Command, again bool) (fsm.Result, uint64, error) {
-	a := l.await(l.submit(ctx, []fsm.Command{cmd}, again))
+	a := l.awaitResult(l.enqueueProposal(ctx, []fsm.Command{cmd}, again))
 	return a.res, a.index, a.err
 }
 
-// submit queues cmds, which go into one entry. The caller must then call await.
-func (l *leadership) submit(ctx context.Context, cmds []fsm.Command, again bool) *proposal {
-	p := &proposal{ctx: ctx, cmds: cmds, routes: routesOf(cmds...), again: again, done: make(chan answer, 1)}
+// enqueueProposal queues cmds to be committed in a single entry. The caller must then call
+// awaitResult.
+func (l *leadership) enqueueProposal(ctx context.Context, cmds []fsm.Command, again bool) *proposal {
+	p := &proposal{ctx: ctx, cmds: cmds, routes: routesOf(cmds...), isRetry: again, done: make(chan proposalResult, 1)}
 	for i := range cmds {
-		p.size += sizeOf(&cmds[i])
+		p.size += estimateSize(&cmds[i])
 	}
 	select {
 	case l.queue <- p:
 	default:
-		p.done <- answer{err: errBusy}
+		p.done <- proposalResult{err: errBusy}
 	}
 	return p
 }
 
-// await returns p's answer.
-func (l *leadership) await(p *proposal) answer {
+// awaitResult waits for the result of p. If the term ends or the context of p is done first, it
+// returns ErrLeadershipLost, because the command may still commit.
+func (l *leadership) awaitResult(p *proposal) proposalResult {
 	select {
 	case a := <-p.done:
 		return a
@@ -194,17 +198,18 @@ func (l *leadership) await(p *proposal) answer {
 	case a := <-p.done:
 		return a
 	default:
-		return answer{err: fmt.Errorf("%w while the command waited", raft.ErrLeadershipLost)}
+		return proposalResult{err: fmt.Errorf("%w while the command waited", raft.ErrLeadershipLost)}
 	}
 }
 
-// readIndex returns an index that holds everything that was acknowledged before the call. Either
-// this replica applied it as the leader, or an earlier leader did, and the Barrier at the start of
-// this term has brought it here.
+// readIndex returns an index that covers every write acknowledged before the call (ReadIndex;
+// section 6.4 of Ongaro's dissertation). Each such write was applied either by this leader or by an
+// earlier one, in which case the barrier at the start of this term applied it here. Verifying
+// leadership afterwards rules out writes acknowledged by a newer leader.
 func (l *leadership) readIndex(ctx context.Context) (uint64, error) {
-	index := l.r.machine.Committed().Index
+	index := l.r.fsm.Committed().Index
 	done := make(chan error, 1)
-	if !l.verifier.add(func(err error) { done <- err }) {
+	if !l.verifier.enqueue(func(err error) { done <- err }) {
 		return 0, errBusy
 	}
 	select {
@@ -217,20 +222,20 @@ func (l *leadership) readIndex(ctx context.Context) (uint64, error) {
 	}
 }
 
-// verifyLeader asks raft whether this replica still leads. While leadership is being handed over
-// the answer proves nothing, because the next leader does not wait for the end of this one's
-// lease.
+// verifyLeader confirms with Raft that this replica is still the leader. During a leadership
+// transfer the confirmation proves nothing, because the successor starts its election without
+// waiting for this leader's lease to expire.
 func (l *leadership) verifyLeader(context.Context) error {
-	err := l.wait(l.r.raft.VerifyLeader())
+	err := l.waitFuture(l.r.raft.VerifyLeader())
 	if err == nil && l.r.transfers.Load() > 0 {
 		return errTransfer
 	}
 	return err
 }
 
-// wait returns f's error, or ErrLeadershipLost if the term ends first: at the end of a term
-// raft leaves some futures without an answer.
-func (l *leadership) wait(f raft.Future) error {
+// waitFuture returns the error of f, or ErrLeadershipLost if the term ends first. hashicorp/raft
+// never completes some of the futures that are pending when a term ends.
+func (l *leadership) waitFuture(f raft.Future) error {
 	done := make(chan error, 1)
 	go func() { done <- f.Error() }()
 	select {
@@ -246,13 +251,13 @@ func (l *leadership) wait(f raft.Future) error {
 	}
 }
 
-// batch makes entries of what has queued, until the term ends. There is no timer: what queues until an
-// entry is applied makes the next one.
-func (l *leadership) batch() {
-	defer l.refuse()
+// runBatcher commits queued proposals until the term ends. There is no batching timer: proposals
+// that queue up while one entry is being committed form the next entry.
+func (l *leadership) runBatcher() {
+	defer l.rejectQueued()
 	for {
-		first := l.held
-		l.held = nil
+		first := l.overflow
+		l.overflow = nil
 		if first == nil {
 			select {
 			case first = <-l.queue:
@@ -261,41 +266,42 @@ func (l *leadership) batch() {
 			}
 		}
 		if l.ctx.Err() != nil {
-			first.done <- answer{err: errNotLeader}
+			first.done <- proposalResult{err: errNotLeader}
 			return
 		}
-		l.commit(l.judge(l.take(first)))
+		l.commitBatch(l.filterNoOps(l.collectBatch(first)))
 	}
 }
 
-// refuse answers what is left in the queue. The end of l.ctx answers what is put there later.
-func (l *leadership) refuse() {
-	if l.held != nil {
-		l.held.done <- answer{err: errNotLeader}
+// rejectQueued fails all queued proposals with errNotLeader. Callers that enqueue later are
+// released by the cancellation of l.ctx.
+func (l *leadership) rejectQueued() {
+	if l.overflow != nil {
+		l.overflow.done <- proposalResult{err: errNotLeader}
 	}
 	for {
 		select {
 		case p := <-l.queue:
-			p.done <- answer{err: errNotLeader}
+			p.done <- proposalResult{err: errNotLeader}
 		default:
 			return
 		}
 	}
 }
 
-// take returns first and what has queued behind it, as much as one entry may hold. It drops
-// commands that have passed their deadline: nothing is proposed late.
-func (l *leadership) take(first *proposal) []*proposal {
+// collectBatch returns first and as many of the following proposals as fit into one entry. It fails
+// proposals whose context is done, so that nothing is proposed after its deadline.
+func (l *leadership) collectBatch(first *proposal) []*proposal {
 	var taken []*proposal
 	size := 0
 	for p := first; ; {
 		switch {
-		case errors.Is(p.ctx.Err(), context.Canceled): // the term is over, or nobody waits any more
-			p.done <- answer{err: errNotLeader}
+		case errors.Is(p.ctx.Err(), context.Canceled): // the term has ended, or the caller stopped waiting
+			p.done <- proposalResult{err: errNotLeader}
 		case p.ctx.Err() != nil:
-			p.done <- answer{err: ErrExpired}
+			p.done <- proposalResult{err: ErrExpired}
 		case len(taken) > 0 && size+p.size > maxBytes:
-			l.held = p
+			l.overflow = p
 			return taken
 		default:
 			taken = append(taken, p)
@@ -312,18 +318,21 @@ func (l *leadership) take(first *proposal) []*proposal {
 	}
 }
 
-// judge returns the proposals that need an entry. The others change nothing, and the entry has no
-// earlier command for the same worker: they are answered as soon as it is verified that this
-// replica leads.
-func (l *leadership) judge(taken []*proposal) []*proposal {
+// filterNoOps returns the proposals that need a log entry. The others are no-ops, which succeed as
+// soon as leadership is verified; see docs/decisions/0005-no-op-filter.md.
+//
+// A command is a no-op only if it does not change the committed state and no earlier command in the
+// batch concerns the same worker. A retry is never a no-op, because its first attempt may already
+// be in the log.
+func (l *leadership) filterNoOps(taken []*proposal) []*proposal {
 	var write []*proposal
-	var busy busyRoutes // workers with a command in the entry
+	var busy pendingRoutes // workers that have a command in this entry
 	for _, p := range taken {
-		if !p.again && len(p.cmds) == 1 && p.cmds[0].Op != fsm.OpTick && !busy.any(p.routes) {
-			now := l.r.machine.Committed()
+		if !p.isRetry && len(p.cmds) == 1 && p.cmds[0].Op != fsm.OpTick && !busy.containsAny(p.routes) {
+			now := l.r.fsm.Committed()
 			if res, idle := fsm.Idle(now.State, p.cmds[0]); idle {
-				if !l.verifier.add(func(err error) { p.done <- answer{res: res, index: now.Index, err: err} }) {
-					p.done <- answer{err: errBusy}
+				if !l.verifier.enqueue(func(err error) { p.done <- proposalResult{res: res, index: now.Index, err: err} }) {
+					p.done <- proposalResult{err: errBusy}
 				}
 				continue
 			}
@@ -334,43 +343,43 @@ func (l *leadership) judge(taken []*proposal) []*proposal {
 	return write
 }
 
-// commit makes one entry of ps, and answers them when it has been applied.
-func (l *leadership) commit(ps []*proposal) {
+// commitBatch commits ps as one entry and delivers the results once the entry is applied.
+func (l *leadership) commitBatch(ps []*proposal) {
 	if len(ps) == 0 {
 		return
 	}
-	e := fsm.Entry{Schema: l.state().Schema(), Time: l.clock.at(time.Now())}
+	e := fsm.Entry{Schema: l.committedState().Schema(), Time: l.clock.timeAt(time.Now())}
 	for _, p := range ps {
 		e.Commands = append(e.Commands, p.cmds...)
 	}
 	data, err := fsm.EncodeEntry(e)
 	if err != nil {
-		l.answer(ps, nil, 0, fmt.Errorf("%w: %w", errRefused, err))
+		l.deliverResults(ps, nil, 0, fmt.Errorf("%w: %w", errRefused, err))
 		return
 	}
 	start := time.Now()
-	future := l.r.raft.Apply(data, time.Second) // bounds only the hand-over to raft
+	future := l.r.raft.Apply(data, time.Second) // the timeout limits only the enqueueing in Raft
 	if planted.UncommittedAck.On() {
-		l.answer(ps, make([]fsm.Result, len(e.Commands)), 0, nil)
+		l.deliverResults(ps, make([]fsm.Result, len(e.Commands)), 0, nil)
 		return
 	}
-	if err := l.wait(future); err != nil {
-		l.answer(ps, nil, 0, err)
+	if err := l.waitFuture(future); err != nil {
+		l.deliverResults(ps, nil, 0, err)
 		return
 	}
 	l.r.metrics.commit.Observe(time.Since(start).Seconds())
 	switch res := future.Response().(type) {
 	case []fsm.Result:
-		l.answer(ps, res, future.Index(), nil)
+		l.deliverResults(ps, res, future.Index(), nil)
 	case error:
-		l.answer(ps, nil, 0, res)
+		l.deliverResults(ps, nil, 0, res)
 	}
 }
 
-func (l *leadership) answer(ps []*proposal, res []fsm.Result, index uint64, err error) {
-	at := 0 // of p's result
+func (l *leadership) deliverResults(ps []*proposal, res []fsm.Result, index uint64, err error) {
+	at := 0 // position of p's first result in res
 	for _, p := range ps {
-		a := answer{index: index, err: err}
+		a := proposalResult{index: index, err: err}
 		if err == nil {
 			a.res = res[at]
 			at += len(p.cmds)
@@ -379,15 +388,15 @@ func (l *leadership) answer(ps []*proposal, res []fsm.Result, index uint64, err 
 	}
 }
 
-// ticks proposes an entry that only says the time, when something is due and no other entry
-// comes.
-func (l *leadership) ticks() {
+// runTicker proposes an entry that carries only the time whenever a deadline in the state has
+// passed and no other entry has advanced the clock.
+func (l *leadership) runTicker() {
 	const least, most = 20 * time.Millisecond, 500 * time.Millisecond
 	for {
 		l.followClocks(time.Now())
 		wait := most
-		if due := l.state().Due(); due > 0 {
-			wait = time.Duration(due-l.clock.at(time.Now())) * time.Millisecond
+		if due := l.committedState().Due(); due > 0 {
+			wait = time.Duration(due-l.clock.timeAt(time.Now())) * time.Millisecond
 			if wait <= 0 {
 				_, _, _ = l.propose(l.ctx, l.r.systemCommand(fsm.OpTick), false)
 				wait = 5 * least
@@ -399,12 +408,12 @@ func (l *leadership) ticks() {
 	}
 }
 
-// state returns the state that all committed entries have made. It is raft's own and not the
-// one that routes, but after the Barrier they are the same.
-func (l *leadership) state() *fsm.State { return l.r.machine.Committed().State }
+// committedState returns the committed state. After the barrier it equals the published state.
+func (l *leadership) committedState() *fsm.State { return l.r.fsm.Committed().State }
 
-// sizeOf estimates a command's bytes in an entry. For ordinary commands it is more than enough.
-func sizeOf(c *fsm.Command) int {
+// estimateSize returns the approximate encoded size of c in bytes. It overestimates typical
+// commands.
+func estimateSize(c *fsm.Command) int {
 	n := 256 + len(c.Source) + len(c.Replica) + len(c.Route) + len(c.Reason) + len(c.By) + len(c.Page)
 	for _, a := range c.Aliases {
 		n += len(a) + 5

@@ -14,7 +14,7 @@ func TestTakeDropsWhatIsTooLate(t *testing.T) {
 	over, end := context.WithCancel(context.Background())
 	end()
 	put := func(ctx context.Context, size int) *proposal {
-		p := &proposal{ctx: ctx, size: size, done: make(chan answer, 1)}
+		p := &proposal{ctx: ctx, size: size, done: make(chan proposalResult, 1)}
 		l.queue <- p
 		return p
 	}
@@ -23,7 +23,7 @@ func TestTakeDropsWhatIsTooLate(t *testing.T) {
 		put(context.Background(), 300)
 	}
 	first := <-l.queue
-	if got := l.take(first); len(got) != maxCommands || slices.Contains(got, expired) {
+	if got := l.collectBatch(first); len(got) != maxCommands || slices.Contains(got, expired) {
 		t.Errorf("took %d commands, the expired one: %v", len(got), slices.Contains(got, expired))
 	}
 	if a := <-expired.done; !errors.Is(a.err, ErrExpired) {
@@ -35,7 +35,7 @@ func TestTakeDropsWhatIsTooLate(t *testing.T) {
 	for range 10 {
 		put(context.Background(), maxBytes/2)
 	}
-	if got := l.take(<-l.queue); len(got) != 44+1 || l.held == nil {
-		t.Errorf("took %d commands, held %v", len(got), l.held)
+	if got := l.collectBatch(<-l.queue); len(got) != 44+1 || l.overflow == nil {
+		t.Errorf("took %d commands, held %v", len(got), l.overflow)
 	}
 }

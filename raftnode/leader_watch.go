@@ -8,75 +8,75 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// leaderView is who leads, as this replica knows it.
+// A leaderView is this replica's knowledge of the current leader.
 type leaderView struct {
 	id    string          // "" while no leader is known
-	known context.Context // ends when id changes, and when this replica stops
+	known context.Context // canceled when the leader changes or this replica stops
 }
 
-// during runs f. Its context ends when the view does.
-func (v leaderView) during(ctx context.Context, f func(context.Context) error) error {
+// runWhileCurrent calls f with a context that is canceled when the view becomes outdated.
+func (v leaderView) runWhileCurrent(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(v.known, cancel)()
 	return f(ctx)
 }
 
-// leaderWatch keeps the view, and says when waiting for a leader is of no use.
+// A leaderWatch tracks the current leader and decides when waiting for one is pointless.
 type leaderWatch struct {
-	life context.Context // of this replica
+	lifetime context.Context // canceled when the replica stops
 
-	mu    sync.Mutex
-	now   leaderView
-	end   context.CancelFunc // of now.known
-	since time.Time          // when now.id became what it is
-	lost  time.Time          // since when no leader answers; zero: one does
+	mu      sync.Mutex
+	current leaderView
+	cancel  context.CancelFunc // cancels current.known
+	since   time.Time          // when current.id last changed
+	lost    time.Time          // when contact with a leader was lost; zero while the leader responds
 }
 
 func newLeaderWatch(life context.Context, now time.Time) *leaderWatch {
-	w := &leaderWatch{life: life, lost: now, since: now}
-	w.now.known, w.end = context.WithCancel(life)
+	w := &leaderWatch{lifetime: life, lost: now, since: now}
+	w.current.known, w.cancel = context.WithCancel(life)
 	return w
 }
 
-func (w *leaderWatch) view() leaderView {
+func (w *leaderWatch) currentView() leaderView {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.now
+	return w.current
 }
 
-// knownSince returns the leader's id, and when the view became what it is.
+// knownSince returns the leader's ID and the time at which it last changed.
 func (w *leaderWatch) knownSince() (id string, since time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.now.id, w.since
+	return w.current.id, w.since
 }
 
-// lostSince returns since when no leader is known; zero while one is.
+// lostSince returns the time since which no leader is known, or zero if there is a leader.
 func (w *leaderWatch) lostSince() time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.now.id != "" {
+	if w.current.id != "" {
 		return time.Time{}
 	}
 	return w.lost
 }
 
-// set makes id the leader that is known from now on. It returns the one before, and how long
-// there was none.
-func (w *leaderWatch) set(id string, now time.Time) (before string, took time.Duration) {
+// setLeader records id as the current leader. It returns the previous leader and how long there was
+// no contact with any leader.
+func (w *leaderWatch) setLeader(id string, now time.Time) (before string, took time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	before = w.now.id
+	before = w.current.id
 	if id == before {
 		return before, 0
 	}
 	if !w.lost.IsZero() {
 		took = now.Sub(w.lost)
 	}
-	w.end()
-	w.now.id = id
-	w.now.known, w.end = context.WithCancel(w.life)
+	w.cancel()
+	w.current.id = id
+	w.current.known, w.cancel = context.WithCancel(w.lifetime)
 	w.since = now
 	switch {
 	case id != "":
@@ -87,67 +87,69 @@ func (w *leaderWatch) set(id string, now time.Time) (before string, took time.Du
 	return before, took
 }
 
-// noAnswer notes that id did not answer, which matters if it is the leader.
-func (w *leaderWatch) noAnswer(id string, now time.Time) {
+// recordFailure records that an RPC to id failed. It has no effect unless id is the leader.
+func (w *leaderWatch) recordFailure(id string, now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.now.id == id && w.lost.IsZero() {
+	if w.current.id == id && w.lost.IsZero() {
 		w.lost = now
 	}
 }
 
-// answered notes that id answered.
-func (w *leaderWatch) answered(id string) {
+// recordSuccess records that an RPC to id succeeded. It has no effect unless id is the leader.
+func (w *leaderWatch) recordSuccess(id string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.now.id == id && id != "" {
+	if w.current.id == id && id != "" {
 		w.lost = time.Time{}
 	}
 }
 
-// hopeless reports that no election can be running that would help. That is so when no leader
-// has answered for noLeaderFor, or when none is known and too few voters are there to elect
-// one. Neither counts until this process has been awake for noLeaderFor: what it knew before
-// a pause says nothing about now.
-func (w *leaderWatch) hopeless(now time.Time, awake time.Duration, mayElect func(time.Time) bool) bool {
+// shouldFailFast reports whether waiting for an election is pointless: either no leader has
+// responded for maxLeaderWait, or none is known and too few voters are reachable to elect one. It
+// returns false for maxLeaderWait after a process pause, because observations from before the pause
+// are stale.
+func (w *leaderWatch) shouldFailFast(now time.Time, awake time.Duration, mayElect func(time.Time) bool) bool {
 	w.mu.Lock()
-	id, lost := w.now.id, w.lost
+	id, lost := w.current.id, w.lost
 	w.mu.Unlock()
-	if lost.IsZero() || awake < noLeaderFor {
+	if lost.IsZero() || awake < maxLeaderWait {
 		return false
 	}
-	return now.Sub(lost) >= noLeaderFor || id == "" && !mayElect(now)
+	return now.Sub(lost) >= maxLeaderWait || id == "" && !mayElect(now)
 }
 
-// otherLeader returns the leader to ask, or errNotLeader if no other replica is known to lead.
-func (r *Replica) otherLeader() (leaderView, error) {
-	view := r.leader.view()
+// remoteLeader returns the current leader, or errNotLeader if the leader is unknown or is this
+// replica.
+func (r *Replica) remoteLeader() (leaderView, error) {
+	view := r.leader.currentView()
 	if view.id == "" || view.id == r.id {
 		return view, errNotLeader
 	}
 	return view, nil
 }
 
-// mayElect reports whether this replica reaches a quorum of voters, as far as it knows.
-func (r *Replica) mayElect(now time.Time) bool {
+// quorumReachable reports whether a quorum of voters may be reachable. Voters that have not been
+// contacted yet are assumed to be reachable.
+func (r *Replica) quorumReachable(now time.Time) bool {
 	voters, there := 0, 0
 	for _, s := range r.servers() {
 		if s.Suffrage != raft.Voter {
 			continue
 		}
 		voters++
-		c, _ := r.roster.copy(string(s.ID))
-		if string(s.ID) == r.id || c.tried.IsZero() || c.reachable(now) {
+		c, _ := r.peers.snapshotOf(string(s.ID))
+		if string(s.ID) == r.id || c.firstFailure.IsZero() || c.isReachable(now) {
 			there++
 		}
 	}
 	return voters > 0 && there > voters/2
 }
 
-// follow keeps the view of the leader up to date until ctx ends, and begins and ends this
-// replica's own duties as the leader. Raft's channels may skip values, so a signal only makes
-// it look again.
-func (r *Replica) follow(ctx context.Context) {
+// watchLeadership keeps the leader view up to date, and starts and stops this replica's leader
+// duties, until ctx is done. Raft's notification channels can drop values, so a notification only
+// triggers a fresh read of Raft's state.
+func (r *Replica) watchLeadership(ctx context.Context) {
 	signals := make(chan raft.Observation, 16)
 	observer := raft.NewObserver(signals, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
@@ -158,7 +160,7 @@ func (r *Replica) follow(ctx context.Context) {
 	})
 	r.raft.RegisterObserver(observer)
 	defer r.raft.DeregisterObserver(observer)
-	look := time.NewTicker(250 * time.Millisecond) // a signal may have been dropped
+	look := time.NewTicker(250 * time.Millisecond) // in case a notification was dropped
 	defer look.Stop()
 
 	var duty *leadership
@@ -170,13 +172,13 @@ func (r *Replica) follow(ctx context.Context) {
 	}
 	defer end()
 	for {
-		r.noteLeader()
+		r.refreshLeader()
 		leads, term := r.raft.State() == raft.Leader, r.raft.CurrentTerm()
 		if duty != nil && (!leads || duty.term != term) {
 			end()
 		}
 		if duty == nil && leads {
-			duty = r.lead(ctx, term)
+			duty = r.startLeadership(ctx, term)
 		}
 		select {
 		case <-ctx.Done():
@@ -188,16 +190,16 @@ func (r *Replica) follow(ctx context.Context) {
 	}
 }
 
-// noteLeader reads from raft who leads, and logs a change.
-func (r *Replica) noteLeader() {
+// refreshLeader reads the current leader from Raft and logs any change.
+func (r *Replica) refreshLeader() {
 	_, id := r.raft.LeaderWithID()
-	before, took := r.leader.set(string(id), time.Now())
+	before, took := r.leader.setLeader(string(id), time.Now())
 	switch {
 	case string(id) == before:
 	case id == "":
-		r.log.Warn("leader lost", "leader", r.roster.nameOf(before), "term", r.raft.CurrentTerm())
+		r.log.Warn("leader lost", "leader", r.peers.nameOf(before), "term", r.raft.CurrentTerm())
 	default:
 		r.metrics.leaderChanges.Inc()
-		r.log.Info("leader elected", "leader", r.roster.nameOf(string(id)), "term", r.raft.CurrentTerm(), "took", took)
+		r.log.Info("leader elected", "leader", r.peers.nameOf(string(id)), "term", r.raft.CurrentTerm(), "took", took)
 	}
 }

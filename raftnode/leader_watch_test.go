@@ -12,38 +12,38 @@ func TestHopeless(t *testing.T) {
 	w := newLeaderWatch(t.Context(), start)
 	check := func(what string, d time.Duration, elect func(time.Time) bool, want bool) {
 		t.Helper()
-		if got := w.hopeless(at(d), time.Hour, elect); got != want {
+		if got := w.shouldFailFast(at(d), time.Hour, elect); got != want {
 			t.Errorf("%s: %v", what, got)
 		}
 	}
 	check("started, an election can run", time.Second, yes, false)
 	check("started alone", time.Millisecond, no, true)
-	check("no leader for long", noLeaderFor, yes, true)
-	if w.hopeless(at(time.Hour), noLeaderFor-1, no) {
+	check("no leader for long", maxLeaderWait, yes, true)
+	if w.shouldFailFast(at(time.Hour), maxLeaderWait-1, no) {
 		t.Error("just after a pause nothing of before counts")
 	}
-	if !w.hopeless(at(time.Hour), noLeaderFor, no) {
+	if !w.shouldFailFast(at(time.Hour), maxLeaderWait, no) {
 		t.Error("long after a pause it counts again")
 	}
 
-	while := w.view().known
-	w.set("a", at(0))
+	while := w.currentView().known
+	w.setLeader("a", at(0))
 	if while.Err() == nil {
 		t.Error("those who waited for a leader do not hear of one")
 	}
 	check("a leader is there", time.Hour, no, false)
-	w.noAnswer("a", at(time.Second))
+	w.recordFailure("a", at(time.Second))
 	check("it did not answer just now", 2*time.Second, no, false)
-	w.noAnswer("b", at(time.Second))
-	check("it has not answered for long", time.Second+noLeaderFor, yes, true)
-	w.answered("a")
+	w.recordFailure("b", at(time.Second))
+	check("it has not answered for long", time.Second+maxLeaderWait, yes, true)
+	w.recordSuccess("a")
 	check("it answers again", time.Hour, no, false)
-	if before, _ := w.set("", at(time.Hour)); before != "a" {
+	if before, _ := w.setLeader("", at(time.Hour)); before != "a" {
 		t.Errorf("before: %q", before)
 	}
 	check("lost just now", time.Hour+time.Second, yes, false)
-	if _, took := w.set("b", at(time.Hour+2*time.Second)); took != 2*time.Second {
+	if _, took := w.setLeader("b", at(time.Hour+2*time.Second)); took != 2*time.Second {
 		t.Errorf("took %v", took)
 	}
-	w.end()
+	w.cancel()
 }

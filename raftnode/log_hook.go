@@ -6,35 +6,35 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/logstore"
 )
 
-// LogWrite is a kind of write to the file of Raft's log.
+// LogWrite identifies a write to the Raft log for Config.LogWrites.
 type LogWrite string
 
-// The kinds.
+// The kinds of write that can be intercepted.
 const (
 	WriteEntries LogWrite = "entries"
-	WriteDelete  LogWrite = "delete" // of entries
-	WriteVote    LogWrite = "vote"   // and the term; the replica repeats it until it succeeds
-	WriteClose   LogWrite = "close"  // after an error the next start looks for damage, as after a crash
+	WriteDelete  LogWrite = "delete" // deletion of entries
+	WriteVote    LogWrite = "vote"   // vote or term; retried until it succeeds
+	WriteClose   LogWrite = "close"  // after an error, the next start checks the log as after a crash
 )
 
-// guardedLog passes each write to Config.LogWrites.
-type guardedLog struct {
+// hookedLog passes each write to Config.LogWrites.
+type hookedLog struct {
 	logstore.Disk
-	guard func(LogWrite, func() error) error
+	hook func(LogWrite, func() error) error
 }
 
-func (g guardedLog) StoreLog(l *raft.Log) error { return g.StoreLogs([]*raft.Log{l}) }
+func (g hookedLog) StoreLog(l *raft.Log) error { return g.StoreLogs([]*raft.Log{l}) }
 
-func (g guardedLog) StoreLogs(l []*raft.Log) error {
-	return g.guard(WriteEntries, func() error { return g.Disk.StoreLogs(l) })
+func (g hookedLog) StoreLogs(l []*raft.Log) error {
+	return g.hook(WriteEntries, func() error { return g.Disk.StoreLogs(l) })
 }
 
-func (g guardedLog) DeleteRange(first, last uint64) error {
-	return g.guard(WriteDelete, func() error { return g.Disk.DeleteRange(first, last) })
+func (g hookedLog) DeleteRange(first, last uint64) error {
+	return g.hook(WriteDelete, func() error { return g.Disk.DeleteRange(first, last) })
 }
 
-func (g guardedLog) Set(key, value []byte) error {
-	return g.guard(WriteVote, func() error { return g.Disk.Set(key, value) })
+func (g hookedLog) Set(key, value []byte) error {
+	return g.hook(WriteVote, func() error { return g.Disk.Set(key, value) })
 }
 
-func (g guardedLog) Close() error { return g.guard(WriteClose, g.Disk.Close) }
+func (g hookedLog) Close() error { return g.hook(WriteClose, g.Disk.Close) }

@@ -5,32 +5,32 @@ import (
 	"time"
 )
 
-// repeats holds back warnings that say the same again. Raft, for one, tries four times a second to write to
-// a full disk.
-type repeats struct {
-	mu   sync.Mutex
-	said map[string]repeated // by message: raft has some dozens
+// A logThrottle suppresses repeated warnings. On a full disk, for example, Raft logs a failed write
+// four times per second.
+type logThrottle struct {
+	mu       sync.Mutex
+	messages map[string]throttledMessage // by message text; Raft has only a few dozen
 }
 
-type repeated struct {
-	last time.Time // when it was written
-	held int       // times since
+type throttledMessage struct {
+	last       time.Time // when the message was last logged
+	suppressed int       // occurrences since then
 }
 
-// next says whether to write a message now: the first time, and then once a minute. held is how often it
-// was held back before.
-func (r *repeats) next(message string, now time.Time) (held int, write bool) {
+// shouldLog reports whether to log message now, which is at most once per minute. held is the
+// number of occurrences suppressed since it was last logged.
+func (r *logThrottle) shouldLog(message string, now time.Time) (held int, write bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.said == nil {
-		r.said = make(map[string]repeated)
+	if r.messages == nil {
+		r.messages = make(map[string]throttledMessage)
 	}
-	was, known := r.said[message]
+	was, known := r.messages[message]
 	if known && now.Sub(was.last) < time.Minute {
-		was.held++
-		r.said[message] = was
+		was.suppressed++
+		r.messages[message] = was
 		return 0, false
 	}
-	r.said[message] = repeated{last: now}
-	return was.held, true
+	r.messages[message] = throttledMessage{last: now}
+	return was.suppressed, true
 }

@@ -11,21 +11,22 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// raftLogger passes the lines of hashicorp/raft to slog at DEBUG. This package logs itself what
-// people wait for, such as an elected leader or an unreachable replica. An error that names no
-// other replica is about this one's disk or snapshots, and is logged at WARN. The transport's
-// errors are not: it calls each end of a connection an error.
+// raftLogger adapts slog to the logger interface of hashicorp/raft. Most messages are logged at
+// DEBUG, because this package logs the important events itself, such as elections and unreachable
+// replicas. An error that mentions no peer concerns the local disk or snapshots and is logged at
+// WARN. Transport errors stay at DEBUG, because the transport reports every closed connection as an
+// error.
 type raftLogger struct {
 	log  *slog.Logger
 	name string
 	with []any
-	mute bool // nothing above DEBUG
+	mute bool // never log above DEBUG
 
-	warned *repeats
+	throttle *logThrottle
 }
 
 func newRaftLogger(l *slog.Logger) hclog.Logger {
-	return &raftLogger{log: l.With("from", "raft"), warned: new(repeats)}
+	return &raftLogger{log: l.With("from", "raft"), throttle: new(logThrottle)}
 }
 
 func newTransportLogger(l *slog.Logger) hclog.Logger {
@@ -37,7 +38,7 @@ func (l *raftLogger) Log(level hclog.Level, msg string, args ...any) {
 	switch {
 	case level == hclog.Trace:
 		at -= 4
-	case level == hclog.Error && !l.mute && !namesPeer(args):
+	case level == hclog.Error && !l.mute && !mentionsPeer(args):
 		at = slog.LevelWarn
 	}
 	if !l.enabled(at) {
@@ -51,7 +52,7 @@ func (l *raftLogger) Log(level hclog.Level, msg string, args ...any) {
 		all = append(all, a)
 	}
 	if at == slog.LevelWarn {
-		held, write := l.warned.next(msg, time.Now())
+		held, write := l.throttle.shouldLog(msg, time.Now())
 		if !write {
 			return
 		}
@@ -62,7 +63,7 @@ func (l *raftLogger) Log(level hclog.Level, msg string, args ...any) {
 	l.log.Log(context.Background(), at, msg, all...)
 }
 
-func namesPeer(args []any) bool {
+func mentionsPeer(args []any) bool {
 	for i := 0; i < len(args); i += 2 {
 		if args[i] == "peer" || args[i] == "target" {
 			return true

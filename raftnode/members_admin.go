@@ -12,22 +12,22 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/membership"
 )
 
-// What operators do with the membership. They can ask any replica. It has the leader do it,
-// because only the leader knows enough to refuse.
+// This file implements the membership changes that operators request. Any replica accepts a request
+// and forwards it to the leader, which alone has enough information to validate it.
 
-// Refusal is why the membership was not changed as an operator asked.
+// A Refusal is an error that explains why an operator's request was rejected.
 type Refusal struct {
 	Why     string
-	Help    string // what to do about it, "" if that is plain
-	Unknown bool   // there is no such replica
+	Help    string // suggested remedy, or "" if it is obvious
+	Unknown bool   // the replica does not exist
 }
 
 func (e *Refusal) Error() string { return e.Why }
 
-// Unwrap makes a refusal final: asking again gives the same.
+// Unwrap marks the refusal as final, so that the request is not retried.
 func (*Refusal) Unwrap() error { return errRefused }
 
-// Removed says what a removal has left.
+// Removed describes a removed replica and the cluster that remains.
 type Removed struct {
 	ID, Name  string
 	Voters    int
@@ -35,21 +35,21 @@ type Removed struct {
 	Tolerance int
 }
 
-// Remove ends the membership of a replica for good: its id may never come back. who is its
-// name, its id or the beginning of the id. A leader hands over first. The error is a *Refusal
-// if the replicas that are left could agree on nothing.
+// Remove permanently removes a replica and bans its ID. who is the replica's name, its ID or a
+// prefix of the ID. If the replica is the leader, it transfers leadership first. The error is a
+// *Refusal if the remaining replicas would have no quorum.
 func (r *Replica) Remove(ctx context.Context, who string) (Removed, error) {
-	target, err := r.member(who)
+	target, err := r.findMember(who)
 	if err != nil {
 		return Removed{}, err
 	}
-	err = r.retry(ctx, func(ctx context.Context, _ bool) error {
+	err = r.retryOnLeader(ctx, func(ctx context.Context, _ bool) error {
 		return r.onLeader(ctx, "/v1/remove", target.ID, (*leadership).removeMember)
 	})
-	if err != nil && !(target.ID == r.id && r.IsRemoved()) { // then nobody answers it any more
+	if err != nil && !(target.ID == r.id && r.IsRemoved()) { // a replica that removed itself gets no response
 		return Removed{}, fmt.Errorf("remove %s: %w", target.Name, err)
 	}
-	left := Removed{ID: target.ID, Name: target.Name, Wanted: r.wanted()}
+	left := Removed{ID: target.ID, Name: target.Name, Wanted: r.wantedVoters()}
 	live := 0
 	for _, m := range r.Members() { // this replica may still list the removed one
 		if m.Voter && m.ID != target.ID {
@@ -63,52 +63,52 @@ func (r *Replica) Remove(ctx context.Context, who string) (Removed, error) {
 	return left, nil
 }
 
-// NewLeader says who leads after a transfer.
+// NewLeader describes the leader after a transfer.
 type NewLeader struct {
 	ID, Name string
 	Term     uint64
-	Took     time.Duration // 0: it led already
+	Took     time.Duration // 0 if the replica was already the leader
 }
 
-// Transfer has another replica lead: the one that who names, or with "" the one whose log
-// reaches furthest. The error is a *Refusal if that replica cannot lead.
+// Transfer transfers leadership to the replica specified by who, or to the most up-to-date voter if
+// who is empty. The error is a *Refusal if that replica cannot become the leader.
 func (r *Replica) Transfer(ctx context.Context, who string) (NewLeader, error) {
 	target := Member{}
 	if who != "" {
 		var err error
-		if target, err = r.member(who); err != nil {
+		if target, err = r.findMember(who); err != nil {
 			return NewLeader{}, err
 		}
 	}
 	start, before := time.Now(), ""
-	err := r.retry(ctx, func(ctx context.Context, _ bool) error {
-		leader := r.leader.view().id
+	err := r.retryOnLeader(ctx, func(ctx context.Context, _ bool) error {
+		leader := r.leader.currentView().id
 		switch {
 		case leader == "":
 			return errNotLeader
 		case leader == target.ID, target.ID == "" && before != "" && leader != before:
-			return nil // an earlier attempt did it, but its answer was lost
+			return nil // an earlier attempt succeeded, but its response was lost
 		}
 		before = leader
 		return r.onLeader(ctx, "/v1/transfer", target.ID, (*leadership).transferTo)
 	})
-	// This replica may be the last to learn who leads.
-	for err == nil && before != "" && (r.leader.view().id == before || r.leader.view().id == "") {
+	// Wait until this replica has also learned of the new leader.
+	for err == nil && before != "" && (r.leader.currentView().id == before || r.leader.currentView().id == "") {
 		err = syncutil.Sleep(ctx, 2*time.Millisecond)
 	}
 	if err != nil {
 		return NewLeader{}, fmt.Errorf("transfer leadership: %w", err)
 	}
-	now := NewLeader{ID: r.leader.view().id, Term: r.raft.CurrentTerm()}
-	now.Name = r.roster.nameOf(now.ID)
+	now := NewLeader{ID: r.leader.currentView().id, Term: r.raft.CurrentTerm()}
+	now.Name = r.peers.nameOf(now.ID)
 	if before != "" {
 		now.Took = time.Since(start)
 	}
 	return now, nil
 }
 
-// member finds a member by its name, its id or at least 8 characters of the id's beginning.
-func (r *Replica) member(who string) (Member, error) {
+// findMember looks up a member by name, by ID, or by an ID prefix of at least 8 characters.
+func (r *Replica) findMember(who string) (Member, error) {
 	all := r.Members()
 	var found []Member
 	for _, m := range all {
@@ -128,11 +128,11 @@ func (r *Replica) member(who string) (Member, error) {
 			list = append(list, m.Name)
 		}
 		if len(list) == 0 {
-			return Member{}, &Refusal{Why: r.c.Name + " does not belong to a cluster"}
+			return Member{}, &Refusal{Why: r.cfg.Name + " does not belong to a cluster"}
 		}
 		return Member{}, &Refusal{Why: fmt.Sprintf("no replica %q; the replicas are %s", who, strings.Join(list, ", ")), Unknown: true}
 	}
-	for _, m := range found { // after the loss of a disk the new replica has the old one's name
+	for _, m := range found { // a replica that lost its disk rejoins under the same name
 		state := "answers"
 		if !m.Reachable {
 			state = "unreachable"
@@ -142,40 +142,41 @@ func (r *Replica) member(who string) (Member, error) {
 	return Member{}, &Refusal{Why: fmt.Sprintf("%d replicas are named %s: %s", len(found), who, strings.Join(list, ", ")), Help: "Specify the replica by its ID"}
 }
 
-// AskedBy notes in a context who asks for what is done in it, for the history.
+// AskedBy returns a context that attributes operations to who in the event history.
 func AskedBy(ctx context.Context, who string) context.Context {
-	return context.WithValue(ctx, askerKey{}, who)
+	return context.WithValue(ctx, requesterKey{}, who)
 }
 
-type askerKey struct{}
+type requesterKey struct{}
 
-func asker(ctx context.Context) string {
-	who, _ := ctx.Value(askerKey{}).(string)
+func requesterFrom(ctx context.Context) string {
+	who, _ := ctx.Value(requesterKey{}).(string)
 	return who
 }
 
-// onLeader has the leader do something with a member. The leader may be this replica.
+// onLeader runs do for the member id on the leader: directly if this replica is the leader, and
+// otherwise through the RPC at path.
 func (r *Replica) onLeader(ctx context.Context, path, id string, do func(*leadership, context.Context, string) error) error {
 	if l := r.leading.Load(); l != nil {
 		return do(l, ctx, id)
 	}
-	leader, err := r.otherLeader()
+	leader, err := r.remoteLeader()
 	if err != nil {
 		return err
 	}
-	var a proposeAnswer
-	if err := r.askLeader(ctx, leader.id, path, proposeRequest{Budget: budget(ctx), Member: id, By: asker(ctx)}, &a); err != nil {
+	var a proposeResponse
+	if err := r.callLeader(ctx, leader.id, path, proposeRequest{Budget: remainingMillis(ctx), Member: id, By: requesterFrom(ctx)}, &a); err != nil {
 		return err
 	}
 	if a.Refusal != nil {
 		return a.Refusal
 	}
-	return errorOf(a.Reason)
+	return decodeReason(a.Reason)
 }
 
-// answerOperator is the leader's side of onLeader.
-func answerOperator(do func(*leadership, context.Context, string) error) func(context.Context, *leadership, proposeRequest) (proposeAnswer, error) {
-	return func(ctx context.Context, l *leadership, q proposeRequest) (a proposeAnswer, err error) {
+// operatorHandler adapts do to serve the RPC that onLeader sends.
+func operatorHandler(do func(*leadership, context.Context, string) error) func(context.Context, *leadership, proposeRequest) (proposeResponse, error) {
+	return func(ctx context.Context, l *leadership, q proposeRequest) (a proposeResponse, err error) {
 		err = do(l, AskedBy(ctx, q.By), q.Member)
 		if refusal, ok := errors.AsType[*Refusal](err); ok {
 			a.Refusal, err = refusal, nil
@@ -184,17 +185,17 @@ func answerOperator(do func(*leadership, context.Context, string) error) func(co
 	}
 }
 
-// removeMember removes a member. If that is the leader itself, it only hands over: the next
-// leader does the rest when it is asked again.
+// removeMember removes a member. If the member is the leader itself, removeMember only transfers
+// leadership and returns errNotLeader, so that the caller retries on the new leader.
 func (l *leadership) removeMember(ctx context.Context, id string) error {
-	// A voter that died a moment ago must not count for the quorum that is left. l.cluster still counts it
-	// for some seconds.
+	// A voter that has just failed must not count towards the remaining quorum, but membershipView
+	// considers it reachable for a few more seconds. Probe all members now.
 	l.r.Ask(ctx)
-	l.changing.Lock()
-	defer l.changing.Unlock()
-	c, index := l.cluster(time.Now())
+	l.membershipMu.Lock()
+	defer l.membershipMu.Unlock()
+	c, index := l.membershipView(time.Now())
 	for i := range c.Members {
-		if m := &c.Members[i]; !m.Leader && m.Unreachable == 0 && l.r.roster.silent(m.ID) {
+		if m := &c.Members[i]; !m.Leader && m.Unreachable == 0 && l.r.peers.lastCallFailed(m.ID) {
 			m.Unreachable = 1
 		}
 	}
@@ -202,11 +203,11 @@ func (l *leadership) removeMember(ctx context.Context, id string) error {
 	after := c.After(removal)
 	switch {
 	case !c.Has(id):
-		return nil // an earlier attempt did it
+		return nil // an earlier attempt already removed it
 	case after.Voters() > 0 && !after.HasQuorum():
-		return l.noQuorum(after)
+		return l.noQuorumRefusal(after)
 	case id != l.r.id:
-		return l.change(removal, index, asker(ctx))
+		return l.applyChange(removal, index, requesterFrom(ctx))
 	}
 	if err := l.transferLocked(ctx, c, index, ""); err != nil {
 		return err
@@ -214,12 +215,12 @@ func (l *leadership) removeMember(ctx context.Context, id string) error {
 	return errNotLeader
 }
 
-// noQuorum says which voters are missing in a cluster that could agree on nothing.
-func (l *leadership) noQuorum(c membership.Cluster) *Refusal {
+// noQuorumRefusal returns a Refusal that lists the unreachable voters of c.
+func (l *leadership) noQuorumRefusal(c membership.Cluster) *Refusal {
 	var gone []string
 	for _, m := range c.Members {
 		if m.Voter && m.Unreachable > 0 {
-			gone = append(gone, l.r.roster.nameOf(m.ID))
+			gone = append(gone, l.r.peers.nameOf(m.ID))
 		}
 	}
 	names, are, them := strings.Join(gone, ", "), "is", gone[0]
@@ -232,48 +233,48 @@ func (l *leadership) noQuorum(c membership.Cluster) *Refusal {
 	}
 }
 
-// transferTo hands leadership to id, or with "" to the voter whose log reaches furthest.
+// transferTo transfers leadership to id, or to the most up-to-date voter if id is empty.
 func (l *leadership) transferTo(ctx context.Context, id string) error {
-	l.changing.Lock()
-	defer l.changing.Unlock()
-	c, index := l.cluster(time.Now())
+	l.membershipMu.Lock()
+	defer l.membershipMu.Unlock()
+	c, index := l.membershipView(time.Now())
 	return l.transferLocked(ctx, c, index, id)
 }
 
-// transferLocked is transferTo for a caller that holds changing. If this replica is the only
-// voter, a non-voter takes its place: it is promoted first, and the next leader demotes this
-// replica when there are more voters than wanted.
+// transferLocked is like transferTo, but l.membershipMu must be held. If this replica is the only
+// voter, a non-voter is promoted first; the new leader then demotes this replica if there are too
+// many voters.
 func (l *leadership) transferLocked(ctx context.Context, c membership.Cluster, index uint64, id string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(l.ctx, cancel)() // the end of the term waits for changing
+	defer context.AfterFunc(l.ctx, cancel)() // stop waits for goroutines that need membershipMu
 	if c.Voters() == 1 && id != l.r.id {
 		successor := c.Successor(id)
 		if successor == "" {
-			return &Refusal{Why: l.r.c.Name + " is the only voter, and no other replica could take its place"}
+			return &Refusal{Why: l.r.cfg.Name + " is the only voter, and no other replica could take its place"}
 		}
-		if err := l.change(membership.Change{Kind: membership.Promote, ID: successor}, index, ""); err != nil {
+		if err := l.applyChange(membership.Change{Kind: membership.Promote, ID: successor}, index, ""); err != nil {
 			return err
 		}
 		id = successor
 	} else if id != "" {
-		if err := l.mayLead(c, id); err != nil {
+		if err := l.checkTransferTarget(c, id); err != nil {
 			return err
 		}
 	}
-	err := l.r.transfer(ctx, id)
+	err := l.r.transferLeadership(ctx, id)
 	if l.ctx.Err() != nil {
-		return errNotLeader // any more: the one who asked looks who is
+		return errNotLeader // the term has ended; the caller checks for the new leader
 	}
 	return err
 }
 
-// mayLead refuses a member that cannot lead.
-func (l *leadership) mayLead(c membership.Cluster, id string) error {
+// checkTransferTarget returns a *Refusal if the member id cannot become the leader.
+func (l *leadership) checkTransferTarget(c membership.Cluster, id string) error {
 	var voters []string
 	for _, m := range c.Members {
 		if m.Voter {
-			voters = append(voters, l.r.roster.nameOf(m.ID))
+			voters = append(voters, l.r.peers.nameOf(m.ID))
 		}
 	}
 	slices.Sort(voters)
@@ -282,16 +283,16 @@ func (l *leadership) mayLead(c membership.Cluster, id string) error {
 	case i < 0:
 		return &Refusal{Why: "the replica was removed", Unknown: true}
 	case !c.Members[i].Voter:
-		return &Refusal{Why: fmt.Sprintf("%s is a non-voter; the leader must be one of %s", l.r.roster.nameOf(id), strings.Join(voters, ", "))}
+		return &Refusal{Why: fmt.Sprintf("%s is a non-voter; the leader must be one of %s", l.r.peers.nameOf(id), strings.Join(voters, ", "))}
 	case c.Members[i].Unreachable > 0:
 		return &Refusal{
-			Why:  l.r.roster.nameOf(id) + " is unreachable",
+			Why:  l.r.peers.nameOf(id) + " is unreachable",
 			Help: "Bring it back first, or omit the name to select the new leader automatically",
 		}
 	}
 	return nil
 }
 
-// IsRemoved reports whether this replica was removed from its cluster. It still routes by what
-// it knows, but learns of nothing new.
+// IsRemoved reports whether this replica has been removed from its cluster. A removed replica keeps
+// routing by its last state but receives no updates.
 func (r *Replica) IsRemoved() bool { return r.removed.Load() || r.State().State.Barred(r.id) }

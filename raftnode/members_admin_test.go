@@ -41,7 +41,7 @@ func TestRemove(t *testing.T) {
 	must(t, others[1], status("w1", 51))
 	soon(t, "the removed one knows", leader.IsRemoved)
 	start := time.Now()
-	if _, _, err := leader.Propose(ctx, status("w1", 52)); !errors.Is(err, ErrNoLeader) || time.Since(start) >= noLeaderFor {
+	if _, _, err := leader.Propose(ctx, status("w1", 52)); !errors.Is(err, ErrNoLeader) || time.Since(start) >= maxLeaderWait {
 		t.Errorf("a removed replica answers after %v: %v", time.Since(start), err)
 	}
 	for _, r := range others {

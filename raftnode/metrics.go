@@ -2,8 +2,8 @@ package raftnode
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// metrics are the counters of a replica. The gauges are read when somebody asks for them.
-// docs/metrics.md lists all of them.
+// metrics holds the Prometheus metrics of a replica. Gauges are computed at scrape time.
+// docs/metrics.md lists all metrics.
 type metrics struct {
 	leaderChanges prometheus.Counter
 	commands      prometheus.Counter
@@ -20,7 +20,7 @@ func newMetrics() *metrics {
 	desc := func(name, help string, labels ...string) *prometheus.Desc {
 		return prometheus.NewDesc("quorate_"+name, help, labels, nil)
 	}
-	// From a fast disk's fsync to a commit that waits for a slow one.
+	// The buckets range from an fsync on a fast disk to a commit that waits for a slow disk.
 	buckets := []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5}
 	return &metrics{
 		leaderChanges: prometheus.NewCounter(prometheus.CounterOpts{Name: "quorate_raft_leader_changes_total", Help: "Leader changes observed by this replica."}),
@@ -70,34 +70,34 @@ func (r *Replica) Collect(ch chan<- prometheus.Metric) {
 	gauge(m.voters, float64(s.Voters))
 	gauge(m.wanted, float64(s.Wanted))
 	gauge(m.tolerance, float64(s.Tolerance))
-	gauge(m.hasLeader, one(s.Leader != ""))
-	gauge(m.leader, one(s.Role == "leader"))
+	gauge(m.hasLeader, boolToFloat(s.Leader != ""))
+	gauge(m.leader, boolToFloat(s.Role == "leader"))
 	gauge(m.term, float64(s.Term))
 	gauge(m.lastIndex, float64(s.LastIndex))
 	gauge(m.commitIndex, float64(s.CommitIndex))
 	gauge(m.index, float64(s.AppliedIndex))
-	ch <- prometheus.MustNewConstMetric(m.snapshots, prometheus.CounterValue, float64(r.machine.Restores()))
+	ch <- prometheus.MustNewConstMetric(m.snapshots, prometheus.CounterValue, float64(r.fsm.Restores()))
 	differs := false
-	names := make(map[string]bool) // two members may have the same name for a moment
+	names := make(map[string]bool) // two members can briefly share a name
 	for _, p := range r.Members() {
-		c, _ := r.roster.copy(p.ID)
+		c, _ := r.peers.snapshotOf(p.ID)
 		if !c.differs.IsZero() {
 			differs = true
 		}
 		if !p.Self && !names[p.Name] {
 			names[p.Name] = true
-			gauge(m.reachable, one(p.Reachable), p.Name)
+			gauge(m.reachable, boolToFloat(p.Reachable), p.Name)
 			gauge(m.skew, c.skew.Seconds(), p.Name)
 		}
 	}
-	gauge(m.differs, one(differs))
-	bytes, gaps := r.history.Stats()
+	gauge(m.differs, boolToFloat(differs))
+	bytes, gaps := r.archiver.Stats()
 	gauge(m.archiveBytes, float64(bytes))
 	ch <- prometheus.MustNewConstMetric(m.archiveGaps, prometheus.CounterValue, float64(gaps))
 	gauge(m.free, float64(r.ballast.free.Load()))
 }
 
-func one(b bool) float64 {
+func boolToFloat(b bool) float64 {
 	if b {
 		return 1
 	}

@@ -14,18 +14,18 @@ func TestHashesAreComparedWithSchema3Binaries(t *testing.T) {
 	register(t, r, "w1")
 	now, index := time.Now(), r.State().Index
 
-	own, _ := r.machine.HashAt(index)
-	if got := r.hashAt(hashQuestion{Index: index, Schema: 3}); got.Hash != own.String() {
+	own, _ := r.fsm.HashAt(index)
+	if got := r.hashAt(hashRequest{Index: index, Schema: 3}); got.Hash != own.String() {
 		t.Errorf("an older binary gets the hash %q, want %s", got.Hash, own)
 	}
 
 	if err := r.raft.AddNonvoter("two", "two", 0, time.Second).Error(); err != nil {
 		t.Fatal(err)
 	}
-	r.roster.heard(Report{ID: "two", Name: "lb2", Schema: 3, AppliedIndex: index, StateHash: "00000000000000000000000000000000"}, now, now)
-	peer, _ := r.roster.copy("two")
-	(&watcher{r: r.Replica}).compare(peer, now)
-	if peer, _ = r.roster.copy("two"); peer.differs.IsZero() {
+	r.peers.recordReport(Report{ID: "two", Name: "lb2", Schema: 3, AppliedIndex: index, StateHash: "00000000000000000000000000000000"}, now, now)
+	peer, _ := r.peers.snapshotOf("two")
+	(&peerMonitor{r: r.Replica}).compareHash(peer, now)
+	if peer, _ = r.peers.snapshotOf("two"); peer.differs.IsZero() {
 		t.Error("the different hash of an older binary was not noticed")
 	}
 }

@@ -7,37 +7,38 @@ import (
 	"time"
 )
 
-// pauses notices that this process was stopped for a while, by SIGSTOP or in a frozen
-// virtual machine: a ticker comes late.
+// A pauseDetector detects that the process was suspended, for example by SIGSTOP or in a frozen
+// virtual machine, by noticing that a ticker fires late.
 //
-// Raft needs this. VerifyLeader counts answers that came before its question, so a leader
-// that was stopped would be told that it still leads by answers from before the pause.
-type pauses struct {
-	every time.Duration // between two ticks
-	late  time.Duration // a tick that is later than this counts as a pause
-	now   func() time.Time
+// Linearizable reads depend on it. VerifyLeader in hashicorp/raft counts heartbeat responses that
+// were sent before the call, so a leader that resumes after a pause could be confirmed by responses
+// from before the pause, although another leader has been elected since.
+type pauseDetector struct {
+	interval  time.Duration // between two ticks
+	tolerance time.Duration // a tick delayed by more than this indicates a pause
+	now       func() time.Time
 
 	mu    sync.Mutex
-	tick  time.Time // the last one; zero before run
-	pause time.Time // when the last pause was noticed
-	woke  time.Time // when the last one of longPause or more was noticed
-	long  int       // how many of those there were
+	tick  time.Time // time of the last tick; zero before run
+	pause time.Time // when the last pause was detected
+	woke  time.Time // when the last pause of at least longPause was detected
+	long  int       // number of pauses of at least longPause
 }
 
-// longPause is long enough for the others to elect a leader, and for what this replica knows
-// of them to be out of date.
+// longPause is long enough for the other replicas to elect a new leader, which makes this replica's
+// view of the cluster stale.
 const longPause = time.Second
 
-func newPauses(lease time.Duration) *pauses {
-	return &pauses{every: 50 * time.Millisecond, late: lease / 2, now: time.Now}
+func newPauseDetector(lease time.Duration) *pauseDetector {
+	return &pauseDetector{interval: 50 * time.Millisecond, tolerance: lease / 2, now: time.Now}
 }
 
-// run ticks until ctx ends.
-func (p *pauses) run(ctx context.Context) {
+// run ticks until ctx is done.
+func (p *pauseDetector) run(ctx context.Context) {
 	p.mu.Lock()
 	p.tick = p.now()
 	p.mu.Unlock()
-	t := time.NewTicker(p.every)
+	t := time.NewTicker(p.interval)
 	defer t.Stop()
 	for {
 		select {
@@ -45,16 +46,17 @@ func (p *pauses) run(ctx context.Context) {
 			return
 		case <-t.C:
 			p.mu.Lock()
-			p.look()
+			p.detectLocked()
 			p.tick = p.now()
 			p.mu.Unlock()
 		}
 	}
 }
 
-// look notes a pause, even if the late tick has not come yet. It compares the monotonic and
-// the wall clock, because the monotonic one may stand still while a machine sleeps.
-func (p *pauses) look() {
+// detectLocked records a pause even if the delayed tick has not been delivered yet. It checks both
+// the monotonic clock and the wall clock, because the monotonic clock can stop while the host is
+// suspended. p.mu must be held.
+func (p *pauseDetector) detectLocked() {
 	if p.tick.IsZero() {
 		return
 	}
@@ -64,37 +66,37 @@ func (p *pauses) look() {
 		p.woke = now
 		p.long++
 	}
-	if gap > p.every+p.late {
+	if gap > p.interval+p.tolerance {
 		p.pause = now
 		p.tick = now
 	}
 }
 
-// awake returns how long this process has run since its last long pause; without one, the
-// longest possible duration.
-func (p *pauses) awake() time.Duration {
+// awakeFor returns the time since the last long pause, or the maximum duration if there has been
+// none.
+func (p *pauseDetector) awakeFor() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.look()
+	p.detectLocked()
 	if p.woke.IsZero() {
 		return math.MaxInt64
 	}
 	return p.now().Sub(p.woke)
 }
 
-// Pauses returns how often this process was stopped for a second or more. What it knows of its cluster was out
-// of date when it went on.
+// Pauses returns how many times the process has been suspended for a second or more. After each
+// such pause, the replica's view of the cluster is stale.
 func (r *Replica) Pauses() int {
 	r.pauses.mu.Lock()
 	defer r.pauses.mu.Unlock()
-	r.pauses.look()
+	r.pauses.detectLocked()
 	return r.pauses.long
 }
 
-// since reports whether this process was stopped at some moment after t.
-func (p *pauses) since(t time.Time) bool {
+// pausedSince reports whether the process was suspended at any time after t.
+func (p *pauseDetector) pausedSince(t time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.look()
+	p.detectLocked()
 	return p.pause.After(t)
 }

@@ -12,11 +12,11 @@ import (
 
 func TestAwake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPauses(testLease)
+		p := newPauseDetector(testLease)
 		var jump atomic.Int64
 		p.now = func() time.Time { return time.Now().Add(time.Duration(jump.Load())) }
 		time.Sleep(time.Minute)
-		if got := p.awake(); got != math.MaxInt64 {
+		if got := p.awakeFor(); got != math.MaxInt64 {
 			t.Errorf("before it runs: %v", got)
 		}
 		ctx, end := context.WithCancel(t.Context())
@@ -25,17 +25,17 @@ func TestAwake(t *testing.T) {
 		time.Sleep(time.Second)
 		synctest.Wait()
 		jump.Add(int64(longPause / 2))
-		if got := p.awake(); got != math.MaxInt64 {
+		if got := p.awakeFor(); got != math.MaxInt64 {
 			t.Errorf("after a short pause: %v", got)
 		}
 		jump.Add(int64(longPause))
-		if got := p.awake(); got != 0 {
+		if got := p.awakeFor(); got != 0 {
 			t.Errorf("just after a long pause: %v", got)
 		}
 		time.Sleep(time.Second)
 		synctest.Wait()
 		jump.Add(int64(longPause / 2))
-		if got := p.awake(); got != time.Second+longPause/2 {
+		if got := p.awakeFor(); got != time.Second+longPause/2 {
 			t.Errorf("after a short pause later on: %v", got)
 		}
 		if p.long != 1 {

@@ -10,62 +10,62 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
-// watcher compares the reports of one round with what was known before, and logs what has
-// changed. One goroutine uses it.
-type watcher struct {
-	r      *Replica
-	seen   map[string]seen // the members, by id
-	target uint64          // applied index that some replica had at the last round
-	last   time.Time       // round
+// A peerMonitor compares each round of reports with the previous one and logs the changes. It is
+// not safe for concurrent use.
+type peerMonitor struct {
+	r       *Replica
+	members map[string]memberRecord // by ID
+	target  uint64                  // highest applied index of any replica in the previous round
+	last    time.Time               // time of the previous round
 }
 
-// seen is what was logged of a member.
-type seen struct {
+// A memberRecord tracks what has been logged about a member.
+type memberRecord struct {
 	since  time.Time // first seen as a member
-	joined bool      // "replica joined" was logged, or is not to be
+	joined bool      // "replica joined" has been logged or is not needed
 	voter  bool
 }
 
-// look is called after each round of reports.
-func (w *watcher) look(now time.Time) {
-	w.lookAtMembers(now)
-	w.lookAtReach(now)
-	w.lookAtStates(now)
-	w.lookAtGossip()
-	w.remember()
+// update is called after each round of reports.
+func (w *peerMonitor) update(now time.Time) {
+	w.logMembershipChanges(now)
+	w.logReachabilityChanges(now)
+	w.checkPeerStates(now)
+	w.logForeignClusters()
+	w.saveKnownPeers()
 	w.last = now
 	hinted := make(map[string]bool)
-	for _, h := range w.r.c.Hints() {
+	for _, h := range w.r.cfg.Hints() {
 		hinted[h.ID] = true
 	}
-	w.r.roster.keep(func(id string) bool { _, member := w.seen[id]; return member || hinted[id] })
+	w.r.peers.retainOnly(func(id string) bool { _, member := w.members[id]; return member || hinted[id] })
 }
 
-// lookAtMembers logs changes of Raft's configuration.
-func (w *watcher) lookAtMembers(now time.Time) {
+// logMembershipChanges logs changes to the Raft configuration.
+func (w *peerMonitor) logMembershipChanges(now time.Time) {
 	r, servers := w.r, w.r.servers()
-	if w.seen == nil {
-		w.seen = make(map[string]seen)
-		if r.booted { // the members from before the restart do not join now
+	if w.members == nil {
+		w.members = make(map[string]memberRecord)
+		if r.hadLog { // do not log existing members as joining after a restart
 			for _, m := range servers {
-				w.seen[string(m.ID)] = seen{since: now, joined: true, voter: m.Suffrage == raft.Voter}
+				w.members[string(m.ID)] = memberRecord{since: now, joined: true, voter: m.Suffrage == raft.Voter}
 			}
 		}
 	}
 	s := r.Status()
 	tell := func(msg, id string) {
-		r.log.Info(msg, "name", r.roster.nameOf(id), "id", id, "address", r.roster.addressOf(id), "voters", s.Voters, "failure_tolerance", s.Tolerance)
+		r.log.Info(msg, "name", r.peers.nameOf(id), "id", id, "address", r.peers.addressOf(id), "voters", s.Voters, "failure_tolerance", s.Tolerance)
 	}
 	member := make(map[string]bool)
 	for _, m := range servers {
 		id, voter := string(m.ID), m.Suffrage == raft.Voter
 		member[id] = true
-		was, ok := w.seen[id]
+		was, ok := w.members[id]
 		if !ok {
-			was = seen{since: now, joined: id == r.id, voter: voter}
+			was = memberRecord{since: now, joined: id == r.id, voter: voter}
 		}
-		// Its name comes with its first report: wait for that, but not for ever.
-		if c, _ := r.roster.copy(id); !was.joined && (c.name != "" || now.Sub(was.since) > unreachableAfter) {
+		// The name arrives with the member's first report, so wait a limited time for it.
+		if c, _ := r.peers.snapshotOf(id); !was.joined && (c.name != "" || now.Sub(was.since) > unreachableAfter) {
 			was.joined = true
 			tell("replica joined", id)
 		}
@@ -77,26 +77,26 @@ func (w *watcher) lookAtMembers(now time.Time) {
 				tell("replica demoted", id)
 			}
 		}
-		w.seen[id] = was
+		w.members[id] = was
 	}
-	for id := range w.seen {
+	for id := range w.members {
 		if !member[id] {
-			delete(w.seen, id)
+			delete(w.members, id)
 			tell("replica removed", id)
 		}
 	}
 }
 
-// lookAtReach logs which members cannot be reached any more, and which can again.
-func (w *watcher) lookAtReach(now time.Time) {
+// logReachabilityChanges logs the members that have become unreachable or reachable.
+func (w *peerMonitor) logReachabilityChanges(now time.Time) {
 	r := w.r
-	for id := range w.seen {
-		c, ok := r.roster.copy(id)
-		if !ok || id == r.id || c.answered.IsZero() && c.tried.IsZero() || c.down == !c.reachable(now) {
+	for id := range w.members {
+		c, ok := r.peers.snapshotOf(id)
+		if !ok || id == r.id || c.lastSuccess.IsZero() && c.firstFailure.IsZero() || c.down == !c.isReachable(now) {
 			continue
 		}
-		r.roster.update(id, func(c *contact) { c.down = !c.down })
-		who := []any{"name", r.roster.nameOf(id), "id", id, "address", r.roster.addressOf(id)}
+		r.peers.update(id, func(c *peerState) { c.down = !c.down })
+		who := []any{"name", r.peers.nameOf(id), "id", id, "address", r.peers.addressOf(id)}
 		switch {
 		case c.down:
 			r.log.Info("replica reachable", who...)
@@ -108,39 +108,39 @@ func (w *watcher) lookAtReach(now time.Time) {
 	}
 }
 
-// lookAtStates notes which replicas are behind the others, and compares their states with
-// this one's.
-func (w *watcher) lookAtStates(now time.Time) {
+// checkPeerStates records which replicas are lagging, and compares their state hashes with the
+// local ones.
+func (w *peerMonitor) checkPeerStates(now time.Time) {
 	r, target := w.r, w.target
 	reached := func(index uint64, boot bool) {
 		if !boot {
 			w.target = max(w.target, index)
 		}
 	}
-	mine := r.report()
+	mine := r.localReport()
 	w.noteBehind(mine.AppliedIndex < target, now)
 	reached(mine.AppliedIndex, mine.Boot)
-	for _, c := range r.roster.all() {
-		if _, member := w.seen[c.id]; !member || c.report.ID == "" {
+	for _, c := range r.peers.snapshotAll() {
+		if _, member := w.members[c.id]; !member || c.report.ID == "" {
 			continue
 		}
 		reached(c.report.AppliedIndex, c.report.Boot)
 		if c.putBack.After(w.last) {
 			r.log.Warn("replica put back", "name", c.name, "had", c.had, "has", c.has, "advice", "never restore a data directory: acknowledged changes can be lost")
 		}
-		r.roster.update(c.id, func(c *contact) {
+		r.peers.update(c.id, func(c *peerState) {
 			if c.report.AppliedIndex >= target {
 				c.behind = time.Time{}
 			} else if c.behind.IsZero() {
 				c.behind = now
 			}
 		})
-		w.compare(c, now)
+		w.compareHash(c, now)
 	}
 }
 
-// noteBehind keeps since when this replica itself is behind the others.
-func (w *watcher) noteBehind(behind bool, now time.Time) {
+// noteBehind records when this replica started to lag behind the others.
+func (w *peerMonitor) noteBehind(behind bool, now time.Time) {
 	switch {
 	case !behind:
 		w.r.behind.Store(nil)
@@ -149,16 +149,16 @@ func (w *watcher) noteBehind(behind bool, now time.Time) {
 	}
 }
 
-// compare checks that another replica's state, at the index of its last report, is the one
-// that this replica had there. This also applies during a rolling upgrade.
-func (w *watcher) compare(c contact, now time.Time) {
+// compareHash checks that the state hash in a peer's last report equals the local hash at the same
+// index. This also applies during a rolling upgrade.
+func (w *peerMonitor) compareHash(c peerState, now time.Time) {
 	r, index := w.r, c.report.AppliedIndex
-	mine, ok := r.machine.HashAt(index)
+	mine, ok := r.fsm.HashAt(index)
 	if !ok || c.report.Boot || c.report.Schema < firstComparedSchema || c.compared == index {
 		return
 	}
 	equal := c.report.StateHash == mine.String()
-	r.roster.update(c.id, func(c *contact) {
+	r.peers.update(c.id, func(c *peerState) {
 		c.compared = index
 		switch {
 		case equal:
@@ -170,47 +170,48 @@ func (w *watcher) compare(c contact, now time.Time) {
 	if equal || !c.differs.IsZero() {
 		return
 	}
-	majority := r.majorityAt(index)
-	r.log.Error("state differs", "index", index, "hash", mine.String(), "peer", r.roster.nameOf(c.id), "peer_hash", c.report.StateHash, "majority", majority)
+	majority := r.majorityHashAt(index)
+	r.log.Error("state differs", "index", index, "hash", mine.String(), "peer", r.peers.nameOf(c.id), "peer_hash", c.report.StateHash, "majority", majority)
 	if majority != "" && majority != mine.String() {
-		r.diverge(Divergence{Index: index, Hash: mine.String(), Majority: majority, Since: now})
+		r.handleDivergence(Divergence{Index: index, Hash: mine.String(), Majority: majority, Since: now})
 	}
 }
 
-// lookAtGossip looks for replicas of another cluster in this one's gossip: a data directory
-// was copied or recovered, or two clusters were formed apart. This replica never dials them.
-func (w *watcher) lookAtGossip() {
-	r, mine := w.r, w.r.home.get().ClusterID
-	for _, h := range r.c.Hints() {
+// logForeignClusters logs replicas that appear in gossip but belong to another cluster. That
+// happens if a data directory was copied or recovered, or if two clusters were formed
+// independently. This replica never dials them.
+func (w *peerMonitor) logForeignClusters() {
+	r, mine := w.r, w.r.dataDir.identity().ClusterID
+	for _, h := range r.cfg.Hints() {
 		if mine != "" && h.ClusterID != "" && h.ClusterID != mine && h.ID != r.id {
-			r.refusals.tell(h.ID, h.Name, h.Address, transport.OtherCluster(r.c.Name, mine, h.Name, h.ClusterID))
+			r.refusals.logOnce(h.ID, h.Name, h.Address, transport.OtherCluster(r.cfg.Name, mine, h.Name, h.ClusterID))
 		}
 	}
 }
 
-// remember keeps the names and addresses of the other members in replica.json, for a start
-// while they are down.
-func (w *watcher) remember() {
+// saveKnownPeers stores the names and addresses of the other members in replica.json, so that they
+// are available after a restart while those members are down.
+func (w *peerMonitor) saveKnownPeers() {
 	r := w.r
-	was := r.home.get().Known
-	var list []known
+	was := r.dataDir.identity().Known
+	var list []knownPeer
 	for _, m := range r.servers() {
 		id := string(m.ID)
 		if id == r.id {
 			continue
 		}
-		c, _ := r.roster.copy(id)
-		k := known{ID: id, Name: c.name, Address: c.address}
-		if i := slices.IndexFunc(was, func(old known) bool { return old.ID == id }); i >= 0 {
+		c, _ := r.peers.snapshotOf(id)
+		k := knownPeer{ID: id, Name: c.name, Address: c.address}
+		if i := slices.IndexFunc(was, func(old knownPeer) bool { return old.ID == id }); i >= 0 {
 			k.Name, k.Address = cmp.Or(k.Name, was[i].Name), cmp.Or(k.Address, was[i].Address)
 		}
 		list = append(list, k)
 	}
-	slices.SortFunc(list, func(a, b known) int { return cmp.Compare(a.ID, b.ID) })
-	if r.home.readOnly || len(list) == 0 || slices.Equal(list, was) {
+	slices.SortFunc(list, func(a, b knownPeer) int { return cmp.Compare(a.ID, b.ID) })
+	if r.dataDir.readOnly || len(list) == 0 || slices.Equal(list, was) {
 		return
 	}
-	err := r.home.change(func(is *identity) error {
+	err := r.dataDir.updateIdentity(func(is *identity) error {
 		is.Known = list
 		return nil
 	})

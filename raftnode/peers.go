@@ -7,76 +7,77 @@ import (
 	"time"
 )
 
-// unreachableAfter is how long a replica may not answer, three rounds of reports, before it
-// counts as unreachable. One that has never answered is unreachable after its first failure.
+// unreachableAfter is how long a peer may fail to respond before it is considered unreachable:
+// three rounds of reports. A peer that has never responded is unreachable after its first failure.
 const unreachableAfter = 3 * time.Second
 
-// contact is what this replica knows of another one.
-type contact struct {
+// A peerState is what this replica knows about one peer.
+type peerState struct {
 	id      string
 	name    string
-	address string // of its cluster port
+	address string // host:port of its cluster port
 
-	answered time.Time // last answer; zero: none since the start
-	tried    time.Time // first try that failed after it; zero: none did
-	err      string    // of the last try, "" when it went well
-	report   Report    // the last one
-	reported time.Time // when that came
-	made     time.Time // a moment before it was made
-	down     bool      // logged as unreachable
+	lastSuccess  time.Time // last successful exchange; zero if none since startup
+	firstFailure time.Time // first failed exchange after lastSuccess; zero if none
+	err          string    // error of the last exchange, or ""
+	report       Report    // the most recent report
+	reported     time.Time // when report was received
+	notBefore    time.Time // lower bound on when report was created
+	down         bool      // logged as unreachable
 
-	skew      time.Duration // its clock is ahead by at least this, behind if negative
-	behind    time.Time     // since when its applied index trails what the cluster had a round before
+	skew      time.Duration // minimum offset of the peer's clock; positive if ahead
+	behind    time.Time     // when its applied index fell behind the previous round's maximum
 	compared  uint64        // index of the last hash compared
-	differs   time.Time     // since when its hash differs; zero: it agrees
-	differsAt uint64        // first index at which it did
+	differs   time.Time     // when its hash first differed; zero if it matches
+	differsAt uint64        // first index at which the hash differed
 
-	putBack  time.Time // when it came back with less than it had; zero: it never did
-	had, has uint64    // its applied index before and after
+	putBack  time.Time // when it restarted from a stale data directory; zero if never
+	had, has uint64    // its applied index before and after that restart
 }
 
-func (c *contact) reachable(now time.Time) bool {
+func (c *peerState) isReachable(now time.Time) bool {
 	if c.err == "" {
-		return !c.answered.IsZero()
+		return !c.lastSuccess.IsZero()
 	}
 	if c.report.Stopping {
-		return false // it said that it would stop
+		return false // it announced its shutdown
 	}
-	return !c.answered.IsZero() && now.Sub(c.answered) < unreachableAfter
+	return !c.lastSuccess.IsZero() && now.Sub(c.lastSuccess) < unreachableAfter
 }
 
-// silentSince is when an unreachable replica last answered, or first did not.
-func (c *contact) silentSince() time.Time {
-	if c.answered.IsZero() {
-		return c.tried
+// unreachableSince returns the time of the last response, or of the first failure if the peer has
+// never responded.
+func (c *peerState) unreachableSince() time.Time {
+	if c.lastSuccess.IsZero() {
+		return c.firstFailure
 	}
-	return c.answered
+	return c.lastSuccess
 }
 
-// roster is what this replica knows of the others: what they told, what gossip shows, and
-// what replica.json has kept from before the last start.
-type roster struct {
-	name  string // this replica's own
-	home  *home
-	hints func() []Hint // gossip
+// A peerTable combines what is known about the other replicas from their reports, from gossip, and
+// from replica.json.
+type peerTable struct {
+	name    string // name of the local replica
+	dataDir *dataDir
+	hints   func() []Hint // returns the replicas discovered by gossip
 
 	mu    sync.Mutex
-	known map[string]*contact // by id: members, and those that gossip shows
+	known map[string]*peerState // members and gossip peers, by ID
 }
 
-// silent says whether a replica did not answer the last question.
-func (rs *roster) silent(id string) bool {
-	c, _ := rs.copy(id)
+// lastCallFailed reports whether the last report exchange with the peer failed.
+func (rs *peerTable) lastCallFailed(id string) bool {
+	c, _ := rs.snapshotOf(id)
 	return c.err != ""
 }
 
-// nameOf returns the name of a replica, or the beginning of its id while the name is unknown.
-func (rs *roster) nameOf(id string) string {
-	is := rs.home.get()
+// nameOf returns the name of a replica, or a prefix of its ID if the name is unknown.
+func (rs *peerTable) nameOf(id string) string {
+	is := rs.dataDir.identity()
 	if id == is.ID {
 		return rs.name
 	}
-	if c, ok := rs.copy(id); ok && c.name != "" {
+	if c, ok := rs.snapshotOf(id); ok && c.name != "" {
 		return c.name
 	}
 	for _, k := range is.Known {
@@ -92,18 +93,18 @@ func (rs *roster) nameOf(id string) string {
 	return id[:min(8, len(id))]
 }
 
-// addressOf returns the address of another replica's cluster port: what gossip shows, else
-// what the replica last told. It returns "" while the address is unknown.
-func (rs *roster) addressOf(id string) string {
+// addressOf returns the address of a peer's cluster port, or "" if it is unknown. Gossip takes
+// precedence over the peer's last report, and that over replica.json.
+func (rs *peerTable) addressOf(id string) string {
 	for _, h := range rs.hints() {
 		if h.ID == id && h.Address != "" {
 			return h.Address
 		}
 	}
-	if c, ok := rs.copy(id); ok && c.address != "" {
+	if c, ok := rs.snapshotOf(id); ok && c.address != "" {
 		return c.address
 	}
-	for _, k := range rs.home.get().Known {
+	for _, k := range rs.dataDir.identity().Known {
 		if k.ID == id {
 			return k.Address
 		}
@@ -111,40 +112,41 @@ func (rs *roster) addressOf(id string) string {
 	return ""
 }
 
-// lookup is addressOf for the cluster port.
-func (rs *roster) lookup(id string) (address string, ok bool) {
+// lookupAddress adapts addressOf to transport.Config.Lookup.
+func (rs *peerTable) lookupAddress(id string) (address string, ok bool) {
 	address = rs.addressOf(id)
 	return address, address != ""
 }
 
-func (rs *roster) get(id string) *contact {
+func (rs *peerTable) getOrCreateLocked(id string) *peerState {
 	c := rs.known[id]
 	if c == nil {
-		c = &contact{id: id}
+		c = &peerState{id: id}
 		if rs.known == nil {
-			rs.known = make(map[string]*contact)
+			rs.known = make(map[string]*peerState)
 		}
 		rs.known[id] = c
 	}
 	return c
 }
 
-// heard keeps a report that a replica itself sent, asked or not. It was not made before made. It does
-// not say that this replica can reach the other one: answered and failed do.
-func (rs *roster) heard(rep Report, made, now time.Time) {
+// recordReport stores a report received directly from a peer, solicited or not. made is a lower
+// bound on its creation time. An inbound report does not prove that the peer is reachable from
+// here; only recordSuccess and recordFailure update reachability.
+func (rs *peerTable) recordReport(rep Report, made, now time.Time) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	c := rs.get(rep.ID)
-	if made.Before(c.made) && rep.StartedAt.Equal(c.report.StartedAt) {
+	c := rs.getOrCreateLocked(rep.ID)
+	if made.Before(c.notBefore) && rep.StartedAt.Equal(c.report.StartedAt) {
 		switch {
 		case rep.Clock < c.report.Clock:
-			return // a newer one has overtaken it
+			return // a newer report arrived first
 		case rep.Clock > c.report.Clock:
-			made = c.made
+			made = c.notBefore
 		}
 	}
-	c.compareStarts(rep, now)
-	c.report, c.reported, c.made = rep, now, made
+	c.detectStaleRestart(rep, now)
+	c.report, c.reported, c.notBefore = rep, now, made
 	if rep.Name != "" {
 		c.name = rep.Name
 	}
@@ -153,54 +155,55 @@ func (rs *roster) heard(rep Report, made, now time.Time) {
 	}
 }
 
-// compareStarts notes if a replica has been started with an older copy of its data. What it had applied was in its
-// log, so it cannot have less after a start.
-func (c *contact) compareStarts(rep Report, now time.Time) {
+// detectStaleRestart records whether the peer restarted from an outdated copy of its data
+// directory. Every applied entry is on disk and is replayed into the boot state, so a normal
+// restart never lowers the applied index.
+func (c *peerState) detectStaleRestart(rep Report, now time.Time) {
 	was := c.report
 	if was.ClusterID != "" && was.ClusterID == rep.ClusterID && !was.Boot && rep.StartedAt.After(was.StartedAt) && rep.AppliedIndex < was.AppliedIndex {
 		c.putBack, c.had, c.has = now, was.AppliedIndex, rep.AppliedIndex
 	}
 }
 
-// answered notes that this replica reached another one.
-func (rs *roster) answered(id string, now time.Time) {
+// recordSuccess records a successful exchange with a peer.
+func (rs *peerTable) recordSuccess(id string, now time.Time) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	c := rs.get(id)
-	c.answered, c.tried, c.err = now, time.Time{}, ""
+	c := rs.getOrCreateLocked(id)
+	c.lastSuccess, c.firstFailure, c.err = now, time.Time{}, ""
 }
 
-// failed notes that this replica did not reach another one, and why.
-func (rs *roster) failed(id, why string, now time.Time) {
+// recordFailure records a failed exchange with a peer, and the reason.
+func (rs *peerTable) recordFailure(id, why string, now time.Time) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	c := rs.get(id)
-	if c.tried.IsZero() {
-		c.tried = now
+	c := rs.getOrCreateLocked(id)
+	if c.firstFailure.IsZero() {
+		c.firstFailure = now
 	}
 	c.err = why
 }
 
-// copy returns what is known of id, and whether anything is.
-func (rs *roster) copy(id string) (contact, bool) {
+// snapshotOf returns a copy of the state of peer id, and whether the peer is known.
+func (rs *peerTable) snapshotOf(id string) (peerState, bool) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	c := rs.known[id]
 	if c == nil {
-		return contact{id: id}, false
+		return peerState{id: id}, false
 	}
 	return *c, true
 }
 
-// all returns what is known of every replica, by name, then id.
-func (rs *roster) all() []contact {
+// snapshotAll returns a copy of every peer's state, sorted by name and then by ID.
+func (rs *peerTable) snapshotAll() []peerState {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	list := make([]contact, 0, len(rs.known))
+	list := make([]peerState, 0, len(rs.known))
 	for _, c := range rs.known {
 		list = append(list, *c)
 	}
-	slices.SortFunc(list, func(a, b contact) int {
+	slices.SortFunc(list, func(a, b peerState) int {
 		if c := strings.Compare(a.name, b.name); c != 0 {
 			return c
 		}
@@ -209,8 +212,8 @@ func (rs *roster) all() []contact {
 	return list
 }
 
-// keep forgets every replica for which want returns false.
-func (rs *roster) keep(want func(id string) bool) {
+// retainOnly deletes every peer for which want returns false.
+func (rs *peerTable) retainOnly(want func(id string) bool) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	for id := range rs.known {
@@ -220,9 +223,9 @@ func (rs *roster) keep(want func(id string) bool) {
 	}
 }
 
-// update lets f change what is known of id.
-func (rs *roster) update(id string, f func(*contact)) {
+// update calls f with the state of peer id while holding the lock.
+func (rs *peerTable) update(id string, f func(*peerState)) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	f(rs.get(id))
+	f(rs.getOrCreateLocked(id))
 }

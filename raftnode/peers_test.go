@@ -10,17 +10,17 @@ func TestReachable(t *testing.T) {
 	ago := func(d time.Duration) time.Time { return now.Add(-d) }
 	for _, test := range []struct {
 		name string
-		c    contact
+		c    peerState
 		want bool
 	}{
-		{"never asked", contact{}, false},
-		{"answered", contact{answered: ago(time.Hour)}, true},
-		{"missed once", contact{answered: ago(time.Second), tried: now, err: "x"}, true},
-		{"missed for long", contact{answered: ago(unreachableAfter), tried: now, err: "x"}, false},
-		{"never answered", contact{tried: now, err: "x"}, false},
-		{"said it goes, and is gone", contact{answered: ago(time.Millisecond), tried: now, err: "x", report: Report{Stopping: true}}, false},
+		{"never asked", peerState{}, false},
+		{"answered", peerState{lastSuccess: ago(time.Hour)}, true},
+		{"missed once", peerState{lastSuccess: ago(time.Second), firstFailure: now, err: "x"}, true},
+		{"missed for long", peerState{lastSuccess: ago(unreachableAfter), firstFailure: now, err: "x"}, false},
+		{"never answered", peerState{firstFailure: now, err: "x"}, false},
+		{"said it goes, and is gone", peerState{lastSuccess: ago(time.Millisecond), firstFailure: now, err: "x", report: Report{Stopping: true}}, false},
 	} {
-		if got := test.c.reachable(now); got != test.want {
+		if got := test.c.isReachable(now); got != test.want {
 			t.Errorf("%s: %v", test.name, got)
 		}
 	}
@@ -39,13 +39,13 @@ func TestHeard(t *testing.T) {
 	}{
 		{"older than the answer", Report{ID: "2", Clock: 4600}, 5000, ago(100 * time.Millisecond)},
 		{"newer than the answer", Report{ID: "2", Clock: 5001}, 5001, ago(100 * time.Millisecond)},
-		{"of another process", Report{ID: "2", StartedAt: now}, 0, ago(askTime)},
+		{"of another process", Report{ID: "2", StartedAt: now}, 0, ago(reportTimeout)},
 	} {
-		var rs roster
-		rs.heard(answer, ago(100*time.Millisecond), ago(50*time.Millisecond))
-		rs.heard(test.rep, ago(askTime), now)
-		if c, _ := rs.copy("2"); c.report.Clock != test.clock || !c.made.Equal(test.made) {
-			t.Errorf("%s: kept the report of %d, made %s ago", test.name, c.report.Clock, now.Sub(c.made))
+		var rs peerTable
+		rs.recordReport(answer, ago(100*time.Millisecond), ago(50*time.Millisecond))
+		rs.recordReport(test.rep, ago(reportTimeout), now)
+		if c, _ := rs.snapshotOf("2"); c.report.Clock != test.clock || !c.notBefore.Equal(test.made) {
+			t.Errorf("%s: kept the report of %d, made %s ago", test.name, c.report.Clock, now.Sub(c.notBefore))
 		}
 	}
 }

@@ -2,14 +2,14 @@ package raftnode
 
 import "sync"
 
-// busyRoutes counts the commands under way for each worker. While a worker has one, the
-// present state does not tell whether another command would change anything.
-type busyRoutes struct {
+// pendingRoutes counts the in-flight commands of each worker. While a worker has one, the current
+// state cannot be used to decide whether its next command is a no-op.
+type pendingRoutes struct {
 	mu    sync.Mutex
 	count map[string]int
 }
 
-func (b *busyRoutes) add(routes []string) {
+func (b *pendingRoutes) add(routes []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.count == nil {
@@ -20,7 +20,7 @@ func (b *busyRoutes) add(routes []string) {
 	}
 }
 
-func (b *busyRoutes) done(routes []string) {
+func (b *pendingRoutes) remove(routes []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, r := range routes {
@@ -30,8 +30,8 @@ func (b *busyRoutes) done(routes []string) {
 	}
 }
 
-// any reports whether a command is under way for one of routes.
-func (b *busyRoutes) any(routes []string) bool {
+// containsAny reports whether any of routes has a command in flight.
+func (b *pendingRoutes) containsAny(routes []string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, r := range routes {

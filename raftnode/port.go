@@ -10,47 +10,47 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
-// openPort opens the cluster port. It accepts nothing before runPort.
+// openPort binds the cluster port. No connections are accepted until runPort is called.
 func (r *Replica) openPort() error {
-	creds := r.c.Credentials
+	creds := r.cfg.Credentials
 	if creds == nil {
 		var err error
-		if creds, err = NewCredentials(r.id, r.c.Secrets); err != nil {
+		if creds, err = NewCredentials(r.id, r.cfg.Secrets); err != nil {
 			return err
 		}
 	}
-	answers := r.handler()
-	if r.c.answers != nil {
-		answers = r.c.answers(answers)
+	answers := r.rpcHandler()
+	if r.cfg.wrapHandler != nil {
+		answers = r.cfg.wrapHandler(answers)
 	}
 	port, err := transport.Open(transport.Config{
-		Self:    r.hello,
-		Network: r.c.Network,
-		Listen:  r.c.Listen,
+		Self:    r.localHello,
+		Network: r.cfg.Network,
+		Listen:  r.cfg.Listen,
 		Creds:   creds,
 		Handler: answers,
-		Lookup:  r.roster.lookup,
-		Admit:   r.admit,
-		Refused: func(h transport.Hello, err error) { r.refusals.tell(h.ID, h.Name, h.Address, err) },
+		Lookup:  r.peers.lookupAddress,
+		Admit:   r.admitPeer,
+		Refused: func(h transport.Hello, err error) { r.refusals.logOnce(h.ID, h.Name, h.Address, err) },
 		Log:     r.log,
 	})
 	if err != nil {
 		return err
 	}
 	r.port = port
-	r.secrets.Store(&r.c.Secrets)
-	r.Advertise(r.c.Advertise)
+	r.secrets.Store(&r.cfg.Secrets)
+	r.Advertise(r.cfg.Advertise)
 	return nil
 }
 
-// runPort accepts until ctx ends.
+// runPort accepts connections until ctx is done.
 func (r *Replica) runPort(ctx context.Context) {
 	if err := r.port.Run(ctx); err != nil {
-		r.fail(err) // another live replica has this id: one of the two must go
+		r.fail(err) // another live replica has the same ID, so one of the two must exit
 	}
 }
 
-// Address is where the others reach this replica's cluster port, "" if it is standalone.
+// Address returns the advertised address of the cluster port, or "" for a standalone replica.
 func (r *Replica) Address() string {
 	if at := r.address.Load(); at != nil {
 		return *at
@@ -58,55 +58,56 @@ func (r *Replica) Address() string {
 	return ""
 }
 
-// Advertise changes what the others are told, as Config.Advertise does at the start.
+// Advertise changes the advertised address. host has the same format as Config.Advertise.
 func (r *Replica) Advertise(host string) {
-	at := advertised(r.port.Addr().String(), host)
+	at := advertisedAddress(r.port.Addr().String(), host)
 	r.address.Store(&at)
 }
 
-// hello is what this replica says of itself at the beginning of each connection.
-func (r *Replica) hello() transport.Hello {
+// localHello returns the handshake message that this replica sends on each connection.
+func (r *Replica) localHello() transport.Hello {
 	return transport.Hello{
 		ID:        r.id,
-		Name:      r.c.Name,
-		ClusterID: r.clusterBegun(),
-		Version:   r.c.Version,
+		Name:      r.cfg.Name,
+		ClusterID: r.effectiveClusterID(),
+		Version:   r.cfg.Version,
 		Schema:    fsm.SchemaVersion,
 		Address:   r.Address(),
 	}
 }
 
-// clusterBegun is the id of the cluster that this replica belongs to. A cluster that was
-// formed but has no first command yet counts, too: even then this replica's log must not be
-// mixed with that of another cluster.
-func (r *Replica) clusterBegun() string {
-	is, servers := r.home.get(), r.servers()
+// effectiveClusterID returns the ID of this replica's cluster. Unlike ClusterID, it also covers a
+// cluster that has been bootstrapped but has not committed its first command, because even that log
+// must not be mixed with another cluster's.
+func (r *Replica) effectiveClusterID() string {
+	is, servers := r.dataDir.identity(), r.servers()
 	if is.ClusterID != "" || is.Promise == nil || len(servers) == 0 {
 		return is.ClusterID
 	}
 	for _, s := range servers {
 		if !slices.Contains(is.Promise.Replicas, string(s.ID)) {
-			return "" // added to another one before its promise was dropped
+			return "" // another cluster added this replica before it dropped its promise
 		}
 	}
 	return is.Promise.ClusterID
 }
 
-// admit refuses a caller that the cluster has removed, and one that uses this replica's name
-// without having a right to it.
-func (r *Replica) admit(h transport.Hello) error {
-	mine := r.home.get().ClusterID
+// admitPeer rejects a peer that has been removed from the cluster, or that uses this replica's name
+// without a prior claim to it.
+func (r *Replica) admitPeer(h transport.Hello) error {
+	mine := r.dataDir.identity().ClusterID
 	switch {
-	case r.machine.Committed().State.Barred(h.ID): // not by the boot state: that may have removals that never committed
+	case r.fsm.Committed().State.Barred(h.ID): // the boot state may contain uncommitted bans
 		return fmt.Errorf("%w: delete its data directory to rejoin", ErrRemoved)
-	case h.Name == r.c.Name && h.ClusterID == "" && (mine != "" || r.id < h.ID):
+	case h.Name == r.cfg.Name && h.ClusterID == "" && (mine != "" || r.id < h.ID):
 		return fmt.Errorf("replica.name: %s is %w (%s)", h.Name, ErrNameTaken, r.Address())
 	}
 	return nil
 }
 
-// advertised is the cluster address the others are told.
-func advertised(listening, advertise string) string {
+// advertisedAddress returns advertise, completed from the listen address if it is empty or has no
+// port.
+func advertisedAddress(listening, advertise string) string {
 	if advertise == "" {
 		return listening
 	}
@@ -117,8 +118,9 @@ func advertised(listening, advertise string) string {
 	return net.JoinHostPort(advertise, port)
 }
 
-// cutOff ends the connections of the replicas that e removes. They get no new ones.
-func (r *Replica) cutOff(e fsm.Entry) {
+// disconnectBanned closes the connections of the replicas that e bans. admitPeer keeps them from
+// reconnecting.
+func (r *Replica) disconnectBanned(e fsm.Entry) {
 	for i := range e.Commands {
 		if c := &e.Commands[i]; c.Op == fsm.OpBar && r.port != nil && c.ReplicaID != r.id {
 			r.port.Disconnect(c.ReplicaID)

@@ -129,7 +129,7 @@ func TestPowerLoss(t *testing.T) {
 		all.Wait()
 		for i, film := range cameras {
 			for name, b := range film.picture {
-				if err := os.WriteFile(filepath.Join(trio[i].c.Dir, "raft", name), b, 0o600); err != nil {
+				if err := os.WriteFile(filepath.Join(trio[i].cfg.Dir, "raft", name), b, 0o600); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -12,34 +12,33 @@ import (
 	"github.com/quorate/quorate/internal/base/planted"
 )
 
-// defaultBudget is how long a command may take if its context has no deadline. It is the
-// time that a worker's message has.
-const defaultBudget = 5 * time.Second
+// defaultTimeout limits a command whose context has no deadline. It equals the time allowed for an
+// MCMP message.
+const defaultTimeout = 5 * time.Second
 
-// noLeaderFor is how long a replica waits for an election. If it has known no leader for
-// longer, it answers at once: workers send each message to all replicas, one after the
-// other, so a slow replica delays their STOPs to the rest. Time during which this process
-// was stopped does not count.
-const noLeaderFor = 3 * time.Second
+// maxLeaderWait is how long a replica waits for an election. After that, proposals fail
+// immediately: a worker sends each message to the replicas sequentially, so one slow replica would
+// delay its STOP-APP to all the others. The wait starts again after a process pause.
+const maxLeaderWait = 3 * time.Second
 
-// Propose has cmd committed and applied. It returns what the command did and at which index,
-// once that index is applied on this replica, too. A command without an id gets one. A
-// command that changes nothing makes no entry: the index is then that of the state which
-// shows this.
+// Propose commits cmd and returns its result and log index once that index is applied on this
+// replica. It assigns an ID to a command that has none. A command that changes nothing is not
+// written to the log; the returned index is then that of the state against which it was checked.
 //
-// Propose waits for the end of an election and tries again with the same id, until ctx ends
-// or for 5 s if ctx has no deadline. It returns ErrNoLeader or ErrUnwritable if waiting is of
-// no use, ErrExpired, ErrStopped, or why the leader refused the command. If the command may
-// still commit, the error is ErrUnknown as well.
+// Propose waits for a running election and retries with the same ID until ctx is done, or for 5
+// seconds if ctx has no deadline. It returns ErrNoLeader or ErrUnwritable if waiting is pointless,
+// and otherwise ErrExpired, ErrStopped or the leader's reason for refusing the command. If the
+// command may still commit, the error also wraps ErrUnknown.
 func (r *Replica) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64, error) {
-	// A STATUS that says what this replica's own state already says needs no leader.
-	if cmd.Op == fsm.OpStatus && !r.busy.any(routesOf(cmd)) {
-		now := r.machine.State()
+	// A STATUS that matches the local state needs no leader; see
+	// docs/decisions/0006-status-without-entry.md.
+	if cmd.Op == fsm.OpStatus && !r.pending.containsAny(routesOf(cmd)) {
+		now := r.fsm.State()
 		if res, idle := fsm.Idle(now.State, cmd); idle && res.Code == fsm.OK {
 			return res, now.Index, nil
 		}
 	}
-	now := r.machine.State()
+	now := r.fsm.State()
 	if why := now.State.NotYet(&cmd); why != "" {
 		return fsm.Result{Code: fsm.Mem, Mess: why}, now.Index, nil
 	}
@@ -51,11 +50,11 @@ func (r *Replica) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uin
 	return res, index, nil
 }
 
-// ProposeAll is Propose for commands that make one entry: nobody sees the state between two
-// of them. It does not say which of them were refused.
+// ProposeAll is like Propose, but commits cmds atomically in one entry, so that no intermediate
+// state is visible. It does not report which commands the state machine rejected.
 func (r *Replica) ProposeAll(ctx context.Context, cmds []fsm.Command) (index uint64, err error) {
 	for i := range cmds {
-		if why := r.machine.State().State.NotYet(&cmds[i]); why != "" {
+		if why := r.fsm.State().State.NotYet(&cmds[i]); why != "" {
 			return 0, fmt.Errorf("%w: %s", errRefused, why)
 		}
 	}
@@ -65,10 +64,10 @@ func (r *Replica) ProposeAll(ctx context.Context, cmds []fsm.Command) (index uin
 	return index, nil
 }
 
-// propose gives cmds their ids, and has them committed in one entry and applied here. It
-// returns the result of the first.
+// propose assigns IDs to cmds, commits them in one entry and waits until it is applied locally. It
+// returns the result of the first command.
 func (r *Replica) propose(ctx context.Context, cmds []fsm.Command) (res fsm.Result, index uint64, err error) {
-	if err := r.ballast.err(); err != nil {
+	if err := r.ballast.errIfFull(); err != nil {
 		return res, 0, err
 	}
 	for i := range cmds {
@@ -76,90 +75,91 @@ func (r *Replica) propose(ctx context.Context, cmds []fsm.Command) (res fsm.Resu
 			rand.Read(cmds[i].ID[:])
 		}
 	}
-	ctx, cancel := withBudget(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	routes := routesOf(cmds...)
-	r.busy.add(routes)
-	defer r.busy.done(routes)
-	err = r.retry(ctx, func(ctx context.Context, again bool) error {
+	r.pending.add(routes)
+	defer r.pending.remove(routes)
+	err = r.retryOnLeader(ctx, func(ctx context.Context, again bool) error {
 		var err error
 		res, index, err = r.proposeOnce(ctx, cmds, again)
 		return err
 	})
 	if err == nil {
-		err = r.applied(ctx, index)
+		err = r.waitApplied(ctx, index)
 	}
 	return res, index, err
 }
 
-// Read returns a state that holds everything that was acknowledged anywhere before the call.
-// Its errors are those of Propose. ErrUnknown means nothing here.
+// Read performs a linearizable read: the returned state contains every write that any replica
+// acknowledged before the call. It returns the same errors as Propose, but ErrUnknown has no
+// significance for a read.
 func (r *Replica) Read(ctx context.Context) (*fsm.State, error) {
 	if planted.LaggingInfo.On() {
-		return r.machine.State().State, nil
+		return r.fsm.State().State, nil
 	}
-	ctx, cancel := withBudget(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	var index uint64
-	err := r.retry(ctx, func(ctx context.Context, _ bool) error {
+	err := r.retryOnLeader(ctx, func(ctx context.Context, _ bool) error {
 		var err error
 		index, err = r.readOnce(ctx)
 		return err
 	})
 	if err == nil {
-		err = r.applied(ctx, index)
+		err = r.waitApplied(ctx, index)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read: %w", err)
 	}
-	return r.machine.Committed().State, nil // the boot state may hold more, which may never commit
+	return r.fsm.Committed().State, nil // the boot state may contain uncommitted entries
 }
 
-func withBudget(ctx context.Context) (context.Context, context.CancelFunc) {
+func withDefaultTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return ctx, func() {}
 	}
-	return context.WithTimeout(ctx, defaultBudget)
+	return context.WithTimeout(ctx, defaultTimeout)
 }
 
-// retry calls attempt until it gives an answer, for as long as there is hope for one. The
-// context of an attempt ends when the leader changes, and when the replica stops. again says that an earlier attempt may
-// have left the command in a log.
-func (r *Replica) retry(ctx context.Context, attempt func(ctx context.Context, again bool) error) error {
+// retryOnLeader calls attempt, with exponential backoff, until it succeeds or further retries are
+// pointless. The context of an attempt is canceled when the leader changes or the replica stops.
+// again is true if an earlier attempt may have left the command in a log.
+func (r *Replica) retryOnLeader(ctx context.Context, attempt func(ctx context.Context, again bool) error) error {
 	again := false
 	wait := 2 * time.Millisecond
 	for {
 		if err := r.store.Unwritten(); err != nil {
-			return giveUp(again, err) // what is committed would not be applied here
+			return wrapUnknown(again, err) // a committed entry could not be applied locally
 		}
 		if r.IsRemoved() {
-			return giveUp(again, ErrNoLeader)
+			return wrapUnknown(again, ErrNoLeader)
 		}
-		view := r.leader.view()
-		err := view.during(ctx, func(ctx context.Context) error { return attempt(ctx, again) })
+		view := r.leader.currentView()
+		err := view.runWhileCurrent(ctx, func(ctx context.Context) error { return attempt(ctx, again) })
 		if err == nil {
 			return nil
 		}
 		switch outcomeOf(err) {
-		case final:
-			return giveUp(again, err)
-		case unknown:
+		case outcomeFinal:
+			return wrapUnknown(again, err)
+		case outcomeUnknown:
 			again = true
 		}
 		if r.done.Err() != nil {
-			return giveUp(again, ErrStopped)
+			return wrapUnknown(again, ErrStopped)
 		}
-		if r.leader.hopeless(time.Now(), r.pauses.awake(), r.mayElect) {
-			return giveUp(again, ErrNoLeader)
+		if r.leader.shouldFailFast(time.Now(), r.pauses.awakeFor(), r.quorumReachable) {
+			return wrapUnknown(again, ErrNoLeader)
 		}
 		if ctx.Err() != nil {
 			if view.id == "" {
-				return giveUp(again, ErrNoLeader)
+				return wrapUnknown(again, ErrNoLeader)
 			}
-			return giveUp(again, ErrExpired)
+			return wrapUnknown(again, ErrExpired)
 		}
-		// A new leader is known at once. Under the same leader, its queue may soon have room
-		// again, or its Barrier may have passed.
+		// A leader change ends the wait immediately. Otherwise back off: the leader's queue may
+		// drain, or its barrier may complete.
 		t := time.NewTimer(wait)
 		select {
 		case <-view.known.Done(): // also when the replica stops
@@ -171,48 +171,48 @@ func (r *Replica) retry(ctx context.Context, attempt func(ctx context.Context, a
 	}
 }
 
-func giveUp(again bool, err error) error {
+func wrapUnknown(again bool, err error) error {
 	if again {
 		return fmt.Errorf("%w: %w", ErrUnknown, err)
 	}
 	return err
 }
 
-// proposeOnce asks the present leader, which may be this replica.
+// proposeOnce makes one attempt on the current leader, which may be this replica.
 func (r *Replica) proposeOnce(ctx context.Context, cmds []fsm.Command, again bool) (fsm.Result, uint64, error) {
 	if l := r.leading.Load(); l != nil {
-		a := l.await(l.submit(ctx, cmds, again))
+		a := l.awaitResult(l.enqueueProposal(ctx, cmds, again))
 		return a.res, a.index, a.err
 	}
-	if _, err := r.otherLeader(); err != nil {
+	if _, err := r.remoteLeader(); err != nil {
 		return fsm.Result{}, 0, err
 	}
-	// In the cluster's schema version: the leader's program may be older than this one.
-	return r.outbox.send(ctx, r.State().State.Schema(), cmds, again)
+	// Encode in the cluster's schema version, because the leader may run an older binary.
+	return r.forwarder.forwardCommands(ctx, r.State().State.Schema(), cmds, again)
 }
 
-// readOnce asks the present leader for an index that holds everything acknowledged.
+// readOnce makes one attempt to obtain a read index from the current leader.
 func (r *Replica) readOnce(ctx context.Context) (uint64, error) {
 	if l := r.leading.Load(); l != nil {
 		return l.readIndex(ctx)
 	}
-	leader, err := r.otherLeader()
+	leader, err := r.remoteLeader()
 	if err != nil {
 		if planted.DeposedLeader.On() {
-			return r.machine.Committed().Index, nil
+			return r.fsm.Committed().Index, nil
 		}
 		return 0, err
 	}
-	var a proposeAnswer
-	if err := r.askLeader(ctx, leader.id, "/v1/read", proposeRequest{Budget: budget(ctx)}, &a); err != nil {
+	var a proposeResponse
+	if err := r.callLeader(ctx, leader.id, "/v1/read", proposeRequest{Budget: remainingMillis(ctx)}, &a); err != nil {
 		return 0, err
 	}
-	return a.Index, errorOf(a.Reason)
+	return a.Index, decodeReason(a.Reason)
 }
 
-// applied waits until this replica has applied index, by the entry itself or by a snapshot.
-func (r *Replica) applied(ctx context.Context, index uint64) error {
-	if err := r.machine.WaitIndex(ctx, index); err != nil {
+// waitApplied waits until this replica has applied index, through the entry itself or a snapshot.
+func (r *Replica) waitApplied(ctx context.Context, index uint64) error {
+	if err := r.fsm.WaitIndex(ctx, index); err != nil {
 		if r.done.Err() != nil {
 			return ErrStopped
 		}
@@ -221,7 +221,7 @@ func (r *Replica) applied(ctx context.Context, index uint64) error {
 	return nil
 }
 
-// routesOf returns the workers that commands are about. "" stands for a command about none.
+// routesOf returns the workers that cmds refer to. A command without a worker contributes "".
 func routesOf(cmds ...fsm.Command) []string {
 	routes := make([]string, 0, len(cmds))
 	for i := range cmds {

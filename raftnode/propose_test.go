@@ -179,11 +179,11 @@ func TestReadLeavesOutWhatHasNotCommitted(t *testing.T) {
 	if ahead.State, res = fsm.Preview(ahead.State, config("w2")); !res.Changed {
 		t.Fatal("w2 is there already")
 	}
-	r.machine.order.Lock()
+	r.fsm.applyMu.Lock()
 	ahead.Index += 1000
-	r.machine.boot, r.machine.until = true, ahead.Index
-	r.machine.published.Store(&ahead)
-	r.machine.order.Unlock()
+	r.fsm.servingBoot, r.fsm.takeOverIndex = true, ahead.Index
+	r.fsm.published.Store(&ahead)
+	r.fsm.applyMu.Unlock()
 	state, err := r.Read(context.Background())
 	if err != nil || len(state.Nodes()) != 1 {
 		t.Errorf("%v, and %d workers, not w1 alone", err, len(state.Nodes()))
@@ -210,7 +210,7 @@ func TestAloneAfterRestart(t *testing.T) {
 		c.run(r)
 		start := time.Now()
 		_, _, err := r.Propose(context.Background(), config("w2"))
-		if !errors.Is(err, ErrNoLeader) || time.Since(start) >= noLeaderFor { // it does not wait that long
+		if !errors.Is(err, ErrNoLeader) || time.Since(start) >= maxLeaderWait { // it does not wait that long
 			t.Errorf("%s alone after %v: %v", name, time.Since(start), err)
 		}
 		must(t, r, status("w1", 77)) // changes nothing: needs no leader
@@ -269,7 +269,7 @@ func TestLatencyOfFollowers(t *testing.T) {
 				took := time.Since(start)
 				ctx, cancel := context.WithTimeout(context.Background(), atMost)
 				for _, r := range trio {
-					if err := r.machine.WaitIndex(ctx, index); err != nil {
+					if err := r.fsm.WaitIndex(ctx, index); err != nil {
 						t.Error(err)
 					}
 				}

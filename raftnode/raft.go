@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// timing is Raft's, after the multiplier.
+// timing holds Raft's timeouts, scaled by Config.Multiplier.
 type timing struct {
 	heartbeat, election, lease time.Duration
 }
@@ -22,16 +22,17 @@ func (r *Replica) raftConfig() *raft.Config {
 	c.HeartbeatTimeout = r.timing.heartbeat
 	c.ElectionTimeout = r.timing.election
 	c.LeaderLeaseTimeout = r.timing.lease
-	// Followers learn of a commit with the leader's next message. With raft's default of 50 ms a
-	// command that was sent to a follower took 76 ms.
+	// Followers learn of a commit from the leader's next AppendEntries request, which an idle
+	// leader sends after CommitTimeout. With the default of 50 ms, a command proposed on a follower
+	// took 76 ms.
 	c.CommitTimeout = 10 * time.Millisecond
 	c.MaxAppendEntries = 256
 	c.ShutdownOnRemove = false
-	c.SnapshotThreshold = r.c.SnapshotThreshold
-	// How often raft looks whether there are enough entries for a snapshot. At 30 s a replica
-	// that was killed again and again never took one, and each start had more to read.
+	c.SnapshotThreshold = r.cfg.SnapshotThreshold
+	// SnapshotInterval is how often Raft checks SnapshotThreshold. At 30 s, a replica in a crash
+	// loop never took a snapshot, and each restart had more entries to replay.
 	c.SnapshotInterval = 2 * time.Second
-	c.TrailingLogs = r.c.TrailingLogs
+	c.TrailingLogs = r.cfg.TrailingLogs
 	c.NoLegacyTelemetry = true
 	c.Logger = newRaftLogger(r.log)
 	return c
@@ -47,24 +48,25 @@ type peerTransport interface {
 
 // raftTransport returns the transport that Raft uses to reach the other replicas.
 func (r *Replica) raftTransport() peerTransport {
-	if r.alone {
+	if r.standalone {
 		_, t := raft.NewInmemTransport(raft.ServerAddress(r.id))
 		return t
 	}
 	var t peerTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:  r.port.Raft(),
 		MaxPool: 3,
-		// No pipeline: when a follower refuses an entry, raft v1.8.0 may wait in the pipeline
-		// for ever (hashicorp/raft#612). The follower then gets heartbeats and nothing else, and
-		// Shutdown does not return. Entries hold up to 256 commands, so nothing is lost by it.
+		// Disable pipelining. If a follower rejects an entry, hashicorp/raft v1.8.0 can block in
+		// the pipeline indefinitely (hashicorp/raft#612): the follower then receives only
+		// heartbeats, and Shutdown never returns. Commands are batched, so this costs little
+		// throughput. See docs/decisions/0027-no-pipeline.md.
 		MaxRPCsInFlight:         1,
-		Timeout:                 5 * time.Second * time.Duration(r.c.Multiplier),
+		Timeout:                 5 * time.Second * time.Duration(r.cfg.Multiplier),
 		Logger:                  newTransportLogger(r.log),
 		MsgpackUseNewTimeFormat: true,
 	})
-	if r.c.RaftRPCs != nil {
-		t = interceptedTransport{t, r.c.RaftRPCs}
+	if r.cfg.RaftRPCs != nil {
+		t = interceptedTransport{t, r.cfg.RaftRPCs}
 	}
-	patient := &patientTransport{peerTransport: t, sends: r.sendsEntries, heard: map[raft.ServerID]time.Time{}}
+	patient := &backoffTransport{peerTransport: t, replicatesTo: r.replicatesTo, lastHeartbeat: map[raft.ServerID]time.Time{}}
 	return newVotingTransport(patient, r.servers, r.followsIn, followerGuard{r.store})
 }

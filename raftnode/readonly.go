@@ -27,13 +27,13 @@ func (r *Replica) runReadOnly(ctx context.Context) error {
 	if err := r.checkStandalone(); err != nil {
 		return err
 	}
-	r.log.Warn("disk fails", "error", r.store.Unwritten(), "advice", "serving from the stored state; remount "+r.c.Dir+" read-write")
+	r.log.Warn("disk fails", "error", r.store.Unwritten(), "advice", "serving from the stored state; remount "+r.cfg.Dir+" read-write")
 	r.resigned.Store(true) // a leader that shuts down must not choose this replica as its successor
-	close(r.formation.done)
-	if free, err := fsutil.Free(r.c.Dir); err == nil {
+	close(r.bootstrapper.done)
+	if free, err := fsutil.Free(r.cfg.Dir); err == nil {
 		r.ballast.free.Store(free)
 	}
-	defer context.AfterFunc(ctx, func() { r.end(whyStopped(ctx)) })()
+	defer context.AfterFunc(ctx, func() { r.cancel(stopCause(ctx)) })()
 
 	var duties sync.WaitGroup
 	duties.Go(func() { r.pauses.run(r.done) })
@@ -43,9 +43,9 @@ func (r *Replica) runReadOnly(ctx context.Context) error {
 		duties.Go(func() { r.exchangeReports(r.done) })
 	}
 	for syncutil.Sleep(r.done, 250*time.Millisecond) == nil {
-		r.leader.set(r.reportedLeader(time.Now()), time.Now())
-		if r.writable() {
-			r.fail(fmt.Errorf("%s: %w", r.c.Dir, errWritableAgain))
+		r.leader.setLeader(r.reportedLeader(time.Now()), time.Now())
+		if r.probeWritable() {
+			r.fail(fmt.Errorf("%s: %w", r.cfg.Dir, errWritableAgain))
 		}
 	}
 	duties.Wait()
@@ -57,8 +57,8 @@ func (r *Replica) runReadOnly(ctx context.Context) error {
 
 // reportedLeader returns the id of a reachable replica that reports that it is the leader, or "".
 func (r *Replica) reportedLeader(now time.Time) string {
-	for _, c := range r.roster.all() {
-		if c.report.Role == "leader" && c.report.ClusterID == r.ClusterID() && c.reachable(now) {
+	for _, c := range r.peers.snapshotAll() {
+		if c.report.Role == "leader" && c.report.ClusterID == r.ClusterID() && c.isReachable(now) {
 			return c.id
 		}
 	}

@@ -35,7 +35,7 @@ func TestStartOnReadOnlyFileSystem(t *testing.T) {
 		if loadOf(r, "in-snapshot") != 50 || loadOf(r, "in-log") != 50 {
 			t.Error("the replica does not serve its stored state")
 		}
-		if _, err := Open(r.c); !errors.Is(err, logstore.ErrInUse) {
+		if _, err := Open(r.cfg); !errors.Is(err, logstore.ErrInUse) {
 			t.Errorf("opening the directory twice: %v", err)
 		}
 		soon(t, "all replicas report the disk", func() bool { return hasProblem(r, "disk_fails") && hasProblem(trio[1], "disk_fails") })

@@ -16,45 +16,47 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
-// quorate recover is for a cluster whose quorum is lost. One replica that survived becomes a
-// cluster of its own, with another id. It is opened but does not run. One snapshot makes the
-// change: it has everything that was in the replica's log, and the replica as the only member.
+// This file implements quorate recover, for a cluster that has permanently lost its quorum. One
+// surviving replica, opened but not running, becomes a single-node cluster with a new cluster ID.
+// The change is atomic because it consists of one snapshot, which contains everything in the
+// replica's log and lists the replica as the only member.
 
-// Survivor is what a recovery would begin with.
+// A Survivor describes the replica from which a recovery would start.
 type Survivor struct {
 	Name   string
 	Index  uint64
-	At     time.Time // time of the newest entry, by its leader's clock
-	Others []string  // names of the members that would be left behind
+	At     time.Time // timestamp of the newest entry, assigned by its leader
+	Others []string  // names of the members that would be dropped
 }
 
-// Survey looks for other members that live, until ctx ends. The error is a *Refusal if one
-// does, or if there is nothing to recover. Survey is for a Replica that is open and was not run.
+// Survey probes the other members until ctx is done. It returns a *Refusal if one of them is
+// reachable or there is nothing to recover. The Replica must be open and must not have been run.
 func (r *Replica) Survey(ctx context.Context) (Survivor, error) {
 	last, err := r.store.Configuration()
 	if err != nil {
 		return Survivor{}, fmt.Errorf("read the membership: %w", err)
 	}
 	a := r.State()
-	s := Survivor{Name: r.c.Name, Index: a.Index, At: time.UnixMilli(a.State.Time())}
+	s := Survivor{Name: r.cfg.Name, Index: a.Index, At: time.UnixMilli(a.State.Time())}
 	var ids []string
 	for _, m := range last.Servers {
 		if id := string(m.ID); id != r.id {
-			ids, s.Others = append(ids, id), append(s.Others, r.roster.nameOf(id))
+			ids, s.Others = append(ids, id), append(s.Others, r.peers.nameOf(id))
 		}
 	}
 	slices.Sort(s.Others)
 	switch {
 	case len(last.Servers) == 0 || a.State.ClusterID() == "":
-		return s, &Refusal{Why: r.c.Name + " never belonged to a cluster", Help: "Start it, or run quorate init"}
+		return s, &Refusal{Why: r.cfg.Name + " never belonged to a cluster", Help: "Start it, or run quorate init"}
 	case len(ids) == 0:
-		return s, &Refusal{Why: r.c.Name + " is a single-replica cluster and needs no recovery", Help: "Start it"}
+		return s, &Refusal{Why: r.cfg.Name + " is a single-replica cluster and needs no recovery", Help: "Start it"}
 	}
-	return s, r.noneAnswers(ctx, ids)
+	return s, r.checkAllUnreachable(ctx, ids)
 }
 
-// noneAnswers returns nil when ctx has ended and none of ids has answered.
-func (r *Replica) noneAnswers(ctx context.Context, ids []string) error {
+// checkAllUnreachable dials the replicas ids repeatedly until ctx is done. It returns a *Refusal as
+// soon as one responds.
+func (r *Replica) checkAllUnreachable(ctx context.Context, ids []string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var asked sync.WaitGroup
@@ -63,7 +65,7 @@ func (r *Replica) noneAnswers(ctx context.Context, ids []string) error {
 			for syncutil.Sleep(ctx, 200*time.Millisecond) == nil {
 				if err := r.port.Greet(ctx, id); err == nil || transport.Refusal(err) != nil {
 					cancel(&Refusal{
-						Why:  fmt.Sprintf("%s is reachable (%s)", r.roster.nameOf(id), r.roster.addressOf(id)),
+						Why:  fmt.Sprintf("%s is reachable (%s)", r.peers.nameOf(id), r.peers.addressOf(id)),
 						Help: "Restart this replica, which may restore quorum. If it does not, stop all other replicas before you recover",
 					})
 				}
@@ -77,25 +79,26 @@ func (r *Replica) noneAnswers(ctx context.Context, ids []string) error {
 	return nil
 }
 
-// Recover makes this replica a cluster of its own, and returns the new cluster's id. What only
-// the other replicas had is lost. They can join with an empty data directory. Recover is for a
-// Replica that is open and was not run. It must be opened again before it runs.
+// Recover turns this replica into a single-node cluster and returns the new cluster ID. Entries
+// that only the other replicas had are lost; those replicas can rejoin with an empty data
+// directory. The Replica must be open and must not have been run, and it must be reopened before
+// Run.
 func (r *Replica) Recover() (clusterID string, err error) {
 	id := uuid.NewString()
 	state := r.State().State
-	form := fsm.Command{Op: fsm.OpForm, Origin: fsm.FromOperator, Replica: r.c.Name, ClusterID: id}
+	form := fsm.Command{Op: fsm.OpForm, Origin: fsm.FromOperator, Replica: r.cfg.Name, ClusterID: id}
 	now := Applied{At: time.Now()}
 	now.State, _, err = fsm.Apply(state, fsm.Entry{Schema: state.Schema(), Time: time.Now().UnixMilli(), Commands: []fsm.Command{form}})
 	if err == nil {
-		err = r.home.change(func(is *identity) error {
-			is.ClusterID, is.Promise = "", nil // the next start learns the id from the state, even if the step below fails
+		err = r.dataDir.updateIdentity(func(is *identity) error {
+			is.ClusterID, is.Promise = "", nil // the next start takes the ID from the state, even if Restart fails
 			return nil
 		})
 	}
 	if err == nil {
 		err = r.store.Restart(r.id, func(index, term uint64) raft.FSMSnapshot {
 			now.Index, now.Term = index, term
-			return machineSnapshot{now}
+			return fsmSnapshot{now}
 		})
 	}
 	if err != nil {

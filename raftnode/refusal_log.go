@@ -11,95 +11,94 @@ import (
 )
 
 const (
-	// sameRefusal is how long a repeated refusal counts as the same one: a replica that is
-	// refused asks again every second.
-	sameRefusal = time.Minute
-	// maxRefusals are kept, because anybody who can open a connection can be refused.
+	// refusalWindow is the period within which a repeated refusal is not logged again. A refused
+	// replica retries every second.
+	refusalWindow = time.Minute
+	// maxRefusals bounds the table, because anyone who can connect can cause a refusal.
 	maxRefusals = 256
-	// maxReasons stand in one line of the log.
+	// maxReasons is the number of reasons listed in one log message.
 	maxReasons = 5
 )
 
-// refusals remembers which refused connections were logged, whichever of the two sides
-// refused.
-type refusals struct {
+// A refusalLog logs refused connections without repetition, regardless of which side refused.
+type refusalLog struct {
 	log *slog.Logger
 
-	mu   sync.Mutex
-	told map[refusal]told
+	mu     sync.Mutex
+	logged map[refusalKey]loggedRefusal
 }
 
-// refusal is who was refused and what for.
-type refusal struct{ who, kind string }
+// A refusalKey identifies a refusal by peer and reason.
+type refusalKey struct{ who, kind string }
 
-type told struct {
+type loggedRefusal struct {
 	last time.Time
-	line string // for people
+	line string // human-readable description
 }
 
-// tell logs, once, that this replica and another one cannot belong together. id and name are
-// "" if TLS refused already.
-func (rs *refusals) tell(id, name, address string, err error) {
+// logOnce logs a refused connection unless it was logged recently. id and name are empty if the TLS
+// handshake failed.
+func (rs *refusalLog) logOnce(id, name, address string, err error) {
 	who := id
 	if who == "" {
 		who = address
 	}
-	line := err.Error() // one of a dial begins with the address
+	line := err.Error() // dial errors already start with the address
 	if !strings.HasPrefix(line, address) {
 		line = address + ": " + line
 	}
 	if name != "" {
 		line = name + ": " + line
 	}
-	if rs.note(who, line, err, time.Now()) {
+	if rs.recordRefusal(who, line, err, time.Now()) {
 		rs.log.Warn("replica refused", "name", name, "id", id, "address", address, "error", err)
 	}
 }
 
-// note reports whether a refusal is a new one.
-func (rs *refusals) note(who, line string, err error, now time.Time) bool {
-	key := refusal{who, err.Error()}
+// recordRefusal records a refusal and reports whether it is new.
+func (rs *refusalLog) recordRefusal(who, line string, err error, now time.Time) bool {
+	key := refusalKey{who, err.Error()}
 	if kind := transport.Refusal(err); kind != nil {
-		key.kind = kind.Error() // the two sides word it differently
+		key.kind = kind.Error() // the two sides describe the same refusal differently
 	}
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	for k, t := range rs.told {
-		if now.Sub(t.last) >= sameRefusal {
-			delete(rs.told, k)
+	for k, t := range rs.logged {
+		if now.Sub(t.last) >= refusalWindow {
+			delete(rs.logged, k)
 		}
 	}
-	_, known := rs.told[key]
-	if !known && len(rs.told) >= maxRefusals {
+	_, known := rs.logged[key]
+	if !known && len(rs.logged) >= maxRefusals {
 		return false
 	}
-	if rs.told == nil {
-		rs.told = make(map[refusal]told)
+	if rs.logged == nil {
+		rs.logged = make(map[refusalKey]loggedRefusal)
 	}
-	rs.told[key] = told{now, line}
+	rs.logged[key] = loggedRefusal{now, line}
 	return !known
 }
 
-// lines returns the refusals of the last minute, by who was refused.
-func (rs *refusals) lines(now time.Time) map[string]string {
+// recentByPeer returns descriptions of the refusals within refusalWindow, keyed by peer.
+func (rs *refusalLog) recentByPeer(now time.Time) map[string]string {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	list := make(map[string]string)
-	for k, t := range rs.told {
-		if now.Sub(t.last) < sameRefusal {
+	for k, t := range rs.logged {
+		if now.Sub(t.last) < refusalWindow {
 			list[k.who] = t.line
 		}
 	}
 	return list
 }
 
-// whyApart says why this replica cannot talk to others, as far as it knows; "" if it knows of
-// no reason.
-func (r *Replica) whyApart(now time.Time) string {
-	lines := r.refusals.lines(now)
-	for _, c := range r.roster.all() {
+// describeConnectionErrors summarizes why this replica cannot communicate with its peers. It
+// returns "" if no errors are known.
+func (r *Replica) describeConnectionErrors(now time.Time) string {
+	lines := r.refusals.recentByPeer(now)
+	for _, c := range r.peers.snapshotAll() {
 		if c.err != "" {
-			lines[c.id] = r.roster.nameOf(c.id) + ": " + c.err
+			lines[c.id] = r.peers.nameOf(c.id) + ": " + c.err
 		}
 	}
 	var list []string

@@ -22,7 +22,7 @@ func (r *testReplica) lines(prefix string) []string {
 }
 
 func TestRefusalIsToldOnce(t *testing.T) {
-	var rs refusals
+	var rs refusalLog
 	start := time.Now()
 	at := func(d time.Duration) time.Time { return start.Add(d) }
 	wrong, removed := fmt.Errorf("%w: a", ErrWrongCluster), fmt.Errorf("b: %w", ErrRemoved)
@@ -36,19 +36,19 @@ func TestRefusalIsToldOnce(t *testing.T) {
 		{"x", fmt.Errorf("in other words: %w", ErrWrongCluster), time.Second, false},
 		{"y", wrong, time.Second, true},
 		{"x", removed, time.Second, true},
-		{"x", wrong, sameRefusal, false},                     // repeated all the time
-		{"x", wrong, 2 * sameRefusal, true},                  // a minute without it
-		{"x", errors.New("neither"), 2 * sameRefusal, true},  // in its own words
-		{"x", errors.New("neither"), 2 * sameRefusal, false}, //
+		{"x", wrong, refusalWindow, false},                     // repeated all the time
+		{"x", wrong, 2 * refusalWindow, true},                  // a minute without it
+		{"x", errors.New("neither"), 2 * refusalWindow, true},  // in its own words
+		{"x", errors.New("neither"), 2 * refusalWindow, false}, //
 	} {
-		if got := rs.note(step.id, "", step.err, at(step.at)); got != step.want {
+		if got := rs.recordRefusal(step.id, "", step.err, at(step.at)); got != step.want {
 			t.Errorf("step %d: told %v", i, got)
 		}
 	}
 	for i := range 2 * maxRefusals {
-		rs.note(fmt.Sprint(i), "", wrong, at(2*sameRefusal))
+		rs.recordRefusal(fmt.Sprint(i), "", wrong, at(2*refusalWindow))
 	}
-	if n := len(rs.told); n > maxRefusals {
+	if n := len(rs.logged); n > maxRefusals {
 		t.Errorf("%d kept", n)
 	}
 }
@@ -76,7 +76,7 @@ func TestTwoClustersInOneGossip(t *testing.T) {
 			other.name, other.ID(), other.Address(), me.name, me.ClusterID(), other.name, other.ClusterID())
 		soon(t, "the other cluster is told of", func() bool { return len(me.lines(want)) > 0 })
 		for range 3 {
-			(&watcher{r: me.Replica}).lookAtGossip()
+			(&peerMonitor{r: me.Replica}).logForeignClusters()
 		}
 		if got := me.lines("WARN replica refused"); len(got) != 1 {
 			t.Errorf("%s: %q", me.name, got)
@@ -124,22 +124,22 @@ func TestTrouble(t *testing.T) {
 	r := c.open("lb1")
 	defer r.Close()
 	now := time.Now()
-	if got := r.whyApart(now); got != "" {
+	if got := r.describeConnectionErrors(now); got != "" {
 		t.Errorf("of nobody: %q", got)
 	}
-	r.roster.heard(Report{ID: "2", Name: "lb2"}, now, now)
-	r.roster.answered("2", now)
-	r.roster.failed("3", "10.0.0.13:7300: connection refused", now)
-	r.refusals.tell("3", "lb3", "10.0.0.13:7300", ErrWrongCluster)
-	r.refusals.tell("", "", "10.0.0.14", ErrWrongSecret)
+	r.peers.recordReport(Report{ID: "2", Name: "lb2"}, now, now)
+	r.peers.recordSuccess("2", now)
+	r.peers.recordFailure("3", "10.0.0.13:7300: connection refused", now)
+	r.refusals.logOnce("3", "lb3", "10.0.0.13:7300", ErrWrongCluster)
+	r.refusals.logOnce("", "", "10.0.0.14", ErrWrongSecret)
 	want := "10.0.0.14: " + ErrWrongSecret.Error() + "; 3: 10.0.0.13:7300: connection refused"
-	if got := r.whyApart(now); got != want {
+	if got := r.describeConnectionErrors(now); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 	for i := range 9 {
-		r.roster.failed(fmt.Sprint(i), "x", now)
+		r.peers.recordFailure(fmt.Sprint(i), "x", now)
 	}
-	if got := r.whyApart(now); strings.Count(got, ";") != maxReasons-1 {
+	if got := r.describeConnectionErrors(now); strings.Count(got, ";") != maxReasons-1 {
 		t.Errorf("of many: %s", got)
 	}
 }

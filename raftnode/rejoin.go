@@ -20,52 +20,55 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
-// A damaged log is never repaired: a replica that has forgotten an entry or a vote could undo
-// what was acknowledged. But the other replicas have everything. So if they have a leader, the
-// damaged log is moved aside and this replica joins again under another id, as after the loss
-// of the whole disk. The old id is then replaced like any voter that is gone.
+// Invariant: a replica never takes part in Raft under an ID whose entries or votes it has lost,
+// because it could then help to overwrite acknowledged writes. A corrupt log is therefore never
+// repaired. If the other replicas have a leader, they have every committed entry, so the log is
+// moved aside and the replica rejoins under a new ID, as if it had lost its disk. The old ID is
+// replaced like any other failed voter. See docs/decisions/0047-refill.md.
 
-// rejoinWait is how long this replica looks for a leader. It may have been the last one itself.
+// rejoinWait is how long to search for a leader. It allows for an election, because this replica
+// may have been the previous leader.
 const rejoinWait = 5 * time.Second
 
-// isDamage reports errors that the other replicas can make good. A disk that does not return what is on it may do
-// so later, so that counts only after unreadableFor.
+// isDamage reports whether err is a loss of data that rejoining can fix. Read errors may be
+// transient, so the caller first retries them for readRetryPeriod.
 func isDamage(err error) bool {
 	return errors.Is(err, ErrDamaged) || errors.Is(err, fsm.ErrChecksum) || errors.Is(err, ErrLostLog) || errors.Is(err, syscall.EIO)
 }
 
-// unreadableFor is how long a replica tries to read its log at the start.
-const unreadableFor = 5 * time.Second
+// readRetryPeriod is how long a replica retries reading its log at startup.
+const readRetryPeriod = 5 * time.Second
 
-// rejoin makes a new replica of a directory whose log is damaged or lost. If that is not
-// possible it says why, and what a person can do.
-func (r *Replica) rejoin(damage error) error {
-	if r.alone || len(r.c.Join) == 0 || len(r.home.get().Known) == 0 {
-		return r.c.unusable(damage)
+// rejoinWithNewID moves a corrupt log aside and gives the replica a new identity. If that is not
+// safe, it returns an error with advice for the operator.
+func (r *Replica) rejoinWithNewID(damage error) error {
+	if r.standalone || len(r.cfg.Join) == 0 || len(r.dataDir.identity().Known) == 0 {
+		return r.cfg.withAdvice(damage)
 	}
-	leader, err := r.leaderElsewhere()
+	leader, err := r.findRemoteLeader()
 	if err != nil {
 		return fmt.Errorf("%w; it can be restored from the other replicas, but %w: start them, then restart this replica", damage, err)
 	}
-	aside := filepath.Join(r.c.Dir, "damaged")
+	aside := filepath.Join(r.cfg.Dir, "damaged")
 	if !errors.Is(damage, ErrLostLog) {
-		if err := r.home.copyTo(aside); err != nil {
+		if err := r.dataDir.copyIdentityTo(aside); err != nil {
 			return err
 		}
-		// The log first: a crash here leaves an identity without a log, which can rejoin, too.
-		if err := fsutil.MoveAside(filepath.Join(r.c.Dir, "raft"), filepath.Join(aside, "raft")); err != nil {
+		// Move the log before changing the identity. A crash in between leaves an identity without
+		// a log, which can also rejoin.
+		if err := fsutil.MoveAside(filepath.Join(r.cfg.Dir, "raft"), filepath.Join(aside, "raft")); err != nil {
 			return err
 		}
 	}
 	was := r.id
-	err = r.home.change(func(is *identity) error {
+	err = r.dataDir.updateIdentity(func(is *identity) error {
 		*is = identity{ID: uuid.NewString(), Created: time.Now().UTC(), Version: is.Version, Known: is.Known}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	r.id = r.home.get().ID
+	r.id = r.dataDir.identity().ID
 	what := "log damaged"
 	if errors.Is(damage, syscall.EIO) {
 		what = "log unreadable"
@@ -74,25 +77,25 @@ func (r *Replica) rejoin(damage error) error {
 	return nil
 }
 
-// leaderElsewhere returns the name of a replica that leads this one's cluster without it.
-func (r *Replica) leaderElsewhere() (string, error) {
-	is := r.home.get()
-	id := uuid.NewString() // for these questions only: the old id must not seem to be alive
-	creds := r.c.Credentials
+// findRemoteLeader returns the name of another replica that is the leader of this cluster.
+func (r *Replica) findRemoteLeader() (string, error) {
+	is := r.dataDir.identity()
+	id := uuid.NewString() // a temporary ID, because the old one must not appear to be alive
+	creds := r.cfg.Credentials
 	if creds == nil {
 		var err error
-		if creds, err = NewCredentials(id, r.c.Secrets); err != nil {
+		if creds, err = NewCredentials(id, r.cfg.Secrets); err != nil {
 			return "", err
 		}
 	}
 	port, err := transport.Open(transport.Config{
 		Self: func() transport.Hello {
-			return transport.Hello{ID: id, Name: r.c.Name, Version: r.c.Version, Schema: fsm.SchemaVersion}
+			return transport.Hello{ID: id, Name: r.cfg.Name, Version: r.cfg.Version, Schema: fsm.SchemaVersion}
 		},
-		Network: r.c.Network,
+		Network: r.cfg.Network,
 		Listen:  "127.0.0.1:0",
 		Creds:   creds,
-		Lookup:  r.roster.lookup,
+		Lookup:  r.peers.lookupAddress,
 	})
 	if err != nil {
 		return "", err
@@ -103,7 +106,7 @@ func (r *Replica) leaderElsewhere() (string, error) {
 	for {
 		var silent []string
 		for _, k := range is.Known {
-			rep, err := reportOf(ctx, port, k.ID)
+			rep, err := fetchReport(ctx, port, k.ID)
 			switch {
 			case err != nil:
 				silent = append(silent, k.Name)
@@ -120,7 +123,7 @@ func (r *Replica) leaderElsewhere() (string, error) {
 	}
 }
 
-func reportOf(ctx context.Context, port *transport.Port, id string) (rep Report, err error) {
+func fetchReport(ctx context.Context, port *transport.Port, id string) (rep Report, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	body, err := port.Call(ctx, id, http.MethodPost, "/v1/report", []byte("{}"))
@@ -130,9 +133,9 @@ func reportOf(ctx context.Context, port *transport.Port, id string) (rep Report,
 	return rep, json.Unmarshal(body, &rep)
 }
 
-// copyTo keeps a copy of replica.json beside what is moved away.
-func (h *home) copyTo(dir string) error {
-	b, err := os.ReadFile(h.path())
+// copyIdentityTo saves a copy of replica.json in dir.
+func (h *dataDir) copyIdentityTo(dir string) error {
+	b, err := os.ReadFile(h.identityPath())
 	if err == nil {
 		err = os.MkdirAll(dir, 0o700)
 	}

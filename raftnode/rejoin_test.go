@@ -48,7 +48,7 @@ func TestDamagedLogIsRefilled(t *testing.T) {
 			equalStates(t, trio)
 			hurt, other := others[0], others[1]
 			c.stop(hurt)
-			test.damage(t, hurt.c.Dir)
+			test.damage(t, hurt.cfg.Dir)
 			must(t, leader, status("w1", 7))
 
 			back := c.start(hurt.name)
@@ -66,12 +66,12 @@ func TestDamagedLogIsRefilled(t *testing.T) {
 			c.stop(back)
 			c.stop(leader)
 			c.stop(other)
-			test.damage(t, other.c.Dir)
-			_, err := Open(other.c)
+			test.damage(t, other.cfg.Dir)
+			_, err := Open(other.cfg)
 			if !isDamage(err) || !strings.Contains(err.Error(), "): start them, then restart this replica") {
 				t.Errorf("without a quorum: %v", err)
 			}
-			if _, err := os.Stat(filepath.Join(other.c.Dir, "damaged")); !errors.Is(err, fs.ErrNotExist) {
+			if _, err := os.Stat(filepath.Join(other.cfg.Dir, "damaged")); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("moved aside without a quorum: %v", err)
 			}
 		})

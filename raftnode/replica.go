@@ -18,80 +18,80 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
-// Replica is this process's part in the cluster.
+// A Replica is one member of a Raft cluster.
 type Replica struct {
-	c       Config
-	id      string
-	alone   bool // standalone
-	log     *slog.Logger
-	timing  timing
-	started time.Time
-	booted  bool                   // there was a log when it started
-	address atomic.Pointer[string] // of the cluster port, as the others are told; nil when standalone
+	cfg        Config
+	id         string
+	standalone bool // no cluster port
+	log        *slog.Logger
+	timing     timing
+	started    time.Time
+	hadLog     bool                   // a log or snapshot existed at startup
+	address    atomic.Pointer[string] // advertised address of the cluster port; nil when standalone
 
-	home    *home           // the data directory and replica.json
-	ballast ballast         // room kept for a full disk
-	store   *logstore.Store // Raft's log and snapshots
-	machine *machine        // the state
-	history *history        // the archive for replay
-	port    *transport.Port // the cluster port; nil when standalone
-	metrics *metrics
+	dataDir  *dataDir        // the data directory and replica.json
+	ballast  ballast         // reserves disk space for Raft
+	store    *logstore.Store // Raft's log and snapshots
+	fsm      *raftFSM        // the replicated state machine
+	archiver *archiver       // records committed entries for replay
+	port     *transport.Port // the cluster port; nil when standalone
+	metrics  *metrics
 
-	secrets atomic.Pointer[[]Secret] // that this replica uses; nil when standalone
+	secrets atomic.Pointer[[]Secret] // the secrets in use; nil when standalone
 
-	roster    roster   // what is known of the other replicas
-	refusals  refusals // connections that were refused
-	problems  problems
-	formation formation                  // how this replica came into its cluster
-	leader    *leaderWatch               // who leads
-	leading   atomic.Pointer[leadership] // nil unless this replica leads and its Barrier has passed
-	outbox    outbox                     // commands for the leader
-	busy      busyRoutes                 // workers with a command of this replica's clients under way
-	pauses    *pauses                    // times when this process was stopped
+	peers        peerTable
+	refusals     refusalLog
+	problems     problemTracker
+	bootstrapper bootstrapper
+	leader       *leaderWatch               // tracks the current leader
+	leading      atomic.Pointer[leadership] // nil unless this replica is the leader and its barrier has completed
+	forwarder    forwarder                  // sends proposals to the leader
+	pending      pendingRoutes              // workers with a locally proposed command in flight
+	pauses       *pauseDetector
 
-	stopping  atomic.Bool                // it tells the others that it will be gone
-	resigned  atomic.Bool                // it does not want to lead any more
-	removed   atomic.Bool                // another member says that this one was removed
-	transfers atomic.Int32               // attempts to hand leadership over that are under way
-	behind    atomic.Pointer[time.Time]  // since when this replica is behind the others; nil: it is not
-	diverged  atomic.Pointer[Divergence] // its state is not the majority's; nil: as far as is known it is
-	slowDisk  atomic.Pointer[time.Time]  // start of the write that hangs; nil: none does
-	trying    atomic.Bool                // see writable
+	stopping    atomic.Bool                // the shutdown has been announced to the peers
+	resigned    atomic.Bool                // this replica declines leadership
+	removed     atomic.Bool                // a peer reported that this replica was removed
+	transfers   atomic.Int32               // leadership transfers in progress
+	behind      atomic.Pointer[time.Time]  // when this replica started to lag; nil if it is up to date
+	diverged    atomic.Pointer[Divergence] // set if the state differs from the majority's
+	slowDisk    atomic.Pointer[time.Time]  // start time of a blocked write; nil if there is none
+	probingDisk atomic.Bool                // a probeWritable probe is running
 
 	storedServers []raft.Server // the membership in a read-only data directory; see runReadOnly
 
 	running atomic.Bool
-	ready   chan struct{} // closed when raft below is set
+	ready   chan struct{} // closed once the raft field is set
 	raft    *raft.Raft    // set once by Run, before ready is closed
 	done    context.Context
-	end     context.CancelCauseFunc // of done
+	cancel  context.CancelCauseFunc // cancels done
 	closing sync.Once
 }
 
-// Open takes the data directory, reads what is in it and opens the cluster port. From then on
-// State returns the boot state, by which this replica can route before any other one answers.
-// Nothing is sent or answered before Run. If Run is never called, Close gives back what Open
-// took.
+// Open locks the data directory, loads its contents and binds the cluster port. From then on State
+// returns the boot state, so the replica can route traffic before it has contacted any peer. The
+// replica does not take part in the cluster until Run is called. A caller that does not call Run
+// must call Close.
 func Open(c Config) (*Replica, error) {
-	if err := c.check(); err != nil {
+	if err := c.validateAndSetDefaults(); err != nil {
 		return nil, err
 	}
 	now := time.Now()
 	r := &Replica{
-		c:        c,
-		alone:    c.Listen == "",
-		log:      c.Log,
-		timing:   timingOf(c.Multiplier),
-		started:  now,
-		ballast:  ballast{dir: c.Dir, log: c.Log},
-		metrics:  newMetrics(),
-		refusals: refusals{log: c.Log},
-		ready:    make(chan struct{}),
+		cfg:        c,
+		standalone: c.Listen == "",
+		log:        c.Log,
+		timing:     timingOf(c.Multiplier),
+		started:    now,
+		ballast:    ballast{dir: c.Dir, log: c.Log},
+		metrics:    newMetrics(),
+		refusals:   refusalLog{log: c.Log},
+		ready:      make(chan struct{}),
 	}
-	r.formation = formation{r: r, done: make(chan struct{}), mu: syncutil.NewMutex()}
-	r.outbox = outbox{leader: r.otherLeader, ask: r.askLeader, queue: make(chan *forwarded, maxQueue)}
-	r.pauses = newPauses(r.timing.lease)
-	r.done, r.end = context.WithCancelCause(context.Background())
+	r.bootstrapper = bootstrapper{r: r, done: make(chan struct{}), mu: syncutil.NewMutex()}
+	r.forwarder = forwarder{leader: r.remoteLeader, call: r.callLeader, queue: make(chan *forwardedProposal, maxQueue)}
+	r.pauses = newPauseDetector(r.timing.lease)
+	r.done, r.cancel = context.WithCancelCause(context.Background())
 	r.leader = newLeaderWatch(r.done, now)
 	if err := r.open(now); err != nil {
 		_ = r.Close()
@@ -102,98 +102,98 @@ func Open(c Config) (*Replica, error) {
 
 func (r *Replica) open(now time.Time) error {
 	var err error
-	r.ballast.start()
-	if r.home, err = openHome(r.c.Dir, now); err != nil {
-		return r.c.unusable(err)
+	r.ballast.checkAtStartup()
+	if r.dataDir, err = openDataDir(r.cfg.Dir, now); err != nil {
+		return r.cfg.withAdvice(err)
 	}
-	r.id = r.home.get().ID
-	r.roster = roster{name: r.c.Name, home: r.home, hints: r.c.Hints}
-	boot, err := r.load()
+	r.id = r.dataDir.identity().ID
+	r.peers = peerTable{name: r.cfg.Name, dataDir: r.dataDir, hints: r.cfg.Hints}
+	boot, err := r.loadStore()
 	if errors.Is(err, syscall.EIO) {
-		r.log.Warn("disk fails", "error", err, "retry", unreadableFor)
+		r.log.Warn("disk fails", "error", err, "retry", readRetryPeriod)
 	}
-	for errors.Is(err, syscall.EIO) && time.Since(now) < unreadableFor {
-		time.Sleep(unreadableFor / 10)
-		boot, err = r.load()
+	for errors.Is(err, syscall.EIO) && time.Since(now) < readRetryPeriod {
+		time.Sleep(readRetryPeriod / 10)
+		boot, err = r.loadStore()
 	}
-	if isDamage(err) && !r.home.readOnly {
-		if err := r.rejoin(err); err != nil {
+	if isDamage(err) && !r.dataDir.readOnly {
+		if err := r.rejoinWithNewID(err); err != nil {
 			return err
 		}
-		boot, err = r.load()
+		boot, err = r.loadStore()
 	}
 	if err != nil {
-		return r.c.unusable(err)
+		return r.cfg.withAdvice(err)
 	}
-	if err := r.home.claim(r.c.Version); err != nil {
+	if err := r.dataDir.recordVersion(r.cfg.Version); err != nil {
 		return err
 	}
-	if r.home.readOnly {
+	if r.dataDir.readOnly {
 		stored, err := r.store.Configuration()
 		if err != nil {
-			return r.c.unusable(err)
+			return r.cfg.withAdvice(err)
 		}
 		r.storedServers = stored.Servers
 	}
-	r.history = newHistory(r)
-	r.booted = boot.Last != 0
-	r.machine = newMachine(machineConfig{
+	r.archiver = newArchiver(r)
+	r.hadLog = boot.Last != 0
+	r.fsm = newRaftFSM(fsmConfig{
 		Boot: boot.Applied,
 		OnApply: func(a Applied, e fsm.Entry, results []fsm.Result) {
 			r.metrics.commands.Add(float64(len(e.Commands)))
-			r.noteCluster(a.State)
-			if r.c.OnApply != nil {
-				r.c.OnApply(a, e, results)
+			r.recordClusterID(a.State)
+			if r.cfg.OnApply != nil {
+				r.cfg.OnApply(a, e, results)
 			}
 		},
 		OnReset: func(a Applied) {
-			r.noteCluster(a.State)
-			if r.c.OnReset != nil {
-				r.c.OnReset(a)
+			r.recordClusterID(a.State)
+			if r.cfg.OnReset != nil {
+				r.cfg.OnReset(a)
 			}
 		},
 		OnCommit: func(was, now Applied, e fsm.Entry, results []fsm.Result) {
-			r.cutOff(e)
-			r.history.committed(was, now, e, results)
+			r.disconnectBanned(e)
+			r.archiver.onCommit(was, now, e, results)
 		},
-		OnRestore: r.history.restored,
+		OnRestore: r.archiver.onRestore,
 		Fatal:     r.fail,
 	})
-	r.ballast.room = r.history.afterFull
-	r.store.OnCut(r.machine.cut)
-	r.store.OnReplaced(r.replaced)
+	r.ballast.onSpaceFreed = r.archiver.onSpaceFreed
+	r.store.OnCut(r.fsm.onTruncate)
+	r.store.OnReplaced(r.onEntriesReplaced)
 	if boot.Index != 0 {
-		r.noteCluster(boot.State)
+		r.recordClusterID(boot.State)
 	}
-	if r.alone {
+	if r.standalone {
 		return nil
 	}
 	return r.openPort()
 }
 
-// load opens log and snapshots, and makes the boot state of them.
-func (r *Replica) load() (b boot, err error) {
+// loadStore opens the log and the snapshots, and builds the boot state from them.
+func (r *Replica) loadStore() (b bootState, err error) {
 	r.store, err = logstore.Open(logstore.Config{
-		Dir:      r.c.Dir,
-		ReadOnly: r.home.readOnly,
+		Dir:      r.cfg.Dir,
+		ReadOnly: r.dataDir.readOnly,
 		Spare:    ballastSize,
 		Log:      r.log,
 		Raft:     newRaftLogger(r.log),
-		Disk:     func(d logstore.Disk) logstore.Disk { return guardedLog{d, r.c.LogWrites} },
-		Check:    r.c.CheckLog,
+		Disk:     func(d logstore.Disk) logstore.Disk { return hookedLog{d, r.cfg.LogWrites} },
+		Check:    r.cfg.CheckLog,
 		Wrote:    func(d time.Duration) { r.metrics.fsync.Observe(d.Seconds()) },
 		Fatal:    r.fail,
 	})
 	if err != nil {
 		return b, err
 	}
-	b, err = bootState(r.store)
+	b, err = loadBootState(r.store)
 	switch {
 	case err != nil:
-	case r.home.get().ClusterID != "" && b.Last == 0:
-		err = fmt.Errorf("%s: %w", r.c.Dir, ErrLostLog)
-	case r.home.made && b.Last != 0:
-		err = fmt.Errorf("%s: %w", r.c.Dir, ErrLostIdentity)
+	case r.dataDir.identity().ClusterID != "" && b.Last == 0:
+		err = fmt.Errorf("%s: %w", r.cfg.Dir, ErrLostLog)
+	case r.dataDir.isNew && b.Last != 0:
+		err = fmt.Errorf("%s: %w", r.cfg.Dir, ErrLostIdentity)
 	}
 	if err != nil {
 		err = errors.Join(err, r.store.Close())
@@ -202,28 +202,29 @@ func (r *Replica) load() (b boot, err error) {
 	return b, err
 }
 
-// Close gives back what Open took. It is for a replica that never ran: Run does it itself.
+// Close releases the resources acquired by Open. It is needed only if Run was never called.
 func (r *Replica) Close() error {
 	var err error
 	r.closing.Do(func() {
-		r.end(ErrStopped)
+		r.cancel(ErrStopped)
 		if r.port != nil {
 			err = r.port.Close()
 		}
 		if r.store != nil {
 			err = errors.Join(err, r.store.Close())
 		}
-		if r.home != nil {
-			err = errors.Join(err, r.home.close())
+		if r.dataDir != nil {
+			err = errors.Join(err, r.dataDir.close())
 		}
 	})
 	return err
 }
 
-// Run takes part in the cluster until ctx ends, or until something makes that impossible: it
-// then returns the error. Before it ends it hands leadership over. When it returns, nothing
-// that it started is running and the data directory is free, unless a disk that hangs or fails
-// keeps parts from ending: the process must end then.
+// Run takes part in the cluster until ctx is done or a fatal error occurs, which it returns. When
+// ctx is done, it transfers leadership before it stops.
+//
+// When Run returns, all its goroutines have exited and the data directory is unlocked. The
+// exception is a hung or failing disk that blocks the shutdown; the process must then exit.
 func (r *Replica) Run(ctx context.Context) error {
 	if !r.running.CompareAndSwap(false, true) {
 		return errors.New("run replica: it has already been run")
@@ -234,23 +235,23 @@ func (r *Replica) Run(ctx context.Context) error {
 	case err := <-ended:
 		return err
 	case <-r.done.Done():
-		return r.untilEnded(ended)
+		return r.awaitShutdown(ended)
 	}
 }
 
-// run returns when everything has ended, and so may never return if the disk fails.
+// run returns once all goroutines have exited, which may never happen on a failing disk.
 func (r *Replica) run(ctx context.Context) (err error) {
-	if r.home.readOnly {
+	if r.dataDir.readOnly {
 		return r.runReadOnly(ctx)
 	}
 	archiving, endArchive := context.WithCancel(context.Background())
 	var archive sync.WaitGroup
 	archive.Go(func() {
-		if err := r.history.Run(archiving); err != nil {
+		if err := r.archiver.Run(archiving); err != nil {
 			r.log.Warn("archive is incomplete", "error", err)
 		}
 	})
-	defer func() { // after raft, which feeds it
+	defer func() { // stop the archiver after Raft, which feeds it
 		endArchive()
 		archive.Wait()
 	}()
@@ -259,9 +260,9 @@ func (r *Replica) run(ctx context.Context) (err error) {
 	duties.Go(func() { r.pauses.run(r.done) })
 	duties.Go(func() { r.watchDisk(r.done) })
 
-	started := context.AfterFunc(ctx, func() { r.end(whyStopped(ctx)) }) // raft writes before it is there
+	started := context.AfterFunc(ctx, func() { r.cancel(stopCause(ctx)) }) // NewRaft writes to disk and can block
 	trans := r.raftTransport()
-	if r.raft, err = raft.NewRaft(r.raftConfig(), r.machine, r.store, r.store, r.store.Snapshots, trans); err != nil {
+	if r.raft, err = raft.NewRaft(r.raftConfig(), r.fsm, r.store, r.store, r.store.Snapshots, trans); err != nil {
 		_ = trans.Close()
 		err = fmt.Errorf("start raft: %w", err)
 		r.fail(err)
@@ -276,11 +277,11 @@ func (r *Replica) run(ctx context.Context) (err error) {
 		port.Go(func() { r.runPort(open) })
 	}
 	for _, duty := range []func(context.Context){
-		r.follow,
+		r.watchLeadership,
 		r.exchangeReports,
-		r.formation.run,
-		r.outbox.run,
-		func(ctx context.Context) { r.ballast.watch(ctx, r.store.Unwritten) },
+		r.bootstrapper.run,
+		r.forwarder.run,
+		func(ctx context.Context) { r.ballast.monitorFreeSpace(ctx, r.store.Unwritten) },
 	} {
 		duties.Go(func() { duty(r.done) })
 	}
@@ -288,25 +289,26 @@ func (r *Replica) run(ctx context.Context) (err error) {
 		r.fail(err)
 	}
 
-	// The order of stopping: leadership first, while everything still works. Then what calls
-	// raft, then raft, which calls the port and the store, and these last.
+	// Shut down in dependency order: transfer leadership while everything still works, stop the
+	// goroutines that call Raft, stop Raft, and finally close the port and the store that Raft
+	// uses.
 	select {
 	case <-ctx.Done():
-		why := whyStopped(ctx)
+		why := stopCause(ctx)
 		if why == ErrStopped {
 			if err := r.HandOver(context.WithoutCancel(ctx)); err != nil {
 				r.log.Warn("leadership transfer failed", "error", err)
 			}
 		}
-		r.end(why)
+		r.cancel(why)
 	case <-r.done.Done():
 	}
 	duties.Wait()
 	stopped := r.raft.Shutdown()
 	if errors.Is(context.Cause(r.done), ErrKilled) {
-		shut() // the port before raft, so that no message goes out any more
+		shut() // close the port first, so that no further message is sent
 	}
-	_ = trans.Close() // raft may be waiting for a frozen peer, which answers late or never
+	_ = trans.Close() // unblocks Raft if it is waiting for an unresponsive peer
 	err = stopped.Error()
 	shut()
 	port.Wait()
@@ -317,39 +319,39 @@ func (r *Replica) run(ctx context.Context) (err error) {
 }
 
 // fail makes Run return err.
-func (r *Replica) fail(err error) { r.end(err) }
+func (r *Replica) fail(err error) { r.cancel(err) }
 
-// ErrKilled as the cause of the end of Run's context ends a replica as SIGKILL would: it tells nobody.
-// Simulations use it.
+// ErrKilled, as the cancellation cause of Run's context, stops the replica as SIGKILL would,
+// without notifying its peers. Simulations use it.
 var ErrKilled = errors.New("killed")
 
-// whyStopped tells the two ends of Run's context apart.
-func whyStopped(ctx context.Context) error {
+// stopCause returns ErrKilled if that is the cancellation cause of ctx, and otherwise ErrStopped.
+func stopCause(ctx context.Context) error {
 	if errors.Is(context.Cause(ctx), ErrKilled) {
 		return ErrKilled
 	}
 	return ErrStopped
 }
 
-// checkStandalone refuses to run a standalone replica on the log of a cluster of several.
+// checkStandalone returns an error if a standalone replica has the log of a multi-replica cluster.
 func (r *Replica) checkStandalone() error {
 	servers := r.servers()
-	if !r.alone || len(servers) == 0 || len(servers) == 1 && string(servers[0].ID) == r.id {
+	if !r.standalone || len(servers) == 0 || len(servers) == 1 && string(servers[0].ID) == r.id {
 		return nil
 	}
-	return fmt.Errorf("%s: %w (%d): set cluster.secret_file", r.c.Dir, ErrNotAlone, len(servers))
+	return fmt.Errorf("%s: %w (%d): set cluster.secret_file", r.cfg.Dir, ErrNotAlone, len(servers))
 }
 
-// ID is this replica's id. It does not change as long as the data directory lives.
+// ID returns the replica's ID, which is stored in its data directory.
 func (r *Replica) ID() string { return r.id }
 
-// ClusterID is "" until this replica belongs to a cluster.
-func (r *Replica) ClusterID() string { return r.home.get().ClusterID }
+// ClusterID returns the cluster ID, or "" if this replica does not belong to a cluster yet.
+func (r *Replica) ClusterID() string { return r.dataDir.identity().ClusterID }
 
-// State returns the state to route by, with its index. Applied.State is never nil.
-func (r *Replica) State() Applied { return r.machine.State() }
+// State returns the routing state and its index. Applied.State is never nil.
+func (r *Replica) State() Applied { return r.fsm.State() }
 
-// servers returns Raft's configuration, empty while there is none.
+// servers returns the servers in the Raft configuration, or nil if there is none yet.
 func (r *Replica) servers() []raft.Server {
 	select {
 	case <-r.ready:
@@ -359,18 +361,18 @@ func (r *Replica) servers() []raft.Server {
 	}
 }
 
-// noteCluster records the cluster's id the first time that the state names one.
-func (r *Replica) noteCluster(s *fsm.State) {
+// recordClusterID writes the cluster ID to replica.json when it first appears in the state.
+func (r *Replica) recordClusterID(s *fsm.State) {
 	id := s.ClusterID()
-	was := r.home.get()
+	was := r.dataDir.identity()
 	if id == "" || id == was.ClusterID {
 		return
 	}
 	if was.ClusterID != "" {
-		r.fail(fmt.Errorf("%s belongs to cluster %s, but its Raft log belongs to %s", r.c.Dir, was.ClusterID, id))
+		r.fail(fmt.Errorf("%s belongs to cluster %s, but its Raft log belongs to %s", r.cfg.Dir, was.ClusterID, id))
 		return
 	}
-	err := r.home.change(func(is *identity) error {
+	err := r.dataDir.updateIdentity(func(is *identity) error {
 		is.ClusterID, is.Promise = id, nil
 		return nil
 	})
@@ -383,8 +385,8 @@ func (r *Replica) noteCluster(s *fsm.State) {
 	}
 }
 
-// systemCommand returns a command of the cluster's own. It has no id, because it is not
-// repeated.
+// systemCommand returns a command that originates from the cluster itself. It needs no ID for
+// deduplication, because it is not retried.
 func (r *Replica) systemCommand(op fsm.Op) fsm.Command {
-	return fsm.Command{Op: op, Origin: fsm.FromSystem, Replica: r.c.Name, Source: "system"}
+	return fsm.Command{Op: op, Origin: fsm.FromSystem, Replica: r.cfg.Name, Source: "system"}
 }

@@ -6,59 +6,60 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Report is what a replica tells the others each second through the cluster port. Config.Report
-// fills in traffic and workers, the Replica the rest. Durations are in milliseconds.
+// A Report is the status that a replica sends to its peers every second. Config.Report supplies the
+// traffic and worker fields, and the Replica supplies the rest. Durations are in milliseconds.
 type Report struct {
 	Ready       bool              `json:"ready"`
 	Addresses   Addresses         `json:"addresses"`
-	InFlight    []InFlight        `json:"in_flight,omitempty"`   // only what is above 0
-	Heard       []Heard           `json:"heard,omitempty"`       // STATUS received by this replica
-	Draining    []Draining        `json:"draining,omitempty"`    // all that operators took out of service
-	Unreachable []fsm.JVMRoute    `json:"unreachable,omitempty"` // workers this replica does not reach
-	Unchecked   []fsm.JVMRoute    `json:"unchecked,omitempty"`   // workers of which it does not know that yet
-	Shared      map[string]string `json:"shared,omitempty"`      // the `shared` keys that its file sets, with their values
+	InFlight    []InFlight        `json:"in_flight,omitempty"`   // nonzero counts only
+	Heard       []Heard           `json:"heard,omitempty"`       // STATUS messages received by this replica
+	Draining    []Draining        `json:"draining,omitempty"`    // workers and contexts that operators have drained or held
+	Unreachable []fsm.JVMRoute    `json:"unreachable,omitempty"` // workers that this replica cannot reach
+	Unchecked   []fsm.JVMRoute    `json:"unchecked,omitempty"`   // workers whose reachability is not known yet
+	Shared      map[string]string `json:"shared,omitempty"`      // the `shared` settings in its configuration file
 
-	LostFor map[fsm.JVMRoute]int64 `json:"lost_for_ms,omitempty"` // for how long this replica has not reached the workers in Unreachable
+	LostFor map[fsm.JVMRoute]int64 `json:"lost_for_ms,omitempty"` // how long each worker in Unreachable has been unreachable
 
-	Refused []Refused `json:"refused,omitempty"` // workers that this replica has refused lately
+	Refused []Refused `json:"refused,omitempty"` // workers whose messages were recently rejected
 
 	Saturated []SaturatedPool `json:"saturated,omitempty"` // connection pools of this replica that are full
 
-	Certificates map[string]time.Time `json:"certificates,omitempty"` // those that end soon, by file, with their end
+	Certificates map[string]time.Time `json:"certificates,omitempty"` // expiry times of certificates that expire soon, by file
 
 	ID        string    `json:"id"`
 	Name      string    `json:"name"`
-	ClusterID string    `json:"cluster_id"` // "" while it belongs to none
-	Secrets   []string  `json:"secrets"`    // as Secret.String prints them: the first is used, all are accepted
+	ClusterID string    `json:"cluster_id"` // empty if it belongs to no cluster
+	Secrets   []string  `json:"secrets"`    // fingerprints (Secret.String); the first is used, all are accepted
 	Promise   *Promise  `json:"promise,omitempty"`
 	Expect    int       `json:"expect"` // its cluster.bootstrap_expect
 	Version   string    `json:"version"`
-	Schema    uint16    `json:"schema"` // newest version of entries it can read
+	Schema    uint16    `json:"schema"` // newest log schema version that it supports
 	StartedAt time.Time `json:"started_at"`
-	Clock     int64     `json:"clock_ms"`           // its time when it made this report, Unix ms
-	Moved     *Moved    `json:"moved,omitempty"`    // the last time that an operator moved the leadership through this replica
-	Resigned  bool      `json:"resigned,omitempty"` // it does not want to lead any more
+	Clock     int64     `json:"clock_ms"`           // creation time of the report by its own clock, in Unix ms
+	Moved     *Moved    `json:"moved,omitempty"`    // the last leadership transfer requested through this replica
+	Resigned  bool      `json:"resigned,omitempty"` // it declines leadership
 	Stopping  bool      `json:"stopping,omitempty"`
 	Role      string    `json:"role"`                   // leader, follower, candidate, non-voter
-	LeadsFor  int64     `json:"leads_for_ms,omitempty"` // of the leader: time since its election
-	Trouble   []Problem `json:"trouble,omitempty"`      // what only this replica can see: its disk
+	LeadsFor  int64     `json:"leads_for_ms,omitempty"` // time since its election; set by the leader only
+	Trouble   []Problem `json:"trouble,omitempty"`      // problems that only this replica can observe, such as disk errors
 
-	// Of the state that routes. After a start without a leader that is the boot state, whose
-	// entries may not all have committed. Boot is then true, and the hash proves nothing.
+	// AppliedIndex and StateHash describe the routing state. After a restart without a leader, that
+	// is the boot state, which may contain uncommitted entries. Boot is then true, and the hash
+	// must not be compared.
 	AppliedIndex uint64 `json:"applied_index"`
 	StateHash    string `json:"state_hash"`
 	Boot         bool   `json:"boot,omitempty"`
 }
 
-// Moved says that somebody has made a replica the leader.
+// Moved records a leadership transfer that an operator requested.
 type Moved struct {
-	Leader string `json:"leader"` // its name
-	Term   uint64 `json:"term"`   // in which it leads
-	By     string `json:"by"`     // cli:ops
+	Leader string `json:"leader"` // name of the new leader
+	Term   uint64 `json:"term"`   // term of the new leader
+	By     string `json:"by"`     // the requester, for example "cli:ops"
 	Reason string `json:"reason,omitempty"`
 }
 
-// Addresses are what a replica listens on, as others reach it: host:port.
+// Addresses lists the advertised host:port addresses of a replica's listeners.
 type Addresses struct {
 	Traffic []string `json:"traffic"`
 	MCMP    []string `json:"mcmp"`
@@ -67,25 +68,27 @@ type Addresses struct {
 	Gossip  string   `json:"gossip"`
 }
 
-// InFlight counts the requests of one context of one worker that are under way on one replica.
+// InFlight is the number of in-flight requests on one replica for one context of one worker.
 type InFlight struct {
 	Route    fsm.JVMRoute `json:"route"`
 	Context  fsm.Path     `json:"context"`
 	Requests int          `json:"requests"`
 }
 
-// Draining says what one replica still does for a worker, or one of its contexts, that an operator
-// drains or holds. If a drained worker is missing, that replica has not heard of the drain yet.
+// Draining describes the remaining traffic on one replica for a worker or context that is drained
+// or held. If a report has no entry for a drained worker, that replica has not applied the drain
+// yet.
 type Draining struct {
 	Route    fsm.JVMRoute `json:"route"`
-	Context  fsm.Path     `json:"context"` // "" the whole worker
+	Context  fsm.Path     `json:"context"` // empty for the whole worker
 	Requests int          `json:"requests"`
-	Idle     int64        `json:"idle_ms"` // since the last request ended
+	Idle     int64        `json:"idle_ms"` // time since the last request completed
 }
 
-// Refused is a worker that is or may be out of service, because a replica has refused a message of it.
+// Refused describes a worker that may be out of service because a replica rejected one of its MCMP
+// messages.
 type Refused struct {
-	Worker string `json:"worker"` // as people read it
+	Worker string `json:"worker"` // display name
 	Source string `json:"source"`
 	Why    string `json:"why"`
 	Age    int64  `json:"age_ms"`
@@ -98,33 +101,33 @@ type SaturatedPool struct {
 	Age   int64        `json:"age_ms"` // how long it has been saturated
 }
 
-// Heard says when a replica had a worker's last STATUS, and how far apart the last two were.
+// Heard gives the age of a worker's last STATUS message and the interval between the last two.
 type Heard struct {
 	Route  fsm.JVMRoute `json:"route"`
 	Age    int64        `json:"age_ms"`
-	Period int64        `json:"period_ms"` // 0: unknown
+	Period int64        `json:"period_ms"` // 0 if unknown
 }
 
-// Hint is a replica that gossip shows. It only says where to look for one.
+// A Hint is a replica discovered by gossip. It supplies an address and does not imply membership.
 type Hint struct {
 	ID        string
 	Name      string
 	Address   string // host:port of the cluster port
-	ClusterID string // "" while it belongs to none
+	ClusterID string // empty if it belongs to no cluster
 	Ready     bool
 }
 
 // Member is one replica of the cluster's configuration.
 type Member struct {
 	ID          string
-	Name        string // "" if it was never heard of
+	Name        string // empty if unknown
 	Address     string // host:port of the cluster port, "" while unknown
-	Self        bool   // the answering replica
+	Self        bool   // whether this is the local replica
 	Voter       bool
 	Role        string        // leader, follower, candidate, non-voter
-	Reachable   bool          // from the answering replica
-	LastContact time.Duration // since the last answer; -1: none since this replica started
-	Error       string        // of the last try to reach it: "10.0.0.13:7300: connection refused"
-	Report      Report        // the last one; if there was none, only ID is set
-	ReportAge   time.Duration // since it was made; never too short
+	Reachable   bool          // whether the local replica can reach it
+	LastContact time.Duration // time since its last response; -1 if none since startup
+	Error       string        // last connection error, such as "10.0.0.13:7300: connection refused"
+	Report      Report        // its latest report; only ID is set if there is none
+	ReportAge   time.Duration // upper bound on the age of Report
 }

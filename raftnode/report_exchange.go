@@ -13,23 +13,23 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
-// exchangeReports sends this replica's report to every other one and keeps theirs, once a
-// second. While this replica waits for its cluster it does so more often.
+// exchangeReports exchanges reports with all peers once per second, and more often during
+// bootstrap, until ctx is done.
 func (r *Replica) exchangeReports(ctx context.Context) {
-	w := &watcher{r: r}
-	defer w.remember()
+	w := &peerMonitor{r: r}
+	defer w.saveKnownPeers()
 	for {
 		began := time.Now()
 		r.Ask(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		w.look(time.Now())
+		w.update(time.Now())
 		every := time.Second
 		select {
-		case <-r.formation.done:
+		case <-r.bootstrapper.done:
 		default:
-			every = formEvery
+			every = bootstrapInterval
 		}
 		if syncutil.Sleep(ctx, every-time.Since(began)) != nil {
 			return
@@ -37,65 +37,65 @@ func (r *Replica) exchangeReports(ctx context.Context) {
 	}
 }
 
-// Ask exchanges reports with every replica that this one knows of, with all at once. It
-// takes a second at most, or until ctx ends. Afterwards Members shows the answers; for a
-// replica that did not answer it shows the last report.
-func (r *Replica) Ask(ctx context.Context) { r.askAll(ctx, r.others()) }
+// Ask exchanges reports with all known peers concurrently. It returns after at most a second, or
+// when ctx is done. Members then returns the new reports, and the previous report for any peer that
+// did not respond.
+func (r *Replica) Ask(ctx context.Context) { r.exchangeWithAll(ctx, r.peerIDs()) }
 
-// askTime is how long a report may take to another replica and back.
-const askTime = time.Second
+// reportTimeout limits one round trip to a peer.
+const reportTimeout = time.Second
 
-// fairTime is how long a replica may take to answer before it counts as silent.
-const fairTime = 250 * time.Millisecond
+// minResponseWait is how long an exchange must have waited before a timeout is attributed to the
+// peer.
+const minResponseWait = 250 * time.Millisecond
 
-// AskPresent is Ask without the replicas that did not answer the last time. It is for the
-// messages of workers, each of which would wait for them. The next Ask, within a second,
-// notices who is back.
+// AskPresent is like Ask, but skips the peers whose last exchange failed, so that MCMP messages do
+// not each wait for a timeout. The periodic Ask detects a recovered peer within a second.
 func (r *Replica) AskPresent(ctx context.Context) {
-	r.askAll(ctx, slices.DeleteFunc(r.others(), r.roster.silent))
+	r.exchangeWithAll(ctx, slices.DeleteFunc(r.peerIDs(), r.peers.lastCallFailed))
 }
 
-func (r *Replica) askAll(ctx context.Context, ids []string) {
+func (r *Replica) exchangeWithAll(ctx context.Context, ids []string) {
 	if len(ids) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	mine := r.report()
+	mine := r.localReport()
 	var wg sync.WaitGroup
 	for _, id := range ids {
-		wg.Go(func() { r.ask(ctx, id, mine) })
+		wg.Go(func() { r.exchangeWith(ctx, id, mine) })
 	}
 	wg.Wait()
 }
 
-func (r *Replica) ask(ctx context.Context, id string, mine Report) {
+func (r *Replica) exchangeWith(ctx context.Context, id string, mine Report) {
 	var theirs Report
 	asked := time.Now()
-	err := r.call(ctx, id, "/v1/report", mine, &theirs)
+	err := r.callPeer(ctx, id, "/v1/report", mine, &theirs)
 	now := time.Now()
 	switch {
 	case err == nil && theirs.ID == id:
-		r.roster.heard(theirs, asked, now)
-		r.roster.answered(id, now)
-		r.roster.update(id, func(c *contact) { c.skew = skew(theirs.Clock, asked, now) })
+		r.peers.recordReport(theirs, asked, now)
+		r.peers.recordSuccess(id, now)
+		r.peers.update(id, func(c *peerState) { c.skew = minClockSkew(theirs.Clock, asked, now) })
 	case err == nil:
-		r.roster.failed(id, r.roster.addressOf(id)+": responded with replica ID "+theirs.ID, now)
-	case errors.Is(ctx.Err(), context.Canceled), ctx.Err() != nil && now.Sub(asked) < fairTime:
-		// This replica stops, or the caller had no more time: that says nothing about the other one.
+		r.peers.recordFailure(id, r.peers.addressOf(id)+": responded with replica ID "+theirs.ID, now)
+	case errors.Is(ctx.Err(), context.Canceled), ctx.Err() != nil && now.Sub(asked) < minResponseWait:
+		// This replica is stopping or the caller ran out of time, which is not the peer's fault.
 	default:
-		r.roster.failed(id, r.whyUnreachable(id, err), now)
-		r.heedRefusal(id, err)
+		r.peers.recordFailure(id, r.whyUnreachable(id, err), now)
+		r.handleRefusal(id, err)
 	}
 	if err == nil {
-		r.leader.answered(id)
+		r.leader.recordSuccess(id)
 	}
 }
 
-// askEach asks replicas the same question at once, and returns the answers by id. Those that do not answer within a
-// second are missing.
-func askEach[A any](ctx context.Context, r *Replica, ids []string, path string, question any) map[string]A {
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+// callEach sends the same request to the peers ids concurrently and returns the responses by ID.
+// Peers that fail or do not respond within a second are omitted.
+func callEach[A any](ctx context.Context, r *Replica, ids []string, path string, question any) map[string]A {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	var (
 		wg      sync.WaitGroup
@@ -105,7 +105,7 @@ func askEach[A any](ctx context.Context, r *Replica, ids []string, path string, 
 	for _, id := range ids {
 		wg.Go(func() {
 			var a A
-			if r.call(ctx, id, path, question, &a) == nil {
+			if r.callPeer(ctx, id, path, question, &a) == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				answers[id] = a
@@ -116,13 +116,13 @@ func askEach[A any](ctx context.Context, r *Replica, ids []string, path string, 
 	return answers
 }
 
-// Traffic returns what Config.Traffic of the other replicas says, by id. Missing are those that do not answer, also not the
-// last time, and those of an older version, which does not know the question.
+// Traffic returns the result of Config.Traffic on each peer, by ID. It omits peers that do not
+// respond, whose last report exchange failed, or whose version lacks this RPC.
 func (r *Replica) Traffic(ctx context.Context) map[string]json.RawMessage {
-	return askEach[json.RawMessage](ctx, r, slices.DeleteFunc(r.others(), r.roster.silent), "/v1/traffic", struct{}{})
+	return callEach[json.RawMessage](ctx, r, slices.DeleteFunc(r.peerIDs(), r.peers.lastCallFailed), "/v1/traffic", struct{}{})
 }
 
-// whyUnreachable is a short reason for people: "10.0.0.13:7300: connection refused".
+// whyUnreachable returns a short description of err, such as "10.0.0.13:7300: connection refused".
 func (r *Replica) whyUnreachable(id string, err error) string {
 	if dial, ok := errors.AsType[*transport.DialError](err); ok {
 		return dial.Error()
@@ -131,45 +131,46 @@ func (r *Replica) whyUnreachable(id string, err error) string {
 	if errors.Is(err, context.DeadlineExceeded) {
 		why = "timeout"
 	}
-	return r.roster.addressOf(id) + ": " + why
+	return r.peers.addressOf(id) + ": " + why
 }
 
-// heedRefusal does what follows when a connection to another replica was refused, by either
-// of the two.
-func (r *Replica) heedRefusal(id string, err error) {
+// handleRefusal reacts to a connection that either side refused. It logs the refusal, and handles
+// the cases in which this replica has been removed or its name is taken.
+func (r *Replica) handleRefusal(id string, err error) {
 	if dial, ok := errors.AsType[*transport.DialError](err); ok && transport.Refusal(err) != nil {
-		r.refusals.tell(id, r.roster.nameOf(id), dial.Address, dial)
+		r.refusals.logOnce(id, r.peers.nameOf(id), dial.Address, dial)
 	}
 	refused, theirs := errors.AsType[*transport.RefusedError](err)
 	switch {
 	case !theirs:
 	case errors.Is(err, ErrNameTaken):
-		r.fail(refused) // the other one has had the name for longer
+		r.fail(refused) // the peer has a prior claim to the name
 	case errors.Is(err, ErrRemoved) && !r.removed.Swap(true):
-		r.log.Warn("replica removed", "name", r.c.Name, "id", r.id, "address", r.Address(), "advice", "stop this replica; to rejoin, delete its data directory")
+		r.log.Warn("replica removed", "name", r.cfg.Name, "id", r.id, "address", r.Address(), "advice", "stop this replica; to rejoin, delete its data directory")
 	}
 }
 
-// skew returns by how much another clock is ahead, at least: it showed told, in Unix ms, at
-// an unknown moment between from and to on this replica's clock.
-func skew(told int64, from, to time.Time) time.Duration {
+// minClockSkew returns the smallest offset of a peer's clock that is consistent with one reading.
+// The peer's clock read told, in Unix ms, at some instant between the local times from and to. The
+// result is positive if the peer is ahead.
+func minClockSkew(told int64, from, to time.Time) time.Duration {
 	if told == 0 {
-		return 0 // an older program does not tell
+		return 0 // older binaries do not report their clock
 	}
 	ahead := max(0, told-to.UnixMilli()) + min(0, told-from.UnixMilli())
 	return time.Duration(ahead) * time.Millisecond
 }
 
-// others returns the ids of the replicas to talk to: the members, and those that gossip
-// shows as belonging to this cluster or to none.
-func (r *Replica) others() []string {
+// peerIDs returns the IDs of the replicas to exchange reports with: the other members, and the
+// replicas in gossip that belong to this cluster or to none.
+func (r *Replica) peerIDs() []string {
 	ids := make(map[string]bool)
 	for _, s := range r.servers() {
 		ids[string(s.ID)] = true
 	}
-	mine := r.home.get().ClusterID
+	mine := r.dataDir.identity().ClusterID
 	state := r.State().State
-	for _, h := range r.c.Hints() {
+	for _, h := range r.cfg.Hints() {
 		if state.Barred(h.ID) {
 			continue
 		}

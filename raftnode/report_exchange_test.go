@@ -13,7 +13,7 @@ func TestSkew(t *testing.T) {
 	from := time.UnixMilli(5000)
 	to := from.Add(200 * time.Millisecond)
 	for told, want := range map[int64]time.Duration{0: 0, 5000: 0, 5100: 0, 5200: 0, 4000: -time.Second, 7200: 2 * time.Second} {
-		if got := skew(told, from, to); got != want {
+		if got := minClockSkew(told, from, to); got != want {
 			t.Errorf("told %d: %s, want %s", told, got, want)
 		}
 	}
@@ -21,7 +21,7 @@ func TestSkew(t *testing.T) {
 
 // People read why another replica does not answer. What it was asked does not matter.
 func TestWhyUnreachable(t *testing.T) {
-	r := &Replica{roster: roster{hints: func() []Hint { return []Hint{{ID: "a1", Address: "10.0.0.13:7300"}} }}}
+	r := &Replica{peers: peerTable{hints: func() []Hint { return []Hint{{ID: "a1", Address: "10.0.0.13:7300"}} }}}
 	for want, err := range map[string]error{
 		"10.0.0.13:7300: connection lost": fmt.Errorf("/v1/report of a1: %w", errors.New("connection lost")),
 		"10.0.0.13:7300: timeout":         fmt.Errorf("/v1/report of a1: %w", context.DeadlineExceeded),
@@ -38,11 +38,11 @@ func TestAskWithLittleTime(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	leader, others := c.leader(c.trio())
-	soon(t, "an answer", func() bool { return !leader.roster.silent(others[0].ID()) })
+	soon(t, "an answer", func() bool { return !leader.peers.lastCallFailed(others[0].ID()) })
 	ctx, cancel := context.WithTimeout(t.Context(), time.Microsecond)
 	defer cancel()
 	leader.AskPresent(ctx)
-	if leader.roster.silent(others[0].ID()) {
+	if leader.peers.lastCallFailed(others[0].ID()) {
 		t.Error("a healthy replica counts as silent")
 	}
 }
@@ -65,7 +65,7 @@ func TestTraffic(t *testing.T) {
 		})
 	}
 	lb1, lb2 := c.start("lb1"), c.start("lb2")
-	lb3 := c.start("lb3", func(c *Config) { c.answers = old })
+	lb3 := c.start("lb3", func(c *Config) { c.wrapHandler = old })
 	c.ready(lb1, lb2, lb3)
 	soon(t, "the one that knows the question answers", func() bool {
 		answers := lb1.Traffic(t.Context())

@@ -14,75 +14,78 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
-// What replicas ask each other, by HTTP/2 on the cluster port:
+// Replicas call each other over HTTP/2 on the cluster port. All RPCs use POST. Those served by the
+// leader use msgpack; the others take JSON.
 //
-//	POST /v1/proposals the leader: entries, msgpack        answer: result and index of each (outbox.go)
-//	POST /v1/propose   the same for one, from and to older versions
-//	POST /v1/read      the leader: nothing                 answer: an index that holds everything acknowledged
-//	POST /v1/remove    the leader: a member's id           answer: done, or why not
-//	POST /v1/transfer  the leader: an id, or ""            answer: done, or why not
-//	POST /v1/report    anyone: own Report, JSON            answer: theirs
-//	POST /v1/hash      anyone: an index, JSON              answer: the hash of the state there
-//	POST /v1/promise   an unformed one: Promise, JSON      answer: {} or 409
-//	POST /v1/history   anyone: a range of indexes, JSON    answer: what its archive has of it
-//	POST /v1/traffic   anyone: nothing                     answer: its traffic of the last hour, JSON
+//	path           served by     request            response
+//	/v1/proposals  leader        entries            result and index of each (forward.go)
+//	/v1/propose    leader        one entry          the same, for older versions
+//	/v1/read       leader        -                  read index
+//	/v1/remove     leader        member ID          success or refusal
+//	/v1/transfer   leader        member ID or ""    success or refusal
+//	/v1/report     any replica   caller's Report    callee's Report
+//	/v1/hash       any replica   index              state hash at that index
+//	/v1/promise    non-member    Promise            {} or status 409
+//	/v1/history    any replica   index range        archived entries in that range
+//	/v1/traffic    any replica   -                  traffic of the last hour
 //
-// The time left travels as a duration, because two clocks need not agree.
+// Deadlines are sent as remaining durations, because the replicas' clocks may differ.
 
-// proposeRequest is a question to the leader.
+// A proposeRequest is the request of every RPC that the leader serves.
 type proposeRequest struct {
-	Budget int64  // ms left
+	Budget int64  // remaining time in ms
 	Again  bool   // an earlier attempt may be in the log
-	Entry  []byte // the commands
-	Member string // id, for remove and transfer
-	By     string // the operator who asks, for remove
+	Entry  []byte // the encoded commands
+	Member string // member ID, for remove and transfer
+	By     string // the requesting operator, for remove
 }
 
-// proposeAnswer is the leader's answer. Reason "" means that it did what was asked.
-type proposeAnswer struct {
+// A proposeResponse is the leader's response. An empty Reason means success.
+type proposeResponse struct {
 	Reason string
 	Index  uint64
 	Result fsm.Result
 
-	Refusal *Refusal // of remove and transfer
+	Refusal *Refusal // for remove and transfer
 }
 
-// handler answers the other replicas.
-func (r *Replica) handler() http.Handler {
+// rpcHandler returns the handler that serves RPCs from other replicas.
+func (r *Replica) rpcHandler() http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("POST /v1/proposals", r.answerProposals)
-	mux.HandleFunc("POST /v1/propose", r.asLeader(func(ctx context.Context, l *leadership, q proposeRequest) (proposeAnswer, error) {
-		cmds, err := q.commands()
+	mux.HandleFunc("POST /v1/proposals", r.handleProposals)
+	mux.HandleFunc("POST /v1/propose", r.leaderHandler(func(ctx context.Context, l *leadership, q proposeRequest) (proposeResponse, error) {
+		cmds, err := q.decodeCommands()
 		if err != nil {
-			return proposeAnswer{}, err
+			return proposeResponse{}, err
 		}
-		a := l.await(l.submit(ctx, cmds, q.Again))
-		return proposeAnswer{Index: a.index, Result: a.res}, a.err
+		a := l.awaitResult(l.enqueueProposal(ctx, cmds, q.Again))
+		return proposeResponse{Index: a.index, Result: a.res}, a.err
 	}))
-	mux.HandleFunc("POST /v1/read", r.asLeader(func(ctx context.Context, l *leadership, _ proposeRequest) (a proposeAnswer, err error) {
+	mux.HandleFunc("POST /v1/read", r.leaderHandler(func(ctx context.Context, l *leadership, _ proposeRequest) (a proposeResponse, err error) {
 		a.Index, err = l.readIndex(ctx)
 		return a, err
 	}))
-	mux.HandleFunc("POST /v1/remove", r.asLeader(answerOperator((*leadership).removeMember)))
-	mux.HandleFunc("POST /v1/transfer", r.asLeader(answerOperator((*leadership).transferTo)))
-	mux.HandleFunc("POST /v1/report", answerJSON(func(caller string, theirs Report) (Report, error) {
+	mux.HandleFunc("POST /v1/remove", r.leaderHandler(operatorHandler((*leadership).removeMember)))
+	mux.HandleFunc("POST /v1/transfer", r.leaderHandler(operatorHandler((*leadership).transferTo)))
+	mux.HandleFunc("POST /v1/report", jsonHandler(func(caller string, theirs Report) (Report, error) {
 		if theirs.ID == caller {
 			now := time.Now()
-			r.roster.heard(theirs, now.Add(-askTime), now)
+			r.peers.recordReport(theirs, now.Add(-reportTimeout), now)
 		}
-		return r.report(), nil
+		return r.localReport(), nil
 	}))
-	mux.HandleFunc("POST /v1/hash", answerJSON(func(_ string, q hashQuestion) (hashAnswer, error) { return r.hashAt(q), nil }))
-	mux.HandleFunc("POST /v1/promise", answerJSON(func(caller string, p Promise) (struct{}, error) {
-		return struct{}{}, r.formation.promised(caller, p)
+	mux.HandleFunc("POST /v1/hash", jsonHandler(func(_ string, q hashRequest) (hashResponse, error) { return r.hashAt(q), nil }))
+	mux.HandleFunc("POST /v1/promise", jsonHandler(func(caller string, p Promise) (struct{}, error) {
+		return struct{}{}, r.bootstrapper.handlePromise(caller, p)
 	}))
-	mux.Handle("POST /v1/history", r.history)
-	mux.HandleFunc("POST /v1/traffic", answerJSON(func(string, struct{}) (any, error) { return r.c.Traffic(), nil }))
+	mux.Handle("POST /v1/history", r.archiver)
+	mux.HandleFunc("POST /v1/traffic", jsonHandler(func(string, struct{}) (any, error) { return r.cfg.Traffic(), nil }))
 	return mux
 }
 
-// asLeader answers what only a leader can, within the time that the asker has left.
-func (r *Replica) asLeader(f func(context.Context, *leadership, proposeRequest) (proposeAnswer, error)) http.HandlerFunc {
+// leaderHandler returns a handler that calls f, with the caller's deadline, if this replica is the
+// leader.
+func (r *Replica) leaderHandler(f func(context.Context, *leadership, proposeRequest) (proposeResponse, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, req *http.Request) {
 		var q proposeRequest
 		if err := msgpack.NewDecoder(req.Body).Decode(&q); err != nil {
@@ -91,52 +94,52 @@ func (r *Replica) asLeader(f func(context.Context, *leadership, proposeRequest) 
 		}
 		ctx, cancel := context.WithTimeout(req.Context(), time.Duration(q.Budget)*time.Millisecond)
 		defer cancel()
-		var a proposeAnswer
+		var a proposeResponse
 		err := error(errNotLeader)
 		if l := r.leading.Load(); l != nil {
 			a, err = f(ctx, l, q)
 		}
-		a.Reason = reasonOf(err)
-		write(w, msgpack.Marshal, a)
+		a.Reason = encodeReason(err)
+		writeResponse(w, msgpack.Marshal, a)
 	}
 }
 
-// answerProposals answers the commands that a follower has gathered, when all are done: they
-// are likely to go into one entry.
-func (r *Replica) answerProposals(w http.ResponseWriter, req *http.Request) {
+// handleProposals serves a batch of forwarded proposals. It responds when all of them are complete,
+// which adds little delay because they usually share one entry.
+func (r *Replica) handleProposals(w http.ResponseWriter, req *http.Request) {
 	var questions []proposeRequest
 	if err := msgpack.NewDecoder(req.Body).Decode(&questions); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	answers := make([]proposeAnswer, len(questions))
+	answers := make([]proposeResponse, len(questions))
 	l := r.leading.Load()
 	taken := make([]*proposal, len(questions))
 	for i, q := range questions {
 		if l == nil {
-			answers[i].Reason = reasonOf(errNotLeader)
+			answers[i].Reason = encodeReason(errNotLeader)
 			continue
 		}
-		cmds, err := q.commands()
+		cmds, err := q.decodeCommands()
 		if err != nil {
-			answers[i].Reason = reasonOf(err)
+			answers[i].Reason = encodeReason(err)
 			continue
 		}
 		ctx, cancel := context.WithTimeout(req.Context(), time.Duration(q.Budget)*time.Millisecond)
 		defer cancel()
-		taken[i] = l.submit(ctx, cmds, q.Again)
+		taken[i] = l.enqueueProposal(ctx, cmds, q.Again)
 	}
 	for i, p := range taken {
 		if p != nil {
-			a := l.await(p)
-			answers[i] = proposeAnswer{Reason: reasonOf(a.err), Index: a.index, Result: a.res}
+			a := l.awaitResult(p)
+			answers[i] = proposeResponse{Reason: encodeReason(a.err), Index: a.index, Result: a.res}
 		}
 	}
-	write(w, msgpack.Marshal, answers)
+	writeResponse(w, msgpack.Marshal, answers)
 }
 
-// commands reads what travels as an entry, with the same bytes and checksum as in the log.
-func (q *proposeRequest) commands() ([]fsm.Command, error) {
+// decodeCommands decodes q.Entry, which has the same encoding and checksum as a log entry.
+func (q *proposeRequest) decodeCommands() ([]fsm.Command, error) {
 	e, err := fsm.DecodeEntry(q.Entry)
 	if err == nil && len(e.Commands) == 0 {
 		err = errors.New("no command")
@@ -147,9 +150,9 @@ func (q *proposeRequest) commands() ([]fsm.Command, error) {
 	return e.Commands, nil
 }
 
-// answerJSON answers a question in JSON from the replica with the id caller. An error of f is
-// a refusal, with status 409.
-func answerJSON[Q, A any](f func(caller string, q Q) (A, error)) http.HandlerFunc {
+// jsonHandler returns a handler that calls f with the caller's replica ID and the decoded JSON
+// request. An error from f is returned with status 409.
+func jsonHandler[Q, A any](f func(caller string, q Q) (A, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, req *http.Request) {
 		var q Q
 		if err := json.NewDecoder(req.Body).Decode(&q); err != nil {
@@ -161,11 +164,11 @@ func answerJSON[Q, A any](f func(caller string, q Q) (A, error)) http.HandlerFun
 			http.Error(w, err.Error(), http.StatusConflict)
 			return
 		}
-		write(w, json.Marshal, a)
+		writeResponse(w, json.Marshal, a)
 	}
 }
 
-func write(w http.ResponseWriter, marshal func(any) ([]byte, error), answer any) {
+func writeResponse(w http.ResponseWriter, marshal func(any) ([]byte, error), answer any) {
 	body, err := marshal(answer)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
@@ -174,8 +177,8 @@ func write(w http.ResponseWriter, marshal func(any) ([]byte, error), answer any)
 	_, _ = w.Write(body)
 }
 
-// call sends a question to another replica and reads its answer, both JSON.
-func (r *Replica) call(ctx context.Context, id, path string, question, answer any) error {
+// callPeer performs a JSON RPC on the replica id.
+func (r *Replica) callPeer(ctx context.Context, id, path string, question, answer any) error {
 	if r.port == nil {
 		return fmt.Errorf("%s: %w: standalone", id, ErrUnreachable)
 	}
@@ -189,8 +192,8 @@ func (r *Replica) call(ctx context.Context, id, path string, question, answer an
 	return json.Unmarshal(body, answer)
 }
 
-// askLeader sends a question to the leader and reads its answer, both msgpack.
-func (r *Replica) askLeader(ctx context.Context, leader, path string, question, answer any) error {
+// callLeader performs a msgpack RPC on the leader.
+func (r *Replica) callLeader(ctx context.Context, leader, path string, question, answer any) error {
 	body, err := msgpack.Marshal(question)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errRefused, err)
@@ -198,22 +201,22 @@ func (r *Replica) askLeader(ctx context.Context, leader, path string, question, 
 	body, err = r.port.Call(ctx, leader, http.MethodPost, path, body)
 	if err != nil {
 		if ctx.Err() == nil {
-			r.leader.noAnswer(leader, time.Now())
+			r.leader.recordFailure(leader, time.Now())
 		}
 		if errors.Is(err, ErrUnreachable) {
 			return fmt.Errorf("%w: %w", errNotLeader, err) // nothing was sent
 		}
 		return err
 	}
-	r.leader.answered(leader)
+	r.leader.recordSuccess(leader)
 	return msgpack.Unmarshal(body, answer)
 }
 
-// budget is the time left in ctx, in ms.
-func budget(ctx context.Context) int64 {
+// remainingMillis returns the time until the deadline of ctx, in milliseconds.
+func remainingMillis(ctx context.Context) int64 {
 	deadline, ok := ctx.Deadline()
 	if !ok {
-		return defaultBudget.Milliseconds()
+		return defaultTimeout.Milliseconds()
 	}
 	return max(1, time.Until(deadline).Milliseconds())
 }

@@ -8,53 +8,53 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
-// Secret makes a cluster: who knows it is a member.
+// A Secret is the shared secret of a cluster. Anyone who has it can join the cluster.
 type Secret = transport.Secret
 
-// Credentials prove a replica's membership on the cluster port.
+// Credentials authenticate a replica on the cluster port.
 type Credentials = transport.Credentials
 
 // NewSecret returns a fresh random secret.
 func NewSecret() Secret { return transport.NewSecret() }
 
-// ParseSecrets reads the text of a secret file: one secret a line, empty lines and lines
-// that begin with # do not count. The first secret is used, all are accepted. An error names
-// the line and never quotes it.
+// ParseSecrets parses the content of a secret file: one secret per line, ignoring empty lines and
+// lines that start with #. The first secret is used, and all are accepted. Errors give the line
+// number but never the line's content.
 func ParseSecrets(text string) ([]Secret, error) { return transport.ParseSecrets(text) }
 
-// ReadSecretFile reads a secret file. It refuses one that others than its owner may write;
-// one that others may read gives a warning.
+// ReadSecretFile reads a secret file. It returns an error if users other than the owner can write
+// the file, and a warning if they can read it.
 func ReadSecretFile(path string) (all []Secret, warning string, err error) {
 	return transport.ReadSecretFile(path)
 }
 
-// NewCredentials makes a certificate for the replica id by the first secret, and accepts
-// what any of the secrets has proved.
+// NewCredentials generates a certificate for the replica id from the first secret. The credentials
+// trust certificates derived from any of the secrets.
 func NewCredentials(id string, secrets []Secret) (*Credentials, error) {
 	return transport.NewCredentials(id, secrets)
 }
 
-// LoadCredentials reads an operator's own certificate, key and authority (PEM).
+// LoadCredentials loads an operator-provided certificate, private key and CA from PEM files.
 func LoadCredentials(certFile, keyFile, caFile string) (*Credentials, error) {
 	return transport.LoadCredentials(certFile, keyFile, caFile)
 }
 
-// Secrets and certificates can change while the replicas run. A secret is changed in three
-// rounds, each on all replicas before the next:
+// Secrets and certificates can be rotated without a restart. A secret is rotated in three steps,
+// each of which must be complete on all replicas before the next:
 //
-//	old        all use the old one
-//	old, new   add: all accept the new one as well
-//	new, old   swap: one replica after the other uses the new one
-//	new        drop: nobody accepts the old one any more
+//	old        initial state
+//	old, new   add: every replica also accepts the new secret
+//	new, old   swap: the replicas switch to the new secret one by one
+//	new        drop: the old secret is no longer accepted
 
-// CheckSecrets returns an error if next cannot take the place of the present secrets without
-// cutting this replica off from one that answers.
+// CheckSecrets returns an error if replacing the current secrets with next would disconnect this
+// replica from a reachable member.
 func (r *Replica) CheckSecrets(next []Secret) error {
 	now := r.secrets.Load()
 	if now == nil || len(*now) == 0 || slices.Equal(*now, next) {
 		return nil
 	}
-	r.Ask(context.Background()) // another replica may have changed its secrets a moment ago
+	r.Ask(context.Background()) // a peer may have just changed its secrets
 	var names []string
 	for _, s := range next {
 		names = append(names, s.String())
@@ -72,8 +72,8 @@ func (r *Replica) CheckSecrets(next []Secret) error {
 	return nil
 }
 
-// UseSecrets makes a new certificate by the first secret, and accepts replicas that prove any
-// of them. Connections that none of them proves end.
+// UseSecrets generates a new certificate from the first secret and accepts peers that authenticate
+// with any of the secrets. Connections that are no longer trusted are closed.
 func (r *Replica) UseSecrets(next []Secret) error {
 	now := r.secrets.Load()
 	if now == nil || len(*now) == 0 || slices.Equal(*now, next) {
@@ -88,5 +88,5 @@ func (r *Replica) UseSecrets(next []Secret) error {
 	return nil
 }
 
-// UseCredentials is UseSecrets for an operator's own certificates.
+// UseCredentials is like UseSecrets, for operator-provided certificates.
 func (r *Replica) UseCredentials(c *Credentials) { r.port.Trust(c) }

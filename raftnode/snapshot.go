@@ -14,18 +14,18 @@ import (
 	"github.com/quorate/quorate/internal/base/planted"
 )
 
-// machineSnapshot is the content of a snapshot: a header and the state. The header has index and
-// term of the last command, because raft does not tell them to Restore.
-type machineSnapshot struct{ Applied }
+// An fsmSnapshot is the content of a snapshot: a header followed by the state. The header holds the
+// index and term of the last command, because Raft does not pass them to Restore.
+type fsmSnapshot struct{ Applied }
 
-// snapshotHeader is "qsn1", index and term as 8 bytes each, big endian, and the CRC32C
-// of these 20 bytes.
-const snapshotHeader = 24
+// snapshotHeaderSize is the size of the header: the magic "qsn1", the index and the term (8 bytes
+// each, big-endian), and the CRC32C of those 20 bytes.
+const snapshotHeaderSize = 24
 
 const snapshotMagic = "qsn1"
 
 // Persist implements raft.FSMSnapshot.
-func (s machineSnapshot) Persist(sink raft.SnapshotSink) error {
+func (s fsmSnapshot) Persist(sink raft.SnapshotSink) error {
 	if err := writeSnapshot(sink, s.Applied); err != nil {
 		_ = sink.Cancel()
 		return err
@@ -33,15 +33,15 @@ func (s machineSnapshot) Persist(sink raft.SnapshotSink) error {
 	return sink.Close()
 }
 
-// savedSnapshot notes in the machine that it was saved.
+// A savedSnapshot is an fsmSnapshot that records its index in the raftFSM once it is persisted.
 type savedSnapshot struct {
-	machineSnapshot
-	m *machine
+	fsmSnapshot
+	m *raftFSM
 }
 
 // Persist implements raft.FSMSnapshot.
 func (s savedSnapshot) Persist(sink raft.SnapshotSink) error {
-	err := s.machineSnapshot.Persist(sink)
+	err := s.fsmSnapshot.Persist(sink)
 	if err == nil {
 		s.m.saved.Store(s.Index)
 	}
@@ -49,10 +49,10 @@ func (s savedSnapshot) Persist(sink raft.SnapshotSink) error {
 }
 
 // Release implements raft.FSMSnapshot.
-func (machineSnapshot) Release() {}
+func (fsmSnapshot) Release() {}
 
 func writeSnapshot(w io.Writer, a Applied) error {
-	b := append(make([]byte, 0, snapshotHeader), snapshotMagic...)
+	b := append(make([]byte, 0, snapshotHeaderSize), snapshotMagic...)
 	b = binary.BigEndian.AppendUint64(b, a.Index)
 	b = binary.BigEndian.AppendUint64(b, a.Term)
 	b = binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
@@ -63,11 +63,11 @@ func writeSnapshot(w io.Writer, a Applied) error {
 }
 
 func readSnapshot(r io.Reader) (Applied, error) {
-	b := make([]byte, snapshotHeader)
+	b := make([]byte, snapshotHeaderSize)
 	if _, err := io.ReadFull(r, b); err != nil {
 		return Applied{}, fmt.Errorf("read snapshot: %w", err)
 	}
-	body, sum := b[:snapshotHeader-4], binary.BigEndian.Uint32(b[snapshotHeader-4:])
+	body, sum := b[:snapshotHeaderSize-4], binary.BigEndian.Uint32(b[snapshotHeaderSize-4:])
 	if string(b[:4]) != snapshotMagic || crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)) != sum {
 		return Applied{}, errors.New("read snapshot: header: checksum mismatch")
 	}
@@ -83,9 +83,9 @@ func readSnapshot(r io.Reader) (Applied, error) {
 	}, nil
 }
 
-// Write writes a as raft/snapshots has it: its place in the log, then the state, each with a
-// checksum. See docs/decisions/0020-snapshot-header.md.
+// Write writes a in the format of the files in raft/snapshots: the log position, then the state,
+// each with a checksum. See docs/decisions/0020-snapshot-header.md.
 func (a Applied) Write(w io.Writer) error { return writeSnapshot(w, a) }
 
-// ReadApplied reads what Write has written. It also reads a state.bin of raft/snapshots.
+// ReadApplied reads the output of Applied.Write, or a state.bin file from raft/snapshots.
 func ReadApplied(r io.Reader) (Applied, error) { return readSnapshot(r) }

@@ -13,48 +13,48 @@ import (
 	"github.com/quorate/quorate/internal/base/problem"
 )
 
-// Status is what this replica knows of the cluster and of itself.
+// Status is this replica's view of itself and of the cluster.
 type Status struct {
-	ClusterID   string   // "" until this replica belongs to one
-	Waiting     *Waiting // nil once it does, and in the first moment
+	ClusterID   string   // empty until this replica belongs to a cluster
+	Waiting     *Waiting // nil before the first bootstrap attempt and after joining a cluster
 	Standalone  bool
-	Leader      string // id, "" without one
+	Leader      string // leader's ID, or "" if there is none
 	LeaderName  string
 	LeaderSince time.Time // when it was elected; zero without a leader
-	LostSince   time.Time // since when there is no leader; zero with one
+	LostSince   time.Time // when the leader was lost; zero if there is a leader
 	Term        uint64
 
-	Voters     int // in Raft's configuration
-	LiveVoters int // of these, this replica and those that it reaches
-	Wanted     int // voters there should be
-	Quorum     int // voters that must agree; 0 without a configuration
-	Tolerance  int // voters that may fail from now on
+	Voters     int // voters in the Raft configuration
+	LiveVoters int // reachable voters, including this replica
+	Wanted     int // target number of voters
+	Quorum     int // size of a quorum; 0 without a configuration
+	Tolerance  int // additional voters that can fail without losing quorum
 
 	Role         string // leader, follower, candidate, non-voter
 	Voter        bool
 	StartedAt    time.Time
-	AppliedIndex uint64 // of the state that routes
+	AppliedIndex uint64 // index of the routing state
 	StateHash    fsm.Hash
 	CommitIndex  uint64
 	LastIndex    uint64
 	FirstIndex   uint64
 }
 
-// Status returns how things are now.
+// Status returns the current status.
 func (r *Replica) Status() Status {
 	now := time.Now()
 	a := r.State()
 	s := Status{
 		ClusterID:    r.ClusterID(),
-		Standalone:   r.alone,
-		Wanted:       r.wanted(),
+		Standalone:   r.standalone,
+		Wanted:       r.wantedVoters(),
 		Role:         "follower",
 		StartedAt:    r.started,
 		AppliedIndex: a.Index,
 		StateHash:    a.State.Hash(),
 	}
 	if s.ClusterID == "" {
-		s.Waiting = r.formation.waits.Load()
+		s.Waiting = r.bootstrapper.waiting.Load()
 	}
 	s.FirstIndex, _ = r.store.FirstIndex()
 	s.LastIndex, _ = r.store.LastIndex()
@@ -64,8 +64,8 @@ func (r *Replica) Status() Status {
 			continue
 		}
 		s.Voters++
-		p, _ := r.roster.copy(string(m.ID))
-		if string(m.ID) == r.id || p.reachable(now) {
+		p, _ := r.peers.snapshotOf(string(m.ID))
+		if string(m.ID) == r.id || p.isReachable(now) {
 			s.LiveVoters++
 		}
 		s.Voter = s.Voter || string(m.ID) == r.id
@@ -74,7 +74,7 @@ func (r *Replica) Status() Status {
 		s.Quorum = s.Voters/2 + 1
 		s.Tolerance = max(0, s.LiveVoters-s.Quorum)
 	}
-	s.Role = r.role(s.Voter)
+	s.Role = r.currentRole(s.Voter)
 	select {
 	case <-r.ready:
 		s.Term, s.CommitIndex, s.LastIndex = r.raft.CurrentTerm(), r.raft.CommitIndex(), r.raft.LastIndex()
@@ -83,17 +83,17 @@ func (r *Replica) Status() Status {
 	}
 	s.LostSince = r.leader.lostSince()
 	if id, since := r.leader.knownSince(); id != "" {
-		s.Leader, s.LeaderName, s.LeaderSince = id, r.roster.nameOf(id), since
-		if p, ok := r.roster.copy(id); ok && p.report.Role == "leader" && p.reachable(now) {
-			// This replica may have started after the election, so the leader knows better.
+		s.Leader, s.LeaderName, s.LeaderSince = id, r.peers.nameOf(id), since
+		if p, ok := r.peers.snapshotOf(id); ok && p.report.Role == "leader" && p.isReachable(now) {
+			// Prefer the leader's own figure, because this replica may have started after the
+			// election.
 			s.LeaderSince = p.reported.Add(-time.Duration(p.report.LeadsFor) * time.Millisecond)
 		}
 	}
 	return s
 }
 
-// role returns this replica's own role.
-func (r *Replica) role(voter bool) string {
+func (r *Replica) currentRole(voter bool) string {
 	select {
 	case <-r.ready:
 	default:
@@ -110,14 +110,14 @@ func (r *Replica) role(voter bool) string {
 	return "follower"
 }
 
-// report returns what this replica tells the others.
-func (r *Replica) report() Report {
-	rep := r.c.Report()
+// localReport returns the report that this replica sends to its peers.
+func (r *Replica) localReport() Report {
+	rep := r.cfg.Report()
 	a := r.State()
-	hash, ok := r.machine.HashAt(a.Index)
-	is := r.home.get()
-	rep.ID, rep.Name, rep.ClusterID, rep.Promise = r.id, r.c.Name, is.ClusterID, is.Promise
-	rep.Expect, rep.Version, rep.Schema = r.c.BootstrapExpect, r.c.Version, fsm.SchemaVersion
+	hash, ok := r.fsm.HashAt(a.Index)
+	is := r.dataDir.identity()
+	rep.ID, rep.Name, rep.ClusterID, rep.Promise = r.id, r.cfg.Name, is.ClusterID, is.Promise
+	rep.Expect, rep.Version, rep.Schema = r.cfg.BootstrapExpect, r.cfg.Version, fsm.SchemaVersion
 	rep.StartedAt, rep.Resigned, rep.Stopping, rep.Clock = r.started, r.resigned.Load(), r.stopping.Load(), time.Now().UnixMilli()
 	if secrets := r.secrets.Load(); secrets != nil {
 		for _, s := range *secrets {
@@ -130,36 +130,36 @@ func (r *Replica) report() Report {
 	voter := slices.ContainsFunc(r.servers(), func(s raft.Server) bool {
 		return string(s.ID) == r.id && s.Suffrage == raft.Voter
 	})
-	rep.Role = r.role(voter)
+	rep.Role = r.currentRole(voter)
 	if id, since := r.leader.knownSince(); id == r.id {
 		rep.LeadsFor = time.Since(since).Milliseconds()
 	}
 	return rep
 }
 
-// Members lists the replicas of the cluster by name, including this one.
+// Members returns all members of the cluster, including this replica, sorted by name.
 func (r *Replica) Members() []Member {
 	now := time.Now()
-	leader := r.leader.view().id
+	leader := r.leader.currentView().id
 	var list []Member
 	for _, s := range r.servers() {
 		id := string(s.ID)
-		m := Member{ID: id, Name: r.roster.nameOf(id), Address: r.roster.addressOf(id), Voter: s.Suffrage == raft.Voter, LastContact: -1}
+		m := Member{ID: id, Name: r.peers.nameOf(id), Address: r.peers.addressOf(id), Voter: s.Suffrage == raft.Voter, LastContact: -1}
 		if id == r.id {
 			m.Self, m.Reachable, m.LastContact = true, true, 0
-			m.Address, m.Report = r.Address(), r.report()
+			m.Address, m.Report = r.Address(), r.localReport()
 			m.Role = m.Report.Role
 			list = append(list, m)
 			continue
 		}
-		p, _ := r.roster.copy(id)
-		m.Reachable, m.Error, m.Report = p.reachable(now), p.err, p.report
+		p, _ := r.peers.snapshotOf(id)
+		m.Reachable, m.Error, m.Report = p.isReachable(now), p.err, p.report
 		m.Report.ID = id
-		if !p.answered.IsZero() {
-			m.LastContact = now.Sub(p.answered)
+		if !p.lastSuccess.IsZero() {
+			m.LastContact = now.Sub(p.lastSuccess)
 		}
-		if !p.made.IsZero() {
-			m.ReportAge = now.Sub(p.made)
+		if !p.notBefore.IsZero() {
+			m.ReportAge = now.Sub(p.notBefore)
 		}
 		switch {
 		case id == leader:
@@ -177,22 +177,23 @@ func (r *Replica) Members() []Member {
 	return list
 }
 
-// Problem is something an operator should know of.
+// A Problem is a condition that needs an operator's attention.
 type Problem struct {
-	Code    string // of internal/base/problem
-	Replica string // name, "" for the cluster as a whole
+	Code    string // a code from internal/base/problem
+	Replica string // replica name, or "" for the whole cluster
 	Detail  string
 	Since   time.Time
 }
 
-// problems remembers since when each problem has been there.
-type problems struct {
+// A problemTracker records when each current problem first appeared.
+type problemTracker struct {
 	mu    sync.Mutex
 	since map[[2]string]time.Time // by code and replica
 }
 
-// dated sets since when each problem has been there, and forgets those that are gone.
-func (ps *problems) dated(list []Problem, now time.Time) []Problem {
+// setStartTimes fills in Since for the problems that lack it, and discards the records of resolved
+// problems.
+func (ps *problemTracker) setStartTimes(list []Problem, now time.Time) []Problem {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	since := make(map[[2]string]time.Time, len(list))
@@ -211,25 +212,28 @@ func (ps *problems) dated(list []Problem, now time.Time) []Problem {
 	return list
 }
 
-// skewed is how far two clocks may be apart.
-const skewed = time.Second
+// maxClockSkew is the clock difference at which skew is reported.
+const maxClockSkew = time.Second
 
-// lagsFor is how long a replica may be behind what the others had a second before.
-const lagsFor = 5 * time.Second
+// lagThreshold is how long a replica must trail the previous round's highest applied index before
+// it is reported as lagging.
+const lagThreshold = 5 * time.Second
 
-// gapLasts is how long the history may lack entries: most gaps are filled at once.
-const gapLasts = 10 * time.Second
+// gapThreshold is how long a gap in the archive must persist before it is reported. Most gaps are
+// backfilled immediately.
+const gapThreshold = 10 * time.Second
 
-// putBackFor is how long a replica is named that came back with an older copy of its data.
-const putBackFor = time.Hour
+// putBackRetention is how long the put_back problem is reported after a replica restarted from a
+// stale data directory.
+const putBackRetention = time.Hour
 
-// Lags says whether this replica is one that Problems calls lagging.
+// Lags reports whether Problems lists this replica as lagging.
 func (r *Replica) Lags() bool {
 	t := r.behind.Load()
-	return t != nil && time.Since(*t) >= lagsFor
+	return t != nil && time.Since(*t) >= lagThreshold
 }
 
-// Problems lists what is wrong with the cluster, as this replica sees it, by the members' names.
+// Problems returns the cluster's problems as seen by this replica, sorted by replica name.
 func (r *Replica) Problems() []Problem {
 	now := time.Now()
 	s := r.Status()
@@ -240,54 +244,54 @@ func (r *Replica) Problems() []Problem {
 	if s.Quorum > 0 && s.Voters < s.Wanted {
 		list = append(list, Problem{Code: problem.FewVoters, Detail: fmt.Sprintf("%d of %d voters", s.Voters, s.Wanted)})
 	}
-	if t := r.behind.Load(); t != nil && now.Sub(*t) >= lagsFor {
-		list = append(list, Problem{Code: problem.Lagging, Replica: r.c.Name, Since: *t, Detail: fmt.Sprintf("at index %d", s.AppliedIndex)})
+	if t := r.behind.Load(); t != nil && now.Sub(*t) >= lagThreshold {
+		list = append(list, Problem{Code: problem.Lagging, Replica: r.cfg.Name, Since: *t, Detail: fmt.Sprintf("at index %d", s.AppliedIndex)})
 	}
 	if o := r.diverged.Load(); o != nil {
-		list = append(list, Problem{Code: problem.StateDiffers, Replica: r.c.Name, Since: o.Since,
+		list = append(list, Problem{Code: problem.StateDiffers, Replica: r.cfg.Name, Since: o.Since,
 			Detail: fmt.Sprintf("state differs from the majority at index %d", o.Index)})
 	}
-	if gaps, since := r.history.Gaps(); len(gaps) > 0 && now.Sub(since) >= gapLasts {
-		list = append(list, Problem{Code: problem.ArchiveGap, Replica: r.c.Name, Since: since,
+	if gaps, since := r.archiver.Gaps(); len(gaps) > 0 && now.Sub(since) >= gapThreshold {
+		list = append(list, Problem{Code: problem.ArchiveGap, Replica: r.cfg.Name, Since: since,
 			Detail: fmt.Sprintf("archive is missing entries %d to %d", gaps[0].From, gaps[len(gaps)-1].To)})
 	}
 	list = append(list, r.diskProblems()...)
 	if l := r.leading.Load(); l != nil {
-		list = append(list, l.clock.problems(r.c.Name)...)
+		list = append(list, l.clock.problems(r.cfg.Name)...)
 	}
 	for _, m := range r.servers() {
 		if string(m.ID) == r.id {
 			continue
 		}
-		p, ok := r.roster.copy(string(m.ID))
-		name := r.roster.nameOf(string(m.ID))
+		p, ok := r.peers.snapshotOf(string(m.ID))
+		name := r.peers.nameOf(string(m.ID))
 		switch {
-		case !ok || p.tried.IsZero() && p.answered.IsZero():
-			continue // not asked yet
-		case !p.reachable(now):
-			list = append(list, Problem{Code: problem.ReplicaUnreachable, Replica: name, Detail: p.err, Since: p.silentSince()})
+		case !ok || p.firstFailure.IsZero() && p.lastSuccess.IsZero():
+			continue // not contacted yet
+		case !p.isReachable(now):
+			list = append(list, Problem{Code: problem.ReplicaUnreachable, Replica: name, Detail: p.err, Since: p.unreachableSince()})
 			continue
 		}
 		list = append(list, p.report.Trouble...)
-		if !p.putBack.IsZero() && now.Sub(p.putBack) < putBackFor {
+		if !p.putBack.IsZero() && now.Sub(p.putBack) < putBackRetention {
 			list = append(list, Problem{Code: problem.PutBack, Replica: name, Since: p.putBack,
 				Detail: fmt.Sprintf("had entry %d but restarted with entries only up to %d", p.had, p.has)})
 		}
-		if !p.behind.IsZero() && now.Sub(p.behind) >= lagsFor {
+		if !p.behind.IsZero() && now.Sub(p.behind) >= lagThreshold {
 			list = append(list, Problem{Code: problem.Lagging, Replica: name, Since: p.behind,
 				Detail: fmt.Sprintf("at index %d, %d behind", p.report.AppliedIndex, int64(s.AppliedIndex)-int64(p.report.AppliedIndex))})
 		}
-		if p.skew.Abs() >= skewed {
-			list = append(list, Problem{Code: problem.ClockSkew, Replica: name, Detail: clockDiffers(p.skew, r.c.Name)})
+		if p.skew.Abs() >= maxClockSkew {
+			list = append(list, Problem{Code: problem.ClockSkew, Replica: name, Detail: describeSkew(p.skew, r.cfg.Name)})
 		}
 		if !p.differs.IsZero() {
 			list = append(list, Problem{Code: problem.StateDiffers, Replica: name, Since: p.differs,
 				Detail: fmt.Sprintf("state differs at index %d", p.differsAt)})
 		}
-		if v := p.report.Version; v != "" && v != r.c.Version {
-			list = append(list, Problem{Code: problem.VersionsDiffer, Replica: name, Detail: fmt.Sprintf("runs %s, %s runs %s", v, r.c.Name, r.c.Version)})
+		if v := p.report.Version; v != "" && v != r.cfg.Version {
+			list = append(list, Problem{Code: problem.VersionsDiffer, Replica: name, Detail: fmt.Sprintf("runs %s, %s runs %s", v, r.cfg.Name, r.cfg.Version)})
 		}
 	}
 	slices.SortStableFunc(list, func(a, b Problem) int { return cmp.Compare(a.Replica, b.Replica) })
-	return r.problems.dated(list, now)
+	return r.problems.setStartTimes(list, now)
 }

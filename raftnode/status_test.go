@@ -27,10 +27,10 @@ func TestProblemsAndMetrics(t *testing.T) {
 	}
 	index := r.State().Index
 	rep := Report{ID: "two", Name: "lb2", Version: "0.9.0", Schema: fsm.SchemaVersion, AppliedIndex: index, StateHash: "00000000000000000000000000000000"}
-	r.roster.heard(rep, now, now)
-	r.roster.answered("two", now)
-	p, _ := r.roster.copy("two")
-	(&watcher{r: r.Replica}).compare(p, now)
+	r.peers.recordReport(rep, now, now)
+	r.peers.recordSuccess("two", now)
+	p, _ := r.peers.snapshotOf("two")
+	(&peerMonitor{r: r.Replica}).compareHash(p, now)
 	codes := func() (list []string) {
 		for _, p := range r.Problems() {
 			list = append(list, p.Code+" "+p.Replica+": "+p.Detail)
@@ -39,17 +39,17 @@ func TestProblemsAndMetrics(t *testing.T) {
 	}
 	want := []string{fmt.Sprintf("state_differs lb2: state differs at index %d", index), "versions_differ lb2: runs 0.9.0, lb1 runs 1.0.0"}
 	soon(t, "both problems", func() bool {
-		r.roster.answered("two", time.Now()) // nobody answers at its address
+		r.peers.recordSuccess("two", time.Now()) // nobody answers at its address
 		return slices.Equal(codes(), want)
 	})
 	if all := strings.Join(r.logs.all(), "\n"); !strings.Contains(all, fmt.Sprintf("ERROR state differs index=%d", index)) {
 		t.Error("not logged")
 	}
-	r.roster.update("two", func(p *contact) { p.skew = -1940 * time.Millisecond })
+	r.peers.update("two", func(p *peerState) { p.skew = -1940 * time.Millisecond })
 	if got := codes(); !slices.Contains(got, "clock_skew lb2: clock 1.9s behind lb1") {
 		t.Errorf("%q", got)
 	}
-	r.roster.update("two", func(p *contact) { p.skew = 999 * time.Millisecond })
+	r.peers.update("two", func(p *peerState) { p.skew = 999 * time.Millisecond })
 	if got := codes(); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}

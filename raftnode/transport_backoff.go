@@ -9,34 +9,36 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// patientTransport lets a replica that was down get entries as soon as it is back.
+// backoffTransport works around two flaws in how hashicorp/raft retries replication.
 //
-// Whenever entries cannot be sent to a replica, Raft doubles the time until it tries again, up to
-// 10 s. A heartbeat that gets through changes nothing about that. So a replica that comes back would
-// be 10 s behind the others: it would send requests to workers that have stopped, and could
-// acknowledge no message. Here such a failure is told to Raft only when a heartbeat gets through
-// again. However long the replica was down, Raft has then seen one failure, and waits 10 ms.
+// First, Raft doubles its backoff after each failed AppendEntries request, up to 10 s, and a
+// successful heartbeat does not reset it. A follower that comes back could therefore wait 10 s for
+// its next entry. Meanwhile it would route requests to stopped workers and be unable to acknowledge
+// any MCMP message. backoffTransport withholds the error until a heartbeat to that follower
+// succeeds. However long the outage, Raft then sees a single failure and retries after 10 ms.
 //
-// A replica that answers that it cannot write, as on a full disk, is sent the same again after refusedPause.
-// Raft would begin one entry earlier each time. If it got to where the other log begins, it would send a
-// snapshot that is older than the other replica's state, again and again.
-type patientTransport struct {
+// Second, Raft treats every rejection as a log mismatch and decrements nextIndex, even if the
+// follower merely failed to write, as on a full disk. Once nextIndex reached the start of the
+// follower's log, Raft would repeatedly send a snapshot that is older than the follower's state. A
+// follower sets NoRetryBackoff only for a real mismatch, so after any other rejection
+// backoffTransport resends the same request every rejectionRetryDelay.
+type backoffTransport struct {
 	peerTransport
-	sends func(to raft.ServerID, term uint64) bool // this replica still leads that term, and the other one is a member
+	replicatesTo func(to raft.ServerID, term uint64) bool // whether this replica is the leader in term and to is a member
 
-	mu    sync.Mutex
-	heard map[raft.ServerID]time.Time // when it last answered a heartbeat
+	mu            sync.Mutex
+	lastHeartbeat map[raft.ServerID]time.Time // time of each follower's last heartbeat response
 }
 
 const (
-	refusedPause = 250 * time.Millisecond
-	refusedTries = 40 // then Raft hears of it
+	rejectionRetryDelay  = 250 * time.Millisecond
+	maxRejectionAttempts = 40 // after that, the rejection is returned to Raft
 )
 
-// heartbeatPause is how often await looks. Raft sends a heartbeat that often.
-const heartbeatPause = 50 * time.Millisecond
+// heartbeatPollInterval is how often awaitHeartbeat polls. It matches Raft's heartbeat interval.
+const heartbeatPollInterval = 50 * time.Millisecond
 
-func (t *patientTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) error {
+func (t *backoffTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) error {
 	heartbeat := isHeartbeat(q)
 	q, err := guardOutgoing(q)
 	if err != nil {
@@ -47,14 +49,14 @@ func (t *patientTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress
 		switch {
 		case heartbeat && err == nil:
 			t.mu.Lock()
-			t.heard[id] = time.Now()
+			t.lastHeartbeat[id] = time.Now()
 			t.mu.Unlock()
 		case heartbeat:
 		case err != nil:
-			t.await(id, q.Term)
+			t.awaitHeartbeat(id, q.Term)
 		case !a.Success && !a.NoRetryBackoff && a.Term <= q.Term:
-			time.Sleep(refusedPause)
-			if tries < refusedTries && t.sends(id, q.Term) {
+			time.Sleep(rejectionRetryDelay)
+			if tries < maxRejectionAttempts && t.replicatesTo(id, q.Term) {
 				*a = raft.AppendEntriesResponse{}
 				continue
 			}
@@ -64,19 +66,20 @@ func (t *patientTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress
 	}
 }
 
-func (t *patientTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, q *raft.InstallSnapshotRequest, a *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t *backoffTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, q *raft.InstallSnapshotRequest, a *raft.InstallSnapshotResponse, data io.Reader) error {
 	err := t.peerTransport.InstallSnapshot(id, to, q, a, data)
 	if err != nil {
-		t.await(id, q.Term)
+		t.awaitHeartbeat(id, q.Term)
 	}
 	return err
 }
 
-// await returns when a replica answers heartbeats, or when there is nothing to send to it any more.
-func (t *patientTransport) await(id raft.ServerID, term uint64) {
-	for failed := time.Now(); t.sends(id, term); time.Sleep(heartbeatPause) {
+// awaitHeartbeat blocks until the follower responds to a heartbeat, or until this replica no longer
+// replicates to it in term.
+func (t *backoffTransport) awaitHeartbeat(id raft.ServerID, term uint64) {
+	for failed := time.Now(); t.replicatesTo(id, term); time.Sleep(heartbeatPollInterval) {
 		t.mu.Lock()
-		back := t.heard[id].After(failed)
+		back := t.lastHeartbeat[id].After(failed)
 		t.mu.Unlock()
 		if back {
 			return
@@ -84,8 +87,8 @@ func (t *patientTransport) await(id raft.ServerID, term uint64) {
 	}
 }
 
-// sendsEntries says whether Raft has entries for another replica in a term.
-func (r *Replica) sendsEntries(to raft.ServerID, term uint64) bool {
+// replicatesTo reports whether this replica is the leader in term and to is a member.
+func (r *Replica) replicatesTo(to raft.ServerID, term uint64) bool {
 	isMember := slices.ContainsFunc(r.servers(), func(s raft.Server) bool { return s.ID == to })
 	return isMember && r.raft.State() == raft.Leader && r.raft.CurrentTerm() == term
 }

@@ -6,18 +6,24 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// SetHeartbeatHandler implements raft.Transport. Raft v1.8.0 answers heartbeats beside its main loop, so that
-// a slow disk does not delay them. A heartbeat may also change Raft's term and state there. If an election
-// begins meanwhile, the older term can be stored last. Then a replica leads one term and takes another one for
-// its own: it accepts nothing, and because its heartbeats go on, nobody else is elected.
+// SetHeartbeatHandler implements raft.Transport.
 //
-// So only a heartbeat that changes nothing goes past the main loop.
+// Invariant: only Raft's main loop changes the term and the role.
+//
+// hashicorp/raft v1.8.0 handles heartbeats on the transport's goroutine, so that a slow disk does
+// not delay them. That fast path can also update the term and the role. If the main loop starts an
+// election concurrently, the older term can be stored last. The replica is then the leader of one
+// term while it believes itself to be in another: it accepts no commands, and its heartbeats
+// prevent a new election.
+//
+// A heartbeat therefore takes the fast path only if it changes neither the term nor the role. All
+// others are queued for the main loop.
 func (t *votingTransport) SetHeartbeatHandler(handle func(raft.RPC)) {
 	if handle == nil {
-		t.patientTransport.SetHeartbeatHandler(nil)
+		t.backoffTransport.SetHeartbeatHandler(nil)
 		return
 	}
-	t.patientTransport.SetHeartbeatHandler(func(q raft.RPC) {
+	t.backoffTransport.SetHeartbeatHandler(func(q raft.RPC) {
 		if beat, ok := q.Command.(*raft.AppendEntriesRequest); ok && t.follows(beat.Term) {
 			handle(q)
 			return
@@ -41,7 +47,7 @@ func (r *Replica) followsIn(term uint64) bool {
 	case <-r.ready:
 		return isSettledFollower(r.raft, term, r.timing.heartbeat)
 	default:
-		return false // Raft is being started
+		return false // Raft is still starting
 	}
 }
 

@@ -20,7 +20,7 @@ func TestOnlyIdleHeartbeatsPassTheMainLoop(t *testing.T) {
 	}
 	leader, inner := open(), open()
 	defer leader.Close()
-	follower := newVotingTransport(&patientTransport{peerTransport: inner}, func() []raft.Server { return nil }, func(term uint64) bool { return term == 7 },
+	follower := newVotingTransport(&backoffTransport{peerTransport: inner}, func() []raft.Server { return nil }, func(term uint64) bool { return term == 7 },
 		followerGuard{})
 	defer follower.Close()
 	answer := func(by uint64) func(raft.RPC) {

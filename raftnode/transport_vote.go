@@ -8,67 +8,72 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// votingTransport has this replica vote by the logs alone: for any candidate whose log reaches as far as
-// its own, as plain Raft does.
+// votingTransport passes incoming RPCs to Raft and corrects vote requests on the way.
 //
-// hashicorp/raft also refuses a candidate that the voter's own configuration does not have as a voter. But
-// that configuration may be older than the candidate's. Say that the leader makes a replica a voter, and is
-// then lost with its disk. Only the new voter has the entry that says so. It needs the votes of the others,
-// who cannot lead without that entry: there would be no leader any more, although a majority is there.
+// Invariant: a vote depends only on the terms and logs, not on the voter's view of the membership
+// (section 4.1 of Ongaro's dissertation).
 //
-// So a request from such a candidate gets the id of a voter before Raft sees it. Raft uses the id for this
-// check only. It answers, and remembers whom it voted for, by the address.
+// hashicorp/raft also rejects a candidate that is not a voter in the recipient's configuration,
+// although that configuration may be older than the candidate's. Suppose that leader A promotes C
+// and fails permanently before B receives the entry. B cannot win an election, because C's log is
+// longer. C cannot win, because B considers it a non-voter. The cluster has a quorum but never
+// elects a leader.
+//
+// votingTransport therefore replaces the ID of such a candidate with that of a known voter. This is
+// safe because Raft uses the ID only for the membership check; it records the vote by the
+// candidate's address, which is unchanged.
 //
 // See docs/decisions/0057-votes.md.
 type votingTransport struct {
-	*patientTransport
-	servers func() []raft.Server   // this replica's configuration
-	follows func(term uint64) bool // it is a follower in this term already; see heartbeats.go
+	*backoffTransport
+	servers func() []raft.Server   // returns the local Raft configuration
+	follows func(term uint64) bool // whether a heartbeat can take the fast path; see SetHeartbeatHandler
 
 	guard followerGuard
 
-	requests chan raft.RPC // for Raft
+	requests chan raft.RPC // consumed by Raft's main loop
 	open     context.Context
-	shut     context.CancelFunc
-	passing  sync.WaitGroup
+	cancel   context.CancelFunc
+	relaying sync.WaitGroup
 }
 
-func newVotingTransport(t *patientTransport, servers func() []raft.Server, follows func(term uint64) bool, guard followerGuard) *votingTransport {
-	v := &votingTransport{patientTransport: t, servers: servers, follows: follows, guard: guard, requests: make(chan raft.RPC)}
-	v.open, v.shut = context.WithCancel(context.Background())
-	v.passing.Go(v.pass)
+func newVotingTransport(t *backoffTransport, servers func() []raft.Server, follows func(term uint64) bool, guard followerGuard) *votingTransport {
+	v := &votingTransport{backoffTransport: t, servers: servers, follows: follows, guard: guard, requests: make(chan raft.RPC)}
+	v.open, v.cancel = context.WithCancel(context.Background())
+	v.relaying.Go(v.relayRPCs)
 	return v
 }
 
 // Consumer implements raft.Transport.
 func (t *votingTransport) Consumer() <-chan raft.RPC { return t.requests }
 
-// Close implements raft.WithClose. Raft calls it, too.
+// Close implements raft.WithClose. It is idempotent, because both Raft and the Replica call it.
 func (t *votingTransport) Close() error {
-	t.shut()
-	t.passing.Wait()
-	return t.patientTransport.Close()
+	t.cancel()
+	t.relaying.Wait()
+	return t.backoffTransport.Close()
 }
 
-// pass gives Raft what the other replicas send.
-func (t *votingTransport) pass() {
+// relayRPCs corrects incoming RPCs and passes them to Raft until the transport is closed.
+func (t *votingTransport) relayRPCs() {
 	for {
 		select {
-		case q := <-t.patientTransport.Consumer():
+		case q := <-t.backoffTransport.Consumer():
 			switch c := q.Command.(type) {
 			case *raft.RequestPreVoteRequest:
 				c.ID = t.asVoter(c.ID)
 			case *raft.RequestVoteRequest:
 				c.ID = t.asVoter(c.ID)
 			}
-			t.guard.deliver(t.open, q, t.requests)
+			t.guard.deliverRPC(t.open, q, t.requests)
 		case <-t.open.Done():
 			return
 		}
 	}
 }
 
-// asVoter returns the id of a voter: the candidate's if it is one here.
+// asVoter returns candidate if it is a voter in the local configuration, and otherwise the ID of
+// any voter.
 func (t *votingTransport) asVoter(candidate []byte) []byte {
 	voters := slices.DeleteFunc(slices.Clone(t.servers()), func(s raft.Server) bool { return s.Suffrage != raft.Voter })
 	if len(voters) == 0 || slices.ContainsFunc(voters, func(s raft.Server) bool { return string(s.ID) == string(candidate) }) {

@@ -57,15 +57,15 @@ func TestVoteForNewVoter(t *testing.T) {
 // newID makes the data directory of a replica that never ran, and returns its id.
 func newID(t *testing.T, c *testCluster, name string) raft.ServerID {
 	t.Helper()
-	h, err := openHome(filepath.Join(c.dir, name), time.Now())
+	h, err := openDataDir(filepath.Join(c.dir, name), time.Now())
 	if err == nil {
-		err = h.claim("1.0.0")
+		err = h.recordVersion("1.0.0")
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer h.close()
-	return raft.ServerID(h.get().ID)
+	return raft.ServerID(h.identity().ID)
 }
 
 // writeLog gives a replica that never ran the log of term 1.

@@ -22,7 +22,7 @@ func putBack(t *testing.T, c *testCluster, terms int) (trio []*testReplica, held
 	equalStates(t, trio)
 	c.stop(trio[2])
 	older := filepath.Join(t.TempDir(), "lb3")
-	copyDir(t, older, trio[2].c.Dir)
+	copyDir(t, older, trio[2].cfg.Dir)
 	trio[2] = c.start("lb3")
 	equalStates(t, trio)
 
@@ -51,7 +51,7 @@ func putBack(t *testing.T, c *testCluster, terms int) (trio []*testReplica, held
 	equalStates(t, []*testReplica{trio[0], trio[2]})
 	c.stop(trio[2])
 	c.kill(trio[0])
-	copyDir(t, trio[2].c.Dir, older)
+	copyDir(t, trio[2].cfg.Dir, older)
 	slowly := func(conf *Config) { // with more terms lb1 is to lead, so it must be the first candidate
 		if terms > 0 {
 			conf.Multiplier *= 4
@@ -85,7 +85,7 @@ func TestMachinePutBack(t *testing.T) {
 	trio[0] = c.start("lb1")
 	soon(t, "lb1 and the others say what is undone", func() bool { return hasProblem(trio[0], "changes_undone") && hasProblem(trio[1], "changes_undone") })
 	equalHistories(t, trio)
-	undone := trio[0].history.Undone()
+	undone := trio[0].archiver.Undone()
 	if len(undone) != 1 || undone[0].From > held || undone[0].To < held || !strings.HasSuffix(undone[0].String(), " are undone, with HOLD w1") {
 		t.Fatalf("undone: %v, the hold was entry %d", undone, held)
 	}
@@ -149,17 +149,17 @@ func TestReplicaComesBackWithLess(t *testing.T) {
 	equalStates(t, trio)
 	c.stop(trio[2])
 	older := filepath.Join(t.TempDir(), "lb3")
-	copyDir(t, older, trio[2].c.Dir)
+	copyDir(t, older, trio[2].cfg.Dir)
 	trio[2] = c.start("lb3")
 	must(t, trio[2], status("w1", 9))
 	equalStates(t, trio)
 	index := trio[2].State().Index
-	soon(t, "lb1 knows what lb3 has", func() bool { c, _ := trio[0].roster.copy(trio[2].ID()); return c.report.AppliedIndex == index })
+	soon(t, "lb1 knows what lb3 has", func() bool { c, _ := trio[0].peers.snapshotOf(trio[2].ID()); return c.report.AppliedIndex == index })
 	if hasProblem(trio[0], "put_back") {
 		t.Error("an ordinary restart counts as a step back")
 	}
 	c.stop(trio[2])
-	copyDir(t, trio[2].c.Dir, older)
+	copyDir(t, trio[2].cfg.Dir, older)
 	trio[2] = c.start("lb3")
 	soon(t, "lb1 says so", func() bool {
 		return hasProblem(trio[0], "put_back") && slices.ContainsFunc(trio[0].logs.all(), func(s string) bool { return strings.HasPrefix(s, "WARN replica put back name=lb3 ") })

@@ -8,23 +8,23 @@ import (
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
-// verifier asks raft whether this replica still leads. All who wait when a question is asked
-// share its answer.
+// A verifier confirms that this replica is still the leader. It batches requests: all callers that
+// are queued when a verification starts share its result.
 type verifier struct {
-	question func(context.Context) error // raft's
-	pauses   *pauses
-	lease    time.Duration
-	queue    chan func(error)
+	verify func(context.Context) error // calls Raft's VerifyLeader
+	pauses *pauseDetector
+	lease  time.Duration
+	queue  chan func(error)
 }
 
-func newVerifier(question func(context.Context) error, p *pauses, lease time.Duration) *verifier {
-	return &verifier{question: question, pauses: p, lease: lease, queue: make(chan func(error), 1024)}
+func newVerifier(question func(context.Context) error, p *pauseDetector, lease time.Duration) *verifier {
+	return &verifier{verify: question, pauses: p, lease: lease, queue: make(chan func(error), 1024)}
 }
 
-// add has answer called once: with nil if this replica has led at a moment after the call,
-// else with an error that is errNotLeader. Once the term has ended it may not be called at
-// all. add returns false if too many wait already.
-func (v *verifier) add(answer func(error)) bool {
+// enqueue arranges for answer to be called once: with nil if this replica was the leader at some
+// time after the call, and otherwise with an error that wraps errNotLeader. After the term has
+// ended, answer may never be called. enqueue returns false if the queue is full.
+func (v *verifier) enqueue(answer func(error)) bool {
 	select {
 	case v.queue <- answer:
 		return true
@@ -33,7 +33,8 @@ func (v *verifier) add(answer func(error)) bool {
 	}
 }
 
-// run answers until ctx ends. All who wait then get errNotLeader.
+// run performs verifications until ctx is done, and then fails all queued callers with
+// errNotLeader.
 func (v *verifier) run(ctx context.Context) {
 	for {
 		var waiting []func(error)
@@ -42,10 +43,10 @@ func (v *verifier) run(ctx context.Context) {
 			waiting = append(waiting, f)
 		case <-ctx.Done():
 		}
-		waiting = append(waiting, v.waiting()...)
+		waiting = append(waiting, v.drainQueue()...)
 		err := error(errNotLeader)
 		if ctx.Err() == nil {
-			err = v.ask(ctx)
+			err = v.verifyWithoutPause(ctx)
 		}
 		for _, answer := range waiting {
 			answer(err)
@@ -56,7 +57,7 @@ func (v *verifier) run(ctx context.Context) {
 	}
 }
 
-func (v *verifier) waiting() []func(error) {
+func (v *verifier) drainQueue() []func(error) {
 	var all []func(error)
 	for {
 		select {
@@ -68,18 +69,19 @@ func (v *verifier) waiting() []func(error) {
 	}
 }
 
-// ask repeats the question until this process was not stopped between question and answer.
-// After a pause it waits for one lease first: by then raft has stepped down by itself if no
-// quorum has spoken to it since.
-func (v *verifier) ask(ctx context.Context) error {
+// verifyWithoutPause repeats the verification until it completes without a process pause; see
+// pauseDetector. After a pause it first waits for one leader lease, by which time Raft has stepped
+// down unless it has heard from a quorum.
+func (v *verifier) verifyWithoutPause(ctx context.Context) error {
 	for {
 		asked := v.pauses.now()
-		// A pause shortly before the question counts, too: older answers may not have been read yet.
-		if !v.pauses.since(asked.Add(-v.lease)) {
-			if err := v.question(ctx); err != nil {
-				return fmt.Errorf("%w: %w", errNotLeader, err) // nothing is in any log
+		// A pause shortly before the verification also matters, because stale heartbeat responses
+		// may still be unread.
+		if !v.pauses.pausedSince(asked.Add(-v.lease)) {
+			if err := v.verify(ctx); err != nil {
+				return fmt.Errorf("%w: %w", errNotLeader, err) // nothing was written to a log
 			}
-			if !v.pauses.since(asked) {
+			if !v.pauses.pausedSince(asked) {
 				return nil
 			}
 		}

@@ -20,7 +20,7 @@ func TestConfirmationIsShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
 		verify := func(ctx context.Context) error { asked++; return syncutil.Sleep(ctx, 10*time.Millisecond) }
-		p := newPauses(testLease)
+		p := newPauseDetector(testLease)
 		c := newVerifier(verify, p, testLease)
 		ctx, end := context.WithCancel(t.Context())
 		var all sync.WaitGroup
@@ -31,7 +31,7 @@ func TestConfirmationIsShared(t *testing.T) {
 		var answers sync.WaitGroup
 		wait := func() {
 			answers.Add(1)
-			c.add(func(err error) {
+			c.enqueue(func(err error) {
 				if err != nil {
 					t.Error(err)
 				}
@@ -51,7 +51,7 @@ func TestConfirmationIsShared(t *testing.T) {
 		end()
 		all.Wait()
 		late := make(chan error, 1)
-		if c.add(func(err error) { late <- err }) {
+		if c.enqueue(func(err error) { late <- err }) {
 			c.run(ctx)
 			if err := <-late; !errors.Is(err, errNotLeader) {
 				t.Errorf("after the term: %v", err)
@@ -74,7 +74,7 @@ func TestConfirmationAfterPause(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := newPauses(testLease)
+				p := newPauseDetector(testLease)
 				var jump atomic.Int64 // as if this process had been stopped
 				p.now = func() time.Time { return time.Now().Add(time.Duration(jump.Load())) }
 				ctx, end := context.WithCancel(t.Context())
@@ -86,7 +86,7 @@ func TestConfirmationAfterPause(t *testing.T) {
 				jump.Store(int64(test.pause))
 				c := newVerifier(func(context.Context) error { return nil }, p, testLease)
 				start := time.Now()
-				if err := c.ask(ctx); err != nil {
+				if err := c.verifyWithoutPause(ctx); err != nil {
 					t.Error(err)
 				}
 				took := time.Since(start)
@@ -103,7 +103,7 @@ func TestConfirmationAfterPause(t *testing.T) {
 // If the process is stopped between question and answer, the answer proves nothing.
 func TestPauseDuringTheQuestion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPauses(testLease)
+		p := newPauseDetector(testLease)
 		var jump atomic.Int64
 		p.now = func() time.Time { return time.Now().Add(time.Duration(jump.Load())) }
 		ctx, end := context.WithCancel(t.Context())
@@ -118,7 +118,7 @@ func TestPauseDuringTheQuestion(t *testing.T) {
 			return nil
 		}, p, testLease)
 		start := time.Now()
-		if err := c.ask(ctx); err != nil || asked != 2 || time.Since(start) < testLease {
+		if err := c.verifyWithoutPause(ctx); err != nil || asked != 2 || time.Since(start) < testLease {
 			t.Errorf("believed after %d questions and %v: %v", asked, time.Since(start), err)
 		}
 		end()
@@ -129,17 +129,17 @@ func TestPauseDuringTheQuestion(t *testing.T) {
 // At the end of a term nothing that waits is in any log, so it can be tried again with the next leader.
 func TestTermEndsAfterAPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPauses(testLease)
+		p := newPauseDetector(testLease)
 		p.pause = time.Now().Add(time.Second) // as if it was noticed during the question
 		ctx, end := context.WithTimeout(t.Context(), testLease/2)
 		defer end()
 		c := newVerifier(func(context.Context) error { return nil }, p, testLease)
-		if err := c.ask(ctx); !errors.Is(err, errNotLeader) || outcomeOf(errorOf(reasonOf(err))) != notTaken {
+		if err := c.verifyWithoutPause(ctx); !errors.Is(err, errNotLeader) || outcomeOf(decodeReason(encodeReason(err))) != outcomeNotAccepted {
 			t.Errorf("got %v", err)
 		}
-		c.question = func(context.Context) error { return raft.ErrLeadershipLost }
+		c.verify = func(context.Context) error { return raft.ErrLeadershipLost }
 		p.pause = time.Time{}
-		if err := c.ask(t.Context()); outcomeOf(err) != notTaken {
+		if err := c.verifyWithoutPause(t.Context()); outcomeOf(err) != outcomeNotAccepted {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -168,7 +168,7 @@ func TestSegments(t *testing.T) {
 	if len(first.blocks) > 2*segmentCommands/blockCommands {
 		t.Errorf("%d blocks were not joined", len(first.blocks))
 	}
-	for _, at := range []uint64{2, first.last() - 1, first.last(), first.last() + 1, h.last} {
+	for _, at := range []uint64{2, first.lastIndex() - 1, first.lastIndex(), first.lastIndex() + 1, h.last} {
 		if _, rec, err := r.StateAt(at); err != nil || rec.Index != at && rec.Index+1 != at || len(rec.Entry.Commands) != 1 {
 			t.Errorf("state at %d: entry %d, %v", at, rec.Index, err)
 		}
@@ -184,20 +184,20 @@ func TestQuota(t *testing.T) {
 		for range 100 {
 			w.Append(h.next(command(h.count)))
 		}
-		w.drain(nil)
-		w.rotate()
+		w.drainQueue(nil)
+		w.finishLive()
 	}
 	last := time.UnixMilli(h.time)
-	w.c.MaxBytes = w.bytes() / 2
+	w.cfg.MaxBytes = w.totalBytes() / 2
 	w.removeOld(last)
 	left := open(t, c.Dir)
-	if i := left.Info()[0]; i.Segments != 2 || i.Bytes > w.c.MaxBytes || i.Last != h.last {
+	if i := left.Info()[0]; i.Segments != 2 || i.Bytes > w.cfg.MaxBytes || i.Last != h.last {
 		t.Errorf("by size: %+v", i)
 	}
 	if _, _, err := left.StateAt(5); err == nil {
 		t.Error("a state from before the history")
 	}
-	w.c.MaxBytes, w.c.MaxAge = 0, 7*time.Minute
+	w.cfg.MaxBytes, w.cfg.MaxAge = 0, 7*time.Minute
 	w.removeOld(last.Add(30 * 24 * time.Hour))
 	if i := open(t, c.Dir).Info()[0]; i.Segments != 2 {
 		t.Errorf("nothing has happened since, or the clock is wrong: %+v", i)
@@ -207,7 +207,7 @@ func TestQuota(t *testing.T) {
 		h.time += 50_000
 		w.Append(h.next(command(h.count)))
 	}
-	w.drain(nil)
+	w.drainQueue(nil)
 	w.removeOld(time.UnixMilli(h.time))
 	if i := open(t, c.Dir).Info()[0]; i.First <= oldest || i.Last != h.last {
 		t.Errorf("by age: %+v, want what is behind %d", i, oldest)

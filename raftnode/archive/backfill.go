@@ -11,39 +11,39 @@ import (
 )
 
 const (
-	// refillAfter is the pause between the first two tries to fill a gap. It doubles up to
-	// refillEvery. After refillFor the Writer gives up: the replica that has the entries may be
-	// away, but not for ever.
-	refillAfter = time.Second
-	refillEvery = 30 * time.Second
-	refillFor   = time.Hour
+	// The delay between attempts to fill a gap doubles from minBackfillDelay to maxBackfillDelay.
+	// The Writer gives up after backfillTimeout, which is long enough for a replica that has the
+	// entries to come back.
+	minBackfillDelay = time.Second
+	maxBackfillDelay = 30 * time.Second
+	backfillTimeout  = time.Hour
 )
 
-// hole is a gap of this archive.
-type hole struct {
+// A pendingGap is a gap that has not been filled yet.
+type pendingGap struct {
 	Gap
 	since time.Time
 }
 
-// miss notes that the entries of a gap are missing.
-func (w *Writer) miss(g Gap) {
+// recordGap records a gap and triggers backfilling.
+func (w *Writer) recordGap(g Gap) {
 	w.log.Warn("archive gap", "from", g.From, "to", g.To)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.gaps++
-	w.holes = append(w.holes, hole{g, time.Now()})
+	w.holes = append(w.holes, pendingGap{g, time.Now()})
 	select {
 	case w.refill <- struct{}{}:
 	default:
 	}
 }
 
-// Gaps returns the gaps that may still be filled, and since when there is one.
+// Gaps returns the gaps that may still be filled, and when the oldest of them was detected.
 func (w *Writer) Gaps() (list []Gap, since time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, h := range w.holes {
-		if time.Since(h.since) > refillFor {
+		if time.Since(h.since) > backfillTimeout {
 			continue
 		}
 		if len(list) == 0 {
@@ -54,22 +54,22 @@ func (w *Writer) Gaps() (list []Gap, since time.Time) {
 	return list, since
 }
 
-// refillGaps asks for missing entries until ctx ends.
-func (w *Writer) refillGaps(ctx context.Context) {
-	pause := refillEvery
+// runBackfill requests missing entries until ctx is done.
+func (w *Writer) runBackfill(ctx context.Context) {
+	pause := maxBackfillDelay
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-w.refill:
-			pause = refillAfter
+			pause = minBackfillDelay
 		case <-time.After(pause):
-			pause = min(2*pause, refillEvery)
+			pause = min(2*pause, maxBackfillDelay)
 		}
 		list, _ := w.Gaps()
 		for _, g := range list {
-			got, err := w.fill(ctx, g)
-			w.filled(g, got)
+			got, err := w.fillGap(ctx, g)
+			w.markFilled(g, got)
 			if err != nil && ctx.Err() == nil {
 				w.log.Debug("archive gap not refilled", "from", g.From, "to", g.To, "error", err)
 			}
@@ -77,15 +77,15 @@ func (w *Writer) refillGaps(ctx context.Context) {
 	}
 }
 
-// filled notes that the entries up to an index are there.
-func (w *Writer) filled(g Gap, index uint64) {
+// markFilled records that g has been filled up to index.
+func (w *Writer) markFilled(g Gap, index uint64) {
 	if index < g.From {
 		return
 	}
 	w.log.Info("archive gap refilled", "from", g.From, "to", index)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.holes = slices.DeleteFunc(w.holes, func(h hole) bool { return h.Gap == g && index >= g.To })
+	w.holes = slices.DeleteFunc(w.holes, func(h pendingGap) bool { return h.Gap == g && index >= g.To })
 	for i := range w.holes {
 		if w.holes[i].Gap == g {
 			w.holes[i].From = index + 1
@@ -93,18 +93,17 @@ func (w *Writer) filled(g Gap, index uint64) {
 	}
 }
 
-var errElsewhere = errors.New("the histories diverge")
+var errDiverged = errors.New("the histories diverge")
 
-// fill writes the entries that Config.Missing returns for a gap to segments of their own, and returns the
-// last index that is there now. It applies each entry to find its results and the state's hash. If the
-// entry came with a hash, the two must be equal.
-func (w *Writer) fill(ctx context.Context, g Gap) (uint64, error) {
+// fillGap writes the entries that Config.Missing returns for g to new segments, and returns the
+// last index that is now archived. It applies each entry to recompute its results and state hash.
+func (w *Writer) fillGap(ctx context.Context, g Gap) (uint64, error) {
 	last := g.From - 1
-	list, err := w.c.Missing(ctx, last, g.To)
+	list, err := w.cfg.Missing(ctx, last, g.To)
 	if len(list) == 0 {
 		return last, err
 	}
-	r, err := OpenReader(w.c.Dir)
+	r, err := OpenReader(w.cfg.Dir)
 	if err != nil {
 		return last, err
 	}
@@ -113,28 +112,28 @@ func (w *Writer) fill(ctx context.Context, g Gap) (uint64, error) {
 		return last, err
 	}
 	kept := last
-	var out *output
+	var out *segmentWriter
 	keep := func() {
-		err = errors.Join(err, w.keep(out))
-		kept, out = out.segment.last(), nil
+		err = errors.Join(err, w.finishSegment(out))
+		kept, out = out.segment.lastIndex(), nil
 	}
 	for len(list) > 0 && err == nil {
 		next, before := &list[0], state
-		if state, err = next.follow(last, before); err != nil {
+		if state, err = next.applyAndVerify(last, before); err != nil {
 			break
 		}
-		if out != nil && out.full(next) {
+		if out != nil && out.isFull(next) {
 			keep()
 		}
 		if out == nil && err == nil {
-			out, err = create(w.nextPath(), w.c.Replica, w.enc, last, 0, before)
+			out, err = createSegment(w.nextPath(), w.cfg.Replica, w.enc, last, 0, before)
 		}
 		if err == nil {
-			err = out.add(next)
+			err = out.addRecord(next)
 		}
 		last, list = next.Index, list[1:]
 		if len(list) == 0 && last < g.To && err == nil {
-			list, err = w.c.Missing(ctx, last, g.To)
+			list, err = w.cfg.Missing(ctx, last, g.To)
 		}
 	}
 	if out != nil {
@@ -143,10 +142,11 @@ func (w *Writer) fill(ctx context.Context, g Gap) (uint64, error) {
 	return kept, err
 }
 
-// follow applies the entry to the state at index last, and returns the state after it.
-func (r *Record) follow(last uint64, s *fsm.State) (*fsm.State, error) {
+// applyAndVerify applies r to s, the state at index last, and returns the next state. It fills in
+// r.Results and r.Hash. If r already has a hash, that must match.
+func (r *Record) applyAndVerify(last uint64, s *fsm.State) (*fsm.State, error) {
 	if r.Previous != last {
-		return nil, fmt.Errorf("entry %d follows %d, not %d: %w", r.Index, r.Previous, last, errElsewhere)
+		return nil, fmt.Errorf("entry %d follows %d, not %d: %w", r.Index, r.Previous, last, errDiverged)
 	}
 	r.Entry = r.Entry.Redacted()
 	next, results, err := fsm.Apply(s, r.Entry)
@@ -155,7 +155,7 @@ func (r *Record) follow(last uint64, s *fsm.State) (*fsm.State, error) {
 	}
 	if hash := next.Hash(); r.Hash != hash {
 		if r.Hash != (fsm.Hash{}) {
-			return nil, fmt.Errorf("entry %d produces state %s on this replica but %s on the other: %w", r.Index, hash, r.Hash, errElsewhere)
+			return nil, fmt.Errorf("entry %d produces state %s on this replica but %s on the other: %w", r.Index, hash, r.Hash, errDiverged)
 		}
 		r.Hash = hash
 	}

@@ -12,7 +12,7 @@ func BenchmarkAppend(b *testing.B) {
 	w := New(c)
 	h := newHistory()
 	const lot = 10_000
-	items := make([]item, lot)
+	items := make([]queuedRecord, lot)
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- w.Run(ctx) }()
@@ -48,7 +48,7 @@ func BenchmarkWrite(b *testing.B) {
 				w.Append(h.next(command(h.count)))
 			}
 			b.StartTimer()
-			w.drain(nil)
+			w.drainQueue(nil)
 		}
 	}
 	if err := w.close(); err != nil {

@@ -10,24 +10,24 @@ import (
 	"iter"
 )
 
-// blockHeader is the size of a block's header. The payload follows it.
+// blockHeaderSize is the size of the header that precedes a block's payload:
 //
 //	 0  "qblk"
-//	 4  kind: 's' a state, 'e' entries
+//	 4  kind: 's' for a state, 'e' for entries
 //	 5  entries, commands      4 bytes each; 0 for a state
-//	13  previous, first, last  8 bytes each; for a state all are its index
-//	37  from, to               leader time of the first and of the last entry, Unix ms
-//	53  length of the payload  4 bytes
+//	13  previous, first, last  8 bytes each; for a state, all three are its index
+//	37  from, to               timestamps of the first and the last entry, Unix ms
+//	53  payload length         4 bytes
 //	57  CRC-32C of the payload
-//	61  check of the block before; for the first one: CRC-32C of the file's first line
-//	65  check: CRC-32C of everything above
+//	61  checksum of the previous header, or CRC-32C of the file's first line
+//	65  checksum: CRC-32C of all the fields above
 //
-// Numbers are big-endian. Each check includes the one before, so it covers everything before it.
-const blockHeader = 69
+// Numbers are big-endian. The checksums form a chain, so each one covers all preceding blocks.
+const blockHeaderSize = 69
 
-const blockMark = "qblk"
+const blockMagic = "qblk"
 
-// maxPayload bounds the memory that a damaged or malicious file can ask for.
+// maxPayload limits the memory that a corrupt or malicious file can cause to be allocated.
 const maxPayload = 1 << 30
 
 const (
@@ -35,7 +35,7 @@ const (
 	kindEntries = 'e'
 )
 
-// block is a block's header, and where it was found.
+// A block is a parsed block header and its position.
 type block struct {
 	kind                  byte
 	entries, commands     int
@@ -45,16 +45,16 @@ type block struct {
 	payloadSum            uint32
 	before, check         uint32
 
-	at int64 // of its first byte in the segment
+	at int64 // offset of the block in the segment
 }
 
-func castagnoli(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
+func crc32c(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
 
-// append writes the header of payload behind b, sets the check, and adds the payload.
-func (k *block) append(b, payload []byte) []byte {
-	k.length, k.payloadSum = len(payload), castagnoli(payload)
+// appendTo computes the length and checksums of k, and appends the header and payload to b.
+func (k *block) appendTo(b, payload []byte) []byte {
+	k.length, k.payloadSum = len(payload), crc32c(payload)
 	start := len(b)
-	b = append(append(b, blockMark...), k.kind)
+	b = append(append(b, blockMagic...), k.kind)
 	b = binary.BigEndian.AppendUint32(b, uint32(k.entries))
 	b = binary.BigEndian.AppendUint32(b, uint32(k.commands))
 	for _, v := range []uint64{k.previous, k.first, k.last, uint64(k.from), uint64(k.to)} {
@@ -63,14 +63,14 @@ func (k *block) append(b, payload []byte) []byte {
 	b = binary.BigEndian.AppendUint32(b, uint32(k.length))
 	b = binary.BigEndian.AppendUint32(b, k.payloadSum)
 	b = binary.BigEndian.AppendUint32(b, k.before)
-	k.check = castagnoli(b[start:])
+	k.check = crc32c(b[start:])
 	b = binary.BigEndian.AppendUint32(b, k.check)
 	return append(b, payload...)
 }
 
-// parseBlock reads a header. ok is false if b is not one.
+// parseBlock parses a block header and reports whether it is valid.
 func parseBlock(b []byte) (k block, ok bool) {
-	if len(b) < blockHeader || string(b[:4]) != blockMark {
+	if len(b) < blockHeaderSize || string(b[:4]) != blockMagic {
 		return k, false
 	}
 	u32, u64 := binary.BigEndian.Uint32, binary.BigEndian.Uint64
@@ -82,43 +82,45 @@ func parseBlock(b []byte) (k block, ok bool) {
 		length: int(u32(b[53:])), payloadSum: u32(b[57:]),
 		before: u32(b[61:]), check: u32(b[65:]),
 	}
-	return k, k.check == castagnoli(b[:65]) && k.length <= maxPayload && (k.kind == kindState || k.kind == kindEntries)
+	return k, k.check == crc32c(b[:65]) && k.length <= maxPayload && (k.kind == kindState || k.kind == kindEntries)
 }
 
-// end is where the next block begins.
-func (k *block) end() int64 { return k.at + blockHeader + int64(k.length) }
+// endOffset returns the offset of the next block.
+func (k *block) endOffset() int64 { return k.at + blockHeaderSize + int64(k.length) }
 
 var (
-	// errDamaged: the bytes are not those that were written.
+	// errDamaged means that the data is corrupt.
 	errDamaged = errors.New("checksum mismatch")
-	// errTorn: the file ends inside a block. Its writer was killed, or is writing it now.
+	// errTorn means that the file ends within a block, because the writer crashed or is still
+	// writing.
 	errTorn = errors.New("truncated block")
 )
 
-// damage is a place in a segment that cannot be read.
-type damage struct {
-	after uint64 // the last index before it
+// A corruptionError locates unreadable data in a segment.
+type corruptionError struct {
+	after uint64 // last index before the corruption
 	at    int64
 	err   error
 }
 
-func (d *damage) Error() string { return fmt.Sprintf("byte %d: %v", d.at, d.err) }
-func (d *damage) Unwrap() error { return d.err }
+func (d *corruptionError) Error() string { return fmt.Sprintf("byte %d: %v", d.at, d.err) }
+func (d *corruptionError) Unwrap() error { return d.err }
 
-// place is the end of a block, where the next one begins.
-type place struct {
+// A blockEnd is the position between two blocks, from which a scan can resume.
+type blockEnd struct {
 	at    int64
-	check uint32 // 0: not known
-	last  uint64 // index
+	check uint32 // checksum of the preceding header; 0 if unknown
+	last  uint64 // last index in the preceding block
 }
 
-// blocks visits the headers from a place on. For a damaged one it yields a *damage, and continues with
-// the next valid one. After a *damage of errTorn there is nothing more.
-func blocks(f io.ReaderAt, size int64, p place) iter.Seq2[block, error] {
+// scanBlocks yields the block headers from p onwards. For a corrupt header it yields a
+// *corruptionError and resumes at the next valid one. An error that wraps errTorn ends the
+// sequence.
+func scanBlocks(f io.ReaderAt, size int64, p blockEnd) iter.Seq2[block, error] {
 	return func(yield func(block, error) bool) {
-		head := make([]byte, blockHeader)
+		head := make([]byte, blockHeaderSize)
 		for suspect := int64(0); p.at < size; {
-			n, err := f.ReadAt(head[:min(blockHeader, size-p.at)], p.at)
+			n, err := f.ReadAt(head[:min(blockHeaderSize, size-p.at)], p.at)
 			if err != nil && !errors.Is(err, io.EOF) {
 				yield(block{}, err)
 				return
@@ -126,48 +128,49 @@ func blocks(f io.ReaderAt, size int64, p place) iter.Seq2[block, error] {
 			k, ok := parseBlock(head[:n])
 			k.at = p.at
 			switch {
-			case ok && k.end() > size, !ok && n < blockHeader:
-				yield(block{}, &damage{p.last, p.at, errTorn})
+			case ok && k.endOffset() > size, !ok && n < blockHeaderSize:
+				yield(block{}, &corruptionError{p.last, p.at, errTorn})
 				return
 			case !ok:
-				if !yield(block{}, &damage{p.last, p.at, errDamaged}) {
+				if !yield(block{}, &corruptionError{p.last, p.at, errDamaged}) {
 					return
 				}
-				if p.at, err = nextMark(f, p.at+1, size); err != nil {
+				if p.at, err = findNextHeader(f, p.at+1, size); err != nil {
 					yield(block{}, err)
 					return
 				}
 				p.check = 0
 				continue
 			case p.check != 0 && k.before != p.check:
-				if !yield(block{}, &damage{p.last, suspect, errOrder}) { // this block itself is valid
+				if !yield(block{}, &corruptionError{p.last, suspect, errOrder}) { // this block itself is valid
 					return
 				}
 			}
 			if !yield(k, nil) {
 				return
 			}
-			p, suspect = k.after(), k.at
+			p, suspect = k.endPosition(), k.at
 		}
 	}
 }
 
-// after returns the place behind k.
-func (k *block) after() place { return place{k.end(), k.check, k.last} }
+// endPosition returns the position after k.
+func (k *block) endPosition() blockEnd { return blockEnd{k.endOffset(), k.check, k.last} }
 
 var errOrder = errors.New("the next block does not follow from the previous block")
 
-// nextMark returns where the next valid header begins, at or after at. It returns size if there is none.
-func nextMark(f io.ReaderAt, at, size int64) (int64, error) {
+// findNextHeader returns the offset of the first valid header at or after at, or size if there is
+// none.
+func findNextHeader(f io.ReaderAt, at, size int64) (int64, error) {
 	const step = 64 << 10
-	buf := make([]byte, step+blockHeader)
+	buf := make([]byte, step+blockHeaderSize)
 	for ; at < size; at += step {
 		n, err := f.ReadAt(buf[:min(int64(len(buf)), size-at)], at)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return 0, err
 		}
 		for i := 0; i < min(n, step); i++ {
-			next := bytes.Index(buf[i:n], []byte(blockMark))
+			next := bytes.Index(buf[i:n], []byte(blockMagic))
 			if next < 0 {
 				break
 			}
@@ -180,14 +183,14 @@ func nextMark(f io.ReaderAt, at, size int64) (int64, error) {
 	return size, nil
 }
 
-// payload reads what follows a header.
-func (k *block) payload(f io.ReaderAt) ([]byte, error) {
+// readPayload reads the payload of k and verifies its checksum.
+func (k *block) readPayload(f io.ReaderAt) ([]byte, error) {
 	b := make([]byte, k.length)
-	if _, err := f.ReadAt(b, k.at+blockHeader); err != nil {
+	if _, err := f.ReadAt(b, k.at+blockHeaderSize); err != nil {
 		return nil, err
 	}
-	if castagnoli(b) != k.payloadSum {
-		return nil, &damage{k.previous, k.at, errDamaged}
+	if crc32c(b) != k.payloadSum {
+		return nil, &corruptionError{k.previous, k.at, errDamaged}
 	}
 	return b, nil
 }

@@ -18,12 +18,12 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// A bundle is a tar file with the segments of one or more replicas, each in a folder of
-// its name: lb1/000000000007.seg. It can be read as it is.
+// A bundle is a tar file that contains the segments of one or more replicas, in one directory per
+// replica, such as lb1/000000000007.seg. It can be read without being extracted.
 
-// find returns the copies of the history at a place: a replica's archive or its data directory, a folder
-// of archives, or a bundle.
-func find(place string) ([]*replica, error) {
+// findArchives returns the archives at place, which is a replica's archive directory or data
+// directory, a directory of archives, or a bundle.
+func findArchives(place string) ([]*replicaArchive, error) {
 	info, err := os.Stat(place)
 	if err != nil {
 		return nil, err
@@ -33,54 +33,54 @@ func find(place string) ([]*replica, error) {
 	}
 	for _, dir := range []string{place, filepath.Join(place, "archive")} {
 		f, err := os.Open(dir)
-		if errors.Is(err, fs.ErrPermission) { // a search would find nothing there
+		if errors.Is(err, fs.ErrPermission) { // globbing would hide this error
 			return nil, err
 		}
 		f.Close()
 	}
 	for _, pattern := range []string{"archive/*.seg", "*.seg", "*/*.seg"} {
-		files, err := matching(place, pattern)
+		files, err := globIn(place, pattern)
 		if err != nil {
 			return nil, err
 		}
-		var list []*replica
+		var list []*replicaArchive
 		for _, f := range files {
 			dir := filepath.Dir(f)
-			if !slices.ContainsFunc(list, func(c *replica) bool { return c.dir == dir }) {
-				list = append(list, &replica{dir: dir})
+			if !slices.ContainsFunc(list, func(c *replicaArchive) bool { return c.dir == dir }) {
+				list = append(list, &replicaArchive{dir: dir})
 			}
 		}
 		for _, c := range list {
-			if err := c.refresh(); err != nil {
+			if err := c.refreshSegments(); err != nil {
 				return nil, err
 			}
 		}
-		if list = slices.DeleteFunc(list, func(c *replica) bool { return len(c.segments) == 0 }); len(list) > 0 {
+		if list = slices.DeleteFunc(list, func(c *replicaArchive) bool { return len(c.segments) == 0 }); len(list) > 0 {
 			return list, nil
 		}
 	}
 	return nil, ErrNone
 }
 
-// member is the name of a segment in a bundle.
-var member = regexp.MustCompile(`^([A-Za-z0-9_][A-Za-z0-9._-]{0,80})/([0-9]{12}\.seg)$`)
+// bundleEntryName matches the name of a segment in a bundle.
+var bundleEntryName = regexp.MustCompile(`^([A-Za-z0-9_][A-Za-z0-9._-]{0,80})/([0-9]{12}\.seg)$`)
 
-// openBundle finds the segments in a bundle.
-func openBundle(file string) ([]*replica, error) {
-	copies := make(map[string]*replica)
-	err := members(file, func(dir, name string, size int64, in io.Reader) error {
+// openBundle returns the archives in a bundle.
+func openBundle(file string) ([]*replicaArchive, error) {
+	copies := make(map[string]*replicaArchive)
+	err := walkBundle(file, func(dir, name string, size int64, in io.Reader) error {
 		at, err := in.(*os.File).Seek(0, io.SeekCurrent)
 		if err != nil {
 			return err
 		}
 		s := &segment{path: file, name: name, at: at, size: size}
-		if err := s.survey(); errors.Is(err, errTorn) {
+		if err := s.scanHeaders(); errors.Is(err, errTorn) {
 			return nil
 		} else if err != nil {
 			return err
 		}
 		if copies[dir] == nil {
-			copies[dir] = &replica{}
+			copies[dir] = &replicaArchive{}
 		}
 		copies[dir].segments = append(copies[dir].segments, s)
 		return nil
@@ -88,20 +88,21 @@ func openBundle(file string) ([]*replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	var list []*replica
+	var list []*replicaArchive
 	for _, c := range copies {
-		inOrder(c.segments)
+		sortSegments(c.segments)
 		list = append(list, c)
 	}
-	slices.SortFunc(list, func(a, b *replica) int { return cmp.Compare(a.name(), b.name()) })
+	slices.SortFunc(list, func(a, b *replicaArchive) int { return cmp.Compare(a.replicaName(), b.replicaName()) })
 	if len(list) == 0 {
 		return nil, ErrNone
 	}
 	return list, nil
 }
 
-// members visits the segments in a bundle. in is the file, at the segment's first byte.
-func members(file string, visit func(dir, name string, size int64, in io.Reader) error) error {
+// walkBundle calls visit for each segment in a bundle. in is the bundle file, positioned at the
+// start of the segment.
+func walkBundle(file string, visit func(dir, name string, size int64, in io.Reader) error) error {
 	f, err := os.Open(file)
 	if err != nil {
 		return err
@@ -116,7 +117,7 @@ func members(file string, visit func(dir, name string, size int64, in io.Reader)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrNone, err)
 		}
-		m := member.FindStringSubmatch(h.Name)
+		m := bundleEntryName.FindStringSubmatch(h.Name)
 		if m == nil || h.Typeflag != tar.TypeReg {
 			return fmt.Errorf("%w: %q is not a segment", ErrNone, h.Name)
 		}
@@ -127,25 +128,25 @@ func members(file string, visit func(dir, name string, size int64, in io.Reader)
 		if err := visit(m[1], m[2], h.Size, f); err != nil {
 			return err
 		}
-		if _, err := f.Seek(begin, io.SeekStart); err != nil { // where tar continues
+		if _, err := f.Seek(begin, io.SeekStart); err != nil { // restore the position that the tar reader expects
 			return err
 		}
 	}
 }
 
-// Export writes all copies to a bundle, as they are.
+// Export writes all archives, unmodified, to a bundle.
 func (r *Reader) Export(w io.Writer) error {
 	out := tar.NewWriter(w)
 	taken := make(map[string]int)
 	for _, c := range r.copies {
-		dir := folder(c.name())
+		dir := sanitizeDirName(c.replicaName())
 		if taken[dir]++; taken[dir] > 1 {
 			dir = fmt.Sprintf("%s-%d", dir, taken[dir])
 		}
 		for i, s := range c.segments {
 			f, in, err := s.open()
 			if errors.Is(err, fs.ErrNotExist) {
-				continue // removed meanwhile, because of its age or the limit of size
+				continue // deleted by retention in the meantime
 			}
 			if err != nil {
 				return err
@@ -163,8 +164,8 @@ func (r *Reader) Export(w io.Writer) error {
 	return out.Close()
 }
 
-// folder makes a valid folder name of a replica's name.
-func folder(name string) string {
+// sanitizeDirName converts a replica name to a valid directory name.
+func sanitizeDirName(name string) string {
 	name = strings.Map(func(r rune) rune {
 		if strings.ContainsRune("._-", r) || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' {
 			return r
@@ -177,16 +178,16 @@ func folder(name string) string {
 	return name
 }
 
-// ExportRedacted writes one history, made of all copies, to a bundle. It replaces every name, the same
-// name always by the same one. The entries are applied again, so that hashes and results fit the new
-// names. So the bundle can be verified like any other.
+// ExportRedacted merges all archives into one history and writes it to a bundle, with every name
+// consistently replaced by a pseudonym. The entries are reapplied to recompute hashes and results,
+// so the bundle can be verified like any other.
 func (r *Reader) ExportRedacted(w io.Writer) error {
 	dir, err := os.MkdirTemp("", "quorate-export")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	if err := r.rename(dir, newNames()); err != nil {
+	if err := r.writeRedacted(dir, newNames()); err != nil {
 		return err
 	}
 	renamed, err := OpenReader(dir)
@@ -196,7 +197,7 @@ func (r *Reader) ExportRedacted(w io.Writer) error {
 	return renamed.Export(w)
 }
 
-func (r *Reader) rename(dir string, names fsm.Names) (err error) {
+func (r *Reader) writeRedacted(dir string, names fsm.Names) (err error) {
 	begins := make(map[uint64]*segment)
 	for _, c := range r.copies {
 		for _, s := range c.segments {
@@ -204,8 +205,8 @@ func (r *Reader) rename(dir string, names fsm.Names) (err error) {
 		}
 	}
 	z := newEncoder()
-	var out *output
-	var state *fsm.State // after last; nil: only the state of another segment helps
+	var out *segmentWriter
+	var state *fsm.State // the state at index last; nil until a segment supplies one
 	last, number := uint64(0), 0
 	finish := func() error {
 		if out == nil {
@@ -217,12 +218,12 @@ func (r *Reader) rename(dir string, names fsm.Names) (err error) {
 	}
 	for rec, damaged := range r.Records(0, 0) {
 		if damaged != nil {
-			continue // it becomes a gap
+			continue // becomes a gap in the output
 		}
 		if rec.Previous != last || state == nil {
 			state = nil
 			if s := begins[rec.Previous]; s != nil {
-				if old, _, err := s.state(r.z); err == nil {
+				if old, _, err := s.readState(r.z); err == nil {
 					state = old.Renamed(names)
 				}
 			}
@@ -235,21 +236,21 @@ func (r *Reader) rename(dir string, names fsm.Names) (err error) {
 		}
 		before := state
 		rec.Entry, rec.Hash = rec.Entry.Renamed(names), fsm.Hash{}
-		if state, err = rec.follow(rec.Previous, before); err != nil {
+		if state, err = rec.applyAndVerify(rec.Previous, before); err != nil {
 			return errors.Join(err, finish())
 		}
-		if out != nil && out.full(&rec) {
+		if out != nil && out.isFull(&rec) {
 			if err := finish(); err != nil {
 				return err
 			}
 		}
 		if out == nil {
 			number++
-			if out, err = create(filepath.Join(dir, fmt.Sprintf("%012d.seg", number)), "redacted", z, rec.Previous, 0, before); err != nil {
+			if out, err = createSegment(filepath.Join(dir, fmt.Sprintf("%012d.seg", number)), "redacted", z, rec.Previous, 0, before); err != nil {
 				return err
 			}
 		}
-		if err := out.add(&rec); err != nil {
+		if err := out.addRecord(&rec); err != nil {
 			return errors.Join(err, finish())
 		}
 		last = rec.Index
@@ -257,12 +258,12 @@ func (r *Reader) rename(dir string, names fsm.Names) (err error) {
 	return finish()
 }
 
-// Import unpacks a bundle into a new folder.
+// Import extracts a bundle into the new directory dir.
 func Import(file, dir string) error {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return err
 	}
-	err := members(file, func(replica, name string, size int64, in io.Reader) error {
+	err := walkBundle(file, func(replica, name string, size int64, in io.Reader) error {
 		if err := os.MkdirAll(filepath.Join(dir, replica), 0o700); err != nil {
 			return err
 		}
@@ -274,12 +275,13 @@ func Import(file, dir string) error {
 		return errors.Join(err, f.Close())
 	})
 	if err != nil {
-		return errors.Join(err, os.RemoveAll(dir)) // so that the caller can try again
+		return errors.Join(err, os.RemoveAll(dir)) // so that the caller can retry
 	}
 	return nil
 }
 
-// newNames numbers the names of each kind in the order in which they come.
+// newNames returns a function that assigns pseudonyms, numbering the names of each kind in order of
+// appearance.
 func newNames() fsm.Names {
 	given, count := make(map[[2]string]string), make(map[string]int)
 	return func(kind, old string) string {

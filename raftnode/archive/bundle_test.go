@@ -114,13 +114,13 @@ func TestSecretsStayOut(t *testing.T) {
 	settings := fsm.DefaultSettings()
 	settings.Rules = []fsm.Rule{{PathPrefix: "/", Action: "redirect", Status: 302, To: "https://user:geheim@there.example/x?mail=a@b"}}
 	w := New(c)
-	w.read()
+	w.loadExisting()
 	w.Append(h.next(fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromSystem, Settings: &settings}))
 	w.Append(h.next(command(h.count)))
 	w.Jump(h.last+1, 2, h.state)
 	h.last++
 	w.Append(h.next(command(h.count)))
-	w.drain(nil)
+	w.drainQueue(nil)
 	if err := w.close(); err != nil {
 		t.Fatal(err)
 	}

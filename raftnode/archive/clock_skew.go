@@ -7,20 +7,24 @@ import (
 	"time"
 )
 
-// The dates of the entries are the leader's, and its clock may have been wrong. Two rules follow. The age of a
-// segment is how much time the history after it covers: a clock that is a month ahead makes nothing old. And where
-// dates go back, a segment ends: so they can be searched, and Misdated finds the place without reading all entries.
+// Entry timestamps come from the leader's clock, which may have been wrong. The archive handles
+// this in two ways. First, the age of a segment is the time covered by the history after it, with
+// idle periods capped, so a clock that jumps a month ahead does not expire anything. Second, a new
+// segment starts wherever timestamps go backwards. Each segment can therefore be searched by time,
+// and Misdated finds the jumps without reading every entry.
 
-// setBack is by how many ms a date must be before the last one for the clock to have been set back.
-const setBack = 1000
+// minClockSetback is the smallest backward jump, in ms, that is treated as a clock reset.
+const minClockSetback = 1000
 
-// restCounts is how much of a time without entries counts for the age of what is before it, in ms: a day for a
-// history of a week. Nobody can say whether the cluster rested or the clock was wrong.
-func (w *Writer) restCounts() int64 { return w.c.MaxAge.Milliseconds() / 7 }
+// maxIdleAge returns the most, in ms, that a period without entries adds to the age of earlier
+// segments: one day for a retention of one week. An idle cluster cannot be distinguished from a
+// clock jump.
+func (w *Writer) maxIdleAge() int64 { return w.cfg.MaxAge.Milliseconds() / 7 }
 
-// tooOld returns how many of the finished segments are older than MaxAge. The caller holds mu.
-func (w *Writer) tooOld(now int64) int {
-	if w.c.MaxAge == 0 {
+// countExpired returns the number of finished segments that are older than MaxAge. w.mu must be
+// held.
+func (w *Writer) countExpired(now int64) int {
+	if w.cfg.MaxAge == 0 {
 		return 0
 	}
 	list := slices.Clone(w.done)
@@ -30,8 +34,8 @@ func (w *Writer) tooOld(now int64) int {
 	age, next := int64(0), now
 	for i := len(list) - 1; i >= 0; i-- {
 		s := list[i]
-		age += min(max(0, next-s.to), w.restCounts())
-		if age > w.c.MaxAge.Milliseconds() {
+		age += min(max(0, next-s.to), w.maxIdleAge())
+		if age > w.cfg.MaxAge.Milliseconds() {
 			return min(i+1, len(w.done))
 		}
 		age, next = age+max(0, s.to-s.from), s.from
@@ -39,27 +43,28 @@ func (w *Writer) tooOld(now int64) int {
 	return 0
 }
 
-// Misdated are entries whose dates cannot be trusted: the clock that gave them was set back after the last one.
+// Misdated is a range of entries with unreliable timestamps, because the clock was set back after
+// the last of them.
 type Misdated struct {
 	Gap
-	By            time.Duration // it was set back by
-	After, Before time.Time     // dates of the entries around them, between which they were written; After may be zero
-	First, Last   time.Time     // their own dates
+	By            time.Duration // how far the clock was set back
+	After, Before time.Time     // timestamps of the surrounding entries; After may be zero
+	First, Last   time.Time     // timestamps of the first and last entry in the range
 }
 
 func (m Misdated) String() string {
 	return fmt.Sprintf("entries %d to %d may have incorrect timestamps (clock set back by %s)", m.From, m.To, m.By.Round(time.Second))
 }
 
-// Misdated lists the entries whose dates cannot be trusted, in the order of the history.
+// Misdated returns the ranges of entries with unreliable timestamps, in log order.
 func (r *Reader) Misdated() (list []Misdated, err error) {
 	for _, c := range r.copies {
 		for i := 1; i < len(c.segments); i++ {
 			known := func(m Misdated) bool { return m.To == c.segments[i].base }
-			if c.setBackAt(i) < setBack || slices.ContainsFunc(list, known) {
+			if c.setBackAt(i) < minClockSetback || slices.ContainsFunc(list, known) {
 				continue
 			}
-			m, wrong := r.misdated(c, i)
+			m, wrong := r.findMisdated(c, i)
 			if err = errors.Join(err, wrong); m.From != 0 {
 				list = append(list, m)
 			}
@@ -68,22 +73,23 @@ func (r *Reader) Misdated() (list []Misdated, err error) {
 	return list, err
 }
 
-// setBackAt returns by how many ms the dates go back where a segment begins.
-func (c *replica) setBackAt(i int) int64 {
+// setBackAt returns how far, in ms, the timestamps go back at the start of segment i.
+func (c *replicaArchive) setBackAt(i int) int64 {
 	if c.segments[i].entries == 0 {
 		return 0
 	}
 	return c.segments[i-1].to - c.segments[i].from
 }
 
-// misdated finds the entries before a segment whose dates are later than its first one.
-func (r *Reader) misdated(c *replica, at int) (Misdated, error) {
+// findMisdated returns the entries that precede segment at but have later timestamps than its first
+// entry.
+func (r *Reader) findMisdated(c *replicaArchive, at int) (Misdated, error) {
 	s, begin := c.segments[at], at-1
 	for begin > 0 && c.segments[begin].from > s.from {
 		begin--
 	}
 	m := Misdated{Gap: Gap{To: s.base}, By: time.Duration(c.setBackAt(at)) * time.Millisecond, Before: time.UnixMilli(s.from).UTC()}
-	for rec, err := range c.records(r.z, c.segments[begin].base, s.base) {
+	for rec, err := range c.readRecords(r.z, c.segments[begin].base, s.base) {
 		date := time.UnixMilli(rec.Entry.Time).UTC()
 		switch {
 		case err != nil:

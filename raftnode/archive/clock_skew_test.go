@@ -16,7 +16,7 @@ func TestWrongClockRemovesNothing(t *testing.T) {
 		for range 20 {
 			w.Append(h.next(command(h.count)))
 		}
-		w.drain(nil)
+		w.drainQueue(nil)
 		h.time += []int64{1, -1}[i%2] * month.Milliseconds()
 		w.removeOld(time.UnixMilli(h.time))
 	}

@@ -130,11 +130,11 @@ func TestFlippedBit(t *testing.T) {
 }
 
 // keep notes the records that the Raft log would have, for Config.Missing.
-func (h *history) keep(list *[]Record, n int) (records []item) {
+func (h *history) keep(list *[]Record, n int) (records []queuedRecord) {
 	for range n {
 		r, before, after := h.next(command(h.count))
 		*list = append(*list, r)
-		records = append(records, item{Record: r, before: before, after: after})
+		records = append(records, queuedRecord{Record: r, before: before, after: after})
 	}
 	return records
 }
@@ -197,7 +197,7 @@ func TestDiskComesBack(t *testing.T) {
 		if err := os.Rename(c.Dir+".away", c.Dir); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(refillEvery + retryAfter)
+		time.Sleep(maxBackfillDelay + retryAfter)
 		put(10)
 		time.Sleep(time.Second)
 		stop()
@@ -223,7 +223,7 @@ func TestBurst(t *testing.T) {
 	items := h.keep(&log, 3000)
 	c.Missing = from(log)
 	w := New(c)
-	w.load = queueCommands - 1000
+	w.queuedCommands = queueCommands - 1000
 	for _, i := range items {
 		w.Append(i.Record, i.before, i.after)
 	}
@@ -259,17 +259,17 @@ func TestRefillFails(t *testing.T) {
 	h.keep(&log, 150)
 	gap.To = h.last
 	w := New(c)
-	w.read()
+	w.loadExisting()
 	if err := os.Symlink("nowhere", filepath.Join(c.Dir, "000000000002.seg")); err != nil { // in its way
 		t.Fatal(err)
 	}
-	if last, err := w.fill(t.Context(), gap); err == nil || last != gap.From-1 {
+	if last, err := w.fillGap(t.Context(), gap); err == nil || last != gap.From-1 {
 		t.Errorf("filled up to %d, %v", last, err)
 	}
 	if err := os.Remove(filepath.Join(c.Dir, "000000000002.seg")); err != nil {
 		t.Fatal(err)
 	}
-	if last, err := w.fill(t.Context(), gap); err != nil || last != gap.To {
+	if last, err := w.fillGap(t.Context(), gap); err != nil || last != gap.To {
 		t.Errorf("filled up to %d, %v, want %d", last, err, gap.To)
 	}
 }
@@ -282,8 +282,8 @@ func TestUnreadable(t *testing.T) {
 	w := New(c)
 	for _, i := range h.keep(&log, 10) {
 		w.Append(i.Record, i.before, i.after)
-		w.drain(nil)
-		w.rotate() // a segment each
+		w.drainQueue(nil)
+		w.finishLive() // a segment each
 	}
 	third := filepath.Join(c.Dir, "000000000003.seg")
 	b, err := os.ReadFile(third)
@@ -299,12 +299,12 @@ func TestUnreadable(t *testing.T) {
 	}
 	c.Missing = from(log)
 	w = New(c)
-	w.read()
+	w.loadExisting()
 	gaps, _ := w.Gaps()
 	if len(gaps) != 1 {
 		t.Fatalf("gaps: %v", gaps)
 	}
-	if last, err := w.fill(t.Context(), gaps[0]); err != nil || last != gaps[0].To {
+	if last, err := w.fillGap(t.Context(), gaps[0]); err != nil || last != gaps[0].To {
 		t.Errorf("filled up to %d, %v", last, err)
 	}
 	if n := len(all(t, c.Dir)); n != 10 {
@@ -342,12 +342,12 @@ func FuzzSegment(f *testing.F) {
 			if err != nil {
 				continue
 			}
-			raw, err := rec.append(nil)
+			raw, err := rec.appendTo(nil)
 			if err != nil {
 				t.Fatal(err)
 			}
 			s := scanner{b: raw}
-			if again, err := s.record(); err != nil || again.Index != rec.Index || again.Hash != rec.Hash {
+			if again, err := s.readRecord(); err != nil || again.Index != rec.Index || again.Hash != rec.Hash {
 				t.Fatalf("entry %d came back as %d, %v", rec.Index, again.Index, err)
 			}
 		}

@@ -1,14 +1,14 @@
-// Package archive keeps the history of a replica: every applied command, what it did, and the hash of
-// the state after it. The history stays long after Raft has cut its log.
+// Package archive stores a replica's history: every applied command, its results, and the state
+// hash after it. The history is retained long after Raft has compacted its log.
 //
-// The package makes three promises. Writing never delays Apply. If an entry is missing, the archive
-// says so. And a Reader needs only the files: no lock, and no running replica.
+// The package makes three guarantees. Writing never delays Apply. Missing entries are always
+// reported as gaps. A Reader needs only the files, without a lock or a running replica.
 //
 //	Apply ─► Writer.Append ─► queue ─► Run ─► 000000000007.seg ─► Reader ─► replay
-//	                            │ full, disk full, killed             ▲
+//	                            │ queue full, disk full, crash        ▲
 //	                            └─► gap ─► Config.Missing ────────────┘
 //
-// A segment begins with a state, and records follow it. So any state of the past can be made by
-// reading one state and applying the records of at most one segment. docs/archive-format.md describes
-// the bytes.
+// Each segment starts with a snapshot of the state, followed by records. Any past state can
+// therefore be rebuilt from one snapshot and the records of at most one segment.
+// docs/archive-format.md specifies the file format.
 package archive

@@ -2,11 +2,11 @@ package archive
 
 import "time"
 
-// BehindGap returns where the history goes on with a state behind its last gap between two indexes, and that
-// gap. Without one it returns from.
+// BehindGap finds the last gap between two indexes. It returns that gap and the index of the first
+// snapshot after it, from which replay can resume. If there is no gap, begin is from.
 func (r *Reader) BehindGap(from, to uint64) (begin uint64, last Gap) {
 	begin = from
-	for _, gap := range r.missing(from, to) {
+	for _, gap := range r.missingRanges(from, to) {
 		next := ^uint64(0)
 		for _, c := range r.copies {
 			for _, s := range c.segments {
@@ -22,15 +22,15 @@ func (r *Reader) BehindGap(from, to uint64) (begin uint64, last Gap) {
 	return begin, last
 }
 
-// missing returns the entries between two indexes that no copy has.
-func (r *Reader) missing(from, to uint64) (list []Gap) {
+// missingRanges returns the ranges between two indexes that are missing from every archive.
+func (r *Reader) missingRanges(from, to uint64) (list []Gap) {
 	for _, c := range r.copies {
-		for _, g := range describe(c.segments).Gaps {
+		for _, g := range describeSegments(c.segments).Gaps {
 			if g.To < from || g.From > to {
 				continue
 			}
 			last, found := g.From-1, false
-			for rec, err := range r.Records(g.From, 0) { // another copy may have them
+			for rec, err := range r.Records(g.From, 0) { // another archive may have them
 				if err != nil {
 					continue
 				}
@@ -41,7 +41,7 @@ func (r *Reader) missing(from, to uint64) (list []Gap) {
 					break
 				}
 			}
-			if !found { // there is only a state behind the gap
+			if !found { // the gap is followed only by a snapshot
 				list = append(list, g)
 			}
 		}
@@ -49,29 +49,30 @@ func (r *Reader) missing(from, to uint64) (list []Gap) {
 	return list
 }
 
-// copying is how long it may take to copy the archives of all replicas, one after the other.
-const copying = 10 * time.Second
+// maxCopyDuration is the time allowed for copying the archives of all replicas sequentially.
+const maxCopyDuration = 10 * time.Second
 
-// CompareEnds completes what Verify returned: some copies end earlier than others. Their replicas lack the
-// rest, or still write, or the copies were made one after the other.
+// CompareEnds updates the result of Verify for archives that end earlier than others. A short
+// difference is recorded in Later, because the replica may still be writing or the archives were
+// copied at different times. A longer one is recorded as a gap.
 func (r *Reader) CompareEnds(list []Verdict) error {
 	newest := uint64(0)
 	for _, c := range r.copies {
-		if err := c.refresh(); err != nil { // all at the same moment
+		if err := c.refreshSegments(); err != nil { // so that all archives are compared at the same time
 			return err
 		}
-		newest = max(newest, describe(c.segments).Last)
+		newest = max(newest, describeSegments(c.segments).Last)
 	}
 	for i, c := range r.copies {
-		end := describe(c.segments).Last
+		end := describeSegments(c.segments).Last
 		if end == newest {
 			continue
 		}
 		var rest Gap
-		var from, to int64 // leader time, Unix ms
+		var from, to int64 // timestamps in Unix ms
 		for rec, err := range r.Records(end+1, newest) {
 			if err != nil {
-				continue // Verify says where it is
+				continue // Verify has already reported it
 			}
 			if rest.From == 0 {
 				rest.From, from = rec.Index, rec.Entry.Time
@@ -79,8 +80,8 @@ func (r *Reader) CompareEnds(list []Verdict) error {
 			rest.To, to = rec.Index, rec.Entry.Time
 		}
 		switch {
-		case rest.From == 0: // raft's own entries
-		case to-from > copying.Milliseconds():
+		case rest.From == 0: // only Raft's internal entries are missing
+		case to-from > maxCopyDuration.Milliseconds():
 			list[i].Gaps = append(list[i].Gaps, rest)
 		default:
 			list[i].Later = []Gap{rest}

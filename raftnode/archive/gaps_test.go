@@ -9,7 +9,7 @@ import (
 func finish(t *testing.T, writers ...*Writer) {
 	t.Helper()
 	for _, w := range writers {
-		w.drain(nil)
+		w.drainQueue(nil)
 		if err := w.close(); err != nil {
 			t.Fatal(err)
 		}

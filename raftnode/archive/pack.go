@@ -2,15 +2,15 @@ package archive
 
 import "iter"
 
-// Pack puts records into one message for another replica. It stops at limit bytes, or where the history
-// is damaged.
+// Pack encodes records into one message for another replica. It stops once the message has reached
+// limit bytes, or at the first error.
 func Pack(records iter.Seq2[Record, error], limit int) []byte {
 	var b []byte
 	for r, err := range records {
 		if err != nil {
 			break
 		}
-		next, err := r.append(b)
+		next, err := r.appendTo(b)
 		if err != nil {
 			break
 		}
@@ -22,11 +22,11 @@ func Pack(records iter.Seq2[Record, error], limit int) []byte {
 	return b
 }
 
-// Unpack reads what Pack made.
+// Unpack decodes a message produced by Pack.
 func Unpack(b []byte) ([]Record, error) {
 	var list []Record
 	for s := (scanner{b: b}); len(s.b) > 0; {
-		r, err := s.record()
+		r, err := s.readRecord()
 		if err != nil {
 			return nil, err
 		}

@@ -16,28 +16,29 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Reader reads the archives of one or more replicas as one history. It takes no lock and changes nothing,
-// so the archives may be written to meanwhile. Only one goroutine may use it.
+// A Reader reads the archives of one or more replicas as a single history. It takes no locks and
+// modifies nothing, so the archives can be written concurrently. A Reader is not safe for
+// concurrent use.
 type Reader struct {
-	copies []*replica
+	copies []*replicaArchive
 	z      *zstd.Decoder
 }
 
-// replica is one copy of the history.
-type replica struct {
-	dir      string     // "": in a bundle
-	segments []*segment // in order
+// A replicaArchive is one replica's copy of the history.
+type replicaArchive struct {
+	dir      string     // empty if the archive is in a bundle
+	segments []*segment // in log order
 }
 
-// ErrNone: there is no history at that place.
+// ErrNone means that no archive was found.
 var ErrNone = errors.New("no archive")
 
-// OpenReader opens the history at each place: a replica's archive or its data directory, a folder of
-// archives, or a bundle.
+// OpenReader opens the archives at the given paths. Each path is a replica's archive directory or
+// data directory, a directory of archives, or a bundle.
 func OpenReader(places ...string) (*Reader, error) {
 	r := &Reader{z: newDecoder()}
 	for _, place := range places {
-		list, err := find(place)
+		list, err := findArchives(place)
 		if err != nil {
 			return nil, fmt.Errorf("open history %s: %w", place, err)
 		}
@@ -49,18 +50,18 @@ func OpenReader(places ...string) (*Reader, error) {
 	return r, nil
 }
 
-// name returns the name of the replica that wrote this copy.
-func (c *replica) name() string { return c.segments[len(c.segments)-1].replica }
+// replicaName returns the name of the replica that wrote the archive.
+func (c *replicaArchive) replicaName() string { return c.segments[len(c.segments)-1].replica }
 
-func (c *replica) refresh() (err error) {
+func (c *replicaArchive) refreshSegments() (err error) {
 	if c.dir == "" {
 		return nil
 	}
-	c.segments, err = segments(c.dir, c.segments, nil)
+	c.segments, err = scanSegments(c.dir, c.segments, nil)
 	return err
 }
 
-// Info is about one replica's copy of the history.
+// Info describes one replica's archive.
 type Info struct {
 	Replica     string
 	First, Last uint64 // indexes; First is 0 if there is no entry
@@ -71,16 +72,16 @@ type Info struct {
 	Bytes       int64
 }
 
-// Info describes each copy.
+// Info describes each archive.
 func (r *Reader) Info() []Info {
 	var list []Info
 	for _, c := range r.copies {
-		list = append(list, describe(c.segments))
+		list = append(list, describeSegments(c.segments))
 	}
 	return list
 }
 
-func describe(segments []*segment) (i Info) {
+func describeSegments(segments []*segment) (i Info) {
 	for _, s := range segments {
 		if i.Segments == 0 {
 			i.From = time.UnixMilli(s.from).UTC()
@@ -92,7 +93,7 @@ func describe(segments []*segment) (i Info) {
 		}
 		i.Replica = s.replica
 		i.Gaps = append(i.Gaps, s.holes...)
-		i.Last, i.To = max(i.Last, s.last()), time.UnixMilli(s.to).UTC()
+		i.Last, i.To = max(i.Last, s.lastIndex()), time.UnixMilli(s.to).UTC()
 		i.Entries += s.entries
 		i.Segments++
 		i.Bytes += s.end.at
@@ -100,37 +101,39 @@ func describe(segments []*segment) (i Info) {
 	return i
 }
 
-// Records visits the entries from one index to another, both included. With to 0 it goes to the end. If
-// one copy lacks an entry, it comes from another one. An entry that no copy has can be seen by the next
-// one's Record.Previous. What is damaged in all copies comes as an error, and then the entries after it.
+// Records yields the entries with indexes from from to to, inclusive. If to is 0, it continues to
+// the end. An entry that one archive lacks is taken from another. If all archives lack it, the gap
+// shows in Previous of the next Record. Corruption that affects all archives is yielded as an
+// error, followed by the remaining entries.
 func (r *Reader) Records(from, to uint64) iter.Seq2[Record, error] {
 	if to == 0 {
 		to = ^uint64(0)
 	}
 	after := max(from, 1) - 1
 	if len(r.copies) == 1 {
-		return r.copies[0].records(r.z, after, to)
+		return r.copies[0].readRecords(r.z, after, to)
 	}
-	return r.merged(after, to)
+	return r.mergeRecords(after, to)
 }
 
-// records visits the entries of one copy.
-func (c *replica) records(z *zstd.Decoder, after, to uint64) iter.Seq2[Record, error] {
-	return c.search(z, after, to, nil)
+// readRecords yields the entries of one archive in the range (after, to].
+func (c *replicaArchive) readRecords(z *zstd.Decoder, after, to uint64) iter.Seq2[Record, error] {
+	return c.searchRecords(z, after, to, nil)
 }
 
-// search is records for those entries that wanted admits; nil admits all.
-func (c *replica) search(z *zstd.Decoder, after, to uint64, wanted func(fsm.Event) bool) iter.Seq2[Record, error] {
+// searchRecords is like readRecords, but yields only the entries that match wanted. A nil wanted
+// matches all entries.
+func (c *replicaArchive) searchRecords(z *zstd.Decoder, after, to uint64, wanted func(fsm.Event) bool) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		for _, s := range c.segments {
-			if s.last() <= after {
+			if s.lastIndex() <= after {
 				continue
 			}
 			if s.base >= to {
 				return
 			}
 			more := true
-			err := s.search(z, after, to, wanted, func(r Record, err error) bool {
+			err := s.searchRecords(z, after, to, wanted, func(r Record, err error) bool {
 				if err == nil {
 					after = r.Index
 				}
@@ -138,7 +141,7 @@ func (c *replica) search(z *zstd.Decoder, after, to uint64, wanted func(fsm.Even
 				return more
 			})
 			if errors.Is(err, fs.ErrNotExist) {
-				err = nil // removed meanwhile as too old: the next entry shows the gap
+				err = nil // deleted by retention; the next entry reveals the gap
 			}
 			if !more || err != nil && !yield(Record{}, err) {
 				return
@@ -147,25 +150,25 @@ func (c *replica) search(z *zstd.Decoder, after, to uint64, wanted func(fsm.Even
 	}
 }
 
-// merged visits the entries of all copies, in order and each one once.
-func (r *Reader) merged(after, to uint64) iter.Seq2[Record, error] {
+// mergeRecords yields the entries of all archives in order, without duplicates.
+func (r *Reader) mergeRecords(after, to uint64) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		var heads []*head
+		var heads []*cursor
 		for _, c := range r.copies {
-			next, stop := iter.Pull2(c.records(r.z, after, to))
+			next, stop := iter.Pull2(c.readRecords(r.z, after, to))
 			defer stop()
-			h := &head{next: next}
+			h := &cursor{next: next}
 			h.advance()
 			heads = append(heads, h)
 		}
 		for {
-			heads = slices.DeleteFunc(heads, func(h *head) bool { return h.ended && h.err == nil })
+			heads = slices.DeleteFunc(heads, func(h *cursor) bool { return h.ended && h.err == nil })
 			if len(heads) == 0 {
 				return
 			}
-			first := slices.MinFunc(heads, func(a, b *head) int { return cmp.Compare(a.index(), b.index()) })
+			first := slices.MinFunc(heads, func(a, b *cursor) int { return cmp.Compare(a.index(), b.index()) })
 			for _, h := range heads {
-				// Damage only matters if no copy has the entry.
+				// Report corruption only if no archive has the entry.
 				if h.err != nil && (first.ended || first.record.Previous > after) && !yield(Record{}, h.err) {
 					return
 				}
@@ -189,15 +192,15 @@ func (r *Reader) merged(after, to uint64) iter.Seq2[Record, error] {
 	}
 }
 
-// head is the next record of one copy.
-type head struct {
+// A cursor holds the next record of one archive during a merge.
+type cursor struct {
 	next   func() (Record, error, bool)
 	record Record
-	err    error // damage before it
+	err    error // corruption that precedes record
 	ended  bool
 }
 
-func (h *head) advance() {
+func (h *cursor) advance() {
 	for {
 		r, err, ok := h.next()
 		if ok && err != nil {
@@ -209,16 +212,16 @@ func (h *head) advance() {
 	}
 }
 
-func (h *head) index() uint64 {
+func (h *cursor) index() uint64 {
 	if h.ended {
 		return ^uint64(0)
 	}
 	return h.record.Index
 }
 
-// StateAt returns the state at an index, and the last record at or below it. If the state came in a
-// snapshot, the record has no commands. StateAt returns an error if the history begins later or has a gap
-// there.
+// StateAt returns the state at index and the last record at or before index. If the state comes
+// directly from a snapshot, the record has no commands. StateAt returns an error if index is before
+// the start of the history or within a gap.
 func (r *Reader) StateAt(index uint64) (*fsm.State, Record, error) {
 	var begin []*segment
 	for _, c := range r.copies {
@@ -229,33 +232,33 @@ func (r *Reader) StateAt(index uint64) (*fsm.State, Record, error) {
 		}
 	}
 	if len(begin) == 0 {
-		return nil, Record{}, r.before(index)
+		return nil, Record{}, r.tooEarlyIndex(index)
 	}
 	slices.SortStableFunc(begin, func(a, b *segment) int { return cmp.Compare(b.base, a.base) })
 	var wrong error
 	for i, s := range begin {
-		if s.base == index && i < len(begin)-1 && r.has(index) {
-			continue // the segment before has the record, too
+		if s.base == index && i < len(begin)-1 && r.hasEntry(index) {
+			continue // use the previous segment, which also has the record
 		}
 		state, last, err := r.stateFrom(s, index)
 		if err == nil {
-			return state, last, r.known(last.Index, index)
+			return state, last, r.checkNoGap(last.Index, index)
 		}
 		wrong = cmp.Or(wrong, err)
 	}
 	return nil, Record{}, wrong
 }
 
-// has reports whether there is an entry at an index.
-func (r *Reader) has(index uint64) bool {
+// hasEntry reports whether there is an entry at index.
+func (r *Reader) hasEntry(index uint64) bool {
 	for rec, err := range r.Records(index, index) {
 		return err == nil && rec.Index == index
 	}
 	return false
 }
 
-// known returns an error if entries after last, up to index, may be missing.
-func (r *Reader) known(last, index uint64) error {
+// checkNoGap returns an error if entries in the range (last, index] may be missing.
+func (r *Reader) checkNoGap(last, index uint64) error {
 	if last == index {
 		return nil
 	}
@@ -277,9 +280,9 @@ func (r *Reader) known(last, index uint64) error {
 	return nil
 }
 
-// stateFrom applies the entries after the state that s begins with, up to index.
+// stateFrom replays the entries up to index on the snapshot at the start of s.
 func (r *Reader) stateFrom(s *segment, index uint64) (*fsm.State, Record, error) {
-	state, term, err := s.state(r.z)
+	state, term, err := s.readState(r.z)
 	if err != nil {
 		return nil, Record{}, err
 	}
@@ -289,7 +292,7 @@ func (r *Reader) stateFrom(s *segment, index uint64) (*fsm.State, Record, error)
 		if err != nil {
 			return nil, Record{}, err
 		}
-		if next.Index > index { // index 0, for which Records goes to the end
+		if next.Index > index { // possible for index 0, which Records treats as unbounded
 			break
 		}
 		if next.Previous != last.Index {
@@ -309,7 +312,7 @@ func (r *Reader) stateFrom(s *segment, index uint64) (*fsm.State, Record, error)
 	return state, last, nil
 }
 
-// TooEarlyError reports a moment before the start of the history.
+// A TooEarlyError reports an index or time before the start of the history.
 type TooEarlyError struct {
 	Asked    string
 	Earliest string // an index or an RFC 3339 time
@@ -320,7 +323,7 @@ func (e *TooEarlyError) Error() string { return e.Asked + ": the history starts 
 // EarliestMoment returns Earliest, for packages that do not import this one.
 func (e *TooEarlyError) EarliestMoment() string { return e.Earliest }
 
-func (r *Reader) before(index uint64) error {
+func (r *Reader) tooEarlyIndex(index uint64) error {
 	first := ^uint64(0)
 	for _, c := range r.copies {
 		for _, s := range c.segments {
@@ -330,8 +333,8 @@ func (r *Reader) before(index uint64) error {
 	return &TooEarlyError{fmt.Sprintf("index %d", index), fmt.Sprint(first)}
 }
 
-// beforeTime says that t is before the first entry.
-func (r *Reader) beforeTime(t time.Time) error {
+// tooEarlyTime returns the error for a time t that precedes the first entry.
+func (r *Reader) tooEarlyTime(t time.Time) error {
 	first := int64(math.MaxInt64)
 	for _, c := range r.copies {
 		for _, s := range c.segments {
@@ -346,7 +349,8 @@ func (r *Reader) beforeTime(t time.Time) error {
 	return &TooEarlyError{t.UTC().Format(time.RFC3339), time.UnixMilli(first).UTC().Format(time.RFC3339)}
 }
 
-// IndexAt returns the index of the last entry that is not after t. Misdated says where dates are wrong.
+// IndexAt returns the index of the last entry whose timestamp is not after t. See Misdated for
+// unreliable timestamps.
 func (r *Reader) IndexAt(t time.Time) (uint64, error) {
 	ms := t.UnixMilli()
 	var found *segment
@@ -358,7 +362,7 @@ func (r *Reader) IndexAt(t time.Time) (uint64, error) {
 		}
 	}
 	if found == nil {
-		return 0, r.beforeTime(t)
+		return 0, r.tooEarlyTime(t)
 	}
 	if len(r.copies) == 1 {
 		return found.indexAt(r.z, ms)
@@ -376,13 +380,14 @@ func (r *Reader) IndexAt(t time.Time) (uint64, error) {
 	return index, nil
 }
 
-// followEvery is how often Follow looks for new entries.
-const followEvery = 50 * time.Millisecond
+// followInterval is how often Follow polls for new entries.
+const followInterval = 50 * time.Millisecond
 
-// Follow visits the entries from an index on, and then new ones as they are written, until ctx ends.
+// Follow yields the entries starting at index from, and then new entries as they are written, until
+// ctx is done.
 func (r *Reader) Follow(ctx context.Context, from uint64) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		tick := time.NewTicker(followEvery)
+		tick := time.NewTicker(followInterval)
 		defer tick.Stop()
 		for {
 			for rec, err := range r.Records(from, 0) {
@@ -399,7 +404,7 @@ func (r *Reader) Follow(ctx context.Context, from uint64) iter.Seq2[Record, erro
 			case <-tick.C:
 			}
 			for _, c := range r.copies {
-				if err := c.refresh(); err != nil && !yield(Record{}, err) {
+				if err := c.refreshSegments(); err != nil && !yield(Record{}, err) {
 					return
 				}
 			}

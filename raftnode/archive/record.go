@@ -11,26 +11,27 @@ import (
 // Record is one applied entry.
 type Record struct {
 	Index, Term uint64
-	Previous    uint64       // index of the record before; 0 for a cluster's first. Raft's own entries make no record
-	Entry       fsm.Entry    // without secrets, see fsm.Entry.Redacted
-	Results     []fsm.Result // Code, Mess, Changed and Events, as fsm.Apply gives them
-	Hash        fsm.Hash     // of the state after it, without secrets
+	Previous    uint64       // index of the previous record, or 0; Raft's internal entries have no record
+	Entry       fsm.Entry    // with secrets removed; see fsm.Entry.Redacted
+	Results     []fsm.Result // Code, Mess, Changed and Events, as returned by fsm.Apply
+	Hash        fsm.Hash     // hash of the redacted state after the entry
 }
 
-// commands returns the size of an entry in commands, which decide how long it takes to apply.
-func (r *Record) commands() int { return max(1, len(r.Entry.Commands)) }
+// commandCount returns the number of commands in the entry, at least 1, as a measure of the cost of
+// applying it.
+func (r *Record) commandCount() int { return max(1, len(r.Entry.Commands)) }
 
 var errRecord = errors.New("not a record")
 
-// append appends r to b:
+// appendTo appends the encoding of r to b:
 //
 //	index, term, index - previous     uvarints
-//	length, entry                     as fsm.EncodeEntry writes it
+//	length, entry                     as encoded by fsm.EncodeEntry
 //	count, results                    code << 1 | changed, message, count, events
 //	hash                              16 bytes
 //
-// Lengths and counts are uvarints, a string is its length and its bytes.
-func (r *Record) append(b []byte) ([]byte, error) {
+// Lengths and counts are uvarints, and strings are length-prefixed.
+func (r *Record) appendTo(b []byte) ([]byte, error) {
 	entry, err := fsm.EncodeEntry(r.Entry)
 	if err != nil {
 		return b, err
@@ -68,13 +69,13 @@ func appendString[S ~string | ~[]byte](b []byte, s S) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
-// scanner takes values from the front of b. After an error every value is zero.
+// A scanner decodes values from the front of b. After an error, it returns zero values.
 type scanner struct {
 	b   []byte
 	err error
 }
 
-func (s *scanner) uvarint() uint64 {
+func (s *scanner) readUvarint() uint64 {
 	v, n := binary.Uvarint(s.b)
 	if n <= 0 {
 		s.b, s.err = nil, errRecord
@@ -84,9 +85,10 @@ func (s *scanner) uvarint() uint64 {
 	return v
 }
 
-// count takes a number of elements. Each has at least one byte, so a greater number is an error.
-func (s *scanner) count() int {
-	n := s.uvarint()
+// readCount reads a number of elements. Each element takes at least one byte, so a count that
+// exceeds the remaining input is an error.
+func (s *scanner) readCount() int {
+	n := s.readUvarint()
 	if n > uint64(len(s.b)) {
 		s.b, s.err = nil, errRecord
 		return 0
@@ -94,12 +96,12 @@ func (s *scanner) count() int {
 	return int(n)
 }
 
-// bytes takes a length and as many bytes.
-func (s *scanner) bytes() []byte { return s.take(s.count()) }
+// readBytes reads a length-prefixed byte string.
+func (s *scanner) readBytes() []byte { return s.readN(s.readCount()) }
 
-func (s *scanner) string() string { return string(s.bytes()) }
+func (s *scanner) readString() string { return string(s.readBytes()) }
 
-func (s *scanner) take(n int) []byte {
+func (s *scanner) readN(n int) []byte {
 	if n > len(s.b) {
 		s.b, s.err = nil, errRecord
 		return nil
@@ -109,17 +111,17 @@ func (s *scanner) take(n int) []byte {
 	return v
 }
 
-// record takes what Record.append has written.
-func (s *scanner) record() (r Record, err error) {
-	r.Index = s.uvarint()
-	r.Term = s.uvarint()
-	r.Previous = r.Index - s.uvarint()
-	entry := s.bytes()
-	results := s.count()
+// readRecord decodes the output of Record.appendTo.
+func (s *scanner) readRecord() (r Record, err error) {
+	r.Index = s.readUvarint()
+	r.Term = s.readUvarint()
+	r.Previous = r.Index - s.readUvarint()
+	entry := s.readBytes()
+	results := s.readCount()
 	for range results {
-		r.Results = append(r.Results, s.result())
+		r.Results = append(r.Results, s.readResult())
 	}
-	copy(r.Hash[:], s.take(len(r.Hash)))
+	copy(r.Hash[:], s.readN(len(r.Hash)))
 	if s.err != nil {
 		return Record{}, s.err
 	}
@@ -132,18 +134,18 @@ func (s *scanner) record() (r Record, err error) {
 	return r, nil
 }
 
-func (s *scanner) result() (r fsm.Result) {
-	code := s.uvarint()
+func (s *scanner) readResult() (r fsm.Result) {
+	code := s.readUvarint()
 	r.Code, r.Changed = fsm.Code(code>>1), code&1 != 0
-	r.Mess = s.string()
-	events := s.count()
+	r.Mess = s.readString()
+	events := s.readCount()
 	for range events {
 		r.Events = append(r.Events, fsm.Event{
-			Op:      s.string(),
-			Route:   fsm.JVMRoute(s.string()),
-			Context: fsm.Path(s.string()),
-			Alias:   s.string(),
-			Detail:  s.string(),
+			Op:      s.readString(),
+			Route:   fsm.JVMRoute(s.readString()),
+			Context: fsm.Path(s.readString()),
+			Alias:   s.readString(),
+			Detail:  s.readString(),
 		})
 	}
 	return r

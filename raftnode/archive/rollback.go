@@ -13,16 +13,17 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// The archive has only what was committed, and Raft never takes that back. If it does all the same, a majority has
-// voted without knowing of it: a machine was put back to an older copy of its data directory, for example. Then
-// what was acknowledged is undone. The history goes on with what counts now, and the rest is kept beside it.
+// The archive contains only committed entries, which Raft never overwrites as long as disks retain
+// synced writes. If a replica is restored from a stale copy of its data directory, however, a
+// quorum can elect a leader that lacks acknowledged entries. The archive then follows the new log,
+// and moves the rolled-back entries to a separate directory. See docs/decisions/0058-undone.md.
 
-// Undone are entries that were committed, and that the log does not have any more.
+// Undone is a range of committed entries that were rolled back.
 type Undone struct {
 	Gap
-	Dir string        // has the history as it was; a Reader can read it
-	At  time.Time     // when it was noticed
-	By  []fsm.Command // those of operators. Workers repeat theirs
+	Dir string        // directory with the previous history, readable by a Reader
+	At  time.Time     // when the rollback was detected
+	By  []fsm.Command // the lost operator commands; workers resend their own
 }
 
 func (u Undone) String() string {
@@ -37,21 +38,23 @@ func (u Undone) String() string {
 	return s
 }
 
-// Undo says that the log has other entries from an index on. If the old ones were applied, nothing is taken after
-// that: until the replica has started again its state has what is undone.
+// Undo records that the log has been overwritten starting at index from. If applied is true, the
+// old entries had been applied. The Writer then ignores all further input, because the replica's
+// state includes the lost entries until it restarts.
 func (w *Writer) Undo(from uint64, applied bool) {
-	w.put(item{undoFrom: from, applied: applied})
+	w.enqueue(queuedRecord{undoFrom: from, applied: applied})
 }
 
-// Undone lists what was undone. Somebody who needs it no more deletes its folder.
+// Undone returns the rolled-back ranges. A range is listed until an operator deletes its directory.
 func (w *Writer) Undone() []Undone {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.undone
 }
 
-// undo does what Undo was told. It is called again until it succeeds.
-func (w *Writer) undo() error {
+// applyPendingUndo performs the rollback requested by Undo, if any. After an error the rollback
+// stays pending.
+func (w *Writer) applyPendingUndo() error {
 	if w.undoFrom == 0 {
 		return nil
 	}
@@ -62,29 +65,30 @@ func (w *Writer) undo() error {
 	return err
 }
 
-// moveUndone moves the segments with undone entries to a folder of their own. What was before these entries stays.
+// moveUndone moves the segments that contain entries at or after from to a separate directory.
+// Earlier entries in those segments are copied back into the archive.
 func (w *Writer) moveUndone(from uint64) error {
 	if w.live != nil {
 		if err := w.live.flush(); err != nil {
 			return err
 		}
-		w.breakOff()
+		w.abandonLive()
 	}
 	if !w.begun || w.last < from {
 		return nil
 	}
 	gap := Gap{from, w.last}
-	dir := filepath.Join(w.c.Dir, fmt.Sprintf(undoneName, gap.From, gap.To))
+	dir := filepath.Join(w.cfg.Dir, fmt.Sprintf(undoneName, gap.From, gap.To))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	w.mu.Lock()
 	var gone []*segment
 	w.done = slices.DeleteFunc(slices.Clone(w.done), func(s *segment) bool {
-		if s.last() >= from {
+		if s.lastIndex() >= from {
 			gone = append(gone, s)
 		}
-		return s.last() >= from
+		return s.lastIndex() >= from
 	})
 	w.mu.Unlock()
 	var err error
@@ -97,7 +101,7 @@ func (w *Writer) moveUndone(from uint64) error {
 	w.last, w.begun = 0, false
 	w.mu.Lock()
 	for _, s := range w.done {
-		w.last, w.begun = max(w.last, s.last()), true
+		w.last, w.begun = max(w.last, s.lastIndex()), true
 	}
 	w.mu.Unlock()
 	w.findUndone()
@@ -111,22 +115,22 @@ func (w *Writer) moveUndone(from uint64) error {
 
 const undoneName = "undone-%d-%d"
 
-// keepUntil writes the entries of a segment up to an index to another one.
+// keepUntil copies the entries of s up to index to into a new segment.
 func (w *Writer) keepUntil(s *segment, to uint64) error {
-	state, term, err := s.state(w.dec)
+	state, term, err := s.readState(w.dec)
 	if err != nil {
 		return err
 	}
-	out, err := create(w.nextPath(), w.c.Replica, w.enc, s.base, term, state)
+	out, err := createSegment(w.nextPath(), w.cfg.Replica, w.enc, s.base, term, state)
 	if err != nil {
 		return err
 	}
-	return errors.Join(out.copyFrom(s, w.dec, to), w.keep(out))
+	return errors.Join(out.copyFrom(s, w.dec, to), w.finishSegment(out))
 }
 
-// findUndone looks for folders that undo has made. A new one is read.
+// findUndone rescans the directories created by moveUndone, and reads the new ones.
 func (w *Writer) findUndone() {
-	dirs, _ := matching(w.c.Dir, "undone-*")
+	dirs, _ := globIn(w.cfg.Dir, "undone-*")
 	was := w.Undone()
 	var list []Undone
 	for _, dir := range dirs {
@@ -138,7 +142,7 @@ func (w *Writer) findUndone() {
 			list = append(list, was[i])
 			continue
 		}
-		if err := u.read(); err != nil {
+		if err := u.loadCommands(); err != nil {
 			w.log.Warn("failed to read the rolled-back history", "dir", dir, "error", err)
 		}
 		list = append(list, u)
@@ -149,8 +153,8 @@ func (w *Writer) findUndone() {
 	w.undone = list
 }
 
-// read finds out what operators had done.
-func (u *Undone) read() error {
+// loadCommands reads the lost operator commands from u.Dir.
+func (u *Undone) loadCommands() error {
 	info, err := os.Stat(u.Dir)
 	if err != nil {
 		return err

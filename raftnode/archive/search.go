@@ -12,28 +12,28 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Most entries only say that a worker has another load. To find the others quickly, a search looks at what an
-// entry did, which is kept beside it, and decodes only those that are wanted.
+// Most entries only update a worker's load factor. To skip them quickly, a search inspects the
+// results stored with each entry and decodes only the entries that match.
 
-// Refresh finds what was written since the archives were opened.
+// Refresh picks up data written since the archives were opened.
 func (r *Reader) Refresh() error {
 	for _, c := range r.copies {
-		if err := c.refresh(); err != nil {
+		if err := c.refreshSegments(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Search visits the entries from one index to another, both included, that did something wanted, and those with a
-// command that was refused. Damage comes as an error.
+// Search yields the entries from index from to index to, inclusive, that have an event matching
+// wanted or a rejected command. Corruption is yielded as an error.
 func (r *Reader) Search(from, to uint64, wanted func(fsm.Event) bool) iter.Seq2[Record, error] {
 	if len(r.copies) == 1 {
-		return r.copies[0].search(r.z, max(from, 1)-1, to, wanted)
+		return r.copies[0].searchRecords(r.z, max(from, 1)-1, to, wanted)
 	}
 	return func(yield func(Record, error) bool) {
 		if to == 0 {
-			return // where Records goes to the end
+			return // Records would treat 0 as unbounded
 		}
 		for rec, err := range r.Records(from, to) {
 			if (err != nil || rec.Did(wanted)) && !yield(rec, err) {
@@ -43,46 +43,46 @@ func (r *Reader) Search(from, to uint64, wanted func(fsm.Event) bool) iter.Seq2[
 	}
 }
 
-// Did says whether Search visits a record.
+// Did reports whether r has an event matching wanted or a rejected command.
 func (r *Record) Did(wanted func(fsm.Event) bool) bool {
 	return slices.ContainsFunc(r.Results, func(x fsm.Result) bool { return x.Mess != "" || slices.ContainsFunc(x.Events, wanted) })
 }
 
-// glance goes past a record and says whether Search visits it. text has the same bytes as the whole block, so that
-// no string is made.
-func (s *scanner) glance(text string, wanted func(fsm.Event) bool) (found bool) {
+// skipAndMatch skips one record and reports whether Search would yield it. text is the whole block
+// as a string; event fields are sliced from it to avoid allocations.
+func (s *scanner) skipAndMatch(text string, wanted func(fsm.Event) bool) (found bool) {
 	next := func() string {
-		b := s.bytes()
+		b := s.readBytes()
 		end := len(text) - len(s.b)
 		return text[end-len(b) : end]
 	}
-	s.uvarint() // index
-	s.uvarint() // term
-	s.uvarint() // index - previous
-	s.bytes()   // entry
-	results := s.count()
+	s.readUvarint() // index
+	s.readUvarint() // term
+	s.readUvarint() // index - previous
+	s.readBytes()   // entry
+	results := s.readCount()
 	for range results {
-		s.uvarint() // code
-		found = len(s.bytes()) > 0 || found
-		events := s.count()
+		s.readUvarint() // code
+		found = len(s.readBytes()) > 0 || found
+		events := s.readCount()
 		for range events {
 			e := fsm.Event{Op: next(), Route: fsm.JVMRoute(next()), Context: fsm.Path(next()), Alias: next(), Detail: next()}
 			found = found || wanted(e)
 		}
 	}
-	s.take(len(fsm.Hash{}))
+	s.readN(len(fsm.Hash{}))
 	return found
 }
 
-// Piece is a part of the history that SearchBack has read in one go.
+// A Piece is the result of SearchBack for one segment.
 type Piece struct {
-	After   uint64    // it has what is wanted of all entries after this index
-	Since   time.Time // date of its first entry
-	Records []Record  // in order
+	After   uint64    // the piece covers the entries after this index
+	Since   time.Time // timestamp of the first entry covered
+	Records []Record  // the matching entries, in log order
 }
 
-// SearchBack is Search from an index back to the beginning, in pieces of some thousand entries. An error says that
-// a part of the piece is damaged.
+// SearchBack is like Search, but proceeds backwards from index to, in pieces of several thousand
+// entries. An error means that part of the piece is corrupt.
 func (r *Reader) SearchBack(to uint64, wanted func(fsm.Event) bool) iter.Seq2[Piece, error] {
 	return func(yield func(Piece, error) bool) {
 		for {
@@ -107,7 +107,7 @@ func (r *Reader) SearchBack(to uint64, wanted func(fsm.Event) bool) iter.Seq2[Pi
 	}
 }
 
-// newestBefore returns the newest segment that begins before an entry.
+// newestBefore returns the newest non-empty segment that starts before index.
 func (r *Reader) newestBefore(index uint64) (found *segment) {
 	for _, c := range r.copies {
 		for _, s := range c.segments {
@@ -119,7 +119,8 @@ func (r *Reader) newestBefore(index uint64) (found *segment) {
 	return found
 }
 
-// indexAt returns the index of the last entry that is not after a time. The first one is not.
+// indexAt returns the index of the last entry whose timestamp is not after ms. The first entry of s
+// must not be after ms.
 func (s *segment) indexAt(z *zstd.Decoder, ms int64) (index uint64, err error) {
 	f, in, err := s.open()
 	if err != nil {
@@ -128,14 +129,14 @@ func (s *segment) indexAt(z *zstd.Decoder, ms int64) (index uint64, err error) {
 	defer f.Close()
 	_, begin, err := readTitle(in, in.Size())
 	if err != nil {
-		return 0, s.named(err)
+		return 0, s.wrapErr(err)
 	}
-	for k, err := range blocks(in, in.Size(), begin) {
+	for k, err := range scanBlocks(in, in.Size(), begin) {
 		switch {
 		case errors.Is(err, errTorn):
 			return index, nil
 		case err != nil:
-			return 0, s.named(err)
+			return 0, s.wrapErr(err)
 		case k.kind != kindEntries:
 			continue
 		case k.from > ms:
@@ -144,9 +145,9 @@ func (s *segment) indexAt(z *zstd.Decoder, ms int64) (index uint64, err error) {
 			index = k.last
 			continue
 		}
-		list, err := k.records(in, z)
+		list, err := k.readRecords(in, z)
 		if err != nil {
-			return 0, s.named(err)
+			return 0, s.wrapErr(err)
 		}
 		for _, r := range list {
 			if r.Entry.Time > ms {

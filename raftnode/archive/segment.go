@@ -26,15 +26,16 @@ const (
 	maxTitle      = 512
 )
 
-// ErrVersion: a newer program wrote it.
+// ErrVersion means that the archive was written in an unsupported format by a newer binary.
 var ErrVersion = errors.New("unsupported archive version")
 
 func newTitle(replica string) []byte {
 	return fmt.Appendf(nil, "%s%d %s\n", titleMagic, formatVersion, replica)
 }
 
-// readTitle returns the replica's name and the place of the first block.
-func readTitle(f io.ReaderAt, size int64) (replica string, p place, err error) {
+// readTitle parses the first line of a segment. It returns the replica name and the position of the
+// first block.
+func readTitle(f io.ReaderAt, size int64) (replica string, p blockEnd, err error) {
 	b := make([]byte, min(size, maxTitle))
 	if _, err := f.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
 		return "", p, err
@@ -45,38 +46,38 @@ func readTitle(f io.ReaderAt, size int64) (replica string, p place, err error) {
 	v, err := strconv.Atoi(version)
 	switch {
 	case !whole && len(b) < maxTitle:
-		return "", p, &damage{err: errTorn}
+		return "", p, &corruptionError{err: errTorn}
 	case !whole || !magic || err != nil || bytes.ContainsFunc(line, unicode.IsControl):
-		return "", p, &damage{err: errDamaged}
+		return "", p, &corruptionError{err: errDamaged}
 	case v != formatVersion:
 		return "", p, fmt.Errorf("version %d, but this binary supports %d: %w", v, formatVersion, ErrVersion)
 	}
 	end := len(line) + 1
-	return replica, place{at: int64(end), check: castagnoli(b[:end])}, nil
+	return replica, blockEnd{at: int64(end), check: crc32c(b[:end])}, nil
 }
 
-// segment is one file of an archive, or a part of a bundle.
+// A segment is one file of an archive, either on its own or within a bundle.
 type segment struct {
-	path string // of the file
-	name string // for people: 000000000007.seg
-	at   int64  // where it begins in the file
-	size int64  // of a part of a bundle; 0: as long as the file is
+	path string // the segment file, or the bundle that contains it
+	name string // display name, such as 000000000007.seg
+	at   int64  // offset of the segment in the file
+	size int64  // size within a bundle; 0 for a whole file
 
 	replica  string
-	base     uint64 // index of the state it begins with
-	first    uint64 // entry; 0: none
-	from, to int64  // leader time of the first and the last entry, Unix ms; of the state if there is no entry
+	base     uint64 // index of the initial snapshot
+	first    uint64 // index of the first entry; 0 if there is none
+	from, to int64  // first and last entry's timestamp in Unix ms; the snapshot's if there are no entries
 	entries  int
 	commands int
-	holes    []Gap // inside it
-	end      place // behind the last whole block; end.last is base while there is no entry
-	blocks   []place
+	holes    []Gap    // gaps within the segment
+	end      blockEnd // end of the last complete block; end.last is base if there are no entries
+	blocks   []blockEnd
 
-	file os.FileInfo // what was surveyed
+	file os.FileInfo // the file as of the last scan
 }
 
-// Gap is a range of indexes whose entries are missing. There may have been none: raft's own entries are
-// never in an archive.
+// A Gap is a range of indexes whose entries are missing. The range may have contained no commands,
+// because Raft's internal entries are never archived.
 type Gap struct {
 	From uint64 `json:"from"`
 	To   uint64 `json:"to"`
@@ -100,9 +101,9 @@ func (s *segment) open() (*os.File, *io.SectionReader, error) {
 	return f, io.NewSectionReader(f, s.at, size), nil
 }
 
-// survey reads the headers. If the file is still the same, it reads only those after s.end. Damage counts
-// as a hole here; Verify says where it is.
-func (s *segment) survey() error {
+// scanHeaders reads the block headers. If the file has only grown since the last scan, it resumes
+// at s.end. Corrupt blocks are recorded as gaps; Verify reports the details.
+func (s *segment) scanHeaders() error {
 	f, in, err := s.open()
 	if err != nil {
 		return err
@@ -116,27 +117,27 @@ func (s *segment) survey() error {
 		*s = segment{path: s.path, name: s.name, at: s.at, size: s.size}
 		s.replica, s.end, err = readTitle(in, in.Size())
 		if err != nil && !errors.Is(err, errDamaged) {
-			return s.named(err)
+			return s.wrapErr(err)
 		}
 	}
 	s.file = info
-	for k, err := range blocks(in, in.Size(), s.end) {
-		if d := (*damage)(nil); errors.As(err, &d) {
+	for k, err := range scanBlocks(in, in.Size(), s.end) {
+		if d := (*corruptionError)(nil); errors.As(err, &d) {
 			continue
 		}
 		if err != nil {
-			return s.named(err)
+			return s.wrapErr(err)
 		}
-		s.add(&k)
+		s.addBlock(&k)
 	}
 	if len(s.blocks) == 0 {
-		return s.named(&damage{err: errTorn})
+		return s.wrapErr(&corruptionError{err: errTorn})
 	}
 	return nil
 }
 
-// add notes a block that follows.
-func (s *segment) add(k *block) {
+// addBlock updates the segment's metadata with its next block.
+func (s *segment) addBlock(k *block) {
 	if len(s.blocks) == 0 {
 		s.base, s.from, s.to = k.previous, k.from, k.to
 		s.end.last = k.previous
@@ -153,47 +154,49 @@ func (s *segment) add(k *block) {
 		s.commands += k.commands
 	}
 	s.blocks = append(s.blocks, s.end)
-	s.end = k.after()
+	s.end = k.endPosition()
 }
 
-func (s *segment) last() uint64 { return s.end.last }
+func (s *segment) lastIndex() uint64 { return s.end.last }
 
-// named adds the segment's name to an error.
-func (s *segment) named(err error) error { return fmt.Errorf("%s: %w", s.name, err) }
+// wrapErr prefixes err with the segment's name.
+func (s *segment) wrapErr(err error) error { return fmt.Errorf("%s: %w", s.name, err) }
 
-// seek returns a place at or before the block with the first entry after an index.
-func (s *segment) seek(f *os.File, in *io.SectionReader, after uint64) (place, error) {
+// seekAfter returns a position at or before the block that contains the first entry after the given
+// index.
+func (s *segment) seekAfter(f *os.File, in *io.SectionReader, after uint64) (blockEnd, error) {
 	if info, err := f.Stat(); err == nil && os.SameFile(s.file, info) && len(s.blocks) > 0 {
-		i, _ := slices.BinarySearchFunc(s.blocks, after, func(p place, after uint64) int { return cmp.Compare(p.last, after) })
+		i, _ := slices.BinarySearchFunc(s.blocks, after, func(p blockEnd, after uint64) int { return cmp.Compare(p.last, after) })
 		return s.blocks[max(0, i-1)], nil
 	}
-	_, p, err := readTitle(in, in.Size()) // its blocks were joined meanwhile
+	_, p, err := readTitle(in, in.Size()) // the file was rewritten since the scan, so start over
 	return p, err
 }
 
-// records visits the entries after one index and up to another. Damage comes as an error, and then the
-// entries after it.
-func (s *segment) records(z *zstd.Decoder, after, to uint64, visit func(Record, error) bool) error {
-	return s.search(z, after, to, nil, visit)
+// readRecords calls visit for the entries in the range (after, to]. Corruption is passed as an
+// error, followed by the remaining entries.
+func (s *segment) readRecords(z *zstd.Decoder, after, to uint64, visit func(Record, error) bool) error {
+	return s.searchRecords(z, after, to, nil, visit)
 }
 
-// search is records for those entries that wanted admits; nil admits all.
-func (s *segment) search(z *zstd.Decoder, after, to uint64, wanted func(fsm.Event) bool, visit func(Record, error) bool) error {
+// searchRecords is like readRecords, but visits only the entries that match wanted. A nil wanted
+// matches all entries.
+func (s *segment) searchRecords(z *zstd.Decoder, after, to uint64, wanted func(fsm.Event) bool, visit func(Record, error) bool) error {
 	f, in, err := s.open()
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	begin, err := s.seek(f, in, after)
+	begin, err := s.seekAfter(f, in, after)
 	if err != nil {
-		return s.named(err)
+		return s.wrapErr(err)
 	}
-	for k, err := range blocks(in, in.Size(), begin) {
+	for k, err := range scanBlocks(in, in.Size(), begin) {
 		switch {
 		case errors.Is(err, errTorn):
 			return nil
 		case err != nil:
-			if !visit(Record{}, s.named(err)) {
+			if !visit(Record{}, s.wrapErr(err)) {
 				return nil
 			}
 			continue
@@ -202,40 +205,40 @@ func (s *segment) search(z *zstd.Decoder, after, to uint64, wanted func(fsm.Even
 		case k.first > to:
 			return nil
 		}
-		list, err := k.search(in, z, wanted)
+		list, err := k.searchRecords(in, z, wanted)
 		for _, r := range list {
 			if r.Index > after && r.Index <= to && !visit(r, nil) {
 				return nil
 			}
 		}
-		if err != nil && !visit(Record{}, s.named(err)) {
+		if err != nil && !visit(Record{}, s.wrapErr(err)) {
 			return nil
 		}
 	}
 	return nil
 }
 
-// unpack reads a block's payload.
-func (k *block) unpack(in io.ReaderAt, z *zstd.Decoder) (scanner, error) {
-	packed, err := k.payload(in)
+// decompress returns a scanner for the decompressed payload of k.
+func (k *block) decompress(in io.ReaderAt, z *zstd.Decoder) (scanner, error) {
+	packed, err := k.readPayload(in)
 	if err != nil {
 		return scanner{}, err
 	}
 	b, err := z.DecodeAll(packed, nil)
 	if err != nil {
-		return scanner{}, &damage{k.previous, k.at, err}
+		return scanner{}, &corruptionError{k.previous, k.at, err}
 	}
 	return scanner{b: b}, nil
 }
 
-// records reads the entries of a block.
-func (k *block) records(in io.ReaderAt, z *zstd.Decoder) ([]Record, error) {
-	return k.search(in, z, nil)
+// readRecords decodes all entries of k.
+func (k *block) readRecords(in io.ReaderAt, z *zstd.Decoder) ([]Record, error) {
+	return k.searchRecords(in, z, nil)
 }
 
-// search is records for those entries that wanted admits; nil admits all.
-func (k *block) search(in io.ReaderAt, z *zstd.Decoder, wanted func(fsm.Event) bool) ([]Record, error) {
-	s, err := k.unpack(in, z)
+// searchRecords decodes the entries of k that match wanted. A nil wanted matches all entries.
+func (k *block) searchRecords(in io.ReaderAt, z *zstd.Decoder, wanted func(fsm.Event) bool) ([]Record, error) {
+	s, err := k.decompress(in, z)
 	if err != nil {
 		return nil, err
 	}
@@ -249,22 +252,22 @@ func (k *block) search(in io.ReaderAt, z *zstd.Decoder, wanted func(fsm.Event) b
 	for len(s.b) > 0 {
 		if wanted != nil {
 			begin := s
-			if !s.glance(text, wanted) && s.err == nil {
+			if !s.skipAndMatch(text, wanted) && s.err == nil {
 				continue
 			}
 			s = begin
 		}
-		r, err := s.record()
+		r, err := s.readRecord()
 		if err != nil {
-			return list, &damage{k.previous, k.at, err}
+			return list, &corruptionError{k.previous, k.at, err}
 		}
 		list = append(list, r)
 	}
 	return list, nil
 }
 
-// state reads the state that the segment begins with, and the term of its index.
-func (s *segment) state(z *zstd.Decoder) (*fsm.State, uint64, error) {
+// readState returns the snapshot at the start of the segment, and its term.
+func (s *segment) readState(z *zstd.Decoder) (*fsm.State, uint64, error) {
 	f, in, err := s.open()
 	if err != nil {
 		return nil, 0, err
@@ -272,39 +275,40 @@ func (s *segment) state(z *zstd.Decoder) (*fsm.State, uint64, error) {
 	defer f.Close()
 	_, begin, err := readTitle(in, in.Size())
 	if err != nil {
-		return nil, 0, s.named(err)
+		return nil, 0, s.wrapErr(err)
 	}
-	for k, err := range blocks(in, in.Size(), begin) {
+	for k, err := range scanBlocks(in, in.Size(), begin) {
 		if err != nil {
-			return nil, 0, s.named(err)
+			return nil, 0, s.wrapErr(err)
 		}
 		if k.kind != kindState {
 			break
 		}
-		state, term, err := k.state(in, z)
+		state, term, err := k.readState(in, z)
 		if err != nil {
-			return nil, 0, s.named(err)
+			return nil, 0, s.wrapErr(err)
 		}
 		return state, term, nil
 	}
-	return nil, 0, s.named(&damage{err: errors.New("does not start with a state snapshot")})
+	return nil, 0, s.wrapErr(&corruptionError{err: errors.New("does not start with a state snapshot")})
 }
 
-func (k *block) state(in io.ReaderAt, z *zstd.Decoder) (*fsm.State, uint64, error) {
-	s, err := k.unpack(in, z)
+func (k *block) readState(in io.ReaderAt, z *zstd.Decoder) (*fsm.State, uint64, error) {
+	s, err := k.decompress(in, z)
 	if err != nil {
 		return nil, 0, err
 	}
-	term := s.uvarint()
+	term := s.readUvarint()
 	state, err := fsm.ReadSnapshot(bytes.NewReader(s.b))
 	if err != nil {
-		return nil, 0, &damage{k.previous, k.at, err}
+		return nil, 0, &corruptionError{k.previous, k.at, err}
 	}
 	return state, term, nil
 }
 
-// matching lists the files below dir that match a pattern. dir itself may have any name.
-func matching(dir, pattern string) ([]string, error) {
+// globIn returns the files below dir that match pattern. Unlike with filepath.Glob, dir may contain
+// metacharacters.
+func globIn(dir, pattern string) ([]string, error) {
 	names, err := fs.Glob(os.DirFS(dir), pattern)
 	for i, name := range names {
 		names[i] = filepath.Join(dir, name)
@@ -312,11 +316,11 @@ func matching(dir, pattern string) ([]string, error) {
 	return names, err
 }
 
-// segments surveys the files of an archive, in the order of the history. known are the segments of the last
-// time. It leaves out a new file that has no block yet. A file that cannot be read is an error, unless
-// unread is given: then that is called, and the file left out.
-func segments(dir string, known []*segment, unread func(*segment, error)) ([]*segment, error) {
-	names, err := matching(dir, "*.seg")
+// scanSegments scans the segment files in dir and returns them in log order. It reuses the results
+// in known, from an earlier call, and omits new files that have no block yet. An unreadable file is
+// an error if unread is nil; otherwise it is passed to unread and omitted.
+func scanSegments(dir string, known []*segment, unread func(*segment, error)) ([]*segment, error) {
+	names, err := globIn(dir, "*.seg")
 	if err != nil {
 		return nil, err
 	}
@@ -329,15 +333,15 @@ func segments(dir string, known []*segment, unread func(*segment, error)) ([]*se
 		s := &segment{path: path, name: filepath.Base(path)}
 		if k := last[path]; k != nil {
 			if info, err := os.Stat(path); err == nil && os.SameFile(k.file, info) && info.Size() == k.file.Size() {
-				list = append(list, k) // nearly all segments, each time that Follow looks
+				list = append(list, k) // unchanged, which is the common case when Follow polls
 				continue
 			}
-			again := *k // the old value may still be in use
+			again := *k // copy it, because an iterator may still use k
 			again.blocks, again.holes = slices.Clip(again.blocks), slices.Clip(again.holes)
 			s = &again
 		}
-		switch err := s.survey(); {
-		case errors.Is(err, errTorn), errors.Is(err, fs.ErrNotExist): // just begun, or removed as too old
+		switch err := s.scanHeaders(); {
+		case errors.Is(err, errTorn), errors.Is(err, fs.ErrNotExist): // just created, or deleted by retention
 			continue
 		case err != nil && unread != nil:
 			unread(s, err)
@@ -347,13 +351,14 @@ func segments(dir string, known []*segment, unread func(*segment, error)) ([]*se
 		}
 		list = append(list, s)
 	}
-	inOrder(list)
+	sortSegments(list)
 	return list, nil
 }
 
-// inOrder sorts by history, not by name: the entries that filled a gap are in a later file.
-func inOrder(list []*segment) {
+// sortSegments sorts by log position. File names are not in that order, because backfilled entries
+// are in later files.
+func sortSegments(list []*segment) {
 	slices.SortFunc(list, func(a, b *segment) int {
-		return cmp.Or(cmp.Compare(a.base, b.base), cmp.Compare(a.last(), b.last()), cmp.Compare(a.name, b.name))
+		return cmp.Or(cmp.Compare(a.base, b.base), cmp.Compare(a.lastIndex(), b.lastIndex()), cmp.Compare(a.name, b.name))
 	})
 }

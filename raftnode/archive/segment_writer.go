@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// A block of a finished segment is large enough to compress well, and small enough that damage
-	// does little harm.
+	// blockCommands makes the blocks of a finished segment large enough to compress well, and small
+	// enough to limit the loss from corruption.
 	blockCommands = 256
-	// A segment has at most so many: StateAt may have to apply all of them.
+	// segmentCommands limits the number of commands that StateAt may have to replay.
 	segmentCommands = 16384
-	// Some entries are large: a CONFIG may have hundreds of aliases.
+	// Byte limits are also needed, because a CONFIG can have hundreds of aliases.
 	blockBytes   = 1 << 20
 	segmentBytes = 64 << 20
 )
@@ -42,36 +42,36 @@ func newDecoder() *zstd.Decoder {
 	return z
 }
 
-// output is a segment that is being written. After an error it must not be used any more.
-type output struct {
+// A segmentWriter appends to a segment. It must not be used after an error.
+type segmentWriter struct {
 	segment
 	f *os.File
 	z *zstd.Encoder
 
-	next   block  // collects entries
-	raw    []byte // their bytes
+	next   block  // header of the block being built
+	raw    []byte // uncompressed payload of that block
 	packed []byte // scratch
 	out    []byte // scratch
 }
 
-// create begins a segment with the state at an index. term is 0 if it is not known.
-func create(path, replica string, z *zstd.Encoder, index, term uint64, state *fsm.State) (*output, error) {
+// createSegment creates a segment that starts with the state at index. term is 0 if it is unknown.
+func createSegment(path, replica string, z *zstd.Encoder, index, term uint64, state *fsm.State) (*segmentWriter, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	o := &output{segment: segment{path: path, name: filepath.Base(path), replica: replica}, f: f, z: z}
+	o := &segmentWriter{segment: segment{path: path, name: filepath.Base(path), replica: replica}, f: f, z: z}
 	title := newTitle(replica)
-	o.end = place{at: int64(len(title)), check: castagnoli(title)}
+	o.end = blockEnd{at: int64(len(title)), check: crc32c(title)}
 	raw := bytes.NewBuffer(binary.AppendUvarint(nil, term))
 	err = state.WriteSnapshot(raw)
 	if err == nil {
 		k := block{kind: kindState, previous: index, first: index, last: index, from: state.Time(), to: state.Time()}
 		_, err = f.Write(title)
 		if err == nil {
-			err = o.write(&k, raw.Bytes())
+			err = o.writeBlock(&k, raw.Bytes())
 		}
-		if err == nil { // without its beginning, what follows in the file is lost in a power cut
+		if err == nil { // the rest of the file would be useless if a power failure lost the snapshot
 			err = f.Sync()
 		}
 	}
@@ -81,8 +81,9 @@ func create(path, replica string, z *zstd.Encoder, index, term uint64, state *fs
 	return o, nil
 }
 
-// resume continues a segment that an earlier process wrote, after its last whole block.
-func resume(s *segment, z *zstd.Encoder) (*output, error) {
+// reopenSegment opens an existing segment for appending, and truncates it after its last complete
+// block.
+func reopenSegment(s *segment, z *zstd.Encoder) (*segmentWriter, error) {
 	f, err := os.OpenFile(s.path, os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
@@ -93,24 +94,25 @@ func resume(s *segment, z *zstd.Encoder) (*output, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return &output{segment: *s, f: f, z: z}, nil
+	return &segmentWriter{segment: *s, f: f, z: z}, nil
 }
 
-// last returns the index of the last entry, which may not be written yet.
-func (o *output) last() uint64 {
+// lastIndex returns the index of the last entry added, even if it has not been flushed.
+func (o *segmentWriter) lastIndex() uint64 {
 	if o.next.entries > 0 {
 		return o.next.last
 	}
-	return o.segment.last()
+	return o.segment.lastIndex()
 }
 
-// full reports that the next entry belongs into another segment. In one segment dates never go back.
-func (o *output) full(next *Record) bool {
-	return o.commands+o.next.commands >= segmentCommands || o.end.at+int64(len(o.raw)) >= segmentBytes || o.jump(next) <= -setBack
+// isFull reports whether next must go into a new segment, because this one has reached its limit or
+// the clock was set back.
+func (o *segmentWriter) isFull(next *Record) bool {
+	return o.commands+o.next.commands >= segmentCommands || o.end.at+int64(len(o.raw)) >= segmentBytes || o.timeDelta(next) <= -minClockSetback
 }
 
-// jump returns by how much the date of the next entry is later than that of the last one, in ms.
-func (o *output) jump(next *Record) int64 {
+// timeDelta returns the timestamp of next minus that of the last entry, in ms.
+func (o *segmentWriter) timeDelta(next *Record) int64 {
 	switch {
 	case o.next.entries > 0:
 		return next.Entry.Time - o.next.to
@@ -120,9 +122,9 @@ func (o *output) jump(next *Record) int64 {
 	return 0
 }
 
-// add collects an entry; flush writes it.
-func (o *output) add(r *Record) error {
-	raw, err := r.append(o.raw)
+// addRecord buffers r, and flushes the block if it is full.
+func (o *segmentWriter) addRecord(r *Record) error {
+	raw, err := r.appendTo(o.raw)
 	if err != nil {
 		return fmt.Errorf("entry %d: %w", r.Index, err)
 	}
@@ -133,61 +135,61 @@ func (o *output) add(r *Record) error {
 	}
 	k.last, k.to = r.Index, r.Entry.Time
 	k.entries++
-	k.commands += r.commands()
+	k.commands += r.commandCount()
 	if k.commands >= blockCommands || len(o.raw) >= blockBytes {
 		return o.flush()
 	}
 	return nil
 }
 
-// flush writes what was collected. Readers see it from then on.
-func (o *output) flush() error {
+// flush writes the buffered entries as one block, which makes them visible to readers.
+func (o *segmentWriter) flush() error {
 	if o.next.entries == 0 {
 		return nil
 	}
-	err := o.write(&o.next, o.raw)
+	err := o.writeBlock(&o.next, o.raw)
 	o.next, o.raw = block{}, o.raw[:0]
 	return err
 }
 
-// write compresses and appends a block. If that fails, it cuts off what was written of it.
-func (o *output) write(k *block, raw []byte) error {
+// writeBlock compresses and appends a block. If the write fails, it truncates the partial block.
+func (o *segmentWriter) writeBlock(k *block, raw []byte) error {
 	o.packed = o.z.EncodeAll(raw, o.packed[:0])
 	k.at, k.before = o.end.at, o.end.check
-	o.out = k.append(o.out[:0], o.packed)
+	o.out = k.appendTo(o.out[:0], o.packed)
 	if _, err := o.f.Write(o.out); err != nil {
 		return errors.Join(fmt.Errorf("%s: %w", o.name, err), o.f.Truncate(o.end.at))
 	}
-	o.segment.add(k)
+	o.segment.addBlock(k)
 	return nil
 }
 
-// copyFrom adds the entries of a segment up to an index.
-func (o *output) copyFrom(s *segment, d *zstd.Decoder, to uint64) (err error) {
-	wrong := s.records(d, s.base, to, func(r Record, damaged error) bool {
+// copyFrom appends the entries of s up to index to.
+func (o *segmentWriter) copyFrom(s *segment, d *zstd.Decoder, to uint64) (err error) {
+	wrong := s.readRecords(d, s.base, to, func(r Record, damaged error) bool {
 		err = damaged
 		if err == nil {
-			err = o.add(&r)
+			err = o.addRecord(&r)
 		}
 		return err == nil
 	})
 	return errors.Join(wrong, err)
 }
 
-// finish joins the small blocks of a segment into larger ones, in a new file that takes the place of the
-// old one. Readers of the old file are not disturbed. finish returns the new segment, or after an error
-// the old one.
-func (o *output) finish(d *zstd.Decoder) (*segment, error) {
+// finish closes the segment. If it has many small blocks, finish merges them into larger ones in a
+// new file that atomically replaces the old one, without disturbing open readers. It returns the
+// new segment, or the original one after an error.
+func (o *segmentWriter) finish(d *zstd.Decoder) (*segment, error) {
 	err := o.flush()
 	defer o.f.Close()
 	if err != nil || o.entries == 0 || len(o.blocks) < 2*(o.commands/blockCommands+2) {
 		return &o.segment, errors.Join(err, o.f.Sync())
 	}
-	state, term, err := o.state(d)
+	state, term, err := o.readState(d)
 	if err != nil {
 		return &o.segment, err
 	}
-	joined, err := create(o.path+".new", o.replica, o.z, o.base, term, state)
+	joined, err := createSegment(o.path+".new", o.replica, o.z, o.base, term, state)
 	if err != nil {
 		return &o.segment, err
 	}

@@ -9,36 +9,36 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Finding is a place where a history is not what was written.
+// A Finding describes corruption in an archive.
 type Finding struct {
 	Segment string
-	Entry   uint64 // the first one that is affected
-	Byte    int64  // where its block begins in the segment
-	Reason  string // checksum differs
+	Entry   uint64 // index of the first affected entry
+	Byte    int64  // offset of its block in the segment
+	Reason  string // for example "checksum mismatch"
 }
 
 func (f Finding) String() string {
 	return fmt.Sprintf("%s: entry %d at byte %d: %s", f.Segment, f.Entry, f.Byte, f.Reason)
 }
 
-// Verdict is what Verify has found in one copy.
+// A Verdict is the result of verifying one archive.
 type Verdict struct {
 	Info
 	Agree    int       // entries with a correct checksum and, if it could be checked, a correct state hash
 	Unproved []Gap     // entries whose state hash could not be checked, because an entry before them is missing
-	Findings []Finding // in the order of the history
-	Later    []Gap     // entries behind the end that other copies have, and that this one need not have
+	Findings []Finding // in log order
+	Later    []Gap     // newer entries in other archives, whose absence is not an error
 }
 
-// Verify checks each copy: every checksum, and every state hash, by applying the entries to the state that
-// each segment begins with.
+// Verify checks every checksum and every state hash in each archive. It recomputes the hashes by
+// replaying each segment from its snapshot.
 func (r *Reader) Verify() ([]Verdict, error) {
 	var list []Verdict
 	for _, c := range r.copies {
-		v := verifier{r: r, Verdict: Verdict{Info: describe(c.segments)}}
+		v := verifier{r: r, Verdict: Verdict{Info: describeSegments(c.segments)}}
 		v.Entries = 0
 		for _, s := range c.segments {
-			if err := v.segment(s); err != nil {
+			if err := v.verifySegment(s); err != nil {
 				return nil, err
 			}
 		}
@@ -47,22 +47,22 @@ func (r *Reader) Verify() ([]Verdict, error) {
 	return list, nil
 }
 
-// verifier goes through one copy.
+// A verifier verifies one archive.
 type verifier struct {
 	Verdict
 	r     *Reader
-	state *fsm.State // after last; nil if it cannot be made
+	state *fsm.State // the state at index last; nil if it cannot be rebuilt
 	last  uint64
 }
 
-func (v *verifier) segment(s *segment) error {
+func (v *verifier) verifySegment(s *segment) error {
 	f, in, err := s.open()
 	if err != nil {
 		return err
 	}
 	defer f.Close()
 	note := func(entry uint64, at int64, err error) {
-		if d := (*damage)(nil); errors.As(err, &d) {
+		if d := (*corruptionError)(nil); errors.As(err, &d) {
 			err = d.err
 		}
 		v.Findings = append(v.Findings, Finding{s.name, entry, at, err.Error()})
@@ -74,39 +74,39 @@ func (v *verifier) segment(s *segment) error {
 	if s.base != v.last {
 		v.state = nil // a gap, or the first segment
 	}
-	for k, err := range blocks(in, in.Size(), begin) {
-		d := (*damage)(nil)
+	for k, err := range scanBlocks(in, in.Size(), begin) {
+		d := (*corruptionError)(nil)
 		switch {
 		case errors.Is(err, errTorn):
-			return nil // the writer is writing it, or will cut it off
+			return nil // still being written, or to be truncated by the writer
 		case errors.As(err, &d):
 			note(max(d.after, s.base)+1, d.at, err)
 			continue
 		case err != nil:
-			return s.named(err)
+			return s.wrapErr(err)
 		case k.kind == kindState:
-			v.begins(in, &k, note)
+			v.verifyBaseState(in, &k, note)
 			continue
 		}
 		v.Entries += k.entries
-		list, err := k.records(in, v.r.z)
+		list, err := k.readRecords(in, v.r.z)
 		if err != nil {
 			note(k.first+uint64(len(list)), k.at, err)
 		}
 		for i := range list {
-			v.entry(&list[i], k.at, note)
+			v.verifyEntry(&list[i], k.at, note)
 		}
 	}
 	return nil
 }
 
-// begins compares the state that a segment begins with to the one that the entries before it made.
-func (v *verifier) begins(in io.ReaderAt, k *block, note func(uint64, int64, error)) {
-	state, _, err := k.state(in, v.r.z)
+// verifyBaseState compares a segment's snapshot with the state replayed from the preceding entries.
+func (v *verifier) verifyBaseState(in io.ReaderAt, k *block, note func(uint64, int64, error)) {
+	state, _, err := k.readState(in, v.r.z)
 	switch {
 	case err != nil:
 		note(k.last, k.at, err)
-		return // the state that the entries before it made may serve instead
+		return // continue with the replayed state, if there is one
 	case v.state != nil && v.state.Hash() != state.Hash():
 		note(k.last, k.at, errState)
 	}
@@ -115,7 +115,7 @@ func (v *verifier) begins(in io.ReaderAt, k *block, note func(uint64, int64, err
 
 var errState = errors.New("state hash mismatch")
 
-func (v *verifier) entry(r *Record, at int64, note func(uint64, int64, error)) {
+func (v *verifier) verifyEntry(r *Record, at int64, note func(uint64, int64, error)) {
 	if r.Previous != v.last {
 		v.state = nil
 	}
@@ -141,20 +141,20 @@ func (v *verifier) entry(r *Record, at int64, note func(uint64, int64, error)) {
 	v.Agree++
 }
 
-// Difference is an index at which two copies hold different histories.
+// A Difference is an index at which the archives have different state hashes.
 type Difference struct {
 	Index uint64
 	Hash  map[string]fsm.Hash // by replica
 }
 
-// Compare returns how many indexes several copies have, and at which of them their states differ. Of
-// consecutive ones it returns the first.
+// Compare returns the number of indexes present in more than one archive, and the indexes at which
+// the state hashes differ. A run of consecutive differences is reported once, at its first index.
 func (r *Reader) Compare() (common int, differ []Difference) {
-	var heads []*head
+	var heads []*cursor
 	for _, c := range r.copies {
-		next, stop := iter.Pull2(c.records(r.z, 0, ^uint64(0)))
+		next, stop := iter.Pull2(c.readRecords(r.z, 0, ^uint64(0)))
 		defer stop()
-		h := &head{next: next}
+		h := &cursor{next: next}
 		h.advance()
 		heads = append(heads, h)
 	}
@@ -177,7 +177,7 @@ func (r *Reader) Compare() (common int, differ []Difference) {
 				first = h.record.Hash
 			}
 			same = same && h.record.Hash == first
-			hashes[r.copies[i].name()] = h.record.Hash
+			hashes[r.copies[i].replicaName()] = h.record.Hash
 			h.advance()
 		}
 		if having > 1 {

@@ -18,64 +18,66 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Config says what a Writer needs. An optional field that is zero means its default.
+// Config configures a Writer. The zero value of an optional field selects its default.
 type Config struct {
-	Dir      string        // made with the first entry; required
-	Replica  string        // its name, for people
-	MaxAge   time.Duration // older segments are removed; default: never
-	MaxBytes int64         // above it the oldest segments are removed; default: no limit
+	Dir      string        // created when the first entry is written; required
+	Replica  string        // replica name, for display
+	MaxAge   time.Duration // older segments are deleted; default: no limit
+	MaxBytes int64         // the oldest segments are deleted above this size; default: no limit
 	Log      *slog.Logger  // default: discard
 
-	// Missing returns entries after one index and up to another, in order. The Writer asks for
-	// entries for which the disk or the queue had no room. Results and Hash may be left out. If
-	// it returns none, the Writer asks again later. Default: gaps are never filled.
+	// Missing returns entries in the range (after, to], in order. The Writer calls it to backfill
+	// entries that it lost, for example to a full disk or a full queue. Results and Hash may be
+	// omitted. If Missing returns nothing, the Writer retries later. If it is nil, gaps are never
+	// filled.
 	Missing func(ctx context.Context, after, to uint64) ([]Record, error)
 }
 
-// queueCommands is how many commands may wait for the disk: some seconds at the highest rate.
+// queueCommands limits the queue to a few seconds' worth of commands at peak rate.
 const queueCommands = 1 << 16
 
-// retryAfter is the pause after a failed write, because a full disk stays full for a while.
+// retryAfter is the delay after a failed write. It is long because a full disk rarely recovers
+// quickly.
 const retryAfter = 5 * time.Second
 
-// Writer appends to an archive. There must be only one.
+// A Writer appends to an archive. An archive must have only one Writer.
 type Writer struct {
-	c   Config
+	cfg Config
 	log *slog.Logger
 	enc *zstd.Encoder
 	dec *zstd.Decoder
 
-	mu       sync.Mutex // guards what follows; held for no longer than an append
-	queue    []item
-	load     int        // commands in it
-	late     item       // the newest one for which queue or disk had no room; Index 0: none
-	number   int        // of the newest file
-	done     []*segment // finished, in order
-	size     int64      // of the segment that is being written
-	holes    []hole     // between them
-	gaps     int        // seen since New
-	undone   []Undone   // folders that undo has made
-	undoFrom uint64     // first entry that is still to be undone; 0: none is
-	ended    bool       // nothing more is taken: see Undo
+	mu             sync.Mutex // guards the fields below; never held during I/O
+	queue          []queuedRecord
+	queuedCommands int          // number of commands in queue
+	overflow       queuedRecord // newest record that could not be queued or written; Index is 0 if none
+	number         int          // number of the newest file
+	done           []*segment   // finished segments, in log order
+	size           int64        // size of the live segment
+	holes          []pendingGap // gaps between segments
+	gaps           int          // number of gaps detected since New
+	undone         []Undone     // rolled-back ranges
+	undoFrom       uint64       // first index of a pending rollback; 0 if none
+	ended          bool         // further input is ignored; see Undo
 
-	wake   chan struct{} // holds one token while the queue is not empty
-	refill chan struct{} // the same for a new hole
+	wake   chan struct{} // signals that the queue is not empty
+	refill chan struct{} // signals a new gap
 
-	// Run's own.
-	live  *output // nil: the next entry begins a segment
-	last  uint64  // index of the last entry or state archived
-	begun bool    // there is one
+	// Accessed only by Run.
+	live  *segmentWriter // nil if the next entry starts a new segment
+	last  uint64         // index of the last archived entry or snapshot
+	begun bool           // whether anything has been archived
 }
 
-// item is a record on its way to the disk, or a state that came without records.
-type item struct {
+// A queuedRecord is an element of the write queue: a record, a snapshot, or a rollback request.
+type queuedRecord struct {
 	Record
-	before, after *fsm.State // before is nil for a state alone
-	undoFrom      uint64     // not 0: this is what Undo was told, and nothing else
-	applied       bool       // the state has what is undone: nothing more is taken
+	before, after *fsm.State // before is nil for a snapshot
+	undoFrom      uint64     // nonzero for a rollback request from Undo
+	applied       bool       // the applied argument of Undo
 }
 
-// New makes the Writer of an archive. Run reads and writes it.
+// New returns a Writer. It performs no I/O until Run is called.
 func New(c Config) *Writer {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
@@ -83,30 +85,30 @@ func New(c Config) *Writer {
 	if c.Missing == nil {
 		c.Missing = func(context.Context, uint64, uint64) ([]Record, error) { return nil, nil }
 	}
-	return &Writer{c: c, log: c.Log, enc: newEncoder(), dec: newDecoder(), wake: make(chan struct{}, 1), refill: make(chan struct{}, 1)}
+	return &Writer{cfg: c, log: c.Log, enc: newEncoder(), dec: newDecoder(), wake: make(chan struct{}, 1), refill: make(chan struct{}, 1)}
 }
 
-// read surveys the existing archive. With the history of a week and a slow disk that may take seconds, so
-// it is part of Run and not of New.
-func (w *Writer) read() {
-	half, err := matching(w.c.Dir, "*.seg.new")
+// loadExisting scans the existing archive. That can take seconds on a slow disk, so Run calls it
+// rather than New.
+func (w *Writer) loadExisting() {
+	half, err := globIn(w.cfg.Dir, "*.seg.new")
 	for _, path := range half {
 		err = errors.Join(err, os.Remove(path))
 	}
-	names, wrong := matching(w.c.Dir, "*.seg")
-	done, unread := segments(w.c.Dir, nil, w.setAside)
+	names, wrong := globIn(w.cfg.Dir, "*.seg")
+	done, unread := scanSegments(w.cfg.Dir, nil, w.setAside)
 	if err = errors.Join(err, wrong, unread); err != nil {
 		w.log.Warn("failed to read the archive", "error", err)
 	}
 	for i, s := range done {
 		if i > 0 && s.base > w.last {
-			w.miss(Gap{w.last + 1, s.base})
+			w.recordGap(Gap{w.last + 1, s.base})
 		}
-		w.last = max(w.last, s.last())
+		w.last = max(w.last, s.lastIndex())
 	}
 	w.begun = len(done) > 0
 	if w.begun {
-		if w.live = w.goOn(done[len(done)-1]); w.live != nil {
+		if w.live = w.resumeSegment(done[len(done)-1]); w.live != nil {
 			done = done[:len(done)-1]
 		}
 	}
@@ -120,23 +122,23 @@ func (w *Writer) read() {
 	}
 }
 
-// setAside renames a segment that cannot be read, so that it is no longer part of the history. The replica
-// must start all the same. The entries in it are a gap that other replicas may fill.
+// setAside renames an unreadable segment to exclude it from the history, because it must not
+// prevent the replica from starting. Its entries become a gap that other replicas can fill.
 func (w *Writer) setAside(s *segment, why error) {
 	aside := s.path + ".aside"
 	w.log.Error("archive segment moved aside", "file", aside, "error", errors.Join(why, os.Rename(s.path, aside)))
 }
 
-// goOn continues the newest segment if there is room in it. It cuts off a block that is not complete
-// because of a crash.
-func (w *Writer) goOn(newest *segment) *output {
+// resumeSegment reopens the newest segment, discarding an incomplete block left by a crash. It
+// returns nil if the segment is full or cannot be opened.
+func (w *Writer) resumeSegment(newest *segment) *segmentWriter {
 	if newest.commands >= segmentCommands || newest.end.at >= segmentBytes {
 		return nil
 	}
 	if torn := newest.file.Size() - newest.end.at; torn > 0 {
-		w.log.Warn("archive truncated to its last complete entry", "segment", newest.name, "entry", newest.last(), "bytes", torn)
+		w.log.Warn("archive truncated to its last complete entry", "segment", newest.name, "entry", newest.lastIndex(), "bytes", torn)
 	}
-	live, err := resume(newest, w.enc)
+	live, err := reopenSegment(newest, w.enc)
 	if err != nil {
 		w.log.Warn("archive continues in a new segment", "error", err)
 		return nil
@@ -144,58 +146,58 @@ func (w *Writer) goOn(newest *segment) *output {
 	return live
 }
 
-// Append hands over an applied entry, with the states before and after it. It never waits. If the disk is
-// too slow the entry is left out, and becomes a gap.
+// Append queues an applied entry together with the states before and after it. It never blocks. If
+// the queue is full, the entry is dropped and becomes a gap.
 func (w *Writer) Append(r Record, before, after *fsm.State) {
-	w.put(item{Record: r, before: before, after: after})
+	w.enqueue(queuedRecord{Record: r, before: before, after: after})
 }
 
-// Jump hands over a state that came as a whole, in a snapshot.
+// Jump queues a state that was restored from a snapshot.
 func (w *Writer) Jump(index, term uint64, state *fsm.State) {
-	w.put(item{Record: Record{Index: index, Term: term}, after: state})
+	w.enqueue(queuedRecord{Record: Record{Index: index, Term: term}, after: state})
 }
 
-func (w *Writer) put(i item) {
+func (w *Writer) enqueue(i queuedRecord) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.ended {
 		return
 	}
 	w.ended = i.applied
-	if i.undoFrom != 0 && w.late.Index >= i.undoFrom {
-		w.late = item{}
+	if i.undoFrom != 0 && w.overflow.Index >= i.undoFrom {
+		w.overflow = queuedRecord{}
 	}
-	if i.undoFrom == 0 && (w.load >= queueCommands || w.late.Index != 0) {
-		w.late = i
+	if i.undoFrom == 0 && (w.queuedCommands >= queueCommands || w.overflow.Index != 0) {
+		w.overflow = i
 		return
 	}
 	w.queue = append(w.queue, i)
-	w.load += i.commands()
+	w.queuedCommands += i.commandCount()
 	select {
 	case w.wake <- struct{}{}:
 	default:
 	}
 }
 
-// Run writes until ctx ends and the queue is empty.
+// Run writes queued records until ctx is done, and then drains the queue.
 func (w *Writer) Run(ctx context.Context) error {
-	w.read()
+	w.loadExisting()
 	var refilling sync.WaitGroup
-	refilling.Go(func() { w.refillGaps(ctx) })
+	refilling.Go(func() { w.runBackfill(ctx) })
 	defer refilling.Wait()
 	retry := time.NewTicker(retryAfter)
 	defer retry.Stop()
-	var spare []item
+	var spare []queuedRecord
 	for {
 		select {
 		case <-w.wake:
-			spare = w.drain(spare)
+			spare = w.drainQueue(spare)
 		case <-retry.C:
-			spare = w.drain(spare)
+			spare = w.drainQueue(spare)
 			w.removeOld(time.Now())
 			w.findUndone()
 		case <-ctx.Done():
-			w.drain(spare)
+			w.drainQueue(spare)
 			return w.close()
 		}
 	}
@@ -208,38 +210,39 @@ func (w *Writer) close() error {
 	return errors.Join(w.live.f.Sync(), w.live.f.Close())
 }
 
-// drain writes what has queued. It returns the slice for use by the next queue.
-func (w *Writer) drain(spare []item) []item {
+// drainQueue writes the queued records. spare becomes the new queue, and the old queue is returned
+// for reuse.
+func (w *Writer) drainQueue(spare []queuedRecord) []queuedRecord {
 	w.mu.Lock()
-	batch, late := w.queue, w.late
-	w.queue, w.load, w.late = spare[:0], 0, item{}
+	batch, late := w.queue, w.overflow
+	w.queue, w.queuedCommands, w.overflow = spare[:0], 0, queuedRecord{}
 	w.mu.Unlock()
 	if late.Index != 0 {
-		// The entries before it are a gap. This state ends the gap.
-		batch = append(batch, item{Record: Record{Index: late.Index, Term: late.Term}, after: late.after})
+		// Records were dropped. Write the newest state as a snapshot, which ends the gap.
+		batch = append(batch, queuedRecord{Record: Record{Index: late.Index, Term: late.Term}, after: late.after})
 	}
-	if err := w.write(batch); err != nil {
-		w.giveUp(err, batch)
+	if err := w.writeBatch(batch); err != nil {
+		w.handleWriteError(err, batch)
 	}
 	clear(batch)
 	return batch
 }
 
-func (w *Writer) write(batch []item) error {
-	if err := w.undo(); err != nil { // what an earlier try could not
+func (w *Writer) writeBatch(batch []queuedRecord) error {
+	if err := w.applyPendingUndo(); err != nil { // retry a rollback that failed earlier
 		return err
 	}
 	for i := range batch {
 		it := &batch[i]
 		if it.undoFrom != 0 {
 			w.undoFrom = it.undoFrom
-			if err := w.undo(); err != nil {
+			if err := w.applyPendingUndo(); err != nil {
 				return err
 			}
 			continue
 		}
 		if it.Index <= w.last {
-			continue // raft applies its log again at each start
+			continue // Raft reapplies its log after every restart
 		}
 		if err := w.writeOne(it); err != nil {
 			return err
@@ -256,38 +259,38 @@ func (w *Writer) write(batch []item) error {
 	return err
 }
 
-func (w *Writer) writeOne(it *item) error {
+func (w *Writer) writeOne(it *queuedRecord) error {
 	if it.before == nil {
-		return w.begin(it.Index, it.Term, it.after)
+		return w.startSegment(it.Index, it.Term, it.after)
 	}
-	if w.live == nil || w.live.full(&it.Record) || w.live.last() != it.Previous || w.c.MaxAge > 0 && w.live.jump(&it.Record) > w.restCounts() {
-		if err := w.begin(it.Previous, 0, it.before); err != nil {
+	if w.live == nil || w.live.isFull(&it.Record) || w.live.lastIndex() != it.Previous || w.cfg.MaxAge > 0 && w.live.timeDelta(&it.Record) > w.maxIdleAge() {
+		if err := w.startSegment(it.Previous, 0, it.before); err != nil {
 			return err
 		}
 	}
 	it.Entry, it.Hash = it.Entry.Redacted(), it.after.Redacted().Hash()
-	return w.live.add(&it.Record)
+	return w.live.addRecord(&it.Record)
 }
 
-// begin finishes the live segment and begins the next one with a state.
-func (w *Writer) begin(index, term uint64, state *fsm.State) error {
-	w.rotate()
-	if err := os.MkdirAll(w.c.Dir, 0o700); err != nil {
+// startSegment finishes the live segment and starts a new one with a snapshot of state.
+func (w *Writer) startSegment(index, term uint64, state *fsm.State) error {
+	w.finishLive()
+	if err := os.MkdirAll(w.cfg.Dir, 0o700); err != nil {
 		return err
 	}
-	live, err := create(w.nextPath(), w.c.Replica, w.enc, index, term, state.Redacted())
+	live, err := createSegment(w.nextPath(), w.cfg.Replica, w.enc, index, term, state.Redacted())
 	if err != nil {
 		return err
 	}
 	if w.begun && index > w.last {
-		w.miss(Gap{w.last + 1, index})
+		w.recordGap(Gap{w.last + 1, index})
 	}
 	w.live, w.last, w.begun = live, index, true
 	return nil
 }
 
-// rotate finishes the live segment.
-func (w *Writer) rotate() {
+// finishLive finishes the live segment, if there is one.
+func (w *Writer) finishLive() {
 	if w.live == nil {
 		return
 	}
@@ -296,94 +299,97 @@ func (w *Writer) rotate() {
 	w.mu.Lock()
 	w.size = 0
 	w.mu.Unlock()
-	if err := w.keep(live); err != nil {
+	if err := w.finishSegment(live); err != nil {
 		w.log.Warn("failed to compress an archive segment", "segment", live.name, "error", err)
 	}
-	w.last = live.segment.last() // entries that could not be written are a gap
+	w.last = live.segment.lastIndex() // entries that could not be written are a gap
 }
 
-// giveUp ends the live segment after a failed write. Until the next try only the newest state is kept. The
-// next segment begins with it, and the entries before it are a gap.
-func (w *Writer) giveUp(err error, batch []item) {
+// handleWriteError abandons the live segment after a failed write. Until the next attempt, only the
+// newest state is retained. The next segment starts with that state, and the entries before it
+// become a gap.
+func (w *Writer) handleWriteError(err error, batch []queuedRecord) {
 	w.log.Warn("failed to write the archive", "error", err, "retry", retryAfter)
-	w.breakOff()
+	w.abandonLive()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	newest := item{}
+	newest := queuedRecord{}
 	for _, i := range slices.Concat(batch, w.queue) {
 		switch {
 		case i.undoFrom == 0:
 			newest = i
 		case newest.Index >= i.undoFrom:
-			newest = item{}
+			newest = queuedRecord{}
 			fallthrough
 		default:
 			w.undoFrom = i.undoFrom
 		}
 	}
-	if w.late.Index == 0 {
-		w.late = newest
+	if w.overflow.Index == 0 {
+		w.overflow = newest
 	}
-	w.queue, w.load, w.size = nil, 0, 0
+	w.queue, w.queuedCommands, w.size = nil, 0, 0
 }
 
-// breakOff ends the live segment as it is on the disk.
-func (w *Writer) breakOff() {
+// abandonLive closes the live segment without flushing it.
+func (w *Writer) abandonLive() {
 	if w.live == nil {
 		return
 	}
 	s := w.live.segment
 	_ = w.live.f.Close()
-	w.live, w.last = nil, s.last()
-	w.file(&s)
+	w.live, w.last = nil, s.lastIndex()
+	w.addFinished(&s)
 }
 
 func (w *Writer) nextPath() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.number++
-	return filepath.Join(w.c.Dir, fmt.Sprintf("%012d.seg", w.number))
+	return filepath.Join(w.cfg.Dir, fmt.Sprintf("%012d.seg", w.number))
 }
 
-// keep finishes a segment and files it. After an error the segment is as it was before.
-func (w *Writer) keep(o *output) error {
+// finishSegment finishes o and adds it to the finished segments. After an error, the segment is
+// added in its original form.
+func (w *Writer) finishSegment(o *segmentWriter) error {
 	s, err := o.finish(w.dec)
-	w.file(s)
+	w.addFinished(s)
 	return err
 }
 
-func (w *Writer) file(s *segment) {
+func (w *Writer) addFinished(s *segment) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.done = append(w.done, s)
-	inOrder(w.done)
+	sortSegments(w.done)
 }
 
-// removeOld removes the oldest segments, by age and by size, and forgets the gaps before the others.
+// removeOld deletes the segments that exceed the age or size limit, and discards the gaps that
+// precede the remaining ones.
 func (w *Writer) removeOld(now time.Time) {
-	for _, s := range w.old(now) { // without the lock: Append must not wait for this
+	for _, s := range w.takeExpired(now) { // delete without the lock, so that Append does not block
 		if err := os.Remove(s.path); err != nil {
 			w.log.Warn("failed to remove an old archive segment", "segment", s.name, "error", err)
 		}
 	}
 }
 
-func (w *Writer) old(now time.Time) []*segment {
+func (w *Writer) takeExpired(now time.Time) []*segment {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	total, n, old := w.bytes(), 0, w.tooOld(now.UnixMilli())
-	for ; n < len(w.done) && (n < old || w.c.MaxBytes > 0 && total > w.c.MaxBytes); n++ {
+	total, n, old := w.totalBytes(), 0, w.countExpired(now.UnixMilli())
+	for ; n < len(w.done) && (n < old || w.cfg.MaxBytes > 0 && total > w.cfg.MaxBytes); n++ {
 		total -= w.done[n].end.at
 	}
 	list := w.done[:n]
 	w.done = w.done[n:]
 	if n > 0 {
-		w.holes = slices.DeleteFunc(w.holes, func(h hole) bool { return len(w.done) == 0 || h.To <= w.done[0].base })
+		w.holes = slices.DeleteFunc(w.holes, func(h pendingGap) bool { return len(w.done) == 0 || h.To <= w.done[0].base })
 	}
 	return list
 }
 
-func (w *Writer) bytes() int64 {
+func (w *Writer) totalBytes() int64 {
 	total := w.size
 	for _, s := range w.done {
 		total += s.end.at
@@ -395,5 +401,5 @@ func (w *Writer) bytes() int64 {
 func (w *Writer) Stats() (bytes int64, gaps int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.bytes(), w.gaps
+	return w.totalBytes(), w.gaps
 }

@@ -1,10 +1,10 @@
-// Package childproc has the attributes of processes that must not outlive the one that starts them.
+// Package childproc provides the attributes for child processes that must not outlive their parent.
 package childproc
 
 import "syscall"
 
-// Attributes put a child into a process group of its own, so that Ctrl-C reaches it only
-// through its parent. The child gets SIGTERM when its parent ends, however that happens.
+// Attributes returns attributes that put a child in its own process group, so that Ctrl-C reaches
+// it only through its parent. The child receives SIGTERM when the parent exits for any reason.
 func Attributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 }

@@ -4,6 +4,6 @@ package childproc
 
 import "syscall"
 
-// Attributes put a child into a process group of its own, so that Ctrl-C reaches it only
-// through its parent.
+// Attributes returns attributes that put a child in its own process group, so that Ctrl-C reaches
+// it only through its parent.
 func Attributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -142,7 +142,7 @@ func TestReopenWithinLine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "test.log")
 		w := open(t, Config{Name: "test log", Output: path, Collect: collect})
-		w.close(w.out)
+		w.closeOutput(w.out)
 		size := len(line(0, usual))
 		old := &sink{fail: func() error { return errFull }, most: size + size/2}
 		w.out = old
@@ -257,7 +257,7 @@ func TestReopenWhileHanging(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "test.log")
 		w := open(t, Config{Name: "test log", Output: path})
-		w.close(w.out)
+		w.closeOutput(w.out)
 		old := &sink{hang: make(chan struct{})}
 		w.out = old
 		stop := run(t, w)
@@ -267,7 +267,7 @@ func TestReopenWhileHanging(t *testing.T) {
 		if err := w.Reopen(); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(leaveAfter)
+		time.Sleep(abandonWriteAfter)
 		synctest.Wait()
 		b, err := os.ReadFile(path)
 		if err != nil {
@@ -292,7 +292,7 @@ func TestSlowWriteAfterReopen(t *testing.T) {
 		numbered(w, 0, 1)
 		synctest.Wait()
 		notify(w.reopened)
-		time.Sleep(2 * leaveAfter)
+		time.Sleep(2 * abandonWriteAfter)
 		close(out.hang)
 		if err := stop(); err != nil {
 			t.Error(err)

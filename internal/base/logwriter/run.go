@@ -11,86 +11,86 @@ import (
 )
 
 const (
-	retryAfter = time.Second
-	tellAfter  = time.Minute     // between two messages about dropped lines
-	lastFlush  = 5 * time.Second // for all that waits when Run ends
-	leaveAfter = time.Second     // what a write to the old file still gets after Reopen
-	atomicSize = 4096            // PIPE_BUF: a write of that size is not torn
+	retryAfter         = time.Second
+	dropReportInterval = time.Minute     // between warnings about dropped lines
+	finalFlushTimeout  = 5 * time.Second // for writing the remaining lines when Run returns
+	abandonWriteAfter  = time.Second     // grace period for a blocked write to the old file after Reopen
+	atomicSize         = 4096            // PIPE_BUF: pipe writes up to this size are atomic
 )
 
-// Run writes until ctx ends and then what still waits, and closes the file. An output
-// that takes nothing any more, say a pipe whose reader was stopped, holds it up for 5 s
-// at most; the write it hangs in is then left to the end of the process. The error says
-// what could not be written at the end.
+// Run writes lines until ctx is done, then flushes the remaining lines and closes the file. A
+// blocked output, such as a pipe whose reader is stopped, delays the return by at most 5 seconds.
+// The blocked write is then abandoned, and the error reports how much was lost.
 func (w *Writer) Run(ctx context.Context) error {
 	done := make(chan error, 1)
-	go func() { done <- w.write(ctx.Done()) }()
-	// The writer may hang in a write, so it is not the one that tells of the drops.
-	minute := time.NewTicker(tellAfter)
+	go func() { done <- w.writeLoop(ctx.Done()) }()
+	// Report drops from this goroutine, because writeLoop may be blocked in a write.
+	minute := time.NewTicker(dropReportInterval)
 	defer minute.Stop()
 	told := uint64(0)
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
 		case <-minute.C:
-			told = w.tellDropped(told)
+			told = w.logDropped(told)
 		}
 	}
-	late := time.NewTimer(lastFlush)
+	late := time.NewTimer(finalFlushTimeout)
 	defer late.Stop()
 	select {
 	case err := <-done:
-		w.tellDropped(told)
+		w.logDropped(told)
 		return err
 	case <-late.C:
 	}
-	w.tellDropped(told)
+	w.logDropped(told)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ended = true
-	return fmt.Errorf("%s to %s: the output was blocked for %v: up to %d bytes are lost", w.c.Name, w.name, lastFlush, w.held)
+	return fmt.Errorf("%s to %s: the output was blocked for %v: up to %d bytes are lost", w.cfg.Name, w.name, finalFlushTimeout, w.held)
 }
 
-func (w *Writer) tellDropped(told uint64) uint64 {
+func (w *Writer) logDropped(told uint64) uint64 {
 	n := w.Dropped()
 	if n > told {
-		w.c.Log.Warn(w.c.Name+" lines dropped", "output", w.name, "lines", n-told, "total", n)
+		w.cfg.Log.Warn(w.cfg.Name+" lines dropped", "output", w.name, "lines", n-told, "total", n)
 	}
 	return n
 }
 
-// write is the one goroutine that writes.
-func (w *Writer) write(stop <-chan struct{}) error {
+// writeLoop writes buffered lines until stop is closed. Only one goroutine runs it.
+func (w *Writer) writeLoop(stop <-chan struct{}) error {
 	for ending := false; !ending; {
 		select {
-		case <-w.begun:
-			ending = w.collect(stop)
-		case <-w.turned:
+		case <-w.firstLine:
+			ending = w.waitForBatch(stop)
+		case <-w.bufferFull:
 		case <-w.reopened:
 		case <-stop:
 			ending = true
 		}
-		w.swap()
-		for b := w.take(ending); b != nil; b = w.take(ending) {
-			w.put(b, stop)
-			w.giveBack(b)
+		w.switchFile()
+		for b := w.takeBuffer(ending); b != nil; b = w.takeBuffer(ending) {
+			w.writeBuffer(b, stop)
+			w.releaseBuffer(b)
 		}
 	}
-	w.swap() // a Reopen that came before the last line was taken
-	w.letGo()
-	return w.close(w.out)
+	w.switchFile() // in case Reopen was called before the last line was taken
+	w.stopAsyncWriter()
+	return w.closeOutput(w.out)
 }
 
-// collect is the time in which others may join the first line. True: stop.
-func (w *Writer) collect(stop <-chan struct{}) bool {
-	if w.c.Collect == 0 {
+// waitForBatch waits up to Config.Collect for more lines to accumulate. It reports whether stop was
+// closed.
+func (w *Writer) waitForBatch(stop <-chan struct{}) bool {
+	if w.cfg.Collect == 0 {
 		return false
 	}
-	age := time.NewTimer(w.c.Collect)
+	age := time.NewTimer(w.cfg.Collect)
 	defer age.Stop()
 	select {
 	case <-age.C:
-	case <-w.turned:
+	case <-w.bufferFull:
 	case <-w.reopened:
 	case <-stop:
 		return true
@@ -98,37 +98,36 @@ func (w *Writer) collect(stop <-chan struct{}) bool {
 	return false
 }
 
-// put writes a buffer, as long as it takes, or until stop: then it tries once more, and
-// the lines that were not written whole count as dropped.
-func (w *Writer) put(b []byte, stop <-chan struct{}) {
+// writeBuffer writes b, retrying after errors. Once stop is closed it makes one last attempt, and
+// counts the lines that were not completely written as dropped.
+func (w *Writer) writeBuffer(b []byte, stop <-chan struct{}) {
 	last := false
 	for done := 0; done < len(b); {
-		if w.swap() {
-			// The rest of a line that the old file has in part means nothing in the
-			// new one: it gets the whole line.
+		if w.switchFile() {
+			// If the old file received part of a line, write the whole line to the new file.
 			done = bytes.LastIndexByte(b[:done], '\n') + 1
 		}
-		n, err := w.try(w.part(b[done:]))
-		if errors.Is(err, errLeft) {
+		n, err := w.tryWrite(w.nextChunk(b[done:]))
+		if errors.Is(err, errAbandoned) {
 			continue
 		}
 		done += n
-		w.tell(err)
+		w.logErrorChange(err)
 		if err != nil {
 			if last {
 				w.dropped.Add(countLines(b[done:]))
 				return
 			}
-			last = !w.wait(stop)
+			last = !w.waitBeforeRetry(stop)
 		}
 	}
 }
 
 func countLines(b []byte) uint64 { return uint64(bytes.Count(b, []byte{'\n'})) }
 
-// part is what of b one write takes: all of it or, where somebody else's write could
-// come between, lines that fit what the system keeps together.
-func (w *Writer) part(b []byte) []byte {
+// nextChunk returns the prefix of b to pass to one write. If another writer shares the pipe, that
+// is as many whole lines as can be written atomically; otherwise it is all of b.
+func (w *Writer) nextChunk(b []byte) []byte {
 	if !w.inParts || len(b) <= atomicSize {
 		return b
 	}
@@ -138,92 +137,92 @@ func (w *Writer) part(b []byte) []byte {
 	return b[:bytes.IndexByte(b, '\n')+1]
 }
 
-// errLeft says that a write hangs in a file that is no longer the one to write to.
-var errLeft = errors.New("blocked write abandoned")
+// errAbandoned means that a write is blocked on a file that Reopen has since replaced.
+var errAbandoned = errors.New("blocked write abandoned")
 
-// hand writes in a goroutine of its own, because a write may hang. It is kept from one write to the next.
-type hand struct {
+// An asyncWriter performs writes on a separate goroutine, so that a blocked write can be abandoned.
+// It is reused for consecutive writes.
+type asyncWriter struct {
 	work chan []byte
-	done chan written
+	done chan writeResult
 }
 
-// written is how a write ended.
-type written struct {
+type writeResult struct {
 	n   int
 	err error
 }
 
-func newHand(out io.Writer) *hand {
-	h := &hand{work: make(chan []byte), done: make(chan written, 1)}
+func newAsyncWriter(out io.Writer) *asyncWriter {
+	h := &asyncWriter{work: make(chan []byte), done: make(chan writeResult, 1)}
 	go func() {
 		for b := range h.work {
 			n, err := out.Write(b)
 			if err == nil && n < len(b) {
 				err = io.ErrShortWrite
 			}
-			h.done <- written{n, err}
+			h.done <- writeResult{n, err}
 		}
 	}()
 	return h
 }
 
-// letGo ends the hand, as soon as the write has ended that it may hang in.
-func (w *Writer) letGo() {
-	if w.hand != nil {
-		close(w.hand.work)
-		w.hand = nil
+// stopAsyncWriter makes the asyncWriter's goroutine exit once its current write has returned.
+func (w *Writer) stopAsyncWriter() {
+	if w.async != nil {
+		close(w.async.work)
+		w.async = nil
 	}
 }
 
-// try writes b. If that hangs and Reopen has opened another file, it returns errLeft: the new
-// file gets these lines, and the old one may get them, too.
-func (w *Writer) try(b []byte) (int, error) {
-	if w.hand == nil {
-		w.hand = newHand(w.out)
+// tryWrite writes b. If the write blocks and Reopen has opened a new file, it returns errAbandoned.
+// The lines then go to the new file, and may also appear in the old one.
+func (w *Writer) tryWrite(b []byte) (int, error) {
+	if w.async == nil {
+		w.async = newAsyncWriter(w.out)
 	}
-	w.hand.work <- b
+	w.async.work <- b
 	var late <-chan time.Time
 	for {
 		select {
-		case r := <-w.hand.done:
+		case r := <-w.async.done:
 			if late != nil {
-				notify(w.reopened) // nobody has gone over to the new file yet
+				notify(w.reopened) // restore the signal: the switch to the new file is still pending
 			}
 			return r.n, r.err
 		case <-w.reopened:
 			if late == nil && w.hasNext() {
-				late = time.After(leaveAfter)
+				late = time.After(abandonWriteAfter)
 			}
 		case <-late:
-			w.left = true
-			w.letGo()
-			return 0, errLeft
+			w.abandoned = true
+			w.stopAsyncWriter()
+			return 0, errAbandoned
 		}
 	}
 }
 
-// hasNext says whether there is a file of Reopen to go over to.
+// hasNext reports whether Reopen has opened a file that is not in use yet.
 func (w *Writer) hasNext() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.next != nil
 }
 
-// tell logs the first of some errors, and their end.
-func (w *Writer) tell(err error) {
+// logErrorChange logs the first error of a series, and the recovery from it.
+func (w *Writer) logErrorChange(err error) {
 	if (err != nil) == w.broken {
 		return
 	}
 	w.broken = err != nil
 	if w.broken {
-		w.c.Log.Error(w.c.Name+" write failed", "output", w.name, "error", err)
+		w.cfg.Log.Error(w.cfg.Name+" write failed", "output", w.name, "error", err)
 	} else {
-		w.c.Log.Info(w.c.Name+" writes resumed", "output", w.name, "dropped", w.Dropped())
+		w.cfg.Log.Info(w.cfg.Name+" writes resumed", "output", w.name, "dropped", w.Dropped())
 	}
 }
 
-// wait is the time between two attempts; false: stop.
-func (w *Writer) wait(stop <-chan struct{}) bool {
+// waitBeforeRetry waits before the next write attempt. It returns false if stop was closed.
+func (w *Writer) waitBeforeRetry(stop <-chan struct{}) bool {
 	t := time.NewTimer(retryAfter)
 	defer t.Stop()
 	select {
@@ -235,8 +234,8 @@ func (w *Writer) wait(stop <-chan struct{}) bool {
 	return true
 }
 
-// swap goes over to the file of Reopen, if there is one.
-func (w *Writer) swap() bool {
+// switchFile switches to the file opened by Reopen, and reports whether there was one.
+func (w *Writer) switchFile() bool {
 	w.mu.Lock()
 	f := w.next
 	w.next = nil
@@ -244,24 +243,24 @@ func (w *Writer) swap() bool {
 	if f == nil {
 		return false
 	}
-	go func(old io.Writer) { // its disk may hang
-		if err := w.close(old); err != nil {
-			w.c.Log.Warn(w.c.Name+" close failed", "output", w.name, "error", err)
+	go func(old io.Writer) { // closing can block on a hung disk
+		if err := w.closeOutput(old); err != nil {
+			w.cfg.Log.Warn(w.cfg.Name+" close failed", "output", w.name, "error", err)
 		}
 	}(w.out)
-	w.letGo()
+	w.stopAsyncWriter()
 	w.out = f
 	return true
 }
 
-// close closes a file of ours.
-func (w *Writer) close(out io.Writer) error {
+// closeOutput closes out if it is a file that the Writer opened.
+func (w *Writer) closeOutput(out io.Writer) error {
 	f, ok := out.(*os.File)
 	if w.path == "" || !ok {
 		return nil
 	}
 	if err := f.Close(); err != nil {
-		return fmt.Errorf("close %s: %w", w.c.Name, err)
+		return fmt.Errorf("close %s: %w", w.cfg.Name, err)
 	}
 	return nil
 }

@@ -1,12 +1,12 @@
-// Package logwriter writes lines to a file, a pipe or a terminal. The output may be slow, fail or
-// hang: whoever logs goes on.
+// Package logwriter writes lines asynchronously to a file, a pipe or a terminal, so that a slow,
+// failing or blocked output does not block the caller.
 //
-//	Write ──► buffer of 64 KiB ──► queue ──► Run ──► file, pipe, terminal
-//	          (at most 4 MiB wait; over it lines are dropped, counted)
+//	Write ──► 64 KiB buffer ──► queue ──► Run ──► file, pipe or terminal
+//	          (at most 4 MiB are queued; further lines are dropped and counted)
 //
-// Lines keep their order and are written whole, also where standard output and standard error
-// are one pipe. A write that ends in an error is tried again each second, and at once after
-// Reopen, from the byte where it stopped.
+// Lines keep their order and are never interleaved, even if standard output and standard error
+// share a pipe. A failed write resumes at the byte where it stopped; it is retried every second,
+// and immediately after Reopen.
 package logwriter
 
 import (
@@ -23,69 +23,70 @@ import (
 )
 
 const (
-	bufferSize = 64 << 10 // of one buffer; a longer line gets one of its own
-	mostHeld   = 4 << 20  // bytes of the buffers that wait
-	mostSpare  = 4        // buffers kept for later when nothing waits
+	bufferSize       = 64 << 10 // a longer line gets a buffer of its own
+	maxBufferedBytes = 4 << 20  // total capacity of the buffers in use
+	maxSpareBuffers  = 4        // empty buffers kept for reuse
 
-	openWithin = 2 * time.Second // how long Reopen waits for the new file
+	reopenTimeout = 2 * time.Second // how long Reopen waits for the new file
 )
 
-// Config says where lines go and when.
+// Config configures a Writer.
 type Config struct {
-	Name   string    // of the log, in messages: "access log"
-	Output string    // "stdout", "stderr", or the path of a file, which is made (0640) and appended to
-	Writer io.Writer // if it is there: instead of Output; never closed or reopened
+	Name   string    // name of the log in messages, such as "access log"
+	Output string    // "stdout", "stderr", or a file to append to (created with mode 0640)
+	Writer io.Writer // if set, overrides Output; never closed or reopened
 
-	Collect time.Duration // lines wait so long for others to be written with; 0: not at all
+	Collect time.Duration // how long to wait for more lines before writing; 0 disables batching
 
-	// Patience is how long Write waits until its line is written, so that a crash right after
-	// it loses nothing. If that is too short once, Write returns at once until no line waits any more.
+	// Patience is how long Write waits for its line to be written, so that a crash immediately
+	// afterwards does not lose it. After one timeout, Write stops waiting until the backlog has
+	// been written.
 	Patience time.Duration
 
-	Log *slog.Logger // told when the output does not work; default: discard
-	// Dropped makes the line that stands where lines are missing. Nil: there is none.
+	Log *slog.Logger // receives output errors; default: discard
+	// Dropped, if set, returns a marker line to write where lines were dropped.
 	Dropped func(lines, total uint64) []byte
 }
 
-// Writer takes lines from any goroutine and writes them in Run.
+// A Writer accepts lines from any goroutine and writes them in Run.
 type Writer struct {
-	c       Config
-	name    string // of the output, in messages
-	path    string // of a file that can be opened again; "" for none
-	inParts bool   // standard error may write between two parts of a large write
+	cfg     Config
+	name    string // name of the output in messages
+	path    string // file to reopen; empty for other outputs
+	inParts bool   // standard error shares the pipe, so writes must be atomic
 
 	dropped atomic.Uint64
 
-	mu    sync.Mutex
-	open  []byte        // being filled
-	full  [][]byte      // wait to be written, oldest first
-	spare [][]byte      // empty
-	held  int           // bytes of open, full, and the one being written
-	idle  chan struct{} // closed as soon as no line waits; nil: none does
-	late  bool          // a line was not written within Patience, and lines still wait
-	told  uint64        // dropped lines that Config.Dropped has told of
-	next  *os.File      // opened by Reopen, not in use yet
-	ended bool          // Run took the last line
+	mu            sync.Mutex
+	open          []byte        // the buffer being filled
+	full          [][]byte      // buffers waiting to be written, oldest first
+	spare         [][]byte      // empty buffers for reuse
+	held          int           // total capacity of open, full and the buffer being written
+	idle          chan struct{} // closed when the backlog is written; nil if there is none
+	late          bool          // a Write has timed out and the backlog is not written yet
+	reportedDrops uint64        // dropped lines already covered by a Config.Dropped marker
+	next          *os.File      // opened by Reopen, not in use yet
+	ended         bool          // Run has taken the last line
 
-	begun    chan struct{} // open was empty and has a line
-	turned   chan struct{} // full has one more
-	reopened chan struct{} // next was set
+	firstLine  chan struct{} // signals that open is no longer empty
+	bufferFull chan struct{} // signals that a buffer was added to full
+	reopened   chan struct{} // signals that next was set
 
-	// What follows belongs to the goroutine that writes.
-	out    io.Writer
-	hand   *hand // nil until the first write to out
-	broken bool  // the last write ended in an error
-	left   bool  // a write that hangs still reads the buffer under way
+	// The remaining fields are accessed only by writeLoop.
+	out       io.Writer
+	async     *asyncWriter // nil until the first write to out
+	broken    bool         // the last write failed
+	abandoned bool         // an abandoned write still references the current buffer
 }
 
 // Open opens the output.
 func Open(c Config) (*Writer, error) {
 	w := &Writer{
-		c: c, name: cmp.Or(c.Output, "writer"), out: c.Writer,
-		begun: make(chan struct{}, 1), turned: make(chan struct{}, 1), reopened: make(chan struct{}, 1),
+		cfg: c, name: cmp.Or(c.Output, "writer"), out: c.Writer,
+		firstLine: make(chan struct{}, 1), bufferFull: make(chan struct{}, 1), reopened: make(chan struct{}, 1),
 	}
-	if w.c.Log == nil {
-		w.c.Log = slog.New(slog.DiscardHandler)
+	if w.cfg.Log == nil {
+		w.cfg.Log = slog.New(slog.DiscardHandler)
 	}
 	switch {
 	case c.Writer != nil:
@@ -146,26 +147,27 @@ func sharesPipe(w io.Writer) bool {
 	return errA == nil && errB == nil && os.SameFile(a, b) && a.Mode()&(os.ModeNamedPipe|os.ModeSocket) != 0
 }
 
-// Output is where the lines went at first. Only its kind is of interest: whether it is a terminal.
+// Output returns the underlying output. Use it only to check whether that is a terminal.
 func (w *Writer) Output() io.Writer { return w.out }
 
-// Write takes one line or more, each with its newline, or drops them: nothing is free to hold them, or Run has
-// ended. It never fails. Once its buffers are there it allocates only when no line waited before.
+// Write queues one or more newline-terminated lines. It never returns an error: if the buffers are
+// full or Run has returned, the lines are dropped. In steady state it allocates only when the queue
+// was empty.
 func (w *Writer) Write(lines []byte) (int, error) {
 	w.mu.Lock()
-	begun, turned := w.add(lines)
+	begun, turned := w.appendLocked(lines)
 	idle := w.idle
 	if w.late || w.ended {
 		idle = nil
 	}
 	w.mu.Unlock()
 	if turned {
-		notify(w.turned)
+		notify(w.bufferFull)
 	}
 	if begun {
-		notify(w.begun)
+		notify(w.firstLine)
 	}
-	if w.c.Patience > 0 && !closedWithin(idle, w.c.Patience) {
+	if w.cfg.Patience > 0 && !closedWithin(idle, w.cfg.Patience) {
 		w.mu.Lock()
 		w.late = w.idle != nil
 		w.mu.Unlock()
@@ -173,7 +175,7 @@ func (w *Writer) Write(lines []byte) (int, error) {
 	return len(lines), nil
 }
 
-// Flush waits until no line waits any more, for the limit at most.
+// Flush waits until all queued lines are written, but no longer than limit.
 func (w *Writer) Flush(limit time.Duration) {
 	w.mu.Lock()
 	idle := w.idle
@@ -181,7 +183,7 @@ func (w *Writer) Flush(limit time.Duration) {
 	closedWithin(idle, limit)
 }
 
-// closedWithin waits until c is closed. A nil channel counts as closed.
+// closedWithin reports whether c is closed within limit. A nil channel is treated as closed.
 func closedWithin(c <-chan struct{}, limit time.Duration) bool {
 	if c == nil {
 		return true
@@ -196,14 +198,15 @@ func closedWithin(c <-chan struct{}, limit time.Duration) bool {
 	}
 }
 
-// Dropped is how many lines were not written and never will be.
+// Dropped returns the number of lines that have been dropped.
 func (w *Writer) Dropped() uint64 { return w.dropped.Load() }
 
-// add puts lines into the buffer. It reports what Run needs to hear of. w.mu is held.
-func (w *Writer) add(lines []byte) (begun, turned bool) {
+// appendLocked buffers lines. It reports whether they are the first in their buffer and whether a
+// full buffer was queued. w.mu must be held.
+func (w *Writer) appendLocked(lines []byte) (begun, turned bool) {
 	noRoom := len(w.open)+len(lines) > cap(w.open)
 	turned = noRoom && len(w.open) > 0
-	if w.ended || noRoom && !w.turn(len(lines)) {
+	if w.ended || noRoom && !w.rotateBuffer(len(lines)) {
 		w.dropped.Add(countLines(lines))
 		return false, false
 	}
@@ -215,17 +218,17 @@ func (w *Writer) add(lines []byte) (begun, turned bool) {
 	return begun, turned
 }
 
-// turn queues the open buffer and opens another with room for n bytes; false: no more
-// may be held. w.mu is held.
-func (w *Writer) turn(n int) bool {
+// rotateBuffer queues the open buffer and starts a new one with space for n bytes. It returns false
+// if that would exceed maxBufferedBytes. w.mu must be held.
+func (w *Writer) rotateBuffer(n int) bool {
 	size := max(n, bufferSize)
-	if w.held+size > mostHeld {
+	if w.held+size > maxBufferedBytes {
 		return false
 	}
 	if len(w.open) > 0 {
 		w.full = append(w.full, w.open)
 	} else {
-		w.recycle(w.open)
+		w.recycleBuffer(w.open)
 	}
 	w.open = nil
 	if last := len(w.spare) - 1; last >= 0 && size == bufferSize {
@@ -237,9 +240,9 @@ func (w *Writer) turn(n int) bool {
 	return true
 }
 
-// take returns the oldest buffer with lines, or nil. If there is none and last is true, the log
-// ends: later lines are dropped.
-func (w *Writer) take(last bool) (b []byte) {
+// takeBuffer removes and returns the oldest non-empty buffer. If there is none, it returns nil and,
+// if last is true, marks the log as ended so that later lines are dropped.
+func (w *Writer) takeBuffer(last bool) (b []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
@@ -256,20 +259,20 @@ func (w *Writer) take(last bool) (b []byte) {
 	return b
 }
 
-// giveBack is the end of a buffer that take gave.
-func (w *Writer) giveBack(b []byte) {
+// releaseBuffer releases a buffer returned by takeBuffer.
+func (w *Writer) releaseBuffer(b []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.left {
+	if w.abandoned {
 		w.held -= cap(b)
-		w.left = false
+		w.abandoned = false
 	} else {
-		w.recycle(b)
+		w.recycleBuffer(b)
 	}
-	// There is room again, so here is the gap.
-	if total := w.dropped.Load(); total > w.told && w.c.Dropped != nil && !w.broken {
-		w.add(w.c.Dropped(total-w.told, total))
-		w.told = total
+	// Space is available again, so mark the position at which lines were dropped.
+	if total := w.dropped.Load(); total > w.reportedDrops && w.cfg.Dropped != nil && !w.broken {
+		w.appendLocked(w.cfg.Dropped(total-w.reportedDrops, total))
+		w.reportedDrops = total
 	}
 	if len(w.full) == 0 && len(w.open) == 0 && w.idle != nil {
 		close(w.idle)
@@ -277,40 +280,40 @@ func (w *Writer) giveBack(b []byte) {
 	}
 }
 
-func (w *Writer) recycle(b []byte) {
+func (w *Writer) recycleBuffer(b []byte) {
 	w.held -= cap(b)
-	if cap(b) == bufferSize && len(w.spare) < mostSpare {
+	if cap(b) == bufferSize && len(w.spare) < maxSpareBuffers {
 		w.spare = append(w.spare, b[:0])
 	}
 }
 
-// Reopen opens the file anew, for whoever has moved the old one away: logrotate and
-// SIGUSR1. Run goes over to it between two lines. On an error the old file stays in use. Other
-// outputs have nothing to reopen. If the disk of the new file hangs, Reopen returns an error after 2 s,
-// and the file is used once it is open.
+// Reopen reopens the log file after it has been rotated, typically on SIGUSR1 from logrotate. Run
+// switches to the new file at a line boundary. After an error, the old file stays in use. If
+// opening blocks, Reopen returns an error after 2 seconds, and the file is used once it is open.
+// Reopen does nothing for outputs other than files.
 func (w *Writer) Reopen() error {
 	if w.path == "" {
 		return nil
 	}
 	done := make(chan error, 1)
-	go func() { done <- w.reopen() }()
-	late := time.NewTimer(openWithin)
+	go func() { done <- w.openNext() }()
+	late := time.NewTimer(reopenTimeout)
 	defer late.Stop()
 	select {
 	case err := <-done:
 		return err
 	case <-late.C:
-		return fmt.Errorf("reopen %s: %s could not be opened within %s", w.c.Name, w.path, openWithin)
+		return fmt.Errorf("reopen %s: %s could not be opened within %s", w.cfg.Name, w.path, reopenTimeout)
 	}
 }
 
-func (w *Writer) reopen() error {
+func (w *Writer) openNext() error {
 	f, err := openFile(w.path)
 	if err != nil {
-		return fmt.Errorf("reopen %s: %w", w.c.Name, err)
+		return fmt.Errorf("reopen %s: %w", w.cfg.Name, err)
 	}
 	w.mu.Lock()
-	unused := f // after the end there is nothing to write
+	unused := f // closed below if Run has already ended
 	if !w.ended {
 		unused, w.next = w.next, f
 	}

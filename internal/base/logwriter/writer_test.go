@@ -201,18 +201,18 @@ func TestSlowOutput(t *testing.T) {
 		var told bytes.Buffer
 		w := open(t, Config{Name: "test log", Writer: out, Collect: collect, Log: slog.New(slog.NewTextHandler(&told, nil))})
 		stop := run(t, w)
-		const size, n = 6000, 3 * mostHeld / 6000
+		const size, n = 6000, 3 * maxBufferedBytes / 6000
 		for i := range n {
 			w.Write(line(i, size))
 		}
-		if w.held > mostHeld {
+		if w.held > maxBufferedBytes {
 			t.Errorf("%d bytes held", w.held)
 		}
 		dropped := int(w.Dropped())
 		if dropped == 0 || dropped > n*9/10 {
 			t.Errorf("%d of %d dropped", dropped, n)
 		}
-		time.Sleep(tellAfter)
+		time.Sleep(dropReportInterval)
 		synctest.Wait()
 		if want := fmt.Sprintf(`level=WARN msg="test log lines dropped" output=writer lines=%d total=%d`, dropped, dropped); !strings.Contains(told.String(), want) {
 			t.Errorf("told %q, want %q", told.String(), want)
@@ -225,7 +225,7 @@ func TestSlowOutput(t *testing.T) {
 			t.Error(err)
 		}
 		inOrder(t, out.text(), n-dropped+5)
-		if w.held != 0 || len(w.spare) > mostSpare {
+		if w.held != 0 || len(w.spare) > maxSpareBuffers {
 			t.Errorf("%d bytes held at the end, %d buffers spare", w.held, len(w.spare))
 		}
 		if strings.Count(told.String(), "dropped") != 1 {
@@ -243,7 +243,7 @@ func TestEndWithStuckOutput(t *testing.T) {
 		numbered(w, 0, 3)
 		begun := time.Now()
 		err := stop()
-		if took := time.Since(begun); err == nil || took != lastFlush {
+		if took := time.Since(begun); err == nil || took != finalFlushTimeout {
 			t.Errorf("Run ended after %v with %v", took, err)
 		}
 		numbered(w, 3, 2)
@@ -364,10 +364,10 @@ func TestParts(t *testing.T) {
 		}
 		w.Write(line(i, size))
 	}
-	b := w.take(false)
+	b := w.takeBuffer(false)
 	text := ""
 	for rest := b; len(rest) > 0; {
-		p := w.part(rest)
+		p := w.nextChunk(rest)
 		if len(p) > atomicSize && countLines(p) != 1 || p[len(p)-1] != '\n' {
 			t.Fatalf("a part of %d bytes with %d lines", len(p), countLines(p))
 		}
@@ -377,7 +377,7 @@ func TestParts(t *testing.T) {
 		t.Error("the parts are not the whole")
 	}
 	w.inParts = false
-	if p := w.part(b); len(p) != len(b) {
+	if p := w.nextChunk(b); len(p) != len(b) {
 		t.Errorf("a file gets %d of %d bytes", len(p), len(b))
 	}
 	if sharesPipe(io.Discard) {
@@ -421,7 +421,7 @@ func TestGap(t *testing.T) {
 		out := &sink{hang: make(chan struct{})}
 		w := open(t, Config{Writer: out, Dropped: func(lines, total uint64) []byte { return fmt.Appendf(nil, "gap %d %d\n", lines, total) }})
 		stop := run(t, w)
-		const n = 2 * mostHeld / usual
+		const n = 2 * maxBufferedBytes / usual
 		numbered(w, 0, n)
 		dropped := int(w.Dropped())
 		if dropped == 0 || dropped > n*2/3 {

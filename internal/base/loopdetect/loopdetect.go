@@ -1,5 +1,5 @@
-// Package loopdetect has the headers by which a cluster recognises its own requests: a check of a worker
-// whose address is a replica's own, and a user's request that goes in a circle.
+// Package loopdetect defines the headers by which a cluster recognizes its own requests: a health
+// check of a worker whose address is actually a replica's, and a client request in a proxy loop.
 package loopdetect
 
 import (
@@ -9,22 +9,22 @@ import (
 )
 
 const (
-	// Check is in each check of a worker, with the Name of the cluster that asks. It is for the next
-	// hop alone: Connection lists it.
+	// Check is sent with every health check and contains the Name of the cluster. It is hop-by-hop,
+	// and is therefore listed in the Connection header.
 	Check = "Quorate-Check"
-	// Replica is in the answer of a replica of that cluster: which of its ports this is, a blank, and
-	// the replica's name.
+	// Replica is set in the response when a replica receives its own cluster's health check. It
+	// contains the kind of port, a space, and the replica's name.
 	Replica = "Quorate-Replica"
-	// Passed is in each request to a worker: the Name of the cluster, "-", and 16 digits that stand for
-	// the request and the worker. A request that passes the cluster again gets another line.
+	// Passed is added to every request to a worker. It contains the Name of the cluster, "-", and a
+	// 16-digit hash of the request and the worker. Each pass through the cluster adds another line.
 	Passed = "Quorate-Passed"
 )
 
-// Status is that of an answer to a request that has come back.
+// Status is the status code of the response to a request that has looped.
 const Status = http.StatusLoopDetected
 
-// Name is how a cluster calls itself in these headers, because its id is not for strangers. Without
-// an id it has no name.
+// Name returns the cluster's name in these headers. It is a hash, so that the cluster ID is not
+// disclosed. Name returns "" if clusterID is empty.
 func Name(clusterID string) string {
 	if clusterID == "" {
 		return ""
@@ -33,10 +33,11 @@ func Name(clusterID string) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// IsOwn says whether value, that of Check, names the cluster with this id.
+// IsOwn reports whether value, from a Check header, identifies the cluster with the given ID.
 func IsOwn(value, clusterID string) bool { return value != "" && value == Name(clusterID) }
 
-// Text is the body of the answer to a check that has come back. port is traffic, mcmp or admin.
+// Text returns the response body for a health check that has looped. port is "traffic", "mcmp" or
+// "admin".
 func Text(port, replica string) string {
 	return "This is the " + port + " port of replica " + replica + ", not a worker.\n"
 }

@@ -4,11 +4,11 @@ package planted
 
 import "github.com/quorate/quorate/fsm"
 
-// On says whether the program has the bug.
+// On reports whether the bug is enabled, which it never is without the build tag.
 func (Bug) On() bool { return false }
 
-// Entry is e as a replica applies it.
+// Entry returns e unchanged.
 func Entry(e fsm.Entry) fsm.Entry { return e }
 
-// Snapshot is s as a replica saves it.
+// Snapshot returns s unchanged.
 func Snapshot(s *fsm.State) *fsm.State { return s }

@@ -12,10 +12,10 @@ import (
 
 var present = Bug(os.Getenv(Variable))
 
-// On says whether the program has the bug.
+// On reports whether the bug is enabled.
 func (b Bug) On() bool { return b == present }
 
-// Entry is e as a replica applies it.
+// Entry returns the entry to apply in place of e, as altered by the enabled bug.
 func Entry(e fsm.Entry) fsm.Entry {
 	e.Commands = slices.Clone(e.Commands)
 	for i := range e.Commands {
@@ -40,7 +40,7 @@ func Entry(e fsm.Entry) fsm.Entry {
 	return e
 }
 
-// Snapshot is s as a replica saves it.
+// Snapshot returns the state to save in place of s, as altered by the enabled bug.
 func Snapshot(s *fsm.State) *fsm.State {
 	if !LossySnapshot.On() {
 		return s

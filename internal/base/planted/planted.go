@@ -1,12 +1,12 @@
-// Package planted has bugs for `jepsen-lite self-test`, which proves that jepsen-lite finds them. A
-// program built with the tag planted has the one that the environment variable Variable names.
-// Without the tag On is false for the compiler, too, so no program that is installed has any.
+// Package planted contains deliberate bugs with which `jepsen-lite self-test` proves that
+// jepsen-lite detects them. In a binary built with the tag planted, an environment variable enables
+// one bug. Without the tag, On is constant false, so the bugs are compiled out of release binaries.
 package planted
 
-// Variable is the environment variable.
+// Variable is the environment variable that selects the bug.
 const Variable = "QUORATE_PLANTED"
 
-// Bug is one of them. The code that has it asks On.
+// A Bug identifies a planted bug. Its code is guarded by a call to On.
 type Bug string
 
 // The bugs.
@@ -27,7 +27,7 @@ const (
 	PlaceholderCommit Bug = "placeholder-commit"
 )
 
-// Texts say what each bug does, in the order in which they are tried.
+// Texts describes each bug, in the order in which the self-test runs them.
 var Texts = []struct {
 	Bug  Bug
 	Text string

@@ -1,6 +1,6 @@
-// Package problem lists everything that a replica reports as a problem: its code, how bad
-// it is, what it means and what to do about it. `quorate status`, `quorate doctor`, the
-// admin API and docs/problems.md all take it from here.
+// Package problem is the catalog of problems that a replica can report, with the code, severity,
+// meaning and remedy of each. It is the source for `quorate status`, `quorate doctor`, the admin
+// API and docs/problems.md.
 package problem
 
 import (
@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// The codes, as `GET /api/v1/status` shows them. Programs rely on them: they never change.
+// Problem codes, as returned by `GET /api/v1/status`. They are a stable interface.
 const (
 	NoUsableWorker     = "no_usable_worker"
 	NoLeader           = "no_leader"
@@ -33,30 +33,30 @@ const (
 	PutBack            = "put_back"
 )
 
-// Severity says how `quorate doctor` reports a problem.
+// Severity determines how `quorate doctor` reports a problem.
 type Severity string
 
-// Only an error makes `quorate doctor` exit with 3.
+// Only the severity Error makes `quorate doctor` exit with status 3.
 const (
 	Error   Severity = "error"
 	Warning Severity = "warning"
 )
 
-// Kind is what is known of all problems with one code.
+// A Kind describes all problems with one code.
 type Kind struct {
 	Code     string
 	Severity Severity
-	// Degrades says that a cluster with this problem is not healthy. `quorate status --wait`
-	// is the step between two replicas of an update, so it must not wait for what lasts until
-	// the update ends, or for what can wait for days.
+	// Degrades is true if the problem makes the cluster unhealthy. A rolling upgrade runs `quorate
+	// status --wait` after each replica, so Degrades must be false for problems that last until the
+	// upgrade is complete or that are not urgent.
 	Degrades bool
-	Meaning  string // Markdown
-	Do       string // Markdown
-	Change   string // Markdown: what else to do, by a command that is refused while no replica leads
+	Meaning  string // description, in Markdown
+	Do       string // remedy, in Markdown
+	Change   string // further remedy that requires a leader, in Markdown
 	Steps    string // page in docs/ with the detailed procedure, if any
 }
 
-// kinds has the worst ones first.
+// kinds is ordered by decreasing severity.
 var kinds = []Kind{
 	{NoUsableWorker, Error, true,
 		"All workers of an application are down, unreachable, draining or on hold. Clients receive 503.",
@@ -127,15 +127,15 @@ var kinds = []Kind{
 		"Most gaps are filled within seconds. Otherwise check whether the disk was full or slow.", "", ""},
 }
 
-// All returns every kind, the worst ones first.
+// All returns every kind, the most severe first.
 func All() []Kind { return append([]Kind(nil), kinds...) }
 
-// Hinders says whether a problem must be over before the next replica may be updated. An application without workers
-// can be out of service for days.
+// Hinders reports whether a problem must be resolved before the next replica is upgraded.
+// NoUsableWorker is exempt, because an application can be out of service for days.
 func Hinders(code string) bool { return code != NoUsableWorker && Of(code).Degrades }
 
-// Of returns what is known of a code. A replica with a newer version may report a code that
-// is not known here: it counts as bad, and has no advice.
+// Of returns the Kind for code. An unknown code, which a newer replica may report, is treated as an
+// error without advice.
 func Of(code string) Kind {
 	for _, k := range kinds {
 		if k.Code == code {
@@ -145,24 +145,24 @@ func Of(code string) Kind {
 	return Kind{Code: code, Severity: Error, Degrades: true}
 }
 
-// Advice is what to do, as plain text. led says whether a replica leads the cluster.
+// Advice returns the remedy as plain text. led specifies whether the cluster has a leader.
 func (k Kind) Advice(led bool) string { return strings.ReplaceAll(k.Markdown(led), "`", "") }
 
-// Markdown is Advice with the commands between backticks.
+// Markdown is like Advice, but keeps the backticks around commands.
 func (k Kind) Markdown(led bool) string {
 	if led {
-		return k.all()
+		return k.fullAdvice()
 	}
 	return k.Do
 }
 
-func (k Kind) all() string { return strings.TrimSpace(k.Do + " " + k.Change) }
+func (k Kind) fullAdvice() string { return strings.TrimSpace(k.Do + " " + k.Change) }
 
 // Markdown returns the reference of all problem codes for docs/problems.md, with one section per code.
 func Markdown() string {
 	sections := make([]string, len(kinds))
 	for i, k := range kinds {
-		class, advice := string(k.Severity), k.all()
+		class, advice := string(k.Severity), k.fullAdvice()
 		if k.Degrades {
 			class += ", unhealthy"
 		}

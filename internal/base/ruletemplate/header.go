@@ -6,18 +6,19 @@ import (
 	"strings"
 )
 
-// What a rule does to a header: the keys of request_headers and response_headers.
+// Header operations, which are the keys of request_headers and response_headers.
 const (
 	Set    = "set"
 	Add    = "add"
 	Remove = "remove"
 )
 
-// framing are the headers about one connection, and about where a message ends. quorate writes them anew.
-var framing = []string{"Connection", "Content-Length", "Expect", "HTTP2-Settings", "Keep-Alive", "Proxy-Connection", "TE", "Trailer",
+// framingHeaders are the hop-by-hop and message framing headers, which quorate generates itself.
+var framingHeaders = []string{"Connection", "Content-Length", "Expect", "HTTP2-Settings", "Keep-Alive", "Proxy-Connection", "TE", "Trailer",
 	"Transfer-Encoding", "Upgrade"}
 
-// CheckRequestHeader says why request_headers may not change a header in this way; nil: it may.
+// CheckRequestHeader returns an error if request_headers must not apply the operation change to the
+// named header.
 func CheckRequestHeader(change, name string) error {
 	if change != Set && strings.EqualFold(name, "Host") {
 		return errors.New("the Host header can be set, but not added or removed")
@@ -25,26 +26,26 @@ func CheckRequestHeader(change, name string) error {
 	return CheckResponseHeader(change, name)
 }
 
-// CheckResponseHeader is CheckRequestHeader for response_headers.
+// CheckResponseHeader is like CheckRequestHeader, for response_headers.
 func CheckResponseHeader(_, name string) error {
-	if name == "" || strings.ContainsFunc(name, func(r rune) bool { return !strings.ContainsRune(letters+"!#$%&'*+-.^`|~", r) }) {
+	if name == "" || strings.ContainsFunc(name, func(r rune) bool { return !strings.ContainsRune(nameChars+"!#$%&'*+-.^`|~", r) }) {
 		return fmt.Errorf("%q is not a valid header name", name)
 	}
-	for _, own := range framing {
+	for _, own := range framingHeaders {
 		if strings.EqualFold(name, own) {
 			return fmt.Errorf("%s is a hop-by-hop or framing header, which rules cannot change", own)
 		}
 	}
-	if len(name) >= len(ours) && strings.EqualFold(name[:len(ours)], ours) {
-		return fmt.Errorf("%s: header names that start with %s are reserved", name, ours)
+	if len(name) >= len(reservedPrefix) && strings.EqualFold(name[:len(reservedPrefix)], reservedPrefix) {
+		return fmt.Errorf("%s: header names that start with %s are reserved", name, reservedPrefix)
 	}
 	return nil
 }
 
-// ours begins the names of the headers by which a cluster recognises its own requests.
-const ours = "Quorate-"
+// reservedPrefix is the prefix of the headers used for loop detection.
+const reservedPrefix = "Quorate-"
 
-// ParseValue is Parse for the value of a header.
+// ParseValue is like Parse for a header value. It rejects control characters and trims whitespace.
 func ParseValue(s string) (Text, error) {
 	if strings.ContainsFunc(s, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }) {
 		return nil, errors.New("a header value must be a single line without control characters")

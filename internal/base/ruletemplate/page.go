@@ -5,10 +5,11 @@ import (
 	"strings"
 )
 
-// Pages have scripts and prices. So a dollar sign in them stays if no name follows it, unlike in headers.
+// Pages can contain scripts and prices. Unlike in headers, a dollar sign that is not followed by a
+// name is therefore literal.
 
-// AppendPage appends the text of a page with the values of a request. escape appends a value; nil: it is
-// appended as it is.
+// AppendPage appends page to to, substituting the variables from v. If escape is not nil, it is
+// used to append each value.
 func AppendPage(to []byte, page string, v *Values, escape func(to []byte, value string) []byte) []byte {
 	for page != "" {
 		var text, name string
@@ -19,15 +20,15 @@ func AppendPage(to []byte, page string, v *Values, escape func(to []byte, value 
 		case !known:
 			to = append(append(to, '$'), name...)
 		case escape != nil:
-			to = escape(to, v.of(x))
+			to = escape(to, v.valueOf(x))
 		default:
-			to = append(to, v.of(x)...)
+			to = append(to, v.valueOf(x)...)
 		}
 	}
 	return to
 }
 
-// CheckPage names the first variable in a page that does not exist; nil: all do.
+// CheckPage returns an error for the first unknown variable in page.
 func CheckPage(page string) error {
 	for page != "" {
 		var name string
@@ -39,14 +40,14 @@ func CheckPage(page string) error {
 	return nil
 }
 
-// cutName returns what stands before the first name in a page, the name, and what follows. The name is "" at
-// the end of the page, and behind a dollar sign that stays.
+// cutName splits page around its first variable name. name is empty if there is no dollar sign, or
+// if text ends with a literal one.
 func cutName(page string) (text, name, rest string) {
 	text, rest, found := strings.Cut(page, "$")
 	if !found {
 		return text, "", ""
 	}
-	name = rest[:len(rest)-len(strings.TrimLeft(rest, letters))]
+	name = rest[:len(rest)-len(strings.TrimLeft(rest, nameChars))]
 	if name == "" || '0' <= name[0] && name[0] <= '9' {
 		return page[:len(text)+1], "", strings.TrimPrefix(rest, "$")
 	}

@@ -2,8 +2,8 @@ package ruletemplate
 
 import "strings"
 
-// Within says whether a path is the prefix or below it, in whole segments. "/a/" has only what is below /a, and "/a*" has
-// /ab, too. Each path is within "".
+// Within reports whether path equals prefix or lies below it, comparing whole segments. The prefix
+// "/a/" matches only paths below /a, "/a*" also matches /ab, and "" matches every path.
 func Within(path, prefix string) bool {
 	last := len(prefix) - 1
 	switch {

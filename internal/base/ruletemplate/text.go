@@ -1,5 +1,5 @@
-// Package ruletemplate has what the check of a configuration and the data path must agree on about
-// shared.rules: the variables in their texts, and which headers they may change.
+// Package ruletemplate contains the parts of shared.rules on which configuration validation and the
+// data path must agree: the template variables, and the headers that rules can change.
 package ruletemplate
 
 import (
@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// Values are what the variables stand for in one request. They may lie in a buffer that is used again.
+// Values holds the values of the variables for one request. The strings may alias a reused buffer.
 type Values struct {
 	ClientIP  string // the client's address
-	Scheme    string // http or https, as the client came
-	Host      string // the host that the client asked for, without the port
+	Scheme    string // http or https, as used by the client
+	Host      string // the requested host, without the port
 	RequestID string
 }
 
-// variable is the place of a value.
+// A variable identifies a field of Values.
 type variable uint8
 
 const (
@@ -28,7 +28,7 @@ const (
 
 var variables = map[string]variable{"client_ip": clientIP, "scheme": scheme, "host": host, "request_id": requestID}
 
-func (v *Values) of(name variable) string {
+func (v *Values) valueOf(name variable) string {
 	switch name {
 	case clientIP:
 		return v.ClientIP
@@ -42,17 +42,17 @@ func (v *Values) of(name variable) string {
 	return ""
 }
 
-// Text is a text with variables.
+// A Text is a parsed template.
 type Text []part
 
-// part is a piece of a text, and the variable behind it.
+// A part is literal text followed by an optional variable.
 type part struct {
 	text  string
 	value variable
 }
 
-// Parse reads a text. $client_ip, $scheme, $host and $request_id are variables, and $$ is a dollar sign.
-// Nothing else may follow a dollar sign.
+// Parse parses a template. The variables are $client_ip, $scheme, $host and $request_id, and $$ is
+// a literal dollar sign. Any other use of a dollar sign is an error.
 func Parse(s string) (Text, error) {
 	var t Text
 	var text strings.Builder
@@ -66,7 +66,7 @@ func Parse(s string) (Text, error) {
 			text.WriteByte('$')
 			continue
 		}
-		name := rest[:len(rest)-len(strings.TrimLeft(rest, letters))]
+		name := rest[:len(rest)-len(strings.TrimLeft(rest, nameChars))]
 		v, known := variables[name]
 		if !known {
 			return nil, fmt.Errorf("unknown variable $%s: use $client_ip, $scheme, $host or $request_id, or $$ for a literal dollar sign", name)
@@ -80,24 +80,25 @@ func Parse(s string) (Text, error) {
 	return t, nil
 }
 
-// letters are those of a variable's name.
-const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
+// nameChars are the characters allowed in a variable name.
+const nameChars = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
-// Append appends the text with the values of a request.
+// Append appends the template to to, substituting the variables from v.
 func (t Text) Append(to []byte, v *Values) []byte {
 	for i := range t {
-		to = append(append(to, t[i].text...), v.of(t[i].value)...)
+		to = append(append(to, t[i].text...), v.valueOf(t[i].value)...)
 	}
 	return to
 }
 
-// String is Append for a text that is a word or a variable alone in most cases: these cost no allocation.
+// String returns the expanded template. It does not allocate in the common cases of plain text or a
+// single variable.
 func (t Text) String(v *Values) string {
 	if len(t) == 1 && t[0].value == none {
 		return t[0].text
 	}
 	if len(t) == 1 && t[0].text == "" {
-		return v.of(t[0].value)
+		return v.valueOf(t[0].value)
 	}
 	return string(t.Append(nil, v))
 }

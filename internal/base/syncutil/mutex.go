@@ -1,15 +1,15 @@
 package syncutil
 
-// Mutex is a sync.Mutex for simulations, too. In a bubble of testing/synctest the clock stands still while
-// a goroutine waits for a sync.Mutex. So whoever holds that must not wait for time to pass, nor for another
-// replica. Make it with New.
+// A Mutex is a channel-based lock for use under testing/synctest. The fake clock does not advance
+// while a goroutine is blocked on a sync.Mutex, so a lock that is held across a sleep or an RPC
+// must be a Mutex instead. Create it with NewMutex.
 type Mutex chan struct{}
 
-// New returns an open one.
+// NewMutex returns an unlocked Mutex.
 func NewMutex() Mutex { return make(Mutex, 1) }
 
-// Lock waits until the mutex is open, and closes it.
+// Lock locks m, blocking until it is available.
 func (m Mutex) Lock() { m <- struct{}{} }
 
-// Unlock opens the mutex.
+// Unlock unlocks m.
 func (m Mutex) Unlock() { <-m }

@@ -1,4 +1,4 @@
-// Package syncutil waits for a time that a context can cut short.
+// Package syncutil provides a cancelable sleep and a mutex that works with testing/synctest.
 package syncutil
 
 import (
@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// For returns nil after d, or ctx's error as soon as ctx ends.
+// Sleep waits for d and returns nil, or returns ctx.Err() as soon as ctx is done.
 func Sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():

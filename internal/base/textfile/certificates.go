@@ -54,10 +54,10 @@ func Pool(file string) (*x509.CertPool, error) {
 	if pool.AppendCertsFromPEM(f.text) {
 		return pool, nil
 	}
-	if _, err := f.certificates(); err != nil {
+	if _, err := f.certificateBlocks(); err != nil {
 		return nil, err
 	}
-	return nil, f.lacks(certificate)
+	return nil, f.missingError(certificate)
 }
 
 // pemFile is a file that should be in PEM format.
@@ -72,7 +72,7 @@ func readPEM(name string) (*pemFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &pemFile{name: name, raw: raw, text: []byte(strings.Join(split(raw), "\n"))}, nil
+	return &pemFile{name: name, raw: raw, text: []byte(strings.Join(splitLines(raw), "\n"))}, nil
 }
 
 // What a file is expected to contain, as named in errors.
@@ -81,8 +81,8 @@ const (
 	privateKey  = "private key"
 )
 
-// blocks returns the blocks that can be decoded.
-func (f *pemFile) blocks() (all []*pem.Block) {
+// decodeBlocks returns the PEM blocks that can be decoded.
+func (f *pemFile) decodeBlocks() (all []*pem.Block) {
 	for block, rest := pem.Decode(f.text); block != nil; block, rest = pem.Decode(rest) {
 		all = append(all, block)
 	}
@@ -93,20 +93,20 @@ func isPrivateKey(b *pem.Block) bool { return strings.HasSuffix(b.Type, "PRIVATE
 
 // checkDamage reports blocks that package pem skips because it cannot decode them.
 func (f *pemFile) checkDamage() error {
-	if bytes.Count(f.text, []byte("-BEGIN ")) > len(f.blocks()) {
+	if bytes.Count(f.text, []byte("-BEGIN ")) > len(f.decodeBlocks()) {
 		return &PEMError{f.name, "contains a damaged PEM block", "check that the file is complete, and that each BEGIN and END marker is on its own line"}
 	}
 	return nil
 }
 
-// certificates returns the certificate blocks of the file. The first one must be valid.
-func (f *pemFile) certificates() ([]*pem.Block, error) {
+// certificateBlocks returns the certificate blocks of the file. The first one must be valid.
+func (f *pemFile) certificateBlocks() ([]*pem.Block, error) {
 	if err := f.checkDamage(); err != nil {
 		return nil, err
 	}
-	chain := slices.DeleteFunc(f.blocks(), func(b *pem.Block) bool { return b.Type != "CERTIFICATE" })
+	chain := slices.DeleteFunc(f.decodeBlocks(), func(b *pem.Block) bool { return b.Type != "CERTIFICATE" })
 	if len(chain) == 0 {
-		return nil, f.lacks(certificate)
+		return nil, f.missingError(certificate)
 	}
 	if _, err := x509.ParseCertificate(chain[0].Bytes); err != nil {
 		return nil, &PEMError{f.name, "contains an invalid or unsupported certificate: " + err.Error(), ""}
@@ -116,14 +116,14 @@ func (f *pemFile) certificates() ([]*pem.Block, error) {
 
 // checkKey reports a missing private key, or one whose block type rules it out.
 func (f *pemFile) checkKey() error {
-	blocks := f.blocks()
+	blocks := f.decodeBlocks()
 	i := slices.IndexFunc(blocks, isPrivateKey)
 	switch {
 	case i < 0:
 		if err := f.checkDamage(); err != nil {
 			return err
 		}
-		return f.lacks(privateKey)
+		return f.missingError(privateKey)
 	case blocks[i].Type == "ENCRYPTED PRIVATE KEY" || strings.Contains(blocks[i].Headers["Proc-Type"], "ENCRYPTED"):
 		return &PEMError{f.name, "contains an encrypted private key, and quorate cannot prompt for a passphrase",
 			"decrypt it: openssl pkey -in FILE -out key.pem"}
@@ -138,10 +138,10 @@ func (f *pemFile) checkKey() error {
 
 // diagnosePair finds the reason why crypto/tls rejected a pair with the error cause.
 func diagnosePair(cert, key *pemFile, cause error) error {
-	chain, err := cert.certificates()
+	chain, err := cert.certificateBlocks()
 	if err != nil {
-		keys := slices.ContainsFunc(cert.blocks(), isPrivateKey)
-		if _, other := key.certificates(); keys && other == nil && key.checkKey() != nil {
+		keys := slices.ContainsFunc(cert.decodeBlocks(), isPrivateKey)
+		if _, other := key.certificateBlocks(); keys && other == nil && key.checkKey() != nil {
 			return &PEMError{cert.name, "contains the private key, and " + key.name + " contains the certificate", "the two files are swapped"}
 		}
 		return err
@@ -155,7 +155,7 @@ func diagnosePair(cert, key *pemFile, cause error) error {
 				"put that certificate first, followed by its issuers"}
 		}
 	}
-	leaf, _ := x509.ParseCertificate(chain[0].Bytes) // cert.certificates has parsed it
+	leaf, _ := x509.ParseCertificate(chain[0].Bytes) // certificateBlocks has already parsed it
 	switch leaf.PublicKeyAlgorithm {
 	case x509.RSA, x509.ECDSA, x509.Ed25519:
 		return &PEMError{cert.name, fmt.Sprintf("the %s certificate for %q does not match the private key in %s", leaf.PublicKeyAlgorithm, leaf.Subject, key.name), ""}
@@ -163,18 +163,20 @@ func diagnosePair(cert, key *pemFile, cause error) error {
 	return &PEMError{cert.name, "contains a certificate with an unsupported key type: " + cause.Error(), ""}
 }
 
-// lacks describes a file without the wanted certificate or privateKey by what it contains instead.
-func (f *pemFile) lacks(wanted string) error {
-	found, advice := f.identify(wanted)
+// missingError returns the error for a file that lacks the wanted certificate or private key. It
+// describes what the file contains instead.
+func (f *pemFile) missingError(wanted string) error {
+	found, advice := f.identifyFormat(wanted)
 	if found == "" {
 		return &PEMError{f.name, "contains no PEM " + wanted, ""}
 	}
 	return &PEMError{f.name, "contains " + found + " instead of a PEM " + wanted, advice}
 }
 
-// identify recognizes the formats that are commonly mistaken for the wanted one. found is "" for others.
-func (f *pemFile) identify(wanted string) (found, advice string) {
-	if blocks := f.blocks(); len(blocks) > 0 {
+// identifyFormat recognizes the formats that are commonly mistaken for the wanted one. found is ""
+// for other formats.
+func (f *pemFile) identifyFormat(wanted string) (found, advice string) {
+	if blocks := f.decodeBlocks(); len(blocks) > 0 {
 		switch b := blocks[0]; {
 		case isPrivateKey(b):
 			return "a private key", ""

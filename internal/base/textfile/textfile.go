@@ -1,6 +1,6 @@
-// Package textfile reads the small files that people write and copy: configurations, secrets,
-// tokens, certificates. Editors and Windows add what is not part of the contents: a byte order mark,
-// other ends of lines, blanks at the ends of lines.
+// Package textfile reads small, hand-edited files such as configurations, secrets, tokens and
+// certificates. It tolerates what editors and Windows add: a byte order mark, different line
+// endings and trailing whitespace.
 package textfile
 
 import (
@@ -15,14 +15,14 @@ import (
 	"unicode"
 )
 
-// Most is how long a file may be, in bytes, unless it is read with another limit.
+// Most is the default maximum file size in bytes.
 const Most = 1 << 20
 
-// ErrUTF16 is the error for a text that Windows has saved under the name Unicode.
+// ErrUTF16 is returned for text in UTF-16, which Windows editors call "Unicode".
 var ErrUTF16 = errors.New("is encoded in UTF-16: save it as UTF-8")
 
-// Read returns the contents of a file as they are. A file of more than most bytes is an error, and is
-// not read to its end.
+// Read returns the unmodified contents of a file. If the file is larger than limit bytes, Read
+// stops reading and returns an error.
 func Read(name string, most int64) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -48,7 +48,7 @@ func Text(name string) ([]byte, error) {
 	return b, err
 }
 
-// Clean returns a text without its byte order mark.
+// Clean removes a UTF-8 byte order mark from text. It returns ErrUTF16 for UTF-16 text.
 func Clean(text []byte) ([]byte, error) {
 	if bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) ||
 		len(text) > 1 && (text[0] == 0) != (text[1] == 0) {
@@ -57,11 +57,11 @@ func Clean(text []byte) ([]byte, error) {
 	return bytes.TrimPrefix(text, []byte("\ufeff")), nil
 }
 
-// Lines yields the lines of a text with their numbers. Empty lines and those that begin with # do not
-// count.
+// Lines yields the lines of text with their line numbers, skipping empty lines and lines that start
+// with #.
 func Lines(text []byte) iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
-		for n, line := range split(text) {
+		for n, line := range splitLines(text) {
 			if line != "" && line[0] != '#' && !yield(n+1, line) {
 				return
 			}
@@ -69,11 +69,11 @@ func Lines(text []byte) iter.Seq2[int, string] {
 	}
 }
 
-// Line returns the one line of a file with a secret. There may be comments beside it. An error does not
-// quote the file.
+// Line returns the single line of a secret file, ignoring comments. Errors never include the file's
+// content.
 func Line(text []byte) (string, error) {
 	var all, secrets []string
-	for _, line := range split(text) {
+	for _, line := range splitLines(text) {
 		if line == "" {
 			continue
 		}
@@ -83,7 +83,7 @@ func Line(text []byte) (string, error) {
 		}
 	}
 	switch {
-	case len(all) == 1: // it may begin with #
+	case len(all) == 1: // the secret itself may start with #
 		return all[0], nil
 	case len(secrets) == 1:
 		return secrets[0], nil
@@ -93,9 +93,9 @@ func Line(text []byte) (string, error) {
 	return "", fmt.Errorf("contains %d lines, expected one", len(secrets))
 }
 
-// split returns the lines of a text without the blanks around them, and without characters there that
-// nobody sees.
-func split(text []byte) []string {
+// splitLines splits text into lines, and trims whitespace and invisible format characters from
+// each.
+func splitLines(text []byte) []string {
 	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)), "\n")
 	for i, line := range lines {
 		lines[i] = strings.TrimFunc(line, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) })

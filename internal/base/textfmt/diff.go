@@ -6,17 +6,18 @@ import (
 )
 
 const (
-	longValue = 200 // a longer one is shortened, in bytes
-	around    = 40  // what is shown before the first difference
+	longValue    = 200 // values longer than this many bytes are shortened
+	contextBytes = 40  // bytes shown before the first difference
 )
 
-// Differing shortens two values of a configuration to where they differ. Of long lists, such as thousands of
-// rules, the items are left that differ, and of a long text what follows the first difference.
+// Differing shortens two configuration values to the parts that differ. For long lists, such as
+// thousands of rules, it keeps the differing items. For long text, it keeps what follows the first
+// difference.
 func Differing(a, b string) (string, string) {
 	if len(a) <= longValue && len(b) <= longValue {
 		return a, b
 	}
-	x, y := items(a), items(b)
+	x, y := splitItems(a), splitItems(b)
 	least, first, last := min(len(x), len(y)), 0, 0
 	for first < least && x[first] == y[first] {
 		first++
@@ -24,11 +25,11 @@ func Differing(a, b string) (string, string) {
 	for last < least-first && x[len(x)-1-last] == y[len(y)-1-last] {
 		last++
 	}
-	return apart(part(x, first, last), part(y, first, last))
+	return trimCommonPrefix(summarizeItems(x, first, last), summarizeItems(y, first, last))
 }
 
-// items splits a list in one line of YAML behind each item.
-func items(list string) (all []string) {
+// splitItems splits a YAML flow sequence after each top-level item.
+func splitItems(list string) (all []string) {
 	depth, from, quoted := 0, 0, false
 	for i := 0; i < len(list); i++ {
 		switch c := list[i]; {
@@ -49,8 +50,9 @@ func items(list string) (all []string) {
 	return append(all, list[from:])
 }
 
-// part is a list without its first and last items. Of those between it shows a few.
-func part(items []string, first, last int) string {
+// summarizeItems joins items, omitting the given numbers of leading and trailing items and showing
+// only a few of the rest.
+func summarizeItems(items []string, first, last int) string {
 	const few = 3
 	shown := items[first : len(items)-last]
 	text := strings.Join(shown[:min(few, len(shown))], "")
@@ -65,8 +67,9 @@ func part(items []string, first, last int) string {
 	return text
 }
 
-// apart cuts off what two long texts have in common at first, and what is too long.
-func apart(a, b string) (string, string) {
+// trimCommonPrefix removes most of the common prefix of two long strings and truncates the
+// remainder.
+func trimCommonPrefix(a, b string) (string, string) {
 	const most = 4 * longValue
 	if len(a) <= most && len(b) <= most {
 		return a, b
@@ -76,8 +79,8 @@ func apart(a, b string) (string, string) {
 		same++
 	}
 	cut := func(s string) string {
-		if same > 2*around {
-			s = "..." + s[same-around:]
+		if same > 2*contextBytes {
+			s = "..." + s[same-contextBytes:]
 		}
 		if len(s) > most {
 			s = s[:most] + "..."

@@ -1,8 +1,7 @@
-// Package textfmt writes values as people read them on a terminal: durations, sizes and
-// tables.
+// Package textfmt formats human-readable terminal output, such as durations, sizes and tables.
 //
-// Each kind of value has one function here, so that all commands and the log say it the same
-// way. Programs read JSON instead, which has plain numbers.
+// Each kind of value has one function, so that all commands and the log format it consistently.
+// Machine-readable output uses JSON with plain numbers instead.
 package textfmt
 
 import (
@@ -18,7 +17,7 @@ import (
 	"golang.org/x/term"
 )
 
-// Duration prints the two largest units of d: 38ms, 14s, 3m12s, 6d2h.
+// Duration formats d with at most its two largest units: 38ms, 14s, 3m12s, 6d2h.
 func Duration(d time.Duration) string {
 	switch {
 	case d < time.Millisecond:
@@ -28,21 +27,21 @@ func Duration(d time.Duration) string {
 	case d < time.Minute:
 		return fmt.Sprintf("%ds", int(d.Seconds()))
 	case d < time.Hour:
-		return two(int(d.Minutes()), "m", int(d.Seconds())%60, "s")
+		return formatTwoUnits(int(d.Minutes()), "m", int(d.Seconds())%60, "s")
 	case d < 24*time.Hour:
-		return two(int(d.Hours()), "h", int(d.Minutes())%60, "m")
+		return formatTwoUnits(int(d.Hours()), "h", int(d.Minutes())%60, "m")
 	}
-	return two(int(d.Hours())/24, "d", int(d.Hours())%24, "h")
+	return formatTwoUnits(int(d.Hours())/24, "d", int(d.Hours())%24, "h")
 }
 
-func two(a int, unit string, b int, unit2 string) string {
+func formatTwoUnits(a int, unit string, b int, unit2 string) string {
 	if b == 0 {
 		return strconv.Itoa(a) + unit
 	}
 	return strconv.Itoa(a) + unit + strconv.Itoa(b) + unit2
 }
 
-// Size prints a number of bytes: 512 B, 14.2 KiB, 41.0 MiB.
+// Size formats a number of bytes: 512 B, 14.2 KiB, 41.0 MiB.
 func Size(n int64) string {
 	if n < 1024 {
 		return strconv.FormatInt(n, 10) + " B"
@@ -54,7 +53,7 @@ func Size(n int64) string {
 	return fmt.Sprintf("%.1f %ciB", v, "KMGT"[unit])
 }
 
-// Seconds prints a short wait with one decimal: 1.9s.
+// Seconds formats d in seconds with one decimal: 1.9s.
 func Seconds(d time.Duration) string { return fmt.Sprintf("%.1fs", d.Seconds()) }
 
 // unbreakable matches what Wrap keeps on one line: a word, which can contain a command between backticks.
@@ -78,11 +77,10 @@ func Wrap(text string, width int) []string {
 	return append(lines, line)
 }
 
-// Natural compares two names for sorting, with numbers by their value: app-2 comes before
-// app-10.
+// Natural compares two names in natural sort order, in which app-2 precedes app-10.
 func Natural(a, b string) int {
 	for a != "" && b != "" {
-		da, db := digits(a), digits(b)
+		da, db := countLeadingDigits(a), countLeadingDigits(b)
 		if da > 0 && db > 0 {
 			na, nb := strings.TrimLeft(a[:da], "0"), strings.TrimLeft(b[:db], "0")
 			if len(na) != len(nb) {
@@ -102,7 +100,7 @@ func Natural(a, b string) int {
 	return len(a) - len(b)
 }
 
-func digits(s string) int {
+func countLeadingDigits(s string) int {
 	n := 0
 	for n < len(s) && s[n] >= '0' && s[n] <= '9' {
 		n++
@@ -110,7 +108,7 @@ func digits(s string) int {
 	return n
 }
 
-// Plural prints a number with its noun: 1 worker, 3 workers.
+// Plural formats a count with its noun: 1 worker, 3 workers.
 func Plural(n int, one, many string) string {
 	if n == 1 {
 		return "1 " + one
@@ -118,15 +116,15 @@ func Plural(n int, one, many string) string {
 	return strconv.Itoa(n) + " " + many
 }
 
-// NonEmpty returns the words that are not empty, to be joined.
+// NonEmpty returns the words that are not empty.
 func NonEmpty(words ...string) []string {
 	return slices.DeleteFunc(words, func(w string) bool { return w == "" })
 }
 
-// ShortID is the beginning of an id. It is long enough to tell the replicas of a cluster apart.
+// ShortID returns a prefix of id that is long enough to distinguish the replicas of a cluster.
 func ShortID(id string) string { return id[:min(8, len(id))] }
 
-// YesNo prints a bool.
+// YesNo returns "yes" or "no".
 func YesNo(b bool) string {
 	if b {
 		return "yes"
@@ -134,7 +132,7 @@ func YesNo(b bool) string {
 	return "no"
 }
 
-// Dash prints a dash for an empty cell of a table.
+// Dash returns s, or "-" if s is empty, for use in a table cell.
 func Dash(s string) string {
 	if s == "" {
 		return "-"
@@ -142,14 +140,14 @@ func Dash(s string) string {
 	return s
 }
 
-// IsTerminal says whether a stream is a terminal, where a person reads it.
+// IsTerminal reports whether stream is a terminal.
 func IsTerminal(stream any) bool {
 	f, ok := File(stream)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// Fold breaks a text into lines that fit a terminal, the further ones indented. Elsewhere it stays one line, in
-// which a program can look for a text.
+// Fold wraps text to the width of the terminal w and indents the continuation lines. If w is not a
+// terminal, the text stays on one line so that scripts can search it.
 func Fold(w io.Writer, text, indent string) string {
 	if width := Columns(w); width > 0 {
 		return strings.Join(Wrap(text, max(40, min(width, 80)-len(indent))), "\n"+indent)
@@ -157,12 +155,12 @@ func Fold(w io.Writer, text, indent string) string {
 	return text
 }
 
-// Time prints a time with its zone: 2026-11-24 21:12:06 UTC.
+// Time formats t with its time zone: 2026-11-24 21:12:06 UTC.
 func Time(t time.Time, zone *time.Location) string {
 	return t.In(zone).Format("2006-01-02 15:04:05 MST")
 }
 
-// Some lists the first names, and how many there are besides: /a, /b and 48 more.
+// Some lists the first limit names and counts the rest: "/a, /b and 48 more".
 func Some(names []string, most int) string {
 	if len(names) <= most+1 { // "and 1 more" would be no shorter
 		return strings.Join(names, ", ")

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/term"
 )
 
-// Progress shows what a command waits for. On a terminal that is one line, written again at
-// most five times a second. Elsewhere it is a line at the start and one every ten seconds.
+// A Progress displays what a command is waiting for. On a terminal it redraws one line at most five
+// times per second. Otherwise it prints a line at the start and then every ten seconds.
 type Progress struct {
 	w        io.Writer
 	terminal bool
@@ -18,15 +18,15 @@ type Progress struct {
 	open     bool
 }
 
-// NewProgress shows it on w.
+// NewProgress returns a Progress that writes to w.
 func NewProgress(w io.Writer) *Progress {
 	if f, ok := File(w); ok {
-		w = f // a Stream would show how the line is written again
+		w = f // a Stream would escape the control sequences
 	}
 	return &Progress{w: w, terminal: IsTerminal(w)}
 }
 
-// Say shows how far it is now, unless the last time was a moment ago.
+// Say displays a progress message, unless the previous one is too recent.
 func (p *Progress) Say(format string, args ...any) {
 	pause := 10 * time.Second
 	if p.terminal {
@@ -38,7 +38,7 @@ func (p *Progress) Say(format string, args ...any) {
 	p.last = time.Now()
 	text := Plain(fmt.Sprintf(format, args...))
 	if p.terminal {
-		// A line that wraps could not be removed.
+		// Truncate the line, because a wrapped line could not be erased.
 		if line, width := []rune(text), Columns(p.w); width > 0 && len(line) >= width {
 			text = string(line[:width-1])
 		}
@@ -49,7 +49,7 @@ func (p *Progress) Say(format string, args ...any) {
 	fmt.Fprintln(p.w, strings.TrimSpace(text))
 }
 
-// End removes the line from a terminal.
+// End erases the progress line from a terminal.
 func (p *Progress) End() {
 	if p.open {
 		fmt.Fprint(p.w, "\r\x1b[K")
@@ -57,7 +57,7 @@ func (p *Progress) End() {
 	}
 }
 
-// Columns is how many columns a terminal has, 0 if the stream is none.
+// Columns returns the width of the terminal, or 0 if stream is not a terminal.
 func Columns(stream any) int {
 	f, ok := File(stream)
 	if !ok {

@@ -9,17 +9,18 @@ import (
 	"unicode/utf8"
 )
 
-// Names, reasons and errors come from workers, operators and other replicas. They may have characters that
-// steer a terminal, or that turn the rest of a line round. People see such a character as an escape.
+// Names, reasons and errors come from workers, operators and other replicas. They can contain
+// terminal control sequences or bidirectional overrides, so such characters are escaped in
+// human-readable output.
 
-// Plain shows a text on one line: what is not printable is written as Go writes it, such as \n or \u202e.
-// The colours of Colour stay.
-func Plain(s string) string { return plain(s, "") }
+// Plain returns s as a single line, with unprintable characters replaced by Go escapes such as \n
+// or \u202e. The sequences produced by Colour are preserved.
+func Plain(s string) string { return escapeUnprintable(s, "") }
 
-// Lines is Plain for a text of several lines.
-func Lines(s string) string { return plain(s, "\n\t") }
+// Lines is like Plain, but preserves newlines and tabs.
+func Lines(s string) string { return escapeUnprintable(s, "\n\t") }
 
-func plain(s, keep string) string {
+func escapeUnprintable(s, keep string) string {
 	odd := func(r rune) bool { return !unicode.IsPrint(r) && !strings.ContainsRune(keep, r) }
 	if !strings.ContainsFunc(s, odd) && utf8.ValidString(s) {
 		return s
@@ -37,13 +38,13 @@ func plain(s, keep string) string {
 			escape := strconv.QuoteRune(r)
 			b.WriteString(escape[1 : len(escape)-1])
 		} else {
-			b.WriteRune(r) // in place of a byte that is not UTF-8 the replacement character, as in JSON
+			b.WriteRune(r) // invalid UTF-8 becomes the replacement character, as in JSON
 		}
 	}
 	return b.String()
 }
 
-// colourAt returns the sequence of Colour with which a text begins, if it begins with one.
+// colourAt returns the Colour sequence at the start of s, or "" if there is none.
 func colourAt(s string) string {
 	for _, c := range [...]string{green, yellow, red, normal} {
 		if strings.HasPrefix(s, c) {
@@ -53,10 +54,11 @@ func colourAt(s string) string {
 	return ""
 }
 
-// Stream is an output for people: what is written to it passes Lines. Each Write must have whole characters.
+// A Stream is a writer for human-readable output that sanitizes everything with Lines. A Write must
+// not split a UTF-8 sequence.
 type Stream struct {
 	io.Writer
-	Exact func() bool // true: a program reads it, and nothing is changed; nil: never
+	Exact func() bool // if set and true, output is machine-readable and is not modified
 }
 
 func (s *Stream) Write(b []byte) (int, error) {
@@ -69,7 +71,8 @@ func (s *Stream) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Exact returns the output below a Stream, for a file that a program will read. A terminal keeps its Stream.
+// Exact returns the writer underlying a Stream, for machine-readable output. Output to a terminal
+// remains sanitized.
 func Exact(w io.Writer) io.Writer {
 	if s, ok := w.(*Stream); ok && !IsTerminal(w) {
 		return s.Writer
@@ -77,7 +80,7 @@ func Exact(w io.Writer) io.Writer {
 	return w
 }
 
-// File returns the file that an output writes to, if it is one.
+// File returns the file that stream writes to, if any.
 func File(stream any) (*os.File, bool) {
 	if s, ok := stream.(*Stream); ok {
 		stream = s.Writer

@@ -8,28 +8,28 @@ import (
 	"github.com/charmbracelet/x/ansi"
 )
 
-// Table prints rows in columns, two blanks apart.
+// A Table prints rows in columns separated by two spaces.
 //
-// A long table can be printed piece by piece. The first Print writes the head, and each Print
-// writes the rows added since the one before. A column never becomes narrower again.
+// A long table can be printed incrementally. The first Print writes the header row, and each Print
+// writes the rows added since the previous one. Columns never shrink.
 type Table struct {
 	Head  []string
-	Right map[string]bool // heads of the columns that are aligned to the right
-	Width int             // of the terminal: a last cell that does not fit stands below its row; 0: all fit
+	Right map[string]bool // headers of the right-aligned columns
+	Width int             // terminal width; a last cell that exceeds it moves below its row; 0 means unlimited
 
 	rows      [][]string   // not printed yet; a row of one cell is a note
 	unwrapped map[int]bool // indexes of rows added by Command
 	width     []int        // nil before the first Print
 }
 
-// widest is how many columns a name may take. JSON has the whole name.
-const widest = 64
+// maxNameWidth is the maximum displayed width of a name. JSON output contains the full name.
+const maxNameWidth = 64
 
-// Short is Plain for a name, and cuts one that would make a line very long.
-func Short(name string) string { return ansi.Truncate(Plain(name), widest, "…") }
+// Short sanitizes name like Plain and truncates it if it is very long.
+func Short(name string) string { return ansi.Truncate(Plain(name), maxNameWidth, "…") }
 
-// Add adds a row with a cell for each head. Long cells are cut, because they would make all rows as long. The
-// last one is not: it does not.
+// Add adds a row with one cell per column. Long cells are truncated, because they would widen every
+// row. The last cell affects no other row and is kept whole.
 func (t *Table) Add(cells ...string) {
 	for i, c := range cells[:len(cells)-1] {
 		cells[i] = Short(c)
@@ -51,12 +51,12 @@ func (t *Table) Command(label string, c CommandLine) {
 	t.Note(label + ": " + c.String())
 }
 
-// Len is the number of rows and notes that the next Print writes.
+// Len returns the number of rows and notes that the next Print will write.
 func (t *Table) Len() int { return len(t.rows) }
 
 // Print writes what was added since the last Print.
 func (t *Table) Print(w io.Writer) {
-	first := 0 // index of the first row below the head
+	first := 0 // index of the first row after the header
 	if t.width == nil {
 		first = 1
 		t.width = make([]int, len(t.Head))
@@ -116,8 +116,8 @@ func printNote(w io.Writer, text string, width int) {
 	}
 }
 
-// Colour marks a status word on a terminal. False leaves the word as it is; the word alone
-// carries the meaning.
+// Colour colours status words if it is true, and leaves them unchanged otherwise. The word must
+// convey its meaning without the colour.
 type Colour bool
 
 const (

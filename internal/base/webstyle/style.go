@@ -1,4 +1,4 @@
-// Package webstyle is what all pages that quorate makes have in common to the eye.
+// Package webstyle provides the style sheet shared by all HTML pages that quorate generates.
 package webstyle
 
 import _ "embed"

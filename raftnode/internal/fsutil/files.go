@@ -1,5 +1,5 @@
-// Package fsutil does what a data directory needs of the file system: renames that
-// survive a power cut, free space, and files that reserve it.
+// Package fsutil provides file system operations for the data directory: durable renames, free
+// space queries and space reservation.
 package fsutil
 
 import (
@@ -10,7 +10,7 @@ import (
 	"syscall"
 )
 
-// SyncDir makes the names in dir durable: new, renamed and removed files.
+// SyncDir makes the creation, renaming and deletion of files in dir durable.
 func SyncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {
@@ -20,8 +20,7 @@ func SyncDir(dir string) error {
 	return d.Sync()
 }
 
-// MoveAside renames from to to and makes that durable. What an earlier call left at to is
-// removed.
+// MoveAside durably renames from to to, deleting anything that already exists at to.
 func MoveAside(from, to string) error {
 	if err := os.RemoveAll(to); err != nil {
 		return err
@@ -35,7 +34,7 @@ func MoveAside(from, to string) error {
 	return errors.Join(SyncDir(filepath.Dir(to)), SyncDir(filepath.Dir(from)))
 }
 
-// Free returns how many bytes this user may still write to the disk of dir.
+// Free returns the number of bytes available to unprivileged users on the file system of dir.
 func Free(dir string) (uint64, error) {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(dir, &s); err != nil {

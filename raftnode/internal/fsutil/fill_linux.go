@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-// Fill makes a file that takes size bytes of the disk.
+// Fill creates a file that occupies size bytes of disk space.
 func Fill(path string, size int64) error {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {

@@ -4,5 +4,5 @@ package fsutil
 
 import "os"
 
-// Fill makes a file that takes size bytes of the disk.
+// Fill creates a file that occupies size bytes of disk space.
 func Fill(path string, size int64) error { return os.WriteFile(path, make([]byte, size), 0o600) }

@@ -16,12 +16,12 @@ import (
 	bbolterrors "go.etcd.io/bbolt/errors"
 )
 
-// Check looks for damage in a log.db that nobody has open. A thorough check reads every entry.
-// Otherwise it only looks at where the entries are, because an entry's own checksum is compared
-// whenever it is read.
+// Check checks a log.db, which must not be open elsewhere, for corruption. A thorough check
+// verifies every entry. Otherwise only the structure is checked, which suffices because an entry's
+// checksum is verified whenever it is read.
 //
-// Some kinds of damage make bbolt end the process, by a panic in another goroutine or by a memory
-// fault. A caller that must survive runs Check in another process (see Config.Check).
+// Some kinds of corruption make bbolt crash the process, through a panic in another goroutine or a
+// memory fault. A caller that must survive runs Check in a subprocess; see Config.Check.
 func Check(path string, thorough bool) error {
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{
 		ReadOnly:        true,
@@ -30,7 +30,7 @@ func Check(path string, thorough bool) error {
 		Timeout:         200 * time.Millisecond,
 	})
 	if err != nil {
-		return opening(err)
+		return classifyOpenError(err)
 	}
 	first, last, err := checkPages(db)
 	if e := db.Close(); err == nil {
@@ -42,8 +42,9 @@ func Check(path string, thorough bool) error {
 	return checkEntries(path, first, last)
 }
 
-// opening tells damage from other reasons why bbolt cannot open a file.
-func opening(err error) error {
+// classifyOpenError wraps an error from bbolt.Open in ErrInUse or ErrDamaged. File system errors
+// are returned unchanged.
+func classifyOpenError(err error) error {
 	_, system := errors.AsType[*fs.PathError](err)
 	switch {
 	case errors.Is(err, bbolterrors.ErrTimeout):
@@ -54,8 +55,8 @@ func opening(err error) error {
 	return fmt.Errorf("%w: %w", ErrDamaged, err)
 }
 
-// checkPages checks both meta pages, the keys and where the values are. It returns the log's first and
-// last index.
+// checkPages verifies the meta pages, the stable store, the sequence of log keys and the location
+// of each value. It returns the first and last index of the log.
 func checkPages(db *bbolt.DB) (first, last uint64, err error) {
 	if err := checkMetas(db.Path(), db.Info().PageSize); err != nil {
 		return 0, 0, err
@@ -64,12 +65,12 @@ func checkPages(db *bbolt.DB) (first, last uint64, err error) {
 		logs, conf := tx.Bucket([]byte("logs")), tx.Bucket([]byte("conf"))
 		if logs == nil || conf == nil {
 			if logs == nil && conf == nil {
-				return nil // there was a crash before the first write
+				return nil // a crash occurred before the first write
 			}
 			return fmt.Errorf("%w: the file is incomplete", ErrDamaged)
 		}
 		if err := conf.ForEach(func(k, v []byte) error {
-			_, err := takeValueSum(k, v)
+			_, err := verifyValueChecksum(k, v)
 			return err
 		}); err != nil {
 			return err
@@ -82,22 +83,22 @@ func checkPages(db *bbolt.DB) (first, last uint64, err error) {
 			if first == 0 {
 				first = last
 			}
-			crc32.Checksum(v, castagnoli) // reading a value that ends outside the file ends this process
+			crc32.Checksum(v, castagnoli) // faults if the value extends beyond the file
 			return nil
 		})
 	})
 	return first, last, err
 }
 
-// checkMetas checks both meta pages. If one is damaged, bbolt silently uses the other one, which may
-// be the state before the last write.
+// checkMetas verifies both meta pages. If one is corrupt, bbolt silently uses the other, which can
+// roll back the last transaction.
 func checkMetas(path string, pageSize int) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	const header, body = 16, 56 // of the page; of the meta before its own checksum
+	const header, body = 16, 56 // sizes of the page header and of the checksummed part of the meta
 	b := make([]byte, header+body+8)
 	for page := range 2 {
 		if _, err := f.ReadAt(b, int64(page*pageSize)); err != nil {
@@ -123,7 +124,7 @@ func checkEntries(path string, first, last uint64) error {
 		if err := bolt.GetLog(i, &l); err != nil {
 			return fmt.Errorf("entry %d: %w: %w", i, ErrDamaged, err)
 		}
-		if err := takeSum(&l, i); err != nil {
+		if err := verifyAndStripChecksum(&l, i); err != nil {
 			return err
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"runtime/debug"
 )
 
-// CheckAlone is Check for a process that does nothing else. Damaged pages can point at each other, or say
-// that they go on for terabytes, and bbolt believes them. So the stack and the memory have limits here, and
-// the process ends at them.
+// CheckAlone is like Check, for a process dedicated to the check. Corrupt pages can form a cycle or
+// claim a size of terabytes, and bbolt does not validate them. CheckAlone therefore limits the
+// stack and the memory, so that the process crashes instead of exhausting the host.
 func CheckAlone(path string, thorough bool) error {
 	debug.SetMaxStack(64 << 20)
 	if f, err := os.Stat(path); err == nil {

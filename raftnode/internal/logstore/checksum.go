@@ -11,29 +11,30 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// bbolt's pages have no checksum, so nobody would notice a flipped bit in a term or a vote. Therefore
-// every entry and every value of the stable store has a CRC32C here. That of an entry is in Extensions,
-// a field that raft leaves to layers like this one. It never leaves this replica. Entries and values
-// of earlier versions have no checksum and are accepted without one.
+// bbolt's data pages have no checksums, so a flipped bit in a term or a vote would go undetected.
+// The Store therefore adds a CRC32C to every log entry and every value in the stable store. An
+// entry's checksum is kept in Extensions, a field that Raft reserves for middleware, and is
+// stripped on reading so that it is never replicated. Entries and values written by older versions
+// have no checksum and are accepted without one.
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// withSum returns a copy of l that carries its checksum.
-func withSum(l *raft.Log) *raft.Log {
+// withChecksum returns a copy of l that carries its checksum.
+func withChecksum(l *raft.Log) *raft.Log {
 	c := *l
-	c.Extensions = binary.BigEndian.AppendUint32(nil, sumOf(l))
+	c.Extensions = binary.BigEndian.AppendUint32(nil, entryChecksum(l))
 	return &c
 }
 
-// takeSum checks the entry that was read for index, and removes its checksum.
-func takeSum(l *raft.Log, index uint64) error {
+// verifyAndStripChecksum verifies that l is the intact entry at index, and removes its checksum.
+func verifyAndStripChecksum(l *raft.Log, index uint64) error {
 	good := l.Index == index
 	switch {
 	case len(l.Extensions) == 4:
-		good = good && binary.BigEndian.Uint32(l.Extensions) == sumOf(l)
+		good = good && binary.BigEndian.Uint32(l.Extensions) == entryChecksum(l)
 	case len(l.Extensions) != 0:
 		good = false
-	case l.Type == raft.LogCommand: // of an earlier version, or a bit has flipped in the name of that field
+	case l.Type == raft.LogCommand: // written by an older version, or the field name Extensions is corrupt
 		_, err := fsm.DecodeEntry(l.Data)
 		good = good && !errors.Is(err, fsm.ErrChecksum)
 	}
@@ -44,7 +45,7 @@ func takeSum(l *raft.Log, index uint64) error {
 	return nil
 }
 
-func sumOf(l *raft.Log) uint32 {
+func entryChecksum(l *raft.Log) uint32 {
 	var head [17]byte
 	binary.BigEndian.PutUint64(head[:], l.Index)
 	binary.BigEndian.PutUint64(head[8:], l.Term)
@@ -52,18 +53,18 @@ func sumOf(l *raft.Log) uint32 {
 	return crc32.Update(crc32.Checksum(head[:], castagnoli), castagnoli, l.Data)
 }
 
-// valueWithSum returns what the stable store keeps for a key.
-func valueWithSum(key, value []byte) []byte {
+// valueWithChecksum returns value followed by a checksum of key and value.
+func valueWithChecksum(key, value []byte) []byte {
 	sum := crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
 	return binary.BigEndian.AppendUint32(append([]byte{}, value...), sum)
 }
 
-// takeValueSum returns the value that valueWithSum was given.
-func takeValueSum(key, kept []byte) ([]byte, error) {
-	if n := len(kept) - 4; n >= 0 && string(valueWithSum(key, kept[:n])) == string(kept) {
+// verifyValueChecksum verifies the output of valueWithChecksum and returns the original value.
+func verifyValueChecksum(key, kept []byte) ([]byte, error) {
+	if n := len(kept) - 4; n >= 0 && string(valueWithChecksum(key, kept[:n])) == string(kept) {
 		return kept[:n], nil
 	}
-	if len(kept) == 8 || len(kept) == 36 { // a term or an id, of an earlier version
+	if len(kept) == 8 || len(kept) == 36 { // a term or a replica ID written by an older version
 		return kept, nil
 	}
 	return nil, fmt.Errorf("%s: %w: checksum mismatch", key, ErrDamaged)

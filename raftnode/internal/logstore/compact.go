@@ -13,11 +13,11 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/fsutil"
 )
 
-// bbolt never makes its file smaller. After a burst of entries, or with fewer trailing logs than before,
-// log.db stays as large as it has ever been. So it is compacted at the start.
+// bbolt never shrinks its file, so log.db keeps its peak size after a burst of entries or a
+// reduction of the trailing logs. Open therefore compacts the file if most of it is unused.
 
-// usage returns the size of log.db and how much of it is free, in bytes.
-func usage(path string, bolt *raftboltdb.BoltStore) (size, free int64) {
+// fileUsage returns the size of log.db and the unused part of it, in bytes.
+func fileUsage(path string, bolt *raftboltdb.BoltStore) (size, free int64) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return 0, 0
@@ -25,13 +25,13 @@ func usage(path string, bolt *raftboltdb.BoltStore) (size, free int64) {
 	return info.Size(), int64(bolt.Stats().FreePageN) * int64(os.Getpagesize())
 }
 
-// mostlyFree reports whether compacting a file is worth the time.
+// mostlyFree reports whether a file is large and empty enough to be worth compacting.
 func mostlyFree(size, free int64) bool { return size >= 64<<20 && free > size/2 }
 
-// compact copies the used part of a log.db that nobody has open to a new file, and then renames that.
-// Before the renaming nothing has changed. The next start removes what a crash has left. At least spare
-// bytes stay free on the disk.
-func compact(path string, used int64, spare uint64) (err error) {
+// compactFile copies the live data of a closed log.db to a new file, which then atomically replaces
+// it. After a crash, the next start deletes the partial copy. compactFile fails if it would leave
+// fewer than spare bytes free on the disk.
+func compactFile(path string, used int64, spare uint64) (err error) {
 	next := path + ".new"
 	if err := removeHalfCompacted(path); err != nil {
 		return err

@@ -245,7 +245,7 @@ func TestFlippedBitsInSnapshots(t *testing.T) {
 		if err := os.WriteFile(file, hurt, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		bad, err := store().damaged()
+		bad, err := store().findDamaged()
 		switch {
 		case err != nil:
 			t.Errorf("seed %d, %s: %v", seed, filepath.Base(file), err)
@@ -295,7 +295,7 @@ func TestSnapshotAfterPowerCut(t *testing.T) {
 		if err := os.WriteFile(file, part, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := s.check(sink.ID()); err != nil {
+		if err := s.verifySnapshot(sink.ID()); err != nil {
 			t.Errorf("%q is left of %q: %v", part, sum, err)
 		}
 	}

@@ -3,13 +3,13 @@ package logstore
 import "errors"
 
 var (
-	// ErrDamaged: the disk returned something else than was written.
+	// ErrDamaged means that stored data is corrupt or incomplete.
 	ErrDamaged = errors.New("damaged")
 
-	// ErrInUse: another process has the data directory.
+	// ErrInUse means that another process has locked the data directory.
 	ErrInUse = errors.New("in use")
 
-	// ErrUnwritable: the log cannot be written, because the disk is full, for example. The
-	// replica applies nothing until it can be, and takes no command.
+	// ErrUnwritable means that the log cannot be written, for example because the disk is full.
+	// Until it can be, the replica applies no entries and accepts no commands.
 	ErrUnwritable = errors.New("the Raft log cannot be written")
 )

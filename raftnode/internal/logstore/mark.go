@@ -8,15 +8,18 @@ import (
 	"os"
 )
 
-// mark is the content of the file log.mark beside log.db: what is known of the log without opening it.
-// Only the mark can show that the end of the log is missing, because a damaged page hides it or because
-// somebody has restored an older copy.
+// A mark is the content of log.mark, which describes log.db independently of bbolt. It is the only
+// way to detect that the end of the log has been lost, whether to a corrupt page or because an
+// older log.db was restored.
 //
-// It is written after each append, but not synced. A power cut may therefore leave an older mark. That
-// one is still true, because the mark is synced before entries at the end of the log are removed.
+// Invariant: the log or a snapshot reaches the entry in the mark.
+//
+// The mark is written after each append, without fsync. A power failure can leave an older mark,
+// which still satisfies the invariant as long as the log only grows. Before the end of the log is
+// truncated, the mark is therefore reset and synced.
 type mark struct {
-	last position // the log has this entry, and maybe more
-	size uint64   // of log.db when it was closed in order; 0: it is open, or was not closed in order
+	last position // the log extends at least to this entry
+	size uint64   // size of log.db after a clean close; 0 while it is open and after a crash
 	sum  uint32   // CRC32C of the whole file at that time
 }
 
@@ -25,13 +28,15 @@ const (
 	markSize  = 36
 )
 
-// suspect stands in place of a size after damage was found: the next start checks every entry.
-const suspect = 1
+// suspectSize is stored as the size after corruption was detected. It makes the next start verify
+// every entry.
+const suspectSize = 1
 
-// markFile is nil within a store that keeps no mark.
+// A markFile is an open log.mark. Its zero value ignores writes.
 type markFile struct{ f *os.File }
 
-// openMark opens the file or makes it. If the content is not valid, the mark is zero and says nothing.
+// openMark opens or creates the mark file. Invalid content yields the zero mark, which asserts
+// nothing.
 func openMark(path string) (markFile, mark, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -73,7 +78,7 @@ func (m markFile) write(k mark) error {
 	return err
 }
 
-func (m markFile) sync(k mark) error {
+func (m markFile) writeAndSync(k mark) error {
 	if m.f == nil {
 		return nil
 	}
@@ -87,8 +92,8 @@ func (m markFile) sync(k mark) error {
 	return nil
 }
 
-// sumFile returns the size and the checksum of a whole file.
-func sumFile(path string) (uint64, uint32, error) {
+// checksumFile returns the size and the CRC32C of a file.
+func checksumFile(path string) (uint64, uint32, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return 0, 0, err

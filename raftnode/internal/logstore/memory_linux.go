@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// limitMemory lets this process have so many bytes more than it has now.
+// limitMemory limits the data segment of this process to its current size plus more bytes.
 func limitMemory(more int64) {
 	text, err := os.ReadFile("/proc/self/statm")
 	if err != nil {
@@ -23,5 +23,5 @@ func limitMemory(more int64) {
 		return
 	}
 	most := uint64(data*int64(os.Getpagesize()) + more)
-	_ = unix.Setrlimit(unix.RLIMIT_DATA, &unix.Rlimit{Cur: most, Max: most}) // without it the check only needs more memory
+	_ = unix.Setrlimit(unix.RLIMIT_DATA, &unix.Rlimit{Cur: most, Max: most}) // best effort: the check also works without a limit
 }

@@ -19,53 +19,53 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/fsutil"
 )
 
-// Config says where a replica keeps its log, and who is told about it. Only Dir is required.
+// Config configures a Store. Only Dir is required.
 type Config struct {
-	Dir    string       // the data directory, locked by the caller; log and snapshots are in its folder raft
-	Retain int          // snapshots kept; default 2
-	Cache  int          // newest entries kept in memory; default 512
-	Spare  uint64       // bytes that stay free on the disk when the log is compacted
+	Dir    string       // the data directory, locked by the caller; the files are in its subdirectory raft
+	Retain int          // number of snapshots to retain; default 2
+	Cache  int          // number of recent entries to cache; default 512
+	Spare  uint64       // disk space that file compaction must leave free, in bytes
 	Log    *slog.Logger // default: discard
-	Raft   hclog.Logger // what raft's snapshot store writes; default: discard
+	Raft   hclog.Logger // logger for Raft's snapshot store; default: discard
 
 	// ReadOnly opens an existing log without writing anything. Such a Store must not be given to Raft.
 	ReadOnly bool
 
-	// Check is the function Check, run in another process. Default: it runs in this one.
+	// Check runs the package-level Check in a subprocess. If it is nil, the check runs in this
+	// process.
 	Check func(path string, thorough bool) error
 
-	// Wrote is told how long each append took, with its fsync.
+	// Wrote is called with the duration of each append, including its fsync.
 	Wrote func(time.Duration)
 
-	// Fatal is called for a failed append after which raft's memory and the log differ. The
-	// replica must then restart.
+	// Fatal is called if a failed append leaves Raft's in-memory state inconsistent with the log.
+	// The replica must then restart.
 	Fatal func(error)
 
-	// Disk may put something between the log and its file. Tests use it to make a disk hang or
-	// fail.
+	// Disk, if set, wraps the underlying store. Tests use it to inject blocked and failing writes.
 	Disk func(Disk) Disk
 
 	file logFile // set by Open
 }
 
-// logFile is log.db, and what the file log.mark says of it.
+// A logFile holds the path of log.db and its mark.
 type logFile struct {
 	path  string
 	mark  markFile
-	least position // the log has at least this entry
+	least position // the log extends at least to this entry
 }
 
-// Disk is what a Store needs of raft-boltdb.
+// Disk is the part of raft-boltdb that a Store uses.
 type Disk interface {
 	raft.LogStore
 	raft.StableStore
 	Close() error
 }
 
-// Open opens the log and the snapshots below c.Dir, or makes them. It looks for damage before bbolt
-// opens the log for writing, and returns ErrDamaged if it finds some. If only a snapshot is damaged,
-// that one is moved aside. A log that contradicts the newest snapshot is emptied: there was a crash
-// after the snapshot came and before the log was deleted.
+// Open opens or creates the log and the snapshots below c.Dir. It checks for corruption before
+// bbolt opens the log for writing, and returns ErrDamaged if it finds any. A corrupt snapshot is
+// moved aside. A log that contradicts the newest snapshot is emptied, because that results from a
+// crash between installing the snapshot and deleting the log.
 func Open(c Config) (*Store, error) {
 	if c.Retain == 0 {
 		c.Retain = 2
@@ -116,11 +116,11 @@ func Open(c Config) (*Store, error) {
 	return s, nil
 }
 
-// setAside moves damaged snapshots away. Raft and the boot state then begin with an older one, if the
-// log reaches back to it. First the mark is told that the log must reach at least as far forward as the
-// damaged snapshot did.
+// setAside moves corrupt snapshots to the directory to. Raft and the boot state then start from an
+// older snapshot, provided that the log reaches back to it. The mark is first advanced to the end
+// of the corrupt snapshots, so that Open fails unless the log can replace their content.
 func setAside(s *snapshotStore, to string, m markFile, known mark, log *slog.Logger) (mark, error) {
-	bad, err := s.damaged()
+	bad, err := s.findDamaged()
 	if err != nil || len(bad) == 0 {
 		return known, err
 	}
@@ -129,7 +129,7 @@ func setAside(s *snapshotStore, to string, m markFile, known mark, log *slog.Log
 			known.last = b.end
 		}
 	}
-	if err := m.sync(known); err != nil {
+	if err := m.writeAndSync(known); err != nil {
 		return known, err
 	}
 	for _, b := range bad {
@@ -149,19 +149,19 @@ func openLog(c Config, known mark, snapshots raft.SnapshotStore) (*Store, error)
 	if err := checkLog(path, known, c.Check); err != nil {
 		return nil, err
 	}
-	if err := c.file.mark.sync(mark{last: known.last}); err != nil { // the file changes from here on
+	if err := c.file.mark.writeAndSync(mark{last: known.last}); err != nil { // invalidate the file checksum before the file changes
 		return nil, err
 	}
 	bolt, err := openBolt(path)
 	if err != nil {
 		return nil, err
 	}
-	if size, free := usage(path, bolt); mostlyFree(size, free) {
+	if size, free := fileUsage(path, bolt); mostlyFree(size, free) {
 		if err := bolt.Close(); err != nil {
 			return nil, fmt.Errorf("close %s: %w", path, err)
 		}
 		began := time.Now()
-		if err := compact(path, size-free, c.Spare); err != nil {
+		if err := compactFile(path, size-free, c.Spare); err != nil {
 			c.Log.Warn("Raft log compaction failed", "size", size, "free", free, "error", err)
 		} else {
 			c.Log.Info("Raft log compacted", "size", size, "free", free, "took", time.Since(began).Round(time.Millisecond))
@@ -178,12 +178,12 @@ func openLog(c Config, known mark, snapshots raft.SnapshotStore) (*Store, error)
 	return s, nil
 }
 
-// checkLog looks for damage that could make bbolt end the process. If the file is the same as when it
-// was closed in order, no other check is needed.
+// checkLog checks for corruption that could crash bbolt. It skips the check if the file's size and
+// checksum match those recorded at the last clean close.
 func checkLog(path string, known mark, check func(path string, thorough bool) error) error {
 	size, sum, err := uint64(0), uint32(0), error(nil)
-	if known.size > suspect {
-		size, sum, err = sumFile(path)
+	if known.size > suspectSize {
+		size, sum, err = checksumFile(path)
 	} else if info, e := os.Stat(path); e != nil {
 		err = e
 	} else {
@@ -191,15 +191,15 @@ func checkLog(path string, known mark, check func(path string, thorough bool) er
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist), err == nil && size == 0:
-		return nil // bbolt will make it
+		return nil // bbolt will create it
 	case err != nil:
 		return fmt.Errorf("open Raft log: %w", err)
-	case known.size > suspect && known.size == size && known.sum == sum:
+	case known.size > suspectSize && known.size == size && known.sum == sum:
 		return nil
 	}
 	if err := check(path, known.size != 0); err != nil {
-		// A page that the disk does not return ends the process that looks, like damage.
-		if _, _, unread := sumFile(path); unread != nil {
+		// An I/O error also crashes the checking process, so distinguish it from corruption.
+		if _, _, unread := checksumFile(path); unread != nil {
 			return fmt.Errorf("open Raft log: %w", unread)
 		}
 		return fmt.Errorf("%s: %w", path, err)
@@ -211,7 +211,7 @@ func openBolt(path string) (*raftboltdb.BoltStore, error) {
 	bolt, err := raftboltdb.New(raftboltdb.Options{
 		Path: path,
 		BoltOptions: &bbolt.Options{
-			Timeout:        200 * time.Millisecond, // for the lock of the file; that of the directory was taken before
+			Timeout:        200 * time.Millisecond, // for the file lock; the directory is already locked
 			NoFreelistSync: true,
 			FreelistType:   bbolt.FreelistMapType,
 		},
@@ -219,7 +219,7 @@ func openBolt(path string) (*raftboltdb.BoltStore, error) {
 		MsgpackUseNewTimeFormat: true,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", path, opening(err))
+		return nil, fmt.Errorf("open %s: %w", path, classifyOpenError(err))
 	}
 	return bolt, nil
 }
@@ -229,31 +229,31 @@ func newStore(bolt Disk, snapshots raft.SnapshotStore, c Config) (*Store, error)
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{bolt: bolt, log: log, Snapshots: snapshots, wrote: c.Wrote, fatal: c.Fatal, write: syncutil.NewMutex(), file: c.file}
+	s := &Store{bolt: bolt, log: log, Snapshots: snapshots, wrote: c.Wrote, fatal: c.Fatal, writeMu: syncutil.NewMutex(), file: c.file}
 	if s.extent.first, err = bolt.FirstIndex(); err != nil {
 		return nil, err
 	}
 	if s.extent.last, err = bolt.LastIndex(); err != nil {
 		return nil, err
 	}
-	newest, err := s.newest()
+	newest, err := s.newestSnapshot()
 	if err != nil {
 		return nil, err
 	}
-	if err := s.reaches(s.file.least, newest); err != nil {
+	if err := s.checkReaches(s.file.least, newest); err != nil {
 		return nil, err
 	}
-	if !s.extent.empty() && newest.index+1 == s.extent.first {
+	if !s.extent.isEmpty() && newest.index+1 == s.extent.first {
 		s.extent.base = newest
 	}
-	bad, err := s.contradicts(newest)
+	bad, err := s.contradictsSnapshot(newest)
 	switch {
 	case err != nil || !bad:
 	case c.ReadOnly:
 		s.extent = extent{}
 	default:
-		_, err = s.clear(newest)
-		s.extent.believed = 0 // raft has not started, so it will use what it reads
+		_, err = s.clearLog(newest)
+		s.extent.cachedLast = 0 // Raft has not started, so it has no cached last index
 	}
 	if err != nil {
 		return nil, err
@@ -261,8 +261,9 @@ func newStore(bolt Disk, snapshots raft.SnapshotStore, c Config) (*Store, error)
 	return s, nil
 }
 
-// reaches returns ErrDamaged if neither the log nor the newest snapshot has an entry that was there.
-func (s *Store) reaches(p, newest position) error {
+// checkReaches returns ErrDamaged if the entry p, which the mark records, has been lost: the log
+// and the newest snapshot both end before it, or the log has a different term at its index.
+func (s *Store) checkReaches(p, newest position) error {
 	e := s.getExtent()
 	switch last := max(e.last, newest.index); {
 	case p.index > last:

@@ -31,7 +31,7 @@ import (
 // of skipping a command, and the replica restarts from its snapshot with the correct state.
 const placeholderType raft.LogType = 255
 
-func placeholder(index, term uint64) raft.Log {
+func newPlaceholder(index, term uint64) raft.Log {
 	if planted.PlaceholderCommit.On() {
 		return raft.Log{Type: raft.LogNoop, Index: index, Term: term}
 	}
@@ -49,13 +49,13 @@ func IsPlaceholder(l *raft.Log) bool { return l.Type == placeholderType }
 // check succeeds only for a leader whose log matches the snapshot.
 func (s *Store) TermInRaft(index, term uint64) uint64 {
 	e := s.getExtent()
-	if !e.empty() || e.obsolete == 0 || e.believed != index {
+	if !e.isEmpty() || e.cachedTerm == 0 || e.cachedLast != index {
 		return term
 	}
-	if newest, err := s.newest(); err != nil || newest != (position{index, term}) {
+	if newest, err := s.newestSnapshot(); err != nil || newest != (position{index, term}) {
 		return term
 	}
-	return e.obsolete
+	return e.cachedTerm
 }
 
 // CompactedPast reports whether compaction has discarded the term of the entry at index. If so, it
@@ -63,17 +63,17 @@ func (s *Store) TermInRaft(index, term uint64) uint64 {
 // and all its predecessors are committed.
 func (s *Store) CompactedPast(index uint64) (oldest, term uint64, compacted bool) {
 	e := s.getExtent()
-	if !e.empty() && (index >= e.first || e.first == 1) {
+	if !e.isEmpty() && (index >= e.first || e.first == 1) {
 		return 0, 0, false
 	}
-	if !e.empty() && e.base.index > 1 {
+	if !e.isEmpty() && e.base.index > 1 {
 		return e.base.index, e.base.term, index < e.base.index
 	}
-	newest, err := s.newest()
+	newest, err := s.newestSnapshot()
 	switch {
 	case err != nil || e.first > newest.index:
 		return 0, 0, false
-	case e.empty():
+	case e.isEmpty():
 		return newest.index, newest.term, index < newest.index
 	}
 	term, err = s.termAt(e.first)

@@ -30,12 +30,12 @@ func openReadOnly(c Config, dir string) (*Store, error) {
 
 	reader := &snapshotReader{dir: filepath.Join(dir, "snapshots")}
 	snapshots := &snapshotStore{SnapshotStore: reader, dir: reader.dir}
-	if reader.damaged, err = snapshots.damaged(); err != nil {
+	if reader.damaged, err = snapshots.findDamaged(); err != nil {
 		return nil, err
 	}
 	for _, bad := range reader.damaged {
 		c.Log.Warn("snapshot damaged", "snapshot", bad.id, "error", bad.err)
-		if bad.end.index > c.file.least.index { // the log must replace it
+		if bad.end.index > c.file.least.index { // the log must cover the corrupt snapshot's entries
 			c.file.least = bad.end
 		}
 	}
@@ -45,7 +45,7 @@ func openReadOnly(c Config, dir string) (*Store, error) {
 	}
 	bolt, err := raftboltdb.New(raftboltdb.Options{Path: c.file.path, BoltOptions: &bbolt.Options{ReadOnly: true, Timeout: 200 * time.Millisecond}})
 	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", c.file.path, opening(err))
+		return nil, fmt.Errorf("open %s: %w", c.file.path, classifyOpenError(err))
 	}
 	s, err := newStore(bolt, snapshots, c)
 	if err != nil {

@@ -6,7 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Configuration returns the newest membership in the log, else that of the newest snapshot.
+// Configuration returns the latest Raft configuration in the log or, if the log has none, in the
+// newest snapshot.
 func (s *Store) Configuration() (raft.Configuration, error) {
 	e := s.getExtent()
 	for i := e.last; i >= e.first && i > 0; i-- {
@@ -25,20 +26,20 @@ func (s *Store) Configuration() (raft.Configuration, error) {
 	return list[0].Configuration, nil
 }
 
-// Restart writes a snapshot one index above everything in the log and the snapshots, with id as the
-// only member. content gets index and term of the snapshot, and returns what is in it. The log now ends
-// below that snapshot, so the next Open empties it.
+// Restart writes a snapshot with id as the only member, at the index after the end of the log and
+// of all snapshots. content receives the snapshot's index and term and returns its data. The log
+// then ends before the snapshot, so the next Open empties it.
 func (s *Store) Restart(id string, content func(index, term uint64) raft.FSMSnapshot) error {
 	term, err := s.CurrentTerm()
 	if err != nil {
 		return fmt.Errorf("read the term: %w", err)
 	}
-	newest, err := s.newest()
+	newest, err := s.newestSnapshot()
 	if err != nil {
 		return err
 	}
 	index := max(s.getExtent().last, newest.index) + 1
-	address, peers := raft.NewInmemTransport(raft.ServerAddress(id)) // writes down who is in it
+	address, peers := raft.NewInmemTransport(raft.ServerAddress(id)) // Create needs a transport to encode the peers
 	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: address}}}
 	sink, err := s.Snapshots.Create(raft.SnapshotVersionMax, index, term, alone, index, peers)
 	if err != nil {

@@ -14,14 +14,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// snapshotStore is raft's with one more checksum. Raft's covers a snapshot's content, but not its
-// description: index, term and members. The checksum of that is in the file meta.sum beside it.
+// snapshotStore adds a metadata checksum to Raft's file snapshot store. Raft's own checksum covers
+// a snapshot's data, but not its index, term and configuration. The additional checksum is stored
+// in meta.sum, next to meta.json.
 type snapshotStore struct {
 	raft.SnapshotStore
 	dir string
 }
 
-// openSnapshots opens the folder snapshots below dir.
+// openSnapshots opens the subdirectory snapshots of dir.
 func openSnapshots(dir string, retain int, logger hclog.Logger) (*snapshotStore, error) {
 	s := &snapshotStore{dir: filepath.Join(dir, "snapshots")}
 	if err := removeHalfSnapshots(dir); err != nil {
@@ -34,15 +35,16 @@ func openSnapshots(dir string, retain int, logger hclog.Logger) (*snapshotStore,
 	return s, nil
 }
 
-// badSnapshot is one that cannot be restored. end is its last entry.
+// A badSnapshot is a snapshot that cannot be restored. end is its last entry.
 type badSnapshot struct {
 	id  string
 	end position
 	err error
 }
 
-// damaged reads all snapshots, and returns those that are not what was written. An error is one of the disk.
-func (s *snapshotStore) damaged() ([]badSnapshot, error) {
+// findDamaged verifies all snapshots and returns the corrupt ones. It returns an error only for I/O
+// failures.
+func (s *snapshotStore) findDamaged() ([]badSnapshot, error) {
 	list, err := os.ReadDir(s.dir)
 	if err != nil {
 		return nil, fmt.Errorf("open snapshots: %w", err)
@@ -52,13 +54,13 @@ func (s *snapshotStore) damaged() ([]badSnapshot, error) {
 		if isIncomplete(d.Name()) {
 			continue
 		}
-		err := s.check(d.Name())
+		err := s.verifySnapshot(d.Name())
 		if errno, system := errors.AsType[syscall.Errno](err); system && errno != syscall.ENOENT {
 			return nil, err
 		}
 		if err != nil {
 			b := badSnapshot{id: d.Name(), err: err}
-			_, _ = fmt.Sscanf(b.id, "%d-%d-", &b.end.term, &b.end.index) // raft names it so
+			_, _ = fmt.Sscanf(b.id, "%d-%d-", &b.end.term, &b.end.index) // Raft names snapshots TERM-INDEX-TIME
 			bad = append(bad, b)
 		}
 	}
@@ -68,7 +70,7 @@ func (s *snapshotStore) damaged() ([]badSnapshot, error) {
 // isIncomplete reports whether a snapshot directory was still being written.
 func isIncomplete(name string) bool { return filepath.Ext(name) == ".tmp" }
 
-// removeHalfSnapshots removes snapshots that were not complete when the process ended. Raft never does.
+// removeHalfSnapshots deletes incomplete snapshots left by a crash, which Raft never cleans up.
 func removeHalfSnapshots(dir string) error {
 	half, err := fs.Glob(os.DirFS(dir), "snapshots/*.tmp")
 	for _, name := range half {
@@ -77,9 +79,9 @@ func removeHalfSnapshots(dir string) error {
 	return err
 }
 
-// check reads a snapshot as a whole.
-func (s *snapshotStore) check(id string) error {
-	sum, err := s.describe(id)
+// verifySnapshot verifies the checksums of a snapshot's metadata and data.
+func (s *snapshotStore) verifySnapshot(id string) error {
+	sum, err := s.metaChecksum(id)
 	if err != nil {
 		return fmt.Errorf("snapshot %s: %w", id, err)
 	}
@@ -87,12 +89,13 @@ func (s *snapshotStore) check(id string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("snapshot %s: %w", id, err)
 	}
-	// A power cut may leave a part of the checksum, or zeros: nobody waits until it is on the disk.
+	// meta.sum is not synced, so a power failure can leave it truncated or zero-filled. Ignore it
+	// in that case.
 	whole := len(was) >= len(sum) && !bytes.Contains(was, []byte{0})
 	if whole && string(was) != sum {
 		return fmt.Errorf("snapshot %s: %w: the checksum does not match the snapshot metadata", id, ErrDamaged)
 	}
-	_, r, err := s.Open(id) // raft compares the content's checksum here
+	_, r, err := s.Open(id) // Open verifies the checksum of the data
 	if err != nil {
 		return fmt.Errorf("snapshot %s: %w", id, err)
 	}
@@ -101,8 +104,8 @@ func (s *snapshotStore) check(id string) error {
 
 func (s *snapshotStore) sumFile(id string) string { return filepath.Join(s.dir, id, "meta.sum") }
 
-// describe returns the checksum of a snapshot's description.
-func (s *snapshotStore) describe(id string) (string, error) {
+// metaChecksum returns the checksum of a snapshot's meta.json, formatted as in meta.sum.
+func (s *snapshotStore) metaChecksum(id string) (string, error) {
 	b, err := os.ReadFile(filepath.Join(s.dir, id, "meta.json"))
 	return fmt.Sprintf("%08x\n", crc32.Checksum(b, castagnoli)), err
 }
@@ -124,21 +127,21 @@ type snapshotSink struct {
 // Close implements io.Closer.
 func (k *snapshotSink) Close() error {
 	if err := k.SnapshotSink.Close(); err != nil {
-		return errors.Join(err, k.discard())
+		return errors.Join(err, k.removeTemp())
 	}
-	sum, err := k.store.describe(k.ID())
+	sum, err := k.store.metaChecksum(k.ID())
 	if err != nil {
 		return fmt.Errorf("snapshot %s: %w", k.ID(), err)
 	}
-	// Without the checksum the snapshot is as good as one of raft's own.
+	// Ignore errors: the snapshot is valid without the additional checksum.
 	_ = os.WriteFile(k.store.sumFile(k.ID()), []byte(sum), 0o600)
 	return nil
 }
 
-// Cancel implements raft.SnapshotSink. Raft's own leaves the files behind if the disk is full
-// (hashicorp/raft#714).
-func (k *snapshotSink) Cancel() error { return errors.Join(k.SnapshotSink.Cancel(), k.discard()) }
+// Cancel implements raft.SnapshotSink. It also deletes the temporary directory, which Raft's sink
+// leaves behind if the disk is full (hashicorp/raft#714).
+func (k *snapshotSink) Cancel() error { return errors.Join(k.SnapshotSink.Cancel(), k.removeTemp()) }
 
-func (k *snapshotSink) discard() error {
+func (k *snapshotSink) removeTemp() error {
 	return os.RemoveAll(filepath.Join(k.store.dir, k.ID()+".tmp"))
 }

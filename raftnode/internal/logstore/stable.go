@@ -15,13 +15,13 @@ const (
 	keyVoteCandidate = "LastVoteCand"
 )
 
-// setAgain is the pause after a value that could not be written.
-const setAgain = 100 * time.Millisecond
+// setRetryDelay is the delay before a failed write to the stable store is retried.
+const setRetryDelay = 100 * time.Millisecond
 
-// failure is a write that is tried again and again.
-type failure struct {
+// A writeFailure describes a write that is being retried.
+type writeFailure struct {
 	since time.Time
-	err   error // of the last try
+	err   error // error of the last attempt
 }
 
 // Set implements raft.StableStore. For the candidate of a vote it also writes the term that SetUint64
@@ -42,22 +42,23 @@ func (s *Store) setDurably(key, value []byte) error {
 	defer s.failing.Store(nil)
 	began := time.Now()
 	for {
-		err := s.change(func() (cut, error) { return cut{}, s.bolt.Set(key, valueWithSum(key, value)) })
+		err := s.withWriteLock(func() (truncation, error) { return truncation{}, s.bolt.Set(key, valueWithChecksum(key, value)) })
 		if err == nil || errors.Is(err, bbolterrors.ErrDatabaseNotOpen) {
 			return err
 		}
-		s.failing.Store(&failure{began, err})
-		time.Sleep(setAgain)
+		s.failing.Store(&writeFailure{began, err})
+		time.Sleep(setRetryDelay)
 	}
 }
 
-// Get implements raft.StableStore. raft recognizes an absent key by the error's text.
+// Get implements raft.StableStore. Errors are returned unwrapped, because Raft recognizes a missing
+// key by the error text.
 func (s *Store) Get(key []byte) ([]byte, error) {
 	kept, err := s.bolt.Get(key)
 	if err != nil {
 		return nil, err
 	}
-	return takeValueSum(key, kept)
+	return verifyValueChecksum(key, kept)
 }
 
 // SetUint64 implements raft.StableStore. It defers the term of a vote until Set has written the candidate.

@@ -1,5 +1,6 @@
-// Package logstore keeps Raft's log and snapshots on disk. Everything in it has a checksum. What is
-// damaged is found when it is opened or read, and is never repaired: the other replicas have it.
+// Package logstore stores Raft's log and snapshots on disk. All data is checksummed. Corruption is
+// detected when the store is opened or read, and is never repaired locally; the replica recovers
+// the data from its peers.
 package logstore
 
 import (
@@ -19,67 +20,69 @@ import (
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
-// Store is raft's log and its stable store, which has term and vote. It also knows the snapshots.
-// It is the outermost store, so that no cache can contradict what it decides:
+// Store implements Raft's log store and stable store (term and vote), and provides the snapshot
+// store. It is the outermost layer, so that no cached entry can contradict it:
 //
-//	raft ─► Store ─► raft.LogCache ─► raft-boltdb (fsync at each write)
+//	Raft ─► Store ─► raft.LogCache ─► raft-boltdb (fsync on every write)
 //
-// It differs from a plain store in one case, where hashicorp/raft has a fault (hashicorp/raft#697).
-// After a snapshot from the leader, raft asks for the whole log to be deleted, but still uses its old
-// last index until the next append. The Store then does this:
+// It differs from a plain store in order to work around hashicorp/raft#697. After installing a
+// snapshot from the leader, Raft requests deletion of the whole log, but keeps using its cached
+// last index and term until the next append. The Store handles that request in one of two ways:
 //
-//	the log agrees with the snapshot   It keeps the entries after the snapshot, because they may
-//	at its index                       be acknowledged already (Raft paper, figure 13, rule 6).
-//	it does not agree                  It deletes all entries. Until the next append, GetLog returns
-//	                                   the snapshot's term for the snapshot's index, and term 0 for
-//	                                   the indexes above it, up to the old last one.
+//   - If the log matches the snapshot at the snapshot's index, the Store keeps the entries after
+//     the snapshot. The follower may already have acknowledged them, so the leader may have counted
+//     them towards a commit (Raft paper, figure 13, rule 6).
+//   - Otherwise the Store deletes all entries. Until the next append, GetLog returns the snapshot's
+//     term for the snapshot's index, and term 0 for the later indexes up to the cached last index.
+//     With ErrLogNotFound instead, Raft would reject every AppendEntries request and install the
+//     same snapshot indefinitely.
 //
 // The entries that GetLog returns without having them are placeholders. See placeholder.go for the
 // invariants that keep them out of the state machine and out of the logs of other replicas.
 //
 // See docs/decisions/0002-log-store.md.
 type Store struct {
-	bolt      Disk
-	log       *raft.LogCache // over bolt
-	Snapshots raft.SnapshotStore
-	wrote     func(time.Duration)
-	fatal     func(error)
-	cutTold   func(from, command uint64)
-	replaced  func(from uint64)
-	writing   atomic.Pointer[time.Time] // start of the write under way
-	failing   atomic.Pointer[failure]   // of Set, which tries again
-	unwritten atomic.Pointer[error]     // why the last append failed; nil: it succeeded
+	bolt       Disk
+	log        *raft.LogCache // wraps bolt
+	Snapshots  raft.SnapshotStore
+	wrote      func(time.Duration)
+	fatal      func(error)
+	onCut      func(from, command uint64)
+	onReplaced func(from uint64)
+	writing    atomic.Pointer[time.Time]    // start time of the write in progress
+	failing    atomic.Pointer[writeFailure] // set while Set is retrying
+	unwritten  atomic.Pointer[error]        // error of the last append; nil if it succeeded
 
-	damaged atomic.Pointer[error] // for an entry that was not what had been written
+	damaged atomic.Pointer[error] // set once a corrupt entry has been read
 
-	write syncutil.Mutex // one at a time: raft's main loop and its snapshot loop
-	stale uint64         // if the end was cut and nothing appended since: the last index that raft still uses; guarded by write
-	file  logFile        // guarded by write
+	writeMu syncutil.Mutex // serializes writes from Raft's main loop and snapshot goroutine
+	stale   uint64         // Raft's cached last index between a tail truncation and the next append; guarded by writeMu
+	file    logFile        // guarded by writeMu
 
-	voteTerm atomic.Uint64 // of the vote that Raft is storing, see SetUint64; 0: none
+	voteTerm atomic.Uint64 // deferred term of the vote being stored, or 0; see SetUint64
 
-	mu     sync.RWMutex // guards what follows; never held during a write
+	mu     sync.RWMutex // guards extent; never held during a write
 	extent extent
 }
 
-// extent says which entries the log has.
+// An extent describes the range of entries in the log.
 type extent struct {
-	first, last uint64   // both 0: empty
+	first, last uint64   // both 0 if the log is empty
 	base        position // the entry before first, if known
-	believed    uint64   // of an emptied log: the last index that raft still uses
-	obsolete    uint64   // the term of that one, if the newest snapshot ends at its index with another term
+	cachedLast  uint64   // if the log was emptied: the last index that Raft has cached
+	cachedTerm  uint64   // Raft's cached term for cachedLast, if the newest snapshot ends there with a different term
 }
 
-func (e extent) empty() bool { return e.last == 0 }
+func (e extent) isEmpty() bool { return e.last == 0 }
 
-// position names an entry of the log.
+// A position identifies a log entry.
 type position struct{ index, term uint64 }
 
-// contradicts reports that the log begins at or below the snapshot's index, and either ends below it
-// or has another term there.
-func (s *Store) contradicts(snapshot position) (bool, error) {
+// contradictsSnapshot reports whether the log starts at or before the snapshot's index and either
+// ends before that index or has a different term there.
+func (s *Store) contradictsSnapshot(snapshot position) (bool, error) {
 	e := s.getExtent()
-	if e.empty() || e.first > snapshot.index {
+	if e.isEmpty() || e.first > snapshot.index {
 		return false, nil
 	}
 	if e.last < snapshot.index {
@@ -89,16 +92,17 @@ func (s *Store) contradicts(snapshot position) (bool, error) {
 	return term != snapshot.term, err
 }
 
-// OnCut has f called after entries at the end of the log were removed. from is the first of them.
-// command is the last command that is left in the log, 0 if there is none. OnCut must be called
-// before raft starts, and f must not call the Store.
-func (s *Store) OnCut(f func(from, command uint64)) { s.cutTold = f }
+// OnCut registers f to be called after the end of the log has been truncated. from is the first
+// deleted index, and command is the index of the last remaining command, or 0. OnCut must be called
+// before Raft starts, and f must not call the Store.
+func (s *Store) OnCut(f func(from, command uint64)) { s.onCut = f }
 
-// OnReplaced has f called after entries were removed because the leader has others from an index on. What OnCut
-// says of its f holds here, too.
-func (s *Store) OnReplaced(f func(from uint64)) { s.replaced = f }
+// OnReplaced registers f to be called after entries were deleted because they conflict with the
+// leader's log, starting at index from. The restrictions of OnCut apply.
+func (s *Store) OnReplaced(f func(from uint64)) { s.onReplaced = f }
 
-// Writing returns since when a write to the disk has been under way, or has failed again and again.
+// Writing reports whether a write is in progress, and when it started. A write that is being
+// retried counts from its first attempt.
 func (s *Store) Writing() (since time.Time, ok bool) {
 	if f := s.failing.Load(); f != nil {
 		return f.since, true
@@ -109,43 +113,44 @@ func (s *Store) Writing() (since time.Time, ok bool) {
 	return time.Time{}, false
 }
 
-// Failing reports whether the write that lasts is one that has returned errors.
+// Failing reports whether the write in progress is being retried after an error.
 func (s *Store) Failing() bool { return s.failing.Load() != nil }
 
-// Close waits for a write that is under way.
+// Close waits for any write in progress and closes the store.
 func (s *Store) Close() error {
-	s.write.Lock()
-	defer s.write.Unlock()
+	s.writeMu.Lock()
+	defer s.writeMu.Unlock()
 	err := s.bolt.Close()
 	if s.file.mark.f == nil {
 		return err
 	}
 	if err == nil {
-		err = s.seal()
+		err = s.sealMark()
 	}
 	err = errors.Join(err, s.file.mark.f.Close())
 	s.file.mark.f = nil
 	return err
 }
 
-// seal notes size and checksum of the closed log.db. If they are the same at the next start, it
-// needs no other check.
-func (s *Store) seal() (err error) {
-	k := mark{last: s.file.least, size: suspect}
+// sealMark records the size and checksum of the closed log.db. If they match at the next start, the
+// file needs no further check.
+func (s *Store) sealMark() (err error) {
+	k := mark{last: s.file.least, size: suspectSize}
 	if s.Damaged() == nil {
-		k.size, k.sum, err = sumFile(s.file.path)
+		k.size, k.sum, err = checksumFile(s.file.path)
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil // the directory was removed meanwhile
+			return nil // the directory has been deleted
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return s.file.mark.sync(k)
+	return s.file.mark.writeAndSync(k)
 }
 
-// IsMonotonic makes raft delete the old log after a snapshot from the leader. Without this, entries
-// that never committed would stay below the snapshot, and be sent to others when this replica leads.
+// IsMonotonic implements raft.MonotonicLogStore. Returning true makes Raft delete the old log after
+// it installs a snapshot. Otherwise uncommitted entries would remain below the snapshot's index,
+// and this replica would replicate them if it became the leader.
 func (s *Store) IsMonotonic() bool { return true }
 
 // Range returns the first and the last index, both 0 when the log is empty.
@@ -166,29 +171,29 @@ func (s *Store) LastIndex() (uint64, error) { return s.getExtent().last, nil }
 // must fall back to a snapshot instead.
 func (s *Store) GetLog(index uint64, l *raft.Log) error {
 	e := s.getExtent()
-	if !e.empty() {
+	if !e.isEmpty() {
 		switch {
 		case index > 1 && index == e.base.index:
-			*l = placeholder(index, e.base.term)
+			*l = newPlaceholder(index, e.base.term)
 			return nil
 		case index > e.last:
 			// The file can contain entries of an append whose fsync failed. They are not durable, so
 			// they must not pass Raft's consistency check.
 			return raft.ErrLogNotFound
 		}
-		return s.read(index, l)
+		return s.readEntry(index, l)
 	}
-	newest, err := s.newest()
+	newest, err := s.newestSnapshot()
 	switch {
 	case err != nil:
 		return err
 	case newest.index == 0, index < newest.index:
 		return raft.ErrLogNotFound
 	case index == newest.index:
-		*l = placeholder(index, newest.term)
+		*l = newPlaceholder(index, newest.term)
 		return nil
-	case index <= e.believed:
-		*l = placeholder(index, 0)
+	case index <= e.cachedLast:
+		*l = newPlaceholder(index, 0)
 		return nil
 	}
 	return raft.ErrLogNotFound
@@ -197,8 +202,8 @@ func (s *Store) GetLog(index uint64, l *raft.Log) error {
 // StoreLog appends one entry.
 func (s *Store) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs appends entries, and returns when they are on the disk. They become the end of the log:
-// existing entries from their first index on are removed. A gap is refused.
+// StoreLogs durably appends consecutive entries, replacing any existing entries from the first new
+// index onwards. It returns an error if the entries would leave a gap.
 func (s *Store) StoreLogs(logs []*raft.Log) error {
 	if len(logs) == 0 {
 		return nil
@@ -208,24 +213,24 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 			return fmt.Errorf("append to the Raft log: entry %d follows entry %d", l.Index, logs[i-1].Index)
 		}
 	}
-	return s.change(func() (cut, error) { return s.append(logs) })
+	return s.withWriteLock(func() (truncation, error) { return s.appendEntries(logs) })
 }
 
-func (s *Store) append(logs []*raft.Log) (cut, error) {
+func (s *Store) appendEntries(logs []*raft.Log) (truncation, error) {
 	e, from := s.getExtent(), logs[0].Index
-	var c cut
-	if e.empty() || from > e.last+1 {
-		newest, err := s.newest()
+	var c truncation
+	if e.isEmpty() || from > e.last+1 {
+		newest, err := s.newestSnapshot()
 		if err != nil {
 			return c, err
 		}
-		if !e.empty() && from == newest.index+1 { // the disk failed when the old log was to be deleted
-			if c, err = s.clear(newest); err != nil {
+		if !e.isEmpty() && from == newest.index+1 { // deleting the old log after a snapshot failed earlier
+			if c, err = s.clearLog(newest); err != nil {
 				return c, err
 			}
 			e = s.getExtent()
 		}
-		if e.empty() {
+		if e.isEmpty() {
 			e = extent{first: newest.index + 1, last: newest.index, base: newest}
 		}
 	}
@@ -234,17 +239,17 @@ func (s *Store) append(logs []*raft.Log) (cut, error) {
 	}
 	if from <= e.last {
 		var err error
-		if c, err = s.cutTail(from); err != nil {
+		if c, err = s.truncateTail(from); err != nil {
 			return c, err
 		}
 	}
 	start := time.Now()
 	summed := make([]*raft.Log, len(logs))
 	for i, l := range logs {
-		summed[i] = withSum(l)
+		summed[i] = withChecksum(l)
 	}
 	var err error
-	if s.unwritten.Load() != nil { // bbolt may have kept entries that it could not sync
+	if s.unwritten.Load() != nil { // bbolt may have kept the entries of a failed sync
 		err = s.log.DeleteRange(from, math.MaxUint64)
 	}
 	if err == nil {
@@ -254,11 +259,13 @@ func (s *Store) append(logs []*raft.Log) (cut, error) {
 		s.wrote(time.Since(start))
 	}
 	if err != nil {
-		err = cause(err)
+		err = extractErrno(err)
 		err = fmt.Errorf("append entries %d to %d to the Raft log: %w", from, logs[len(logs)-1].Index, err)
 		s.unwritten.Store(&err)
 		if s.stale != 0 && s.fatal != nil {
-			// raft goes on as if it still had the removed entries, and could be elected because of them.
+			// The tail was truncated, but Raft updates its cached last entry only after a
+			// successful append. It could win an election on the strength of entries that no longer
+			// exist.
 			s.fatal(fmt.Errorf("%w (Raft still depends on entry %d)", err, s.stale))
 		}
 		return c, err
@@ -268,12 +275,13 @@ func (s *Store) append(logs []*raft.Log) (cut, error) {
 	last := logs[len(logs)-1]
 	s.setExtent(extent{first: e.first, last: last.Index, base: e.base})
 	s.file.least = position{last.Index, last.Term}
-	_ = s.file.mark.write(mark{last: s.file.least}) // an older one is true as well
+	_ = s.file.mark.write(mark{last: s.file.least}) // best effort: an older mark is still valid
 	return c, nil
 }
 
-// cause finds the error of the operating system. raft.LogCache returns only its text.
-func cause(err error) error {
+// extractErrno recovers the errno from err by its text, because raft.LogCache does not wrap errors.
+// It returns err if none matches.
+func extractErrno(err error) error {
 	for _, errno := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS, syscall.EIO, syscall.ESTALE, syscall.ENXIO,
 		syscall.ENODEV, syscall.EFBIG, syscall.ENOMEM, syscall.ETIMEDOUT, syscall.EACCES, syscall.EPERM} {
 		if strings.Contains(err.Error(), errno.Error()) {
@@ -283,9 +291,9 @@ func cause(err error) error {
 	return err
 }
 
-// Unwritten returns why the last append failed, or why a vote cannot be written, as ErrUnwritable. It returns nil
-// after an append that succeeded. There is always another append: a leader keeps trying, and begins each term with
-// an entry.
+// Unwritten returns an error that wraps ErrUnwritable if the last append failed or a vote cannot be
+// stored. The next successful append clears the error. Such an append is always attempted, because
+// a leader retries replication and starts each term with a new entry.
 func (s *Store) Unwritten() error {
 	if err := s.unwritten.Load(); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnwritable, *err)
@@ -296,52 +304,54 @@ func (s *Store) Unwritten() error {
 	return nil
 }
 
-// DeleteRange removes the entries from min to max, both included, at the beginning or at the end of the
-// log. After a snapshot from the leader raft asks for the whole log. It is then emptied only if it
-// contradicts the snapshot (see Store).
+// DeleteRange deletes the entries from min to max, inclusive, which must be a prefix or a suffix of
+// the log. A request for the whole log keeps the entries that follow a matching snapshot; see
+// Store.
 func (s *Store) DeleteRange(min, max uint64) error {
-	return s.change(func() (cut, error) {
+	return s.withWriteLock(func() (truncation, error) {
 		e := s.getExtent()
 		switch {
-		case e.empty(), max < e.first, min > e.last, min > max:
-			return cut{}, nil
+		case e.isEmpty(), max < e.first, min > e.last, min > max:
+			return truncation{}, nil
 		case min <= e.first && max >= e.last:
 			return s.deleteAll()
 		case min <= e.first:
-			return cut{}, s.cutHead(max)
+			return truncation{}, s.truncateHead(max)
 		case max >= e.last:
-			c, err := s.cutTail(min)
+			c, err := s.truncateTail(min)
 			c.replaced = c.from
 			return c, err
 		}
-		return cut{}, fmt.Errorf("delete entries %d to %d of a Raft log that spans %d to %d: it would leave a gap", min, max, e.first, e.last)
+		return truncation{}, fmt.Errorf("delete entries %d to %d of a Raft log that spans %d to %d: it would leave a gap", min, max, e.first, e.last)
 	})
 }
 
-// deleteAll is called in three cases: after a snapshot from the leader, after an own snapshot that
-// reaches to the last entry, and when the leader's entries differ from the first one on. In the last
-// case the log may begin right after the snapshot and so agree with it. Its entries are then kept, and
-// the append that follows replaces them.
-func (s *Store) deleteAll() (cut, error) {
-	newest, err := s.newest()
+// deleteAll handles a request to delete the whole log. Raft makes it in three cases: after
+// installing a snapshot from the leader, after taking a snapshot that covers the last entry, and
+// when the leader's entries conflict with the very first entry. In the third case the log may start
+// immediately after the snapshot and thus match it. Its entries are then kept, and the following
+// append overwrites them.
+func (s *Store) deleteAll() (truncation, error) {
+	newest, err := s.newestSnapshot()
 	if err != nil {
-		return cut{}, err
+		return truncation{}, err
 	}
-	agrees, err := s.agrees(newest)
+	agrees, err := s.matchesSnapshot(newest)
 	if err != nil {
-		return cut{}, err
+		return truncation{}, err
 	}
 	if !agrees {
-		return s.clear(newest)
+		return s.clearLog(newest)
 	}
 	if first := s.getExtent().first; newest.index < first {
-		return cut{replaced: first}, nil
+		return truncation{replaced: first}, nil
 	}
-	return cut{}, s.cutHead(newest.index)
+	return truncation{}, s.truncateHead(newest.index)
 }
 
-// agrees reports that the log has the snapshot's last entry, or begins right after it.
-func (s *Store) agrees(snapshot position) (bool, error) {
+// matchesSnapshot reports whether the log contains the snapshot's last entry or starts immediately
+// after it.
+func (s *Store) matchesSnapshot(snapshot position) (bool, error) {
 	e := s.getExtent()
 	if snapshot.index == 0 || snapshot.index > e.last {
 		return false, nil
@@ -353,41 +363,41 @@ func (s *Store) agrees(snapshot position) (bool, error) {
 	return term == snapshot.term, err
 }
 
-// cutHead removes the entries up to index, which the newest snapshot covers.
-func (s *Store) cutHead(index uint64) error {
+// truncateHead deletes the entries up to and including index, which the newest snapshot must cover.
+func (s *Store) truncateHead(index uint64) error {
 	e := s.getExtent()
 	term, err := s.termAt(index)
 	if err != nil {
 		return err
 	}
 	if index == e.last {
-		if err := s.admitLess(); err != nil {
+		if err := s.resetMark(); err != nil {
 			return err
 		}
 	}
-	if err := s.remove(e.first, index); err != nil {
+	if err := s.deleteEntries(e.first, index); err != nil {
 		return err
 	}
 	if index == e.last {
-		s.setExtent(extent{believed: e.last})
+		s.setExtent(extent{cachedLast: e.last})
 		return nil
 	}
 	s.setExtent(extent{first: index + 1, last: e.last, base: position{index, term}})
 	return nil
 }
 
-// cutTail removes the entries from index on.
-func (s *Store) cutTail(index uint64) (cut, error) {
+// truncateTail deletes the entries from index onwards.
+func (s *Store) truncateTail(index uint64) (truncation, error) {
 	e := s.getExtent()
 	command, err := s.lastCommand(e.first, index-1)
 	if err != nil {
-		return cut{}, err
+		return truncation{}, err
 	}
-	if err := s.admitLess(); err != nil {
-		return cut{}, err
+	if err := s.resetMark(); err != nil {
+		return truncation{}, err
 	}
-	if err := s.remove(index, e.last); err != nil {
-		return cut{}, err
+	if err := s.deleteEntries(index, e.last); err != nil {
+		return truncation{}, err
 	}
 	s.stale = max(s.stale, e.last)
 	if index == e.first {
@@ -395,36 +405,37 @@ func (s *Store) cutTail(index uint64) (cut, error) {
 	} else {
 		s.setExtent(extent{first: e.first, last: index - 1, base: e.base})
 	}
-	return cut{from: index, command: command}, nil
+	return truncation{from: index, command: command}, nil
 }
 
-// clear removes all entries. The next one is that after the newest snapshot.
-func (s *Store) clear(newest position) (cut, error) {
+// clearLog deletes all entries. The next append must follow the newest snapshot.
+func (s *Store) clearLog(newest position) (truncation, error) {
 	e := s.getExtent()
 	obsolete := uint64(0)
-	if e.last == newest.index { // a damaged entry is no reason to keep the log
+	if e.last == newest.index { // ignore read errors: the log is deleted anyway
 		obsolete, _ = s.termAt(e.last)
 	}
-	if err := s.admitLess(); err != nil {
-		return cut{}, err
+	if err := s.resetMark(); err != nil {
+		return truncation{}, err
 	}
-	if err := s.remove(e.first, e.last); err != nil {
-		return cut{}, err
+	if err := s.deleteEntries(e.first, e.last); err != nil {
+		return truncation{}, err
 	}
 	if newest.index == 0 {
 		s.stale = max(s.stale, e.last)
 	}
-	s.setExtent(extent{believed: e.last, obsolete: obsolete})
+	s.setExtent(extent{cachedLast: e.last, cachedTerm: obsolete})
 	if newest.index == 0 {
-		return cut{from: e.first, replaced: e.first}, nil
+		return truncation{from: e.first, replaced: e.first}, nil
 	}
-	return cut{from: e.first}, nil
+	return truncation{from: e.first}, nil
 }
 
-// remove deletes entries of the file. After an error they may be gone all the same, because bbolt has
-// written what it could not sync. Then they count as deleted, and the next append syncs that. Otherwise
-// raft would look for them each time that the leader sends entries, and take none.
-func (s *Store) remove(from, to uint64) error {
+// deleteEntries deletes a range of entries from the file. If only the fsync fails, bbolt has
+// deleted the entries despite the error. They are then treated as deleted, and the next append
+// makes that durable. Otherwise Raft would look them up for every AppendEntries request, and reject
+// each one.
+func (s *Store) deleteEntries(from, to uint64) error {
 	err := s.log.DeleteRange(from, to)
 	if err != nil && !errors.Is(s.bolt.GetLog(from, new(raft.Log)), raft.ErrLogNotFound) {
 		return fmt.Errorf("delete entries %d to %d of the Raft log: %w", from, to, err)
@@ -432,29 +443,31 @@ func (s *Store) remove(from, to uint64) error {
 	return nil
 }
 
-// admitLess takes back what the mark says, before entries at the end of the log are removed.
-func (s *Store) admitLess() error {
+// resetMark durably clears the mark. It must be called before the end of the log is truncated.
+func (s *Store) resetMark() error {
 	s.file.least = position{}
-	return s.file.mark.sync(mark{})
+	return s.file.mark.writeAndSync(mark{})
 }
 
-// cut names the first entry that was removed at the end of the log, and the last command before it. replaced is the
-// first entry that is another one in the leader's log, 0 if that is not known.
-type cut struct{ from, command, replaced uint64 }
+// A truncation describes entries deleted from the end of the log. from is the first deleted index,
+// and command is the index of the last command before it. replaced is the first index known to
+// conflict with the leader's log, or 0.
+type truncation struct{ from, command, replaced uint64 }
 
-// change runs f as the only writer. Writing tells how long it takes.
-func (s *Store) change(f func() (cut, error)) error {
-	s.write.Lock()
+// withWriteLock runs f as the only writer, makes its start time visible to Writing, and then
+// reports any truncation to the callbacks.
+func (s *Store) withWriteLock(f func() (truncation, error)) error {
+	s.writeMu.Lock()
 	now := time.Now()
 	s.writing.Store(&now)
 	c, err := f()
 	s.writing.Store(nil)
-	s.write.Unlock()
-	if c.from != 0 && s.cutTold != nil {
-		s.cutTold(c.from, c.command)
+	s.writeMu.Unlock()
+	if c.from != 0 && s.onCut != nil {
+		s.onCut(c.from, c.command)
 	}
-	if c.replaced != 0 && s.replaced != nil {
-		s.replaced(c.replaced)
+	if c.replaced != 0 && s.onReplaced != nil {
+		s.onReplaced(c.replaced)
 	}
 	return err
 }
@@ -471,8 +484,9 @@ func (s *Store) setExtent(e extent) {
 	s.extent = e
 }
 
-// newest returns the last entry of the newest snapshot, zero without one.
-func (s *Store) newest() (position, error) {
+// newestSnapshot returns the last entry covered by the newest snapshot, or the zero position if
+// there is no snapshot.
+func (s *Store) newestSnapshot() (position, error) {
 	list, err := s.Snapshots.List()
 	if err != nil {
 		return position{}, fmt.Errorf("list snapshots: %w", err)
@@ -485,17 +499,17 @@ func (s *Store) newest() (position, error) {
 
 func (s *Store) termAt(index uint64) (uint64, error) {
 	var l raft.Log
-	if err := s.read(index, &l); err != nil {
+	if err := s.readEntry(index, &l); err != nil {
 		return 0, fmt.Errorf("read Raft log entry %d: %w", index, err)
 	}
 	return l.Term, nil
 }
 
-// lastCommand returns the index of the last command from first to last, 0 without one.
+// lastCommand returns the index of the last command in [first, last], or 0 if there is none.
 func (s *Store) lastCommand(first, last uint64) (uint64, error) {
 	for i := last; i >= first; i-- {
 		var l raft.Log
-		if err := s.read(i, &l); err != nil {
+		if err := s.readEntry(i, &l); err != nil {
 			return 0, fmt.Errorf("read Raft log entry %d: %w", i, err)
 		}
 		if l.Type == raft.LogCommand {
@@ -505,12 +519,13 @@ func (s *Store) lastCommand(first, last uint64) (uint64, error) {
 	return 0, nil
 }
 
-// read reads the entry at index. It returns an error if the entry is not what was written.
-func (s *Store) read(index uint64, l *raft.Log) error {
+// readEntry reads the entry at index and verifies its checksum. Corruption is also recorded for
+// Damaged.
+func (s *Store) readEntry(index uint64, l *raft.Log) error {
 	err := s.log.GetLog(index, l)
 	switch {
 	case err == nil:
-		err = takeSum(l, index)
+		err = verifyAndStripChecksum(l, index)
 	case errors.Is(err, raft.ErrLogNotFound), errors.Is(err, bbolterrors.ErrDatabaseNotOpen):
 		return err
 	default:
@@ -522,7 +537,7 @@ func (s *Store) read(index uint64, l *raft.Log) error {
 	return err
 }
 
-// Damaged returns the damage that read has found, nil if there is none so far.
+// Damaged returns the most recent corruption detected while reading, or nil.
 func (s *Store) Damaged() error {
 	if err := s.damaged.Load(); err != nil {
 		return *err

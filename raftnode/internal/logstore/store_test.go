@@ -197,8 +197,8 @@ func TestStoreContradictsSnapshot(t *testing.T) {
 
 func TestStoreTellsCuts(t *testing.T) {
 	s := openTestStore(t, t.TempDir())
-	var cuts []cut
-	s.OnCut(func(from, command uint64) { cuts = append(cuts, cut{from: from, command: command}) })
+	var cuts []truncation
+	s.OnCut(func(from, command uint64) { cuts = append(cuts, truncation{from: from, command: command}) })
 	s.OnReplaced(func(from uint64) { cuts[len(cuts)-1].replaced = from })
 	logs := entries(1, 8, 1)
 	logs[4].Type = raft.LogNoop // 5
@@ -214,7 +214,7 @@ func TestStoreTellsCuts(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got, want := fmt.Sprint(cuts), fmt.Sprint([]cut{{6, 4, 6}, {8, 7, 0}, {3, 0, 0}}); got != want {
+	if got, want := fmt.Sprint(cuts), fmt.Sprint([]truncation{{6, 4, 6}, {8, 7, 0}, {3, 0, 0}}); got != want {
 		t.Errorf("cuts %v, want %v", got, want)
 	}
 }
@@ -230,7 +230,7 @@ func TestStoreWatchesTheDisk(t *testing.T) {
 		t.Error("writing before the first write")
 	}
 	var during bool
-	if err := s.change(func() (cut, error) { _, during = s.Writing(); return cut{}, nil }); err != nil || !during {
+	if err := s.withWriteLock(func() (truncation, error) { _, during = s.Writing(); return truncation{}, nil }); err != nil || !during {
 		t.Errorf("a write under way is not seen (%v)", err)
 	}
 	if err := s.StoreLogs(entries(1, 3, 1)); err != nil {

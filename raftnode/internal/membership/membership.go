@@ -1,23 +1,23 @@
-// Package membership decides which replicas vote. It is a pure function over what the
-// leader sees: Next names one change, the leader makes it, looks again and asks again.
+// Package membership decides which replicas vote. It is a pure function of the leader's view of the
+// cluster: Next returns one change, and the leader commits it, refreshes its view and calls Next
+// again.
 //
-// No change that Next names takes the quorum away, whatever fails meanwhile. For that
-// reason a replacement is promoted first, and the replica that it replaces is removed
-// afterwards.
+// Invariant: after every change that Next returns, the reachable voters still form a quorum. A
+// replacement is therefore promoted before the failed voter is removed.
 package membership
 
 import "time"
 
-// Patience says how long the leader waits before it changes the membership by itself.
+// Patience specifies how long the leader waits before it changes the membership automatically.
 type Patience struct {
 	Replace  time.Duration // a voter that is unreachable for this long may be replaced
-	Proven   time.Duration // by a non-voter that has been up to date for this long
+	Proven   time.Duration // a non-voter must be up to date for this long to replace a voter
 	GiveUp   time.Duration // a voter that is unreachable for this long is removed without a replacement
 	Forget   time.Duration // a non-voter that is unreachable for this long is removed
-	CaughtUp time.Duration // a non-voter that has been up to date for this long may fill an empty place
+	CaughtUp time.Duration // a non-voter must be up to date for this long to fill a vacancy
 }
 
-// Usual is the patience of a leader in production.
+// Usual holds the delays used in production.
 var Usual = Patience{
 	Replace:  5 * time.Minute,
 	Proven:   time.Minute,
@@ -26,34 +26,34 @@ var Usual = Patience{
 	CaughtUp: 500 * time.Millisecond,
 }
 
-// minVoters is a floor: with so many voters or fewer, the leader removes none just because it is
-// dead. An operator can.
+// minVoters is the number of voters at or below which an unreachable voter is never removed
+// automatically without a replacement. An operator can still remove it.
 const minVoters = 3
 
 // Cluster is the cluster as its leader sees it.
 type Cluster struct {
 	Members []Member // in the order they were added
-	Wanted  int      // voters there should be
-	Joining []string // ids of live replicas that may become members
+	Wanted  int      // target number of voters
+	Joining []string // IDs of reachable replicas that are eligible to join
 }
 
-// Member is what the leader knows of one member. At most one of Unreachable and UpToDate is above 0.
+// Member is the leader's view of one member. At most one of Unreachable and UpToDate is nonzero.
 type Member struct {
 	ID          string
 	Voter       bool
 	Leader      bool          // the leader itself
-	Barred      bool          // its removal has begun: its id may never come back
-	Unreachable time.Duration // how long it has not answered; 0: it answers
-	UpToDate    time.Duration // how long it has answered and had what the cluster has; 0: not now
+	Barred      bool          // its ID is banned, so its removal has started
+	Unreachable time.Duration // how long it has been unreachable; 0 if it is reachable
+	UpToDate    time.Duration // how long it has been reachable and caught up; 0 if it is not
 }
 
-// Change is one step of the membership.
+// A Change is a single-server membership change.
 type Change struct {
 	Kind Kind
 	ID   string
 }
 
-// Kind says what a Change does.
+// Kind is the operation of a Change.
 type Kind string
 
 // The kinds of a Change.
@@ -62,12 +62,12 @@ const (
 	Add     Kind = "add"     // as a non-voter
 	Promote Kind = "promote" // to a voter
 	Demote  Kind = "demote"  // to a non-voter
-	Remove  Kind = "remove"  // for good
+	Remove  Kind = "remove"  // permanently
 )
 
-// Next returns the change that the cluster needs most, or one of kind None.
+// Next returns the most urgent change that preserves a quorum, or a Change of kind None.
 func (c Cluster) Next(p Patience) Change {
-	for _, change := range c.wishes(p) {
+	for _, change := range c.candidateChanges(p) {
 		if c.After(change).HasQuorum() {
 			return change
 		}
@@ -75,41 +75,41 @@ func (c Cluster) Next(p Patience) Change {
 	return Change{}
 }
 
-// wishes lists what would be good to do, the most urgent first.
-func (c Cluster) wishes(p Patience) []Change {
+// candidateChanges returns the desirable changes, the most urgent first.
+func (c Cluster) candidateChanges(p Patience) []Change {
 	var list []Change
 	wish := func(kind Kind, id string) {
-		if id != "" { // else there is no such member
+		if id != "" { // an empty ID means that no member qualifies
 			list = append(list, Change{kind, id})
 		}
 	}
-	dead := c.longest(unreachable, func(m Member) bool { return m.Voter && m.Unreachable >= p.Replace })
+	dead := c.longestMatching(unreachableFor, func(m Member) bool { return m.Voter && m.Unreachable >= p.Replace })
 	replacement := func(least time.Duration) string {
-		return c.longest(upToDate, func(m Member) bool { return !m.Voter && !m.Barred && m.UpToDate >= least })
+		return c.longestMatching(upToDateFor, func(m Member) bool { return !m.Voter && !m.Barred && m.UpToDate >= least })
 	}
 
-	wish(Remove, c.first(func(m Member) bool { return m.Barred && !m.Leader }))
+	wish(Remove, c.firstMatching(func(m Member) bool { return m.Barred && !m.Leader }))
 	switch voters := c.Voters(); {
 	case voters > c.Wanted:
 		wish(Remove, dead)
-		wish(Demote, c.last(func(m Member) bool { return m.Voter && m.Unreachable > 0 }))
-		wish(Demote, c.last(func(m Member) bool { return m.Voter && !m.Leader }))
+		wish(Demote, c.lastMatching(func(m Member) bool { return m.Voter && m.Unreachable > 0 }))
+		wish(Demote, c.lastMatching(func(m Member) bool { return m.Voter && !m.Leader }))
 	case voters < c.Wanted:
 		wish(Promote, replacement(p.CaughtUp))
 	case dead != "":
-		wish(Promote, replacement(p.Proven)) // then there is one voter too many: the dead one
+		wish(Promote, replacement(p.Proven)) // the next step removes the failed voter as surplus
 	}
 	if c.Voters() > minVoters {
-		wish(Remove, c.first(func(m Member) bool { return m.Voter && m.Unreachable >= p.GiveUp }))
+		wish(Remove, c.firstMatching(func(m Member) bool { return m.Voter && m.Unreachable >= p.GiveUp }))
 	}
-	wish(Remove, c.first(func(m Member) bool { return !m.Voter && m.Unreachable >= p.Forget }))
+	wish(Remove, c.firstMatching(func(m Member) bool { return !m.Voter && m.Unreachable >= p.Forget }))
 	for _, id := range c.Joining {
 		wish(Add, id)
 	}
 	return list
 }
 
-// After returns the cluster that change makes of c.
+// After returns the cluster that results from applying change to c.
 func (c Cluster) After(change Change) Cluster {
 	next := Cluster{Wanted: c.Wanted}
 	for _, m := range c.Members {
@@ -127,29 +127,30 @@ func (c Cluster) After(change Change) Cluster {
 	return next
 }
 
-// Successor returns the non-voter that could take the place of the only voter: the one of
-// that id, or with "" the one that has been up to date longest. It returns "" if there is none.
+// Successor returns an up-to-date non-voter that could replace the only voter: the one with the
+// given ID or, if id is empty, the one that has been up to date the longest. It returns "" if there
+// is none.
 func (c Cluster) Successor(id string) string {
-	return c.longest(upToDate, func(m Member) bool { return !m.Voter && m.UpToDate > 0 && (id == "" || m.ID == id) })
+	return c.longestMatching(upToDateFor, func(m Member) bool { return !m.Voter && m.UpToDate > 0 && (id == "" || m.ID == id) })
 }
 
-// Has says whether id is a member.
+// Has reports whether id is a member.
 func (c Cluster) Has(id string) bool {
-	return c.count(func(m Member) bool { return m.ID == id }) > 0
+	return c.countMatching(func(m Member) bool { return m.ID == id }) > 0
 }
 
-// Voters counts the members that vote.
-func (c Cluster) Voters() int { return c.count(func(m Member) bool { return m.Voter }) }
+// Voters returns the number of voters.
+func (c Cluster) Voters() int { return c.countMatching(func(m Member) bool { return m.Voter }) }
 
-// LiveVoters counts the voters that answer.
+// LiveVoters returns the number of reachable voters.
 func (c Cluster) LiveVoters() int {
-	return c.count(func(m Member) bool { return m.Voter && m.Unreachable == 0 })
+	return c.countMatching(func(m Member) bool { return m.Voter && m.Unreachable == 0 })
 }
 
-// HasQuorum says whether the voters that answer can agree on anything.
+// HasQuorum reports whether the reachable voters form a quorum.
 func (c Cluster) HasQuorum() bool { return c.LiveVoters() > c.Voters()/2 }
 
-func (c Cluster) count(is func(Member) bool) int {
+func (c Cluster) countMatching(is func(Member) bool) int {
 	n := 0
 	for _, m := range c.Members {
 		if is(m) {
@@ -159,7 +160,7 @@ func (c Cluster) count(is func(Member) bool) int {
 	return n
 }
 
-func (c Cluster) first(is func(Member) bool) string {
+func (c Cluster) firstMatching(is func(Member) bool) string {
 	for _, m := range c.Members {
 		if is(m) {
 			return m.ID
@@ -168,7 +169,7 @@ func (c Cluster) first(is func(Member) bool) string {
 	return ""
 }
 
-func (c Cluster) last(is func(Member) bool) string {
+func (c Cluster) lastMatching(is func(Member) bool) string {
 	id := ""
 	for _, m := range c.Members {
 		if is(m) {
@@ -178,11 +179,12 @@ func (c Cluster) last(is func(Member) bool) string {
 	return id
 }
 
-func unreachable(m Member) time.Duration { return m.Unreachable }
-func upToDate(m Member) time.Duration    { return m.UpToDate }
+func unreachableFor(m Member) time.Duration { return m.Unreachable }
+func upToDateFor(m Member) time.Duration    { return m.UpToDate }
 
-// longest returns the member for which age is greatest, among those that is selects.
-func (c Cluster) longest(age func(Member) time.Duration, is func(Member) bool) string {
+// longestMatching returns the ID of the matching member with the greatest age, or "" if no member
+// matches.
+func (c Cluster) longestMatching(age func(Member) time.Duration, is func(Member) bool) string {
 	id, most := "", time.Duration(-1)
 	for _, m := range c.Members {
 		if is(m) && age(m) > most {

@@ -118,7 +118,7 @@ func TestChangesAreSafe(t *testing.T) {
 			case 4: // an operator's removal that was cut short
 				m := w.view()
 				r := rapid.SampledFrom(w.replicas).Draw(t, "removed")
-				if r.member && !r.barred && m.count(func(s Member) bool { return s.Voter && !s.Barred }) > 2 {
+				if r.member && !r.barred && m.countMatching(func(s Member) bool { return s.Voter && !s.Barred }) > 2 {
 					r.barred = true
 				}
 			default:
@@ -142,7 +142,7 @@ func TestChangesAreSafe(t *testing.T) {
 			}
 		}
 		m := w.view()
-		if want := min(w.wanted, m.count(func(s Member) bool { return !s.Barred })); m.Voters() != want {
+		if want := min(w.wanted, m.countMatching(func(s Member) bool { return !s.Barred })); m.Voters() != want {
 			t.Fatalf("%d voters at rest, want %d: %+v", m.Voters(), want, m)
 		}
 	})

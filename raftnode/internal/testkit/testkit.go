@@ -1,4 +1,4 @@
-// Package testkit has what the tests of raftnode and of the packages below it share.
+// Package testkit provides the test helpers shared by raftnode and its internal packages.
 package testkit
 
 import (
@@ -28,13 +28,14 @@ func Soon(t testing.TB, what string, ok func() bool) {
 	}
 }
 
-// child is the environment variable that makes the test binary run a command and no test.
-const child = "QUORATE_TEST_CHILD"
+// childEnv is the environment variable that makes the test binary run a command instead of the
+// tests.
+const childEnv = "QUORATE_TEST_CHILD"
 
-// Main runs the tests of a package, and fails if they leave goroutines behind. Without -parallel it
-// decides itself how many tests run at once. Commands are for Child.
+// Main runs the tests of a package and fails if they leak goroutines. It chooses the parallelism
+// unless -parallel is given. In a process started by Child, it runs one of commands instead.
 func Main(m *testing.M, commands map[string]func(args []string) error) {
-	if line := os.Getenv(child); line != "" {
+	if line := os.Getenv(childEnv); line != "" {
 		args := strings.Split(line, "|")
 		if err := commands[args[0]](args[1:]); err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -49,20 +50,21 @@ func Main(m *testing.M, commands map[string]func(args []string) error) {
 	goleak.VerifyTestMain(m)
 }
 
-// Child is a process that runs one of Main's commands: one that may die, or be killed.
+// Child returns a subprocess that runs one of the commands passed to Main, for code that may crash
+// or be killed.
 func Child(command string, args ...string) *exec.Cmd {
 	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), child+"="+strings.Join(append([]string{command}, args...), "|"))
+	cmd.Env = append(os.Environ(), childEnv+"="+strings.Join(append([]string{command}, args...), "|"))
 	return cmd
 }
 
-// CheckLog makes a command of Main from a function that looks for damage in a log.db.
+// CheckLog adapts a log corruption check to a command for Main.
 func CheckLog(check func(path string, thorough bool) error) func(args []string) error {
 	return func(args []string) error { return check(args[0], args[1] == "true") }
 }
 
-// CheckLogInChild has the command check-log look for damage: bbolt may end the process
-// that looks. Whatever the child says is wrapped in damaged.
+// CheckLogInChild returns a function that runs the command check-log in a subprocess, because bbolt
+// can crash on a corrupt file. A failure is reported as damaged, with the first line of the output.
 func CheckLogInChild(damaged error) func(path string, thorough bool) error {
 	return func(path string, thorough bool) error {
 		if out, err := Child("check-log", path, fmt.Sprint(thorough)).CombinedOutput(); err != nil {

@@ -15,32 +15,32 @@ import (
 	"github.com/quorate/quorate/internal/base/textfile"
 )
 
-// Protocols on the cluster port, told apart by ALPN.
+// Protocols on the cluster port, negotiated by ALPN.
 const (
 	protoRaft = "quorate-raft/1" // hashicorp/raft's NetworkTransport
-	protoAPI  = "h2"             // replica to replica API
+	protoAPI  = "h2"             // RPCs between replicas
 )
 
-// The validity of derived certificates. RFC 5280, section 4.1.2.5, names this end for certificates
-// that never expire.
+// Validity period of derived certificates. RFC 5280, section 4.1.2.5, specifies this notAfter for
+// certificates that never expire.
 var (
 	notBefore = time.Unix(0, 0).UTC()
 	notAfter  = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
-	anyTime   = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) // inside it
+	anyTime   = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) // an arbitrary time within that period
 )
 
-// Credentials prove a replica's membership on the cluster port.
+// Credentials authenticate a replica on the cluster port.
 type Credentials struct {
 	leaf      tls.Certificate
 	roots     *x509.CertPool
-	now       func() time.Time // checks the validity; a constant for derived certificates
-	nameIsID  bool             // the certificate's common name is the replica's id
-	untrusted error            // for a certificate of an unknown authority
+	now       func() time.Time // time for validity checks; constant for derived certificates
+	nameIsID  bool             // the certificate's common name is the replica ID
+	untrusted error            // error for a certificate from an unknown CA
 }
 
-// NewCredentials derives a certificate authority from every secret, and makes a certificate for the
-// replica id with the first one. The certificate is valid for ever: who knows the secret is a
-// member, and a wrong clock must not change that.
+// NewCredentials derives a CA from each secret, and issues a certificate for the replica id from
+// the first. The certificate never expires: anyone who has the secret is trusted, and a wrong clock
+// must not change that.
 func NewCredentials(id string, secrets []Secret) (*Credentials, error) {
 	if id == "" || len(secrets) == 0 {
 		return nil, errors.New("cluster certificate: needs a replica id and a secret")
@@ -52,13 +52,13 @@ func NewCredentials(id string, secrets []Secret) (*Credentials, error) {
 		untrusted: ErrWrongSecret,
 	}
 	for _, s := range secrets {
-		ca, err := s.authority()
+		ca, err := s.caCertificate()
 		if err != nil {
 			return nil, err
 		}
 		c.roots.AddCert(ca)
 	}
-	leaf, err := secrets[0].mint(id)
+	leaf, err := secrets[0].issueCertificate(id)
 	if err != nil {
 		return nil, err
 	}
@@ -66,9 +66,9 @@ func NewCredentials(id string, secrets []Secret) (*Credentials, error) {
 	return c, nil
 }
 
-// LoadCredentials reads an operator's own certificate, key and authority, all PEM; they are the keys
-// cluster.tls of the configuration. Their validity is checked against the clock. Every certificate
-// of that authority is accepted, so a replica's id is what its hello says.
+// LoadCredentials loads an operator-provided certificate, key and CA from PEM files (the
+// cluster.tls settings). Validity is checked against the system clock. Any certificate from that CA
+// is accepted, so a peer's ID is taken from its Hello without verification.
 func LoadCredentials(certFile, keyFile, caFile string) (*Credentials, error) {
 	leaf, err := textfile.Pair(certFile, keyFile)
 	if err != nil {
@@ -81,10 +81,10 @@ func LoadCredentials(certFile, keyFile, caFile string) (*Credentials, error) {
 	return &Credentials{leaf: leaf, roots: roots, now: time.Now, untrusted: ErrUntrusted}, nil
 }
 
-// authority returns the certificate of a secret's authority. ed25519 signs without randomness, so
-// every replica makes the same bytes.
-func (s Secret) authority() (*x509.Certificate, error) {
-	key := s.authorityKey()
+// caCertificate returns the certificate of the CA derived from s. Ed25519 signatures are
+// deterministic, so every replica generates identical bytes.
+func (s Secret) caCertificate() (*x509.Certificate, error) {
+	key := s.caKey()
 	template := &x509.Certificate{
 		SerialNumber:          big.NewInt(1),
 		Subject:               pkix.Name{CommonName: "quorate cluster"},
@@ -102,9 +102,9 @@ func (s Secret) authority() (*x509.Certificate, error) {
 	return x509.ParseCertificate(der)
 }
 
-// mint makes a certificate for a replica. Its key exists in this process only.
-func (s Secret) mint(id string) (tls.Certificate, error) {
-	ca, err := s.authority()
+// issueCertificate issues a certificate for a replica. Its private key never leaves the process.
+func (s Secret) issueCertificate(id string) (tls.Certificate, error) {
+	ca, err := s.caCertificate()
 	if err != nil {
 		return tls.Certificate{}, err
 	}
@@ -124,7 +124,7 @@ func (s Secret) mint(id string) (tls.Certificate, error) {
 		KeyUsage:     x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, ca, public, s.authorityKey())
+	der, err := x509.CreateCertificate(rand.Reader, template, ca, public, s.caKey())
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("cluster certificate: %w", err)
 	}
@@ -135,10 +135,10 @@ func (s Secret) mint(id string) (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private, Leaf: leaf}, nil
 }
 
-// config is the TLS configuration of both sides. The standard check is off, because it would demand
-// a host name and a correct clock. verify takes its place. Resumed sessions are off, so verify sees
-// the certificate of every connection.
-func (c *Credentials) config(protos ...string) *tls.Config {
+// tlsConfig returns the TLS configuration for both clients and servers. The standard verification
+// is disabled, because it requires a host name and a correct clock; verifyPeer replaces it. Session
+// resumption is disabled, so that every connection presents a certificate.
+func (c *Credentials) tlsConfig(protos ...string) *tls.Config {
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
 		Certificates:           []tls.Certificate{c.leaf},
@@ -146,11 +146,11 @@ func (c *Credentials) config(protos ...string) *tls.Config {
 		ClientAuth:             tls.RequireAnyClientCert,
 		InsecureSkipVerify:     true,
 		SessionTicketsDisabled: true,
-		VerifyConnection:       c.verify,
+		VerifyConnection:       c.verifyPeer,
 	}
 }
 
-func (c *Credentials) verify(state tls.ConnectionState) error {
+func (c *Credentials) verifyPeer(state tls.ConnectionState) error {
 	if len(state.PeerCertificates) == 0 {
 		return fmt.Errorf("%w: no certificate", c.untrusted)
 	}
@@ -164,8 +164,8 @@ func (c *Credentials) verify(state tls.ConnectionState) error {
 		CurrentTime:   c.now(),
 		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	})
-	// A derived certificate can only fail because it is of another secret. An operator's
-	// certificate can be wrong in many ways, and its owner needs to know in which.
+	// A derived certificate can fail only because the secret differs. An operator-provided
+	// certificate can fail for many reasons, so include the cause.
 	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
 	if err != nil && (c.nameIsID || unknown) {
 		return c.untrusted
@@ -176,26 +176,26 @@ func (c *Credentials) verify(state tls.ConnectionState) error {
 	return nil
 }
 
-// proves checks that the certificate belongs to the replica id.
-func (c *Credentials) proves(state tls.ConnectionState, id string) error {
+// checkIdentity checks that the peer's certificate was issued to the replica id, if certificates
+// carry IDs.
+func (c *Credentials) checkIdentity(state tls.ConnectionState, id string) error {
 	if name := state.PeerCertificates[0].Subject.CommonName; c.nameIsID && name != id {
 		return fmt.Errorf("%w: the certificate belongs to %s, but the peer claims to be %s", ErrWrongReplica, name, id)
 	}
 	return nil
 }
 
-// Trust makes c prove this replica and the others from now on. Connections that it does
-// not prove end.
+// Trust switches to the credentials c, and closes the connections that c does not trust.
 func (l *Port) Trust(c *Credentials) {
 	l.creds.Store(c)
-	l.peers.drop(func(w *connection) bool { return c.verify(w.proof) != nil })
+	l.peers.closeMatching(func(w *connection) bool { return c.verifyPeer(w.tlsState) != nil })
 }
 
-// explain returns the same error for a certificate that the other side refused as for one that this
-// side refuses. In TLS 1.3 the client learns of that only after its own handshake, with the first
-// read.
-func (c *Credentials) explain(err error) error {
-	// crypto/tls does not export the type of an alert that it received.
+// translateAlert converts the peer's "bad certificate" alert to the error that this side reports
+// for an untrusted certificate. In TLS 1.3 a client receives that alert only on its first read,
+// after its handshake has completed.
+func (c *Credentials) translateAlert(err error) error {
+	// crypto/tls does not export the type of a received alert.
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" && op.Err.Error() == "tls: bad certificate" {
 		return c.untrusted
 	}

@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// dialID connects to a replica. It tries the address of Lookup, then those where the replica was met
-// before. Each one gets an equal share of the time that is left.
+// dialID connects to the replica id. It tries the address from Lookup, then the addresses known
+// from earlier connections. Each attempt gets an equal share of the remaining time.
 func (l *Port) dialID(ctx context.Context, id, proto string) (*tls.Conn, error) {
-	addrs := l.addresses(id)
+	addrs := l.candidateAddresses(id)
 	if len(addrs) == 0 {
 		return nil, &DialError{id, errors.New("no address known")}
 	}
@@ -37,8 +37,9 @@ func (l *Port) dialID(ctx context.Context, id, proto string) (*tls.Conn, error) 
 	return nil, first
 }
 
-// Greet connects to a replica and hangs up. It returns nil when that one answered and both
-// accepted each other. A refusal (Refusal) is an answer, too.
+// Greet performs a handshake with a replica and closes the connection. It returns nil if both sides
+// accepted each other. An error for which Refusal is not nil also proves that the replica is
+// running.
 func (l *Port) Greet(ctx context.Context, id string) error {
 	conn, err := l.dialID(ctx, id, protoAPI)
 	if err != nil {
@@ -48,12 +49,12 @@ func (l *Port) Greet(ctx context.Context, id string) error {
 	return nil
 }
 
-func (l *Port) addresses(id string) []string {
+func (l *Port) candidateAddresses(id string) []string {
 	var list []string
-	if addr, ok := l.config.Lookup(id); ok {
+	if addr, ok := l.cfg.Lookup(id); ok {
 		list = append(list, addr)
 	}
-	for _, addr := range l.peers.addresses(id) {
+	for _, addr := range l.peers.knownAddresses(id) {
 		if addr != "" && !slices.Contains(list, addr) {
 			list = append(list, addr)
 		}
@@ -61,13 +62,13 @@ func (l *Port) addresses(id string) []string {
 	return list
 }
 
-// DialError says why there is no connection. It wraps ErrUnreachable and the cause.
+// A DialError reports a failure to connect. It wraps both ErrUnreachable and the cause.
 type DialError struct {
 	Address string
 	cause   error
 }
 
-// Error is short, for people: "10.0.0.13:7300: connection refused".
+// Error returns a short message such as "10.0.0.13:7300: connection refused".
 func (e *DialError) Error() string {
 	why := e.cause.Error()
 	if errno, ok := errors.AsType[syscall.Errno](e.cause); ok {

@@ -5,47 +5,48 @@ import (
 	"fmt"
 )
 
-// Why two replicas refuse each other. Both sides of a connection get the same error.
+// Reasons for refusing a connection between two replicas. Both sides get the same error.
 var (
-	// ErrWrongSecret: TLS refused, because the other replica uses a secret that is unknown here.
+	// ErrWrongSecret means that the TLS handshake failed because the replicas use different
+	// secrets.
 	ErrWrongSecret = errors.New("refused: cluster secret mismatch")
 
-	// ErrUntrusted: TLS refused an operator's own certificate.
+	// ErrUntrusted means that an operator-provided certificate was rejected.
 	ErrUntrusted = errors.New("refused: certificate not trusted")
 
-	// ErrWrongCluster: the same secret, but another cluster. Either the secret was copied, or the
-	// cluster was recovered without this replica.
+	// ErrWrongCluster means that the peer has the same secret but belongs to another cluster.
+	// Either the secret was reused, or the cluster was recovered without this replica.
 	ErrWrongCluster = errors.New("refused: cluster ID mismatch")
 
-	// ErrWrongReplica: another replica answers at the address.
+	// ErrWrongReplica means that a different replica responded at the address.
 	ErrWrongReplica = errors.New("wrong replica")
 
-	// ErrSelf: the address is this replica's own.
+	// ErrSelf means that the replica connected to itself.
 	ErrSelf = errors.New("connected to this replica itself")
 
-	// ErrDuplicateID: a replica with this id is running already. The later of the two gets this
-	// error and must stop: Port.Run returns it.
+	// ErrDuplicateID means that a replica with the same ID is already running. The newer of the two
+	// must stop, so its Port.Run returns this error.
 	ErrDuplicateID = errors.New("another running replica has the same ID: check whether the data directory was copied")
 
-	// ErrRemoved: the cluster has removed this replica's id.
+	// ErrRemoved means that the replica has been removed from the cluster.
 	ErrRemoved = errors.New("removed from the cluster")
 
-	// ErrNameTaken: another live replica has this replica's name.
+	// ErrNameTaken means that another live replica has the same name.
 	ErrNameTaken = errors.New("already used by a running replica")
 )
 
-// OtherCluster returns ErrWrongCluster and says which replica belongs to which cluster.
+// OtherCluster returns an error that wraps ErrWrongCluster and lists the cluster of each replica.
 func OtherCluster(mine, myCluster, theirs, theirCluster string) error {
 	return fmt.Errorf("%w: %s belongs to cluster %s, but %s belongs to %s", ErrWrongCluster, mine, myCluster, theirs, theirCluster)
 }
 
-// lasting are the errors that keep two replicas apart until a person does something.
-var lasting = []error{ErrWrongSecret, ErrUntrusted, ErrWrongCluster, ErrDuplicateID, ErrRemoved, ErrNameTaken}
+// permanentErrors are the refusals that persist until an operator intervenes.
+var permanentErrors = []error{ErrWrongSecret, ErrUntrusted, ErrWrongCluster, ErrDuplicateID, ErrRemoved, ErrNameTaken}
 
-// Refusal returns which refusal err is if trying again cannot help until a person has
-// changed something: one of the errors above. Else it returns nil.
+// Refusal returns the sentinel error that err wraps if err is a permanent refusal, which only an
+// operator can resolve. Otherwise it returns nil.
 func Refusal(err error) error {
-	for _, refusal := range lasting {
+	for _, refusal := range permanentErrors {
 		if errors.Is(err, refusal) {
 			return refusal
 		}
@@ -53,13 +54,13 @@ func Refusal(err error) error {
 	return nil
 }
 
-// ErrUnreachable: there was no connection, so nothing was sent.
+// ErrUnreachable means that no connection was established, so nothing was sent.
 var ErrUnreachable = errors.New("unreachable")
 
-// errSilent: this replica has cut Raft's connections on purpose; see Port.Silence.
+// errSilent means that Raft traffic is suspended; see Port.Silence.
 var errSilent = errors.New("Raft traffic is suspended on this replica")
 
-// verdicts are the words for refusals in a greeting.
+// verdicts maps refusals to their wire encoding in the handshake.
 var verdicts = []struct {
 	word string
 	err  error
@@ -72,7 +73,8 @@ var verdicts = []struct {
 	{"name", ErrNameTaken},
 }
 
-// verdict is what each side tells the other after both hellos. The zero verdict accepts.
+// A verdict is the message with which each side accepts or refuses the other's Hello. The zero
+// value accepts.
 type verdict struct {
 	Refused string `json:"refused,omitempty"` // one of verdicts, or "other"
 	Detail  string `json:"detail,omitempty"`
@@ -90,8 +92,8 @@ func verdictOf(err error) verdict {
 	return verdict{Refused: "other", Detail: err.Error()}
 }
 
-// RefusedError is a refusal by the other side. Its text is the other side's, its cause one of the
-// errors above.
+// A RefusedError is a refusal by the peer. It has the peer's message and wraps the corresponding
+// sentinel error.
 type RefusedError struct {
 	detail string
 	cause  error
@@ -100,7 +102,7 @@ type RefusedError struct {
 func (e *RefusedError) Error() string { return e.detail }
 func (e *RefusedError) Unwrap() error { return e.cause }
 
-// err returns the error that verdictOf was given.
+// err is the inverse of verdictOf.
 func (v verdict) err() error {
 	if v.Refused == "" {
 		return nil

@@ -8,30 +8,32 @@ import (
 	"net"
 )
 
-// Hello is the first message on every connection of the cluster port, after TLS and before Raft or
-// HTTP. Both sides do the same, so each learns who the other one is and whether it is accepted:
+// Hello is the first message on every cluster connection, after the TLS handshake and before Raft
+// or HTTP/2. The exchange is symmetric, so each side learns the peer's identity and whether the
+// peer accepts it:
 //
-//	one                        other
-//	hello ───────────────────► ◄─────────────────── hello
-//	verdict on the other ────► ◄──── verdict on the one
-//	Raft or HTTP/2 if both verdicts accept, otherwise both close
+//	A                          B
+//	Hello ──────────► ◄────────── Hello
+//	verdict on B ───► ◄─── verdict on A
+//	Raft or HTTP/2 if both verdicts accept; otherwise both sides close
 //
-// A message is JSON after two bytes of length, big endian.
+// Each message is JSON, prefixed with a two-byte big-endian length.
 type Hello struct {
-	ID        string `json:"id"`                // replica id
-	Name      string `json:"name"`              // for people
-	ClusterID string `json:"cluster,omitempty"` // "" while it belongs to none
-	Version   string `json:"version"`           // of the program
-	Schema    uint16 `json:"schema"`            // newest version of entries it can apply
-	Start     string `json:"start"`             // random, made when the process started; the Port sets it
+	ID        string `json:"id"`                // replica ID
+	Name      string `json:"name"`              // replica name, for display
+	ClusterID string `json:"cluster,omitempty"` // empty if it belongs to no cluster
+	Version   string `json:"version"`           // version of the binary
+	Schema    uint16 `json:"schema"`            // newest log schema version that it supports
+	Start     string `json:"start"`             // random token that identifies the process; set by the Port
 	Address   string `json:"address"`           // host:port of its cluster port; the Port sets it if empty
 }
 
-const maxHello = 4096 // bytes of one message
+const maxHello = 4096 // maximum size of a handshake message in bytes
 
-// greet sends this replica's hello and returns the other side's. judge may refuse that one. If both
-// sides refuse, the other side's reason is returned, because that side knows it best.
-func greet(conn net.Conn, mine Hello, judge func(Hello) error) (Hello, error) {
+// exchangeHellos sends mine, and returns the peer's Hello after judge has accepted or refused it.
+// If both sides refuse, the peer's reason takes precedence, because the peer knows its own
+// objection best.
+func exchangeHellos(conn net.Conn, mine Hello, judge func(Hello) error) (Hello, error) {
 	if err := writeMessage(conn, mine); err != nil {
 		return Hello{}, fmt.Errorf("send hello: %w", err)
 	}
@@ -68,7 +70,8 @@ func writeMessage(w io.Writer, message any) error {
 	return err
 }
 
-// readMessage reads one message and not a byte more, because what follows is for another reader.
+// readMessage reads exactly one message, without buffering, because the rest of the stream belongs
+// to Raft or HTTP/2.
 func readMessage(r io.Reader, message any) error {
 	var head [2]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {

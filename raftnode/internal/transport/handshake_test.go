@@ -64,11 +64,11 @@ func TestExchangeTellsBoth(t *testing.T) {
 	a, b := make(chan end, 1), make(chan end, 1)
 	ca, cb := buffered(one), buffered(other)
 	go func() {
-		h, err := greet(ca, Hello{ID: "a"}, func(h Hello) error { return ErrRemoved })
+		h, err := exchangeHellos(ca, Hello{ID: "a"}, func(h Hello) error { return ErrRemoved })
 		a <- end{h, err}
 	}()
 	go func() {
-		h, err := greet(cb, Hello{ID: "b"}, func(Hello) error { return nil })
+		h, err := exchangeHellos(cb, Hello{ID: "b"}, func(Hello) error { return nil })
 		b <- end{h, err}
 	}()
 	if got := <-a; got.theirs.ID != "b" || !errors.Is(got.err, ErrRemoved) {

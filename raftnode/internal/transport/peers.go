@@ -8,33 +8,34 @@ import (
 	"sync"
 )
 
-// peer is another replica, as it last introduced itself.
+// A peer is the most recent Hello received from another replica.
 type peer struct {
 	Hello
-	dialled string // address where it last answered this replica; "" if it never did
+	dialled string // address at which it was last dialed successfully, or ""
 }
 
-// peers holds every connection of the cluster port, and the replicas that were met there.
-type peers struct {
+// A connTable tracks all connections of the cluster port and the peers seen on them.
+type connTable struct {
 	mu     sync.Mutex
-	open   map[*connection]struct{} // all open connections, also those that still greet
-	met    map[string]peer          // by replica id
-	silent bool                     // Raft's connections are cut for now
-	noRaft bool                     // and for good
+	open   map[*connection]struct{} // includes connections that are still in the handshake
+	met    map[string]peer          // by replica ID
+	silent bool                     // Raft connections are suspended
+	noRaft bool                     // Raft connections are permanently closed
 	closed bool
 }
 
-// connection is the TCP connection below TLS. It leaves peers when it is closed. It cannot be a
-// wrapper around TLS, because http.Server speaks HTTP/2 only on a *tls.Conn.
+// A connection is the TCP connection underneath TLS. It removes itself from its connTable when it
+// is closed. It cannot wrap the TLS connection instead, because http.Server speaks HTTP/2 only on a
+// *tls.Conn.
 type connection struct {
 	net.Conn
-	peers *peers
-	hello Hello               // of the other side; guarded by peers.mu until it is registered, then constant
-	proto string              // "" until it is registered; guarded like hello
-	proof tls.ConnectionState // with the other side's certificate; set before it is registered
+	peers    *connTable
+	hello    Hello               // the peer's Hello; guarded by peers.mu until registered, then immutable
+	proto    string              // empty until registered; guarded like hello
+	tlsState tls.ConnectionState // includes the peer's certificate; set before registration
 }
 
-func (p *peers) track(raw net.Conn) (*connection, error) {
+func (p *connTable) trackConn(raw net.Conn) (*connection, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
@@ -57,9 +58,9 @@ func (w *connection) Close() error {
 	return w.Conn.Close()
 }
 
-// register notes whose connection w is. If another process with the same id has a connection, too,
-// register does nothing but return that process's hello.
-func (p *peers) register(w *connection, theirs Hello, proto string) (other *Hello, err error) {
+// registerConn associates w with a peer. If a different process with the same replica ID already
+// has a connection, registerConn leaves w unregistered and returns that process's Hello.
+func (p *connTable) registerConn(w *connection, theirs Hello, proto string) (other *Hello, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for o := range p.open {
@@ -78,16 +79,17 @@ func (p *peers) register(w *connection, theirs Hello, proto string) (other *Hell
 	return nil, nil
 }
 
-// seen notes a replica that was met. dialled is the address where it answered, or "" if it connected
-// to this one.
-func (p *peers) seen(h Hello, dialled string) {
+// recordPeer records a completed handshake. dialled is the address that was dialed, or "" for an
+// inbound connection.
+func (p *connTable) recordPeer(h Hello, dialled string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.met == nil {
 		p.met = make(map[string]peer)
 	}
 	if dialled == "" {
-		// A new process may listen elsewhere, so the address of the one before it does not count.
+		// Keep the dialed address only for the same process, because a restarted peer may listen
+		// elsewhere.
 		if last := p.met[h.ID]; last.Start == h.Start {
 			dialled = last.dialled
 		}
@@ -95,8 +97,9 @@ func (p *peers) seen(h Hello, dialled string) {
 	p.met[h.ID] = peer{h, dialled}
 }
 
-// addresses returns the addresses where a replica was met, the likeliest first.
-func (p *peers) addresses(id string) []string {
+// knownAddresses returns the addresses known from earlier connections to a replica, the most likely
+// first.
+func (p *connTable) knownAddresses(id string) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	last, ok := p.met[id]
@@ -106,9 +109,9 @@ func (p *peers) addresses(id string) []string {
 	return []string{last.dialled, last.Address}
 }
 
-// drop closes the registered connections that match. It does not say goodbye by TLS, because that
-// can block if the peer is frozen.
-func (p *peers) drop(match func(*connection) bool) {
+// closeMatching closes the registered connections that match. It sends no TLS close_notify, which
+// could block if the peer is frozen.
+func (p *connTable) closeMatching(match func(*connection) bool) {
 	p.mu.Lock()
 	var doomed []*connection
 	for w := range p.open {
@@ -122,8 +125,8 @@ func (p *peers) drop(match func(*connection) bool) {
 	}
 }
 
-// silence cuts Raft's connections and refuses new ones, or allows them again.
-func (p *peers) silence(on bool) {
+// setSilent suspends or resumes Raft connections. Suspending closes the existing ones.
+func (p *connTable) setSilent(on bool) {
 	p.mu.Lock()
 	p.silent = on
 	p.mu.Unlock()
@@ -132,24 +135,26 @@ func (p *peers) silence(on bool) {
 	}
 }
 
-// endRaft cuts Raft's connections for good.
-func (p *peers) endRaft() {
+// endRaft closes all Raft connections and permanently refuses new ones.
+func (p *connTable) endRaft() {
 	p.mu.Lock()
 	p.noRaft = true
 	p.mu.Unlock()
 	p.dropRaft()
 }
 
-func (p *peers) dropRaft() { p.drop(func(w *connection) bool { return w.proto == protoRaft }) }
+func (p *connTable) dropRaft() {
+	p.closeMatching(func(w *connection) bool { return w.proto == protoRaft })
+}
 
-func (p *peers) isSilent() bool {
+func (p *connTable) isSilent() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.silent || p.noRaft
 }
 
-// close ends all connections and refuses new ones.
-func (p *peers) close() {
+// close closes all connections and refuses new ones.
+func (p *connTable) close() {
 	p.mu.Lock()
 	p.closed = true
 	wires := slices.Collect(maps.Keys(p.open))
@@ -159,8 +164,9 @@ func (p *peers) close() {
 	}
 }
 
-// ifOpen calls f and returns true, unless close was called before. close waits for f.
-func (p *peers) ifOpen(f func()) bool {
+// ifOpen calls f unless the table is closed, and reports whether it did. close cannot proceed while
+// f runs.
+func (p *connTable) ifOpen(f func()) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.closed {
@@ -169,12 +175,12 @@ func (p *peers) ifOpen(f func()) bool {
 	return !p.closed
 }
 
-// Disconnect ends the connections with a replica.
+// Disconnect closes all connections to and from a replica.
 func (l *Port) Disconnect(id string) {
-	l.peers.drop(func(w *connection) bool { return w.hello.ID == id })
+	l.peers.closeMatching(func(w *connection) bool { return w.hello.ID == id })
 }
 
-// Silence(true) cuts Raft's connections and refuses new ones in both directions. A replica whose
-// disk hangs does this, so that the others elect another leader. Silence(false) allows them again.
-// Calls work all the time.
-func (l *Port) Silence(on bool) { l.peers.silence(on) }
+// Silence suspends or resumes Raft traffic. While it is suspended, Raft connections are closed and
+// refused in both directions, but RPCs keep working. A replica whose disk hangs uses this to make
+// the others elect a new leader.
+func (l *Port) Silence(on bool) { l.peers.setSilent(on) }

@@ -1,5 +1,5 @@
-// Package transport is the cluster port: one TCP port with TLS 1.3, through which replicas prove
-// who they are, Raft sends its messages, and replicas call each other by HTTP/2.
+// Package transport implements the cluster port: one TCP port with mutual TLS 1.3 that carries both
+// Raft's messages and the HTTP/2 RPCs between replicas.
 package transport
 
 import (
@@ -18,53 +18,54 @@ import (
 )
 
 const (
-	// handshakeTimeout bounds TLS and greeting of one connection, in either direction.
+	// handshakeTimeout limits the TLS handshake and the Hello exchange of a connection.
 	handshakeTimeout = 3 * time.Second
-	// challengeTimeout bounds the question whether a replica still answers at its address.
+	// challengeTimeout limits the liveness probe of a process with a duplicate ID.
 	challengeTimeout = 1500 * time.Millisecond
-	// maxHandshakes is how many accepted connections may greet at once. The rest wait in the kernel.
+	// maxHandshakes limits concurrent inbound handshakes. Further connections wait in the listen
+	// backlog.
 	maxHandshakes = 512
 )
 
-// Config says what a Port needs.
+// Config configures a Port.
 type Config struct {
-	// Self is called for each connection. Its ID must never change. The Port sets Start, and
-	// Address if that is empty.
+	// Self returns this replica's Hello and is called for each connection. The ID must never
+	// change. The Port sets Start, and also Address if it is empty.
 	Self func() Hello
 
 	Network Network      // default: TCP
-	Listen  string       // host:port; port 0 takes a free one
-	Creds   *Credentials // TLS
-	Handler http.Handler // answers the calls of other replicas; CallerOf says who calls
+	Listen  string       // host:port; port 0 selects a free port
+	Creds   *Credentials // TLS credentials
+	Handler http.Handler // serves RPCs from other replicas; see CallerOf
 
-	// Lookup returns the address of a replica's cluster port, as gossip or the membership know
-	// it. It is called for each dial. The Port also tries the address that the replica itself
-	// last told.
+	// Lookup returns the address of a replica's cluster port, as known from gossip or the
+	// membership. It is called for each dial. The Port also tries the address in the replica's last
+	// Hello.
 	Lookup func(id string) (addr string, ok bool)
 
-	// Admit may refuse a caller, with ErrRemoved or ErrNameTaken. Default: it accepts all.
+	// Admit can refuse an inbound connection with ErrRemoved or ErrNameTaken. If it is nil, all
+	// peers are admitted.
 	Admit func(Hello) error
 
-	// Refused is called when one of the two sides has refused an accepted connection for a
-	// reason that will not go away by itself (see Refusal). If TLS refused it, only the caller's
-	// host is known, as Address. Optional.
+	// Refused, if set, is called when either side permanently refuses an inbound connection; see
+	// Refusal. If the TLS handshake failed, the Hello contains only the caller's host, in Address.
 	Refused func(Hello, error)
 
 	Log *slog.Logger // default: discard
 }
 
-// Port is the cluster port. It accepts connections, has both sides prove who they are, and hands
-// each connection to Raft or to the HTTP server.
+// A Port is the cluster port. It accepts connections, authenticates both sides, and passes each
+// connection to Raft or to the HTTP server.
 //
-//	accept ─► TLS 1.3 ─► hello ─► quorate-raft/1 ─► stream layer ─► hashicorp/raft
+//	accept ─► TLS 1.3 ─► Hello ─► quorate-raft/1 ─► stream layer ─► hashicorp/raft
 //	                          └─► h2 ────────────► http.Server ───► Handler
 //
-// Dialling takes the same steps from the other end.
+// Outbound connections go through the same steps.
 type Port struct {
-	config Config
-	log    *slog.Logger
-	id     string
-	start  string // random, of this process
+	cfg   Config
+	log   *slog.Logger
+	id    string
+	start string // random token that identifies this process
 
 	listener net.Listener
 	stream   *streamLayer
@@ -72,18 +73,18 @@ type Port struct {
 	server   *http.Server
 	client   *http.Transport
 
-	ctx        context.Context // ends with Close
+	ctx        context.Context // canceled by Close
 	stop       context.CancelFunc
-	running    sync.WaitGroup // what Run waits for
-	handshakes chan struct{}  // one token per connection that greets
-	fatal      chan error     // what ends Run
+	running    sync.WaitGroup // goroutines that Run waits for
+	handshakes chan struct{}  // semaphore for inbound handshakes
+	fatal      chan error     // error that makes Run return
 
 	creds atomic.Pointer[Credentials] // for new connections
 
-	peers peers
+	peers connTable
 }
 
-// Open binds the port. It accepts nothing before Run.
+// Open binds the port. No connections are accepted until Run is called.
 func Open(c Config) (*Port, error) {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
@@ -98,7 +99,7 @@ func Open(c Config) (*Port, error) {
 		c.Lookup = func(string) (string, bool) { return "", false }
 	}
 	if c.Network == nil {
-		c.Network = tcp{}
+		c.Network = tcpNetwork{}
 	}
 	listener, err := c.Network.Listen(c.Listen)
 	if err != nil {
@@ -106,7 +107,7 @@ func Open(c Config) (*Port, error) {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	l := &Port{
-		config:     c,
+		cfg:        c,
 		log:        c.Log,
 		id:         c.Self().ID,
 		start:      rand.Text(),
@@ -124,13 +125,13 @@ func Open(c Config) (*Port, error) {
 	return l, nil
 }
 
-// Addr is the address the port is bound to.
+// Addr returns the address to which the port is bound.
 func (l *Port) Addr() net.Addr { return l.listener.Addr() }
 
-// Run accepts connections until ctx ends or Close is called. It returns an error that is
-// ErrDuplicateID if another replica says that this one's id is in use elsewhere.
+// Run accepts connections until ctx is done or Close is called. It returns an error that wraps
+// ErrDuplicateID if a peer reports that another process uses this replica's ID.
 func (l *Port) Run(ctx context.Context) error {
-	l.running.Go(l.accept)
+	l.running.Go(l.acceptLoop)
 	l.running.Go(func() {
 		if err := l.server.Serve(l.api); !errors.Is(err, http.ErrServerClosed) {
 			l.fail(fmt.Errorf("replica to replica API: %w", err))
@@ -147,7 +148,7 @@ func (l *Port) Run(ctx context.Context) error {
 	return err
 }
 
-// Close ends every connection and frees the port.
+// Close closes all connections and releases the port.
 func (l *Port) Close() error {
 	l.stop()
 	err := l.listener.Close()
@@ -162,7 +163,7 @@ func (l *Port) Close() error {
 	return err
 }
 
-// fail ends Run with the first error.
+// fail makes Run return err, unless an earlier error is pending.
 func (l *Port) fail(err error) {
 	select {
 	case l.fatal <- err:
@@ -170,9 +171,9 @@ func (l *Port) fail(err error) {
 	}
 }
 
-// self returns what this replica says about itself now.
-func (l *Port) self() Hello {
-	h := l.config.Self()
+// localHello returns this replica's current Hello.
+func (l *Port) localHello() Hello {
+	h := l.cfg.Self()
 	h.Start = l.start
 	if h.Address == "" {
 		h.Address = l.Addr().String()
@@ -180,14 +181,14 @@ func (l *Port) self() Hello {
 	return h
 }
 
-func (l *Port) accept() {
+func (l *Port) acceptLoop() {
 	for {
 		raw, err := l.listener.Accept()
 		if err != nil {
 			if errors.Is(err, net.ErrClosed) {
 				return
 			}
-			// Too many open files, or the client has gone: the next one may succeed.
+			// A temporary error, such as too many open files or an aborted connection.
 			l.log.Debug("accept on the cluster port", "error", err)
 			select {
 			case <-time.After(50 * time.Millisecond):
@@ -204,7 +205,7 @@ func (l *Port) accept() {
 		}
 		l.running.Go(func() {
 			defer func() { <-l.handshakes }()
-			theirs, err := l.accepted(raw)
+			theirs, err := l.handleInbound(raw)
 			if err == nil {
 				return
 			}
@@ -213,174 +214,175 @@ func (l *Port) accept() {
 				if theirs.Address == "" {
 					theirs.Address, _, _ = net.SplitHostPort(raw.RemoteAddr().String())
 				}
-				l.config.Refused(theirs, err)
+				l.cfg.Refused(theirs, err)
 			}
 		})
 	}
 }
 
-// accepted takes a new connection through TLS and greeting, and hands it to Raft or to the HTTP
-// server. It returns who called, as far as the caller said so.
-func (l *Port) accepted(raw net.Conn) (Hello, error) {
-	w, err := l.peers.track(raw)
+// handleInbound performs the TLS handshake and the Hello exchange on an accepted connection, and
+// passes it to Raft or to the HTTP server. It returns the peer's Hello, if one was received, even
+// with an error.
+func (l *Port) handleInbound(raw net.Conn) (Hello, error) {
+	w, err := l.peers.trackConn(raw)
 	if err != nil {
 		return Hello{}, err
 	}
-	conn := tls.Server(w, l.creds.Load().config(protoRaft, protoAPI))
+	conn := tls.Server(w, l.creds.Load().tlsConfig(protoRaft, protoAPI))
 	conn.SetDeadline(time.Now().Add(handshakeTimeout))
 	if err := conn.HandshakeContext(l.ctx); err != nil {
-		linger(w)
-		return Hello{}, l.creds.Load().explain(err)
+		lingeringClose(w)
+		return Hello{}, l.creds.Load().translateAlert(err)
 	}
 	state := conn.ConnectionState()
-	w.proof = state
+	w.tlsState = state
 	proto := state.NegotiatedProtocol
 	if proto == "" {
 		w.Close()
 		return Hello{}, errors.New("no ALPN protocol")
 	}
-	theirs, err := greet(conn, l.self(), func(theirs Hello) error {
+	theirs, err := exchangeHellos(conn, l.localHello(), func(theirs Hello) error {
 		if theirs.ID == l.id && theirs.Start != l.start {
-			return fmt.Errorf("%w (%s, %s)", ErrDuplicateID, l.self().Name, l.self().Address)
+			return fmt.Errorf("%w (%s, %s)", ErrDuplicateID, l.localHello().Name, l.localHello().Address)
 		}
-		if err := l.check(state, theirs); err != nil {
+		if err := l.checkHello(state, theirs); err != nil {
 			return err
 		}
-		if err := l.config.Admit(theirs); err != nil {
+		if err := l.cfg.Admit(theirs); err != nil {
 			return err
 		}
-		return l.admit(w, theirs, proto)
+		return l.admitConn(w, theirs, proto)
 	})
 	if err != nil {
 		w.Close()
-		return theirs, l.explain(err)
+		return theirs, l.handleHandshakeError(err)
 	}
 	conn.SetDeadline(time.Time{})
-	l.peers.seen(theirs, "")
+	l.peers.recordPeer(theirs, "")
 	if proto == protoRaft {
-		l.stream.hand(conn)
+		l.stream.deliverConn(conn)
 	} else {
-		l.api.hand(conn)
+		l.api.deliverConn(conn)
 	}
 	return theirs, nil
 }
 
-// dial opens a connection to addr for the protocol proto. want is the id of the replica that must
-// answer there, "" for any.
+// dial opens a connection to addr for the protocol proto. want is the expected replica ID, or "" to
+// accept any.
 func (l *Port) dial(ctx context.Context, addr, want, proto string) (*tls.Conn, Hello, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	defer context.AfterFunc(l.ctx, cancel)()
-	conn, w, err := l.handshake(ctx, addr, proto)
+	conn, w, err := l.dialTLS(ctx, addr, proto)
 	if err != nil {
 		return nil, Hello{}, err
 	}
 	state := conn.ConnectionState()
-	w.proof = state
-	theirs, err := greet(conn, l.self(), func(theirs Hello) error {
+	w.tlsState = state
+	theirs, err := exchangeHellos(conn, l.localHello(), func(theirs Hello) error {
 		if want != "" && theirs.ID != want {
 			return fmt.Errorf("%w: %s responded instead of %s", ErrWrongReplica, theirs.ID, want)
 		}
 		if theirs.ID == l.id && theirs.Start != l.start {
-			return nil // a copy of this replica, which is older: it will refuse
+			return nil // another process has this ID; as the listener, it will refuse us
 		}
-		if err := l.check(state, theirs); err != nil {
+		if err := l.checkHello(state, theirs); err != nil {
 			return err
 		}
-		return l.admit(w, theirs, proto)
+		return l.admitConn(w, theirs, proto)
 	})
 	if err != nil {
 		w.Close()
-		return nil, Hello{}, &DialError{addr, l.explain(err)}
+		return nil, Hello{}, &DialError{addr, l.handleHandshakeError(err)}
 	}
 	conn.SetDeadline(time.Time{})
-	l.peers.seen(theirs, addr)
+	l.peers.recordPeer(theirs, addr)
 	return conn, theirs, nil
 }
 
-// handshake connects and does the TLS handshake. The connection's deadline is that of ctx.
-func (l *Port) handshake(ctx context.Context, addr, proto string) (*tls.Conn, *connection, error) {
-	raw, err := l.config.Network.Dial(ctx, addr)
+// dialTLS connects and performs the TLS handshake. The connection inherits the deadline of ctx.
+func (l *Port) dialTLS(ctx context.Context, addr, proto string) (*tls.Conn, *connection, error) {
+	raw, err := l.cfg.Network.Dial(ctx, addr)
 	if err != nil {
 		return nil, nil, &DialError{addr, err}
 	}
-	w, err := l.peers.track(raw)
+	w, err := l.peers.trackConn(raw)
 	if err != nil {
 		return nil, nil, &DialError{addr, err}
 	}
-	conn := tls.Client(w, l.creds.Load().config(proto))
+	conn := tls.Client(w, l.creds.Load().tlsConfig(proto))
 	if deadline, ok := ctx.Deadline(); ok {
 		conn.SetDeadline(deadline)
 	}
 	if err := conn.HandshakeContext(ctx); err != nil {
 		w.Close()
-		return nil, nil, &DialError{addr, l.creds.Load().explain(err)}
+		return nil, nil, &DialError{addr, l.creds.Load().translateAlert(err)}
 	}
 	return conn, w, nil
 }
 
-// check is what both sides demand of a hello.
-func (l *Port) check(state tls.ConnectionState, theirs Hello) error {
-	if err := l.creds.Load().proves(state, theirs.ID); err != nil {
+// checkHello performs the checks that apply to both inbound and outbound connections.
+func (l *Port) checkHello(state tls.ConnectionState, theirs Hello) error {
+	if err := l.creds.Load().checkIdentity(state, theirs.ID); err != nil {
 		return err
 	}
 	if theirs.ID == l.id {
 		return ErrSelf
 	}
-	mine := l.self()
+	mine := l.localHello()
 	if mine.ClusterID != "" && theirs.ClusterID != "" && mine.ClusterID != theirs.ClusterID {
 		return OtherCluster(mine.Name, mine.ClusterID, theirs.Name, theirs.ClusterID)
 	}
 	return nil
 }
 
-// admit registers a connection, unless another process with the same id is alive. An open
-// connection to that process does not prove that it lives, because an idle connection does not
-// notice the death of its other end. So admit asks at the address where that process listens.
-func (l *Port) admit(w *connection, theirs Hello, proto string) error {
+// admitConn registers a connection, unless another live process has the same replica ID. An
+// existing connection does not prove that its process is alive, because an idle connection does not
+// detect a dead peer, so admitConn probes the address of that process.
+func (l *Port) admitConn(w *connection, theirs Hello, proto string) error {
 	for {
-		other, err := l.peers.register(w, theirs, proto)
+		other, err := l.peers.registerConn(w, theirs, proto)
 		if err != nil {
 			return err
 		}
-		if other == nil { // Trust may have changed what is accepted since the handshake
-			return l.creds.Load().verify(w.proof)
+		if other == nil { // Trust may have changed the credentials since the handshake
+			return l.creds.Load().verifyPeer(w.tlsState)
 		}
-		if l.alive(*other) {
+		if l.isAlive(*other) {
 			return fmt.Errorf("%w (%s, %s)", ErrDuplicateID, other.Name, other.Address)
 		}
-		l.peers.drop(func(w *connection) bool { return w.hello.ID == other.ID && w.hello.Start == other.Start })
+		l.peers.closeMatching(func(w *connection) bool { return w.hello.ID == other.ID && w.hello.Start == other.Start })
 	}
 }
 
-// alive asks whether the process that sent h still answers at its address.
-func (l *Port) alive(h Hello) bool {
+// isAlive reports whether the process that sent h still responds at its address.
+func (l *Port) isAlive(h Hello) bool {
 	ctx, cancel := context.WithTimeout(l.ctx, challengeTimeout)
 	defer cancel()
-	conn, w, err := l.handshake(ctx, h.Address, protoAPI)
+	conn, w, err := l.dialTLS(ctx, h.Address, protoAPI)
 	if err != nil {
 		return false
 	}
 	defer w.Close()
-	// Any answer will do, even a refusal.
-	now, _ := greet(conn, l.self(), func(Hello) error { return nil })
+	// Any response proves liveness, even a refusal.
+	now, _ := exchangeHellos(conn, l.localHello(), func(Hello) error { return nil })
 	return now.ID == h.ID && now.Start == h.Start
 }
 
-// explain returns the other side's refusal in this side's words. It ends Run if the other side says
-// that this replica's id is in use elsewhere.
-func (l *Port) explain(err error) error {
-	err = l.creds.Load().explain(err)
+// handleHandshakeError translates a TLS alert from the peer into the corresponding local error. If
+// the peer reports that this replica's ID is a duplicate, it also makes Run return.
+func (l *Port) handleHandshakeError(err error) error {
+	err = l.creds.Load().translateAlert(err)
 	if _, theirs := errors.AsType[*RefusedError](err); theirs && errors.Is(err, ErrDuplicateID) {
 		l.fail(err)
 	}
 	return err
 }
 
-// linger closes a connection after a refused handshake. It first reads what the other side has sent
-// meanwhile. Otherwise the kernel answers that with a reset, which can arrive before the TLS alert
-// that says why.
-func linger(w *connection) {
+// lingeringClose closes a connection after a failed handshake, first draining its input. With
+// unread input, the kernel would send a TCP reset, which could reach the peer before the TLS alert
+// that explains the failure.
+func lingeringClose(w *connection) {
 	defer w.Close()
 	if tcp, ok := w.Conn.(*net.TCPConn); ok {
 		tcp.CloseWrite()

@@ -216,7 +216,7 @@ func TestOtherProtocolsAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, protos := range [][]string{nil, {"http/1.1"}} {
-		conn, err := tls.Dial("tcp", a.Addr().String(), creds.config(protos...))
+		conn, err := tls.Dial("tcp", a.Addr().String(), creds.tlsConfig(protos...))
 		if err == nil {
 			conn.SetReadDeadline(time.Now().Add(10 * time.Second))
 			_, err = conn.Read(make([]byte, 1))
@@ -226,7 +226,7 @@ func TestOtherProtocolsAreRefused(t *testing.T) {
 			t.Errorf("ALPN %q was kept: %v", protos, err)
 		}
 	}
-	old := creds.config(protoAPI)
+	old := creds.tlsConfig(protoAPI)
 	old.MinVersion, old.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
 	if conn, err := tls.Dial("tcp", a.Addr().String(), old); err == nil {
 		conn.Close()

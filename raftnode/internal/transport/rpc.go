@@ -15,41 +15,41 @@ import (
 )
 
 const (
-	// A connection without a frame for pingAfter gets a ping, and is closed pingTimeout later if
-	// there is no answer: a frozen replica accepts connections but never answers.
+	// A connection that is idle for pingAfter is pinged, and is closed if there is no response
+	// within pingTimeout. This detects a frozen replica, whose kernel still accepts data.
 	pingAfter   = time.Second
 	pingTimeout = 2 * time.Second
 
-	maxAPIBody = 16 << 20 // bytes of one request or answer between replicas
+	maxAPIBody = 16 << 20 // maximum size of an RPC request or response in bytes
 )
 
 type callerKey struct{}
 
-// CallerOf returns the replica that sent the request with this context. TLS has proved its id.
-// The rest is what its hello said when the connection began.
+// CallerOf returns the Hello of the replica that sent the request with context ctx. The peer is
+// authenticated by TLS. The fields reflect the time at which the connection was established.
 func CallerOf(ctx context.Context) Hello {
 	h, _ := ctx.Value(callerKey{}).(Hello)
 	return h
 }
 
-// AnswerError is an answer of another replica with a status other than 2xx.
+// An AnswerError is an RPC response with a status other than 2xx.
 type AnswerError struct {
 	Status int
-	Body   []byte // what its handler wrote
+	Body   []byte // the response body
 }
 
 func (e *AnswerError) Error() string {
 	return fmt.Sprintf("returned %d: %s", e.Status, strings.TrimSpace(string(e.Body)))
 }
 
-// Call sends one request to the replica id and returns the body of its answer. After an error that is
-// ErrUnreachable nothing was sent. An *AnswerError is a refusal by the handler there. After any other
-// error the request may have been served.
+// Call sends a request to the replica id and returns the response body. If the error wraps
+// ErrUnreachable, nothing was sent. An *AnswerError means that the peer's handler rejected the
+// request. After any other error, the request may have been processed.
 func (l *Port) Call(ctx context.Context, id, method, path string, body []byte) ([]byte, error) {
 	if l.ctx.Err() != nil {
 		return nil, &DialError{id, net.ErrClosed}
 	}
-	// The scheme only selects the transport's dialer. The id takes the place of a host.
+	// The scheme only selects the TLS dialer, and the replica ID serves as the host.
 	req, err := http.NewRequestWithContext(ctx, method, "https://"+id+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, fmt.Errorf("%s %s of %s: %w", method, path, id, err)
@@ -92,7 +92,7 @@ func (l *Port) newClient() *http.Transport {
 			if err != nil {
 				return nil, err
 			}
-			// It must be the *tls.Conn itself, or the transport does not see which protocol was chosen.
+			// Return the *tls.Conn unwrapped, so that http.Transport sees the negotiated protocol.
 			conn, err := l.dialID(ctx, id, protoAPI)
 			if err != nil {
 				return nil, err
@@ -111,11 +111,12 @@ func (l *Port) newServer() *http.Server {
 			PingTimeout:          pingTimeout,
 			WriteByteTimeout:     pingAfter + pingTimeout,
 		},
-		Handler: http.HandlerFunc(l.serve),
+		Handler: http.HandlerFunc(l.serveRPC),
 		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
 			return context.WithValue(ctx, callerKey{}, conn.(*tls.Conn).NetConn().(*connection).hello)
 		},
-		// StateNew comes from Serve, which Run waits for, so the count is above zero then.
+		// Serve reports StateNew, and l.running includes Serve, so Add is never called on a zero
+		// counter.
 		ConnState: func(_ net.Conn, state http.ConnState) {
 			switch state {
 			case http.StateNew:
@@ -128,15 +129,16 @@ func (l *Port) newServer() *http.Server {
 	}
 }
 
-// serve makes Run wait for the handler, which may outlive its connection.
-func (l *Port) serve(w http.ResponseWriter, r *http.Request) {
+// serveRPC calls the handler and makes Run wait for it, because a handler can outlive its
+// connection.
+func (l *Port) serveRPC(w http.ResponseWriter, r *http.Request) {
 	if !l.peers.ifOpen(func() { l.running.Add(1) }) {
 		http.Error(w, "stopping", http.StatusServiceUnavailable)
 		return
 	}
 	defer l.running.Done()
 	r.Body = http.MaxBytesReader(w, r.Body, maxAPIBody)
-	l.config.Handler.ServeHTTP(w, r)
+	l.cfg.Handler.ServeHTTP(w, r)
 }
 
 // serverLog logs net/http's lines at DEBUG.
@@ -147,7 +149,7 @@ func (s serverLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// apiListener hands connections to http.Server after the greeting.
+// An apiListener passes connections that have completed the handshake to http.Server.
 type apiListener struct {
 	addr  net.Addr
 	conns chan net.Conn
@@ -159,7 +161,7 @@ func newAPIListener(addr net.Addr) *apiListener {
 	return &apiListener{addr: addr, conns: make(chan net.Conn), done: make(chan struct{})}
 }
 
-func (a *apiListener) hand(conn *tls.Conn) {
+func (a *apiListener) deliverConn(conn *tls.Conn) {
 	select {
 	case a.conns <- conn:
 	case <-a.done:

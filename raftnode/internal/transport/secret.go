@@ -14,53 +14,52 @@ import (
 	"github.com/quorate/quorate/internal/base/textfile"
 )
 
-// Secret makes a cluster: a replica that knows it is a member. See docs/decisions/0004-one-secret.md.
-// Everything else is derived from it by HKDF-SHA256 (RFC 5869):
+// A Secret is the shared secret of a cluster. Anyone who has it can join the cluster; see
+// docs/decisions/0004-one-secret.md. All keys are derived from it with HKDF-SHA256 (RFC 5869):
 //
-//	secret ──"quorate gossip key v1"────────────► AES-256 key of gossip
-//	       └─"quorate certificate authority v1"─► ed25519 seed of the authority that signs
+//	secret ──"quorate gossip key v1"────────────► AES-256 key for gossip
+//	       └─"quorate certificate authority v1"─► Ed25519 seed of the CA that signs
 //	                                              each replica's certificate
 type Secret [32]byte
 
 // NewSecret returns a fresh random secret.
 func NewSecret() Secret {
 	var s Secret
-	rand.Read(s[:]) // never fails: crypto/rand
+	rand.Read(s[:]) // crypto/rand.Read never fails
 	return s
 }
 
-// Text is the secret as one line of a secret file: 64 hex digits, without a line end.
+// Text returns the secret as it appears in a secret file: 64 hex digits, without a newline.
 func (s Secret) Text() string { return hex.EncodeToString(s[:]) }
 
-// String tells secrets apart without revealing them, so that a log may have it.
+// String returns a fingerprint of the secret that is safe to log.
 func (s Secret) String() string {
 	sum := sha256.Sum256(s[:])
 	return "secret " + hex.EncodeToString(sum[:4])
 }
 
-// MarshalText is String for logs in JSON.
+// MarshalText returns the same fingerprint as String, so that JSON logs do not reveal the secret.
 func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// GossipKey returns the 32 bytes with which gossip encrypts.
-func (s Secret) GossipKey() []byte { return s.derive("quorate gossip key v1", 32) }
+// GossipKey returns the 32-byte encryption key for gossip.
+func (s Secret) GossipKey() []byte { return s.deriveKey("quorate gossip key v1", 32) }
 
-// authorityKey returns the private key of the cluster's certificate authority. It is the same on every
-// replica and at every start.
-func (s Secret) authorityKey() ed25519.PrivateKey {
-	return ed25519.NewKeyFromSeed(s.derive("quorate certificate authority v1", ed25519.SeedSize))
+// caKey returns the private key of the cluster's CA. It depends only on the secret.
+func (s Secret) caKey() ed25519.PrivateKey {
+	return ed25519.NewKeyFromSeed(s.deriveKey("quorate certificate authority v1", ed25519.SeedSize))
 }
 
-func (s Secret) derive(what string, length int) []byte {
+func (s Secret) deriveKey(what string, length int) []byte {
 	key, err := hkdf.Key(sha256.New, s[:], nil, what, length)
 	if err != nil {
-		panic(err) // only for a length above 255 hashes
+		panic(err) // possible only if length exceeds 255 hash blocks
 	}
 	return key
 }
 
-// ParseSecrets reads the text of a secret file. It has one secret a line. Empty lines and lines that
-// begin with # do not count. The first secret is used, all are accepted. An error names the line and
-// never quotes it.
+// ParseSecrets parses the content of a secret file: one secret per line, ignoring empty lines and
+// lines that start with #. The first secret is used, and all are accepted. Errors give the line
+// number but never the line's content.
 func ParseSecrets(text string) ([]Secret, error) {
 	var all []Secret
 	for n, line := range textfile.Lines([]byte(text)) {
@@ -76,8 +75,8 @@ func ParseSecrets(text string) ([]Secret, error) {
 	return all, nil
 }
 
-// ReadSecretFile reads a secret file. It refuses a file that others than its owner may write. If they
-// may read it, warning says so.
+// ReadSecretFile reads a secret file. It returns an error if users other than the owner can write
+// the file, and a warning if they can read it.
 func ReadSecretFile(path string) (all []Secret, warning string, err error) {
 	f, err := os.Open(path)
 	if err != nil {

@@ -13,25 +13,25 @@ import (
 
 func TestSecretDerivesTheSameEverywhere(t *testing.T) {
 	s := NewSecret()
-	one, err := s.authority()
+	one, err := s.caCertificate()
 	if err != nil {
 		t.Fatal(err)
 	}
-	two, err := s.authority()
+	two, err := s.caCertificate()
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(one.Raw, two.Raw) {
 		t.Error("one secret, two authorities")
 	}
-	other, err := NewSecret().authority()
+	other, err := NewSecret().caCertificate()
 	if err != nil {
 		t.Fatal(err)
 	}
 	if bytes.Equal(one.RawSubjectPublicKeyInfo, other.RawSubjectPublicKeyInfo) {
 		t.Error("two secrets, one authority")
 	}
-	if key := s.GossipKey(); len(key) != 32 || !bytes.Equal(key, s.GossipKey()) || bytes.Equal(key, s.authorityKey().Seed()) {
+	if key := s.GossipKey(); len(key) != 32 || !bytes.Equal(key, s.GossipKey()) || bytes.Equal(key, s.caKey().Seed()) {
 		t.Errorf("gossip key of %d bytes", len(key))
 	}
 }
@@ -45,7 +45,7 @@ func TestSecretDerivationIsFixed(t *testing.T) {
 	if got, want := fmt.Sprintf("%x", s.GossipKey()), "3674fda4b79b2a354760925aab7f41cc70cbf9c9e670cf0ad30cd645baf04736"; got != want {
 		t.Errorf("gossip key %s, want %s", got, want)
 	}
-	if got, want := fmt.Sprintf("%x", s.authorityKey().Seed()), "cff860ae31f1cdf1f395d31b2034499f3e78e9c0185c7f6a3b0d1f49e3af7dd1"; got != want {
+	if got, want := fmt.Sprintf("%x", s.caKey().Seed()), "cff860ae31f1cdf1f395d31b2034499f3e78e9c0185c7f6a3b0d1f49e3af7dd1"; got != want {
 		t.Errorf("seed of the authority %s, want %s", got, want)
 	}
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// streamLayer is the Port as hashicorp/raft's transport sees it. Its addresses are replica ids. The
-// Port looks up where a replica listens at each dial, so a replica's address may change without a
-// change of Raft's configuration. See docs/decisions/0003-addresses-are-ids.md.
+// streamLayer adapts a Port to raft.StreamLayer. Its addresses are replica IDs, which the Port
+// resolves on every dial, so a replica's address can change without a change to the Raft
+// configuration. See docs/decisions/0003-addresses-are-ids.md.
 type streamLayer struct {
 	port  *Port
 	conns chan net.Conn
@@ -26,11 +26,11 @@ func newStreamLayer(l *Port) *streamLayer {
 	return &streamLayer{port: l, conns: make(chan net.Conn), done: make(chan struct{})}
 }
 
-// Raft returns the stream layer for raft.NetworkTransport. Closing it does not affect calls.
+// Raft returns the stream layer for raft.NetworkTransport. Closing it does not affect Call.
 func (l *Port) Raft() raft.StreamLayer { return l.stream }
 
-// hand gives an accepted connection to Raft, or closes it if Raft has ended.
-func (s *streamLayer) hand(conn *tls.Conn) {
+// deliverConn passes an accepted connection to Raft, or closes it if the stream layer is closed.
+func (s *streamLayer) deliverConn(conn *tls.Conn) {
 	select {
 	case s.conns <- conn:
 	case <-s.done:
@@ -48,18 +48,18 @@ func (s *streamLayer) Accept() (net.Conn, error) {
 	}
 }
 
-// Close implements net.Listener. It also ends Raft's connections, because the transport does not
-// close those that it has accepted.
+// Close implements net.Listener. It also closes Raft's connections, because raft.NetworkTransport
+// does not close those that it has accepted.
 func (s *streamLayer) Close() error {
 	s.once.Do(func() { close(s.done) })
 	s.port.peers.endRaft()
 	return nil
 }
 
-// Addr implements net.Listener: this replica's id.
+// Addr implements net.Listener. It returns this replica's ID.
 func (s *streamLayer) Addr() net.Addr { return idAddr(s.port.id) }
 
-// Dial implements raft.StreamLayer; address is a replica id.
+// Dial implements raft.StreamLayer. address is a replica ID.
 func (s *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	if s.port.peers.isSilent() {
 		return nil, errSilent
@@ -68,12 +68,12 @@ func (s *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 	defer cancel()
 	conn, err := s.port.dialID(ctx, string(address), protoRaft)
 	if err != nil {
-		return nil, err // not conn: a nil *tls.Conn in a net.Conn is not nil
+		return nil, err // returning conn would produce a non-nil net.Conn
 	}
 	return conn, nil
 }
 
-// idAddr is a replica id where the net package wants an address.
+// An idAddr is a replica ID that implements net.Addr.
 type idAddr string
 
 func (a idAddr) Network() string { return "quorate" }

@@ -38,14 +38,14 @@ func TestDroppedSecret(t *testing.T) {
 	if _, err := a.meet(t.Context(), b.Addr().String()); err != nil {
 		t.Errorf("each has the secret that the other uses: %v", err)
 	}
-	late, _, err := a.handshake(t.Context(), b.Addr().String(), protoAPI) // has yet to say hello
+	late, _, err := a.dialTLS(t.Context(), b.Addr().String(), protoAPI) // has yet to say hello
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer late.NetConn().Close()
 	use(b, fresh) // drop
 	soon(t, "the old connection to end", func() bool { return b.connected("a") == 0 })
-	if _, err := greet(late, a.self(), func(Hello) error { return nil }); err == nil {
+	if _, err := exchangeHellos(late, a.localHello(), func(Hello) error { return nil }); err == nil {
 		t.Error("the old secret still opens what it had begun to open")
 	}
 	soon(t, "nothing of it to stay", func() bool { return b.connected("a") == 0 })
