@@ -104,7 +104,7 @@ func (g *globals) fetchBundle(ctx context.Context, file string) error {
 	if err := os.WriteFile(file, raw, 0o600); err != nil {
 		return withMkdirHint(fmt.Errorf("bundle: %w", err), file)
 	}
-	fmt.Fprintf(g.stderr, "%s written, %s. Review it before sharing: it contains names, addresses and any secrets in rules.\n", file, textfmt.Size(int64(len(raw))))
+	fmt.Fprintf(g.stderr, "%s written, %s. Review it before sharing: it contains names, addresses and the cluster state.\n", file, textfmt.Size(int64(len(raw))))
 	return nil
 }
 
