@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestFlagsSelectScenariosAndPeers(t *testing.T) {
@@ -156,16 +157,11 @@ func TestChildProcessesAreCountedAndStopped(t *testing.T) {
 		t.Fatal(err)
 	}
 	var children []localcluster.Stat
-	for end := time.Now().Add(20 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+	t.Cleanup(func() { p.Kill() })
+	testenv.Eventually(t, "the script has started its child and finished counting", func() bool {
 		children, err = localcluster.Tree(p.PID())
-		if err == nil && len(children) == 2 && strings.Contains(p.Said(5), "counted") {
-			break
-		}
-		if time.Now().After(end) {
-			p.Kill()
-			t.Fatalf("%v, %v, %s", children, err, p.Said(5))
-		}
-	}
+		return err == nil && len(children) == 2 && strings.Contains(p.Said(5), "counted")
+	})
 	if seconds, err := treeCPU(p.PID()); err != nil || seconds <= 0 {
 		t.Errorf("it counted in %v seconds, %v", seconds, err)
 	}
@@ -176,16 +172,11 @@ func TestChildProcessesAreCountedAndStopped(t *testing.T) {
 		t.Error("it ignores SIGTERM, and nobody noticed")
 	}
 	for _, s := range children {
-		for end := time.Now().Add(20 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+		testenv.Eventually(t, fmt.Sprintf("process %d has exited", s.PID), func() bool {
 			// A zombie has exited, although its new parent may not have reaped it yet.
 			b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.PID))
-			if err != nil || strings.Contains(string(b), ") Z ") {
-				break
-			}
-			if time.Now().After(end) {
-				t.Fatalf("process %d is still there: %s", s.PID, b)
-			}
-		}
+			return err != nil || strings.Contains(string(b), ") Z ")
+		})
 	}
 }
 

@@ -95,7 +95,7 @@ func (l *localRunner) runClient(i int) {
 	hc, rng := l.newClient(i), rand.New(rand.NewPCG(l.Seed, uint64(1000+i)))
 	defer hc.client.CloseIdleConnections()
 	due := time.Now().Add(time.Duration(i) * time.Second / requestRate)
-	for n := 0; l.awaitDue(due, 0, 1); n++ {
+	for n := 0; l.workload.AwaitDue(due, 0, 1); n++ {
 		// Do not catch up on missed requests. On a busy host, the resulting bursts would starve the
 		// replicas' heartbeats.
 		if now := time.Now(); now.After(due) {

@@ -26,13 +26,7 @@ func (l *localRunner) runDeployer(ctx context.Context, i int, s *deployerServer)
 		return
 	}
 	began := time.Now()
-	for n := 0; l.awaitDue(began, n*deployers+i, messageRate) && d.Deploy(ctx); n++ {
+	for n := 0; l.workload.AwaitDue(began, n*deployers+i, messageRate) && d.Deploy(ctx); n++ {
 		s.app.Store(d.App())
 	}
-}
-
-// awaitDue waits until the nth operation is due at the given rate. It returns false if the workload
-// stops first.
-func (l *localRunner) awaitDue(began time.Time, n, rate int) bool {
-	return workload.Due(l.stop, began, n, rate)
 }

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/internal/app/localcluster"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/runner"
 )
 
 // Fault is a type of fault that the nemesis can inject.
@@ -27,6 +29,14 @@ type Fault struct {
 
 // Faults lists all fault types.
 var Faults = slices.Concat(processFaults, networkFaults, diskFaults, memberFaults, workerFaults, userFaults)
+
+func faultNamed(name string) (Fault, bool) {
+	i := slices.IndexFunc(Faults, func(f Fault) bool { return f.Name == name })
+	if i < 0 {
+		return Fault{}, false
+	}
+	return Faults[i], true
+}
 
 // slowFaults lists the faults that take more than a few seconds, usually because a replica has to
 // rejoin the cluster.
@@ -47,9 +57,8 @@ func Short() (names []string) {
 // Possible splits c.Faults into the supported faults and the skipped ones, each with its reason.
 func Possible(c Config) (can, leftOut []string) {
 	for _, name := range c.Faults {
-		i := slices.IndexFunc(Faults, func(f Fault) bool { return f.Name == name })
-		if i >= 0 && Faults[i].unsupported != nil {
-			if err := Faults[i].unsupported(c); err != nil {
+		if f, ok := faultNamed(name); ok && f.unsupported != nil {
+			if err := f.unsupported(c); err != nil {
 				leftOut = append(leftOut, name+": "+err.Error())
 				continue
 			}
@@ -68,30 +77,23 @@ const healTimeout = 2 * time.Minute
 
 // runFault injects the named fault and waits until the cluster has recovered.
 func (l *localRunner) runFault(ctx context.Context, name string) error {
-	for _, f := range Faults {
-		if f.Name != name {
-			continue
-		}
-		limited, cancel := context.WithTimeout(ctx, healTimeout)
-		defer cancel()
-		o := history.Operation{Kind: history.Fault, What: name, Began: time.Now(), Outcome: history.OK}
-		var err error
-		if o.Who, err = f.inject(l, limited); err != nil {
-			o.Outcome, o.Note = history.Unknown, err.Error()
-		}
-		o.Ended = time.Now()
-		l.record.Add(o)
-		last := name + " " + o.Who
-		if err := l.led(ctx, last, LeaderWithin, healTimeout); err != nil {
-			return err
-		}
-		l.recovery(ctx, history.EqualAgain+" after "+last, EqualWithin, l.caughtUp)
-		l.recovery(ctx, history.WorkersAgain+" after "+last, 2*l.statusPeriod(), func(ctx context.Context) error {
-			return l.awaitRoutable(ctx, l.workers...)
-		})
-		return ctx.Err()
+	f, ok := faultNamed(name)
+	if !ok {
+		return fmt.Errorf("unknown fault %q", name)
 	}
-	return fmt.Errorf("unknown fault %q", name)
+	fault := runner.InjectFault(ctx, l.record, name, healTimeout, func(ctx context.Context) (string, error) {
+		return f.inject(l, ctx)
+	})
+	if err := l.awaitLeader(ctx, fault, LeaderWithin, healTimeout); err != nil {
+		return err
+	}
+	l.awaitRecovery(ctx, history.EqualAgain+" after "+fault, EqualWithin, func(ctx context.Context) error {
+		return localcluster.Wait(ctx, "all replicas to catch up", runner.CaughtUp(l.cluster.Running, stateReader(ctx)))
+	})
+	l.awaitRecovery(ctx, history.WorkersAgain+" after "+fault, 2*l.statusPeriod(), func(ctx context.Context) error {
+		return l.awaitRoutable(ctx, l.workers...)
+	})
+	return ctx.Err()
 }
 
 // runNemesis injects faults one at a time until end. Every fault type occurs once before any is

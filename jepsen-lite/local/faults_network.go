@@ -80,7 +80,7 @@ func (l *localRunner) runLinkFault(ctx context.Context, who, others string, wher
 		return err
 	}
 	if able != nil {
-		l.recovery(ctx, history.LeaderAgain+" of "+joinNames(able), LeaderWithin, func(ctx context.Context) error {
+		l.awaitRecovery(ctx, history.LeaderAgain+" of "+joinNames(able), LeaderWithin, func(ctx context.Context) error {
 			return localcluster.Wait(ctx, "a leader", func() error {
 				leader, err := l.cluster.LeaderOf(ctx, able...)
 				if err == nil {

@@ -115,7 +115,7 @@ func (l *localRunner) killLeader(ctx context.Context) (string, error) {
 func (l *localRunner) deposeLeader(ctx context.Context, old *localcluster.Replica, end func(*localcluster.Replica) error) error {
 	return l.restartAround(ctx, end, func() error {
 		what := "a leader other than " + old.Name
-		if !l.recovery(ctx, what, LeaderWithin, func(ctx context.Context) error {
+		if !l.awaitRecovery(ctx, what, LeaderWithin, func(ctx context.Context) error {
 			return localcluster.Wait(ctx, what, func() error {
 				now, err := l.cluster.Leader(ctx)
 				if err == nil && now == old {

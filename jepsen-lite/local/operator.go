@@ -19,7 +19,7 @@ import (
 func (l *localRunner) runOperator(ctx context.Context) {
 	rng := rand.New(rand.NewPCG(l.Seed, 2000))
 	began := time.Now()
-	for n := 0; l.awaitDue(began, 2*n, 1); n++ {
+	for n := 0; l.workload.AwaitDue(began, 2*n, 1); n++ {
 		route := fmt.Sprintf("w%d", 1+rng.IntN(l.Workers))
 		switch rng.IntN(4) {
 		case 0:

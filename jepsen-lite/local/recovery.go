@@ -2,12 +2,11 @@ package local
 
 import (
 	"context"
-	"fmt"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/app/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/runner"
 )
 
 // The cluster must recover from every fault within these times.
@@ -16,65 +15,33 @@ const (
 	EqualWithin  = 10 * time.Second // until all replicas have applied the same entries
 )
 
-func (l *localRunner) led(ctx context.Context, fault string, within, most time.Duration) error {
+// awaitLeader waits for a leader after a fault, and records whether there was one within the time
+// within. The next fault needs a leader, so awaitLeader then waits for up to timeout more, and
+// returns an error only if there still is none.
+func (l *localRunner) awaitLeader(ctx context.Context, fault string, within, timeout time.Duration) error {
 	leader := func(ctx context.Context) error {
 		_, err := l.cluster.Leader(ctx)
 		return err
 	}
-	if l.recovery(ctx, history.LeaderAgain+" after "+fault, within, leader) {
+	if l.awaitRecovery(ctx, history.LeaderAgain+" after "+fault, within, leader) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, most)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return leader(ctx)
 }
 
-func (l *localRunner) equal(ctx context.Context) error {
-	var seen []string
-	for _, r := range l.cluster.Replicas {
-		s, err := r.Status(ctx)
-		if err != nil {
-			return err
-		}
-		seen = append(seen, fmt.Sprintf("%d %s", s.Replica.AppliedIndex, s.Replica.StateHash))
-		if seen[0] != seen[len(seen)-1] {
-			return fmt.Errorf("the replicas differ in index or state hash: %s", strings.Join(seen, ", "))
-		}
-	}
-	return nil
-}
-
-func (l *localRunner) caughtUp(ctx context.Context) error {
-	var furthest uint64
-	for _, r := range l.cluster.Running() {
-		if s, err := r.Status(ctx); err == nil {
-			furthest = max(furthest, s.Replica.AppliedIndex)
-		}
-	}
-	return localcluster.Wait(ctx, "all replicas to catch up", func() error {
-		for _, r := range l.cluster.Running() {
-			s, err := r.Status(ctx)
-			if err == nil && s.Replica.AppliedIndex < furthest {
-				err = fmt.Errorf("%s is at index %d, but another replica reached %d", r.Name, s.Replica.AppliedIndex, furthest)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
-func (l *localRunner) recovery(ctx context.Context, what string, limit time.Duration, wait func(context.Context) error) bool {
+// awaitRecovery records how long wait takes, and reports whether it succeeded within limit.
+func (l *localRunner) awaitRecovery(ctx context.Context, what string, limit time.Duration, wait func(context.Context) error) bool {
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	o := history.Operation{Kind: history.Recovery, What: what, Began: time.Now(), Outcome: history.OK}
-	if err := wait(limited); ctx.Err() != nil {
-		return false
-	} else if err != nil {
-		o.Outcome, o.Note = history.Refused, err.Error()
+	return runner.AwaitRecovery(ctx, l.record, what, func() error { return wait(limited) })
+}
+
+// stateReader returns a function that queries a replica's state through its admin listener.
+func stateReader(ctx context.Context) func(*localcluster.Replica) (runner.State, error) {
+	return func(r *localcluster.Replica) (runner.State, error) {
+		s, err := r.Status(ctx)
+		return runner.State{Name: r.Name, Index: s.Replica.AppliedIndex, Hash: s.Replica.StateHash}, err
 	}
-	o.Ended = time.Now()
-	l.record.Add(o)
-	return o.Outcome == history.OK
 }

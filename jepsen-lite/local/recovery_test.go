@@ -49,7 +49,7 @@ func TestLateLeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := &localRunner{cluster: cluster, record: record}
-	if err := l.led(t.Context(), "freeze lb1", 50*time.Millisecond, time.Minute); err != nil {
+	if err := l.awaitLeader(t.Context(), "freeze lb1", 50*time.Millisecond, time.Minute); err != nil {
 		t.Errorf("the run ends: %v", err)
 	}
 	if err := record.Close(); err != nil {

@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/app/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/runner"
 )
 
 // The size of the workload.
@@ -60,8 +60,7 @@ type localRunner struct {
 	workers         []*localcluster.Worker      // accessed only by the nemesis goroutine
 	dropping        atomic.Pointer[postDropper] // nil if no worker drops POST requests
 	deployerServers []*deployerServer           // the deployers' web servers
-	stop            chan struct{}               // closed to stop the workload
-	group           sync.WaitGroup              // the workload's goroutines
+	workload        *runner.Workload
 }
 
 // expectedKinds lists the kinds of operations that every history must contain, regardless of the
@@ -77,7 +76,7 @@ func Run(ctx context.Context, c Config) error {
 
 func run(ctx context.Context, c Config) (err error) {
 	c.Makes = expectedKinds
-	l := &localRunner{Config: c, stop: make(chan struct{}), network: localcluster.NewNetwork()}
+	l := &localRunner{Config: c, workload: runner.NewWorkload(), network: localcluster.NewNetwork()}
 	defer l.network.Close()
 	if l.record, err = history.Create(c.Dir, c.About); err != nil {
 		return err
@@ -105,7 +104,7 @@ func run(ctx context.Context, c Config) (err error) {
 	if err := l.startCluster(ctx); err != nil {
 		return err
 	}
-	defer l.stopWorkload()
+	defer l.workload.Stop()
 	working, giveUp := context.WithCancel(ctx)
 	defer giveUp() // after an error, abort operations that might never complete
 	l.startWorkload(working)
@@ -120,7 +119,7 @@ func run(ctx context.Context, c Config) (err error) {
 	if err := l.measureResources(ctx, history.After); err != nil {
 		return err
 	}
-	l.stopWorkload()
+	l.workload.Stop()
 	return l.finish(ctx)
 }
 
@@ -164,35 +163,24 @@ func (l *localRunner) killWorkers() {
 	}
 }
 
-// startWorkload starts the deployers, the clients, the operator and the observer. They run until
-// stopWorkload.
+// startWorkload starts the deployers, the clients, the operator and the observer.
 func (l *localRunner) startWorkload(ctx context.Context) {
 	for i, s := range l.deployerServers {
-		l.group.Go(func() { l.runDeployer(ctx, i, s) })
+		l.workload.Go(func() { l.runDeployer(ctx, i, s) })
 	}
 	for i := range clientCount {
-		l.group.Go(func() { l.runClient(i) })
+		l.workload.Go(func() { l.runClient(i) })
 	}
-	l.group.Go(func() { l.runOperator(ctx) })
-	l.group.Go(func() { l.runObserver(ctx) })
-}
-
-// stopWorkload stops the workload and waits for the operations in flight. It is idempotent.
-func (l *localRunner) stopWorkload() {
-	select {
-	case <-l.stop:
-	default:
-		close(l.stop)
-	}
-	l.group.Wait()
+	l.workload.Go(func() { l.runOperator(ctx) })
+	l.workload.Go(func() { l.runObserver(ctx) })
 }
 
 // finish waits until the replicas have converged, and shuts them down gracefully so that their
 // archives are complete.
 func (l *localRunner) finish(ctx context.Context) error {
 	l.killWorkers() // so that no more messages arrive
-	l.recovery(ctx, history.EqualAgain+" at the end", EqualWithin, func(ctx context.Context) error {
-		return localcluster.Wait(ctx, "equal indexes", func() error { return l.equal(ctx) })
+	l.awaitRecovery(ctx, history.EqualAgain+" at the end", EqualWithin, func(ctx context.Context) error {
+		return localcluster.Wait(ctx, "equal indexes", func() error { return runner.CheckEqualStates(l.cluster.Replicas, stateReader(ctx)) })
 	})
 	if err := ctx.Err(); err != nil {
 		return err

@@ -19,7 +19,7 @@ const pollTimeout = 500 * time.Millisecond
 func (l *localRunner) runObserver(ctx context.Context) {
 	w, began := workload.NewWatch(l.record), time.Now()
 	defer w.End()
-	for n := 0; l.awaitDue(began, n, 5); n++ {
+	for n := 0; l.workload.AwaitDue(began, n, 5); n++ {
 		l.watchLeader(ctx, w)
 		r := l.replicas[n%len(l.replicas)]
 		l.watchReach(ctx, w, r)

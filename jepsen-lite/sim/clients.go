@@ -28,7 +28,7 @@ func (sr *simRunner) runClient(i int) {
 	hc, rng := &httpClient{fmt.Sprintf("user%d", i+1), map[string]string{}}, sr.newRand(fmt.Sprint("user ", i))
 	r := sr.replicas[i/3%len(sr.replicas)]
 	began := time.Now()
-	for n := 0; sr.awaitDue(began, n*clientCount+i, requestRate); n++ {
+	for n := 0; sr.workload.AwaitDue(began, n*clientCount+i, requestRate); n++ {
 		if i%3 == 2 {
 			r = sr.randomReplica(rng)
 		}

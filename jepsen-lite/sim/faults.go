@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/runner"
 )
 
 // Fault is a type of fault that the nemesis can inject.
@@ -61,24 +62,17 @@ const stepTimeout = 30 * time.Second
 
 // runFault injects a fault and waits until the cluster has recovered.
 func (sr *simRunner) runFault(ctx context.Context, f Fault) error {
-	limited, cancel := context.WithTimeout(ctx, stepTimeout)
-	defer cancel()
-	o := history.Operation{Kind: history.Fault, What: f.Name, Began: time.Now(), Outcome: history.OK}
-	var err error
-	if o.Who, err = f.inject(sr, limited); err != nil {
-		o.Outcome, o.Note = history.Unknown, err.Error()
-	}
-	o.Ended = time.Now()
-	sr.record.Add(o)
-	after := " after " + f.Name + " " + o.Who
-	sr.recovery(ctx, history.LeaderAgain+after, leaderWithin, sr.checkLeader)
+	after := " after " + runner.InjectFault(ctx, sr.record, f.Name, stepTimeout, func(ctx context.Context) (string, error) {
+		return f.inject(sr, ctx)
+	})
+	sr.awaitRecovery(ctx, history.LeaderAgain+after, leaderWithin, sr.checkLeader)
 	if err := sr.poll(ctx, stepTimeout, sr.checkLeader); err != nil {
-		return err
+		return err // the next fault needs a leader
 	}
-	sr.recovery(ctx, history.EqualAgain+after, equalWithin, sr.caughtUp())
+	sr.awaitRecovery(ctx, history.EqualAgain+after, equalWithin, sr.caughtUp())
 	if !sr.behindSchedule {
 		sr.healing.Store(true)
-		sr.recovery(ctx, history.WorkersAgain+after, workersWithin, sr.allRegistered)
+		sr.awaitRecovery(ctx, history.WorkersAgain+after, workersWithin, sr.allRegistered)
 		sr.healing.Store(false)
 	}
 	return nil

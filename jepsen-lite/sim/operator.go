@@ -14,7 +14,7 @@ import (
 func (sr *simRunner) runOperator(ctx context.Context) {
 	rng := sr.newRand("operator")
 	pause := func(least, most int) bool {
-		return sr.pause(time.Duration(least+rng.IntN(most-least))*time.Millisecond) && sr.awaitActive()
+		return sr.workload.Pause(time.Duration(least+rng.IntN(most-least))*time.Millisecond) && sr.awaitActive()
 	}
 	// order retries a command at random replicas until one accepts or rejects it.
 	order := func(what string, c fsm.Command) {

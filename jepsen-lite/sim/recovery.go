@@ -2,12 +2,10 @@ package sim
 
 import (
 	"context"
-	"fmt"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/runner"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
@@ -20,21 +18,16 @@ const (
 	workersWithin = 4 * statusPeriod
 )
 
-func (sr *simRunner) recovery(ctx context.Context, what string, limit time.Duration, there func() error) {
-	o := history.Operation{Kind: history.Recovery, What: what, Began: time.Now(), Outcome: history.OK}
-	err := sr.poll(ctx, limit, there)
-	if err != nil {
-		o.Outcome, o.Note = history.Refused, err.Error()
-	}
-	o.Ended = time.Now()
-	sr.record.Add(o)
+// awaitRecovery polls condition for up to limit, and records how long it took to be met.
+func (sr *simRunner) awaitRecovery(ctx context.Context, what string, limit time.Duration, condition func() error) {
+	runner.AwaitRecovery(ctx, sr.record, what, func() error { return sr.poll(ctx, limit, condition) })
 }
 
-// poll calls there every 10 ms until it returns nil. If limit expires first, poll returns the last
-// error.
-func (sr *simRunner) poll(ctx context.Context, limit time.Duration, there func() error) error {
+// poll calls condition every 10 ms until it returns nil. If limit expires first, poll returns the
+// last error.
+func (sr *simRunner) poll(ctx context.Context, limit time.Duration, condition func() error) error {
 	for end := time.Now().Add(limit); ; {
-		err := there()
+		err := condition()
 		if err == nil || !time.Now().Before(end) {
 			return err
 		}
@@ -44,19 +37,13 @@ func (sr *simRunner) poll(ctx context.Context, limit time.Duration, there func()
 	}
 }
 
-func (sr *simRunner) caughtUp() func() error {
-	var furthest uint64
-	for _, r := range sr.runningReplicas() {
-		furthest = max(furthest, r.Node().State().Index)
-	}
-	return func() error {
-		for _, r := range sr.runningReplicas() {
-			if is := r.Node().State().Index; is < furthest {
-				return fmt.Errorf("%s is at index %d, but another replica reached %d", r.Name, is, furthest)
-			}
-		}
-		return nil
-	}
+// caughtUp returns a condition that is met once all running replicas have the entries that any of
+// them has now.
+func (sr *simRunner) caughtUp() func() error { return runner.CaughtUp(sr.runningReplicas, stateOf) }
+
+func stateOf(r *Replica) (runner.State, error) {
+	s := r.Node().State()
+	return runner.State{Name: r.Name, Index: s.Index, Hash: s.State.Hash().String()}, nil
 }
 
 // hasArchiveGaps reports whether any replica's archive is missing entries.
@@ -67,16 +54,4 @@ func (sr *simRunner) hasArchiveGaps() bool {
 		}
 	}
 	return false
-}
-
-func (sr *simRunner) equal() error {
-	var seen []string
-	for _, r := range sr.replicas {
-		s := r.Node().State()
-		seen = append(seen, fmt.Sprintf("%d %s", s.Index, s.State.Hash()))
-		if seen[0] != seen[len(seen)-1] {
-			return fmt.Errorf("the replicas differ in index or state hash: %s", strings.Join(seen, ", "))
-		}
-	}
-	return nil
 }

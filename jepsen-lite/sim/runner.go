@@ -8,12 +8,12 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/runner"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -59,8 +59,7 @@ type simRunner struct {
 	behindSchedule  bool            // the faults are behind schedule
 	healing         atomic.Bool     // the nemesis waits for all workers to register, so the operator must not remove any
 	quiet           atomic.Bool     // deployers and the operator are paused, so that the log does not grow
-	stop            chan struct{}   // closed to stop the workload
-	group           sync.WaitGroup
+	workload        *runner.Workload
 }
 
 // newRand returns a random number generator that depends only on the seed and on name.
@@ -85,7 +84,7 @@ func run(c config) error {
 func (c config) simulate(faults []string, happen func(context.Context, *simRunner) error) (err error) {
 	env := c.chooseEnvironment(faults)
 	fmt.Fprintln(os.Stderr, env) // standard error goes to output.txt
-	sr := &simRunner{config: c, env: env, net: memnet.New(env.delay), secret: raftnode.NewSecret(), nextDisk: map[string]string{}, rng: c.newRand("fate"), stop: make(chan struct{})}
+	sr := &simRunner{config: c, env: env, net: memnet.New(env.delay), secret: raftnode.NewSecret(), nextDisk: map[string]string{}, rng: c.newRand("fate"), workload: runner.NewWorkload()}
 	sr.record, err = history.Create(c.dir, history.About{
 		Seed: c.seed, For: c.length, Replicas: replicas, Faults: faults, Began: time.Now(), Repeat: c.repeat, Makes: expectedKinds})
 	if err != nil {
@@ -103,7 +102,7 @@ func (c config) simulate(faults []string, happen func(context.Context, *simRunne
 	if err := happen(ctx, sr); err != nil {
 		return err
 	}
-	sr.stopWorkload()
+	sr.workload.Stop()
 	return sr.finish(ctx)
 }
 
@@ -155,15 +154,15 @@ func (sr *simRunner) start(ctx context.Context) error {
 		sr.deployerServers = append(sr.deployerServers, s)
 	}
 	for i, s := range sr.deployerServers {
-		sr.group.Go(func() { sr.runDeployer(ctx, i, s) })
+		sr.workload.Go(func() { sr.runDeployer(ctx, i, s) })
 	}
 	for i := range clientCount {
-		sr.group.Go(func() { sr.runClient(i) })
+		sr.workload.Go(func() { sr.runClient(i) })
 	}
-	sr.group.Go(func() { sr.runOperator(ctx) })
-	sr.group.Go(func() { sr.readInfo(ctx) })
-	sr.group.Go(sr.watchLeader)
-	sr.group.Go(sr.watchReach)
+	sr.workload.Go(func() { sr.runOperator(ctx) })
+	sr.workload.Go(func() { sr.readInfo(ctx) })
+	sr.workload.Go(sr.watchLeader)
+	sr.workload.Go(sr.watchReach)
 	return nil
 }
 
@@ -192,23 +191,13 @@ func (sr *simRunner) newReplica(number int) (*Replica, error) {
 
 func replicaHost(number int) string { return fmt.Sprintf("10.0.0.%d", number+1) }
 
-// stopWorkload stops the workload and waits for the operations in flight. It is idempotent.
-func (sr *simRunner) stopWorkload() {
-	select {
-	case <-sr.stop:
-	default:
-		close(sr.stop)
-	}
-	sr.group.Wait()
-}
-
 // killEverything kills the replicas and workers that are still running, and stops the workload.
 func (sr *simRunner) killEverything() {
 	for _, r := range sr.runningReplicas() {
 		r.Kill()
 	}
 	sr.killWorkers()
-	sr.stopWorkload()
+	sr.workload.Stop()
 }
 
 func (sr *simRunner) killWorkers() {
@@ -220,20 +209,10 @@ func (sr *simRunner) killWorkers() {
 	}
 }
 
-// pause sleeps for d. It returns false if the workload stops first.
-func (sr *simRunner) pause(d time.Duration) bool {
-	select {
-	case <-sr.stop:
-		return false
-	case <-time.After(d):
-		return true
-	}
-}
-
 // awaitActive blocks while the workload is paused. It returns false if the workload stops first.
 func (sr *simRunner) awaitActive() bool {
 	for sr.quiet.Load() {
-		if !sr.pause(10 * time.Millisecond) {
+		if !sr.workload.Pause(10 * time.Millisecond) {
 			return false
 		}
 	}
@@ -258,9 +237,11 @@ func (sr *simRunner) runNemesis(ctx context.Context, plan []Fault) error {
 // finish waits until the replicas have converged, and shuts them down gracefully so that their
 // archives are complete.
 func (sr *simRunner) finish(ctx context.Context) error {
-	sr.recovery(ctx, history.WorkersAgain, workersWithin, sr.allRegistered)
+	sr.awaitRecovery(ctx, history.WorkersAgain, workersWithin, sr.allRegistered)
 	sr.killWorkers() // so that no more messages arrive
-	sr.recovery(ctx, history.EqualAgain, equalWithin, sr.equal)
+	sr.awaitRecovery(ctx, history.EqualAgain, equalWithin, func() error {
+		return runner.CheckEqualStates(sr.replicas, stateOf)
+	})
 	for i := 0; i < 100 && sr.hasArchiveGaps(); i++ {
 		time.Sleep(500 * time.Millisecond) // replicas eventually fill the gaps in their archives
 	}

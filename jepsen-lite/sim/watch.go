@@ -15,7 +15,7 @@ import (
 func (sr *simRunner) watchLeader() {
 	w := workload.NewWatch(sr.record)
 	defer w.End()
-	for sr.pause(20 * time.Millisecond) {
+	for sr.workload.Pause(20 * time.Millisecond) {
 		var named []string
 		for _, r := range sr.runningReplicas() {
 			named = append(named, r.Node().Status().LeaderName)
@@ -27,7 +27,7 @@ func (sr *simRunner) watchLeader() {
 // watchReach records changes in the reachability of workers until the workload stops.
 func (sr *simRunner) watchReach() {
 	w := workload.NewWatch(sr.record)
-	for sr.pause(200 * time.Millisecond) {
+	for sr.workload.Pause(200 * time.Millisecond) {
 		for _, r := range sr.runningReplicas() {
 			for _, n := range r.process.Load().router.table.Load().Nodes() {
 				w.Reach(time.Now(), r.Name, n.Route, !n.Suspect())
@@ -48,7 +48,7 @@ func (sr *simRunner) readInfo(ctx context.Context) {
 	for _, s := range sr.deployerServers {
 		names = append(names, s.name)
 	}
-	for n := 0; sr.awaitDue(began, n, infoRate); n++ {
+	for n := 0; sr.workload.AwaitDue(began, n, infoRate); n++ {
 		r := sr.randomReplica(rng)
 		workload.ReadInfo(ctx, sendBy(by), workload.Replica{Name: r.Name, MCMP: r.MCMP()}, sr.record, names...)
 	}

@@ -117,13 +117,7 @@ func (sr *simRunner) runDeployer(ctx context.Context, i int, s *workerServer) {
 		return
 	}
 	began := time.Now()
-	for n := 0; sr.awaitDue(began, n*deployers+i, messageRate) && sr.awaitActive() && d.Deploy(ctx); n++ {
+	for n := 0; sr.workload.AwaitDue(began, n*deployers+i, messageRate) && sr.awaitActive() && d.Deploy(ctx); n++ {
 		s.app.Store(d.App())
 	}
-}
-
-// awaitDue waits until the nth operation is due at the given rate. It returns false if the workload
-// stops first.
-func (sr *simRunner) awaitDue(began time.Time, n, rate int) bool {
-	return workload.Due(sr.stop, began, n, rate)
 }
