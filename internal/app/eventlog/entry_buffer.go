@@ -175,16 +175,16 @@ func (e *entryBuffer) stream(ctx context.Context, since admin.Since, newest uint
 	}
 	return func(yield func(admin.Event) bool) {
 		shown := last // index of the last entry sent to the client
-		sight := e.firstObservation(since, last)
+		sequence := e.firstObservation(since, last)
 		// tell sends the observations that precede the entry at index next.
 		tell := func(next uint64) bool {
-			news, end := e.observationsFrom(sight)
-			sight = end - len(news) // some may have been evicted
+			news, end := e.observationsFrom(sequence)
+			sequence = end - len(news) // some may have been evicted
 			for _, v := range news {
 				if !since.Seen || v.Index >= next {
 					break
 				}
-				sight++
+				sequence++
 				if !yield(v) {
 					return false
 				}

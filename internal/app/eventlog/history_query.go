@@ -50,8 +50,8 @@ func (l *Log) History(current raftnode.Applied, q admin.HistoryQuery) (admin.His
 		return admin.History{}, err
 	}
 	news := l.eventCache.snapshot()
-	_, sights := l.entries.observationsFrom(0)
-	when := cacheVersion{events: len(news.events), after: news.after, observations: sights}
+	_, observations := l.entries.observationsFrom(0)
+	when := cacheVersion{events: len(news.events), after: news.after, observations: observations}
 	if q.Loads {
 		when.to = news.to
 	}

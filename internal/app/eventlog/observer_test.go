@@ -97,7 +97,7 @@ func TestReadersResumeAfterEviction(t *testing.T) {
 		if i%7 == 0 {
 			news, end := s.startingAt(next)
 			if len(news) != end-next || news[len(news)-1].Detail != fmt.Sprint(i) {
-				t.Fatalf("%d: %d sights up to %s, want %d", i, len(news), news[len(news)-1].Detail, end-next)
+				t.Fatalf("%d: %d observations up to %s, want %d", i, len(news), news[len(news)-1].Detail, end-next)
 			}
 			next = end
 		}
