@@ -22,8 +22,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func key(b byte) []byte { return bytes.Repeat([]byte{b}, 32) }
 
-// member opens a Gossip on loopback with short times.
-func member(t *testing.T, id string, change func(*Config)) *Gossip {
+// openMember opens a Gossip on loopback with a short probe interval.
+func openMember(t *testing.T, id string, change func(*Config)) *Gossip {
 	t.Helper()
 	c := Config{
 		ID: id, Name: "name-" + id, Version: "0.1.0",
@@ -61,23 +61,23 @@ func start(t *testing.T, g *Gossip) (stop func()) {
 	return stop
 }
 
-func join(addrs ...string) func(*Config) {
+func withSeeds(addrs ...string) func(*Config) {
 	return func(c *Config) { c.Join = addrs }
 }
 
-// lines keeps what is logged.
-type lines struct {
+// A logBuffer collects log output.
+type logBuffer struct {
 	mu sync.Mutex
 	b  strings.Builder
 }
 
-func (l *lines) Write(p []byte) (int, error) {
+func (l *logBuffer) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.b.Write(p)
 }
 
-func (l *lines) String() string {
+func (l *logBuffer) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.b.String()
@@ -94,7 +94,7 @@ func until(t *testing.T, what string, ok func() bool) {
 	}
 }
 
-func sees(g *Gossip, ids ...string) func() bool {
+func seesMembers(g *Gossip, ids ...string) func() bool {
 	return func() bool {
 		var got []string
 		for _, m := range g.Members() {
@@ -104,7 +104,7 @@ func sees(g *Gossip, ids ...string) func() bool {
 	}
 }
 
-func find(g *Gossip, id string) Member {
+func findMember(g *Gossip, id string) Member {
 	for _, m := range g.Members() {
 		if m.ID == id {
 			return m
@@ -114,17 +114,17 @@ func find(g *Gossip, id string) Member {
 }
 
 func TestThreeFindEachOtherThroughOneSeed(t *testing.T) {
-	a := member(t, "a", nil)
-	b := member(t, "b", join(a.Addr()))
-	c := member(t, "c", join(a.Addr()))
+	a := openMember(t, "a", nil)
+	b := openMember(t, "b", withSeeds(a.Addr()))
+	c := openMember(t, "c", withSeeds(a.Addr()))
 	for _, g := range []*Gossip{a, b, c} {
 		start(t, g)
 	}
 	for _, g := range []*Gossip{a, b, c} {
-		until(t, g.cfg.ID+" sees all", sees(g, "a", "b", "c"))
+		until(t, g.cfg.ID+" sees all", seesMembers(g, "a", "b", "c"))
 	}
 	want := Member{ID: "c", Name: "name-c", ClusterAddress: "127.0.0.1:1", Version: "0.1.0", Addr: c.Addr()}
-	if got := find(b, "c"); got != want {
+	if got := findMember(b, "c"); got != want {
 		t.Errorf("b knows c as %+v, want %+v", got, want)
 	}
 }
@@ -136,19 +136,19 @@ func TestSilentSeeds(t *testing.T) {
 	}
 	free := l.Addr().String()
 	l.Close()
-	b := member(t, "b", nil)
+	b := openMember(t, "b", nil)
 	start(t, b)
-	a := member(t, "a", join(b.Addr(), free))
+	a := openMember(t, "a", withSeeds(b.Addr(), free))
 	start(t, a)
 	want := []SilentSeed{{Addr: free, Why: "connection refused"}}
 	until(t, "the silent seed", func() bool { return slices.Equal(a.SilentSeeds(), want) })
-	start(t, member(t, "c", func(c *Config) { c.Bind = free }))
+	start(t, openMember(t, "c", func(c *Config) { c.Bind = free }))
 	until(t, "no silent seed", func() bool { return len(a.SilentSeeds()) == 0 })
 }
 
 func TestOwnRecordFollowsReadyAndClusterID(t *testing.T) {
 	var ready atomic.Bool
-	a := member(t, "a", func(c *Config) {
+	a := openMember(t, "a", func(c *Config) {
 		c.Ready = ready.Load
 		c.ClusterID = func() string {
 			if ready.Load() {
@@ -157,92 +157,92 @@ func TestOwnRecordFollowsReadyAndClusterID(t *testing.T) {
 			return ""
 		}
 	})
-	b := member(t, "b", join(a.Addr()))
+	b := openMember(t, "b", withSeeds(a.Addr()))
 	start(t, a)
 	start(t, b)
-	until(t, "b sees a", sees(b, "a", "b"))
+	until(t, "b sees a", seesMembers(b, "a", "b"))
 	ready.Store(true)
 	if err := a.Update(); err != nil {
 		t.Fatal(err)
 	}
 	until(t, "b hears that a is ready", func() bool {
-		m := find(b, "a")
+		m := findMember(b, "a")
 		return m.Ready && m.ClusterID == "cluster-1"
 	})
-	ready.Store(false) // found by Run itself
-	until(t, "b hears that a is not ready", func() bool { return !find(b, "a").Ready })
+	ready.Store(false) // Run detects this change without a call to Update
+	until(t, "b hears that a is not ready", func() bool { return !findMember(b, "a").Ready })
 }
 
 func TestAnotherSecretNeverJoins(t *testing.T) {
-	a := member(t, "a", nil)
-	var logs lines
-	x := member(t, "x", func(c *Config) {
+	a := openMember(t, "a", nil)
+	var logs logBuffer
+	x := openMember(t, "x", func(c *Config) {
 		c.Keys, c.Join = [][]byte{key(2)}, []string{a.Addr()}
 		c.Log = slog.New(slog.NewTextHandler(&logs, nil))
 	})
 	start(t, a)
-	until(t, "a sees itself", sees(a, "a"))
+	until(t, "a sees itself", seesMembers(a, "a"))
 	start(t, x)
-	until(t, "x sees itself", sees(x, "x"))
+	until(t, "x sees itself", seesMembers(x, "x"))
 	want := `level=WARN msg="seed refused" seed=` + a.Addr() + ` error="join ` + a.Addr() + `: refused: cluster secret mismatch"`
 	until(t, "x says why", func() bool { return strings.Contains(logs.String(), want) })
-	if !sees(a, "a")() || !sees(x, "x")() {
+	if !seesMembers(a, "a")() || !seesMembers(x, "x")() {
 		t.Errorf("a sees %v, x sees %v", a.Members(), x.Members())
 	}
 }
 
 func TestSecretsRotate(t *testing.T) {
-	// a already encrypts with the new key, b only accepts it. Both must hear each other.
-	a := member(t, "a", func(c *Config) { c.Keys = [][]byte{key(2), key(1)} })
-	b := member(t, "b", func(c *Config) { c.Keys = [][]byte{key(1), key(2)}; c.Join = []string{a.Addr()} })
+	// a already encrypts with the new key, which b only accepts. They must still communicate.
+	a := openMember(t, "a", func(c *Config) { c.Keys = [][]byte{key(2), key(1)} })
+	b := openMember(t, "b", func(c *Config) { c.Keys = [][]byte{key(1), key(2)}; c.Join = []string{a.Addr()} })
 	start(t, a)
 	start(t, b)
-	until(t, "a sees b", sees(a, "a", "b"))
-	until(t, "b sees a", sees(b, "a", "b"))
+	until(t, "a sees b", seesMembers(a, "a", "b"))
+	until(t, "b sees a", seesMembers(b, "a", "b"))
 }
 
 func TestReturnOnAnotherPort(t *testing.T) {
-	a := member(t, "a", nil)
+	a := openMember(t, "a", nil)
 	start(t, a)
-	b := member(t, "b", join(a.Addr()))
+	b := openMember(t, "b", withSeeds(a.Addr()))
 	kill := start(t, b)
-	until(t, "a sees b", sees(a, "a", "b"))
+	until(t, "a sees b", seesMembers(a, "a", "b"))
 	kill() // no Leave: as after kill -9
-	again := member(t, "b", join(a.Addr()))
+	again := openMember(t, "b", withSeeds(a.Addr()))
 	if again.Addr() == b.Addr() {
 		t.Skip("the kernel gave the same port again")
 	}
 	start(t, again)
-	until(t, "a sees b at its new address", func() bool { return find(a, "b").Addr == again.Addr() })
+	until(t, "a sees b at its new address", func() bool { return findMember(a, "b").Addr == again.Addr() })
 }
 
-func TestLeaveIsHeardAtOnce(t *testing.T) {
-	// Probes are far apart, so only the goodbye can tell.
+func TestLeaveIsPropagatedImmediately(t *testing.T) {
+	// Probes are so infrequent that only the leave message can remove b in time.
 	slow := func(c *Config) { c.probeInterval = time.Minute }
-	a := member(t, "a", slow)
-	b := member(t, "b", func(c *Config) { slow(c); c.Join = []string{a.Addr()} })
+	a := openMember(t, "a", slow)
+	b := openMember(t, "b", func(c *Config) { slow(c); c.Join = []string{a.Addr()} })
 	start(t, a)
 	stop := start(t, b)
-	until(t, "a sees b", sees(a, "a", "b"))
-	until(t, "b sees a", sees(b, "a", "b"))
+	until(t, "a sees b", seesMembers(a, "a", "b"))
+	until(t, "b sees a", seesMembers(b, "a", "b"))
 	if err := b.Leave(10 * time.Second); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "a sees b gone", sees(a, "a"))
+	until(t, "a sees b gone", seesMembers(a, "a"))
 	stop()
 	if err := b.Leave(time.Second); err != nil {
 		t.Errorf("Leave after the end: %v", err)
 	}
 }
 
-func TestNetworksNotAllowedAreNotHeard(t *testing.T) {
-	a := member(t, "a", func(c *Config) {
+func TestDisallowedNetworksAreIgnored(t *testing.T) {
+	a := openMember(t, "a", func(c *Config) {
 		c.AllowedCIDRs = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("127.0.0.1/32")}
 	})
-	b := member(t, "b", func(c *Config) { c.Join = []string{a.Addr()} })
+	b := openMember(t, "b", func(c *Config) { c.Join = []string{a.Addr()} })
 	start(t, a)
 	start(t, b)
-	until(t, "an allowed one is seen", sees(a, "a", "b"))
+	until(t, "an allowed one is seen", seesMembers(a, "a", "b"))
 
 	conn, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}).Dial("tcp", a.Addr())
 	if err != nil {
@@ -255,7 +255,7 @@ func TestNetworksNotAllowedAreNotHeard(t *testing.T) {
 	}
 }
 
-func TestOpenRefuses(t *testing.T) {
+func TestOpenRejectsInvalidConfig(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -288,17 +288,17 @@ func TestOpenRefuses(t *testing.T) {
 }
 
 func TestCloseFreesThePort(t *testing.T) {
-	a := member(t, "a", nil)
+	a := openMember(t, "a", nil)
 	if err := a.Close(); err != nil {
 		t.Fatal(err)
 	}
-	b := member(t, "b", func(c *Config) { c.Bind = a.Addr() })
+	b := openMember(t, "b", func(c *Config) { c.Bind = a.Addr() })
 	if err := b.Close(); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func TestGuessHelps(t *testing.T) {
+func TestShouldAdoptGuess(t *testing.T) {
 	local, lost, guess := netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("203.0.113.9"), netip.MustParseAddr("10.99.99.99")
 	for _, c := range []struct {
 		name        string
@@ -316,9 +316,9 @@ func TestGuessHelps(t *testing.T) {
 	}
 }
 
-// A memberlist that has ended still finds members dead. The next one knows better.
-func TestReportsOfEndedMemberlist(t *testing.T) {
-	g := member(t, "a", nil)
+// A stopped memberlist can still report dead members, which must not affect its successor.
+func TestEventsOfStoppedMemberlistAreIgnored(t *testing.T) {
+	g := openMember(t, "a", nil)
 	defer g.Close()
 	b := &memberlist.Node{Name: "b"}
 	ended := g.resetMembers()
@@ -370,7 +370,7 @@ func TestAdvertiseHost(t *testing.T) {
 			t.Skip("this machine has no address but loopback")
 		}
 		seed := netip.AddrPortFrom(other, 7301).String()
-		// The route to an address of one's own has that address as its source.
+		// Packets to a local address have that address as their source.
 		if got, err := AdvertiseHost("127.0.0.1:1", "", []string{seed}); err == nil {
 			t.Errorf("got %q, want a refusal", got)
 		}

@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// A machine gets another address while its replica runs. The others hear of it, and all go on.
-func TestMove(t *testing.T) {
+// When the host's address changes, the peers learn the new address and gossip continues.
+func TestAddressChangeIsPropagated(t *testing.T) {
 	var moved atomic.Bool
 	var told atomic.Value
-	b := member(t, "b", nil)
+	b := openMember(t, "b", nil)
 	start(t, b)
-	a := member(t, "a", func(c *Config) {
+	a := openMember(t, "a", func(c *Config) {
 		c.Bind, c.Advertise, c.Join = "0.0.0.0:0", "127.0.0.1", []string{b.Addr()}
 		c.addressCheckInterval = 20 * time.Millisecond
 		c.checkAddress = func(_ context.Context, now netip.Addr) (string, netip.Addr, bool) {
@@ -49,21 +49,21 @@ func TestMove(t *testing.T) {
 	}
 }
 
-// A replica is killed and comes back with another address before the others miss it. Its old address still
-// answers, because the machine has both.
+// A replica is killed and restarts with another address before its peers detect the failure. The
+// old address still responds, because the host has both.
 func TestMoveWithoutLeaving(t *testing.T) {
-	b := member(t, "b", nil)
+	b := openMember(t, "b", nil)
 	start(t, b)
 	a := func(bind, address string) (addr string, stop func()) {
-		g := member(t, "a", func(c *Config) {
+		g := openMember(t, "a", func(c *Config) {
 			c.Bind, c.Advertise, c.Join = bind, address, []string{b.Addr()}
 		})
 		return g.Addr(), start(t, g)
 	}
 	old, kill := a("0.0.0.0:0", "127.0.0.1")
-	until(t, "b sees a", func() bool { return find(b, "a").Addr == old })
+	until(t, "b sees a", func() bool { return findMember(b, "a").Addr == old })
 	kill()
 	_, port, _ := strings.Cut(old, ":")
 	now, _ := a("0.0.0.0:"+port, "127.0.0.2")
-	until(t, "b sees a at its new address", func() bool { return find(b, "a").Addr == now })
+	until(t, "b sees a at its new address", func() bool { return findMember(b, "a").Addr == now })
 }

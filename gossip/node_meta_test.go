@@ -19,7 +19,7 @@ func TestRecordRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// A later version may append.
+		// Later versions may append fields.
 		got, err := decodeNodeMeta(append(b, 9, 9))
 		if err != nil || got != r {
 			t.Fatalf("%+v came back as %+v, %v", r, got, err)
@@ -33,7 +33,7 @@ func TestRecordRoundTrip(t *testing.T) {
 }
 
 func TestRecordLimit(t *testing.T) {
-	// 2 bytes of head, 4 lengths, and what is left for the texts: exactly full.
+	// The 2-byte header, 4 length bytes and the strings fill the limit exactly.
 	r := nodeMeta{name: strings.Repeat("n", 255), clusterID: strings.Repeat("c", 251)}
 	b, err := r.encode()
 	if err != nil || len(b) != maxMetaSize {
@@ -62,7 +62,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		again, err := r.encode()
 		if err != nil {
-			return // longer than we would write
+			return // exceeds the limit for encoding
 		}
 		if got, err := decodeNodeMeta(again); err != nil || got != r {
 			t.Fatalf("%+v came back as %+v, %v", r, got, err)

@@ -49,7 +49,7 @@ func equalHistories(t *testing.T, list []*testReplica) {
 				t.Errorf("%s: %v", r.name, err)
 			}
 		})
-		soon(t, r.name+"'s history is whole", func() bool { hashes, err = wholeHistory(r, to); return err == nil })
+		eventually(t, r.name+"'s history is whole", func() bool { hashes, err = wholeHistory(r, to); return err == nil })
 		if first == nil {
 			first = hashes
 		}
@@ -67,34 +67,34 @@ func equalHistories(t *testing.T, list []*testReplica) {
 	}
 }
 
-// Every replica has every entry in its archive, even those that it got in a snapshot, and those that a
-// crash removed from the archive.
-func TestHistoryIsWhole(t *testing.T) {
+// Every replica archives every entry, including entries that it skipped through a snapshot or lost
+// in a crash.
+func TestArchiveHasEveryEntry(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, func(c *Config) { c.TrailingLogs = 5 })
-	trio := c.trio()
+	trio := c.startTrio()
 	register(t, trio[0], "w1")
 	equalHistories(t, trio)
 
 	away := trio[2]
 	c.stop(away)
-	leader, others := c.leader(trio[:2])
+	leader, others := c.awaitLeader(trio[:2])
 	for i := range 60 {
-		must(t, others[0], status("w1", i))
+		mustPropose(t, others[0], statusCommand("w1", i))
 	}
 	for _, r := range trio[:2] {
 		if err := r.raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	must(t, leader, status("w1", 77))
+	mustPropose(t, leader, statusCommand("w1", 77))
 	trio[2] = c.start(away.name)
 	equalHistories(t, trio)
 	if trio[2].fsm.Restores() == 0 {
 		t.Error("no snapshot was installed")
 	}
 
-	// The end of the archive is lost, and the newest snapshot reaches further.
+	// Lose the end of the archive, so that the newest snapshot is ahead of it.
 	if err := trio[2].raft.Snapshot().Error(); err != nil {
 		t.Fatal(err)
 	}
@@ -122,23 +122,24 @@ func TestHistoryIsWhole(t *testing.T) {
 	}
 }
 
-// While its disk is full a replica writes no history. It fills the gap afterwards, also if no entry follows.
+// A replica archives nothing while its disk is full. It fills the gap afterwards, even if no new
+// entry arrives.
 func TestHistoryOfAFullDisk(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio := c.trio()
+	trio := c.startTrio()
 	register(t, trio[0], "w1")
 	now := time.Now()
 	full := trio[2]
 	full.ballast.full.Store(&now)
 	for i := range 5 {
-		must(t, trio[0], status("w1", i))
+		mustPropose(t, trio[0], statusCommand("w1", i))
 	}
-	soon(t, "room again", func() bool { return full.ballast.full.Load() == nil })
+	eventually(t, "room again", func() bool { return full.ballast.full.Load() == nil })
 	equalHistories(t, trio)
 }
 
-// A replica whose archive cannot be read starts all the same, and keeps the file.
+// A replica with an unreadable archive still starts, and preserves the file.
 func TestHistoryUnreadable(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
@@ -150,11 +151,11 @@ func TestHistoryUnreadable(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.run(r)
-	c.ready(r)
+	c.awaitReady(r)
 	register(t, r, "w1")
-	soon(t, "the file to be kept", func() bool {
+	eventually(t, "the file to be kept", func() bool {
 		kept, err := filepath.Glob(filepath.Join(r.archiver.dir, "*.aside"))
 		return err == nil && len(kept) == 1
 	})
-	soon(t, "another history", func() bool { _, err := wholeHistory(r, r.State().Index); return err == nil })
+	eventually(t, "another history", func() bool { _, err := wholeHistory(r, r.State().Index); return err == nil })
 }

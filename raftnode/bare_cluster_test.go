@@ -19,16 +19,16 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/logstore"
 )
 
-// bareCluster is real raft with the log store and the machine, and nothing else of a Replica. What these
-// two promise must hold without the rest.
+// A bareCluster runs real Raft nodes with only the log store and the raftFSM, to test the
+// guarantees of those two without the rest of a Replica.
 type bareCluster struct {
 	t       *testing.T
 	dir     string
 	trail   uint64
-	members []*bareMember // stopped ones too
-	apart   string        // the id of the one cut off
+	members []*bareMember // including stopped members
+	apart   string        // ID of the partitioned member
 	port    int           // last port given to a worker
-	led     string        // id and term of the leader that has passed a Barrier
+	led     string        // ID and term of the leader whose barrier has completed
 
 	interceptor atomic.Pointer[rpcInterceptor]
 }
@@ -42,16 +42,16 @@ type bareMember struct {
 	trans   *raft.InmemTransport
 
 	mu     sync.Mutex
-	routes map[fsm.JVMRoute]bool // in commands that raft gave to the machine, over all starts
-	resets int                   // since the start
-	lost   []string              // what was missing from a state the table would be reset to
-	must   []fsm.JVMRoute        // in every such state
+	routes map[fsm.JVMRoute]bool // workers in any command applied by Raft, across restarts
+	resets int                   // OnReset calls since the last start
+	lost   []string              // required workers that were missing in an OnReset state
+	must   []fsm.JVMRoute        // workers that every OnReset state must contain
 }
 
-// witness notes what raft hands to the machine.
-type witness struct{ *bareMember }
+// A recordingFSM records the commands that Raft applies.
+type recordingFSM struct{ *bareMember }
 
-func (w witness) Apply(l *raft.Log) any {
+func (w recordingFSM) Apply(l *raft.Log) any {
 	if e, err := fsm.DecodeEntry(l.Data); err == nil {
 		w.mu.Lock()
 		for _, c := range e.Commands {
@@ -61,10 +61,10 @@ func (w witness) Apply(l *raft.Log) any {
 	}
 	return w.machine.Apply(l)
 }
-func (w witness) Snapshot() (raft.FSMSnapshot, error) { return w.machine.Snapshot() }
-func (w witness) Restore(r io.ReadCloser) error       { return w.machine.Restore(r) }
+func (w recordingFSM) Snapshot() (raft.FSMSnapshot, error) { return w.machine.Snapshot() }
+func (w recordingFSM) Restore(r io.ReadCloser) error       { return w.machine.Restore(r) }
 
-// newBareCluster starts voters with these ids, of which the first forms the cluster.
+// newBareCluster starts voters with the given IDs. The first one bootstraps the cluster.
 func newBareCluster(t *testing.T, trail uint64, ids ...string) *bareCluster {
 	c := &bareCluster{t: t, dir: t.TempDir(), trail: trail} // removed after the members are stopped
 	t.Cleanup(func() { c.stop(c.members...) })
@@ -85,7 +85,7 @@ func (c *bareCluster) add(id string) *bareMember {
 	return m
 }
 
-// load opens m's store and boots from it, as a replica does before raft starts.
+// load opens the store of m and builds its boot state, as a replica does before Raft starts.
 func (c *bareCluster) load(m *bareMember) {
 	var err error
 	if m.store, err = logstore.Open(logstore.Config{Dir: m.dir}); err != nil {
@@ -128,7 +128,7 @@ func (c *bareCluster) start(m *bareMember) {
 	_, m.trans = raft.NewInmemTransport(raft.ServerAddress(m.id))
 	c.connect(m)
 	var err error
-	if m.raft, err = raft.NewRaft(conf, witness{m}, m.store, m.store, m.store.Snapshots, c.guarded(m)); err != nil {
+	if m.raft, err = raft.NewRaft(conf, recordingFSM{m}, m.store, m.store, m.store.Snapshots, c.newGuardedTransport(m)); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -152,7 +152,7 @@ type rpcInterceptor = func(kind RPCKind, to string, send func() error) error
 // intercept passes all RPCs through f from now on.
 func (c *bareCluster) intercept(f rpcInterceptor) { c.interceptor.Store(&f) }
 
-func (c *bareCluster) guarded(m *bareMember) raft.Transport {
+func (c *bareCluster) newGuardedTransport(m *bareMember) raft.Transport {
 	t := guardedTransport{interceptedTransport{m.trans, func(kind RPCKind, to string, send func() error) error {
 		if f := c.interceptor.Load(); f != nil {
 			return (*f)(kind, to, send)
@@ -206,7 +206,7 @@ func (c *bareCluster) heal() {
 	}
 }
 
-// stop ends members without telling the others, as a crash would.
+// stop stops members abruptly, as in a crash.
 func (c *bareCluster) stop(members ...*bareMember) {
 	for _, m := range members {
 		if m.trans != nil {
@@ -230,7 +230,7 @@ func (c *bareCluster) stop(members ...*bareMember) {
 	}
 }
 
-// live returns the members that run and are not cut off.
+// live returns the members that are running and not partitioned.
 func (c *bareCluster) live() []*bareMember {
 	return slices.DeleteFunc(slices.Clone(c.members), func(m *bareMember) bool { return m.raft == nil || m.id == c.apart })
 }
@@ -238,7 +238,7 @@ func (c *bareCluster) live() []*bareMember {
 func (c *bareCluster) leader() *bareMember {
 	c.t.Helper()
 	var leader *bareMember
-	soon(c.t, "a leader", func() bool {
+	eventually(c.t, "a leader", func() bool {
 		for _, m := range c.live() {
 			if m.raft.State() != raft.Leader {
 				continue
@@ -257,7 +257,7 @@ func (c *bareCluster) leader() *bareMember {
 	return leader
 }
 
-// entry returns the registration of a worker, each with another port.
+// entry returns an encoded entry that registers a worker on a unique port.
 func (c *bareCluster) entry(route fsm.JVMRoute) []byte {
 	c.port++
 	b, err := fsm.EncodeEntry(registration(route, c.port))
@@ -274,7 +274,7 @@ func registration(route fsm.JVMRoute, port int) fsm.Entry {
 	}}}
 }
 
-// commit registers n workers, named by the prefix, and returns them once each was
+// commit registers n workers whose names start with prefix, and returns them once all are
 // acknowledged.
 func (c *bareCluster) commit(prefix string, n int) []fsm.JVMRoute {
 	c.t.Helper()
@@ -282,10 +282,10 @@ func (c *bareCluster) commit(prefix string, n int) []fsm.JVMRoute {
 	for i := range n {
 		route := fsm.JVMRoute(fmt.Sprintf("%s-%d", prefix, i))
 		entry := c.entry(route)
-		soon(c.t, "commit of "+string(route), func() bool {
+		eventually(c.t, "commit of "+string(route), func() bool {
 			f := c.leader().raft.Apply(entry, time.Second)
 			if f.Error() != nil {
-				return false // an election; the same command again is harmless
+				return false // an election intervened; retrying is harmless
 			}
 			if r, ok := f.Response().([]fsm.Result); !ok || r[0].Code != fsm.OK {
 				c.t.Fatalf("%s: %+v", route, f.Response())
@@ -302,7 +302,7 @@ func (c *bareCluster) commit(prefix string, n int) []fsm.JVMRoute {
 func (c *bareCluster) converge() uint64 {
 	c.t.Helper()
 	var index uint64
-	soon(c.t, "all members at one index", func() bool {
+	eventually(c.t, "all members at one index", func() bool {
 		index = c.leader().machine.Committed().Index
 		for _, m := range c.live() {
 			if m.machine.Committed().Index != index || m.machine.State().Index != index {
@@ -333,19 +333,19 @@ func (c *bareCluster) snapshot(members ...*bareMember) {
 	}
 }
 
-// diverge cuts off the leader and has it write at least n entries that never commit,
-// for workers named "never".
+// diverge partitions the leader and makes it append at least n entries that never commit. They
+// register workers whose names start with "never".
 func (c *bareCluster) diverge(n int) *bareMember {
 	c.t.Helper()
 	var old *bareMember
-	soon(c.t, "a leader that writes alone", func() bool {
+	eventually(c.t, "a leader that writes alone", func() bool {
 		c.heal()
 		c.converge()
 		old = c.leader()
 		before, _ := old.store.LastIndex()
 		c.partition(old)
 		var all sync.WaitGroup
-		for i := range n { // at once: its lease ends soon
+		for i := range n { // concurrently, because its lease expires soon
 			entry := c.entry(fsm.JVMRoute(fmt.Sprintf("never-%d", i)))
 			all.Go(func() {
 				if old.raft.Apply(entry, time.Second).Error() == nil {
@@ -360,8 +360,8 @@ func (c *bareCluster) diverge(n int) *bareMember {
 	return old
 }
 
-// nothingNever checks that no entry that never committed was applied anywhere.
-func (c *bareCluster) nothingNever() {
+// checkNoUncommittedApplied checks that no member applied an entry written by diverge.
+func (c *bareCluster) checkNoUncommittedApplied() {
 	c.t.Helper()
 	for _, m := range c.members {
 		m.mu.Lock()
@@ -381,7 +381,7 @@ func (c *bareCluster) nothingNever() {
 	}
 }
 
-func missing(s *fsm.State, routes []fsm.JVMRoute) (n int) {
+func countMissing(s *fsm.State, routes []fsm.JVMRoute) (n int) {
 	for _, r := range routes {
 		if s.Node(r) == nil {
 			n++

@@ -14,35 +14,35 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// BenchmarkPropose has up to 256 callers change loads on the leader of three replicas. It also
-// measures how often the disk can sync, to report commands per fdatasync.
-func BenchmarkPropose(b *testing.B) { propose(b, false) }
+// BenchmarkPropose measures up to 256 concurrent load factor updates on the leader of three
+// replicas. It also measures the disk's sync rate, to report commands per fdatasync.
+func BenchmarkPropose(b *testing.B) { benchmarkPropose(b, false) }
 
-// BenchmarkForward has them do it on a follower.
-func BenchmarkForward(b *testing.B) { propose(b, true) }
+// BenchmarkForward is like BenchmarkPropose, but proposes on a follower.
+func BenchmarkForward(b *testing.B) { benchmarkPropose(b, true) }
 
-func propose(b *testing.B, forward bool) {
+func benchmarkPropose(b *testing.B, forward bool) {
 	for _, callers := range []int{1, 16, 256} {
 		b.Run(fmt.Sprint(callers), func(b *testing.B) {
 			c := newTestCluster(b, nil)
-			trio := c.trio()
-			leader, followers := c.leader(trio)
+			trio := c.startTrio()
+			leader, followers := c.awaitLeader(trio)
 			if forward {
 				leader = followers[0]
 			}
 			for i := range callers {
-				must(b, leader, config(fmt.Sprint("app-", i)))
+				mustPropose(b, leader, configCommand(fmt.Sprint("app-", i)))
 			}
 			syncs := syncsPerSecond(b, filepath.Join(c.dir, "sync"))
 			var next atomic.Int64
 			var all sync.WaitGroup
-			used := processorTime(b)
+			used := cpuTime(b)
 			b.ResetTimer()
 			for i := range callers {
 				all.Go(func() {
 					w := fmt.Sprint("app-", i)
 					for n := next.Add(1); n <= int64(b.N); n = next.Add(1) {
-						if res, _, err := leader.Propose(context.Background(), status(w, int(n%101))); err != nil || res.Code != fsm.OK {
+						if res, _, err := leader.Propose(context.Background(), statusCommand(w, int(n%101))); err != nil || res.Code != fsm.OK {
 							b.Error(res, err)
 							return
 						}
@@ -53,13 +53,13 @@ func propose(b *testing.B, forward bool) {
 			perSecond := float64(b.N) / b.Elapsed().Seconds()
 			b.ReportMetric(perSecond, "commands/s")
 			b.ReportMetric(perSecond/syncs, "commands/fdatasync")
-			b.ReportMetric(float64((processorTime(b)-used).Nanoseconds())/float64(b.N), "cpu-ns/op")
+			b.ReportMetric(float64((cpuTime(b)-used).Nanoseconds())/float64(b.N), "cpu-ns/op")
 		})
 	}
 }
 
-// processorTime returns the processor time of this process, which runs all three replicas.
-func processorTime(b *testing.B) time.Duration {
+// cpuTime returns the CPU time of this process, which runs all three replicas.
+func cpuTime(b *testing.B) time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
 		b.Fatal(err)

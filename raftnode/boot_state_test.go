@@ -28,8 +28,8 @@ func openStore(t testing.TB, dir string) *logstore.Store {
 	return s
 }
 
-// Six times all members are stopped at once, right after an acknowledgement, with
-// snapshots and a growing membership in between.
+// All members are stopped simultaneously right after an acknowledgement, six times, with snapshots
+// and membership changes in between. No acknowledged command is lost.
 func TestSixFullRestarts(t *testing.T) {
 	t.Parallel()
 	c := newBareCluster(t, 5, "a", "b", "c")
@@ -38,11 +38,11 @@ func TestSixFullRestarts(t *testing.T) {
 		switch round {
 		case 2:
 			c.start(c.add("d"))
-			soon(t, "d is added", func() bool {
+			eventually(t, "d is added", func() bool {
 				return c.leader().raft.AddNonvoter("d", "d", 0, 0).Error() == nil
 			})
 		case 4:
-			soon(t, "d is promoted", func() bool {
+			eventually(t, "d is promoted", func() bool {
 				return c.leader().raft.AddVoter("d", "d", 0, 0).Error() == nil
 			})
 		}
@@ -56,7 +56,7 @@ func TestSixFullRestarts(t *testing.T) {
 		whole := 0
 		for _, m := range c.members {
 			c.start(m)
-			if missing(m.boot.State, acked) == 0 {
+			if countMissing(m.boot.State, acked) == 0 {
 				whole++
 			}
 		}
@@ -64,7 +64,7 @@ func TestSixFullRestarts(t *testing.T) {
 			t.Errorf("round %d: %d boot states have all that was acknowledged, want a majority", round, whole)
 		}
 		leader := c.leader()
-		if n := missing(leader.machine.Committed().State, acked); n != 0 {
+		if n := countMissing(leader.machine.Committed().State, acked); n != 0 {
 			t.Errorf("round %d: %d of %d acknowledged workers are missing", round, n, len(acked))
 		}
 		if got := servers(leader); !slices.Equal(got, want) {
@@ -74,7 +74,7 @@ func TestSixFullRestarts(t *testing.T) {
 	at := c.converge()
 	t.Logf("6 restarts, %d acknowledged workers, index %d", len(acked), at)
 	for _, m := range c.members {
-		if n := missing(m.machine.Committed().State, acked); n != 0 {
+		if n := countMissing(m.machine.Committed().State, acked); n != 0 {
 			t.Errorf("%s: %d of %d acknowledged workers are missing", m.id, n, len(acked))
 		}
 	}
@@ -92,8 +92,8 @@ func servers(m *bareMember) []string {
 	return all
 }
 
-// A replica that is alone after a restart routes by everything in its log, although raft cannot
-// know which of it is committed.
+// A replica that restarts alone routes by its entire log, although Raft cannot tell which entries
+// are committed.
 func TestBootStateAlone(t *testing.T) {
 	t.Parallel()
 	c := newBareCluster(t, 1000, "a", "b", "c")
@@ -106,13 +106,13 @@ func TestBootStateAlone(t *testing.T) {
 	c.stop(c.members...)
 
 	c.start(leader)
-	if n := missing(leader.machine.State().State, acked); n != 0 || leader.boot.Index != at {
+	if n := countMissing(leader.machine.State().State, acked); n != 0 || leader.boot.Index != at {
 		t.Errorf("boot state at %d, %d acknowledged workers missing; want %d and none", leader.boot.Index, n, at)
 	}
 	if leader.boot.Entries == 0 || leader.boot.Snapshot == "" {
 		t.Errorf("%d entries applied behind snapshot %q", leader.boot.Entries, leader.boot.Snapshot)
 	}
-	if got := leader.machine.Committed(); missing(got.State, acked) == 0 {
+	if got := leader.machine.Committed(); countMissing(got.State, acked) == 0 {
 		t.Errorf("raft's own state is at %d before there is a quorum", got.Index)
 	}
 
@@ -124,7 +124,7 @@ func TestBootStateAlone(t *testing.T) {
 	acked = append(acked, c.commit("again", 1)...)
 	c.converge()
 	for _, m := range c.members {
-		if n := missing(m.machine.State().State, acked); n != 0 {
+		if n := countMissing(m.machine.State().State, acked); n != 0 {
 			t.Errorf("%s: %d acknowledged workers missing", m.id, n)
 		}
 		if m.resets != 0 {
@@ -133,9 +133,9 @@ func TestBootStateAlone(t *testing.T) {
 	}
 }
 
-// The boot state of a leader that was cut off has entries that never committed. When the log is
-// cut, raft's state replaces it, and no command that all replicas have is lost on the way.
-func TestBootStateGivenUp(t *testing.T) {
+// The boot state of a partitioned leader contains entries that never commit. When its log is
+// truncated, the committed state takes over without ever dropping a committed command.
+func TestUncommittedBootStateIsReplaced(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		snapshot bool
@@ -156,8 +156,8 @@ func TestBootStateGivenUp(t *testing.T) {
 			}
 
 			old.must = acked
-			trio.start(old) // still cut off
-			if n := missing(old.machine.State().State, acked); n != 0 {
+			trio.start(old) // still partitioned
+			if n := countMissing(old.machine.State().State, acked); n != 0 {
 				t.Errorf("%d acknowledged workers missing in the boot state", n)
 			}
 			if old.machine.State().State.Node("never-0") == nil {
@@ -165,8 +165,8 @@ func TestBootStateGivenUp(t *testing.T) {
 			}
 			trio.heal()
 			trio.converge()
-			trio.nothingNever()
-			if n := missing(old.machine.State().State, append(acked, later...)); n != 0 {
+			trio.checkNoUncommittedApplied()
+			if n := countMissing(old.machine.State().State, append(acked, later...)); n != 0 {
 				t.Errorf("%d acknowledged workers missing afterwards", n)
 			}
 			old.mu.Lock()
@@ -180,7 +180,7 @@ func TestBootStateGivenUp(t *testing.T) {
 }
 
 // A replica must not start with an entry that it cannot read.
-func TestBootStateRefuses(t *testing.T) {
+func TestUnreadableEntryPreventsStart(t *testing.T) {
 	good := func(port int) []byte {
 		b, err := fsm.EncodeEntry(registration("w1", port))
 		if err != nil {
@@ -223,8 +223,8 @@ func TestBootStateRefuses(t *testing.T) {
 	}
 }
 
-// A damaged snapshot does no harm if the log continues from an older one. Otherwise the replica says
-// which entries are missing.
+// A corrupt snapshot is harmless if the log continues from an older one. Otherwise the error
+// reports the missing entries.
 func TestBootDamagedSnapshot(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -268,15 +268,16 @@ func TestBootDamagedSnapshot(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if n := missing(b2.State, acked); n != 0 || b2.Snapshot != list[1].ID {
+			if n := countMissing(b2.State, acked); n != 0 || b2.Snapshot != list[1].ID {
 				t.Errorf("from snapshot %s: %d workers missing", b2.Snapshot, n)
 			}
 		})
 	}
 }
 
-// Whatever is damaged, the error says what to do. It gives no such advice if nothing is damaged.
-func TestDamageIsAdvised(t *testing.T) {
+// Every kind of corruption produces an error with recovery advice. Other errors do not include that
+// advice.
+func TestCorruptionErrorsIncludeAdvice(t *testing.T) {
 	const empty = "-damaged` and restart the replica"
 	entry := func(data []byte) func(t *testing.T, dir string) {
 		return func(t *testing.T, dir string) {
@@ -312,8 +313,8 @@ func TestDamageIsAdvised(t *testing.T) {
 		name   string
 		damage func(t *testing.T, dir string)
 		config Config
-		says   string // of the error
-		ends   string // "" = no advice
+		says   string // expected substring of the error
+		ends   string // expected suffix; empty if there must be no advice
 	}{
 		{"an entry", entry([]byte("garbage")), alone, "boot state: ", empty + ". Workers re-register automatically, but you must reapply shared settings and holds"},
 		{"an entry, in a cluster", entry([]byte("garbage")), several, "boot state: ", empty + ". It joins as a new replica; then remove its old entry (quorate replicas remove)"},
@@ -335,7 +336,7 @@ func TestDamageIsAdvised(t *testing.T) {
 			}
 		})
 	}
-	first := Config{Listen: "127.0.0.1:0"} // of a cluster that grew: with an empty directory it would form another
+	first := Config{Listen: "127.0.0.1:0"} // a founding replica without seeds would bootstrap a new cluster
 	if got := first.resetAdvice(); !strings.Contains(got, "cluster.join") {
 		t.Errorf("the first replica is told: %s", got)
 	}
@@ -353,8 +354,8 @@ func TestBootRemovesHalfSnapshots(t *testing.T) {
 	}
 }
 
-// BenchmarkBoot measures a start after kill -9, until there is a state to route by. That includes
-// checking and opening the log.
+// BenchmarkBoot measures the time from a restart after kill -9 until a routing state is available,
+// including checking and opening the log.
 func BenchmarkBoot(b *testing.B) {
 	const n, workers, batch = 100_000, 100, 5000
 	dir := b.TempDir()
@@ -397,7 +398,7 @@ func BenchmarkBoot(b *testing.B) {
 			b.Fatalf("%d entries, %v", boot.Entries, err)
 		}
 		replay += time.Since(start)
-		if err := file.Close(); err != nil { // as a process that is killed
+		if err := file.Close(); err != nil { // no clean close, as after a crash
 			b.Fatal(err)
 		}
 	}

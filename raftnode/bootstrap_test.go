@@ -13,8 +13,8 @@ import (
 func TestTrioForms(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio := c.trio()
-	leader, others := c.leader(trio)
+	trio := c.startTrio()
+	leader, others := c.awaitLeader(trio)
 	for _, r := range trio {
 		if id := r.ClusterID(); id != trio[0].ClusterID() {
 			t.Errorf("%s is of cluster %s, %s of %s", r.name, id, trio[0].name, trio[0].ClusterID())
@@ -25,7 +25,7 @@ func TestTrioForms(t *testing.T) {
 		if p := r.dataDir.identity().Promise; p != nil {
 			t.Errorf("%s keeps its promise after the fact: %+v", r.name, p)
 		}
-		soon(t, r.name+" tells what people wait for", func() bool {
+		eventually(t, r.name+" tells what people wait for", func() bool {
 			all := strings.Join(r.logs.all(), "\n")
 			return strings.Contains(all, "cluster formed cluster="+r.ClusterID()+" voters=3") &&
 				strings.Contains(all, "leader elected leader="+leader.name) &&
@@ -44,7 +44,7 @@ func TestTrioForms(t *testing.T) {
 		t.Errorf("auto voters were recorded as %d", n)
 	}
 	for _, r := range trio {
-		soon(t, r.name+" has no problem", func() bool { return len(r.Problems()) == 0 })
+		eventually(t, r.name+" has no problem", func() bool { return len(r.Problems()) == 0 })
 		m := r.Members()
 		names := []string{m[0].Name, m[1].Name, m[2].Name}
 		if !slices.Equal(names, []string{"lb1", "lb2", "lb3"}) || !m[0].Reachable || !m[1].Reachable || !m[2].Reachable {
@@ -53,8 +53,8 @@ func TestTrioForms(t *testing.T) {
 	}
 }
 
-// A cluster begins with all that its configuration says, also with what the first version of the log
-// cannot have: no request passes before a rule counts, and none misses a fixed worker.
+// A new cluster starts with its complete configuration, including parts that the first log schema
+// cannot express. No request is served before the rules apply or the static workers exist.
 func TestNewClusterHasItsRulesAndWorkers(t *testing.T) {
 	t.Parallel()
 	settings := fsm.DefaultSettings()
@@ -67,13 +67,13 @@ func TestNewClusterHasItsRulesAndWorkers(t *testing.T) {
 		var all []*testReplica
 		if alone {
 			all = []*testReplica{c.start("lb1", func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })}
-			c.ready(all...)
+			c.awaitReady(all...)
 		} else {
-			all = c.trio()
+			all = c.startTrio()
 		}
 		for _, r := range all {
 			var s *fsm.State
-			soon(t, r.name+" is in the cluster", func() bool { s = r.State().State; return s.ClusterID() != "" })
+			eventually(t, r.name+" is in the cluster", func() bool { s = r.State().State; return s.ClusterID() != "" })
 			if len(s.Settings().Rules) != 1 || s.Node("api") == nil {
 				t.Errorf("%s begins with %d rules, and with worker %v", r.name, len(s.Settings().Rules), s.Node("api"))
 			}
@@ -84,30 +84,30 @@ func TestNewClusterHasItsRulesAndWorkers(t *testing.T) {
 func TestJoinAndPromotion(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio := c.trio()
-	leader, _ := c.leader(trio)
+	trio := c.startTrio()
+	leader, _ := c.awaitLeader(trio)
 	register(t, leader, "w1")
 
-	// A joiner needs join and secret, nothing else.
+	// A joining replica needs only the seeds and the secret.
 	joiner := func(c *Config) { c.BootstrapExpect = 0 }
 	four := c.start("lb4", joiner)
-	soon(t, "the fourth has the state", func() bool { return loadOf(four, "w1") == 50 })
+	eventually(t, "the fourth has the state", func() bool { return loadOf(four, "w1") == 50 })
 	if s := four.Status(); s.Role != "non-voter" || s.Voter || s.Voters != 3 || s.Wanted != 3 {
 		t.Errorf("the fourth: %+v", s)
 	}
-	must(t, four, status("w1", 51))
+	mustPropose(t, four, statusCommand("w1", 51))
 
 	settings := *leader.State().State.Settings()
 	settings.Voters = 5
-	must(t, four, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &settings})
-	soon(t, "it is promoted", func() bool { return four.Status().Voter })
-	soon(t, "few voters are reported", func() bool {
+	mustPropose(t, four, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &settings})
+	eventually(t, "it is promoted", func() bool { return four.Status().Voter })
+	eventually(t, "few voters are reported", func() bool {
 		return slices.ContainsFunc(leader.Problems(), func(p Problem) bool { return p.Code == "few_voters" && p.Detail == "4 of 5 voters" })
 	})
 
 	same := c.open("other-directory", joiner, func(c *Config) { c.Name = "lb1" })
 	c.run(same)
-	if err := c.gone(same); !errors.Is(err, ErrNameTaken) {
+	if err := c.awaitExit(same); !errors.Is(err, ErrNameTaken) {
 		t.Errorf("a second lb1 ends with: %v", err)
 	} else {
 		t.Log(err)
@@ -118,20 +118,20 @@ func TestOneGrowsToThree(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	one := c.start("lb1", func(c *Config) { c.BootstrapExpect, c.Join, c.WantedVoters = 1, nil, 3 })
-	c.ready(one)
+	c.awaitReady(one)
 	for _, name := range []string{"lb2", "lb3"} {
 		r := c.start(name, func(c *Config) { c.BootstrapExpect = 0 })
-		soon(t, name+" votes", func() bool { return r.Status().Voter })
+		eventually(t, name+" votes", func() bool { return r.Status().Voter })
 	}
-	soon(t, "three voters", func() bool { s := one.Status(); return s.Voters == 3 && s.Tolerance == 1 })
+	eventually(t, "three voters", func() bool { s := one.Status(); return s.Voters == 3 && s.Tolerance == 1 })
 }
 
-func TestStandalone(t *testing.T) {
+func TestStandaloneReplicaFormsCluster(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	alone := func(c *Config) { c.Listen, c.Secrets, c.Join = "", nil, nil }
 	r := c.start("lb1", alone)
-	c.ready(r)
+	c.awaitReady(r)
 	register(t, r, "w1")
 	if s := r.Status(); !s.Standalone || s.Voters != 1 || s.Wanted != 1 || s.Role != "leader" || r.Address() != "" {
 		t.Errorf("%+v", s)
@@ -145,70 +145,70 @@ func TestStandalone(t *testing.T) {
 	if loadOf(r, "w1") != 50 || r.ID() != id {
 		t.Error("it forgot")
 	}
-	c.ready(r)
-	must(t, r, status("w1", 3))
+	c.awaitReady(r)
+	mustPropose(t, r, statusCommand("w1", 3))
 }
 
 func TestOtherSecretIsRefused(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio := c.trio()
+	trio := c.startTrio()
 	stranger := c.start("lb9", func(c *Config) { c.Secrets = []Secret{NewSecret()} })
-	soon(t, "it is told why", func() bool {
+	eventually(t, "it is told why", func() bool {
 		p, _ := stranger.peers.snapshotOf(trio[0].ID())
 		return strings.HasSuffix(p.err, ErrWrongSecret.Error())
 	})
-	soon(t, "it says so while it waits", func() bool {
-		return slices.ContainsFunc(stranger.lines("INFO waiting for replicas"), func(line string) bool {
+	eventually(t, "it says so while it waits", func() bool {
+		return slices.ContainsFunc(stranger.linesWithPrefix("INFO waiting for replicas"), func(line string) bool {
 			return strings.Contains(line, "; lb1: "+trio[0].Address()+": "+ErrWrongSecret.Error())
 		})
 	})
-	soon(t, "those who refused it tell of it", func() bool {
-		return len(trio[0].lines("WARN replica refused name= id= address=127.0.0.1 error="+ErrWrongSecret.Error())) == 1
+	eventually(t, "those who refused it tell of it", func() bool {
+		return len(trio[0].linesWithPrefix("WARN replica refused name= id= address=127.0.0.1 error="+ErrWrongSecret.Error())) == 1
 	})
 	if n := len(trio[0].Members()); n != 3 || stranger.ClusterID() != "" {
 		t.Errorf("%d members, stranger of cluster %q", n, stranger.ClusterID())
 	}
 }
 
-func TestInit(t *testing.T) {
+func TestInitForcesBootstrap(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	one, two := c.start("lb1"), c.start("lb2") // lb3 never comes
-	soon(t, "they wait", func() bool {
+	one, two := c.start("lb1"), c.start("lb2") // lb3 never starts
+	eventually(t, "they wait", func() bool {
 		all := strings.Join(two.logs.all(), "\n")
 		return strings.Contains(all, "waiting for replicas have=2 want=3 seeds=[seed:7301]")
 	})
-	if _, _, err := one.Propose(context.Background(), config("w1")); !errors.Is(err, ErrNoLeader) {
+	if _, _, err := one.Propose(context.Background(), configCommand("w1")); !errors.Is(err, ErrNoLeader) {
 		t.Errorf("before there is a cluster: %v", err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), atMost)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	id, err := one.Init(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
 	register(t, one, "w1")
-	soon(t, "the other joins", func() bool { return two.ClusterID() == id && loadOf(two, "w1") == 50 })
+	eventually(t, "the other joins", func() bool { return two.ClusterID() == id && loadOf(two, "w1") == 50 })
 	if _, err := two.Init(ctx); !errors.Is(err, ErrFormed) {
 		t.Errorf("init twice: %v", err)
 	}
 }
 
-func TestInitBesideACluster(t *testing.T) {
+func TestInitIsRefusedIfClusterExists(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	one, two := c.start("lb1"), c.start("lb2")
-	ctx, cancel := context.WithTimeout(context.Background(), atMost)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	id, err := one.Init(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
-	soon(t, "lb2 joins", func() bool { return two.ClusterID() == id })
-	two.stop() // so lb1 has no majority, and cannot add lb3
+	eventually(t, "lb2 joins", func() bool { return two.ClusterID() == id })
+	two.stop() // lb1 loses its quorum and cannot add lb3
 	three := c.start("lb3")
-	soon(t, "lb3 sees the cluster", func() bool { _, seen := three.bootstrapper.findExistingCluster(); return seen == id })
+	eventually(t, "lb3 sees the cluster", func() bool { _, seen := three.bootstrapper.findExistingCluster(); return seen == id })
 	if _, err := three.Init(ctx); !errors.Is(err, ErrClusterThere) || !strings.Contains(err.Error(), " belongs to "+id) {
 		t.Errorf("init beside a cluster: %v", err)
 	}
@@ -247,21 +247,22 @@ func TestPromiseIsKept(t *testing.T) {
 	}
 }
 
-// If more replicas start than are expected, those with the lowest ids form the cluster and the rest join.
-func TestFourAtOnce(t *testing.T) {
+// If more replicas start than expected, those with the lowest IDs form the cluster and the rest
+// join.
+func TestSurplusReplicaJoinsAfterBootstrap(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	four := []*testReplica{c.start("lb1"), c.start("lb2"), c.start("lb3"), c.start("lb4")}
-	c.ready(four...)
+	c.awaitReady(four...)
 	for _, r := range four {
-		soon(t, r.name+" sees three voters and one more", func() bool {
+		eventually(t, r.name+" sees three voters and one more", func() bool {
 			return len(r.Members()) == 4 && r.Status().Voters == 3 && r.ClusterID() == four[0].ClusterID()
 		})
 	}
 }
 
-// A formed log belongs to the cluster of the replica's promise, even before its first command.
-func TestBegun(t *testing.T) {
+// A bootstrapped replica uses the cluster ID of its promise even before the first command commits.
+func TestClusterIDIsKnownBeforeFirstCommand(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	r := c.start("lb1", func(c *Config) { c.BootstrapExpect = 0 })

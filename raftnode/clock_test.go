@@ -5,13 +5,14 @@ import (
 	"time"
 )
 
-// The log's time runs by itself. It follows the clocks only when most of them say so for a minute.
+// Log time advances monotonically, and jumps only after most clocks have disagreed with it for a
+// minute.
 func TestLeaderClock(t *testing.T) {
 	const second, hour = time.Second, time.Hour
 	type step struct {
-		at     time.Duration // since the election
+		at     time.Duration // time since the election
 		clocks []time.Duration
-		want   time.Duration // jump of the log's time
+		want   time.Duration // expected jump in log time
 	}
 	for _, test := range []struct {
 		name  string
@@ -55,8 +56,8 @@ func TestLeaderClock(t *testing.T) {
 	}
 }
 
-// At its election a leader cannot know for how long the log has rested. It goes by the clock in the middle, and never
-// below the state.
+// A new leader does not know how long the log has been idle. It follows the median clock, but never
+// goes back before the state's time.
 func TestLeaderClockBegins(t *testing.T) {
 	const day = 24 * time.Hour
 	for _, test := range []struct {

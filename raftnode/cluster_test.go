@@ -17,22 +17,22 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// testCluster is a cluster of real replicas with real TLS on loopback. In place of gossip there is a map
-// of the replicas that run.
+// A testCluster runs real replicas with TLS on loopback. A map of the running replicas replaces
+// gossip.
 type testCluster struct {
 	t      testing.TB
 	secret Secret
 	dir    string
-	change func(*Config) // of every replica
+	change func(*Config) // applied to every replica's Config
 
 	mu       sync.Mutex
-	replicas map[string]*testReplica // by name; those that run
+	replicas map[string]*testReplica // running replicas, by name
 }
 
 type testReplica struct {
 	*Replica
 	name string
-	err  chan error // Run's
+	err  chan error // receives the result of Run
 	stop context.CancelFunc
 	logs *logLines
 
@@ -120,8 +120,8 @@ func (c *testCluster) start(name string, change ...func(*Config)) *testReplica {
 	return r
 }
 
-// gone takes r out of gossip and waits for the end of Run.
-func (c *testCluster) gone(r *testReplica) error {
+// awaitExit removes r from the simulated gossip and waits for Run to return.
+func (c *testCluster) awaitExit(r *testReplica) error {
 	c.t.Helper()
 	c.mu.Lock()
 	if c.replicas[r.name] == r {
@@ -131,55 +131,55 @@ func (c *testCluster) gone(r *testReplica) error {
 	select {
 	case err := <-r.err:
 		return err
-	case <-time.After(atMost):
+	case <-time.After(testTimeout):
 		stacks := make([]byte, 1<<20)
 		c.t.Errorf("%s does not end\n%s", r.name, stacks[:runtime.Stack(stacks, true)])
 		return nil
 	}
 }
 
-// stop ends r in order.
+// stop shuts r down gracefully.
 func (c *testCluster) stop(r *testReplica) {
 	c.t.Helper()
 	r.stop()
-	if err := c.gone(r); err != nil {
+	if err := c.awaitExit(r); err != nil {
 		c.t.Errorf("%s: %v", r.name, err)
 	}
 }
 
-// kill ends r without telling the others.
+// kill stops r without notifying its peers.
 func (c *testCluster) kill(r *testReplica) {
 	c.t.Helper()
 	r.fail(ErrKilled)
 	r.port.Close()
-	if err := c.gone(r); !errors.Is(err, ErrKilled) {
+	if err := c.awaitExit(r); !errors.Is(err, ErrKilled) {
 		c.t.Errorf("%s: %v", r.name, err)
 	}
 }
 
-// trio starts three replicas and waits until they are a cluster.
-func (c *testCluster) trio() []*testReplica {
+// startTrio starts three replicas and waits until they have formed a cluster.
+func (c *testCluster) startTrio() []*testReplica {
 	c.t.Helper()
 	list := []*testReplica{c.start("lb1"), c.start("lb2"), c.start("lb3")}
-	c.ready(list...)
+	c.awaitReady(list...)
 	return list
 }
 
-// ready waits until all replicas of list know a leader and the cluster's id.
-func (c *testCluster) ready(list ...*testReplica) {
+// awaitReady waits until every replica in list knows the leader and the cluster ID.
+func (c *testCluster) awaitReady(list ...*testReplica) {
 	c.t.Helper()
 	for _, r := range list {
-		soon(c.t, r.name+" knows its cluster and leader", func() bool {
+		eventually(c.t, r.name+" knows its cluster and leader", func() bool {
 			return r.ClusterID() != "" && r.Status().Leader != ""
 		})
 	}
 }
 
-// leader waits for a leader that serves and that the others follow. On a busy machine another one
-// may lead at any time, so each look is at all of them.
-func (c *testCluster) leader(list []*testReplica) (leader *testReplica, others []*testReplica) {
+// awaitLeader waits for a leader that is serving and that all others follow. On a busy host
+// leadership can change at any time, so every poll checks all replicas.
+func (c *testCluster) awaitLeader(list []*testReplica) (leader *testReplica, others []*testReplica) {
 	c.t.Helper()
-	soon(c.t, "a leader that serves, and that all follow", func() bool {
+	eventually(c.t, "a leader that serves, and that all follow", func() bool {
 		leader, others = nil, nil
 		for _, r := range list {
 			if r.leading.Load() != nil {
@@ -194,12 +194,12 @@ func (c *testCluster) leader(list []*testReplica) (leader *testReplica, others [
 	return leader, others
 }
 
-// register has worker w registered, with / enabled and a load.
+// register registers worker w, enables its context / and sets its load factor.
 func register(t testing.TB, r *testReplica, w string) {
 	t.Helper()
-	must(t, r, config(w))
-	must(t, r, fsm.Command{Op: fsm.OpEnable, Route: fsm.JVMRoute(w), Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/"}})
-	must(t, r, status(w, 50))
+	mustPropose(t, r, configCommand(w))
+	mustPropose(t, r, fsm.Command{Op: fsm.OpEnable, Route: fsm.JVMRoute(w), Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/"}})
+	mustPropose(t, r, statusCommand(w, 50))
 }
 
 var workerPort = func() func(string) int {
@@ -215,23 +215,23 @@ var workerPort = func() func(string) int {
 	}
 }()
 
-func config(w string) fsm.Command {
+func configCommand(w string) fsm.Command {
 	return fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Source: "127.0.0.1", Route: fsm.JVMRoute(w), Config: &fsm.NodeConfig{
 		Balancer: "mycluster", Type: "http", Host: "127.0.0.1", Port: workerPort(w),
 		Ping: 10_000, TTL: 60_000, Smax: -1, Sticky: true, Cookie: "JSESSIONID", PathParam: "jsessionid", MaxAttempts: 1,
 	}}
 }
 
-func status(w string, load int) fsm.Command {
+func statusCommand(w string, load int) fsm.Command {
 	return fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromWorker, Source: "127.0.0.1", Route: fsm.JVMRoute(w), Load: load}
 }
 
-// must proposes cmd and expects it to succeed. On a busy machine the leader may change, so it asks again
-// with the same id, as a worker would.
-func must(t testing.TB, r *testReplica, cmd fsm.Command) (fsm.Result, uint64) {
+// mustPropose proposes cmd and fails the test unless it succeeds. The leader can change on a busy
+// host, so it retries with the same command ID.
+func mustPropose(t testing.TB, r *testReplica, cmd fsm.Command) (fsm.Result, uint64) {
 	t.Helper()
 	rand.Read(cmd.ID[:])
-	for deadline := time.Now().Add(atMost); ; {
+	for deadline := time.Now().Add(testTimeout); ; {
 		res, index, err := r.Propose(context.Background(), cmd)
 		switch {
 		case err == nil && res.Code == fsm.OK:
@@ -245,10 +245,10 @@ func must(t testing.TB, r *testReplica, cmd fsm.Command) (fsm.Result, uint64) {
 	}
 }
 
-// insist repeats do while there is no leader. On a busy machine an election may take longer than the 3 s
-// that a replica waits for one.
-func insist[T any](do func() (T, error)) (v T, err error) {
-	for end := time.Now().Add(atMost); ; {
+// retryWhileNoLeader calls do until it no longer returns ErrNoLeader. On a busy host, an election
+// can take longer than maxLeaderWait.
+func retryWhileNoLeader[T any](do func() (T, error)) (v T, err error) {
+	for end := time.Now().Add(testTimeout); ; {
 		if v, err = do(); !errors.Is(err, ErrNoLeader) || time.Now().After(end) {
 			return v, err
 		}
@@ -256,15 +256,15 @@ func insist[T any](do func() (T, error)) (v T, err error) {
 }
 
 func (r *testReplica) Remove(ctx context.Context, who string) (Removed, error) {
-	return insist(func() (Removed, error) { return r.Replica.Remove(ctx, who) })
+	return retryWhileNoLeader(func() (Removed, error) { return r.Replica.Remove(ctx, who) })
 }
 
 func (r *testReplica) Transfer(ctx context.Context, who string) (NewLeader, error) {
-	return insist(func() (NewLeader, error) { return r.Replica.Transfer(ctx, who) })
+	return retryWhileNoLeader(func() (NewLeader, error) { return r.Replica.Transfer(ctx, who) })
 }
 
-// applied counts the entries with a command op that r has applied since its start.
-func (r *testReplica) applied(op fsm.Op) int {
+// countApplied returns the number of entries with a command op that r has applied since it started.
+func (r *testReplica) countApplied(op fsm.Op) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n := 0
@@ -279,7 +279,7 @@ func (r *testReplica) applied(op fsm.Op) int {
 	return n
 }
 
-// loadOf returns a worker's load in r's state, -2 if the worker is not there.
+// loadOf returns a worker's load factor in the state of r, or -2 if the worker is not registered.
 func loadOf(r *testReplica, w string) int {
 	if n := r.State().State.Node(fsm.JVMRoute(w)); n != nil && n.Removed == 0 {
 		return n.Load
@@ -287,7 +287,7 @@ func loadOf(r *testReplica, w string) int {
 	return -2
 }
 
-// logLines keeps what was logged at INFO and above, and prints all with -v QUORATE_LOG=1.
+// logLines records messages at INFO and above. With QUORATE_LOG=1 it also prints all messages.
 type logLines struct {
 	t     testing.TB
 	print slog.Handler
@@ -339,7 +339,7 @@ func (l *logLines) WithAttrs(a []slog.Attr) slog.Handler {
 
 func (l *logLines) WithGroup(string) slog.Handler { return l }
 
-// all is what was logged so far.
+// all returns the messages logged so far.
 func (l *logLines) all() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -349,7 +349,7 @@ func (l *logLines) all() []string {
 // equalStates waits until all replicas have applied the same index, and compares their states.
 func equalStates(t *testing.T, list []*testReplica) {
 	t.Helper()
-	soon(t, "all at one index", func() bool {
+	eventually(t, "all at one index", func() bool {
 		for _, r := range list {
 			if r.State().Index != list[0].State().Index {
 				return false

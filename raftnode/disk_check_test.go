@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// A replica whose votes cannot be written serves on for as long as nobody can write to the directory. When others
-// can again, it ends, because a new start helps.
+// A replica that cannot store its votes keeps serving while its whole directory is unwritable. Once
+// new files can be written, it exits, because a restart can then help.
 func TestCheckDiskThatFailsForLong(t *testing.T) {
 	var fails atomic.Bool
 	c := newTestCluster(t, nil)
@@ -25,7 +25,7 @@ func TestCheckDiskThatFailsForLong(t *testing.T) {
 			}
 		}
 	}
-	trio := c.trio()
+	trio := c.startTrio()
 	register(t, trio[1], "w1")
 	equalStates(t, trio)
 	r, away := trio[0], trio[0].cfg.Dir+"-away"
@@ -33,12 +33,12 @@ func TestCheckDiskThatFailsForLong(t *testing.T) {
 		t.Fatal(err)
 	}
 	fails.Store(true)
-	for _, next := range []string{"lb2", "lb3"} { // a new term at least once
+	for _, next := range []string{"lb2", "lb3"} { // forces at least one new term
 		if _, err := trio[1].Transfer(t.Context(), next); err != nil {
 			t.Fatal(err)
 		}
 	}
-	soon(t, "it says why", func() bool { return hasProblem(r, "disk_fails") })
+	eventually(t, "it says why", func() bool { return hasProblem(r, "disk_fails") })
 	time.Sleep(diskExitAfter + 2*time.Second)
 	if r.done.Err() != nil || loadOf(r, "w1") != 50 {
 		t.Fatalf("it ended, or lost its state: %v", r.done.Err())
@@ -46,11 +46,11 @@ func TestCheckDiskThatFailsForLong(t *testing.T) {
 	if err := os.Rename(away, r.cfg.Dir); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.gone(r); err == nil {
+	if err := c.awaitExit(r); err == nil {
 		t.Error("it ended without an error")
 	}
-	fails.Store(false) // ends what hangs behind it
-	soon(t, "the directory is free", func() bool {
+	fails.Store(false) // lets the blocked goroutines exit
+	eventually(t, "the directory is free", func() bool {
 		next, err := Open(r.cfg)
 		return err == nil && next.Close() == nil
 	})

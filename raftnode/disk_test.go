@@ -16,37 +16,37 @@ import (
 	"time"
 )
 
-// When the leader's disk hangs, the others elect another leader. The old one follows when its disk works
-// again.
+// When the leader's disk hangs, the others elect a new leader. The old leader becomes a follower
+// once its disk recovers.
 func TestHangingDisk(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio, disks := faultyTrio(c)
-	leader, others := c.leader(trio)
+	leader, others := c.awaitLeader(trio)
 	register(t, leader, "w1")
 	equalStates(t, trio)
 
 	disks[leader.name].hung.Lock()
 	began := time.Now()
-	go func() { _, _, _ = others[0].Propose(t.Context(), status("w1", 7)) }() // makes it write
-	soon(t, "the others have another leader", func() bool {
+	go func() { _, _, _ = others[0].Propose(t.Context(), statusCommand("w1", 7)) }() // triggers a write
+	eventually(t, "the others have another leader", func() bool {
 		id := others[0].leader.currentView().id
 		return id != "" && id != leader.ID()
 	})
 	t.Logf("figure: the leader's disk hangs: another leader after %s", time.Since(began).Round(10*time.Millisecond))
-	must(t, others[0], status("w1", 8))
-	soon(t, "all say why", func() bool { return hasProblem(leader, "disk_slow") && hasProblem(others[1], "disk_slow") })
+	mustPropose(t, others[0], statusCommand("w1", 8))
+	eventually(t, "all say why", func() bool { return hasProblem(leader, "disk_slow") && hasProblem(others[1], "disk_slow") })
 
 	disks[leader.name].hung.Unlock()
-	soon(t, "it has what it missed", func() bool { return loadOf(leader, "w1") == 8 && !hasProblem(others[1], "disk_slow") })
+	eventually(t, "it has what it missed", func() bool { return loadOf(leader, "w1") == 8 && !hasProblem(others[1], "disk_slow") })
 	equalStates(t, trio)
 }
 
-// faultyDisk refuses to append while it is full, and hangs while hung is held.
+// A faultyDisk fails appends while full is set, and blocks them while hung is locked.
 type faultyDisk struct {
 	full    atomic.Bool
-	errno   syscall.Errno // why, set before; default: no room
-	refused atomic.Int64  // writes
+	errno   syscall.Errno // error to return; default ENOSPC; set before full
+	refused atomic.Int64  // number of failed writes
 	hung    sync.Mutex
 }
 
@@ -56,7 +56,7 @@ func (d *faultyDisk) write(kind LogWrite, write func() error) error {
 	}
 	d.hung.Lock()
 	defer d.hung.Unlock()
-	if d.full.Load() { // entries that were not synced may be in the file all the same
+	if d.full.Load() { // unsynced entries can still reach the file
 		d.refused.Add(1)
 		return errors.Join(write(), cmp.Or(d.errno, syscall.ENOSPC))
 	}
@@ -67,7 +67,7 @@ func (d *faultyDisk) write(kind LogWrite, write func() error) error {
 func faultyTrio(c *testCluster) ([]*testReplica, map[string]*faultyDisk) {
 	disks := map[string]*faultyDisk{"lb1": {}, "lb2": {}, "lb3": {}}
 	c.change = func(c *Config) { c.LogWrites = disks[c.Name].write }
-	return c.trio(), disks
+	return c.startTrio(), disks
 }
 
 func hasProblem(r *testReplica, code string) bool {
@@ -79,9 +79,9 @@ func hasProblem(r *testReplica, code string) bool {
 	return false
 }
 
-// The ballast is removed when the disk is full, and put back when there is room. Commands are refused in
-// between.
-func TestBallast(t *testing.T) {
+// The ballast is deleted when the disk is full and recreated when space is available. Commands are
+// rejected in between.
+func TestBallastIsReleasedOnFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	r, err := Open(Config{Dir: dir, Name: "lb1"})
 	if err != nil {
@@ -97,7 +97,7 @@ func TestBallast(t *testing.T) {
 		{plenty, false, true},
 		{minFreeBytes, false, true},
 		{minFreeBytes - 1, true, false},
-		{ballastSize, true, false}, // room for the ballast alone is not enough
+		{ballastSize, true, false}, // space for only the ballast is not enough
 		{plenty, false, true},
 	} {
 		r.ballast.adjustToFreeSpace(step.free, false)
@@ -111,50 +111,50 @@ func TestBallast(t *testing.T) {
 	}
 }
 
-// A replica whose disk is full applies nothing new. It refuses commands at once, because workers send to
-// one replica after the other.
+// A replica with a full disk applies nothing new. It rejects commands immediately, because workers
+// contact the replicas sequentially.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio, disks := faultyTrio(c)
-	leader, others := c.leader(trio)
+	leader, others := c.awaitLeader(trio)
 	register(t, leader, "w1")
 	equalStates(t, trio)
 
 	full := others[0]
 	disks[full.name].full.Store(true)
-	must(t, leader, status("w1", 7))
-	soon(t, "the disk is seen to be full", func() bool { return full.store.Unwritten() != nil })
+	mustPropose(t, leader, statusCommand("w1", 7))
+	eventually(t, "the disk is seen to be full", func() bool { return full.store.Unwritten() != nil })
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	if _, _, err := full.Propose(ctx, status("w1", 8)); !errors.Is(err, ErrUnwritable) || errors.Is(err, ErrUnknown) {
+	if _, _, err := full.Propose(ctx, statusCommand("w1", 8)); !errors.Is(err, ErrUnwritable) || errors.Is(err, ErrUnknown) {
 		t.Errorf("a command to a replica with a full disk: %v", err)
 	}
 	if _, err := full.Read(ctx); !errors.Is(err, ErrUnwritable) {
 		t.Errorf("a read from it: %v", err)
 	}
-	must(t, others[1], status("w1", 9))
+	mustPropose(t, others[1], statusCommand("w1", 9))
 
 	disks[full.name].full.Store(false)
-	soon(t, "it has what it missed", func() bool { return full.store.Unwritten() == nil && loadOf(full, "w1") == 9 })
-	must(t, full, status("w1", 10))
+	eventually(t, "it has what it missed", func() bool { return full.store.Unwritten() == nil && loadOf(full, "w1") == 9 })
+	mustPropose(t, full, statusCommand("w1", 10))
 	equalStates(t, trio)
 }
 
-// A disk that cannot be written for another reason is treated in the same way. All replicas say why.
+// Other write errors are handled like a full disk, and every replica reports the cause.
 func TestDiskReturnsErrors(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio, disks := faultyTrio(c)
-	leader, others := c.leader(trio)
+	leader, others := c.awaitLeader(trio)
 	register(t, leader, "w1")
 	for _, errno := range []syscall.Errno{syscall.EROFS, syscall.EIO, syscall.ESTALE} {
 		equalStates(t, trio)
 		bad := others[0]
 		disks[bad.name].errno = errno
 		disks[bad.name].full.Store(true)
-		must(t, leader, status("w1", 10))
-		soon(t, "both say why", func() bool {
+		mustPropose(t, leader, statusCommand("w1", 10))
+		eventually(t, "both say why", func() bool {
 			for _, r := range []*testReplica{bad, others[1]} {
 				if !slices.ContainsFunc(r.Problems(), func(p Problem) bool {
 					return p.Code == "disk_fails" && p.Replica == bad.name && strings.HasSuffix(p.Detail, " cannot be written: "+errno.Error())
@@ -164,16 +164,16 @@ func TestDiskReturnsErrors(t *testing.T) {
 			}
 			return true
 		})
-		if _, _, err := bad.Propose(t.Context(), status("w1", 11)); !errors.Is(err, ErrUnwritable) {
+		if _, _, err := bad.Propose(t.Context(), statusCommand("w1", 11)); !errors.Is(err, ErrUnwritable) {
 			t.Errorf("a command to it: %v", err)
 		}
 		disks[bad.name].full.Store(false)
-		must(t, leader, status("w1", 12))
-		soon(t, "it has what it missed", func() bool { return loadOf(bad, "w1") == 12 && !hasProblem(bad, "disk_fails") })
+		mustPropose(t, leader, statusCommand("w1", 12))
+		eventually(t, "it has what it missed", func() bool { return loadOf(bad, "w1") == 12 && !hasProblem(bad, "disk_fails") })
 	}
 }
 
-// A disk that returns errors at the start is not a damaged log. The replica tries again, and then says what it is.
+// Read errors at startup are retried and then reported as disk errors, not treated as corruption.
 func TestUnreadableAtStart(t *testing.T) {
 	t.Parallel()
 	for _, fails := range []int64{2, 1 << 30} {
@@ -204,14 +204,14 @@ func TestUnreadableAtStart(t *testing.T) {
 	}
 }
 
-// A follower that could not write for a while gets the same entries again, not an older state. The leader keeps
-// few entries here, and its snapshot is older than the follower's.
+// A follower that was temporarily unable to write receives the same entries again, not an older
+// snapshot. Here the leader retains few entries, and its snapshot is older than the follower's.
 func TestFollowerThatCouldNotWrite(t *testing.T) {
 	t.Parallel()
 	disks := map[string]*faultyDisk{"lb1": {}, "lb2": {}, "lb3": {}}
 	c := newTestCluster(t, func(c *Config) { c.TrailingLogs, c.LogWrites = 1, disks[c.Name].write })
-	trio := c.trio()
-	leader, others := c.leader(trio)
+	trio := c.startTrio()
+	leader, others := c.awaitLeader(trio)
 	follower := others[0]
 	register(t, leader, "w1")
 	for i, r := range []*testReplica{leader, follower} {
@@ -219,28 +219,29 @@ func TestFollowerThatCouldNotWrite(t *testing.T) {
 		if err := r.raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
-		must(t, leader, status("w1", 10+i))
-		must(t, leader, status("w1", 20+i))
+		mustPropose(t, leader, statusCommand("w1", 10+i))
+		mustPropose(t, leader, statusCommand("w1", 20+i))
 	}
 	equalStates(t, trio)
 	restored := follower.fsm.Restores()
 	disks[follower.name].full.Store(true)
-	must(t, leader, status("w1", 1))
-	soon(t, "five refusals", func() bool { return disks[follower.name].refused.Load() >= 5 })
+	mustPropose(t, leader, statusCommand("w1", 1))
+	eventually(t, "five refusals", func() bool { return disks[follower.name].refused.Load() >= 5 })
 	disks[follower.name].full.Store(false)
-	must(t, leader, status("w1", 2))
+	mustPropose(t, leader, statusCommand("w1", 2))
 	equalStates(t, trio)
 	if n := follower.fsm.Restores() - restored; n != 0 {
 		t.Errorf("%d snapshots were installed", n)
 	}
 }
 
-// A replica ends although its disk does not let it. What hangs behind it ends with the disk's failure.
+// Run returns even if the disk blocks the shutdown. The remaining goroutines exit once the disk
+// recovers.
 func TestStopWhileDiskFails(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		kind  LogWrite
-		write func(fails *atomic.Bool) error // is repeated as long as it returns an error
+		write func(fails *atomic.Bool) error // retried as long as it returns an error
 	}{
 		{"votes are refused", WriteVote, func(*atomic.Bool) error { return syscall.EIO }},
 		{"a write hangs", WriteEntries, func(fails *atomic.Bool) error {
@@ -281,11 +282,11 @@ func TestStopWhileDiskFails(t *testing.T) {
 				if !errors.Is(err, errDiskHangs) {
 					t.Errorf("it ended with %v", err)
 				}
-			case <-time.After(atMost + diskExitAfter):
+			case <-time.After(testTimeout + diskExitAfter):
 				t.Error("it does not end")
 			}
 			fails.Store(false)
-			soon(t, "the directory is free", func() bool {
+			eventually(t, "the directory is free", func() bool {
 				next, err := Open(conf)
 				return err == nil && next.Close() == nil
 			})

@@ -9,15 +9,15 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// corrupt gives r another state than the log makes, as faulty memory would.
-func (r *testReplica) corrupt(t *testing.T) {
+// corruptState changes the state of r without a log entry, as faulty memory would.
+func (r *testReplica) corruptState(t *testing.T) {
 	t.Helper()
 	m := r.fsm
 	m.applyMu.Lock()
 	defer m.applyMu.Unlock()
 	wrong := *m.committed.Load()
 	var res fsm.Result
-	if wrong.State, res = fsm.Preview(wrong.State, config("w9")); !res.Changed {
+	if wrong.State, res = fsm.Preview(wrong.State, configCommand("w9")); !res.Changed {
 		t.Fatal("nothing was corrupted")
 	}
 	m.committed.Store(&wrong)
@@ -33,26 +33,26 @@ func TestMinorityStopsLeading(t *testing.T) {
 		name := c.Name
 		c.OnDivergence = func(Divergence) { diverged <- name }
 	})
-	leader, others := c.leader(c.trio())
+	leader, others := c.awaitLeader(c.startTrio())
 	register(t, leader, "w1")
-	leader.corrupt(t)
-	must(t, leader, status("w1", 71))
+	leader.corruptState(t)
+	mustPropose(t, leader, statusCommand("w1", 71))
 
 	select {
 	case name := <-diverged:
 		if name != leader.name {
 			t.Fatalf("%s left, %s is wrong", name, leader.name)
 		}
-	case <-time.After(atMost):
+	case <-time.After(testTimeout):
 		t.Fatal("nobody left")
 	}
-	soon(t, "another leader", func() bool { id := others[0].Status().Leader; return id != "" && id != leader.ID() })
+	eventually(t, "another leader", func() bool { id := others[0].Status().Leader; return id != "" && id != leader.ID() })
 	for _, r := range append(others, leader) {
-		soon(t, r.name+" has the problem", func() bool {
+		eventually(t, r.name+" has the problem", func() bool {
 			return slices.ContainsFunc(r.Problems(), func(p Problem) bool { return p.Code == "state_differs" && p.Replica == leader.name })
 		})
 	}
-	must(t, others[0], status("w1", 72))
+	mustPropose(t, others[0], statusCommand("w1", 72))
 	if all := strings.Join(leader.logs.all(), "\n"); !strings.Contains(all, "ERROR state differs") || strings.Contains(all, "majority= ") {
 		t.Error("not logged with the majority's hash")
 	}
@@ -63,20 +63,21 @@ func TestMinorityStopsLeading(t *testing.T) {
 	}
 }
 
-// If two of two live replicas differ there is no majority: both report it, and both go on.
+// If the only two live replicas differ, there is no majority: both report the problem and keep
+// serving.
 func TestNoMajorityChangesNothing(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, func(c *Config) {
 		c.OnDivergence = func(s Divergence) { t.Errorf("left: %+v", s) }
 	})
-	list := c.trio()
-	leader, others := c.leader(list)
+	list := c.startTrio()
+	leader, others := c.awaitLeader(list)
 	register(t, leader, "w1")
 	c.kill(others[1])
-	others[0].corrupt(t)
-	must(t, leader, status("w1", 71))
+	others[0].corruptState(t)
+	mustPropose(t, leader, statusCommand("w1", 71))
 	for _, r := range []*testReplica{leader, others[0]} {
-		soon(t, r.name+" raises the alarm", func() bool {
+		eventually(t, r.name+" raises the alarm", func() bool {
 			return slices.ContainsFunc(r.Problems(), func(p Problem) bool { return p.Code == "state_differs" })
 		})
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func TestOutcomes(t *testing.T) {
+func TestErrorsAreClassified(t *testing.T) {
 	for _, test := range []struct {
 		err  error
 		want outcome
@@ -28,7 +28,7 @@ func TestOutcomes(t *testing.T) {
 		if got := outcomeOf(fmt.Errorf("propose: %w", test.err)); got != test.want {
 			t.Errorf("%v: %d, not %d", test.err, got, test.want)
 		}
-		// The same, when the leader is another replica.
+		// The outcome must be the same after a round trip through a remote leader's response.
 		if sent := decodeReason(encodeReason(test.err)); test.err != context.DeadlineExceeded && outcomeOf(sent) != test.want {
 			t.Errorf("%v, sent as %q: %d, not %d", test.err, encodeReason(test.err), outcomeOf(sent), test.want)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-func TestLostWorkers(t *testing.T) {
+func TestUnreachableWorkersRequiresAllReports(t *testing.T) {
 	all := func(routes ...string) Report {
 		var r Report
 		for _, w := range routes {
@@ -42,9 +42,9 @@ func TestLostWorkers(t *testing.T) {
 	}
 }
 
-// A worker is removed when no replica reaches it, but not while one does. A fixed one is never. It is there since the
-// cluster was formed.
-func TestExpiry(t *testing.T) {
+// A worker expires only when no replica can reach it. A static worker, registered when the cluster
+// was formed, never expires.
+func TestUnreachableWorkerExpires(t *testing.T) {
 	t.Parallel()
 	lost := func() Report { return Report{Unreachable: []fsm.JVMRoute{"w1", "w2", "fixed"}} }
 	c := newTestCluster(t, func(c *Config) {
@@ -57,11 +57,11 @@ func TestExpiry(t *testing.T) {
 	trio := []*testReplica{c.start("lb1"), c.start("lb2"), c.start("lb3", func(c *Config) {
 		c.Report = func() Report { return Report{Unreachable: []fsm.JVMRoute{"w1", "fixed"}} }
 	})}
-	c.ready(trio...)
-	soon(t, "the fixed worker is there", func() bool { return loadOf(trio[2], "fixed") == 60 })
+	c.awaitReady(trio...)
+	eventually(t, "the fixed worker is there", func() bool { return loadOf(trio[2], "fixed") == 60 })
 	register(t, trio[0], "w1")
 	register(t, trio[0], "w2")
-	soon(t, "w1 is expired", func() bool { return loadOf(trio[2], "w1") == -2 })
+	eventually(t, "w1 is expired", func() bool { return loadOf(trio[2], "w1") == -2 })
 	for _, r := range trio {
 		if loadOf(r, "w2") != 50 {
 			t.Errorf("%s has expired w2, which lb3 reaches", r.name)
@@ -70,7 +70,7 @@ func TestExpiry(t *testing.T) {
 			t.Errorf("%s has expired a fixed worker", r.name)
 		}
 	}
-	soon(t, "the history says so", func() bool {
+	eventually(t, "the history says so", func() bool {
 		return slices.ContainsFunc(trio[0].events(), func(e fsm.Event) bool { return e.Op == "EXPIRE" && e.Route == "w1" && e.Detail == "unreachable for 1s" })
 	})
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Many commands at one follower reach the leader in few requests. A leader of an older version gets them
-// one by one.
-func TestForwardedTogether(t *testing.T) {
+// Concurrent commands on a follower reach the leader in a few batches. A leader of an older version
+// receives them individually.
+func TestForwardedCommandsAreBatched(t *testing.T) {
 	const commands = 300
 	for name, older := range map[string]bool{"this version": false, "an older leader": true} {
 		t.Run(name, func(t *testing.T) {
@@ -39,15 +39,15 @@ func TestForwardedTogether(t *testing.T) {
 			for _, name := range []string{"lb1", "lb2", "lb3"} {
 				trio = append(trio, c.start(name, func(c *Config) { c.wrapHandler = counting }))
 			}
-			c.ready(trio...)
-			leader, others := c.leader(trio)
+			c.awaitReady(trio...)
+			leader, others := c.awaitLeader(trio)
 
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // a busy machine needs more than the usual budget
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // a busy host can exceed the default timeout
 			defer cancel()
 			var group sync.WaitGroup
 			for i := range commands {
 				group.Go(func() {
-					if res, _, err := others[0].Propose(ctx, config(fmt.Sprint("app-", i))); err != nil || res.Code != fsm.OK {
+					if res, _, err := others[0].Propose(ctx, configCommand(fmt.Sprint("app-", i))); err != nil || res.Code != fsm.OK {
 						t.Errorf("command %d: %v, %v", i, res, err)
 					}
 				})

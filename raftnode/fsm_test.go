@@ -16,8 +16,8 @@ import (
 
 var _ raft.FSM = (*raftFSM)(nil)
 
-// command returns the log entry at index. It registers a worker that is named after the index.
-func command(t testing.TB, index uint64) *raft.Log {
+// commandEntry returns a log entry at index that registers a worker named after the index.
+func commandEntry(t testing.TB, index uint64) *raft.Log {
 	t.Helper()
 	b, err := fsm.EncodeEntry(registration(fsm.JVMRoute(fmt.Sprintf("w%d", index)), int(index)))
 	if err != nil {
@@ -31,17 +31,17 @@ func stateAfter(t testing.TB, indexes ...uint64) Applied {
 	t.Helper()
 	m := newRaftFSM(fsmConfig{})
 	for _, i := range indexes {
-		if err, bad := m.Apply(command(t, i)).(error); bad {
+		if err, bad := m.Apply(commandEntry(t, i)).(error); bad {
 			t.Fatal(err)
 		}
 	}
 	return m.Committed()
 }
 
-// diary notes the calls of a machine's callbacks.
-type diary []string
+// A callbackLog records the callbacks of a raftFSM.
+type callbackLog []string
 
-func (d *diary) config(boot Applied) fsmConfig {
+func (d *callbackLog) config(boot Applied) fsmConfig {
 	return fsmConfig{
 		Boot: boot,
 		OnApply: func(a Applied, e fsm.Entry, r []fsm.Result) {
@@ -52,21 +52,21 @@ func (d *diary) config(boot Applied) fsmConfig {
 	}
 }
 
-func (d *diary) want(t *testing.T, lines ...string) {
+func (d *callbackLog) want(t *testing.T, lines ...string) {
 	t.Helper()
 	if got, want := fmt.Sprint(*d), fmt.Sprint(lines); got != want {
 		t.Errorf("told %v, want %v", got, want)
 	}
 }
 
-func TestMachineApplies(t *testing.T) {
-	var d diary
+func TestFSMAppliesEntries(t *testing.T) {
+	var d callbackLog
 	m := newRaftFSM(d.config(Applied{}))
 	if s := m.State(); s.Index != 0 || s.State == nil {
 		t.Fatalf("a new machine is at index %d", s.Index)
 	}
-	for _, i := range []uint64{2, 3, 5} { // 4 is one of raft's own
-		r, ok := m.Apply(command(t, i)).([]fsm.Result)
+	for _, i := range []uint64{2, 3, 5} { // 4 is an internal Raft entry
+		r, ok := m.Apply(commandEntry(t, i)).([]fsm.Result)
 		if !ok || len(r) != 1 || r[0].Code != fsm.OK || !r[0].Changed {
 			t.Errorf("entry %d: %+v", i, r)
 		}
@@ -85,7 +85,7 @@ func TestMachineApplies(t *testing.T) {
 	}
 }
 
-func TestMachineKeepsHashes(t *testing.T) {
+func TestFSMKeepsRecentHashes(t *testing.T) {
 	m := newRaftFSM(fsmConfig{})
 	tick := func(i uint64) *raft.Log {
 		b, err := fsm.EncodeEntry(fsm.Entry{Schema: fsm.SchemaVersion, Time: int64(i), Commands: []fsm.Command{{Op: fsm.OpTick, Origin: fsm.FromSystem}}})
@@ -107,9 +107,9 @@ func TestMachineKeepsHashes(t *testing.T) {
 	}
 }
 
-// An entry this program cannot apply is never skipped.
-func TestMachineStops(t *testing.T) {
-	damaged := command(t, 3)
+// An entry that this binary cannot apply is never skipped.
+func TestFSMHaltsOnUnreadableEntry(t *testing.T) {
+	damaged := commandEntry(t, 3)
 	damaged.Data[len(damaged.Data)/2] ^= 1
 	e := registration("w3", 3)
 	e.Schema = fsm.SchemaVersion + 1
@@ -126,17 +126,17 @@ func TestMachineStops(t *testing.T) {
 		{"a newer schema", &raft.Log{Index: 3, Term: 2, Data: b}, fsm.ErrSchema},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			var d diary
+			var d callbackLog
 			m := newRaftFSM(d.config(Applied{}))
-			m.Apply(command(t, 2))
+			m.Apply(commandEntry(t, 2))
 			waits := make(chan error)
 			go func() { waits <- m.WaitIndex(t.Context(), 4) }()
-			for range 2 { // told once
+			for range 2 { // Fatal must be called only once
 				if err, _ := m.Apply(c.log).(error); !errors.Is(err, c.is) {
 					t.Errorf("apply gives %v", err)
 				}
 			}
-			if err, _ := m.Apply(command(t, 4)).(error); err == nil || m.State().Index != 2 {
+			if err, _ := m.Apply(commandEntry(t, 4)).(error); err == nil || m.State().Index != 2 {
 				t.Errorf("went on to index %d: %v", m.State().Index, err)
 			}
 			if _, err := m.Snapshot(); !errors.Is(err, c.is) {
@@ -155,10 +155,10 @@ func TestMachineStops(t *testing.T) {
 	}
 }
 
-func TestMachineWaitIndex(t *testing.T) {
+func TestWaitIndexBlocksUntilApplied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newRaftFSM(fsmConfig{})
-		m.Apply(command(t, 2))
+		m.Apply(commandEntry(t, 2))
 		if err := m.WaitIndex(t.Context(), 2); err != nil {
 			t.Error("an index that was reached:", err)
 		}
@@ -189,9 +189,9 @@ func TestMachineWaitIndex(t *testing.T) {
 		wait(t.Context(), 4)
 		wait(t.Context(), 6)
 		wait(ctx, 9)
-		m.Apply(command(t, 3))
+		m.Apply(commandEntry(t, 3))
 		none("before index 4")
-		m.Apply(command(t, 5)) // beyond 4, which was one of raft's own
+		m.Apply(commandEntry(t, 5)) // passes 4, an internal Raft entry
 		is("4 true false")
 		none("before index 6")
 		cancel()
@@ -208,13 +208,13 @@ func TestMachineWaitIndex(t *testing.T) {
 	})
 }
 
-// Who waits for an index that is being applied gets an answer when the callbacks have been called. A
-// worker would otherwise get its 200 before this replica routes to it.
-func TestMachineWaitsForCallbacks(t *testing.T) {
+// WaitIndex returns only after the callbacks have returned. Otherwise a worker would receive its
+// 200 response before this replica routes to it.
+func TestWaitIndexWaitsForCallbacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		routed := make(chan struct{})
 		m := newRaftFSM(fsmConfig{OnApply: func(Applied, fsm.Entry, []fsm.Result) { <-routed }})
-		go m.Apply(command(t, 2))
+		go m.Apply(commandEntry(t, 2))
 		synctest.Wait() // in the callback
 		answered := make(chan error, 1)
 		go func() { answered <- m.WaitIndex(t.Context(), 2) }()
@@ -232,17 +232,17 @@ func TestMachineWaitsForCallbacks(t *testing.T) {
 	})
 }
 
-func TestMachineSnapshot(t *testing.T) {
+func TestFSMSnapshotRoundTrip(t *testing.T) {
 	m := newRaftFSM(fsmConfig{})
 	for i := uint64(2); i < 20; i++ {
-		m.Apply(command(t, i))
+		m.Apply(commandEntry(t, i))
 	}
 	snap, err := m.Snapshot()
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := m.Committed()
-	m.Apply(command(t, 20)) // must not change the snapshot that is persisted later
+	m.Apply(commandEntry(t, 20)) // must not change the snapshot that is persisted later
 	store := raft.NewInmemSnapshotStore()
 	_, trans := raft.NewInmemTransport("")
 	sink, err := store.Create(1, 25, 3, raft.Configuration{}, 1, trans)
@@ -262,7 +262,7 @@ func TestMachineSnapshot(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	var d diary
+	var d callbackLog
 	other := newRaftFSM(d.config(Applied{}))
 	if err := other.Restore(io.NopCloser(bytes.NewReader(whole))); err != nil {
 		t.Fatal(err)
@@ -278,7 +278,7 @@ func TestMachineSnapshot(t *testing.T) {
 	if _, err := other.Snapshot(); !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		t.Errorf("a snapshot of what was just restored: %v", err)
 	}
-	other.Apply(command(t, 20))
+	other.Apply(commandEntry(t, 20))
 	if _, err := other.Snapshot(); err != nil {
 		t.Errorf("a snapshot after a command: %v", err)
 	}
@@ -286,7 +286,7 @@ func TestMachineSnapshot(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// Damage anywhere changes nothing.
+	// Corruption at any position leaves the state unchanged.
 	for _, at := range []int{0, 5, 15, 21, snapshotHeaderSize + 2, len(whole) / 2, len(whole) - 1} {
 		bad := bytes.Clone(whole)
 		bad[at] ^= 1
@@ -302,38 +302,38 @@ func TestMachineSnapshot(t *testing.T) {
 	}
 }
 
-func TestMachineTakesOver(t *testing.T) {
+func TestCommittedStateReplacesBootState(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		boot  []uint64 // commands in the boot state
 		do    func(m *raftFSM)
 		want  []string
-		at    uint64 // published then
+		at    uint64 // index of the published state afterwards
 		boots bool   // the boot state is still published
 	}{
 		{"not before raft's state is there", []uint64{2, 3, 4}, func(m *raftFSM) {
-			m.Apply(command(t, 2))
-			m.Apply(command(t, 3))
+			m.Apply(commandEntry(t, 2))
+			m.Apply(commandEntry(t, 3))
 		}, nil, 4, true},
 		{"silently where both are equal", []uint64{2, 3}, func(m *raftFSM) {
-			m.Apply(command(t, 2))
-			m.Apply(command(t, 3))
-			m.Apply(command(t, 5))
+			m.Apply(commandEntry(t, 2))
+			m.Apply(commandEntry(t, 3))
+			m.Apply(commandEntry(t, 5))
 		}, []string{"apply 5 w5"}, 5, false},
 		{"loudly where they differ", []uint64{2, 3, 4}, func(m *raftFSM) {
-			m.Apply(command(t, 2))
-			m.Apply(command(t, 3))
+			m.Apply(commandEntry(t, 2))
+			m.Apply(commandEntry(t, 3))
 			m.onTruncate(4, 3)
 		}, []string{"reset 3"}, 3, false},
 		{"not behind what both have", []uint64{2, 3, 4}, func(m *raftFSM) {
-			m.Apply(command(t, 2))
+			m.Apply(commandEntry(t, 2))
 			m.onTruncate(4, 3)
 		}, nil, 4, true},
 		{"when raft's state has all that is left", []uint64{2, 3, 4}, func(m *raftFSM) {
 			m.onTruncate(4, 3)
-			m.Apply(command(t, 2))
-			m.Apply(command(t, 3))
-			m.Apply(command(t, 7))
+			m.Apply(commandEntry(t, 2))
+			m.Apply(commandEntry(t, 3))
+			m.Apply(commandEntry(t, 7))
 		}, []string{"reset 3", "apply 7 w7"}, 7, false},
 		{"a cut behind the last command means nothing", []uint64{2, 3}, func(m *raftFSM) {
 			m.onTruncate(4, 3)
@@ -353,7 +353,7 @@ func TestMachineTakesOver(t *testing.T) {
 		}, []string{"reset 2"}, 2, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			var d diary
+			var d callbackLog
 			m := newRaftFSM(d.config(stateAfter(t, c.boot...)))
 			c.do(m)
 			d.want(t, c.want...)

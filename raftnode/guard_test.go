@@ -40,14 +40,14 @@ func TestCommitOverPlaceholders(t *testing.T) {
 		return err
 	})
 	trio.heal()
-	soon(t, "lost requests after a snapshot install", func() bool { return lost.Load() >= losses })
+	eventually(t, "lost requests after a snapshot install", func() bool { return lost.Load() >= losses })
 	time.Sleep(50 * time.Millisecond) // the start of the backoff cannot be observed; the result must hold for any timing
 	acked = append(acked, trio.commit("meanwhile", 1)...)
-	soon(t, "a request that arrives", func() bool { return lost.Load() > losses })
+	eventually(t, "a request that arrives", func() bool { return lost.Load() > losses })
 	acked = append(acked, trio.commit("again", 3)...)
 	trio.converge()
 	for _, m := range trio.members {
-		if n := missing(m.machine.Committed().State, acked); n != 0 {
+		if n := countMissing(m.machine.Committed().State, acked); n != 0 {
 			t.Errorf("%s: %d of %d acknowledged workers are missing", m.id, n, len(acked))
 		}
 	}
@@ -72,7 +72,7 @@ func newScriptedLeader(t *testing.T) *scriptedLeader {
 	c := &bareCluster{t: t, dir: t.TempDir(), trail: 1}
 	t.Cleanup(func() { c.stop(c.members...) })
 	l := &scriptedLeader{t: t, cluster: c, follower: c.add("follower"), term: 1}
-	_, l.trans = raft.NewInmemTransportWithTimeout("leader", atMost)
+	_, l.trans = raft.NewInmemTransportWithTimeout("leader", testTimeout)
 	l.restartFollower()
 	l.addConfiguration()
 	l.addCommands(9)
@@ -175,7 +175,7 @@ func (l *scriptedLeader) wantApplied(index uint64) {
 	if got := l.follower.raft.AppliedIndex(); got != index {
 		l.t.Fatalf("applied index %d, want %d", got, index)
 	}
-	soon(l.t, "the state machine to catch up", func() bool { return l.follower.machine.Committed().Index == index })
+	eventually(l.t, "the state machine to catch up", func() bool { return l.follower.machine.Committed().Index == index })
 	if l.follower.machine.Committed().State.Hash() != l.stateAt(index).State.Hash() {
 		l.t.Fatalf("the follower's state differs from the leader's at index %d", index)
 	}

@@ -11,11 +11,11 @@ import (
 func TestHandOver(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio := c.trio()
-	leader, others := c.leader(trio)
+	trio := c.startTrio()
+	leader, others := c.awaitLeader(trio)
 	register(t, leader, "w1")
 
-	leader.transfers.Add(1) // during a transfer a leader cannot be sure that it still leads
+	leader.transfers.Add(1) // leadership cannot be verified during a transfer
 	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 	defer cancel()
 	if _, err := leader.Read(ctx); err == nil && leader.leading.Load() != nil {
@@ -28,20 +28,21 @@ func TestHandOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	took := time.Since(start)
-	must(t, leader, status("w1", 12)) // it forwards now
+	mustPropose(t, leader, statusCommand("w1", 12)) // now forwarded to the new leader
 	t.Logf("hand-over %v, with the next message %v", took, time.Since(start))
-	next, _ := c.leader(trio)
+	next, _ := c.awaitLeader(trio)
 	if next == leader {
 		t.Error("it leads again")
 	}
 	c.stop(leader)
-	must(t, others[0], status("w1", 13))
-	soon(t, "it left, and that is no alarm", func() bool {
+	mustPropose(t, others[0], statusCommand("w1", 13))
+	eventually(t, "it left, and that is no alarm", func() bool {
 		all := strings.Join(others[0].logs.all(), "\n")
 		return strings.Contains(all, "INFO replica left name="+leader.name)
 	})
 
-	// One voter is gone, so the other one must take over, whatever its place among the voters.
+	// One voter is down, so the other must be chosen, regardless of its position in the
+	// configuration.
 	if err := next.HandOver(context.Background()); err != nil {
 		t.Error(err)
 	}
@@ -50,19 +51,19 @@ func TestHandOver(t *testing.T) {
 	}
 }
 
-// Replicas that stop at the same time do not hand leadership to each other.
+// Replicas that stop simultaneously do not pass leadership back and forth.
 func TestStopAllAtOnce(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio := c.trio()
-	leader, _ := c.leader(trio)
+	trio := c.startTrio()
+	leader, _ := c.awaitLeader(trio)
 	before := leader.raft.CurrentTerm()
 	var all sync.WaitGroup
 	for _, r := range trio {
-		all.Go(func() { _ = r.HandOver(context.Background()) }) // there may be nobody to hand it to
+		all.Go(func() { _ = r.HandOver(context.Background()) }) // there may be no successor
 	}
 	all.Wait()
-	time.Sleep(time.Second) // requests end meanwhile
+	time.Sleep(time.Second) // simulates draining requests
 	last := before
 	for _, r := range trio {
 		last = max(last, r.raft.CurrentTerm())

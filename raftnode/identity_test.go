@@ -31,7 +31,7 @@ func TestLogIsGone(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	r := c.start("lb1", func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
-	c.ready(r)
+	c.awaitReady(r)
 	c.stop(r)
 	if err := os.RemoveAll(r.cfg.Dir + "/raft"); err != nil {
 		t.Fatal(err)
@@ -41,13 +41,13 @@ func TestLogIsGone(t *testing.T) {
 	}
 }
 
-// A replica without replica.json must not start with a new id: the old id in its log would remain a voter
-// that never answers again.
+// A replica that has lost replica.json must not start with a new ID, because its old ID would
+// remain in the log as a voter that never responds.
 func TestIdentityIsGone(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	r := c.start("lb1", func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
-	c.ready(r)
+	c.awaitReady(r)
 	c.stop(r)
 	file := filepath.Join(r.cfg.Dir, "replica.json")
 	was, err := os.ReadFile(file)
@@ -57,7 +57,7 @@ func TestIdentityIsGone(t *testing.T) {
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
 	}
-	for range 2 { // the refused start must not write one
+	for range 2 { // the failed start must not create replica.json
 		_, err := Open(r.cfg)
 		if !errors.Is(err, ErrLostIdentity) || !strings.Contains(err.Error(), "restore replica.json, or run `mv ") {
 			t.Errorf("opened without replica.json: %v", err)
@@ -73,7 +73,7 @@ func TestIdentityIsGone(t *testing.T) {
 	again.Close()
 }
 
-// An empty log without replica.json is no loss. A start that ended early leaves one.
+// An empty log without replica.json is not an error; an aborted first start leaves one behind.
 func TestEmptyLogWithoutIdentity(t *testing.T) {
 	dir := t.TempDir()
 	if err := openStore(t, dir).Close(); err != nil {
@@ -94,20 +94,20 @@ func TestEmptyLogWithoutIdentity(t *testing.T) {
 func TestDuplicateStops(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio := c.trio()
+	trio := c.startTrio()
 	copied := filepath.Join(c.dir, "copy")
-	soon(t, "a whole copy", func() bool { // a file may be replaced meanwhile
+	eventually(t, "a whole copy", func() bool { // a file may be replaced during the copy
 		return os.RemoveAll(copied) == nil && os.CopyFS(copied, os.DirFS(trio[0].cfg.Dir)) == nil
 	})
 	second := c.open("copy", func(c *Config) { c.Name = "lb1" })
 	c.run(second)
-	if err := c.gone(second); !errors.Is(err, ErrDuplicateID) {
+	if err := c.awaitExit(second); !errors.Is(err, ErrDuplicateID) {
 		t.Errorf("the copy ends with: %v", err)
 	}
-	must(t, trio[1], config("w1"))
+	mustPropose(t, trio[1], configCommand("w1"))
 }
 
-func TestHome(t *testing.T) {
+func TestDataDirPersistsIdentity(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new", "data")
 	h, err := openDataDir(dir, time.Now())
 	if err != nil {

@@ -7,9 +7,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A leader that was cut off has written entries that never commit. Meanwhile the others took snapshots and
-// deleted the log behind them, so it gets a snapshot when it is back. It must get it only once. Of its own
-// entries nothing may survive, not even when it leads again and a new replica gets its log.
+// A partitioned leader appends entries that never commit, while the others compact their logs.
+// After the partition heals, it must install exactly one snapshot. None of its uncommitted entries
+// may survive, even if it becomes the leader again and replicates its log to a new replica.
 func TestInstallOverDivergentTail(t *testing.T) {
 	for _, c := range []struct {
 		name         string
@@ -47,23 +47,23 @@ func TestInstallOverDivergentTail(t *testing.T) {
 			if installs < 1 || installs > 2 {
 				t.Errorf("%d installs, want 1 or 2", installs)
 			}
-			trio.nothingNever()
+			trio.checkNoUncommittedApplied()
 
-			// It leads now, and its log is what a new replica gets.
-			soon(t, "leadership of the replica that diverged", func() bool {
+			// Make it the leader, so that a new replica receives its log.
+			eventually(t, "leadership of the replica that diverged", func() bool {
 				leader := trio.leader()
 				return leader == old || leader.raft.LeadershipTransferToServer(raft.ServerID(old.id), raft.ServerAddress(old.id)).Error() == nil && trio.leader() == old
 			})
 			fresh := trio.add("d")
 			trio.start(fresh)
-			soon(t, "a new replica is added", func() bool {
+			eventually(t, "a new replica is added", func() bool {
 				return trio.leader().raft.AddNonvoter("d", "d", 0, 0).Error() == nil
 			})
 			acked = append(acked, trio.commit("last", 3)...)
 			trio.converge()
-			trio.nothingNever()
+			trio.checkNoUncommittedApplied()
 			for _, m := range trio.members {
-				if n := missing(m.machine.Committed().State, acked); n != 0 {
+				if n := countMissing(m.machine.Committed().State, acked); n != 0 {
 					t.Errorf("%s: %d of %d acknowledged workers are missing", m.id, n, len(acked))
 				}
 			}

@@ -391,18 +391,18 @@ func (l *leadership) deliverResults(ps []*proposal, res []fsm.Result, index uint
 // runTicker proposes an entry that carries only the time whenever a deadline in the state has
 // passed and no other entry has advanced the clock.
 func (l *leadership) runTicker() {
-	const least, most = 20 * time.Millisecond, 500 * time.Millisecond
+	const minWait, maxWait = 20 * time.Millisecond, 500 * time.Millisecond
 	for {
 		l.followClocks(time.Now())
-		wait := most
+		wait := maxWait
 		if due := l.committedState().Due(); due > 0 {
 			wait = time.Duration(due-l.clock.timeAt(time.Now())) * time.Millisecond
 			if wait <= 0 {
 				_, _, _ = l.propose(l.ctx, l.r.systemCommand(fsm.OpTick), false)
-				wait = 5 * least
+				wait = 5 * minWait
 			}
 		}
-		if syncutil.Sleep(l.ctx, min(max(wait, least), most)) != nil {
+		if syncutil.Sleep(l.ctx, min(max(wait, minWait), maxWait)) != nil {
 			return
 		}
 	}

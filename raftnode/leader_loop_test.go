@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestTakeDropsWhatIsTooLate(t *testing.T) {
+func TestBatchDropsExpiredProposals(t *testing.T) {
 	l := &leadership{queue: make(chan *proposal, 1000)}
 	late, cancel := context.WithTimeout(context.Background(), 0)
 	defer cancel()

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestHopeless(t *testing.T) {
+func TestFailFastWithoutLeader(t *testing.T) {
 	start := time.Now()
 	yes, no := func(time.Time) bool { return true }, func(time.Time) bool { return false }
 	at := func(d time.Duration) time.Time { return start.Add(d) }

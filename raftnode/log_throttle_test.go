@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// Raft tries four times a second to write to a full disk. The log says so once a minute.
+// Raft retries a write to a full disk four times per second, but the warning is logged once per
+// minute.
 func TestRepeatedWarnings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lines strings.Builder

@@ -7,12 +7,12 @@ import (
 )
 
 const (
-	slowdown = testkit.Slowdown
-	atMost   = testkit.AtMost
+	slowdown    = testkit.Slowdown
+	testTimeout = testkit.Timeout
 )
 
 var (
-	soon            = testkit.Soon
+	eventually      = testkit.Eventually
 	checkLogInChild = testkit.CheckLogInChild(ErrDamaged)
 )
 

@@ -19,11 +19,11 @@ func (r *testReplica) voters() string {
 	return strings.Join(names, " ")
 }
 
-func TestRemove(t *testing.T) {
+func TestRemoveBansReplicaAndKeepsQuorum(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio := c.trio()
-	leader, others := c.leader(trio)
+	trio := c.startTrio()
+	leader, others := c.awaitLeader(trio)
 	register(t, leader, "w1")
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -33,33 +33,33 @@ func TestRemove(t *testing.T) {
 		t.Errorf("remove a stranger: %v", err)
 	}
 
-	// The leader itself, asked of another one: it hands over first.
+	// Remove the leader through a follower. The leader transfers leadership first.
 	left, err := others[0].Remove(ctx, leader.name)
 	if err != nil || left.Name != leader.name || left.Voters != 2 || left.Wanted != 3 || left.Tolerance != 0 {
 		t.Fatalf("remove the leader: %+v, %v", left, err)
 	}
-	must(t, others[1], status("w1", 51))
-	soon(t, "the removed one knows", leader.IsRemoved)
+	mustPropose(t, others[1], statusCommand("w1", 51))
+	eventually(t, "the removed one knows", leader.IsRemoved)
 	start := time.Now()
-	if _, _, err := leader.Propose(ctx, status("w1", 52)); !errors.Is(err, ErrNoLeader) || time.Since(start) >= maxLeaderWait {
+	if _, _, err := leader.Propose(ctx, statusCommand("w1", 52)); !errors.Is(err, ErrNoLeader) || time.Since(start) >= maxLeaderWait {
 		t.Errorf("a removed replica answers after %v: %v", time.Since(start), err)
 	}
 	for _, r := range others {
-		soon(t, r.name+" has forgotten it", func() bool { return len(r.Members()) == 2 })
+		eventually(t, r.name+" has forgotten it", func() bool { return len(r.Members()) == 2 })
 	}
 	c.stop(leader)
 	back := c.start(leader.name)
-	soon(t, "it does not come back", back.IsRemoved)
+	eventually(t, "it does not come back", back.IsRemoved)
 	c.stop(back)
 
-	// Two are left, one dies: nothing can be agreed on, not even a removal.
+	// Add a third voter again. A removal that would leave no quorum must be refused.
 	c.dir = t.TempDir()
 	fresh := c.start(leader.name)
-	soon(t, "with a new disk it does", func() bool { return fresh.Status().Voter })
+	eventually(t, "with a new disk it does", func() bool { return fresh.Status().Voter })
 	three := []*testReplica{others[0], others[1], fresh}
-	leader, rest := c.leader(three)
+	leader, rest := c.awaitLeader(three)
 	c.kill(rest[0])
-	soon(t, "it is missed", func() bool { return leader.Status().Tolerance == 0 })
+	eventually(t, "it is missed", func() bool { return leader.Status().Tolerance == 0 })
 	_, err = leader.Remove(ctx, rest[1].name)
 	r, ok := errors.AsType[*Refusal](err)
 	if !ok || r.Why != rest[0].name+" is unreachable; only 1 of 2 voters would be reachable, which is not a quorum" || r.Help != "Bring "+rest[0].name+" back, or remove "+rest[0].name+" first" {
@@ -72,21 +72,21 @@ func TestRemove(t *testing.T) {
 	if left, err := rest[1].Remove(ctx, rest[0].name); err != nil || left.Voters != 2 {
 		t.Errorf("remove the dead one: %+v, %v", left, err)
 	}
-	must(t, leader, status("w1", 53))
+	mustPropose(t, leader, statusCommand("w1", 53))
 }
 
-func TestTransfer(t *testing.T) {
+func TestTransferMovesLeadership(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio := c.trio()
-	four := c.start("lb4", joiner)
-	leader, others := c.leader(trio)
-	soon(t, "lb4 is there", func() bool { return four.Status().Role == "non-voter" && leader.voters() == "lb1 lb2 lb3" })
-	soon(t, "lb4 knows all, and all know lb4", func() bool { return len(four.Members()) == 4 && len(others[0].Members()) == 4 })
+	trio := c.startTrio()
+	four := c.start("lb4", asJoiner)
+	leader, others := c.awaitLeader(trio)
+	eventually(t, "lb4 is there", func() bool { return four.Status().Role == "non-voter" && leader.voters() == "lb1 lb2 lb3" })
+	eventually(t, "lb4 knows all, and all know lb4", func() bool { return len(four.Members()) == 4 && len(others[0].Members()) == 4 })
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	for range 3 {
-		before := leader.Status().Term // an election may come between any two steps
+		before := leader.Status().Term // an election can occur between any two steps
 		now, err := four.Transfer(ctx, others[0].name)
 		if err != nil || now.Name != others[0].name || now.Took == 0 && now.Term == before {
 			t.Fatalf("transfer to %s: %+v, %v", others[0].name, now, err)
@@ -94,7 +94,7 @@ func TestTransfer(t *testing.T) {
 		if again, err := four.Transfer(ctx, now.ID); err != nil || again.Took != 0 && again.Term == now.Term || again.ID != now.ID {
 			t.Errorf("transfer to the replica that leads: %+v, %v", again, err)
 		}
-		leader, others = c.leader(trio)
+		leader, others = c.awaitLeader(trio)
 	}
 	if now, err := leader.Transfer(ctx, ""); err != nil || now.Name == leader.name {
 		t.Errorf("transfer to whomever: %+v, %v", now, err)
@@ -105,36 +105,37 @@ func TestTransfer(t *testing.T) {
 	}
 }
 
-// With two machines there is one voter. The other replica can take its place.
-func TestTwoMachines(t *testing.T) {
+// A cluster of two replicas has one voter, whose role the non-voter can take over.
+func TestNonVoterReplacesOnlyVoter(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	one := c.start("lb1", func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
-	c.ready(one)
-	two := c.start("lb2", joiner)
+	c.awaitReady(one)
+	two := c.start("lb2", asJoiner)
 	register(t, one, "w1")
-	soon(t, "the second follows, and does not vote", func() bool { return loadOf(two, "w1") == 50 && two.Status().Role == "non-voter" })
-	soon(t, "nothing is wrong", func() bool { return len(one.Problems()) == 0 && len(two.Problems()) == 0 })
+	eventually(t, "the second follows, and does not vote", func() bool { return loadOf(two, "w1") == 50 && two.Status().Role == "non-voter" })
+	eventually(t, "nothing is wrong", func() bool { return len(one.Problems()) == 0 && len(two.Problems()) == 0 })
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	var now NewLeader
-	soon(t, "the second leads", func() bool {
+	eventually(t, "the second leads", func() bool {
 		var err error
 		now, err = two.Transfer(ctx, "lb2")
 		return err == nil
 	})
-	soon(t, "and is the only voter", func() bool { return one.voters() == "lb2" && one.Status().Role == "non-voter" })
+	eventually(t, "and is the only voter", func() bool { return one.voters() == "lb2" && one.Status().Role == "non-voter" })
 	c.stop(one)
-	must(t, two, status("w1", 51))
+	mustPropose(t, two, statusCommand("w1", 51))
 	t.Log(now)
 }
 
-// Two voters are left after a removal. One of them has just died, and alone the other could agree on nothing.
+// A removal is refused if one of the two remaining voters has just failed, because the other alone
+// is not a quorum.
 func TestRemoveAfterDeath(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio := c.trio()
-	leader, others := c.leader(trio)
+	trio := c.startTrio()
+	leader, others := c.awaitLeader(trio)
 	c.kill(others[0])
 	_, err := leader.Remove(t.Context(), others[1].name)
 	if r, ok := errors.AsType[*Refusal](err); !ok || !strings.Contains(r.Why, others[0].name+" is unreachable") {

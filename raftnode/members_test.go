@@ -13,41 +13,41 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/membership"
 )
 
-// hurry makes a leader change the membership fast enough for a test.
-var hurry = membership.Patience{Replace: 2 * time.Second, Proven: 500 * time.Millisecond, GiveUp: time.Hour, Forget: 3 * time.Second, CaughtUp: 100 * time.Millisecond}
+// fastPatience shortens the delays of membership changes for tests.
+var fastPatience = membership.Patience{Replace: 2 * time.Second, Proven: 500 * time.Millisecond, GiveUp: time.Hour, Forget: 3 * time.Second, CaughtUp: 100 * time.Millisecond}
 
-func joiner(c *Config) { c.BootstrapExpect = 0 }
+func asJoiner(c *Config) { c.BootstrapExpect = 0 }
 
-// want sets how many voters the cluster should have.
-func want(t *testing.T, r *testReplica, voters int) {
+// setWantedVoters sets the target number of voters.
+func setWantedVoters(t *testing.T, r *testReplica, voters int) {
 	t.Helper()
 	settings := *r.State().State.Settings()
 	settings.Voters = voters
-	must(t, r, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &settings})
+	mustPropose(t, r, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &settings})
 }
 
-func TestThreeFiveThree(t *testing.T) {
+func TestVotersGrowAndShrink(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	all := c.trio()
+	all := c.startTrio()
 	register(t, all[0], "w1")
 	for i := 4; i <= 9; i++ {
-		all = append(all, c.start(fmt.Sprint("lb", i), joiner))
+		all = append(all, c.start(fmt.Sprint("lb", i), asJoiner))
 	}
 	for _, r := range all {
-		soon(t, r.name+" sees nine", func() bool { return len(r.Members()) == 9 && loadOf(r, "w1") == 50 && r.Status().Voters == 3 })
+		eventually(t, r.name+" sees nine", func() bool { return len(r.Members()) == 9 && loadOf(r, "w1") == 50 && r.Status().Voters == 3 })
 	}
 	longest := keepProposing(t, all[0], all[1])
-	want(t, all[8], 5)
-	soon(t, "five vote", func() bool { s := all[8].Status(); return s.Voters == 5 && s.Tolerance == 2 })
-	want(t, all[0], 3)
-	soon(t, "the first three vote again", func() bool { return all[8].voters() == "lb1 lb2 lb3" && all[8].Status().Tolerance == 1 })
+	setWantedVoters(t, all[8], 5)
+	eventually(t, "five vote", func() bool { s := all[8].Status(); return s.Voters == 5 && s.Tolerance == 2 })
+	setWantedVoters(t, all[0], 3)
+	eventually(t, "the first three vote again", func() bool { return all[8].voters() == "lb1 lb2 lb3" && all[8].Status().Tolerance == 1 })
 	t.Logf("figure: 3 -> 5 -> 3 voters: longest wait for an acknowledged command %s", longest())
 	equalStates(t, all)
 }
 
-// keepProposing proposes commands at each replica of list, one after the other. The function that it
-// returns ends this, and returns the longest time that a command took.
+// keepProposing continuously proposes commands on each replica in list. The returned function stops
+// it and returns the highest latency.
 func keepProposing(t *testing.T, list ...*testReplica) func() time.Duration {
 	stop := make(chan struct{})
 	worst := make([]time.Duration, len(list))
@@ -63,7 +63,7 @@ func keepProposing(t *testing.T, list ...*testReplica) func() time.Duration {
 				default:
 				}
 				start := time.Now()
-				must(t, r, status(w, load%100))
+				mustPropose(t, r, statusCommand(w, load%100))
 				worst[i] = max(worst[i], time.Since(start))
 			}
 		})
@@ -75,29 +75,29 @@ func keepProposing(t *testing.T, list ...*testReplica) func() time.Duration {
 	}
 }
 
-// After the loss of its disk a replica comes back with its name and a new id. It takes the place of the old
-// id.
+// After losing its disk, a replica rejoins with the same name and a new ID, and replaces its old ID
+// as a voter.
 func TestLostDisk(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t, func(c *Config) { c.patience = hurry })
-	trio := c.trio()
-	leader, others := c.leader(trio)
+	c := newTestCluster(t, func(c *Config) { c.patience = fastPatience })
+	trio := c.startTrio()
+	leader, others := c.awaitLeader(trio)
 	register(t, leader, "w1")
 	lost := others[0]
 	c.kill(lost)
 	c.dir = t.TempDir()
 	fresh := c.start(lost.name)
-	soon(t, "it has the state", func() bool { return loadOf(fresh, "w1") == 50 })
+	eventually(t, "it has the state", func() bool { return loadOf(fresh, "w1") == 50 })
 	if _, err := leader.Remove(context.Background(), lost.name); err == nil || !strings.HasPrefix(err.Error(), "2 replicas are named "+lost.name+": ") {
 		t.Errorf("remove by a name that two have: %v", err)
 	}
-	soon(t, "it votes in the place of the old one", func() bool {
+	eventually(t, "it votes in the place of the old one", func() bool {
 		s := leader.Status()
 		return fresh.Status().Voter && len(leader.Members()) == 3 && s.Voters == 3 && s.Tolerance == 1
 	})
 	if !leader.State().State.Barred(lost.ID()) {
 		t.Error("the old id is not barred")
 	}
-	soon(t, "no problem is left", func() bool { return len(leader.Problems()) == 0 })
+	eventually(t, "no problem is left", func() bool { return len(leader.Problems()) == 0 })
 	equalStates(t, []*testReplica{leader, others[1], fresh})
 }

@@ -10,7 +10,7 @@ func TestHashesAreComparedWithSchema3Binaries(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	r := c.start("lb1", func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
-	c.ready(r)
+	c.awaitReady(r)
 	register(t, r, "w1")
 	now, index := time.Now(), r.State().Index
 

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func TestAwake(t *testing.T) {
+func TestAwakeTimeRestartsAfterPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPauseDetector(testLease)
 		var jump atomic.Int64

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestReachable(t *testing.T) {
+func TestPeerReachability(t *testing.T) {
 	now := time.Now()
 	ago := func(d time.Duration) time.Time { return now.Add(-d) }
 	for _, test := range []struct {
@@ -26,16 +26,16 @@ func TestReachable(t *testing.T) {
 	}
 }
 
-// A report that was long under way says nothing about now, and does not replace a newer one.
-func TestHeard(t *testing.T) {
+// A delayed report is not treated as fresh and does not replace a newer one.
+func TestDelayedReportIsNotFresh(t *testing.T) {
 	now := time.Now()
 	ago := func(d time.Duration) time.Time { return now.Add(-d) }
 	answer := Report{ID: "2", Clock: 5000}
 	for _, test := range []struct {
 		name  string
 		rep   Report
-		clock int64     // of the report that is kept
-		made  time.Time // at the earliest
+		clock int64     // Clock of the report that must be retained
+		made  time.Time // expected lower bound on its creation time
 	}{
 		{"older than the answer", Report{ID: "2", Clock: 4600}, 5000, ago(100 * time.Millisecond)},
 		{"newer than the answer", Report{ID: "2", Clock: 5001}, 5001, ago(100 * time.Millisecond)},

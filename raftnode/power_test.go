@@ -12,11 +12,11 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// camera is a disk that keeps a picture of log.db and log.mark as they were after the last write. A power
-// cut leaves at least that, because each write ends with an fsync.
-type camera struct {
+// A powerLossDisk keeps a copy of log.db and log.mark as of the last completed write. At least that
+// much survives a power failure, because every write ends with an fsync.
+type powerLossDisk struct {
 	dir   string
-	power *sync.RWMutex // the test holds it while there is no power
+	power *sync.RWMutex // locked by the test during the outage
 
 	mu      sync.Mutex
 	off     bool
@@ -25,18 +25,18 @@ type camera struct {
 
 var errNoPower = errors.New("no power")
 
-func (c *camera) write(kind LogWrite, write func() error) error {
+func (c *powerLossDisk) write(kind LogWrite, write func() error) error {
 	if kind == WriteClose {
 		return write()
 	}
 	err := c.after(write)
 	if errors.Is(err, errNoPower) && kind == WriteVote {
-		return nil // the replica would try again for ever, and nothing that follows from this can be written any more
+		return nil // avoids endless retries; no later write can succeed anyway
 	}
 	return err
 }
 
-func (c *camera) after(write func() error) error {
+func (c *powerLossDisk) after(write func() error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.off {
@@ -45,7 +45,7 @@ func (c *camera) after(write func() error) error {
 	if err := write(); err != nil {
 		return err
 	}
-	// A write that gets here without power was never confirmed, so it may be lost.
+	// A write that completes after the power failure was never acknowledged, so it may be lost.
 	if !c.power.TryRLock() {
 		c.off = true
 		return errNoPower
@@ -62,7 +62,7 @@ func (c *camera) after(write func() error) error {
 	return nil
 }
 
-// All three replicas lose power at once, under load. Afterwards everything that was acknowledged is there.
+// All three replicas lose power simultaneously under load. Every acknowledged command survives.
 func TestPowerLoss(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, func(c *Config) { c.TrailingLogs = 10 })
@@ -71,21 +71,21 @@ func TestPowerLoss(t *testing.T) {
 	for round := range 4 {
 		var power sync.RWMutex
 		var trio []*testReplica
-		var cameras []*camera
+		var cameras []*powerLossDisk
 		for _, name := range names {
-			film := &camera{power: &power}
+			film := &powerLossDisk{power: &power}
 			r := c.start(name, func(c *Config) {
 				film.dir = c.Dir
 				c.LogWrites = film.write
 			})
 			trio, cameras = append(trio, r), append(cameras, film)
 		}
-		c.ready(trio...)
-		soon(t, "nothing acknowledged is missing", func() bool {
-			return missing(trio[round%3].State().State, acked) == 0
+		c.awaitReady(trio...)
+		eventually(t, "nothing acknowledged is missing", func() bool {
+			return countMissing(trio[round%3].State().State, acked) == 0
 		})
 		if len(acked) > 0 {
-			must(t, trio[0], status(string(acked[0]), 10+round))
+			mustPropose(t, trio[0], statusCommand(string(acked[0]), 10+round))
 			equalStates(t, trio)
 		}
 		if round == 3 {
@@ -101,12 +101,12 @@ func TestPowerLoss(t *testing.T) {
 				all.Go(func() {
 					for n := 0; ; {
 						w := fmt.Sprintf("r%d-%d-%d-%d", round, i, k, n)
-						res, _, err := r.Propose(context.Background(), config(w))
+						res, _, err := r.Propose(context.Background(), configCommand(w))
 						if errors.Is(err, ErrStopped) || errors.Is(r.done.Err(), context.Canceled) {
 							return
 						}
 						if err != nil || res.Code != fsm.OK {
-							continue // the same worker again: each new one takes a port
+							continue // retry the same worker, because each new one uses up a port
 						}
 						n++
 						mu.Lock()
@@ -120,7 +120,7 @@ func TestPowerLoss(t *testing.T) {
 			}
 		}
 		<-enough
-		leader, _ := c.leader(trio)
+		leader, _ := c.awaitLeader(trio)
 		_ = leader.raft.Snapshot().Error()
 		power.Lock()
 		for _, r := range trio {

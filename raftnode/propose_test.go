@@ -16,14 +16,14 @@ import (
 func TestProposeAndRead(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio := c.trio()
-	leader, others := c.leader(trio)
+	trio := c.startTrio()
+	leader, others := c.awaitLeader(trio)
 	register(t, others[0], "w1")
 
 	t.Run("a follower's answer is applied there, and read everywhere", func(t *testing.T) {
 		for i := range 20 {
 			r := trio[i%3]
-			must(t, r, status("w1", i))
+			mustPropose(t, r, statusCommand("w1", i))
 			if got := loadOf(r, "w1"); got != i {
 				t.Fatalf("%s acknowledged load %d and shows %d", r.name, i, got)
 			}
@@ -38,19 +38,19 @@ func TestProposeAndRead(t *testing.T) {
 	})
 
 	t.Run("what changes nothing makes no entry", func(t *testing.T) {
-		must(t, leader, status("w1", 70))
+		mustPropose(t, leader, statusCommand("w1", 70))
 		equalStates(t, trio)
 		before := leader.State().Index
 		for _, r := range trio {
 			for range 3 {
-				if res, index := must(t, r, status("w1", 70)); res.Changed || index != before {
+				if res, index := mustPropose(t, r, statusCommand("w1", 70)); res.Changed || index != before {
 					t.Errorf("%s: %+v at %d", r.name, res, index)
 				}
-				if res, index := must(t, r, config("w1")); res.Changed || index != before {
+				if res, index := mustPropose(t, r, configCommand("w1")); res.Changed || index != before {
 					t.Errorf("%s: %+v at %d", r.name, res, index)
 				}
 			}
-			res, _, err := r.Propose(context.Background(), status("nobody", 1))
+			res, _, err := r.Propose(context.Background(), statusCommand("nobody", 1))
 			if err != nil || res.Code != fsm.Mem {
 				t.Errorf("%s about a worker nobody knows: %+v, %v", r.name, res, err)
 			}
@@ -62,28 +62,28 @@ func TestProposeAndRead(t *testing.T) {
 
 	t.Run("one message through three replicas, one after the other", func(t *testing.T) {
 		equalStates(t, trio)
-		before := leader.applied(fsm.OpStatus)
+		before := leader.countApplied(fsm.OpStatus)
 		for _, r := range trio {
-			must(t, r, status("w1", 33))
+			mustPropose(t, r, statusCommand("w1", 33))
 		}
 		equalStates(t, trio)
-		if n := leader.applied(fsm.OpStatus) - before; n != 1 {
+		if n := leader.countApplied(fsm.OpStatus) - before; n != 1 {
 			t.Errorf("%d entries, not one", n)
 		}
 	})
 
 	t.Run("one message through three replicas at once", func(t *testing.T) {
 		equalStates(t, trio)
-		before := leader.changes("w1")
+		before := leader.countChanges("w1")
 		for round := range 10 {
 			var all sync.WaitGroup
 			for _, r := range trio {
-				all.Go(func() { must(t, r, status("w1", 40+round)) })
+				all.Go(func() { mustPropose(t, r, statusCommand("w1", 40+round)) })
 			}
 			all.Wait()
 		}
 		equalStates(t, trio)
-		if n := leader.changes("w1") - before; n != 10 {
+		if n := leader.countChanges("w1") - before; n != 10 {
 			t.Errorf("10 loads told three times each made %d changes with one event each", n)
 		}
 	})
@@ -91,7 +91,7 @@ func TestProposeAndRead(t *testing.T) {
 	t.Run("the budget goes along", func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Nanosecond)
 		defer cancel()
-		if _, _, err := others[0].Propose(ctx, status("w1", 99)); err == nil {
+		if _, _, err := others[0].Propose(ctx, statusCommand("w1", 99)); err == nil {
 			t.Error("taken without any time left")
 		}
 		if got := loadOf(others[0], "w1"); got == 99 {
@@ -101,8 +101,8 @@ func TestProposeAndRead(t *testing.T) {
 	equalStates(t, trio)
 }
 
-// changes counts commands that changed worker w and made one event.
-func (r *testReplica) changes(w fsm.JVMRoute) int {
+// countChanges returns the number of commands that changed worker w and produced one event.
+func (r *testReplica) countChanges(w fsm.JVMRoute) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n := 0
@@ -117,8 +117,8 @@ func (r *testReplica) changes(w fsm.JVMRoute) int {
 func TestLeaderKilled(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio := c.trio()
-	leader, others := c.leader(trio)
+	trio := c.startTrio()
+	leader, others := c.awaitLeader(trio)
 	register(t, leader, "w1")
 	equalStates(t, trio)
 
@@ -127,18 +127,18 @@ func TestLeaderKilled(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 	defer cancel()
 	asked := time.Now()
-	if _, _, err := others[0].Propose(ctx, status("w1", 99)); err == nil || time.Since(asked) > 10*time.Second {
+	if _, _, err := others[0].Propose(ctx, statusCommand("w1", 99)); err == nil || time.Since(asked) > 10*time.Second {
 		t.Errorf("a budget of 100ms without a leader: %v after %v", err, time.Since(asked))
 	}
 	done := make(chan time.Duration, 2)
 	for i, cmd := range []fsm.Command{
-		status("w1", 7),
+		statusCommand("w1", 7),
 		{Op: fsm.OpEnable, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/new"}},
 	} {
 		go func() {
-			ctx, cancel := context.WithTimeout(context.Background(), atMost)
+			ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 			defer cancel()
-			if _, err := insist(func() (fsm.Result, error) {
+			if _, err := retryWhileNoLeader(func() (fsm.Result, error) {
 				res, _, err := others[i].Propose(ctx, cmd)
 				return res, err
 			}); err != nil {
@@ -152,7 +152,7 @@ func TestLeaderKilled(t *testing.T) {
 	if got := loadOf(others[0], "w1"); got != 7 {
 		t.Errorf("load %d, not 7", got)
 	}
-	soon(t, "the killed one is reported", func() bool {
+	eventually(t, "the killed one is reported", func() bool {
 		for _, p := range others[0].Problems() {
 			if p.Code == "replica_unreachable" && p.Replica == leader.name && strings.HasSuffix(p.Detail, ": connection refused") {
 				return others[0].Status().Tolerance == 0
@@ -162,21 +162,21 @@ func TestLeaderKilled(t *testing.T) {
 	})
 
 	back := c.start(leader.name)
-	soon(t, "it is back with what it missed", func() bool { return loadOf(back, "w1") == 7 })
-	soon(t, "no problem is left", func() bool { return len(others[0].Problems()) == 0 })
+	eventually(t, "it is back with what it missed", func() bool { return loadOf(back, "w1") == 7 })
+	eventually(t, "no problem is left", func() bool { return len(others[0].Problems()) == 0 })
 }
 
-// After a start a replica routes by all that its log holds. Some of that may never commit, so Read leaves it
-// out: a worker that sees its application in INFO does not register it again.
+// The boot state can contain entries that never commit. Read must exclude them, because a worker
+// that sees its application in INFO does not register it again.
 func TestReadLeavesOutWhatHasNotCommitted(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	_, others := c.leader(c.trio())
+	_, others := c.awaitLeader(c.startTrio())
 	r := others[0]
 	register(t, r, "w1")
 	ahead := r.State()
 	var res fsm.Result
-	if ahead.State, res = fsm.Preview(ahead.State, config("w2")); !res.Changed {
+	if ahead.State, res = fsm.Preview(ahead.State, configCommand("w2")); !res.Changed {
 		t.Fatal("w2 is there already")
 	}
 	r.fsm.applyMu.Lock()
@@ -193,10 +193,10 @@ func TestReadLeavesOutWhatHasNotCommitted(t *testing.T) {
 func TestAloneAfterRestart(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio := c.trio()
-	_, others := c.leader(trio)
+	trio := c.startTrio()
+	_, others := c.awaitLeader(trio)
 	register(t, others[0], "w1")
-	must(t, others[1], status("w1", 77))
+	mustPropose(t, others[1], statusCommand("w1", 77))
 	equalStates(t, trio)
 	want := others[0].State()
 	for _, r := range trio {
@@ -209,15 +209,15 @@ func TestAloneAfterRestart(t *testing.T) {
 		}
 		c.run(r)
 		start := time.Now()
-		_, _, err := r.Propose(context.Background(), config("w2"))
-		if !errors.Is(err, ErrNoLeader) || time.Since(start) >= maxLeaderWait { // it does not wait that long
+		_, _, err := r.Propose(context.Background(), configCommand("w2"))
+		if !errors.Is(err, ErrNoLeader) || time.Since(start) >= maxLeaderWait { // it must fail before maxLeaderWait
 			t.Errorf("%s alone after %v: %v", name, time.Since(start), err)
 		}
-		must(t, r, status("w1", 77)) // changes nothing: needs no leader
+		mustPropose(t, r, statusCommand("w1", 77)) // a no-op needs no leader
 		if _, err := r.Read(context.Background()); !errors.Is(err, ErrNoLeader) {
 			t.Errorf("read: %v", err)
 		}
-		soon(t, "it says what is wrong", func() bool {
+		eventually(t, "it says what is wrong", func() bool {
 			var codes []string
 			for _, p := range r.Problems() {
 				codes = append(codes, p.Code+" "+p.Replica)
@@ -232,8 +232,8 @@ func TestAloneAfterRestart(t *testing.T) {
 	}
 }
 
-// waitsAfterPause checks a replica that refuses commands at once because it has no leader. After its process
-// was stopped for a while, it must wait for a leader again: there may be one now.
+// waitsAfterPause takes a replica that fails fast for lack of a leader. It checks that after a
+// process pause the replica waits again, because a leader may have been elected in the meantime.
 func waitsAfterPause(t *testing.T, r *testReplica) {
 	t.Helper()
 	r.pauses.mu.Lock()
@@ -252,8 +252,8 @@ func waitsAfterPause(t *testing.T, r *testReplica) {
 func TestLatencyOfFollowers(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio := c.trio()
-	_, others := c.leader(trio)
+	trio := c.startTrio()
+	_, others := c.awaitLeader(trio)
 	const n, callers = 500, 10
 	for i := range callers {
 		register(t, others[0], fmt.Sprint("app-", i))
@@ -265,9 +265,9 @@ func TestLatencyOfFollowers(t *testing.T) {
 		all.Go(func() {
 			for i := range n / callers {
 				start := time.Now()
-				_, index := must(t, others[0], status(fmt.Sprint("app-", c), i))
+				_, index := mustPropose(t, others[0], statusCommand(fmt.Sprint("app-", c), i))
 				took := time.Since(start)
-				ctx, cancel := context.WithTimeout(context.Background(), atMost)
+				ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 				for _, r := range trio {
 					if err := r.fsm.WaitIndex(ctx, index); err != nil {
 						t.Error(err)

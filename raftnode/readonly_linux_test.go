@@ -20,7 +20,7 @@ func TestStartOnReadOnlyFileSystem(t *testing.T) {
 				c.Dir = filepath.Join(disk, "data")
 			}
 		})
-		trio := c.trio()
+		trio := c.startTrio()
 		register(t, trio[1], "in-snapshot")
 		equalStates(t, trio)
 		if err := trio[0].raft.Snapshot().Error(); err != nil {
@@ -38,9 +38,9 @@ func TestStartOnReadOnlyFileSystem(t *testing.T) {
 		if _, err := Open(r.cfg); !errors.Is(err, logstore.ErrInUse) {
 			t.Errorf("opening the directory twice: %v", err)
 		}
-		soon(t, "all replicas report the disk", func() bool { return hasProblem(r, "disk_fails") && hasProblem(trio[1], "disk_fails") })
-		soon(t, "it knows the leader", func() bool { s := r.Status(); return s.Leader != "" && s.Voters == 3 && s.Term > 0 })
-		if _, _, err := r.Propose(t.Context(), config("refused")); !errors.Is(err, ErrUnwritable) {
+		eventually(t, "all replicas report the disk", func() bool { return hasProblem(r, "disk_fails") && hasProblem(trio[1], "disk_fails") })
+		eventually(t, "it knows the leader", func() bool { s := r.Status(); return s.Leader != "" && s.Voters == 3 && s.Term > 0 })
+		if _, _, err := r.Propose(t.Context(), configCommand("refused")); !errors.Is(err, ErrUnwritable) {
 			t.Errorf("Propose returns %v", err)
 		}
 		if _, err := r.Transfer(t.Context(), "lb3"); !errors.Is(err, ErrUnwritable) {
@@ -49,21 +49,21 @@ func TestStartOnReadOnlyFileSystem(t *testing.T) {
 		register(t, trio[1], "meanwhile")
 
 		// It does not count towards a quorum, for commits or for elections.
-		leader, others := c.leader(trio[1:])
+		leader, others := c.awaitLeader(trio[1:])
 		c.kill(others[0])
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, _, err := leader.Propose(ctx, config("no-quorum")); err == nil {
+		if _, _, err := leader.Propose(ctx, configCommand("no-quorum")); err == nil {
 			t.Error("a command was committed with only one writable replica")
 		}
-		soon(t, "the leader steps down", func() bool { return leader.Status().Leader == "" })
+		eventually(t, "the leader steps down", func() bool { return leader.Status().Leader == "" })
 
 		mounttest.SetReadOnly(t, disk, false)
-		if err := c.gone(r); !errors.Is(err, errWritableAgain) {
+		if err := c.awaitExit(r); !errors.Is(err, errWritableAgain) {
 			t.Fatalf("after the remount Run returns %v", err)
 		}
 		r = c.start("lb1")
-		soon(t, "it catches up", func() bool { return loadOf(r, "meanwhile") == 50 })
+		eventually(t, "it catches up", func() bool { return loadOf(r, "meanwhile") == 50 })
 	})
 }
 
@@ -77,7 +77,7 @@ func TestStandaloneStartOnReadOnlyFileSystem(t *testing.T) {
 		}
 		mounttest.SetReadOnly(t, disk, false)
 		r := c.start("lb1")
-		c.ready(r)
+		c.awaitReady(r)
 		register(t, r, "w1")
 		c.stop(r)
 

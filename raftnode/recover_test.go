@@ -9,16 +9,16 @@ import (
 	"time"
 )
 
-func TestRecover(t *testing.T) {
+func TestRecoverFormsNewCluster(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, func(c *Config) { c.SnapshotThreshold = 64 })
-	trio := c.trio()
-	four := c.start("lb4", joiner)
+	trio := c.startTrio()
+	four := c.start("lb4", asJoiner)
 	register(t, trio[0], "w1")
 	for i := range 20 {
-		must(t, trio[i%3], status("w1", i))
+		mustPropose(t, trio[i%3], statusCommand("w1", i))
 	}
-	soon(t, "lb4 has it all", func() bool { return loadOf(four, "w1") == 19 })
+	eventually(t, "lb4 has it all", func() bool { return loadOf(four, "w1") == 19 })
 	equalStates(t, append(trio, four))
 	was := trio[0].ClusterID()
 	for _, r := range trio[:2] {
@@ -26,8 +26,8 @@ func TestRecover(t *testing.T) {
 	}
 	c.stop(four)
 
-	// Even a non-voter can be the survivor.
-	survivor := c.open("lb4", joiner)
+	// Recovery also works from a non-voter.
+	survivor := c.open("lb4", asJoiner)
 	survey := func(patience time.Duration) (Survivor, error) {
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()
@@ -49,23 +49,23 @@ func TestRecover(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	survivor = c.start("lb4", joiner)
-	c.ready(survivor)
+	survivor = c.start("lb4", asJoiner)
+	c.awaitReady(survivor)
 	if survivor.ClusterID() != id || loadOf(survivor, "w1") != 19 || survivor.Status().Role != "leader" {
 		t.Errorf("it came back in %s with load %d as %+v", survivor.ClusterID(), loadOf(survivor, "w1"), survivor.Status())
 	}
-	must(t, survivor, status("w1", 50))
+	mustPropose(t, survivor, statusCommand("w1", 50))
 
 	// A replica of the old cluster is refused with its old data directory, but can join with an empty one.
 	old := c.start("lb1")
-	soon(t, "the old one is refused", func() bool {
+	eventually(t, "the old one is refused", func() bool {
 		return slices.ContainsFunc(old.Problems(), func(p Problem) bool { return p.Code == "replica_unreachable" }) && len(survivor.Members()) == 1
 	})
 	c.stop(old)
 	c.dir = t.TempDir()
-	fresh := []*testReplica{c.start("lb1", joiner), c.start("lb2", joiner)}
+	fresh := []*testReplica{c.start("lb1", asJoiner), c.start("lb2", asJoiner)}
 	for _, r := range fresh {
-		soon(t, r.name+" votes", func() bool { return r.Status().Voter && loadOf(r, "w1") == 50 })
+		eventually(t, r.name+" votes", func() bool { return r.Status().Voter && loadOf(r, "w1") == 50 })
 	}
 	equalStates(t, append(fresh, survivor))
 	c.stop(survivor)

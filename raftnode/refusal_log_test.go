@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// lines returns what r has logged that begins with prefix.
-func (r *testReplica) lines(prefix string) []string {
+// linesWithPrefix returns the log messages of r that start with prefix.
+func (r *testReplica) linesWithPrefix(prefix string) []string {
 	var list []string
 	for _, line := range r.logs.all() {
 		if strings.HasPrefix(line, prefix) {
@@ -21,7 +21,7 @@ func (r *testReplica) lines(prefix string) []string {
 	return list
 }
 
-func TestRefusalIsToldOnce(t *testing.T) {
+func TestRefusalIsLoggedOnce(t *testing.T) {
 	var rs refusalLog
 	start := time.Now()
 	at := func(d time.Duration) time.Time { return start.Add(d) }
@@ -36,9 +36,9 @@ func TestRefusalIsToldOnce(t *testing.T) {
 		{"x", fmt.Errorf("in other words: %w", ErrWrongCluster), time.Second, false},
 		{"y", wrong, time.Second, true},
 		{"x", removed, time.Second, true},
-		{"x", wrong, refusalWindow, false},                     // repeated all the time
-		{"x", wrong, 2 * refusalWindow, true},                  // a minute without it
-		{"x", errors.New("neither"), 2 * refusalWindow, true},  // in its own words
+		{"x", wrong, refusalWindow, false},                     // each repetition extends the window
+		{"x", wrong, 2 * refusalWindow, true},                  // the window has expired
+		{"x", errors.New("neither"), 2 * refusalWindow, true},  // other errors are keyed by their message
 		{"x", errors.New("neither"), 2 * refusalWindow, false}, //
 	} {
 		if got := rs.recordRefusal(step.id, "", step.err, at(step.at)); got != step.want {
@@ -53,10 +53,10 @@ func TestRefusalIsToldOnce(t *testing.T) {
 	}
 }
 
-// Two clusters with the same secret that see each other in gossip log this once.
+// Two clusters that share a secret and see each other in gossip log that once.
 func TestTwoClustersInOneGossip(t *testing.T) {
 	t.Parallel()
-	var meet atomic.Bool // else one of them would be added to the cluster of the other
+	var meet atomic.Bool // otherwise one replica would join the other's cluster
 	c := newTestCluster(t, func(c *Config) {
 		c.BootstrapExpect, c.Join = 1, nil
 		hints := c.Hints
@@ -68,17 +68,17 @@ func TestTwoClustersInOneGossip(t *testing.T) {
 		}
 	})
 	one, two := c.start("lb1"), c.start("lb2")
-	c.ready(one, two)
+	c.awaitReady(one, two)
 	meet.Store(true)
 	for _, p := range [][2]*testReplica{{one, two}, {two, one}} {
 		me, other := p[0], p[1]
 		want := fmt.Sprintf("WARN replica refused name=%s id=%s address=%s error=refused: cluster ID mismatch: %s belongs to cluster %s, but %s belongs to %s",
 			other.name, other.ID(), other.Address(), me.name, me.ClusterID(), other.name, other.ClusterID())
-		soon(t, "the other cluster is told of", func() bool { return len(me.lines(want)) > 0 })
+		eventually(t, "the other cluster is told of", func() bool { return len(me.linesWithPrefix(want)) > 0 })
 		for range 3 {
 			(&peerMonitor{r: me.Replica}).logForeignClusters()
 		}
-		if got := me.lines("WARN replica refused"); len(got) != 1 {
+		if got := me.linesWithPrefix("WARN replica refused"); len(got) != 1 {
 			t.Errorf("%s: %q", me.name, got)
 		}
 	}
@@ -89,8 +89,8 @@ func TestCallFromAnotherCluster(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
 	one := c.start("lb1", func(c *Config) { c.Hints = nil })
-	c.ready(one)
-	var meet atomic.Bool // else it would be added to the cluster of the other
+	c.awaitReady(one)
+	var meet atomic.Bool // otherwise lb2 would join the cluster of lb1
 	two := c.start("lb2", func(c *Config) {
 		c.Hints = func() []Hint {
 			if !meet.Load() {
@@ -99,26 +99,26 @@ func TestCallFromAnotherCluster(t *testing.T) {
 			return []Hint{{ID: one.ID(), Name: "lb1", Address: one.Address()}}
 		}
 	})
-	c.ready(two)
+	c.awaitReady(two)
 	meet.Store(true)
 	const refused = "WARN replica refused name=%s id=%s address=%s error="
-	soon(t, "both tell", func() bool {
-		caller := two.lines(fmt.Sprintf(refused+"%s: refused: cluster ID mismatch: ", "lb1", one.ID(), one.Address(), one.Address()))
-		called := one.lines(fmt.Sprintf(refused+"refused: cluster ID mismatch: ", "lb2", two.ID(), two.Address()))
+	eventually(t, "both tell", func() bool {
+		caller := two.linesWithPrefix(fmt.Sprintf(refused+"%s: refused: cluster ID mismatch: ", "lb1", one.ID(), one.Address(), one.Address()))
+		called := one.linesWithPrefix(fmt.Sprintf(refused+"refused: cluster ID mismatch: ", "lb2", two.ID(), two.Address()))
 		return len(caller) == 1 && len(called) == 1
 	})
 	for range 3 {
 		two.Ask(context.Background())
 	}
 	for _, r := range []*testReplica{one, two} {
-		if got := r.lines("WARN replica refused"); len(got) != 1 {
+		if got := r.linesWithPrefix("WARN replica refused"); len(got) != 1 {
 			t.Errorf("%s: %q", r.name, got)
 		}
 	}
 }
 
-// TestTrouble checks what a waiting replica says of the others that it cannot talk to.
-func TestTrouble(t *testing.T) {
+// A replica that is waiting for its cluster reports why it cannot reach its peers.
+func TestWaitingReplicaReportsConnectionErrors(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	r := c.open("lb1")

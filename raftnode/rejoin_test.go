@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// spoil overwrites the middle of a file, as a bad block does.
-func spoil(t testing.TB, path string) {
+// corruptFile overwrites the middle of a file, like a bad disk block.
+func corruptFile(t testing.TB, path string) {
 	t.Helper()
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -24,15 +24,15 @@ func spoil(t testing.TB, path string) {
 	}
 }
 
-// A replica whose log is damaged or gone joins again with a new id, and gets everything from the others. If
-// they are not there it says what to do, and changes nothing.
+// A replica with a corrupt or missing log rejoins with a new ID and catches up from its peers. If
+// they are down, it returns advice and changes nothing.
 func TestDamagedLogIsRefilled(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		name   string
 		damage func(t *testing.T, dir string)
 	}{
-		{"damaged", func(t *testing.T, dir string) { spoil(t, filepath.Join(dir, "raft", "log.db")) }},
+		{"damaged", func(t *testing.T, dir string) { corruptFile(t, filepath.Join(dir, "raft", "log.db")) }},
 		{"gone", func(t *testing.T, dir string) {
 			if err := os.RemoveAll(filepath.Join(dir, "raft")); err != nil {
 				t.Fatal(err)
@@ -42,27 +42,27 @@ func TestDamagedLogIsRefilled(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			c := newTestCluster(t, func(c *Config) { c.CheckLog = checkLogInChild })
-			trio := c.trio()
-			leader, others := c.leader(trio)
+			trio := c.startTrio()
+			leader, others := c.awaitLeader(trio)
 			register(t, leader, "w1")
 			equalStates(t, trio)
 			hurt, other := others[0], others[1]
 			c.stop(hurt)
 			test.damage(t, hurt.cfg.Dir)
-			must(t, leader, status("w1", 7))
+			mustPropose(t, leader, statusCommand("w1", 7))
 
 			back := c.start(hurt.name)
 			if back.ID() == hurt.ID() {
 				t.Fatal("it has forgotten what it voted for, and is the same voter")
 			}
-			soon(t, "it is refilled", func() bool { return back.ClusterID() == leader.ClusterID() && loadOf(back, "w1") == 7 })
-			must(t, back, status("w1", 8))
+			eventually(t, "it is refilled", func() bool { return back.ClusterID() == leader.ClusterID() && loadOf(back, "w1") == 7 })
+			mustPropose(t, back, statusCommand("w1", 8))
 			equalStates(t, []*testReplica{leader, other, back})
 			if !strings.Contains(strings.Join(back.logs.all(), "\n"), "WARN log damaged: beginning anew") {
 				t.Errorf("it does not say so: %q", back.logs.all())
 			}
 
-			// If the others are gone, nobody can give it their log.
+			// Without its peers, the replica cannot recover its log.
 			c.stop(back)
 			c.stop(leader)
 			c.stop(other)

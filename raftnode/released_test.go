@@ -10,11 +10,12 @@ import (
 	"testing"
 )
 
-// Data directories of the first release (commit 0c5daa0) open whole. testdata/released.tar.gz
-// has two, each written by that program as a standalone replica with
-// cluster.snapshot_threshold 8 and cluster.trailing_logs 4: three workers were registered with
-// curl, each with the context /shop and a load. After the snapshot app-3's context was stopped
-// and app-1's load set to 50. One replica was then stopped in order, the other one killed.
+// Data directories of the first release (commit 0c5daa0) open without loss.
+// testdata/released.tar.gz contains two, each written by that binary as a standalone replica with
+// cluster.snapshot_threshold 8 and cluster.trailing_logs 4. Three workers were registered with
+// curl, each with the context /shop and a load factor. After the snapshot, app-3's context was
+// stopped and app-1's load factor was set to 50. One replica was then shut down gracefully, and the
+// other was killed.
 func TestReleasedDirectories(t *testing.T) {
 	dir := t.TempDir()
 	unpack(t, filepath.Join("testdata", "released.tar.gz"), dir)
@@ -34,9 +35,9 @@ func TestReleasedDirectories(t *testing.T) {
 				}
 			}
 			c.run(r)
-			c.ready(r)
+			c.awaitReady(r)
 			register(t, r, "app-4")
-			soon(t, "its history reaches from the first entry to the new ones", func() bool {
+			eventually(t, "its history reaches from the first entry to the new ones", func() bool {
 				all, err := wholeHistory(r, r.State().Index)
 				return err == nil && all[boot.Index] == boot.State.Hash()
 			})

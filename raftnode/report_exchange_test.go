@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-func TestSkew(t *testing.T) {
+func TestMinClockSkew(t *testing.T) {
 	from := time.UnixMilli(5000)
 	to := from.Add(200 * time.Millisecond)
 	for told, want := range map[int64]time.Duration{0: 0, 5000: 0, 5100: 0, 5200: 0, 4000: -time.Second, 7200: 2 * time.Second} {
@@ -19,7 +19,7 @@ func TestSkew(t *testing.T) {
 	}
 }
 
-// People read why another replica does not answer. What it was asked does not matter.
+// The message gives the address and the cause, without the RPC path.
 func TestWhyUnreachable(t *testing.T) {
 	r := &Replica{peers: peerTable{hints: func() []Hint { return []Hint{{ID: "a1", Address: "10.0.0.13:7300"}} }}}
 	for want, err := range map[string]error{
@@ -32,13 +32,13 @@ func TestWhyUnreachable(t *testing.T) {
 	}
 }
 
-// Whoever asks with little time left, as for the number of requests in flight, must not make the others count
-// as silent. The next one would not ask them, and get an old number.
+// A caller with a short deadline must not cause peers to be marked as failed. AskPresent would then
+// skip them and return outdated in-flight request counts.
 func TestAskWithLittleTime(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	leader, others := c.leader(c.trio())
-	soon(t, "an answer", func() bool { return !leader.peers.lastCallFailed(others[0].ID()) })
+	leader, others := c.awaitLeader(c.startTrio())
+	eventually(t, "an answer", func() bool { return !leader.peers.lastCallFailed(others[0].ID()) })
 	ctx, cancel := context.WithTimeout(t.Context(), time.Microsecond)
 	defer cancel()
 	leader.AskPresent(ctx)
@@ -47,9 +47,8 @@ func TestAskWithLittleTime(t *testing.T) {
 	}
 }
 
-// A replica gets what the others say of their traffic. One that has stopped is missing, and one of an older version,
-// which answers 404.
-func TestTraffic(t *testing.T) {
+// Traffic omits a stopped peer, and a peer of an older version that responds with 404.
+func TestTrafficOmitsUnavailablePeers(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, func(c *Config) {
 		name := c.Name
@@ -66,12 +65,12 @@ func TestTraffic(t *testing.T) {
 	}
 	lb1, lb2 := c.start("lb1"), c.start("lb2")
 	lb3 := c.start("lb3", func(c *Config) { c.wrapHandler = old })
-	c.ready(lb1, lb2, lb3)
-	soon(t, "the one that knows the question answers", func() bool {
+	c.awaitReady(lb1, lb2, lb3)
+	eventually(t, "the one that knows the question answers", func() bool {
 		answers := lb1.Traffic(t.Context())
 		return len(answers) == 1 && string(answers[lb2.ID()]) == `{"of":"lb2"}`
 	})
-	soon(t, "the older one asks both others", func() bool { return len(lb3.Traffic(t.Context())) == 2 })
+	eventually(t, "the older one asks both others", func() bool { return len(lb3.Traffic(t.Context())) == 2 })
 	c.stop(lb2)
-	soon(t, "nobody answers", func() bool { return len(lb1.Traffic(t.Context())) == 0 })
+	eventually(t, "nobody answers", func() bool { return len(lb1.Traffic(t.Context())) == 0 })
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// TestProblemsAndMetrics uses one replica and makes up the reports of another one.
+// The test runs one replica and fakes the reports of a second.
 func TestProblemsAndMetrics(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	r := c.start("lb1", func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
-	c.ready(r)
+	c.awaitReady(r)
 	register(t, r, "w1")
 	now := time.Now()
 
@@ -38,8 +38,8 @@ func TestProblemsAndMetrics(t *testing.T) {
 		return list
 	}
 	want := []string{fmt.Sprintf("state_differs lb2: state differs at index %d", index), "versions_differ lb2: runs 0.9.0, lb1 runs 1.0.0"}
-	soon(t, "both problems", func() bool {
-		r.peers.recordSuccess("two", time.Now()) // nobody answers at its address
+	eventually(t, "both problems", func() bool {
+		r.peers.recordSuccess("two", time.Now()) // override the failed exchanges with its fake address
 		return slices.Equal(codes(), want)
 	})
 	if all := strings.Join(r.logs.all(), "\n"); !strings.Contains(all, fmt.Sprintf("ERROR state differs index=%d", index)) {

@@ -8,9 +8,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A heartbeat that changes the term or the state must go through Raft's main loop: beside it, it races with
-// elections.
-func TestOnlyIdleHeartbeatsPassTheMainLoop(t *testing.T) {
+// A heartbeat that changes the term or the role must go through Raft's main loop, because on the
+// fast path it would race with elections.
+func TestOnlyIdleHeartbeatsTakeFastPath(t *testing.T) {
 	open := func() *raft.NetworkTransport {
 		n, err := raft.NewTCPTransport("127.0.0.1:0", nil, 1, time.Minute, io.Discard)
 		if err != nil {
@@ -59,7 +59,7 @@ func TestFollowerWithoutRecentContactIsNotSettled(t *testing.T) {
 	settled := func() bool {
 		return isSettledFollower(follower.raft, follower.raft.CurrentTerm(), 200*time.Millisecond)
 	}
-	soon(t, "a settled follower", settled)
+	eventually(t, "a settled follower", settled)
 	c.partition(follower)
-	soon(t, "a follower that is no longer settled", func() bool { return !settled() })
+	eventually(t, "a follower that is no longer settled", func() bool { return !settled() })
 }

@@ -10,19 +10,20 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// The leader makes a replica a voter and is then lost with its disk. Only the new voter has that entry, so
-// nobody else can lead. The last replica must vote for it, although its own log does not know it as a voter.
+// The leader promotes a replica and then fails permanently. Only the new voter has that entry, so
+// no other replica can win an election. The remaining replica must vote for it, although its own
+// configuration does not list it as a voter.
 func TestVoteForNewVoter(t *testing.T) {
 	for _, test := range []struct {
 		name  string
-		known []raft.Server // how the last replica knows the new voter
+		known []raft.Server // the new voter in the remaining replica's configuration
 	}{
 		{"known as a non-voter", []raft.Server{{Suffrage: raft.Nonvoter}}},
 		{"not known", nil},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			c := newTestCluster(t, joiner)
+			c := newTestCluster(t, asJoiner)
 			lost, last, newest := newID(t, c, "lb1"), newID(t, c, "lb2"), newID(t, c, "lb3")
 			voters := []raft.Server{{ID: lost, Address: raft.ServerAddress(lost)}, {ID: last, Address: raft.ServerAddress(last)}}
 			before := voters
@@ -45,7 +46,7 @@ func TestVoteForNewVoter(t *testing.T) {
 			writeLog(t, c, "lb3", log)
 
 			left := []*testReplica{c.start("lb2"), c.start("lb3")}
-			if leader, _ := c.leader(left); leader.name != "lb3" {
+			if leader, _ := c.awaitLeader(left); leader.name != "lb3" {
 				t.Errorf("%s leads without the last entry", leader.name)
 			}
 			register(t, left[0], "w1")
@@ -54,7 +55,7 @@ func TestVoteForNewVoter(t *testing.T) {
 	}
 }
 
-// newID makes the data directory of a replica that never ran, and returns its id.
+// newID creates the data directory of a new replica and returns its ID.
 func newID(t *testing.T, c *testCluster, name string) raft.ServerID {
 	t.Helper()
 	h, err := openDataDir(filepath.Join(c.dir, name), time.Now())
@@ -68,7 +69,7 @@ func newID(t *testing.T, c *testCluster, name string) raft.ServerID {
 	return raft.ServerID(h.identity().ID)
 }
 
-// writeLog gives a replica that never ran the log of term 1.
+// writeLog stores log, in term 1, for a replica that has never run.
 func writeLog(t *testing.T, c *testCluster, name string, log []*raft.Log) {
 	t.Helper()
 	s := openStore(t, filepath.Join(c.dir, name))

@@ -12,12 +12,13 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// putBack has lb3 put back to an older copy of its data while lb2 is down, just after an operator has held w1. lb2 and
-// lb3 then elect a leader, and lb1 is down. It returns the index of the hold. terms is how many elections there were
-// before the hold that lb2 does not know.
-func putBack(t *testing.T, c *testCluster, terms int) (trio []*testReplica, held uint64) {
+// restoreStaleCopy loses an acknowledged write. While lb2 is down, lb1 and lb3 commit a hold of w1.
+// Then lb1 stops, lb3 is restored from an older copy of its data directory, and lb2 and lb3 elect a
+// leader. The function returns the index of the hold. terms is the number of elections before the
+// hold that lb2 misses.
+func restoreStaleCopy(t *testing.T, c *testCluster, terms int) (trio []*testReplica, held uint64) {
 	t.Helper()
-	trio = c.trio()
+	trio = c.startTrio()
 	register(t, trio[0], "w1")
 	equalStates(t, trio)
 	c.stop(trio[2])
@@ -26,8 +27,9 @@ func putBack(t *testing.T, c *testCluster, terms int) (trio []*testReplica, held
 	trio[2] = c.start("lb3")
 	equalStates(t, trio)
 
-	// lb3 will have forgotten its votes, too, and a term may have two leaders. Raft takes their entries at the same place
-	// for one, and only the hashes of the states tell. So the next ones are of the last term that lb2 knows.
+	// lb3 also loses its votes, so one term could get two leaders. Raft would treat their entries
+	// at the same index as identical, and only the state hashes would differ. Avoid that by making
+	// sure that lb2 knows the current term.
 	for term := uint64(0); term == 0 || term != trio[0].raft.CurrentTerm(); {
 		if term != 0 {
 			trio[1] = c.start("lb2")
@@ -39,7 +41,7 @@ func putBack(t *testing.T, c *testCluster, terms int) (trio []*testReplica, held
 		term = trio[0].raft.CurrentTerm()
 		c.stop(trio[1])
 		for load := 41; load <= 50; load++ {
-			must(t, trio[0], status("w1", load))
+			mustPropose(t, trio[0], statusCommand("w1", load))
 		}
 	}
 	for range terms {
@@ -47,18 +49,18 @@ func putBack(t *testing.T, c *testCluster, terms int) (trio []*testReplica, held
 			t.Fatal(err)
 		}
 	}
-	_, held = must(t, trio[0], fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: "w1", By: "ops"})
+	_, held = mustPropose(t, trio[0], fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: "w1", By: "ops"})
 	equalStates(t, []*testReplica{trio[0], trio[2]})
 	c.stop(trio[2])
 	c.kill(trio[0])
 	copyDir(t, trio[2].cfg.Dir, older)
-	slowly := func(conf *Config) { // with more terms lb1 is to lead, so it must be the first candidate
+	slowly := func(conf *Config) { // if lb1 is to win later, it must become a candidate first
 		if terms > 0 {
 			conf.Multiplier *= 4
 		}
 	}
 	trio[1], trio[2] = c.start("lb2", slowly), c.start("lb3", slowly)
-	c.ready(trio[1:]...)
+	c.awaitReady(trio[1:]...)
 	return trio, held
 }
 
@@ -69,21 +71,21 @@ func copyDir(t *testing.T, to, from string) {
 	}
 }
 
-// A replica comes back, and the others have elected a leader that does not know what it had acknowledged. It says so,
-// and keeps what is undone.
-func TestMachinePutBack(t *testing.T) {
+// A replica returns after its peers have elected a leader that lacks entries that it had
+// acknowledged. It reports the rollback and preserves the lost entries.
+func TestRollbackIsReportedAndPreserved(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio, held := putBack(t, c, 0)
-	for trio[1].raft.CurrentTerm() <= trio[0].raft.CurrentTerm() { // a later term wins over the longer log
+	trio, held := restoreStaleCopy(t, c, 0)
+	for trio[1].raft.CurrentTerm() <= trio[0].raft.CurrentTerm() { // a higher term takes precedence over a longer log
 		if _, err := trio[1].Transfer(t.Context(), ""); err != nil {
 			t.Fatal(err)
 		}
 	}
-	must(t, trio[1], status("w1", 7))
+	mustPropose(t, trio[1], statusCommand("w1", 7))
 
 	trio[0] = c.start("lb1")
-	soon(t, "lb1 and the others say what is undone", func() bool { return hasProblem(trio[0], "changes_undone") && hasProblem(trio[1], "changes_undone") })
+	eventually(t, "lb1 and the others say what is undone", func() bool { return hasProblem(trio[0], "changes_undone") && hasProblem(trio[1], "changes_undone") })
 	equalHistories(t, trio)
 	undone := trio[0].archiver.Undone()
 	if len(undone) != 1 || undone[0].From > held || undone[0].To < held || !strings.HasSuffix(undone[0].String(), " are undone, with HOLD w1") {
@@ -102,22 +104,22 @@ func TestMachinePutBack(t *testing.T) {
 	if err := os.RemoveAll(undone[0].Dir); err != nil {
 		t.Fatal(err)
 	}
-	soon(t, "the problem is gone with the folder", func() bool { return !hasProblem(trio[0], "changes_undone") })
+	eventually(t, "the problem is gone with the folder", func() bool { return !hasProblem(trio[0], "changes_undone") })
 }
 
-// The same, but the replica that comes back has seen a later term, so it leads. Now the others had acknowledged
-// something that is undone. They have applied it already, so they start again.
-func TestMachinePutBackLoses(t *testing.T) {
+// Here the returning replica has a higher term and becomes the leader, so the entries that its
+// peers acknowledged are rolled back. The peers have already applied them and must restart.
+func TestRollbackOfAppliedEntriesForcesRestart(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio, _ := putBack(t, c, 10)
-	must(t, trio[1], status("w1", 7))
+	trio, _ := restoreStaleCopy(t, c, 10)
+	mustPropose(t, trio[1], statusCommand("w1", 7))
 	if trio[1].raft.CurrentTerm() >= trio[0].raft.CurrentTerm() {
 		t.Skip("the machine is busy: there were more than ten elections")
 	}
 	trio[0] = c.start("lb1")
 	first := ""
-	soon(t, "lb1 has a leader", func() bool {
+	eventually(t, "lb1 has a leader", func() bool {
 		i := slices.IndexFunc(trio[0].logs.all(), func(s string) bool { return strings.HasPrefix(s, "INFO leader elected") })
 		if i >= 0 {
 			first = trio[0].logs.all()[i]
@@ -128,7 +130,7 @@ func TestMachinePutBackLoses(t *testing.T) {
 		t.Skip("the machine is busy: lb1 was not the first candidate")
 	}
 	for i, r := range trio[1:] {
-		if err := c.gone(r); err == nil || !strings.Contains(err.Error(), " were rolled back: the replica must restart to rebuild its state without them") {
+		if err := c.awaitExit(r); err == nil || !strings.Contains(err.Error(), " were rolled back: the replica must restart to rebuild its state without them") {
 			t.Errorf("%s ended with %v", r.name, err)
 		}
 		trio[1+i] = c.start(r.name)
@@ -137,31 +139,31 @@ func TestMachinePutBackLoses(t *testing.T) {
 	if s := trio[1].State().State; s.Node("w1").Hold.Mode != fsm.HoldAll || s.Node("w1").Load != 50 {
 		t.Errorf("not what lb1 had: %+v", s.Node("w1"))
 	}
-	soon(t, "they say what is undone", func() bool { return hasProblem(trio[1], "changes_undone") && !hasProblem(trio[0], "state_differs") })
+	eventually(t, "they say what is undone", func() bool { return hasProblem(trio[1], "changes_undone") && !hasProblem(trio[0], "state_differs") })
 }
 
-// The others notice when a replica comes back with less than it had.
-func TestReplicaComesBackWithLess(t *testing.T) {
+// The peers detect a replica that restarts with a lower applied index.
+func TestStaleRestartIsDetected(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, nil)
-	trio := c.trio()
+	trio := c.startTrio()
 	register(t, trio[0], "w1")
 	equalStates(t, trio)
 	c.stop(trio[2])
 	older := filepath.Join(t.TempDir(), "lb3")
 	copyDir(t, older, trio[2].cfg.Dir)
 	trio[2] = c.start("lb3")
-	must(t, trio[2], status("w1", 9))
+	mustPropose(t, trio[2], statusCommand("w1", 9))
 	equalStates(t, trio)
 	index := trio[2].State().Index
-	soon(t, "lb1 knows what lb3 has", func() bool { c, _ := trio[0].peers.snapshotOf(trio[2].ID()); return c.report.AppliedIndex == index })
+	eventually(t, "lb1 knows what lb3 has", func() bool { c, _ := trio[0].peers.snapshotOf(trio[2].ID()); return c.report.AppliedIndex == index })
 	if hasProblem(trio[0], "put_back") {
 		t.Error("an ordinary restart counts as a step back")
 	}
 	c.stop(trio[2])
 	copyDir(t, trio[2].cfg.Dir, older)
 	trio[2] = c.start("lb3")
-	soon(t, "lb1 says so", func() bool {
+	eventually(t, "lb1 says so", func() bool {
 		return hasProblem(trio[0], "put_back") && slices.ContainsFunc(trio[0].logs.all(), func(s string) bool { return strings.HasPrefix(s, "WARN replica put back name=lb3 ") })
 	})
 	equalStates(t, trio)

@@ -39,7 +39,7 @@ func TestConfirmationIsShared(t *testing.T) {
 			})
 		}
 		wait()
-		synctest.Wait() // its question was asked: those who come now need the next one
+		synctest.Wait() // the verification has started, so later callers need the next one
 		for range 100 {
 			wait()
 		}
@@ -60,11 +60,11 @@ func TestConfirmationIsShared(t *testing.T) {
 	})
 }
 
-// A process that was stopped must not believe answers from before.
+// After a process pause, heartbeat responses from before the pause must not confirm leadership.
 func TestConfirmationAfterPause(t *testing.T) {
 	for _, test := range []struct {
 		name  string
-		pause time.Duration // how late the clock is
+		pause time.Duration // how far the clock jumps
 		takes time.Duration
 	}{
 		{"none", 0, 0},
@@ -100,8 +100,8 @@ func TestConfirmationAfterPause(t *testing.T) {
 	}
 }
 
-// If the process is stopped between question and answer, the answer proves nothing.
-func TestPauseDuringTheQuestion(t *testing.T) {
+// A verification is invalid if the process was paused while it ran.
+func TestPauseDuringVerificationRepeatsIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPauseDetector(testLease)
 		var jump atomic.Int64
@@ -126,11 +126,12 @@ func TestPauseDuringTheQuestion(t *testing.T) {
 	})
 }
 
-// At the end of a term nothing that waits is in any log, so it can be tried again with the next leader.
+// If the term ends during a verification, nothing has been written, so the caller can retry on the
+// next leader.
 func TestTermEndsAfterAPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPauseDetector(testLease)
-		p.pause = time.Now().Add(time.Second) // as if it was noticed during the question
+		p.pause = time.Now().Add(time.Second) // as if a pause was detected during the verification
 		ctx, end := context.WithTimeout(t.Context(), testLease/2)
 		defer end()
 		c := newVerifier(func(context.Context) error { return nil }, p, testLease)

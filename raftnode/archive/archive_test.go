@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// history makes applied entries, as raftnode hands them over.
+// A history generates applied entries, as raftnode passes them to a Writer.
 type history struct {
 	state *fsm.State
 	last  uint64
@@ -20,7 +20,8 @@ type history struct {
 
 func newHistory() *history { return &history{state: fsm.New(), time: 1_700_000_000_000} }
 
-// next applies commands at an index one or two above the last: some are raft's own.
+// next applies commands as one entry. It occasionally skips an index, as Raft's internal entries
+// do.
 func (h *history) next(commands ...fsm.Command) (Record, *fsm.State, *fsm.State) {
 	h.time += 10
 	h.count++
@@ -37,8 +38,8 @@ func (h *history) next(commands ...fsm.Command) (Record, *fsm.State, *fsm.State)
 	return Record{Index: h.last, Term: 2, Previous: previous, Entry: e, Results: results}, before, after
 }
 
-// command returns the n-th command of a history.
-func command(n int) fsm.Command {
+// nthCommand returns the n-th command of a history.
+func nthCommand(n int) fsm.Command {
 	route := fsm.JVMRoute(fmt.Sprintf("w%d", n%20))
 	c := fsm.Command{Origin: fsm.FromWorker, Replica: "lb1", Source: "10.0.1.23", Route: route, Op: fsm.OpStatus, Load: n * 7 % 100}
 	c.ID[0], c.ID[1], c.ID[2], c.ID[3] = byte(n), byte(n>>8), byte(n>>16), 1
@@ -51,25 +52,25 @@ func command(n int) fsm.Command {
 	return c
 }
 
-// write appends n entries of h to an archive and closes it.
-func write(c Config, h *history, n int) error {
+// writeEntries appends n entries of h to an archive and closes it.
+func writeEntries(c Config, h *history, n int) error {
 	w := New(c)
 	for range n {
-		w.Append(h.next(command(h.count)))
+		w.Append(h.next(nthCommand(h.count)))
 	}
 	stopped, stop := context.WithCancel(context.Background())
 	stop()
 	return w.Run(stopped)
 }
 
-func record(t testing.TB, c Config, h *history, n int) {
+func mustWrite(t testing.TB, c Config, h *history, n int) {
 	t.Helper()
-	if err := write(c, h, n); err != nil {
+	if err := writeEntries(c, h, n); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func open(t testing.TB, dirs ...string) *Reader {
+func mustOpen(t testing.TB, dirs ...string) *Reader {
 	t.Helper()
 	r, err := OpenReader(dirs...)
 	if err != nil {
@@ -78,16 +79,16 @@ func open(t testing.TB, dirs ...string) *Reader {
 	return r
 }
 
-// Everything that was appended can be read, even after restarts, and each state is as it was.
+// Every appended entry can be read and every state can be rebuilt, across restarts of the Writer.
 func TestWrittenIsRead(t *testing.T) {
 	c := Config{Dir: t.TempDir(), Replica: "lb1"}
 	h := newHistory()
 	var states []Record
 	for range 3 {
-		record(t, c, h, 400)
+		mustWrite(t, c, h, 400)
 		states = append(states, Record{Index: h.last, Hash: h.state.Hash(), Entry: fsm.Entry{Time: h.time}})
 	}
-	r := open(t, c.Dir)
+	r := mustOpen(t, c.Dir)
 	count, last := 0, uint64(0)
 	for rec, err := range r.Records(0, 0) {
 		if err != nil {
@@ -120,12 +121,11 @@ func TestWrittenIsRead(t *testing.T) {
 	}
 }
 
-// A reader follows what is written while it reads.
-func TestFollow(t *testing.T) {
+func TestFollowYieldsNewEntries(t *testing.T) {
 	c := Config{Dir: t.TempDir(), Replica: "lb1"}
 	h := newHistory()
-	record(t, c, h, 10)
-	r := open(t, c.Dir)
+	mustWrite(t, c, h, 10)
+	r := mustOpen(t, c.Dir)
 	w := New(c)
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -145,22 +145,22 @@ func TestFollow(t *testing.T) {
 		if rec.Index != h.last {
 			t.Fatalf("entry %d, want %d", rec.Index, h.last)
 		}
-		w.Append(h.next(command(h.count)))
+		w.Append(h.next(nthCommand(h.count)))
 	}
 	if err := <-ended; err != nil || seen < 40 {
 		t.Fatalf("%d entries seen, %v", seen, err)
 	}
 }
 
-// Nothing changes for a reader when a segment ends and its blocks are joined.
-func TestSegments(t *testing.T) {
+// Finishing a segment and merging its blocks is invisible to readers.
+func TestBlockMergingIsInvisibleToReaders(t *testing.T) {
 	c := Config{Dir: filepath.Join(t.TempDir(), "of [lb1] *"), Replica: "lb1"}
 	h := newHistory()
 	const n = segmentCommands + 5000
 	for h.count < n {
-		record(t, c, h, 200+h.count/2)
+		mustWrite(t, c, h, 200+h.count/2)
 	}
-	r := open(t, c.Dir)
+	r := mustOpen(t, c.Dir)
 	if i := r.Info()[0]; i.Segments != 1+(h.count-1)/segmentCommands || i.Entries != h.count || len(i.Gaps) != 0 {
 		t.Errorf("%+v, want %d entries", i, h.count)
 	}
@@ -175,14 +175,14 @@ func TestSegments(t *testing.T) {
 	}
 }
 
-// Old segments are removed by age and by size, and the rest is whole.
-func TestQuota(t *testing.T) {
+// Segments are deleted by age and by size, and the remaining history is intact.
+func TestRetentionDeletesOldSegments(t *testing.T) {
 	c := Config{Dir: t.TempDir(), Replica: "lb1"}
 	h := newHistory()
 	w := New(c)
 	for range 5 {
 		for range 100 {
-			w.Append(h.next(command(h.count)))
+			w.Append(h.next(nthCommand(h.count)))
 		}
 		w.drainQueue(nil)
 		w.finishLive()
@@ -190,7 +190,7 @@ func TestQuota(t *testing.T) {
 	last := time.UnixMilli(h.time)
 	w.cfg.MaxBytes = w.totalBytes() / 2
 	w.removeOld(last)
-	left := open(t, c.Dir)
+	left := mustOpen(t, c.Dir)
 	if i := left.Info()[0]; i.Segments != 2 || i.Bytes > w.cfg.MaxBytes || i.Last != h.last {
 		t.Errorf("by size: %+v", i)
 	}
@@ -199,17 +199,17 @@ func TestQuota(t *testing.T) {
 	}
 	w.cfg.MaxBytes, w.cfg.MaxAge = 0, 7*time.Minute
 	w.removeOld(last.Add(30 * 24 * time.Hour))
-	if i := open(t, c.Dir).Info()[0]; i.Segments != 2 {
+	if i := mustOpen(t, c.Dir).Info()[0]; i.Segments != 2 {
 		t.Errorf("nothing has happened since, or the clock is wrong: %+v", i)
 	}
 	oldest := h.last
 	for range 12 {
 		h.time += 50_000
-		w.Append(h.next(command(h.count)))
+		w.Append(h.next(nthCommand(h.count)))
 	}
 	w.drainQueue(nil)
 	w.removeOld(time.UnixMilli(h.time))
-	if i := open(t, c.Dir).Info()[0]; i.First <= oldest || i.Last != h.last {
+	if i := mustOpen(t, c.Dir).Info()[0]; i.First <= oldest || i.Last != h.last {
 		t.Errorf("by age: %+v, want what is behind %d", i, oldest)
 	}
 }

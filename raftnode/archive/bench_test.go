@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// BenchmarkAppend measures how much time archiving costs Apply, which only hands an entry over. Another
-// goroutine writes it.
+// BenchmarkAppend measures the cost of archiving to Apply, which only enqueues the entry.
 func BenchmarkAppend(b *testing.B) {
 	c := Config{Dir: b.TempDir(), Replica: "lb1"}
 	w := New(c)
@@ -21,7 +20,7 @@ func BenchmarkAppend(b *testing.B) {
 		if n%lot == 0 {
 			b.StopTimer()
 			for i := range items {
-				items[i].Record, items[i].before, items[i].after = h.next(command(h.count))
+				items[i].Record, items[i].before, items[i].after = h.next(nthCommand(h.count))
 			}
 			b.StartTimer()
 		}
@@ -34,7 +33,7 @@ func BenchmarkAppend(b *testing.B) {
 	}
 }
 
-// BenchmarkWrite measures the whole work, including the disk.
+// BenchmarkWrite measures the total cost, including disk writes.
 func BenchmarkWrite(b *testing.B) {
 	c := Config{Dir: b.TempDir(), Replica: "lb1"}
 	w := New(c)
@@ -45,7 +44,7 @@ func BenchmarkWrite(b *testing.B) {
 		if n%lot == 0 {
 			b.StopTimer()
 			for range lot {
-				w.Append(h.next(command(h.count)))
+				w.Append(h.next(nthCommand(h.count)))
 			}
 			b.StartTimer()
 			w.drainQueue(nil)

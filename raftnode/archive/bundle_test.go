@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// export writes a bundle.
-func export(t *testing.T, r *Reader, redact bool) string {
+// exportBundle writes a bundle and returns its path.
+func exportBundle(t *testing.T, r *Reader, redact bool) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "history.tar")
 	f, err := os.Create(file)
@@ -29,7 +29,7 @@ func export(t *testing.T, r *Reader, redact bool) string {
 	return file
 }
 
-func sound(t *testing.T, r *Reader, entries int) {
+func checkVerifies(t *testing.T, r *Reader, entries int) {
 	t.Helper()
 	v, err := r.Verify()
 	if err != nil {
@@ -42,12 +42,12 @@ func sound(t *testing.T, r *Reader, entries int) {
 	}
 }
 
-// A bundle of two replicas is read like their directories, as a file and unpacked.
-func TestBundle(t *testing.T) {
+// A bundle of two replicas reads like their directories, both as a file and after extraction.
+func TestBundleReadsLikeDirectories(t *testing.T) {
 	one, two := Config{Dir: t.TempDir(), Replica: "lb1"}, Config{Dir: t.TempDir(), Replica: "lb2"}
-	record(t, one, newHistory(), 100)
-	record(t, two, newHistory(), 90)
-	file := export(t, open(t, one.Dir, two.Dir), false)
+	mustWrite(t, one, newHistory(), 100)
+	mustWrite(t, two, newHistory(), 90)
+	file := exportBundle(t, mustOpen(t, one.Dir, two.Dir), false)
 	dir := filepath.Join(t.TempDir(), "here")
 	if err := Import(file, dir); err != nil {
 		t.Fatal(err)
@@ -56,7 +56,7 @@ func TestBundle(t *testing.T) {
 		t.Error("unpacked over what was there")
 	}
 	for _, place := range []string{file, dir} {
-		r := open(t, place)
+		r := mustOpen(t, place)
 		if i := r.Info(); len(i) != 2 || i[0].Replica != "lb1" || i[1].Replica != "lb2" || i[0].Entries != 100 || i[1].Entries != 90 {
 			t.Errorf("%s: %+v", place, i)
 		}
@@ -75,14 +75,14 @@ func TestBundle(t *testing.T) {
 	}
 }
 
-// A redacted bundle has none of the names, can be verified, and has the same events.
+// A redacted bundle contains no original names, passes verification and has the same events.
 func TestRedactedBundle(t *testing.T) {
 	c := Config{Dir: t.TempDir(), Replica: "lb1"}
 	h := newHistory()
-	record(t, c, h, 150)
-	r := open(t, export(t, open(t, c.Dir), true))
-	sound(t, r, 150)
-	old := all(t, c.Dir)
+	mustWrite(t, c, h, 150)
+	r := mustOpen(t, exportBundle(t, mustOpen(t, c.Dir), true))
+	checkVerifies(t, r, 150)
+	old := readAll(t, c.Dir)
 	i := 0
 	for rec, err := range r.Records(0, 0) {
 		if err != nil {
@@ -106,25 +106,25 @@ func TestRedactedBundle(t *testing.T) {
 	}
 }
 
-// A password in a rule's target is not archived, and the hashes agree all the same.
+// A password in a rule's target is not archived, and the hashes still verify.
 func TestSecretsStayOut(t *testing.T) {
 	c := Config{Dir: t.TempDir(), Replica: "lb1"}
 	h := newHistory()
-	record(t, c, h, 20)
+	mustWrite(t, c, h, 20)
 	settings := fsm.DefaultSettings()
 	settings.Rules = []fsm.Rule{{PathPrefix: "/", Action: "redirect", Status: 302, To: "https://user:geheim@there.example/x?mail=a@b"}}
 	w := New(c)
 	w.loadExisting()
 	w.Append(h.next(fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromSystem, Settings: &settings}))
-	w.Append(h.next(command(h.count)))
+	w.Append(h.next(nthCommand(h.count)))
 	w.Jump(h.last+1, 2, h.state)
 	h.last++
-	w.Append(h.next(command(h.count)))
+	w.Append(h.next(nthCommand(h.count)))
 	w.drainQueue(nil)
 	if err := w.close(); err != nil {
 		t.Fatal(err)
 	}
-	r := open(t, c.Dir)
+	r := mustOpen(t, c.Dir)
 	if v, err := r.Verify(); err != nil || len(v[0].Findings) != 0 {
 		t.Fatalf("%+v, %v", v, err)
 	}

@@ -7,14 +7,14 @@ import (
 
 const month = 30 * 24 * time.Hour
 
-// A clock that is a month ahead for a while makes no history old.
+// A clock that is temporarily a month ahead does not expire any segments.
 func TestWrongClockRemovesNothing(t *testing.T) {
 	c := Config{Dir: t.TempDir(), Replica: "lb1", MaxAge: 7 * 24 * time.Hour}
 	h := newHistory()
 	w := New(c)
 	for i := range 6 {
 		for range 20 {
-			w.Append(h.next(command(h.count)))
+			w.Append(h.next(nthCommand(h.count)))
 		}
 		w.drainQueue(nil)
 		h.time += []int64{1, -1}[i%2] * month.Milliseconds()
@@ -23,23 +23,24 @@ func TestWrongClockRemovesNothing(t *testing.T) {
 	if err := w.close(); err != nil {
 		t.Fatal(err)
 	}
-	if i := open(t, c.Dir).Info()[0]; i.Entries != h.count || len(i.Gaps) != 0 {
+	if i := mustOpen(t, c.Dir).Info()[0]; i.Entries != h.count || len(i.Gaps) != 0 {
 		t.Errorf("%+v, want all %d entries", i, h.count)
 	}
 }
 
-// Where the clock was set back, the history says which dates are wrong, and finds what came after.
-func TestMisdated(t *testing.T) {
+// After the clock is set back, the affected entries are reported and later ones can be found by
+// time.
+func TestClockSetbackIsReported(t *testing.T) {
 	c := Config{Dir: t.TempDir(), Replica: "lb1"}
 	h := newHistory()
-	record(t, c, h, 100)
+	mustWrite(t, c, h, 100)
 	right, begin := h.time, h.last
 	h.time += month.Milliseconds()
-	record(t, c, h, 10)
+	mustWrite(t, c, h, 10)
 	wrong := h.last
 	h.time = right + time.Minute.Milliseconds()
-	record(t, c, h, 10)
-	r := open(t, c.Dir)
+	mustWrite(t, c, h, 10)
+	r := mustOpen(t, c.Dir)
 	list, err := r.Misdated()
 	if err != nil || len(list) != 1 {
 		t.Fatalf("%v, %v", list, err)
@@ -49,12 +50,12 @@ func TestMisdated(t *testing.T) {
 		t.Errorf("%+v", m)
 	}
 	for _, test := range []struct {
-		after time.Duration // the last right date before
+		after time.Duration // time since the last correct timestamp
 		want  uint64
 	}{{0, begin}, {30 * time.Second, begin}, {2 * time.Minute, h.last}, {2 * month, h.last}} {
 		if i, err := r.IndexAt(time.UnixMilli(right).Add(test.after)); err != nil || i != test.want {
 			t.Errorf("%s later: %d, want %d, %v", test.after, i, test.want, err)
 		}
 	}
-	sound(t, r, 120)
+	checkVerifies(t, r, 120)
 }

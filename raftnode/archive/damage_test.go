@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// all reads a whole history, which must have no damage.
-func all(t interface {
+// readAll returns all records, and fails the test on corruption.
+func readAll(t interface {
 	Fatal(...any)
 	Helper()
 }, dir string) []Record {
@@ -39,7 +39,7 @@ func all(t interface {
 	return list
 }
 
-func files(t interface{ Fatal(...any) }, dir string) []string {
+func segmentFiles(t interface{ Fatal(...any) }, dir string) []string {
 	list, err := filepath.Glob(filepath.Join(dir, "*.seg"))
 	if err != nil || len(list) == 0 {
 		t.Fatal("no segment", err)
@@ -47,8 +47,7 @@ func files(t interface{ Fatal(...any) }, dir string) []string {
 	return list
 }
 
-// A writer that is killed at any byte leaves the beginning of the history whole, and the next one continues
-// from there.
+// A crash at any byte leaves a valid prefix of the history, from which the next Writer continues.
 func TestKilledAtAnyByte(t *testing.T) {
 	base := t.TempDir()
 	runs := 0
@@ -57,12 +56,12 @@ func TestKilledAtAnyByte(t *testing.T) {
 		c := Config{Dir: filepath.Join(base, fmt.Sprint(runs)), Replica: "lb1"}
 		h := newHistory()
 		for range rapid.IntRange(1, 4).Draw(t, "starts") {
-			if err := write(c, h, rapid.IntRange(1, 60).Draw(t, "entries")); err != nil {
+			if err := writeEntries(c, h, rapid.IntRange(1, 60).Draw(t, "entries")); err != nil {
 				t.Fatal(err)
 			}
 		}
-		before := all(t, c.Dir)
-		file := files(t, c.Dir)[0]
+		before := readAll(t, c.Dir)
+		file := segmentFiles(t, c.Dir)[0]
 		info, err := os.Stat(file)
 		if err != nil {
 			t.Fatal(err)
@@ -70,7 +69,7 @@ func TestKilledAtAnyByte(t *testing.T) {
 		if err := os.Truncate(file, rapid.Int64Range(0, info.Size()).Draw(t, "cut")); err != nil {
 			t.Fatal(err)
 		}
-		left := all(t, c.Dir)
+		left := readAll(t, c.Dir)
 		if len(left) > len(before) {
 			t.Fatalf("%d entries of %d", len(left), len(before))
 		}
@@ -79,28 +78,28 @@ func TestKilledAtAnyByte(t *testing.T) {
 				t.Fatalf("entry %d is another one", r.Index)
 			}
 		}
-		if err := write(c, h, 5); err != nil {
+		if err := writeEntries(c, h, 5); err != nil {
 			t.Fatal(err)
 		}
-		after := all(t, c.Dir)
+		after := readAll(t, c.Dir)
 		if n := len(after); n != len(left)+5 || after[n-1].Hash != h.state.Hash() {
 			t.Fatalf("%d entries after 5 more, there were %d", n, len(left))
 		}
 	})
 }
 
-// Verify finds every flipped bit, and names a place at or before it.
+// Verify detects every flipped bit and reports a position at or before it.
 func TestFlippedBit(t *testing.T) {
 	c := Config{Dir: t.TempDir(), Replica: "lb1"}
 	for h := newHistory(); h.count < 120; {
-		record(t, c, h, 30)
+		mustWrite(t, c, h, 30)
 	}
-	file := files(t, c.Dir)[0]
+	file := segmentFiles(t, c.Dir)[0]
 	good, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if v, err := open(t, c.Dir).Verify(); err != nil || len(v[0].Findings) != 0 || v[0].Agree != 120 || len(v[0].Unproved) != 0 {
+	if v, err := mustOpen(t, c.Dir).Verify(); err != nil || len(v[0].Findings) != 0 || v[0].Agree != 120 || len(v[0].Unproved) != 0 {
 		t.Fatalf("whole: %+v, %v", v, err)
 	}
 	rapid.Check(t, func(t *rapid.T) {
@@ -112,7 +111,7 @@ func TestFlippedBit(t *testing.T) {
 		}
 		r, err := OpenReader(c.Dir)
 		if err != nil {
-			return // "quorate archive 3": it says so
+			return // the flipped bit changed the format version, which is reported as such
 		}
 		v, err := r.Verify()
 		if err != nil {
@@ -129,17 +128,17 @@ func TestFlippedBit(t *testing.T) {
 	})
 }
 
-// keep notes the records that the Raft log would have, for Config.Missing.
-func (h *history) keep(list *[]Record, n int) (records []queuedRecord) {
+// generate returns n new entries, and also appends them to list, which stands in for the Raft log.
+func (h *history) generate(list *[]Record, n int) (records []queuedRecord) {
 	for range n {
-		r, before, after := h.next(command(h.count))
+		r, before, after := h.next(nthCommand(h.count))
 		*list = append(*list, r)
 		records = append(records, queuedRecord{Record: r, before: before, after: after})
 	}
 	return records
 }
 
-func from(list []Record) func(context.Context, uint64, uint64) ([]Record, error) {
+func missingFrom(list []Record) func(context.Context, uint64, uint64) ([]Record, error) {
 	return func(_ context.Context, after, to uint64) (out []Record, _ error) {
 		for _, r := range list {
 			if r.Index > after && r.Index <= to && len(out) < 100 {
@@ -152,7 +151,7 @@ func from(list []Record) func(context.Context, uint64, uint64) ([]Record, error)
 }
 
 // While the disk is full, Append does not block. Afterwards the gap is filled.
-func TestDiskComesBack(t *testing.T) {
+func TestGapIsFilledAfterDiskRecovers(t *testing.T) {
 	blocked := filepath.Join(t.TempDir(), "disk")
 	if err := os.WriteFile(blocked, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -160,11 +159,11 @@ func TestDiskComesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log []Record
 		c := Config{Dir: filepath.Join(blocked, "archive"), Replica: "lb1"}
-		c.Missing = func(ctx context.Context, after, to uint64) ([]Record, error) { return from(log)(ctx, after, to) }
+		c.Missing = func(ctx context.Context, after, to uint64) ([]Record, error) { return missingFrom(log)(ctx, after, to) }
 		w := New(c)
 		h := newHistory()
 		put := func(n int) {
-			for _, i := range h.keep(&log, n) {
+			for _, i := range h.generate(&log, n) {
 				w.Append(i.Record, i.before, i.after)
 			}
 		}
@@ -177,9 +176,9 @@ func TestDiskComesBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(retryAfter)
-		put(50) // the history begins with the newest state the disk had no room for
+		put(50) // the history starts with the newest state that could not be written
 		time.Sleep(time.Second)
-		first := all(t, c.Dir)
+		first := readAll(t, c.Dir)
 
 		if err := os.Rename(c.Dir, c.Dir+".away"); err != nil {
 			t.Fatal(err)
@@ -187,7 +186,7 @@ func TestDiskComesBack(t *testing.T) {
 		if err := os.WriteFile(c.Dir, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		w.Jump(h.last+1, 2, h.state) // a new segment is due
+		w.Jump(h.last+1, 2, h.state) // forces a new segment
 		h.last++
 		put(300)
 		time.Sleep(time.Second)
@@ -204,7 +203,7 @@ func TestDiskComesBack(t *testing.T) {
 		if err := <-ended; err != nil {
 			t.Fatal(err)
 		}
-		got := all(t, c.Dir)
+		got := readAll(t, c.Dir)
 		if len(first) != 50 || got[0].Index != first[0].Index || got[len(got)-1].Hash != h.state.Hash() {
 			t.Fatalf("%d entries, then %d", len(first), len(got))
 		}
@@ -214,14 +213,14 @@ func TestDiskComesBack(t *testing.T) {
 	})
 }
 
-// A burst of more entries than the queue has room for makes a gap, which is filled.
-func TestBurst(t *testing.T) {
+// A burst that overflows the queue creates a gap, which is then filled.
+func TestQueueOverflowIsBackfilled(t *testing.T) {
 	var log []Record
 	h := newHistory()
 	c := Config{Dir: t.TempDir(), Replica: "lb1"}
-	record(t, c, h, 10)
-	items := h.keep(&log, 3000)
-	c.Missing = from(log)
+	mustWrite(t, c, h, 10)
+	items := h.generate(&log, 3000)
+	c.Missing = missingFrom(log)
 	w := New(c)
 	w.queuedCommands = queueCommands - 1000
 	for _, i := range items {
@@ -239,7 +238,7 @@ func TestBurst(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	r := open(t, c.Dir)
+	r := mustOpen(t, c.Dir)
 	v, err := r.Verify()
 	if err != nil || len(v[0].Findings)+len(v[0].Gaps) != 0 || v[0].Agree != 3010 {
 		t.Fatalf("%+v, %v", v, err)
@@ -249,18 +248,18 @@ func TestBurst(t *testing.T) {
 	}
 }
 
-// If the disk fails while a gap is being filled, the gap remains, and the next try fills it.
+// If the disk fails during backfilling, the gap remains until the next attempt fills it.
 func TestRefillFails(t *testing.T) {
 	var log []Record
 	h := newHistory()
-	c := Config{Dir: t.TempDir(), Replica: "lb1", Missing: func(ctx context.Context, after, to uint64) ([]Record, error) { return from(log)(ctx, after, to) }}
-	record(t, c, h, 10)
+	c := Config{Dir: t.TempDir(), Replica: "lb1", Missing: func(ctx context.Context, after, to uint64) ([]Record, error) { return missingFrom(log)(ctx, after, to) }}
+	mustWrite(t, c, h, 10)
 	gap := Gap{From: h.last + 1}
-	h.keep(&log, 150)
+	h.generate(&log, 150)
 	gap.To = h.last
 	w := New(c)
 	w.loadExisting()
-	if err := os.Symlink("nowhere", filepath.Join(c.Dir, "000000000002.seg")); err != nil { // in its way
+	if err := os.Symlink("nowhere", filepath.Join(c.Dir, "000000000002.seg")); err != nil { // blocks the next segment's file name
 		t.Fatal(err)
 	}
 	if last, err := w.fillGap(t.Context(), gap); err == nil || last != gap.From-1 {
@@ -274,16 +273,16 @@ func TestRefillFails(t *testing.T) {
 	}
 }
 
-// A segment that cannot be read is a gap, whether a bit has flipped or a newer program wrote it.
-func TestUnreadable(t *testing.T) {
+// An unreadable segment becomes a gap, whether it is corrupt or from a newer version.
+func TestUnreadableSegmentBecomesGap(t *testing.T) {
 	c := Config{Dir: t.TempDir(), Replica: "lb1"}
 	var log []Record
 	h := newHistory()
 	w := New(c)
-	for _, i := range h.keep(&log, 10) {
+	for _, i := range h.generate(&log, 10) {
 		w.Append(i.Record, i.before, i.after)
 		w.drainQueue(nil)
-		w.finishLive() // a segment each
+		w.finishLive() // one segment per entry
 	}
 	third := filepath.Join(c.Dir, "000000000003.seg")
 	b, err := os.ReadFile(third)
@@ -297,7 +296,7 @@ func TestUnreadable(t *testing.T) {
 	if _, err := OpenReader(c.Dir); !errors.Is(err, ErrVersion) {
 		t.Errorf("read: %v", err)
 	}
-	c.Missing = from(log)
+	c.Missing = missingFrom(log)
 	w = New(c)
 	w.loadExisting()
 	gaps, _ := w.Gaps()
@@ -307,7 +306,7 @@ func TestUnreadable(t *testing.T) {
 	if last, err := w.fillGap(t.Context(), gaps[0]); err != nil || last != gaps[0].To {
 		t.Errorf("filled up to %d, %v", last, err)
 	}
-	if n := len(all(t, c.Dir)); n != 10 {
+	if n := len(readAll(t, c.Dir)); n != 10 {
 		t.Errorf("%d entries, want 10", n)
 	}
 	if _, err := os.Stat(third + ".aside"); err != nil {
@@ -315,11 +314,11 @@ func TestUnreadable(t *testing.T) {
 	}
 }
 
-// Any file can be read without a crash, and what was read can be written again.
+// Reading arbitrary input does not crash, and whatever was read can be written again.
 func FuzzSegment(f *testing.F) {
 	dir := f.TempDir()
-	record(f, Config{Dir: dir, Replica: "lb1"}, newHistory(), 40)
-	good, err := os.ReadFile(files(f, dir)[0])
+	mustWrite(f, Config{Dir: dir, Replica: "lb1"}, newHistory(), 40)
+	good, err := os.ReadFile(segmentFiles(f, dir)[0])
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -354,7 +353,7 @@ func FuzzSegment(f *testing.F) {
 	})
 }
 
-// What is undone while the disk is full is moved when there is room again.
+// A rollback that occurs while the disk is full is completed once space is available.
 func TestUndoneOnAFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := Config{Dir: filepath.Join(t.TempDir(), "archive"), Replica: "lb1"}
@@ -363,7 +362,7 @@ func TestUndoneOnAFullDisk(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() { ended <- w.Run(ctx) }()
 		for range 30 {
-			w.Append(h.next(command(h.count)))
+			w.Append(h.next(nthCommand(h.count)))
 		}
 		time.Sleep(time.Second)
 		if err := os.Rename(c.Dir, c.Dir+".away"); err != nil {
@@ -385,7 +384,7 @@ func TestUndoneOnAFullDisk(t *testing.T) {
 		if u := w.Undone(); len(u) != 1 || u[0].From != 20 || u[0].To != h.last {
 			t.Errorf("undone: %v, the last entry was %d", u, h.last)
 		}
-		if left := all(t, c.Dir); left[len(left)-1].Index != 19 {
+		if left := readAll(t, c.Dir); left[len(left)-1].Index != 19 {
 			t.Errorf("the history ends with %d", left[len(left)-1].Index)
 		}
 	})

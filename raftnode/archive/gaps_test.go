@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func finish(t *testing.T, writers ...*Writer) {
+func drainAndClose(t *testing.T, writers ...*Writer) {
 	t.Helper()
 	for _, w := range writers {
 		w.drainQueue(nil)
@@ -16,10 +16,11 @@ func finish(t *testing.T, writers ...*Writer) {
 	}
 }
 
-// A copy that ends earlier than others lacks entries, unless it may just have been copied before them.
+// An archive that ends before the others has a gap, unless the difference is short enough to result
+// from copying it earlier.
 func TestCompareEnds(t *testing.T) {
 	for name, test := range map[string]struct {
-		between       time.Duration // entries
+		between       time.Duration // time between entries
 		missing, late []Gap
 	}{
 		"for long":  {2 * time.Second, []Gap{{42, 51}}, nil},
@@ -30,14 +31,14 @@ func TestCompareEnds(t *testing.T) {
 			one, two, h := Config{Dir: t.TempDir(), Replica: "lb1"}, Config{Dir: t.TempDir(), Replica: "lb2"}, newHistory()
 			short, long := New(one), New(two)
 			for n := range 50 {
-				r, before, after := h.next(command(n))
+				r, before, after := h.next(nthCommand(n))
 				h.time += test.between.Milliseconds()
 				if long.Append(r, before, after); n < 40 || test.between == 0 {
 					short.Append(r, before, after)
 				}
 			}
-			finish(t, short, long)
-			r := open(t, one.Dir, two.Dir)
+			drainAndClose(t, short, long)
+			r := mustOpen(t, one.Dir, two.Dir)
 			v, err := r.Verify()
 			if err == nil {
 				err = r.CompareEnds(v)
@@ -49,17 +50,17 @@ func TestCompareEnds(t *testing.T) {
 	}
 }
 
-// The history goes on behind a gap, unless another copy fills it.
+// Replay resumes after a gap, unless another archive fills it.
 func TestBehindGap(t *testing.T) {
 	one, two, h := Config{Dir: t.TempDir(), Replica: "lb1"}, Config{Dir: t.TempDir(), Replica: "lb2"}, newHistory()
 	short, long := New(one), New(two)
 	for n := range 45 {
-		r, before, after := h.next(command(n))
+		r, before, after := h.next(nthCommand(n))
 		if long.Append(r, before, after); n < 10 || n >= 30 {
 			short.Append(r, before, after)
 		}
 	}
-	finish(t, short, long)
+	drainAndClose(t, short, long)
 	for _, test := range []struct {
 		dirs            []string
 		from, to, begin uint64
@@ -69,10 +70,10 @@ func TestBehindGap(t *testing.T) {
 		{[]string{one.Dir}, 20, 46, 31, Gap{12, 31}},
 		{[]string{one.Dir}, 32, 46, 32, Gap{}},
 		{[]string{one.Dir}, 2, 11, 2, Gap{}},
-		{[]string{one.Dir}, 2, 20, 2, Gap{}}, // nothing is known of its end
+		{[]string{one.Dir}, 2, 20, 2, Gap{}}, // the range ends within the gap
 		{[]string{one.Dir, two.Dir}, 2, 46, 2, Gap{}},
 	} {
-		if begin, gap := open(t, test.dirs...).BehindGap(test.from, test.to); begin != test.begin || gap != test.gap {
+		if begin, gap := mustOpen(t, test.dirs...).BehindGap(test.from, test.to); begin != test.begin || gap != test.gap {
 			t.Errorf("%d copies, %d to %d: from %d on, behind %v; want %+v", len(test.dirs), test.from, test.to, begin, gap, test)
 		}
 	}

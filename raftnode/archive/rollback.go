@@ -28,11 +28,11 @@ type Undone struct {
 
 func (u Undone) String() string {
 	s := fmt.Sprintf("acknowledged entries %d to %d are undone", u.From, u.To)
-	const most = 3
-	for i, c := range u.By[:min(len(u.By), most)] {
+	const maxListed = 3
+	for i, c := range u.By[:min(len(u.By), maxListed)] {
 		s += []string{", with ", ", "}[min(i, 1)] + strings.TrimSpace(fmt.Sprint(c.Op, " ", c.Route, " ", c.Context))
 	}
-	if more := len(u.By) - most; more > 0 {
+	if more := len(u.By) - maxListed; more > 0 {
 		s += fmt.Sprintf(" and %d more", more)
 	}
 	return s

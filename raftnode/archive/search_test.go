@@ -10,15 +10,15 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// A search finds what reading every entry finds: forward and back, in one copy and in two.
-func TestSearch(t *testing.T) {
+// Searching forwards or backwards, in one archive or two, gives the same result as a full scan.
+func TestSearchMatchesFullScan(t *testing.T) {
 	c := Config{Dir: t.TempDir(), Replica: "lb1", MaxAge: 7 * 24 * time.Hour}
 	h := newHistory()
 	for range 3 {
-		record(t, c, h, 400)
-		h.time += 25 * time.Hour.Milliseconds() // after such a rest another segment begins
+		mustWrite(t, c, h, 400)
+		h.time += 25 * time.Hour.Milliseconds() // an idle period this long starts a new segment
 	}
-	one, two := open(t, c.Dir), open(t, c.Dir, c.Dir)
+	one, two := mustOpen(t, c.Dir), mustOpen(t, c.Dir, c.Dir)
 	if n := one.Info()[0].Segments; n != 3 {
 		t.Fatalf("%d segments, want 3", n)
 	}
@@ -73,7 +73,7 @@ func TestSearch(t *testing.T) {
 		t.Errorf("entry %d was found before the first one", rec.Index)
 	}
 
-	// One copy is searched by the dates of its blocks, several entry by entry.
+	// IndexAt uses block timestamps for one archive, and scans the entries for several.
 	for rec := range one.Records(0, 0) {
 		if rec.Index%37 > 1 {
 			continue
@@ -89,12 +89,12 @@ func TestSearch(t *testing.T) {
 	}
 }
 
-// BenchmarkSearch looks for what is not there.
+// BenchmarkSearch measures a search without matches.
 func BenchmarkSearch(b *testing.B) {
 	c := Config{Dir: b.TempDir(), Replica: "lb1"}
 	h := newHistory()
-	record(b, c, h, 16384)
-	r := open(b, c.Dir)
+	mustWrite(b, c, h, 16384)
+	r := mustOpen(b, c.Dir)
 	for b.Loop() {
 		for rec := range r.Search(1, h.last, func(e fsm.Event) bool { return e.Op == "DRAIN" }) {
 			b.Fatal(rec.Index)

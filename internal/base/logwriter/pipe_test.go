@@ -14,8 +14,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// childVar makes this test binary the process whose standard output and error are one
-// pipe.
+// childVar makes the test binary act as a child process instead of running the tests.
 const childVar = "LOGWRITER_TEST_CHILD"
 
 const childLines, childOthers = 5000, 2000
@@ -26,16 +25,16 @@ func TestMain(m *testing.M) {
 		goleak.VerifyTestMain(m)
 		return
 	case "crash":
-		crash()
+		logAndPanic()
 	}
-	if err := child(); err != nil {
+	if err := runChild(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-// child writes lines to standard output while others write to standard error.
-func child() error {
+// runChild logs to standard output while standard error is written concurrently.
+func runChild() error {
 	w, err := Open(Config{Output: "stdout", Collect: collect})
 	if err != nil {
 		return err
@@ -49,14 +48,14 @@ func child() error {
 			fmt.Fprintln(os.Stderr, "other")
 		}
 	})
-	numbered(w, 0, childLines)
+	writeNumbered(w, 0, childLines)
 	others.Wait()
 	cancel()
 	return <-done
 }
 
-// crash writes a line and ends by a panic at once.
-func crash() {
+// logAndPanic writes a line and panics immediately.
+func logAndPanic() {
 	w, err := Open(Config{Output: "stdout", Patience: time.Minute})
 	if err != nil {
 		panic(err)
@@ -69,8 +68,8 @@ func crash() {
 	select {}
 }
 
-// With Patience, the last line before a crash is there.
-func TestCrash(t *testing.T) {
+// With Patience set, the last line before a crash is not lost.
+func TestLastLineSurvivesCrash(t *testing.T) {
 	for range 20 {
 		c := exec.Command(os.Args[0])
 		c.Env = append(os.Environ(), childVar+"=crash")
@@ -81,8 +80,9 @@ func TestCrash(t *testing.T) {
 	}
 }
 
-// Where standard output and error are one pipe and its reader is slow, no line is torn.
-func TestOnePipe(t *testing.T) {
+// Lines are not interleaved when standard output and standard error share a pipe with a slow
+// reader.
+func TestSharedPipeKeepsLinesIntact(t *testing.T) {
 	r, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -107,7 +107,7 @@ func TestOnePipe(t *testing.T) {
 	if err := c.Wait(); err != nil {
 		t.Fatal(err)
 	}
-	inOrder(t, ours.String(), childLines)
+	checkSequence(t, ours.String(), childLines)
 	if others != childOthers {
 		t.Errorf("%d lines of others, want %d", others, childOthers)
 	}

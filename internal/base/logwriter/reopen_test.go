@@ -17,8 +17,7 @@ import (
 	"time"
 )
 
-// Under load, with the file moved away again and again, every line is in one of the
-// files, whole and once.
+// With repeated rotation under load, every line appears exactly once, intact, in one of the files.
 func TestReopenUnderLoad(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "test.log")
@@ -32,9 +31,9 @@ func TestReopenUnderLoad(t *testing.T) {
 	for g := range writers {
 		all.Go(func() {
 			for i := range each {
-				numbered(w, g*each+i, 1)
+				writeNumbered(w, g*each+i, 1)
 				if i%64 == 0 {
-					runtime.Gosched() // else all lines are there before the first rotation
+					runtime.Gosched() // otherwise all lines are written before the first rotation
 				}
 			}
 		})
@@ -62,7 +61,7 @@ func TestReopenUnderLoad(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		found = append(found, numbers(t, string(b))...)
+		found = append(found, parseNumbers(t, string(b))...)
 	}
 	slices.Sort(found)
 	if len(found)+int(w.Dropped()) != writers*each || len(slices.Compact(found)) != len(found) {
@@ -76,14 +75,13 @@ func TestReopenUnderLoad(t *testing.T) {
 	}
 }
 
-// Once Reopen was called, an idle log leaves the old file alone, and what is written
-// goes to the new one.
+// After Reopen, an idle Writer no longer touches the old file, and new lines go to the new file.
 func TestReopenIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "test.log")
 		w := open(t, Config{Name: "test log", Output: path, Collect: collect})
-		stop := run(t, w)
-		numbered(w, 0, 2)
+		stop := startWriter(t, w)
+		writeNumbered(w, 0, 2)
 		time.Sleep(collect)
 		synctest.Wait()
 		old := w.out.(*os.File)
@@ -99,7 +97,7 @@ func TestReopenIdle(t *testing.T) {
 		if _, err := old.Stat(); err == nil {
 			t.Error("the old file is still open")
 		}
-		numbered(w, 0, 3)
+		writeNumbered(w, 0, 3)
 		if err := stop(); err != nil {
 			t.Error(err)
 		}
@@ -108,7 +106,7 @@ func TestReopenIdle(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			inOrder(t, string(b), n)
+			checkSequence(t, string(b), n)
 		}
 		info, err := os.Stat(path)
 		if err != nil || info.Mode().Perm()&0o137 != 0 {
@@ -117,12 +115,11 @@ func TestReopenIdle(t *testing.T) {
 	})
 }
 
-// A file that exists is appended to.
-func TestAppends(t *testing.T) {
+func TestExistingFileIsAppendedTo(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "test.log")
 	for i := range 3 {
 		w := open(t, Config{Name: "test log", Output: path, Collect: collect})
-		numbered(w, i, 1)
+		writeNumbered(w, i, 1)
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if err := w.Run(ctx); err != nil {
@@ -133,21 +130,21 @@ func TestAppends(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	inOrder(t, string(b), 3)
+	checkSequence(t, string(b), 3)
 }
 
-// A disk ran full within a line; the operator moves the log to another disk. The line
-// stands whole in the new file, and nothing that followed is lost.
+// The disk fills up in the middle of a line, and the operator moves the log to another disk. The
+// new file contains the whole line and all later ones.
 func TestReopenWithinLine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "test.log")
 		w := open(t, Config{Name: "test log", Output: path, Collect: collect})
 		w.closeOutput(w.out)
-		size := len(line(0, usual))
-		old := &sink{fail: func() error { return errFull }, most: size + size/2}
+		size := len(makeLine(0, usual))
+		old := &sink{fail: func() error { return errFull }, limit: size + size/2}
 		w.out = old
-		stop := run(t, w)
-		numbered(w, 0, 4)
+		stop := startWriter(t, w)
+		writeNumbered(w, 0, 4)
 		time.Sleep(collect)
 		synctest.Wait()
 		if got := len(old.text()); got != size+size/2 {
@@ -156,13 +153,13 @@ func TestReopenWithinLine(t *testing.T) {
 		if err := w.Reopen(); err != nil {
 			t.Fatal(err)
 		}
-		synctest.Wait() // at once, not when the second is over
+		synctest.Wait() // Reopen triggers the retry without the one-second delay
 		b, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
 		// Number 0 is whole in the old file, 1 to 3 in the new one.
-		if list := numbers(t, string(b)); !slices.Equal(list, []int{1, 2, 3}) {
+		if list := parseNumbers(t, string(b)); !slices.Equal(list, []int{1, 2, 3}) {
 			t.Errorf("the new file has %v", list)
 		}
 		if err := stop(); err != nil || w.Dropped() != 0 {
@@ -171,7 +168,7 @@ func TestReopenWithinLine(t *testing.T) {
 	})
 }
 
-// The new file hangs, as a pipe without a reader does when it is opened. The old one stays in use until
+// Opening the new file blocks, as with a FIFO that has no reader. The old file stays in use until
 // the new one is open.
 func TestReopenHangs(t *testing.T) {
 	t.Parallel()
@@ -186,12 +183,12 @@ func TestReopenHangs(t *testing.T) {
 	if err := w.Reopen(); err == nil || !strings.HasSuffix(err.Error(), "could not be opened within 2s") {
 		t.Errorf("%v", err)
 	}
-	numbered(w, 0, 1)
+	writeNumbered(w, 0, 1)
 	old, err := os.ReadFile(path + ".1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	inOrder(t, string(old), 1)
+	checkSequence(t, string(old), 1)
 
 	reader, err := os.Open(path)
 	if err != nil {
@@ -204,10 +201,10 @@ func TestReopenHangs(t *testing.T) {
 		read <- line
 	}()
 	for next := 1; ; next++ {
-		numbered(w, next, 1)
+		writeNumbered(w, next, 1)
 		select {
 		case text := <-read:
-			if list := numbers(t, text); len(list) != 1 || list[0] > next {
+			if list := parseNumbers(t, text); len(list) != 1 || list[0] > next {
 				t.Errorf("the new file has %v after line %d", list, next)
 			}
 			cancel()
@@ -228,7 +225,7 @@ func TestReopenErrors(t *testing.T) {
 		}
 		path := filepath.Join(dir, "test.log")
 		w := open(t, Config{Name: "test log", Output: path, Collect: collect})
-		stop := run(t, w)
+		stop := startWriter(t, w)
 		if err := os.Rename(dir, dir+".old"); err != nil {
 			t.Fatal(err)
 		}
@@ -236,7 +233,7 @@ func TestReopenErrors(t *testing.T) {
 		if err == nil || !strings.HasPrefix(err.Error(), "reopen test log: open "+path) {
 			t.Errorf("%v", err)
 		}
-		numbered(w, 0, 2) // goes on into the old file
+		writeNumbered(w, 0, 2) // still written to the old file
 		if err := stop(); err != nil {
 			t.Error(err)
 		}
@@ -244,15 +241,15 @@ func TestReopenErrors(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		inOrder(t, string(b), 2)
+		checkSequence(t, string(b), 2)
 		if err := open(t, Config{Writer: &sink{}}).Reopen(); err != nil {
 			t.Error("a writer:", err)
 		}
 	})
 }
 
-// A write hangs for good, and the operator moves the log to another disk. The new file has every
-// line, also those that the old one may get some day.
+// A write blocks indefinitely, and the operator moves the log to another disk. The new file
+// receives every line, including those of the blocked write.
 func TestReopenWhileHanging(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "test.log")
@@ -260,10 +257,10 @@ func TestReopenWhileHanging(t *testing.T) {
 		w.closeOutput(w.out)
 		old := &sink{hang: make(chan struct{})}
 		w.out = old
-		stop := run(t, w)
-		numbered(w, 0, 1)
+		stop := startWriter(t, w)
+		writeNumbered(w, 0, 1)
 		synctest.Wait()
-		numbered(w, 1, 300)
+		writeNumbered(w, 1, 300)
 		if err := w.Reopen(); err != nil {
 			t.Fatal(err)
 		}
@@ -273,23 +270,24 @@ func TestReopenWhileHanging(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		inOrder(t, string(b), 301)
+		checkSequence(t, string(b), 301)
 		close(old.hang)
 		synctest.Wait()
-		inOrder(t, old.text(), 1)
+		checkSequence(t, old.text(), 1)
 		if err := stop(); err != nil || w.Dropped() != 0 || w.held != 0 {
 			t.Errorf("%v, %d dropped, %d bytes held", err, w.Dropped(), w.held)
 		}
 	})
 }
 
-// The signal of a Reopen may come when its file is in use already. A slow write then is not repeated.
+// The Reopen signal can arrive when the new file is already in use. It must not cause a slow write
+// to be repeated.
 func TestSlowWriteAfterReopen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &sink{hang: make(chan struct{})}
 		w := open(t, Config{Name: "test log", Writer: out})
-		stop := run(t, w)
-		numbered(w, 0, 1)
+		stop := startWriter(t, w)
+		writeNumbered(w, 0, 1)
 		synctest.Wait()
 		notify(w.reopened)
 		time.Sleep(2 * abandonWriteAfter)
@@ -297,6 +295,6 @@ func TestSlowWriteAfterReopen(t *testing.T) {
 		if err := stop(); err != nil {
 			t.Error(err)
 		}
-		inOrder(t, out.text(), 1)
+		checkSequence(t, out.text(), 1)
 	})
 }

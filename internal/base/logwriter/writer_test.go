@@ -18,14 +18,14 @@ import (
 
 const collect = 100 * time.Millisecond
 
-// sink is an output that can be told to fail, to hang, or to take a part.
+// A sink is an output that can fail, block or accept only part of a write.
 type sink struct {
-	mu   sync.Mutex
-	got  bytes.Buffer
-	n    int           // writes
-	fail func() error  // asked before each write
-	most int           // bytes one write takes with an error; 0: all
-	hang chan struct{} // a write waits until it is closed
+	mu    sync.Mutex
+	got   bytes.Buffer
+	n     int           // number of writes
+	fail  func() error  // called before each write
+	limit int           // bytes accepted by a failing write; 0 means no limit
+	hang  chan struct{} // writes block until it is closed
 }
 
 var errFull = errors.New("no space left on device")
@@ -39,9 +39,9 @@ func (s *sink) Write(b []byte) (int, error) {
 	s.n++
 	if s.fail != nil {
 		if err := s.fail(); err != nil {
-			if s.most > 0 && len(b) > s.most {
-				s.got.Write(b[:s.most])
-				return s.most, err
+			if s.limit > 0 && len(b) > s.limit {
+				s.got.Write(b[:s.limit])
+				return s.limit, err
 			}
 			return 0, err
 		}
@@ -55,8 +55,8 @@ func (s *sink) text() string {
 	return s.got.String()
 }
 
-// run runs a log inside a synctest bubble; stop ends it and gives Run's error.
-func run(t *testing.T, w *Writer) (stop func() error) {
+// startWriter runs w inside a synctest bubble. stop ends it and returns the error of Run.
+func startWriter(t *testing.T, w *Writer) (stop func() error) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- w.Run(ctx) }()
@@ -73,22 +73,22 @@ func open(t testing.TB, c Config) *Writer {
 	return w
 }
 
-// line is one with a number and some size.
-func line(number, size int) []byte {
+// makeLine returns a numbered line with size bytes of padding.
+func makeLine(number, size int) []byte {
 	return fmt.Appendf(nil, "%d %s.\n", number, strings.Repeat("x", size))
 }
 
 const usual = 400
 
-// numbered writes lines whose numbers count from first.
-func numbered(w *Writer, first, n int) {
+// writeNumbered writes n lines, numbered from first.
+func writeNumbered(w *Writer, first, n int) {
 	for i := range n {
-		w.Write(line(first+i, usual))
+		w.Write(makeLine(first+i, usual))
 	}
 }
 
-// numbers reads lines back; each must be whole.
-func numbers(t *testing.T, text string) (list []int) {
+// parseNumbers returns the numbers of the lines in text, and fails if a line is incomplete.
+func parseNumbers(t *testing.T, text string) (list []int) {
 	t.Helper()
 	for s := range strings.Lines(text) {
 		number, rest, _ := strings.Cut(s, " ")
@@ -101,10 +101,10 @@ func numbers(t *testing.T, text string) (list []int) {
 	return list
 }
 
-// inOrder wants the numbers 0 to n-1.
-func inOrder(t *testing.T, text string, n int) {
+// checkSequence checks that text consists of the lines numbered 0 to n-1.
+func checkSequence(t *testing.T, text string, n int) {
 	t.Helper()
-	list := numbers(t, text)
+	list := parseNumbers(t, text)
 	if len(list) != n {
 		t.Fatalf("%d lines, want %d", len(list), n)
 	}
@@ -119,17 +119,17 @@ func TestFlushByAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &sink{}
 		w := open(t, Config{Name: "test log", Writer: out, Collect: collect})
-		stop := run(t, w)
+		stop := startWriter(t, w)
 		for round := range 3 {
-			time.Sleep(time.Hour) // an idle log sleeps as well
-			numbered(w, 2*round, 1)
+			time.Sleep(time.Hour) // idle time must not shorten the next batch
+			writeNumbered(w, 2*round, 1)
 			time.Sleep(collect - 1)
-			numbered(w, 2*round+1, 1)
+			writeNumbered(w, 2*round+1, 1)
 			synctest.Wait()
-			inOrder(t, out.text(), 2*round)
+			checkSequence(t, out.text(), 2*round)
 			time.Sleep(time.Nanosecond)
 			synctest.Wait()
-			inOrder(t, out.text(), 2*round+2)
+			checkSequence(t, out.text(), 2*round+2)
 		}
 		if out.n != 3 {
 			t.Errorf("%d writes", out.n)
@@ -144,20 +144,20 @@ func TestFlushFullBuffer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &sink{}
 		w := open(t, Config{Name: "test log", Writer: out, Collect: collect})
-		stop := run(t, w)
+		stop := startWriter(t, w)
 		begun, n := time.Now(), 0
 		for round := range 5 {
 			before := len(out.text())
 			for len(out.text()) == before {
-				numbered(w, n, 1)
+				writeNumbered(w, n, 1)
 				n++
-				synctest.Wait() // and no time passes
+				synctest.Wait() // without advancing the clock
 			}
-			// The buffer that is full, and the line that did not fit.
+			// Expect the full buffer and the line that did not fit into it.
 			if wrote := len(out.text()) - before; wrote <= bufferSize || wrote > bufferSize+500 {
 				t.Errorf("round %d: a write after %d bytes", round, wrote)
 			}
-			inOrder(t, out.text(), n)
+			checkSequence(t, out.text(), n)
 		}
 		if time.Since(begun) > 0 {
 			t.Errorf("it took %v", time.Since(begun))
@@ -168,42 +168,41 @@ func TestFlushFullBuffer(t *testing.T) {
 	})
 }
 
-// A line longer than a buffer goes the same way.
-func TestLongLine(t *testing.T) {
+func TestLineLongerThanBufferIsWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &sink{}
 		w := open(t, Config{Name: "test log", Writer: out, Collect: collect})
-		stop := run(t, w)
+		stop := startWriter(t, w)
 		want := 0
 		for i := range 10 {
 			size := usual
 			if i%3 == 1 {
 				size = 2 * bufferSize
 			}
-			w.Write(line(i, size))
+			w.Write(makeLine(i, size))
 			want++
 		}
 		if err := stop(); err != nil {
 			t.Error(err)
 		}
-		inOrder(t, out.text(), want)
+		checkSequence(t, out.text(), want)
 		if w.held != 0 {
 			t.Errorf("%d bytes held at the end", w.held)
 		}
 	})
 }
 
-// An output that hangs costs lines and a bounded amount of memory, never a request; when
-// it goes on, what was held comes whole and in order.
+// A blocked output causes dropped lines and bounded memory use, but never blocks the caller. When
+// it recovers, the buffered lines are written intact and in order.
 func TestSlowOutput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &sink{hang: make(chan struct{})}
 		var told bytes.Buffer
 		w := open(t, Config{Name: "test log", Writer: out, Collect: collect, Log: slog.New(slog.NewTextHandler(&told, nil))})
-		stop := run(t, w)
+		stop := startWriter(t, w)
 		const size, n = 6000, 3 * maxBufferedBytes / 6000
 		for i := range n {
-			w.Write(line(i, size))
+			w.Write(makeLine(i, size))
 		}
 		if w.held > maxBufferedBytes {
 			t.Errorf("%d bytes held", w.held)
@@ -219,12 +218,12 @@ func TestSlowOutput(t *testing.T) {
 		}
 		close(out.hang)
 		synctest.Wait()
-		inOrder(t, out.text(), n-dropped)
-		numbered(w, n-dropped, 5)
+		checkSequence(t, out.text(), n-dropped)
+		writeNumbered(w, n-dropped, 5)
 		if err := stop(); err != nil {
 			t.Error(err)
 		}
-		inOrder(t, out.text(), n-dropped+5)
+		checkSequence(t, out.text(), n-dropped+5)
 		if w.held != 0 || len(w.spare) > maxSpareBuffers {
 			t.Errorf("%d bytes held at the end, %d buffers spare", w.held, len(w.spare))
 		}
@@ -234,25 +233,25 @@ func TestSlowOutput(t *testing.T) {
 	})
 }
 
-// The end of Run waits for a reader that is slow, not for one that is stopped.
+// On shutdown, Run waits for a slow output but gives up on a blocked one.
 func TestEndWithStuckOutput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &sink{hang: make(chan struct{})}
 		w := open(t, Config{Name: "test log", Writer: out, Collect: collect})
-		stop := run(t, w)
-		numbered(w, 0, 3)
+		stop := startWriter(t, w)
+		writeNumbered(w, 0, 3)
 		begun := time.Now()
 		err := stop()
 		if took := time.Since(begun); err == nil || took != finalFlushTimeout {
 			t.Errorf("Run ended after %v with %v", took, err)
 		}
-		numbered(w, 3, 2)
+		writeNumbered(w, 3, 2)
 		if w.Dropped() != 2 {
 			t.Errorf("%d dropped after the end", w.Dropped())
 		}
-		close(out.hang) // the write that hangs goes on
+		close(out.hang) // let the blocked write complete
 		synctest.Wait()
-		inOrder(t, out.text(), 3)
+		checkSequence(t, out.text(), 3)
 	})
 }
 
@@ -260,14 +259,14 @@ func TestEndFlushes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &sink{}
 		w := open(t, Config{Name: "test log", Writer: out, Collect: collect})
-		numbered(w, 0, 500) // before Run
-		stop := run(t, w)
-		numbered(w, 500, 500)
+		writeNumbered(w, 0, 500) // before Run
+		stop := startWriter(t, w)
+		writeNumbered(w, 500, 500)
 		if err := stop(); err != nil {
 			t.Error(err)
 		}
-		inOrder(t, out.text(), 1000)
-		numbered(w, 1000, 3)
+		checkSequence(t, out.text(), 1000)
+		writeNumbered(w, 1000, 3)
 		if w.Dropped() != 3 {
 			t.Errorf("%d dropped after the end", w.Dropped())
 		}
@@ -278,8 +277,8 @@ func TestWriteError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		broken := true
 		var told bytes.Buffer
-		// Each attempt takes 10 bytes and fails: lines are cut anywhere.
-		out := &sink{most: 10}
+		// Each attempt writes 10 bytes and then fails, so lines are split at arbitrary points.
+		out := &sink{limit: 10}
 		out.fail = func() error {
 			if broken {
 				return errFull
@@ -287,9 +286,9 @@ func TestWriteError(t *testing.T) {
 			return nil
 		}
 		w := open(t, Config{Name: "test log", Writer: out, Collect: collect, Log: slog.New(slog.NewTextHandler(&told, nil))})
-		stop := run(t, w)
+		stop := startWriter(t, w)
 		for range 2 {
-			numbered(w, 0, 5)
+			writeNumbered(w, 0, 5)
 			time.Sleep(5 * retryAfter)
 			synctest.Wait()
 			if out.n != 5 || out.got.Len() != 50 {
@@ -300,7 +299,7 @@ func TestWriteError(t *testing.T) {
 			out.mu.Unlock()
 			time.Sleep(retryAfter)
 			synctest.Wait()
-			inOrder(t, out.text(), 5)
+			checkSequence(t, out.text(), 5)
 			out.mu.Lock()
 			broken, out.n = true, 0
 			out.got.Reset()
@@ -312,9 +311,9 @@ func TestWriteError(t *testing.T) {
 		if n := strings.Count(told.String(), `level=INFO msg="test log writes resumed"`); n != 2 {
 			t.Errorf("told %d times:\n%s", n, told.String())
 		}
-		// Broken to the end: the lines count as dropped, and Run ends at once.
-		out.most = 0
-		numbered(w, 5, 7)
+		// If the output still fails at shutdown, the lines are dropped and Run returns immediately.
+		out.limit = 0
+		writeNumbered(w, 5, 7)
 		begun := time.Now()
 		if err := stop(); err != nil || time.Since(begun) > 0 {
 			t.Errorf("Run ended after %v with %v", time.Since(begun), err)
@@ -325,24 +324,24 @@ func TestWriteError(t *testing.T) {
 	})
 }
 
-// An output that claims to have taken all, but did not, is tried again.
+// A short write without an error is also retried.
 func TestShortWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		out := &sink{most: 100}
+		out := &sink{limit: 100}
 		n := 0
 		out.fail = func() error { n++; return nil }
 		w := open(t, Config{Writer: shortOnce{out}, Collect: collect})
-		stop := run(t, w)
-		numbered(w, 0, 2)
+		stop := startWriter(t, w)
+		writeNumbered(w, 0, 2)
 		time.Sleep(2 * retryAfter)
 		if err := stop(); err != nil {
 			t.Error(err)
 		}
-		inOrder(t, out.text(), 2)
+		checkSequence(t, out.text(), 2)
 	})
 }
 
-// shortOnce leaves out the end of the first write.
+// shortOnce omits the end of the first write.
 type shortOnce struct{ *sink }
 
 func (s shortOnce) Write(b []byte) (int, error) {
@@ -352,9 +351,9 @@ func (s shortOnce) Write(b []byte) (int, error) {
 	return s.sink.Write(b)
 }
 
-// In parts, no write is larger than what a pipe keeps together, but for one long line,
-// and each ends with a line.
-func TestParts(t *testing.T) {
+// On a shared pipe, every write ends at a line boundary and is at most PIPE_BUF bytes, unless it is
+// a single longer line.
+func TestChunksAreAtomic(t *testing.T) {
 	w := open(t, Config{Writer: io.Discard})
 	w.inParts = true
 	for i := range 50 {
@@ -362,7 +361,7 @@ func TestParts(t *testing.T) {
 		if i == 20 {
 			size = 2 * atomicSize
 		}
-		w.Write(line(i, size))
+		w.Write(makeLine(i, size))
 	}
 	b := w.takeBuffer(false)
 	text := ""
@@ -385,8 +384,7 @@ func TestParts(t *testing.T) {
 	}
 }
 
-// Lines of many goroutines do not mix.
-func TestTogether(t *testing.T) {
+func TestConcurrentLinesDoNotInterleave(t *testing.T) {
 	out := &sink{}
 	w := open(t, Config{Writer: out, Collect: collect})
 	ctx, cancel := context.WithCancel(t.Context())
@@ -395,14 +393,14 @@ func TestTogether(t *testing.T) {
 	const writers, each = 8, 500
 	var all sync.WaitGroup
 	for g := range writers {
-		all.Go(func() { numbered(w, g*each, each) })
+		all.Go(func() { writeNumbered(w, g*each, each) })
 	}
 	all.Wait()
 	cancel()
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
-	list := numbers(t, out.text())
+	list := parseNumbers(t, out.text())
 	last := [writers]int{}
 	for _, i := range list {
 		if i%each != last[i/each] {
@@ -415,21 +413,21 @@ func TestTogether(t *testing.T) {
 	}
 }
 
-// The line about dropped ones stands where they are missing.
-func TestGap(t *testing.T) {
+// The marker for dropped lines appears where those lines are missing.
+func TestDropMarkerAppearsAtGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &sink{hang: make(chan struct{})}
 		w := open(t, Config{Writer: out, Dropped: func(lines, total uint64) []byte { return fmt.Appendf(nil, "gap %d %d\n", lines, total) }})
-		stop := run(t, w)
+		stop := startWriter(t, w)
 		const n = 2 * maxBufferedBytes / usual
-		numbered(w, 0, n)
+		writeNumbered(w, 0, n)
 		dropped := int(w.Dropped())
 		if dropped == 0 || dropped > n*2/3 {
 			t.Fatalf("%d of %d dropped", dropped, n)
 		}
 		close(out.hang)
 		synctest.Wait()
-		numbered(w, n, 3)
+		writeNumbered(w, n, 3)
 		if err := stop(); err != nil {
 			t.Error(err)
 		}
@@ -437,35 +435,36 @@ func TestGap(t *testing.T) {
 		if !ok {
 			t.Fatal("no line about the gap")
 		}
-		inOrder(t, before, n-dropped)
-		if list := numbers(t, after); !slices.Equal(list, []int{n, n + 1, n + 2}) {
+		checkSequence(t, before, n-dropped)
+		if list := parseNumbers(t, after); !slices.Equal(list, []int{n, n + 1, n + 2}) {
 			t.Errorf("after the gap: %v", list)
 		}
 	})
 }
 
-// With Patience a line is written when Write returns. An output that hangs is waited for once.
-func TestPatience(t *testing.T) {
+// With Patience set, a line has been written when Write returns. A blocked output delays only the
+// first Write.
+func TestWriteWaitsWithPatience(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &sink{}
 		w := open(t, Config{Writer: out, Patience: time.Second})
-		stop := run(t, w)
+		stop := startWriter(t, w)
 		for round := range 2 {
 			for i := range 10 {
-				numbered(w, 20*round+i, 1)
-				if list := numbers(t, out.text()); len(list) != 20*round+i+1 {
+				writeNumbered(w, 20*round+i, 1)
+				if list := parseNumbers(t, out.text()); len(list) != 20*round+i+1 {
 					t.Fatalf("%d lines after line %d", len(list), 20*round+i)
 				}
 			}
 			out.hang = make(chan struct{})
 			began := time.Now()
-			numbered(w, 20*round+10, 10)
+			writeNumbered(w, 20*round+10, 10)
 			if took := time.Since(began); took != time.Second {
 				t.Errorf("it took %v to log while the output hung", took)
 			}
 			close(out.hang)
 			w.Flush(time.Second)
-			inOrder(t, out.text(), 20*round+20)
+			checkSequence(t, out.text(), 20*round+20)
 		}
 		if err := stop(); err != nil {
 			t.Error(err)

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// A program that is built as usual has not even the names of the bugs.
+// A release binary does not even contain the names of the bugs.
 func TestUsualProgramHasNone(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "quorate")
 	build := exec.Command("go", "build", "-o", program, "github.com/quorate/quorate/cmd/quorate")

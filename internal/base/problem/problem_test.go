@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/golden"
 )
 
-// Every code that is declared has a whole entry in the table, and no entry is there twice.
+// Every declared code has exactly one complete entry in the table.
 func TestTableIsComplete(t *testing.T) {
 	file, err := parser.ParseFile(token.NewFileSet(), "problem.go", nil, 0)
 	if err != nil {
@@ -42,14 +42,14 @@ func TestTableIsComplete(t *testing.T) {
 	}
 }
 
-// A replica with a newer version may report a code that this program does not know.
+// A newer replica may report a code that this binary does not know.
 func TestUnknownCode(t *testing.T) {
 	if k := Of("from_the_future"); k.Severity != Error || !k.Degrades || k.Advice(true) != "" {
 		t.Errorf("%+v", k)
 	}
 }
 
-// Without a leader no command is advised that would be refused then.
+// Without a leader, the advice omits commands that require one.
 func TestAdviceWithoutALeader(t *testing.T) {
 	for _, k := range All() {
 		for _, command := range []string{"quorate replicas remove", "quorate workers remove", "quorate release"} {
@@ -64,6 +64,6 @@ func TestAdviceWithoutALeader(t *testing.T) {
 }
 
 // docs/problems.md matches the table: `go test ./internal/base/problem -rewrite` writes it.
-func TestPage(t *testing.T) {
+func TestDocumentationMatchesTable(t *testing.T) {
 	golden.Section(t, "../../../docs/problems.md", "<!-- problem codes: generated from internal/base/problem -->", Markdown())
 }

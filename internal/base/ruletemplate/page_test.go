@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestPage(t *testing.T) {
+func TestPageExpandsVariables(t *testing.T) {
 	v := Values{ClientIP: "192.0.2.7", Scheme: "https", Host: "<b>", RequestID: "01A"}
 	escape := func(to []byte, s string) []byte { return append(to, html.EscapeString(s)...) }
 	for page, want := range map[string]string{

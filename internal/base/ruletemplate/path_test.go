@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-func TestWithin(t *testing.T) {
-	for prefix, paths := range map[string]string{ // "!" stands before those that are not within
+func TestWithinMatchesWholeSegments(t *testing.T) {
+	for prefix, paths := range map[string]string{ // "!" marks paths that must not match
 		"":     "/ /a",
 		"/":    "/ /a",
 		"/a":   "/a /a/ /a/b !/ !/ab !/A",

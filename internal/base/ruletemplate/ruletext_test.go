@@ -7,7 +7,7 @@ import (
 
 var values = Values{ClientIP: "192.0.2.7", Scheme: "https", Host: "shop.example", RequestID: "01A"}
 
-func TestText(t *testing.T) {
+func TestTextExpandsVariables(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                 "",
 		"plain":                            "plain",
@@ -33,7 +33,7 @@ func TestText(t *testing.T) {
 	}
 }
 
-func TestHeaders(t *testing.T) {
+func TestProtectedHeadersAreRejected(t *testing.T) {
 	for _, name := range []string{"X-Real-IP", "Authorization", "X-Request-Id", "X-Forwarded-Proto", "SM_USER", "Cookie", "Server"} {
 		for _, change := range []string{Set, Add, Remove} {
 			if err := CheckRequestHeader(change, name); err != nil {
@@ -51,7 +51,7 @@ func TestHeaders(t *testing.T) {
 	}
 }
 
-func TestValue(t *testing.T) {
+func TestParseValueRejectsControlCharacters(t *testing.T) {
 	if x, err := ParseValue(" max-age=1\t"); err != nil || x.String(&values) != "max-age=1" {
 		t.Error(x, err)
 	}

@@ -23,15 +23,15 @@ var ErrUTF16 = errors.New("is encoded in UTF-16: save it as UTF-8")
 
 // Read returns the unmodified contents of a file. If the file is larger than limit bytes, Read
 // stops reading and returns an error.
-func Read(name string, most int64) ([]byte, error) {
+func Read(name string, limit int64) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, most+1))
-	if err == nil && int64(len(b)) > most {
-		err = &fs.PathError{Op: "read", Path: name, Err: fmt.Errorf("larger than %d MiB", most>>20)}
+	b, err := io.ReadAll(io.LimitReader(f, limit+1))
+	if err == nil && int64(len(b)) > limit {
+		err = &fs.PathError{Op: "read", Path: name, Err: fmt.Errorf("larger than %d MiB", limit>>20)}
 	}
 	return b, err
 }

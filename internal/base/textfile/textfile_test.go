@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
-// saved are ways in which people save the same two lines.
+// saved holds the ways in which editors can save the same text.
 var saved = map[string]func(string) string{
 	"as it is":          func(s string) string { return s },
 	"no last end":       func(s string) string { return strings.TrimSuffix(s, "\n") },
@@ -32,7 +32,7 @@ func write(t *testing.T, name, text string) string {
 	return file
 }
 
-func TestLines(t *testing.T) {
+func TestLinesIgnoresEditorArtifacts(t *testing.T) {
 	for how, save := range saved {
 		text, err := Text(write(t, "tokens", save("# of the Tomcats\nfirst one\nsecond\n")))
 		if err != nil {
@@ -53,7 +53,7 @@ func TestLines(t *testing.T) {
 	}
 }
 
-func TestLine(t *testing.T) {
+func TestLineReturnsSingleSecret(t *testing.T) {
 	for how, save := range saved {
 		for _, text := range []string{"swordfish\n", "# of the Tomcats\nswordfish\n", "swordfish\n# of the Tomcats\n"} {
 			got, err := Text(write(t, "secret", save(text)))
@@ -75,7 +75,7 @@ func TestLine(t *testing.T) {
 	}
 }
 
-func TestRefused(t *testing.T) {
+func TestInvalidFilesAreRejected(t *testing.T) {
 	if _, err := Text(write(t, "a", "\xff\xfea\x00")); !errors.Is(err, ErrUTF16) {
 		t.Errorf("UTF-16: %v", err)
 	}
@@ -87,8 +87,8 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// A certificate is the same however its file was saved, and none of a file with several is missing.
-func TestCertificates(t *testing.T) {
+// A CA bundle yields the same, complete set of certificates regardless of how the file was saved.
+func TestCertificatesIgnoreEditorArtifacts(t *testing.T) {
 	first, second := testcert.New("one"), testcert.New("two")
 	want, err := Pool(write(t, "ca", string(first.CertPEM())+string(second.CertPEM())))
 	if err != nil {

@@ -70,8 +70,8 @@ func summarizeItems(items []string, first, last int) string {
 // trimCommonPrefix removes most of the common prefix of two long strings and truncates the
 // remainder.
 func trimCommonPrefix(a, b string) (string, string) {
-	const most = 4 * longValue
-	if len(a) <= most && len(b) <= most {
+	const limit = 4 * longValue
+	if len(a) <= limit && len(b) <= limit {
 		return a, b
 	}
 	same := 0
@@ -82,8 +82,8 @@ func trimCommonPrefix(a, b string) (string, string) {
 		if same > 2*contextBytes {
 			s = "..." + s[same-contextBytes:]
 		}
-		if len(s) > most {
-			s = s[:most] + "..."
+		if len(s) > limit {
+			s = s[:limit] + "..."
 		}
 		return strings.ToValidUTF8(s, "")
 	}

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// Of two long lists only the items are shown that differ.
-func TestDiffering(t *testing.T) {
+// For two long lists, only the differing items are shown.
+func TestDifferingShowsOnlyDifferences(t *testing.T) {
 	var items []string
 	for i := range 100 {
 		items = append(items, fmt.Sprintf("{path_prefix: /%d}", i))

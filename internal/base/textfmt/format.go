@@ -161,11 +161,11 @@ func Time(t time.Time, zone *time.Location) string {
 }
 
 // Some lists the first limit names and counts the rest: "/a, /b and 48 more".
-func Some(names []string, most int) string {
-	if len(names) <= most+1 { // "and 1 more" would be no shorter
+func Some(names []string, limit int) string {
+	if len(names) <= limit+1 { // "and 1 more" would be no shorter
 		return strings.Join(names, ", ")
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
 }
 
 // MayFail formats the failure tolerance: how many voters can fail before the quorum is lost.

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestDuration(t *testing.T) {
+func TestDurationUsesTwoUnits(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		-time.Second:                   "0s",
 		0:                              "0s",
@@ -21,7 +21,7 @@ func TestDuration(t *testing.T) {
 	}
 }
 
-func TestNatural(t *testing.T) {
+func TestNaturalComparesNumbersByValue(t *testing.T) {
 	for _, c := range [][2]string{{"app-2", "app-10"}, {"a", "b"}, {"a", "a1"}, {"w1", "w01x"}, {"", "a"}} {
 		if Natural(c[0], c[1]) >= 0 || Natural(c[1], c[0]) <= 0 {
 			t.Errorf("%s does not come before %s", c[0], c[1])

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestPlain(t *testing.T) {
+func TestPlainEscapesControlCharacters(t *testing.T) {
 	for s, want := range map[string]string{
 		"":                                   "",
 		"app-1 Grüße 日本 ✓":                   "app-1 Grüße 日本 ✓",
@@ -27,7 +27,7 @@ func TestPlain(t *testing.T) {
 	}
 }
 
-func TestStream(t *testing.T) {
+func TestStreamSanitizesUnlessExact(t *testing.T) {
 	var b bytes.Buffer
 	exact := false
 	s := &Stream{Writer: &b, Exact: func() bool { return exact }}

@@ -34,7 +34,7 @@ func TestWrapKeepsCommandsOnOneLine(t *testing.T) {
 	}
 }
 
-func TestWord(t *testing.T) {
+func TestWordQuotesForShell(t *testing.T) {
 	for s, want := range map[string]string{
 		"app-1":         "app-1",
 		"/shop":         "/shop",

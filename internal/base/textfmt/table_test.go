@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// A table can be printed in two pieces. The second one has no head, and its columns are as
-// wide as those of the first.
+// A second Print omits the header row and keeps the column widths of the first.
 func TestTableInPieces(t *testing.T) {
 	table := Table{Head: []string{"WORKER", "LOAD", "STATUS"}, Right: map[string]bool{"LOAD": true}}
 	table.Add("app-10", "100", Colour(true).Green("up"))
@@ -29,7 +28,7 @@ w1        -1
 	}
 }
 
-// On a terminal a text that would be cut or wrapped at any character stands below its row.
+// A last cell that does not fit the terminal is printed below its row.
 func TestTableOnATerminal(t *testing.T) {
 	table := Table{Head: []string{"OP", "DETAIL"}, Width: 40}
 	table.Add("LOST", "replica lb2")
@@ -47,7 +46,7 @@ LOST
 	}
 }
 
-// One long name does not make all rows as long.
+// One long name does not widen every row.
 func TestTableWithALongName(t *testing.T) {
 	long := strings.Repeat("ä", 1024)
 	table := Table{Head: []string{"WORKER", "STATUS", "WHY"}}
@@ -64,7 +63,7 @@ func TestTableWithALongName(t *testing.T) {
 	}
 }
 
-func TestSize(t *testing.T) {
+func TestSizeUsesBinaryUnits(t *testing.T) {
 	for n, want := range map[int64]string{0: "0 B", 1023: "1023 B", 1024: "1.0 KiB", 14541: "14.2 KiB", 41 << 20: "41.0 MiB", 3 << 40: "3.0 TiB", 5 << 50: "5120.0 TiB"} {
 		if got := Size(n); got != want {
 			t.Errorf("%d: %s, want %s", n, got, want)

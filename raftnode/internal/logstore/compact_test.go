@@ -11,9 +11,9 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/testkit"
 )
 
-// A log that consists mostly of free pages is compacted at the start. If the process is killed meanwhile,
-// nothing is lost.
-func TestCompaction(t *testing.T) {
+// A file that consists mostly of free pages is compacted at startup. A crash during compaction
+// loses nothing.
+func TestFileCompactionSurvivesCrash(t *testing.T) {
 	dir := t.TempDir()
 	s := openTestStore(t, dir)
 	big := make([]byte, 256<<10)
@@ -59,7 +59,7 @@ func TestCompaction(t *testing.T) {
 		if err := child.Start(); err != nil {
 			t.Fatal(err)
 		}
-		if i > 0 { // the first one shows how long it takes
+		if i > 0 { // the first run measures the duration
 			time.AfterFunc(whole*time.Duration(i)/5, func() { _ = child.Process.Kill() })
 		}
 		if err := child.Wait(); err != nil && i == 0 {

@@ -22,15 +22,15 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/testkit"
 )
 
-// Whatever bits flip in log.db, either the damage is found or the log's content is unchanged. The program
-// never dies of it.
+// Flipped bits in log.db are either detected or leave the log's content unchanged. They never crash
+// the replica's process.
 func TestFlippedBits(t *testing.T) {
 	t.Parallel()
 	flippedBits(t, 40/testkit.Slowdown)
 }
 
 func flippedBits(t *testing.T, seeds int) {
-	for _, closed := range []bool{true, false} { // in order, or killed
+	for _, closed := range []bool{true, false} { // closed cleanly, or crashed
 		t.Run(fmt.Sprintf("closed=%v", closed), func(t *testing.T) {
 			log := writtenLog(t, t.TempDir(), closed)
 			found, harmless := 0, 0
@@ -66,12 +66,12 @@ func flippedBits(t *testing.T, seeds int) {
 	}
 }
 
-// A page says how many pages it takes in all. A flipped bit there must not take all memory of the machine.
+// A flipped bit in a page's overflow count must not exhaust the host's memory.
 func TestEndlessPage(t *testing.T) {
 	t.Parallel()
 	log := writtenLog(t, t.TempDir(), true)
 	const size, flags, overflow = 4096, 8, 12
-	found := 0 // the others are free, so nobody reads them
+	found := 0 // corruption in free pages goes unnoticed, because they are never read
 	for at := 2 * size; at < len(log.db) && found < 2; at += size {
 		if kind := binary.LittleEndian.Uint16(log.db[at+flags:]); kind != 1 && kind != 2 { // branch, leaf
 			continue
@@ -113,7 +113,7 @@ type testLog struct {
 	content  string
 }
 
-// writtenLog has entries of three terms, a cut tail and votes.
+// writtenLog returns a log with entries from three terms, a truncated tail, and votes.
 func writtenLog(t *testing.T, dir string, closed bool) testLog {
 	s := openTestStore(t, dir)
 	do := func(err error) {
@@ -190,8 +190,8 @@ func (l testLog) read(dir string) (string, error) {
 	return all.String(), nil
 }
 
-// Whatever bits flip in a snapshot, in its content, its description or a checksum, either the damage is
-// found or the snapshot is unchanged.
+// Flipped bits in a snapshot's data, metadata or checksum are either detected or leave the snapshot
+// unchanged.
 func TestFlippedBitsInSnapshots(t *testing.T) {
 	const runs = 400
 	dir := t.TempDir()
@@ -267,8 +267,8 @@ func TestFlippedBitsInSnapshots(t *testing.T) {
 	}
 }
 
-// The checksum of a description is not synced. What a power cut leaves of it says nothing against the
-// snapshot, which is: the log may no longer have the entries that are in it.
+// meta.sum is not synced, so a power failure can leave it incomplete. That must not invalidate the
+// snapshot, which is synced and may hold the only copy of compacted entries.
 func TestSnapshotAfterPowerCut(t *testing.T) {
 	s, err := openSnapshots(t.TempDir(), 2, hclog.NewNullLogger())
 	if err != nil {

@@ -22,6 +22,6 @@ func limitMemory(more int64) {
 	if err != nil {
 		return
 	}
-	most := uint64(data*int64(os.Getpagesize()) + more)
-	_ = unix.Setrlimit(unix.RLIMIT_DATA, &unix.Rlimit{Cur: most, Max: most}) // best effort: the check also works without a limit
+	limit := uint64(data*int64(os.Getpagesize()) + more)
+	_ = unix.Setrlimit(unix.RLIMIT_DATA, &unix.Rlimit{Cur: limit, Max: limit}) // best effort: the check also works without a limit
 }

@@ -29,7 +29,7 @@ func TestOpenReadOnly(t *testing.T) {
 		name     string
 		snapshot position
 		leftover string // an empty directory among the snapshots
-		want     string // "": damaged
+		want     string // empty if Open must return ErrDamaged
 	}{
 		{"matching snapshot", position{2, 1}, "", "1:1 2:1 3:1"},
 		{"snapshot that replaces the log", position{2, 2}, "", "[2:2]"},
@@ -43,8 +43,8 @@ func TestOpenReadOnly(t *testing.T) {
 			if err := s.StoreLogs(entries(1, 3, 1)); err != nil {
 				t.Fatal(err)
 			}
-			snapshot(t, s.Snapshots, 1, 1)
-			snapshot(t, s.Snapshots, c.snapshot.index, c.snapshot.term)
+			createSnapshot(t, s.Snapshots, 1, 1)
+			createSnapshot(t, s.Snapshots, c.snapshot.index, c.snapshot.term)
 			if err := errors.Join(s.Close(), os.MkdirAll(filepath.Join(dir, "raft", "snapshots", c.leftover), 0o700)); err != nil {
 				t.Fatal(err)
 			}
@@ -60,7 +60,7 @@ func TestOpenReadOnly(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := show(t, s); got != c.want {
+			if got := formatLog(t, s); got != c.want {
 				t.Errorf("the log is %q, want %q", got, c.want)
 			}
 			if err := s.Unwritten(); !errors.Is(err, ErrUnwritable) || !errors.Is(err, syscall.EROFS) {

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// A week of 200 workers, each with a new load every 10 s. Each load is an entry. The log is cut behind
-// snapshots as raft does it by default.
+// Simulates a week in which 200 workers each write a new load factor every 10 s, with snapshots and
+// log compaction at the default settings.
 func TestSoakStatusForAWeek(t *testing.T) { statusFor(t, 200*6*60*24*7) }
 
 func TestSoakFlippedBits(t *testing.T) { flippedBits(t, 3000) }
@@ -24,7 +24,7 @@ func statusFor(t *testing.T, entries int) {
 	const workers, period = 200, 10 // seconds
 	const threshold, trail = 8192, 100_000
 	path := filepath.Join(t.TempDir(), "log.db")
-	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, NoSync: true, // there is no crash here
+	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, NoSync: true, // this test involves no crash
 		BoltOptions: &bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, NoGrowSync: true}})
 	if err != nil {
 		t.Fatal(err)
@@ -35,7 +35,7 @@ func statusFor(t *testing.T, entries int) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	var second []*raft.Log // what comes in one
+	var second []*raft.Log // the entries of one second
 	for i := 1; i <= entries; i++ {
 		c := fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromWorker, Source: "127.0.0.1", Replica: "lb1.example.com",
 			Route: fsm.JVMRoute("app-" + string(rune('a'+i%26)) + "-production"), Load: i % 101}
@@ -52,7 +52,7 @@ func statusFor(t *testing.T, entries int) {
 		}
 		second = nil
 		if i%(threshold/workers*workers) == 0 {
-			snapshot(t, snapshots, uint64(i), 1)
+			createSnapshot(t, snapshots, uint64(i), 1)
 			if first, _ := s.FirstIndex(); i-trail >= int(first) {
 				if err := s.DeleteRange(first, uint64(i-trail)); err != nil {
 					t.Fatal(err)

@@ -68,7 +68,7 @@ func TestEntryOfFailedAppendIsNotFound(t *testing.T) {
 	if err := s.StoreLogs(entries(3, 3, 1)); err == nil {
 		t.Fatal("the append succeeded")
 	}
-	if got := show(t, s); got != "1:1 2:1" {
+	if got := formatLog(t, s); got != "1:1 2:1" {
 		t.Errorf("the log is %q, want only the durable entries", got)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The Store has everything that raft looks for.
+// The Store must implement every interface that Raft uses.
 var (
 	_ raft.LogStore          = (*Store)(nil)
 	_ raft.StableStore       = (*Store)(nil)
@@ -29,8 +29,8 @@ func entries(first, last, term uint64) []*raft.Log {
 	return logs
 }
 
-// snapshot makes an empty snapshot that ends at index.
-func snapshot(t interface{ Fatal(...any) }, s raft.SnapshotStore, index, term uint64) {
+// createSnapshot creates an empty snapshot that ends at index.
+func createSnapshot(t interface{ Fatal(...any) }, s raft.SnapshotStore, index, term uint64) {
 	_, trans := raft.NewInmemTransport("")
 	sink, err := s.Create(1, index, term, raft.Configuration{}, 1, trans)
 	if err == nil {
@@ -51,9 +51,9 @@ func openTestStore(t testing.TB, dir string) *Store {
 	return s
 }
 
-// show prints a log as "3:1 4:1 5:2", index and term, from index 1 to 60, made-up
-// entries in brackets.
-func show(t interface{ Fatal(...any) }, s *Store) string {
+// formatLog formats the entries 1 to 60 as index:term pairs, such as "3:1 4:1 5:2". Placeholders
+// appear in brackets.
+func formatLog(t interface{ Fatal(...any) }, s *Store) string {
 	var parts []string
 	first, _ := s.FirstIndex()
 	last, _ := s.LastIndex()
@@ -88,7 +88,7 @@ func TestStoreDeleteRange(t *testing.T) {
 		}
 	}
 	snap := func(index, term uint64) step {
-		return func(t *testing.T, s *Store) { snapshot(t, s.Snapshots, index, term) }
+		return func(t *testing.T, s *Store) { createSnapshot(t, s.Snapshots, index, term) }
 	}
 	del := func(min, max uint64) step {
 		return func(t *testing.T, s *Store) {
@@ -154,7 +154,7 @@ func TestStoreDeleteRange(t *testing.T) {
 			for _, step := range c.steps {
 				step(t, s)
 			}
-			if got := show(t, s); got != c.want {
+			if got := formatLog(t, s); got != c.want {
 				t.Errorf("the log is %q, want %q", got, c.want)
 			}
 		})
@@ -164,7 +164,7 @@ func TestStoreDeleteRange(t *testing.T) {
 func TestStoreContradictsSnapshot(t *testing.T) {
 	for _, c := range []struct {
 		name        string
-		first, last uint64 // of the log, term 1
+		first, last uint64 // range of the log, all in term 1
 		snap        position
 		want        string
 	}{
@@ -184,31 +184,31 @@ func TestStoreContradictsSnapshot(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			snapshot(t, s.Snapshots, c.snap.index, c.snap.term)
+			createSnapshot(t, s.Snapshots, c.snap.index, c.snap.term)
 			if err := s.Close(); err != nil {
 				t.Fatal(err)
 			}
-			if got := show(t, openTestStore(t, dir)); got != c.want {
+			if got := formatLog(t, openTestStore(t, dir)); got != c.want {
 				t.Errorf("the log is %q, want %q", got, c.want)
 			}
 		})
 	}
 }
 
-func TestStoreTellsCuts(t *testing.T) {
+func TestStoreReportsTruncations(t *testing.T) {
 	s := openTestStore(t, t.TempDir())
 	var cuts []truncation
 	s.OnCut(func(from, command uint64) { cuts = append(cuts, truncation{from: from, command: command}) })
 	s.OnReplaced(func(from uint64) { cuts[len(cuts)-1].replaced = from })
 	logs := entries(1, 8, 1)
-	logs[4].Type = raft.LogNoop // 5
+	logs[4].Type = raft.LogNoop // index 5
 	for _, err := range []error{
 		s.StoreLogs(logs),
-		s.DeleteRange(6, 8),           // the last command left is 4
-		s.StoreLogs(entries(6, 8, 2)), // nothing cut
-		s.StoreLogs(entries(8, 8, 3)), // 8 replaced
-		s.DeleteRange(1, 2),           // compaction: nothing cut
-		func() error { snapshot(t, s.Snapshots, 7, 9); return s.DeleteRange(3, 8) }(),
+		s.DeleteRange(6, 8),           // the last remaining command is 4
+		s.StoreLogs(entries(6, 8, 2)), // no truncation
+		s.StoreLogs(entries(8, 8, 3)), // overwrites entry 8
+		s.DeleteRange(1, 2),           // compaction is not reported
+		func() error { createSnapshot(t, s.Snapshots, 7, 9); return s.DeleteRange(3, 8) }(),
 	} {
 		if err != nil {
 			t.Fatal(err)
@@ -244,8 +244,8 @@ func TestStoreWatchesTheDisk(t *testing.T) {
 	}
 }
 
-// After a cut raft still uses the removed entries until the next append. If that fails the replica must
-// restart.
+// After a truncation, Raft relies on the deleted entries until the next append. If that append
+// fails, the replica must restart.
 func TestStoreFailedAppendAfterCut(t *testing.T) {
 	var fatal []error
 	s, err := Open(Config{Dir: t.TempDir(), Fatal: func(err error) { fatal = append(fatal, err) }})
@@ -258,7 +258,7 @@ func TestStoreFailedAppendAfterCut(t *testing.T) {
 	if err := s.DeleteRange(4, 5); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Close(); err != nil { // the disk is gone
+	if err := s.Close(); err != nil { // simulates a failed disk
 		t.Fatal(err)
 	}
 	if err := s.StoreLogs(entries(4, 4, 2)); err == nil || len(fatal) != 1 {
@@ -274,16 +274,16 @@ func TestStoreOpenTwice(t *testing.T) {
 	}
 }
 
-// twin is the log as a slice, slow and obvious.
-type twin struct {
+// logModel is a simple, slice-based reference implementation of the log.
+type logModel struct {
 	logs   []position
 	base   position // the entry before the first one
-	forgot bool     // a restart has lost base
+	forgot bool     // base was lost in a restart
 	snap   position // newest snapshot
-	ghost  uint64   // the last index that raft still uses after the log was emptied
+	ghost  uint64   // Raft's cached last index after the log was emptied
 }
 
-func (w *twin) term(i uint64) (uint64, bool) {
+func (w *logModel) term(i uint64) (uint64, bool) {
 	for _, l := range append([]position{w.base}, w.logs...) {
 		if l.index == i && i != 0 {
 			return l.term, true
@@ -292,13 +292,13 @@ func (w *twin) term(i uint64) (uint64, bool) {
 	return 0, false
 }
 
-func (w *twin) agrees() bool {
+func (w *logModel) agrees() bool {
 	term, ok := w.term(w.snap.index)
 	return ok && term == w.snap.term
 }
 
 // split returns the entries below index and the others.
-func (w *twin) split(index uint64) (below, rest []position) {
+func (w *logModel) split(index uint64) (below, rest []position) {
 	for i, l := range w.logs {
 		if l.index >= index {
 			return w.logs[:i:i], w.logs[i:]
@@ -308,7 +308,7 @@ func (w *twin) split(index uint64) (below, rest []position) {
 }
 
 // dropUpTo removes entries from the beginning.
-func (w *twin) dropUpTo(index uint64) {
+func (w *logModel) dropUpTo(index uint64) {
 	gone, rest := w.split(index + 1)
 	if len(gone) != 0 {
 		w.base, w.forgot = gone[len(gone)-1], false
@@ -316,7 +316,7 @@ func (w *twin) dropUpTo(index uint64) {
 	w.logs = rest
 }
 
-func (w *twin) show() string {
+func (w *logModel) show() string {
 	var parts []string
 	if len(w.logs) == 0 && w.snap.index != 0 {
 		parts = append(parts, fmt.Sprintf("[%d:%d]", w.snap.index, w.snap.term))
@@ -333,8 +333,8 @@ func (w *twin) show() string {
 	return strings.Join(parts, " ")
 }
 
-// Whatever raft does with the Store, it has the same entries as the twin, even after a restart.
-func TestStoreAgreesWithTwin(t *testing.T) {
+// For any sequence of Raft operations and restarts, the Store has the same entries as the model.
+func TestStoreMatchesModel(t *testing.T) {
 	t.Parallel()
 	dir, files := t.TempDir(), 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -353,7 +353,7 @@ func TestStoreAgreesWithTwin(t *testing.T) {
 			}
 			return s
 		}
-		s, w, term := open(), twin{}, uint64(1)
+		s, w, term := open(), logModel{}, uint64(1)
 		defer func() { _ = s.Close() }()
 		index := func(label string, from, to uint64) uint64 { return rapid.Uint64Range(from, to).Draw(t, label) }
 		last := func() uint64 {
@@ -382,7 +382,7 @@ func TestStoreAgreesWithTwin(t *testing.T) {
 		}
 		t.Repeat(map[string]func(*rapid.T){
 			"": func(*rapid.T) {
-				if got, want := show(t, s), w.show(); got != want {
+				if got, want := formatLog(t, s), w.show(); got != want {
 					t.Fatalf("the log is %q, want %q", got, want)
 				}
 			},
@@ -394,7 +394,7 @@ func TestStoreAgreesWithTwin(t *testing.T) {
 				write(last()+1, last()+index("n", 1, 5))
 			},
 			"conflict": func(t *rapid.T) {
-				// A leader's entries never differ at or below a snapshot the log agrees with.
+				// A leader's entries never conflict at or below a snapshot that the log matches.
 				lowest := w.base.index + 1
 				if w.agrees() {
 					lowest = max(lowest, w.snap.index+1)
@@ -417,7 +417,7 @@ func TestStoreAgreesWithTwin(t *testing.T) {
 					t.Skip("the log does not hold it")
 				}
 				w.snap = position{at, terms}
-				snapshot(t, snapshots, at, terms)
+				createSnapshot(t, snapshots, at, terms)
 				upTo := index("up to", w.logs[0].index, at)
 				do(s.DeleteRange(w.logs[0].index, upTo))
 				if end := last(); upTo == end {
@@ -436,9 +436,9 @@ func TestStoreAgreesWithTwin(t *testing.T) {
 					of = term
 				}
 				w.snap = position{at, of}
-				snapshot(t, snapshots, at, of)
+				createSnapshot(t, snapshots, at, of)
 				if len(w.logs) == 0 {
-					return // raft asks for nothing
+					return // Raft deletes nothing from an empty log
 				}
 				do(s.DeleteRange(w.logs[0].index, last()))
 				agrees, end := w.agrees(), last()
@@ -463,7 +463,7 @@ func TestStoreAgreesWithTwin(t *testing.T) {
 	})
 }
 
-func TestStoreTellsThatItCannotWrite(t *testing.T) {
+func TestStoreReportsFailedAppend(t *testing.T) {
 	var below fullDisk
 	s, err := Open(Config{Dir: t.TempDir(), Disk: func(d Disk) Disk { below.Disk = d; return &below }})
 	if err != nil {
@@ -491,8 +491,8 @@ func TestStoreTellsThatItCannotWrite(t *testing.T) {
 	}
 }
 
-// raft panics if it cannot write its term. So the Store tries again, and tells that a write lasts.
-func TestStoreWritesATermInTheEnd(t *testing.T) {
+// Raft panics if it cannot store its term, so the Store retries and reports a write in progress.
+func TestStoreRetriesWritingTerm(t *testing.T) {
 	var below failingDisk
 	s, err := Open(Config{Dir: t.TempDir(), Disk: func(d Disk) Disk { below.Disk = d; return &below }})
 	if err != nil {
@@ -518,7 +518,7 @@ func TestStoreWritesATermInTheEnd(t *testing.T) {
 	}
 }
 
-// failingDisk asks before it writes a value.
+// A failingDisk calls before ahead of each Set, and fails with its error.
 type failingDisk struct {
 	Disk
 	tries  int
@@ -533,21 +533,21 @@ func (d *failingDisk) Set(k, v []byte) error {
 	return d.Disk.Set(k, v)
 }
 
-// fullDisk refuses to append while it is full.
+// A fullDisk fails appends while full is set.
 type fullDisk struct {
 	Disk
 	full bool
 }
 
 func (d *fullDisk) StoreLogs(logs []*raft.Log) error {
-	if d.full { // entries that were not synced may be in the file all the same
+	if d.full { // unsynced entries can still reach the file
 		return errors.Join(d.Disk.StoreLogs(logs), syscall.ENOSPC)
 	}
 	return d.Disk.StoreLogs(logs)
 }
 
-// When the leader's entries differ, raft deletes its own and appends those. If the first write fails but
-// reaches the file, the second one must still happen.
+// On a conflict, Raft deletes its entries and appends the leader's. If the deletion reports an
+// error but reaches the file, the append must still succeed.
 func TestStoreDeletesInSpiteOfAnError(t *testing.T) {
 	for _, written := range []bool{false, true} {
 		s, err := Open(Config{Dir: t.TempDir(), Disk: func(d Disk) Disk { return unsyncedDisk{d, written} }})
@@ -571,7 +571,7 @@ func TestStoreDeletesInSpiteOfAnError(t *testing.T) {
 	}
 }
 
-// unsyncedDisk fails to delete, and may have done it all the same.
+// An unsyncedDisk fails every deletion, after performing it if written is true.
 type unsyncedDisk struct {
 	Disk
 	written bool

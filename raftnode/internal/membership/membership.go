@@ -185,10 +185,10 @@ func upToDateFor(m Member) time.Duration    { return m.UpToDate }
 // longestMatching returns the ID of the matching member with the greatest age, or "" if no member
 // matches.
 func (c Cluster) longestMatching(age func(Member) time.Duration, is func(Member) bool) string {
-	id, most := "", time.Duration(-1)
+	id, maxAge := "", time.Duration(-1)
 	for _, m := range c.Members {
-		if is(m) && age(m) > most {
-			id, most = m.ID, age(m)
+		if is(m) && age(m) > maxAge {
+			id, maxAge = m.ID, age(m)
 		}
 	}
 	return id

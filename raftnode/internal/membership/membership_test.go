@@ -95,14 +95,14 @@ func TestNextChange(t *testing.T) {
 	}
 }
 
-// Replicas come and go, the operator wants more or fewer voters, and the leader makes the changes that Next
-// returns. These changes must never cost the quorum, nor lower the number of voters that may fail. They must
-// not leave fewer than three voters unless that is wanted. And they must come to an end.
+// Replicas fail and recover at random, the operator changes the target number of voters, and the
+// leader applies the changes from Next. The changes must never lose the quorum, reduce the failure
+// tolerance, or leave fewer than three voters unless that is the target. They must also terminate.
 func TestChangesAreSafe(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := &world{wanted: rapid.SampledFrom([]int{1, 3, 5, 7}).Draw(t, "wanted")}
+		w := &simCluster{wanted: rapid.SampledFrom([]int{1, 3, 5, 7}).Draw(t, "wanted")}
 		for i := range w.wanted {
-			w.replicas = append(w.replicas, &worldly{id: fmt.Sprint(i), member: true, votes: true, up: true})
+			w.replicas = append(w.replicas, &simReplica{id: fmt.Sprint(i), member: true, votes: true, up: true})
 		}
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
 			switch rapid.IntRange(0, 6).Draw(t, "event") {
@@ -111,11 +111,11 @@ func TestChangesAreSafe(t *testing.T) {
 				r.up, r.since = !r.up, w.now
 			case 2:
 				if len(w.replicas) < 12 {
-					w.replicas = append(w.replicas, &worldly{id: fmt.Sprint(len(w.replicas)), up: true, since: w.now})
+					w.replicas = append(w.replicas, &simReplica{id: fmt.Sprint(len(w.replicas)), up: true, since: w.now})
 				}
 			case 3:
 				w.wanted = rapid.SampledFrom([]int{1, 3, 5, 7}).Draw(t, "wanted")
-			case 4: // an operator's removal that was cut short
+			case 4: // an interrupted removal by an operator
 				m := w.view()
 				r := rapid.SampledFrom(w.replicas).Draw(t, "removed")
 				if r.member && !r.barred && m.countMatching(func(s Member) bool { return s.Voter && !s.Barred }) > 2 {
@@ -128,7 +128,7 @@ func TestChangesAreSafe(t *testing.T) {
 				w.step(t)
 			}
 		}
-		// All replicas are back, and have been for long.
+		// Bring all replicas back and let enough time pass.
 		for _, r := range w.replicas {
 			if !r.up {
 				r.up, r.since = true, w.now
@@ -148,20 +148,20 @@ func TestChangesAreSafe(t *testing.T) {
 	})
 }
 
-type world struct {
+type simCluster struct {
 	now      time.Duration
 	wanted   int
-	replicas []*worldly
+	replicas []*simReplica
 }
 
-type worldly struct {
+type simReplica struct {
 	id            string
 	member, votes bool
 	barred, up    bool
-	since         time.Duration // when up became what it is
+	since         time.Duration // when up last changed
 }
 
-func (w *world) view() Cluster {
+func (w *simCluster) view() Cluster {
 	m := Cluster{Wanted: w.wanted}
 	for _, r := range w.replicas {
 		s := Member{ID: r.id, Voter: r.votes, Barred: r.barred}
@@ -186,7 +186,7 @@ func (w *world) view() Cluster {
 }
 
 // step lets the leader, if there is one, make a change.
-func (w *world) step(t *rapid.T) bool {
+func (w *simCluster) step(t *rapid.T) bool {
 	before := w.view()
 	if !before.HasQuorum() {
 		return false
@@ -195,7 +195,7 @@ func (w *world) step(t *rapid.T) bool {
 	if c.Kind == None {
 		return false
 	}
-	r := w.replicas[slices.IndexFunc(w.replicas, func(r *worldly) bool { return r.id == c.ID })]
+	r := w.replicas[slices.IndexFunc(w.replicas, func(r *simReplica) bool { return r.id == c.ID })]
 	asked := r.barred
 	r.member, r.votes = c.Kind != Remove, c.Kind == Promote
 	r.barred = r.barred || c.Kind == Remove
@@ -204,7 +204,7 @@ func (w *world) step(t *rapid.T) bool {
 	switch {
 	case !after.HasQuorum():
 		t.Fatalf("%v costs the quorum: %+v", c, before)
-	case asked: // the operator knows what may fail then
+	case asked: // an operator's removal may reduce the failure tolerance
 	case spare(after) < min(spare(before), (w.wanted-1)/2):
 		t.Fatalf("%v: %d may fail, %d before: %+v", c, spare(after), spare(before), before)
 	case after.Voters() < before.Voters() && after.Voters() < min(minVoters, w.wanted):

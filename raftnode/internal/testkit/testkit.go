@@ -16,14 +16,14 @@ import (
 )
 
 // AtMost is how long anything may take on a machine that is busy with other things.
-const AtMost = Slowdown * 30 * time.Second
+const Timeout = Slowdown * 30 * time.Second
 
 // Soon waits until ok returns true, and fails the test after AtMost.
-func Soon(t testing.TB, what string, ok func() bool) {
+func Eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(AtMost); !ok(); time.Sleep(2 * time.Millisecond) {
+	for deadline := time.Now().Add(Timeout); !ok(); time.Sleep(2 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("not within %s: %s", AtMost, what)
+			t.Fatalf("not within %s: %s", Timeout, what)
 		}
 	}
 }

@@ -10,23 +10,23 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
-// operator is somebody's own certificate authority, in files.
-type operator struct {
+// An operatorCA is an operator-provided CA, stored in files.
+type operatorCA struct {
 	dir string
 	ca  testcert.Certificate
 }
 
-func newOperator(t *testing.T) *operator {
+func newOperator(t *testing.T) *operatorCA {
 	t.Helper()
-	o := &operator{dir: t.TempDir(), ca: testcert.New("our company")}
+	o := &operatorCA{dir: t.TempDir(), ca: testcert.New("our company")}
 	if _, _, err := o.ca.Write(o.dir, "ca"); err != nil {
 		t.Fatal(err)
 	}
 	return o
 }
 
-// issue makes credentials from a certificate for host, valid until then.
-func (o *operator) issue(t *testing.T, host string, until time.Time) *Credentials {
+// issue returns credentials for host with the given expiry time.
+func (o *operatorCA) issue(t *testing.T, host string, until time.Time) *Credentials {
 	t.Helper()
 	cert, key, err := o.ca.IssueUntil(until, host).Write(o.dir, host)
 	if err != nil {
@@ -51,7 +51,7 @@ func TestOwnCertificates(t *testing.T) {
 		client *Credentials
 		want   error
 	}{
-		// The id "client" is not in the certificate: the hello says it.
+		// The ID "client" comes from the Hello, not from the certificate.
 		{"one authority", ours.issue(t, "lb2.example", hour), nil},
 		{"another authority", theirs.issue(t, "lb2.example", hour), ErrUntrusted},
 		{"expired", ours.issue(t, "lb3.example", time.Now().Add(-time.Minute)), ErrUntrusted},

@@ -56,7 +56,7 @@ func TestExchangeTellsBoth(t *testing.T) {
 	one, other := net.Pipe()
 	defer one.Close()
 	defer other.Close()
-	// A pipe has no buffer: both sides write first, so a copy loop must stand between.
+	// Both sides write first and net.Pipe is unbuffered, so the writes need a buffer.
 	type end struct {
 		theirs Hello
 		err    error
@@ -119,7 +119,7 @@ func FuzzReadMessage(f *testing.F) {
 		}
 		var again bytes.Buffer
 		if err := writeMessage(&again, h); err != nil {
-			return // longer than what was read: escapes
+			return // escaping made the message exceed the limit
 		}
 		var h2 Hello
 		if err := readMessage(&again, &h2); err != nil || h2 != h {

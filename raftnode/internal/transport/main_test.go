@@ -6,8 +6,8 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/testkit"
 )
 
-const atMost = testkit.AtMost
+const testTimeout = testkit.Timeout
 
-var soon = testkit.Soon
+var eventually = testkit.Eventually
 
 func TestMain(m *testing.M) { testkit.Main(m, nil) }

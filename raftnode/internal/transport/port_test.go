@@ -20,9 +20,9 @@ var testSecret = Secret{1, 2, 3}
 // testPort runs a Port on loopback until the test ends.
 type testPort struct {
 	*Port
-	stop func() error // ends it; returns what Run said
+	stop func() error // stops the port and returns the result of Run
 	done chan struct{}
-	log  *logged
+	log  *errorLog
 }
 
 func startPort(t *testing.T, id string, change func(*Config)) *testPort {
@@ -31,7 +31,7 @@ func startPort(t *testing.T, id string, change func(*Config)) *testPort {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log := new(logged)
+	log := new(errorLog)
 	c := Config{
 		Self:    func() Hello { return Hello{ID: id, Name: "name-" + id, Version: "0.1.0", Schema: 1} },
 		Listen:  "127.0.0.1:0",
@@ -62,7 +62,7 @@ func startPort(t *testing.T, id string, change func(*Config)) *testPort {
 	return tl
 }
 
-// meet connects to addr, learns who is there, and hangs up.
+// meet connects to addr, returns the peer's Hello and disconnects.
 func (l *testPort) meet(ctx context.Context, addr string) (Hello, error) {
 	conn, theirs, err := l.dial(ctx, addr, "", protoAPI)
 	if err != nil {
@@ -72,8 +72,8 @@ func (l *testPort) meet(ctx context.Context, addr string) (Hello, error) {
 	return theirs, nil
 }
 
-// met returns what l knows of a replica.
-func (l *testPort) met(id string) peer {
+// knownPeer returns what l has recorded about a replica.
+func (l *testPort) knownPeer(id string) peer {
 	l.peers.mu.Lock()
 	defer l.peers.mu.Unlock()
 	return l.peers.met[id]
@@ -91,7 +91,7 @@ func (l *testPort) connected(id string) (n int) {
 	return n
 }
 
-// whoami answers with the protocol's version, the caller's id and the request's body.
+// whoami responds with the protocol version, the caller's ID and the request body.
 func whoami(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -101,20 +101,20 @@ func whoami(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, "HTTP/%d %s %s", r.ProtoMajor, CallerOf(r.Context()).ID, body)
 }
 
-func at(l *testPort) func(string) (string, bool) {
+func lookupOf(l *testPort) func(string) (string, bool) {
 	return func(string) (string, bool) { return l.Addr().String(), true }
 }
 
-// logged keeps the errors that a Port has logged.
-type logged struct {
+// An errorLog records the errors that a Port logs.
+type errorLog struct {
 	mu   sync.Mutex
 	errs []error
 }
 
-func (r *logged) Enabled(context.Context, slog.Level) bool { return true }
-func (r *logged) WithAttrs([]slog.Attr) slog.Handler       { return r }
-func (r *logged) WithGroup(string) slog.Handler            { return r }
-func (r *logged) Handle(_ context.Context, rec slog.Record) error {
+func (r *errorLog) Enabled(context.Context, slog.Level) bool { return true }
+func (r *errorLog) WithAttrs([]slog.Attr) slog.Handler       { return r }
+func (r *errorLog) WithGroup(string) slog.Handler            { return r }
+func (r *errorLog) Handle(_ context.Context, rec slog.Record) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	rec.Attrs(func(a slog.Attr) bool {
@@ -126,7 +126,7 @@ func (r *logged) Handle(_ context.Context, rec slog.Record) error {
 	return nil
 }
 
-func (r *logged) has(want error) bool {
+func (r *errorLog) has(want error) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, err := range r.errs {
@@ -176,14 +176,14 @@ func TestForeignSecretIsRefusedOnBothSides(t *testing.T) {
 			if want := server.Addr().String() + ": refused: cluster secret mismatch"; err.Error() != want {
 				t.Errorf("got  %s\nwant %s", err, want)
 			}
-			soon(t, "the server sees it too", func() bool { return server.log.has(ErrWrongSecret) })
+			eventually(t, "the server sees it too", func() bool { return server.log.has(ErrWrongSecret) })
 		})
 	}
 }
 
 func TestProtocolsOnOnePort(t *testing.T) {
 	a := startPort(t, "a", nil)
-	b := startPort(t, "b", func(c *Config) { c.Lookup = at(a) })
+	b := startPort(t, "b", func(c *Config) { c.Lookup = lookupOf(a) })
 
 	got, err := b.Call(t.Context(), "a", "POST", "/who", []byte("hello"))
 	if err != nil || string(got) != "HTTP/2 b hello" {
@@ -232,7 +232,7 @@ func TestOtherProtocolsAreRefused(t *testing.T) {
 		conn.Close()
 		t.Error("TLS 1.2 was accepted")
 	}
-	// After all that the port still serves.
+	// The port must still accept valid connections.
 	if _, err := startPort(t, "b", nil).meet(t.Context(), a.Addr().String()); err != nil {
 		t.Error(err)
 	}
@@ -243,7 +243,7 @@ func TestHelloRefusals(t *testing.T) {
 		name   string
 		server func(*Config)
 		client func(*Config)
-		ask    string // id that is wanted; "" = any
+		ask    string // expected replica ID; empty for any
 		want   error
 		text   string
 	}{
@@ -294,8 +294,8 @@ func TestHelloRefusals(t *testing.T) {
 			if !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.text) {
 				t.Errorf("the client sees %v, want %v and %q", err, c.want, c.text)
 			}
-			soon(t, "the server sees the same", func() bool { return server.log.has(c.want) })
-			if got := server.met("client"); got.ID != "" {
+			eventually(t, "the server sees the same", func() bool { return server.log.has(c.want) })
+			if got := server.knownPeer("client"); got.ID != "" {
 				t.Errorf("the server thinks it met %v", got)
 			}
 		})
@@ -311,15 +311,15 @@ func TestMeetingOneself(t *testing.T) {
 
 func TestLaterOfTwoWithOneIDStops(t *testing.T) {
 	a := startPort(t, "a", nil)
-	first := startPort(t, "x", func(c *Config) { c.Lookup = at(a) })
-	second := startPort(t, "x", func(c *Config) { c.Lookup = at(a) })
+	first := startPort(t, "x", func(c *Config) { c.Lookup = lookupOf(a) })
+	second := startPort(t, "x", func(c *Config) { c.Lookup = lookupOf(a) })
 	if _, err := first.Call(t.Context(), "a", "GET", "/", nil); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := second.Call(t.Context(), "a", "GET", "/", nil); !errors.Is(err, ErrDuplicateID) {
 		t.Errorf("the second is told %v", err)
 	}
-	<-second.done // by itself
+	<-second.done // Run returns without being stopped
 	if err := second.stop(); !errors.Is(err, ErrDuplicateID) || !strings.Contains(err.Error(), first.Addr().String()) {
 		t.Errorf("the second stops with %v", err)
 	}
@@ -329,7 +329,7 @@ func TestLaterOfTwoWithOneIDStops(t *testing.T) {
 }
 
 func TestLaterOfTwoStopsWhenItIsCalled(t *testing.T) {
-	// The second never dials: a hears of it, by gossip for example, and dials it.
+	// The second process never dials. Instead a learns its address, as from gossip, and dials it.
 	a := startPort(t, "a", nil)
 	first := startPort(t, "x", nil)
 	second := startPort(t, "x", nil)
@@ -368,8 +368,8 @@ func TestCopiesThatMeetEachOther(t *testing.T) {
 	}
 }
 
-// A replica that was killed and is back must be accepted at once, although others still have connections to
-// the process before.
+// A replica that restarts after a crash must be accepted immediately, although its peers still have
+// connections to the previous process.
 func TestReturnAfterKill(t *testing.T) {
 	a := startPort(t, "a", nil)
 	before := startPort(t, "x", nil)
@@ -379,7 +379,7 @@ func TestReturnAfterKill(t *testing.T) {
 	}
 	defer idle.Close()
 	before.stop()
-	after := startPort(t, "x", func(c *Config) { c.Lookup = at(a) })
+	after := startPort(t, "x", func(c *Config) { c.Lookup = lookupOf(a) })
 	began := time.Now()
 	if _, err := after.Call(t.Context(), "a", "GET", "/", nil); err != nil {
 		t.Fatal(err)
@@ -388,7 +388,7 @@ func TestReturnAfterKill(t *testing.T) {
 	if _, err := idle.Write([]byte("x")); err == nil {
 		t.Error("a keeps the dead connection")
 	}
-	if x := a.met("x"); x.Start != after.start || x.Address != after.Addr().String() || a.connected("x") == 0 {
+	if x := a.knownPeer("x"); x.Start != after.start || x.Address != after.Addr().String() || a.connected("x") == 0 {
 		t.Errorf("a knows %+v", x)
 	}
 }

@@ -32,7 +32,7 @@ func TestCallErrors(t *testing.T) {
 	}
 	addr := b.Addr().String()
 	b.stop()
-	soon(t, "the connection ends", func() bool { return a.connected("b") == 0 })
+	eventually(t, "the connection ends", func() bool { return a.connected("b") == 0 })
 	if _, err := a.Call(t.Context(), "b", "GET", "/", nil); !errors.Is(err, ErrUnreachable) || !strings.HasSuffix(err.Error(), addr+": connection refused") {
 		t.Errorf("a stopped replica: %v", err)
 	}
@@ -42,10 +42,10 @@ func TestCallErrors(t *testing.T) {
 	}
 }
 
-// Many calls at once share one connection.
+// Concurrent calls share one connection.
 func TestCallsShareAConnection(t *testing.T) {
 	b := startPort(t, "b", nil)
-	a := startPort(t, "a", func(c *Config) { c.Lookup = at(b) })
+	a := startPort(t, "a", func(c *Config) { c.Lookup = lookupOf(b) })
 	if _, err := a.Call(t.Context(), "b", "GET", "/", nil); err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func TestCallEndsWithItsContext(t *testing.T) {
 			close(gone)
 		})
 	})
-	a := startPort(t, "a", func(c *Config) { c.Lookup = at(b) })
+	a := startPort(t, "a", func(c *Config) { c.Lookup = lookupOf(b) })
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
 		<-began
@@ -83,7 +83,7 @@ func TestCallEndsWithItsContext(t *testing.T) {
 	if _, err := a.Call(ctx, "b", "GET", "/", nil); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
-	<-gone // the handler hears of it
+	<-gone // the handler's context is also canceled
 }
 
 func TestRunWaitsForHandlers(t *testing.T) {
@@ -94,7 +94,7 @@ func TestRunWaitsForHandlers(t *testing.T) {
 			<-finish
 		})
 	})
-	a := startPort(t, "a", func(c *Config) { c.Lookup = at(b) })
+	a := startPort(t, "a", func(c *Config) { c.Lookup = lookupOf(b) })
 	called := make(chan error, 1)
 	go func() {
 		_, err := a.Call(t.Context(), "b", "GET", "/", nil)
@@ -117,8 +117,8 @@ func TestRunWaitsForHandlers(t *testing.T) {
 }
 
 func TestFrozenPeerIsDropped(t *testing.T) {
-	t.Parallel() // takes the ping's time-out
-	f := freezer(t)
+	t.Parallel() // waits for the ping timeout
+	f := newFrozenProxy(t)
 	b := startPort(t, "b", func(c *Config) {
 		c.Self = func() Hello { return Hello{ID: "b", Address: f.Addr().String()} }
 	})
@@ -130,7 +130,7 @@ func TestFrozenPeerIsDropped(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.freeze()
-	ctx, cancel := context.WithTimeout(t.Context(), atMost)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	began := time.Now()
 	_, err := a.Call(ctx, "b", "GET", "/", nil)
@@ -138,8 +138,8 @@ func TestFrozenPeerIsDropped(t *testing.T) {
 		t.Fatalf("a frozen replica: %v", err)
 	}
 	t.Logf("dropped after %s: %v", time.Since(began).Round(10*time.Millisecond), err)
-	soon(t, "the connection is closed", func() bool { return a.connected("b") == 0 })
-	// It accepts new connections, as a stopped process does, and says nothing.
+	eventually(t, "the connection is closed", func() bool { return a.connected("b") == 0 })
+	// Like a stopped process, the proxy accepts new connections but never responds.
 	ctx, cancel = context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
 	if _, err := a.meet(ctx, f.Addr().String()); !errors.Is(err, ErrUnreachable) || err.Error() != fmt.Sprintf("%s: timeout", f.Addr()) {
@@ -159,7 +159,7 @@ type frozenProxy struct {
 	frozen chan struct{}
 }
 
-func freezer(t *testing.T) *frozenProxy {
+func newFrozenProxy(t *testing.T) *frozenProxy {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

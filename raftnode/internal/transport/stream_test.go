@@ -12,7 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raftOver runs a transport of raft's on a Port. It answers every AppendEntries with the term that was sent.
+// raftOver runs a Raft transport on a Port. It responds to every AppendEntries request with the
+// request's term.
 func raftOver(t *testing.T, l *testPort) *raft.NetworkTransport {
 	t.Helper()
 	trans := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
@@ -50,7 +51,7 @@ func appendTo(trans *raft.NetworkTransport, id string, term uint64) (raft.Append
 
 func TestRaftTransportOverIDs(t *testing.T) {
 	b := startPort(t, "b", nil)
-	a := startPort(t, "a", func(c *Config) { c.Lookup = at(b) })
+	a := startPort(t, "a", func(c *Config) { c.Lookup = lookupOf(b) })
 	ta, tb := raftOver(t, a), raftOver(t, b)
 	if ta.LocalAddr() != "a" || tb.LocalAddr() != "b" {
 		t.Errorf("addresses %s, %s are not the ids", ta.LocalAddr(), tb.LocalAddr())
@@ -60,7 +61,7 @@ func TestRaftTransportOverIDs(t *testing.T) {
 			t.Fatalf("term %d: %+v, %v", term, res, err)
 		}
 	}
-	// b has never been told where a is, but a has been there.
+	// b has no Lookup result for a, but knows its address from the inbound connection.
 	if res, err := appendTo(tb, "a", 7); err != nil || res.Term != 7 {
 		t.Errorf("back: %+v, %v", res, err)
 	}
@@ -79,24 +80,24 @@ func TestRaftFollowsAPeerToAnotherPort(t *testing.T) {
 	}
 	b.stop()
 
-	moved := startPort(t, "b", func(c *Config) { c.Lookup = at(a) })
+	moved := startPort(t, "b", func(c *Config) { c.Lookup = lookupOf(a) })
 	raftOver(t, moved)
 	if moved.Addr().String() == where {
 		t.Skip("the kernel gave the same port again")
 	}
-	// Lookup still returns the old address. The hello of b's call tells the new one.
+	// Lookup still returns the old address. The Hello of b's call supplies the new one.
 	if _, err := moved.Call(t.Context(), "a", "GET", "/", nil); err != nil {
 		t.Fatal(err)
 	}
-	soon(t, "a reaches b where it is now", func() bool {
+	eventually(t, "a reaches b where it is now", func() bool {
 		res, err := appendTo(ta, "b", 2)
 		return err == nil && res.Term == 2
 	})
 }
 
-func TestSilence(t *testing.T) {
+func TestSilenceSuspendsOnlyRaft(t *testing.T) {
 	b := startPort(t, "b", nil)
-	a := startPort(t, "a", func(c *Config) { c.Lookup = at(b) })
+	a := startPort(t, "a", func(c *Config) { c.Lookup = lookupOf(b) })
 	out, err := a.Raft().Dial("b", 10*time.Second)
 	if err != nil {
 		t.Fatal(err)
@@ -139,7 +140,7 @@ func TestSilence(t *testing.T) {
 
 func TestClosedStreamLeavesTheAPI(t *testing.T) {
 	b := startPort(t, "b", nil)
-	a := startPort(t, "a", func(c *Config) { c.Lookup = at(b) })
+	a := startPort(t, "a", func(c *Config) { c.Lookup = lookupOf(b) })
 	conn, err := a.Raft().Dial("b", 10*time.Second)
 	if err != nil {
 		t.Fatal(err)

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// After a secret was dropped no connection can use it, and those that did are closed. Before that, the two
-// sides may be at different steps of the change.
+// During a rotation, the two sides can be at different steps. Once a secret is dropped, connections
+// that used it are closed and new ones are refused.
 func TestDroppedSecret(t *testing.T) {
 	fresh := NewSecret()
 	use := func(l *testPort, secrets ...Secret) {
@@ -24,10 +24,10 @@ func TestDroppedSecret(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.NetConn().Close()
-	soon(t, "b to have the connection", func() bool { return b.connected("a") == 1 })
+	eventually(t, "b to have the connection", func() bool { return b.connected("a") == 1 })
 
 	use(b, testSecret, fresh) // add
-	use(b, fresh, testSecret) // swap: a accepts the old one alone
+	use(b, fresh, testSecret) // swap: a still accepts only the old secret
 	if b.connected("a") != 1 {
 		t.Error("the connection ended although its secret is accepted")
 	}
@@ -38,17 +38,17 @@ func TestDroppedSecret(t *testing.T) {
 	if _, err := a.meet(t.Context(), b.Addr().String()); err != nil {
 		t.Errorf("each has the secret that the other uses: %v", err)
 	}
-	late, _, err := a.dialTLS(t.Context(), b.Addr().String(), protoAPI) // has yet to say hello
+	late, _, err := a.dialTLS(t.Context(), b.Addr().String(), protoAPI) // TLS is complete, but no Hello has been sent
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer late.NetConn().Close()
 	use(b, fresh) // drop
-	soon(t, "the old connection to end", func() bool { return b.connected("a") == 0 })
+	eventually(t, "the old connection to end", func() bool { return b.connected("a") == 0 })
 	if _, err := exchangeHellos(late, a.localHello(), func(Hello) error { return nil }); err == nil {
 		t.Error("the old secret still opens what it had begun to open")
 	}
-	soon(t, "nothing of it to stay", func() bool { return b.connected("a") == 0 })
+	eventually(t, "nothing of it to stay", func() bool { return b.connected("a") == 0 })
 	if _, err := a.meet(t.Context(), b.Addr().String()); !errors.Is(err, ErrWrongSecret) {
 		t.Errorf("a shows the old secret: %v", err)
 	}
