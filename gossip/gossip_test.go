@@ -16,6 +16,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 	"go.uber.org/goleak"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -83,17 +85,6 @@ func (l *logBuffer) String() string {
 	return l.b.String()
 }
 
-// until waits for a condition, up to 20 s because the machine may be busy.
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !ok(); {
-		if time.Now().After(deadline) {
-			t.Fatalf("no sign of: %s", what)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-}
-
 func seesMembers(g *Gossip, ids ...string) func() bool {
 	return func() bool {
 		var got []string
@@ -121,7 +112,7 @@ func TestThreeFindEachOtherThroughOneSeed(t *testing.T) {
 		start(t, g)
 	}
 	for _, g := range []*Gossip{a, b, c} {
-		until(t, g.cfg.ID+" sees all", seesMembers(g, "a", "b", "c"))
+		testenv.Eventually(t, g.cfg.ID+" sees all", seesMembers(g, "a", "b", "c"))
 	}
 	want := Member{ID: "c", Name: "name-c", ClusterAddress: "127.0.0.1:1", Version: "0.1.0", Addr: c.Addr()}
 	if got := findMember(b, "c"); got != want {
@@ -141,9 +132,9 @@ func TestSilentSeeds(t *testing.T) {
 	a := openMember(t, "a", withSeeds(b.Addr(), free))
 	start(t, a)
 	want := []SilentSeed{{Addr: free, Why: "connection refused"}}
-	until(t, "the silent seed", func() bool { return slices.Equal(a.SilentSeeds(), want) })
+	testenv.Eventually(t, "the silent seed", func() bool { return slices.Equal(a.SilentSeeds(), want) })
 	start(t, openMember(t, "c", func(c *Config) { c.Bind = free }))
-	until(t, "no silent seed", func() bool { return len(a.SilentSeeds()) == 0 })
+	testenv.Eventually(t, "no silent seed", func() bool { return len(a.SilentSeeds()) == 0 })
 }
 
 func TestOwnRecordFollowsReadyAndClusterID(t *testing.T) {
@@ -160,17 +151,17 @@ func TestOwnRecordFollowsReadyAndClusterID(t *testing.T) {
 	b := openMember(t, "b", withSeeds(a.Addr()))
 	start(t, a)
 	start(t, b)
-	until(t, "b sees a", seesMembers(b, "a", "b"))
+	testenv.Eventually(t, "b sees a", seesMembers(b, "a", "b"))
 	ready.Store(true)
 	if err := a.Update(); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "b hears that a is ready", func() bool {
+	testenv.Eventually(t, "b hears that a is ready", func() bool {
 		m := findMember(b, "a")
 		return m.Ready && m.ClusterID == "cluster-1"
 	})
 	ready.Store(false) // Run detects this change without a call to Update
-	until(t, "b hears that a is not ready", func() bool { return !findMember(b, "a").Ready })
+	testenv.Eventually(t, "b hears that a is not ready", func() bool { return !findMember(b, "a").Ready })
 }
 
 func TestAnotherSecretNeverJoins(t *testing.T) {
@@ -181,11 +172,11 @@ func TestAnotherSecretNeverJoins(t *testing.T) {
 		c.Log = slog.New(slog.NewTextHandler(&logs, nil))
 	})
 	start(t, a)
-	until(t, "a sees itself", seesMembers(a, "a"))
+	testenv.Eventually(t, "a sees itself", seesMembers(a, "a"))
 	start(t, x)
-	until(t, "x sees itself", seesMembers(x, "x"))
+	testenv.Eventually(t, "x sees itself", seesMembers(x, "x"))
 	want := `level=WARN msg="seed refused" seed=` + a.Addr() + ` error="join ` + a.Addr() + `: refused: cluster secret mismatch"`
-	until(t, "x says why", func() bool { return strings.Contains(logs.String(), want) })
+	testenv.Eventually(t, "x says why", func() bool { return strings.Contains(logs.String(), want) })
 	if !seesMembers(a, "a")() || !seesMembers(x, "x")() {
 		t.Errorf("a sees %v, x sees %v", a.Members(), x.Members())
 	}
@@ -197,8 +188,8 @@ func TestSecretsRotate(t *testing.T) {
 	b := openMember(t, "b", func(c *Config) { c.Keys = [][]byte{key(1), key(2)}; c.Join = []string{a.Addr()} })
 	start(t, a)
 	start(t, b)
-	until(t, "a sees b", seesMembers(a, "a", "b"))
-	until(t, "b sees a", seesMembers(b, "a", "b"))
+	testenv.Eventually(t, "a sees b", seesMembers(a, "a", "b"))
+	testenv.Eventually(t, "b sees a", seesMembers(b, "a", "b"))
 }
 
 func TestReturnOnAnotherPort(t *testing.T) {
@@ -206,14 +197,14 @@ func TestReturnOnAnotherPort(t *testing.T) {
 	start(t, a)
 	b := openMember(t, "b", withSeeds(a.Addr()))
 	kill := start(t, b)
-	until(t, "a sees b", seesMembers(a, "a", "b"))
+	testenv.Eventually(t, "a sees b", seesMembers(a, "a", "b"))
 	kill() // no Leave: as after kill -9
 	again := openMember(t, "b", withSeeds(a.Addr()))
 	if again.Addr() == b.Addr() {
 		t.Skip("the kernel gave the same port again")
 	}
 	start(t, again)
-	until(t, "a sees b at its new address", func() bool { return findMember(a, "b").Addr == again.Addr() })
+	testenv.Eventually(t, "a sees b at its new address", func() bool { return findMember(a, "b").Addr == again.Addr() })
 }
 
 func TestLeaveIsPropagatedImmediately(t *testing.T) {
@@ -223,12 +214,12 @@ func TestLeaveIsPropagatedImmediately(t *testing.T) {
 	b := openMember(t, "b", func(c *Config) { slow(c); c.Join = []string{a.Addr()} })
 	start(t, a)
 	stop := start(t, b)
-	until(t, "a sees b", seesMembers(a, "a", "b"))
-	until(t, "b sees a", seesMembers(b, "a", "b"))
+	testenv.Eventually(t, "a sees b", seesMembers(a, "a", "b"))
+	testenv.Eventually(t, "b sees a", seesMembers(b, "a", "b"))
 	if err := b.Leave(10 * time.Second); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "a sees b gone", seesMembers(a, "a"))
+	testenv.Eventually(t, "a sees b gone", seesMembers(a, "a"))
 	stop()
 	if err := b.Leave(time.Second); err != nil {
 		t.Errorf("Leave after the end: %v", err)
@@ -242,7 +233,7 @@ func TestDisallowedNetworksAreIgnored(t *testing.T) {
 	b := openMember(t, "b", func(c *Config) { c.Join = []string{a.Addr()} })
 	start(t, a)
 	start(t, b)
-	until(t, "an allowed one is seen", seesMembers(a, "a", "b"))
+	testenv.Eventually(t, "an allowed one is seen", seesMembers(a, "a", "b"))
 
 	conn, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}).Dial("tcp", a.Addr())
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // When the host's address changes, the peers learn the new address and gossip continues.
@@ -35,10 +37,10 @@ func TestAddressChangeIsPropagated(t *testing.T) {
 			return false
 		}
 	}
-	until(t, "b sees a", at("127.0.0.1:"))
+	testenv.Eventually(t, "b sees a", at("127.0.0.1:"))
 	moved.Store(true)
-	until(t, "b sees a at its new address", at("127.0.0.2:"))
-	until(t, "a sees b again", func() bool { return len(a.Members()) == 2 })
+	testenv.Eventually(t, "b sees a at its new address", at("127.0.0.2:"))
+	testenv.Eventually(t, "a sees b again", func() bool { return len(a.Members()) == 2 })
 	if host := told.Load(); host != "lb-a" {
 		t.Errorf("Moved got %v", host)
 	}
@@ -61,9 +63,9 @@ func TestMoveWithoutLeaving(t *testing.T) {
 		return g.Addr(), start(t, g)
 	}
 	old, kill := a("0.0.0.0:0", "127.0.0.1")
-	until(t, "b sees a", func() bool { return findMember(b, "a").Addr == old })
+	testenv.Eventually(t, "b sees a", func() bool { return findMember(b, "a").Addr == old })
 	kill()
 	_, port, _ := strings.Cut(old, ":")
 	now, _ := a("0.0.0.0:"+port, "127.0.0.2")
-	until(t, "b sees a at its new address", func() bool { return findMember(b, "a").Addr == now })
+	testenv.Eventually(t, "b sees a at its new address", func() bool { return findMember(b, "a").Addr == now })
 }

@@ -6,12 +6,9 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/testkit"
 )
 
-const (
-	slowdown    = testkit.Slowdown
-	testTimeout = testkit.Timeout
-)
-
 var (
+	slowdown        = testkit.Slowdown
+	testTimeout     = testkit.Timeout
 	eventually      = testkit.Eventually
 	checkLogInChild = testkit.CheckLogInChild(ErrDamaged)
 )

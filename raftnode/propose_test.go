@@ -288,7 +288,7 @@ func TestLatencyOfFollowers(t *testing.T) {
 	slices.Sort(everywhere)
 	t.Logf("%d commands through a follower: acknowledged p50 %v, p99 %v; from then on everywhere p50 %v, p99 %v",
 		n, answered[n/2], answered[n*99/100], everywhere[n/2], everywhere[n*99/100])
-	if p50 := everywhere[n/2]; p50 > slowdown*time.Second {
+	if p50 := everywhere[n/2]; p50 > time.Duration(slowdown)*time.Second {
 		t.Errorf("p50 %v: on a machine that does nothing else p99 is below 50 ms", p50)
 	}
 }

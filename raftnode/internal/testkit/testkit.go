@@ -13,19 +13,32 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// AtMost is how long anything may take on a machine that is busy with other things.
-const Timeout = Slowdown * 30 * time.Second
+// Slowdown is the factor by which tests stretch their timeouts, including Raft's own.
+var Slowdown = ifRace(2, 1)
 
-// Soon waits until ok returns true, and fails the test after AtMost.
-func Eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(Timeout); !ok(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %s: %s", Timeout, what)
-		}
+// Timeout is how long any operation may take on a busy host.
+var Timeout = time.Duration(Slowdown) * testenv.Timeout
+
+// parallel is the number of concurrent tests on a small host. Most tests wait for an election or a
+// timeout, so it can exceed the number of CPUs. Under the race detector, that many clusters would
+// keep each other from electing leaders.
+var parallel = ifRace(2, 6)
+
+func ifRace(with, without int) int {
+	if testenv.Race {
+		return with
 	}
+	return without
+}
+
+// Eventually is like testenv.Eventually, but waits for up to Timeout.
+func Eventually(t testing.TB, what string, condition func() bool) {
+	t.Helper()
+	testenv.EventuallyWithin(t, Timeout, what, condition)
 }
 
 // childEnv is the environment variable that makes the test binary run a command instead of the

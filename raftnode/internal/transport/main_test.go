@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/testkit"
 )
 
-const testTimeout = testkit.Timeout
+var testTimeout = testkit.Timeout
 
 var eventually = testkit.Eventually
 
