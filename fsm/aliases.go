@@ -2,13 +2,13 @@ package fsm
 
 import "slices"
 
-// A worker may have thousands of aliases, and each of its messages names them all. So nothing here
-// compares each alias of a message with each one of the worker.
+// A worker can have thousands of aliases, and each of its messages lists all of them. The code in
+// this file therefore avoids comparing every alias of a message with every alias of the worker.
 
-// place says where an alias stands: the id of its vhost, and the position there.
+// An aliasPosition locates an alias: the ID of its virtual host, and its index in that host's list.
 type place struct{ vhost, at int }
 
-// places returns where all aliases of n stand, by their names in lower case.
+// aliasPositions returns the positions of all aliases of n, keyed by lower-case alias.
 func (n *Node) places() *tree[place] {
 	all := newTree[place]()
 	for i := range n.VHosts {
@@ -19,8 +19,8 @@ func (n *Node) places() *tree[place] {
 	return &all
 }
 
-// vhost finds the vhost that a list of aliases means: the one that has the first alias, else the
-// one that has any of them, else -1.
+// findVHost returns the index of the virtual host that has the first of aliases or, failing that,
+// any of the others. It returns -1 if there is no such host.
 func (n *Node) vhost(aliases []string) int {
 	if len(aliases) == 0 || len(n.VHosts) == 0 {
 		return -1
@@ -45,12 +45,13 @@ func (n *Node) byID(id int) int {
 	return slices.IndexFunc(n.VHosts, func(v VHost) bool { return v.ID == id })
 }
 
-// joinAll adds aliases to the vhost at a place, and returns its place afterwards.
+// addAliases adds aliases to n.VHosts[at]. It returns the new index of that virtual host, which
+// changes if an earlier host is merged into it.
 func (n *Node) joinAll(at int, aliases []string, room *room, failed *failures) int {
 	var all *tree[place]
 	for i, a := range aliases {
 		if v := &n.VHosts[at]; i < len(v.Aliases) && v.Aliases[i] == a {
-			continue // as nearly always
+			continue // the common case: same aliases in the same order
 		}
 		if all == nil {
 			all = n.places()
@@ -60,9 +61,11 @@ func (n *Node) joinAll(at int, aliases []string, room *room, failed *failures) i
 	return at
 }
 
-// join adds one alias, in the spelling of the message. If another vhost had it, it loses it. If that
-// one has no alias left, its contexts move, too. all has the places of all aliases. Those of the vhost
-// at a place stay right.
+// addAlias adds one alias to n.VHosts[at], spelled as in the message, and returns the new index of
+// that virtual host. If another virtual host has the alias, the alias is moved. A host that loses
+// its last alias is deleted, and its contexts are also moved.
+//
+// all holds the positions of all aliases. Only the positions within n.VHosts[at] are kept accurate.
 func (n *Node) join(at int, alias string, all *tree[place], room *room, failed *failures) int {
 	v, name := &n.VHosts[at], Lower(alias)
 	had, known := all.get(name)
@@ -100,7 +103,8 @@ func (n *Node) join(at int, alias string, all *tree[place], room *room, failed *
 	return at
 }
 
-// SameAliases says whether two lingering contexts have the same aliases. Usually these are one list in memory.
+// SameAliases reports whether two lingering contexts have the same aliases. This is usually cheap,
+// because they share one slice.
 func (l *Linger) SameAliases(o *Linger) bool {
 	a, b := l.Aliases, o.Aliases
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0] || slices.Equal(a, b))

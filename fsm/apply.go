@@ -5,14 +5,16 @@ import (
 	"slices"
 )
 
-// Apply returns the state after e, and for each command of e what it did. It reads its arguments
-// and nothing else. s does not change, so its readers can keep it.
+// Apply returns the state that results from applying e to s, and one Result per command of e. It
+// depends on nothing but its arguments. It does not modify s, so readers of s need no lock.
 //
-// First the state ages to the entry's time. What that changed is in the first Result, so an entry
-// without commands has one Result.
+// Before it runs the commands, Apply advances the state to the entry's time and deletes expired
+// records. Those changes are reported in the first Result, so an entry without commands still has
+// one Result.
 //
-// The only error is ErrSchema, for an entry that this program cannot understand. The replica must
-// stop then.
+// A rejected command is not an error; it is reported in its Result. The only error is ErrSchema,
+// for an entry that this binary does not support. The replica must then stop, because its state
+// would diverge if it skipped the entry.
 func Apply(s *State, e Entry) (*State, []Result, error) {
 	if err := understood(&e); err != nil {
 		return nil, nil, err
@@ -34,7 +36,7 @@ func understood(e *Entry) error {
 	return nil
 }
 
-// apply changes s itself.
+// applyInPlace applies e by modifying s, which must not be visible to readers yet.
 func (s *State) apply(e *Entry) []Result {
 	results := make([]Result, max(1, len(e.Commands)))
 	switch back := s.Time() - e.Time; {
@@ -50,8 +52,8 @@ func (s *State) apply(e *Entry) []Result {
 	return results
 }
 
-// Preview returns what c would do now, at the time of s and without the dedupe window. A replica
-// without a leader uses it to stop traffic to a worker that asks for that.
+// Preview returns the state and result that c would produce at the time of s, bypassing the dedupe
+// window. A replica without a leader uses it to stop traffic to a worker that requests this.
 func Preview(s *State, c Command) (*State, Result) {
 	next := *s
 	var r Result
@@ -59,7 +61,8 @@ func Preview(s *State, c Command) (*State, Result) {
 	return next.freeze(), r
 }
 
-// Idle says whether c would change nothing now, and what it would return then. The leader leaves out such commands.
+// Idle reports whether c would leave s unchanged and, if so, returns the result of c. The leader
+// does not append such commands to the log.
 func Idle(s *State, c Command) (r Result, idle bool) {
 	if s.changes(&c) {
 		return r, false
@@ -68,8 +71,9 @@ func Idle(s *State, c Command) (r Result, idle bool) {
 	return r, !r.Changed
 }
 
-// changes finds out for little whether one of the usual messages of workers has something new: another load, or an
-// application when a worker registers. false: it may change s all the same.
+// certainlyChanges is the fast path of Idle. It reports whether c is one of the frequent worker
+// messages and carries new information: a different load factor or context status. A false result
+// is inconclusive.
 func (s *State) changes(c *Command) bool {
 	n := step{State: s, c: c}.live()
 	if n == nil {
@@ -79,7 +83,7 @@ func (s *State) changes(c *Command) bool {
 	case OpStatus:
 		return c.Load != n.Load && s.check(c) == ""
 	case OpEnable, OpDisable, OpStop:
-		if c.Whole || len(c.Aliases) == 0 || s.Schema() < 2 || len(n.Missing) > 0 { // what is over a limit would be new each time
+		if c.Whole || len(c.Aliases) == 0 || s.Schema() < 2 || len(n.Missing) > 0 { // a context that exceeds a limit would look new every time
 			return false
 		}
 		v := n.at(c.Aliases[:1])
@@ -88,7 +92,8 @@ func (s *State) changes(c *Command) bool {
 	return false
 }
 
-// once runs c, unless it ran before: then r gets the earlier result.
+// applyDeduped applies c unless its ID is in the dedupe window, in which case it copies the
+// recorded outcome to r.
 func (s *State) once(c *Command, r *Result) {
 	if c.ID == (CommandID{}) {
 		s.run(c, r)
@@ -102,10 +107,10 @@ func (s *State) once(c *Command, r *Result) {
 	s.putSeen(&outcome{ID: c.ID, Code: r.Code, Mess: r.Mess, Time: s.Time()})
 }
 
-// mark is the present time for a record in which 0 means "not marked".
+// timestamp returns the current leader time, but at least 1, for fields in which 0 means "not set".
 func (s *State) mark() int64 { return max(s.Time(), 1) }
 
-// step applies one command.
+// An applier applies the command c to a state and reports the outcome in r.
 type step struct {
 	*State
 	c *Command
@@ -139,7 +144,7 @@ func (s *State) run(c *Command, r *Result) {
 		t.schema()
 	case OpBar:
 		t.bar()
-	case OpTick: // the time has passed already, see age
+	case OpTick: // applyInPlace has already advanced the time and run expire
 	}
 }
 
@@ -147,8 +152,9 @@ func (t step) refuse(mess string) { t.r.Code, t.r.Mess = Mem, mess }
 
 func (t step) unknown() { t.refuse(`Can't read node with "` + string(t.c.Route) + `" JVMRoute`) }
 
-// live returns the command's node, or nil if it is unknown or removed. A worker that calls itself like a fixed one
-// has no say in that.
+// liveNode returns the command's node, or nil if the node is unknown or removed. It also returns
+// nil for a worker's message that addresses a static worker, because only operators can change
+// those.
 func (t step) live() *Node {
 	n := t.Node(t.c.Route)
 	if n == nil || n.Removed != 0 || n.Config.Fixed && t.c.Origin == FromWorker {
@@ -157,7 +163,7 @@ func (t step) live() *Node {
 	return n
 }
 
-// keep stores a changed node and notes that it changed.
+// saveNode stores a modified node and lists it in the result.
 func (t step) keep(n *Node) {
 	n.Modified = t.Time()
 	t.putNode(n)
@@ -178,7 +184,7 @@ func (r *Result) balancer(name string) {
 	}
 }
 
-// event notes what the command did, for the history.
+// addEvent adds a history event to the result. The event's Op defaults to that of the command.
 func (t step) event(e Event) {
 	if e.Op == "" {
 		e.Op = t.c.Op.String()

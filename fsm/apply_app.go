@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// app applies ENABLE-APP, DISABLE-APP, STOP-APP and REMOVE-APP.
+// applyApp applies ENABLE-APP, DISABLE-APP, STOP-APP and REMOVE-APP.
 func (t step) app() {
 	n := t.live()
 	switch {
 	case n == nil && t.c.Op == OpRemove:
-		// A stopping worker gets no error for what is gone already.
+		// Removing an unknown node succeeds, so that a worker that is shutting down sees no error.
 	case n == nil:
 		t.unknown()
 	case t.c.Whole && t.c.Op == OpRemove:
@@ -37,7 +37,7 @@ func (o Op) status() Status {
 	return Stopped
 }
 
-// wholeStatus sets the status of all contexts of a node.
+// setAllStatuses sets the status of all contexts of a node.
 func (t step) wholeStatus(old *Node) {
 	n, changed := old.clone(), 0
 	for i := range n.VHosts {
@@ -60,7 +60,7 @@ func (t step) wholeStatus(old *Node) {
 	t.event(Event{Route: n.Route, Detail: detail})
 }
 
-// oneStatus sets the status of the contexts that the message names.
+// setListedStatuses sets the status of the contexts that the message lists.
 func (t step) oneStatus(old *Node) {
 	n, before := old.clone(), len(t.r.Events)
 	failed := t.deploy(n, t.c.Op.status(), true)
@@ -75,7 +75,7 @@ func (t step) oneStatus(old *Node) {
 			}
 		}
 		if len(changed) == 0 && len(t.r.Events) == before {
-			changed = t.c.Contexts[:1] // an alias came, or a lingering context went
+			changed = t.c.Contexts[:1] // an alias was added, or a lingering context was deleted
 		}
 		t.appEvents(changed)
 	}
@@ -84,7 +84,7 @@ func (t step) oneStatus(old *Node) {
 	}
 }
 
-// at returns the vhost of some aliases, nil if there is none.
+// vhostFor returns the virtual host that findVHost selects for aliases, or nil.
 func (n *Node) at(aliases []string) *VHost {
 	if i := n.vhost(aliases); i >= 0 {
 		return &n.VHosts[i]
@@ -92,7 +92,7 @@ func (n *Node) at(aliases []string) *VHost {
 	return nil
 }
 
-// status returns that of a context, 0 if v does not have it. v may be nil.
+// contextStatus returns the status of the context at p, or 0 if v is nil or has no such context.
 func (v *VHost) status(p Path) Status {
 	if v != nil {
 		if i, ok := v.find(p); ok {
@@ -102,9 +102,9 @@ func (v *VHost) status(p Path) Status {
 	return 0
 }
 
-// appEvents notes each context once.
+// addAppEvents adds one event for each distinct path.
 func (t step) appEvents(paths []Path) {
-	if len(paths) == 1 { // as nearly always
+	if len(paths) == 1 { // the common case
 		t.appEvent(paths[0])
 		return
 	}
@@ -126,7 +126,7 @@ func (t step) appEvent(p Path) {
 	t.event(Event{Route: t.c.Route, Context: p, Alias: t.c.Aliases[0], Detail: detail})
 }
 
-// undeploy deletes contexts, and a vhost with its last context.
+// undeploy deletes the command's contexts. A virtual host is deleted with its last context.
 func (t step) undeploy(old *Node) {
 	n := old.clone()
 	gone := append(n.endLingering(t.c.Aliases, t.c.Contexts), n.forget(nil, t.c.Contexts, always)...)
@@ -154,13 +154,14 @@ func (t step) undeploy(old *Node) {
 	t.appEvents(gone)
 }
 
-// deploy adds the vhost, the aliases and the contexts that the command names, if they are missing.
-// New contexts get the status, and with reset all others, too. It writes into n, which must be a
-// copy, and returns what the worker must be told of: from schema version 2 on nothing, because what
-// did not fit is noted in n.
+// deploy adds the command's virtual host, aliases and contexts to n, which must be a copy, unless n
+// has them already. New contexts get status; if reset is true, so do existing ones.
+//
+// It returns the failures to report to the worker. From schema version 2 on there are none, because
+// names that exceed a limit are recorded in n.Missing instead.
 func (t step) deploy(n *Node, status Status, reset bool) (failed failures) {
 	aliases, contexts, over := t.storable()
-	if len(contexts) == 0 { // that says nothing about the aliases
+	if len(contexts) == 0 { // the aliases were not examined, so their records stay
 		t.note(n, nil, over)
 		return nil
 	}
@@ -178,7 +179,7 @@ func (t step) deploy(n *Node, status Status, reset bool) (failed failures) {
 	return nil
 }
 
-// add adds names that can be stored, as far as there is room.
+// addWithinLimits adds storable aliases and contexts to n and returns those that exceed a limit.
 func (t step) add(n *Node, aliases []string, contexts []Path, status Status, reset bool) (failed failures) {
 	room := t.room(n)
 	at := n.vhost(aliases)
@@ -217,7 +218,7 @@ func (t step) add(n *Node, aliases []string, contexts []Path, status Status, res
 	}
 	n.endLingering(aliases, contexts)
 	if created && (len(n.Linger) == 0 || t.Schema() < 2) {
-		n.Resync = false // the worker has sent its applications, from version 2 on all that it had
+		n.Resync = false // the worker has resent its applications (from version 2 on, all of them)
 	}
 	if t.Intent(n.Route) != nil || len(t.AppHolds()) > 0 {
 		t.impose(n)
@@ -225,7 +226,7 @@ func (t step) add(n *Node, aliases []string, contexts []Path, status Status, res
 	return failed
 }
 
-// endLingering deletes the lingering contexts that a message names, and returns them.
+// removeLingering deletes the lingering contexts that a message lists, and returns their paths.
 func (n *Node) endLingering(aliases []string, paths []Path) (gone []Path) {
 	n.Linger = slices.DeleteFunc(n.Linger, func(l Linger) bool {
 		hit := slices.Contains(paths, l.Path) && overlap(l.Aliases, aliases)
@@ -246,7 +247,7 @@ func overlap(a, b []string) bool {
 	})
 }
 
-// sameApps compares what the -APP messages can change.
+// sameApps reports whether a and b agree in everything that the *-APP messages can change.
 func sameApps(a, b *Node) bool {
 	if b == nil {
 		return false
@@ -257,7 +258,7 @@ func sameApps(a, b *Node) bool {
 		})
 }
 
-// failures are the names that did not fit.
+// failures lists the aliases and contexts that exceeded a limit.
 type failures []Missing
 
 func (f *failures) aliases(names []string, limit Limit) {
@@ -272,7 +273,7 @@ func (f *failures) contexts(paths []Path, limit Limit) {
 	}
 }
 
-// String is the text of the answer, in mod_cluster's words; "" if nothing failed.
+// String returns the error text of the MCMP reply in mod_cluster's wording, or "" if f is empty.
 func (f failures) String() string {
 	var contexts, aliases, parts []string
 	for _, m := range f {
@@ -291,7 +292,8 @@ func (f failures) String() string {
 	return strings.Join(parts, "; ")
 }
 
-// few names five at most, because the text becomes a header.
+// joinAbbreviated joins at most five names and counts the rest, because the text is sent in a
+// header.
 func few(names []string) string {
 	const most = 5
 	if len(names) <= most {
@@ -307,8 +309,8 @@ func count(n int, what string) string {
 	return strconv.Itoa(n) + " " + what + "s"
 }
 
-// lingerOf returns the contexts of n that serve their sessions after a removal: those it has, and
-// those that lingered already.
+// contextsToLinger returns the contexts of n that keep serving their sessions after n is removed:
+// all that are not stopped, and those that are already lingering. The latest deadline comes first.
 func (n *Node) lingerOf(until, now int64) []Linger {
 	var out []Linger
 	for i := range n.VHosts {

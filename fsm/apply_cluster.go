@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// form applies the first command of a cluster: it gives the cluster its id, and its settings.
+// applyForm applies the first command of a cluster, which sets the cluster ID and the settings.
 func (t step) form() {
 	c := *t.cluster.value
 	if c.ID == t.c.ClusterID {
 		return
 	}
 	switch {
-	case t.c.Origin == FromOperator: // recover: one replica that is left begins a cluster of its own
+	case t.c.Origin == FromOperator: // quorate recover: a surviving replica forms a new cluster
 	case c.ID != "":
 		t.refuse("This is cluster " + c.ID + " already")
 		return
@@ -28,7 +28,7 @@ func (t step) form() {
 	}
 }
 
-// change applies new settings.
+// applySettings applies OpSettings and records the differences in the history.
 func (t step) change() {
 	if d := t.Settings().Differences(t.c.Settings); len(d) > 0 {
 		detail := strings.Join(d, ", ")
@@ -40,21 +40,22 @@ func (t step) change() {
 	}
 }
 
-// adopt makes s the settings of the cluster. Shorter times and lower limits delete what is kept of
-// workers that are gone, the oldest first. Workers and contexts that are there stay.
+// adoptSettings makes s the settings of the cluster. Shorter delays and lower limits delete the
+// records of removed workers, oldest first. Registered workers and their contexts are never
+// deleted.
 func (t step) adopt(s *Settings) {
 	if len(t.Settings().Differences(s)) == 0 {
 		return
 	}
 	t.putSettings(s.clone())
 	t.r.Changed, t.r.Settings = true, true
-	t.age(t.r) // a shorter delay may have passed already
+	t.age(t.r) // a shorter delay may have elapsed already
 	t.limitMemories(t.r)
 	t.limitRemoved(t.r)
 	t.limitIntents()
 }
 
-// schema raises the version in which entries are written. It never goes down.
+// applySchema raises the schema version of the state. The version is never lowered.
 func (t step) schema() {
 	c := *t.cluster.value
 	if t.c.Version <= c.Schema {
@@ -64,7 +65,7 @@ func (t step) schema() {
 	c.Schema = t.c.Version
 	t.putCluster(c)
 	for _, n := range t.Nodes() {
-		t.putNode(n) // version 2 writes lingering contexts differently
+		t.putNode(n) // recompute the digest: version 2 encodes lingering contexts differently
 	}
 	if t.c.Settings != nil {
 		t.adopt(t.c.Settings)
@@ -72,7 +73,7 @@ func (t step) schema() {
 	t.event(Event{Detail: "version " + strconv.Itoa(int(was)) + " -> " + strconv.Itoa(int(c.Schema))})
 }
 
-// bar notes a removed replica, so that it is not added again by itself.
+// applyBar bans a removed replica, so that it is not added again automatically.
 func (t step) bar() {
 	if !t.Barred(t.c.ReplicaID) {
 		t.putBarred(t.c.ReplicaID)

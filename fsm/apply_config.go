@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// config applies CONFIG: it registers a node or changes its settings, and those of its balancer.
+// applyConfig applies CONFIG: it registers a node or updates its configuration, and updates the
+// settings of its balancer.
 func (t step) config() {
 	cfg := *t.c.Config
 	if cfg.Balancer == "" {
@@ -60,8 +61,9 @@ func (t step) config() {
 		n = old.clone()
 	}
 	if known && !moved && t.Schema() >= 2 && cfg.Named() && !cfg.Fixed {
-		// The name may lead to another address than before, so all replicas must look it up. They
-		// do so when Since changes. No time may have passed for a state.
+		// The host name may now resolve to a different address, so every replica must resolve it
+		// again. Replicas do that when Since changes, so Since must increase even if the leader
+		// time has not advanced.
 		t.sign(n)
 		n.Since = max(n.Since, old.Since+1)
 	}
@@ -87,8 +89,9 @@ func (t step) config() {
 	}
 }
 
-// apart says why a CONFIG is refused because one of two workers is fixed, and the other one has registered itself.
-// Neither takes the name or the address of the other, also if that one is silent. "": it is not refused.
+// staticConflict returns the reason for rejecting a CONFIG that makes a static worker and a
+// self-registered worker collide, or "" if there is no collision. Neither kind can take over the
+// route or the address of the other, even if the other is unresponsive.
 func (t step) apart(old *Node, cfg *NodeConfig) string {
 	if old != nil && old.Removed == 0 && old.Config.Fixed != cfg.Fixed {
 		mess := `Node with "` + string(old.Route) + `" JVMRoute already exists`
@@ -107,8 +110,8 @@ func (t step) apart(old *Node, cfg *NodeConfig) string {
 	return ""
 }
 
-// register makes a new node. removed is the record of a removed node with the same route, or nil:
-// its contexts linger. What operators want of the route counts for the new node.
+// registerNode returns a new node, with any holds on its route applied. If removed is not nil, it
+// is the removed node with the same route, whose lingering contexts the new node inherits.
 func (t step) register(removed *Node, cfg NodeConfig) *Node {
 	c := *t.cluster.value
 	n := &Node{Number: c.NextNode, Route: t.c.Route, Config: cfg, Load: -1, New: true}
@@ -133,25 +136,26 @@ func (t step) register(removed *Node, cfg NodeConfig) *Node {
 	return n
 }
 
-// sign notes when, from where and through which replica a worker has registered.
+// stampRegistration records when, from where and through which replica a worker registered.
 func (t step) sign(n *Node) {
 	n.Source, n.Replica, n.Since = t.c.Source, t.c.Replica, t.Time()
 }
 
-// Named says whether the worker is registered by a host name, not by an address.
+// Named reports whether the worker is registered by host name rather than by IP address.
 func (c *NodeConfig) Named() bool {
 	return !strings.Contains(c.Host, ":") && strings.Trim(c.Host, "0123456789.") != ""
 }
 
-// evict removes a node because another worker has its address now.
+// evictNode removes a node because another worker has taken over its address.
 func (t step) evict(r JVMRoute) {
 	n := t.Node(r)
 	t.event(Event{Op: "EVICT", Route: r, Detail: n.Config.URL() + " is " + string(t.c.Route) + " now"})
 	t.bury(n, false)
 }
 
-// rewrite sets the balancer's settings to those of the last CONFIG of any of its nodes, and says
-// whether that changed anything. A fixed node has no say in those of a balancer that is there.
+// updateBalancer creates or updates the balancer of cfg and reports whether anything changed. The
+// most recent CONFIG of any member determines the settings, except that a static worker never
+// changes an existing balancer.
 func (t step) rewrite(cfg NodeConfig) bool {
 	b := Balancer{
 		Name:        cfg.Balancer,
@@ -185,7 +189,7 @@ func (t step) rewrite(cfg NodeConfig) bool {
 	return true
 }
 
-// Differences names the parameters of CONFIG that are different in b, for the history.
+// Differences lists the CONFIG parameters that differ between a and b, for the history.
 func (a *NodeConfig) Differences(b *NodeConfig) (names []string) {
 	note := func(differ bool, name string) {
 		if differ {

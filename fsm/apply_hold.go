@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// hold applies an operator's drain or hold of a worker or a context. The last one counts, even if
-// it is milder.
+// applyHold applies an operator's drain or hold of a worker or a context. It replaces any earlier
+// drain or hold of the same target, even a stricter one.
 func (t step) hold() {
 	want := Hold{Mode: HoldDrain, By: t.c.By, Reason: t.c.Reason, Since: t.mark()}
 	if t.c.Op == OpHold {
@@ -48,8 +48,7 @@ func (t step) hold() {
 	t.enforce(i, n)
 }
 
-// release ends a drain or hold of the same worker or context. It works while the worker is away,
-// too.
+// applyRelease ends a drain or hold of a worker or a context. The worker need not be registered.
 func (t step) release() {
 	if t.forAll(t.c) {
 		t.releaseApp()
@@ -88,7 +87,7 @@ func (t step) release() {
 	t.enforce(i, n)
 }
 
-// intent returns a copy of what operators want of the command's worker.
+// cloneIntent returns a copy of the Intent of the command's worker, or an empty Intent.
 func (t step) intent() *Intent {
 	old := t.Intent(t.c.Route)
 	if old == nil {
@@ -99,7 +98,7 @@ func (t step) intent() *Intent {
 	return &i
 }
 
-// enforce stores what operators want, and applies it to the node if there is one.
+// saveIntent stores i, or deletes it if it is empty, and applies it to n unless n is nil.
 func (t step) enforce(i *Intent, n *Node) {
 	if i.Hold == (Hold{}) && len(i.Contexts) == 0 {
 		if old := t.Intent(i.Route); old != nil {
@@ -118,7 +117,8 @@ func (t step) enforce(i *Intent, n *Node) {
 	t.event(Event{Route: t.c.Route, Context: t.c.Context, Alias: t.c.Alias, Detail: quoted(t.c.Reason)})
 }
 
-// impose applies to n, which must be a copy, what operators want of it and of applications.
+// imposeHolds applies the worker's Intent and the cluster-wide application holds to n, which must
+// be a copy.
 func (s *State) impose(n *Node) {
 	i := s.Intent(n.Route)
 	if i == nil {
@@ -137,7 +137,7 @@ func (s *State) impose(n *Node) {
 	}
 }
 
-// of is the strictest hold for a context of a vhost with these aliases.
+// strictestHold returns the strictest hold on path p for a virtual host with the given aliases.
 func (i *Intent) of(aliases []string, p Path) (strictest Hold) {
 	for _, h := range i.Contexts {
 		if h.Path == p && h.Hold.Mode > strictest.Mode && (h.Alias == "" || overlap(aliases, []string{h.Alias})) {
@@ -147,7 +147,7 @@ func (i *Intent) of(aliases []string, p Path) (strictest Hold) {
 	return strictest
 }
 
-// find returns the place of a context's hold, or where to insert it.
+// find returns the index of a context's hold, or its insertion point, and whether it exists.
 func (i *Intent) find(alias string, p Path) (int, bool) {
 	return slices.BinarySearchFunc(i.Contexts, ContextHold{Alias: Lower(alias), Path: p}, func(a, b ContextHold) int {
 		return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Alias, b.Alias))
@@ -160,7 +160,7 @@ func (n *Node) lingers(alias string, p Path) bool {
 	})
 }
 
-// vhostsWith counts the vhosts of n that have a context at a path.
+// countVHostsWith returns the number of virtual hosts of n that have a context at p.
 func (n *Node) vhostsWith(p Path) (count int) {
 	for i := range n.VHosts {
 		if _, ok := n.VHosts[i].find(p); ok {

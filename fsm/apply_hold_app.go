@@ -6,26 +6,26 @@ import (
 	"strings"
 )
 
-// From schema version 3 on operators can drain or hold an application on all workers at once. That counts for
-// workers that register later, too. A command for it has a context, but no route.
+// From schema version 3 on, an operator can drain or hold an application on all workers, including
+// workers that register later. Such a command has a context but no route.
 
-// AppHold is what an operator wants of an application on all workers.
+// An AppHold is an operator's drain or hold of an application on all workers.
 type AppHold struct {
-	Alias string // only for users who come to this host; "": for all
+	Alias string // applies only to requests for this host; "" means all hosts
 	Path  Path
 	Hold  Hold
-	Page  string // what users get meanwhile; "": the usual answer
+	Page  string // maintenance page; "" means the default error response
 }
 
-// Limits of these records.
+// Limits on application holds.
 const (
-	MaxPage     = 64 << 10 // bytes of one page
-	maxPages    = 1 << 20  // of all pages
+	MaxPage     = 64 << 10 // bytes per maintenance page
+	maxPages    = 1 << 20  // bytes in all pages together
 	maxAppHolds = 1000
 )
 
-// AppHolds lists what operators want of applications on all workers, by path and alias. The list must not be
-// changed. It is the same one as long as nothing of it changes.
+// AppHolds returns the application holds, sorted by path and alias. The caller must not modify the
+// slice. Successive states return the same slice as long as the holds do not change.
 func (s *State) AppHolds() []AppHold {
 	if s.apps.value == nil {
 		return nil
@@ -33,12 +33,12 @@ func (s *State) AppHolds() []AppHold {
 	return *s.apps.value
 }
 
-// forAll says whether a command is for an application on all workers.
+// targetsAllWorkers reports whether c drains, holds or releases an application on all workers.
 func (s *State) forAll(c *Command) bool {
 	return s.Schema() >= 3 && c.Route == "" && c.Context != "" && (c.Op == OpDrain || c.Op == OpHold || c.Op == OpRelease)
 }
 
-// holdApp applies a drain or hold of an application on all workers.
+// applyAppHold applies a drain or hold of an application on all workers.
 func (t step) holdApp(want Hold) {
 	want.All = true
 	next := AppHold{Alias: Lower(t.c.Alias), Path: t.c.Context, Hold: want, Page: t.c.Page}
@@ -69,8 +69,8 @@ func (t step) holdApp(want Hold) {
 	}
 }
 
-// releaseApp ends a drain or hold of an application on all workers. What operators want of single workers
-// stays.
+// applyAppRelease ends a drain or hold of an application on all workers. Holds on individual
+// workers remain.
 func (t step) releaseApp() {
 	list := t.AppHolds()
 	left := slices.DeleteFunc(slices.Clone(list), func(h AppHold) bool {
@@ -85,8 +85,7 @@ func (t step) releaseApp() {
 	}
 }
 
-// enforceApps stores what operators want of applications, and applies it to all nodes that have the one of the
-// command.
+// saveAppHolds stores list and applies it to every node that has the command's context.
 func (t step) enforceApps(list []AppHold) {
 	t.putApps(list)
 	for _, n := range t.Nodes() {
@@ -102,11 +101,13 @@ func (t step) enforceApps(list []AppHold) {
 	t.event(Event{Context: t.c.Context, Alias: t.c.Alias, Detail: quoted(t.c.Reason)})
 }
 
-// holdOf is the strictest hold for a context of a vhost with these aliases. i is what operators want of its
-// worker. If both are as strict, the one for all workers counts, because only its release changes something.
+// effectiveHold returns the strictest hold on path p for a virtual host with the given aliases. It
+// considers the worker's Intent i and the application holds. The application hold wins a tie,
+// because releasing only the worker's hold would have no effect.
 //
-// A vhost with other names stays as it is when an application is held for one host: its users come by the other
-// names, too. The proxy keeps those of that host away.
+// An application hold for one host does not affect a virtual host that has further aliases, because
+// clients must still reach the application under those. The proxy blocks requests for the held
+// host.
 func (s *State) holdOf(i *Intent, aliases []string, p Path) Hold {
 	strictest := i.of(aliases, p)
 	list := s.AppHolds()
@@ -119,14 +120,15 @@ func (s *State) holdOf(i *Intent, aliases []string, p Path) Hold {
 	return strictest
 }
 
-// findApp returns the place of an application, or where to insert it.
+// findAppHold returns the index of an application's hold, or its insertion point, and whether it
+// exists.
 func findApp(list []AppHold, alias string, p Path) (int, bool) {
 	return slices.BinarySearchFunc(list, AppHold{Alias: alias, Path: p}, func(a, b AppHold) int {
 		return cmp.Or(strings.Compare(string(a.Path), string(b.Path)), strings.Compare(a.Alias, b.Alias))
 	})
 }
 
-// apps makes what operators want of applications that of the backup.
+// restoreAppHolds adds the commands that make the application holds match the backup.
 func (r *restoring) apps() {
 	if r.now.Schema() < 3 {
 		return
@@ -140,7 +142,7 @@ func (r *restoring) apps() {
 	now, then := r.now.AppHolds(), r.then.AppHolds()
 	differs := func(p Path) bool { return !slices.EqualFunc(of(now, p), of(then, p), same) }
 	last := Path("")
-	for _, h := range now { // by path
+	for _, h := range now { // sorted by path
 		if h.Path != last && differs(h.Path) {
 			r.add(Command{Op: OpRelease, Context: h.Path})
 		}

@@ -1,7 +1,7 @@
 package fsm
 
-// remove applies the removals that the worker did not ask for: those of an operator, and those
-// that the replicas agreed on because none can reach the worker.
+// applyRemoval applies a removal that the worker did not request: OpDrop from an operator, or
+// OpExpire after the replicas have agreed that none of them can reach the worker.
 func (t step) remove() {
 	n := t.live()
 	if n == nil {
@@ -11,7 +11,7 @@ func (t step) remove() {
 		return
 	}
 	if n.Config.Fixed && t.c.Op == OpExpire {
-		return // it stays until an operator removes it
+		return // only an operator can remove a static worker
 	}
 	detail := t.c.Reason
 	if t.c.Op == OpDrop {
@@ -21,14 +21,16 @@ func (t step) remove() {
 	t.bury(n, false)
 }
 
-// bury marks a node as removed. With linger, its contexts go on with their own sessions if the
-// worker registers again soon, and it is asked for those that it does not name. The domain is
-// remembered, so that its sessions find a worker of the same domain.
+// markRemoved marks a node as removed. If linger is true and the worker registers again soon, its
+// former contexts keep serving their existing sessions, and the worker is asked to resend the
+// contexts that it omits. A tombstone records the node's domain, so that its sessions fail over
+// within that domain.
 //
-// Before version 2, linger is only for a worker that removed itself. But others may remove a worker
-// between its INFO and its CONFIG. INFO showed its applications, so it does not enable them again.
+// Before schema version 2, contexts linger only if the worker removed itself. From version 2 on
+// they linger after any removal, because a worker can be removed between its INFO and its CONFIG.
+// The INFO reply still listed its applications, so the worker does not enable them again.
 //
-// Nothing of a fixed worker is kept for its return.
+// A static worker leaves neither lingering contexts nor a tombstone.
 func (t step) bury(n *Node, linger bool) {
 	linger = (linger || t.Schema() >= 2) && !n.Config.Fixed
 	next := *n
@@ -49,7 +51,7 @@ func (t step) bury(n *Node, linger bool) {
 	t.limitRemoved(t.r)
 }
 
-// quoted is an operator's reason, as the history shows it.
+// quoteReason formats an operator's reason for the history.
 func quoted(reason string) string {
 	if reason == "" {
 		return ""

@@ -2,7 +2,7 @@ package fsm
 
 import "strconv"
 
-// status applies STATUS. Whether a replica can reach the worker is not a part of the state.
+// applyStatus applies STATUS. Reachability differs between replicas and is not part of the state.
 func (t step) status() {
 	n := t.live()
 	if n == nil {
@@ -11,13 +11,13 @@ func (t step) status() {
 	}
 	next := *n
 	if !n.Config.Fixed && (t.hasRoom(&next) || n.Resync) {
-		// The worker registered again but sent no applications, because an old answer to INFO
-		// still listed them. Or some were over a limit, and there is room now. An error makes it
-		// ask INFO again and send what is missing.
+		// Either the worker registered again without sending its applications, because a stale INFO
+		// reply still listed them, or some applications exceeded a limit and now fit. An error
+		// reply makes the worker send INFO again and then resend what is missing.
 		next.Resync = false
 		detail, mess := "told to deploy again", `Node with "`+string(n.Route)+`" JVMRoute has no context`
 		if t.Schema() >= 2 {
-			if t.c.Load != n.Load { // the next STATUS may be a period away
+			if t.c.Load != n.Load { // store it now, because the next STATUS may be a full interval away
 				detail = next.take(t.c.Load) + ", " + detail
 			}
 			if paths := n.missing(); len(paths) > 0 {
@@ -37,7 +37,8 @@ func (t step) status() {
 	t.event(Event{Route: n.Route, Detail: detail})
 }
 
-// missing lists the contexts that the worker had and has not named since, and those over a limit.
+// missingPaths lists the contexts that the worker has not resent since it registered again, and
+// those that exceed a limit.
 func (n *Node) missing() (paths []string) {
 	for _, l := range n.Linger {
 		paths = append(paths, string(l.Path))
@@ -50,7 +51,7 @@ func (n *Node) missing() (paths []string) {
 	return paths
 }
 
-// take sets the load of n, and returns the change in words.
+// setLoad sets the load factor of n and returns a description of the change.
 func (n *Node) take(load int) string {
 	was := n.Load
 	n.Load = load

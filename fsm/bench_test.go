@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// crowd is a state of n workers, each with the same number of contexts on one
-// vhost.
+// stateWithWorkers returns a state with n workers, each with the given number of contexts on one
+// virtual host.
 func crowd(tb testing.TB, n, contexts int) *State {
 	tb.Helper()
 	s := New()
@@ -39,8 +39,8 @@ func crowd(tb testing.TB, n, contexts int) *State {
 	return s
 }
 
-// A STATUS that changes the load, as one entry: its cost must not grow with
-// the number of workers.
+// BenchmarkApplyStatus measures an entry with one STATUS that changes the load factor. The cost
+// must not grow with the number of workers.
 func BenchmarkApplyStatus(b *testing.B) {
 	for _, n := range []int{10, 100, 1000} {
 		b.Run(fmt.Sprintf("workers=%d", n), func(b *testing.B) {
@@ -63,7 +63,7 @@ func BenchmarkApplyStatus(b *testing.B) {
 	}
 }
 
-// The same for ENABLE-APP and STOP-APP, whose records have 20 contexts.
+// BenchmarkApplyApp measures ENABLE-APP and STOP-APP on workers with 20 contexts.
 func BenchmarkApplyApp(b *testing.B) {
 	for _, n := range []int{10, 100, 1000} {
 		b.Run(fmt.Sprintf("workers=%d", n), func(b *testing.B) {
@@ -84,7 +84,7 @@ func BenchmarkApplyApp(b *testing.B) {
 	}
 }
 
-// What the leader spends on a STATUS that changes nothing.
+// BenchmarkPreviewNothing measures the leader's cost for a STATUS that changes nothing.
 func BenchmarkPreviewNothing(b *testing.B) {
 	s := crowd(b, 1000, 20)
 	c := Command{Op: OpStatus, Route: "worker-0500", Load: 50}
@@ -96,8 +96,8 @@ func BenchmarkPreviewNothing(b *testing.B) {
 	}
 }
 
-// What a replica spends on each application when 1,000 workers register 50 each: the leader looks at a third of them first,
-// and all are applied in entries of 50.
+// BenchmarkRegister measures the cost per application when 1,000 workers register 50 applications
+// each. The leader first previews a third of the commands, and all are applied in entries of 50.
 func BenchmarkRegister(b *testing.B) {
 	const workers, contexts, batch = 1000, 50, 50
 	empty, _, err := Apply(crowd(b, workers, 1), Entry{Schema: 1, Time: 1_000, Commands: []Command{{Op: OpSchema, Version: SchemaVersion}}})
@@ -181,7 +181,7 @@ func BenchmarkReadSnapshot(b *testing.B) {
 	}
 }
 
-// The same, 256 commands to an entry, as the leader batches them under load.
+// BenchmarkApplyBatch measures entries of 256 commands, as the leader batches them under load.
 func BenchmarkApplyBatch(b *testing.B) {
 	const batch = 256
 	s := crowd(b, 1000, 20)
@@ -201,8 +201,8 @@ func BenchmarkApplyBatch(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(n), "ns/command")
 }
 
-// What a start spends on each entry of the log: 100 workers that report every 10 s, decoded and
-// applied.
+// BenchmarkReplay measures the startup cost of decoding and applying one log entry, for 100 workers
+// that report every 10 s.
 func BenchmarkReplay(b *testing.B) {
 	const workers = 100
 	s := crowd(b, workers, 20)

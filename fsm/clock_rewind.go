@@ -6,12 +6,14 @@ import (
 	"slices"
 )
 
-// turnBackFrom is by how many ms an entry must be older than the state to turn time back. The clocks of two
-// leaders may differ by less. Time waits then.
+// minRewindMillis is how much older than the state an entry must be to set the state's time back. A
+// smaller difference is treated as clock skew between leaders: the time stands still until the new
+// leader's clock catches up.
 const turnBackFrom = 1000
 
-// turnBack sets the time back, because the leader's clock was ahead. What was marked meanwhile has a time that is
-// still to come. It counts as marked now: so it ages as usual, and its date is nearly right.
+// rewindClock sets the time back to now, because an earlier leader's clock was ahead. Timestamps
+// that now lie in the future are clamped to now, so that their records expire after the usual delay
+// and show roughly the right date.
 func (s *State) turnBack(now int64, r *Result) {
 	r.Changed = true
 	r.Events = append(r.Events, Event{Op: "CLOCK", Detail: "set back by " + hours(s.Time()-now)})
@@ -53,7 +55,7 @@ func (s *State) turnBack(now int64, r *Result) {
 	}
 }
 
-// turnBack is for a copy of a node. It reports whether something changed.
+// rewindClock clamps the timestamps of n, which must be a copy, and reports whether any changed.
 func (n *Node) turnBack(now int64) bool {
 	back := notAfter(now, &n.Removed, &n.Hold.Since, &n.Since, &n.Modified)
 	for i := range n.VHosts {
@@ -70,7 +72,7 @@ func (n *Node) turnBack(now int64) bool {
 	return back
 }
 
-// notAfter makes times no later than a moment. It reports whether one was.
+// clampTimes lowers each of times to at most limit and reports whether any changed.
 func notAfter(moment int64, times ...*int64) (later bool) {
 	for _, t := range times {
 		if *t > moment {
@@ -80,7 +82,7 @@ func notAfter(moment int64, times ...*int64) (later bool) {
 	return later
 }
 
-// wholeOf returns copies of all records of a tree, which may change meanwhile.
+// recordCopies yields a copy of each record of t. The caller can modify t during the iteration.
 func wholeOf[T any](t *tree[record[T]]) iter.Seq[T] {
 	list := slices.Collect(t.all())
 	return func(yield func(T) bool) {
@@ -92,7 +94,7 @@ func wholeOf[T any](t *tree[record[T]]) iter.Seq[T] {
 	}
 }
 
-// hours prints ms as people read them: 2h0m5s.
+// formatMillis formats a duration in milliseconds, for example as 2h0m5s.
 func hours(ms int64) string {
 	s := ms / 1000
 	return fmt.Sprintf("%dh%dm%ds", s/3600, s/60%60, s%60)

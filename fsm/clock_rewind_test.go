@@ -6,8 +6,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// An entry that is much older than the state shows that the clock was ahead before. Time goes on from that entry,
-// and what was marked meanwhile ages as usual.
+// An entry that is much older than the state shows that the clock was ahead. Time continues from
+// that entry, and records with future timestamps expire after the usual delay.
 func TestTimeTurnsBack(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		s, _ := mustApply(t, New(), Entry{Schema: 1, Commands: []Command{{Op: OpSchema, Version: SchemaVersion}}})
@@ -45,7 +45,7 @@ func TestTimeTurnsBack(t *testing.T) {
 	})
 }
 
-// Replicas with the first release do not know that. While there may be one, time waits.
+// Schema version 1 does not rewind the clock, so the time stands still instead.
 func TestTimeWaitsForOldReplicas(t *testing.T) {
 	s, _ := mustApply(t, New(), Entry{Schema: 1, Time: 10_000})
 	if s, results := mustApply(t, s, Entry{Schema: 1, Time: 2000}); s.Time() != 10_000 || results[0].Changed {

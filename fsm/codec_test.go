@@ -13,7 +13,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// fullEntry sets every field of every command to something.
+// fullEntry returns an entry in which every command field is used.
 func fullEntry() Entry {
 	yes, no, three := true, false, 3
 	settings := firstSettings()
@@ -70,7 +70,8 @@ func TestEntryRoundTrip(t *testing.T) {
 	}
 }
 
-// A flipped bit, a missing end, a future version and another layout each have their error.
+// A flipped bit, truncation, a future version and an unexpected layout each produce the right
+// error.
 func TestDecodeEntryRefuses(t *testing.T) {
 	good, err := EncodeEntry(fullEntry())
 	if err != nil {
@@ -95,7 +96,7 @@ func TestDecodeEntryRefuses(t *testing.T) {
 	if e, err := DecodeEntry(newer); !errors.Is(err, ErrSchema) || e.Schema != next {
 		t.Fatalf("version %d: %+v, %v", next, e, err)
 	}
-	// Also when the rest of it has another layout.
+	// A future version is reported as such even if the entry has a different layout.
 	if _, err := DecodeEntry(sealed([]byte{0x94, byte(next), 0xc3, 0xc3, 0xc3})); !errors.Is(err, ErrSchema) {
 		t.Fatalf("version %d in four fields: %v", next, err)
 	}
@@ -128,12 +129,12 @@ func TestDecodeEntryRefuses(t *testing.T) {
 	}
 }
 
-// sealed adds the checksum.
+// withChecksum returns body followed by its checksum.
 func sealed(body []byte) []byte {
 	return binary.BigEndian.AppendUint32(bytes.Clone(body), castagnoli(body))
 }
 
-// fixtureState has every kind of record.
+// fixtureState returns a state with every kind of record.
 func fixtureState(t testing.TB) *State {
 	s, _ := mustApply(t, New(), fullEntry())
 	e := Entry{Schema: 1, Time: s.Time() + 1000}
@@ -161,8 +162,8 @@ func fixtureState(t testing.TB) *State {
 	return s
 }
 
-// What schema version 1 wrote must be readable for ever, and mean the same. The first release has
-// written these files.
+// Data in schema version 1 must remain readable and keep its meaning. The first release wrote these
+// files.
 func TestSchema1Fixtures(t *testing.T) {
 	const snapshotFile, entryFile, stateFile = "testdata/schema1.snapshot", "testdata/schema1.entry", "testdata/schema1.txt"
 	describe := func(s *State) string { return printState(s) + "hash " + s.Hash().String() + "\n" }
@@ -204,7 +205,6 @@ func readFile(t *testing.T, name string) []byte {
 	return b
 }
 
-// A damaged snapshot is always refused.
 func TestReadSnapshotRefuses(t *testing.T) {
 	good := snapshot(t, fixtureState(t))
 	for i := range good {
@@ -227,7 +227,8 @@ func TestReadSnapshotRefuses(t *testing.T) {
 	}
 }
 
-// writer writes what package msgpack writes, and what all earlier versions wrote.
+// The hand-written encoder produces the same bytes as the msgpack package, which earlier versions
+// used.
 func TestWriterIsMsgpack(t *testing.T) {
 	var want bytes.Buffer
 	var got writer
@@ -266,7 +267,6 @@ func TestWriterIsMsgpack(t *testing.T) {
 	same("nil", nil, e.EncodeNil())
 }
 
-// An error of the writer is returned.
 func TestWriteSnapshotFails(t *testing.T) {
 	full := errors.New("disk full")
 	s := fixtureState(t)
@@ -294,7 +294,7 @@ func (d *shortDisk) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// What DecodeEntry accepts is the same after encoding and decoding, and Apply can apply it.
+// Any entry that DecodeEntry accepts survives a round trip and can be applied.
 func FuzzDecodeEntry(f *testing.F) {
 	full, err := EncodeEntry(fullEntry())
 	if err != nil {
@@ -330,8 +330,8 @@ func FuzzDecodeEntry(f *testing.F) {
 	})
 }
 
-// Records that can be read are the same after writing and reading; all else is an error. The
-// checksums are corrected, because fuzzing would find nothing behind them.
+// Any snapshot is either rejected or survives a round trip. The checksums are fixed up, because the
+// fuzzer would otherwise never get past them.
 func FuzzReadSnapshot(f *testing.F) {
 	image := snapshot(f, fixtureState(f))
 	const head, tail = len(snapshotMagic) + 2, 1 + 16 + 4

@@ -1,71 +1,72 @@
 package fsm
 
-// JVMRoute names a worker: "w1", the part of a session id after the first dot.
+// A JVMRoute is the name of a worker. It appears in session IDs after the first dot.
 type JVMRoute string
 
-// Path is the path of a context: "/" for ROOT, otherwise as the worker sent it.
+// A Path is the path of a context: "/" for ROOT, otherwise as the worker sent it.
 type Path string
 
-// CommandID marks a command that is sent again because its outcome is not known. The replica that
-// receives the command draws it at random. A command with the zero id always runs.
+// A CommandID identifies a command across retries, so that the command takes effect only once. The
+// replica that receives the command generates a random ID. A command with the zero ID is never
+// deduplicated.
 type CommandID [16]byte
 
-// Origin says who asked for a command.
+// Origin is the kind of sender that issued a command.
 type Origin uint8
 
-// The origins.
+// The origins of a command.
 const (
 	FromWorker Origin = iota + 1
 	FromOperator
 	FromSystem
 )
 
-// Op is what a command does.
+// Op is the operation that a command performs.
 type Op uint8
 
-// The operations, with the fields of Command that they use. The first six are messages of workers,
-// the next four are an operator's, the rest are the cluster's own.
+// The operations, each with the Command fields that it uses. Workers issue the first six, operators
+// the next four, and the cluster itself the rest.
 const (
 	OpConfig   Op = iota + 1 // Config, Aliases, Contexts, Gone
 	OpEnable                 // Whole, or Aliases and Contexts
-	OpDisable                // the same
-	OpStop                   // the same
-	OpRemove                 // the same
+	OpDisable                // as OpEnable
+	OpStop                   // as OpEnable
+	OpRemove                 // as OpEnable
 	OpStatus                 // Load
-	OpDrain                  // By, Reason, optional Alias, Context and Page. Without Route: see AppHold
-	OpHold                   // the same
-	OpRelease                // the same
+	OpDrain                  // By, Reason, optional Alias, Context and Page; without Route, see AppHold
+	OpHold                   // as OpDrain
+	OpRelease                // as OpDrain
 	OpDrop                   // an operator removes a worker: By, Reason
 	OpForm                   // ClusterID, Settings: the first command of a cluster
 	OpSettings               // Settings
-	OpTick                   // nothing: leader time has passed
+	OpTick                   // no fields: only advances the leader time
 	OpExpire                 // removes a worker that no replica can reach: Route, Reason
 	OpSchema                 // raises the schema version of entries: Version, optional Settings
-	OpBar                    // keeps a removed replica from being added by itself: ReplicaID
+	OpBar                    // bans a removed replica from being added automatically: ReplicaID
 )
 
-// Command is one message of a worker, or what an operator or the system asks for, in canonical
-// form. Only the fields of its Op are set.
+// A Command is a worker's message, an operator's request or an action of the cluster, in canonical
+// form. Only the fields that its Op uses are set.
 type Command struct {
 	ID      CommandID
 	Origin  Origin
-	Replica string // name of the replica that received it
-	Source  string // address it came from, "cli:NAME" for an operator, "system"
+	Replica string // name of the replica that received the command
+	Source  string // sender's address, "cli:NAME" for an operator, or "system"
 	Op      Op
 	Route   JVMRoute
 
-	Whole    bool        // for the whole node: "/*"
+	Whole    bool        // applies to all contexts of the node ("/*" in MCMP)
 	Config   *NodeConfig // CONFIG
 	Aliases  []string    // as received, in order
 	Contexts []Path      // as received, in order
 	Load     int         // STATUS: -1 out of service, 0 standby, 1 busy … 100 idle
-	Gone     []JVMRoute  // CONFIG: workers that are silent or cannot be reached, so that this one may take their name or address
+	Gone     []JVMRoute  // CONFIG: unresponsive or unreachable workers whose route or address can be taken over
 
 	By      string // name of the operator
 	Reason  string
-	Alias   string // operator: only this vhost; "" any
-	Context Path   // operator: only this context; "" the whole node
-	Page    string // operator: what users of a context get that all workers hold
+	Alias   string // restricts an operator's command to one virtual host; "" means all
+	Context Path   // restricts an operator's command to one context; "" means the whole node
+	Page    string // maintenance page of an application that is held on all workers
 
 	ClusterID string
 	Settings  *Settings
@@ -73,57 +74,57 @@ type Command struct {
 	ReplicaID string
 }
 
-// NodeConfig is what CONFIG says of a node and its balancer, with defaults for missing fields. Of a fixed node it
-// says nothing about sessions, but for Cookie.
+// NodeConfig holds the CONFIG parameters of a node and its balancer, with defaults for omitted
+// parameters. A static worker uses none of the session fields except Cookie.
 type NodeConfig struct {
 	Balancer string // in lower case; "" means Settings.DefaultBalancer
-	Domain   string // field Domain; INFO calls it LBGroup
+	Domain   string // called LBGroup in INFO
 	Type     string // ajp, http, https
 	Host     string // IPv6 in brackets, without zone
 	Port     int    // 1–65535
 
-	Ping         int64 // ms; how long a check may take
-	Timeout      int64 // ms; how long the worker may be silent; 0 = not set
-	TTL          int64 // ms; how long an idle connection is kept
-	Smax         int   // idle connections kept; -1 = all
+	Ping         int64 // health check timeout in ms
+	Timeout      int64 // response timeout in ms; 0 means not set
+	TTL          int64 // idle connection timeout in ms
+	Smax         int   // maximum number of idle connections; -1 means unlimited
 	FlushPackets int   // 0 off, 1 on, 2 auto; only shown in INFO
 	FlushWait    int64 // ms; only shown in INFO
 
 	Sticky      bool   // StickySession
 	StickyForce bool   // StickySessionForce
 	StickyDrop  bool   // StickySessionRemove
-	Cookie      string // StickySessionCookie; of a fixed node the cookie that quorate sets itself, "" none
+	Cookie      string // StickySessionCookie; for a static worker, the affinity cookie that quorate sets, if any
 	PathParam   string // StickySessionPath
 	WaitWorker  int    // seconds
 	MaxAttempts int
 
-	Fixed bool // an operator has registered it; it does not speak for itself. From schema version 3 on
+	Fixed bool // a static worker, registered by an operator; requires schema version 3
 }
 
-// Entry is what Raft stores: commands that are committed together.
+// An Entry is the payload of one Raft log entry: a batch of commands that are committed together.
 type Entry struct {
 	Schema   uint16
 	Time     int64 // leader time, Unix ms
 	Commands []Command
 }
 
-// Code is the outcome of a command, as the header Type of an answer says it.
+// Code is the outcome of a command, as reported in the Type header of an MCMP reply.
 type Code uint8
 
-// The outcomes. A command for what is so already is OK.
+// The outcomes. A command that requests what is already the case is OK.
 const (
 	OK  Code = iota
-	Mem      // not possible now; the worker asks again
+	Mem      // rejected in the current state; the worker will retry
 )
 
-// Result is what Apply did for one command.
+// A Result reports the outcome and the effects of one command.
 type Result struct {
 	Code    Code
 	Mess    string // for Mem: the text after "MEM: "
 	Changed bool   // a record other than the dedupe window changed
 
-	// Nodes and Balancers that changed, for the routing table. One that is not in the state any
-	// more was removed.
+	// Nodes and Balancers list the records that changed, so that the routing table can be updated
+	// incrementally. A listed record that is no longer in the state was deleted.
 	Nodes     []JVMRoute
 	Balancers []string
 	Settings  bool
@@ -131,7 +132,7 @@ type Result struct {
 	Events []Event // for the history; empty if nothing changed
 }
 
-// Event is one line of the history.
+// An Event is one line of the history.
 type Event struct {
 	Op      string // CONFIG, ENABLE, DISABLE, STOP, REMOVE, STATUS, DRAIN, HOLD, RELEASE, EXPIRE, EVICT, FORGET, CLOCK, …
 	Route   JVMRoute

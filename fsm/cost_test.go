@@ -5,9 +5,8 @@ import (
 	"testing"
 )
 
-// The cost of Apply does not grow with the state: one command allocates about as much among 990
-// workers as among 10. The test counts allocations, because times on a busy machine say nothing.
-// BenchmarkApplyStatus measures times.
+// One command allocates about as much with 990 workers as with 10. The test counts allocations
+// because timings are unreliable on a busy host; BenchmarkApplyStatus measures the time.
 func TestCostDoesNotGrowWithTheState(t *testing.T) {
 	cost := func(workers int, lines ...string) float64 {
 		s := crowd(t, workers, 20)
@@ -41,7 +40,7 @@ func TestCostDoesNotGrowWithTheState(t *testing.T) {
 	}
 }
 
-// The cost of age depends on what is due, not on what is kept.
+// The cost of expire depends on the number of records that are due, not on the number retained.
 func TestAgeingCostsWhatIsDue(t *testing.T) {
 	cost := func(kept int) float64 {
 		s := crowd(t, kept, 2)

@@ -11,13 +11,13 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// The files under testdata/manual read like the manual. Their commands:
+// TestDataDrivenScenarios runs the transcripts in testdata/manual, which use these directives:
 //
-//	apply [at=TIME]   one entry; a line per command, in the form of parseCommand
-//	state             workers, balancers and what is remembered
-//	due               the time of the next tick
+//	apply [at=TIME]   apply one entry, with one command per line (see parseCommand)
+//	state             print the workers, balancers and tombstones
+//	due               print the time of the next tick
 //
-// Rewrite the expected output with -rewrite and read the difference.
+// Regenerate the expected output with -rewrite, and review the diff.
 func TestManual(t *testing.T) {
 	datadriven.Walk(t, "testdata/manual", func(t *testing.T, path string) {
 		s := New()
@@ -70,7 +70,7 @@ func argument(d *datadriven.TestData, key string) string {
 	return ""
 }
 
-// parseCommand reads
+// parseCommand parses a command in one of these forms:
 //
 //	CONFIG w1 http://10.0.0.1:8080 [balancer=B] [domain=D] [ping=MS] [cookie=C] [gone=w2,w3] [apps=a,b:/x,/y] [fixed=yes]
 //	ENABLE-APP|DISABLE-APP|STOP-APP|REMOVE-APP w1 ALIAS,… PATH,…   or   w1 /*
@@ -79,7 +79,7 @@ func argument(d *datadriven.TestData, key string) string {
 //	DROP|EXPIRE w1 ["reason"]
 //	FORM ID, SETTINGS KEY=N …, SCHEMA N, BAR ID, TICK
 //
-// each also with id=N, the command's id, and by=NAME, an operator.
+// Every form also accepts id=N for the command ID and by=NAME for the operator.
 func parseCommand(line string) (Command, error) {
 	c := Command{Replica: "lb1", Source: "10.0.1.9", Origin: FromWorker}
 	if head, rest, ok := strings.Cut(line, `"`); ok {
@@ -331,7 +331,7 @@ func snapshot(t testing.TB, s *State) []byte {
 	return b.Bytes()
 }
 
-// checkState checks what must be true for every state.
+// checkState verifies the invariants that hold for every state.
 func checkState(t testing.TB, s *State) {
 	t.Helper()
 	if h, want := s.Hash(), s.HashFromNothing(); h != want {

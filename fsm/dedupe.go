@@ -6,14 +6,22 @@ import (
 	"slices"
 )
 
-// The dedupe window has the ids and outcomes of recent commands. A command that comes again,
-// because its sender did not learn the outcome, gets the first outcome and does nothing.
+// Limits of the dedupe window.
+//
+// A sender that does not learn the outcome of a command, for example because the leader changed,
+// retries it with the same ID, so the log can contain the command twice. Applying it again could
+// undo a later command. The dedupe window therefore records the IDs and outcomes of recent
+// commands: a duplicate changes nothing and returns the original outcome.
+//
+// The window is part of the replicated state. It is hashed, included in snapshots and expired by
+// leader time, so all replicas agree on which commands are duplicates. A retry is applied again if
+// its ID has expired or has been evicted from a full window.
 const (
-	seenFor  = 30_000 // ms
+	seenFor  = 30_000
 	seenMost = 65_536
 )
 
-// outcome is the result of a command in the dedupe window.
+// An outcome is the recorded result of a command in the dedupe window.
 type outcome struct {
 	ID   CommandID
 	Code Code
@@ -21,23 +29,23 @@ type outcome struct {
 	Time int64
 }
 
-// window has outcomes by id and in order of time. Every command goes through it, and in a busy
-// state it is the largest part. So it is not a tree of records: outcomes are in buckets by a hash
-// of the id, ids are in chunks of a queue, and both are in persistent arrays. A copy of the struct
-// is a snapshot.
+// A dedupeWindow holds outcomes, indexed by ID and queued in order of time. Every command passes
+// through it, and it is the largest part of a busy state, so it uses a cheaper structure than a
+// tree of records: outcomes are stored in hash buckets, IDs in a queue of chunks, and both in
+// persistent arrays. A copy of a frozen window is a snapshot.
 type window struct {
 	buckets  slots[[]outcome]
-	queue    slots[[]CommandID] // full chunks: chunk n at place n modulo the number of slots
+	queue    slots[[]CommandID] // full chunks; chunk n is at index n modulo slotCount
 	tail     []CommandID        // the last chunk, if it is not full
-	from, to uint64             // numbers of the ids in the queue, counted from the first one ever
+	from, to uint64             // the queue holds the IDs with sequence numbers in [from, to)
 }
 
-// chunk is the number of ids that are stored together. seenMost of them need half of the slots.
+// chunkSize is the number of IDs per chunk. A full window occupies half of the queue's slots.
 const chunk = 32
 
 func (w *window) len() int { return int(w.to - w.from) }
 
-// bucket turns all bits of an id into the 12 bits of a slot, because ids need not be random.
+// bucket hashes all bits of id into a 12-bit index, because IDs need not be random.
 func (w *window) bucket(id CommandID) int {
 	const golden = 0x9e3779b97f4a7c15
 	x := binary.BigEndian.Uint64(id[:8])*golden ^ binary.BigEndian.Uint64(id[8:])
@@ -54,8 +62,8 @@ func (w *window) get(id CommandID) *outcome {
 	return nil
 }
 
-// push adds an outcome, which must be new and not older than the others. There must be room: fewer
-// than seenMost.
+// push adds an outcome. Its ID must be new, it must not be older than the other outcomes, and the
+// window must hold fewer than maxDedupeEntries.
 func (w *window) push(o outcome) {
 	at := w.bucket(o.ID)
 	w.buckets.set(at, with(w.buckets.get(at), o))
@@ -70,15 +78,15 @@ func (w *window) push(o outcome) {
 	}
 }
 
-// freeze makes the next push copy what it changes. Without it two windows that go on from this one would write to the
-// same place.
+// freeze makes the next modification copy the memory that it changes. Otherwise two windows derived
+// from w would write to shared memory.
 func (w *window) freeze() {
 	w.tail = slices.Clip(w.tail)
 	w.buckets.freeze()
 	w.queue.freeze()
 }
 
-// id returns the id with the number n, which is in the queue.
+// idAt returns the ID with sequence number n, which must be in the queue.
 func (w *window) id(n uint64) CommandID {
 	if n/chunk == w.to/chunk {
 		return w.tail[n%chunk]
@@ -86,7 +94,7 @@ func (w *window) id(n uint64) CommandID {
 	return w.queue.get(int(n / chunk % slotCount))[n%chunk]
 }
 
-// oldest returns the outcome that is dropped next, or nil.
+// oldest returns the outcome that is evicted next, or nil if the window is empty.
 func (w *window) oldest() *outcome {
 	if w.from == w.to {
 		return nil
@@ -94,7 +102,7 @@ func (w *window) oldest() *outcome {
 	return w.get(w.id(w.from))
 }
 
-// pop drops the oldest outcome, which is the first one in its bucket.
+// pop evicts the oldest outcome, which is always the first in its bucket.
 func (w *window) pop() {
 	at := w.bucket(w.oldest().ID)
 	if rest := w.buckets.get(at)[1:]; len(rest) > 0 {
@@ -122,16 +130,17 @@ func (w *window) all() iter.Seq[*outcome] {
 	}
 }
 
-// with makes a copy, because an older window has the same slice.
+// appendCopy appends v to a copy of list, because older windows share list.
 func with[T any](list []T, v T) []T {
 	return append(append(make([]T, 0, len(list)+1), list...), v)
 }
 
-// slots is a persistent array: set copies at most three short arrays and shares the rest.
+// A persistentArray is a copy-on-write array of slotCount elements. set copies at most three
+// 16-element nodes and shares the rest.
 type slots[T any] struct {
 	root *[16]*[16]*[16]T
-	own  bool   // root was copied since the last freeze
-	owns uint16 // and so were these of its elements, a bit for each
+	own  bool   // root has been copied since the last freeze
+	owns uint16 // bit i is set if root[i] has been copied since the last freeze
 }
 
 func (s *slots[T]) freeze() { s.own, s.owns = false, 0 }

@@ -8,8 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The window agrees with a plain list, and older copies of it stay as they
-// were.
+// The window behaves like a plain list, and modifying it does not affect older copies.
 func TestWindow(t *testing.T) {
 	contents := func(w window) (ids []CommandID) {
 		for o := range w.all() {
@@ -59,7 +58,7 @@ func TestWindow(t *testing.T) {
 	})
 }
 
-// Going round all slots, at the limit.
+// A full window stays correct while its queue wraps around all slots.
 func TestWindowGoesRound(t *testing.T) {
 	var w window
 	var id CommandID

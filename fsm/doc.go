@@ -1,17 +1,51 @@
-// Package fsm is the deterministic state machine of quorate: commands, the state that they make,
-// and Apply, the one function that changes it.
+// Package fsm is quorate's replicated state machine. It defines the commands, the [State] that they
+// produce, and [Apply], which computes each state from the previous one.
 //
-// Apply is a pure function of state and entry. It uses no clock, no random numbers, no order of a
-// map, no float, no host name and no configuration; time is the leader's time in the entry. So two
-// replicas at the same index hold the same bytes, and `quorate why` and `quorate replay` run the
-// same code as a replica.
+// # Determinism
 //
-//	model.go      the records of a state: workers, contexts, balancers
-//	state.go      State, and how it is read
-//	command.go    what can be asked for
-//	apply.go      Apply; the files named after commands have their steps
-//	settings.go   the shared settings, all in one table; rules.go: shared.rules
-//	limits.go     what is refused; missing.go: what a limit keeps out, and nothing else
-//	records.go    writes records, with their hash and indexes
-//	snapshot.go, entrycodec.go, recordcodec.go, msgpack.go    the bytes of snapshots and entries
+// Raft guarantees that all replicas apply the same entries in the same order. They reach the same
+// state only if Apply is a pure function of the state and the entry. The package therefore uses no
+// clock, random numbers, maps, goroutines, floating point, Unicode tables, host names or local
+// configuration. Time is the leader's time in the entry, and facts that only some replicas observe,
+// such as an unreachable worker, arrive as commands. For the same reason, `quorate why` and
+// `quorate replay` can reconstruct a past state with the code that a replica runs.
+//
+// # Immutability
+//
+// A State never changes. Apply returns a new State that shares the unchanged records with the old
+// one, so readers need no lock and a snapshot can be written concurrently.
+//
+// # Hashing
+//
+// Every record has exactly one encoding per schema version. The state [Hash] is the sum of the
+// digests of all encoded records, so it is updated in constant time and does not depend on the
+// order of updates. Replicas compare their hashes to detect divergence, and a snapshot is verified
+// against its hash. Indexes are derived from the records and are not hashed.
+//
+// # Schema versions
+//
+// During a rolling upgrade, different binaries apply the same log and must compute the same hashes.
+// Any change to the encoding or to the behaviour of Apply therefore needs a new [SchemaVersion] and
+// must be conditional on [State.Schema], which [OpSchema] raises only after all replicas support
+// the new version. This includes the text of a rejection, because the dedupe window stores it. The
+// old behaviour remains permanently, so that old logs replay to the same states. A binary that
+// encounters an unsupported version returns [ErrSchema] and must stop.
+//
+// # Deduplication
+//
+// A command whose outcome is unknown is retried with the same [CommandID]. The state records the
+// outcomes of recent commands, so that a duplicate returns the original outcome and changes
+// nothing.
+//
+// # Files
+//
+//	model.go, state.go       the records, and read access to a State
+//	state_write.go           record updates, which maintain the hash and the indexes
+//	command.go               commands, entries and results
+//	apply.go, apply_*.go     Apply and the individual commands
+//	expiry.go, dedupe.go     time-based deletion; the dedupe window
+//	settings.go, rules.go    the field tables of the shared settings and rules
+//	limits.go                command validation
+//	over_limit.go            aliases and contexts that exceed a limit
+//	snapshot.go, *codec.go   the encoding of snapshots, entries and records
 package fsm

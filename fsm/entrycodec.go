@@ -12,27 +12,28 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// Limits of one entry. The largest command is one of a restore: it has all aliases and contexts of
-// a worker.
+// Size limits of an entry and a command. The largest commands come from a restore, where one
+// command carries all aliases and contexts of a worker.
 const (
 	MaxEntryBytes   = 4 << 20
 	MaxCommandBytes = 2 << 20
 )
 
 var (
-	// ErrSchema: a newer program wrote it. The replica must stop, not skip it.
+	// ErrSchema means that a newer binary wrote the data. The replica must stop rather than skip
+	// it.
 	ErrSchema = errors.New("unknown schema version")
-	// ErrChecksum: the bytes are damaged.
+	// ErrChecksum means that the data is corrupt.
 	ErrChecksum = errors.New("checksum mismatch")
-	// ErrTooLarge: the entry is over MaxEntryBytes.
+	// ErrTooLarge means that the entry exceeds MaxEntryBytes.
 	ErrTooLarge = errors.New("entry too large")
 )
 
 func castagnoli(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
 
-// EncodeEntry returns what Raft stores: a msgpack array [schema version, leader time in Unix ms,
-// [commands]], then its CRC-32C in 4 bytes, big-endian. The checksum is needed because bbolt,
-// which holds the log, has none on its pages.
+// EncodeEntry returns the bytes that Raft stores: a msgpack array [schema version, leader time in
+// Unix ms, [commands]], followed by its CRC-32C as 4 big-endian bytes. The checksum is needed
+// because bbolt, which stores the log, does not checksum its data pages.
 func EncodeEntry(e Entry) ([]byte, error) {
 	if why := e.newer(); why != "" {
 		return nil, fmt.Errorf("encode entry of version %d: %s", e.Schema, why)
@@ -49,8 +50,9 @@ func EncodeEntry(e Entry) ([]byte, error) {
 	return binary.BigEndian.AppendUint32(b, castagnoli(b)), nil
 }
 
-// DecodeEntry reads what EncodeEntry wrote. ErrChecksum: the bytes are damaged. ErrSchema: this
-// program does not know the entry's version; the returned entry has only the version.
+// DecodeEntry decodes the output of EncodeEntry. It returns ErrChecksum if the data is corrupt. If
+// this binary does not support the entry's version, it returns ErrSchema and an entry in which only
+// Schema is set.
 func DecodeEntry(b []byte) (Entry, error) {
 	if len(b) > MaxEntryBytes {
 		return Entry{}, fmt.Errorf("decode entry: %d bytes: %w", len(b), ErrTooLarge)
@@ -69,7 +71,7 @@ func DecodeEntry(b []byte) (Entry, error) {
 	return e, nil
 }
 
-// decode reads one value, which must be all of b.
+// decodeExactly calls read to decode one value, and fails unless that consumes all of b.
 func decode(b []byte, read func(*reader)) error {
 	in := bytes.NewReader(b)
 	d := msgpack.GetDecoder()
@@ -84,7 +86,7 @@ func decode(b []byte, read func(*reader)) error {
 	return r.err
 }
 
-// known says whether this program can read and apply a version.
+// isSupportedSchema reports whether this binary can decode and apply a schema version.
 func known(version uint16) bool { return version >= 1 && version <= SchemaVersion }
 
 func (e *Entry) write(w *writer) {
@@ -113,7 +115,8 @@ func (e *Entry) read(r *reader) {
 	}
 }
 
-// newer names what the entry has, but its version cannot have; "" if there is nothing.
+// unsupportedField describes the first field of e that the entry's schema version cannot represent.
+// It returns "" if there is none.
 func (e *Entry) newer() string {
 	for i := range e.Commands {
 		if why := e.Commands[i].newer(e.Schema); why != "" {
@@ -123,7 +126,8 @@ func (e *Entry) newer() string {
 	return ""
 }
 
-// newer says what c has, but the log cannot have yet in a schema version; "" if there is nothing.
+// unsupportedField describes the first field of c that the given schema version cannot represent.
+// It returns "" if there is none.
 func (c *Command) newer(version uint16) string {
 	switch {
 	case c.Page != "" && version < 3:
@@ -136,8 +140,9 @@ func (c *Command) newer(version uint16) string {
 	return ""
 }
 
-// NotYet says why c must wait until the last replica is updated, "" if it need not. Replicas with an
-// older program could not read it, or would do something else.
+// NotYet returns the reason why c must wait until all replicas are upgraded, or "" if c can be
+// proposed now. A command must wait if an older binary could not decode it or would interpret it
+// differently.
 func (s *State) NotYet(c *Command) string {
 	if why := c.newer(s.Schema()); why != "" || s.Schema() >= 3 || c.Settings == nil {
 		return why
@@ -221,7 +226,8 @@ func (c *Command) read(r *reader) {
 	}
 }
 
-// EncodeMsgpack writes the canonical form, in which followers send single commands to the leader.
+// EncodeMsgpack writes the canonical encoding of c, in which followers forward commands to the
+// leader.
 func (c *Command) EncodeMsgpack(e *msgpack.Encoder) error {
 	w := getScratch()
 	defer scratches.Put(w)
@@ -230,7 +236,7 @@ func (c *Command) EncodeMsgpack(e *msgpack.Encoder) error {
 	return err
 }
 
-// DecodeMsgpack reads what EncodeMsgpack wrote.
+// DecodeMsgpack decodes the output of EncodeMsgpack.
 func (c *Command) DecodeMsgpack(d *msgpack.Decoder) error {
 	r := reader{d: d}
 	c.read(&r)

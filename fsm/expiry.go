@@ -1,20 +1,19 @@
 package fsm
 
-// How long things are kept, in ms of leader time: the domain of a removed node, and the contexts
-// of a node that removed itself, for their sessions. How long a removed node is kept is
-// Settings.RemoveDelay.
+// Retention periods in milliseconds of leader time: for the tombstone that records a removed node's
+// domain, and for lingering contexts. The removed node itself is retained for Settings.RemoveDelay.
 const (
 	rememberFor = 5 * 60_000
 	lingerFor   = 30_000
 )
 
-// removeDelay is at least 1 ms, so that commands of one time do the same in one entry as in
-// several.
+// removeDelay returns Settings.RemoveDelay, but at least 1 ms. Expiry runs once per entry, so with
+// a zero delay, commands with the same time would behave differently in one entry than in several.
 func (s *State) removeDelay() int64 { return max(s.Settings().RemoveDelay, 1) }
 
-// Due is the leader time at which time alone changes what readers see, 0 if nothing waits. The
-// leader proposes a tick then. The dedupe window does not count: its old ids are dropped before
-// each command that looks into it.
+// Due returns the leader time at which the next record expires, or 0 if none will. The leader
+// proposes OpTick at that time. The dedupe window is ignored, because readers cannot see it and its
+// expired IDs are evicted before every lookup.
 func (s *State) Due() int64 {
 	due := int64(0)
 	soonest := func(at, after int64) {
@@ -31,7 +30,8 @@ func (s *State) Due() int64 {
 	return due
 }
 
-// age forgets what is due. It looks at nothing else, so its cost does not grow with the state.
+// expire deletes the records that are due. It visits no others, so its cost does not grow with the
+// size of the state.
 func (s *State) age(r *Result) {
 	now := s.Time()
 	for name, at := s.removed.first(); at != 0 && at+s.removeDelay() <= now; name, at = s.removed.first() {
@@ -49,8 +49,8 @@ func (s *State) age(r *Result) {
 	}
 }
 
-// forget deletes a removed node, and its balancer if this was the last node of it. What operators
-// want of the worker stays.
+// purgeNode deletes a removed node, and its balancer if that has no other nodes. The worker's
+// Intent is retained.
 func (s *State) forget(n *Node, r *Result) {
 	s.dropNode(n)
 	s.dropEmpty(n.Config.Balancer, r)
@@ -64,7 +64,7 @@ func (s *State) forget(n *Node, r *Result) {
 	r.Events = append(r.Events, Event{Op: "FORGET", Route: n.Route, Detail: n.Config.URL()})
 }
 
-// dropEmpty deletes a balancer that has no nodes.
+// dropBalancerIfEmpty deletes a balancer that has no nodes.
 func (s *State) dropEmpty(name string, r *Result) {
 	if count, _ := s.members.get(name); count == 0 && s.Balancer(name) != nil {
 		s.dropBalancer(name)
@@ -85,8 +85,8 @@ func (s *State) endLinger(n *Node, r *Result) {
 	r.node(n.Route)
 }
 
-// What follows limits what is kept of workers that are gone, by Settings.MaxWorkers. The oldest is
-// deleted first.
+// The trim functions limit each kind of record about departed workers to Settings.MaxWorkers,
+// deleting the oldest first.
 
 func (s *State) limitRemoved(r *Result) {
 	for s.over(s.removed.size) {
@@ -110,7 +110,7 @@ func (s *State) limitIntents() {
 	}
 }
 
-// over says whether a number is over the limit of workers. 0 is no limit.
+// exceedsMaxWorkers reports whether n exceeds Settings.MaxWorkers, where 0 means unlimited.
 func (s *State) over(n int) bool { return over(n, s.Settings().MaxWorkers) }
 
 func over(n, limit int) bool { return limit > 0 && n > limit }

@@ -2,50 +2,52 @@ package fsm
 
 import "iter"
 
-// table says all that is done with the fields of a record R, one line for each field. It
-// replaces functions that each list all fields, one of which may lack a new field.
+// A fieldTable describes the fields of a record type R, one fieldSpec per field. Encoding,
+// validation, comparison and copying all iterate over the table, so none of them can miss a new
+// field.
 type table[R any] []line[R]
 
-// line is all that is done with one field.
+// A fieldSpec holds the operations on one field of R.
 type line[R any] struct {
 	key    string
 	write  func(*writer, *R)
 	read   func(*reader, *R)
-	check  func(*R) string // what is wrong with the value, "" if nothing is
-	text   func(*R) string // for people
+	check  func(*R) string // returns why the value is invalid, or ""
+	text   func(*R) string // formats the value for display
 	same   func(a, b *R) bool
-	size   func(*R) int // what it adds to the size of a command
+	size   func(*R) int // returns the value's contribution to the size of a command
 	reset  func(*R)     // sets the default
-	own    func(*R)     // copies what the value points to
+	own    func(*R)     // replaces the value with a deep copy
 	rename func(Names, *R)
 
-	group table[R] // lines that are one array in the log; all above is nil then
+	group table[R] // fields encoded as a nested array; if set, the fields above are unset
 
-	// Of a group that is made by later:
+	// Set only for a group created by sinceSchema.
 	since uint16
-	none  *R // has no value in it
+	none  *R // the zero record, for detecting that the group is empty
 }
 
-// later makes the last line of a table: a group of fields that a later schema version has brought. The
-// log has the group only if one of its fields has a value. So what older programs know is written as
-// they write it.
+// sinceSchema returns a group of fields that were introduced in the given schema version. The group
+// must be the last element of its table. It is encoded only if one of its fields is set, so a
+// record that uses only older fields has the same encoding as in older binaries.
 func later[R any](version uint16, group table[R]) line[R] {
 	return line[R]{group: group, since: version, none: new(R)}
 }
 
-// kind is what is done with values of one type. A func that is nil has nothing to do.
+// A fieldCodec holds the operations on values of type T. The functions same, size, clone and rename
+// are optional.
 type kind[T any] struct {
 	write  func(*writer, T)
 	read   func(*reader) T
 	text   func(T) string
-	same   func(a, b T) bool // nil: values are the same if their texts are
+	same   func(a, b T) bool // if nil, values are compared by their text
 	size   func(T) int
 	clone  func(T) T
 	rename func(Names, T) T
 }
 
-// field makes the line of the field that at gives. wrong says what is wrong with a value; nil
-// means that every value is right.
+// newField returns the fieldSpec of the field that at points to, with the default value def.
+// validate returns why a value is invalid, or ""; if validate is nil, every value is valid.
 func field[R, T any](key string, at func(*R) *T, k kind[T], first T, wrong func(T) string) line[R] {
 	l := line[R]{
 		key:    key,
@@ -77,7 +79,7 @@ func field[R, T any](key string, at func(*R) *T, k kind[T], first T, wrong func(
 	return l
 }
 
-// fields are the lines of t, those of its groups too.
+// fields yields the fields of t, including those in nested groups.
 func (t table[R]) fields() iter.Seq[*line[R]] {
 	return func(yield func(*line[R]) bool) {
 		for i := range t {
@@ -125,8 +127,8 @@ func (t table[R]) read(in *reader, r *R) {
 	}
 }
 
-// newer gives the key of the first value that the log cannot have in a schema version, "" if there is
-// none.
+// unsupportedField returns the key of the first field that is set in r but requires a later schema
+// version than the given one, or "" if there is none.
 func (t table[R]) newer(r *R, version uint16) string {
 	last := &t[len(t)-1]
 	switch {
@@ -143,7 +145,7 @@ func (t table[R]) newer(r *R, version uint16) string {
 	return ""
 }
 
-// defaults gives a record of defaults.
+// defaults returns a record in which every field has its default value.
 func (t table[R]) defaults() (r R) {
 	for l := range t.fields() {
 		l.reset(&r)
@@ -151,7 +153,7 @@ func (t table[R]) defaults() (r R) {
 	return r
 }
 
-// check gives what is wrong with the first value that is wrong, "" if none is.
+// check returns the error text for the first invalid field of r, or "" if all are valid.
 func (t table[R]) check(r *R) string {
 	for l := range t.fields() {
 		if mess := l.check(r); mess != "" {
@@ -170,7 +172,7 @@ func (t table[R]) checkAll(list []R) string {
 	return ""
 }
 
-// clone copies r down to the last slice and pointer.
+// clone returns a deep copy of r.
 func (t table[R]) clone(r *R) R {
 	c := *r
 	for l := range t.fields() {

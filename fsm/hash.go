@@ -8,15 +8,17 @@ import (
 	"sync"
 )
 
-// Hash stands for a whole state: replicas with the same schema version have the same hash at the
-// same index.
+// A Hash is the fingerprint of a whole state. All replicas have the same hash at the same log
+// index; a difference means that a replica has diverged.
 type Hash [16]byte
 
-// String gives 32 hex digits.
+// String returns the hash as 32 hex digits.
 func (h Hash) String() string { return hex.EncodeToString(h[:]) }
 
-// sum adds the hashes of all records modulo 2^128. So a changed record costs one subtraction and
-// one addition, whatever the size of the state.
+// A hashSum is a sum of record digests modulo 2^128. Addition is commutative and reversible, so the
+// sum is independent of the order of updates, and replacing a record costs one subtraction and one
+// addition regardless of the size of the state. It detects accidental divergence and is not
+// designed to resist deliberate collisions.
 type sum struct{ hi, lo uint64 }
 
 func (a sum) add(b sum) sum {
@@ -37,7 +39,8 @@ func (a sum) hash() (h Hash) {
 	return h
 }
 
-// Kinds of records, in the hash and in a snapshot. A letter is never used for something else.
+// Record kinds, as used in digests and snapshots. They are part of the stored format, so a letter
+// must never be reused.
 const (
 	kindCluster  = 'c'
 	kindTime     = 't'
@@ -51,13 +54,14 @@ const (
 	kindSeen     = 'd'
 )
 
-// record is a value and what it adds to the state hash.
+// A record is a value together with its digest, which is cached so that it can be subtracted from
+// the state hash when the value is replaced.
 type record[T any] struct {
 	value *T
 	sum   sum
 }
 
-// scratches saves Apply an allocation for each record. No result depends on it.
+// scratchPool saves Apply one allocation per record. It has no effect on any result.
 var scratches = sync.Pool{New: func() any { return new(writer) }}
 
 func getScratch() *writer {
@@ -66,7 +70,7 @@ func getScratch() *writer {
 	return w
 }
 
-// digest returns what a record adds to the hash of s.
+// digest returns a record's contribution to the hash of s. It returns zero during a Replay.
 func (s *State) digest(kind byte, key string, value func(*writer)) sum {
 	if s.unhashed {
 		return sum{}
@@ -74,7 +78,8 @@ func (s *State) digest(kind byte, key string, value func(*writer)) sum {
 	return digest(kind, key, value)
 }
 
-// digest is the first half of SHA-256 over kind, key with its length, and canonical value.
+// digest returns the first 128 bits of the SHA-256 of the kind, the length-prefixed key and the
+// canonical encoding of the value.
 func digest(kind byte, key string, value func(*writer)) sum {
 	w := getScratch()
 	defer scratches.Put(w)
@@ -84,12 +89,13 @@ func digest(kind byte, key string, value func(*writer)) sum {
 	return sum{binary.BigEndian.Uint64(h[:8]), binary.BigEndian.Uint64(h[8:16])}
 }
 
-// Hash covers all records: nodes, balancers, settings, what operators want, remembered routes,
-// barred replicas, the dedupe window, cluster id, schema version, time and the next numbers.
+// Hash returns the state hash. It covers all records: nodes, balancers, settings, holds, domain
+// tombstones, banned replicas, the dedupe window, the cluster ID, the schema version, the time and
+// the counters for node and balancer numbers.
 func (s *State) Hash() Hash { return s.sum.hash() }
 
-// HashFromNothing computes the hash from all records. Hash is kept up to date instead; the two
-// must be equal.
+// HashFromNothing recomputes the hash from all records. The result must equal Hash, which is
+// maintained incrementally.
 func (s *State) HashFromNothing() Hash {
 	var total sum
 	s.eachRecord(func(kind byte, key string, value func(*writer)) {
@@ -98,7 +104,7 @@ func (s *State) HashFromNothing() Hash {
 	return total.hash()
 }
 
-// eachRecord visits every record in the order of a snapshot.
+// eachRecord calls visit for every record, in snapshot order.
 func (s *State) eachRecord(visit func(kind byte, key string, value func(*writer))) {
 	visit(kindCluster, "", s.cluster.value.write)
 	visit(kindTime, "", func(w *writer) { w.int(*s.time.value) })

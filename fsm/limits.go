@@ -2,8 +2,8 @@ package fsm
 
 import "strings"
 
-// Longest values of a worker's fields, in bytes. They are far above what people have, and keep
-// memory and entries small all the same.
+// Maximum lengths of a worker's fields, in bytes. They far exceed realistic values, but still bound
+// memory use and entry size.
 const (
 	MaxBalancer = 1024
 	MaxRoute    = 1024
@@ -12,13 +12,14 @@ const (
 	MaxCookie   = 1024
 	MaxAlias    = 1024
 	MaxContext  = 1024
-	maxNames    = 1 << 20 // all aliases and contexts of one worker
+	maxNames    = 1 << 20 // total for all aliases and contexts of one worker
 )
 
-// limits are the longest values that a schema version takes.
+// lengthLimits holds the maximum lengths that a schema version accepts.
 type limits struct{ balancer, route, domain, host, cookie, alias, context, command int }
 
-// limits returns those of the state's version. The first ones are those of httpd's mod_manager.
+// lengthLimits returns the limits of the state's schema version. Version 1 has the field limits of
+// httpd's mod_manager.
 func (s *State) limits() limits {
 	if s.Schema() < 2 {
 		return limits{39, 63, 19, 63, 29, 254, 79, 256 << 10}
@@ -26,18 +27,18 @@ func (s *State) limits() limits {
 	return limits{MaxBalancer, MaxRoute, MaxDomain, MaxHost, MaxCookie, MaxAlias, MaxContext, MaxCommandBytes}
 }
 
-// Longest values that quorate adds.
+// Limits on fields that mod_cluster does not have.
 const (
-	maxName   = 255  // names of replicas, sources and operators, ids
+	maxName   = 255  // IDs, and names of replicas, sources and operators
 	maxReason = 1024 // an operator's reason
-	// As many redirects as a site has that has moved its pages. They take 1 MiB in an entry, 5 MiB of
-	// memory, and 0.1 s of a processor to be read and applied.
+	// maxRules allows one redirect per page for a site that has been restructured. That many rules
+	// take 1 MiB in an entry, 5 MiB of memory, and 0.1 s of CPU time to decode and apply.
 	maxRules = 10_000
 )
 
-// check looks at a command by itself and returns why it is refused, or "". Messages are checked
-// before they get into the log. This is for a replica that fails to do so: all replicas refuse the
-// same then.
+// validateCommand returns the reason why c is invalid, or "". Commands are also validated before
+// they are proposed; this check ensures that all replicas reject the same commands if a faulty
+// replica proposes an invalid one.
 func (s *State) check(c *Command) string {
 	limit := s.limits()
 	switch {
@@ -126,8 +127,8 @@ func (s *State) check(c *Command) string {
 	return ""
 }
 
-// checkApps looks at the aliases and contexts of a message. From schema version 2 on a name that
-// cannot be stored does not matter here: deploy leaves it out.
+// validateApps validates the aliases and contexts of a message. From schema version 2 on, a name
+// that cannot be stored does not invalidate the message, because deploy skips it.
 func (s *State) checkApps(c *Command, needed bool) string {
 	switch {
 	case needed && len(c.Aliases) == 0 && len(c.Contexts) == 0:
@@ -187,8 +188,8 @@ func (c *NodeConfig) check(limit limits) string {
 	return ""
 }
 
-// plain says that a value breaks no line of INFO: it has no control character, quote, angle
-// bracket, backslash or comma.
+// isInfoSafe reports whether s can appear in an INFO reply without breaking its syntax: s has no
+// control character, quote, angle bracket, backslash or comma.
 func plain(s string) bool {
 	for i := range len(s) {
 		switch b := s[i]; {
@@ -199,8 +200,8 @@ func plain(s string) bool {
 	return true
 }
 
-// listable says that INFO can list an alias or a context: it is UTF-8 without control characters
-// and commas. Before schema version 2 it had to be plain.
+// isListable reports whether INFO can list an alias or a context: the name must be valid UTF-8
+// without control characters or commas. Before schema version 2, it must satisfy isInfoSafe.
 func (s *State) listable(name string) bool {
 	if s.Schema() < 2 {
 		return plain(name)
@@ -210,7 +211,8 @@ func (s *State) listable(name string) bool {
 
 func unlisted(r rune) bool { return r < 0x20 || r >= 0x7f && r < 0xa0 || r == ',' }
 
-// control says that a text has control characters, which would break a line of the history.
+// hasControlChars reports whether s has control characters, which would break a line of the
+// history.
 func control(s string) bool {
 	for i := range len(s) {
 		if s[i] < 0x20 || s[i] == 0x7f {
@@ -220,7 +222,7 @@ func control(s string) bool {
 	return false
 }
 
-// size is roughly what a command takes in an entry. All replicas compute the same.
+// commandSize estimates the encoded size of c. The estimate is the same on all replicas.
 func size(c *Command) int {
 	n := 0
 	for _, s := range []string{c.Replica, c.Source, string(c.Route), c.By, c.Reason, c.Alias, string(c.Context), c.ClusterID, c.ReplicaID, c.Page} {

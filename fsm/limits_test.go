@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// What a faulty replica lets into the log is refused by all replicas alike, and changes nothing.
+// If a faulty replica proposes an invalid command, all replicas reject it and the state is
+// unchanged.
 func TestCheckRefuses(t *testing.T) {
 	long := func(n int) string { return strings.Repeat("x", n) }
 	config := func(change func(*NodeConfig)) Command {
@@ -23,7 +24,7 @@ func TestCheckRefuses(t *testing.T) {
 		return Command{Op: OpSettings, Settings: &s}
 	}
 	for _, x := range []struct {
-		want string // "" is accepted
+		want string // "" if the command is accepted
 		c    Command
 	}{
 		{"", config(func(c *NodeConfig) {})},
@@ -97,7 +98,7 @@ func TestCheckRefuses(t *testing.T) {
 	}
 }
 
-// The answer names what failed, but only a few, because it becomes a header.
+// The reply lists only a few of the failed names, because it is sent in a header.
 func TestFailuresAreNamed(t *testing.T) {
 	s, _ := mustApply(t, New(), Entry{Schema: 1, Commands: []Command{{Op: OpConfig, Route: "w1", Config: &NodeConfig{Type: "http", Host: "h", Port: 1}}}})
 	settings := DefaultSettings()
@@ -115,7 +116,7 @@ func TestFailuresAreNamed(t *testing.T) {
 	}
 }
 
-// A state has its own copy of the settings: the caller may change those that it proposed.
+// The state copies the settings, so the caller can modify the value that it proposed.
 func TestSettingsAreCopied(t *testing.T) {
 	n := 3
 	mine := DefaultSettings()

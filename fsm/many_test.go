@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// crowded returns a state with a worker that has as many aliases and contexts as the limits allow.
+// stateWithLargeWorker returns a state with one worker that has n aliases and n contexts.
 func crowded(t *testing.T, n int) (s *State, aliases []string, paths []Path) {
 	for i := range n {
 		aliases = append(aliases, fmt.Sprintf("host-%05d.example.org", i))
@@ -25,8 +25,8 @@ func crowded(t *testing.T, n int) (s *State, aliases []string, paths []Path) {
 	return s, aliases, paths
 }
 
-// When a worker is removed, its contexts linger with all aliases of their vhost. The record of the worker
-// does not have these once for each context: that would be 2.5 GB for the worker of this test.
+// The contexts of a removed worker linger with all aliases of their virtual host. Repeating the
+// aliases for each context would make the record in this test 2.5 GB.
 func TestManyLinger(t *testing.T) {
 	const n = 10_000
 	s, aliases, paths := crowded(t, n)
@@ -49,7 +49,7 @@ func TestManyLinger(t *testing.T) {
 	}
 }
 
-// The aliases of a vhost may come in another order than before.
+// A message can list the aliases of a virtual host in a different order than before.
 func TestManyAliasesInAnotherOrder(t *testing.T) {
 	s, aliases, paths := crowded(t, 1000)
 	slices.Reverse(aliases)
@@ -59,8 +59,8 @@ func TestManyAliasesInAnotherOrder(t *testing.T) {
 	}
 }
 
-// Replicas write lingering contexts in the same way before and after a restart, also those that began
-// to linger before the schema version was raised.
+// Lingering contexts have the same encoding before and after a restart, even if they started to
+// linger before the schema version was raised.
 func TestLingerAcrossSchemas(t *testing.T) {
 	s := New()
 	s, _ = mustApply(t, s, Entry{Schema: 1, Time: 1000, Commands: []Command{

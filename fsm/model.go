@@ -1,78 +1,80 @@
 package fsm
 
-// Status of a context, as the worker said last.
+// Status is the status of a context, as last reported by its worker.
 type Status uint8
 
-// The statuses, with the numbers of DUMP and of INFO's XML.
+// The statuses, numbered as in DUMP and in the XML form of INFO.
 const (
 	Enabled  Status = 1
 	Disabled Status = 2
 	Stopped  Status = 3
 )
 
-// HoldMode is what an operator wants of a worker or context.
+// HoldMode is the restriction that an operator has placed on a worker or context.
 type HoldMode uint8
 
-// The modes; the stricter, the higher.
+// The modes, in order of increasing strictness.
 const (
 	HoldNone HoldMode = iota
 	HoldDrain
 	HoldAll
 )
 
-// Hold is what an operator asked for. No message of the worker ends it, only a release.
+// A Hold is an operator's drain or hold (maintenance mode). Only a release ends it; messages from
+// the worker do not.
 type Hold struct {
 	Mode   HoldMode
 	By     string
 	Reason string
 	Since  int64 // leader time, Unix ms
-	All    bool  // of an application on all workers, see AppHold
+	All    bool  // set if the hold comes from an AppHold
 }
 
-// Node is one worker with its vhosts and contexts. A Node never changes: a change makes a new one,
-// so readers can keep it.
+// A Node is a worker with its virtual hosts and contexts. It is immutable: every change creates a
+// new Node, so readers can retain it.
 type Node struct {
-	Number   int64 // order of registration, from 0; never used again
+	Number   int64 // order of registration, from 0; never reused
 	Route    JVMRoute
 	Config   NodeConfig // as in CONFIG, but Balancer is never ""
 	Load     int        // -1 out of service, 0 standby, 1 busy … 100 idle
-	New      bool       // there was no load of 0 or more yet; Load is -1
-	Removed  int64      // leader time of the removal; 0: not removed
-	Resync   bool       // its next STATUS is answered MEM once, so that it sends its applications again
+	New      bool       // has not yet reported a load factor of 0 or more; Load is -1
+	Removed  int64      // leader time of the removal, or 0 if not removed
+	Resync   bool       // reply to the next STATUS with MEM, so that the worker resends its applications
 	Hold     Hold
 	VHosts   []VHost
 	Linger   []Linger
-	Missing  []Missing // what it has, too, but a limit keeps out
-	Source   string    // address it registered from
+	Missing  []Missing // aliases and contexts that were omitted because of a limit
+	Source   string    // address from which the worker registered
 	Replica  string    // replica that received the registration
 	Since    int64     // leader time of the registration
 	Modified int64     // leader time of the last change
 }
 
-// VHost is a virtual host of a node.
+// A VHost is a virtual host of a node.
 type VHost struct {
-	ID       int // from 1, for each node
+	ID       int // unique within the node, from 1
 	Aliases  []string
 	Contexts []Context // ordered by path
-	Partial  bool      // the worker has named more aliases
+	Partial  bool      // some of the worker's aliases were omitted because of a limit
 }
 
-// Context is an application on a vhost of a node.
+// A Context is an application on a virtual host of a node.
 type Context struct {
 	Path   Path
 	Status Status
 	Hold   Hold
 }
 
-// Linger is a context of a worker that removed itself. When the worker has registered again, the
-// context serves its own sessions until a leader time. Before that it serves nothing.
+// A Linger is a former context of a removed worker. It serves nothing while the worker is removed.
+// Once the worker has registered again, the context serves its existing sessions until the leader
+// time Until.
 type Linger struct {
 	Aliases []string
 	Path    Path
 	Until   int64
 }
 
-// Balancer is a named group of nodes that share settings for sessions. It is deleted with its last
+// A Balancer is a named group of nodes that share session settings. It is deleted with its last
 // node.
 type Balancer struct {
 	Name        string

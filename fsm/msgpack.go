@@ -8,14 +8,16 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// The canonical form: msgpack arrays of fixed length, the shortest form of each integer, no map,
-// no float, times as Unix ms, strings as received.
+// The canonical encoding is a subset of msgpack in which each value has exactly one representation,
+// because the bytes are hashed. Records are arrays with a fixed field order, integers have their
+// shortest form, times are Unix milliseconds and strings are stored as received. Maps and floats
+// are not used.
 
-// writer appends values. Each change of a worker writes its whole record for the hash, and package msgpack would take a
-// third of the time of Apply for that.
+// A writer appends canonically encoded values to a buffer. Every change to a worker encodes its
+// whole record for the hash, and the msgpack package would spend a third of Apply's time on that.
 type writer struct{ b []byte }
 
-// number appends a code and the last bytes of v.
+// number appends a type code and the low-order bytes of v in big-endian order.
 func (w *writer) number(code byte, bytes int, v int64) {
 	w.b = append(w.b, code)
 	for shift := 8 * (bytes - 1); shift >= 0; shift -= 8 {
@@ -34,8 +36,8 @@ func (w *writer) array(n int) {
 	}
 }
 
-// arrayMore starts an array of n elements, and of one more if a field is set that a later schema
-// version has brought.
+// arrayWithOptional starts an array of n elements, or of n+1 if more is true. The extra element is
+// a field from a later schema version, which is encoded only when it is set.
 func (w *writer) arrayMore(n int, more bool) {
 	if more {
 		n++
@@ -88,7 +90,7 @@ func (w *writer) str(v string) {
 	w.b = append(w.b, v...)
 }
 
-// id appends the bytes of an id.
+// id appends a CommandID as a binary value.
 func (w *writer) id(v CommandID) {
 	w.number(0xc4, 1, int64(len(v)))
 	w.b = append(w.b, v[:]...)
@@ -119,24 +121,26 @@ func writeStrings[S ~string](w *writer, list []S) {
 	}
 }
 
-// reader reads what writer wrote. After an error it returns zero values.
+// A reader decodes the output of a writer. After the first error, its methods return zero values.
 type reader struct {
 	d     *msgpack.Decoder
-	names *names // nil: each name has its own memory
+	names *names // if nil, strings are not interned
 	err   error
 }
 
-// names are short names that were read lately. Thousands of workers have the same applications and settings: the state
-// then has each name once, which also saves time wherever names are read or compared.
+// An internCache holds recently decoded short strings. Thousands of workers share the same
+// application names and settings, so interning saves memory and speeds up reading and comparing
+// those strings.
 type names struct {
 	recent [1024]string
 	b      [31]byte
 }
 
-// namesPool has the names of earlier entries. No result depends on it.
+// internCachePool lets an entry reuse the strings of earlier entries. It has no effect on any
+// result.
 var namesPool = sync.Pool{New: func() any { return new(names) }}
 
-// of returns the first n bytes of b as a string.
+// intern returns the first n bytes of s.b as a string, reusing a cached string if possible.
 func (s *names) of(n int) string {
 	hash := uint32(n)
 	for _, c := range s.b[:n] {
@@ -151,14 +155,15 @@ func (s *names) of(n int) string {
 
 var errForm = errors.New("not in canonical form")
 
-// array reads the start of an array, which must have n elements.
+// array reads an array header and fails unless the array has n elements.
 func (r *reader) array(n int) {
 	if got := r.list(); r.err == nil && got != n {
 		r.err = fmt.Errorf("array has %d elements, expected %d: %w", got, n, errForm)
 	}
 }
 
-// arrayMore reads what the writer's arrayMore wrote.
+// arrayWithOptional reads the header of an array of n or n+1 elements, and reports whether the
+// optional last element is present.
 func (r *reader) arrayMore(n int) (more bool) {
 	got := r.list()
 	if r.err == nil && got != n && got != n+1 {
@@ -167,7 +172,7 @@ func (r *reader) arrayMore(n int) (more bool) {
 	return got > n
 }
 
-// list reads the start of an array and returns its length.
+// arrayLen reads an array header and returns the number of elements.
 func (r *reader) list() int {
 	if r.err != nil {
 		return 0
@@ -192,7 +197,7 @@ func (r *reader) int() int64 {
 	return v
 }
 
-// small reads an integer from 0 to most.
+// boundedInt reads an integer and fails unless it is between 0 and limit.
 func (r *reader) small(most int64) int64 {
 	v := r.int()
 	if r.err == nil && (v < 0 || v > most) {
@@ -220,13 +225,13 @@ func (r *reader) str() string {
 	return v
 }
 
-// name is str for what many records have in common.
+// internedStr is like str, but interns the result. It is for values that many records share.
 func (r *reader) name() string {
 	if r.err != nil || r.names == nil {
 		return r.str()
 	}
 	code, err := r.d.PeekCode()
-	if err != nil || code < 0xa0 || code > 0xbf { // over 31 bytes, or no string
+	if err != nil || code < 0xa0 || code > 0xbf { // longer than 31 bytes, or not a string
 		return r.str()
 	}
 	n, err := r.d.DecodeBytesLen()
@@ -240,7 +245,7 @@ func (r *reader) name() string {
 	return r.names.of(n)
 }
 
-// bytes fills b, which must have the right length.
+// bytes reads a binary value into b, and fails unless the value has exactly len(b) bytes.
 func (r *reader) bytes(b []byte) {
 	if r.err != nil {
 		return
@@ -255,7 +260,7 @@ func (r *reader) bytes(b []byte) {
 	r.err = err
 }
 
-// null says whether a nil is next, and reads it then.
+// skipNil consumes the next value if it is nil, and reports whether it was.
 func (r *reader) null() bool {
 	if r.err != nil {
 		return false
@@ -289,8 +294,8 @@ func readOpt[T int | int64](r *reader) *T {
 	return &v
 }
 
-// readList reads a list. An empty one is nil. Memory is taken as the elements come, because a
-// damaged input may claim any length.
+// readList reads an array, and returns nil if it is empty. The slice grows as elements are decoded,
+// because corrupt input can claim any length.
 func readList[T any](r *reader, element func() T) []T {
 	n := r.list()
 	if n == 0 || r.err != nil {

@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// A worker may have more applications than the limits allow. From schema version 2 on its messages
-// succeed all the same, and the state notes what is missing. Before that the message was refused,
-// and the worker never sent its load.
+// A worker can have more applications than the limits allow. From schema version 2 on, its messages
+// still succeed, and the state records which names were omitted. Version 1 rejects such a message,
+// with the result that the worker never sends its load factor.
 
-// Missing is an alias or a context that a worker has named, but that a limit keeps out.
+// Missing describes an alias or context that a worker sent but that was omitted because of a limit.
 type Missing struct {
-	Alias   string // "" if it is a context. A long name is cut
+	Alias   string // "" for a context; long names are truncated
 	Context Path
 	Limit   Limit
 	Since   int64 // leader time
 }
 
-// Limit is what keeps an alias or a context out.
+// A Limit is the reason why an alias or a context was omitted.
 type Limit uint8
 
 // The limits.
@@ -26,11 +26,11 @@ const (
 	OverContexts Limit = iota + 1 // Settings.MaxContexts
 	OverAliases                   // Settings.MaxAliases
 	OverLength                    // the name is longer than MaxAlias or MaxContext
-	OverNames                     // all names of the worker together are too long
+	OverNames                     // the total length of the worker's names is too large
 	NotListable                   // the name has a comma or a control character
 )
 
-// Key is the limit's key below `shared`, "" if it has none.
+// Key returns the limit's configuration key below `shared`, or "" if it is not configurable.
 func (l Limit) Key() string {
 	switch l {
 	case OverContexts:
@@ -41,7 +41,7 @@ func (l Limit) Key() string {
 	return ""
 }
 
-// String says what the limit is, for people.
+// String returns a human-readable description of the limit.
 func (l Limit) String() string {
 	switch l {
 	case OverContexts, OverAliases:
@@ -56,7 +56,7 @@ func (l Limit) String() string {
 	return fmt.Sprintf("limit %d", uint8(l))
 }
 
-// Name is the context or the alias.
+// Name returns the omitted alias or context.
 func (m *Missing) Name() string {
 	if m.Alias != "" {
 		return m.Alias
@@ -64,13 +64,13 @@ func (m *Missing) Name() string {
 	return string(m.Context)
 }
 
-// String says what is missing, and why.
+// String returns the omitted name and the reason.
 func (m Missing) String() string { return m.Name() + ": " + m.Limit.String() }
 
-// noted is how many missing names the state keeps of a worker.
+// maxMissing is the maximum number of omitted names that are recorded per worker.
 const noted = 20
 
-// room is how many names a worker can still have.
+// capacity is the number of aliases, contexts and name bytes that a worker can still add.
 type room struct{ aliases, contexts, names int }
 
 func (t step) room(n *Node) room {
@@ -81,7 +81,8 @@ func (t step) room(n *Node) room {
 	return r
 }
 
-// vhost says what keeps out a vhost with one alias and one context, 0 if nothing does.
+// checkVHost returns the limit that prevents adding a virtual host with one alias and one context,
+// or 0 if there is none.
 func (r *room) vhost() Limit {
 	switch {
 	case r.aliases == 0:
@@ -94,8 +95,8 @@ func (r *room) vhost() Limit {
 	return 0
 }
 
-// alias takes the room for an alias, or returns what keeps it out. There is always room for the
-// first context of a vhost.
+// reserveAlias reserves capacity for an alias and returns 0, or returns the limit that prevents it.
+// It always leaves enough bytes for the first context of the virtual host.
 func (r *room) alias(a string) Limit {
 	switch {
 	case r.aliases == 0:
@@ -108,7 +109,8 @@ func (r *room) alias(a string) Limit {
 	return 0
 }
 
-// context is the same for a context.
+// reserveContext reserves capacity for a context and returns 0, or returns the limit that prevents
+// it.
 func (r *room) context(p Path) Limit {
 	switch {
 	case r.contexts == 0:
@@ -123,7 +125,7 @@ func (r *room) context(p Path) Limit {
 
 const unlimited = int(^uint(0) >> 1)
 
-// left is how much a setting leaves. 0 is no limit.
+// remaining returns how much of limit is unused. A limit of 0 means unlimited.
 func left(limit, used int) int {
 	if limit == 0 {
 		return unlimited
@@ -131,7 +133,7 @@ func left(limit, used int) int {
 	return max(limit-used, 0)
 }
 
-// names is the length of all aliases and contexts of n.
+// nameBytes returns the total length of the aliases and contexts of n.
 func (n *Node) names() (total int) {
 	for i := range n.VHosts {
 		for _, a := range n.VHosts[i].Aliases {
@@ -144,10 +146,11 @@ func (n *Node) names() (total int) {
 	return total
 }
 
-// storable returns the names of the command that a state can have, and the others.
+// storableNames splits the command's aliases and contexts into those that can be stored and those
+// that are too long or not listable.
 func (t step) storable() (aliases []string, contexts []Path, over []Missing) {
 	if t.Schema() < 2 {
-		return t.c.Aliases, t.c.Contexts, nil // check has refused the others
+		return t.c.Aliases, t.c.Contexts, nil // validateCommand has rejected unstorable names
 	}
 	limit := t.limits()
 	why := func(name string, most int) Limit {
@@ -161,7 +164,7 @@ func (t step) storable() (aliases []string, contexts []Path, over []Missing) {
 	}
 	if !slices.ContainsFunc(t.c.Aliases, func(a string) bool { return why(a, limit.alias) != 0 }) &&
 		!slices.ContainsFunc(t.c.Contexts, func(p Path) bool { return why(string(p), limit.context) != 0 }) {
-		return t.c.Aliases, t.c.Contexts, nil // as nearly always
+		return t.c.Aliases, t.c.Contexts, nil // the common case
 	}
 	for _, a := range t.c.Aliases {
 		if l := why(a, limit.alias); l != 0 {
@@ -173,7 +176,7 @@ func (t step) storable() (aliases []string, contexts []Path, over []Missing) {
 	for _, p := range t.c.Contexts {
 		l := why(string(p), limit.context)
 		if l == 0 && len(aliases) == 0 {
-			l = over[0].Limit // a context needs a host
+			l = over[0].Limit // a context cannot be stored without an alias
 		}
 		if l != 0 {
 			over = append(over, Missing{Context: p, Limit: l})
@@ -184,8 +187,8 @@ func (t step) storable() (aliases []string, contexts []Path, over []Missing) {
 	return aliases, contexts, over
 }
 
-// note writes down which names of the command are missing now, and forgets those of its contexts and
-// of some aliases that are not any more. What is noted already stays as it is.
+// updateMissing adds the names in over to n.Missing, and deletes the entries for the given aliases
+// and the command's contexts that are no longer in over. Existing entries keep their timestamps.
 func (t step) note(n *Node, aliases []string, over []Missing) {
 	if len(over) == 0 && len(n.Missing) == 0 {
 		return
@@ -203,12 +206,13 @@ func (t step) note(n *Node, aliases []string, over []Missing) {
 	}
 }
 
-// same compares all but the time.
+// sameName reports whether m and o are equal apart from their timestamps.
 func (m Missing) same(o Missing) bool {
 	return m.Alias == o.Alias && m.Context == o.Context && m.Limit == o.Limit
 }
 
-// forget deletes what is noted of some names, if gone says so, and returns the contexts among them.
+// removeMissing deletes the entries of n.Missing for the given aliases and contexts for which gone
+// returns true. It returns the deleted context paths.
 func (n *Node) forget(aliases []string, contexts []Path, gone func(Missing) bool) (paths []Path) {
 	n.Missing = slices.DeleteFunc(n.Missing, func(m Missing) bool {
 		named := m.Alias != "" && slices.ContainsFunc(aliases, func(a string) bool { return cut(a) == m.Alias }) ||
@@ -229,7 +233,8 @@ func (n *Node) forget(aliases []string, contexts []Path, gone func(Missing) bool
 
 func always(Missing) bool { return true }
 
-// cut makes a name fit to be noted and shown: not too long, and without control characters.
+// displayName truncates a name and replaces its control characters and commas, so that it can be
+// stored and displayed.
 func cut(name string) string {
 	const most = 60
 	if len(name) > most {
@@ -243,8 +248,9 @@ func cut(name string) string {
 	}, name)
 }
 
-// hasRoom says that there is room for something that is missing: an application was removed, or a
-// limit was raised. The worker must send its applications once more. They are no longer noted.
+// clearMissingThatFit deletes the entries of n.Missing for which there is now capacity, because an
+// application was removed or a limit was raised. It reports whether there were any, in which case
+// the worker must resend its applications.
 func (t step) hasRoom(n *Node) bool {
 	if len(n.Missing) == 0 {
 		return false

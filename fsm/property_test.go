@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// What is true for any entries. There are few names, so that commands often concern the same
+// Generators for the property tests. They use few names, so that commands often address the same
 // worker.
 
 var (
@@ -19,7 +19,7 @@ var (
 	somePath   = rapid.SampledFrom([]Path{"/", "/x", "/y", "/", "/x", "/y", Path("/" + strings.Repeat("long", MaxContext))})
 )
 
-// begin returns the first state of a log, in any schema version.
+// someInitialState returns an empty state in a random schema version.
 func begin(t *rapid.T) *State {
 	s := New()
 	if v := uint16(rapid.IntRange(1, int(SchemaVersion)).Draw(t, "schema")); v > 1 {
@@ -37,7 +37,7 @@ func someCommand(t *rapid.T) Command {
 	if id := rapid.IntRange(0, 20).Draw(t, "id"); id <= 12 {
 		c.ID[3] = byte(id)
 	}
-	if c.Op != OpForm && rapid.Bool().Draw(t, "operator") { // who may form a second cluster
+	if c.Op != OpForm && rapid.Bool().Draw(t, "operator") { // an operator's OpForm would replace the cluster ID
 		c.Origin = FromOperator
 	}
 	switch c.Op {
@@ -117,7 +117,8 @@ func mustApply(t testing.TB, s *State, e Entry) (*State, []Result) {
 	return next, results
 }
 
-// Every state is consistent, its hash is the one computed from all records, and it never changes.
+// Every state satisfies the invariants, has the hash computed from its records, and is unaffected
+// by later entries.
 func TestStatesNeverChange(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		s := begin(r)
@@ -135,8 +136,8 @@ func TestStatesNeverChange(t *testing.T) {
 	})
 }
 
-// Only the entries decide: the result is the same after encoding, and in one entry or in several
-// of the same time.
+// The state depends only on the commands and their time. It is the same after the entries are
+// encoded and decoded, and whether the commands are batched in one entry or in several.
 func TestSameEntriesSameHash(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		a := begin(r)
@@ -174,7 +175,7 @@ func TestSameEntriesSameHash(t *testing.T) {
 	})
 }
 
-// A snapshot at any point changes nothing that follows.
+// Restoring from a snapshot at any point does not affect later states.
 func TestSnapshotAnywhere(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		a := begin(r)
@@ -200,20 +201,20 @@ func TestSnapshotAnywhere(t *testing.T) {
 	})
 }
 
-// A command that comes twice does the same as once: with an id because of the dedupe window,
-// without one because of what it means.
+// Applying a command twice has the same effect as applying it once: through the dedupe window if it
+// has an ID, and otherwise because commands are idempotent.
 func TestTwiceIsOnce(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		s := begin(r)
 		for _, e := range someEntries(r) {
 			for _, c := range e.Commands {
 				if c.Op == OpRemove && len(c.Aliases) > 1 {
-					c.Aliases = c.Aliases[:1] // more may mean another vhost when the first is gone
+					c.Aliases = c.Aliases[:1] // further aliases could select another virtual host once the first is deleted
 				}
 				one, first := mustApply(t, s, Entry{Schema: 1, Time: e.Time, Commands: []Command{c}})
 				two, second := mustApply(t, one, Entry{Schema: 1, Time: e.Time, Commands: []Command{c}})
 				resync := c.Op == OpStatus && first[0].Code == Mem && first[0].Changed
-				named := c.Op == OpConfig && c.Config.Named() // each CONFIG is a registration of its own
+				named := c.Op == OpConfig && c.Config.Named() // every CONFIG with a host name updates Node.Since
 				if c.ID != (CommandID{}) || !resync && !named {
 					if second[0].Changed || one.Hash() != two.Hash() {
 						r.Fatalf("%+v\ndid %+v\nthen %+v", c, first[0], second[0])
@@ -228,7 +229,7 @@ func TestTwiceIsOnce(t *testing.T) {
 	})
 }
 
-// A Replay gets to the same state as Apply, and can go on from there.
+// A Replay reaches the same state as Apply, and Apply can continue from that state.
 func TestReplayAgrees(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		s := begin(r)
@@ -258,7 +259,6 @@ func TestReplayAgrees(t *testing.T) {
 	})
 }
 
-// Preview returns what Apply would do.
 func TestPreviewAgrees(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		s := begin(r)
@@ -285,7 +285,7 @@ func TestPreviewAgrees(t *testing.T) {
 	})
 }
 
-// A Result names everything that changed, and nothing else.
+// A Result lists exactly the records that changed.
 func TestResultsAreComplete(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		s := begin(r)
@@ -328,7 +328,7 @@ func TestResultsAreComplete(t *testing.T) {
 	})
 }
 
-// A tick at the time that Due returns changes something, an earlier one nothing.
+// A tick at the time that Due returns changes the state, and an earlier tick does not.
 func TestDueIsWhenSomethingHappens(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		s := begin(r)
@@ -354,7 +354,7 @@ func TestDueIsWhenSomethingHappens(t *testing.T) {
 	})
 }
 
-// The dedupe window has a limit, also within one moment.
+// The size of the dedupe window is bounded even if no time passes.
 func TestDedupeWindowIsBounded(t *testing.T) {
 	s := New()
 	e := Entry{Schema: 1, Time: 1000}

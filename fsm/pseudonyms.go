@@ -6,16 +6,17 @@ import (
 	"strings"
 )
 
-// Names returns another name for a name of some kind: "w" for a worker, "host" and so on. The same
-// name gets the same one again, and "" stays "". So a history can be given away: it shows what
-// happened, but not where. New names must be short, so that no value gets over its limit.
+// Names maps a name of a given kind ("w" for a worker, "host" and so on) to a pseudonym, so that a
+// history can be shared without revealing the installation. It must always map the same name to the
+// same pseudonym, and "" to "". Pseudonyms must be short, so that no value exceeds its length
+// limit.
 type Names func(kind, old string) string
 
 func (n Names) route(r JVMRoute) JVMRoute    { return JVMRoute(n("w", string(r))) }
 func (n Names) hosts(list []string) []string { return renamed(list, n.host) }
 func (n Names) header(s string) string       { return n("header", Lower(s)) }
 
-// host keeps "*", which stands for all.
+// renameHost returns the pseudonym of a host. The wildcard "*" is preserved.
 func (n Names) host(s string) string {
 	if s == "*" {
 		return s
@@ -23,7 +24,7 @@ func (n Names) host(s string) string {
 	return n("host", Lower(s))
 }
 
-// network keeps the words that a rule may have in place of networks.
+// renameNetwork returns the pseudonym of a network. The keywords "all" and "none" are preserved.
 func (n Names) network(s string) string {
 	if s == "all" || s == "none" {
 		return s
@@ -31,7 +32,8 @@ func (n Names) network(s string) string {
 	return n("net", s)
 }
 
-// source keeps the kind of a source: "system", one with a user such as "cli:", or an address.
+// renameSource returns the pseudonym of a command's source. It preserves internal sources such as
+// "system" and prefixes such as "cli:".
 func (n Names) source(s string) string {
 	for _, kind := range []string{"cli:", "api:", "console:", "manager:"} {
 		if user, ok := strings.CutPrefix(s, kind); ok {
@@ -44,7 +46,7 @@ func (n Names) source(s string) string {
 	return n.host(s)
 }
 
-// path renames each segment, so that a path below another one stays below it.
+// renamePath renames each segment separately, which preserves prefix relationships between paths.
 func (n Names) path(p Path) Path {
 	parts := strings.Split(string(p), "/")
 	for i := range parts {
@@ -71,7 +73,7 @@ func (c NodeConfig) renamed(n Names) NodeConfig {
 	return c
 }
 
-// Renamed returns e with other names.
+// Renamed returns a copy of e in which names are replaced with pseudonyms.
 func (e Entry) Renamed(n Names) Entry {
 	e.Commands = renamed(e.Commands, func(c Command) Command { return c.renamed(n) })
 	return e
@@ -93,8 +95,8 @@ func (c Command) renamed(n Names) Command {
 	return c
 }
 
-// Renamed returns s with other names. The texts of earlier refusals are left out, because they
-// have names in them.
+// Renamed returns a copy of s in which names are replaced with pseudonyms. The rejection texts in
+// the dedupe window are omitted, because they contain names.
 func (s *State) Renamed(n Names) *State {
 	c := empty()
 	c.putCluster(*s.cluster.value)

@@ -2,7 +2,7 @@ package fsm
 
 import "testing"
 
-// A history that is given away shows how an operator asked for a change, but not who that was.
+// A pseudonymised history shows which interface an operator used, but not the operator's name.
 func TestSourceWithoutNames(t *testing.T) {
 	other := Names(func(kind, _ string) string { return kind + "-1" })
 	for source, want := range map[string]string{

@@ -11,9 +11,9 @@ import (
 	"testing"
 )
 
-// Two replicas at the same index hold the same bytes only if nothing but state and entry decides.
-// So the package uses no clock, no random numbers, no map, no goroutine, no float and no other
-// package of quorate.
+// Replicas reach identical states only if Apply depends on nothing but the state and the entry. The
+// package must therefore use no clock, random numbers, maps, goroutines, floating point or other
+// quorate packages.
 func TestPackageIsPure(t *testing.T) {
 	allowed := []string{
 		"bufio", "bytes", "cmp", "crypto/sha256", "encoding/binary", "encoding/hex", "errors", "fmt", "hash/crc32", "io", "iter",

@@ -1,8 +1,9 @@
 package fsm
 
-// How records are written, for the hash and for snapshots. A new field is added at the end, with a
-// new schema version, and is never removed. It is written only if the state has that version:
-// until then replicas with an older program read these snapshots.
+// This file defines the encoding of records, for both the hash and snapshots. Add a new field at
+// the end of its record, under a new schema version, and never remove a field. A new field must be
+// encoded only once the state has that version, because until then replicas with an older binary
+// must be able to read the snapshots and compute the same hashes.
 
 func (c *cluster) write(w *writer) {
 	w.array(4)
@@ -205,9 +206,9 @@ func (v *VHost) read(r *reader) {
 	}
 }
 
-// write leaves out the aliases if they are the same as those of the lingering context before it, as
-// nearly always. Otherwise the thousands that a worker can have would be there once for each of its
-// thousands of contexts.
+// write encodes l. If same is true, l has the same aliases as the preceding lingering context, and
+// nil is written in their place. Otherwise a worker's thousands of aliases would be repeated for
+// each of its thousands of contexts.
 func (l *Linger) write(w *writer, same bool) {
 	w.array(3)
 	if same {

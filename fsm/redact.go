@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// A history must not have secrets. Two places can have them: the user info of a rule's target,
-// https://user:password@host/, which becomes https://*@host/, and a header that a rule gives to
-// workers, such as Authorization, whose value becomes *. Apply never looks at them, so a redacted entry
-// changes a redacted state as the entry changed the state.
+// The history must not contain secrets. They can occur in two places: the user info in a rule's
+// target (https://user:password@host/ becomes https://*@host/), and a request header that a rule
+// sets, such as Authorization (its value becomes *). Apply does not interpret either, so a redacted
+// entry has the same effect on a redacted state as the original entry had on the original state.
 
-// Redacted returns e without secrets.
+// Redacted returns e with its secrets masked.
 func (e Entry) Redacted() Entry {
 	for i := range e.Commands {
 		if s := e.Commands[i].Settings; s != nil && s.secret() {
@@ -26,7 +26,8 @@ func (e Entry) Redacted() Entry {
 	return e
 }
 
-// Redacted returns s without secrets. If there was one, the hash is another.
+// Redacted returns s with its secrets masked. If s has any secrets, the result has a different
+// hash.
 func (s *State) Redacted() *State {
 	if s.clean == nil {
 		return s
@@ -47,7 +48,7 @@ func (s *Settings) secret() bool {
 	return false
 }
 
-// Redacted returns s without secrets. If it has none, that is s itself.
+// Redacted returns a copy of s with its secrets masked, or s itself if it has none.
 func (s *Settings) Redacted() *Settings {
 	if !s.secret() {
 		return s
@@ -67,7 +68,7 @@ func (s *Settings) Redacted() *Settings {
 	return &c
 }
 
-// secret guesses by the name whether a header has a secret.
+// hasSecret guesses from the header's name whether its value is an unmasked secret.
 func (h Header) secret() bool {
 	if h.Value == "" || h.Value == "*" {
 		return false
@@ -77,7 +78,8 @@ func (h Header) secret() bool {
 		func(word string) bool { return strings.Contains(name, word) })
 }
 
-// withoutUser never makes a URL longer, so no limit is exceeded.
+// maskUserInfo replaces the user info of a URL with "*". The result is never longer than url, so it
+// cannot exceed a limit.
 func withoutUser(url string) string {
 	scheme, rest, ok := strings.Cut(url, "//")
 	if !ok {

@@ -1,24 +1,24 @@
 package fsm
 
-// Replay applies one entry after the other, like Apply, in half of the time: it makes no hash of
-// the states in between, and changes the last one instead of making a new one.
+// A Replay applies a sequence of entries about twice as fast as Apply. It does not hash the
+// intermediate states, and it modifies one state in place instead of creating a new one per entry.
 type Replay struct{ next State }
 
-// NewReplay begins with s, which does not change.
+// NewReplay returns a Replay that starts from s. It does not modify s.
 func NewReplay(s *State) *Replay {
 	r := &Replay{next: *s}
 	r.next.unhashed = true
 	return r
 }
 
-// Apply applies e. The errors are those of the function Apply.
+// Apply applies e. It returns the same errors as the function [Apply].
 func (r *Replay) Apply(e Entry) error {
 	_, _, err := r.Next(e)
 	return err
 }
 
-// Next is Apply for somebody who looks at each state. The state that it returns has no hash, and the next entry
-// changes it.
+// Next applies e and returns the intermediate state. That state has no hash and is valid only until
+// the next entry is applied, which modifies it in place.
 func (r *Replay) Next(e Entry) (*State, []Result, error) {
 	if err := understood(&e); err != nil {
 		return nil, nil, err
@@ -27,7 +27,7 @@ func (r *Replay) Next(e Entry) (*State, []Result, error) {
 	return &r.next, results, nil
 }
 
-// State returns the state after all entries so far.
+// State returns an immutable, hashed copy of the current state.
 func (r *Replay) State() (*State, error) {
 	s := New()
 	var err error

@@ -2,52 +2,55 @@ package fsm
 
 import "slices"
 
-// Toward returns the commands that turn s into a backup: workers with their contexts, what
-// operators want of them, and the settings. They are ordinary commands in one entry, so all
-// replicas apply them at once and the history shows them.
+// Toward returns the commands that restore backup on top of s: the workers with their contexts, the
+// holds and the settings. They are ordinary commands intended for one entry, so every replica
+// applies them atomically and the history shows them.
 //
-// What belongs to the replicas stays: cluster id, wanted voters, barred ids, schema version and
-// time. A worker that is in both keeps its present load.
+// The cluster ID, the number of voters, the banned replicas, the schema version and the time are
+// not restored. A self-registered worker that is in both states keeps its current load factor.
 func (s *State) Toward(backup *State) []Command {
 	return s.TowardBeside(backup, func(JVMRoute) bool { return false })
 }
 
-// TowardBeside does the same, but leaves alone what the workers that live have said of themselves: they
-// know their addresses and applications better than a backup.
+// TowardBeside is like Toward, but preserves the registrations of workers for which lives returns
+// true, because a running worker's own address and applications are more recent than the backup.
 func (s *State) TowardBeside(backup *State, lives func(JVMRoute) bool) []Command {
 	r := restoring{now: s, then: backup, lives: lives}
 	r.settings()
 	r.release()
 	r.drop()
-	r.hold(false) // for workers that are away: they need room for a moment
+	r.hold(false) // first, because registering absent workers temporarily needs spare capacity
 	r.register()
 	r.hold(true)
 	r.apps()
 	return r.out
 }
 
-// Holds is the number of workers that operators drain or hold, with those that are away, and of applications
-// that all workers drain or hold.
+// Holds returns the number of drained or held workers, registered or not, plus the number of
+// application holds.
 func (s *State) Holds() int { return s.intents.size + len(s.AppHolds()) }
 
-// Away is the balancer of workers that are registered only for a moment, see restoring.hold.
+// Away is the balancer in which a restore temporarily registers absent workers in order to restore
+// their holds.
 const Away = "away"
 
-// restoring collects the commands.
+// A restorePlan collects the commands that turn the current state into the backup.
 type restoring struct {
 	now, then *State
 	lives     func(JVMRoute) bool
 	out       []Command
 }
 
-// stays says whether a worker keeps its present registration. A fixed one has none of its own.
+// keepsRegistration reports whether a worker is running and so keeps its current registration. This
+// never applies to a static worker.
 func (r *restoring) stays(route JVMRoute) bool {
 	n := r.now.there(route)
 	return n != nil && !n.Config.Fixed && r.lives(route)
 }
 
-// wanted returns a worker of the backup, nil if it is not there. One whose address a worker has that stays
-// cannot come back. Neither can a fixed one before all replicas know such workers.
+// restorableNode returns the backup's node for route. It returns nil if there is none, if a running
+// worker now has its address, or if it is a static worker and the schema version does not support
+// those yet.
 func (r *restoring) wanted(route JVMRoute) *Node {
 	n := r.then.there(route)
 	if n == nil || n.Config.Fixed && r.now.Schema() < 3 {
@@ -79,7 +82,7 @@ func (r *restoring) settings() {
 	}
 }
 
-// release ends the holds that are not in the backup.
+// releaseHolds releases the holds of every worker whose Intent differs from the backup.
 func (r *restoring) release() {
 	for x := range r.now.intents.all() {
 		i := x.value
@@ -95,7 +98,7 @@ func (r *restoring) release() {
 	}
 }
 
-// drop removes workers that are not in the backup, or are others there.
+// dropWorkers removes the workers that are absent from the backup or differ from it.
 func (r *restoring) drop() {
 	for _, n := range r.now.Nodes() {
 		if n.Removed == 0 && !r.stays(n.Route) && !sameWorker(n, r.wanted(n.Route)) {
@@ -134,8 +137,9 @@ func (r *restoring) register() {
 	}
 }
 
-// hold repeats the holds of the backup, for workers that were there or for those that were away. A
-// worker that was away is registered for a moment, because a hold needs a known worker.
+// restoreHolds recreates the backup's holds, for registered workers if registered is true and for
+// absent workers otherwise. An absent worker is registered temporarily, because only a known worker
+// can be held.
 func (r *restoring) hold(there bool) {
 	port := 0
 	for x := range r.then.intents.all() {
@@ -162,7 +166,7 @@ func (r *restoring) hold(there bool) {
 	}
 }
 
-// name is an alias that the held context has.
+// anyAlias returns an alias under which the held context can be registered.
 func (c *ContextHold) name() string {
 	if c.Alias == "" {
 		return "localhost"
@@ -170,7 +174,7 @@ func (c *ContextHold) name() string {
 	return c.Alias
 }
 
-// again turns c into the command that makes h.
+// toCommand returns c with the fields set that recreate h.
 func (h Hold) again(c Command) Command {
 	c.Op, c.By, c.Reason = OpDrain, h.By, h.Reason
 	if h.Mode == HoldAll {
@@ -179,7 +183,7 @@ func (h Hold) again(c Command) Command {
 	return c
 }
 
-// sameIntent compares two holds, but not their times.
+// sameIntent reports whether two intents are equal apart from their timestamps.
 func sameIntent(a, b *Intent) bool {
 	if a == nil || b == nil {
 		return a == b
@@ -190,8 +194,8 @@ func sameIntent(a, b *Intent) bool {
 	})
 }
 
-// sameWorker compares what a worker said about itself, except for its load. That of a fixed one counts, too: it does
-// not change by itself.
+// sameWorker reports whether two nodes have the same configuration, aliases and contexts. The load
+// factor is compared only for static workers, where it is configured rather than reported.
 func sameWorker(a, b *Node) bool {
 	if a == nil || b == nil {
 		return a == b
@@ -203,8 +207,8 @@ func sameWorker(a, b *Node) bool {
 	})
 }
 
-// Parts puts commands into as few entries as possible, usually one. An entry ends between two
-// workers.
+// Parts splits commands into batches that each fit into an entry. There is usually only one batch.
+// Where possible, it splits between the commands of two workers.
 func Parts(cmds []Command) [][]Command {
 	half := len(cmds) / 2
 	if _, err := EncodeEntry(Entry{Schema: SchemaVersion, Commands: cmds}); err == nil || half == 0 {

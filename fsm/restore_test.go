@@ -8,15 +8,15 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Whatever two states are, and whichever workers live: the commands of TowardBeside turn one into the other,
-// and then nothing is left to do. What belongs to the replicas does not change.
+// For any two states and any set of running workers, the commands from TowardBeside turn one state
+// into the other, and a second call returns no commands. Cluster-specific records do not change.
 func TestTowardABackup(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		then := begin(r)
 		now := then
 		for _, s := range []**State{&then, &now} {
 			for _, e := range someEntries(r) {
-				for i := range e.Commands { // what limits keep out cannot be put back
+				for i := range e.Commands { // names that exceed a limit cannot be restored
 					if c := &e.Commands[i]; c.Settings != nil {
 						c.Settings.MaxWorkers, c.Settings.MaxAliases, c.Settings.MaxContexts = 0, 0, 0
 					}
@@ -24,7 +24,7 @@ func TestTowardABackup(t *testing.T) {
 				*s, _ = mustApply(t, *s, e)
 			}
 		}
-		// What a newer version has written waits until all replicas know it.
+		// A backup can be restored fully only once the cluster has reached its schema version.
 		now, _ = mustApply(t, now, Entry{Schema: 1, Time: now.Time(), Commands: []Command{{Op: OpSchema, Version: max(then.Schema(), now.Schema())}}})
 		living := map[JVMRoute]bool{}
 		for _, n := range now.Nodes() {
@@ -49,7 +49,7 @@ func TestTowardABackup(t *testing.T) {
 	})
 }
 
-// A context that an operator held is missing because the worker does not have it any more.
+// holdsMissingContext reports whether i holds a context that its worker no longer has.
 func lost(s *State, i *Intent) bool {
 	if i == nil {
 		return false
@@ -58,7 +58,7 @@ func lost(s *State, i *Intent) bool {
 	return n != nil && slices.ContainsFunc(i.Contexts, func(c ContextHold) bool { return n.Context(c.Alias, c.Path) == nil })
 }
 
-// Workers that live keep what they have said since the backup, and get its holds.
+// Running workers keep their current registration and receive the holds from the backup.
 func TestTowardABackupBesideWorkersThatLive(t *testing.T) {
 	register := func(s *State, route JVMRoute, port int, paths ...Path) *State {
 		s, _ = mustApply(t, s, Entry{Schema: 1, Time: s.Time() + 1, Commands: []Command{
@@ -68,7 +68,7 @@ func TestTowardABackupBesideWorkersThatLive(t *testing.T) {
 		return s
 	}
 	then := register(register(register(New(), "moved", 8001, "/a"), "gone", 8002, "/a"), "same", 8003, "/a")
-	then = register(then, "renamed", 9002, "/c") // it is young now
+	then = register(then, "renamed", 9002, "/c") // the worker "young" now has this address
 	for _, route := range []JVMRoute{"moved", "renamed"} {
 		then, _ = mustApply(t, then, Entry{Schema: 1, Time: then.Time(), Commands: []Command{{Op: OpHold, Origin: FromOperator, Route: route, By: "ops"}}})
 	}
@@ -95,7 +95,7 @@ func TestTowardABackupBesideWorkersThatLive(t *testing.T) {
 	}
 }
 
-// A backup of the first release does not bring back its limits.
+// Restoring a schema version 1 backup does not restore the lower default limits of that version.
 func TestBackupOfTheFirstRelease(t *testing.T) {
 	settings := DefaultSettings()
 	now, _ := mustApply(t, New(), Entry{Schema: 1, Commands: []Command{{Op: OpSchema, Version: 2, Settings: &settings}}})
@@ -104,7 +104,7 @@ func TestBackupOfTheFirstRelease(t *testing.T) {
 	}
 }
 
-// 1,000 workers with 50 contexts each are put back by one entry.
+// One entry is enough to restore 1,000 workers with 50 contexts each.
 func TestLargeStateIsOneEntry(t *testing.T) {
 	then := New()
 	for w := range 1000 {

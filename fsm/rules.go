@@ -6,56 +6,57 @@ import (
 	"strings"
 )
 
-// Rule is one of shared.rules. It has what it matches, and keys that say what happens to a request. For
-// each key the first rule counts that matches the request and has it.
+// A Rule is an element of shared.rules. It consists of matchers and of keys that specify how a
+// matching request is handled. Each key is taken from the first matching rule that sets it.
 //
-// The first six fields are as old as the log. The others require schema version 3, and RewriteResponse version 4.
+// The first six fields exist in every schema version. The others require schema version 3, and
+// RewriteResponse version 4.
 type Rule struct {
 	Hosts      []string
 	PathPrefix string
-	Action     string // route, reject, redirect; "" if the rule has another key
+	Action     string // route, reject or redirect; "" if the rule only sets other keys
 	Balancer   string
 	Status     int
 	To         string
 
-	Path     string   // the whole path
-	Ports    []int    // of the listener
-	Methods  []string // as in the request: POST
-	Clients  []string // networks of the user
+	Path     string   // matches the path exactly
+	Ports    []int    // listener ports
+	Methods  []string // HTTP methods, such as POST
+	Clients  []string // client networks
 	Scheme   string   // http, https
-	KeepPath bool     // redirect: what follows PathPrefix, and the query, is appended to To
+	KeepPath bool     // redirect: append the path after PathPrefix, and the query, to To
 
-	AllowClients      []string // networks; or all, or none
+	AllowClients      []string // networks, or "all" or "none"
 	ClientCertificate string   // required, none
 	RedirectToHTTPS   *bool
-	ReplacePrefix     string // for PathPrefix
-	BodyBytes         *int64 // 0: no limit
-	ResponseTimeout   int64  // ms; 0: not said
+	ReplacePrefix     string // replaces PathPrefix in the forwarded request
+	BodyBytes         *int64 // request body limit; 0 means unlimited
+	ResponseTimeout   int64  // ms; 0 if not set
 	RequestHeaders    HeaderChanges
 	ResponseHeaders   HeaderChanges
 	ErrorPages        []ErrorPage
 
-	RewriteResponse *bool // whether URLs and cookie paths in responses are rewritten; nil: not set by this rule
+	RewriteResponse *bool // whether URLs and cookie paths in responses are rewritten; nil if not set
 }
 
-// HeaderChanges are what a rule does to the headers of a request or an answer. The key is each header's
-// name.
+// HeaderChanges lists a rule's changes to the request or response headers. For rule precedence,
+// each header name is a separate key.
 type HeaderChanges struct {
 	Set, Add []Header
 	Remove   []string
 }
 
-// Header is one header line. Value may have variables: $client_ip.
+// A Header is one header field. Value can contain variables such as $client_ip.
 type Header struct{ Name, Value string }
 
-// ErrorPage is the text of an answer that quorate gives itself. It may have variables.
+// An ErrorPage is the body of an error response that quorate generates. Text can contain variables.
 type ErrorPage struct {
 	Status int
 	Text   string
 }
 
-// ruleFields has the keys of a rule, in the order of the log. What is matched and the action are
-// together, and apart from them is what else a rule can say.
+// ruleFields lists the fields of a rule in encoding order: the matchers and the action first, then
+// the remaining keys in policyFields.
 var ruleFields = table[Rule]{
 	field("hosts", func(r *Rule) *[]string { return &r.Hosts }, hostList, nil, nil),
 	field("path_prefix", func(r *Rule) *string { return &r.PathPrefix }, contextPath, "", nil),
@@ -110,7 +111,7 @@ var pageFields = table[ErrorPage]{
 	field("text", func(p *ErrorPage) *string { return &p.Text }, anyText, "", nil),
 }
 
-// The kinds of values that only rules have.
+// Codecs for the value types that only rules use.
 var (
 	ports = kind[[]int]{
 		write: func(w *writer, list []int) {
@@ -138,7 +139,7 @@ var (
 
 func port(v int) bool { return v >= 1 && v <= 65535 }
 
-// headerName says that a name cannot break the line of a header.
+// isHeaderName reports whether name is non-empty and cannot break the syntax of a header line.
 func headerName(name string) bool {
 	for i := range len(name) {
 		if b := name[i]; b <= ' ' || b >= 0x7f || b == ':' {
@@ -148,17 +149,17 @@ func headerName(name string) bool {
 	return name != ""
 }
 
-// oneLine says that a value cannot break the line of a header.
+// isHeaderValue reports whether value has no control characters other than tab.
 func oneLine(value string) bool { return !control(strings.ReplaceAll(value, "\t", "")) }
 
 func each[T any](be func(T) bool) func([]T) bool {
 	return func(list []T) bool { return !slices.ContainsFunc(list, func(v T) bool { return !be(v) }) }
 }
 
-// firstMaxRules is maxRules before schema version 3.
+// schema1MaxRules is the maximum number of rules in schema versions 1 and 2.
 const firstMaxRules = 1000
 
-// checkRules returns what is wrong with rules in a schema version, or "".
+// checkRules returns the reason why rules are invalid in the given schema version, or "".
 func checkRules(rules []Rule, version uint16) string {
 	if version < 3 && len(rules) > firstMaxRules {
 		return "too many rules"
@@ -182,7 +183,8 @@ func checkRules(rules []Rule, version uint16) string {
 	return ""
 }
 
-// newerRule says which key of a rule the log cannot have yet, "" if there is none.
+// unsupportedRuleField describes the first field of rules[i] that the given schema version cannot
+// represent. It returns "" if there is none.
 func newerRule(rules []Rule, i int, version uint16) string {
 	key := ruleFields.newer(&rules[i], version)
 	if key == "" {
@@ -195,10 +197,12 @@ func isNew(rule int, what string) string {
 	return needsUpgrade("rules[" + strconv.Itoa(rule) + "]." + what)
 }
 
-// needsUpgrade is the reason for refusing a key below `shared` that the cluster's schema version does not have.
+// needsUpgrade returns the reason for rejecting a key below `shared` that the cluster's schema
+// version does not support.
 func needsUpgrade(key string) string { return "shared." + key + " is new: upgrade all replicas first" }
 
-// newer says what the log cannot have yet in a schema version, "" if there is nothing.
+// unsupportedField describes the first setting that the given schema version cannot represent. It
+// returns "" if there is none.
 func (s *Settings) newer(version uint16) string {
 	if key := settings.newer(s, version); key != "" {
 		return needsUpgrade(key)
@@ -211,14 +215,15 @@ func (s *Settings) newer(version uint16) string {
 	return ""
 }
 
-// changedRules says for people which rules differ in b, "" if none does: " (rules[2]: status, to)". Removed ones have
-// the places that they had.
+// describeRuleChanges summarises the difference between a and b, for example as " (rules[2]:
+// status, to)". Removed rules are identified by their index in a. It returns "" if the lists are
+// equal.
 func changedRules(a, b []Rule) string {
 	first, rest := 0, min(len(a), len(b))
 	for first < rest && ruleFields.same(&a[first], &b[first]) {
 		first++
 	}
-	after := 0 // how many are the same at the end
+	after := 0 // length of the common suffix
 	for first+after < rest && ruleFields.same(&a[len(a)-1-after], &b[len(b)-1-after]) {
 		after++
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// fullRule has a value in each field of schema version 3.
+// fullRule returns a rule with every field of schema version 3 set.
 func fullRule() Rule {
 	yes, size := true, int64(2<<30)
 	changes := HeaderChanges{Set: []Header{{"X-Real-IP", "$client_ip"}}, Add: []Header{{"X-Via", "a"}}, Remove: []string{"Proxy-User"}}
@@ -29,13 +29,13 @@ func ruled(rules ...Rule) Command {
 	return Command{Op: OpSettings, Settings: &s}
 }
 
-// stateOf returns an empty state in a schema version.
+// stateWithSchema returns an empty state in the given schema version.
 func stateOf(t *testing.T, version uint16) *State {
 	s, _ := mustApply(t, New(), Entry{Schema: 1, Commands: []Command{{Op: OpSchema, Version: version}}})
 	return s
 }
 
-// While a replica has an older program, a rule with a new key is refused, and cannot be written for it.
+// Until all replicas are upgraded, a rule with a new key is rejected and cannot be encoded.
 func TestNewRulesWaitForAllReplicas(t *testing.T) {
 	c := ruled(Rule{PathPrefix: "/", Action: "reject"}, Rule{PathPrefix: "/", AllowClients: []string{"all"}})
 	const want = "shared.rules[1].allow_clients is new: upgrade all replicas first"
@@ -56,7 +56,7 @@ func TestNewRulesWaitForAllReplicas(t *testing.T) {
 			t.Errorf("version %d: written: %v", version, err)
 		}
 	}
-	// Older programs take these, but for them a star is a character.
+	// Older binaries accept these rules, but treat the asterisk as a literal character.
 	for rule, want := range map[*Rule]string{
 		{PathPrefix: "/", Action: "reject"}:                       "",
 		{PathPrefix: "/adm*", Action: "reject"}:                   "shared.rules[0].path_prefix with * is new: upgrade all replicas first",
@@ -110,8 +110,8 @@ func TestSchema4KeysRequireAllReplicasUpgraded(t *testing.T) {
 	}
 }
 
-// Rules that older programs know are written as these write them. Other ones are the same after a
-// snapshot and after an entry.
+// Rules that older binaries support keep their old encoding. Newer rules survive a round trip
+// through an entry and through a snapshot.
 func TestRulesInTheLog(t *testing.T) {
 	old := Rule{Hosts: []string{"h"}, PathPrefix: "/", Action: "reject", Status: 403}
 	bytesOf := func(r Rule) []byte {
@@ -136,7 +136,7 @@ func TestRulesInTheLog(t *testing.T) {
 	if again, err := DecodeEntry(raw); err != nil || !reflect.DeepEqual(again, e) {
 		t.Errorf("%+v came back as %+v, %v", e, again, err)
 	}
-	raw[1] = 2 // the version
+	raw[1] = 2 // the schema version
 	if _, err := DecodeEntry(sealed(raw[:len(raw)-4])); !errors.Is(err, errForm) {
 		t.Errorf("an entry of version 2 with new rules: %v", err)
 	}
@@ -147,7 +147,7 @@ func TestRulesInTheLog(t *testing.T) {
 	}
 }
 
-// What a faulty replica lets into the log is refused by all.
+// If a faulty replica proposes an invalid rule, all replicas reject it.
 func TestRulesAreChecked(t *testing.T) {
 	s := stateOf(t, 3)
 	bad := int64(-1)
@@ -164,7 +164,7 @@ func TestRulesAreChecked(t *testing.T) {
 		{"", manyRules(10_000)},
 		{"too many rules: there may be 10000", manyRules(10_001)},
 		{badAction, []Rule{{PathPrefix: "/x"}}},
-		{badAction, []Rule{{PathPrefix: "/x", Scheme: "https", Methods: []string{"GET"}}}}, // it says nothing
+		{badAction, []Rule{{PathPrefix: "/x", Scheme: "https", Methods: []string{"GET"}}}}, // has matchers but sets no key
 		{badAction, with(func(r *Rule) { r.Action = "block" })},
 		{"a rule's ports must be 1 to 65535", with(func(r *Rule) { r.Ports = []int{80, 0} })},
 		{"a rule's scheme must be http or https", with(func(r *Rule) { r.Scheme = "ftp" })},
@@ -183,8 +183,7 @@ func TestRulesAreChecked(t *testing.T) {
 	}
 }
 
-// As many rules as there may be fit into one command, if they are like those of a site that has moved its
-// pages.
+// The maximum number of typical redirect rules fits into one command.
 func TestManyRulesFit(t *testing.T) {
 	rules := manyRules(maxRules)
 	for i := range rules {
@@ -212,7 +211,7 @@ func manyRules(n int) []Rule {
 	return rules
 }
 
-// A history that is given away has other names in rules, and is applied as before.
+// Pseudonymisation replaces the names in rules, and the resulting entry can still be applied.
 func TestRulesOfOtherNames(t *testing.T) {
 	names := func(kind, old string) string {
 		if old == "" {
@@ -230,7 +229,7 @@ func TestRulesOfOtherNames(t *testing.T) {
 	}
 }
 
-// The archive gets no password that a rule gives to workers.
+// Passwords in a rule's request headers are masked before they reach the archive.
 func TestSecretsOfRules(t *testing.T) {
 	r := fullRule()
 	r.RequestHeaders.Set = append(r.RequestHeaders.Set, Header{"Authorization", "Basic geheim"})
@@ -254,7 +253,7 @@ func TestSecretsOfRules(t *testing.T) {
 	}
 }
 
-// Who reads the history sees which rules a change concerns.
+// The history event identifies the rules that changed.
 func TestChangedRules(t *testing.T) {
 	rules := func(paths ...Path) (list []Rule) {
 		for _, p := range paths {

@@ -5,15 +5,16 @@ import (
 	"strconv"
 )
 
-// The settings that all replicas share: the `shared` keys of the configuration. They are in the
-// log, so all replicas use the same values from the same entry on.
+// The shared settings are the `shared` keys of the configuration. They are replicated through the
+// log, so all replicas switch to new values at the same entry.
 //
-// Each setting has two places in this file: its field, and its line in the table below. Add the line of a new
-// setting to the group `later` of the schema version that is not released yet. A group is encoded only if one of
-// its fields is set, which is refused until the state has that version. Until then, replicas with an older binary
-// can read everything that is written. Never remove a line or change the order.
+// Each setting appears twice in this file: as a struct field and as a row of settingsFields. Add
+// the row of a new setting to the sinceSchema group of the schema version that is not released yet.
+// A group is encoded only if one of its fields is set, which is rejected until the state has that
+// version. Until then, replicas with an older binary can read everything that is written. Never
+// remove or reorder rows.
 
-// Settings are the shared settings. nil means auto; so do 0 and "" for keys that have auto.
+// Settings holds the shared settings. For keys that accept "auto", the zero value means auto.
 type Settings struct {
 	Voters            int
 	DefaultBalancer   string
@@ -27,8 +28,8 @@ type Settings struct {
 	RemoveDelay       int64 // ms
 	Deterministic     bool  // failover: deterministic
 	Affinity          Affinity
-	MaxAttempts       *int // nil = auto
-	WaitWorker        *int // s; nil = auto
+	MaxAttempts       *int // nil means auto
+	WaitWorker        *int // seconds; nil means auto
 	Rules             []Rule
 }
 
@@ -47,7 +48,7 @@ type Affinity struct {
 	Secure   *bool
 }
 
-// settings has the keys below `shared`, in the order of the log.
+// settingsFields lists the keys below `shared`, in encoding order.
 var settings = table[Settings]{
 	field("voters", func(s *Settings) *int { return &s.Voters }, voters, 0, must("voters must be 1, 3, 5 or 7", in(0, 1, 3, 5, 7))),
 	field("default_balancer", func(s *Settings) *string { return &s.DefaultBalancer }, balancerName, "mycluster",
@@ -82,8 +83,9 @@ var settings = table[Settings]{
 	}),
 }
 
-// Raised returns s with the limits of own, where s has those that were the defaults of schema version
-// 1. The leader proposes it together with version 2, and own is what its configuration says.
+// Raised returns a copy of s in which limits that still have their schema version 1 defaults are
+// replaced by those of own. The leader proposes the result together with the upgrade to version 2,
+// and passes its own configuration as own.
 func (s *Settings) Raised(own *Settings) Settings {
 	r := s.clone()
 	if r.MaxAliases == firstMaxAliases {
@@ -95,32 +97,32 @@ func (s *Settings) Raised(own *Settings) Settings {
 	return r
 }
 
-// DefaultSettings are the defaults of the `shared` section.
+// DefaultSettings returns the defaults of the `shared` section.
 func DefaultSettings() Settings { return settings.defaults() }
 
-// The defaults of schema version 1 that are others now.
+// Defaults of schema version 1 that have since changed.
 const (
 	firstMaxAliases  = 100
 	firstMaxContexts = 500
 )
 
-// firstSettings are the settings before the first entry of any log.
+// initialSettings returns the settings of the empty state. They must never change, because every
+// log is replayed on top of them.
 func firstSettings() Settings {
 	s := DefaultSettings()
 	s.MaxAliases, s.MaxContexts = firstMaxAliases, firstMaxContexts
 	return s
 }
 
-// clone copies s down to the last slice and pointer, so that a later change by the caller has no
-// effect.
+// clone returns a deep copy of s.
 func (s *Settings) clone() Settings { return settings.clone(s) }
 
 func (s *Settings) write(w *writer)          { settings.write(w, s) }
 func (s *Settings) read(r *reader)           { settings.read(r, s) }
 func (s *Settings) renamed(n Names) Settings { return settings.renamed(s, n) }
 
-// check returns what is wrong with s in a schema version, or "". The text becomes a part of the
-// state, so it must never change.
+// check returns the reason why s is invalid in the given schema version, or "". The text is stored
+// in the dedupe window and hashed, so it must never change.
 func (s *Settings) check(version uint16) string {
 	if mess := settings.check(s); mess != "" {
 		return mess
@@ -131,10 +133,11 @@ func (s *Settings) check(version uint16) string {
 	return checkRules(s.Rules, version)
 }
 
-// Size is roughly what the rules take in an entry.
+// Size estimates the encoded size of the rules.
 func (s *Settings) Size() int { return ruleList.size(s.Rules) }
 
-// Differences names what differs in b, as "voters 3 -> 5", by the keys below `shared`.
+// Differences describes each key below `shared` that differs between s and b, for example as
+// "voters 3 -> 5".
 func (s *Settings) Differences(b *Settings) (list []string) {
 	for l := range settings.fields() {
 		if !l.same(s, b) {
@@ -144,7 +147,7 @@ func (s *Settings) Differences(b *Settings) (list []string) {
 	return list
 }
 
-// must returns the text if the value is not as it should be.
+// validator returns a function that returns "" for a valid value and text for an invalid one.
 func must[T any](text string, be func(T) bool) func(T) string {
 	return func(v T) string {
 		if be(v) {
@@ -162,19 +165,19 @@ func notNegative[T int | int64](v T) bool { return v >= 0 }
 func httpStatus(v int) bool               { return v >= 100 && v <= 599 }
 func short(v string) bool                 { return len(v) <= maxName }
 
-// shown returns k with another text.
+// withText returns a copy of k that formats values with text.
 func (k kind[T]) shown(text func(T) string) kind[T] {
 	k.text = text
 	return k
 }
 
-// named returns k for values that contain names.
+// withRename returns a copy of k that replaces names with pseudonyms by calling rename.
 func (k kind[T]) named(rename func(Names, T) T) kind[T] {
 	k.rename = rename
 	return k
 }
 
-// The kinds of values.
+// Codecs for the value types of the settings.
 var (
 	number = kind[int]{
 		write: func(w *writer, v int) { w.int(int64(v)) },
@@ -256,7 +259,7 @@ var (
 	ruleList = listOf(ruleFields)
 )
 
-// listOf is the kind of a list of records that have a table.
+// listCodec returns the codec for a list of records that t describes.
 func listOf[R any](t table[R]) kind[[]R] {
 	return kind[[]R]{
 		write: func(w *writer, list []R) {

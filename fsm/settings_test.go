@@ -7,13 +7,14 @@ import (
 	"testing"
 )
 
-// change is one field of Settings that a test sets to another value than the default.
+// A settingsField gives a test access to one field of Settings.
 type change struct {
 	name string
 	in   func(*Settings) reflect.Value
 }
 
-// everyField finds the fields of Settings by reflection, and those of the first item of each list.
+// everyField uses reflection to list the fields of Settings, including those of the first element
+// of each list.
 func everyField(t *testing.T) (list []change) {
 	var walk func(name string, typ reflect.Type, in func(*Settings) reflect.Value)
 	walk = func(name string, typ reflect.Type, in func(*Settings) reflect.Value) {
@@ -41,7 +42,7 @@ func everyField(t *testing.T) (list []change) {
 	return list
 }
 
-// another sets v to a value that it does not have.
+// setDifferentValue changes v to a different value.
 func another(t *testing.T, v reflect.Value) {
 	t.Helper()
 	switch v.Kind() {
@@ -61,13 +62,13 @@ func another(t *testing.T, v reflect.Value) {
 	}
 }
 
-// A field that lacks its line in the table is lost on the way to the log, shared with whoever
-// proposed it, or not named when it changes.
+// A field without a row in settingsFields would not be encoded, deep-copied or reported as a
+// difference.
 func TestEverySettingIsInTheTable(t *testing.T) {
 	var keys []string
 	for _, f := range everyField(t) {
 		base := DefaultSettings()
-		f.in(&base) // makes the items of lists that it is in
+		f.in(&base) // creates the list elements that contain the field
 		want := base.clone()
 		another(t, f.in(&want))
 
@@ -109,7 +110,8 @@ func TestEverySettingIsInTheTable(t *testing.T) {
 	}
 }
 
-// What is given away has other names. A text that is no name is listed here.
+// Pseudonymisation replaces every string in the settings, except the fields listed here, which hold
+// no names.
 func TestEveryNameInSettingsIsReplaced(t *testing.T) {
 	kept := []string{
 		"Settings.UseAlias", "Settings.Affinity.Mode", "Settings.Affinity.Delimiter", "Settings.Affinity.Cookie",

@@ -10,19 +10,19 @@ import (
 	"io"
 )
 
-// A snapshot is
+// snapshotMagic starts a snapshot, which has this layout:
 //
 //	"quorate state\n"  schema version (2 bytes)
 //	length (uvarint)  kind (1 byte)  canonical value      for each record
-//	0                 state hash (16 bytes)  CRC-32C of all before (4 bytes)
+//	0                 state hash (16 bytes)  CRC-32C of all preceding bytes (4 bytes)
 //
-// Numbers are big-endian. It is written and read one record at a time.
+// Fixed-size numbers are big-endian. A snapshot is streamed one record at a time.
 const snapshotMagic = "quorate state\n"
 
-// ErrSnapshot: not a snapshot, or not a whole one.
+// ErrSnapshot means that the data is not a snapshot or is truncated.
 var ErrSnapshot = errors.New("not a valid state snapshot")
 
-// WriteSnapshot writes all of s. Apply may run at the same time, because s never changes.
+// WriteSnapshot writes all of s to w. It can run concurrently with Apply, because s is immutable.
 func (s *State) WriteSnapshot(w io.Writer) error {
 	crc := crc32.New(crc32.MakeTable(crc32.Castagnoli))
 	out := bufio.NewWriterSize(w, 64<<10)
@@ -109,7 +109,7 @@ func readSnapshot(in *summingReader) (*State, error) {
 	return s, nil
 }
 
-// readRecords reads records up to the empty one at the end.
+// readRecords reads records up to the zero length that terminates them.
 func readRecords(in *summingReader) (*State, error) {
 	s := New()
 	var frame bytes.Buffer
@@ -121,7 +121,7 @@ func readRecords(in *summingReader) (*State, error) {
 		if n == 0 {
 			return s.freeze(), nil
 		}
-		// Memory is taken as the bytes come, because a damaged length may be huge.
+		// The buffer grows as data arrives, because a corrupt length can be huge.
 		frame.Reset()
 		if _, err := io.CopyN(&frame, in, int64(min(n, 1<<62))); err != nil {
 			return nil, err
@@ -168,7 +168,7 @@ func restore[T any](value []byte, read func(*T, *reader), put func(*T)) error {
 	return nil
 }
 
-// summingReader computes the CRC-32C of what was read.
+// A checksumReader computes the CRC-32C of the bytes read through it.
 type summingReader struct {
 	in  *bufio.Reader
 	sum uint32

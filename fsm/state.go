@@ -5,41 +5,42 @@ import (
 	"slices"
 )
 
-// SchemaVersion is the newest version of entries and snapshots that this program can write and
-// read. The version of a state, State.Schema, is lower until all replicas know this one. What Apply
-// does differently from the program before counts only from that version of the state on.
+// SchemaVersion is the newest version of entries and snapshots that this binary can read and write.
+// A state's own version, State.Schema, stays lower until all replicas support this one. Any change
+// in the behaviour of Apply must be conditional on State.Schema; see the package documentation.
 const SchemaVersion uint16 = 4
 
-// State is what the log says. It never changes: Apply makes a new one, which shares with the old
-// one what is equal. So readers need no lock and can keep it.
+// A State is the result of applying a prefix of the log. It is immutable: Apply returns a new State
+// that shares the unchanged records with the old one, so readers can retain it and need no lock.
 type State struct {
-	// Records: all that the hash covers.
+	// The records, which the hash covers.
 	cluster   record[cluster]
 	time      record[int64]
 	settings  record[Settings]
-	clean     *record[Settings]      // settings without secrets; nil: they have none
+	clean     *record[Settings]      // settings with secrets masked, or nil if they have no secrets; not hashed
 	nodes     tree[record[Node]]     // by route
 	balancers tree[record[Balancer]] // by name
 	intents   tree[record[Intent]]   // by route
 	memories  tree[record[memory]]   // by route
-	barred    tree[record[string]]   // by replica id
-	apps      record[[]AppHold]      // none if the list is empty
-	seen      window                 // the dedupe window
+	barred    tree[record[string]]   // by replica ID
+	apps      record[[]AppHold]      // the zero record if there are no application holds
+	seen      window
 	sum       sum
 
-	unhashed bool // belongs to a Replay, so it has no hash
+	unhashed bool // set during a Replay, which does not maintain the hash
 
-	// Indexes. They are made from the records, so they are not in the hash and not in a snapshot.
+	// Indexes. They are derived from the records, so they are neither hashed nor included in
+	// snapshots.
 	byNumber  tree[JVMRoute] // number → route
-	byAddress tree[JVMRoute] // host:port → route, nodes that are not removed
-	members   tree[int]      // balancer → nodes, removed ones too
-	removed   byTime         // routes by time of their removal
-	lingering byTime         // routes by the end of their first lingering context
-	remembers byTime         // routes by the time they were remembered
-	left      byTime         // routes that operators hold but that are gone, by the time they went
+	byAddress tree[JVMRoute] // host:port → route, excluding removed nodes
+	members   tree[int]      // balancer → number of nodes, including removed ones
+	removed   byTime         // routes by time of removal
+	lingering byTime         // routes by the earliest expiry of a lingering context
+	remembers byTime         // routes by the creation time of their tombstone
+	left      byTime         // routes that have an Intent but no node, by Intent.Left
 }
 
-// cluster is the record of what a cluster has once.
+// cluster is the record that holds the cluster-wide identifiers and counters.
 type cluster struct {
 	ID           string
 	Schema       uint16
@@ -47,23 +48,24 @@ type cluster struct {
 	NextBalancer int64
 }
 
-// Intent is what operators want of one worker. It outlives the node: a held worker that stops and
-// comes back is still held.
+// An Intent holds the drains and holds that operators have placed on one worker. It outlives the
+// node, so a held worker is still held after it restarts.
 type Intent struct {
 	Route    JVMRoute
 	Hold     Hold          // for the whole node
 	Contexts []ContextHold // ordered by path, then alias
-	Left     int64         // leader time at which the node was forgotten; 0: there is a node
+	Left     int64         // leader time at which the node was deleted, or 0 if it exists
 }
 
-// ContextHold is what an operator wants of one context.
+// A ContextHold is an operator's drain or hold of one context of a worker.
 type ContextHold struct {
-	Alias string // "" on every vhost
+	Alias string // "" means every virtual host
 	Path  Path
 	Hold  Hold
 }
 
-// memory is the domain of a removed node.
+// A domainTombstone records the domain of a removed node, so that its sessions can fail over within
+// that domain.
 type memory struct {
 	Route  JVMRoute
 	Domain string
@@ -79,7 +81,7 @@ func New() *State {
 	return s
 }
 
-// empty returns a state without any record.
+// emptyState returns a state without any records.
 func empty() *State {
 	return &State{
 		nodes:     newTree[record[Node]](),
@@ -97,7 +99,7 @@ func empty() *State {
 	}
 }
 
-// freeze ends the changes; readers can have s then.
+// freeze ends the modification of s and returns s, which can then be shared with readers.
 func (s *State) freeze() *State {
 	s.nodes.freeze()
 	s.balancers.freeze()
@@ -115,14 +117,14 @@ func (s *State) freeze() *State {
 	return s
 }
 
-// Node returns the node of a route, or nil. A removed one is returned until it is forgotten: its
-// field Removed is not 0.
+// Node returns the node with the given route, or nil. A removed node is still returned, with a
+// non-zero Removed field, until Settings.RemoveDelay has elapsed.
 func (s *State) Node(r JVMRoute) *Node {
 	n, _ := s.nodes.get(string(r))
 	return n.value
 }
 
-// Nodes returns all nodes in order of registration, removed ones too.
+// Nodes returns all nodes, including removed ones, in order of registration.
 func (s *State) Nodes() []*Node {
 	out := make([]*Node, 0, s.nodes.size)
 	for r := range s.byNumber.all() {
@@ -147,26 +149,26 @@ func (s *State) Balancers() []*Balancer {
 	return out
 }
 
-// Settings returns the shared settings. They must not be changed.
+// Settings returns the shared settings. The caller must not modify them.
 func (s *State) Settings() *Settings { return s.settings.value }
 
-// Time is the leader time of the last entry, Unix ms.
+// Time returns the leader time of the state in Unix milliseconds.
 func (s *State) Time() int64 { return *s.time.value }
 
-// Schema is the version in which new entries are written.
+// Schema returns the schema version in which new entries are written.
 func (s *State) Schema() uint16 { return s.cluster.value.Schema }
 
-// ClusterID is "" until the cluster is formed.
+// ClusterID returns the ID of the cluster, or "" if the cluster has not been formed.
 func (s *State) ClusterID() string { return s.cluster.value.ID }
 
-// Barred says whether a replica was removed for good.
+// Barred reports whether a replica has been removed permanently.
 func (s *State) Barred(replicaID string) bool {
 	_, ok := s.barred.get(replicaID)
 	return ok
 }
 
-// Remembered returns the domain of a worker that was removed less than five minutes of leader time
-// ago.
+// Remembered returns the domain of a worker that was removed within the last five minutes of leader
+// time.
 func (s *State) Remembered(r JVMRoute) (domain string, ok bool) {
 	m, ok := s.memories.get(string(r))
 	if !ok {
@@ -175,7 +177,7 @@ func (s *State) Remembered(r JVMRoute) (domain string, ok bool) {
 	return m.value.Domain, true
 }
 
-// Intents lists what operators want of all workers, registered or not, by name.
+// Intents returns the intents of all workers, registered or not, sorted by route.
 func (s *State) Intents() (list []*Intent) {
 	for i := range s.intents.all() {
 		list = append(list, i.value)
@@ -183,27 +185,28 @@ func (s *State) Intents() (list []*Intent) {
 	return list
 }
 
-// Intent returns what operators want of a worker, registered or not; nil for nothing.
+// Intent returns the Intent of a worker, registered or not, or nil if it has none.
 func (s *State) Intent(r JVMRoute) *Intent {
 	i, _ := s.intents.get(string(r))
 	return i.value
 }
 
-// Effective says which requests context c of n takes: the stricter of what the worker says and of
-// what operators want of the node and of the context.
+// Effective returns the effective status of context c of n: the strictest of the status that the
+// worker reported, the hold on the node and the hold on the context.
 func (n *Node) Effective(c *Context) Effective {
 	return max(Effective(c.Status), n.Hold.Mode.effective(), c.Hold.Mode.effective())
 }
 
-// EffectiveLinger is the same for a lingering context: at most EffDisabled.
+// EffectiveLinger returns the effective status of the lingering contexts of n, which is never
+// EffEnabled.
 func (n *Node) EffectiveLinger() Effective {
 	return max(EffDisabled, n.Hold.Mode.effective())
 }
 
 func (m HoldMode) effective() Effective { return EffEnabled + Effective(m) }
 
-// Context returns the context at a path of the vhost with the alias, or nil. With an empty alias
-// it is the first one at that path.
+// Context returns the context at p on the virtual host with the given alias, or nil. If alias is
+// empty, it returns the first context at p on any virtual host.
 func (n *Node) Context(alias string, p Path) *Context {
 	for i := range n.VHosts {
 		v := &n.VHosts[i]
@@ -217,12 +220,12 @@ func (n *Node) Context(alias string, p Path) *Context {
 	return nil
 }
 
-// alias returns the place of an alias, -1 if v does not have it.
+// aliasIndex returns the index of an alias, or -1 if v does not have it.
 func (v *VHost) alias(name string) int {
 	return slices.IndexFunc(v.Aliases, func(a string) bool { return sameAlias(a, name) })
 }
 
-// find returns the place of a context, or where to insert it.
+// find returns the index of the context at p, or its insertion point, and whether it exists.
 func (v *VHost) find(p Path) (int, bool) {
 	return slices.BinarySearchFunc(v.Contexts, p, func(c Context, p Path) int { return cmp.Compare(c.Path, p) })
 }
@@ -241,8 +244,8 @@ func (n *Node) aliases() (total int) {
 	return total
 }
 
-// clone copies n down to the last slice, so that the copy can be changed. There is room for one more context: each
-// application of a worker comes in a message of its own.
+// clone returns a copy of n that can be modified. Each context list gets capacity for one more
+// element, because workers send one message per application.
 func (n *Node) clone() *Node {
 	c := *n
 	c.Linger = slices.Clone(n.Linger)

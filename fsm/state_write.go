@@ -1,6 +1,7 @@
 package fsm
 
-// Only this file writes records. Each function also updates the hash and the indexes.
+// Records are written only by the functions in this file, which keep the hash and the indexes
+// consistent with them.
 
 func (s *State) putCluster(c cluster) {
 	s.sum = s.sum.sub(s.cluster.sum)
@@ -24,7 +25,7 @@ func (s *State) putSettings(v Settings) {
 	}
 }
 
-// put and drop are used by all records that have a key.
+// putRecord stores r under key and replaces the previous record's digest in the state hash.
 func put[T any](s *State, t *tree[record[T]], key string, r record[T]) {
 	old, _ := t.get(key)
 	t.put(key, r)
@@ -45,7 +46,7 @@ func (s *State) putNode(n *Node) {
 	put(s, &s.nodes, key, record[Node]{n, s.digest(kindNode, key, s.writeNode(n))})
 }
 
-// writeNode returns the function that writes n in the state's schema version.
+// nodeEncoder returns a function that encodes n in the state's schema version.
 func (s *State) writeNode(n *Node) func(*writer) {
 	version := s.Schema()
 	return func(w *writer) { n.write(w, version) }
@@ -56,7 +57,8 @@ func (s *State) dropNode(n *Node) {
 	drop(s, &s.nodes, string(n.Route))
 }
 
-// indexNode updates the indexes when a node changes. was or is may be nil: there is no node.
+// indexNode updates the indexes when the node with route r changes from was to is. was is nil for a
+// new node, and is is nil for a deleted one.
 func (s *State) indexNode(r JVMRoute, was, is *Node) {
 	if was == nil || is == nil || was.Number != is.Number {
 		if was != nil {
@@ -67,7 +69,7 @@ func (s *State) indexNode(r JVMRoute, was, is *Node) {
 		}
 	}
 	if was != nil && is != nil && was.Config == is.Config && was.Removed == is.Removed {
-		// If only load or contexts changed, this is the one index that may differ.
+		// Only the load factor or the contexts changed, which can affect no other index.
 		s.lingering.move(string(r), was.lingersUntil(), is.lingersUntil())
 		return
 	}
@@ -99,7 +101,7 @@ func (s *State) countMember(n *Node, d int) {
 	s.members.put(n.Config.Balancer, count)
 }
 
-// The keys of a node in the indexes. They take nil for "no node".
+// The functions below compute a node's index keys. The methods accept a nil node.
 
 func numberKey(n int64) string { return timeKey(n, "") }
 
@@ -113,8 +115,8 @@ func (n *Node) liveAddress() string {
 	return n.Config.address()
 }
 
-// fixedAt stands between address and route in the key of a fixed node: several may have one address. No address
-// contains it.
+// staticKeySeparator separates the address from the route in the byAddress key of a static worker,
+// because several static workers can share an address. It cannot occur in an address.
 const fixedAt = "\n"
 
 func (n *Node) removedAt() int64 {
@@ -124,8 +126,8 @@ func (n *Node) removedAt() int64 {
 	return n.Removed
 }
 
-// lingersUntil is when the first lingering context ends, 0 if there is none. Those of a removed
-// node do not end by time: they wait for the next CONFIG.
+// lingersUntil returns the earliest expiry of a lingering context, or 0 if there is none. The
+// lingering contexts of a removed node do not expire on their own; the next CONFIG filters them.
 func (n *Node) lingersUntil() int64 {
 	if n == nil || n.Removed != 0 || len(n.Linger) == 0 {
 		return 0
@@ -158,7 +160,8 @@ func (s *State) dropIntent(i *Intent) {
 	drop(s, &s.intents, string(i.Route))
 }
 
-// putApps leaves no record if the list is empty. So the state is the same as if there had never been one.
+// putApps stores the application holds. An empty list deletes the record, so that the state hashes
+// as if there had never been a hold.
 func (s *State) putApps(list []AppHold) {
 	s.sum = s.sum.sub(s.apps.sum)
 	s.apps = record[[]AppHold]{}
@@ -186,8 +189,8 @@ func (s *State) putBarred(id string) {
 	put(s, &s.barred, id, record[string]{&id, s.digest(kindBarred, id, func(w *writer) { w.str(id) })})
 }
 
-// putSeen adds an outcome to the dedupe window. If the window is full, the oldest one is dropped.
-// A known id keeps its outcome.
+// putOutcome adds an outcome to the dedupe window, evicting the oldest if the window is full. It
+// does nothing if the ID is already present.
 func (s *State) putSeen(o *outcome) {
 	if s.seen.get(o.ID) != nil {
 		return

@@ -2,7 +2,7 @@ package fsm
 
 import "strconv"
 
-// String is the word in the column OP of the history.
+// String returns the name shown in the OP column of the history.
 func (o Op) String() string {
 	switch o {
 	case OpConfig:
@@ -41,7 +41,7 @@ func (o Op) String() string {
 	return "OP" + strconv.Itoa(int(o))
 }
 
-// String is the word for it in INFO.
+// String returns the name used in INFO replies.
 func (s Status) String() string {
 	switch s {
 	case Enabled:
@@ -54,7 +54,7 @@ func (s Status) String() string {
 	return "STATUS" + strconv.Itoa(int(s))
 }
 
-// String gives OK or MEM.
+// String returns "OK" or "MEM".
 func (c Code) String() string {
 	if c == OK {
 		return "OK"
@@ -62,7 +62,7 @@ func (c Code) String() string {
 	return "MEM"
 }
 
-// String is drain, hold, or "" for none, as the API has it.
+// String returns the name used in the admin API: "drain", "hold", or "" for HoldNone.
 func (m HoldMode) String() string {
 	switch m {
 	case HoldDrain:
@@ -73,28 +73,30 @@ func (m HoldMode) String() string {
 	return ""
 }
 
-// Effective says which requests a context takes: the stricter of what the worker says and of what
-// operators want.
+// Effective is the status that determines which requests a context accepts: the stricter of the
+// status that the worker reported and any operator's hold.
 type Effective uint8
 
-// The stricter, the higher.
+// The effective statuses, in order of increasing strictness.
 const (
-	EffEnabled  Effective = 1 // everything
-	EffDisabled Effective = 2 // requests of its sessions: disabled, or drained
-	EffStopped  Effective = 3 // nothing: stopped, or held
+	EffEnabled  Effective = 1 // accepts all requests
+	EffDisabled Effective = 2 // disabled or drained: accepts only existing sessions
+	EffStopped  Effective = 3 // stopped or held: accepts no requests
 )
 
-// String is the word for it in INFO.
+// String returns the name used in INFO replies.
 func (e Effective) String() string { return Status(e).String() }
 
-// URL says where the worker listens: "ajp://10.0.1.21:8009".
+// URL returns the worker's URL, for example "ajp://10.0.1.21:8009".
 func (c *NodeConfig) URL() string { return c.Type + "://" + c.address() }
 
-// address identifies the one worker that an address can have, whatever its type.
+// address returns host:port. At most one self-registered worker can have it, regardless of
+// protocol.
 func (c *NodeConfig) address() string { return Lower(c.Host) + ":" + strconv.Itoa(c.Port) }
 
-// Lower changes only ASCII letters. Unicode's tables change with the version of Go, and all
-// replicas must get the same result.
+// Lower converts ASCII letters to lower case and leaves other characters unchanged. strings.ToLower
+// is unsuitable because the Unicode tables vary between Go versions, and all replicas must get the
+// same result.
 func Lower(s string) string {
 	for i := range len(s) {
 		if 'A' <= s[i] && s[i] <= 'Z' {
@@ -110,8 +112,8 @@ func Lower(s string) string {
 	return s
 }
 
-// sameAlias compares two aliases without regard to the case of ASCII letters. A worker may have
-// thousands of them.
+// sameAlias reports whether two aliases are equal under ASCII case folding. It does not allocate,
+// because a worker can have thousands of aliases.
 func sameAlias(a, b string) bool {
 	if len(a) != len(b) {
 		return false

@@ -38,7 +38,8 @@ func TestWords(t *testing.T) {
 	}
 }
 
-// The strictest of what the worker says and of the holds of node and context counts.
+// The effective status is the strictest of the reported status, the node's hold and the context's
+// hold.
 func TestEffective(t *testing.T) {
 	modes := []HoldMode{HoldNone, HoldDrain, HoldAll}
 	for _, status := range []Status{Enabled, Disabled, Stopped} {
@@ -86,7 +87,7 @@ func TestReaders(t *testing.T) {
 	}
 }
 
-// The version is only raised by a command, and never lowered.
+// Only a command raises the schema version, and nothing lowers it.
 func TestSchemaRises(t *testing.T) {
 	old := empty()
 	old.putCluster(cluster{Schema: 0})

@@ -9,11 +9,10 @@ import (
 	iradix "github.com/hashicorp/go-immutable-radix/v2"
 )
 
-// tree is an ordered map that copies on write. If the original is frozen, a copy of the struct is
-// a snapshot.
+// A tree is an ordered copy-on-write map. A copy of a frozen tree is a snapshot.
 type tree[T any] struct {
 	root *iradix.Tree[T]
-	txn  *iradix.Txn[T] // writes since the last freeze; nil in a state that readers have
+	txn  *iradix.Txn[T] // writes since the last freeze; nil in any state visible to readers
 	size int
 }
 
@@ -46,14 +45,14 @@ func (t *tree[T]) del(key string) {
 	}
 }
 
-// freeze ends the changes. The tree never changes after it.
+// freeze commits the pending writes. Later writes copy the nodes that they change.
 func (t *tree[T]) freeze() {
 	if t.txn != nil {
 		t.root, t.txn = t.txn.CommitOnly(), nil
 	}
 }
 
-// all yields the values in order of their keys. The tree must not be changed meanwhile.
+// all yields the values in key order. The tree must not be modified during the iteration.
 func (t *tree[T]) all() iter.Seq[T] {
 	return func(yield func(T) bool) {
 		it := t.top().Iterator()
@@ -62,7 +61,7 @@ func (t *tree[T]) all() iter.Seq[T] {
 	}
 }
 
-// below returns a value whose key begins with prefix, if there is one.
+// firstWithPrefix returns the first value whose key starts with prefix, if there is one.
 func (t *tree[T]) below(prefix string) (v T, ok bool) {
 	it := t.top().Iterator()
 	it.SeekPrefix([]byte(prefix))
@@ -70,19 +69,19 @@ func (t *tree[T]) below(prefix string) (v T, ok bool) {
 	return v, ok
 }
 
-// byTime has names in order of a time, so that age looks only at what is due.
+// A timeIndex orders names by time, so that expire visits only the records that are due.
 type byTime struct{ tree[string] }
 
-// timeKey begins with 16 hex digits of the time in ms.
+// timeKey returns a key that sorts by time: ms as 16 hex digits, followed by name.
 func timeKey(ms int64, name string) string {
 	return narrow(binary.BigEndian.AppendUint64(nil, uint64(ms))) + name
 }
 
-// narrow writes bytes with 16 letters. A change copies each inner node of the tree on its way, and
-// with random or counted bytes these would have up to 256 children.
+// hexKey encodes b in hex, which limits inner tree nodes to 16 children. A write copies every inner
+// node on its path, and with raw bytes each could have up to 256 children.
 func narrow(b []byte) string { return hex.EncodeToString(b) }
 
-// move puts name under a new time. 0 stands for "not in the index".
+// move changes the time of name in the index. A time of 0 means that name is not in the index.
 func (t *byTime) move(name string, from, to int64) {
 	if from == to {
 		return
@@ -95,12 +94,12 @@ func (t *byTime) move(name string, from, to int64) {
 	}
 }
 
-// first returns the earliest time and its name; "" and 0 if the index is empty.
+// first returns the name with the earliest time and that time, or "" and 0 if the index is empty.
 func (t *byTime) first() (string, int64) {
 	key, name, ok := t.top().Minimum()
 	if !ok {
 		return "", 0
 	}
-	ms, _ := strconv.ParseUint(string(key[:16]), 16, 64) // timeKey wrote it
+	ms, _ := strconv.ParseUint(string(key[:16]), 16, 64) // cannot fail on a key from timeKey
 	return name, int64(ms)
 }

@@ -19,10 +19,11 @@ import (
 
 var fixtures = flag.Bool("fixtures", false, "record the log of the present schema version anew")
 
-// A recorded log has, for each entry: length (uvarint), entry, hash of the state after it.
+// A recorded log stores, for each entry, its length (uvarint), its encoding and the resulting state
+// hash.
 
-// logToRecord returns entries with all kinds of commands, and with values as long as the first
-// release took them, and longer.
+// logToRecord returns entries with every kind of command, and with values both at and above the
+// length limits of schema version 1.
 func logToRecord() []Entry {
 	config := func() *NodeConfig { return &NodeConfig{Type: "http", Host: "h9", Port: 9} }
 	log := []Entry{{Schema: 1, Commands: []Command{{Op: OpSchema, Version: SchemaVersion}}}}
@@ -67,7 +68,7 @@ func logToRecord() []Entry {
 			e.Commands = append(e.Commands, Command{Op: OpConfig, Route: "w9", Config: c, Gone: []JVMRoute{"w9"}})
 		}
 		for i := range e.Commands {
-			e.Commands[i].ID = CommandID{9, byte(n), byte(n >> 8), byte(i)} // the state has the answers, too
+			e.Commands[i].ID = CommandID{9, byte(n), byte(n >> 8), byte(i)} // with an ID, the outcome is also hashed
 		}
 		add(e)
 	}
@@ -103,11 +104,12 @@ func featureCommands() [][]Command {
 	}
 }
 
-// This program makes the same states of a log as the program that has recorded it. So replicas agree
-// while a cluster is updated: the version of their state is that of the oldest program.
+// This binary computes the same states from a log as the binary that recorded it. Replicas
+// therefore agree during a rolling upgrade, while the state has the schema version of the oldest
+// binary.
 //
-// Before a release with a new schema version, -fixtures records the log of that version and a snapshot of its
-// final state. Never rewrite these files afterwards.
+// Before a release with a new schema version, run the test with -fixtures to record the log of that
+// version and a snapshot of its final state. Never rewrite these files afterwards.
 func TestRecordedLogs(t *testing.T) {
 	if *fixtures {
 		final := writeLog(t, fmt.Sprintf("testdata/schema%d.log.gz", SchemaVersion), logToRecord())
