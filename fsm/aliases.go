@@ -6,14 +6,14 @@ import "slices"
 // this file therefore avoids comparing every alias of a message with every alias of the worker.
 
 // An aliasPosition locates an alias: the ID of its virtual host, and its index in that host's list.
-type place struct{ vhost, at int }
+type aliasPosition struct{ vhost, at int }
 
 // aliasPositions returns the positions of all aliases of n, keyed by lower-case alias.
-func (n *Node) places() *tree[place] {
-	all := newTree[place]()
+func (n *Node) aliasPositions() *tree[aliasPosition] {
+	all := newTree[aliasPosition]()
 	for i := range n.VHosts {
 		for at, a := range n.VHosts[i].Aliases {
-			all.put(Lower(a), place{n.VHosts[i].ID, at})
+			all.put(Lower(a), aliasPosition{n.VHosts[i].ID, at})
 		}
 	}
 	return &all
@@ -21,42 +21,42 @@ func (n *Node) places() *tree[place] {
 
 // findVHost returns the index of the virtual host that has the first of aliases or, failing that,
 // any of the others. It returns -1 if there is no such host.
-func (n *Node) vhost(aliases []string) int {
+func (n *Node) findVHost(aliases []string) int {
 	if len(aliases) == 0 || len(n.VHosts) == 0 {
 		return -1
 	}
 	for i := range n.VHosts {
-		if n.VHosts[i].alias(aliases[0]) >= 0 {
+		if n.VHosts[i].aliasIndex(aliases[0]) >= 0 {
 			return i
 		}
 	}
 	if len(aliases) > 1 {
-		all := n.places()
+		all := n.aliasPositions()
 		for _, a := range aliases[1:] {
 			if p, ok := all.get(Lower(a)); ok {
-				return n.byID(p.vhost)
+				return n.vhostIndexByID(p.vhost)
 			}
 		}
 	}
 	return -1
 }
 
-func (n *Node) byID(id int) int {
+func (n *Node) vhostIndexByID(id int) int {
 	return slices.IndexFunc(n.VHosts, func(v VHost) bool { return v.ID == id })
 }
 
 // addAliases adds aliases to n.VHosts[at]. It returns the new index of that virtual host, which
 // changes if an earlier host is merged into it.
-func (n *Node) joinAll(at int, aliases []string, room *room, failed *failures) int {
-	var all *tree[place]
+func (n *Node) addAliases(at int, aliases []string, room *capacity, failed *failures) int {
+	var all *tree[aliasPosition]
 	for i, a := range aliases {
 		if v := &n.VHosts[at]; i < len(v.Aliases) && v.Aliases[i] == a {
 			continue // the common case: same aliases in the same order
 		}
 		if all == nil {
-			all = n.places()
+			all = n.aliasPositions()
 		}
-		at = n.join(at, a, all, room, failed)
+		at = n.addAlias(at, a, all, room, failed)
 	}
 	return at
 }
@@ -66,7 +66,7 @@ func (n *Node) joinAll(at int, aliases []string, room *room, failed *failures) i
 // its last alias is deleted, and its contexts are also moved.
 //
 // all holds the positions of all aliases. Only the positions within n.VHosts[at] are kept accurate.
-func (n *Node) join(at int, alias string, all *tree[place], room *room, failed *failures) int {
+func (n *Node) addAlias(at int, alias string, all *tree[aliasPosition], room *capacity, failed *failures) int {
 	v, name := &n.VHosts[at], Lower(alias)
 	had, known := all.get(name)
 	if known && had.vhost == v.ID {
@@ -74,19 +74,19 @@ func (n *Node) join(at int, alias string, all *tree[place], room *room, failed *
 		return at
 	}
 	if !known {
-		if limit := room.alias(alias); limit != 0 {
-			failed.aliases([]string{alias}, limit)
+		if limit := room.reserveAlias(alias); limit != 0 {
+			failed.addAliases([]string{alias}, limit)
 			return at
 		}
 	}
-	all.put(name, place{v.ID, len(v.Aliases)})
+	all.put(name, aliasPosition{v.ID, len(v.Aliases)})
 	v.Aliases = append(v.Aliases, alias)
 	if !known {
 		return at
 	}
-	from := n.byID(had.vhost)
+	from := n.vhostIndexByID(had.vhost)
 	w := &n.VHosts[from]
-	i := w.alias(alias)
+	i := w.aliasIndex(alias)
 	w.Aliases = slices.Delete(w.Aliases, i, i+1)
 	if len(w.Aliases) > 0 {
 		return at

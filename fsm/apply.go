@@ -16,16 +16,16 @@ import (
 // for an entry that this binary does not support. The replica must then stop, because its state
 // would diverge if it skipped the entry.
 func Apply(s *State, e Entry) (*State, []Result, error) {
-	if err := understood(&e); err != nil {
+	if err := checkSchemaSupported(&e); err != nil {
 		return nil, nil, err
 	}
 	next := *s
-	results := next.apply(&e)
+	results := next.applyInPlace(&e)
 	return next.freeze(), results, nil
 }
 
-func understood(e *Entry) error {
-	if !known(e.Schema) {
+func checkSchemaSupported(e *Entry) error {
+	if !isSupportedSchema(e.Schema) {
 		return fmt.Errorf("apply entry with schema version %d (this binary supports up to %d): %w", e.Schema, SchemaVersion, ErrSchema)
 	}
 	for i := range e.Commands {
@@ -37,17 +37,17 @@ func understood(e *Entry) error {
 }
 
 // applyInPlace applies e by modifying s, which must not be visible to readers yet.
-func (s *State) apply(e *Entry) []Result {
+func (s *State) applyInPlace(e *Entry) []Result {
 	results := make([]Result, max(1, len(e.Commands)))
 	switch back := s.Time() - e.Time; {
 	case back < 0:
 		s.putTime(e.Time)
-	case back >= turnBackFrom && e.Time > 0 && s.Schema() >= 2:
-		s.turnBack(e.Time, &results[0])
+	case back >= minRewindMillis && e.Time > 0 && s.Schema() >= 2:
+		s.rewindClock(e.Time, &results[0])
 	}
-	s.age(&results[0])
+	s.expire(&results[0])
 	for i := range e.Commands {
-		s.once(&e.Commands[i], &results[i])
+		s.applyDeduped(&e.Commands[i], &results[i])
 	}
 	return results
 }
@@ -57,14 +57,14 @@ func (s *State) apply(e *Entry) []Result {
 func Preview(s *State, c Command) (*State, Result) {
 	next := *s
 	var r Result
-	next.run(&c, &r)
+	next.applyCommand(&c, &r)
 	return next.freeze(), r
 }
 
 // Idle reports whether c would leave s unchanged and, if so, returns the result of c. The leader
 // does not append such commands to the log.
 func Idle(s *State, c Command) (r Result, idle bool) {
-	if s.changes(&c) {
+	if s.certainlyChanges(&c) {
 		return r, false
 	}
 	_, r = Preview(s, c)
@@ -74,88 +74,90 @@ func Idle(s *State, c Command) (r Result, idle bool) {
 // certainlyChanges is the fast path of Idle. It reports whether c is one of the frequent worker
 // messages and carries new information: a different load factor or context status. A false result
 // is inconclusive.
-func (s *State) changes(c *Command) bool {
-	n := step{State: s, c: c}.live()
+func (s *State) certainlyChanges(c *Command) bool {
+	n := applier{State: s, c: c}.liveNode()
 	if n == nil {
 		return false
 	}
 	switch c.Op {
 	case OpStatus:
-		return c.Load != n.Load && s.check(c) == ""
+		return c.Load != n.Load && s.validateCommand(c) == ""
 	case OpEnable, OpDisable, OpStop:
 		if c.Whole || len(c.Aliases) == 0 || s.Schema() < 2 || len(n.Missing) > 0 { // a context that exceeds a limit would look new every time
 			return false
 		}
-		v := n.at(c.Aliases[:1])
-		return slices.ContainsFunc(c.Contexts, func(p Path) bool { return v.status(p) != c.Op.status() }) && s.check(c) == ""
+		v := n.vhostFor(c.Aliases[:1])
+		return slices.ContainsFunc(c.Contexts, func(p Path) bool { return v.contextStatus(p) != c.Op.targetStatus() }) && s.validateCommand(c) == ""
 	}
 	return false
 }
 
 // applyDeduped applies c unless its ID is in the dedupe window, in which case it copies the
 // recorded outcome to r.
-func (s *State) once(c *Command, r *Result) {
+func (s *State) applyDeduped(c *Command, r *Result) {
 	if c.ID == (CommandID{}) {
-		s.run(c, r)
+		s.applyCommand(c, r)
 		return
 	}
-	if o := s.seen.get(c.ID); o != nil {
+	if o := s.dedupe.get(c.ID); o != nil {
 		r.Code, r.Mess = o.Code, o.Mess
 		return
 	}
-	s.run(c, r)
-	s.putSeen(&outcome{ID: c.ID, Code: r.Code, Mess: r.Mess, Time: s.Time()})
+	s.applyCommand(c, r)
+	s.putOutcome(&outcome{ID: c.ID, Code: r.Code, Mess: r.Mess, Time: s.Time()})
 }
 
 // timestamp returns the current leader time, but at least 1, for fields in which 0 means "not set".
-func (s *State) mark() int64 { return max(s.Time(), 1) }
+func (s *State) timestamp() int64 { return max(s.Time(), 1) }
 
 // An applier applies the command c to a state and reports the outcome in r.
-type step struct {
+type applier struct {
 	*State
 	c *Command
 	r *Result
 }
 
-func (s *State) run(c *Command, r *Result) {
-	t := step{s, c, r}
-	if mess := s.check(c); mess != "" {
-		t.refuse(mess)
+func (s *State) applyCommand(c *Command, r *Result) {
+	t := applier{s, c, r}
+	if mess := s.validateCommand(c); mess != "" {
+		t.reject(mess)
 		return
 	}
 	switch c.Op {
 	case OpConfig:
-		t.config()
+		t.applyConfig()
 	case OpEnable, OpDisable, OpStop, OpRemove:
-		t.app()
+		t.applyApp()
 	case OpStatus:
-		t.status()
+		t.applyStatus()
 	case OpDrain, OpHold:
-		t.hold()
+		t.applyHold()
 	case OpRelease:
-		t.release()
+		t.applyRelease()
 	case OpDrop, OpExpire:
-		t.remove()
+		t.applyRemoval()
 	case OpForm:
-		t.form()
+		t.applyForm()
 	case OpSettings:
-		t.change()
+		t.applySettings()
 	case OpSchema:
-		t.schema()
+		t.applySchema()
 	case OpBar:
-		t.bar()
+		t.applyBar()
 	case OpTick: // applyInPlace has already advanced the time and run expire
 	}
 }
 
-func (t step) refuse(mess string) { t.r.Code, t.r.Mess = Mem, mess }
+func (t applier) reject(mess string) { t.r.Code, t.r.Mess = Mem, mess }
 
-func (t step) unknown() { t.refuse(`Can't read node with "` + string(t.c.Route) + `" JVMRoute`) }
+func (t applier) rejectUnknownNode() {
+	t.reject(`Can't read node with "` + string(t.c.Route) + `" JVMRoute`)
+}
 
 // liveNode returns the command's node, or nil if the node is unknown or removed. It also returns
 // nil for a worker's message that addresses a static worker, because only operators can change
 // those.
-func (t step) live() *Node {
+func (t applier) liveNode() *Node {
 	n := t.Node(t.c.Route)
 	if n == nil || n.Removed != 0 || n.Config.Fixed && t.c.Origin == FromWorker {
 		return nil
@@ -164,20 +166,20 @@ func (t step) live() *Node {
 }
 
 // saveNode stores a modified node and lists it in the result.
-func (t step) keep(n *Node) {
+func (t applier) saveNode(n *Node) {
 	n.Modified = t.Time()
 	t.putNode(n)
-	t.r.node(n.Route)
+	t.r.nodeChanged(n.Route)
 }
 
-func (r *Result) node(route JVMRoute) {
+func (r *Result) nodeChanged(route JVMRoute) {
 	r.Changed = true
 	if !slices.Contains(r.Nodes, route) {
 		r.Nodes = append(r.Nodes, route)
 	}
 }
 
-func (r *Result) balancer(name string) {
+func (r *Result) balancerChanged(name string) {
 	r.Changed = true
 	if !slices.Contains(r.Balancers, name) {
 		r.Balancers = append(r.Balancers, name)
@@ -185,7 +187,7 @@ func (r *Result) balancer(name string) {
 }
 
 // addEvent adds a history event to the result. The event's Op defaults to that of the command.
-func (t step) event(e Event) {
+func (t applier) addEvent(e Event) {
 	if e.Op == "" {
 		e.Op = t.c.Op.String()
 	}

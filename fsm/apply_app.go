@@ -8,26 +8,26 @@ import (
 )
 
 // applyApp applies ENABLE-APP, DISABLE-APP, STOP-APP and REMOVE-APP.
-func (t step) app() {
-	n := t.live()
+func (t applier) applyApp() {
+	n := t.liveNode()
 	switch {
 	case n == nil && t.c.Op == OpRemove:
 		// Removing an unknown node succeeds, so that a worker that is shutting down sees no error.
 	case n == nil:
-		t.unknown()
+		t.rejectUnknownNode()
 	case t.c.Whole && t.c.Op == OpRemove:
-		t.event(Event{Route: n.Route, Detail: n.Config.URL()})
-		t.bury(n, true)
+		t.addEvent(Event{Route: n.Route, Detail: n.Config.URL()})
+		t.markRemoved(n, true)
 	case t.c.Whole:
-		t.wholeStatus(n)
+		t.setAllStatuses(n)
 	case t.c.Op == OpRemove:
 		t.undeploy(n)
 	default:
-		t.oneStatus(n)
+		t.setListedStatuses(n)
 	}
 }
 
-func (o Op) status() Status {
+func (o Op) targetStatus() Status {
 	switch o {
 	case OpEnable:
 		return Enabled
@@ -38,62 +38,62 @@ func (o Op) status() Status {
 }
 
 // setAllStatuses sets the status of all contexts of a node.
-func (t step) wholeStatus(old *Node) {
+func (t applier) setAllStatuses(old *Node) {
 	n, changed := old.clone(), 0
 	for i := range n.VHosts {
 		for k := range n.VHosts[i].Contexts {
-			if c := &n.VHosts[i].Contexts[k]; c.Status != t.c.Op.status() {
-				c.Status = t.c.Op.status()
+			if c := &n.VHosts[i].Contexts[k]; c.Status != t.c.Op.targetStatus() {
+				c.Status = t.c.Op.targetStatus()
 				changed++
 			}
 		}
 	}
-	detail := count(changed, "context")
+	detail := formatCount(changed, "context")
 	if t.c.Op == OpStop && len(n.Linger) > 0 {
-		detail = count(changed+len(n.Linger), "context")
+		detail = formatCount(changed+len(n.Linger), "context")
 		n.Linger, changed = nil, changed+1
 	}
 	if changed == 0 {
 		return
 	}
-	t.keep(n)
-	t.event(Event{Route: n.Route, Detail: detail})
+	t.saveNode(n)
+	t.addEvent(Event{Route: n.Route, Detail: detail})
 }
 
 // setListedStatuses sets the status of the contexts that the message lists.
-func (t step) oneStatus(old *Node) {
+func (t applier) setListedStatuses(old *Node) {
 	n, before := old.clone(), len(t.r.Events)
-	failed := t.deploy(n, t.c.Op.status(), true)
+	failed := t.deploy(n, t.c.Op.targetStatus(), true)
 	if !sameApps(n, old) {
-		t.keep(n)
+		t.saveNode(n)
 		first := t.c.Aliases[:1]
-		was, is := old.at(first), n.at(first)
+		was, is := old.vhostFor(first), n.vhostFor(first)
 		var changed []Path
 		for _, p := range t.c.Contexts {
-			if now := is.status(p); now != 0 && now != was.status(p) {
+			if now := is.contextStatus(p); now != 0 && now != was.contextStatus(p) {
 				changed = append(changed, p)
 			}
 		}
 		if len(changed) == 0 && len(t.r.Events) == before {
 			changed = t.c.Contexts[:1] // an alias was added, or a lingering context was deleted
 		}
-		t.appEvents(changed)
+		t.addAppEvents(changed)
 	}
 	if mess := failed.String(); mess != "" {
-		t.refuse(mess)
+		t.reject(mess)
 	}
 }
 
 // vhostFor returns the virtual host that findVHost selects for aliases, or nil.
-func (n *Node) at(aliases []string) *VHost {
-	if i := n.vhost(aliases); i >= 0 {
+func (n *Node) vhostFor(aliases []string) *VHost {
+	if i := n.findVHost(aliases); i >= 0 {
 		return &n.VHosts[i]
 	}
 	return nil
 }
 
 // contextStatus returns the status of the context at p, or 0 if v is nil or has no such context.
-func (v *VHost) status(p Path) Status {
+func (v *VHost) contextStatus(p Path) Status {
 	if v != nil {
 		if i, ok := v.find(p); ok {
 			return v.Contexts[i].Status
@@ -103,34 +103,34 @@ func (v *VHost) status(p Path) Status {
 }
 
 // addAppEvents adds one event for each distinct path.
-func (t step) appEvents(paths []Path) {
+func (t applier) addAppEvents(paths []Path) {
 	if len(paths) == 1 { // the common case
-		t.appEvent(paths[0])
+		t.addAppEvent(paths[0])
 		return
 	}
 	told := newTree[bool]()
 	for _, p := range paths {
 		if _, again := told.get(string(p)); !again {
 			told.put(string(p), true)
-			t.appEvent(p)
+			t.addAppEvent(p)
 		}
 	}
 }
 
-func (t step) appEvent(p Path) {
+func (t applier) addAppEvent(p Path) {
 	const most = 20
 	detail := strings.Join(t.c.Aliases[:min(len(t.c.Aliases), most)], ",")
 	if more := len(t.c.Aliases) - most; more > 0 {
 		detail += " and " + strconv.Itoa(more) + " more"
 	}
-	t.event(Event{Route: t.c.Route, Context: p, Alias: t.c.Aliases[0], Detail: detail})
+	t.addEvent(Event{Route: t.c.Route, Context: p, Alias: t.c.Aliases[0], Detail: detail})
 }
 
 // undeploy deletes the command's contexts. A virtual host is deleted with its last context.
-func (t step) undeploy(old *Node) {
+func (t applier) undeploy(old *Node) {
 	n := old.clone()
-	gone := append(n.endLingering(t.c.Aliases, t.c.Contexts), n.forget(nil, t.c.Contexts, always)...)
-	at := n.vhost(t.c.Aliases)
+	gone := append(n.removeLingering(t.c.Aliases, t.c.Contexts), n.removeMissing(nil, t.c.Contexts, anyMissing)...)
+	at := n.findVHost(t.c.Aliases)
 	if at >= 0 {
 		v := &n.VHosts[at]
 		for _, p := range t.c.Contexts {
@@ -145,13 +145,13 @@ func (t step) undeploy(old *Node) {
 		}
 	}
 	if at < 0 {
-		n.forget(t.c.Aliases, nil, always)
+		n.removeMissing(t.c.Aliases, nil, anyMissing)
 	}
 	if len(gone) == 0 && len(n.Missing) == len(old.Missing) {
 		return
 	}
-	t.keep(n)
-	t.appEvents(gone)
+	t.saveNode(n)
+	t.addAppEvents(gone)
 }
 
 // deploy adds the command's virtual host, aliases and contexts to n, which must be a copy, unless n
@@ -159,36 +159,36 @@ func (t step) undeploy(old *Node) {
 //
 // It returns the failures to report to the worker. From schema version 2 on there are none, because
 // names that exceed a limit are recorded in n.Missing instead.
-func (t step) deploy(n *Node, status Status, reset bool) (failed failures) {
-	aliases, contexts, over := t.storable()
+func (t applier) deploy(n *Node, status Status, reset bool) (failed failures) {
+	aliases, contexts, over := t.storableNames()
 	if len(contexts) == 0 { // the aliases were not examined, so their records stay
-		t.note(n, nil, over)
+		t.updateMissing(n, nil, over)
 		return nil
 	}
-	failed = t.add(n, aliases, contexts, status, reset)
+	failed = t.addWithinLimits(n, aliases, contexts, status, reset)
 	if t.Schema() < 2 {
 		return failed
 	}
 	over = append(over, failed...)
-	if at := n.vhost(aliases); at >= 0 {
+	if at := n.findVHost(aliases); at >= 0 {
 		v := &n.VHosts[at]
 		short := slices.ContainsFunc(over, func(m Missing) bool { return m.Alias != "" })
 		v.Partial = short || v.Partial && len(t.c.Aliases) < len(v.Aliases)
 	}
-	t.note(n, t.c.Aliases, over)
+	t.updateMissing(n, t.c.Aliases, over)
 	return nil
 }
 
 // addWithinLimits adds storable aliases and contexts to n and returns those that exceed a limit.
-func (t step) add(n *Node, aliases []string, contexts []Path, status Status, reset bool) (failed failures) {
-	room := t.room(n)
-	at := n.vhost(aliases)
+func (t applier) addWithinLimits(n *Node, aliases []string, contexts []Path, status Status, reset bool) (failed failures) {
+	room := t.remainingCapacity(n)
+	at := n.findVHost(aliases)
 	if at < 0 {
-		if limit := room.vhost(); limit != 0 {
+		if limit := room.checkVHost(); limit != 0 {
 			if limit == OverAliases {
-				failed.aliases(aliases, limit)
+				failed.addAliases(aliases, limit)
 			}
-			failed.contexts(contexts, limit)
+			failed.addContexts(contexts, limit)
 			return failed
 		}
 		id := 1
@@ -198,7 +198,7 @@ func (t step) add(n *Node, aliases []string, contexts []Path, status Status, res
 		n.VHosts = append(n.VHosts, VHost{ID: id})
 		at = len(n.VHosts) - 1
 	}
-	at = n.joinAll(at, aliases, &room, &failed)
+	at = n.addAliases(at, aliases, &room, &failed)
 
 	v, created := &n.VHosts[at], false
 	for _, p := range contexts {
@@ -209,27 +209,27 @@ func (t step) add(n *Node, aliases []string, contexts []Path, status Status, res
 			}
 			continue
 		}
-		if limit := room.context(p); limit != 0 {
-			failed.contexts([]Path{p}, limit)
+		if limit := room.reserveContext(p); limit != 0 {
+			failed.addContexts([]Path{p}, limit)
 			continue
 		}
 		v.Contexts = slices.Insert(v.Contexts, i, Context{Path: p, Status: status})
 		created = true
 	}
-	n.endLingering(aliases, contexts)
+	n.removeLingering(aliases, contexts)
 	if created && (len(n.Linger) == 0 || t.Schema() < 2) {
 		n.Resync = false // the worker has resent its applications (from version 2 on, all of them)
 	}
 	if t.Intent(n.Route) != nil || len(t.AppHolds()) > 0 {
-		t.impose(n)
+		t.imposeHolds(n)
 	}
 	return failed
 }
 
 // removeLingering deletes the lingering contexts that a message lists, and returns their paths.
-func (n *Node) endLingering(aliases []string, paths []Path) (gone []Path) {
+func (n *Node) removeLingering(aliases []string, paths []Path) (gone []Path) {
 	n.Linger = slices.DeleteFunc(n.Linger, func(l Linger) bool {
-		hit := slices.Contains(paths, l.Path) && overlap(l.Aliases, aliases)
+		hit := slices.Contains(paths, l.Path) && shareAlias(l.Aliases, aliases)
 		if hit {
 			gone = append(gone, l.Path)
 		}
@@ -241,7 +241,7 @@ func (n *Node) endLingering(aliases []string, paths []Path) (gone []Path) {
 	return gone
 }
 
-func overlap(a, b []string) bool {
+func shareAlias(a, b []string) bool {
 	return slices.ContainsFunc(a, func(x string) bool {
 		return slices.ContainsFunc(b, func(y string) bool { return sameAlias(x, y) })
 	})
@@ -261,13 +261,13 @@ func sameApps(a, b *Node) bool {
 // failures lists the aliases and contexts that exceeded a limit.
 type failures []Missing
 
-func (f *failures) aliases(names []string, limit Limit) {
+func (f *failures) addAliases(names []string, limit Limit) {
 	for _, a := range names {
 		*f = append(*f, Missing{Alias: a, Limit: limit})
 	}
 }
 
-func (f *failures) contexts(paths []Path, limit Limit) {
+func (f *failures) addContexts(paths []Path, limit Limit) {
 	for _, p := range paths {
 		*f = append(*f, Missing{Context: p, Limit: limit})
 	}
@@ -284,17 +284,17 @@ func (f failures) String() string {
 		}
 	}
 	if len(contexts) > 0 {
-		parts = append(parts, "Can't update or insert context "+few(contexts))
+		parts = append(parts, "Can't update or insert context "+joinAbbreviated(contexts))
 	}
 	if len(aliases) > 0 {
-		parts = append(parts, "Can't update or insert host alias "+few(aliases))
+		parts = append(parts, "Can't update or insert host alias "+joinAbbreviated(aliases))
 	}
 	return strings.Join(parts, "; ")
 }
 
 // joinAbbreviated joins at most five names and counts the rest, because the text is sent in a
 // header.
-func few(names []string) string {
+func joinAbbreviated(names []string) string {
 	const most = 5
 	if len(names) <= most {
 		return strings.Join(names, ", ")
@@ -302,7 +302,7 @@ func few(names []string) string {
 	return strings.Join(names[:most], ", ") + " and " + strconv.Itoa(len(names)-most) + " more"
 }
 
-func count(n int, what string) string {
+func formatCount(n int, what string) string {
 	if n == 1 {
 		return "1 " + what
 	}
@@ -311,7 +311,7 @@ func count(n int, what string) string {
 
 // contextsToLinger returns the contexts of n that keep serving their sessions after n is removed:
 // all that are not stopped, and those that are already lingering. The latest deadline comes first.
-func (n *Node) lingerOf(until, now int64) []Linger {
+func (n *Node) contextsToLinger(until, now int64) []Linger {
 	var out []Linger
 	for i := range n.VHosts {
 		v := &n.VHosts[i]
@@ -322,7 +322,7 @@ func (n *Node) lingerOf(until, now int64) []Linger {
 		}
 	}
 	for _, l := range n.Linger {
-		fresh := func(m Linger) bool { return m.Path == l.Path && overlap(m.Aliases, l.Aliases) }
+		fresh := func(m Linger) bool { return m.Path == l.Path && shareAlias(m.Aliases, l.Aliases) }
 		if l.Until > now && !slices.ContainsFunc(out, fresh) {
 			out = append(out, l)
 		}

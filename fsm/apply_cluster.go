@@ -6,7 +6,7 @@ import (
 )
 
 // applyForm applies the first command of a cluster, which sets the cluster ID and the settings.
-func (t step) form() {
+func (t applier) applyForm() {
 	c := *t.cluster.value
 	if c.ID == t.c.ClusterID {
 		return
@@ -14,49 +14,49 @@ func (t step) form() {
 	switch {
 	case t.c.Origin == FromOperator: // quorate recover: a surviving replica forms a new cluster
 	case c.ID != "":
-		t.refuse("This is cluster " + c.ID + " already")
+		t.reject("This is cluster " + c.ID + " already")
 		return
 	case t.nodes.size > 0:
-		t.refuse("There are workers already")
+		t.reject("There are workers already")
 		return
 	}
 	c.ID = t.c.ClusterID
 	t.putCluster(c)
-	t.event(Event{Detail: "cluster " + c.ID})
+	t.addEvent(Event{Detail: "cluster " + c.ID})
 	if t.c.Settings != nil {
-		t.adopt(t.c.Settings)
+		t.adoptSettings(t.c.Settings)
 	}
 }
 
 // applySettings applies OpSettings and records the differences in the history.
-func (t step) change() {
+func (t applier) applySettings() {
 	if d := t.Settings().Differences(t.c.Settings); len(d) > 0 {
 		detail := strings.Join(d, ", ")
 		if t.Schema() >= 3 {
-			detail += changedRules(t.Settings().Rules, t.c.Settings.Rules)
+			detail += describeRuleChanges(t.Settings().Rules, t.c.Settings.Rules)
 		}
-		t.adopt(t.c.Settings)
-		t.event(Event{Detail: detail})
+		t.adoptSettings(t.c.Settings)
+		t.addEvent(Event{Detail: detail})
 	}
 }
 
 // adoptSettings makes s the settings of the cluster. Shorter delays and lower limits delete the
 // records of removed workers, oldest first. Registered workers and their contexts are never
 // deleted.
-func (t step) adopt(s *Settings) {
+func (t applier) adoptSettings(s *Settings) {
 	if len(t.Settings().Differences(s)) == 0 {
 		return
 	}
 	t.putSettings(s.clone())
 	t.r.Changed, t.r.Settings = true, true
-	t.age(t.r) // a shorter delay may have elapsed already
-	t.limitMemories(t.r)
-	t.limitRemoved(t.r)
-	t.limitIntents()
+	t.expire(t.r) // a shorter delay may have elapsed already
+	t.trimTombstones(t.r)
+	t.trimRemoved(t.r)
+	t.trimIntents()
 }
 
 // applySchema raises the schema version of the state. The version is never lowered.
-func (t step) schema() {
+func (t applier) applySchema() {
 	c := *t.cluster.value
 	if t.c.Version <= c.Schema {
 		return
@@ -68,15 +68,15 @@ func (t step) schema() {
 		t.putNode(n) // recompute the digest: version 2 encodes lingering contexts differently
 	}
 	if t.c.Settings != nil {
-		t.adopt(t.c.Settings)
+		t.adoptSettings(t.c.Settings)
 	}
-	t.event(Event{Detail: "version " + strconv.Itoa(int(was)) + " -> " + strconv.Itoa(int(c.Schema))})
+	t.addEvent(Event{Detail: "version " + strconv.Itoa(int(was)) + " -> " + strconv.Itoa(int(c.Schema))})
 }
 
 // applyBar bans a removed replica, so that it is not added again automatically.
-func (t step) bar() {
+func (t applier) applyBar() {
 	if !t.Barred(t.c.ReplicaID) {
 		t.putBarred(t.c.ReplicaID)
-		t.event(Event{Detail: t.c.ReplicaID})
+		t.addEvent(Event{Detail: t.c.ReplicaID})
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 // applyConfig applies CONFIG: it registers a node or updates its configuration, and updates the
 // settings of its balancer.
-func (t step) config() {
+func (t applier) applyConfig() {
 	cfg := *t.c.Config
 	if cfg.Balancer == "" {
 		cfg.Balancer = t.Settings().DefaultBalancer
@@ -16,43 +16,43 @@ func (t step) config() {
 
 	old := t.Node(t.c.Route)
 	known := old != nil && old.Removed == 0
-	if mess := t.apart(old, &cfg); mess != "" {
-		t.refuse(mess)
+	if mess := t.staticConflict(old, &cfg); mess != "" {
+		t.reject(mess)
 		return
 	}
 	moved := known && (old.Config.address() != cfg.address() || old.Config.Type != cfg.Type)
 	if moved && !slices.Contains(t.c.Gone, t.c.Route) {
-		t.refuse(`Node with "` + string(t.c.Route) + `" JVMRoute already exists`)
+		t.reject(`Node with "` + string(t.c.Route) + `" JVMRoute already exists`)
 		return
 	}
 	owner, taken := t.byAddress.get(cfg.address())
 	taken = taken && owner != t.c.Route
 	if taken && !slices.Contains(t.c.Gone, owner) {
-		t.refuse("Another for the same worker already exist")
+		t.reject("Another for the same worker already exist")
 		return
 	}
-	if live := t.byAddress.size; !known && !taken && over(live+1, t.Settings().MaxWorkers) {
+	if live := t.byAddress.size; !known && !taken && exceedsLimit(live+1, t.Settings().MaxWorkers) {
 		mess := "Can't update or insert node"
 		if t.Schema() >= 2 {
 			mess += ": shared.limits.workers is reached"
 		}
-		t.refuse(mess)
+		t.reject(mess)
 		return
 	}
 
 	if taken {
-		t.evict(owner)
+		t.evictNode(owner)
 	}
-	rewritten := t.rewrite(cfg)
+	rewritten := t.updateBalancer(cfg)
 	var n *Node
 	what := cfg.URL()
 	switch {
 	case !known:
-		n = t.register(old, cfg)
+		n = t.registerNode(old, cfg)
 	case moved:
 		n = old.clone()
 		n.Config, n.Load, n.New = cfg, -1, true
-		t.sign(n)
+		t.stampRegistration(n)
 	case old.Config != cfg:
 		n = old.clone()
 		n.Config = cfg
@@ -64,7 +64,7 @@ func (t step) config() {
 		// The host name may now resolve to a different address, so every replica must resolve it
 		// again. Replicas do that when Since changes, so Since must increase even if the leader
 		// time has not advanced.
-		t.sign(n)
+		t.stampRegistration(n)
 		n.Since = max(n.Since, old.Since+1)
 	}
 	changed := !known || n.Config != old.Config || n.Since != old.Since
@@ -74,25 +74,25 @@ func (t step) config() {
 		changed = changed || !sameApps(n, old)
 	}
 	if changed {
-		t.keep(n)
+		t.saveNode(n)
 		if old != nil {
-			t.dropEmpty(old.Config.Balancer, t.r)
+			t.dropBalancerIfEmpty(old.Config.Balancer, t.r)
 		}
 	} else if rewritten {
 		what += ": balancer " + cfg.Balancer
 	}
 	if changed || rewritten {
-		t.event(Event{Route: n.Route, Detail: what})
+		t.addEvent(Event{Route: n.Route, Detail: what})
 	}
 	if mess := failed.String(); mess != "" {
-		t.refuse(mess)
+		t.reject(mess)
 	}
 }
 
 // staticConflict returns the reason for rejecting a CONFIG that makes a static worker and a
 // self-registered worker collide, or "" if there is no collision. Neither kind can take over the
 // route or the address of the other, even if the other is unresponsive.
-func (t step) apart(old *Node, cfg *NodeConfig) string {
+func (t applier) staticConflict(old *Node, cfg *NodeConfig) string {
 	if old != nil && old.Removed == 0 && old.Config.Fixed != cfg.Fixed {
 		mess := `Node with "` + string(old.Route) + `" JVMRoute already exists`
 		if old.Config.Fixed {
@@ -104,7 +104,7 @@ func (t step) apart(old *Node, cfg *NodeConfig) string {
 	if _, taken := t.byAddress.get(cfg.address()); taken && cfg.Fixed {
 		return mess
 	}
-	if _, taken := t.byAddress.below(cfg.address() + fixedAt); taken && !cfg.Fixed {
+	if _, taken := t.byAddress.firstWithPrefix(cfg.address() + staticKeySeparator); taken && !cfg.Fixed {
 		return mess + " as a fixed worker"
 	}
 	return ""
@@ -112,13 +112,13 @@ func (t step) apart(old *Node, cfg *NodeConfig) string {
 
 // registerNode returns a new node, with any holds on its route applied. If removed is not nil, it
 // is the removed node with the same route, whose lingering contexts the new node inherits.
-func (t step) register(removed *Node, cfg NodeConfig) *Node {
+func (t applier) registerNode(removed *Node, cfg NodeConfig) *Node {
 	c := *t.cluster.value
 	n := &Node{Number: c.NextNode, Route: t.c.Route, Config: cfg, Load: -1, New: true}
-	t.sign(n)
+	t.stampRegistration(n)
 	c.NextNode++
 	t.putCluster(c)
-	t.dropMemory(n.Route)
+	t.dropTombstone(n.Route)
 	if removed != nil && !cfg.Fixed {
 		n.Resync = removed.Resync
 		for _, l := range removed.Linger {
@@ -132,12 +132,12 @@ func (t step) register(removed *Node, cfg NodeConfig) *Node {
 		i.Left = 0
 		t.putIntent(&i)
 	}
-	t.impose(n)
+	t.imposeHolds(n)
 	return n
 }
 
 // stampRegistration records when, from where and through which replica a worker registered.
-func (t step) sign(n *Node) {
+func (t applier) stampRegistration(n *Node) {
 	n.Source, n.Replica, n.Since = t.c.Source, t.c.Replica, t.Time()
 }
 
@@ -147,16 +147,16 @@ func (c *NodeConfig) Named() bool {
 }
 
 // evictNode removes a node because another worker has taken over its address.
-func (t step) evict(r JVMRoute) {
+func (t applier) evictNode(r JVMRoute) {
 	n := t.Node(r)
-	t.event(Event{Op: "EVICT", Route: r, Detail: n.Config.URL() + " is " + string(t.c.Route) + " now"})
-	t.bury(n, false)
+	t.addEvent(Event{Op: "EVICT", Route: r, Detail: n.Config.URL() + " is " + string(t.c.Route) + " now"})
+	t.markRemoved(n, false)
 }
 
 // updateBalancer creates or updates the balancer of cfg and reports whether anything changed. The
 // most recent CONFIG of any member determines the settings, except that a static worker never
 // changes an existing balancer.
-func (t step) rewrite(cfg NodeConfig) bool {
+func (t applier) updateBalancer(cfg NodeConfig) bool {
 	b := Balancer{
 		Name:        cfg.Balancer,
 		Sticky:      cfg.Sticky,
@@ -185,7 +185,7 @@ func (t step) rewrite(cfg NodeConfig) bool {
 		t.putCluster(c)
 	}
 	t.putBalancer(&b)
-	t.r.balancer(b.Name)
+	t.r.balancerChanged(b.Name)
 	return true
 }
 

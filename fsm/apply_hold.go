@@ -7,31 +7,31 @@ import (
 
 // applyHold applies an operator's drain or hold of a worker or a context. It replaces any earlier
 // drain or hold of the same target, even a stricter one.
-func (t step) hold() {
-	want := Hold{Mode: HoldDrain, By: t.c.By, Reason: t.c.Reason, Since: t.mark()}
+func (t applier) applyHold() {
+	want := Hold{Mode: HoldDrain, By: t.c.By, Reason: t.c.Reason, Since: t.timestamp()}
 	if t.c.Op == OpHold {
 		want.Mode = HoldAll
 	}
-	if t.forAll(t.c) {
-		t.holdApp(want)
+	if t.targetsAllWorkers(t.c) {
+		t.applyAppHold(want)
 		return
 	}
-	n := t.live()
+	n := t.liveNode()
 	if n == nil {
-		t.unknown()
+		t.rejectUnknownNode()
 		return
 	}
-	i := t.intent()
+	i := t.cloneIntent()
 	slot := &i.Hold
 	if t.c.Context != "" {
 		at, ok := i.find(t.c.Alias, t.c.Context)
 		switch {
 		case ok:
-		case n.Context(t.c.Alias, t.c.Context) == nil && !n.lingers(t.c.Alias, t.c.Context):
-			t.refuse("No context " + string(t.c.Context) + ` on "` + string(n.Route) + `"`)
+		case n.Context(t.c.Alias, t.c.Context) == nil && !n.hasLingering(t.c.Alias, t.c.Context):
+			t.reject("No context " + string(t.c.Context) + ` on "` + string(n.Route) + `"`)
 			return
-		case over(len(i.Contexts)+1, t.Settings().MaxContexts):
-			t.refuse("Can't hold more contexts of \"" + string(n.Route) + `"`)
+		case exceedsLimit(len(i.Contexts)+1, t.Settings().MaxContexts):
+			t.reject("Can't hold more contexts of \"" + string(n.Route) + `"`)
 			return
 		default:
 			i.Contexts = slices.Insert(i.Contexts, at, ContextHold{Alias: Lower(t.c.Alias), Path: t.c.Context})
@@ -45,50 +45,50 @@ func (t step) hold() {
 		return
 	}
 	*slot = want
-	t.enforce(i, n)
+	t.saveIntent(i, n)
 }
 
 // applyRelease ends a drain or hold of a worker or a context. The worker need not be registered.
-func (t step) release() {
-	if t.forAll(t.c) {
-		t.releaseApp()
+func (t applier) applyRelease() {
+	if t.targetsAllWorkers(t.c) {
+		t.applyAppRelease()
 		return
 	}
-	n := t.live()
-	i := t.intent()
+	n := t.liveNode()
+	i := t.cloneIntent()
 	before := *i
 	before.Contexts = slices.Clone(i.Contexts)
 	switch {
 	case n == nil && t.Intent(t.c.Route) == nil:
-		t.unknown()
+		t.rejectUnknownNode()
 		return
 	case t.c.Context == "":
 		i.Hold = Hold{}
 	case t.c.Alias == "":
 		i.Contexts = slices.DeleteFunc(i.Contexts, func(h ContextHold) bool { return h.Path == t.c.Context })
 	default:
-		if _, all := i.find("", t.c.Context); all && n != nil && n.vhostsWith(t.c.Context) > 1 {
-			t.refuse(string(t.c.Context) + ` of "` + string(t.c.Route) + `" is held on every host: release it without an alias`)
+		if _, all := i.find("", t.c.Context); all && n != nil && n.countVHostsWith(t.c.Context) > 1 {
+			t.reject(string(t.c.Context) + ` of "` + string(t.c.Route) + `" is held on every host: release it without an alias`)
 			return
 		}
 		names, all := []string{t.c.Alias}, n == nil
 		if n != nil {
-			if at := n.vhost(names); at >= 0 {
+			if at := n.findVHost(names); at >= 0 {
 				names, all = n.VHosts[at].Aliases, true
 			}
 		}
 		i.Contexts = slices.DeleteFunc(i.Contexts, func(h ContextHold) bool {
-			return h.Path == t.c.Context && (all && h.Alias == "" || overlap(names, []string{h.Alias}))
+			return h.Path == t.c.Context && (all && h.Alias == "" || shareAlias(names, []string{h.Alias}))
 		})
 	}
 	if i.Hold == before.Hold && len(i.Contexts) == len(before.Contexts) {
 		return
 	}
-	t.enforce(i, n)
+	t.saveIntent(i, n)
 }
 
 // cloneIntent returns a copy of the Intent of the command's worker, or an empty Intent.
-func (t step) intent() *Intent {
+func (t applier) cloneIntent() *Intent {
 	old := t.Intent(t.c.Route)
 	if old == nil {
 		return &Intent{Route: t.c.Route}
@@ -99,7 +99,7 @@ func (t step) intent() *Intent {
 }
 
 // saveIntent stores i, or deletes it if it is empty, and applies it to n unless n is nil.
-func (t step) enforce(i *Intent, n *Node) {
+func (t applier) saveIntent(i *Intent, n *Node) {
 	if i.Hold == (Hold{}) && len(i.Contexts) == 0 {
 		if old := t.Intent(i.Route); old != nil {
 			t.dropIntent(old)
@@ -109,17 +109,17 @@ func (t step) enforce(i *Intent, n *Node) {
 	}
 	if n != nil {
 		next := n.clone()
-		t.impose(next)
+		t.imposeHolds(next)
 		if next.Hold != n.Hold || !sameApps(next, n) {
-			t.keep(next)
+			t.saveNode(next)
 		}
 	}
-	t.event(Event{Route: t.c.Route, Context: t.c.Context, Alias: t.c.Alias, Detail: quoted(t.c.Reason)})
+	t.addEvent(Event{Route: t.c.Route, Context: t.c.Context, Alias: t.c.Alias, Detail: quoteReason(t.c.Reason)})
 }
 
 // imposeHolds applies the worker's Intent and the cluster-wide application holds to n, which must
 // be a copy.
-func (s *State) impose(n *Node) {
+func (s *State) imposeHolds(n *Node) {
 	i := s.Intent(n.Route)
 	if i == nil {
 		i = &Intent{}
@@ -128,19 +128,19 @@ func (s *State) impose(n *Node) {
 	for k := range n.VHosts {
 		v := &n.VHosts[k]
 		for j := range v.Contexts {
-			v.Contexts[j].Hold = s.holdOf(i, v.Aliases, v.Contexts[j].Path)
+			v.Contexts[j].Hold = s.effectiveHold(i, v.Aliases, v.Contexts[j].Path)
 		}
 	}
-	n.Linger = slices.DeleteFunc(n.Linger, func(l Linger) bool { return s.holdOf(i, l.Aliases, l.Path).Mode == HoldAll })
+	n.Linger = slices.DeleteFunc(n.Linger, func(l Linger) bool { return s.effectiveHold(i, l.Aliases, l.Path).Mode == HoldAll })
 	if len(n.Linger) == 0 {
 		n.Linger = nil
 	}
 }
 
 // strictestHold returns the strictest hold on path p for a virtual host with the given aliases.
-func (i *Intent) of(aliases []string, p Path) (strictest Hold) {
+func (i *Intent) strictestHold(aliases []string, p Path) (strictest Hold) {
 	for _, h := range i.Contexts {
-		if h.Path == p && h.Hold.Mode > strictest.Mode && (h.Alias == "" || overlap(aliases, []string{h.Alias})) {
+		if h.Path == p && h.Hold.Mode > strictest.Mode && (h.Alias == "" || shareAlias(aliases, []string{h.Alias})) {
 			strictest = h.Hold
 		}
 	}
@@ -154,14 +154,14 @@ func (i *Intent) find(alias string, p Path) (int, bool) {
 	})
 }
 
-func (n *Node) lingers(alias string, p Path) bool {
+func (n *Node) hasLingering(alias string, p Path) bool {
 	return slices.ContainsFunc(n.Linger, func(l Linger) bool {
-		return l.Path == p && (alias == "" || overlap(l.Aliases, []string{alias}))
+		return l.Path == p && (alias == "" || shareAlias(l.Aliases, []string{alias}))
 	})
 }
 
 // countVHostsWith returns the number of virtual hosts of n that have a context at p.
-func (n *Node) vhostsWith(p Path) (count int) {
+func (n *Node) countVHostsWith(p Path) (count int) {
 	for i := range n.VHosts {
 		if _, ok := n.VHosts[i].find(p); ok {
 			count++

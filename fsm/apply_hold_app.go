@@ -34,16 +34,16 @@ func (s *State) AppHolds() []AppHold {
 }
 
 // targetsAllWorkers reports whether c drains, holds or releases an application on all workers.
-func (s *State) forAll(c *Command) bool {
+func (s *State) targetsAllWorkers(c *Command) bool {
 	return s.Schema() >= 3 && c.Route == "" && c.Context != "" && (c.Op == OpDrain || c.Op == OpHold || c.Op == OpRelease)
 }
 
 // applyAppHold applies a drain or hold of an application on all workers.
-func (t step) holdApp(want Hold) {
+func (t applier) applyAppHold(want Hold) {
 	want.All = true
 	next := AppHold{Alias: Lower(t.c.Alias), Path: t.c.Context, Hold: want, Page: t.c.Page}
 	list := slices.Clone(t.AppHolds())
-	at, known := findApp(list, next.Alias, next.Path)
+	at, known := findAppHold(list, next.Alias, next.Path)
 	if known {
 		if list[at].Hold.Mode == want.Mode {
 			next.Hold.Since = list[at].Hold.Since
@@ -61,44 +61,44 @@ func (t step) holdApp(want Hold) {
 	}
 	switch {
 	case len(list) > maxAppHolds:
-		t.refuse("Can't hold more applications")
+		t.reject("Can't hold more applications")
 	case size > maxPages:
-		t.refuse("The pages of all applications on hold are too large")
+		t.reject("The pages of all applications on hold are too large")
 	default:
-		t.enforceApps(list)
+		t.saveAppHolds(list)
 	}
 }
 
 // applyAppRelease ends a drain or hold of an application on all workers. Holds on individual
 // workers remain.
-func (t step) releaseApp() {
+func (t applier) applyAppRelease() {
 	list := t.AppHolds()
 	left := slices.DeleteFunc(slices.Clone(list), func(h AppHold) bool {
 		return h.Path == t.c.Context && (t.c.Alias == "" || h.Alias == Lower(t.c.Alias))
 	})
 	if len(left) < len(list) {
-		t.enforceApps(left)
+		t.saveAppHolds(left)
 		return
 	}
-	if _, everywhere := findApp(list, "", t.c.Context); everywhere {
-		t.refuse(string(t.c.Context) + " is held on every host: release it without an alias")
+	if _, everywhere := findAppHold(list, "", t.c.Context); everywhere {
+		t.reject(string(t.c.Context) + " is held on every host: release it without an alias")
 	}
 }
 
 // saveAppHolds stores list and applies it to every node that has the command's context.
-func (t step) enforceApps(list []AppHold) {
+func (t applier) saveAppHolds(list []AppHold) {
 	t.putApps(list)
 	for _, n := range t.Nodes() {
-		if n.Removed != 0 || n.vhostsWith(t.c.Context) == 0 && !n.lingers("", t.c.Context) {
+		if n.Removed != 0 || n.countVHostsWith(t.c.Context) == 0 && !n.hasLingering("", t.c.Context) {
 			continue
 		}
 		next := n.clone()
-		t.impose(next)
+		t.imposeHolds(next)
 		if !sameApps(next, n) {
-			t.keep(next)
+			t.saveNode(next)
 		}
 	}
-	t.event(Event{Context: t.c.Context, Alias: t.c.Alias, Detail: quoted(t.c.Reason)})
+	t.addEvent(Event{Context: t.c.Context, Alias: t.c.Alias, Detail: quoteReason(t.c.Reason)})
 }
 
 // effectiveHold returns the strictest hold on path p for a virtual host with the given aliases. It
@@ -108,10 +108,10 @@ func (t step) enforceApps(list []AppHold) {
 // An application hold for one host does not affect a virtual host that has further aliases, because
 // clients must still reach the application under those. The proxy blocks requests for the held
 // host.
-func (s *State) holdOf(i *Intent, aliases []string, p Path) Hold {
-	strictest := i.of(aliases, p)
+func (s *State) effectiveHold(i *Intent, aliases []string, p Path) Hold {
+	strictest := i.strictestHold(aliases, p)
 	list := s.AppHolds()
-	at, _ := findApp(list, "", p)
+	at, _ := findAppHold(list, "", p)
 	for ; at < len(list) && list[at].Path == p; at++ {
 		if h := &list[at]; h.Hold.Mode >= strictest.Mode && (h.Alias == "" || !slices.ContainsFunc(aliases, func(a string) bool { return !sameAlias(a, h.Alias) })) {
 			strictest = h.Hold
@@ -122,15 +122,15 @@ func (s *State) holdOf(i *Intent, aliases []string, p Path) Hold {
 
 // findAppHold returns the index of an application's hold, or its insertion point, and whether it
 // exists.
-func findApp(list []AppHold, alias string, p Path) (int, bool) {
+func findAppHold(list []AppHold, alias string, p Path) (int, bool) {
 	return slices.BinarySearchFunc(list, AppHold{Alias: alias, Path: p}, func(a, b AppHold) int {
 		return cmp.Or(strings.Compare(string(a.Path), string(b.Path)), strings.Compare(a.Alias, b.Alias))
 	})
 }
 
 // restoreAppHolds adds the commands that make the application holds match the backup.
-func (r *restoring) apps() {
-	if r.now.Schema() < 3 {
+func (r *restorePlan) restoreAppHolds() {
+	if r.current.Schema() < 3 {
 		return
 	}
 	of := func(list []AppHold, p Path) []AppHold {
@@ -139,7 +139,7 @@ func (r *restoring) apps() {
 	same := func(a, b AppHold) bool {
 		return a.Alias == b.Alias && a.Page == b.Page && a.Hold.Mode == b.Hold.Mode && a.Hold.By == b.Hold.By && a.Hold.Reason == b.Hold.Reason
 	}
-	now, then := r.now.AppHolds(), r.then.AppHolds()
+	now, then := r.current.AppHolds(), r.backup.AppHolds()
 	differs := func(p Path) bool { return !slices.EqualFunc(of(now, p), of(then, p), same) }
 	last := Path("")
 	for _, h := range now { // sorted by path
@@ -150,7 +150,7 @@ func (r *restoring) apps() {
 	}
 	for _, h := range then {
 		if differs(h.Path) {
-			r.add(h.Hold.again(Command{Alias: h.Alias, Context: h.Path, Page: h.Page}))
+			r.add(h.Hold.toCommand(Command{Alias: h.Alias, Context: h.Path, Page: h.Page}))
 		}
 	}
 }

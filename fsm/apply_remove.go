@@ -2,11 +2,11 @@ package fsm
 
 // applyRemoval applies a removal that the worker did not request: OpDrop from an operator, or
 // OpExpire after the replicas have agreed that none of them can reach the worker.
-func (t step) remove() {
-	n := t.live()
+func (t applier) applyRemoval() {
+	n := t.liveNode()
 	if n == nil {
 		if t.Node(t.c.Route) == nil && t.c.Op == OpDrop {
-			t.unknown()
+			t.rejectUnknownNode()
 		}
 		return
 	}
@@ -15,10 +15,10 @@ func (t step) remove() {
 	}
 	detail := t.c.Reason
 	if t.c.Op == OpDrop {
-		detail = quoted(t.c.Reason)
+		detail = quoteReason(t.c.Reason)
 	}
-	t.event(Event{Route: n.Route, Detail: detail})
-	t.bury(n, false)
+	t.addEvent(Event{Route: n.Route, Detail: detail})
+	t.markRemoved(n, false)
 }
 
 // markRemoved marks a node as removed. If linger is true and the worker registers again soon, its
@@ -31,28 +31,28 @@ func (t step) remove() {
 // The INFO reply still listed its applications, so the worker does not enable them again.
 //
 // A static worker leaves neither lingering contexts nor a tombstone.
-func (t step) bury(n *Node, linger bool) {
+func (t applier) markRemoved(n *Node, linger bool) {
 	linger = (linger || t.Schema() >= 2) && !n.Config.Fixed
 	next := *n
-	next.Removed = t.mark()
-	next.Resync = linger && (n.Resync || n.contexts() > 0)
+	next.Removed = t.timestamp()
+	next.Resync = linger && (n.Resync || n.contextCount() > 0)
 	next.VHosts, next.Linger, next.Missing = nil, nil, nil
 	if linger {
-		next.Linger = n.lingerOf(next.Removed+lingerFor, t.Time())
-		if limit := t.Settings().MaxContexts; over(len(next.Linger), limit) {
+		next.Linger = n.contextsToLinger(next.Removed+lingerMillis, t.Time())
+		if limit := t.Settings().MaxContexts; exceedsLimit(len(next.Linger), limit) {
 			next.Linger = next.Linger[:limit:limit]
 		}
 	}
-	t.keep(&next)
+	t.saveNode(&next)
 	if !n.Config.Fixed {
-		t.putMemory(&memory{Route: n.Route, Domain: n.Config.Domain, Since: next.Removed})
-		t.limitMemories(t.r)
+		t.putTombstone(&domainTombstone{Route: n.Route, Domain: n.Config.Domain, Since: next.Removed})
+		t.trimTombstones(t.r)
 	}
-	t.limitRemoved(t.r)
+	t.trimRemoved(t.r)
 }
 
 // quoteReason formats an operator's reason for the history.
-func quoted(reason string) string {
+func quoteReason(reason string) string {
 	if reason == "" {
 		return ""
 	}

@@ -3,14 +3,14 @@ package fsm
 import "strconv"
 
 // applyStatus applies STATUS. Reachability differs between replicas and is not part of the state.
-func (t step) status() {
-	n := t.live()
+func (t applier) applyStatus() {
+	n := t.liveNode()
 	if n == nil {
-		t.unknown()
+		t.rejectUnknownNode()
 		return
 	}
 	next := *n
-	if !n.Config.Fixed && (t.hasRoom(&next) || n.Resync) {
+	if !n.Config.Fixed && (t.clearMissingThatFit(&next) || n.Resync) {
 		// Either the worker registered again without sending its applications, because a stale INFO
 		// reply still listed them, or some applications exceeded a limit and now fit. An error
 		// reply makes the worker send INFO again and then resend what is missing.
@@ -18,28 +18,28 @@ func (t step) status() {
 		detail, mess := "told to deploy again", `Node with "`+string(n.Route)+`" JVMRoute has no context`
 		if t.Schema() >= 2 {
 			if t.c.Load != n.Load { // store it now, because the next STATUS may be a full interval away
-				detail = next.take(t.c.Load) + ", " + detail
+				detail = next.setLoad(t.c.Load) + ", " + detail
 			}
-			if paths := n.missing(); len(paths) > 0 {
-				mess += " " + few(paths)
+			if paths := n.missingPaths(); len(paths) > 0 {
+				mess += " " + joinAbbreviated(paths)
 			}
 		}
-		t.keep(&next)
-		t.event(Event{Route: n.Route, Detail: detail})
-		t.refuse(mess)
+		t.saveNode(&next)
+		t.addEvent(Event{Route: n.Route, Detail: detail})
+		t.reject(mess)
 		return
 	}
 	if t.c.Load == n.Load {
 		return
 	}
-	detail := next.take(t.c.Load)
-	t.keep(&next)
-	t.event(Event{Route: n.Route, Detail: detail})
+	detail := next.setLoad(t.c.Load)
+	t.saveNode(&next)
+	t.addEvent(Event{Route: n.Route, Detail: detail})
 }
 
 // missingPaths lists the contexts that the worker has not resent since it registered again, and
 // those that exceed a limit.
-func (n *Node) missing() (paths []string) {
+func (n *Node) missingPaths() (paths []string) {
 	for _, l := range n.Linger {
 		paths = append(paths, string(l.Path))
 	}
@@ -52,7 +52,7 @@ func (n *Node) missing() (paths []string) {
 }
 
 // setLoad sets the load factor of n and returns a description of the change.
-func (n *Node) take(load int) string {
+func (n *Node) setLoad(load int) string {
 	was := n.Load
 	n.Load = load
 	n.New = n.New && load < 0

@@ -10,7 +10,7 @@ import (
 
 // stateWithWorkers returns a state with n workers, each with the given number of contexts on one
 // virtual host.
-func crowd(tb testing.TB, n, contexts int) *State {
+func stateWithWorkers(tb testing.TB, n, contexts int) *State {
 	tb.Helper()
 	s := New()
 	e := Entry{Schema: 1, Time: 1_000}
@@ -44,7 +44,7 @@ func crowd(tb testing.TB, n, contexts int) *State {
 func BenchmarkApplyStatus(b *testing.B) {
 	for _, n := range []int{10, 100, 1000} {
 		b.Run(fmt.Sprintf("workers=%d", n), func(b *testing.B) {
-			s := crowd(b, n, 20)
+			s := stateWithWorkers(b, n, 20)
 			routes := make([]JVMRoute, n)
 			for i, node := range s.Nodes() {
 				routes[i] = node.Route
@@ -67,7 +67,7 @@ func BenchmarkApplyStatus(b *testing.B) {
 func BenchmarkApplyApp(b *testing.B) {
 	for _, n := range []int{10, 100, 1000} {
 		b.Run(fmt.Sprintf("workers=%d", n), func(b *testing.B) {
-			s := crowd(b, n, 20)
+			s := stateWithWorkers(b, n, 20)
 			c := []Command{{Aliases: []string{"default-host", "localhost"}, Contexts: []Path{"/app-007"}}}
 			b.ReportAllocs()
 			i := 0
@@ -86,7 +86,7 @@ func BenchmarkApplyApp(b *testing.B) {
 
 // BenchmarkPreviewNothing measures the leader's cost for a STATUS that changes nothing.
 func BenchmarkPreviewNothing(b *testing.B) {
-	s := crowd(b, 1000, 20)
+	s := stateWithWorkers(b, 1000, 20)
 	c := Command{Op: OpStatus, Route: "worker-0500", Load: 50}
 	b.ReportAllocs()
 	for b.Loop() {
@@ -100,7 +100,7 @@ func BenchmarkPreviewNothing(b *testing.B) {
 // each. The leader first previews a third of the commands, and all are applied in entries of 50.
 func BenchmarkRegister(b *testing.B) {
 	const workers, contexts, batch = 1000, 50, 50
-	empty, _, err := Apply(crowd(b, workers, 1), Entry{Schema: 1, Time: 1_000, Commands: []Command{{Op: OpSchema, Version: SchemaVersion}}})
+	empty, _, err := Apply(stateWithWorkers(b, workers, 1), Entry{Schema: 1, Time: 1_000, Commands: []Command{{Op: OpSchema, Version: SchemaVersion}}})
 	if err != nil || empty.Schema() != SchemaVersion {
 		b.Fatal(err)
 	}
@@ -153,7 +153,7 @@ func BenchmarkDecodeEntry(b *testing.B) {
 }
 
 func BenchmarkWriteSnapshot(b *testing.B) {
-	s := crowd(b, 1000, 50)
+	s := stateWithWorkers(b, 1000, 50)
 	var size bytes.Buffer
 	if err := s.WriteSnapshot(&size); err != nil {
 		b.Fatal(err)
@@ -168,7 +168,7 @@ func BenchmarkWriteSnapshot(b *testing.B) {
 }
 
 func BenchmarkReadSnapshot(b *testing.B) {
-	s := crowd(b, 1000, 50)
+	s := stateWithWorkers(b, 1000, 50)
 	var buf bytes.Buffer
 	if err := s.WriteSnapshot(&buf); err != nil {
 		b.Fatal(err)
@@ -184,7 +184,7 @@ func BenchmarkReadSnapshot(b *testing.B) {
 // BenchmarkApplyBatch measures entries of 256 commands, as the leader batches them under load.
 func BenchmarkApplyBatch(b *testing.B) {
 	const batch = 256
-	s := crowd(b, 1000, 20)
+	s := stateWithWorkers(b, 1000, 20)
 	e := Entry{Schema: 1, Commands: make([]Command, batch)}
 	b.ReportAllocs()
 	n := 0
@@ -205,7 +205,7 @@ func BenchmarkApplyBatch(b *testing.B) {
 // that report every 10 s.
 func BenchmarkReplay(b *testing.B) {
 	const workers = 100
-	s := crowd(b, workers, 20)
+	s := stateWithWorkers(b, workers, 20)
 	log := make([][]byte, 20_000)
 	for i := range log {
 		c := Command{Origin: FromWorker, Replica: "lb1", Source: "10.0.1.24", Op: OpStatus, Route: JVMRoute(fmt.Sprintf("worker-%04d", i%workers)), Load: 1 + i/workers%100}

@@ -16,7 +16,7 @@ import (
 // fullEntry returns an entry in which every command field is used.
 func fullEntry() Entry {
 	yes, no, three := true, false, 3
-	settings := firstSettings()
+	settings := initialSettings()
 	settings.Voters = 3
 	settings.Affinity = Affinity{Mode: "ranked", Delimiter: ":", Cookie: "SID", PathParam: "sid", Sticky: &yes, Force: &no, Drop: &yes}
 	settings.MaxAttempts, settings.WaitWorker = &three, &three
@@ -72,7 +72,7 @@ func TestEntryRoundTrip(t *testing.T) {
 
 // A flipped bit, truncation, a future version and an unexpected layout each produce the right
 // error.
-func TestDecodeEntryRefuses(t *testing.T) {
+func TestDecodeEntryRejectsInvalidData(t *testing.T) {
 	good, err := EncodeEntry(fullEntry())
 	if err != nil {
 		t.Fatal(err)
@@ -97,7 +97,7 @@ func TestDecodeEntryRefuses(t *testing.T) {
 		t.Fatalf("version %d: %+v, %v", next, e, err)
 	}
 	// A future version is reported as such even if the entry has a different layout.
-	if _, err := DecodeEntry(sealed([]byte{0x94, byte(next), 0xc3, 0xc3, 0xc3})); !errors.Is(err, ErrSchema) {
+	if _, err := DecodeEntry(withChecksum([]byte{0x94, byte(next), 0xc3, 0xc3, 0xc3})); !errors.Is(err, ErrSchema) {
 		t.Fatalf("version %d in four fields: %v", next, err)
 	}
 	for name, body := range map[string][]byte{
@@ -109,7 +109,7 @@ func TestDecodeEntryRefuses(t *testing.T) {
 		"nothing":          {},
 		"huge list":        {0x93, 1, 0, 0xdd, 0xff, 0xff, 0xff, 0xff},
 	} {
-		if _, err := DecodeEntry(sealed(body)); err == nil || errors.Is(err, ErrChecksum) || errors.Is(err, ErrSchema) {
+		if _, err := DecodeEntry(withChecksum(body)); err == nil || errors.Is(err, ErrChecksum) || errors.Is(err, ErrSchema) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -130,8 +130,8 @@ func TestDecodeEntryRefuses(t *testing.T) {
 }
 
 // withChecksum returns body followed by its checksum.
-func sealed(body []byte) []byte {
-	return binary.BigEndian.AppendUint32(bytes.Clone(body), castagnoli(body))
+func withChecksum(body []byte) []byte {
+	return binary.BigEndian.AppendUint32(bytes.Clone(body), checksum(body))
 }
 
 // fixtureState returns a state with every kind of record.
@@ -175,7 +175,7 @@ func TestSchema1Fixtures(t *testing.T) {
 	if got := describe(s); got != want {
 		t.Fatalf("read as\n%s\nwas\n%s", got, want)
 	}
-	if !bytes.Equal(raw, snapshot(t, s)) {
+	if !bytes.Equal(raw, snapshotBytes(t, s)) {
 		t.Fatal("the snapshot is written in another form")
 	}
 	if got := describe(fixtureState(t)); got != want {
@@ -205,8 +205,8 @@ func readFile(t *testing.T, name string) []byte {
 	return b
 }
 
-func TestReadSnapshotRefuses(t *testing.T) {
-	good := snapshot(t, fixtureState(t))
+func TestReadSnapshotRejectsCorruptData(t *testing.T) {
+	good := snapshotBytes(t, fixtureState(t))
 	for i := range good {
 		bad := bytes.Clone(good)
 		bad[i] ^= 1
@@ -229,7 +229,7 @@ func TestReadSnapshotRefuses(t *testing.T) {
 
 // The hand-written encoder produces the same bytes as the msgpack package, which earlier versions
 // used.
-func TestWriterIsMsgpack(t *testing.T) {
+func TestWriterMatchesMsgpackPackage(t *testing.T) {
 	var want bytes.Buffer
 	var got writer
 	e := msgpack.NewEncoder(&want)
@@ -267,10 +267,10 @@ func TestWriterIsMsgpack(t *testing.T) {
 	same("nil", nil, e.EncodeNil())
 }
 
-func TestWriteSnapshotFails(t *testing.T) {
+func TestWriteSnapshotReturnsWriteError(t *testing.T) {
 	full := errors.New("disk full")
 	s := fixtureState(t)
-	size := len(snapshot(t, s))
+	size := len(snapshotBytes(t, s))
 	for room := range size {
 		if err := s.WriteSnapshot(&shortDisk{room, full}); !errors.Is(err, full) {
 			t.Fatalf("%d bytes of room for %d: %v", room, size, err)
@@ -302,13 +302,13 @@ func FuzzDecodeEntry(f *testing.F) {
 	}
 	f.Add(full[:len(full)-4])
 	f.Add([]byte{0x93, 1, 0, 0x90})
-	ruled, err := EncodeEntry(Entry{Schema: SchemaVersion, Commands: []Command{{Op: OpSchema, Version: SchemaVersion}, ruled(fullRule())}})
+	ruled, err := EncodeEntry(Entry{Schema: SchemaVersion, Commands: []Command{{Op: OpSchema, Version: SchemaVersion}, setRulesCommand(fullRule())}})
 	if err != nil {
 		f.Fatal(err)
 	}
 	f.Add(ruled[:len(ruled)-4])
 	f.Fuzz(func(t *testing.T, body []byte) {
-		e, err := DecodeEntry(sealed(body))
+		e, err := DecodeEntry(withChecksum(body))
 		if err != nil {
 			return
 		}
@@ -333,21 +333,21 @@ func FuzzDecodeEntry(f *testing.F) {
 // Any snapshot is either rejected or survives a round trip. The checksums are fixed up, because the
 // fuzzer would otherwise never get past them.
 func FuzzReadSnapshot(f *testing.F) {
-	image := snapshot(f, fixtureState(f))
+	image := snapshotBytes(f, fixtureState(f))
 	const head, tail = len(snapshotMagic) + 2, 1 + 16 + 4
 	f.Add(image[head : len(image)-tail])
-	empty := snapshot(f, New())
+	empty := snapshotBytes(f, New())
 	f.Add(empty[head : len(empty)-tail])
 	f.Fuzz(func(t *testing.T, records []byte) {
-		in := newSummingReader(bytes.NewReader(append(bytes.Clone(records), 0)))
+		in := newChecksumReader(bytes.NewReader(append(bytes.Clone(records), 0)))
 		s, err := readRecords(in)
 		if err != nil {
 			return
 		}
-		if !known(s.Schema()) {
+		if !isSupportedSchema(s.Schema()) {
 			return
 		}
-		again, err := ReadSnapshot(bytes.NewReader(snapshot(t, s)))
+		again, err := ReadSnapshot(bytes.NewReader(snapshotBytes(t, s)))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,7 +9,7 @@ import (
 // because timings are unreliable on a busy host; BenchmarkApplyStatus measures the time.
 func TestCostDoesNotGrowWithTheState(t *testing.T) {
 	cost := func(workers int, lines ...string) float64 {
-		s := crowd(t, workers, 20)
+		s := stateWithWorkers(t, workers, 20)
 		e := Entry{Schema: 1, Time: s.Time() + 1000}
 		for _, line := range lines {
 			c, err := parseCommand(line)
@@ -41,9 +41,9 @@ func TestCostDoesNotGrowWithTheState(t *testing.T) {
 }
 
 // The cost of expire depends on the number of records that are due, not on the number retained.
-func TestAgeingCostsWhatIsDue(t *testing.T) {
+func TestExpiryCostDependsOnDueRecords(t *testing.T) {
 	cost := func(kept int) float64 {
-		s := crowd(t, kept, 2)
+		s := stateWithWorkers(t, kept, 2)
 		e := Entry{Schema: 1, Time: 10_000}
 		for i := range kept {
 			if i != 0 {

@@ -18,14 +18,14 @@ import (
 //	due               print the time of the next tick
 //
 // Regenerate the expected output with -rewrite, and review the diff.
-func TestManual(t *testing.T) {
+func TestDataDrivenScenarios(t *testing.T) {
 	datadriven.Walk(t, "testdata/manual", func(t *testing.T, path string) {
 		s := New()
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			switch d.Cmd {
 			case "apply":
 				e := Entry{Schema: 1, Time: s.Time()}
-				if at := argument(d, "at"); at != "" {
+				if at := directiveArg(d, "at"); at != "" {
 					span, err := time.ParseDuration(at)
 					if err != nil {
 						d.Fatalf(t, "at: %v", err)
@@ -39,12 +39,12 @@ func TestManual(t *testing.T) {
 					}
 					e.Commands = append(e.Commands, c)
 				}
-				before := snapshot(t, s)
+				before := snapshotBytes(t, s)
 				next, results, err := Apply(s, e)
 				if err != nil {
 					return "error: " + err.Error() + "\n"
 				}
-				if !bytes.Equal(before, snapshot(t, s)) {
+				if !bytes.Equal(before, snapshotBytes(t, s)) {
 					d.Fatalf(t, "Apply changed the state it was given")
 				}
 				checkState(t, next)
@@ -61,7 +61,7 @@ func TestManual(t *testing.T) {
 	})
 }
 
-func argument(d *datadriven.TestData, key string) string {
+func directiveArg(d *datadriven.TestData, key string) string {
 	for _, a := range d.CmdArgs {
 		if a.Key == key && len(a.Vals) > 0 {
 			return a.Vals[0]
@@ -130,20 +130,20 @@ func parseCommand(line string) (Command, error) {
 		if _, c.Config.Fixed = options["fixed"]; c.Config.Fixed {
 			c.Config.Cookie = options["cookie"]
 		}
-		for _, g := range split(options["gone"]) {
+		for _, g := range splitList(options["gone"]) {
 			c.Gone = append(c.Gone, JVMRoute(g))
 		}
 		aliases, contexts, _ := strings.Cut(options["apps"], ":")
-		c.Aliases = split(aliases)
-		c.Contexts = paths(contexts)
+		c.Aliases = splitList(aliases)
+		c.Contexts = splitPaths(contexts)
 	case "ENABLE-APP", "DISABLE-APP", "STOP-APP", "REMOVE-APP":
 		c.Op = map[string]Op{"ENABLE-APP": OpEnable, "DISABLE-APP": OpDisable, "STOP-APP": OpStop, "REMOVE-APP": OpRemove}[word(0)]
 		if word(2) == "/*" {
 			c.Whole = true
 			break
 		}
-		c.Aliases = split(word(2))
-		c.Contexts = paths(word(3))
+		c.Aliases = splitList(word(2))
+		c.Contexts = splitPaths(word(3))
 	case "STATUS":
 		c.Op = OpStatus
 		load, err := strconv.Atoi(word(2))
@@ -165,10 +165,10 @@ func parseCommand(line string) (Command, error) {
 		c.Op, c.Origin = OpExpire, FromSystem
 	case "FORM":
 		c.Op, c.ClusterID, c.Route = OpForm, word(1), ""
-		settings := firstSettings()
+		settings := initialSettings()
 		c.Settings = &settings
 	case "SETTINGS":
-		settings := firstSettings()
+		settings := initialSettings()
 		c.Op, c.Settings = OpSettings, &settings
 		for key, field := range map[string]*int{
 			"voters": &settings.Voters, "workers": &settings.MaxWorkers,
@@ -204,15 +204,15 @@ func parseCommand(line string) (Command, error) {
 	return c, nil
 }
 
-func split(list string) []string {
+func splitList(list string) []string {
 	if list == "" {
 		return nil
 	}
 	return strings.Split(list, ",")
 }
 
-func paths(list string) (out []Path) {
-	for _, p := range split(list) {
+func splitPaths(list string) (out []Path) {
+	for _, p := range splitList(list) {
 		out = append(out, Path(p))
 	}
 	return out
@@ -293,7 +293,7 @@ func printState(s *State) string {
 	for _, x := range s.Balancers() {
 		fmt.Fprintf(&b, "balancer %s #%d cookie %s\n", x.Name, x.Number, x.Cookie)
 	}
-	for m := range s.memories.all() {
+	for m := range s.tombstones.all() {
 		fmt.Fprintf(&b, "remembers %s in %q\n", m.value.Route, m.value.Domain)
 	}
 	for r := range s.intents.all() {
@@ -322,7 +322,7 @@ func printHold(h Hold) string {
 	return fmt.Sprintf(" [%s by %s at %s %q]", h.Mode, h.By, time.Duration(h.Since)*time.Millisecond, h.Reason)
 }
 
-func snapshot(t testing.TB, s *State) []byte {
+func snapshotBytes(t testing.TB, s *State) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	if err := s.WriteSnapshot(&b); err != nil {
@@ -337,7 +337,7 @@ func checkState(t testing.TB, s *State) {
 	if h, want := s.Hash(), s.HashFromNothing(); h != want {
 		t.Fatalf("hash %s, from nothing %s", h, want)
 	}
-	again, err := ReadSnapshot(bytes.NewReader(snapshot(t, s)))
+	again, err := ReadSnapshot(bytes.NewReader(snapshotBytes(t, s)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -350,13 +350,13 @@ func checkState(t testing.TB, s *State) {
 		"members":   {s.members.size, again.members.size},
 		"removed":   {s.removed.size, again.removed.size},
 		"lingering": {s.lingering.size, again.lingering.size},
-		"remembers": {s.remembers.size, again.remembers.size},
-		"seen":      {s.seen.len(), again.seen.len()},
-		"left":      {s.left.size, again.left.size},
+		"remembers": {s.tombstonesByTime.size, again.tombstonesByTime.size},
+		"seen":      {s.dedupe.len(), again.dedupe.len()},
+		"left":      {s.orphanedIntents.size, again.orphanedIntents.size},
 		"balancers": {s.balancers.size, s.members.size},
 		"nodes":     {s.nodes.size, s.byNumber.size},
 		"live":      {s.nodes.size, s.byAddress.size + s.removed.size},
-		"memories":  {s.memories.size, s.remembers.size},
+		"memories":  {s.tombstones.size, s.tombstonesByTime.size},
 	} {
 		if sizes[0] != sizes[1] {
 			t.Fatalf("index %s: %d and %d", name, sizes[0], sizes[1])

@@ -17,8 +17,8 @@ import (
 // leader time, so all replicas agree on which commands are duplicates. A retry is applied again if
 // its ID has expired or has been evicted from a full window.
 const (
-	seenFor  = 30_000
-	seenMost = 65_536
+	dedupeMillis     = 30_000
+	maxDedupeEntries = 65_536
 )
 
 // An outcome is the recorded result of a command in the dedupe window.
@@ -33,26 +33,26 @@ type outcome struct {
 // through it, and it is the largest part of a busy state, so it uses a cheaper structure than a
 // tree of records: outcomes are stored in hash buckets, IDs in a queue of chunks, and both in
 // persistent arrays. A copy of a frozen window is a snapshot.
-type window struct {
-	buckets  slots[[]outcome]
-	queue    slots[[]CommandID] // full chunks; chunk n is at index n modulo slotCount
-	tail     []CommandID        // the last chunk, if it is not full
-	from, to uint64             // the queue holds the IDs with sequence numbers in [from, to)
+type dedupeWindow struct {
+	buckets  persistentArray[[]outcome]
+	queue    persistentArray[[]CommandID] // full chunks; chunk n is at index n modulo slotCount
+	tail     []CommandID                  // the last chunk, if it is not full
+	from, to uint64                       // the queue holds the IDs with sequence numbers in [from, to)
 }
 
 // chunkSize is the number of IDs per chunk. A full window occupies half of the queue's slots.
-const chunk = 32
+const chunkSize = 32
 
-func (w *window) len() int { return int(w.to - w.from) }
+func (w *dedupeWindow) len() int { return int(w.to - w.from) }
 
 // bucket hashes all bits of id into a 12-bit index, because IDs need not be random.
-func (w *window) bucket(id CommandID) int {
+func (w *dedupeWindow) bucket(id CommandID) int {
 	const golden = 0x9e3779b97f4a7c15
 	x := binary.BigEndian.Uint64(id[:8])*golden ^ binary.BigEndian.Uint64(id[8:])
 	return int(x * golden >> 52)
 }
 
-func (w *window) get(id CommandID) *outcome {
+func (w *dedupeWindow) get(id CommandID) *outcome {
 	b := w.buckets.get(w.bucket(id))
 	for i := range b {
 		if b[i].ID == id {
@@ -64,46 +64,46 @@ func (w *window) get(id CommandID) *outcome {
 
 // push adds an outcome. Its ID must be new, it must not be older than the other outcomes, and the
 // window must hold fewer than maxDedupeEntries.
-func (w *window) push(o outcome) {
+func (w *dedupeWindow) push(o outcome) {
 	at := w.bucket(o.ID)
-	w.buckets.set(at, with(w.buckets.get(at), o))
+	w.buckets.set(at, appendCopy(w.buckets.get(at), o))
 
 	if len(w.tail) == cap(w.tail) {
-		w.tail = append(make([]CommandID, 0, chunk), w.tail...)
+		w.tail = append(make([]CommandID, 0, chunkSize), w.tail...)
 	}
 	w.tail = append(w.tail, o.ID)
-	if w.to++; w.to%chunk == 0 {
-		w.queue.set(int((w.to-1)/chunk%slotCount), w.tail)
+	if w.to++; w.to%chunkSize == 0 {
+		w.queue.set(int((w.to-1)/chunkSize%slotCount), w.tail)
 		w.tail = nil
 	}
 }
 
 // freeze makes the next modification copy the memory that it changes. Otherwise two windows derived
 // from w would write to shared memory.
-func (w *window) freeze() {
+func (w *dedupeWindow) freeze() {
 	w.tail = slices.Clip(w.tail)
 	w.buckets.freeze()
 	w.queue.freeze()
 }
 
 // idAt returns the ID with sequence number n, which must be in the queue.
-func (w *window) id(n uint64) CommandID {
-	if n/chunk == w.to/chunk {
-		return w.tail[n%chunk]
+func (w *dedupeWindow) idAt(n uint64) CommandID {
+	if n/chunkSize == w.to/chunkSize {
+		return w.tail[n%chunkSize]
 	}
-	return w.queue.get(int(n / chunk % slotCount))[n%chunk]
+	return w.queue.get(int(n / chunkSize % slotCount))[n%chunkSize]
 }
 
 // oldest returns the outcome that is evicted next, or nil if the window is empty.
-func (w *window) oldest() *outcome {
+func (w *dedupeWindow) oldest() *outcome {
 	if w.from == w.to {
 		return nil
 	}
-	return w.get(w.id(w.from))
+	return w.get(w.idAt(w.from))
 }
 
 // pop evicts the oldest outcome, which is always the first in its bucket.
-func (w *window) pop() {
+func (w *dedupeWindow) pop() {
 	at := w.bucket(w.oldest().ID)
 	if rest := w.buckets.get(at)[1:]; len(rest) > 0 {
 		w.buckets.set(at, rest)
@@ -113,17 +113,17 @@ func (w *window) pop() {
 	w.from++
 	switch {
 	case w.from == w.to:
-		*w = window{}
-	case w.from%chunk == 0:
-		w.queue.set(int((w.from-1)/chunk%slotCount), nil)
+		*w = dedupeWindow{}
+	case w.from%chunkSize == 0:
+		w.queue.set(int((w.from-1)/chunkSize%slotCount), nil)
 	}
 }
 
 // all yields the outcomes, oldest first.
-func (w *window) all() iter.Seq[*outcome] {
+func (w *dedupeWindow) all() iter.Seq[*outcome] {
 	return func(yield func(*outcome) bool) {
 		for n := w.from; n < w.to; n++ {
-			if !yield(w.get(w.id(n))) {
+			if !yield(w.get(w.idAt(n))) {
 				return
 			}
 		}
@@ -131,36 +131,36 @@ func (w *window) all() iter.Seq[*outcome] {
 }
 
 // appendCopy appends v to a copy of list, because older windows share list.
-func with[T any](list []T, v T) []T {
+func appendCopy[T any](list []T, v T) []T {
 	return append(append(make([]T, 0, len(list)+1), list...), v)
 }
 
 // A persistentArray is a copy-on-write array of slotCount elements. set copies at most three
 // 16-element nodes and shares the rest.
-type slots[T any] struct {
-	root *[16]*[16]*[16]T
-	own  bool   // root has been copied since the last freeze
-	owns uint16 // bit i is set if root[i] has been copied since the last freeze
+type persistentArray[T any] struct {
+	root           *[16]*[16]*[16]T
+	rootCopied     bool   // root has been copied since the last freeze
+	childrenCopied uint16 // bit i is set if root[i] has been copied since the last freeze
 }
 
-func (s *slots[T]) freeze() { s.own, s.owns = false, 0 }
+func (s *persistentArray[T]) freeze() { s.rootCopied, s.childrenCopied = false, 0 }
 
 const slotCount = 16 * 16 * 16
 
-func (s *slots[T]) get(i int) (v T) {
+func (s *persistentArray[T]) get(i int) (v T) {
 	if s.root == nil || s.root[i>>8] == nil || s.root[i>>8][i>>4&15] == nil {
 		return v
 	}
 	return s.root[i>>8][i>>4&15][i&15]
 }
 
-func (s *slots[T]) set(i int, v T) {
-	if !s.own {
-		s.root, s.own = copyOf(s.root), true
+func (s *persistentArray[T]) set(i int, v T) {
+	if !s.rootCopied {
+		s.root, s.rootCopied = copyOf(s.root), true
 	}
-	if bit := uint16(1) << (i >> 8); s.owns&bit == 0 {
+	if bit := uint16(1) << (i >> 8); s.childrenCopied&bit == 0 {
 		s.root[i>>8] = copyOf(s.root[i>>8])
-		s.owns |= bit
+		s.childrenCopied |= bit
 	}
 	middle := s.root[i>>8]
 	leaf := copyOf(middle[i>>4&15])

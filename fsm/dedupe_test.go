@@ -9,28 +9,28 @@ import (
 )
 
 // The window behaves like a plain list, and modifying it does not affect older copies.
-func TestWindow(t *testing.T) {
-	contents := func(w window) (ids []CommandID) {
+func TestDedupeWindowMatchesList(t *testing.T) {
+	contents := func(w dedupeWindow) (ids []CommandID) {
 		for o := range w.all() {
 			ids = append(ids, o.ID)
 		}
 		return ids
 	}
 	rapid.Check(t, func(r *rapid.T) {
-		var w, old window
+		var w, old dedupeWindow
 		var list, oldList []CommandID
 		next := uint64(0)
 		for range rapid.IntRange(1, 12).Draw(r, "rounds") {
 			w.freeze()
 			old, oldList = w, slices.Clone(list)
-			for range rapid.IntRange(0, 3*chunk).Draw(r, "pushes") {
+			for range rapid.IntRange(0, 3*chunkSize).Draw(r, "pushes") {
 				var id CommandID
 				next++
 				binary.BigEndian.PutUint64(id[:], next)
 				w.push(outcome{ID: id, Time: int64(next)})
 				list = append(list, id)
 			}
-			for range min(len(list), rapid.IntRange(0, 3*chunk).Draw(r, "pops")) {
+			for range min(len(list), rapid.IntRange(0, 3*chunkSize).Draw(r, "pops")) {
 				if o := w.oldest(); o == nil || o.ID != list[0] {
 					r.Fatalf("oldest %+v, want %x", o, list[0])
 				}
@@ -59,17 +59,17 @@ func TestWindow(t *testing.T) {
 }
 
 // A full window stays correct while its queue wraps around all slots.
-func TestWindowGoesRound(t *testing.T) {
-	var w window
+func TestDedupeWindowWrapsAround(t *testing.T) {
+	var w dedupeWindow
 	var id CommandID
-	for n := range uint64(3 * slotCount * chunk) {
-		if w.len() == seenMost {
+	for n := range uint64(3 * slotCount * chunkSize) {
+		if w.len() == maxDedupeEntries {
 			w.pop()
 		}
 		binary.BigEndian.PutUint64(id[:], n)
 		w.push(outcome{ID: id, Time: int64(n)})
 	}
-	if w.len() != seenMost || w.oldest().Time != int64(3*slotCount*chunk-seenMost) || w.get(id) == nil {
+	if w.len() != maxDedupeEntries || w.oldest().Time != int64(3*slotCount*chunkSize-maxDedupeEntries) || w.get(id) == nil {
 		t.Fatalf("%d in the window, oldest %+v", w.len(), w.oldest())
 	}
 }

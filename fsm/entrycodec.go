@@ -29,17 +29,17 @@ var (
 	ErrTooLarge = errors.New("entry too large")
 )
 
-func castagnoli(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
+func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
 
 // EncodeEntry returns the bytes that Raft stores: a msgpack array [schema version, leader time in
 // Unix ms, [commands]], followed by its CRC-32C as 4 big-endian bytes. The checksum is needed
 // because bbolt, which stores the log, does not checksum its data pages.
 func EncodeEntry(e Entry) ([]byte, error) {
-	if why := e.newer(); why != "" {
+	if why := e.unsupportedField(); why != "" {
 		return nil, fmt.Errorf("encode entry of version %d: %s", e.Schema, why)
 	}
 	w := getScratch()
-	defer scratches.Put(w)
+	defer scratchPool.Put(w)
 	e.write(w)
 	n := len(w.b)
 	if n+4 > MaxEntryBytes {
@@ -47,7 +47,7 @@ func EncodeEntry(e Entry) ([]byte, error) {
 	}
 	b := make([]byte, n, n+4)
 	copy(b, w.b)
-	return binary.BigEndian.AppendUint32(b, castagnoli(b)), nil
+	return binary.BigEndian.AppendUint32(b, checksum(b)), nil
 }
 
 // DecodeEntry decodes the output of EncodeEntry. It returns ErrChecksum if the data is corrupt. If
@@ -61,33 +61,33 @@ func DecodeEntry(b []byte) (Entry, error) {
 		return Entry{}, fmt.Errorf("decode entry: %d bytes: %w", len(b), ErrChecksum)
 	}
 	body, end := b[:len(b)-4], b[len(b)-4:]
-	if binary.BigEndian.Uint32(end) != castagnoli(body) {
+	if binary.BigEndian.Uint32(end) != checksum(body) {
 		return Entry{}, fmt.Errorf("decode entry: %w", ErrChecksum)
 	}
 	var e Entry
-	if err := decode(body, e.read); err != nil {
+	if err := decodeExactly(body, e.read); err != nil {
 		return Entry{Schema: e.Schema}, fmt.Errorf("decode entry: %w", err)
 	}
 	return e, nil
 }
 
 // decodeExactly calls read to decode one value, and fails unless that consumes all of b.
-func decode(b []byte, read func(*reader)) error {
+func decodeExactly(b []byte, read func(*reader)) error {
 	in := bytes.NewReader(b)
 	d := msgpack.GetDecoder()
 	defer msgpack.PutDecoder(d)
 	d.Reset(in)
-	r := reader{d: d, names: namesPool.Get().(*names)}
-	defer namesPool.Put(r.names)
+	r := reader{d: d, names: internCachePool.Get().(*internCache)}
+	defer internCachePool.Put(r.names)
 	read(&r)
 	if r.err == nil && in.Len() > 0 {
-		r.err = fmt.Errorf("%d trailing bytes: %w", in.Len(), errForm)
+		r.err = fmt.Errorf("%d trailing bytes: %w", in.Len(), errNotCanonical)
 	}
 	return r.err
 }
 
 // isSupportedSchema reports whether this binary can decode and apply a schema version.
-func known(version uint16) bool { return version >= 1 && version <= SchemaVersion }
+func isSupportedSchema(version uint16) bool { return version >= 1 && version <= SchemaVersion }
 
 func (e *Entry) write(w *writer) {
 	w.array(3)
@@ -100,26 +100,26 @@ func (e *Entry) write(w *writer) {
 }
 
 func (e *Entry) read(r *reader) {
-	n := r.list()
-	e.Schema = uint16(r.small(1<<16 - 1))
-	if r.err == nil && !known(e.Schema) {
+	n := r.arrayLen()
+	e.Schema = uint16(r.boundedInt(1<<16 - 1))
+	if r.err == nil && !isSupportedSchema(e.Schema) {
 		r.err = fmt.Errorf("schema version %d (this binary supports up to %d): %w", e.Schema, SchemaVersion, ErrSchema)
 	}
 	if r.err == nil && n != 3 {
-		r.err = fmt.Errorf("entry has %d fields: %w", n, errForm)
+		r.err = fmt.Errorf("entry has %d fields: %w", n, errNotCanonical)
 	}
 	e.Time = r.int()
 	e.Commands = readList(r, func() (c Command) { c.read(r); return })
-	if why := e.newer(); r.err == nil && why != "" {
-		r.err = fmt.Errorf("%s: %w", why, errForm)
+	if why := e.unsupportedField(); r.err == nil && why != "" {
+		r.err = fmt.Errorf("%s: %w", why, errNotCanonical)
 	}
 }
 
 // unsupportedField describes the first field of e that the entry's schema version cannot represent.
 // It returns "" if there is none.
-func (e *Entry) newer() string {
+func (e *Entry) unsupportedField() string {
 	for i := range e.Commands {
-		if why := e.Commands[i].newer(e.Schema); why != "" {
+		if why := e.Commands[i].unsupportedField(e.Schema); why != "" {
 			return why
 		}
 	}
@@ -128,12 +128,12 @@ func (e *Entry) newer() string {
 
 // unsupportedField describes the first field of c that the given schema version cannot represent.
 // It returns "" if there is none.
-func (c *Command) newer(version uint16) string {
+func (c *Command) unsupportedField(version uint16) string {
 	switch {
 	case c.Page != "" && version < 3:
 		return "the page of an application is new: upgrade all replicas first"
 	case c.Settings != nil:
-		return c.Settings.newer(version)
+		return c.Settings.unsupportedField(version)
 	case c.Config != nil && c.Config.Fixed && version < 3:
 		return "A fixed worker needs this version of quorate on all replicas"
 	}
@@ -144,22 +144,22 @@ func (c *Command) newer(version uint16) string {
 // proposed now. A command must wait if an older binary could not decode it or would interpret it
 // differently.
 func (s *State) NotYet(c *Command) string {
-	if why := c.newer(s.Schema()); why != "" || s.Schema() >= 3 || c.Settings == nil {
+	if why := c.unsupportedField(s.Schema()); why != "" || s.Schema() >= 3 || c.Settings == nil {
 		return why
 	}
 	for i, r := range c.Settings.Rules {
 		switch {
 		case strings.HasSuffix(r.PathPrefix, "*"):
-			return isNew(i, "path_prefix with *")
+			return ruleNeedsUpgrade(i, "path_prefix with *")
 		case slices.Contains(r.Hosts, "*"):
-			return isNew(i, "hosts with *")
+			return ruleNeedsUpgrade(i, "hosts with *")
 		}
 	}
 	return ""
 }
 
 func (c *Command) write(w *writer) {
-	w.arrayMore(20, c.Page != "")
+	w.arrayWithOptional(20, c.Page != "")
 	w.id(c.ID)
 	w.int(int64(c.Origin))
 	w.str(c.Replica)
@@ -194,15 +194,15 @@ func (c *Command) write(w *writer) {
 }
 
 func (c *Command) read(r *reader) {
-	more := r.arrayMore(20)
+	more := r.arrayWithOptional(20)
 	r.bytes(c.ID[:])
-	c.Origin = Origin(r.small(255))
-	c.Replica = r.name()
-	c.Source = r.name()
-	c.Op = Op(r.small(255))
+	c.Origin = Origin(r.boundedInt(255))
+	c.Replica = r.internedStr()
+	c.Source = r.internedStr()
+	c.Op = Op(r.boundedInt(255))
 	c.Route = JVMRoute(r.str())
 	c.Whole = r.bool()
-	if !r.null() {
+	if !r.skipNil() {
 		c.Config = new(NodeConfig)
 		c.Config.read(r)
 	}
@@ -215,11 +215,11 @@ func (c *Command) read(r *reader) {
 	c.Alias = r.str()
 	c.Context = Path(r.str())
 	c.ClusterID = r.str()
-	if !r.null() {
+	if !r.skipNil() {
 		c.Settings = new(Settings)
 		c.Settings.read(r)
 	}
-	c.Version = uint16(r.small(1<<16 - 1))
+	c.Version = uint16(r.boundedInt(1<<16 - 1))
 	c.ReplicaID = r.str()
 	if more {
 		c.Page = r.str()
@@ -230,7 +230,7 @@ func (c *Command) read(r *reader) {
 // leader.
 func (c *Command) EncodeMsgpack(e *msgpack.Encoder) error {
 	w := getScratch()
-	defer scratches.Put(w)
+	defer scratchPool.Put(w)
 	c.write(w)
 	_, err := e.Writer().Write(w.b)
 	return err

@@ -5,38 +5,38 @@ import "iter"
 // A fieldTable describes the fields of a record type R, one fieldSpec per field. Encoding,
 // validation, comparison and copying all iterate over the table, so none of them can miss a new
 // field.
-type table[R any] []line[R]
+type fieldTable[R any] []fieldSpec[R]
 
 // A fieldSpec holds the operations on one field of R.
-type line[R any] struct {
-	key    string
-	write  func(*writer, *R)
-	read   func(*reader, *R)
-	check  func(*R) string // returns why the value is invalid, or ""
-	text   func(*R) string // formats the value for display
-	same   func(a, b *R) bool
-	size   func(*R) int // returns the value's contribution to the size of a command
-	reset  func(*R)     // sets the default
-	own    func(*R)     // replaces the value with a deep copy
-	rename func(Names, *R)
+type fieldSpec[R any] struct {
+	key      string
+	write    func(*writer, *R)
+	read     func(*reader, *R)
+	check    func(*R) string // returns why the value is invalid, or ""
+	text     func(*R) string // formats the value for display
+	same     func(a, b *R) bool
+	size     func(*R) int // returns the value's contribution to the size of a command
+	reset    func(*R)     // sets the default
+	deepCopy func(*R)     // replaces the value with a deep copy
+	rename   func(Names, *R)
 
-	group table[R] // fields encoded as a nested array; if set, the fields above are unset
+	group fieldTable[R] // fields encoded as a nested array; if set, the fields above are unset
 
 	// Set only for a group created by sinceSchema.
 	since uint16
-	none  *R // the zero record, for detecting that the group is empty
+	zero  *R // the zero record, for detecting that the group is empty
 }
 
 // sinceSchema returns a group of fields that were introduced in the given schema version. The group
 // must be the last element of its table. It is encoded only if one of its fields is set, so a
 // record that uses only older fields has the same encoding as in older binaries.
-func later[R any](version uint16, group table[R]) line[R] {
-	return line[R]{group: group, since: version, none: new(R)}
+func sinceSchema[R any](version uint16, group fieldTable[R]) fieldSpec[R] {
+	return fieldSpec[R]{group: group, since: version, zero: new(R)}
 }
 
 // A fieldCodec holds the operations on values of type T. The functions same, size, clone and rename
 // are optional.
-type kind[T any] struct {
+type fieldCodec[T any] struct {
 	write  func(*writer, T)
 	read   func(*reader) T
 	text   func(T) string
@@ -48,17 +48,17 @@ type kind[T any] struct {
 
 // newField returns the fieldSpec of the field that at points to, with the default value def.
 // validate returns why a value is invalid, or ""; if validate is nil, every value is valid.
-func field[R, T any](key string, at func(*R) *T, k kind[T], first T, wrong func(T) string) line[R] {
-	l := line[R]{
-		key:    key,
-		write:  func(w *writer, r *R) { k.write(w, *at(r)) },
-		read:   func(in *reader, r *R) { *at(r) = k.read(in) },
-		check:  func(*R) string { return "" },
-		text:   func(r *R) string { return k.text(*at(r)) },
-		size:   func(*R) int { return 0 },
-		reset:  func(r *R) { *at(r) = first },
-		own:    func(*R) {},
-		rename: func(Names, *R) {},
+func newField[R, T any](key string, at func(*R) *T, k fieldCodec[T], first T, wrong func(T) string) fieldSpec[R] {
+	l := fieldSpec[R]{
+		key:      key,
+		write:    func(w *writer, r *R) { k.write(w, *at(r)) },
+		read:     func(in *reader, r *R) { *at(r) = k.read(in) },
+		check:    func(*R) string { return "" },
+		text:     func(r *R) string { return k.text(*at(r)) },
+		size:     func(*R) int { return 0 },
+		reset:    func(r *R) { *at(r) = first },
+		deepCopy: func(*R) {},
+		rename:   func(Names, *R) {},
 	}
 	l.same = func(a, b *R) bool { return l.text(a) == l.text(b) }
 	if wrong != nil {
@@ -71,7 +71,7 @@ func field[R, T any](key string, at func(*R) *T, k kind[T], first T, wrong func(
 		l.size = func(r *R) int { return k.size(*at(r)) }
 	}
 	if k.clone != nil {
-		l.own = func(r *R) { *at(r) = k.clone(*at(r)) }
+		l.deepCopy = func(r *R) { *at(r) = k.clone(*at(r)) }
 	}
 	if k.rename != nil {
 		l.rename = func(n Names, r *R) { *at(r) = k.rename(n, *at(r)) }
@@ -80,8 +80,8 @@ func field[R, T any](key string, at func(*R) *T, k kind[T], first T, wrong func(
 }
 
 // fields yields the fields of t, including those in nested groups.
-func (t table[R]) fields() iter.Seq[*line[R]] {
-	return func(yield func(*line[R]) bool) {
+func (t fieldTable[R]) fields() iter.Seq[*fieldSpec[R]] {
+	return func(yield func(*fieldSpec[R]) bool) {
 		for i := range t {
 			if t[i].group == nil {
 				if !yield(&t[i]) {
@@ -98,8 +98,8 @@ func (t table[R]) fields() iter.Seq[*line[R]] {
 	}
 }
 
-func (t table[R]) write(w *writer, r *R) {
-	if last := &t[len(t)-1]; last.since > 0 && last.group.same(r, last.none) {
+func (t fieldTable[R]) write(w *writer, r *R) {
+	if last := &t[len(t)-1]; last.since > 0 && last.group.same(r, last.zero) {
 		t = t[:len(t)-1]
 	}
 	w.array(len(t))
@@ -112,10 +112,10 @@ func (t table[R]) write(w *writer, r *R) {
 	}
 }
 
-func (t table[R]) read(in *reader, r *R) {
+func (t fieldTable[R]) read(in *reader, r *R) {
 	if last := len(t) - 1; t[last].since == 0 {
 		in.array(len(t))
-	} else if !in.arrayMore(last) {
+	} else if !in.arrayWithOptional(last) {
 		t = t[:last]
 	}
 	for i := range t {
@@ -129,16 +129,16 @@ func (t table[R]) read(in *reader, r *R) {
 
 // unsupportedField returns the key of the first field that is set in r but requires a later schema
 // version than the given one, or "" if there is none.
-func (t table[R]) newer(r *R, version uint16) string {
+func (t fieldTable[R]) unsupportedField(r *R, version uint16) string {
 	last := &t[len(t)-1]
 	switch {
 	case last.since == 0:
 		return ""
 	case last.since <= version:
-		return last.group.newer(r, version) // the group can end with a group of a later version
+		return last.group.unsupportedField(r, version) // the group can end with a group of a later version
 	}
 	for l := range last.group.fields() {
-		if !l.same(r, last.none) {
+		if !l.same(r, last.zero) {
 			return l.key
 		}
 	}
@@ -146,7 +146,7 @@ func (t table[R]) newer(r *R, version uint16) string {
 }
 
 // defaults returns a record in which every field has its default value.
-func (t table[R]) defaults() (r R) {
+func (t fieldTable[R]) defaults() (r R) {
 	for l := range t.fields() {
 		l.reset(&r)
 	}
@@ -154,7 +154,7 @@ func (t table[R]) defaults() (r R) {
 }
 
 // check returns the error text for the first invalid field of r, or "" if all are valid.
-func (t table[R]) check(r *R) string {
+func (t fieldTable[R]) check(r *R) string {
 	for l := range t.fields() {
 		if mess := l.check(r); mess != "" {
 			return mess
@@ -163,7 +163,7 @@ func (t table[R]) check(r *R) string {
 	return ""
 }
 
-func (t table[R]) checkAll(list []R) string {
+func (t fieldTable[R]) checkAll(list []R) string {
 	for i := range list {
 		if mess := t.check(&list[i]); mess != "" {
 			return mess
@@ -173,15 +173,15 @@ func (t table[R]) checkAll(list []R) string {
 }
 
 // clone returns a deep copy of r.
-func (t table[R]) clone(r *R) R {
+func (t fieldTable[R]) clone(r *R) R {
 	c := *r
 	for l := range t.fields() {
-		l.own(&c)
+		l.deepCopy(&c)
 	}
 	return c
 }
 
-func (t table[R]) renamed(r *R, n Names) R {
+func (t fieldTable[R]) withPseudonyms(r *R, n Names) R {
 	c := t.clone(r)
 	for l := range t.fields() {
 		l.rename(n, &c)
@@ -189,7 +189,7 @@ func (t table[R]) renamed(r *R, n Names) R {
 	return c
 }
 
-func (t table[R]) same(a, b *R) bool {
+func (t fieldTable[R]) same(a, b *R) bool {
 	for l := range t.fields() {
 		if !l.same(a, b) {
 			return false
@@ -198,7 +198,7 @@ func (t table[R]) same(a, b *R) bool {
 	return true
 }
 
-func (t table[R]) size(r *R) (n int) {
+func (t fieldTable[R]) size(r *R) (n int) {
 	for l := range t.fields() {
 		n += l.size(r)
 	}

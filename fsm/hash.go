@@ -19,21 +19,21 @@ func (h Hash) String() string { return hex.EncodeToString(h[:]) }
 // sum is independent of the order of updates, and replacing a record costs one subtraction and one
 // addition regardless of the size of the state. It detects accidental divergence and is not
 // designed to resist deliberate collisions.
-type sum struct{ hi, lo uint64 }
+type hashSum struct{ hi, lo uint64 }
 
-func (a sum) add(b sum) sum {
+func (a hashSum) add(b hashSum) hashSum {
 	lo, carry := bits.Add64(a.lo, b.lo, 0)
 	hi, _ := bits.Add64(a.hi, b.hi, carry)
-	return sum{hi, lo}
+	return hashSum{hi, lo}
 }
 
-func (a sum) sub(b sum) sum {
+func (a hashSum) sub(b hashSum) hashSum {
 	lo, borrow := bits.Sub64(a.lo, b.lo, 0)
 	hi, _ := bits.Sub64(a.hi, b.hi, borrow)
-	return sum{hi, lo}
+	return hashSum{hi, lo}
 }
 
-func (a sum) hash() (h Hash) {
+func (a hashSum) hash() (h Hash) {
 	binary.BigEndian.PutUint64(h[:8], a.hi)
 	binary.BigEndian.PutUint64(h[8:], a.lo)
 	return h
@@ -42,51 +42,51 @@ func (a sum) hash() (h Hash) {
 // Record kinds, as used in digests and snapshots. They are part of the stored format, so a letter
 // must never be reused.
 const (
-	kindCluster  = 'c'
-	kindTime     = 't'
-	kindSettings = 's'
-	kindNode     = 'n'
-	kindBalancer = 'b'
-	kindIntent   = 'i'
-	kindMemory   = 'm'
-	kindBarred   = 'x'
-	kindApps     = 'a'
-	kindSeen     = 'd'
+	kindCluster   = 'c'
+	kindTime      = 't'
+	kindSettings  = 's'
+	kindNode      = 'n'
+	kindBalancer  = 'b'
+	kindIntent    = 'i'
+	kindTombstone = 'm'
+	kindBarred    = 'x'
+	kindApps      = 'a'
+	kindOutcome   = 'd'
 )
 
 // A record is a value together with its digest, which is cached so that it can be subtracted from
 // the state hash when the value is replaced.
 type record[T any] struct {
 	value *T
-	sum   sum
+	sum   hashSum
 }
 
 // scratchPool saves Apply one allocation per record. It has no effect on any result.
-var scratches = sync.Pool{New: func() any { return new(writer) }}
+var scratchPool = sync.Pool{New: func() any { return new(writer) }}
 
 func getScratch() *writer {
-	w := scratches.Get().(*writer)
+	w := scratchPool.Get().(*writer)
 	w.b = w.b[:0]
 	return w
 }
 
 // digest returns a record's contribution to the hash of s. It returns zero during a Replay.
-func (s *State) digest(kind byte, key string, value func(*writer)) sum {
+func (s *State) digest(kind byte, key string, value func(*writer)) hashSum {
 	if s.unhashed {
-		return sum{}
+		return hashSum{}
 	}
 	return digest(kind, key, value)
 }
 
 // digest returns the first 128 bits of the SHA-256 of the kind, the length-prefixed key and the
 // canonical encoding of the value.
-func digest(kind byte, key string, value func(*writer)) sum {
+func digest(kind byte, key string, value func(*writer)) hashSum {
 	w := getScratch()
-	defer scratches.Put(w)
+	defer scratchPool.Put(w)
 	w.b = append(binary.BigEndian.AppendUint32(append(w.b, kind), uint32(len(key))), key...)
 	value(w)
 	h := sha256.Sum256(w.b)
-	return sum{binary.BigEndian.Uint64(h[:8]), binary.BigEndian.Uint64(h[8:16])}
+	return hashSum{binary.BigEndian.Uint64(h[:8]), binary.BigEndian.Uint64(h[8:16])}
 }
 
 // Hash returns the state hash. It covers all records: nodes, balancers, settings, holds, domain
@@ -97,7 +97,7 @@ func (s *State) Hash() Hash { return s.sum.hash() }
 // HashFromNothing recomputes the hash from all records. The result must equal Hash, which is
 // maintained incrementally.
 func (s *State) HashFromNothing() Hash {
-	var total sum
+	var total hashSum
 	s.eachRecord(func(kind byte, key string, value func(*writer)) {
 		total = total.add(digest(kind, key, value))
 	})
@@ -113,13 +113,13 @@ func (s *State) eachRecord(visit func(kind byte, key string, value func(*writer)
 		visit(kindBalancer, r.value.Name, r.value.write)
 	}
 	for r := range s.nodes.all() {
-		visit(kindNode, string(r.value.Route), s.writeNode(r.value))
+		visit(kindNode, string(r.value.Route), s.nodeEncoder(r.value))
 	}
 	for r := range s.intents.all() {
 		visit(kindIntent, string(r.value.Route), r.value.write)
 	}
-	for r := range s.memories.all() {
-		visit(kindMemory, string(r.value.Route), r.value.write)
+	for r := range s.tombstones.all() {
+		visit(kindTombstone, string(r.value.Route), r.value.write)
 	}
 	for r := range s.barred.all() {
 		visit(kindBarred, *r.value, func(w *writer) { w.str(*r.value) })
@@ -127,7 +127,7 @@ func (s *State) eachRecord(visit func(kind byte, key string, value func(*writer)
 	if list := s.AppHolds(); len(list) > 0 {
 		visit(kindApps, "", writeApps(list))
 	}
-	for o := range s.seen.all() {
-		visit(kindSeen, string(o.ID[:]), o.write)
+	for o := range s.dedupe.all() {
+		visit(kindOutcome, string(o.ID[:]), o.write)
 	}
 }

@@ -5,26 +5,26 @@ import "strings"
 // Maximum lengths of a worker's fields, in bytes. They far exceed realistic values, but still bound
 // memory use and entry size.
 const (
-	MaxBalancer = 1024
-	MaxRoute    = 1024
-	MaxDomain   = 1024
-	MaxHost     = 1024
-	MaxCookie   = 1024
-	MaxAlias    = 1024
-	MaxContext  = 1024
-	maxNames    = 1 << 20 // total for all aliases and contexts of one worker
+	MaxBalancer  = 1024
+	MaxRoute     = 1024
+	MaxDomain    = 1024
+	MaxHost      = 1024
+	MaxCookie    = 1024
+	MaxAlias     = 1024
+	MaxContext   = 1024
+	maxNameBytes = 1 << 20 // total for all aliases and contexts of one worker
 )
 
 // lengthLimits holds the maximum lengths that a schema version accepts.
-type limits struct{ balancer, route, domain, host, cookie, alias, context, command int }
+type lengthLimits struct{ balancer, route, domain, host, cookie, alias, context, command int }
 
 // lengthLimits returns the limits of the state's schema version. Version 1 has the field limits of
 // httpd's mod_manager.
-func (s *State) limits() limits {
+func (s *State) lengthLimits() lengthLimits {
 	if s.Schema() < 2 {
-		return limits{39, 63, 19, 63, 29, 254, 79, 256 << 10}
+		return lengthLimits{39, 63, 19, 63, 29, 254, 79, 256 << 10}
 	}
-	return limits{MaxBalancer, MaxRoute, MaxDomain, MaxHost, MaxCookie, MaxAlias, MaxContext, MaxCommandBytes}
+	return lengthLimits{MaxBalancer, MaxRoute, MaxDomain, MaxHost, MaxCookie, MaxAlias, MaxContext, MaxCommandBytes}
 }
 
 // Limits on fields that mod_cluster does not have.
@@ -39,20 +39,20 @@ const (
 // validateCommand returns the reason why c is invalid, or "". Commands are also validated before
 // they are proposed; this check ensures that all replicas reject the same commands if a faulty
 // replica proposes an invalid one.
-func (s *State) check(c *Command) string {
-	limit := s.limits()
+func (s *State) validateCommand(c *Command) string {
+	limit := s.lengthLimits()
 	switch {
 	case c.Op < OpConfig || c.Op > OpBar:
 		return "Unknown operation"
-	case size(c) > limit.command:
+	case commandSize(c) > limit.command:
 		return "The command is too large"
 	case len(c.Replica) > maxName || len(c.Source) > maxName || len(c.By) > maxName || len(c.ClusterID) > maxName || len(c.ReplicaID) > maxName:
 		return "A name is too big"
 	case len(c.Reason) > maxReason:
 		return "Reason field too big"
-	case control(c.Replica) || control(c.Source) || control(c.By) || control(c.Reason) || control(c.ClusterID) || control(c.ReplicaID):
+	case hasControlChars(c.Replica) || hasControlChars(c.Source) || hasControlChars(c.By) || hasControlChars(c.Reason) || hasControlChars(c.ClusterID) || hasControlChars(c.ReplicaID):
 		return "A name has bad value"
-	case c.Op == OpSchema && !known(c.Version):
+	case c.Op == OpSchema && !isSupportedSchema(c.Version):
 		return "Unknown schema version"
 	}
 	switch c.Op {
@@ -84,11 +84,11 @@ func (s *State) check(c *Command) string {
 	}
 
 	switch {
-	case c.Route == "" && !s.forAll(c):
+	case c.Route == "" && !s.targetsAllWorkers(c):
 		return "JVMRoute can't be empty"
 	case len(c.Route) > limit.route:
 		return "JVMRoute field too big"
-	case !plain(string(c.Route)):
+	case !isInfoSafe(string(c.Route)):
 		return "JVMRoute field has bad value"
 	}
 	switch c.Op {
@@ -99,15 +99,15 @@ func (s *State) check(c *Command) string {
 		if mess := c.Config.check(limit); mess != "" {
 			return mess
 		}
-		if why := c.newer(s.Schema()); why != "" {
+		if why := c.unsupportedField(s.Schema()); why != "" {
 			return why
 		}
-		return s.checkApps(c, false)
+		return s.validateApps(c, false)
 	case OpEnable, OpDisable, OpStop, OpRemove:
 		if c.Whole {
 			return ""
 		}
-		return s.checkApps(c, true)
+		return s.validateApps(c, true)
 	case OpStatus:
 		if c.Load < -1 || c.Load > 100 {
 			return "Load field has bad value"
@@ -118,7 +118,7 @@ func (s *State) check(c *Command) string {
 			return "Alias field too big"
 		case len(c.Context) > limit.context:
 			return "Context field too big"
-		case !s.listable(c.Alias) || !s.listable(string(c.Context)) || c.Route == "" && c.Context[0] != '/':
+		case !s.isListable(c.Alias) || !s.isListable(string(c.Context)) || c.Route == "" && c.Context[0] != '/':
 			return "Context field has bad value"
 		case len(c.Page) > MaxPage:
 			return "The page is too large"
@@ -129,7 +129,7 @@ func (s *State) check(c *Command) string {
 
 // validateApps validates the aliases and contexts of a message. From schema version 2 on, a name
 // that cannot be stored does not invalidate the message, because deploy skips it.
-func (s *State) checkApps(c *Command, needed bool) string {
+func (s *State) validateApps(c *Command, needed bool) string {
 	switch {
 	case needed && len(c.Aliases) == 0 && len(c.Contexts) == 0:
 		return "No Context and Alias in APP command"
@@ -140,12 +140,12 @@ func (s *State) checkApps(c *Command, needed bool) string {
 	case s.Schema() >= 2:
 		return ""
 	}
-	limit := s.limits()
+	limit := s.lengthLimits()
 	for _, a := range c.Aliases {
 		if len(a) > limit.alias {
 			return "Alias field too big"
 		}
-		if a == "" || !plain(a) {
+		if a == "" || !isInfoSafe(a) {
 			return "Alias field has bad value"
 		}
 	}
@@ -153,14 +153,14 @@ func (s *State) checkApps(c *Command, needed bool) string {
 		if len(p) > limit.context {
 			return "Context field too big"
 		}
-		if p == "" || !plain(string(p)) {
+		if p == "" || !isInfoSafe(string(p)) {
 			return "Context field has bad value"
 		}
 	}
 	return ""
 }
 
-func (c *NodeConfig) check(limit limits) string {
+func (c *NodeConfig) check(limit lengthLimits) string {
 	switch {
 	case len(c.Balancer) > limit.balancer:
 		return "Balancer field too big"
@@ -170,13 +170,13 @@ func (c *NodeConfig) check(limit limits) string {
 		return "Host field too big"
 	case len(c.Cookie) > limit.cookie || len(c.PathParam) > limit.cookie:
 		return "A field is too big"
-	case !plain(c.Balancer):
+	case !isInfoSafe(c.Balancer):
 		return "Balancer field has bad value"
-	case !plain(c.Domain):
+	case !isInfoSafe(c.Domain):
 		return "LBGroup field has bad value"
-	case c.Host == "" || !plain(c.Host):
+	case c.Host == "" || !isInfoSafe(c.Host):
 		return "Host field has bad value"
-	case !plain(c.Cookie) || !plain(c.PathParam):
+	case !isInfoSafe(c.Cookie) || !isInfoSafe(c.PathParam):
 		return "A field has bad value"
 	case c.Port < 1 || c.Port > 65535:
 		return "Port field has bad value"
@@ -190,7 +190,7 @@ func (c *NodeConfig) check(limit limits) string {
 
 // isInfoSafe reports whether s can appear in an INFO reply without breaking its syntax: s has no
 // control character, quote, angle bracket, backslash or comma.
-func plain(s string) bool {
+func isInfoSafe(s string) bool {
 	for i := range len(s) {
 		switch b := s[i]; {
 		case b < 0x20, b == 0x7f, b == '<', b == '>', b == '"', b == '\'', b == '\\', b == ',':
@@ -202,18 +202,18 @@ func plain(s string) bool {
 
 // isListable reports whether INFO can list an alias or a context: the name must be valid UTF-8
 // without control characters or commas. Before schema version 2, it must satisfy isInfoSafe.
-func (s *State) listable(name string) bool {
+func (s *State) isListable(name string) bool {
 	if s.Schema() < 2 {
-		return plain(name)
+		return isInfoSafe(name)
 	}
-	return strings.ToValidUTF8(name, "") == name && !strings.ContainsFunc(name, unlisted)
+	return strings.ToValidUTF8(name, "") == name && !strings.ContainsFunc(name, isUnlistable)
 }
 
-func unlisted(r rune) bool { return r < 0x20 || r >= 0x7f && r < 0xa0 || r == ',' }
+func isUnlistable(r rune) bool { return r < 0x20 || r >= 0x7f && r < 0xa0 || r == ',' }
 
 // hasControlChars reports whether s has control characters, which would break a line of the
 // history.
-func control(s string) bool {
+func hasControlChars(s string) bool {
 	for i := range len(s) {
 		if s[i] < 0x20 || s[i] == 0x7f {
 			return true
@@ -223,7 +223,7 @@ func control(s string) bool {
 }
 
 // commandSize estimates the encoded size of c. The estimate is the same on all replicas.
-func size(c *Command) int {
+func commandSize(c *Command) int {
 	n := 0
 	for _, s := range []string{c.Replica, c.Source, string(c.Route), c.By, c.Reason, c.Alias, string(c.Context), c.ClusterID, c.ReplicaID, c.Page} {
 		n += len(s)

@@ -8,7 +8,7 @@ import (
 
 // If a faulty replica proposes an invalid command, all replicas reject it and the state is
 // unchanged.
-func TestCheckRefuses(t *testing.T) {
+func TestInvalidCommandsAreRejected(t *testing.T) {
 	long := func(n int) string { return strings.Repeat("x", n) }
 	config := func(change func(*NodeConfig)) Command {
 		c := NodeConfig{Type: "http", Host: "h", Port: 80}
@@ -99,7 +99,7 @@ func TestCheckRefuses(t *testing.T) {
 }
 
 // The reply lists only a few of the failed names, because it is sent in a header.
-func TestFailuresAreNamed(t *testing.T) {
+func TestReplyAbbreviatesFailedNames(t *testing.T) {
 	s, _ := mustApply(t, New(), Entry{Schema: 1, Commands: []Command{{Op: OpConfig, Route: "w1", Config: &NodeConfig{Type: "http", Host: "h", Port: 1}}}})
 	settings := DefaultSettings()
 	settings.MaxContexts = 1

@@ -8,7 +8,7 @@ import (
 )
 
 // stateWithLargeWorker returns a state with one worker that has n aliases and n contexts.
-func crowded(t *testing.T, n int) (s *State, aliases []string, paths []Path) {
+func stateWithLargeWorker(t *testing.T, n int) (s *State, aliases []string, paths []Path) {
 	for i := range n {
 		aliases = append(aliases, fmt.Sprintf("host-%05d.example.org", i))
 		paths = append(paths, Path(fmt.Sprintf("/app-%05d", i)))
@@ -19,17 +19,17 @@ func crowded(t *testing.T, n int) (s *State, aliases []string, paths []Path) {
 		{Op: OpConfig, Route: "w1", Config: &NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}},
 		{Op: OpEnable, Route: "w1", Aliases: aliases, Contexts: paths},
 	}})
-	if w := s.Node("w1"); w.aliases() != n || w.contexts() != n || len(w.Missing) > 0 || len(r[2].Events) != n {
-		t.Fatalf("%d aliases, %d contexts, %d events", w.aliases(), w.contexts(), len(r[2].Events))
+	if w := s.Node("w1"); w.aliasCount() != n || w.contextCount() != n || len(w.Missing) > 0 || len(r[2].Events) != n {
+		t.Fatalf("%d aliases, %d contexts, %d events", w.aliasCount(), w.contextCount(), len(r[2].Events))
 	}
 	return s, aliases, paths
 }
 
 // The contexts of a removed worker linger with all aliases of their virtual host. Repeating the
 // aliases for each context would make the record in this test 2.5 GB.
-func TestManyLinger(t *testing.T) {
+func TestLingeringContextsShareAliases(t *testing.T) {
 	const n = 10_000
-	s, aliases, paths := crowded(t, n)
+	s, aliases, paths := stateWithLargeWorker(t, n)
 	s, _ = mustApply(t, s, Entry{Schema: 2, Time: 2000, Commands: []Command{{Op: OpRemove, Route: "w1", Whole: true}}})
 	if w := s.Node("w1"); len(w.Linger) != n || len(w.Linger[n-1].Aliases) != n {
 		t.Fatalf("%d contexts linger", len(w.Linger))
@@ -51,17 +51,17 @@ func TestManyLinger(t *testing.T) {
 
 // A message can list the aliases of a virtual host in a different order than before.
 func TestManyAliasesInAnotherOrder(t *testing.T) {
-	s, aliases, paths := crowded(t, 1000)
+	s, aliases, paths := stateWithLargeWorker(t, 1000)
 	slices.Reverse(aliases)
 	s, r := mustApply(t, s, Entry{Schema: 2, Time: 2000, Commands: []Command{{Op: OpStop, Route: "w1", Aliases: aliases, Contexts: paths[:1]}}})
-	if w := s.Node("w1"); len(w.VHosts) != 1 || w.aliases() != 1000 || len(r[0].Events) != 1 || w.Context(aliases[0], paths[0]).Status != Stopped {
-		t.Errorf("%d vhosts, %d aliases, %+v", len(w.VHosts), w.aliases(), r[0].Events)
+	if w := s.Node("w1"); len(w.VHosts) != 1 || w.aliasCount() != 1000 || len(r[0].Events) != 1 || w.Context(aliases[0], paths[0]).Status != Stopped {
+		t.Errorf("%d vhosts, %d aliases, %+v", len(w.VHosts), w.aliasCount(), r[0].Events)
 	}
 }
 
 // Lingering contexts have the same encoding before and after a restart, even if they started to
 // linger before the schema version was raised.
-func TestLingerAcrossSchemas(t *testing.T) {
+func TestLingerEncodingSurvivesSchemaUpgrade(t *testing.T) {
 	s := New()
 	s, _ = mustApply(t, s, Entry{Schema: 1, Time: 1000, Commands: []Command{
 		{Op: OpConfig, Route: "w1", Config: &NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}},

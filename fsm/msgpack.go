@@ -38,7 +38,7 @@ func (w *writer) array(n int) {
 
 // arrayWithOptional starts an array of n elements, or of n+1 if more is true. The extra element is
 // a field from a later schema version, which is encoded only when it is set.
-func (w *writer) arrayMore(n int, more bool) {
+func (w *writer) arrayWithOptional(n int, more bool) {
 	if more {
 		n++
 	}
@@ -124,24 +124,24 @@ func writeStrings[S ~string](w *writer, list []S) {
 // A reader decodes the output of a writer. After the first error, its methods return zero values.
 type reader struct {
 	d     *msgpack.Decoder
-	names *names // if nil, strings are not interned
+	names *internCache // if nil, strings are not interned
 	err   error
 }
 
 // An internCache holds recently decoded short strings. Thousands of workers share the same
 // application names and settings, so interning saves memory and speeds up reading and comparing
 // those strings.
-type names struct {
+type internCache struct {
 	recent [1024]string
 	b      [31]byte
 }
 
 // internCachePool lets an entry reuse the strings of earlier entries. It has no effect on any
 // result.
-var namesPool = sync.Pool{New: func() any { return new(names) }}
+var internCachePool = sync.Pool{New: func() any { return new(internCache) }}
 
 // intern returns the first n bytes of s.b as a string, reusing a cached string if possible.
-func (s *names) of(n int) string {
+func (s *internCache) intern(n int) string {
 	hash := uint32(n)
 	for _, c := range s.b[:n] {
 		hash = (hash ^ uint32(c)) * 0x01000193
@@ -153,33 +153,33 @@ func (s *names) of(n int) string {
 	return *at
 }
 
-var errForm = errors.New("not in canonical form")
+var errNotCanonical = errors.New("not in canonical form")
 
 // array reads an array header and fails unless the array has n elements.
 func (r *reader) array(n int) {
-	if got := r.list(); r.err == nil && got != n {
-		r.err = fmt.Errorf("array has %d elements, expected %d: %w", got, n, errForm)
+	if got := r.arrayLen(); r.err == nil && got != n {
+		r.err = fmt.Errorf("array has %d elements, expected %d: %w", got, n, errNotCanonical)
 	}
 }
 
 // arrayWithOptional reads the header of an array of n or n+1 elements, and reports whether the
 // optional last element is present.
-func (r *reader) arrayMore(n int) (more bool) {
-	got := r.list()
+func (r *reader) arrayWithOptional(n int) (more bool) {
+	got := r.arrayLen()
 	if r.err == nil && got != n && got != n+1 {
-		r.err = fmt.Errorf("array has %d elements, expected %d or one more: %w", got, n, errForm)
+		r.err = fmt.Errorf("array has %d elements, expected %d or one more: %w", got, n, errNotCanonical)
 	}
 	return got > n
 }
 
 // arrayLen reads an array header and returns the number of elements.
-func (r *reader) list() int {
+func (r *reader) arrayLen() int {
 	if r.err != nil {
 		return 0
 	}
 	n, err := r.d.DecodeArrayLen()
 	if err == nil && n < 0 {
-		err = fmt.Errorf("found nil, expected a list: %w", errForm)
+		err = fmt.Errorf("found nil, expected a list: %w", errNotCanonical)
 	}
 	if err != nil {
 		r.err = err
@@ -198,10 +198,10 @@ func (r *reader) int() int64 {
 }
 
 // boundedInt reads an integer and fails unless it is between 0 and limit.
-func (r *reader) small(most int64) int64 {
+func (r *reader) boundedInt(most int64) int64 {
 	v := r.int()
 	if r.err == nil && (v < 0 || v > most) {
-		r.err = fmt.Errorf("value %d exceeds %d: %w", v, most, errForm)
+		r.err = fmt.Errorf("value %d exceeds %d: %w", v, most, errNotCanonical)
 		return 0
 	}
 	return v
@@ -226,7 +226,7 @@ func (r *reader) str() string {
 }
 
 // internedStr is like str, but interns the result. It is for values that many records share.
-func (r *reader) name() string {
+func (r *reader) internedStr() string {
 	if r.err != nil || r.names == nil {
 		return r.str()
 	}
@@ -242,7 +242,7 @@ func (r *reader) name() string {
 		r.err = err
 		return ""
 	}
-	return r.names.of(n)
+	return r.names.intern(n)
 }
 
 // bytes reads a binary value into b, and fails unless the value has exactly len(b) bytes.
@@ -252,7 +252,7 @@ func (r *reader) bytes(b []byte) {
 	}
 	n, err := r.d.DecodeBytesLen()
 	if err == nil && n != len(b) {
-		err = fmt.Errorf("found %d bytes, expected %d: %w", n, len(b), errForm)
+		err = fmt.Errorf("found %d bytes, expected %d: %w", n, len(b), errNotCanonical)
 	}
 	if err == nil {
 		err = r.d.ReadFull(b)
@@ -261,7 +261,7 @@ func (r *reader) bytes(b []byte) {
 }
 
 // skipNil consumes the next value if it is nil, and reports whether it was.
-func (r *reader) null() bool {
+func (r *reader) skipNil() bool {
 	if r.err != nil {
 		return false
 	}
@@ -279,7 +279,7 @@ func (r *reader) null() bool {
 }
 
 func (r *reader) optBool() *bool {
-	if r.null() || r.err != nil {
+	if r.skipNil() || r.err != nil {
 		return nil
 	}
 	v := r.bool()
@@ -287,7 +287,7 @@ func (r *reader) optBool() *bool {
 }
 
 func readOpt[T int | int64](r *reader) *T {
-	if r.null() || r.err != nil {
+	if r.skipNil() || r.err != nil {
 		return nil
 	}
 	v := T(r.int())
@@ -297,7 +297,7 @@ func readOpt[T int | int64](r *reader) *T {
 // readList reads an array, and returns nil if it is empty. The slice grows as elements are decoded,
 // because corrupt input can claim any length.
 func readList[T any](r *reader, element func() T) []T {
-	n := r.list()
+	n := r.arrayLen()
 	if n == 0 || r.err != nil {
 		return nil
 	}
@@ -313,5 +313,5 @@ func readList[T any](r *reader, element func() T) []T {
 }
 
 func readStrings[S ~string](r *reader) []S {
-	return readList(r, func() S { return S(r.name()) })
+	return readList(r, func() S { return S(r.internedStr()) })
 }

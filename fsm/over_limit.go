@@ -49,7 +49,7 @@ func (l Limit) String() string {
 	case OverLength:
 		return fmt.Sprintf("it is longer than %d bytes", MaxContext)
 	case OverNames:
-		return fmt.Sprintf("all names of the worker have %d KiB at most", maxNames>>10)
+		return fmt.Sprintf("all names of the worker have %d KiB at most", maxNameBytes>>10)
 	case NotListable:
 		return "it has a comma or a control character"
 	}
@@ -68,28 +68,28 @@ func (m *Missing) Name() string {
 func (m Missing) String() string { return m.Name() + ": " + m.Limit.String() }
 
 // maxMissing is the maximum number of omitted names that are recorded per worker.
-const noted = 20
+const maxMissing = 20
 
 // capacity is the number of aliases, contexts and name bytes that a worker can still add.
-type room struct{ aliases, contexts, names int }
+type capacity struct{ aliases, contexts, nameBytes int }
 
-func (t step) room(n *Node) room {
-	r := room{left(t.Settings().MaxAliases, n.aliases()), left(t.Settings().MaxContexts, n.contexts()), maxNames - n.names()}
+func (t applier) remainingCapacity(n *Node) capacity {
+	r := capacity{remaining(t.Settings().MaxAliases, n.aliasCount()), remaining(t.Settings().MaxContexts, n.contextCount()), maxNameBytes - n.nameBytes()}
 	if t.Schema() < 2 {
-		r.names = unlimited
+		r.nameBytes = unlimited
 	}
 	return r
 }
 
 // checkVHost returns the limit that prevents adding a virtual host with one alias and one context,
 // or 0 if there is none.
-func (r *room) vhost() Limit {
+func (r *capacity) checkVHost() Limit {
 	switch {
 	case r.aliases == 0:
 		return OverAliases
 	case r.contexts == 0:
 		return OverContexts
-	case r.names < MaxAlias+MaxContext:
+	case r.nameBytes < MaxAlias+MaxContext:
 		return OverNames
 	}
 	return 0
@@ -97,36 +97,36 @@ func (r *room) vhost() Limit {
 
 // reserveAlias reserves capacity for an alias and returns 0, or returns the limit that prevents it.
 // It always leaves enough bytes for the first context of the virtual host.
-func (r *room) alias(a string) Limit {
+func (r *capacity) reserveAlias(a string) Limit {
 	switch {
 	case r.aliases == 0:
 		return OverAliases
-	case r.names < len(a)+MaxContext:
+	case r.nameBytes < len(a)+MaxContext:
 		return OverNames
 	}
 	r.aliases--
-	r.names -= len(a)
+	r.nameBytes -= len(a)
 	return 0
 }
 
 // reserveContext reserves capacity for a context and returns 0, or returns the limit that prevents
 // it.
-func (r *room) context(p Path) Limit {
+func (r *capacity) reserveContext(p Path) Limit {
 	switch {
 	case r.contexts == 0:
 		return OverContexts
-	case r.names < len(p):
+	case r.nameBytes < len(p):
 		return OverNames
 	}
 	r.contexts--
-	r.names -= len(p)
+	r.nameBytes -= len(p)
 	return 0
 }
 
 const unlimited = int(^uint(0) >> 1)
 
 // remaining returns how much of limit is unused. A limit of 0 means unlimited.
-func left(limit, used int) int {
+func remaining(limit, used int) int {
 	if limit == 0 {
 		return unlimited
 	}
@@ -134,7 +134,7 @@ func left(limit, used int) int {
 }
 
 // nameBytes returns the total length of the aliases and contexts of n.
-func (n *Node) names() (total int) {
+func (n *Node) nameBytes() (total int) {
 	for i := range n.VHosts {
 		for _, a := range n.VHosts[i].Aliases {
 			total += len(a)
@@ -148,16 +148,16 @@ func (n *Node) names() (total int) {
 
 // storableNames splits the command's aliases and contexts into those that can be stored and those
 // that are too long or not listable.
-func (t step) storable() (aliases []string, contexts []Path, over []Missing) {
+func (t applier) storableNames() (aliases []string, contexts []Path, over []Missing) {
 	if t.Schema() < 2 {
 		return t.c.Aliases, t.c.Contexts, nil // validateCommand has rejected unstorable names
 	}
-	limit := t.limits()
+	limit := t.lengthLimits()
 	why := func(name string, most int) Limit {
 		switch {
 		case len(name) > most:
 			return OverLength
-		case name == "" || !t.listable(name):
+		case name == "" || !t.isListable(name):
 			return NotListable
 		}
 		return 0
@@ -189,34 +189,34 @@ func (t step) storable() (aliases []string, contexts []Path, over []Missing) {
 
 // updateMissing adds the names in over to n.Missing, and deletes the entries for the given aliases
 // and the command's contexts that are no longer in over. Existing entries keep their timestamps.
-func (t step) note(n *Node, aliases []string, over []Missing) {
+func (t applier) updateMissing(n *Node, aliases []string, over []Missing) {
 	if len(over) == 0 && len(n.Missing) == 0 {
 		return
 	}
 	for i := range over {
-		over[i].Alias, over[i].Context = cut(over[i].Alias), Path(cut(string(over[i].Context)))
+		over[i].Alias, over[i].Context = displayName(over[i].Alias), Path(displayName(string(over[i].Context)))
 	}
-	n.forget(aliases, t.c.Contexts, func(m Missing) bool { return !slices.ContainsFunc(over, m.same) })
+	n.removeMissing(aliases, t.c.Contexts, func(m Missing) bool { return !slices.ContainsFunc(over, m.sameName) })
 	for _, m := range over {
-		if len(n.Missing) < noted && !slices.ContainsFunc(n.Missing, m.same) {
-			m.Since = t.mark()
+		if len(n.Missing) < maxMissing && !slices.ContainsFunc(n.Missing, m.sameName) {
+			m.Since = t.timestamp()
 			n.Missing = append(n.Missing, m)
-			t.event(Event{Op: "MISSING", Route: n.Route, Detail: m.String()})
+			t.addEvent(Event{Op: "MISSING", Route: n.Route, Detail: m.String()})
 		}
 	}
 }
 
 // sameName reports whether m and o are equal apart from their timestamps.
-func (m Missing) same(o Missing) bool {
+func (m Missing) sameName(o Missing) bool {
 	return m.Alias == o.Alias && m.Context == o.Context && m.Limit == o.Limit
 }
 
 // removeMissing deletes the entries of n.Missing for the given aliases and contexts for which gone
 // returns true. It returns the deleted context paths.
-func (n *Node) forget(aliases []string, contexts []Path, gone func(Missing) bool) (paths []Path) {
+func (n *Node) removeMissing(aliases []string, contexts []Path, gone func(Missing) bool) (paths []Path) {
 	n.Missing = slices.DeleteFunc(n.Missing, func(m Missing) bool {
-		named := m.Alias != "" && slices.ContainsFunc(aliases, func(a string) bool { return cut(a) == m.Alias }) ||
-			m.Context != "" && slices.ContainsFunc(contexts, func(p Path) bool { return cut(string(p)) == string(m.Context) })
+		named := m.Alias != "" && slices.ContainsFunc(aliases, func(a string) bool { return displayName(a) == m.Alias }) ||
+			m.Context != "" && slices.ContainsFunc(contexts, func(p Path) bool { return displayName(string(p)) == string(m.Context) })
 		if !named || !gone(m) {
 			return false
 		}
@@ -231,17 +231,17 @@ func (n *Node) forget(aliases []string, contexts []Path, gone func(Missing) bool
 	return paths
 }
 
-func always(Missing) bool { return true }
+func anyMissing(Missing) bool { return true }
 
 // displayName truncates a name and replaces its control characters and commas, so that it can be
 // stored and displayed.
-func cut(name string) string {
+func displayName(name string) string {
 	const most = 60
 	if len(name) > most {
 		name = strings.ToValidUTF8(name[:most], "") + "…"
 	}
 	return strings.Map(func(r rune) rune {
-		if unlisted(r) {
+		if isUnlistable(r) {
 			return '?'
 		}
 		return r
@@ -251,11 +251,11 @@ func cut(name string) string {
 // clearMissingThatFit deletes the entries of n.Missing for which there is now capacity, because an
 // application was removed or a limit was raised. It reports whether there were any, in which case
 // the worker must resend its applications.
-func (t step) hasRoom(n *Node) bool {
+func (t applier) clearMissingThatFit(n *Node) bool {
 	if len(n.Missing) == 0 {
 		return false
 	}
-	r := t.room(n)
+	r := t.remainingCapacity(n)
 	fits := func(m Missing) bool {
 		return m.Limit == OverContexts && r.contexts > 0 || m.Limit == OverAliases && r.aliases > 0
 	}

@@ -20,7 +20,7 @@ var (
 )
 
 // someInitialState returns an empty state in a random schema version.
-func begin(t *rapid.T) *State {
+func someInitialState(t *rapid.T) *State {
 	s := New()
 	if v := uint16(rapid.IntRange(1, int(SchemaVersion)).Draw(t, "schema")); v > 1 {
 		s, _, _ = Apply(s, Entry{Schema: 1, Commands: []Command{{Op: OpSchema, Version: v}}})
@@ -121,15 +121,15 @@ func mustApply(t testing.TB, s *State, e Entry) (*State, []Result) {
 // by later entries.
 func TestStatesNeverChange(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		s := begin(r)
-		states, images := []*State{s}, [][]byte{snapshot(t, s)}
+		s := someInitialState(r)
+		states, images := []*State{s}, [][]byte{snapshotBytes(t, s)}
 		for _, e := range someEntries(r) {
 			s, _ = mustApply(t, s, e)
 			checkState(t, s)
-			states, images = append(states, s), append(images, snapshot(t, s))
+			states, images = append(states, s), append(images, snapshotBytes(t, s))
 		}
 		for i, s := range states {
-			if !bytes.Equal(images[i], snapshot(t, s)) {
+			if !bytes.Equal(images[i], snapshotBytes(t, s)) {
 				r.Fatalf("state %d is another than it was", i)
 			}
 		}
@@ -140,7 +140,7 @@ func TestStatesNeverChange(t *testing.T) {
 // encoded and decoded, and whether the commands are batched in one entry or in several.
 func TestSameEntriesSameHash(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		a := begin(r)
+		a := someInitialState(r)
 		b, c := a, a
 		for _, e := range someEntries(r) {
 			var whole, split []Result
@@ -176,13 +176,13 @@ func TestSameEntriesSameHash(t *testing.T) {
 }
 
 // Restoring from a snapshot at any point does not affect later states.
-func TestSnapshotAnywhere(t *testing.T) {
+func TestSnapshotDoesNotAffectLaterStates(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		a := begin(r)
+		a := someInitialState(r)
 		b := a
 		for _, e := range someEntries(r) {
 			if rapid.Bool().Draw(r, "restore") {
-				restored, err := ReadSnapshot(bytes.NewReader(snapshot(t, b)))
+				restored, err := ReadSnapshot(bytes.NewReader(snapshotBytes(t, b)))
 				if err != nil {
 					r.Fatal(err)
 				}
@@ -194,7 +194,7 @@ func TestSnapshotAnywhere(t *testing.T) {
 			if !reflect.DeepEqual(ra, rb) {
 				r.Fatalf("results %+v, after a snapshot %+v", ra, rb)
 			}
-			if a.Hash() != b.Hash() || printState(a) != printState(b) || !bytes.Equal(snapshot(t, a), snapshot(t, b)) {
+			if a.Hash() != b.Hash() || printState(a) != printState(b) || !bytes.Equal(snapshotBytes(t, a), snapshotBytes(t, b)) {
 				r.Fatalf("state\n%s\nafter a snapshot\n%s", printState(a), printState(b))
 			}
 		}
@@ -203,9 +203,9 @@ func TestSnapshotAnywhere(t *testing.T) {
 
 // Applying a command twice has the same effect as applying it once: through the dedupe window if it
 // has an ID, and otherwise because commands are idempotent.
-func TestTwiceIsOnce(t *testing.T) {
+func TestCommandsAreIdempotent(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		s := begin(r)
+		s := someInitialState(r)
 		for _, e := range someEntries(r) {
 			for _, c := range e.Commands {
 				if c.Op == OpRemove && len(c.Aliases) > 1 {
@@ -230,13 +230,13 @@ func TestTwiceIsOnce(t *testing.T) {
 }
 
 // A Replay reaches the same state as Apply, and Apply can continue from that state.
-func TestReplayAgrees(t *testing.T) {
+func TestReplayMatchesApply(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		s := begin(r)
+		s := someInitialState(r)
 		for _, e := range someEntries(r) {
 			s, _ = mustApply(t, s, e)
 		}
-		before := snapshot(t, s)
+		before := snapshotBytes(t, s)
 		replay, want := NewReplay(s), s
 		for range 3 {
 			for _, e := range someEntries(r) {
@@ -249,25 +249,25 @@ func TestReplayAgrees(t *testing.T) {
 			if err != nil {
 				r.Fatal(err)
 			}
-			if got.Hash() != want.Hash() || got.Hash() != got.HashFromNothing() || !bytes.Equal(snapshot(t, got), snapshot(t, want)) {
+			if got.Hash() != want.Hash() || got.Hash() != got.HashFromNothing() || !bytes.Equal(snapshotBytes(t, got), snapshotBytes(t, want)) {
 				r.Fatalf("state\n%s\nby replay\n%s", printState(want), printState(got))
 			}
 		}
-		if !bytes.Equal(before, snapshot(t, s)) {
+		if !bytes.Equal(before, snapshotBytes(t, s)) {
 			r.Fatal("it changed the state it began with")
 		}
 	})
 }
 
-func TestPreviewAgrees(t *testing.T) {
+func TestPreviewMatchesApply(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		s := begin(r)
+		s := someInitialState(r)
 		for _, e := range someEntries(r) {
 			s, _ = mustApply(t, s, e)
 			c := someCommand(r)
-			before := snapshot(t, s)
+			before := snapshotBytes(t, s)
 			seen, result := Preview(s, c)
-			if !bytes.Equal(before, snapshot(t, s)) {
+			if !bytes.Equal(before, snapshotBytes(t, s)) {
 				r.Fatal("Preview changed the state")
 			}
 			c.ID = CommandID{}
@@ -288,7 +288,7 @@ func TestPreviewAgrees(t *testing.T) {
 // A Result lists exactly the records that changed.
 func TestResultsAreComplete(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		s := begin(r)
+		s := someInitialState(r)
 		for _, e := range someEntries(r) {
 			next, results := mustApply(t, s, e)
 			nodes, balancers, settings, changed := map[JVMRoute]bool{}, map[string]bool{}, false, false
@@ -329,9 +329,9 @@ func TestResultsAreComplete(t *testing.T) {
 }
 
 // A tick at the time that Due returns changes the state, and an earlier tick does not.
-func TestDueIsWhenSomethingHappens(t *testing.T) {
+func TestDueReturnsNextExpiry(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		s := begin(r)
+		s := someInitialState(r)
 		for _, e := range someEntries(r) {
 			s, _ = mustApply(t, s, e)
 			due := s.Due()
@@ -358,18 +358,18 @@ func TestDueIsWhenSomethingHappens(t *testing.T) {
 func TestDedupeWindowIsBounded(t *testing.T) {
 	s := New()
 	e := Entry{Schema: 1, Time: 1000}
-	for i := range seenMost + 10 {
+	for i := range maxDedupeEntries + 10 {
 		c := Command{Op: OpStatus, Route: "w1"}
 		copy(c.ID[:], fmt.Sprintf("%016d", i+1))
 		e.Commands = append(e.Commands, c)
 	}
 	s, _ = mustApply(t, s, e)
-	if s.seen.len() != seenMost || s.seen.get(e.Commands[9].ID) != nil || s.seen.get(e.Commands[10].ID) == nil {
-		t.Fatalf("%d in the window of %d", s.seen.len(), seenMost)
+	if s.dedupe.len() != maxDedupeEntries || s.dedupe.get(e.Commands[9].ID) != nil || s.dedupe.get(e.Commands[10].ID) == nil {
+		t.Fatalf("%d in the window of %d", s.dedupe.len(), maxDedupeEntries)
 	}
-	s, _ = mustApply(t, s, Entry{Schema: 1, Time: 1000 + seenFor})
-	if s.seen.len() != 0 {
-		t.Fatalf("%d left after the window", s.seen.len())
+	s, _ = mustApply(t, s, Entry{Schema: 1, Time: 1000 + dedupeMillis})
+	if s.dedupe.len() != 0 {
+		t.Fatalf("%d left after the window", s.dedupe.len())
 	}
 	if s.Hash() != s.HashFromNothing() {
 		t.Fatal("hash differs from one computed from nothing")

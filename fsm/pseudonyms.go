@@ -12,12 +12,12 @@ import (
 // limit.
 type Names func(kind, old string) string
 
-func (n Names) route(r JVMRoute) JVMRoute    { return JVMRoute(n("w", string(r))) }
-func (n Names) hosts(list []string) []string { return renamed(list, n.host) }
-func (n Names) header(s string) string       { return n("header", Lower(s)) }
+func (n Names) renameRoute(r JVMRoute) JVMRoute    { return JVMRoute(n("w", string(r))) }
+func (n Names) renameHosts(list []string) []string { return mapSlice(list, n.renameHost) }
+func (n Names) renameHeader(s string) string       { return n("header", Lower(s)) }
 
 // renameHost returns the pseudonym of a host. The wildcard "*" is preserved.
-func (n Names) host(s string) string {
+func (n Names) renameHost(s string) string {
 	if s == "*" {
 		return s
 	}
@@ -25,7 +25,7 @@ func (n Names) host(s string) string {
 }
 
 // renameNetwork returns the pseudonym of a network. The keywords "all" and "none" are preserved.
-func (n Names) network(s string) string {
+func (n Names) renameNetwork(s string) string {
 	if s == "all" || s == "none" {
 		return s
 	}
@@ -34,7 +34,7 @@ func (n Names) network(s string) string {
 
 // renameSource returns the pseudonym of a command's source. It preserves internal sources such as
 // "system" and prefixes such as "cli:".
-func (n Names) source(s string) string {
+func (n Names) renameSource(s string) string {
 	for _, kind := range []string{"cli:", "api:", "console:", "manager:"} {
 		if user, ok := strings.CutPrefix(s, kind); ok {
 			return kind + n("user", user)
@@ -43,11 +43,11 @@ func (n Names) source(s string) string {
 	if s == "system" || s == "shared.workers" {
 		return s
 	}
-	return n.host(s)
+	return n.renameHost(s)
 }
 
 // renamePath renames each segment separately, which preserves prefix relationships between paths.
-func (n Names) path(p Path) Path {
+func (n Names) renamePath(p Path) Path {
 	parts := strings.Split(string(p), "/")
 	for i := range parts {
 		parts[i] = n("p", parts[i])
@@ -55,12 +55,12 @@ func (n Names) path(p Path) Path {
 	return Path(strings.Join(parts, "/"))
 }
 
-func (n Names) hold(h Hold) Hold {
+func (n Names) renameHold(h Hold) Hold {
 	h.By, h.Reason = n("user", h.By), n("reason", h.Reason)
 	return h
 }
 
-func renamed[T any](list []T, f func(T) T) []T {
+func mapSlice[T any](list []T, f func(T) T) []T {
 	list = slices.Clone(list)
 	for i := range list {
 		list[i] = f(list[i])
@@ -68,28 +68,28 @@ func renamed[T any](list []T, f func(T) T) []T {
 	return list
 }
 
-func (c NodeConfig) renamed(n Names) NodeConfig {
-	c.Balancer, c.Domain, c.Host = n("b", c.Balancer), n("d", c.Domain), n.host(c.Host)
+func (c NodeConfig) withPseudonyms(n Names) NodeConfig {
+	c.Balancer, c.Domain, c.Host = n("b", c.Balancer), n("d", c.Domain), n.renameHost(c.Host)
 	return c
 }
 
 // Renamed returns a copy of e in which names are replaced with pseudonyms.
 func (e Entry) Renamed(n Names) Entry {
-	e.Commands = renamed(e.Commands, func(c Command) Command { return c.renamed(n) })
+	e.Commands = mapSlice(e.Commands, func(c Command) Command { return c.withPseudonyms(n) })
 	return e
 }
 
-func (c Command) renamed(n Names) Command {
-	c.Replica, c.Source, c.Route = n("lb", c.Replica), n.source(c.Source), n.route(c.Route)
+func (c Command) withPseudonyms(n Names) Command {
+	c.Replica, c.Source, c.Route = n("lb", c.Replica), n.renameSource(c.Source), n.renameRoute(c.Route)
 	if c.Config != nil {
-		config := c.Config.renamed(n)
+		config := c.Config.withPseudonyms(n)
 		c.Config = &config
 	}
-	c.Aliases, c.Contexts, c.Gone = n.hosts(c.Aliases), renamed(c.Contexts, n.path), renamed(c.Gone, n.route)
+	c.Aliases, c.Contexts, c.Gone = n.renameHosts(c.Aliases), mapSlice(c.Contexts, n.renamePath), mapSlice(c.Gone, n.renameRoute)
 	c.By, c.Reason = n("user", c.By), n("reason", c.Reason)
-	c.Alias, c.Context, c.Page = n.host(c.Alias), n.path(c.Context), n("page", c.Page)
+	c.Alias, c.Context, c.Page = n.renameHost(c.Alias), n.renamePath(c.Context), n("page", c.Page)
 	if c.Settings != nil {
-		settings := c.Settings.renamed(n)
+		settings := c.Settings.withPseudonyms(n)
 		c.Settings = &settings
 	}
 	return c
@@ -98,61 +98,61 @@ func (c Command) renamed(n Names) Command {
 // Renamed returns a copy of s in which names are replaced with pseudonyms. The rejection texts in
 // the dedupe window are omitted, because they contain names.
 func (s *State) Renamed(n Names) *State {
-	c := empty()
+	c := emptyState()
 	c.putCluster(*s.cluster.value)
 	c.putTime(s.Time())
-	c.putSettings(s.Settings().renamed(n))
+	c.putSettings(s.Settings().withPseudonyms(n))
 	for _, b := range s.Balancers() {
 		b := *b
 		b.Name = n("b", b.Name)
 		c.putBalancer(&b)
 	}
 	for _, old := range s.Nodes() {
-		c.putNode(old.renamed(n))
+		c.putNode(old.withPseudonyms(n))
 	}
 	for r := range s.intents.all() {
 		i := *r.value
-		i.Route, i.Hold = n.route(i.Route), n.hold(i.Hold)
-		i.Contexts = renamed(i.Contexts, func(h ContextHold) ContextHold {
-			return ContextHold{n.host(h.Alias), n.path(h.Path), n.hold(h.Hold)}
+		i.Route, i.Hold = n.renameRoute(i.Route), n.renameHold(i.Hold)
+		i.Contexts = mapSlice(i.Contexts, func(h ContextHold) ContextHold {
+			return ContextHold{n.renameHost(h.Alias), n.renamePath(h.Path), n.renameHold(h.Hold)}
 		})
 		slices.SortFunc(i.Contexts, func(a, b ContextHold) int { return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Alias, b.Alias)) })
 		c.putIntent(&i)
 	}
-	apps := renamed(s.AppHolds(), func(h AppHold) AppHold {
-		return AppHold{n.host(h.Alias), n.path(h.Path), n.hold(h.Hold), n("page", h.Page)}
+	apps := mapSlice(s.AppHolds(), func(h AppHold) AppHold {
+		return AppHold{n.renameHost(h.Alias), n.renamePath(h.Path), n.renameHold(h.Hold), n("page", h.Page)}
 	})
 	slices.SortFunc(apps, func(a, b AppHold) int { return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Alias, b.Alias)) })
 	c.putApps(apps)
-	for r := range s.memories.all() {
-		c.putMemory(&memory{n.route(r.value.Route), n("d", r.value.Domain), r.value.Since})
+	for r := range s.tombstones.all() {
+		c.putTombstone(&domainTombstone{n.renameRoute(r.value.Route), n("d", r.value.Domain), r.value.Since})
 	}
 	for r := range s.barred.all() {
 		c.putBarred(*r.value)
 	}
-	for o := range s.seen.all() {
-		c.putSeen(&outcome{ID: o.ID, Code: o.Code, Time: o.Time})
+	for o := range s.dedupe.all() {
+		c.putOutcome(&outcome{ID: o.ID, Code: o.Code, Time: o.Time})
 	}
 	return c.freeze()
 }
 
-func (n *Node) renamed(names Names) *Node {
+func (n *Node) withPseudonyms(names Names) *Node {
 	c := n.clone()
-	c.Route, c.Config, c.Hold = names.route(n.Route), n.Config.renamed(names), names.hold(n.Hold)
-	c.Source, c.Replica = names.source(n.Source), names("lb", n.Replica)
+	c.Route, c.Config, c.Hold = names.renameRoute(n.Route), n.Config.withPseudonyms(names), names.renameHold(n.Hold)
+	c.Source, c.Replica = names.renameSource(n.Source), names("lb", n.Replica)
 	for i := range c.VHosts {
 		v := &c.VHosts[i]
-		v.Aliases = names.hosts(v.Aliases)
+		v.Aliases = names.renameHosts(v.Aliases)
 		for j := range v.Contexts {
-			v.Contexts[j].Path, v.Contexts[j].Hold = names.path(v.Contexts[j].Path), names.hold(v.Contexts[j].Hold)
+			v.Contexts[j].Path, v.Contexts[j].Hold = names.renamePath(v.Contexts[j].Path), names.renameHold(v.Contexts[j].Hold)
 		}
 		slices.SortFunc(v.Contexts, func(a, b Context) int { return cmp.Compare(a.Path, b.Path) })
 	}
 	for i := range c.Linger {
-		c.Linger[i].Aliases, c.Linger[i].Path = names.hosts(c.Linger[i].Aliases), names.path(c.Linger[i].Path)
+		c.Linger[i].Aliases, c.Linger[i].Path = names.renameHosts(c.Linger[i].Aliases), names.renamePath(c.Linger[i].Path)
 	}
 	for i := range c.Missing {
-		c.Missing[i].Alias, c.Missing[i].Context = names.host(c.Missing[i].Alias), names.path(c.Missing[i].Context)
+		c.Missing[i].Alias, c.Missing[i].Context = names.renameHost(c.Missing[i].Alias), names.renamePath(c.Missing[i].Context)
 	}
 	return c
 }

@@ -16,7 +16,7 @@ func (c *cluster) write(w *writer) {
 func (c *cluster) read(r *reader) {
 	r.array(4)
 	c.ID = r.str()
-	c.Schema = uint16(r.small(1<<16 - 1))
+	c.Schema = uint16(r.boundedInt(1<<16 - 1))
 	c.NextNode = r.int()
 	c.NextBalancer = r.int()
 }
@@ -26,7 +26,7 @@ func (h *Hold) write(w *writer) {
 		w.null()
 		return
 	}
-	w.arrayMore(4, h.All)
+	w.arrayWithOptional(4, h.All)
 	w.int(int64(h.Mode))
 	w.str(h.By)
 	w.str(h.Reason)
@@ -37,11 +37,11 @@ func (h *Hold) write(w *writer) {
 }
 
 func (h *Hold) read(r *reader) {
-	if r.null() {
+	if r.skipNil() {
 		return
 	}
-	more := r.arrayMore(4)
-	h.Mode = HoldMode(r.small(int64(HoldAll)))
+	more := r.arrayWithOptional(4)
+	h.Mode = HoldMode(r.boundedInt(int64(HoldAll)))
 	h.By = r.str()
 	h.Reason = r.str()
 	h.Since = r.int()
@@ -51,7 +51,7 @@ func (h *Hold) read(r *reader) {
 }
 
 func (c *NodeConfig) write(w *writer) {
-	w.arrayMore(18, c.Fixed)
+	w.arrayWithOptional(18, c.Fixed)
 	w.str(c.Balancer)
 	w.str(c.Domain)
 	w.str(c.Type)
@@ -76,11 +76,11 @@ func (c *NodeConfig) write(w *writer) {
 }
 
 func (c *NodeConfig) read(r *reader) {
-	more := r.arrayMore(18)
-	c.Balancer = r.name()
-	c.Domain = r.name()
-	c.Type = r.name()
-	c.Host = r.name()
+	more := r.arrayWithOptional(18)
+	c.Balancer = r.internedStr()
+	c.Domain = r.internedStr()
+	c.Type = r.internedStr()
+	c.Host = r.internedStr()
 	c.Port = int(r.int())
 	c.Ping = r.int()
 	c.Timeout = r.int()
@@ -91,8 +91,8 @@ func (c *NodeConfig) read(r *reader) {
 	c.Sticky = r.bool()
 	c.StickyForce = r.bool()
 	c.StickyDrop = r.bool()
-	c.Cookie = r.name()
-	c.PathParam = r.name()
+	c.Cookie = r.internedStr()
+	c.PathParam = r.internedStr()
 	c.WaitWorker = int(r.int())
 	c.MaxAttempts = int(r.int())
 	if more {
@@ -101,7 +101,7 @@ func (c *NodeConfig) read(r *reader) {
 }
 
 func (n *Node) write(w *writer, version uint16) {
-	w.arrayMore(14, len(n.Missing) > 0)
+	w.arrayWithOptional(14, len(n.Missing) > 0)
 	w.int(n.Number)
 	w.str(string(n.Route))
 	n.Config.write(w)
@@ -132,7 +132,7 @@ func (n *Node) write(w *writer, version uint16) {
 }
 
 func (n *Node) read(r *reader) {
-	more := r.arrayMore(14)
+	more := r.arrayWithOptional(14)
 	n.Number = r.int()
 	n.Route = JVMRoute(r.str())
 	n.Config.read(r)
@@ -148,8 +148,8 @@ func (n *Node) read(r *reader) {
 		before = l.Aliases
 		return
 	})
-	n.Source = r.name()
-	n.Replica = r.name()
+	n.Source = r.internedStr()
+	n.Replica = r.internedStr()
 	n.Since = r.int()
 	n.Modified = r.int()
 	if more {
@@ -169,12 +169,12 @@ func (m *Missing) read(r *reader) {
 	r.array(4)
 	m.Alias = r.str()
 	m.Context = Path(r.str())
-	m.Limit = Limit(r.small(255))
+	m.Limit = Limit(r.boundedInt(255))
 	m.Since = r.int()
 }
 
 func (v *VHost) write(w *writer) {
-	w.arrayMore(3, v.Partial)
+	w.arrayWithOptional(3, v.Partial)
 	w.int(int64(v.ID))
 	writeStrings(w, v.Aliases)
 	w.array(len(v.Contexts))
@@ -191,13 +191,13 @@ func (v *VHost) write(w *writer) {
 }
 
 func (v *VHost) read(r *reader) {
-	more := r.arrayMore(3)
+	more := r.arrayWithOptional(3)
 	v.ID = int(r.int())
 	v.Aliases = readStrings[string](r)
 	v.Contexts = readList(r, func() (c Context) {
 		r.array(3)
-		c.Path = Path(r.name())
-		c.Status = Status(r.small(int64(Stopped)))
+		c.Path = Path(r.internedStr())
+		c.Status = Status(r.boundedInt(int64(Stopped)))
 		c.Hold.read(r)
 		return
 	})
@@ -222,7 +222,7 @@ func (l *Linger) write(w *writer, same bool) {
 
 func (l *Linger) read(r *reader, before []string) {
 	r.array(3)
-	if l.Aliases = before; !r.null() {
+	if l.Aliases = before; !r.skipNil() {
 		l.Aliases = readStrings[string](r)
 	}
 	l.Path = Path(r.str())
@@ -277,7 +277,7 @@ func (i *Intent) read(r *reader) {
 	i.Contexts = readList(r, func() (c ContextHold) {
 		r.array(3)
 		c.Alias = r.str()
-		c.Path = Path(r.name())
+		c.Path = Path(r.internedStr())
 		c.Hold.read(r)
 		return
 	})
@@ -309,14 +309,14 @@ func readApps(list *[]AppHold, r *reader) {
 	})
 }
 
-func (m *memory) write(w *writer) {
+func (m *domainTombstone) write(w *writer) {
 	w.array(3)
 	w.str(string(m.Route))
 	w.str(m.Domain)
 	w.int(m.Since)
 }
 
-func (m *memory) read(r *reader) {
+func (m *domainTombstone) read(r *reader) {
 	r.array(3)
 	m.Route = JVMRoute(r.str())
 	m.Domain = r.str()
@@ -334,7 +334,7 @@ func (o *outcome) write(w *writer) {
 func (o *outcome) read(r *reader) {
 	r.array(4)
 	r.bytes(o.ID[:])
-	o.Code = Code(r.small(int64(Mem)))
+	o.Code = Code(r.boundedInt(int64(Mem)))
 	o.Mess = r.str()
 	o.Time = r.int()
 }

@@ -13,7 +13,7 @@ import (
 // Redacted returns e with its secrets masked.
 func (e Entry) Redacted() Entry {
 	for i := range e.Commands {
-		if s := e.Commands[i].Settings; s != nil && s.secret() {
+		if s := e.Commands[i].Settings; s != nil && s.hasSecret() {
 			e.Commands = slices.Clone(e.Commands)
 			for j := i; j < len(e.Commands); j++ {
 				if s := e.Commands[j].Settings; s != nil {
@@ -29,19 +29,19 @@ func (e Entry) Redacted() Entry {
 // Redacted returns s with its secrets masked. If s has any secrets, the result has a different
 // hash.
 func (s *State) Redacted() *State {
-	if s.clean == nil {
+	if s.redactedSettings == nil {
 		return s
 	}
 	next := *s
-	next.sum = s.sum.sub(s.settings.sum).add(s.clean.sum)
-	next.settings, next.clean = *s.clean, nil
+	next.sum = s.sum.sub(s.settings.sum).add(s.redactedSettings.sum)
+	next.settings, next.redactedSettings = *s.redactedSettings, nil
 	return &next
 }
 
-func (s *Settings) secret() bool {
+func (s *Settings) hasSecret() bool {
 	for i := range s.Rules {
 		r := &s.Rules[i]
-		if withoutUser(r.To) != r.To || slices.ContainsFunc(r.RequestHeaders.Set, Header.secret) || slices.ContainsFunc(r.RequestHeaders.Add, Header.secret) {
+		if maskUserInfo(r.To) != r.To || slices.ContainsFunc(r.RequestHeaders.Set, Header.hasSecret) || slices.ContainsFunc(r.RequestHeaders.Add, Header.hasSecret) {
 			return true
 		}
 	}
@@ -50,16 +50,16 @@ func (s *Settings) secret() bool {
 
 // Redacted returns a copy of s with its secrets masked, or s itself if it has none.
 func (s *Settings) Redacted() *Settings {
-	if !s.secret() {
+	if !s.hasSecret() {
 		return s
 	}
 	c := s.clone()
 	for i := range c.Rules {
 		r := &c.Rules[i]
-		r.To = withoutUser(r.To)
+		r.To = maskUserInfo(r.To)
 		for _, list := range [][]Header{r.RequestHeaders.Set, r.RequestHeaders.Add} {
 			for k := range list {
-				if list[k].secret() {
+				if list[k].hasSecret() {
 					list[k].Value = "*"
 				}
 			}
@@ -69,7 +69,7 @@ func (s *Settings) Redacted() *Settings {
 }
 
 // hasSecret guesses from the header's name whether its value is an unmasked secret.
-func (h Header) secret() bool {
+func (h Header) hasSecret() bool {
 	if h.Value == "" || h.Value == "*" {
 		return false
 	}
@@ -80,7 +80,7 @@ func (h Header) secret() bool {
 
 // maskUserInfo replaces the user info of a URL with "*". The result is never longer than url, so it
 // cannot exceed a limit.
-func withoutUser(url string) string {
+func maskUserInfo(url string) string {
 	scheme, rest, ok := strings.Cut(url, "//")
 	if !ok {
 		return url

@@ -20,10 +20,10 @@ func (r *Replay) Apply(e Entry) error {
 // Next applies e and returns the intermediate state. That state has no hash and is valid only until
 // the next entry is applied, which modifies it in place.
 func (r *Replay) Next(e Entry) (*State, []Result, error) {
-	if err := understood(&e); err != nil {
+	if err := checkSchemaSupported(&e); err != nil {
 		return nil, nil, err
 	}
-	results := r.next.apply(&e)
+	results := r.next.applyInPlace(&e)
 	return &r.next, results, nil
 }
 

@@ -15,14 +15,14 @@ func (s *State) Toward(backup *State) []Command {
 // TowardBeside is like Toward, but preserves the registrations of workers for which lives returns
 // true, because a running worker's own address and applications are more recent than the backup.
 func (s *State) TowardBeside(backup *State, lives func(JVMRoute) bool) []Command {
-	r := restoring{now: s, then: backup, lives: lives}
-	r.settings()
-	r.release()
-	r.drop()
-	r.hold(false) // first, because registering absent workers temporarily needs spare capacity
-	r.register()
-	r.hold(true)
-	r.apps()
+	r := restorePlan{current: s, backup: backup, isRunning: lives}
+	r.restoreSettings()
+	r.releaseHolds()
+	r.dropWorkers()
+	r.restoreHolds(false) // first, because registering absent workers temporarily needs spare capacity
+	r.registerWorkers()
+	r.restoreHolds(true)
+	r.restoreAppHolds()
 	return r.out
 }
 
@@ -35,58 +35,58 @@ func (s *State) Holds() int { return s.intents.size + len(s.AppHolds()) }
 const Away = "away"
 
 // A restorePlan collects the commands that turn the current state into the backup.
-type restoring struct {
-	now, then *State
-	lives     func(JVMRoute) bool
-	out       []Command
+type restorePlan struct {
+	current, backup *State
+	isRunning       func(JVMRoute) bool
+	out             []Command
 }
 
 // keepsRegistration reports whether a worker is running and so keeps its current registration. This
 // never applies to a static worker.
-func (r *restoring) stays(route JVMRoute) bool {
-	n := r.now.there(route)
-	return n != nil && !n.Config.Fixed && r.lives(route)
+func (r *restorePlan) keepsRegistration(route JVMRoute) bool {
+	n := r.current.registeredNode(route)
+	return n != nil && !n.Config.Fixed && r.isRunning(route)
 }
 
 // restorableNode returns the backup's node for route. It returns nil if there is none, if a running
 // worker now has its address, or if it is a static worker and the schema version does not support
 // those yet.
-func (r *restoring) wanted(route JVMRoute) *Node {
-	n := r.then.there(route)
-	if n == nil || n.Config.Fixed && r.now.Schema() < 3 {
+func (r *restorePlan) restorableNode(route JVMRoute) *Node {
+	n := r.backup.registeredNode(route)
+	if n == nil || n.Config.Fixed && r.current.Schema() < 3 {
 		return nil
 	}
-	if owner, taken := r.now.byAddress.get(n.Config.address()); taken && owner != route && r.stays(owner) {
+	if owner, taken := r.current.byAddress.get(n.Config.address()); taken && owner != route && r.keepsRegistration(owner) {
 		return nil
 	}
 	return n
 }
 
-func (r *restoring) add(c Command) { r.out = append(r.out, c) }
+func (r *restorePlan) add(c Command) { r.out = append(r.out, c) }
 
-func (s *State) there(r JVMRoute) *Node {
+func (s *State) registeredNode(r JVMRoute) *Node {
 	if n := s.Node(r); n != nil && n.Removed == 0 {
 		return n
 	}
 	return nil
 }
 
-func (r *restoring) settings() {
-	want := r.then.Settings().clone()
-	if r.then.Schema() < 2 && r.now.Schema() >= 2 {
-		want = want.Raised(r.now.Settings())
+func (r *restorePlan) restoreSettings() {
+	want := r.backup.Settings().clone()
+	if r.backup.Schema() < 2 && r.current.Schema() >= 2 {
+		want = want.Raised(r.current.Settings())
 	}
-	want.Voters = r.now.Settings().Voters
-	if len(r.now.Settings().Differences(&want)) > 0 {
+	want.Voters = r.current.Settings().Voters
+	if len(r.current.Settings().Differences(&want)) > 0 {
 		r.add(Command{Op: OpSettings, Settings: &want})
 	}
 }
 
 // releaseHolds releases the holds of every worker whose Intent differs from the backup.
-func (r *restoring) release() {
-	for x := range r.now.intents.all() {
+func (r *restorePlan) releaseHolds() {
+	for x := range r.current.intents.all() {
 		i := x.value
-		if sameIntent(i, r.then.Intent(i.Route)) {
+		if sameIntent(i, r.backup.Intent(i.Route)) {
 			continue
 		}
 		for _, c := range i.Contexts {
@@ -99,18 +99,18 @@ func (r *restoring) release() {
 }
 
 // dropWorkers removes the workers that are absent from the backup or differ from it.
-func (r *restoring) drop() {
-	for _, n := range r.now.Nodes() {
-		if n.Removed == 0 && !r.stays(n.Route) && !sameWorker(n, r.wanted(n.Route)) {
+func (r *restorePlan) dropWorkers() {
+	for _, n := range r.current.Nodes() {
+		if n.Removed == 0 && !r.keepsRegistration(n.Route) && !sameWorker(n, r.restorableNode(n.Route)) {
 			r.add(Command{Op: OpDrop, Route: n.Route, Reason: "restore"})
 		}
 	}
 }
 
-func (r *restoring) register() {
-	for _, n := range r.then.Nodes() {
-		is := r.now.there(n.Route)
-		if r.wanted(n.Route) == nil || r.stays(n.Route) || sameWorker(is, n) {
+func (r *restorePlan) registerWorkers() {
+	for _, n := range r.backup.Nodes() {
+		is := r.current.registeredNode(n.Route)
+		if r.restorableNode(n.Route) == nil || r.keepsRegistration(n.Route) || sameWorker(is, n) {
 			continue
 		}
 		config := n.Config
@@ -119,7 +119,7 @@ func (r *restoring) register() {
 			for _, op := range []Op{OpEnable, OpDisable, OpStop} {
 				var paths []Path
 				for _, c := range n.VHosts[i].Contexts {
-					if c.Status == op.status() {
+					if c.Status == op.targetStatus() {
 						paths = append(paths, c.Path)
 					}
 				}
@@ -140,11 +140,11 @@ func (r *restoring) register() {
 // restoreHolds recreates the backup's holds, for registered workers if registered is true and for
 // absent workers otherwise. An absent worker is registered temporarily, because only a known worker
 // can be held.
-func (r *restoring) hold(there bool) {
+func (r *restorePlan) restoreHolds(there bool) {
 	port := 0
-	for x := range r.then.intents.all() {
+	for x := range r.backup.intents.all() {
 		i := x.value
-		if (r.stays(i.Route) || r.wanted(i.Route) != nil) != there || sameIntent(r.now.Intent(i.Route), i) {
+		if (r.keepsRegistration(i.Route) || r.restorableNode(i.Route) != nil) != there || sameIntent(r.current.Intent(i.Route), i) {
 			continue
 		}
 		if !there {
@@ -152,13 +152,13 @@ func (r *restoring) hold(there bool) {
 			r.add(Command{Op: OpConfig, Route: i.Route, Config: &NodeConfig{Balancer: Away, Type: "http", Host: "away", Port: port}})
 		}
 		if i.Hold.Mode != HoldNone {
-			r.add(i.Hold.again(Command{Route: i.Route}))
+			r.add(i.Hold.toCommand(Command{Route: i.Route}))
 		}
 		for _, c := range i.Contexts {
 			if !there {
-				r.add(Command{Op: OpStop, Route: i.Route, Aliases: []string{c.name()}, Contexts: []Path{c.Path}})
+				r.add(Command{Op: OpStop, Route: i.Route, Aliases: []string{c.anyAlias()}, Contexts: []Path{c.Path}})
 			}
-			r.add(c.Hold.again(Command{Route: i.Route, Alias: c.Alias, Context: c.Path}))
+			r.add(c.Hold.toCommand(Command{Route: i.Route, Alias: c.Alias, Context: c.Path}))
 		}
 		if !there {
 			r.add(Command{Op: OpDrop, Route: i.Route, Reason: "restore"})
@@ -167,7 +167,7 @@ func (r *restoring) hold(there bool) {
 }
 
 // anyAlias returns an alias under which the held context can be registered.
-func (c *ContextHold) name() string {
+func (c *ContextHold) anyAlias() string {
 	if c.Alias == "" {
 		return "localhost"
 	}
@@ -175,7 +175,7 @@ func (c *ContextHold) name() string {
 }
 
 // toCommand returns c with the fields set that recreate h.
-func (h Hold) again(c Command) Command {
+func (h Hold) toCommand(c Command) Command {
 	c.Op, c.By, c.Reason = OpDrain, h.By, h.Reason
 	if h.Mode == HoldAll {
 		c.Op = OpHold

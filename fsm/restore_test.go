@@ -10,9 +10,9 @@ import (
 
 // For any two states and any set of running workers, the commands from TowardBeside turn one state
 // into the other, and a second call returns no commands. Cluster-specific records do not change.
-func TestTowardABackup(t *testing.T) {
+func TestRestoreReachesBackupState(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		then := begin(r)
+		then := someInitialState(r)
 		now := then
 		for _, s := range []**State{&then, &now} {
 			for _, e := range someEntries(r) {
@@ -41,7 +41,7 @@ func TestTowardABackup(t *testing.T) {
 			r.Fatalf("the replicas' own has changed")
 		}
 		for _, c := range next.TowardBeside(then, lives) {
-			if lost(next, then.Intent(c.Route)) {
+			if holdsMissingContext(next, then.Intent(c.Route)) {
 				continue
 			}
 			r.Fatalf("left to do: %+v\nnow:\n%s\nthen:\n%s\nnext:\n%s", c, printState(now), printState(then), printState(next))
@@ -50,16 +50,16 @@ func TestTowardABackup(t *testing.T) {
 }
 
 // holdsMissingContext reports whether i holds a context that its worker no longer has.
-func lost(s *State, i *Intent) bool {
+func holdsMissingContext(s *State, i *Intent) bool {
 	if i == nil {
 		return false
 	}
-	n := s.there(i.Route)
+	n := s.registeredNode(i.Route)
 	return n != nil && slices.ContainsFunc(i.Contexts, func(c ContextHold) bool { return n.Context(c.Alias, c.Path) == nil })
 }
 
 // Running workers keep their current registration and receive the holds from the backup.
-func TestTowardABackupBesideWorkersThatLive(t *testing.T) {
+func TestRestorePreservesRunningWorkers(t *testing.T) {
 	register := func(s *State, route JVMRoute, port int, paths ...Path) *State {
 		s, _ = mustApply(t, s, Entry{Schema: 1, Time: s.Time() + 1, Commands: []Command{
 			{Op: OpConfig, Route: route, Config: &NodeConfig{Type: "http", Host: "10.0.0.1", Port: port}, Gone: []JVMRoute{route}},
@@ -80,14 +80,14 @@ func TestTowardABackupBesideWorkersThatLive(t *testing.T) {
 	}
 	next, _ := mustApply(t, now, Entry{Schema: 1, Time: now.Time(), Commands: cmds})
 	for route, port := range map[JVMRoute]int{"moved": 9001, "young": 9002, "same": 8003, "gone": 8002} {
-		if n := next.there(route); n == nil || n.Config.Port != port {
+		if n := next.registeredNode(route); n == nil || n.Config.Port != port {
 			t.Errorf("%s: %+v, want port %d", route, n, port)
 		}
 	}
-	if n := next.there("moved"); n == nil || n.Hold.Mode != HoldAll || n.Context("", "/b") == nil {
+	if n := next.registeredNode("moved"); n == nil || n.Hold.Mode != HoldAll || n.Context("", "/b") == nil {
 		t.Errorf("moved: %+v, want it held, and with /b", n)
 	}
-	if next.there("renamed") != nil || next.Intent("renamed") == nil {
+	if next.registeredNode("renamed") != nil || next.Intent("renamed") == nil {
 		t.Errorf("renamed: %+v, want it away and held", next.Node("renamed"))
 	}
 	if left := next.TowardBeside(then, lives); len(left) > 0 {
@@ -96,7 +96,7 @@ func TestTowardABackupBesideWorkersThatLive(t *testing.T) {
 }
 
 // Restoring a schema version 1 backup does not restore the lower default limits of that version.
-func TestBackupOfTheFirstRelease(t *testing.T) {
+func TestRestoreIgnoresSchema1DefaultLimits(t *testing.T) {
 	settings := DefaultSettings()
 	now, _ := mustApply(t, New(), Entry{Schema: 1, Commands: []Command{{Op: OpSchema, Version: 2, Settings: &settings}}})
 	if cmds := now.Toward(New()); len(cmds) > 0 {

@@ -57,63 +57,63 @@ type ErrorPage struct {
 
 // ruleFields lists the fields of a rule in encoding order: the matchers and the action first, then
 // the remaining keys in policyFields.
-var ruleFields = table[Rule]{
-	field("hosts", func(r *Rule) *[]string { return &r.Hosts }, hostList, nil, nil),
-	field("path_prefix", func(r *Rule) *string { return &r.PathPrefix }, contextPath, "", nil),
-	field("action", func(r *Rule) *string { return &r.Action }, word, "", must(badAction, in("", "route", "reject", "redirect"))),
-	field("balancer", func(r *Rule) *string { return &r.Balancer }, balancerName, "", nil),
-	field("status", func(r *Rule) *int { return &r.Status }, number, 0, nil),
-	field("to", func(r *Rule) *string { return &r.To }, target, "", nil),
-	later(3, table[Rule]{
-		field("path", func(r *Rule) *string { return &r.Path }, contextPath, "", nil),
-		field("ports", func(r *Rule) *[]int { return &r.Ports }, ports, nil, must("a rule's ports must be 1 to 65535", each(port))),
-		field("methods", func(r *Rule) *[]string { return &r.Methods }, words, nil, nil),
-		field("clients", func(r *Rule) *[]string { return &r.Clients }, networks, nil, nil),
-		field("scheme", func(r *Rule) *string { return &r.Scheme }, word, "", must("a rule's scheme must be http or https", in("", "http", "https"))),
-		field("keep_path", func(r *Rule) *bool { return &r.KeepPath }, yesNo, false, nil),
-		later(3, policyFields),
+var ruleFields = fieldTable[Rule]{
+	newField("hosts", func(r *Rule) *[]string { return &r.Hosts }, hostsCodec, nil, nil),
+	newField("path_prefix", func(r *Rule) *string { return &r.PathPrefix }, pathCodec, "", nil),
+	newField("action", func(r *Rule) *string { return &r.Action }, stringCodec, "", validator(badAction, oneOf("", "route", "reject", "redirect"))),
+	newField("balancer", func(r *Rule) *string { return &r.Balancer }, balancerCodec, "", nil),
+	newField("status", func(r *Rule) *int { return &r.Status }, intCodec, 0, nil),
+	newField("to", func(r *Rule) *string { return &r.To }, targetCodec, "", nil),
+	sinceSchema(3, fieldTable[Rule]{
+		newField("path", func(r *Rule) *string { return &r.Path }, pathCodec, "", nil),
+		newField("ports", func(r *Rule) *[]int { return &r.Ports }, portsCodec, nil, validator("a rule's ports must be 1 to 65535", allSatisfy(isPort))),
+		newField("methods", func(r *Rule) *[]string { return &r.Methods }, stringsCodec, nil, nil),
+		newField("clients", func(r *Rule) *[]string { return &r.Clients }, networksCodec, nil, nil),
+		newField("scheme", func(r *Rule) *string { return &r.Scheme }, stringCodec, "", validator("a rule's scheme must be http or https", oneOf("", "http", "https"))),
+		newField("keep_path", func(r *Rule) *bool { return &r.KeepPath }, boolCodec, false, nil),
+		sinceSchema(3, policyFields),
 	}),
 }
 
 const badAction = "a rule's action must be route, reject or redirect"
 
-var policyFields = table[Rule]{
-	field("allow_clients", func(r *Rule) *[]string { return &r.AllowClients }, networks, nil, nil),
-	field("client_certificate", func(r *Rule) *string { return &r.ClientCertificate }, word, "",
-		must("a rule's client_certificate must be required or none", in("", "required", "none"))),
-	field("redirect_to_https", func(r *Rule) **bool { return &r.RedirectToHTTPS }, autoBool, nil, nil),
-	field("replace_prefix", func(r *Rule) *string { return &r.ReplacePrefix }, contextPath, "", nil),
-	field("body_bytes", func(r *Rule) **int64 { return &r.BodyBytes }, autoBytes, nil,
-		must("a rule's body_bytes has bad value", func(v *int64) bool { return v == nil || *v >= 0 })),
-	field("response_timeout", func(r *Rule) *int64 { return &r.ResponseTimeout }, span, 0, must("a duration has bad value", notNegative[int64])),
-	field("request_headers.set", func(r *Rule) *[]Header { return &r.RequestHeaders.Set }, headers, nil, headerFields.checkAll),
-	field("request_headers.add", func(r *Rule) *[]Header { return &r.RequestHeaders.Add }, headers, nil, headerFields.checkAll),
-	field("request_headers.remove", func(r *Rule) *[]string { return &r.RequestHeaders.Remove }, headerNames, nil, must(badHeader, each(headerName))),
-	field("response_headers.set", func(r *Rule) *[]Header { return &r.ResponseHeaders.Set }, headers, nil, headerFields.checkAll),
-	field("response_headers.add", func(r *Rule) *[]Header { return &r.ResponseHeaders.Add }, headers, nil, headerFields.checkAll),
-	field("response_headers.remove", func(r *Rule) *[]string { return &r.ResponseHeaders.Remove }, headerNames, nil, must(badHeader, each(headerName))),
-	field("error_pages", func(r *Rule) *[]ErrorPage { return &r.ErrorPages }, listOf(pageFields), nil, pageFields.checkAll),
-	later(4, table[Rule]{
-		field("rewrite_response", func(r *Rule) **bool { return &r.RewriteResponse }, autoBool, nil, nil),
+var policyFields = fieldTable[Rule]{
+	newField("allow_clients", func(r *Rule) *[]string { return &r.AllowClients }, networksCodec, nil, nil),
+	newField("client_certificate", func(r *Rule) *string { return &r.ClientCertificate }, stringCodec, "",
+		validator("a rule's client_certificate must be required or none", oneOf("", "required", "none"))),
+	newField("redirect_to_https", func(r *Rule) **bool { return &r.RedirectToHTTPS }, autoBoolCodec, nil, nil),
+	newField("replace_prefix", func(r *Rule) *string { return &r.ReplacePrefix }, pathCodec, "", nil),
+	newField("body_bytes", func(r *Rule) **int64 { return &r.BodyBytes }, autoBytesCodec, nil,
+		validator("a rule's body_bytes has bad value", func(v *int64) bool { return v == nil || *v >= 0 })),
+	newField("response_timeout", func(r *Rule) *int64 { return &r.ResponseTimeout }, millisCodec, 0, validator("a duration has bad value", notNegative[int64])),
+	newField("request_headers.set", func(r *Rule) *[]Header { return &r.RequestHeaders.Set }, headersCodec, nil, headerFields.checkAll),
+	newField("request_headers.add", func(r *Rule) *[]Header { return &r.RequestHeaders.Add }, headersCodec, nil, headerFields.checkAll),
+	newField("request_headers.remove", func(r *Rule) *[]string { return &r.RequestHeaders.Remove }, headerNamesCodec, nil, validator(badHeader, allSatisfy(isHeaderName))),
+	newField("response_headers.set", func(r *Rule) *[]Header { return &r.ResponseHeaders.Set }, headersCodec, nil, headerFields.checkAll),
+	newField("response_headers.add", func(r *Rule) *[]Header { return &r.ResponseHeaders.Add }, headersCodec, nil, headerFields.checkAll),
+	newField("response_headers.remove", func(r *Rule) *[]string { return &r.ResponseHeaders.Remove }, headerNamesCodec, nil, validator(badHeader, allSatisfy(isHeaderName))),
+	newField("error_pages", func(r *Rule) *[]ErrorPage { return &r.ErrorPages }, listCodec(pageFields), nil, pageFields.checkAll),
+	sinceSchema(4, fieldTable[Rule]{
+		newField("rewrite_response", func(r *Rule) **bool { return &r.RewriteResponse }, autoBoolCodec, nil, nil),
 	}),
 }
 
 const badHeader = "a header has bad value"
 
-var headerFields = table[Header]{
-	field("name", func(h *Header) *string { return &h.Name }, word.named(Names.header), "", must(badHeader, headerName)),
-	field("value", func(h *Header) *string { return &h.Value }, anyText, "", must(badHeader, oneLine)),
+var headerFields = fieldTable[Header]{
+	newField("name", func(h *Header) *string { return &h.Name }, stringCodec.withRename(Names.renameHeader), "", validator(badHeader, isHeaderName)),
+	newField("value", func(h *Header) *string { return &h.Value }, textCodec, "", validator(badHeader, isHeaderValue)),
 }
 
-var pageFields = table[ErrorPage]{
-	field("status", func(p *ErrorPage) *int { return &p.Status }, number, 0,
-		must("the status of an error page must be 400 to 599", func(v int) bool { return v >= 400 && v <= 599 })),
-	field("text", func(p *ErrorPage) *string { return &p.Text }, anyText, "", nil),
+var pageFields = fieldTable[ErrorPage]{
+	newField("status", func(p *ErrorPage) *int { return &p.Status }, intCodec, 0,
+		validator("the status of an error page must be 400 to 599", func(v int) bool { return v >= 400 && v <= 599 })),
+	newField("text", func(p *ErrorPage) *string { return &p.Text }, textCodec, "", nil),
 }
 
 // Codecs for the value types that only rules use.
 var (
-	ports = kind[[]int]{
+	portsCodec = fieldCodec[[]int]{
 		write: func(w *writer, list []int) {
 			w.array(len(list))
 			for _, port := range list {
@@ -125,22 +125,22 @@ var (
 		clone: slices.Clone[[]int],
 		size:  func(list []int) int { return 3 * len(list) },
 	}
-	autoBytes = kind[*int64]{
+	autoBytesCodec = fieldCodec[*int64]{
 		write: writeOpt[int64],
 		read:  readOpt[int64],
 		text:  orAuto(func(n int64) string { return strconv.FormatInt(n, 10) }),
 		clone: clonePtr[int64],
 	}
-	networks    = words.named(func(n Names, list []string) []string { return renamed(list, n.network) })
-	headers     = listOf(headerFields)
-	headerNames = words.named(func(n Names, list []string) []string { return renamed(list, n.header) })
-	anyText     = word.named(func(n Names, v string) string { return n("text", v) })
+	networksCodec    = stringsCodec.withRename(func(n Names, list []string) []string { return mapSlice(list, n.renameNetwork) })
+	headersCodec     = listCodec(headerFields)
+	headerNamesCodec = stringsCodec.withRename(func(n Names, list []string) []string { return mapSlice(list, n.renameHeader) })
+	textCodec        = stringCodec.withRename(func(n Names, v string) string { return n("text", v) })
 )
 
-func port(v int) bool { return v >= 1 && v <= 65535 }
+func isPort(v int) bool { return v >= 1 && v <= 65535 }
 
 // isHeaderName reports whether name is non-empty and cannot break the syntax of a header line.
-func headerName(name string) bool {
+func isHeaderName(name string) bool {
 	for i := range len(name) {
 		if b := name[i]; b <= ' ' || b >= 0x7f || b == ':' {
 			return false
@@ -150,18 +150,18 @@ func headerName(name string) bool {
 }
 
 // isHeaderValue reports whether value has no control characters other than tab.
-func oneLine(value string) bool { return !control(strings.ReplaceAll(value, "\t", "")) }
+func isHeaderValue(value string) bool { return !hasControlChars(strings.ReplaceAll(value, "\t", "")) }
 
-func each[T any](be func(T) bool) func([]T) bool {
+func allSatisfy[T any](be func(T) bool) func([]T) bool {
 	return func(list []T) bool { return !slices.ContainsFunc(list, func(v T) bool { return !be(v) }) }
 }
 
 // schema1MaxRules is the maximum number of rules in schema versions 1 and 2.
-const firstMaxRules = 1000
+const schema1MaxRules = 1000
 
 // checkRules returns the reason why rules are invalid in the given schema version, or "".
 func checkRules(rules []Rule, version uint16) string {
-	if version < 3 && len(rules) > firstMaxRules {
+	if version < 3 && len(rules) > schema1MaxRules {
 		return "too many rules"
 	}
 	if len(rules) > maxRules {
@@ -170,7 +170,7 @@ func checkRules(rules []Rule, version uint16) string {
 	silent := new(Rule)
 	for i := range rules {
 		r := &rules[i]
-		if why := newerRule(rules, i, version); why != "" {
+		if why := unsupportedRuleField(rules, i, version); why != "" {
 			return why
 		}
 		if r.Action == "" && policyFields.same(r, silent) {
@@ -185,15 +185,15 @@ func checkRules(rules []Rule, version uint16) string {
 
 // unsupportedRuleField describes the first field of rules[i] that the given schema version cannot
 // represent. It returns "" if there is none.
-func newerRule(rules []Rule, i int, version uint16) string {
-	key := ruleFields.newer(&rules[i], version)
+func unsupportedRuleField(rules []Rule, i int, version uint16) string {
+	key := ruleFields.unsupportedField(&rules[i], version)
 	if key == "" {
 		return ""
 	}
-	return isNew(i, key)
+	return ruleNeedsUpgrade(i, key)
 }
 
-func isNew(rule int, what string) string {
+func ruleNeedsUpgrade(rule int, what string) string {
 	return needsUpgrade("rules[" + strconv.Itoa(rule) + "]." + what)
 }
 
@@ -203,12 +203,12 @@ func needsUpgrade(key string) string { return "shared." + key + " is new: upgrad
 
 // unsupportedField describes the first setting that the given schema version cannot represent. It
 // returns "" if there is none.
-func (s *Settings) newer(version uint16) string {
-	if key := settings.newer(s, version); key != "" {
+func (s *Settings) unsupportedField(version uint16) string {
+	if key := settingsFields.unsupportedField(s, version); key != "" {
 		return needsUpgrade(key)
 	}
 	for i := range s.Rules {
-		if why := newerRule(s.Rules, i, version); why != "" {
+		if why := unsupportedRuleField(s.Rules, i, version); why != "" {
 			return why
 		}
 	}
@@ -218,7 +218,7 @@ func (s *Settings) newer(version uint16) string {
 // describeRuleChanges summarises the difference between a and b, for example as " (rules[2]:
 // status, to)". Removed rules are identified by their index in a. It returns "" if the lists are
 // equal.
-func changedRules(a, b []Rule) string {
+func describeRuleChanges(a, b []Rule) string {
 	first, rest := 0, min(len(a), len(b))
 	for first < rest && ruleFields.same(&a[first], &b[first]) {
 		first++

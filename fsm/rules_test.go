@@ -23,24 +23,24 @@ func fullRule() Rule {
 	}
 }
 
-func ruled(rules ...Rule) Command {
+func setRulesCommand(rules ...Rule) Command {
 	s := DefaultSettings()
 	s.Rules = rules
 	return Command{Op: OpSettings, Settings: &s}
 }
 
 // stateWithSchema returns an empty state in the given schema version.
-func stateOf(t *testing.T, version uint16) *State {
+func stateWithSchema(t *testing.T, version uint16) *State {
 	s, _ := mustApply(t, New(), Entry{Schema: 1, Commands: []Command{{Op: OpSchema, Version: version}}})
 	return s
 }
 
 // Until all replicas are upgraded, a rule with a new key is rejected and cannot be encoded.
 func TestNewRulesWaitForAllReplicas(t *testing.T) {
-	c := ruled(Rule{PathPrefix: "/", Action: "reject"}, Rule{PathPrefix: "/", AllowClients: []string{"all"}})
+	c := setRulesCommand(Rule{PathPrefix: "/", Action: "reject"}, Rule{PathPrefix: "/", AllowClients: []string{"all"}})
 	const want = "shared.rules[1].allow_clients is new: upgrade all replicas first"
 	for version := uint16(1); version <= SchemaVersion; version++ {
-		s := stateOf(t, version)
+		s := stateWithSchema(t, version)
 		next, res := mustApply(t, s, Entry{Schema: version, Commands: []Command{c}})
 		_, err := EncodeEntry(Entry{Schema: version, Commands: []Command{c}})
 		if version >= 3 {
@@ -62,11 +62,11 @@ func TestNewRulesWaitForAllReplicas(t *testing.T) {
 		{PathPrefix: "/adm*", Action: "reject"}:                   "shared.rules[0].path_prefix with * is new: upgrade all replicas first",
 		{Hosts: []string{"*"}, PathPrefix: "/", Action: "reject"}: "shared.rules[0].hosts with * is new: upgrade all replicas first",
 	} {
-		c := ruled(*rule)
-		if got := stateOf(t, 2).NotYet(&c); got != want || stateOf(t, 3).NotYet(&c) != "" {
+		c := setRulesCommand(*rule)
+		if got := stateWithSchema(t, 2).NotYet(&c); got != want || stateWithSchema(t, 3).NotYet(&c) != "" {
 			t.Errorf("%+v: %q, want %q", rule, got, want)
 		}
-		if _, res := mustApply(t, stateOf(t, 2), Entry{Schema: 2, Commands: []Command{c}}); res[0].Code != OK {
+		if _, res := mustApply(t, stateWithSchema(t, 2), Entry{Schema: 2, Commands: []Command{c}}); res[0].Code != OK {
 			t.Errorf("%+v: older programs take it, this one does not: %+v", rule, res[0])
 		}
 	}
@@ -79,11 +79,11 @@ func TestSchema4KeysRequireAllReplicasUpgraded(t *testing.T) {
 		"shared.affinity.same_site":        func(s *Settings) { s.Affinity.SameSite = "lax" },
 		"shared.affinity.secure":           func(s *Settings) { s.Affinity.Secure = new(bool) },
 	} {
-		c := ruled()
+		c := setRulesCommand()
 		set(c.Settings)
 		want := key + " is new: upgrade all replicas first"
 		for version := uint16(1); version < 4; version++ {
-			s, e := stateOf(t, version), Entry{Schema: version, Commands: []Command{c}}
+			s, e := stateWithSchema(t, version), Entry{Schema: version, Commands: []Command{c}}
 			if next, res := mustApply(t, s, e); res[0].Mess != want || s.NotYet(&c) != want || next.Hash() != s.Hash() {
 				t.Errorf("%s in version %d: %+v, NotYet %q", key, version, res[0], s.NotYet(&c))
 			}
@@ -99,8 +99,8 @@ func TestSchema4KeysRequireAllReplicasUpgraded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s, _ := mustApply(t, stateOf(t, 4), e)
-		restored, err := ReadSnapshot(bytes.NewReader(snapshot(t, s)))
+		s, _ := mustApply(t, stateWithSchema(t, 4), e)
+		restored, err := ReadSnapshot(bytes.NewReader(snapshotBytes(t, s)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -112,11 +112,11 @@ func TestSchema4KeysRequireAllReplicasUpgraded(t *testing.T) {
 
 // Rules that older binaries support keep their old encoding. Newer rules survive a round trip
 // through an entry and through a snapshot.
-func TestRulesInTheLog(t *testing.T) {
+func TestRuleEncodingRoundTrip(t *testing.T) {
 	old := Rule{Hosts: []string{"h"}, PathPrefix: "/", Action: "reject", Status: 403}
 	bytesOf := func(r Rule) []byte {
 		x := getScratch()
-		defer scratches.Put(x)
+		defer scratchPool.Put(x)
 		ruleFields.write(x, &r)
 		return bytes.Clone(x.b)
 	}
@@ -128,7 +128,7 @@ func TestRulesInTheLog(t *testing.T) {
 		t.Errorf("a new rule is written as %x", b)
 	}
 
-	e := Entry{Schema: 3, Commands: []Command{ruled(old, fullRule())}}
+	e := Entry{Schema: 3, Commands: []Command{setRulesCommand(old, fullRule())}}
 	raw, err := EncodeEntry(e)
 	if err != nil {
 		t.Fatal(err)
@@ -137,19 +137,19 @@ func TestRulesInTheLog(t *testing.T) {
 		t.Errorf("%+v came back as %+v, %v", e, again, err)
 	}
 	raw[1] = 2 // the schema version
-	if _, err := DecodeEntry(sealed(raw[:len(raw)-4])); !errors.Is(err, errForm) {
+	if _, err := DecodeEntry(withChecksum(raw[:len(raw)-4])); !errors.Is(err, errNotCanonical) {
 		t.Errorf("an entry of version 2 with new rules: %v", err)
 	}
-	s, _ := mustApply(t, stateOf(t, 3), e)
-	again, err := ReadSnapshot(bytes.NewReader(snapshot(t, s)))
+	s, _ := mustApply(t, stateWithSchema(t, 3), e)
+	again, err := ReadSnapshot(bytes.NewReader(snapshotBytes(t, s)))
 	if err != nil || !reflect.DeepEqual(again.Settings(), s.Settings()) || again.Hash() != s.Hash() {
 		t.Errorf("%+v came back as %+v, %v", s.Settings(), again.Settings(), err)
 	}
 }
 
 // If a faulty replica proposes an invalid rule, all replicas reject it.
-func TestRulesAreChecked(t *testing.T) {
-	s := stateOf(t, 3)
+func TestInvalidRulesAreRejected(t *testing.T) {
+	s := stateWithSchema(t, 3)
 	bad := int64(-1)
 	with := func(change func(*Rule)) []Rule {
 		r := fullRule()
@@ -176,7 +176,7 @@ func TestRulesAreChecked(t *testing.T) {
 		{"a header has bad value", with(func(r *Rule) { r.ResponseHeaders.Remove = []string{"A\n"} })},
 		{"the status of an error page must be 400 to 599", with(func(r *Rule) { r.ErrorPages = []ErrorPage{{200, "x"}} })},
 	} {
-		_, res := mustApply(t, s, Entry{Schema: 3, Commands: []Command{ruled(x.rules...)}})
+		_, res := mustApply(t, s, Entry{Schema: 3, Commands: []Command{setRulesCommand(x.rules...)}})
 		if res[0].Mess != x.want {
 			t.Errorf("%q, want %q", res[0].Mess, x.want)
 		}
@@ -190,13 +190,13 @@ func TestManyRulesFit(t *testing.T) {
 		page := strconv.Itoa(100_000 + i)
 		rules[i] = Rule{Hosts: []string{"www.shop.example"}, PathPrefix: "/", Path: "/products/old/" + page + ".html", Action: "redirect", Status: 301, To: "https://www.shop.example/products/" + page}
 	}
-	e := Entry{Schema: 3, Commands: []Command{ruled(rules...)}}
+	e := Entry{Schema: 3, Commands: []Command{setRulesCommand(rules...)}}
 	raw, err := EncodeEntry(e)
 	if err != nil {
 		t.Fatal(err)
 	}
 	start := time.Now()
-	s, res := mustApply(t, stateOf(t, 3), e)
+	s, res := mustApply(t, stateWithSchema(t, 3), e)
 	t.Logf("figure: %d rules: %d bytes in an entry, counted as %d; applied in %s", maxRules, len(raw), e.Commands[0].Settings.Size(), time.Since(start))
 	if res[0].Code != OK || len(s.Settings().Rules) != maxRules {
 		t.Errorf("%+v", res[0])
@@ -212,15 +212,15 @@ func manyRules(n int) []Rule {
 }
 
 // Pseudonymisation replaces the names in rules, and the resulting entry can still be applied.
-func TestRulesOfOtherNames(t *testing.T) {
+func TestRulesArePseudonymised(t *testing.T) {
 	names := func(kind, old string) string {
 		if old == "" {
 			return ""
 		}
 		return kind + "1"
 	}
-	e := Entry{Schema: 3, Commands: []Command{ruled(fullRule())}}.Renamed(names)
-	s, res := mustApply(t, stateOf(t, 3), e)
+	e := Entry{Schema: 3, Commands: []Command{setRulesCommand(fullRule())}}.Renamed(names)
+	s, res := mustApply(t, stateWithSchema(t, 3), e)
 	if res[0].Code != OK {
 		t.Fatal(res[0].Mess)
 	}
@@ -230,13 +230,13 @@ func TestRulesOfOtherNames(t *testing.T) {
 }
 
 // Passwords in a rule's request headers are masked before they reach the archive.
-func TestSecretsOfRules(t *testing.T) {
+func TestRuleSecretsAreRedacted(t *testing.T) {
 	r := fullRule()
 	r.RequestHeaders.Set = append(r.RequestHeaders.Set, Header{"Authorization", "Basic geheim"})
 	r.RequestHeaders.Add = append(r.RequestHeaders.Add, Header{"X-Api-Key", "geheim"})
-	e := Entry{Schema: 3, Commands: []Command{ruled(r)}}
-	s, _ := mustApply(t, stateOf(t, 3), e)
-	clean, _ := mustApply(t, stateOf(t, 3), e.Redacted())
+	e := Entry{Schema: 3, Commands: []Command{setRulesCommand(r)}}
+	s, _ := mustApply(t, stateWithSchema(t, 3), e)
+	clean, _ := mustApply(t, stateWithSchema(t, 3), e.Redacted())
 	if s.Redacted().Hash() != clean.Hash() || clean.Hash() == s.Hash() || s.Redacted().HashFromNothing() != clean.Hash() {
 		t.Error("a redacted entry makes another state than the redacted one")
 	}
@@ -254,7 +254,7 @@ func TestSecretsOfRules(t *testing.T) {
 }
 
 // The history event identifies the rules that changed.
-func TestChangedRules(t *testing.T) {
+func TestRuleChangesAreDescribed(t *testing.T) {
 	rules := func(paths ...Path) (list []Rule) {
 		for _, p := range paths {
 			list = append(list, Rule{PathPrefix: string(p), Action: "reject", Status: 403})
@@ -275,7 +275,7 @@ func TestChangedRules(t *testing.T) {
 		{rules("/a", "/a"), rules("/a"), " (rules[1] removed)"},
 		{rules("/a", "/b", "/c"), rules("/b", "/a", "/c"), " (rules[0] to [1] changed)"},
 	} {
-		if got := changedRules(c.a, c.b); got != c.want {
+		if got := describeRuleChanges(c.a, c.b); got != c.want {
 			t.Errorf("%+v, then %+v: %q, want %q", c.a, c.b, got, c.want)
 		}
 	}

@@ -49,37 +49,37 @@ type Affinity struct {
 }
 
 // settingsFields lists the keys below `shared`, in encoding order.
-var settings = table[Settings]{
-	field("voters", func(s *Settings) *int { return &s.Voters }, voters, 0, must("voters must be 1, 3, 5 or 7", in(0, 1, 3, 5, 7))),
-	field("default_balancer", func(s *Settings) *string { return &s.DefaultBalancer }, balancerName, "mycluster",
-		must("default_balancer has bad value", func(v string) bool { return v != "" && len(v) <= 39 && plain(v) })),
-	field("limits.workers", func(s *Settings) *int { return &s.MaxWorkers }, number, 1000, must("limits have bad value", notNegative[int])),
-	field("limits.aliases_per_worker", func(s *Settings) *int { return &s.MaxAliases }, number, 10_000, must("limits have bad value", notNegative[int])),
-	field("limits.contexts_per_worker", func(s *Settings) *int { return &s.MaxContexts }, number, 10_000, must("limits have bad value", notNegative[int])),
-	field("use_alias", func(s *Settings) *string { return &s.UseAlias }, word, "auto",
-		must("use_alias must be auto, true or false", in("auto", "true", "false"))),
-	field("no_context_status", func(s *Settings) *int { return &s.NoContextStatus }, number, 404, must("a status must be 100 to 599", httpStatus)),
-	field("unavailable_status", func(s *Settings) *int { return &s.UnavailableStatus }, number, 503, must("a status must be 100 to 599", httpStatus)),
-	field("recalculation_interval", func(s *Settings) *int64 { return &s.Recalculation }, span, 5_000, must("a duration has bad value", notNegative[int64])),
-	field("remove_delay", func(s *Settings) *int64 { return &s.RemoveDelay }, span, 10_000, must("a duration has bad value", notNegative[int64])),
-	field("failover", func(s *Settings) *bool { return &s.Deterministic }, failover, true, nil),
-	{group: table[Settings]{
-		field("affinity.mode", func(s *Settings) *string { return &s.Affinity.Mode }, word, "single",
-			must("affinity.mode must be none, single or ranked", in("none", "single", "ranked"))),
-		field("affinity.delimiter", func(s *Settings) *string { return &s.Affinity.Delimiter }, word, ".", must("affinity has too long a name", short)),
-		field("affinity.cookie", func(s *Settings) *string { return &s.Affinity.Cookie }, autoWord, "", must("affinity has too long a name", short)),
-		field("affinity.path_parameter", func(s *Settings) *string { return &s.Affinity.PathParam }, autoWord, "", must("affinity has too long a name", short)),
-		field("affinity.sticky", func(s *Settings) **bool { return &s.Affinity.Sticky }, autoBool, nil, nil),
-		field("affinity.force", func(s *Settings) **bool { return &s.Affinity.Force }, autoBool, nil, nil),
-		field("affinity.remove", func(s *Settings) **bool { return &s.Affinity.Drop }, autoBool, nil, nil),
+var settingsFields = fieldTable[Settings]{
+	newField("voters", func(s *Settings) *int { return &s.Voters }, votersCodec, 0, validator("voters must be 1, 3, 5 or 7", oneOf(0, 1, 3, 5, 7))),
+	newField("default_balancer", func(s *Settings) *string { return &s.DefaultBalancer }, balancerCodec, "mycluster",
+		validator("default_balancer has bad value", func(v string) bool { return v != "" && len(v) <= 39 && isInfoSafe(v) })),
+	newField("limits.workers", func(s *Settings) *int { return &s.MaxWorkers }, intCodec, 1000, validator("limits have bad value", notNegative[int])),
+	newField("limits.aliases_per_worker", func(s *Settings) *int { return &s.MaxAliases }, intCodec, 10_000, validator("limits have bad value", notNegative[int])),
+	newField("limits.contexts_per_worker", func(s *Settings) *int { return &s.MaxContexts }, intCodec, 10_000, validator("limits have bad value", notNegative[int])),
+	newField("use_alias", func(s *Settings) *string { return &s.UseAlias }, stringCodec, "auto",
+		validator("use_alias must be auto, true or false", oneOf("auto", "true", "false"))),
+	newField("no_context_status", func(s *Settings) *int { return &s.NoContextStatus }, intCodec, 404, validator("a status must be 100 to 599", isHTTPStatus)),
+	newField("unavailable_status", func(s *Settings) *int { return &s.UnavailableStatus }, intCodec, 503, validator("a status must be 100 to 599", isHTTPStatus)),
+	newField("recalculation_interval", func(s *Settings) *int64 { return &s.Recalculation }, millisCodec, 5_000, validator("a duration has bad value", notNegative[int64])),
+	newField("remove_delay", func(s *Settings) *int64 { return &s.RemoveDelay }, millisCodec, 10_000, validator("a duration has bad value", notNegative[int64])),
+	newField("failover", func(s *Settings) *bool { return &s.Deterministic }, failoverCodec, true, nil),
+	{group: fieldTable[Settings]{
+		newField("affinity.mode", func(s *Settings) *string { return &s.Affinity.Mode }, stringCodec, "single",
+			validator("affinity.mode must be none, single or ranked", oneOf("none", "single", "ranked"))),
+		newField("affinity.delimiter", func(s *Settings) *string { return &s.Affinity.Delimiter }, stringCodec, ".", validator("affinity has too long a name", isShortName)),
+		newField("affinity.cookie", func(s *Settings) *string { return &s.Affinity.Cookie }, autoStringCodec, "", validator("affinity has too long a name", isShortName)),
+		newField("affinity.path_parameter", func(s *Settings) *string { return &s.Affinity.PathParam }, autoStringCodec, "", validator("affinity has too long a name", isShortName)),
+		newField("affinity.sticky", func(s *Settings) **bool { return &s.Affinity.Sticky }, autoBoolCodec, nil, nil),
+		newField("affinity.force", func(s *Settings) **bool { return &s.Affinity.Force }, autoBoolCodec, nil, nil),
+		newField("affinity.remove", func(s *Settings) **bool { return &s.Affinity.Drop }, autoBoolCodec, nil, nil),
 	}},
-	field("max_attempts", func(s *Settings) **int { return &s.MaxAttempts }, autoNumber, nil, nil),
-	field("wait_worker", func(s *Settings) **int { return &s.WaitWorker }, autoNumber, nil, nil),
-	field("rules", func(s *Settings) *[]Rule { return &s.Rules }, ruleList, nil, nil),
-	later(4, table[Settings]{
-		field("affinity.same_site", func(s *Settings) *string { return &s.Affinity.SameSite }, autoWord, "",
-			must("affinity.same_site must be strict, lax or none", in("", "strict", "lax", "none"))),
-		field("affinity.secure", func(s *Settings) **bool { return &s.Affinity.Secure }, autoBool, nil, nil),
+	newField("max_attempts", func(s *Settings) **int { return &s.MaxAttempts }, autoIntCodec, nil, nil),
+	newField("wait_worker", func(s *Settings) **int { return &s.WaitWorker }, autoIntCodec, nil, nil),
+	newField("rules", func(s *Settings) *[]Rule { return &s.Rules }, rulesCodec, nil, nil),
+	sinceSchema(4, fieldTable[Settings]{
+		newField("affinity.same_site", func(s *Settings) *string { return &s.Affinity.SameSite }, autoStringCodec, "",
+			validator("affinity.same_site must be strict, lax or none", oneOf("", "strict", "lax", "none"))),
+		newField("affinity.secure", func(s *Settings) **bool { return &s.Affinity.Secure }, autoBoolCodec, nil, nil),
 	}),
 }
 
@@ -88,58 +88,58 @@ var settings = table[Settings]{
 // and passes its own configuration as own.
 func (s *Settings) Raised(own *Settings) Settings {
 	r := s.clone()
-	if r.MaxAliases == firstMaxAliases {
+	if r.MaxAliases == schema1MaxAliases {
 		r.MaxAliases = own.MaxAliases
 	}
-	if r.MaxContexts == firstMaxContexts {
+	if r.MaxContexts == schema1MaxContexts {
 		r.MaxContexts = own.MaxContexts
 	}
 	return r
 }
 
 // DefaultSettings returns the defaults of the `shared` section.
-func DefaultSettings() Settings { return settings.defaults() }
+func DefaultSettings() Settings { return settingsFields.defaults() }
 
 // Defaults of schema version 1 that have since changed.
 const (
-	firstMaxAliases  = 100
-	firstMaxContexts = 500
+	schema1MaxAliases  = 100
+	schema1MaxContexts = 500
 )
 
 // initialSettings returns the settings of the empty state. They must never change, because every
 // log is replayed on top of them.
-func firstSettings() Settings {
+func initialSettings() Settings {
 	s := DefaultSettings()
-	s.MaxAliases, s.MaxContexts = firstMaxAliases, firstMaxContexts
+	s.MaxAliases, s.MaxContexts = schema1MaxAliases, schema1MaxContexts
 	return s
 }
 
 // clone returns a deep copy of s.
-func (s *Settings) clone() Settings { return settings.clone(s) }
+func (s *Settings) clone() Settings { return settingsFields.clone(s) }
 
-func (s *Settings) write(w *writer)          { settings.write(w, s) }
-func (s *Settings) read(r *reader)           { settings.read(r, s) }
-func (s *Settings) renamed(n Names) Settings { return settings.renamed(s, n) }
+func (s *Settings) write(w *writer)                 { settingsFields.write(w, s) }
+func (s *Settings) read(r *reader)                  { settingsFields.read(r, s) }
+func (s *Settings) withPseudonyms(n Names) Settings { return settingsFields.withPseudonyms(s, n) }
 
 // check returns the reason why s is invalid in the given schema version, or "". The text is stored
 // in the dedupe window and hashed, so it must never change.
 func (s *Settings) check(version uint16) string {
-	if mess := settings.check(s); mess != "" {
+	if mess := settingsFields.check(s); mess != "" {
 		return mess
 	}
-	if key := settings.newer(s, version); key != "" {
+	if key := settingsFields.unsupportedField(s, version); key != "" {
 		return needsUpgrade(key)
 	}
 	return checkRules(s.Rules, version)
 }
 
 // Size estimates the encoded size of the rules.
-func (s *Settings) Size() int { return ruleList.size(s.Rules) }
+func (s *Settings) Size() int { return rulesCodec.size(s.Rules) }
 
 // Differences describes each key below `shared` that differs between s and b, for example as
 // "voters 3 -> 5".
 func (s *Settings) Differences(b *Settings) (list []string) {
-	for l := range settings.fields() {
+	for l := range settingsFields.fields() {
 		if !l.same(s, b) {
 			list = append(list, l.key+" "+l.text(s)+" -> "+l.text(b))
 		}
@@ -148,7 +148,7 @@ func (s *Settings) Differences(b *Settings) (list []string) {
 }
 
 // validator returns a function that returns "" for a valid value and text for an invalid one.
-func must[T any](text string, be func(T) bool) func(T) string {
+func validator[T any](text string, be func(T) bool) func(T) string {
 	return func(v T) string {
 		if be(v) {
 			return ""
@@ -157,46 +157,46 @@ func must[T any](text string, be func(T) bool) func(T) string {
 	}
 }
 
-func in[T comparable](list ...T) func(T) bool {
+func oneOf[T comparable](list ...T) func(T) bool {
 	return func(v T) bool { return slices.Contains(list, v) }
 }
 
 func notNegative[T int | int64](v T) bool { return v >= 0 }
-func httpStatus(v int) bool               { return v >= 100 && v <= 599 }
-func short(v string) bool                 { return len(v) <= maxName }
+func isHTTPStatus(v int) bool             { return v >= 100 && v <= 599 }
+func isShortName(v string) bool           { return len(v) <= maxName }
 
 // withText returns a copy of k that formats values with text.
-func (k kind[T]) shown(text func(T) string) kind[T] {
+func (k fieldCodec[T]) withText(text func(T) string) fieldCodec[T] {
 	k.text = text
 	return k
 }
 
 // withRename returns a copy of k that replaces names with pseudonyms by calling rename.
-func (k kind[T]) named(rename func(Names, T) T) kind[T] {
+func (k fieldCodec[T]) withRename(rename func(Names, T) T) fieldCodec[T] {
 	k.rename = rename
 	return k
 }
 
 // Codecs for the value types of the settings.
 var (
-	number = kind[int]{
+	intCodec = fieldCodec[int]{
 		write: func(w *writer, v int) { w.int(int64(v)) },
 		read:  func(r *reader) int { return int(r.int()) },
 		text:  strconv.Itoa,
 	}
-	voters = number.shown(func(v int) string {
+	votersCodec = intCodec.withText(func(v int) string {
 		if v == 0 {
 			return "auto"
 		}
 		return strconv.Itoa(v)
 	})
-	autoNumber = kind[*int]{
+	autoIntCodec = fieldCodec[*int]{
 		write: writeOpt[int],
 		read:  readOpt[int],
 		text:  orAuto(strconv.Itoa),
 		clone: clonePtr[int],
 	}
-	span = kind[int64]{
+	millisCodec = fieldCodec[int64]{
 		write: (*writer).int,
 		read:  (*reader).int,
 		text: func(ms int64) string {
@@ -206,44 +206,44 @@ var (
 			return strconv.FormatInt(ms, 10) + "ms"
 		},
 	}
-	yesNo = kind[bool]{
+	boolCodec = fieldCodec[bool]{
 		write: (*writer).bool,
 		read:  (*reader).bool,
 		text:  strconv.FormatBool,
 	}
-	failover = yesNo.shown(func(deterministic bool) string {
+	failoverCodec = boolCodec.withText(func(deterministic bool) string {
 		if deterministic {
 			return "deterministic"
 		}
 		return "load_balanced"
 	})
-	autoBool = kind[*bool]{
+	autoBoolCodec = fieldCodec[*bool]{
 		write: (*writer).optBool,
 		read:  (*reader).optBool,
 		text:  orAuto(strconv.FormatBool),
 		clone: clonePtr[bool],
 	}
-	word = kind[string]{
+	stringCodec = fieldCodec[string]{
 		write: (*writer).str,
 		read:  (*reader).str,
 		text:  func(v string) string { return v },
 		size:  func(v string) int { return len(v) },
 	}
-	autoWord = word.shown(func(v string) string {
+	autoStringCodec = stringCodec.withText(func(v string) string {
 		if v == "" {
 			return "auto"
 		}
 		return v
 	})
-	balancerName = word.named(func(n Names, v string) string { return n("b", v) })
-	contextPath  = word.named(func(n Names, v string) string { return string(n.path(Path(v))) })
-	target       = word.named(func(n Names, v string) string {
+	balancerCodec = stringCodec.withRename(func(n Names, v string) string { return n("b", v) })
+	pathCodec     = stringCodec.withRename(func(n Names, v string) string { return string(n.renamePath(Path(v))) })
+	targetCodec   = stringCodec.withRename(func(n Names, v string) string {
 		if v == "" {
 			return ""
 		}
 		return "/" + n("target", v)
 	})
-	words = kind[[]string]{
+	stringsCodec = fieldCodec[[]string]{
 		write: writeStrings[string],
 		read:  readStrings[string],
 		same:  slices.Equal[[]string],
@@ -255,13 +255,13 @@ var (
 			return n
 		},
 	}
-	hostList = words.named(Names.hosts)
-	ruleList = listOf(ruleFields)
+	hostsCodec = stringsCodec.withRename(Names.renameHosts)
+	rulesCodec = listCodec(ruleFields)
 )
 
 // listCodec returns the codec for a list of records that t describes.
-func listOf[R any](t table[R]) kind[[]R] {
-	return kind[[]R]{
+func listCodec[R any](t fieldTable[R]) fieldCodec[[]R] {
+	return fieldCodec[[]R]{
 		write: func(w *writer, list []R) {
 			w.array(len(list))
 			for i := range list {
@@ -289,9 +289,9 @@ func listOf[R any](t table[R]) kind[[]R] {
 			}
 			return n
 		},
-		clone: func(list []R) []R { return renamed(list, func(r R) R { return t.clone(&r) }) },
+		clone: func(list []R) []R { return mapSlice(list, func(r R) R { return t.clone(&r) }) },
 		rename: func(n Names, list []R) []R {
-			return renamed(list, func(r R) R { return t.renamed(&r, n) })
+			return mapSlice(list, func(r R) R { return t.withPseudonyms(&r, n) })
 		},
 	}
 }

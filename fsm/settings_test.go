@@ -8,14 +8,14 @@ import (
 )
 
 // A settingsField gives a test access to one field of Settings.
-type change struct {
+type settingsField struct {
 	name string
 	in   func(*Settings) reflect.Value
 }
 
 // everyField uses reflection to list the fields of Settings, including those of the first element
 // of each list.
-func everyField(t *testing.T) (list []change) {
+func everyField(t *testing.T) (list []settingsField) {
 	var walk func(name string, typ reflect.Type, in func(*Settings) reflect.Value)
 	walk = func(name string, typ reflect.Type, in func(*Settings) reflect.Value) {
 		switch {
@@ -32,7 +32,7 @@ func everyField(t *testing.T) (list []change) {
 				return list.Index(0)
 			})
 		default:
-			list = append(list, change{name, in})
+			list = append(list, settingsField{name, in})
 		}
 	}
 	walk("Settings", reflect.TypeFor[Settings](), func(s *Settings) reflect.Value { return reflect.ValueOf(s).Elem() })
@@ -43,7 +43,7 @@ func everyField(t *testing.T) (list []change) {
 }
 
 // setDifferentValue changes v to a different value.
-func another(t *testing.T, v reflect.Value) {
+func setDifferentValue(t *testing.T, v reflect.Value) {
 	t.Helper()
 	switch v.Kind() {
 	case reflect.Int, reflect.Int64:
@@ -56,7 +56,7 @@ func another(t *testing.T, v reflect.Value) {
 		v.Set(reflect.New(v.Type().Elem()))
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
-		another(t, v.Index(0))
+		setDifferentValue(t, v.Index(0))
 	default:
 		t.Fatalf("the test knows no other value for a %s", v.Type())
 	}
@@ -70,12 +70,12 @@ func TestEverySettingIsInTheTable(t *testing.T) {
 		base := DefaultSettings()
 		f.in(&base) // creates the list elements that contain the field
 		want := base.clone()
-		another(t, f.in(&want))
+		setDifferentValue(t, f.in(&want))
 
 		var log writer
 		want.write(&log)
 		var got Settings
-		if err := decode(log.b, got.read); err != nil {
+		if err := decodeExactly(log.b, got.read); err != nil {
 			t.Fatalf("%s: %v", f.name, err)
 		}
 		if !reflect.DeepEqual(got, want) {
@@ -95,11 +95,11 @@ func TestEverySettingIsInTheTable(t *testing.T) {
 		}
 		switch v := f.in(&mine); v.Kind() {
 		case reflect.Pointer:
-			another(t, v.Elem())
+			setDifferentValue(t, v.Elem())
 		case reflect.Slice:
-			another(t, v.Index(0))
+			setDifferentValue(t, v.Index(0))
 		default:
-			another(t, v)
+			setDifferentValue(t, v)
 		}
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: a change of the copy changes the original", f.name)
@@ -130,8 +130,8 @@ func TestEveryNameInSettingsIsReplaced(t *testing.T) {
 		if v.Kind() != reflect.String && v.Kind() != reflect.Slice {
 			continue
 		}
-		another(t, v)
-		r := s.renamed(other)
+		setDifferentValue(t, v)
+		r := s.withPseudonyms(other)
 		if same := reflect.DeepEqual(f.in(&r).Interface(), f.in(&s).Interface()); same != slices.Contains(kept, f.name) {
 			t.Errorf("%s: %v, given away as %v", f.name, f.in(&s), f.in(&r))
 		}

@@ -53,7 +53,7 @@ func (s *State) WriteSnapshot(w io.Writer) error {
 
 func writeFrame(out io.Writer, kind byte, value func(*writer)) error {
 	w := getScratch()
-	defer scratches.Put(w)
+	defer scratchPool.Put(w)
 	value(w)
 	head := append(binary.AppendUvarint(nil, uint64(len(w.b)+1)), kind)
 	if _, err := out.Write(head); err != nil {
@@ -66,7 +66,7 @@ func writeFrame(out io.Writer, kind byte, value func(*writer)) error {
 // ReadSnapshot reads what WriteSnapshot wrote, and may read beyond its end. It returns ErrSnapshot if the input is
 // not a snapshot or is truncated, ErrChecksum if it is corrupt, and ErrSchema if a newer version wrote it.
 func ReadSnapshot(r io.Reader) (*State, error) {
-	s, err := readSnapshot(newSummingReader(r))
+	s, err := readSnapshot(newChecksumReader(r))
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = fmt.Errorf("unexpected end of data: %w", ErrSnapshot)
 	}
@@ -76,7 +76,7 @@ func ReadSnapshot(r io.Reader) (*State, error) {
 	return s, nil
 }
 
-func readSnapshot(in *summingReader) (*State, error) {
+func readSnapshot(in *checksumReader) (*State, error) {
 	head := make([]byte, len(snapshotMagic)+2)
 	if _, err := io.ReadFull(in, head); err != nil {
 		return nil, err
@@ -84,7 +84,7 @@ func readSnapshot(in *summingReader) (*State, error) {
 	if string(head[:len(snapshotMagic)]) != snapshotMagic {
 		return nil, fmt.Errorf("unexpected header %q: %w", head[:len(snapshotMagic)], ErrSnapshot)
 	}
-	if v := binary.BigEndian.Uint16(head[len(snapshotMagic):]); !known(v) {
+	if v := binary.BigEndian.Uint16(head[len(snapshotMagic):]); !isSupportedSchema(v) {
 		return nil, fmt.Errorf("schema version %d (this binary supports up to %d): %w", v, SchemaVersion, ErrSchema)
 	}
 	s, err := readRecords(in)
@@ -110,7 +110,7 @@ func readSnapshot(in *summingReader) (*State, error) {
 }
 
 // readRecords reads records up to the zero length that terminates them.
-func readRecords(in *summingReader) (*State, error) {
+func readRecords(in *checksumReader) (*State, error) {
 	s := New()
 	var frame bytes.Buffer
 	for {
@@ -136,32 +136,32 @@ func readRecords(in *summingReader) (*State, error) {
 func (s *State) readRecord(kind byte, value []byte) error {
 	switch kind {
 	case kindCluster:
-		return restore(value, (*cluster).read, func(c *cluster) { s.putCluster(*c) })
+		return decodeRecord(value, (*cluster).read, func(c *cluster) { s.putCluster(*c) })
 	case kindTime:
-		return restore(value, func(t *int64, r *reader) { *t = r.int() }, func(t *int64) { s.putTime(*t) })
+		return decodeRecord(value, func(t *int64, r *reader) { *t = r.int() }, func(t *int64) { s.putTime(*t) })
 	case kindSettings:
-		return restore(value, (*Settings).read, func(v *Settings) { s.putSettings(*v) })
+		return decodeRecord(value, (*Settings).read, func(v *Settings) { s.putSettings(*v) })
 	case kindBalancer:
-		return restore(value, (*Balancer).read, s.putBalancer)
+		return decodeRecord(value, (*Balancer).read, s.putBalancer)
 	case kindNode:
-		return restore(value, (*Node).read, s.putNode)
+		return decodeRecord(value, (*Node).read, s.putNode)
 	case kindIntent:
-		return restore(value, (*Intent).read, s.putIntent)
-	case kindMemory:
-		return restore(value, (*memory).read, s.putMemory)
+		return decodeRecord(value, (*Intent).read, s.putIntent)
+	case kindTombstone:
+		return decodeRecord(value, (*domainTombstone).read, s.putTombstone)
 	case kindBarred:
-		return restore(value, func(id *string, r *reader) { *id = r.str() }, func(id *string) { s.putBarred(*id) })
+		return decodeRecord(value, func(id *string, r *reader) { *id = r.str() }, func(id *string) { s.putBarred(*id) })
 	case kindApps:
-		return restore(value, readApps, func(list *[]AppHold) { s.putApps(*list) })
-	case kindSeen:
-		return restore(value, (*outcome).read, s.putSeen)
+		return decodeRecord(value, readApps, func(list *[]AppHold) { s.putApps(*list) })
+	case kindOutcome:
+		return decodeRecord(value, (*outcome).read, s.putOutcome)
 	}
-	return errForm
+	return errNotCanonical
 }
 
-func restore[T any](value []byte, read func(*T, *reader), put func(*T)) error {
+func decodeRecord[T any](value []byte, read func(*T, *reader), put func(*T)) error {
 	v := new(T)
-	if err := decode(value, func(r *reader) { read(v, r) }); err != nil {
+	if err := decodeExactly(value, func(r *reader) { read(v, r) }); err != nil {
 		return err
 	}
 	put(v)
@@ -169,22 +169,22 @@ func restore[T any](value []byte, read func(*T, *reader), put func(*T)) error {
 }
 
 // A checksumReader computes the CRC-32C of the bytes read through it.
-type summingReader struct {
+type checksumReader struct {
 	in  *bufio.Reader
 	sum uint32
 }
 
-func newSummingReader(r io.Reader) *summingReader {
-	return &summingReader{in: bufio.NewReaderSize(r, 64<<10)}
+func newChecksumReader(r io.Reader) *checksumReader {
+	return &checksumReader{in: bufio.NewReaderSize(r, 64<<10)}
 }
 
-func (r *summingReader) Read(b []byte) (int, error) {
+func (r *checksumReader) Read(b []byte) (int, error) {
 	n, err := r.in.Read(b)
 	r.sum = crc32.Update(r.sum, crc32.MakeTable(crc32.Castagnoli), b[:n])
 	return n, err
 }
 
-func (r *summingReader) ReadByte() (byte, error) {
+func (r *checksumReader) ReadByte() (byte, error) {
 	b, err := r.in.ReadByte()
 	if err == nil {
 		r.sum = crc32.Update(r.sum, crc32.MakeTable(crc32.Castagnoli), []byte{b})

@@ -14,30 +14,30 @@ const SchemaVersion uint16 = 4
 // that shares the unchanged records with the old one, so readers can retain it and need no lock.
 type State struct {
 	// The records, which the hash covers.
-	cluster   record[cluster]
-	time      record[int64]
-	settings  record[Settings]
-	clean     *record[Settings]      // settings with secrets masked, or nil if they have no secrets; not hashed
-	nodes     tree[record[Node]]     // by route
-	balancers tree[record[Balancer]] // by name
-	intents   tree[record[Intent]]   // by route
-	memories  tree[record[memory]]   // by route
-	barred    tree[record[string]]   // by replica ID
-	apps      record[[]AppHold]      // the zero record if there are no application holds
-	seen      window
-	sum       sum
+	cluster          record[cluster]
+	time             record[int64]
+	settings         record[Settings]
+	redactedSettings *record[Settings]             // settings with secrets masked, or nil if they have no secrets; not hashed
+	nodes            tree[record[Node]]            // by route
+	balancers        tree[record[Balancer]]        // by name
+	intents          tree[record[Intent]]          // by route
+	tombstones       tree[record[domainTombstone]] // by route
+	barred           tree[record[string]]          // by replica ID
+	apps             record[[]AppHold]             // the zero record if there are no application holds
+	dedupe           dedupeWindow
+	sum              hashSum
 
 	unhashed bool // set during a Replay, which does not maintain the hash
 
 	// Indexes. They are derived from the records, so they are neither hashed nor included in
 	// snapshots.
-	byNumber  tree[JVMRoute] // number → route
-	byAddress tree[JVMRoute] // host:port → route, excluding removed nodes
-	members   tree[int]      // balancer → number of nodes, including removed ones
-	removed   byTime         // routes by time of removal
-	lingering byTime         // routes by the earliest expiry of a lingering context
-	remembers byTime         // routes by the creation time of their tombstone
-	left      byTime         // routes that have an Intent but no node, by Intent.Left
+	byNumber         tree[JVMRoute] // number → route
+	byAddress        tree[JVMRoute] // host:port → route, excluding removed nodes
+	members          tree[int]      // balancer → number of nodes, including removed ones
+	removed          timeIndex      // routes by time of removal
+	lingering        timeIndex      // routes by the earliest expiry of a lingering context
+	tombstonesByTime timeIndex      // routes by the creation time of their tombstone
+	orphanedIntents  timeIndex      // routes that have an Intent but no node, by Intent.Left
 }
 
 // cluster is the record that holds the cluster-wide identifiers and counters.
@@ -66,7 +66,7 @@ type ContextHold struct {
 
 // A domainTombstone records the domain of a removed node, so that its sessions can fail over within
 // that domain.
-type memory struct {
+type domainTombstone struct {
 	Route  JVMRoute
 	Domain string
 	Since  int64
@@ -74,28 +74,28 @@ type memory struct {
 
 // New returns the state before the first entry.
 func New() *State {
-	s := empty()
+	s := emptyState()
 	s.putCluster(cluster{Schema: 1})
 	s.putTime(0)
-	s.putSettings(firstSettings())
+	s.putSettings(initialSettings())
 	return s
 }
 
 // emptyState returns a state without any records.
-func empty() *State {
+func emptyState() *State {
 	return &State{
-		nodes:     newTree[record[Node]](),
-		balancers: newTree[record[Balancer]](),
-		intents:   newTree[record[Intent]](),
-		memories:  newTree[record[memory]](),
-		barred:    newTree[record[string]](),
-		byNumber:  newTree[JVMRoute](),
-		byAddress: newTree[JVMRoute](),
-		members:   newTree[int](),
-		removed:   byTime{newTree[string]()},
-		lingering: byTime{newTree[string]()},
-		remembers: byTime{newTree[string]()},
-		left:      byTime{newTree[string]()},
+		nodes:            newTree[record[Node]](),
+		balancers:        newTree[record[Balancer]](),
+		intents:          newTree[record[Intent]](),
+		tombstones:       newTree[record[domainTombstone]](),
+		barred:           newTree[record[string]](),
+		byNumber:         newTree[JVMRoute](),
+		byAddress:        newTree[JVMRoute](),
+		members:          newTree[int](),
+		removed:          timeIndex{newTree[string]()},
+		lingering:        timeIndex{newTree[string]()},
+		tombstonesByTime: timeIndex{newTree[string]()},
+		orphanedIntents:  timeIndex{newTree[string]()},
 	}
 }
 
@@ -104,16 +104,16 @@ func (s *State) freeze() *State {
 	s.nodes.freeze()
 	s.balancers.freeze()
 	s.intents.freeze()
-	s.memories.freeze()
+	s.tombstones.freeze()
 	s.barred.freeze()
 	s.byNumber.freeze()
 	s.byAddress.freeze()
 	s.members.freeze()
 	s.removed.freeze()
 	s.lingering.freeze()
-	s.remembers.freeze()
-	s.left.freeze()
-	s.seen.freeze()
+	s.tombstonesByTime.freeze()
+	s.orphanedIntents.freeze()
+	s.dedupe.freeze()
 	return s
 }
 
@@ -170,7 +170,7 @@ func (s *State) Barred(replicaID string) bool {
 // Remembered returns the domain of a worker that was removed within the last five minutes of leader
 // time.
 func (s *State) Remembered(r JVMRoute) (domain string, ok bool) {
-	m, ok := s.memories.get(string(r))
+	m, ok := s.tombstones.get(string(r))
 	if !ok {
 		return "", false
 	}
@@ -194,23 +194,23 @@ func (s *State) Intent(r JVMRoute) *Intent {
 // Effective returns the effective status of context c of n: the strictest of the status that the
 // worker reported, the hold on the node and the hold on the context.
 func (n *Node) Effective(c *Context) Effective {
-	return max(Effective(c.Status), n.Hold.Mode.effective(), c.Hold.Mode.effective())
+	return max(Effective(c.Status), n.Hold.Mode.effectiveStatus(), c.Hold.Mode.effectiveStatus())
 }
 
 // EffectiveLinger returns the effective status of the lingering contexts of n, which is never
 // EffEnabled.
 func (n *Node) EffectiveLinger() Effective {
-	return max(EffDisabled, n.Hold.Mode.effective())
+	return max(EffDisabled, n.Hold.Mode.effectiveStatus())
 }
 
-func (m HoldMode) effective() Effective { return EffEnabled + Effective(m) }
+func (m HoldMode) effectiveStatus() Effective { return EffEnabled + Effective(m) }
 
 // Context returns the context at p on the virtual host with the given alias, or nil. If alias is
 // empty, it returns the first context at p on any virtual host.
 func (n *Node) Context(alias string, p Path) *Context {
 	for i := range n.VHosts {
 		v := &n.VHosts[i]
-		if alias != "" && v.alias(alias) < 0 {
+		if alias != "" && v.aliasIndex(alias) < 0 {
 			continue
 		}
 		if at, ok := v.find(p); ok {
@@ -221,7 +221,7 @@ func (n *Node) Context(alias string, p Path) *Context {
 }
 
 // aliasIndex returns the index of an alias, or -1 if v does not have it.
-func (v *VHost) alias(name string) int {
+func (v *VHost) aliasIndex(name string) int {
 	return slices.IndexFunc(v.Aliases, func(a string) bool { return sameAlias(a, name) })
 }
 
@@ -230,14 +230,14 @@ func (v *VHost) find(p Path) (int, bool) {
 	return slices.BinarySearchFunc(v.Contexts, p, func(c Context, p Path) int { return cmp.Compare(c.Path, p) })
 }
 
-func (n *Node) contexts() (total int) {
+func (n *Node) contextCount() (total int) {
 	for i := range n.VHosts {
 		total += len(n.VHosts[i].Contexts)
 	}
 	return total
 }
 
-func (n *Node) aliases() (total int) {
+func (n *Node) aliasCount() (total int) {
 	for i := range n.VHosts {
 		total += len(n.VHosts[i].Aliases)
 	}

@@ -19,20 +19,20 @@ func (s *State) putSettings(v Settings) {
 	s.sum = s.sum.sub(s.settings.sum)
 	s.settings = record[Settings]{&v, s.digest(kindSettings, "", v.write)}
 	s.sum = s.sum.add(s.settings.sum)
-	s.clean = nil
+	s.redactedSettings = nil
 	if clean := v.Redacted(); clean != &v {
-		s.clean = &record[Settings]{clean, s.digest(kindSettings, "", clean.write)}
+		s.redactedSettings = &record[Settings]{clean, s.digest(kindSettings, "", clean.write)}
 	}
 }
 
 // putRecord stores r under key and replaces the previous record's digest in the state hash.
-func put[T any](s *State, t *tree[record[T]], key string, r record[T]) {
+func putRecord[T any](s *State, t *tree[record[T]], key string, r record[T]) {
 	old, _ := t.get(key)
 	t.put(key, r)
 	s.sum = s.sum.sub(old.sum).add(r.sum)
 }
 
-func drop[T any](s *State, t *tree[record[T]], key string) {
+func dropRecord[T any](s *State, t *tree[record[T]], key string) {
 	old, had := t.get(key)
 	if had {
 		t.del(key)
@@ -43,18 +43,18 @@ func drop[T any](s *State, t *tree[record[T]], key string) {
 func (s *State) putNode(n *Node) {
 	key := string(n.Route)
 	s.indexNode(n.Route, s.Node(n.Route), n)
-	put(s, &s.nodes, key, record[Node]{n, s.digest(kindNode, key, s.writeNode(n))})
+	putRecord(s, &s.nodes, key, record[Node]{n, s.digest(kindNode, key, s.nodeEncoder(n))})
 }
 
 // nodeEncoder returns a function that encodes n in the state's schema version.
-func (s *State) writeNode(n *Node) func(*writer) {
+func (s *State) nodeEncoder(n *Node) func(*writer) {
 	version := s.Schema()
 	return func(w *writer) { n.write(w, version) }
 }
 
 func (s *State) dropNode(n *Node) {
 	s.indexNode(n.Route, n, nil)
-	drop(s, &s.nodes, string(n.Route))
+	dropRecord(s, &s.nodes, string(n.Route))
 }
 
 // indexNode updates the indexes when the node with route r changes from was to is. was is nil for a
@@ -110,14 +110,14 @@ func (n *Node) liveAddress() string {
 	case n == nil || n.Removed != 0:
 		return ""
 	case n.Config.Fixed:
-		return n.Config.address() + fixedAt + string(n.Route)
+		return n.Config.address() + staticKeySeparator + string(n.Route)
 	}
 	return n.Config.address()
 }
 
 // staticKeySeparator separates the address from the route in the byAddress key of a static worker,
 // because several static workers can share an address. It cannot occur in an address.
-const fixedAt = "\n"
+const staticKeySeparator = "\n"
 
 func (n *Node) removedAt() int64 {
 	if n == nil {
@@ -140,24 +140,24 @@ func (n *Node) lingersUntil() int64 {
 }
 
 func (s *State) putBalancer(b *Balancer) {
-	put(s, &s.balancers, b.Name, record[Balancer]{b, s.digest(kindBalancer, b.Name, b.write)})
+	putRecord(s, &s.balancers, b.Name, record[Balancer]{b, s.digest(kindBalancer, b.Name, b.write)})
 }
 
-func (s *State) dropBalancer(name string) { drop(s, &s.balancers, name) }
+func (s *State) dropBalancer(name string) { dropRecord(s, &s.balancers, name) }
 
 func (s *State) putIntent(i *Intent) {
 	key := string(i.Route)
 	if old := s.Intent(i.Route); old != nil {
-		s.left.move(key, old.Left, i.Left)
+		s.orphanedIntents.move(key, old.Left, i.Left)
 	} else {
-		s.left.move(key, 0, i.Left)
+		s.orphanedIntents.move(key, 0, i.Left)
 	}
-	put(s, &s.intents, key, record[Intent]{i, s.digest(kindIntent, key, i.write)})
+	putRecord(s, &s.intents, key, record[Intent]{i, s.digest(kindIntent, key, i.write)})
 }
 
 func (s *State) dropIntent(i *Intent) {
-	s.left.move(string(i.Route), i.Left, 0)
-	drop(s, &s.intents, string(i.Route))
+	s.orphanedIntents.move(string(i.Route), i.Left, 0)
+	dropRecord(s, &s.intents, string(i.Route))
 }
 
 // putApps stores the application holds. An empty list deletes the record, so that the state hashes
@@ -171,40 +171,42 @@ func (s *State) putApps(list []AppHold) {
 	s.sum = s.sum.add(s.apps.sum)
 }
 
-func (s *State) putMemory(m *memory) {
+func (s *State) putTombstone(m *domainTombstone) {
 	key := string(m.Route)
-	s.dropMemory(m.Route)
-	s.remembers.put(timeKey(m.Since, key), key)
-	put(s, &s.memories, key, record[memory]{m, s.digest(kindMemory, key, m.write)})
+	s.dropTombstone(m.Route)
+	s.tombstonesByTime.put(timeKey(m.Since, key), key)
+	putRecord(s, &s.tombstones, key, record[domainTombstone]{m, s.digest(kindTombstone, key, m.write)})
 }
 
-func (s *State) dropMemory(r JVMRoute) {
-	if old, had := s.memories.get(string(r)); had {
-		s.remembers.del(timeKey(old.value.Since, string(r)))
-		drop(s, &s.memories, string(r))
+func (s *State) dropTombstone(r JVMRoute) {
+	if old, had := s.tombstones.get(string(r)); had {
+		s.tombstonesByTime.del(timeKey(old.value.Since, string(r)))
+		dropRecord(s, &s.tombstones, string(r))
 	}
 }
 
 func (s *State) putBarred(id string) {
-	put(s, &s.barred, id, record[string]{&id, s.digest(kindBarred, id, func(w *writer) { w.str(id) })})
+	putRecord(s, &s.barred, id, record[string]{&id, s.digest(kindBarred, id, func(w *writer) { w.str(id) })})
 }
 
 // putOutcome adds an outcome to the dedupe window, evicting the oldest if the window is full. It
 // does nothing if the ID is already present.
-func (s *State) putSeen(o *outcome) {
-	if s.seen.get(o.ID) != nil {
+func (s *State) putOutcome(o *outcome) {
+	if s.dedupe.get(o.ID) != nil {
 		return
 	}
-	if s.seen.len() == seenMost {
-		s.dropOldestSeen()
+	if s.dedupe.len() == maxDedupeEntries {
+		s.dropOldestOutcome()
 	}
-	s.seen.push(*o)
-	s.sum = s.sum.add(s.digestSeen(o))
+	s.dedupe.push(*o)
+	s.sum = s.sum.add(s.digestOutcome(o))
 }
 
-func (s *State) dropOldestSeen() {
-	s.sum = s.sum.sub(s.digestSeen(s.seen.oldest()))
-	s.seen.pop()
+func (s *State) dropOldestOutcome() {
+	s.sum = s.sum.sub(s.digestOutcome(s.dedupe.oldest()))
+	s.dedupe.pop()
 }
 
-func (s *State) digestSeen(o *outcome) sum { return s.digest(kindSeen, string(o.ID[:]), o.write) }
+func (s *State) digestOutcome(o *outcome) hashSum {
+	return s.digest(kindOutcome, string(o.ID[:]), o.write)
+}

@@ -119,14 +119,14 @@ func sameAlias(a, b string) bool {
 		return false
 	}
 	for i := range len(a) {
-		if x, y := a[i], b[i]; x != y && lower(x) != lower(y) {
+		if x, y := a[i], b[i]; x != y && lowerByte(x) != lowerByte(y) {
 			return false
 		}
 	}
 	return true
 }
 
-func lower(b byte) byte {
+func lowerByte(b byte) byte {
 	if 'A' <= b && b <= 'Z' {
 		return b + 'a' - 'A'
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestWords(t *testing.T) {
+func TestEnumStrings(t *testing.T) {
 	var ops []string
 	for o := OpConfig; o <= OpBar+1; o++ {
 		ops = append(ops, o.String())
@@ -40,7 +40,7 @@ func TestWords(t *testing.T) {
 
 // The effective status is the strictest of the reported status, the node's hold and the context's
 // hold.
-func TestEffective(t *testing.T) {
+func TestEffectiveStatusIsStrictest(t *testing.T) {
 	modes := []HoldMode{HoldNone, HoldDrain, HoldAll}
 	for _, status := range []Status{Enabled, Disabled, Stopped} {
 		for _, node := range modes {
@@ -68,7 +68,7 @@ func TestEffective(t *testing.T) {
 	}
 }
 
-func TestReaders(t *testing.T) {
+func TestStateAccessors(t *testing.T) {
 	s := fixtureState(t)
 	if n := s.Node("w4"); n.Context("OTHER", "/shop").Status != Disabled || n.Context("", "/shop").Status != Enabled || n.Context("none", "/shop") != nil || n.Context("", "/none") != nil {
 		t.Errorf("contexts of w4:\n%s", printState(s))
@@ -88,8 +88,8 @@ func TestReaders(t *testing.T) {
 }
 
 // Only a command raises the schema version, and nothing lowers it.
-func TestSchemaRises(t *testing.T) {
-	old := empty()
+func TestSchemaVersionOnlyRises(t *testing.T) {
+	old := emptyState()
 	old.putCluster(cluster{Schema: 0})
 	old.putTime(0)
 	old.putSettings(DefaultSettings())

@@ -18,14 +18,14 @@ type tree[T any] struct {
 
 func newTree[T any]() tree[T] { return tree[T]{root: iradix.New[T]()} }
 
-func (t *tree[T]) top() *iradix.Node[T] {
+func (t *tree[T]) rootNode() *iradix.Node[T] {
 	if t.txn != nil {
 		return t.txn.Root()
 	}
 	return t.root.Root()
 }
 
-func (t *tree[T]) get(key string) (T, bool) { return t.top().Get([]byte(key)) }
+func (t *tree[T]) get(key string) (T, bool) { return t.rootNode().Get([]byte(key)) }
 
 func (t *tree[T]) put(key string, v T) {
 	if t.txn == nil {
@@ -55,34 +55,34 @@ func (t *tree[T]) freeze() {
 // all yields the values in key order. The tree must not be modified during the iteration.
 func (t *tree[T]) all() iter.Seq[T] {
 	return func(yield func(T) bool) {
-		it := t.top().Iterator()
+		it := t.rootNode().Iterator()
 		for _, v, ok := it.Next(); ok && yield(v); _, v, ok = it.Next() {
 		}
 	}
 }
 
 // firstWithPrefix returns the first value whose key starts with prefix, if there is one.
-func (t *tree[T]) below(prefix string) (v T, ok bool) {
-	it := t.top().Iterator()
+func (t *tree[T]) firstWithPrefix(prefix string) (v T, ok bool) {
+	it := t.rootNode().Iterator()
 	it.SeekPrefix([]byte(prefix))
 	_, v, ok = it.Next()
 	return v, ok
 }
 
 // A timeIndex orders names by time, so that expire visits only the records that are due.
-type byTime struct{ tree[string] }
+type timeIndex struct{ tree[string] }
 
 // timeKey returns a key that sorts by time: ms as 16 hex digits, followed by name.
 func timeKey(ms int64, name string) string {
-	return narrow(binary.BigEndian.AppendUint64(nil, uint64(ms))) + name
+	return hexKey(binary.BigEndian.AppendUint64(nil, uint64(ms))) + name
 }
 
 // hexKey encodes b in hex, which limits inner tree nodes to 16 children. A write copies every inner
 // node on its path, and with raw bytes each could have up to 256 children.
-func narrow(b []byte) string { return hex.EncodeToString(b) }
+func hexKey(b []byte) string { return hex.EncodeToString(b) }
 
 // move changes the time of name in the index. A time of 0 means that name is not in the index.
-func (t *byTime) move(name string, from, to int64) {
+func (t *timeIndex) move(name string, from, to int64) {
 	if from == to {
 		return
 	}
@@ -95,8 +95,8 @@ func (t *byTime) move(name string, from, to int64) {
 }
 
 // first returns the name with the earliest time and that time, or "" and 0 if the index is empty.
-func (t *byTime) first() (string, int64) {
-	key, name, ok := t.top().Minimum()
+func (t *timeIndex) first() (string, int64) {
+	key, name, ok := t.rootNode().Minimum()
 	if !ok {
 		return "", 0
 	}

@@ -90,10 +90,10 @@ func featureCommands() [][]Command {
 	changed.Status = 308
 	wildcard := Rule{Hosts: []string{"*"}, PathPrefix: "/adm*", Action: "reject"}
 	return [][]Command{
-		{ruled(manyRules(firstMaxRules + 1)...)},
-		{ruled(Rule{PathPrefix: "/says-nothing"})},
-		{ruled(fullRule())},
-		{ruled(changed, wildcard)},
+		{setRulesCommand(manyRules(schema1MaxRules + 1)...)},
+		{setRulesCommand(Rule{PathPrefix: "/says-nothing"})},
+		{setRulesCommand(fullRule())},
+		{setRulesCommand(changed, wildcard)},
 		{static("s1", 8443, "ROUTEID"), static("s2", 8444, ""), static("s3", 8445, "")},
 		{{Op: OpEnable, Origin: FromOperator, Route: "s1", Whole: true}, {Op: OpStatus, Origin: FromOperator, Route: "s1", Load: 40}},
 		{{Op: OpStop, Origin: FromWorker, Route: "s1", Whole: true}},
@@ -113,7 +113,7 @@ func featureCommands() [][]Command {
 func TestRecordedLogs(t *testing.T) {
 	if *fixtures {
 		final := writeLog(t, fmt.Sprintf("testdata/schema%d.log.gz", SchemaVersion), logToRecord())
-		if err := os.WriteFile(fmt.Sprintf("testdata/schema%d.snapshot", SchemaVersion), snapshot(t, final), 0o644); err != nil {
+		if err := os.WriteFile(fmt.Sprintf("testdata/schema%d.snapshot", SchemaVersion), snapshotBytes(t, final), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -141,7 +141,7 @@ func TestRecordedSchema3Snapshot(t *testing.T) {
 		t.Fatalf("the snapshot lacks features of schema version 3:\n%s", printState(restored))
 	}
 	for name, s := range map[string]*State{"restored": restored, "replayed": replayLog(t, "testdata/schema3.log.gz")} {
-		if !bytes.Equal(snapshot(t, s), recorded) {
+		if !bytes.Equal(snapshotBytes(t, s), recorded) {
 			t.Errorf("the snapshot of the %s state differs from the recorded snapshot", name)
 		}
 	}
