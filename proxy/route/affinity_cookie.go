@@ -11,13 +11,15 @@ import (
 	"github.com/quorate/quorate/proxy/rewrite"
 )
 
-// A static worker may not write routes into its session ids. If it has a session_cookie, quorate sets an affinity
-// cookie that contains only the route: ROUTEID=.api-1. This cookie takes precedence over the session ids of
-// applications, so it is set again whenever another worker responds.
+// A static worker might not write routes into its session IDs. If it has a session_cookie, quorate
+// sets an affinity cookie that contains only the route: ROUTEID=.api-1. This cookie takes
+// precedence over the session IDs of applications, so it is set again whenever another worker
+// responds.
 //
-// The cookie covers all contexts of the worker, usually with Path=/. Workers of other applications on the same host
-// may use the same cookie name. Therefore the value has one entry for each application, ROUTEID=.api-1|.shop-2, and
-// a request uses the first entry whose worker has the request's context.
+// The cookie covers all contexts of the worker, usually with Path=/. Workers of other applications
+// on the same host can use the same cookie name. The value therefore has one entry per application,
+// ROUTEID=.api-1|.shop-2, and a request uses the first entry whose worker has the request's
+// context.
 
 const (
 	entrySeparator     = "|." // the dot is the start of the next entry
@@ -52,7 +54,8 @@ func (b *builder) updateAffinityCookie(old, next *worker) {
 	}
 }
 
-// countCookie counts a worker's cookie both under its name and, under "", in the total of its balancer.
+// countCookie adds delta to two counters of the worker's balancer: the one for the worker's cookie
+// name, and the total, which is stored under the empty name.
 func (b *builder) countCookie(w *worker, delta int) {
 	if w.cookie != "" {
 		b.cookies.add(b.edit, cookieKey(w.balancer, w.cookie), delta)
@@ -64,8 +67,8 @@ func cookieKey(of *Balancer, name string) string {
 	return strconv.FormatInt(of.Number, 10) + " " + name
 }
 
-// affinityCookie returns the cookie name of a balancer: that of its first worker that has one. The workers are
-// searched only if they do not all have the expected name.
+// affinityCookie returns the cookie name of a balancer, which is taken from its earliest registered
+// worker that has one. The workers are scanned only if some of them do not use the expected name.
 func (b *builder) affinityCookie(of *Balancer, expected string) (name string) {
 	total, _ := b.cookies.get(cookieKey(of, ""))
 	switch matching, _ := b.cookies.get(cookieKey(of, expected)); total {
@@ -83,7 +86,8 @@ func (b *builder) affinityCookie(of *Balancer, expected string) (name string) {
 	return name
 }
 
-// affinityEntries returns the entries of all cookies with this name, in their order. The result uses memory.
+// affinityEntries returns the entries of all cookies with the given name, in order. The result is a
+// slice of memory.
 func (f *Facts) affinityEntries(name string, memory *[maxAffinityEntries]string) []string {
 	n := 0
 	for _, line := range f.Cookies {
@@ -113,9 +117,10 @@ func (e *election) isForeignEntry() bool {
 	return ok && w.balancer != nil
 }
 
-// userHash stands for the session id when a session moves that has only quorate's own cookie. That is the same for all
-// users of a worker. Their addresses and all their cookies tell them apart, and requests of one browser at the same
-// time get to one worker.
+// clientHash replaces the session ID as the rendezvous hash key when the session is identified only
+// by the affinity cookie, whose value is the same for all clients of a worker. Hashing the client's
+// address and cookies distinguishes clients, yet sends concurrent requests from one browser to the
+// same worker.
 func (f *Facts) userHash() uint64 {
 	address := f.Client.As16()
 	hash := xxhash.Sum64(address[:])
@@ -150,7 +155,7 @@ func (d *Decision) AppendCookie(to []byte, f *Facts) []byte {
 		}
 	}
 	if len(kept) == len(entries) && affinityCookieOf(d.Node.Record()) == "" {
-		return to // the sessions of this worker are identified by their own ids
+		return to // this worker's sessions are identified by their own IDs
 	}
 	if strings.ContainsAny(route, "; \t") || strings.Contains(route, entrySeparator) {
 		return to // the route cannot be written into a cookie
@@ -165,7 +170,8 @@ func (d *Decision) AppendCookie(to []byte, f *Facts) []byte {
 	return d.Policy.appendCookieAttributes(to, f.HTTPS)
 }
 
-// competesWith reports whether w is an alternative to d.Node for the request, whatever its status.
+// competesWith reports whether w is an alternative to d.Node for the request, regardless of w's
+// status.
 func (d *Decision) competesWith(w *worker, f *Facts) bool {
 	if only := f.matched.balancer(); only != "" && only != w.balancer.Name {
 		return false
@@ -208,8 +214,9 @@ func (p *Policy) appendCookieAttributes(to []byte, https bool) []byte {
 	return to
 }
 
-// mayMove says whether a session can leave its domain. StickySessionForce is said by workers that register, of their
-// own sessions. Those of a fixed worker stay only if shared.affinity.force says so.
+// mayFailOver reports whether the session can leave its domain. StickySessionForce comes from
+// self-registered workers and applies only to their sessions. The sessions of a static worker are
+// pinned only by shared.affinity.force.
 func (e *election) mayMove() bool {
 	return !e.policy.Force || !e.policy.forced && e.node != nil && e.node.Record().Config.Fixed
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// staticWorld registers static workers with the affinity cookie ROUTEID. Each is given as "NAME BALANCER PATH,PATH".
+// staticFixture registers static workers with the affinity cookie ROUTEID. Each is given as "NAME
+// BALANCER PATH,PATH".
 func staticWorld(t *testing.T, configure func(*fsm.Settings), workers ...string) *world {
 	w := newWorld()
 	for i, text := range workers {
@@ -38,7 +39,8 @@ func staticWorld(t *testing.T, configure func(*fsm.Settings), workers ...string)
 	return w
 }
 
-// visit sends a request with the cookies of a browser, stores the affinity cookie and returns the decision.
+// visitWithJar routes a request with the cookies in jar, stores the affinity cookie and returns the
+// decision.
 func visit(t *testing.T, w *world, jar http.CookieJar, path string) Decision {
 	t.Helper()
 	u := &url.URL{Scheme: "http", Host: "shop.example", Path: path}
@@ -64,7 +66,8 @@ func visit(t *testing.T, w *world, jar http.CookieJar, path string) Decision {
 	return d
 }
 
-// A client stays on one worker for all URLs of that worker, also if other applications use the same cookie name.
+// A client stays on one worker for all URLs of that worker, even if other applications use the same
+// cookie name.
 func TestAffinityCookieCoversAllContexts(t *testing.T) {
 	rules := func(list ...fsm.Rule) func(*fsm.Settings) { return func(s *fsm.Settings) { s.Rules = list } }
 	for name, c := range map[string]struct {
@@ -187,8 +190,9 @@ func TestRankedSessionIDByDefault(t *testing.T) {
 	}
 }
 
-// A session that has only quorate's own cookie goes to one worker when its own is lost, also if the browser sends
-// several requests before it has the new cookie. The users of the lost worker spread over the others.
+// A session that has only the affinity cookie fails over to a single worker, even if the browser
+// sends several requests before it receives the new cookie. The clients of the failed worker are
+// spread over the other workers.
 func TestOwnCookieMoves(t *testing.T) {
 	w := newWorld()
 	for _, name := range []string{"f1", "f2", "f3"} {

@@ -7,33 +7,33 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Balancer is a group of nodes that share settings for sessions. All versions of a table have the
-// same Balancer.
+// A Balancer is a group of nodes that share session settings. All versions of a table share the
+// same Balancer value.
 type Balancer struct {
 	Name   string
 	Number int64 // order of creation
 	policy atomic.Pointer[Policy]
 }
 
-// Policy returns the present settings. They must not be changed.
+// Policy returns the current settings. The caller must not modify them.
 func (b *Balancer) Policy() *Policy { return b.policy.Load() }
 
-// Policy is how a balancer treats sessions and failures: what CONFIG says, unless shared.affinity,
-// shared.max_attempts or shared.wait_worker say something else.
+// A Policy specifies how a balancer handles sessions and failures. Its values come from CONFIG
+// unless shared.affinity, shared.max_attempts or shared.wait_worker overrides them.
 type Policy struct {
 	Cookie      string        // name of the session cookie
 	PathParam   string        // name of the session's path parameter
-	OwnCookie   string        // name of the session cookie that quorate sets itself; "": none
-	Sticky      bool          // a session stays with its worker; if not, Force and Remove are off
-	Force       bool          // a session does not leave its domain
-	Remove      bool          // a session that leaves its domain loses its id
-	Delimiter   string        // between the routes of a ranked session id
-	WaitWorker  time.Duration // how long a request waits if no worker is usable
-	MaxAttempts int           // tries after the first; 0 or less: none
+	OwnCookie   string        // name of the affinity cookie that quorate sets, or ""
+	Sticky      bool          // sticky sessions are enabled; if false, so are Force and Remove
+	Force       bool          // a session cannot fail over outside its domain
+	Remove      bool          // the session ID is removed when a session leaves its domain
+	Delimiter   string        // separates the routes in a ranked session ID
+	WaitWorker  time.Duration // how long a request waits if no worker is available
+	MaxAttempts int           // number of retries after the first attempt; none if 0 or less
 
-	forced   bool   // Force is what the cluster's settings say
-	sameSite string // SameSite attribute of OwnCookie; "": none
-	secure   *bool  // Secure attribute of OwnCookie; nil: if the client uses https
+	forced   bool   // Force comes from shared.affinity.force rather than from CONFIG
+	sameSite string // SameSite attribute of OwnCookie, or ""
+	secure   *bool  // Secure attribute of OwnCookie; if nil, it is set for HTTPS clients
 }
 
 // sameSiteAttributes maps the values of shared.affinity.same_site to those of the cookie attribute.

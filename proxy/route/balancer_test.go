@@ -7,7 +7,6 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// What a balancer's sessions follow: the shared settings first, then CONFIG.
 func TestPolicy(t *testing.T) {
 	yes, no, two := true, false, 2
 	all := Policy{Cookie: "SID", PathParam: "sid", Sticky: true, Force: true, Remove: true, WaitWorker: 5 * time.Second, MaxAttempts: 1, Delimiter: "."}

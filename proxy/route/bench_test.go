@@ -10,13 +10,14 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// The sizes people run: each of n workers has 50 contexts, and each context is on
-// at most 50 workers.
+// sizes are realistic numbers of workers. Each worker has 50 contexts, and each context is on at
+// most 50 workers.
 var sizes = []int{10, 100, 1000}
 
 const perWorker = 50
 
-// cpu reports the processor time of a loop, for machines that do other things too.
+// reportCPU returns a function that reports the CPU time used since the call, which is more stable
+// than wall time on a busy host.
 func cpu(b *testing.B) func() {
 	used := func() int64 {
 		var u syscall.Rusage
@@ -29,7 +30,7 @@ func cpu(b *testing.B) func() {
 	return func() { b.ReportMetric(float64(used()-start)/float64(b.N), "cpu-ns/op") }
 }
 
-// fleet registers n workers in one entry.
+// fleetFixture registers n workers in one entry.
 func fleet(t testing.TB, n int) *world {
 	w := newWorld()
 	var commands []fsm.Command
@@ -50,7 +51,7 @@ func fleet(t testing.TB, n int) *world {
 	return w
 }
 
-// requests returns facts that touch all of the fleet in turn.
+// fleetRequests returns requests that are spread over the workers of a fleet.
 func requests(n int, cookie func(i int) string) []*Facts {
 	list := make([]*Facts, 64)
 	for i := range list {
@@ -83,7 +84,7 @@ func BenchmarkDecide(b *testing.B) {
 		}{{"new", fresh}, {"sticky", sticky}, {"failover", gone1}} {
 			b.Run(fmt.Sprintf("%s/%dx%d", kind.name, n, perWorker), func(b *testing.B) {
 				list := requests(n, kind.cookie)
-				for i := range 16 * len(list) { // some history
+				for i := range 16 * len(list) { // warm up the cursors
 					d := Decide(w.table, list[i%len(list)])
 					d.Begin()
 				}
@@ -103,7 +104,7 @@ func BenchmarkDecide(b *testing.B) {
 	}
 }
 
-// All that an exchange spends on the choice of a worker.
+// BenchmarkParseDecideCount measures the whole routing cost of one exchange.
 func BenchmarkParseDecideCount(b *testing.B) {
 	w := fleet(b, 1000)
 	cookies := []string{"lang=en"}
@@ -121,7 +122,7 @@ func BenchmarkParseDecideCount(b *testing.B) {
 	}
 }
 
-// One changed context: the table follows one ENABLE or DISABLE.
+// BenchmarkUpdate measures a table update after one ENABLE or DISABLE of a context.
 func BenchmarkUpdate(b *testing.B) {
 	for _, n := range sizes {
 		w := fleet(b, n)
@@ -182,7 +183,8 @@ func BenchmarkParsePath(b *testing.B) {
 	}
 }
 
-// The rules of 20 hosts with 5 rules each, and of 1000 hosts: a request pays for those of its own host.
+// BenchmarkMatch uses five rules for each of up to 1000 hosts. A request should pay only for the
+// rules of its own host.
 func BenchmarkMatch(b *testing.B) {
 	for _, hosts := range []int{0, 20, 1000} {
 		b.Run(fmt.Sprintf("%dx5", hosts), func(b *testing.B) {
@@ -201,7 +203,8 @@ func BenchmarkMatch(b *testing.B) {
 	}
 }
 
-// rulesOf returns the five rules that a virtual host of httpd often becomes, for each of so many hosts.
+// typicalRules returns, for each host, five rules that are typical of a migrated httpd virtual
+// host.
 func rulesOf(hosts int) (all []fsm.Rule) {
 	yes, size := true, int64(10<<20)
 	for i := range hosts {
@@ -237,7 +240,7 @@ func TestNoAllocation(t *testing.T) {
 	}); n != 0 {
 		t.Errorf("%v allocations to parse a target and decide", n)
 	}
-	// As in the data path, everything is a view of a buffer or in scratch.
+	// As in the data path, every string points into a buffer or into scratch.
 	var f Facts
 	var d Decision
 	scratch := make([]byte, 0, 1024)
@@ -256,7 +259,7 @@ func TestNoAllocation(t *testing.T) {
 	}
 }
 
-// The memory from which a decision was made may be overwritten afterwards.
+// The table retains no reference to the request, so its memory can be overwritten after a decision.
 func TestNothingIsKept(t *testing.T) {
 	w := newWorld()
 	w.start(t, 1, "localhost", 100, "/app")

@@ -7,7 +7,8 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// Candidate is a worker that has the context of a request, and how this replica treats it there.
+// A Candidate describes a worker that has a request's context, and its status for that context on
+// this replica.
 type Candidate struct {
 	Route  string
 	Status string // as in Standing, but for this context
@@ -29,7 +30,7 @@ func (x *Explanation) Candidates(now int64) []Candidate {
 		for _, cs := range p.lists() {
 			for j := range cs {
 				c := cs[j].standing(now)
-				if h := x.Decision.OnHold; h != nil && takesUsers(c.Status) { // for this host alone
+				if h := x.Decision.OnHold; h != nil && takesUsers(c.Status) { // the hold applies only to this host
 					c.hold(&h.Hold, h.Path, now)
 				}
 				list = append(list, c)
@@ -40,7 +41,8 @@ func (x *Explanation) Candidates(now int64) []Candidate {
 	return slices.CompactFunc(list, func(a, b Candidate) bool { return a.Route == b.Route })
 }
 
-// standing says first what keeps the whole worker from taking requests, then what its context does.
+// describe returns the status of c. A condition that blocks the whole worker takes precedence over
+// the status of the context.
 func (c *candidate) standing(now int64) Candidate {
 	n := c.node
 	n.mu.Lock()
@@ -59,7 +61,7 @@ func (c *candidate) standing(now int64) Candidate {
 	return x
 }
 
-// record is what the worker's record has of the context, nil if the context lingers.
+// contextRecord returns the context from the worker's record, or nil if the context is lingering.
 func (c *candidate) record() *fsm.Context {
 	vhosts := c.node.Record().VHosts
 	for i := range vhosts {
@@ -79,7 +81,7 @@ func takesUsers(status string) bool {
 	return status == StatusUp || status == StatusStandby || status == StatusSlow
 }
 
-// hold says that operators have taken the context out of service.
+// applyHold sets the status and the reason of x from an operator's drain or hold of the context.
 func (x *Candidate) hold(h *fsm.Hold, p fsm.Path, now int64) {
 	switch h.Mode {
 	case fsm.HoldAll:

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Compile makes the table of a state.
+// Compile builds the routing table for a state.
 func Compile(s *fsm.State, o Options) *Table {
 	t := &Table{options: o, shared: new(shared)}
 	b := builder{Table: t, edit: new(edit)}
@@ -20,13 +20,14 @@ func Compile(s *fsm.State, o Options) *Table {
 	return t
 }
 
-// Update returns the table of a newer state. nodes, balancers and settings say what changed since
-// t: they are the Nodes, Balancers and Settings of all fsm.Results. Only these are compiled, so
-// the cost does not grow with the state. Nodes keep their counters.
+// Update returns the table for a newer state. nodes, balancers and settings specify what has
+// changed since t; they are the combined Nodes, Balancers and Settings of the fsm.Results. Only
+// those records are recompiled, so the cost does not grow with the state. Nodes keep their
+// counters.
 //
-// Call it after every entry, even if none of these changed, because the table reads remembered
-// routes from the state. After a snapshot was installed give it the nodes and balancers of both
-// states.
+// Call Update after every entry, even if none of these changed, because the table reads the domains
+// of removed workers from the state. After installing a snapshot, pass the nodes and balancers of
+// both the old and the new state.
 func (t *Table) Update(s *fsm.State, nodes []fsm.JVMRoute, balancers []string, settings bool) *Table {
 	b := t.builder()
 	b.state, b.maintenance = s, t.maintenance.in(s)
@@ -42,16 +43,16 @@ func (t *Table) Update(s *fsm.State, nodes []fsm.JVMRoute, balancers []string, s
 	return b.Table
 }
 
-// WithNode returns a table in which one node is as n says, until an Update names that node. A
-// replica without a leader uses it to obey a worker that wants less traffic or has a new load. n
-// comes from fsm.Preview.
+// WithNode returns a table in which n, a node from fsm.Preview, overrides the committed node until
+// an Update lists its route. A replica without a leader uses it to honour a worker's request for
+// less traffic, or its new load factor.
 func (t *Table) WithNode(n *fsm.Node) *Table {
 	b := t.builder()
 	b.set(n.Route, n)
 	return b.Table
 }
 
-// builder makes a table.
+// A builder creates a new version of a table.
 type builder struct {
 	*Table
 	edit *edit
@@ -62,7 +63,7 @@ func (t *Table) builder() builder {
 	return builder{Table: &next, edit: new(edit)}
 }
 
-// configure takes over the shared settings.
+// applySettings compiles the shared settings and rules.
 func (b *builder) configure() {
 	b.settings, b.rules = b.state.Settings(), nil
 	switch b.settings.UseAlias {
@@ -83,7 +84,7 @@ func (b *builder) configure() {
 	}
 }
 
-// balancer updates one balancer and returns it, nil if it is gone.
+// updateBalancer updates one balancer from the state and returns it, or nil if it was deleted.
 func (b *builder) balancer(name string) *Balancer {
 	x := b.state.Balancer(name)
 	i := slices.IndexFunc(b.balancers, func(old *Balancer) bool { return old.Name == name })
@@ -106,7 +107,8 @@ func (b *builder) balancer(name string) *Balancer {
 	return made
 }
 
-// known returns the balancer of that name and does not update its policy.
+// balancerByName returns the named balancer, creating it if necessary. It does not update the
+// policy of an existing balancer.
 func (b *builder) known(name string) *Balancer {
 	if now := b.state.Balancer(name); now != nil {
 		byNumber := func(x *Balancer, number int64) int { return cmp.Compare(x.Number, number) }
@@ -117,7 +119,7 @@ func (b *builder) known(name string) *Balancer {
 	return b.balancer(name)
 }
 
-// set updates one node. nil removes it.
+// setNode updates the node with route r, or removes it if n is nil.
 func (b *builder) set(r fsm.JVMRoute, n *fsm.Node) {
 	old, had := b.nodes.get(string(r))
 	if n == nil {
@@ -144,7 +146,7 @@ func (b *builder) set(r fsm.JVMRoute, n *fsm.Node) {
 		next.balancer, next.cookie = b.known(n.Config.Balancer), affinityCookieOf(n)
 	}
 	if had && old.node == next.node && old.balancer == next.balancer && old.cookie == next.cookie && old.fits(n) {
-		next = old // at most the load, the domain or the address changed
+		next = old // the contexts are unchanged
 	} else {
 		if next.balancer != nil {
 			b.fill(next, n, old)
@@ -164,7 +166,7 @@ func (b *builder) set(r fsm.JVMRoute, n *fsm.Node) {
 	b.updateAffinityCookie(old, next)
 }
 
-// fits says whether the entries of w are those of n.
+// matchesNode reports whether the entries of w still match the contexts of n.
 func (w *worker) fits(n *fsm.Node) bool {
 	if n.Removed != 0 || len(n.Linger) > 0 || len(n.VHosts) != len(w.vhosts) {
 		return false
@@ -186,7 +188,8 @@ func (w *worker) fits(n *fsm.Node) bool {
 	return len(rest) == 0
 }
 
-// fill lists the contexts of n. Aliases that did not change stay where they are in memory.
+// fillEntries creates the entries of w from the contexts of n. It reuses the alias sets of old that
+// are unchanged.
 func (b *builder) fill(w *worker, n *fsm.Node, old *worker) {
 	size := len(n.Linger)
 	for i := range n.VHosts {
@@ -235,8 +238,8 @@ func (w *worker) add(names *aliases, at place, key int64, s status) {
 	})
 }
 
-// covers says whether a vhost of n with one of the aliases has the path already. A context that
-// the worker has now counts, not one that lingers.
+// hasCurrentContext reports whether a virtual host of n that shares an alias with a has a context
+// at p. Such a context takes precedence over a lingering one.
 func (w *worker) covers(n *fsm.Node, a *aliases, p fsm.Path) bool {
 	for i := range n.VHosts {
 		_, has := slices.BinarySearchFunc(n.VHosts[i].Contexts, p, func(c fsm.Context, p fsm.Path) int { return cmp.Compare(c.Path, p) })
@@ -247,8 +250,9 @@ func (w *worker) covers(n *fsm.Node, a *aliases, p fsm.Path) bool {
 	return false
 }
 
-// vhost adds the aliases of the next vhost. It reuses the list of the old worker or the list made
-// last if they are equal, because most workers have the same aliases.
+// addVHost appends and returns the alias set of the next virtual host. It reuses the set of the old
+// worker or the most recently created set if either is equal, because most workers have the same
+// aliases.
 func (w *worker) vhost(as []string, fixed bool, old *worker, recent **aliases) *aliases {
 	var a *aliases
 	switch i := len(w.vhosts); {
@@ -273,10 +277,10 @@ func (x *entry) compare(y *entry) int {
 	return strings.Compare(string(x.place.path), string(y.place.path))
 }
 
-// replace puts the entries of next in the place of those of old.
+// replaceEntries replaces the entries of old with those of next in the table.
 func (b *builder) replace(old, next *worker) {
 	if !slices.Equal(old.vhosts, next.vhosts) {
-		b.countAliases(next.vhosts, +1) // first, so that the sets that both have stay in the index
+		b.countAliases(next.vhosts, +1) // add first, so that sets used by both stay in the index
 		b.countAliases(old.vhosts, -1)
 	}
 	was, is := old.entries, next.entries // both sorted
@@ -302,7 +306,7 @@ func (b *builder) replace(old, next *worker) {
 	}
 }
 
-// compareFirst compares the first entries of two lists. An empty list comes last.
+// compareFirst compares the first entries of two lists. An empty list sorts last.
 func compareFirst(a, b []entry) int {
 	switch {
 	case len(a) == 0:
@@ -339,10 +343,10 @@ func (b *builder) take(from *Balancer, x *entry) {
 
 func (b *builder) deeper(path string, d int32) {
 	if path == "/" {
-		return // the root is looked up without it
+		return // the root context is always looked up
 	}
 	n := strings.Count(path, "/")
-	b.depths = slices.Clone(b.depths) // the table before has them, too
+	b.depths = slices.Clone(b.depths) // shared with the previous table
 	for len(b.depths) < n {
 		b.depths = append(b.depths, 0)
 	}

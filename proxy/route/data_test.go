@@ -12,16 +12,16 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// The files in testdata have examples for the rules of docs/routing.md. Each
-// begins with an empty state. Directives:
+// TestDataDrivenScenarios runs the files in testdata, which illustrate docs/routing.md. Each file
+// starts with an empty state and uses these directives:
 //
-//	apply       messages, one entry each; the table follows by Update
-//	route       requests, each decided and counted, one answer a line
-//	why         one request, explained
-//	workers     status and why of each worker
-//	path        request targets: what is matched and what is sent
+//	apply       apply messages, one entry each, and update the table
+//	route       decide and count requests, printing one result per line
+//	why         explain one request
+//	workers     print the status of each worker and the reason
+//	path        print the matched and the forwarded form of request targets
 //
-// Run with -rewrite to write what came out.
+// Run with -rewrite to regenerate the expected output.
 func TestData(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		if strings.Contains(path, "fuzz") {
@@ -70,7 +70,7 @@ func TestData(t *testing.T) {
 	})
 }
 
-// fields splits the words NAME=VALUE off.
+// splitOptions separates NAME=VALUE words from the other words.
 func fields(words []string) (plain []string, named map[string]string) {
 	named = map[string]string{}
 	for _, x := range words {
@@ -83,8 +83,8 @@ func fields(words []string) (plain []string, named map[string]string) {
 	return plain, named
 }
 
-// message applies one line: a message of a worker, an operator's word, or what
-// this replica notices by itself.
+// applyLine applies one line: a worker's message, an operator's command, or an observation of this
+// replica.
 //
 //	UP w1 /app …                  CONFIG, ENABLE localhost /app …, STATUS 100
 //	CONFIG w1 [domain=D balancer=B type=T port=N sticky=no force=yes remove=yes cookie=N wait=N attempts=N fixed=yes]
@@ -93,7 +93,7 @@ func fields(words []string) (plain []string, named map[string]string) {
 //	DRAIN w1 [/app], HOLD w1 [/app], RELEASE w1 [/app], DROP w1; * for w1: all workers [alias=A]
 //	SETTINGS use_alias=true …
 //	TICK 10s
-//	LOCAL STOP w1 /*              the same without a leader, in this table only
+//	LOCAL STOP w1 /*              an uncommitted command that changes only this table
 //	SUSPECT w1, REACH w1, SLOW w1, FAST w1
 func (w *world) message(t *testing.T, b *strings.Builder, words []string) {
 	local := words[0] == "LOCAL"
@@ -174,7 +174,7 @@ func (w *world) message(t *testing.T, b *strings.Builder, words []string) {
 		}
 	}
 	if w.local {
-		return // the table is not that of the state
+		return // the table has uncommitted overrides, so it differs from the state
 	}
 	if got, want := structure(dump(w.table)), structure(dump(Compile(w.state, Options{Carries: carries}))); got != want {
 		t.Errorf("after %q the table has:\n%s\ncompiled from the state:\n%s", words, got, want)
@@ -279,7 +279,7 @@ func change(t *testing.T, s *fsm.Settings, named map[string]string) {
 			s.MaxAttempts = count(v)
 		case "wait_worker":
 			s.WaitWorker = count(v)
-		case "rule": // HOSTS PREFIX ACTION ARGUMENT, by commas; "-" for none
+		case "rule": // HOSTS,PREFIX,ACTION,ARGUMENT, with "-" for an empty field
 			if v == "none" {
 				s.Rules = nil
 				continue
@@ -304,8 +304,8 @@ func change(t *testing.T, s *fsm.Settings, named map[string]string) {
 	}
 }
 
-// parseRequest reads PATH [host=H] [cookie=NAME=VALUE] [tried=w1,w2] [times=N]. A "|" separates
-// several Cookie lines.
+// parseRequest parses PATH [host=H] [cookie=NAME=VALUE] [tried=w1,w2] [times=N]. A "|" separates
+// Cookie headers.
 func parseRequest(t *testing.T, w *world, words []string) (f *Facts, times int) {
 	plain, named := fields(words)
 	p, why := ParsePath(plain[0], PathOptions{})
@@ -329,7 +329,7 @@ func parseRequest(t *testing.T, w *world, words []string) (f *Facts, times int) 
 	return &x, times
 }
 
-// request decides and counts, as an exchange does.
+// routeLine decides and counts a request, as the proxy does.
 func (w *world) request(t *testing.T, b *strings.Builder, words []string) {
 	f, times := parseRequest(t, w, words)
 	sums := map[string]int{}
@@ -398,7 +398,7 @@ func answer(d *Decision, f *Facts) string {
 	return strings.Join(s, " ")
 }
 
-// target prints how a request target is taken apart.
+// printTarget prints how a request target is parsed.
 func target(b *strings.Builder, d *datadriven.TestData, x string) {
 	var o PathOptions
 	for _, a := range d.CmdArgs {

@@ -8,39 +8,40 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Decision says which worker gets a request, or how the replica answers it.
+// A Decision specifies the worker that receives a request, or the response that the replica
+// generates instead.
 type Decision struct {
-	Node     *Node     // nil: the replica answers
-	Context  *Context  // set with Node
+	Node     *Node     // nil if the replica generates the response
+	Context  *Context  // set if Node is set
 	Balancer *Balancer // nil if none was chosen
-	Policy   *Policy   // settings of Balancer at this moment; set with Balancer
-	Path     string    // path of the longest context, "" if there is none
+	Policy   *Policy   // the balancer's settings at the time of the decision; set if Balancer is set
+	Path     string    // path of the longest matching context, or ""
 
-	Why        Reason       // None if there is a Node
-	Status     int          // of the replica's answer
-	RetryAfter int          // seconds; 0: no such header
-	Location   string       // of a redirect
-	OnHold     *fsm.AppHold // set with the reason OnHold
-	rule       *rule        // it refuses or redirects the request; nil: none does
-	// Wait is how long the replica may wait for a usable node before it answers: the balancer's
-	// WaitWorker.
+	Why        Reason       // None if Node is set
+	Status     int          // status code of the generated response
+	RetryAfter int          // Retry-After in seconds, or 0 to omit the header
+	Location   string       // target of a redirect
+	OnHold     *fsm.AppHold // set if Why is OnHold
+	rule       *rule        // the rule that rejects or redirects the request, if any
+	// Wait is how long the replica can wait for an available worker before it responds with an
+	// error. It is the balancer's WaitWorker.
 	Wait time.Duration
 
-	Session string // the session's id without its route, "" if there is none
-	Wanted  string // the session's route, "" if there is none
-	Sticky  bool   // Node is the session's own worker
-	Changed bool   // the session moves to Node
-	Strip   bool   // the session id must not be sent: see StripSession
+	Session string // the session ID without its route, or ""
+	Wanted  string // the session's route, or ""
+	Sticky  bool   // Node is the worker that owns the session
+	Changed bool   // the session fails over to Node
+	Strip   bool   // the session ID must not be forwarded; see StripSession
 
-	turn  turn   // set after an election
-	table *Table // set with Node
+	turn  turn   // set if round-robin selected Node
+	table *Table // set if Node is set
 }
 
-// Begin counts the request: for the election, and as in flight at node and context until End.
-// Decide counts nothing.
+// Begin advances the round-robin cursor, and counts the request as in flight for the node and the
+// context until End is called. Decide itself updates no counters.
 //
-// Call Begin, then look whether the table is still the newest one. If not, call End and decide
-// again. So a drain sees each request that an older table sent to the worker.
+// After Begin, check that the table is still current; if it is not, call End and decide again. This
+// guarantees that a drain sees every request that an older table sent to the worker.
 func (d *Decision) Begin() {
 	d.Node.inFlight.Add(1)
 	d.Context.inFlight.Add(1)
@@ -48,43 +49,44 @@ func (d *Decision) Begin() {
 	d.turn.take()
 }
 
-// End is called when the exchange is over, or before the request goes to another node.
+// End reverses the in-flight counts of Begin. Call it when the exchange is complete, or before
+// retrying the request on another node.
 func (d *Decision) End() {
 	d.Context.inFlight.Add(-1)
 	d.Node.inFlight.Add(-1)
 }
 
-// Decide chooses the worker of a request, in this order:
+// Decide selects the worker for a request, in these steps:
 //
-//  1. rules may refuse or redirect the request, or choose the balancer: see Match
-//  2. the longest context that matches the path; operators may have closed it on all workers
-//  3. the balancer that has the session's worker, else that of the worker that registered first
-//  4. the session's own worker, if it can take the request
-//  5. without a session: the worker that the client's connection prefers
-//  6. an election, see elect.go
+//  1. Rules can reject or redirect the request, or restrict it to one balancer; see Table.Match.
+//  2. The longest context that matches the path is chosen, unless it is held on all workers.
+//  3. The balancer is that of the session's worker, or else of the earliest registered worker.
+//  4. The session's worker is selected if it can accept the request.
+//  5. For a request without a session, Request.Prefer is selected if it can accept the request.
+//  6. Otherwise a balancing method selects among the eligible workers; see selection.go.
 //
-// It changes nothing but scratch memory in f, and allocates nothing once that has grown.
+// Decide modifies only scratch memory in f, and does not allocate once that memory has grown.
 func Decide(t *Table, f *Facts) (d Decision) {
 	d.decide(t, f, nil)
 	return d
 }
 
-// Decide does the same as the function Decide, but writes into d: to copy the result takes a
-// fifteenth of the time of a decision.
+// Decide is like the function [Decide], but writes the result into d. This avoids a copy that takes
+// about 7% of the time of a decision.
 func (d *Decision) Decide(t *Table, f *Facts) {
 	*d = Decision{}
 	d.decide(t, f, nil)
 }
 
-// decide is Decide. It tells tr each step; nil costs nothing.
+// decide implements Decide. It records each step in tr unless tr is nil.
 func (d *Decision) decide(t *Table, f *Facts, tr *trace) {
-	var m *Matched // nil: there are no rules
+	var m *Matched // nil if there are no rules
 	if len(t.rules) > 0 {
 		f, m = t.rulesFor(f)
 	}
 	e := election{table: t, tried: f.tried}
 	if len(t.balancers) == 1 {
-		e.enter(f, t.balancers[0]) // now, so that session and contexts are fetched from memory at the same time
+		e.enter(f, t.balancers[0]) // early, so that the memory loads for the session and the contexts overlap
 	}
 	g := t.find(&e.where, f.host, f.Path.Match, m.balancer())
 	if f.Path.Collapsed != "" && !t.agrees(f, m, g) {
@@ -118,7 +120,7 @@ func (d *Decision) decide(t *Table, f *Facts, tr *trace) {
 
 	ok := t.chooseBalancer(&e, f, g)
 	d.Session, d.Wanted = e.session.base, e.session.route
-	if hold != nil && (!ok || e.session.id == "") { // workers may serve other hosts as before
+	if hold != nil && (!ok || e.session.id == "") { // a host-specific drain leaves the contexts enabled for other hosts
 		d.onHold(hold, tr)
 		return
 	}
@@ -175,8 +177,8 @@ func orElse(status, fallback int) int {
 	return status
 }
 
-// agrees says whether the path gets the same rules and context with and without its empty segments.
-// Tomcat and Undertow read such a path in different ways.
+// isUnambiguous reports whether the path matches the same rules and context with and without its
+// empty segments. Tomcat and Undertow interpret such paths differently.
 func (t *Table) agrees(f *Facts, m *Matched, g *group) bool {
 	if m != nil && m.unclear {
 		return false
@@ -184,8 +186,8 @@ func (t *Table) agrees(f *Facts, m *Matched, g *group) bool {
 	return t.find(&search{}, f.host, f.Path.Collapsed, m.balancer()) == g
 }
 
-// rulesFor returns what the rules say of a request, and its facts with the path that the worker gets. It looks itself
-// if Match was not called.
+// rulesFor returns the request with the path that the worker will receive, and the rules that match
+// it. If Match has not been called, rulesFor calls it on a copy of f.
 func (t *Table) rulesFor(f *Facts) (*Facts, *Matched) {
 	if f.matched != nil {
 		return f, f.matched
@@ -195,17 +197,17 @@ func (t *Table) rulesFor(f *Facts) (*Facts, *Matched) {
 	return &own, own.matched
 }
 
-// chooseBalancer chooses a balancer that has a context that can take the request: the first one,
-// in order of creation, whose worker is the session's own and can take the request; else the first that
-// has the session's worker; else that of the worker that registered first. It fills in e, and returns
-// false if no context can take the request.
+// chooseBalancer chooses among the balancers with a context that can accept the request. In order
+// of preference, it takes the first (by creation) in which the session's worker can accept the
+// request, the first that contains the session's worker, or the one with the earliest registered
+// worker. It fills in e and reports whether it found a balancer.
 func (t *Table) chooseBalancer(e *election, f *Facts, g *group) bool {
 	b := g.parts[0].balancer
 	if b != g.parts[len(g.parts)-1].balancer {
 		return t.chooseAmong(e, f, g)
 	}
 	if e.balancer != b {
-		if e.balancer != nil { // a balancer that is gone, but still has contexts here
+		if e.balancer != nil { // the group still belongs to a balancer that was deleted
 			*e = election{table: t, tried: e.tried, where: e.where}
 		}
 		e.enter(f, b)
@@ -215,7 +217,7 @@ func (t *Table) chooseBalancer(e *election, f *Facts, g *group) bool {
 	return e.mine != nil || e.anyEligible()
 }
 
-// chooseAmong is chooseBalancer for more than one balancer.
+// chooseAmongBalancers implements chooseBalancer for a group with several balancers.
 func (t *Table) chooseAmong(e *election, f *Facts, g *group) (ok bool) {
 	first, named := int64(0), false
 	for rest := g.parts; len(rest) > 0; {
@@ -234,19 +236,20 @@ func (t *Table) chooseAmong(e *election, f *Facts, g *group) (ok bool) {
 		case eligible && !named && (x.named || !ok || key < first):
 			*e, ok, first, named = x, true, key, x.named
 		case !ok && e.session.id == "":
-			e.session = x.session // for the answer, if no context can take the request
+			e.session = x.session // reported in the Decision if no context can accept the request
 		}
 	}
 	return ok
 }
 
-// enter reads the session with the names that b uses. It is for an election without a balancer.
+// setBalancer sets the balancer of e, which must have none yet, and reads the session ID using that
+// balancer's cookie and path parameter names.
 func (e *election) enter(f *Facts, b *Balancer) {
 	e.balancer, e.policy = b, b.Policy()
 	e.readSession(f)
 }
 
-// readSession reads the next session id of the request and looks up its route.
+// readSession reads the request's next session ID and looks up its route.
 func (e *election) readSession(f *Facts) {
 	e.session.next(f, e.policy)
 	if !e.policy.Sticky {
@@ -257,9 +260,8 @@ func (e *election) readSession(f *Facts) {
 	}
 }
 
-// identify chooses among several session ids of a request: the first one whose worker can take the
-// request, else the first one that names a worker with this context, else one that names a worker that
-// was removed, else any other known one, else the first.
+// chooseSession chooses among the session IDs of a request. It takes the first ID with the best of
+// the match levels below.
 func (e *election) identify(f *Facts) {
 	if e.node != nil {
 		e.mine = e.of(e.node)
@@ -289,13 +291,13 @@ func (e *election) lookFurther(f *Facts) {
 	}
 }
 
-// How well a session id fits this context.
+// How well a session ID matches the request's context, from worst to best.
 const (
-	ownNobody  = iota // names no known worker
-	ownElse           // names a worker without this context: the id is of another application
-	ownRemoved        // names a removed worker
-	ownContext        // names a worker that has this context, whatever its status
-	ownReady          // names a worker that can take the request
+	ownNobody  = iota // the worker is unknown
+	ownElse           // the worker lacks this context, so the ID belongs to another application
+	ownRemoved        // the worker was removed
+	ownContext        // the worker has this context, in any status
+	ownReady          // the worker can accept the request
 )
 
 func (e *election) standing() int {
@@ -312,7 +314,7 @@ func (e *election) standing() int {
 	return ownNobody
 }
 
-// stops says whether a node has the context, but does not serve it.
+// hasNonEnabledContext reports whether n has the context in a status other than enabled.
 func (e *election) stops(n *Node) bool {
 	for i := range e.parts {
 		p := &e.parts[i]
@@ -334,7 +336,7 @@ func (e *election) anyEligible() bool {
 	return ok
 }
 
-// firstEligible returns the lowest key of the contexts that can take the request.
+// firstEligible returns the lowest key among the contexts that can accept the request.
 func (e *election) firstEligible() (key int64, ok bool) {
 	for i := range e.parts {
 		p := &e.parts[i]
@@ -353,9 +355,9 @@ func (e *election) firstEligible() (key int64, ok bool) {
 	return key, ok
 }
 
-// eligible says whether a context can take the request: an enabled one takes all, a disabled one
-// takes requests with a session, a lingering one takes those of its own worker. pass knows about
-// domains.
+// isEligible reports whether the status of a context lets it accept the request. An enabled context
+// accepts every request, a disabled one accepts requests with a session, and a lingering one
+// accepts the sessions of its own worker. Domains are handled by passOf.
 func (e *election) eligible(c *candidate) bool {
 	switch c.status {
 	case enabled:
@@ -368,8 +370,8 @@ func (e *election) eligible(c *candidate) bool {
 	return false
 }
 
-// lookUp finds what the table knows of the session's route: a node of this balancer, or the domain
-// of a removed node. If the whole route is unknown, it is read as a ranked list of routes.
+// lookUpSession resolves the session's route to a node of this balancer or to the domain of a
+// removed node. If the route as a whole is unknown, it is treated as a ranked list of routes.
 func (e *election) lookUp() {
 	if e.meet(e.session.route) || e.policy.Delimiter == "" || e.session.own {
 		return
@@ -384,13 +386,13 @@ func (e *election) lookUp() {
 	}
 }
 
-// nextRanked cuts the first route off a ranked list.
+// nextRanked splits the first route off a ranked list.
 func (e *election) nextRanked(list string) (route, rest string) {
 	route, rest, _ = strings.Cut(list, e.policy.Delimiter)
 	return route, rest
 }
 
-// member returns the node of a route if it belongs to this balancer.
+// balancerMember returns the node with route r if it belongs to this balancer, or else nil.
 func (e *election) member(r string) *Node {
 	if w, ok := e.table.nodes.get(r); ok && w.balancer == e.balancer {
 		return w.node
@@ -398,7 +400,7 @@ func (e *election) member(r string) *Node {
 	return nil
 }
 
-// meet looks up one route, and returns false if the table knows nothing of it.
+// lookUpRoute resolves one route into e and reports whether the route is known.
 func (e *election) meet(r string) bool {
 	w, ok := e.table.nodes.get(r)
 	if ok && w.balancer == e.balancer {
@@ -412,8 +414,9 @@ func (e *election) meet(r string) bool {
 	return false
 }
 
-// findOwn sets own, or last if this replica cannot reach the session's own worker. If the session names
-// several workers, it is the first that can take the request.
+// findOwn sets e.own if the session's worker can accept the request, or e.lastResort if it could
+// but is unreachable from this replica. For a ranked session ID, e.own is the first listed worker
+// that can accept the request.
 func (e *election) findOwn() {
 	if e.session.route == "" {
 		return
@@ -426,7 +429,7 @@ func (e *election) findOwn() {
 			e.own = c
 			return
 		default:
-			e.last = c // only if there is nothing better
+			e.last = c // used only if no reachable worker is available
 		}
 	}
 	for r, rest := e.nextRanked(e.ranked); r != "" || rest != ""; r, rest = e.nextRanked(rest) {
@@ -439,7 +442,7 @@ func (e *election) findOwn() {
 	}
 }
 
-// of returns the context of a node with the mildest status that serves its own sessions.
+// candidateOf returns the least restricted context of n that is not stopped, or nil.
 func (e *election) of(n *Node) (best *candidate) {
 	if n == nil {
 		return nil
@@ -465,7 +468,7 @@ func (e *election) of(n *Node) (best *candidate) {
 
 func (t *Table) remembered(r string) (domain string, ok bool) {
 	if w, there := t.nodes.get(r); there && w.balancer != nil {
-		return "", false // a node of another balancer
+		return "", false // the node belongs to another balancer
 	}
 	return t.state.Remembered(fsm.JVMRoute(r))
 }

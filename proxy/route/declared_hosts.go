@@ -35,7 +35,8 @@ func (n *Node) PublicHost() (host string) {
 	return host
 }
 
-// declaredNames yields the worker's aliases except "*", normalized by nameOf, in registration order.
+// declaredNames yields the worker's aliases except "*", normalized by normalizeAlias, in
+// registration order.
 func (n *Node) declaredNames() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, vhost := range n.Record().VHosts {

@@ -1,24 +1,25 @@
-// Package route says which worker gets a request. docs/routing.md has the rules for users.
+// Package route selects the worker for a request. docs/routing.md describes the behaviour from an
+// operator's point of view.
 //
 //	request target ── ParsePath ──► Path ─┐
-//	Host, Cookie ─────────── NewFacts ────┴► Facts ─┐
-//	fsm.State ── Compile, Update ──► Table ─────────┴► Decide ──► Decision
+//	Host, Cookie ─────────── NewFacts ────┴► Request ─┐
+//	fsm.State ── Compile, Update ──► Table ───────────┴► Decide ──► Decision
 //
-// A Table never changes. The data plane keeps the newest one in an atomic pointer and uses one for
-// a whole exchange. What changes with traffic and time is beside the table, in Nodes, Contexts and
-// Balancers that all versions of a table share: load, whether a worker can be reached, whose turn it
-// is, requests in flight, and a balancer's settings for sessions.
+// A Table is immutable. The proxy keeps the current table in an atomic pointer and uses one table
+// for a whole exchange. Data that changes with traffic and time lives outside the table, in Nodes,
+// Contexts and Balancers that all versions of the table share: load factors, reachability,
+// round-robin cursors, in-flight counts and each balancer's session settings.
 //
-// Decide only reads. It takes no lock and allocates nothing. Explain runs the same code and puts
-// each step into words.
+// Decide only reads; it takes no lock and does not allocate. Explain runs the same code and
+// describes each step.
 //
-//	rules.go      which of shared.rules are for a request
-//	matched.go    what they say about it
-//	decide.go     the order of a decision
-//	elect.go      the order of an election
-//	rank.go       whose turn it is
-//	host.go       which names are those of a host
-//	path.go       which paths are refused, and what is compared with contexts
-//	session.go    where the session id is found
-//	why.go        why a worker does or does not get new sessions
+//	decide.go          the steps of a decision
+//	rule_keys.go       the table of rule keys
+//	rules_match.go     which rules apply to a request
+//	selection.go       which workers are eligible, in order of preference
+//	balancing.go       the choice between round_robin.go and rendezvous.go
+//	host.go            host name normalization and alias matching
+//	path.go            path validation and normalization
+//	session.go         session ID parsing
+//	worker_status.go   why a worker does or does not receive new sessions
 package route

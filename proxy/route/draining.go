@@ -8,18 +8,18 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Draining is what a replica still does for a worker that an operator drains or holds, or for an application.
+// Draining reports a replica's remaining activity for a drained or held worker or application.
 type Draining struct {
-	Route    fsm.JVMRoute // "" all workers
-	Path     fsm.Path     // "" the whole worker
+	Route    fsm.JVMRoute // "" means all workers
+	Path     fsm.Path     // "" means the whole worker
 	Requests int          // in flight
-	// Idle is how long ago the last request ended, or the replica began. Any request
-	// counts: one that came without a session may have been given one.
+	// Idle is the time since the last request ended, or since the replica started. Requests without
+	// a session are included, because the worker may have created a session for them.
 	Idle time.Duration
 }
 
-// Draining lists the workers and applications that operators have taken out of service. running is how long
-// the replica has run.
+// Draining lists the workers and applications that are drained or held. running is the replica's
+// uptime.
 func (t *Table) Draining(running time.Duration) (list []Draining) {
 	add := func(r fsm.JVMRoute, path fsm.Path) {
 		inFlight, ended := t.Use(r, path)
@@ -37,7 +37,7 @@ func (t *Table) Draining(running time.Duration) (list []Draining) {
 		if i.Hold.Mode != fsm.HoldNone {
 			add(i.Route, "")
 		}
-		for k, c := range i.Contexts { // by path
+		for k, c := range i.Contexts { // sorted by path
 			if k == 0 || c.Path != i.Contexts[k-1].Path {
 				add(i.Route, c.Path)
 			}
@@ -48,7 +48,7 @@ func (t *Table) Draining(running time.Duration) (list []Draining) {
 		return list
 	}
 	nodes := t.Nodes()
-	for k, h := range apps { // by path
+	for k, h := range apps { // sorted by path
 		if k > 0 && h.Path == apps[k-1].Path {
 			continue
 		}

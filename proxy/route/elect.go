@@ -7,39 +7,39 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// election chooses among the contexts that one balancer has at one path.
+// A selection chooses a worker among the contexts that one balancer has at one path.
 type election struct {
 	table    *Table
-	tried    []*Node // failed this request already
+	tried    []*Node // workers on which this request has already failed
 	where    search
 	parts    []part
 	balancer *Balancer
 	policy   *Policy
 
 	session session
-	user    uint64 // stands for the session if it is known by quorate's own cookie, see userHash
+	user    uint64 // hash key for a session identified by the affinity cookie; see Request.clientHash
 	claim
 
-	connectionLimit int // workers that have reached it are avoided; set by skipFull
+	connectionLimit int // workers that have reached this limit are skipped; set by skipFull
 
-	elected bool // an election took place
-	turn    turn // where the rounds are after it
+	elected bool // a worker was searched for, so waiting for one can help
+	turn    turn // the round-robin position after this selection
 }
 
-// claim is what the table knows of a session's route.
+// sessionRoute holds what the table knows about a session's route.
 type claim struct {
-	node   *Node      // the session's own worker; nil if it is gone
-	mine   *candidate // its context, see of
-	own    *candidate // the context of the session's own worker, if both can take the request
-	last   *candidate // the same, if this replica cannot reach the worker
-	named  bool       // the session's route is a node of this balancer
-	known  bool       // named is true, or the domain of the removed worker is remembered
-	route  string     // the route that is known
-	ranked string     // the routes after it, with affinity.mode ranked
-	domain string     // domain of the route; "" if it has none
+	node   *Node      // the session's worker, or nil if it is not registered
+	mine   *candidate // that worker's context; see candidateOf
+	own    *candidate // that worker's context, if it can accept the request
+	last   *candidate // that worker's context, if the only obstacle is that it is unreachable
+	named  bool       // the route belongs to a node of this balancer
+	known  bool       // isMember is true, or the route has a domain tombstone
+	route  string     // the route that was resolved
+	ranked string     // the ranked list of routes, if the route as a whole is unknown
+	domain string     // the route's domain, or ""
 }
 
-// wants is the worker that the session asks for.
+// wantedRoute returns the route of the worker that the session requests.
 func (e *election) wants() string {
 	if e.route != "" {
 		return e.route
@@ -49,23 +49,25 @@ func (e *election) wants() string {
 
 func (n *Node) domain() string { return n.record.Load().Config.Domain }
 
-// The passes of an election. The first one that finds a worker ends it:
+// The passes of a selection, in order of preference. The first pass that has an eligible worker
+// decides.
 //
-// First workers of the session's own domain with load above 0, then any worker with load above 0,
-// then standby workers (load 0), then disabled contexts, for requests with a session. If this
-// replica can reach none of them, the same order again: one may be back.
+// Workers in the session's domain with a positive load factor come first, then any worker with a
+// positive load factor, then standby workers (load factor 0), and finally disabled contexts, for
+// requests with a session. If this replica can reach none of them, the same passes are repeated for
+// unreachable workers, because one of them may have recovered.
 const (
-	passDomain   = iota // the session's domain, load above 0; the context may be disabled
-	passEnabled         // enabled, load above 0
-	passStandby         // enabled, load 0; in the domain also disabled
-	passDisabled        // disabled, load above 0
-	passLast            // disabled, load 0
-	passSuspects        // passDomain again, for workers that cannot be reached
+	passDomain   = iota // the session's domain, load factor > 0; the context can be disabled
+	passEnabled         // enabled, load factor > 0
+	passStandby         // load factor 0; enabled, or disabled within the domain
+	passDisabled        // disabled, load factor > 0
+	passLast            // disabled, load factor 0
+	passSuspects        // offset of the same passes for unreachable workers
 	passes       = 2 * passSuspects
 )
 
-// failOver elects a worker for a request without a session, or whose session's own worker cannot
-// take it. If there is none, the reason says why.
+// failOver selects a worker for a request that has no session or whose session's worker cannot
+// accept it. If there is no such worker, it returns the reason.
 func (e *election) failOver() (*candidate, Reason) {
 	if e.known && !e.mayMove() {
 		return e.forced()
@@ -81,7 +83,7 @@ func (e *election) failOver() (*candidate, Reason) {
 	return best, None
 }
 
-// forced is failOver for a session that must not leave its domain.
+// failOverWithinDomain implements failOver for a session that must not leave its domain.
 func (e *election) forced() (*candidate, Reason) {
 	if e.domain != "" {
 		e.elected = true
@@ -89,7 +91,7 @@ func (e *election) forced() (*candidate, Reason) {
 			return best, None
 		}
 	}
-	if _, pass := e.elect(passes); pass >= passSuspects { // none can be reached
+	if _, pass := e.elect(passes); pass >= passSuspects { // no worker is reachable
 		if e.last != nil {
 			return e.last, None
 		}
@@ -100,14 +102,9 @@ func (e *election) forced() (*candidate, Reason) {
 	return nil, Forced
 }
 
-// elect returns the winner of the first pass below end that has one, and the pass; without a
-// winner the pass is passes.
-//
-// In a pass the worker wins whose turn it is, see rank.
-//
-// A session that moves goes to the worker with the highest hash of session and route instead, if
-// shared.failover is deterministic. So all replicas choose the same worker, and if a worker is
-// lost only its own sessions move.
+// selectWorker returns the best candidate of the first pass before end that has any, and that pass.
+// If there is no candidate, it returns nil and passCount. The balancing method orders the
+// candidates within a pass.
 func (e *election) elect(end int) (best *candidate, pass int) {
 	if e.session.id == "" && len(e.tried) == 0 {
 		if best := e.fresh(); best != nil {
@@ -117,7 +114,7 @@ func (e *election) elect(end int) (best *candidate, pass int) {
 	return e.electAny(end)
 }
 
-// electAny is elect for any request.
+// scanCandidates implements selectWorker for any request by examining every candidate.
 func (e *election) electAny(end int) (best *candidate, pass int) {
 	hashed := e.hashed()
 	var session uint64
@@ -194,7 +191,7 @@ func (r *order) before(o *order) bool {
 	return r.key < o.key
 }
 
-// pass returns the pass in which a candidate takes part, or passes if it takes part in none.
+// passOf returns the pass in which c is eligible, or passCount if there is none.
 func (e *election) pass(c *candidate) int {
 	class := c.node.class()
 	if class >= out || c.status > disabled {

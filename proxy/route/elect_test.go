@@ -8,15 +8,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// If a node is lost, only its own sessions move, and all replicas choose the same new node for
-// each.
+// If a node fails, only its own sessions move, and all replicas select the same new node for each.
 func TestRendezvousIsStable(t *testing.T) {
 	const nodes, sessions = 10, 2000
 	a, b := newWorld(), newWorld()
 	for i := range nodes {
 		a.start(t, i, "localhost", 100, "/app")
 	}
-	for i := nodes - 1; i >= 0; i-- { // another order of registration, another history
+	for i := nodes - 1; i >= 0; i-- { // a different registration order and different load factors
 		b.start(t, i, "localhost", 1+i*7, "/app")
 	}
 	home := func(w *world, i int) string {
@@ -68,7 +67,7 @@ func TestMixIsFixed(t *testing.T) {
 	}
 }
 
-// The fast election for requests without a session chooses the same worker as the general one.
+// The fast path for requests without a session selects the same worker as the general scan.
 func TestShortcut(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		w := newWorld()
@@ -104,7 +103,6 @@ func TestShortcut(t *testing.T) {
 	})
 }
 
-// The share of each node is its load's.
 func TestProportional(t *testing.T) {
 	w := newWorld()
 	loads := []int{20, 90, 1, 55}

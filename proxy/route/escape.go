@@ -1,9 +1,10 @@
 package route
 
-// Escape returns a request target whose bytes all servers take: in the path it escapes those that
-// RFC 3986 allows nowhere, or in other places only, such as "|" and "[". In the query it escapes the
-// bytes above 7E hex alone, because applications may read the rest of it raw. An escaped byte means
-// the same. A "\" stays: a path with one is refused.
+// Escape percent-encodes the bytes of a request target that some servers reject. In the path, these
+// are the bytes that RFC 3986 does not allow there, such as "|" and "[". In the query, only
+// non-ASCII bytes are encoded, because applications may read the raw query. Encoding does not
+// change the meaning of the target. A backslash is left as it is, because a path that contains one
+// is rejected.
 func Escape(target string) string {
 	inPath := true
 	for i := range len(target) {

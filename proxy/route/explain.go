@@ -8,23 +8,23 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// Step is one line of an explanation: what was looked at, and what was found.
+// A Step is one line of an explanation: what was examined, and the result.
 type Step struct {
 	Step   string // rule, host, context, session, route, domain, choose
 	Detail string
 }
 
-// Explanation is a decision in words, for `quorate why`.
+// An Explanation is a human-readable account of a decision, for `quorate why`.
 type Explanation struct {
 	Decision Decision
 	Steps    []Step
 	Outcome  string // "app-2, session moved from app-4"
 
-	group *group // of the context; nil if there is none
-	where search // which parts of it count
+	group *group // the group of the matching context, or nil
+	where search // selects the host groups that apply to the request
 }
 
-// Explain decides as Decide does, and says how. It counts nothing.
+// Explain makes the same decision as Decide and describes each step. It updates no counters.
 func Explain(t *Table, f *Facts) Explanation {
 	tr := &trace{}
 	var d Decision
@@ -44,7 +44,7 @@ func (d *Decision) outcome() string {
 	return d.Node.Route
 }
 
-// Failover describes the move of the request's session to another worker, or returns "" if it does not move.
+// Failover describes the failover of the request's session, or returns "" if there is none.
 func (d *Decision) Failover() string {
 	switch {
 	case !d.Changed:
@@ -55,7 +55,7 @@ func (d *Decision) Failover() string {
 	return fmt.Sprintf("session moved from %s", d.Wanted)
 }
 
-// trace collects the steps of one decision.
+// A trace collects the steps of one decision.
 type trace struct {
 	steps []Step
 	group *group
@@ -99,7 +99,8 @@ func (tr *trace) contexts(t *Table, f *Facts, s *search, g *group) {
 	tr.add("context", "%s: longest of %d matching context paths (%s)", g.path, len(all), strings.Join(all, ", "))
 }
 
-// closedTo lists the workers that have the path, but not for this host: they serve only those that they name.
+// workersForOtherHosts lists the static workers that have a context for path but do not serve the
+// request's host.
 func (t *Table) closedTo(s *search, path string) (list []string) {
 	for at := range prefixes(path) {
 		g, ok := t.paths.get(at)
@@ -119,7 +120,7 @@ func (t *Table) closedTo(s *search, path string) (list []string) {
 	return slices.Compact(list)
 }
 
-// prefixes yields where a context can end in a path, the shortest first.
+// contextPrefixes yields the prefixes of path that could be a context path, shortest first.
 func prefixes(path string) func(yield func(string) bool) {
 	return func(yield func(string) bool) {
 		if !yield("/") {
@@ -133,12 +134,13 @@ func prefixes(path string) func(yield func(string) bool) {
 	}
 }
 
-// unavailable says what each worker has at the path, if none of it can take the request.
+// addUnavailable records the status of the context on each worker when none can accept the request.
 func (tr *trace) unavailable(g *group, e *election) {
 	tr.add("choose", "%s is %s", g.path, e.where.off(g.parts))
 }
 
-// off lists the workers whose context is out of service, with the reason: held on w1, stopped on w2.
+// describeNotEnabled lists the contexts that are not enabled, for example "held on w1, stopped on
+// w2".
 func (s *search) off(parts []part) string {
 	var list []string
 	for i := range parts {
@@ -152,7 +154,8 @@ func (s *search) off(parts []part) string {
 	return strings.Join(slices.Compact(list), ", ")
 }
 
-// word says what a candidate's context is there, and names an operator's decision as `quorate workers` does.
+// statusWord returns the status of the candidate's context. A drain or hold is named as in `quorate
+// workers`.
 func (c *candidate) word() string {
 	if status := c.standing(0).Status; status == StatusHeld || status == StatusDraining {
 		return status
@@ -231,7 +234,7 @@ func (tr *trace) own(e *election) {
 	}
 }
 
-// whyNot says why the session's own worker does not get the request.
+// whyNotSticky explains why the session's worker does not receive the request.
 func (e *election) whyNot() string {
 	c, r := e.of(e.node), e.node.Route
 	switch {
@@ -250,7 +253,7 @@ func (e *election) whyNot() string {
 	return r + " does not have this application"
 }
 
-// neighbours lists the workers of the route's domain that can take its sessions.
+// describeDomainWorkers lists the workers in the session's domain that can take over the session.
 func (e *election) neighbours() string {
 	var list []string
 	for i := range e.parts {
@@ -306,7 +309,8 @@ func (tr *trace) chosen(e *election, best *candidate, why Reason) {
 	}
 }
 
-// states lists the first workers of the context with their states, for a request that none can take.
+// describeWorkerStates lists the states of the context's first few workers, for a request that none
+// can accept.
 func (e *election) states() string {
 	const most = 5
 	var list []string
@@ -329,7 +333,8 @@ func (e *election) states() string {
 	return ": " + strings.Join(list, ", ")
 }
 
-// state says in what state a worker is. It follows the worker's name in a sentence.
+// describeState describes the worker's state as a phrase that can follow its name, such as "is
+// down".
 func (n *Node) state() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()

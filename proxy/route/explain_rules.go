@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/proxy/rewrite"
 )
 
-// rules says which rules act on a request, and by which of their keys.
+// addRules records the rules that apply to a request, and the keys that each contributes.
 func (tr *trace) rules(m *Matched) {
 	for _, r := range m.acting {
 		if does := m.does(r); len(does) > 0 {
@@ -19,7 +19,8 @@ func (tr *trace) rules(m *Matched) {
 	}
 }
 
-// does lists the keys by which a rule acts. If an action answers, nothing counts that is for a worker.
+// appliedKeys describes the keys of r that take effect. If the request is rejected or redirected,
+// the keys that concern forwarding are omitted.
 func (m *Matched) does(r *rule) (list []string) {
 	answers := m.answers()
 	for k, by := range m.by {
@@ -39,7 +40,7 @@ func (m *Matched) does(r *rule) (list []string) {
 	return list
 }
 
-// changes names the headers of a rule that no earlier rule has.
+// appliedHeaders describes those of a rule's own header changes that no earlier rule overrides.
 func changes(key string, all, own rewrite.Headers) (list []string) {
 	for _, h := range own {
 		if slices.Contains(all, h) {
@@ -75,7 +76,7 @@ func (r *rule) says(k key) string {
 	return "response_timeout " + textfmt.Duration(time.Duration(r.ResponseTimeout)*time.Millisecond)
 }
 
-// where says which requests a rule is for.
+// describeMatchers describes the requests that the rule matches.
 func (r *rule) where() string {
 	var hosts, ports []string
 	for _, h := range r.hosts {

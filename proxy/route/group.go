@@ -7,43 +7,45 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// group is everything at one context path, on all nodes and vhosts. Its parts are ordered by
-// balancer (in order of creation), then by their first candidate. So the parts of one balancer are
-// neighbours.
+// A pathGroup holds all contexts with one path, across all nodes and virtual hosts. Its host groups
+// are sorted by balancer (in order of creation) and then by their first candidate, so the host
+// groups of one balancer are adjacent.
 //
-// A group with many parts has an index instead of the list of parts: see hostIndex, flat and narrow.
+// A pathGroup with many host groups has an index instead of a list; see hostIndex, flattened and
+// narrowToHost.
 type group struct {
 	path  string
 	parts []part
-	index *hostIndex // nil: parts is the complete list
+	index *hostIndex // if nil, hostGroups is the complete list
 	owner *edit
-	only  [1]part // memory of parts while there is only one, which is nearly always
+	only  [1]part // backing array of hostGroups in the common case that there is only one
 }
 
-// part is what one balancer has at a path, on vhosts with the same aliases.
+// A hostGroup holds one balancer's contexts at one path, on virtual hosts with the same aliases.
 type part struct {
 	balancer *Balancer
 	aliases  *aliases
-	at       []*rank     // ranks of the nodes in on: most elections read nothing else
-	on       []candidate // enabled contexts, by key
-	base     int64       // number of the first node of on
-	set      uint64      // exclusive or of the hashes of these nodes
-	disabled int         // how many of off are disabled
-	off      []candidate // all others, by key
+	at       []*rank     // ranks of the nodes in enabled; most selections read nothing else
+	on       []candidate // enabled contexts, sorted by key
+	base     int64       // node number of enabled[0]
+	set      uint64      // XOR of the route hashes of the nodes in enabled
+	disabled int         // number of disabled contexts in notEnabled
+	off      []candidate // all other contexts, sorted by key
 	owner    *edit
 }
 
-// candidate is one context on one vhost of one node.
+// A candidate is one context on one virtual host of one node.
 type candidate struct {
 	node    *Node
 	context *Context
-	key     int64 // order of registration: number of the node, then place of the context in it
+	key     int64 // sort key: the node number, then the virtual host's position in the node
 	status  status
 }
 
-const keyShift = 24 // where the node's number begins in a key
+const keyShift = 24 // position of the node number in a candidate's key
 
-// status says what a context takes: the values of fsm.Effective, and lingering.
+// contextStatus determines which requests a context accepts. It extends fsm.Effective with
+// lingering.
 type status uint8
 
 const (
@@ -59,7 +61,7 @@ func newGroup(e *edit, path string) *group {
 	return g
 }
 
-// own returns g if this edit has made it, else a copy.
+// mutable returns g if the update e created it, and otherwise a copy that e can modify.
 func (g *group) own(e *edit) *group {
 	if g.owner == e {
 		return g
@@ -72,7 +74,7 @@ func (g *group) own(e *edit) *group {
 	return c
 }
 
-// with returns the group with one candidate more.
+// withEntry returns the group with x added.
 func (g *group) with(e *edit, b *Balancer, x *entry) *group {
 	if g.index == nil && len(g.parts) < maxScannedParts {
 		return g.insert(e, b, x)
@@ -85,7 +87,7 @@ func (g *group) with(e *edit, b *Balancer, x *entry) *group {
 	return g
 }
 
-// without returns the group without a candidate, nil if it was the last one.
+// withoutEntry returns the group with x removed, or nil if x was its last candidate.
 func (g *group) without(e *edit, b *Balancer, x *entry) *group {
 	if g.index == nil {
 		return g.remove(e, b, x)
@@ -97,7 +99,7 @@ func (g *group) without(e *edit, b *Balancer, x *entry) *group {
 	return g
 }
 
-// insert is with for a group without an index.
+// insert implements withEntry for a group without an index.
 func (g *group) insert(e *edit, b *Balancer, x *entry) *group {
 	g = g.own(e)
 	i := g.find(b, x.aliases)
@@ -124,7 +126,7 @@ func (g *group) insert(e *edit, b *Balancer, x *entry) *group {
 	return g
 }
 
-// remove is without for a group without an index.
+// remove implements withoutEntry for a group without an index.
 func (g *group) remove(e *edit, b *Balancer, x *entry) *group {
 	g = g.own(e)
 	i := g.find(b, x.aliases)
@@ -179,10 +181,10 @@ func (p *part) own(e *edit) {
 	}
 }
 
-// roomy copies a list and leaves room for one more.
+// cloneWithSpare copies list, with capacity for one more element.
 func roomy[T any](list []T) []T { return append(make([]T, 0, len(list)+1), list...) }
 
-// first is the lowest key of the part.
+// firstKey returns the lowest key in the host group.
 func (p *part) first() int64 {
 	if len(p.on) == 0 || len(p.off) > 0 && p.off[0].key < p.on[0].key {
 		return p.off[0].key
@@ -190,13 +192,13 @@ func (p *part) first() int64 {
 	return p.on[0].key
 }
 
-// lists are all candidates of the part.
+// candidateLists returns all candidates of the host group, as two lists.
 func (p *part) lists() [2][]candidate { return [2][]candidate{p.on, p.off} }
 
-// of returns the place of a node's first candidate in on, -1 if there is none.
+// enabledIndexOf returns the index of the first candidate of n in p.enabled, or -1.
 func (p *part) of(n *Node) int {
-	// Often all nodes that registered one after the other have the context. Then the node's number
-	// tells the place.
+	// Fast path: if consecutively registered nodes all have the context, the index follows from the
+	// node number.
 	if i := n.Number - p.base; i >= 0 && i < int64(len(p.on)) && p.on[i].node == n && (i == 0 || p.on[i-1].node != n) {
 		return int(i)
 	}
@@ -207,17 +209,18 @@ func (p *part) of(n *Node) int {
 	return -1
 }
 
-// from returns the place of the first candidate in on that a round has not passed.
+// indexAtCursor returns the index of the first candidate in p.enabled that the cursor has not
+// passed in its current round.
 func (p *part) from(h hand) int {
 	first := h.first()
 	if i := first>>keyShift - p.base; i > 0 && i < int64(len(p.on)) && p.on[i-1].key < first && p.on[i].key >= first {
-		return int(i) // as in of
+		return int(i) // the same fast path as in enabledIndexOf
 	}
 	at, _ := find(p.on, first)
 	return at
 }
 
-// find returns the place of a key in a list, or where to insert it.
+// searchKey returns the index of key in list, or its insertion point, and whether it exists.
 func find(list []candidate, key int64) (int, bool) {
 	at := 0
 	for n := len(list); n > 0; {

@@ -10,13 +10,12 @@ import (
 	"golang.org/x/net/idna"
 )
 
-// A request's host and the names that workers and rules have for hosts are compared in one form:
-// lower case, without port, brackets and trailing dot, IPv6 in its shortest form. A name for all
-// hosts of a domain, "*.example.org", is ".example.org" here, the end that these hosts have in
-// common.
+// Request hosts, worker aliases and rule hosts are compared in a normalized form: lower case,
+// without port, brackets or trailing dot, and with IPv6 addresses in their shortest form. A
+// wildcard such as "*.example.org" is stored as the suffix ".example.org".
 
-// hostOf returns a request's host in this form. It appends to scratch what must be written
-// differently.
+// normalizeHost returns the normalized form of a request's host. If the host has to be rewritten,
+// the result is appended to scratch.
 func hostOf(h string, scratch []byte) (string, []byte) {
 	if strings.HasPrefix(h, "[") {
 		if end := strings.IndexByte(h, ']'); end > 0 {
@@ -26,7 +25,7 @@ func hostOf(h string, scratch []byte) (string, []byte) {
 				return view(scratch[start:]), scratch
 			}
 		}
-		return h, scratch // never reached: http1.ValidHost refuses it
+		return h, scratch // unreachable: http1.ValidHost rejects such a host
 	}
 	if end := strings.LastIndexByte(h, ':'); end >= 0 {
 		h = h[:end]
@@ -54,8 +53,9 @@ func capitals(s string) bool {
 	return false
 }
 
-// nameOf returns an alias of a worker, or a host of a rule, in this form. People write them as they
-// know them: with a port, an IPv6 address with or without brackets, a name in their own script.
+// normalizeAlias returns the normalized form of a worker's alias or a rule's host. It accepts the
+// forms that operators write: with a port, IPv6 with or without brackets, and internationalized
+// domain names.
 func nameOf(name string) string {
 	if a, err := netip.ParseAddr(name); err == nil {
 		return a.String()
@@ -63,7 +63,7 @@ func nameOf(name string) string {
 	domain, all := strings.CutPrefix(name, "*.")
 	domain, _ = hostOf(domain, nil)
 	if strings.ContainsFunc(domain, func(r rune) bool { return r > unicode.MaxASCII }) {
-		if ascii, err := idna.Lookup.ToASCII(domain); err == nil { // what browsers send
+		if ascii, err := idna.Lookup.ToASCII(domain); err == nil { // browsers send Punycode
 			domain = ascii
 		}
 	}
@@ -73,7 +73,7 @@ func nameOf(name string) string {
 	return domain
 }
 
-// shown returns a name as people write it.
+// displayAlias converts a normalized wildcard back to the "*.example.org" form.
 func shown(name string) string {
 	if strings.HasPrefix(name, ".") {
 		return "*" + name
@@ -81,7 +81,7 @@ func shown(name string) string {
 	return name
 }
 
-// covers says whether one of the names is that of the host.
+// matchesHost reports whether any of the normalized names matches host, exactly or as a wildcard.
 func covers(names []string, host string) bool {
 	for _, n := range names {
 		if n == host || strings.HasPrefix(n, ".") && strings.HasSuffix(host, n) {
@@ -91,13 +91,13 @@ func covers(names []string, host string) bool {
 	return false
 }
 
-// aliases are the names of a vhost.
+// An aliasSet holds the names of a virtual host.
 type aliases struct {
 	as    []string // as received
-	names []string // as nameOf returns them, sorted, each once
-	key   string   // identifies the set of names, and whether other hosts are served
-	every bool     // "*" is among them: it stands for all hosts
-	only  bool     // other hosts are never served: an operator has named these for a fixed worker
+	names []string // normalized, sorted and deduplicated
+	key   string   // identifies the combination of names and exclusive
+	every bool     // the names include "*", which matches every host
+	only  bool     // serves no other hosts, because an operator configured these for a static worker
 }
 
 func newAliases(as []string, fixed bool) *aliases {
@@ -111,19 +111,20 @@ func newAliases(as []string, fixed bool) *aliases {
 	if a.only = fixed && !a.every; a.only {
 		a.key += ","
 	}
-	if len(a.key) > 2*sha256.Size { // requests hash the key, so it must be short
+	if len(a.key) > 2*sha256.Size { // the key is hashed per request, so it must be short
 		sum := sha256.Sum256([]byte(a.key))
 		a.key = string(sum[:])
 	}
 	return a
 }
 
-// are says whether these are the aliases of a worker.
+// isBuiltFrom reports whether newAliases(as, static) would return an equal set with the same
+// spelling.
 func (a *aliases) are(as []string, fixed bool) bool {
 	return a.only == (fixed && !a.every) && slices.Equal(a.as, as)
 }
 
-// has says whether a is one of the names. It does not look whether ".example.org" covers it.
+// has reports whether the set contains name or "*". It does not expand domain wildcards.
 func (a *aliases) has(name string) bool {
 	if a.every {
 		return true
@@ -137,10 +138,10 @@ func (a *aliases) has(name string) bool {
 
 func (a *aliases) equal(b *aliases) bool { return a == b || a.key == b.key }
 
-// alias returns the name by which workers know a host: its own, else that of the smallest domain
-// around it. So does Tomcat.
+// aliasForHost returns the registered alias that matches host: the host itself or else, as in
+// Tomcat, the most specific wildcard.
 func (t *Table) alias(host string) (name string, known bool) {
-	const longest = 253 // of any domain name
+	const longest = 253 // maximum length of a domain name
 	if _, known = t.aliases.get(host); known || t.domains == 0 || len(host) > longest {
 		return host, known
 	}

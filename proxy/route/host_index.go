@@ -6,20 +6,21 @@ import (
 	"sync"
 )
 
-// When many workers have the same context path under different host names, neither a request nor the change of one
-// worker may visit all of them. The table maps each host name to the alias sets that contain it, and a large group
-// maps each alias set to its parts. With these two steps the size of the index does not grow with the product of
-// aliases and contexts.
+// When many workers have the same context path under different host names, neither a request nor an
+// update of one worker should have to visit all of them. The table maps each host name to the alias
+// sets that contain it, and a large pathGroup maps each alias set to its host groups. With these
+// two levels, the size of the index does not grow with the product of aliases and contexts.
 
-// maxScannedParts is the number of parts up to which a group is a plain list. It also limits the number of alias sets
-// that a request looks up in an index.
+// maxScannedGroups is the number of host groups up to which a pathGroup is a plain list. It also
+// limits the number of alias sets that a request looks up in an index.
 const maxScannedParts = 16
 
-// aliasSets contains the keys of the alias sets that have one host name. A value that a table has published is
-// never modified.
+// aliasSetKeys holds the keys of the alias sets that contain one host name. A value is never
+// modified once its table is published.
 type aliasSets = trie[struct{}]
 
-// countAliases adds delta, 1 or -1, to the number of vhosts that have these alias sets.
+// countAliases adds delta, 1 or -1, to the reference counts of the given alias sets and updates the
+// host name index.
 func (b *builder) countAliases(vhosts []*aliases, delta int) {
 	for _, v := range vhosts {
 		if v.only {
@@ -51,9 +52,9 @@ func (b *builder) countAliases(vhosts []*aliases, delta int) {
 	}
 }
 
-// hostIndex holds the parts of a large group: a subgroup for each alias set, by the key of the set.
+// A hostIndex holds the host groups of a large pathGroup, as one subgroup per alias set key.
 type hostIndex struct {
-	exclusive trie[*group] // vhosts that serve only the hosts that they name
+	exclusive trie[*group] // vhosts that serve only the hosts that they list
 	open      trie[*group] // all other vhosts
 
 	flatten sync.Once
@@ -75,7 +76,7 @@ func (x *hostIndex) subgroup(e *edit, path string, a *aliases) *group {
 	return newGroup(e, path)
 }
 
-// buildIndex moves the parts of a group that this edit owns into an index.
+// buildIndex moves the host groups of g, which the update e must own, into an index.
 func (g *group) buildIndex(e *edit) {
 	g.index = new(hostIndex)
 	for _, p := range g.parts {
@@ -100,8 +101,9 @@ func (x *hostIndex) remove(e *edit, b *Balancer, c *entry) {
 	}
 }
 
-// flat returns g with the complete list of its parts, or nil for nil. For an indexed group the list is built on first
-// use. Only explanations and requests that can go to many alias sets need it.
+// flattened returns g with the complete list of its host groups, or nil if g is nil. For an indexed
+// group the list is built on first use. Only explanations and requests that match many alias sets
+// need it.
 func (g *group) flat() *group {
 	if g == nil || g.index == nil {
 		return g
@@ -117,11 +119,11 @@ func (g *group) flat() *group {
 	return x.flat
 }
 
-// lookupMemory has room for the subgroups of a host name and for those that serve all hosts.
+// lookupMemory is large enough for the subgroups of one host name plus those that serve all hosts.
 type lookupMemory [2 * maxScannedParts]*group
 
-// subgroupsFor returns groups without an index that together contain all parts of an indexed group that s admits.
-// They may contain other parts too.
+// subgroupsFor returns unindexed groups that together contain every host group of the indexed group
+// g that s admits. They can also contain other host groups.
 func (t *Table) subgroupsFor(g *group, s *search, memory *lookupMemory) []*group {
 	x, n := g.index, 0
 	add := func(_ string, sub *group) {
@@ -154,7 +156,7 @@ func (t *Table) subgroupsFor(g *group, s *search, memory *lookupMemory) []*group
 	return memory[:n]
 }
 
-// serves reports whether s admits a part of g.
+// admitsGroup reports whether s admits any host group of g.
 func (t *Table) serves(g *group, s *search) bool {
 	if g.index == nil {
 		return s.any(g)
@@ -163,8 +165,9 @@ func (t *Table) serves(g *group, s *search) bool {
 	return slices.ContainsFunc(t.subgroupsFor(g, s, &memory), s.any)
 }
 
-// narrow returns a group without an index that has all parts of an indexed group that s admits, in their order. The
-// result may use memory of f, and is valid until the next decision with f.
+// narrowToHost returns an unindexed group that contains, in order, every host group of the indexed
+// group g that s admits. The result can use memory of f, and is valid until the next decision with
+// f.
 func (t *Table) narrow(g *group, s *search, f *Facts) *group {
 	var memory lookupMemory
 	subgroups := t.subgroupsFor(g, s, &memory)

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// tenants registers n workers that have /a under a host name of their own and under the name localhost.
+// tenantFixture registers n workers that serve /a under their own host name and under localhost.
 func tenants(t fataler, n int, static bool) *world {
 	w := newWorld()
 	settings := fsm.DefaultSettings()
@@ -92,7 +92,8 @@ func TestHostIndexIsRemovedWithItsLastWorker(t *testing.T) {
 	}
 }
 
-// toggler returns a function that alternately holds and releases one worker in the table, without the state machine.
+// holdToggler returns a function that alternately holds and releases one worker in the table,
+// without running the state machine.
 func toggler(t fataler, w *world) func() {
 	states, i := [2]*fsm.State{}, 0
 	for k, op := range []fsm.Op{fsm.OpHold, fsm.OpRelease} {

@@ -48,7 +48,7 @@ func TestNameOf(t *testing.T) {
 	}
 }
 
-// A host with thousands of dots does not cost a look-up for each.
+// A host with thousands of dots does not cause one lookup per dot.
 func TestLongHost(t *testing.T) {
 	w := newWorld()
 	w.start(t, 1, "*.example", 100, "/")

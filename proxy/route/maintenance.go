@@ -11,22 +11,23 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// An operator can drain or hold an application on all workers. Users whom it concerns get the operator's page,
-// also while no worker has the application: during maintenance workers stop. So it is looked up by path.
+// An operator can drain or hold an application on all workers. Affected clients receive the
+// maintenance page even if no worker has the application, because workers are often stopped during
+// maintenance. Holds are therefore looked up by path, independently of the contexts.
 
-// maintenance lists these applications, the longest path first.
+// maintenance lists the drained and held applications, longest path first.
 type maintenance struct {
-	of   []fsm.AppHold // of the state
+	of   []fsm.AppHold // the state's list, from which list was built
 	list []closure
 }
 
-// closure is one of them.
+// A heldApp is an application that is drained or held on all workers.
 type closure struct {
 	*fsm.AppHold
-	hosts []string // its alias, as nameOf returns it; empty: all
+	hosts []string // the hold's normalized alias; empty means all hosts
 }
 
-// in returns the list for a newer state: the same one if nothing has changed.
+// updatedFor returns the list for a newer state, or m itself if the holds have not changed.
 func (m maintenance) in(s *fsm.State) maintenance {
 	now := s.AppHolds()
 	if len(now) == len(m.of) && unsafe.SliceData(now) == unsafe.SliceData(m.of) {
@@ -46,13 +47,14 @@ func (m maintenance) in(s *fsm.State) maintenance {
 	return next
 }
 
-// held returns what operators want of the application of a request, nil for nothing. g is the group that was
-// found for its path. closed: no worker may get the request, or none has the application.
+// appHoldFor returns the application hold that applies to a request, or nil. g is the group that
+// matched the path. closed is true if no worker can receive the request, because the application is
+// held or no worker has it.
 func (t *Table) held(f *Facts, s *search, g *group) (h *fsm.AppHold, closed bool) {
 	for i := range t.maintenance.list {
 		c := &t.maintenance.list[i]
 		if g != nil && len(c.Path) < len(g.path) {
-			return nil, false // the request is for an application below it
+			return nil, false // the request is for an application nested below the held one
 		}
 		here := g != nil && len(c.Path) == len(g.path)
 		if within(f.Path.Match, string(c.Path)) && (len(c.hosts) == 0 || covers(c.hosts, f.host) || here && s.only(g, c.hosts[0])) {
@@ -62,13 +64,14 @@ func (t *Table) held(f *Facts, s *search, g *group) (h *fsm.AppHold, closed bool
 	return nil, false
 }
 
-// within says whether a context has a path: whole segments count. Unlike a path_prefix, a context is no pattern.
+// isWithinContext reports whether path is in the context, comparing whole segments. Unlike in a
+// path_prefix, "*" has no special meaning in a context.
 func within(path, context string) bool {
 	return context == "/" || strings.HasPrefix(path, context) && (len(path) == len(context) || path[len(context)] == '/')
 }
 
-// only says whether all vhosts of g that count for the request have one name and no other. Then a hold of that name
-// keeps the request from all of them, by whichever name it has come.
+// admitsOnlyAlias reports whether every virtual host of g that s admits has name as its only alias.
+// A hold on that alias then covers the request, whatever its Host header.
 func (s *search) only(g *group, name string) bool {
 	for i := range g.parts {
 		if p := &g.parts[i]; s.admits(p) && (len(p.aliases.names) != 1 || p.aliases.names[0] != name) {
@@ -78,7 +81,7 @@ func (s *search) only(g *group, name string) bool {
 	return true
 }
 
-// onHold answers a request for h.
+// respondOnHold sets d to the maintenance response for h.
 func (d *Decision) onHold(h *fsm.AppHold, tr *trace) {
 	d.Path, d.OnHold, d.RetryAfter = string(h.Path), h, maintenanceRetry
 	d.refuse(OnHold, http.StatusServiceUnavailable)
@@ -87,7 +90,7 @@ func (d *Decision) onHold(h *fsm.AppHold, tr *trace) {
 	}
 }
 
-// maintenanceRetry is the Retry-After of these answers, in seconds.
+// maintenanceRetry is the Retry-After of a maintenance response, in seconds.
 const maintenanceRetry = 60
 
 func (tr *trace) onHold(h *fsm.AppHold) {

@@ -9,12 +9,12 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// world is a state machine and the table that follows it, as a replica has them.
+// A fixture holds a state and the routing table derived from it, as a replica does.
 type world struct {
 	state *fsm.State
 	table *Table
 	now   int64
-	local bool // a node was laid over the table
+	local bool // the table has an uncommitted override
 }
 
 // fataler is a *testing.T or a *rapid.T.
@@ -29,10 +29,10 @@ func newWorld() *world {
 	return &world{state: s, table: Compile(s, Options{Carries: carries}), now: 1_000_000}
 }
 
-// carries knows all types but one.
+// supportsProtocol accepts every protocol except AJP.
 func carries(typ string) bool { return typ != "ajp" }
 
-// apply makes one entry of the commands and updates the table with its results.
+// apply applies the commands as one entry and updates the table.
 func (w *world) apply(t fataler, commands ...fsm.Command) []fsm.Result {
 	t.Helper()
 	next, results, err := fsm.Apply(w.state, fsm.Entry{Schema: fsm.SchemaVersion, Time: w.now, Commands: commands})
@@ -54,7 +54,7 @@ func (w *world) apply(t fataler, commands ...fsm.Command) []fsm.Result {
 	return results
 }
 
-// config is what CONFIG says by default, as a client sends it: no force.
+// nodeConfig returns the default CONFIG of a mod_cluster client, with StickySessionForce off.
 func config(port int) *fsm.NodeConfig {
 	return &fsm.NodeConfig{
 		Balancer: "mycluster", Type: "http", Host: "10.0.0.1", Port: port, Ping: 10_000, TTL: 60_000, Smax: -1,
@@ -74,7 +74,7 @@ func app(op fsm.Op, route, aliases string, paths ...string) fsm.Command {
 	return c
 }
 
-// start registers a worker that serves some paths at some load.
+// start registers a worker with the given aliases, load factor and paths.
 func (w *world) start(t fataler, number int, aliases string, load int, paths ...string) string {
 	route := "w" + strconv.Itoa(number)
 	w.apply(t,
@@ -84,7 +84,7 @@ func (w *world) start(t fataler, number int, aliases string, load int, paths ...
 	return route
 }
 
-// facts of a request for a path, without a host.
+// pathRequest returns a request for path, without a host.
 func facts(path string, cookies ...string) *Facts {
 	p, why := ParsePath(path, PathOptions{})
 	if why != None {
@@ -94,7 +94,7 @@ func facts(path string, cookies ...string) *Facts {
 	return &f
 }
 
-// dump writes all of a table but the counters, to compare two.
+// dumpTable formats a table without its counters, so that two tables can be compared.
 func dump(t *Table) string {
 	var b strings.Builder
 	var lines []string

@@ -10,31 +10,31 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Node is what a replica knows of one registration of a worker. All versions of a table have the
-// same Node, from CONFIG until the worker is forgotten. A worker that registers again gets a new
-// Node.
+// A Node holds a replica's runtime data for one registration of a worker. All versions of a table
+// share the Node, from CONFIG until the worker is deleted. A worker that registers again after a
+// removal gets a new Node.
 type Node struct {
 	Number int64 // order of registration
 	Route  string
 
-	rank      *rank // the only thing that most elections read
+	rank      *rank // the only data that most selections read
 	routeHash uint64
 	record    atomic.Pointer[fsm.Node]
 	balancer  atomic.Pointer[Balancer]
 	inFlight  atomic.Int64
 	streams   atomic.Int64 // included in inFlight; see AddStreams
 	elected   atomic.Uint64
-	denied    atomic.Int64 // how many answers in a row were refusals, see Denies
-	tally     *tally       // contexts; shared with earlier registrations of the route
+	denied    atomic.Int64 // number of consecutive denied requests; see Denies
+	tally     *tally       // shared with earlier registrations of the route
 
-	mu      sync.Mutex // guards what follows, and writing rank
-	load    int        // as committed, or as the worker told this replica while there was no leader; -1 while new
+	mu      sync.Mutex // guards the fields below and writes to rank
+	load    int        // load factor, committed or received while there was no leader; -1 while new
 	enabled int        // number of enabled contexts
-	carried bool       // this version speaks the worker's protocol
+	carried bool       // this binary supports the worker's protocol
 	removed bool
 	suspect bool
-	doubt   string // why it is suspect, for people
-	barred  bool   // not even if there is no other worker
+	doubt   string // human-readable reason for suspect
+	barred  bool   // receives no requests, even as a last resort
 	slow    bool
 }
 
@@ -53,20 +53,20 @@ func newNode(n *fsm.Node, s *shared, t *tally) *Node {
 	return node
 }
 
-// Record returns the node as the state has it now: address, type, times.
+// Record returns the node's current record from the replicated state.
 func (n *Node) Record() *fsm.Node { return n.record.Load() }
 
-// SessionCookie is the name of the cookie with the sessions of its applications.
+// SessionCookie returns the name of the session cookie of the worker's applications.
 func (n *Node) SessionCookie() string { return n.balancer.Load().Policy().Cookie }
 
-// Suspect says that this replica cannot reach the worker.
+// Suspect reports whether this replica cannot reach the worker.
 func (n *Node) Suspect() bool { return n.class()&suspect != 0 }
 
-// Doubt makes the worker suspect, and returns true if that is new. why is a short sentence for people. A
-// worker that is barred gets no requests, even if there is no other.
+// Doubt marks the worker as unreachable and reports whether that is a change. why is a short
+// human-readable reason. If barred is true, the worker receives no requests even as a last resort.
 func (n *Node) Doubt(why string, barred bool) (changed bool) { return n.setSuspect(true, why, barred) }
 
-// Trust ends Doubt, and returns true if that is new.
+// Trust marks the worker as reachable again and reports whether that is a change.
 func (n *Node) Trust() (changed bool) { return n.setSuspect(false, "", false) }
 
 func (n *Node) setSuspect(on bool, why string, barred bool) (changed bool) {
@@ -77,8 +77,8 @@ func (n *Node) setSuspect(on bool, why string, barred bool) (changed bool) {
 	return changed
 }
 
-// SetSlow notes whether the worker answers checks late, and returns true if that is new. Until it
-// answers in time again, it is treated like a standby worker.
+// SetSlow records whether the worker responds slowly to health checks, and reports whether that is
+// a change. A slow worker is treated like a standby worker.
 func (n *Node) SetSlow(on bool) (changed bool) {
 	n.change(func() {
 		changed = n.slow != on
@@ -87,27 +87,28 @@ func (n *Node) SetSlow(on bool) (changed bool) {
 	return changed
 }
 
-// Slow says that the worker accepts connections, but answers checks late.
+// Slow reports whether the worker accepts connections but responds slowly to health checks.
 func (n *Node) Slow() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.slow
 }
 
-// Load is -1 (out of service, or not known yet), 0 (standby), or 1 (busy) to 100 (idle).
+// Load returns the load factor: -1 (out of service or not yet known), 0 (standby), or 1 (busy) to
+// 100 (idle).
 func (n *Node) Load() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.load
 }
 
-// Elected counts the requests sent to the node by this replica.
+// Elected returns the number of requests that this replica has sent to the node.
 func (n *Node) Elected() uint64 { return n.elected.Load() }
 
-// InFlight counts the node's requests in flight on this replica.
+// InFlight returns the number of the node's in-flight requests on this replica.
 func (n *Node) InFlight() int64 { return n.inFlight.Load() }
 
-// Usable says whether this replica sends new sessions to the worker.
+// Usable reports whether this replica can send new sessions to the worker.
 func (n *Node) Usable() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -116,7 +117,7 @@ func (n *Node) Usable() bool {
 
 func (n *Node) usable() bool { return n.class() <= standby && n.enabled > 0 }
 
-// change runs f, which may write what mu guards, and then updates the rank.
+// update calls f with n.mu held and then recomputes the rank.
 func (n *Node) change(f func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -124,7 +125,7 @@ func (n *Node) change(f func()) {
 	n.settle()
 }
 
-// leave is for change: it ends the registration.
+// markRemoved ends the registration. It must be called through update.
 func (n *Node) leave() { n.removed, n.enabled = true, 0 }
 
 func (n *Node) settle() {
@@ -134,7 +135,7 @@ func (n *Node) settle() {
 		c = gone
 	case !n.carried || n.load < 0 || n.barred:
 		c = out
-	case n.load == 0 || n.slow: // a slow one keeps its sessions; new users go elsewhere if they can
+	case n.load == 0 || n.slow: // a slow worker keeps its sessions, but new sessions prefer other workers
 		c = standby
 	}
 	if n.suspect {
@@ -143,29 +144,31 @@ func (n *Node) settle() {
 	n.rank.set(c, n.load, n.routeHash)
 }
 
-// Context counts the requests in flight for one context of a worker.
+// A Context counts the in-flight requests for one context of a worker.
 type Context struct {
 	Path     fsm.Path
 	inFlight atomic.Int64
 	ended    atomic.Int64 // see Ended
 }
 
-// InFlight counts the requests in flight for the context on this replica.
+// InFlight returns the number of the context's in-flight requests on this replica.
 func (c *Context) InFlight() int64 { return c.inFlight.Load() }
 
-// Ended notes when a request ended, by a clock of the caller that starts above 0. Call it before
-// Decision.End: whoever sees no request in flight can then read the time of the last one.
+// Ended records when a request ended, on a caller-defined clock whose values are positive. Call it
+// before Decision.End, so that a reader that sees no in-flight requests also sees the end time of
+// the last one.
 func (c *Context) Ended(at time.Duration) { c.ended.Store(int64(at)) }
 
-// tally has the contexts of a route that are registered or have requests in flight. A worker that
-// registers again still sees the requests of its earlier registration.
+// routeCounters holds the counters of a route's contexts that are registered or have in-flight
+// requests. It outlives a registration, so requests from an earlier registration are still counted
+// after the worker registers again.
 type tally struct {
 	mu       sync.Mutex
 	contexts map[place]*Context
-	nodes    []*Node // registrations that may have requests in flight, the last one too
+	nodes    []*Node // the current registration, and earlier ones that may have in-flight requests
 }
 
-// place names a context of a worker. A lingering one has a vhost below 0.
+// A contextID identifies a context within a worker. vhost is negative for a lingering context.
 type place struct {
 	vhost int
 	path  fsm.Path
@@ -184,7 +187,7 @@ func (t *tally) context(p place) *Context {
 	return c
 }
 
-// register notes a new registration, and forgets earlier ones that have ended.
+// addRegistration adds n and drops earlier registrations that have no in-flight requests.
 func (t *tally) register(n *Node) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -193,7 +196,7 @@ func (t *tally) register(n *Node) {
 
 func (n *Node) idle() bool { return n.inFlight.Load() == 0 }
 
-// forget deletes a context that is gone, unless it has requests in flight.
+// dropContext deletes the counter of a removed context, unless it has in-flight requests.
 func (t *tally) forget(p place) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -202,8 +205,8 @@ func (t *tally) forget(p place) {
 	}
 }
 
-// use returns the number of requests in flight at a path, or at all of them for "". It also
-// returns when the last request ended, 0 if none did.
+// activity returns the number of in-flight requests at path, or at all paths if path is empty. It
+// also returns when the last request ended, or 0 if none has.
 func (t *tally) use(path fsm.Path) (inFlight int64, ended time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -216,15 +219,16 @@ func (t *tally) use(path fsm.Path) (inFlight int64, ended time.Duration) {
 	return inFlight, ended
 }
 
-// idle says that no registration has a request in flight.
+// isIdle reports whether no registration has an in-flight request.
 func (t *tally) idle() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return !slices.ContainsFunc(t.nodes, func(n *Node) bool { return !n.idle() })
 }
 
-// busy returns the numbers of requests in flight in the places that have some. Many workers have thousands of places
-// and no request, and all are asked several times a second, so it looks at the nodes first.
+// inFlightByContext returns the non-zero in-flight counts. It checks the nodes first, because it is
+// polled several times per second for every worker, and many workers have thousands of contexts but
+// no requests.
 func (t *tally) busy() map[place]int64 {
 	if t.idle() {
 		return nil
@@ -243,7 +247,7 @@ func (t *tally) busy() map[place]int64 {
 	return all
 }
 
-// inFlight is busy by path.
+// inFlightByPath is like inFlightByContext, but sums the counts per path.
 func (t *tally) inFlight() map[fsm.Path]int64 {
 	busy := t.busy()
 	if busy == nil {
@@ -256,7 +260,7 @@ func (t *tally) inFlight() map[fsm.Path]int64 {
 	return all
 }
 
-// inFlightAt returns the number of requests in flight in one place.
+// inFlightAt returns the number of in-flight requests for one context.
 func (t *tally) inFlightAt(p place) int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -26,13 +26,13 @@ func TestInFlight(t *testing.T) {
 		t.Errorf("node %d, context %d, on the vhost %d", n, first.Context.InFlight(), w.table.InFlightAt("w1", 1, "/app"))
 	}
 
-	// Undeployed and deployed again, stopped: the request is still there.
+	// The request is still counted after the context is undeployed and then redeployed as stopped.
 	w.apply(t, app(fsm.OpRemove, "w1", "localhost", "/app"))
 	check("/app", 1)
 	w.apply(t, app(fsm.OpStop, "w1", "localhost", "/app"))
 	check("/app", 1)
 
-	// Registered anew: another node, with the requests of its past.
+	// Registering again creates a new node, which still counts the earlier requests.
 	w.apply(t,
 		fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: "w1", Whole: true},
 		fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: config(8001)},
@@ -85,7 +85,7 @@ func TestNodeKeepsItsIdentity(t *testing.T) {
 	}
 }
 
-// A load that changes touches nothing but the node.
+// A new load factor changes only the node, not the table's tries.
 func TestLoadIsBesideTheTable(t *testing.T) {
 	w := fleet(t, 100)
 	before := w.table
@@ -100,7 +100,7 @@ func TestLoadIsBesideTheTable(t *testing.T) {
 	}
 }
 
-// Readers of any table, writers of the next: run with -race.
+// Tables can be read while their successors are built. Run with -race.
 func TestConcurrentUse(t *testing.T) {
 	w := fleet(t, 10)
 	var current struct {
@@ -168,7 +168,7 @@ func TestSince(t *testing.T) {
 	}
 }
 
-// A worker that is alone gets a new session if and only if it counts as usable.
+// The only worker receives a new session if and only if its Standing is Usable.
 func TestStandingIsWhatDecides(t *testing.T) {
 	hold := func(op fsm.Op) fsm.Command { return fsm.Command{Op: op, Origin: fsm.FromOperator, Route: "w1"} }
 	for name, c := range map[string]struct {
@@ -197,7 +197,7 @@ func TestStandingIsWhatDecides(t *testing.T) {
 		}
 	}
 
-	// A worker that refuses everybody is elected, but new users have no use for it.
+	// A worker that denies every request is still selected, but is not reported as usable.
 	w := newWorld()
 	w.start(t, 1, "localhost", 100, "/app")
 	for range deniedLeast {

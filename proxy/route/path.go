@@ -6,53 +6,53 @@ import (
 	"unsafe"
 )
 
-// EncodedSlash says what %2F in a path means: traffic.path.encoded_slash.
+// EncodedSlash specifies how %2F in a path is handled (traffic.path.encoded_slash).
 type EncodedSlash uint8
 
-// What an encoded slash means.
+// The ways to handle an encoded slash.
 const (
-	SlashReject EncodedSlash = iota // refused with 400, as by Tomcat
-	SlashKeep                       // three ordinary bytes, as for Undertow
-	SlashDecode                     // a slash, and sent as one
+	SlashReject EncodedSlash = iota // rejected with 400, as in Tomcat
+	SlashKeep                       // treated as three ordinary bytes, as in Undertow
+	SlashDecode                     // treated and forwarded as a slash
 )
 
-// PathOptions is traffic.path of the configuration. The zero value is its default.
+// PathOptions holds the traffic.path settings. The zero value is the default configuration.
 type PathOptions struct {
 	EncodedSlash EncodedSlash
-	ResolveDots  bool // dot_segments: decode; otherwise such paths are refused
+	ResolveDots  bool // dot_segments: decode; if false, paths with dot segments are rejected
 	MergeSlashes bool // merge_slashes
 }
 
-// Path is the target of a request. The path that is compared with contexts is the one that is
-// sent.
+// A Path is a parsed request target. Match and Target always denote the same resource, so the path
+// used for routing is the path that the worker receives.
 type Path struct {
-	Match     string // for contexts and rules: decoded, without path parameters, with empty segments
-	Collapsed string // Match without empty segments; "" if it has none
-	Target    string // what is sent: path with parameters and escapes, and the query; see Escape
+	Match     string // compared with contexts and rules: decoded, without path parameters, with empty segments
+	Collapsed string // Match without empty segments, or "" if it has none
+	Target    string // forwarded to the worker: the encoded path with parameters, and the query; see Escape
 	sent      int    // length of the path in Target
-	params    bool   // there are path parameters
+	params    bool   // the path has parameters
 }
 
-// Sent returns the path to be sent, without the query.
+// Sent returns the path to forward, without the query.
 func (p *Path) Sent() string { return p.Target[:p.sent] }
 
 // Query returns the raw query with its "?", or "".
 func (p *Path) Query() string { return p.Target[p.sent:] }
 
-// ParsePath reads a request target that begins with "/". A Reason other than None says why it is
-// refused with 400: workers could read it in different ways. A plain path costs no allocation, and
-// neither does one with parameters at its end.
+// ParsePath parses a request target that starts with "/". A Reason other than None means that the
+// target must be rejected with 400, because workers could interpret it in different ways. ParsePath
+// does not allocate for a plain path, with or without trailing path parameters.
 //
-// Whether a path with empty segments is refused depends on the contexts, so Decide finds that out.
+// Whether a path with empty segments is rejected depends on the contexts, so Decide checks that.
 func ParsePath(target string, o PathOptions) (Path, Reason) {
 	var p Path
 	_, why := p.Parse(target, o, nil)
 	return p, why
 }
 
-// Parse reads a target into p, as ParsePath does. Parts of p are views of target, or of scratch,
-// to which changed parts are appended and which is returned. If scratch has room for four
-// times the target as it is sent, nothing is allocated. p is valid until one of them is overwritten.
+// Parse is like ParsePath, but parses into p. It appends rewritten parts to scratch and returns the
+// extended slice. It does not allocate if scratch has capacity for four times the forwarded target.
+// p shares memory with target and scratch, and is valid until either is overwritten.
 func (p *Path) Parse(target string, o PathOptions, scratch []byte) ([]byte, Reason) {
 	*p = Path{}
 	if target == "" || target[0] != '/' {
@@ -94,15 +94,15 @@ func (p *Path) Parse(target string, o PathOptions, scratch []byte) ([]byte, Reas
 	return p.decode(o, scratch)
 }
 
-// What a byte means in a target. dotOrSlash is one bit above slash.
+// The classes of the bytes in a target. Parse relies on dotOrSlash being slash shifted left by one.
 const (
 	slash uint8 = 1 << iota
 	dotOrSlash
 	percent
 	semicolon
 	backslash
-	notInPath // escaped in a path
-	notASCII  // escaped everywhere
+	notInPath // must be percent-encoded in the path
+	notASCII  // must be percent-encoded everywhere
 	badByte
 )
 
@@ -124,7 +124,8 @@ func classify() (t [256]uint8) {
 	return t
 }
 
-// firstBad says what is wrong with a target whose path ends at end.
+// invalidByteReason returns the Reason for the first invalid byte of a target whose path ends at
+// end.
 func firstBad(target string, end int) Reason {
 	for i := range len(target) {
 		switch class := classes[target[i]]; {
@@ -137,17 +138,17 @@ func firstBad(target string, end int) Reason {
 	return None
 }
 
-// decode is Parse for a path with escapes, or with parameters, dots or empty segments that cannot
-// simply be cut off.
+// decode is the slow path of Parse, for a path with percent-encoding, inner path parameters, dot
+// segments or empty segments.
 func (p *Path) decode(o PathOptions, scratch []byte) ([]byte, Reason) {
 	var (
 		path                 = p.Sent()
 		start                = len(scratch)
 		b                    = slices.Grow(scratch, len(path))
-		from                 = start + 1 // where the name of the segment begins
-		dots, empty, changed bool        // changed: what is sent differs from what came
+		from                 = start + 1 // start of the current segment's name in b
+		dots, empty, changed bool        // changed means that the forwarded path differs from the received one
 	)
-	ends := func(last bool) { // handles the segment that begins at from
+	ends := func(last bool) { // classifies the segment that starts at from
 		switch len(b) - from {
 		case 0:
 			empty = empty || !last
@@ -163,7 +164,7 @@ func (p *Path) decode(o PathOptions, scratch []byte) ([]byte, Reason) {
 				ends(false)
 			}
 			from = len(b) + 1
-		case c == ';': // parameters are cut before decoding
+		case c == ';': // parameters are removed before decoding
 			next := strings.IndexByte(path[i:], '/')
 			if next < 0 {
 				next = len(path) - i
@@ -206,7 +207,7 @@ func (p *Path) decode(o PathOptions, scratch []byte) ([]byte, Reason) {
 	case dots && !o.ResolveDots:
 		return scratch, DotSegment
 	case dots && empty && !merge:
-		return scratch, EmptySegment // Tomcat and Undertow would resolve it in different ways
+		return scratch, EmptySegment // Tomcat and Undertow would resolve this differently
 	case dots || merge || changed:
 		why := None
 		if b, why = p.rearrange(b, start, o); why != None {
@@ -226,12 +227,12 @@ func (p *Path) decode(o PathOptions, scratch []byte) ([]byte, Reason) {
 	return b, None
 }
 
-// segment is what stands between two slashes: its decoded name, and what is sent for it, with
+// A segment is the text between two slashes: its decoded name, and its raw form including
 // parameters.
 type segment struct{ name, raw string }
 
-// rearrange appends to b what is matched and what is sent, for a path where one of them differs
-// from what came. The decoded path begins at start in b.
+// rebuildPath resolves dot segments, merges slashes and decodes encoded slashes as o specifies, and
+// appends the resulting Match and Target to b. The decoded path starts at b[start].
 func (p *Path) rearrange(b []byte, start int, o PathOptions) ([]byte, Reason) {
 	var (
 		few   [24]segment
@@ -248,7 +249,7 @@ func (p *Path) rearrange(b []byte, start int, o PathOptions) ([]byte, Reason) {
 		case s.name == "." || s.name == "..":
 			if s.name == ".." {
 				if len(kept) == 0 {
-					return b, DotSegment // leads above the root
+					return b, DotSegment // escapes the root
 				}
 				kept = kept[:len(kept)-1]
 			}
@@ -278,8 +279,8 @@ func (p *Path) rearrange(b []byte, start int, o PathOptions) ([]byte, Reason) {
 	return b, None
 }
 
-// cutRaw cuts off the first segment of a raw path. An escaped slash ends a segment if it is
-// decoded and not in a parameter.
+// cutRaw splits the first segment off a raw path. If decoded is true, an encoded slash outside a
+// parameter also ends the segment.
 func cutRaw(path string, decoded bool) (first, rest string) {
 	param := false
 	for i := range len(path) {
@@ -295,8 +296,7 @@ func cutRaw(path string, decoded bool) (first, rest string) {
 	return path, ""
 }
 
-// collapse appends a path without its empty segments to b. An empty last segment stays, because it
-// is a trailing slash.
+// appendCollapsed appends path to b without its empty segments. A trailing slash is preserved.
 func collapse(b []byte, path string) []byte {
 	for i := range len(path) {
 		if i == 0 || path[i] != '/' || path[i-1] != '/' {
@@ -309,7 +309,7 @@ func collapse(b []byte, path string) []byte {
 // view returns bytes as a string. Nobody may change them afterwards.
 func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// unhex returns the value of a hex digit, and more than 15 for any other byte.
+// unhex returns the value of a hex digit, or a value above 15 for any other byte.
 func unhex(c byte) byte {
 	switch {
 	case '0' <= c && c <= '9':

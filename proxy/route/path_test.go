@@ -11,7 +11,8 @@ var pathSeeds = []string{
 	"/a|b;c=[d]?e=|", "/caf\xc3\xa9/%41?\xff",
 }
 
-// What is matched has no dot segments, and what is sent is matched the same.
+// The matched path has no dot segments, and parsing the forwarded target gives the same matched
+// path.
 func FuzzParsePath(f *testing.F) {
 	for i, s := range pathSeeds {
 		f.Add(s, uint8(i))
@@ -47,14 +48,14 @@ func FuzzParsePath(f *testing.F) {
 		if empty && o.MergeSlashes {
 			t.Fatalf("%q: %q is not merged", target, p.Match)
 		}
-		// What the strict options accept, the others accept, too.
+		// A target that the strict options accept has the same result under the lenient options.
 		if strict, why := ParsePath(target, PathOptions{}); why == None && !o.MergeSlashes && strict != p {
 			t.Fatalf("%q: strictly %+v, with %+v %+v", target, strict, o, p)
 		}
 	})
 }
 
-// idsOf lists the session ids of some Cookie lines.
+// sessionIDs lists the session IDs in the given Cookie headers.
 func idsOf(lines []string, cookie string) (ids []string) {
 	f, names := Facts{Cookies: lines}, Policy{Cookie: cookie}
 	for s := (session{}); s.next(&f, &names); {
@@ -120,7 +121,7 @@ func TestStripSession(t *testing.T) {
 	}
 }
 
-// After StripSession a request has no session, and all else is the same.
+// StripSession removes every session ID and changes nothing else.
 func FuzzStripSession(f *testing.F) {
 	f.Add("/a;sid=1/b;x;sid=2", "a=b; SID=1; SID=2,c=d")
 	f.Add("/;sid=;sid=1;sid", "SID=;SID=\"1\" SID = 3 ; XSID=4")

@@ -1,7 +1,7 @@
 package route
 
-// preferred returns the context of a worker that a request without a session should get, nil if the
-// worker cannot take it.
+// preferredCandidate returns the context of the preferred worker n. It returns nil if the request
+// has a session route or n cannot accept the request.
 func (e *election) preferred(n *Node) *candidate {
 	if e.session.route != "" || n.class() > standby {
 		return nil

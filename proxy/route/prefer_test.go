@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// The worker that a client prefers gets its requests without a session, as long as it takes new ones.
+// Requests without a session go to the preferred worker as long as it accepts new sessions.
 func TestPrefer(t *testing.T) {
 	w := newWorld()
 	for i := range 3 {

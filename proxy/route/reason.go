@@ -5,33 +5,34 @@ import (
 	"strconv"
 )
 
-// Reason says why a request gets no worker. None: it got one.
+// A Reason explains why a request is not forwarded to a worker. It is None if the request is
+// forwarded.
 type Reason uint8
 
-// The reasons. Up to EmptySegment they are about the request target, and the answer is 400.
+// The reasons. BadTarget through EmptySegment concern the request target and result in status 400.
 const (
 	None         Reason = iota
-	BadTarget           // does not begin with "/"
-	BadByte             // a control character, a blank, or "#"
+	BadTarget           // does not start with "/"
+	BadByte             // a control character, a space or "#"
 	BadEscape           // "%" without two hex digits
 	EncodedNUL          // %00
 	Backslash           // "\" or %5C
 	SlashEscaped        // %2F, if traffic.path.encoded_slash is reject
-	DotSegment          // "." or "..", also with parameters or escaped
-	EmptySegment        // "//", if the path would get another context or other rules without it
+	DotSegment          // "." or "..", even if percent-encoded or followed by parameters
+	EmptySegment        // "//", if removing it would change the matching context or rules
 
-	NoContext   // no worker has a context for the path, or the alias
+	NoContext   // no worker has a context for the path and host
 	Unavailable // the longest context is stopped, held, or disabled for this request
-	NoWorker    // there are contexts, but no usable worker
-	Forced      // the session's worker is not usable, and the session must not move
+	NoWorker    // the context exists, but no worker is available
+	Forced      // the session's worker is unavailable, and failover is not allowed
 	Rejected    // by a rule
 	Redirected  // by a rule
 
-	ToHTTPS       // a rule wants https
-	NotAllowed    // the client's address, by a rule
-	NoCertificate // a rule wants one of the client
+	ToHTTPS       // a rule requires HTTPS
+	NotAllowed    // a rule denies the client's address
+	NoCertificate // a rule requires a client certificate
 
-	OnHold // an operator drains or holds the application on all workers
+	OnHold // the application is drained or held on all workers
 )
 
 var reasons = [...]string{
@@ -67,7 +68,8 @@ func (r Reason) String() string {
 	return reasons[r]
 }
 
-// Cause is Why in words. It names the rule that decided, as the check of a configuration does.
+// Cause describes d.Why. If a rule decided, the text identifies it by the same key as configuration
+// errors do.
 func (d *Decision) Cause() string {
 	if format := ruleReasons[d.Why]; format != "" && d.rule != nil {
 		return fmt.Sprintf(format, d.Rule())

@@ -2,8 +2,9 @@ package route
 
 import "strings"
 
-// behind returns what follows a prefix in the path as it is sent. The path begins with it in whole segments, but
-// may have them escaped, or with parameters. Those of the last segment belong to what follows: ;jsessionid=…
+// afterPrefix returns the part of the forwarded path that follows prefix. The path must start with
+// the segments of prefix, although they can be percent-encoded or have parameters. The parameters
+// of the last such segment, such as ;jsessionid=…, are part of the result.
 func (p *Path) behind(prefix string) string {
 	rest := p.Sent()
 	for range strings.Count(prefix, "/") {
@@ -19,8 +20,8 @@ func (p *Path) behind(prefix string) string {
 	return rest
 }
 
-// replace puts the replacement of a rule in the place of its prefix. The new texts are appended to b, which is
-// returned.
+// replacePrefix applies a rule's replace_prefix to p. It appends the new strings to b and returns
+// the extended slice.
 func (p *Path) replace(r *rule, b []byte) []byte {
 	add := func(begin, rest string) string {
 		at := len(b)

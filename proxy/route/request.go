@@ -2,41 +2,41 @@ package route
 
 import "net/netip"
 
-// Facts is what a decision needs to know about a request.
+// A Request holds the properties of an HTTP request that routing depends on.
 type Facts struct {
 	Path    Path
-	Cookies []string // values of the Cookie lines, in order
-	Prefer  *Node    // where the client logs in; nil: nowhere
+	Cookies []string // values of the Cookie headers, in order
+	Prefer  *Node    // the worker on which the client's connection is authenticating, or nil
 
-	MaxConnections int // per worker; worker selection skips a worker that has reached it. 0: no limit
+	MaxConnections int // per worker; selection skips a worker that has reached it; 0 means unlimited
 
-	// For shared.rules.
+	// Inputs for matching shared.rules.
 	Method      string
 	Client      netip.Addr
-	Port        int  // of the listener that the client came to
-	HTTPS       bool // it came by https
-	Certificate bool // it has shown a valid one
+	Port        int  // port of the listener that accepted the request
+	HTTPS       bool // the client used HTTPS
+	Certificate bool // the client presented a valid certificate
 
-	host     string // see hostOf
+	host     string // see normalizeHost
 	tried    []*Node
-	narrowed *group   // memory for Table.narrow
-	matched  *Matched // nil: Match was not called
+	narrowed *group   // scratch memory for Table.narrowToHost
+	matched  *Matched // nil until Match is called
 }
 
-// NewFacts returns the facts of a request. host is the value of the header Host (or :authority),
-// "" if there is none. It allocates only for a host with capital letters and for an IPv6 address.
+// NewFacts returns a Request. host is the value of the Host header (or :authority), or "" if there
+// is none. It allocates only if the host has upper-case letters or is an IPv6 address.
 func NewFacts(host string, path Path, cookies []string) Facts {
 	f := Facts{Path: path}
 	f.Reuse(host, cookies, nil)
 	return f
 }
 
-// Reuse makes f the facts of another request, and allocates nothing. f.Path must have its path
-// already, by Path.Parse. A host that must be written differently is appended to scratch, which is
-// returned.
+// Reuse resets f for another request without allocating. f.Path must already have been set with
+// Path.Parse. If the host has to be normalized, the result is appended to scratch, and the extended
+// slice is returned.
 //
-// f and the decisions made with it are valid until somebody overwrites scratch, or the memory of
-// host, cookies or path. This package keeps nothing of it after Decide.
+// f and the decisions made with it are valid until scratch or the memory of the host, cookies or
+// path is overwritten. The package retains no reference to that memory after Decide returns.
 func (f *Facts) Reuse(host string, cookies []string, scratch []byte) []byte {
 	clear(f.tried)
 	f.Cookies, f.tried = cookies, f.tried[:0]
@@ -44,7 +44,7 @@ func (f *Facts) Reuse(host string, cookies []string, scratch []byte) []byte {
 	return scratch
 }
 
-// Avoid keeps later decisions for this request away from n, even if n is the session's own worker.
+// Avoid excludes n from later decisions for this request, even if n is the session's worker.
 func (f *Facts) Avoid(n *Node) {
 	f.tried = append(f.tried, n)
 }

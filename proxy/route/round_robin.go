@@ -5,41 +5,42 @@ import (
 	"sync/atomic"
 )
 
-// Requests without a session are spread in rounds. Each round goes past all workers, in order of
-// registration. One with load 100 takes a request in every round, one with load 40 in 40 of 100
-// rounds, at even distances. So the requests of any short time are spread by the loads, whatever was
-// before: no worker has something to catch up on. A new load counts at once.
+// Weighted round-robin distributes the requests that have no session. Each round visits all workers
+// in order of registration. A worker with load factor 100 receives a request in every round, and
+// one with load factor 40 in 40 evenly spaced rounds out of 100. The algorithm keeps no request
+// counts, so even a short burst is distributed by load factor, no worker has a deficit to make up,
+// and a new load factor takes effect immediately.
 
-// rank is what an election reads of a node: its class, how often it takes part, and its phase.
+// A rank packs the data that a selection reads from a node into one atomic word:
 //
 //	class 4 bits │ step 30 bits │ phase 30 bits
 //
-// The node takes a request in each round in which the sum of its phase and of one step for each round
-// passes a multiple of full. Phases differ, so that nodes with equal loads do not all take part in the
-// same rounds.
+// The step is proportional to the load factor. The node has a turn in every round in which phase +
+// round*step crosses a multiple of fullStep. Phases differ between nodes, so that nodes with equal
+// load factors do not all have their turns in the same rounds.
 type rank struct{ n atomic.Uint64 }
 
 const (
 	stepShift  = 30
 	classShift = 60
-	full       = 1 << (stepShift - 1) // the step of load 100
+	full       = 1 << (stepShift - 1) // the step for load factor 100
 )
 
-// class is the upper part of a rank and says whether a node can be chosen. Lower is better. A node
-// that cannot be reached has one more bit: an election takes it only if there is nothing better.
+// An availability is the class field of a rank. It determines whether a node can be selected; lower
+// is better. An unreachable node also has the suspect bit, and is selected only as a last resort.
 type class uint64
 
 const (
 	up      class = 0
 	standby class = 1
 	suspect class = 2
-	out     class = 4 // down, new, or of a protocol that this version does not speak
+	out     class = 4 // down, new, or using an unsupported protocol
 	gone    class = 8 // removed
 )
 
 func (r *rank) class() class { return class(r.n.Load() >> classShift) }
 
-// set notes the class and the load. Standby workers take equal shares.
+// set stores the class, load factor and phase. Standby workers all get the same weight.
 func (r *rank) set(c class, load int, phase uint64) {
 	if c&standby != 0 {
 		load = 100
@@ -48,15 +49,15 @@ func (r *rank) set(c class, load int, phase uint64) {
 	r.n.Store(uint64(c)<<classShift | step<<stepShift | phase%full)
 }
 
-// at returns the step, and how far the sum is past the last multiple of full in a round. If that is
-// less than a step, the node has its turn.
+// position returns the node's step, and how far phase + round*step is past the last multiple of
+// fullStep. The node has a turn in that round if past < step.
 func (r *rank) at(round uint64) (step, past uint64) {
 	n := r.n.Load()
 	step = n >> stepShift & (2*full - 1)
 	return step, (round*step + n%full) % full
 }
 
-// wait returns how many rounds come before the node's turn.
+// roundsUntilTurn returns the number of rounds from round until the node's next turn.
 func (r *rank) wait(round uint64) uint64 {
 	step, past := r.at(round)
 	if past < step {
@@ -65,24 +66,25 @@ func (r *rank) wait(round uint64) uint64 {
 	return (full - past + step - 1) / step
 }
 
-// hand says where the rounds are among some workers: the round, and the number of the first node
-// that can still take a request in it. Both have 32 bits, so that both can change at once.
+// A cursor is the round-robin position within a set of workers: the round, and the number of the
+// first node that the round has not passed. Each has 32 bits, so that both can be updated
+// atomically.
 type hand uint64
 
-// after is the hand when a candidate has taken a request.
+// cursorAfter returns the cursor after c has received a request in the given round.
 func after(round uint64, c *candidate) hand {
 	return hand(round<<32 | uint64(uint32(c.key>>keyShift+1)))
 }
 
 func (h hand) round() uint64 { return uint64(h >> 32) }
 
-// first is the lowest key that the round has not passed.
+// firstKey returns the lowest candidate key that the current round has not passed.
 func (h hand) first() int64 { return int64(uint32(h)) << keyShift }
 
-// turn moves the hand on after an election. Two requests that decide at the same moment go to the
-// same worker, and move it once.
+// A cursorUpdate advances a cursor after a selection. Two concurrent selections can choose the same
+// worker, in which case the cursor advances only once.
 type turn struct {
-	hand *atomic.Uint64 // nil: there was no election
+	hand *atomic.Uint64 // nil if round-robin was not used
 	next hand
 }
 
@@ -92,23 +94,23 @@ func (t *turn) take() {
 	}
 }
 
-// shared is what all versions of a table have in common.
+// roundRobinState is the round-robin state that all versions of a table share.
 type shared struct {
-	// Elections among the same nodes share a hand, whatever the context. Elections among others do not
-	// change it, except for a few with an equal hash.
+	// Selections among the same set of nodes share a cursor, regardless of the context. Other sets
+	// use other cursors, apart from occasional hash collisions.
 	hands [1024]atomic.Uint64
 
 	mu   sync.Mutex
-	free []rank // for nodes that will come
+	free []rank // preallocated for future nodes
 }
 
-// hand returns the hand of a set of nodes. set is the exclusive or of their hashes.
+// cursorFor returns the cursor of a set of nodes, given the XOR of their route hashes.
 func (s *shared) hand(set uint64) *atomic.Uint64 {
 	return &s.hands[set>>54] // the upper 10 bits
 }
 
-// rank returns the memory for a new node's rank. Ranks of nodes that registered one after the
-// other are neighbours, eight in a cache line.
+// allocRank allocates the rank of a new node. The ranks of consecutively registered nodes are
+// adjacent, eight per cache line.
 func (s *shared) rank() *rank {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -9,21 +9,24 @@ import (
 	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
-// Opening is an application that a rule closes for the hosts that it names, and that others reach by another name.
+// A RuleBypass describes an application that a rule blocks for the hosts that the rule lists, but
+// that clients can still reach under another host name.
 type Opening struct {
-	Rule int    // its place in shared.rules
-	Key  string // by which it closes the application
+	Rule int    // index in shared.rules
+	Key  string // the rule key that blocks the application
 	Path string
-	Host string // the other name; "": any that nobody has named
+	Host string // the other host name; "" means any name that is not listed anywhere
 }
 
-// These bound the work of Openings: applications in all, and other names for each.
+// Limits on the work of Openings: the total number of paths checked, and the alternative host names
+// tried per path.
 const (
 	mostTried = 20_000
 	mostNames = 10
 )
 
-// Openings lists them, one for each rule. People who close a host see the site by its own name. Others can ask for any.
+// Openings lists the rules that can be bypassed, with one example each. Operators tend to test a
+// rule only with the site's usual host name, but a client can send any Host header.
 func (t *Table) Openings() (list []Opening) {
 	var contexts []string
 	t.paths.each(func(path string, _ *group) { contexts = append(contexts, path) })
@@ -54,8 +57,9 @@ func (t *Table) Openings() (list []Opening) {
 	return list
 }
 
-// closes returns the key by which a rule keeps users away, and the address of one whom it keeps away. The key is "" if
-// it does not. A host that is rejected as a whole is not closed, but gone.
+// blockingKey returns the key with which the rule blocks clients, and the address of one blocked
+// client. The key is "" if the rule blocks no one. A rule that rejects a whole host is treated as
+// retiring the host name, not as access control.
 func (r *rule) closes() (key string, stranger netip.Addr) {
 	addresses := []netip.Addr{netip.AddrFrom4([4]byte{192, 0, 2, 1}), netip.AddrFrom4([4]byte{10, 0, 0, 1}), netip.MustParseAddr("2001:db8::1")}
 	if len(r.clients) > 0 {
@@ -74,7 +78,7 @@ func (r *rule) closes() (key string, stranger netip.Addr) {
 	return "", stranger
 }
 
-// entries yields where users come into the area of a rule: its own path, and the contexts in it.
+// coveredPaths yields the rule's own path and the context paths below it.
 func (r *rule) entries(contexts []string) func(yield func(string) bool) {
 	return func(yield func(string) bool) {
 		begin := strings.TrimSuffix(r.begin, "*")
@@ -90,8 +94,8 @@ func (r *rule) entries(contexts []string) func(yield func(string) bool) {
 	}
 }
 
-// opening returns another name by which a stranger gets to the application that r closes at a path: one of others, or
-// of the names that its workers have.
+// findBypass returns another host name under which the client stranger reaches the application that
+// r blocks at path. It tries the names in others and the aliases of the application's workers.
 func (t *Table) opening(r *rule, stranger netip.Addr, path string, others []string) (host string, open bool) {
 	own := r.hosts[0]
 	if strings.HasPrefix(own, ".") {
@@ -101,7 +105,8 @@ func (t *Table) opening(r *rule, stranger netip.Addr, path string, others []stri
 	if here.refusedBy != r || here.group == nil {
 		return "", false
 	}
-	// If workers name the host, the rule is about these, and not about those that serve all hosts as well.
+	// If some workers list the host as an alias, the rule is meant for those workers, not for
+	// workers that serve all hosts.
 	_, known := t.alias(own)
 	concerns := func(p *part) bool { return here.where.admits(p) && !(known && p.aliases.every) }
 	names := slices.Clone(others)
@@ -122,14 +127,14 @@ func (t *Table) opening(r *rule, stranger netip.Addr, path string, others []stri
 	return "", false
 }
 
-// arrival is what a request finds.
+// A probeResult is the routing result of a simulated request.
 type arrival struct {
-	refusedBy *rule // it refuses or redirects the request; nil: none does
+	refusedBy *rule // the rule that rejects or redirects the request, if any
 	group     *group
 	where     search
 }
 
-// arrive looks up a request that r matches, but for the host.
+// probeRoute routes a simulated request that matches r in everything but, possibly, the host.
 func (t *Table) arrive(r *rule, client netip.Addr, host, path string) (a arrival) {
 	f := Facts{Method: "GET", Client: client, HTTPS: r.Scheme != "http", Port: t.port(r), host: host}
 	if len(r.Methods) > 0 {
@@ -145,7 +150,7 @@ func (t *Table) arrive(r *rule, client netip.Addr, host, path string) (a arrival
 	return a
 }
 
-// port is one that r is for, else one that another rule names.
+// probePort returns a port that r matches, preferring a port that some rule lists.
 func (t *Table) port(r *rule) int {
 	if len(r.Ports) > 0 {
 		return r.Ports[0]

@@ -8,17 +8,17 @@ import (
 
 // ruleHosts indexes rules by host and path, so that a request does not pay for the rules of other hosts and paths.
 type ruleHosts struct {
-	names   map[string]*ruleHost // by name, as nameOf returns it
-	longest int                  // length of the longest name for all hosts of a domain
-	rest    rulePaths            // rules for all hosts, or for hosts that no rule names
+	names   map[string]*ruleHost // keyed by normalized host name
+	longest int                  // length of the longest wildcard name
+	rest    rulePaths            // rules for all hosts, or for hosts that no rule lists
 }
 
-// ruleHost has the rules with one host name.
+// A ruleHost holds the rules for one host name.
 type ruleHost struct {
 	paths    rulePaths
-	allPorts bool      // one of the rules is for all ports
+	allPorts bool      // at least one of the rules matches all ports
 	ports    []int     // the ports of the other rules
-	outer    *ruleHost // the rules for the smallest enclosing domain; nil: none
+	outer    *ruleHost // the rules for the most specific enclosing wildcard, or nil
 }
 
 func newRuleHosts(rules []rule) (x ruleHosts) {
@@ -50,7 +50,8 @@ func newRuleHosts(rules []rule) (x ruleHosts) {
 	return x
 }
 
-// of returns the rules that name a host. With outer they are all of them.
+// lookup returns the most specific rules for host, or nil. The outer links lead to the other rules
+// that match the host.
 func (x *ruleHosts) of(host string) *ruleHost {
 	if h := x.names[host]; h != nil {
 		return h
@@ -58,7 +59,8 @@ func (x *ruleHosts) of(host string) *ruleHost {
 	return x.around(host, 0)
 }
 
-// around returns the rules for the smallest domain around a host whose name begins at from or behind it.
+// lookupWildcard returns the rules for the most specific wildcard that matches a suffix of
+// host[from:], or nil.
 func (x *ruleHosts) around(host string, from int) *ruleHost {
 	for dot := max(from, len(host)-x.longest); dot < len(host); dot++ {
 		if host[dot] == '.' {
@@ -70,7 +72,8 @@ func (x *ruleHosts) around(host string, from int) *ruleHost {
 	return nil
 }
 
-// matching appends the rules that match a request with this path to an empty list, in their order.
+// matchingRules appends to list, which must be empty, the rules that match the request with the
+// given path, in configuration order.
 func (t *Table) matching(f *Facts, path string, list []*rule) []*rule {
 	named := false
 	for h := t.ruleHosts.of(f.host); h != nil; h = h.outer {
@@ -82,12 +85,13 @@ func (t *Table) matching(f *Facts, path string, list []*rule) []*rule {
 	list = t.ruleHosts.rest.appendMatching(list, f, path, named)
 	if len(list) > 1 {
 		slices.SortFunc(list, func(a, b *rule) int { return a.number - b.number })
-		list = slices.Compact(list) // a rule may name a host and its domain
+		list = slices.Compact(list) // a rule can list both a host and a wildcard that matches it
 	}
 	return list
 }
 
-// rulePaths is a node of a radix tree. Each rule is stored under the text with which all paths that it matches start.
+// rulePaths is a node of a radix tree. Each rule is stored under the common prefix of the paths
+// that it matches.
 type rulePaths struct {
 	label    string // the text between the parent and this node
 	rules    []*rule
@@ -116,8 +120,8 @@ func (n *rulePaths) add(r *rule) {
 	n.rules = append(n.rules, r)
 }
 
-// appendMatching appends the matching rules of the tree, those with shorter paths first. With skipOthers it omits the
-// rules for hosts that no rule names.
+// appendMatching appends the matching rules of the tree, those with shorter paths first. If
+// skipOthers is true, it omits the rules for hosts that no rule lists.
 func (n *rulePaths) appendMatching(list []*rule, f *Facts, path string, skipOthers bool) []*rule {
 	for rest := path; ; {
 		for _, r := range n.rules {

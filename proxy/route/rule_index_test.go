@@ -48,7 +48,8 @@ func TestRuleIndexMatchesLinearScan(t *testing.T) {
 	})
 }
 
-// redirects returns a table with a redirect for each of n old pages. Every second rule has a prefix.
+// redirectTable returns a table with redirects for n old pages. Every second rule matches by
+// prefix.
 func redirects(t testing.TB, n int) *Table {
 	rules := make([]fsm.Rule, n)
 	for i := range rules {
@@ -60,7 +61,7 @@ func redirects(t testing.TB, n int) *Table {
 	return ruled(t, rules...)
 }
 
-// A request examines the rules on one path from the root of the index, so that is what bounds its cost.
+// A request examines only the rules on one root-to-leaf path of the index, which bounds its cost.
 func TestRequestExaminesFewPathRules(t *testing.T) {
 	var mostExamined func(n *rulePaths) int
 	mostExamined = func(n *rulePaths) (most int) {

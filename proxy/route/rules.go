@@ -12,26 +12,27 @@ import (
 	"github.com/quorate/quorate/proxy/rewrite"
 )
 
-// rule is one of shared.rules. What all requests look at is together in memory.
+// A rule is a compiled element of shared.rules. The fields that every request reads come first, so
+// that they share a cache line.
 type rule struct {
-	begin  string // path_prefix
-	number int    // its place in the list
-	keys   keySet // the keys that it has
-	named  bool   // it has headers or error pages: each name is a key of its own
-	picky  bool   // it asks for more than host and path_prefix
+	begin  string // copy of PathPrefix
+	number int    // index in shared.rules
+	keys   keySet // the keys that the rule sets
+	named  bool   // sets headers or error pages, where each name or status is a separate key
+	picky  bool   // matches on more than hosts and path_prefix
 
 	fsm.Rule
 
-	hosts    []string // as nameOf returns them
-	others   bool     // it is also for hosts that no rule names
+	hosts    []string // normalized
+	others   bool     // hosts contains "*": also matches hosts that no rule lists
 	clients  []netip.Prefix
 	allowed  []netip.Prefix
 	balancer string
 
-	prefix      string // what replace_prefix replaces, and what keep_path leaves out
-	public      string // prefix as it is sent
-	replacement string // without a slash at its end
-	escaped     string // replacement as it is sent
+	prefix      string // the part of the path that replace_prefix replaces and keep_path omits
+	public      string // prefix, percent-encoded
+	replacement string // replace_prefix without a trailing slash
+	escaped     string // replacement, percent-encoded
 
 	request, response rewrite.Headers
 }
@@ -96,7 +97,8 @@ func newRule(number int, r fsm.Rule) rule {
 	return c
 }
 
-// networks reads networks and addresses. "all" is every address, and "none" is no address.
+// parseNetworks parses networks and addresses. "all" stands for every address and "none" for no
+// address.
 func networks(list []string) (all []netip.Prefix) {
 	for _, s := range list {
 		if s == "all" {
@@ -115,7 +117,8 @@ func contains(list []netip.Prefix, a netip.Addr) bool {
 	return slices.ContainsFunc(list, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// matches says whether a rule that is for the host and the port of a request is for the rest of it, too.
+// matches reports whether the rule matches a request whose host and port are already known to
+// match.
 func (r *rule) matches(f *Facts, path string) bool {
 	return ruletemplate.Within(path, r.begin) && (!r.picky || r.picks(f, path))
 }
@@ -127,7 +130,7 @@ func (r *rule) picks(f *Facts, path string) bool {
 		(len(r.Clients) == 0 || contains(r.clients, f.Client))
 }
 
-// listens says whether the rule is for a port.
+// matchesPort reports whether the rule applies to a listener port.
 func (r *rule) listens(port int) bool {
 	return !r.picky || len(r.Ports) == 0 || slices.Contains(r.Ports, port)
 }

@@ -10,24 +10,26 @@ import (
 	"github.com/quorate/quorate/proxy/rewrite"
 )
 
-// Matched is what shared.rules say about one request: for each key, the first rule counts that matches the
-// request and has that key. The zero value is ready, and says nothing.
+// Matched is the combined effect of shared.rules on one request. Each key is taken from the first
+// matching rule that sets it. The zero value is ready to use and has no effect.
 type Matched struct {
-	Request  rewrite.Headers // changes to the headers that the worker gets
-	Response rewrite.Headers // changes to those that the client gets
+	Request  rewrite.Headers // changes to the request headers
+	Response rewrite.Headers // changes to the response headers
 
-	by      [keys]*rule // which rule counts for each key; nil: none
-	acting  []*rule     // all that count for something, in their order
-	unclear bool        // without its empty segments the path would have other rules
+	by      [keys]*rule // the rule that provides each key, or nil
+	acting  []*rule     // the rules that contribute something, in order
+	unclear bool        // the path would match different rules without its empty segments
 
-	other []*rule // memory for comparing
-	path  []byte  // memory for the path that the worker gets
+	other []*rule // scratch memory for computing ambiguous
+	path  []byte  // scratch memory for the rewritten path
 }
 
-// Match finds the rules that concern a request. Decide goes by them. So all of a request has the same rules, also
-// if they change before it ends. If the worker is to get another path, f.Path is that one from now on.
+// Match finds the rules that apply to a request and stores them in m. Decide then uses those rules,
+// so a request sees one consistent set even if the configuration changes while it is in flight. If
+// a rule rewrites the path, Match replaces f.Path with the path to forward.
 //
-// m must be new or Reset. It is used as long as f is, and nothing is allocated once it has grown.
+// m must be new or Reset, and remains in use as long as f does. Match does not allocate once the
+// buffers of m have grown.
 func (t *Table) Match(f *Facts, m *Matched) {
 	f.matched = m
 	if len(t.rules) == 0 {
@@ -51,7 +53,7 @@ func (t *Table) Match(f *Facts, m *Matched) {
 	}
 }
 
-// acting leaves out the rules whose keys earlier ones have.
+// dropShadowed removes the rules whose keys are all set by earlier rules.
 func acting(list []*rule) []*rule {
 	var has keySet
 	kept := list[:0]
@@ -65,7 +67,7 @@ func acting(list []*rule) []*rule {
 	return kept
 }
 
-// Reset makes m ready for the next request.
+// Reset prepares m for the next request.
 func (m *Matched) Reset() {
 	if len(m.acting)+len(m.other) > 0 {
 		clear(m.acting)
@@ -76,10 +78,11 @@ func (m *Matched) Reset() {
 	}
 }
 
-// Any says whether a rule concerns the request.
+// Any reports whether any rule applies to the request.
 func (m *Matched) Any() bool { return len(m.acting) > 0 }
 
-// BodyBytes is how long the request's body may be, 0 for any length. otherwise is what counts without a rule.
+// BodyBytes returns the matching rule's limit on the size of the request body, or def if no rule
+// sets one. A limit of 0 means unlimited.
 func (m *Matched) BodyBytes(otherwise int64) int64 {
 	if r := m.by[keyBodyBytes]; r != nil {
 		return *r.BodyBytes
@@ -87,7 +90,8 @@ func (m *Matched) BodyBytes(otherwise int64) int64 {
 	return otherwise
 }
 
-// ResponseTimeout is how long the worker may be silent. otherwise is what counts without a rule.
+// ResponseTimeout returns the matching rule's read timeout for the worker's response, or def if no
+// rule sets one.
 func (m *Matched) ResponseTimeout(otherwise time.Duration) time.Duration {
 	if r := m.by[keyResponseTimeout]; r != nil {
 		return time.Duration(r.ResponseTimeout) * time.Millisecond
@@ -95,12 +99,14 @@ func (m *Matched) ResponseTimeout(otherwise time.Duration) time.Duration {
 	return otherwise
 }
 
-// SaysHTTPS says whether a rule has redirect_to_https, true or false. Then that of the listener does not count.
+// SaysHTTPS reports whether a rule sets redirect_to_https, to either value. If so, the rule
+// overrides the listener's setting.
 func (m *Matched) SaysHTTPS() bool { return m.by[keyRedirectToHTTPS] != nil }
 
-// Replaced returns how paths begin for the client, and how they begin for the worker instead. Both are escaped, without
-// a slash at their end, and "" if paths stay. They also do if the rule is for one path alone: what else the worker
-// has is where it was.
+// Replaced returns the path prefix that the client sees and the prefix that replaces it for the
+// worker. Both are percent-encoded and have no trailing slash. They are empty if no prefix is
+// replaced, and also if the rule matches one exact path, because the worker's other URLs are then
+// unaffected.
 func (m *Matched) Replaced() (public, worker string) {
 	if r := m.by[keyReplacePrefix]; r != nil && r.Path == "" {
 		return r.public, r.escaped
@@ -114,7 +120,8 @@ func (m *Matched) RewritesResponse() bool {
 	return r == nil || *r.RewriteResponse
 }
 
-// ErrorPage returns the text for an answer that quorate gives itself. Its variables are not filled in.
+// ErrorPage returns the body for an error response that quorate generates, with its variables
+// unexpanded.
 func (m *Matched) ErrorPage(status int) (text string, ok bool) {
 	r, i := m.page(status)
 	if r == nil {
@@ -123,7 +130,7 @@ func (m *Matched) ErrorPage(status int) (text string, ok bool) {
 	return r.ErrorPages[i].Text, true
 }
 
-// page finds the first rule with a page for a status, and which one of its pages that is.
+// findErrorPage returns the first rule that has a page for status, and the index of that page.
 func (m *Matched) page(status int) (*rule, int) {
 	for _, r := range m.acting {
 		for i := range r.ErrorPages {
@@ -135,7 +142,7 @@ func (m *Matched) page(status int) (*rule, int) {
 	return nil, 0
 }
 
-// balancer is the one whose workers may get the request, "" for all.
+// requiredBalancer returns the balancer to which a rule restricts the request, or "".
 func (m *Matched) balancer() string {
 	if m == nil || m.by[keyAction] == nil {
 		return ""
@@ -143,14 +150,15 @@ func (m *Matched) balancer() string {
 	return m.by[keyAction].balancer
 }
 
-// answers says whether the action is an answer.
+// respondsLocally reports whether the action is a rejection or a redirect.
 func (m *Matched) answers() bool {
 	r := m.by[keyAction]
 	return r != nil && r.Action != "route"
 }
 
-// ByRules fills in d and returns true if the rules answer the request, whatever workers there are. So that can be
-// found out before the body is read. Call it after Match. If a path has empty segments only Decide knows.
+// ByRules reports whether the rules alone determine the response, and if so fills in d. This lets
+// the proxy respond before it reads the request body. Match must have been called. ByRules returns
+// false for a path with empty segments, which only Decide can judge.
 func (d *Decision) ByRules(f *Facts) bool {
 	if len(f.matched.acting) == 0 || f.Path.Collapsed != "" {
 		return false
@@ -185,7 +193,7 @@ func (d *Decision) byRule(r *rule, why Reason, status int) {
 	d.refuse(why, status)
 }
 
-// location is where a redirect leads.
+// redirectLocation returns the target of the rule's redirect for p.
 func (r *rule) location(p *Path) string {
 	if !r.KeepPath {
 		return r.To
@@ -194,13 +202,13 @@ func (r *rule) location(p *Path) string {
 	if i := strings.IndexAny(to, "?#"); i >= 0 {
 		to, end = to[:i], to[i:]
 	}
-	if rest := p.behind(r.prefix); strings.HasPrefix(rest, "/") { // two slashes could lead to another host
+	if rest := p.behind(r.prefix); strings.HasPrefix(rest, "/") { // a leading "//" could redirect to another host
 		to = strings.TrimSuffix(to, "/") + "/" + strings.TrimLeft(rest, "/")
 	}
 	switch {
-	case end == "?": // no query
+	case end == "?": // a bare "?" drops the query
 		return to
-	case strings.HasPrefix(end, "?"): // its own one
+	case strings.HasPrefix(end, "?"): // the rule's query replaces the request's
 		return to + end
 	}
 	return to + p.Query() + end

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// ruled returns a table with rules, and with a worker for each of these paths.
+// tableWithRules returns a table with the given rules and one worker each for /, /shop and /v2.
 func ruled(t testing.TB, rules ...fsm.Rule) *Table {
 	w := newWorld()
 	for i, path := range []string{"/", "/shop", "/v2"} {
@@ -25,8 +25,8 @@ func ruled(t testing.TB, rules ...fsm.Rule) *Table {
 	return w.table
 }
 
-// request makes facts of "POST https://shop.example:8443/a?b 10.0.0.1": the port is that of the listener. What is left
-// out is GET, http, port 80 or 443, and 192.0.2.7.
+// requestFromText parses a request such as "POST https://shop.example:8443/a?b 10.0.0.1", where the
+// port is the listener's. The defaults are GET, http, port 80 or 443, and client 192.0.2.7.
 func request(t testing.TB, text string) *Facts {
 	f := &Facts{Method: "GET", Client: netip.MustParseAddr("192.0.2.7"), Port: 80}
 	words := strings.Fields(text)
@@ -56,11 +56,11 @@ func request(t testing.TB, text string) *Facts {
 	return f
 }
 
-// Each of the keys that say which requests a rule is for.
+// Each matcher of a rule accepts and rejects the expected requests.
 func TestRuleMatches(t *testing.T) {
 	for _, c := range []struct {
 		rule    fsm.Rule
-		yes, no string // requests, separated by commas
+		yes, no string // comma-separated requests that must and must not match
 	}{
 		{fsm.Rule{}, "/, https://a.example/b", ""},
 		{fsm.Rule{Hosts: []string{"Shop.example"}}, "http://shop.example/, http://SHOP.example.:80/x", "http://a.shop.example/, /, http://shop.example.org/"},
@@ -93,7 +93,7 @@ func TestRuleMatches(t *testing.T) {
 	}
 }
 
-// "*" stands for the names that no other rule for the port has.
+// The host "*" matches the names that no other rule for the same port lists.
 func TestOtherHosts(t *testing.T) {
 	table := ruled(t,
 		fsm.Rule{Hosts: []string{"*"}, Action: "reject", Status: 410},
@@ -112,8 +112,8 @@ func TestOtherHosts(t *testing.T) {
 	}
 }
 
-// For each key the first rule counts that matches and has it, whatever other keys there are. For headers and pages it is
-// the first one with the name.
+// Each key is taken from the first matching rule that sets it, independently of other keys. Each
+// header name and error page status is a separate key.
 func TestFirstRuleOfEachKey(t *testing.T) {
 	yes, no, small, large := true, false, int64(10), int64(0)
 	set := func(pairs ...string) (c fsm.HeaderChanges) {
@@ -128,7 +128,7 @@ func TestFirstRuleOfEachKey(t *testing.T) {
 		fsm.Rule{PathPrefix: "/upload", BodyBytes: &small, RequestHeaders: set("X-A", "hidden", "X-B", "b"), ErrorPages: []fsm.ErrorPage{{Status: 503, Text: "upload"}}},
 		fsm.Rule{PathPrefix: "/nothing/here", ResponseTimeout: 1},
 		fsm.Rule{RedirectToHTTPS: &yes, BodyBytes: &small, ErrorPages: []fsm.ErrorPage{{Status: 502, Text: "bad"}, {Status: 503, Text: "busy"}}},
-		fsm.Rule{PathPrefix: "/upload", BodyBytes: &large}, // hidden by the one before
+		fsm.Rule{PathPrefix: "/upload", BodyBytes: &large}, // shadowed by the previous rule
 	)
 	for text, want := range map[string]string{
 		"http://a/.well-known/x": "false body 10, timeout 1s, headers [], 502 bad, 503 busy, rules 2",
@@ -160,7 +160,7 @@ func TestFirstRuleOfEachKey(t *testing.T) {
 	}
 }
 
-// Who is kept out, and in which order that is found out.
+// Access rules deny the expected clients, and the checks run in a fixed order.
 func TestRulesRefuse(t *testing.T) {
 	yes := true
 	table := ruled(t,
@@ -185,7 +185,7 @@ func TestRulesRefuse(t *testing.T) {
 		if d := Decide(table, f); want == NoCertificate && d.Node == nil {
 			t.Errorf("%s with a certificate: %s", text, d.Why)
 		}
-		// The data path asks before it reads the body, and gets the same answer.
+		// The proxy calls ByRules before it reads the body, and must get the same result.
 		var m Matched
 		var early Decision
 		f.Certificate = false
@@ -196,7 +196,8 @@ func TestRulesRefuse(t *testing.T) {
 	}
 }
 
-// What follows the prefix goes with a redirect, and never leads to another host.
+// keep_path appends the rest of the path to the redirect target, and never redirects to another
+// host.
 func TestKeepPath(t *testing.T) {
 	for _, c := range []struct{ path, prefix, to, target, want string }{
 		{"", "", "https://new.example", "/", "https://new.example/"},
@@ -225,7 +226,7 @@ func TestKeepPath(t *testing.T) {
 	}
 }
 
-// The worker gets another path, and its context is looked up with that.
+// replace_prefix changes the forwarded path, and the context is looked up with the new path.
 func TestReplacePrefix(t *testing.T) {
 	for _, c := range []struct{ path, prefix, with, target, sent, match, context string }{
 		{"", "/api/v1", "/v2", "/api/v1", "/v2", "/v2", "/v2"},
@@ -259,7 +260,7 @@ func TestReplacePrefix(t *testing.T) {
 	}
 }
 
-// A request keeps its rules, also if others are applied before a worker is chosen.
+// A request keeps its matched rules even if the rules change before a worker is selected.
 func TestRulesChangeMeanwhile(t *testing.T) {
 	before, after := ruled(t, fsm.Rule{PathPrefix: "/api", ReplacePrefix: "/shop"}), ruled(t, fsm.Rule{Action: "reject"})
 	f, m := request(t, "/api/x"), new(Matched)
@@ -305,7 +306,7 @@ shared.rules[3] for other hosts /gone (exact path): reject
 	}
 }
 
-// Whatever rules do, they allocate nothing once the memory of a request has grown.
+// Rule matching does not allocate once the request's buffers have grown.
 func TestRulesAllocateNothing(t *testing.T) {
 	size := int64(1)
 	table := ruled(t,
@@ -331,13 +332,13 @@ func TestRulesAllocateNothing(t *testing.T) {
 	}
 }
 
-// An area that is closed for some hosts is often open by another name.
+// Openings finds applications that are blocked for some hosts but reachable under another name.
 func TestOpenings(t *testing.T) {
 	closed := fsm.Rule{Hosts: []string{"admin.example"}, PathPrefix: "/manager", AllowClients: []string{"10.0.0.0/8"}}
 	certificate := fsm.Rule{Hosts: []string{"*.in.example"}, PathPrefix: "/", ClientCertificate: "required"}
 	for what, c := range map[string]struct {
-		alias string // of a worker that registers by itself
-		hosts string // of a fixed one; "": there is none
+		alias string // aliases of a self-registered worker
+		hosts string // hosts of a static worker; "" if there is none
 		use   string // use_alias
 		rules []fsm.Rule
 		want  string // rule, key, path and host

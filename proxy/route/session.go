@@ -2,25 +2,26 @@ package route
 
 import "strings"
 
-// session is one session id of a request, found by the names that one balancer uses. A request can
-// have several: browsers also send the cookies of other applications in the domain.
+// A session iterates over the session IDs of a request, using the names that one balancer defines.
+// A request can have several, because browsers also send the cookies of other applications in the
+// same domain.
 type session struct {
 	id     string // "" if there is none
-	base   string // the id without its route; it stays the same when the session moves
-	route  string // name of the worker: what follows the first dot
+	base   string // the ID without its route; unchanged by failover
+	route  string // the worker's name: the text after the first dot
 	cookie bool   // found in a cookie, not in the path
-	own    bool   // found in quorate's own cookie
+	own    bool   // found in the affinity cookie
 
-	ownSeen int // how many entries of the affinity cookie were read
-	seen    int // how many ids were found so far
-	line    int // the Cookie line where the next one is looked for, and the place in it
+	ownSeen int // number of affinity cookie entries read
+	seen    int // number of IDs found so far
+	line    int // the search resumes at offset from in Cookies[line]
 	from    int
-	cut     int // how much of the path's end was looked through
+	cut     int // number of bytes at the end of the path that have been searched
 }
 
-// next finds the next session id: quorate's own cookie, then cookies in their order, then path parameters, the last one first,
-// because Tomcat takes that one. The query never counts. It returns false and changes no id if
-// there is none left.
+// next advances to the next session ID. It searches the affinity cookie, then the session cookies
+// in order, and then the path parameters from last to first, because Tomcat uses the last one. The
+// query is never searched. If no ID is left, next returns false and keeps the current one.
 func (s *session) next(f *Facts, p *Policy) bool {
 	if p.OwnCookie != "" && s.ownSeen < maxAffinityEntries {
 		var memory [maxAffinityEntries]string
@@ -78,9 +79,10 @@ func unquoted(v string) string {
 	return v
 }
 
-// findCookie finds a cookie by its name: at the start, or after ";", "," or a blank, followed by
-// "=" and a value that ends at ";" or ",". It returns where name and value begin and where the
-// value ends; start = end if there is none. It begins to look at from.
+// findCookie searches line, starting at from, for a cookie with the given name. The name must be at
+// the start of the line or follow ";", "," or whitespace, and the value ends at ";" or ",". It
+// returns the offset of the name and the bounds of the value; start equals end if there is no such
+// cookie.
 func findCookie(line, name string, from int) (at, start, end int) {
 	for at = from; ; at = from {
 		if at >= len(line) || line[at] != name[0] {
@@ -116,7 +118,7 @@ func findCookie(line, name string, from int) (at, start, end int) {
 	}
 }
 
-// separates says whether the name of a cookie can follow c.
+// isCookieSeparator reports whether a cookie name can follow c.
 func separates(c byte) bool { return c == ' ' || c == ';' || c == ',' || c == '\t' }
 
 func skipBlanks(s string, i int) int {
@@ -126,8 +128,8 @@ func skipBlanks(s string, i int) int {
 	return i
 }
 
-// findParam returns where the last ";name=value" begins, where its value begins and where it ends;
-// zeros if there is none.
+// findParam finds the last ";name=value" in path. It returns the offset of the semicolon and the
+// bounds of the value, or zeros if there is none.
 func findParam(path, name string) (at, start, end int) {
 	if name == "" {
 		return 0, 0, 0
@@ -149,9 +151,9 @@ func findParam(path, name string) (at, start, end int) {
 	}
 }
 
-// StripSession removes the session id from a request, for StickySessionRemove: all path parameters
-// and cookies with the balancer's names. It returns the target and the Cookie lines without those
-// that are empty now. The caller's slice does not change.
+// StripSession implements StickySessionRemove: it removes every path parameter and cookie that has
+// the balancer's session name. It returns the new target and the Cookie headers that are not empty.
+// It does not modify cookies.
 func StripSession(p *Path, cookies []string, names *Policy) (target string, lines []string) {
 	path := p.Sent()
 	for {

@@ -9,29 +9,30 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Options are what a table needs in addition to the state.
+// Options holds the inputs of a table that are not part of the state.
 type Options struct {
-	// Carries says whether this version speaks a worker's protocol, the field Type of CONFIG.
-	// Workers of other types are known but get no requests. nil: all protocols.
+	// Carries reports whether this binary supports a worker's protocol (the Type field of CONFIG).
+	// Workers with other protocols are listed but receive no requests. If Carries is nil, all
+	// protocols are supported.
 	Carries func(typ string) bool
 }
 
-// Table is the state, arranged so that a decision needs one look-up for each segment of the path.
-// It never changes, so any number of goroutines can use it.
+// A Table is the state compiled for routing, so that a decision needs at most one lookup per path
+// segment. It is immutable and safe for concurrent use.
 type Table struct {
 	state    *fsm.State
 	settings *fsm.Settings
 	options  Options
 
 	paths   trie[*group]     // by context path
-	depths  []int32          // how many paths have so many slashes, less one, up to the deepest
-	nodes   trie[*worker]    // by route; removed ones stay until they are forgotten
+	depths  []int32          // depths[i] is the number of context paths with i+1 segments; no trailing zeros
+	nodes   trie[*worker]    // by route; includes removed nodes until the state deletes them
 	aliases trie[*aliasSets] // by host name
-	domains int              // how often a name for all hosts of a domain occurs in the alias sets
-	only    int              // how many vhosts serve no other hosts than those that they name
-	cookies counts           // how many workers have an affinity cookie: see countCookie
-	sets    counts           // how many vhosts have a set of names
-	recent  *aliases         // the list that was made last
+	domains int              // number of wildcard names in all alias sets
+	only    int              // number of vhosts that serve only the hosts that they list
+	cookies counts           // number of workers per affinity cookie; see countCookie
+	sets    counts           // number of vhosts per alias set key
+	recent  *aliases         // the most recently created alias set
 
 	balancers     []*Balancer // in order of creation
 	rules         []rule
@@ -43,7 +44,7 @@ type Table struct {
 	maintenance maintenance
 }
 
-// useAlias is shared.use_alias.
+// aliasMode is the value of shared.use_alias.
 type useAlias uint8
 
 const (
@@ -52,27 +53,28 @@ const (
 	never
 )
 
-// worker is what the table has of one node.
+// A worker holds the compiled data of one node in one version of the table.
 type worker struct {
 	node     *Node
 	balancer *Balancer // nil if the node is removed
-	entries  []entry   // by key and path
+	entries  []entry   // sorted by key and path
 	vhosts   []*aliases
-	enabled  int    // how many entries are enabled
-	cookie   string // name of the affinity cookie; "": none
+	enabled  int    // number of enabled entries
+	cookie   string // name of the affinity cookie, or ""
 }
 
-// entry is a candidate, and where it belongs.
+// An entry is a candidate together with its alias set and context ID.
 type entry struct {
 	candidate
 	aliases *aliases
 	place   place
 }
 
-// State returns the state from which the table was made last, without the nodes of WithNode.
+// State returns the state from which the table was last built. It does not include overrides from
+// WithNode.
 func (t *Table) State() *fsm.State { return t.state }
 
-// Node returns the node of a route, nil if it is unknown or removed.
+// Node returns the node with the given route, or nil if it is unknown or removed.
 func (t *Table) Node(route string) *Node {
 	if w, ok := t.nodes.get(route); ok && w.node.class()&gone == 0 {
 		return w.node
@@ -85,7 +87,8 @@ func (t *Table) Nodes() []*Node {
 	return t.sorted(make([]*Node, 0, t.nodes.size), func(*Node) bool { return true })
 }
 
-// NodesThat returns those of Nodes that a question is true for. That is faster if they are few.
+// NodesThat is like Nodes, but returns only the nodes that satisfy is. It is faster than filtering
+// the result of Nodes, because it sorts only the matches.
 func (t *Table) NodesThat(is func(*Node) bool) []*Node { return t.sorted(nil, is) }
 
 func (t *Table) sorted(list []*Node, is func(*Node) bool) []*Node {
@@ -98,8 +101,8 @@ func (t *Table) sorted(list []*Node, is func(*Node) bool) []*Node {
 	return list
 }
 
-// InFlight counts this replica's requests in flight for a context of a worker, on all its vhosts,
-// and from its earlier registrations, too.
+// InFlight returns this replica's number of in-flight requests for a context of a worker, across
+// all its virtual hosts and including earlier registrations.
 func (t *Table) InFlight(r fsm.JVMRoute, p fsm.Path) int64 {
 	w, ok := t.nodes.get(string(r))
 	if !ok {
@@ -108,8 +111,8 @@ func (t *Table) InFlight(r fsm.JVMRoute, p fsm.Path) int64 {
 	return w.node.tally.inFlight()[p]
 }
 
-// Use is InFlight, and also returns when the last request ended (Context.Ended), 0 if none did. An
-// empty path stands for all contexts.
+// Use is like InFlight, but also returns when the last request ended (see Context.Ended), or 0 if
+// none has. An empty path means all contexts.
 func (t *Table) Use(r fsm.JVMRoute, p fsm.Path) (inFlight int64, ended time.Duration) {
 	w, ok := t.nodes.get(string(r))
 	if !ok {
@@ -145,7 +148,7 @@ func (t *Table) InFlightAll() []InFlight {
 	return list
 }
 
-// InFlightAt is InFlight for one vhost.
+// InFlightAt is like InFlight, but for one virtual host.
 func (t *Table) InFlightAt(r fsm.JVMRoute, vhost int, p fsm.Path) int64 {
 	w, ok := t.nodes.get(string(r))
 	if !ok {
@@ -154,8 +157,9 @@ func (t *Table) InFlightAt(r fsm.JVMRoute, vhost int, p fsm.Path) int64 {
 	return w.node.tally.inFlightAt(place{vhost, p})
 }
 
-// InFlightOf returns InFlightAt for all contexts of one worker; nil: no request is in flight. It counts once, and so
-// costs little for many contexts.
+// InFlightOf returns a function that looks up the InFlightAt counts of one worker, or nil if the
+// worker has no in-flight requests. The counts are collected once, so looking up many contexts is
+// cheap.
 func (t *Table) InFlightOf(r fsm.JVMRoute) func(vhost int, p fsm.Path) int64 {
 	w, ok := t.nodes.get(string(r))
 	if !ok {
@@ -168,19 +172,20 @@ func (t *Table) InFlightOf(r fsm.JVMRoute) func(vhost int, p fsm.Path) int64 {
 	return func(vhost int, p fsm.Path) int64 { return busy[place{vhost, p}] }
 }
 
-// SetSuspect notes whether this replica can reach a node. It returns true if that is new.
+// SetSuspect marks a node as unreachable or reachable from this replica, and reports whether that
+// is a change.
 func (t *Table) SetSuspect(n *Node, on bool) (changed bool) { return n.setSuspect(on, "", false) }
 
-// search says which contexts count for a request.
+// A contextFilter selects the host groups that can serve a request.
 type search struct {
-	alias    string // by which workers know the host
-	byHost   bool   // only those of vhosts with this alias
-	own      bool   // the same for vhosts that serve no other hosts than those that they name
-	balancer string // only those of this balancer; "": all
+	alias    string // the registered alias that matches the request's host
+	byHost   bool   // admit only vhosts with this alias
+	own      bool   // require the alias of exclusive vhosts, even if byHost is false
+	balancer string // admit only this balancer; "" admits all
 }
 
-// find returns the group of the longest context that matches, nil if there is none, and notes in s
-// which of its parts count. It applies use_alias and the balancer of a rule, "" for all.
+// findGroup returns the group of the longest matching context, or nil. It sets s to the filter that
+// results from use_alias and from balancer, which is a rule's balancer or "".
 func (t *Table) find(s *search, host, path, balancer string) *group {
 	s.balancer = balancer
 	var g *group
@@ -198,7 +203,7 @@ func (t *Table) find(s *search, host, path, balancer string) *group {
 	return g
 }
 
-// named says whether all vhosts of g have the alias.
+// allHaveAlias reports whether every virtual host of g has the alias host.
 func (g *group) named(host string) bool {
 	for i := range g.parts {
 		if !g.parts[i].aliases.has(host) {
@@ -223,11 +228,11 @@ func (s *search) any(g *group) bool {
 	return false
 }
 
-// longest returns the group of the longest context that matches a path, whatever its status; nil
-// if there is none. So a request never falls back from a stopped /shop to the root context.
+// longestMatch returns the group of the longest context that matches path, or nil. It ignores the
+// context's status, so a request for a stopped /shop never falls back to the root context.
 func (t *Table) longest(path string, s *search) *group {
-	// A context ends before a slash or at the end of the path. The search begins at the deepest
-	// place and goes back, so the first context that it finds is the longest.
+	// A context path ends before a slash or at the end of the path. The search runs backwards from
+	// the deepest possible end, so the first match is the longest.
 	end := 0
 	if len(t.depths) > 0 && len(path) > 1 {
 		end = t.deepestEnd(path)
@@ -244,8 +249,8 @@ func (t *Table) longest(path string, s *search) *group {
 	return nil
 }
 
-// deepestEnd returns where the deepest context that could match a path would end. Path and context
-// are longer than "/".
+// deepestEnd returns the length of the longest prefix of path that could be a context path. Both
+// path and at least one context must be longer than "/".
 func (t *Table) deepestEnd(path string) int {
 	slashes := 0
 	for end := 1; end <= fsm.MaxContext; end++ {

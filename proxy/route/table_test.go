@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A table that was updated step by step is equal to one that is made from the state.
+// An incrementally updated table equals one that is compiled from the state.
 func TestUpdateEqualsCompile(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		w := newWorld()
@@ -26,7 +26,7 @@ func TestUpdateEqualsCompile(t *testing.T) {
 			for range rapid.IntRange(0, 3).Draw(rt, "commands") {
 				commands = append(commands, anyCommand(rt))
 			}
-			if rapid.IntRange(0, 3).Draw(rt, "reset") == 0 { // what lingers comes from here
+			if rapid.IntRange(0, 3).Draw(rt, "reset") == 0 { // this produces lingering contexts
 				c := anyCommand(rt)
 				commands = append(commands,
 					fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: c.Route, Whole: true},
@@ -34,7 +34,7 @@ func TestUpdateEqualsCompile(t *testing.T) {
 			}
 			w.apply(rt, commands...)
 			if rapid.IntRange(0, 9).Draw(rt, "overlay") == 0 {
-				// Without a leader; the next entry for the node puts it right.
+				// An uncommitted override, which the next update of the node replaces.
 				c := anyCommand(rt)
 				if s, r := fsm.Preview(w.state, c); r.Changed {
 					if n := s.Node(c.Route); n != nil {
@@ -48,13 +48,13 @@ func TestUpdateEqualsCompile(t *testing.T) {
 				rt.Fatalf("updated:\n%s\ncompiled:\n%s", got, want)
 			}
 		}
-		// Paths and aliases that readers of older tables see do not change.
+		// Older tables keep their paths and aliases.
 		for table, was := range older {
 			if is := dump(table); structure(is) != structure(was) {
 				rt.Fatalf("an old table changed, from:\n%s\nto:\n%s", was, is)
 			}
 		}
-		// As if a snapshot came.
+		// Update as after installing a snapshot.
 		var nodes []fsm.JVMRoute
 		var balancers []string
 		for _, s := range []*fsm.State{early.State(), w.state} {
@@ -72,7 +72,7 @@ func TestUpdateEqualsCompile(t *testing.T) {
 	})
 }
 
-// structure cuts off what all versions of a table share.
+// immutablePart removes from a dump the data that all versions of a table share.
 func structure(dump string) string {
 	for i := range dump {
 		if dump[i:i+6] == "\nnodes" {
@@ -100,7 +100,7 @@ func anyCommand(t *rapid.T) fsm.Command {
 		c.Gone = []fsm.JVMRoute{fsm.JVMRoute(pick("gone", "w1", "w2", "w3", "w4"))}
 	case 3, 4, 5, 6:
 		c.Op = rapid.SampledFrom([]fsm.Op{fsm.OpEnable, fsm.OpEnable, fsm.OpDisable, fsm.OpStop, fsm.OpRemove}).Draw(t, "op")
-		if rapid.Bool().Draw(t, "operator") { // only an operator changes fixed workers
+		if rapid.Bool().Draw(t, "operator") { // only an operator can change static workers
 			c.Origin = fsm.FromOperator
 		}
 		if c.Whole = rapid.IntRange(0, 5).Draw(t, "whole") == 0; !c.Whole {
@@ -126,7 +126,7 @@ func anyCommand(t *rapid.T) fsm.Command {
 	return c
 }
 
-// A trie is a map, and its older versions stay as they were.
+// A trie behaves like a map, and modifying it does not affect older versions.
 func TestTrie(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		type version struct {
@@ -173,9 +173,9 @@ func TestTrie(t *testing.T) {
 	})
 }
 
-// Keys whose hashes agree in all bits share a slot.
+// Keys with identical hashes share a slot.
 func TestTrieCollisions(t *testing.T) {
-	end := string(binary.LittleEndian.AppendUint64(nil, seeds[1])) // makes one factor 0
+	end := string(binary.LittleEndian.AppendUint64(nil, seeds[1])) // makes one factor of the hash multiplication 0
 	key := func(name string) string { return "twin" + name + end }
 	if hashOf(key("a")) != hashOf(key("b")) {
 		t.Fatal("these were meant to collide")
@@ -208,7 +208,7 @@ func TestTrieCollisions(t *testing.T) {
 	}
 }
 
-// The search along a path finds the same context as a look at all contexts.
+// longestMatch finds the same context as a scan of all contexts.
 func TestLongest(t *testing.T) {
 	segment := rapid.SampledFrom([]string{"a", "b", "ab", strings.Repeat("x", 300), ""})
 	path := rapid.Custom(func(t *rapid.T) string {
@@ -244,8 +244,8 @@ func TestLongest(t *testing.T) {
 	})
 }
 
-// The contexts of a worker with thousands of aliases linger. The aliases are compiled once, not once for
-// each context.
+// The aliases of lingering contexts are compiled once, not once per context, because a worker can
+// have thousands of both.
 func TestLingeringContextsShareAliases(t *testing.T) {
 	w := newWorld()
 	w.start(t, 1, "a.example,b.example", 100, "/1", "/2", "/3")

@@ -7,26 +7,27 @@ import (
 	"slices"
 )
 
-// trie is a persistent map with strings as keys: a hash array mapped trie. put and remove do not
-// change the old version, except for slots that the same edit has made, which no reader has seen
-// yet.
+// A trie is a persistent map with string keys, implemented as a hash array mapped trie. put and
+// remove copy the slots that they change, except for slots that were created under the same
+// cowToken, which no reader has seen yet.
 //
-// A Go map cannot be copied in microseconds. A radix tree over the bytes of a path takes two to
-// three times as long to read.
+// A Go map is too slow to copy on each update, and a radix tree over the bytes of a path is two to
+// three times slower to read.
 type trie[V any] struct {
 	root slot[V] // always a branch
 	size int
 }
 
-// edit marks the slots that one update has made and may still change.
+// A cowToken identifies one update. Data that carries the token is not yet shared, so that update
+// can modify it in place.
 type edit struct{ _ byte }
 
-// slot is a branch, or a key with its value. If the value is a pointer, a slot fills one cache
-// line, so each level costs one.
+// A slot is either a branch or a leaf with a key and value. With a pointer value, a slot fills
+// exactly one cache line, so a lookup reads one line per level.
 type slot[V any] struct {
-	used  uint64    // of a branch: which of its 64 places are in use; 0: this is a key
-	slots []slot[V] // of a branch: its slots; of a key: other keys with the same hash
-	owner *edit     // of slots
+	used  uint64    // bitmap of a branch's children; 0 for a leaf
+	slots []slot[V] // a branch's children, or a leaf's other keys with the same hash
+	owner *edit     // the update that can modify slots in place
 	key   string
 	val   V
 }
@@ -73,20 +74,20 @@ func (t *trie[V]) remove(e *edit, key string) {
 
 func (t *trie[V]) each(f func(key string, val V)) { t.root.each(f) }
 
-// place returns where a hash belongs in a branch, as a bit and as an index.
+// childIndex returns the bitmap bit and the slice index for hash in a branch.
 func (s *slot[V]) place(shift int, hash uint64) (bit uint64, i int) {
 	bit = 1 << (hash >> shift & fanMask)
 	return bit, bits.OnesCount64(s.used & (bit - 1))
 }
 
-// own copies the slots unless this edit has made them, and leaves room for one more.
+// makeMutable copies s.slots, with capacity for one more, unless the update e owns them already.
 func (s *slot[V]) own(e *edit) {
 	if s.owner != e {
 		s.slots, s.owner = roomy(s.slots), e
 	}
 }
 
-// put is for branches; so is remove.
+// put stores a key below the branch s and reports whether the key is new.
 func (s *slot[V]) put(e *edit, shift int, hash uint64, key string, val V) (grew bool) {
 	s.own(e)
 	bit, i := s.place(shift, hash)
@@ -105,14 +106,14 @@ func (s *slot[V]) put(e *edit, shift int, hash uint64, key string, val V) (grew 
 	case hashOf(at.key) == hash:
 		return at.putTwin(e, key, val)
 	}
-	// Two keys in one place: both move one level down.
+	// Two keys map to the same child, so both move down one level.
 	was := *at
 	*at = slot[V]{slots: []slot[V]{was}, owner: e}
 	at.used, _ = at.place(shift+fanBits, hashOf(was.key))
 	return at.put(e, shift+fanBits, hash, key, val)
 }
 
-// putTwin is put for keys with the same hash.
+// putCollision stores a key that has the same hash as the leaf s.
 func (s *slot[V]) putTwin(e *edit, key string, val V) (grew bool) {
 	s.own(e)
 	for i := range s.slots {
@@ -125,7 +126,7 @@ func (s *slot[V]) putTwin(e *edit, key string, val V) (grew bool) {
 	return true
 }
 
-// remove is for a key that is there.
+// remove deletes a key, which must exist, below the branch s.
 func (s *slot[V]) remove(e *edit, shift int, hash uint64, key string) {
 	s.own(e)
 	bit, i := s.place(shift, hash)
@@ -142,7 +143,7 @@ func (s *slot[V]) remove(e *edit, shift int, hash uint64, key string) {
 	s.slots = slices.Delete(s.slots, i, i+1)
 }
 
-// removeTwin is remove for keys with the same hash.
+// removeCollision deletes a key from a leaf that holds several keys with the same hash.
 func (s *slot[V]) removeTwin(e *edit, key string) {
 	s.own(e)
 	i := 0
@@ -164,16 +165,16 @@ func (s *slot[V]) each(f func(key string, val V)) {
 	}
 }
 
-// seeds are random in each process, so that nobody can choose names with equal hashes.
+// seeds are random per process, so that an attacker cannot choose names whose hashes collide.
 var seeds = [2]uint64{rand.Uint64(), rand.Uint64()}
 
-// hashOf is made for short keys. It takes a third of the time of maphash.
+// hashOf is a hash function optimised for short keys. It is about three times as fast as maphash.
 func hashOf(key string) uint64 {
 	h := seeds[0] ^ uint64(len(key))
 	for ; len(key) > 16; key = key[16:] {
 		h = fold(h^eight(key), seeds[1]^eight(key[8:]))
 	}
-	var a, b uint64 // all remaining bytes, some of them twice
+	var a, b uint64 // the remaining bytes, possibly overlapping
 	switch n := len(key); {
 	case n >= 8:
 		a, b = eight(key), eight(key[n-8:])
@@ -185,7 +186,7 @@ func hashOf(key string) uint64 {
 	return fold(h^a, seeds[1]^b)
 }
 
-// eight and four read the first bytes of s as a number.
+// load64 and load32 read the first bytes of s as a little-endian number.
 func eight(s string) uint64 { return binary.LittleEndian.Uint64([]byte(s[:8])) }
 func four(s string) uint64  { return uint64(binary.LittleEndian.Uint32([]byte(s[:4]))) }
 
@@ -194,7 +195,7 @@ func fold(a, b uint64) uint64 {
 	return hi ^ lo
 }
 
-// counts says how often each key is there.
+// A counterMap holds a count per key. Keys whose count drops to zero are deleted.
 type counts struct{ trie[int] }
 
 func (c *counts) add(e *edit, key string, d int) {

@@ -2,16 +2,17 @@ package route
 
 import "github.com/quorate/quorate/fsm"
 
-// Follower makes each table of a replica out of the one before. It follows the log, and also the
-// commands of workers that the cluster could not agree on.
+// An Updater derives each routing table of a replica from the previous one. It applies committed
+// entries, and also worker commands that could not be committed because there is no leader.
 //
-// Its methods get the table that routes now. They return the next one and the workers that may
-// have changed, or nil if nothing has. They must be called one at a time.
+// Each method takes the current table and returns the next table and the workers that may have
+// changed. The table is nil if nothing changed. An Updater is not safe for concurrent use.
 type Follower struct {
-	overrides map[fsm.JVMRoute]*fsm.State // the state with those of a worker
+	overrides map[fsm.JVMRoute]*fsm.State // per worker, the state with its uncommitted commands applied
 }
 
-// Reset returns the table of s, whatever was before. Nodes that stay keep their counters.
+// Reset returns the table for s, which need not succeed the previous state. Nodes that remain keep
+// their counters.
 func (f *Follower) Reset(t *Table, s *fsm.State) (*Table, []fsm.JVMRoute) {
 	clear(f.overrides)
 	var routes []fsm.JVMRoute
@@ -27,7 +28,7 @@ func (f *Follower) Reset(t *Table, s *fsm.State) (*Table, []fsm.JVMRoute) {
 	return t.Update(s, routes, balancers, true), routes
 }
 
-// Apply returns the table of s, the state after an entry with these results.
+// Apply returns the table for s, the state after an entry that produced the given results.
 func (f *Follower) Apply(t *Table, s *fsm.State, results []fsm.Result) (*Table, []fsm.JVMRoute) {
 	var routes []fsm.JVMRoute
 	var balancers []string
@@ -44,9 +45,9 @@ func (f *Follower) Apply(t *Table, s *fsm.State, results []fsm.Result) (*Table, 
 	return t.Update(s, routes, balancers, settings), routes
 }
 
-// Override returns a table that honours a command that the cluster could not agree on. It does so
-// until an entry for the same worker is applied, or Agreed is called. Later overrides of the worker
-// build on earlier ones.
+// Override returns a table that reflects a command that could not be committed. The override lasts
+// until an entry changes the same worker or Agreed is called. Successive overrides of a worker
+// accumulate.
 func (f *Follower) Override(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) {
 	before, ok := f.overrides[c.Route]
 	if !ok {
@@ -67,8 +68,9 @@ func (f *Follower) Override(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) {
 	return t.WithNode(n), []fsm.JVMRoute{c.Route}
 }
 
-// Agreed returns a table without the overrides of a worker: what that one says is committed again.
-// An entry that changes the worker ends them, too, but a command that changes nothing makes no entry.
+// Agreed returns a table without the overrides of a worker whose commands are being committed
+// again. An entry that changes the worker also ends its overrides, but a command that changes
+// nothing produces no entry.
 func (f *Follower) Agreed(t *Table, r fsm.JVMRoute) (*Table, []fsm.JVMRoute) {
 	if _, ok := f.overrides[r]; !ok {
 		return nil, nil

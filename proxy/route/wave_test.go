@@ -7,9 +7,9 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Fifty new users within half a second are spread by the loads, whatever the workers had to do
-// before, and however many replicas they come through. The formula of mod_proxy_cluster for httpd
-// sends them to the workers that had the fewest requests.
+// A burst of 50 new sessions is distributed by load factor, regardless of earlier traffic and of
+// the number of replicas. For comparison, httpd's mod_proxy_cluster sends such a burst to the
+// workers that have had the fewest requests.
 func TestWave(t *testing.T) {
 	const waves, users, most = 5, 50, 1.25
 	for _, loads := range [][]int{{100, 100, 100, 100}, {50, 50, 50, 100}} {
@@ -23,7 +23,7 @@ func TestWave(t *testing.T) {
 					w.start(t, i, "localhost", load, "/app")
 					*f = append(*f, &share{load: load})
 				}
-				for i := range 2 { // half of the workers have another application, too
+				for i := range 2 { // half of the workers also have a second application
 					w.apply(t, app(fsm.OpEnable, fmt.Sprintf("w%d", i), "localhost", "/other"))
 				}
 				worlds, formulas = append(worlds, w), append(formulas, f)
@@ -39,7 +39,7 @@ func TestWave(t *testing.T) {
 					d.Begin()
 					new[d.Node.Number]++
 					old[f.elect(len(loads))]++
-					before(w, f, 1) // goes on meanwhile
+					before(w, f, 1) // background traffic continues during the burst
 				}
 				ours[wave], theirs[wave] = largest(new, loads), largest(old, loads)
 				if ours[wave] > most {
@@ -51,8 +51,8 @@ func TestWave(t *testing.T) {
 	}
 }
 
-// before counts requests that only the first two workers get: those of old sessions, and new ones
-// for the other application.
+// sendBackgroundTraffic sends requests that only the first two workers receive: existing sessions,
+// and new sessions of the second application.
 func before(w *world, f *formula, requests int) {
 	for i := range requests {
 		other := facts("/other")
@@ -65,7 +65,7 @@ func before(w *world, f *formula, requests int) {
 	}
 }
 
-// largest is the largest of the counts, each divided by what the load asks for.
+// maxOverload returns the highest ratio of a worker's count to its fair share by load factor.
 func largest(counts, loads []int) (most float64) {
 	users, load := 0, 0
 	for i := range counts {
@@ -78,7 +78,7 @@ func largest(counts, loads []int) (most float64) {
 	return most
 }
 
-// formula is how mod_proxy_cluster chooses among workers within one interval.
+// httpdBalancer models how mod_proxy_cluster selects workers within one recalculation interval.
 type formula []*share
 
 type share struct{ load, elected int }
@@ -93,8 +93,8 @@ func (f formula) elect(among int) (best int) {
 	return best
 }
 
-// Loads that change all the time do not bring a worker more or less than they say, in minutes and in
-// each wave.
+// With constantly changing load factors, each worker still receives its share, both overall and in
+// each burst.
 func TestSharesOverMinutes(t *testing.T) {
 	w := newWorld()
 	const nodes, waves, users = 4, 500, 50

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// The statuses of a worker as one replica sees it. The admin API has one more: "unreachable",
-// when no replica can reach the worker.
+// The statuses of a worker as seen by one replica. The admin API adds "unreachable" for a worker
+// that no replica can reach.
 const (
 	StatusNew      = "new"
 	StatusUp       = "up"
@@ -23,16 +23,16 @@ const (
 	StatusRemoved  = "removed"
 )
 
-// Standing is how this replica treats a worker.
+// Standing is the status of a worker on this replica.
 type Standing struct {
-	Status string // StatusNew and so on
-	Why    string // one line for people: why the worker does or does not get new sessions
-	Reason string // Why without the number of requests that are left on a drained or held worker
-	Usable bool   // it gets new sessions; a standby worker when no other one is usable
+	Status string // one of the Status constants
+	Why    string // one line that explains why the worker does or does not receive new sessions
+	Reason string // Why without the in-flight count of a drained or held worker
+	Usable bool   // can receive new sessions (a standby worker only if no other is available)
 }
 
-// Standing gives that of a worker. now is in Unix ms, for "4m ago" in Why. A route that is
-// not known counts as removed.
+// Standing returns the status of a worker. An unknown route is reported as removed. now, in Unix
+// ms, is used for relative times such as "4m ago".
 func (t *Table) Standing(r fsm.JVMRoute, now int64) Standing {
 	w, ok := t.nodes.get(string(r))
 	if !ok {
@@ -45,7 +45,7 @@ func (t *Table) Standing(r fsm.JVMRoute, now int64) Standing {
 	return Standing{Status: status, Why: n.withRequestsLeft(status, reason), Reason: reason, Usable: n.usable() && !n.deniesAll()}
 }
 
-// Why gives the status of a worker and the reason for it, see Standing.
+// Why returns the Status and Why fields of the worker's Standing.
 func (t *Table) Why(r fsm.JVMRoute, now int64) (status, why string) {
 	s := t.Standing(r, now)
 	return s.Status, s.Why
@@ -80,19 +80,20 @@ func (n *Node) why(now int64) (status, why string) {
 	return StatusUp, "accepts new sessions"
 }
 
-// deniedLeast is how many answers in a row must be refusals before a worker counts as one
-// that refuses everybody.
+// minConsecutiveDenials is the number of consecutive denied requests after which a worker is
+// reported as denying all requests.
 const deniedLeast = 3
 
 func (n *Node) deniesAll() bool { return n.denied.Load() >= deniedLeast }
 
-// Denies notes whether an AJP worker has refused a request itself: it answered 403 and closed the
-// connection, as Tomcat does if the secret is wrong. Probes by CPING succeed all the same.
+// Denies records whether an AJP worker denied a request at the connector: it responded with 403 and
+// closed the connection, as Tomcat does if the secret is wrong. CPING health checks still succeed
+// in that case.
 func (n *Node) Denies(yes bool) {
 	switch {
 	case yes:
 		n.denied.Add(1)
-	case n.denied.Load() != 0: // not always, because that would be a write for each request
+	case n.denied.Load() != 0: // avoid a write to shared memory on every request
 		n.denied.Store(0)
 	}
 }
@@ -112,7 +113,8 @@ func hold(h *fsm.Hold, now int64) string {
 	return s
 }
 
-// withRequestsLeft adds to the reason of a drained or held worker how many requests it still serves for this replica.
+// withRequestsLeft appends this replica's in-flight count to the reason of a drained or held
+// worker.
 func (n *Node) withRequestsLeft(status, reason string) string {
 	if status != StatusHeld && status != StatusDraining {
 		return reason
@@ -120,7 +122,7 @@ func (n *Node) withRequestsLeft(status, reason string) string {
 	return reason + "; " + textfmt.Plural(int(n.InFlight()), "request", "requests") + " in flight"
 }
 
-// since returns the time that has passed, in whole seconds.
+// formatElapsed formats the time between two Unix ms timestamps, in whole seconds.
 func since(from, now int64) string {
 	return textfmt.Duration((time.Duration(now-from) * time.Millisecond).Truncate(time.Second))
 }
